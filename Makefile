@@ -58,7 +58,7 @@ RACING      = go list -f '{{range .GoFiles}}{{$$.Dir}}/{{.}} {{end}}' \
 	$$(go list -test -f '{{.ImportPath}} {{.Deps}}' $$($(TESTED)) | grep '^[^ ]*\.test ' | grep -v k8s.io/client-go | cut -d' ' -f1 | sed 's/\.test$$//') | \
 	xargs grep -lE '^\s*go [a-z]|\.Go\(|errgroup"' | xargs -n 1 dirname | sort -u
 # Those of them that run name servers of others.
-NAMED       := ^(TestNamesFollowFast|TestNamesThroughOutages|TestTwoWriters|TestNamesInBIND|TestSyncTakesANewKey|TestChainedClusters)$$
+NAMED       := ^(TestDNSPropagationLatency|TestDNSRecordsSurviveAPIServerOutages|TestConcurrentDNSSyncsConverge|TestDNSRecordsPublishedToBIND|TestDNSSyncReloadsTSIGKey|TestChainedCoreDNSResolvesAllClusters)$$
 # Tests that drive programs run anew each time, unless REUSE=1 says that a former result will do where the programs are the same too.
 FRESH        = $(if $(REUSE),-ldflags "-X quorate.dev/quorate.Inputs=$$($(CURDIR)/.ci/inputs $(1) || date +%s%N)",-count 1)
 SERVERS     := named knotd pdns_server nsd unbound
@@ -203,7 +203,7 @@ test-integration: build sandbox-binaries ## run the integration tests against re
 	$(SANDBOX) down --name $(SHARED); \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/stories all' -- -p 1 -parallel 6 $(call FRESH,quorate sandbox $(SERVERS)) -timeout 40m "$${without[@]}" ./cmd/internal/e2e/... || status=1; \
 	cd cmd/sandbox; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/sandbox all' -- $(call FRESH,sandbox) -timeout 20m -run '^TestSandbox' . || status=1; \
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/sandbox all' -- $(call FRESH,sandbox) -timeout 20m -run '^TestSandboxLifecycle' . || status=1; \
 	exit $$status
 
 # Name servers of others, on loopback.
@@ -220,7 +220,7 @@ test-names: ## run the DNS tests against BIND, Knot, PowerDNS, NSD and Unbound, 
 test-browser: ## check HTML reports for layout and accessibility at phone and desktop widths (needs Chromium, npm)
 	@mkdir -p $(BIN); .ci/packages browser || $(call SKIP,browser tests: missing dependencies); \
 	QUORATE_BROWSER="$$(command -v chromium)"; QUORATE_AXE="$$(.ci/axe)"; export QUORATE_BROWSER QUORATE_AXE; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) browser all' -- -count 1 -timeout 10m -run '^TestInABrowser$$' ./cmd/internal/report
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) browser all' -- -count 1 -timeout 10m -run '^TestHTMLReportInBrowser$$' ./cmd/internal/report
 
 .PHONY: test-containers
 test-containers: ## run the tests that need real nodes and containers, in isolated namespaces (Linux, root)
@@ -232,7 +232,7 @@ test-containers: ## run the tests that need real nodes and containers, in isolat
 	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_COREDNS="$$tools/coredns" QUORATE_KUBECTL="$$tools/kubectl" QUORATE_CONTAINERS=1; \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers all' -- $(call FRESH,quorate sandbox busybox) -timeout 45m $(VARIANTS) ./cmd/internal/e2e/containers; \
 	cd cmd/sandbox; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/sandbox all' -- $(call FRESH,sandbox busybox) -timeout 20m -run '^TestContainers' .
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/sandbox all' -- $(call FRESH,sandbox busybox) -timeout 20m -run '^TestContainersLifecycle' .
 
 .PHONY: test-lock
 test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with spin (needs cc)
@@ -252,7 +252,7 @@ test-times: ## profile test and compile times of an uncached .ci/run (Linux, ove
 BUGS ?= 1
 .PHONY: test-bugs
 test-bugs: ## inject BUGS=1 bugs from cmd/internal/seeded/bugs.yaml into the lock, safety checks and state code, and verify that tests catch them
-	QUORATE_BUGS=$(BUGS) $(GOTESTSUM) --post-run-command '$(COUNT_AS) bugs all' -- -count 1 -timeout 3h -run TestBugsAreFound ./cmd/internal/seeded
+	QUORATE_BUGS=$(BUGS) $(GOTESTSUM) --post-run-command '$(COUNT_AS) bugs all' -- -count 1 -timeout 3h -run TestSeededBugsAreCaught ./cmd/internal/seeded
 
 .PHONY: soak
 soak: needs-cc soak-versions ## run soak-versions, then the randomised tests with many more seeds: SEEDS=5000 CHECKS=5000 (needs cc; takes hours)
@@ -269,10 +269,10 @@ soak: needs-cc soak-versions ## run soak-versions, then the randomised tests wit
 # One of a series: what the sandbox has module files of.
 KUBERNETES ?= $(patsubst cmd/sandbox/components/kubernetes-%.mod,%,$(wildcard cmd/sandbox/components/kubernetes-*.mod))
 # The whole story; zones without the API server's help; and pods that never become ready, which some controllers do not replace.
-STORY      := ^(TestStory|TestPerZone|TestBrokenImage|TestBackToTheFormerImage|TestCorrectedInstallation)$$
+STORY      := ^(TestLifecycle|TestStatefulSetPerZone|TestBrokenImageStopsAfterOneReplica|TestRevertingImageRestartsOnlyUpdatedReplica|TestInstallRecoversFromBrokenImage)$$
 
 .PHONY: soak-stories
-soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdopt
+soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdoptWithoutRestart
 	@mkdir -p $(BIN); $(TOLD); \
 	$(GOTESTSUM) -- -tags soak -parallel 6 -count 1 -timeout 90m "$${without[@]}" -run '$(or $(STORIES),.)' ./cmd/internal/e2e
 

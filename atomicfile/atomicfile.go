@@ -17,27 +17,27 @@ type Files interface {
 	Remove(name string) error
 }
 
-// Machine implements [Files] with the functions of package os.
-type Machine struct{}
+// OSFiles implements [Files] with the functions of package os.
+type OSFiles struct{}
 
 var (
-	_ Files = Machine{}
+	_ Files = OSFiles{}
 	_ Files = (*os.Root)(nil)
 )
 
 // OpenFile calls os.OpenFile.
-func (Machine) OpenFile(name string, flag int, mode fs.FileMode) (*os.File, error) {
+func (OSFiles) OpenFile(name string, flag int, mode fs.FileMode) (*os.File, error) {
 	return os.OpenFile(name, flag, mode)
 }
 
 // Rename calls os.Rename.
-func (Machine) Rename(from, to string) error { return os.Rename(from, to) }
+func (OSFiles) Rename(from, to string) error { return os.Rename(from, to) }
 
 // Link calls os.Link.
-func (Machine) Link(from, to string) error { return os.Link(from, to) }
+func (OSFiles) Link(from, to string) error { return os.Link(from, to) }
 
 // Remove calls os.Remove.
-func (Machine) Remove(name string) error { return os.Remove(name) }
+func (OSFiles) Remove(name string) error { return os.Remove(name) }
 
 // Pending is a synced temporary file that has not been moved into place yet.
 type Pending struct {
@@ -52,7 +52,7 @@ func Prepare(path string, data []byte, setup func(*os.File) error) (*Pending, er
 	if err != nil {
 		return nil, err
 	}
-	return fill(Machine{}, f.Name(), f, data, setup)
+	return writeAndSync(OSFiles{}, f.Name(), f, data, setup)
 }
 
 // PrepareAs writes data to a temporary file with exactly this name. It replaces a file left by a killed process, so repeated crashes
@@ -65,10 +65,10 @@ func PrepareAs(files Files, name string, data []byte, mode fs.FileMode) (*Pendin
 	if err != nil {
 		return nil, err
 	}
-	return fill(files, name, f, data, nil)
+	return writeAndSync(files, name, f, data, nil)
 }
 
-func fill(files Files, name string, f *os.File, data []byte, setup func(*os.File) error) (*Pending, error) {
+func writeAndSync(files Files, name string, f *os.File, data []byte, setup func(*os.File) error) (*Pending, error) {
 	_, err := f.Write(data)
 	if err == nil && setup != nil {
 		err = setup(f)

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/atomicfile"
 )
 
-// holds checks that dir contains exactly the files in want.
-func holds(t *testing.T, dir string, want map[string]string) {
+// assertDirContents checks that dir contains exactly the files in want.
+func assertDirContents(t *testing.T, dir string, want map[string]string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) != len(want) {
@@ -35,7 +35,7 @@ func TestReplaceAndCreate(t *testing.T) {
 		if err := errors.Join(pending.Replace(file), atomicfile.SyncDir(dir)); err != nil {
 			t.Fatal(err)
 		}
-		holds(t, dir, map[string]string{"file": text})
+		assertDirContents(t, dir, map[string]string{"file": text})
 	}
 	pending, err := atomicfile.Prepare(file, []byte("three"), nil)
 	if err != nil {
@@ -44,10 +44,10 @@ func TestReplaceAndCreate(t *testing.T) {
 	if err := pending.Create(file); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("a file was created over another: %v", err)
 	}
-	holds(t, dir, map[string]string{"file": "two"})
+	assertDirContents(t, dir, map[string]string{"file": "two"})
 }
 
-func TestNothingIsLeftOfAFailure(t *testing.T) {
+func TestFailureLeavesNoTempFile(t *testing.T) {
 	dir := t.TempDir()
 	failure := errors.New("no such owner")
 	if _, err := atomicfile.Prepare(filepath.Join(dir, "file"), nil, func(*os.File) error { return failure }); !errors.Is(err, failure) {
@@ -60,10 +60,10 @@ func TestNothingIsLeftOfAFailure(t *testing.T) {
 	if err := pending.Replace(filepath.Join(dir, "missing", "file")); err == nil {
 		t.Error("a file was put into a directory that does not exist")
 	}
-	holds(t, dir, nil)
+	assertDirContents(t, dir, nil)
 }
 
-func TestALeftoverIsReplacedAndNoLinkFollowed(t *testing.T) {
+func TestPrepareAsReplacesLeftoverSymlink(t *testing.T) {
 	dir := t.TempDir()
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -80,5 +80,5 @@ func TestALeftoverIsReplacedAndNoLinkFollowed(t *testing.T) {
 	if err := pending.Replace("file"); err != nil {
 		t.Fatal(err)
 	}
-	holds(t, dir, map[string]string{"file": "ours", "theirs": "theirs"})
+	assertDirContents(t, dir, map[string]string{"file": "ours", "theirs": "theirs"})
 }

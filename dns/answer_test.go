@@ -6,10 +6,10 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func TestAnsweredRightly(t *testing.T) {
+func TestAnswerMatches(t *testing.T) {
 	for name, test := range map[string]struct {
 		got, want []string
-		right     bool
+		matches   bool
 	}{
 		"the same":                  {[]string{"10.0.0.1", "fd00::1"}, []string{"10.0.0.1", "fd00::1"}, true},
 		"in another order":          {[]string{"fd00::1", "10.0.0.1"}, []string{"10.0.0.1", "fd00::1"}, true},
@@ -19,17 +19,17 @@ func TestAnsweredRightly(t *testing.T) {
 		"there is no name":          {nil, []string{"10.0.0.1"}, false},
 		"no address, none expected": {nil, nil, true},
 	} {
-		if right := dns.AnsweredRightly(test.got, test.want); right != test.right {
-			t.Errorf("%s: %v", name, right)
+		if matches := dns.AnswerMatches(test.got, test.want); matches != test.matches {
+			t.Errorf("%s: %v", name, matches)
 		}
 	}
 }
 
-func TestNamesPod(t *testing.T) {
+func TestResolvesToPod(t *testing.T) {
 	both := []string{"10.0.0.1", "fd00::1"}
 	for name, test := range map[string]struct {
 		answer, pod []string
-		right       bool
+		matches     bool
 	}{
 		"one family":                   {[]string{"10.0.0.1"}, []string{"10.0.0.1"}, true},
 		"both families":                {[]string{"fd00::1", "10.0.0.1"}, both, true},
@@ -43,8 +43,8 @@ func TestNamesPod(t *testing.T) {
 		"the pod has no address yet":   {[]string{"10.0.0.1"}, nil, false},
 		"no address":                   {[]string{"bank-0"}, []string{"bank-0"}, false},
 	} {
-		if right := dns.NamesPod(test.answer, test.pod); right != test.right {
-			t.Errorf("%s: %v", name, right)
+		if matches := dns.ResolvesToPod(test.answer, test.pod); matches != test.matches {
+			t.Errorf("%s: %v", name, matches)
 		}
 	}
 }

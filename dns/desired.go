@@ -41,22 +41,22 @@ func TTL(t *regions.Topology) int {
 // ignored.
 //
 // A set has at most MaxRecordsPerSet records. A larger set is truncated to a sample that includes every cluster.
-func Desired(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoint, ports ...Port) []RecordSet {
-	pods := currentPods(endpoints)
+func Desired(t *regions.Topology, seeds []regions.ReplicaID, endpoints []Endpoint, ports ...Port) []RecordSet {
+	pods := currentPodByReplica(endpoints)
 	ttl := TTL(t)
 	var sets []RecordSet
-	for _, name := range namesOf(t, slots, withUndeclared(t, pods)) {
-		sets = append(sets, addressSets(name, pods, ttl)...)
+	for _, name := range namesForReplicas(t, seeds, declaredAndRunningReplicas(t, pods)) {
+		sets = append(sets, addressSetsForName(name, pods, ttl)...)
 	}
 	if len(ports) == 0 {
 		return sets
 	}
-	return sorted(index(append(sets, services(t, slots, pods, ports)...)))
+	return sortedRecordSets(indexRecordSets(append(sets, desiredSRVSets(t, seeds, pods, ports)...)))
 }
 
-// withUndeclared returns the declared replicas, plus any others with a pod in a known cluster and pool.
-func withUndeclared(t *regions.Topology, pods map[regions.ReplicaID]Endpoint) []regions.ReplicaID {
-	ids := declared(t)
+// declaredAndRunningReplicas returns the declared replicas, plus any others with a pod in a known cluster and pool.
+func declaredAndRunningReplicas(t *regions.Topology, pods map[regions.ReplicaID]Endpoint) []regions.ReplicaID {
+	ids := declaredReplicas(t)
 	known := map[regions.ReplicaID]bool{}
 	for _, id := range ids {
 		known[id] = true
@@ -70,9 +70,9 @@ func withUndeclared(t *regions.Topology, pods map[regions.ReplicaID]Endpoint) []
 	return ids
 }
 
-func currentPods(endpoints []Endpoint) map[regions.ReplicaID]Endpoint {
+func currentPodByReplica(endpoints []Endpoint) map[regions.ReplicaID]Endpoint {
 	current := map[regions.ReplicaID]Endpoint{}
-	for _, e := range mergePods(endpoints) {
+	for _, e := range mergeEndpointsByPod(endpoints) {
 		if best, ok := current[e.Replica]; !ok || comparePods(e, best) > 0 {
 			current[e.Replica] = e
 		}
@@ -80,9 +80,9 @@ func currentPods(endpoints []Endpoint) map[regions.ReplicaID]Endpoint {
 	return current
 }
 
-// mergePods merges the endpoints of each pod; a dual-stack pod has one per IP family. Termination is irreversible, so one terminating
-// endpoint marks the pod as terminating.
-func mergePods(endpoints []Endpoint) []Endpoint {
+// mergeEndpointsByPod merges the endpoints of each pod; a dual-stack pod has one per IP family. Termination is irreversible, so one
+// terminating endpoint marks the pod as terminating.
+func mergeEndpointsByPod(endpoints []Endpoint) []Endpoint {
 	type key struct {
 		replica regions.ReplicaID
 		uid     string
@@ -116,10 +116,10 @@ func comparePods(a, b Endpoint) int {
 	return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), strings.Compare(a.PodUID, b.PodUID))
 }
 
-func addressSets(name Name, pods map[regions.ReplicaID]Endpoint, ttl int) []RecordSet {
+func addressSetsForName(name Name, pods map[regions.ReplicaID]Endpoint, ttl int) []RecordSet {
 	var addresses []netip.Addr
-	for _, id := range spread(name.Replicas) {
-		addresses = append(addresses, addressesOf(pods[id])...)
+	for _, id := range interleaveByCluster(name.Replicas) {
+		addresses = append(addresses, endpointAddresses(pods[id])...)
 	}
 	sets := AddressSets(name.Name, ttl, addresses)
 	if clusters := name.Clusters(); len(clusters) == 1 {
@@ -138,22 +138,22 @@ func AddressSets(name string, ttl int, addresses []netip.Addr) []RecordSet {
 		if ip = ip.Unmap(); ip.Is4() {
 			family = TypeA
 		}
-		if len(values[family]) < MaxSet {
+		if len(values[family]) < MaxRecordsPerSet {
 			values[family] = append(values[family], ip.String())
 		}
 	}
 	var sets []RecordSet
 	for _, family := range []Type{TypeA, TypeAAAA} {
 		if len(values[family]) > 0 {
-			sets = append(sets, RecordSet{Name: name, Type: family, TTL: ttl, Values: normalValues(family, values[family])})
+			sets = append(sets, RecordSet{Name: name, Type: family, TTL: ttl, Values: normalizeValues(family, values[family])})
 		}
 	}
 	return sets
 }
 
-// spread orders replicas so that a truncated list covers as many clusters as possible.
-func spread(ids []regions.ReplicaID) []regions.ReplicaID {
-	if len(ids) <= MaxSet {
+// interleaveByCluster orders replicas so that a truncated list covers as many clusters as possible.
+func interleaveByCluster(ids []regions.ReplicaID) []regions.ReplicaID {
+	if len(ids) <= MaxRecordsPerSet {
 		return ids
 	}
 	return slices.SortedFunc(slices.Values(ids), func(a, b regions.ReplicaID) int {
@@ -161,8 +161,8 @@ func spread(ids []regions.ReplicaID) []regions.ReplicaID {
 	})
 }
 
-// addressesOf parses the pod's addresses, skipping invalid ones.
-func addressesOf(e Endpoint) []netip.Addr {
+// endpointAddresses parses the pod's addresses, skipping invalid ones.
+func endpointAddresses(e Endpoint) []netip.Addr {
 	var out []netip.Addr
 	for _, text := range e.IPs {
 		if ip, err := netip.ParseAddr(text); err == nil {
@@ -172,9 +172,9 @@ func addressesOf(e Endpoint) []netip.Addr {
 	return out
 }
 
-// normalValues sorts and deduplicates values, with addresses in canonical form (RFC 5952) and names in lower case (RFC 4343), so that
+// normalizeValues sorts and deduplicates values, with addresses in canonical form (RFC 5952) and names in lower case (RFC 4343), so that
 // equal sets compare equal.
-func normalValues(t Type, values []string) []string {
+func normalizeValues(t Type, values []string) []string {
 	out := make([]string, 0, len(values))
 	for _, v := range values {
 		switch t {

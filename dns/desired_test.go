@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// bank has two regions; the second has two clusters.
-func bank() *regions.Topology {
+// bankTopology has two regions; the second has two clusters.
+func bankTopology() *regions.Topology {
 	return &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"},
 		Spec: regions.Spec{
@@ -27,19 +27,19 @@ func bank() *regions.Topology {
 	}
 }
 
-func id(cluster string, ordinal int) regions.ReplicaID {
+func replicaID(cluster string, ordinal int) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}
 }
 
-func bankSlots() []regions.ReplicaID {
-	return []regions.ReplicaID{id("use1", 0), id("euw1", 0), id("use1", 1), id("euw2", 0), id("use1", 0)}
+func bankSeeds() []regions.ReplicaID {
+	return []regions.ReplicaID{replicaID("use1", 0), replicaID("euw1", 0), replicaID("use1", 1), replicaID("euw2", 0), replicaID("use1", 0)}
 }
 
-func pod(cluster string, ordinal int, uid string, ips ...string) dns.Endpoint {
-	return dns.Endpoint{Replica: id(cluster, ordinal), PodUID: uid, IPs: ips}
+func podEndpoint(cluster string, ordinal int, uid string, ips ...string) dns.Endpoint {
+	return dns.Endpoint{Replica: replicaID(cluster, ordinal), PodUID: uid, IPs: ips}
 }
 
-func table(sets []dns.RecordSet) string {
+func formatRecordSets(sets []dns.RecordSet) string {
 	var b strings.Builder
 	for _, s := range sets {
 		fmt.Fprintf(&b, "%s %d %s %s cluster=%q\n", s.Name, s.TTL, s.Type, strings.Join(s.Values, ","), s.Cluster)
@@ -47,11 +47,11 @@ func table(sets []dns.RecordSet) string {
 	return b.String()
 }
 
-func TestDesired(t *testing.T) {
-	got := table(dns.Desired(bank(), bankSlots(), []dns.Endpoint{
-		pod("use1", 1, "b", "10.1.0.5"),
-		pod("use1", 0, "a", "FD00::1", "10.1.0.4"),
-		pod("euw1", 0, "c", "10.2.0.4"),
+func TestDesiredRecordSets(t *testing.T) {
+	got := formatRecordSets(dns.Desired(bankTopology(), bankSeeds(), []dns.Endpoint{
+		podEndpoint("use1", 1, "b", "10.1.0.5"),
+		podEndpoint("use1", 0, "a", "FD00::1", "10.1.0.4"),
+		podEndpoint("euw1", 0, "c", "10.2.0.4"),
 	}))
 	want := `bank-0.euw1.bank.db.example.com. 15 A 10.2.0.4 cluster="euw1"
 bank-0.use1.bank.db.example.com. 15 A 10.1.0.4 cluster="use1"
@@ -75,31 +75,31 @@ use1.bank.db.example.com. 15 AAAA fd00::1 cluster="use1"
 	}
 }
 
-func TestDesiredChoosesPod(t *testing.T) {
-	old := dns.Endpoint{Replica: id("use1", 0), PodUID: "z-old", IPs: []string{"10.0.0.1"}, Sequence: 1}
-	renewed := dns.Endpoint{Replica: id("use1", 0), PodUID: "a-new", IPs: []string{"10.0.0.2"}, Sequence: 2}
-	dying := func(e dns.Endpoint) dns.Endpoint { e.Terminating = true; return e }
-	six := renewed
-	six.IPs = []string{"fd00::2"}
+func TestDesiredPrefersNewestRunningPod(t *testing.T) {
+	old := dns.Endpoint{Replica: replicaID("use1", 0), PodUID: "z-old", IPs: []string{"10.0.0.1"}, Sequence: 1}
+	renewed := dns.Endpoint{Replica: replicaID("use1", 0), PodUID: "a-new", IPs: []string{"10.0.0.2"}, Sequence: 2}
+	terminating := func(e dns.Endpoint) dns.Endpoint { e.Terminating = true; return e }
+	ipv6 := renewed
+	ipv6.IPs = []string{"fd00::2"}
 	tests := map[string]struct {
 		endpoints []dns.Endpoint
 		want      string
 	}{
 		"newest wins": {[]dns.Endpoint{renewed, old}, "A 10.0.0.2"},
-		"running pod beats a newer terminating pod": {[]dns.Endpoint{old, dying(renewed)}, "A 10.0.0.1"},
-		"only pod is terminating":                   {[]dns.Endpoint{dying(old)}, "A 10.0.0.1"},
-		"newest terminating pod":                    {[]dns.Endpoint{dying(old), dying(renewed)}, "A 10.0.0.2"},
-		"families come in separate slices":          {[]dns.Endpoint{renewed, six}, "A 10.0.0.2;AAAA fd00::2"},
-		"the old pod's IP family is dropped":        {[]dns.Endpoint{old, six}, "AAAA fd00::2"},
-		"terminating in one IP family":              {[]dns.Endpoint{old, renewed, dying(six)}, "A 10.0.0.1"},
-		"mapped v4 is v4":                           {[]dns.Endpoint{pod("use1", 0, "x", "::ffff:10.0.0.9")}, "A 10.0.0.9"},
-		"no address, no record":                     {[]dns.Endpoint{pod("use1", 0, "x", "pod.example.com")}, ""},
-		"unknown cluster":                           {[]dns.Endpoint{pod("elsewhere", 0, "x", "10.0.0.9")}, ""},
+		"running pod beats a newer terminating pod": {[]dns.Endpoint{old, terminating(renewed)}, "A 10.0.0.1"},
+		"only pod is terminating":                   {[]dns.Endpoint{terminating(old)}, "A 10.0.0.1"},
+		"newest terminating pod":                    {[]dns.Endpoint{terminating(old), terminating(renewed)}, "A 10.0.0.2"},
+		"families come in separate slices":          {[]dns.Endpoint{renewed, ipv6}, "A 10.0.0.2;AAAA fd00::2"},
+		"the old pod's IP family is dropped":        {[]dns.Endpoint{old, ipv6}, "AAAA fd00::2"},
+		"terminating in one IP family":              {[]dns.Endpoint{old, renewed, terminating(ipv6)}, "A 10.0.0.1"},
+		"mapped v4 is v4":                           {[]dns.Endpoint{podEndpoint("use1", 0, "x", "::ffff:10.0.0.9")}, "A 10.0.0.9"},
+		"no address, no record":                     {[]dns.Endpoint{podEndpoint("use1", 0, "x", "pod.example.com")}, ""},
+		"unknown cluster":                           {[]dns.Endpoint{podEndpoint("elsewhere", 0, "x", "10.0.0.9")}, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, s := range dns.Desired(bank(), nil, test.endpoints) {
+			for _, s := range dns.Desired(bankTopology(), nil, test.endpoints) {
 				if s.Name == "bank-0.use1.bank.db.example.com." {
 					got = append(got, string(s.Type)+" "+strings.Join(s.Values, ","))
 				}
@@ -111,9 +111,10 @@ func TestDesiredChoosesPod(t *testing.T) {
 	}
 }
 
-func TestDesiredKeepsUndeclared(t *testing.T) {
-	stranger := dns.Endpoint{Replica: regions.ReplicaID{Cluster: "use1", Pool: "web", Ordinal: 0}, PodUID: "w", IPs: []string{"10.9.9.9"}}
-	got := table(dns.Desired(bank(), nil, []dns.Endpoint{pod("use1", 7, "x", "10.1.0.7"), stranger}))
+func TestDesiredKeepsPodsBeyondReplicaCount(t *testing.T) {
+	unknownPool := dns.Endpoint{Replica: regions.ReplicaID{Cluster: "use1", Pool: "web", Ordinal: 0}, PodUID: "w",
+		IPs: []string{"10.9.9.9"}}
+	got := formatRecordSets(dns.Desired(bankTopology(), nil, []dns.Endpoint{podEndpoint("use1", 7, "x", "10.1.0.7"), unknownPool}))
 	for _, want := range []string{
 		"bank-7.use1.bank.db.example.com. 15 A 10.1.0.7", "\nus-east1.bank.db.example.com. 15 A 10.1.0.7",
 		"\nuse1.bank.db.example.com. 15 A 10.1.0.7",
@@ -127,9 +128,9 @@ func TestDesiredKeepsUndeclared(t *testing.T) {
 	}
 }
 
-func TestNamesWithoutAddresses(t *testing.T) {
+func TestNamesIncludesNamesWithoutAddresses(t *testing.T) {
 	var got []string
-	for _, n := range dns.Names(bank(), bankSlots()) {
+	for _, n := range dns.Names(bankTopology(), bankSeeds()) {
 		got = append(got, fmt.Sprintf("%s %v %v", strings.TrimSuffix(n.Name, ".bank.db.example.com."), n.Replicas, n.Clusters()))
 	}
 	want := []string{
@@ -155,7 +156,7 @@ func TestNamesWithoutAddresses(t *testing.T) {
 
 func TestTTL(t *testing.T) {
 	for text, want := range map[string]int{"15s": 15, "2m": 120, "": dns.DefaultTTL, "0s": dns.DefaultTTL} {
-		topology := bank()
+		topology := bankTopology()
 		topology.Spec.DNS.TTL = text
 		if got := dns.TTL(topology); got != want {
 			t.Errorf("TTL of %q is %d, want %d", text, got, want)
@@ -173,7 +174,7 @@ func TestCheckName(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, name := range []string{
 		name253 + "a", label63 + "a.example.com", "a..example.com", "*.example.com", "a_b.example.com", "-a.example.com", "a-.example.com",
 		"bücher.example.com",
@@ -182,9 +183,9 @@ func TestCheckName(t *testing.T) {
 		if err == nil {
 			t.Errorf("%s was accepted as a name", name)
 		}
-		fmt.Fprintln(&said, err)
+		fmt.Fprintln(&output, err)
 	}
-	golden.Assert(t, said.String(), "errors-name.golden")
+	golden.Assert(t, output.String(), "errors-name.golden")
 	err := dns.CheckNames([]dns.Name{{Name: "a..b."}, {Name: "fine."}, {Name: "*.c."}})
 	if err == nil || !strings.Contains(err.Error(), "a..b.") || !strings.Contains(err.Error(), "*.c.") {
 		t.Errorf("CheckNames reports %v, want both bad names", err)

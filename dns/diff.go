@@ -28,8 +28,8 @@ type Change struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// setKey identifies a record set by canonical name and type.
-type setKey struct {
+// recordSetKey identifies a record set by canonical name and type.
+type recordSetKey struct {
 	Name string
 	Type Type
 }
@@ -37,7 +37,7 @@ type setKey struct {
 // Diff returns the changes that turn the actual sets into the desired ones, sorted by name and type. It ignores the case of names and the
 // order of values. It does not check ownership; Reconcile does.
 func Diff(desired, actual []RecordSet) []Change {
-	want, have := index(desired), index(actual)
+	want, have := indexRecordSets(desired), indexRecordSets(actual)
 	var changes []Change
 	for key, set := range want {
 		old, exists := have[key]
@@ -60,14 +60,14 @@ func Diff(desired, actual []RecordSet) []Change {
 	return changes
 }
 
-// index normalises sets and drops empty ones. Sets with the same name and type are merged and get the lower TTL (RFC 2181 §5.2).
-func index(sets []RecordSet) map[setKey]RecordSet {
-	byKey := map[setKey]RecordSet{}
+// indexRecordSets normalises sets and drops empty ones. Sets with the same name and type are merged and get the lower TTL (RFC 2181 §5.2).
+func indexRecordSets(sets []RecordSet) map[recordSetKey]RecordSet {
+	byKey := map[recordSetKey]RecordSet{}
 	for _, s := range sets {
 		if len(s.Values) == 0 {
 			continue
 		}
-		key := setKey{Canonical(s.Name), Type(strings.ToUpper(string(s.Type)))}
+		key := recordSetKey{Canonical(s.Name), Type(strings.ToUpper(string(s.Type)))}
 		values := s.Values
 		if other, ok := byKey[key]; ok {
 			values = slices.Concat(other.Values, s.Values)
@@ -76,14 +76,14 @@ func index(sets []RecordSet) map[setKey]RecordSet {
 				s.Cluster = ""
 			}
 		}
-		s.Name, s.Type, s.Values = key.Name, key.Type, normalValues(key.Type, values)
+		s.Name, s.Type, s.Values = key.Name, key.Type, normalizeValues(key.Type, values)
 		byKey[key] = s
 	}
 	return byKey
 }
 
-// sorted returns the sets ordered by name and type.
-func sorted(byKey map[setKey]RecordSet) []RecordSet {
+// sortedRecordSets returns the sets ordered by name and type.
+func sortedRecordSets(byKey map[recordSetKey]RecordSet) []RecordSet {
 	sets := make([]RecordSet, 0, len(byKey))
 	for _, s := range byKey {
 		sets = append(sets, s)

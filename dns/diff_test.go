@@ -14,25 +14,25 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func set(name string, t dns.Type, ttl int, values ...string) dns.RecordSet {
+func recordSet(name string, t dns.Type, ttl int, values ...string) dns.RecordSet {
 	return dns.RecordSet{Name: name, Type: t, TTL: ttl, Values: values}
 }
 
 func TestDiff(t *testing.T) {
 	actual := []dns.RecordSet{
-		set("SAME.example.com.", "a", 10, "10.0.0.2", "10.0.0.1"),
-		set("moved.example.com.", dns.TypeA, 10, "10.0.0.3"),
-		set("slower.example.com.", dns.TypeA, 60, "10.0.0.4"),
-		set("gone.example.com.", dns.TypeA, 10, "10.0.0.5"),
-		set("family.example.com.", dns.TypeAAAA, 10, "fd00::1"),
+		recordSet("SAME.example.com.", "a", 10, "10.0.0.2", "10.0.0.1"),
+		recordSet("moved.example.com.", dns.TypeA, 10, "10.0.0.3"),
+		recordSet("slower.example.com.", dns.TypeA, 60, "10.0.0.4"),
+		recordSet("gone.example.com.", dns.TypeA, 10, "10.0.0.5"),
+		recordSet("family.example.com.", dns.TypeAAAA, 10, "fd00::1"),
 	}
 	desired := []dns.RecordSet{
-		set("same.example.com", dns.TypeA, 10, "10.0.0.1", "10.0.0.2"),
-		set("moved.example.com.", dns.TypeA, 10, "10.0.0.9"),
-		set("slower.example.com.", dns.TypeA, 10, "10.0.0.4"),
+		recordSet("same.example.com", dns.TypeA, 10, "10.0.0.1", "10.0.0.2"),
+		recordSet("moved.example.com.", dns.TypeA, 10, "10.0.0.9"),
+		recordSet("slower.example.com.", dns.TypeA, 10, "10.0.0.4"),
 		{Name: "New.example.com.", Type: dns.TypeA, TTL: 10, Values: []string{"10.0.0.7"}, Cluster: "use1"},
-		set("family.example.com.", dns.TypeA, 10, "10.0.0.8"),
-		set("empty.example.com.", dns.TypeA, 10),
+		recordSet("family.example.com.", dns.TypeA, 10, "10.0.0.8"),
+		recordSet("empty.example.com.", dns.TypeA, 10),
 	}
 	got, err := json.Marshal(dns.Diff(desired, actual))
 	if err != nil {
@@ -49,8 +49,8 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-func TestApplyRefusesWhatMoved(t *testing.T) {
-	zone := []dns.RecordSet{set("a.example.com.", dns.TypeA, 10, "10.0.0.1")}
+func TestApplyReportsAllConflicts(t *testing.T) {
+	zone := []dns.RecordSet{recordSet("a.example.com.", dns.TypeA, 10, "10.0.0.1")}
 	changes := []dns.Change{
 		{Action: dns.Create, Name: "a.example.com.", Type: dns.TypeA, After: []string{"10.0.0.2"}, TTL: 10},
 		{Action: dns.Update, Name: "b.example.com.", Type: dns.TypeA, Before: []string{"10.0.0.3"}, After: []string{"10.0.0.4"}, TTL: 10},
@@ -68,7 +68,7 @@ func TestApplyRefusesWhatMoved(t *testing.T) {
 	golden.Assert(t, all.Errors[0].Error()+"\n"+all.Errors[1].Error()+"\n", "errors-conflict.golden")
 }
 
-func TestChangeSets(t *testing.T) {
+func TestChangeSetsGroupsByName(t *testing.T) {
 	got := dns.ChangeSets([]dns.Change{{Name: "b.", Type: "A"}, {Name: "a.", Type: "AAAA"}, {Name: "A", Type: "A"}})
 	want := []dns.ChangeSet{
 		{Name: "a.", Changes: []dns.Change{{Name: "a.", Type: "A"}, {Name: "a.", Type: "AAAA"}}},
@@ -79,8 +79,8 @@ func TestChangeSets(t *testing.T) {
 	}
 }
 
-// genZone draws from few names and values, so that overlaps are common.
-func genZone(t *rapid.T, label string) []dns.RecordSet {
+// genRecordSets draws from few names and values, so that overlaps are common.
+func genRecordSets(t *rapid.T, label string) []dns.RecordSet {
 	names := []string{"bank-0.use1.", "bank-1.use1.", "Bank-0.euw1.", "use1.", "euw1.", "us-east1.", "europe-west1.", "join-0.", "www."}
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) dns.RecordSet {
 		family := rapid.SampledFrom([]dns.Type{dns.TypeA, dns.TypeAAAA}).Draw(t, "type")
@@ -93,14 +93,14 @@ func genZone(t *rapid.T, label string) []dns.RecordSet {
 			values = append(values, fmt.Sprintf(format, n))
 		}
 		name := rapid.SampledFrom(names).Draw(t, "name") + "bank.db.example.com."
-		return set(name, family, rapid.SampledFrom([]int{5, 10}).Draw(t, "ttl"), values...)
+		return recordSet(name, family, rapid.SampledFrom([]int{5, 10}).Draw(t, "ttl"), values...)
 	}), 0, 16).Draw(t, label)
 }
 
 // A second diff after applying the changes is empty, and the input order does not matter.
 func TestDiffConverges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		desired, actual := genZone(t, "desired"), genZone(t, "actual")
+		desired, actual := genRecordSets(t, "desired"), genRecordSets(t, "actual")
 		changes := dns.Diff(desired, actual)
 		after, err := dns.Apply(actual, changes)
 		if err != nil {

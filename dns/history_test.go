@@ -23,45 +23,45 @@ import (
 //
 // In steady state, one pass converges and the other writer has nothing to do. The same holds for a reverse zone, where clusters reuse
 // each other's addresses.
-func TestHistories(t *testing.T) {
+func TestConcurrentWritersKeepInvariants(t *testing.T) {
 	for _, zone := range []string{"db.example.com.", "10.in-addr.arpa."} {
 		t.Run(zone, rapid.MakeCheck(func(t *rapid.T) {
-			h := newHistory(t, zone)
+			h := newZoneSimulation(t, zone)
 			t.Repeat(map[string]func(*rapid.T){
-				"pod": h.pod, "topology": h.declare, "silence": h.silence, "edit": h.edit,
-				"read": h.read, "look": h.look, "write": h.write, "end": h.end,
+				"pod": h.deleteOrRecreatePod, "topology": h.scaleCluster, "silence": h.changeUnreachableClusters, "edit": h.editExternally,
+				"read": h.readZone, "look": h.observeAndPlan, "write": h.writePlannedChanges, "end": h.crashWriter,
 			})
-			h.quiet(t)
+			h.assertConverges(t)
 		}))
 	}
 }
 
-func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Change) {
+func (h *zoneSimulation) checkInvariants(t *rapid.T, w *simulatedWriter, before []dns.RecordSet, c dns.Change) {
 	name := strings.TrimPrefix(c.Name, "_owner.")
-	if theirs(before, name) || c.Name == name && !slices.Contains(madeTypes, c.Type) {
+	if isForeignName(before, name) || c.Name == name && !slices.Contains(managedTypes, c.Type) {
 		t.Fatalf("an unowned record changed: %+v", c)
 	}
 	if c.Name != name {
 		return
 	}
 	for _, v := range c.Before {
-		cluster := h.clusterOf(v)
-		if !slices.Contains(c.After, v) && h.stays(w, cluster, v) && !h.seedOfOthers(name, w.silent) {
+		cluster := h.clusterOfValue(v)
+		if !slices.Contains(c.After, v) && h.mustPreserveValue(w, cluster, v) && !h.isSeedOfReadCluster(name, w.observedUnread) {
 			t.Fatalf("the record of unread cluster %s is deleted: %+v", cluster, c)
 		}
 	}
 	for _, v := range c.After {
-		if !slices.Contains(c.Before, v) && !w.alive[v[strings.LastIndex(v, " ")+1:]] {
+		if !slices.Contains(c.Before, v) && !w.observedValues[v[strings.LastIndex(v, " ")+1:]] {
 			t.Fatalf("no pod has %s: %+v", v, c)
 		}
 		if a := h.addresses[v]; name == dns.ReplicaName(h.topology, a.id) {
-			if a.age < h.newest[name] {
+			if a.sequence < h.newest[name] {
 				t.Fatalf("a stale address was restored: %+v", c)
 			}
-			h.newest[name] = a.age
+			h.newest[name] = a.sequence
 		}
 	}
-	if !slices.ContainsFunc(h.sets(t), func(s dns.RecordSet) bool { return s.Name == name }) {
+	if !slices.ContainsFunc(h.currentRecordSets(t), func(s dns.RecordSet) bool { return s.Name == name }) {
 		delete(h.newest, name)
 		if slices.ContainsFunc(h.topology.Replicas(), func(r regions.Replica) bool { return dns.ReplicaName(h.topology, r.ID) == name }) {
 			t.Fatalf("the record of a declared replica is deleted: %+v", c)
@@ -69,26 +69,26 @@ func (h *history) judge(t *rapid.T, w *hand, before []dns.RecordSet, c dns.Chang
 	}
 }
 
-// stays reports whether a value belongs to a cluster that the writer could not read. The writer can attribute an address only through the
-// replica's own name.
-func (h *history) stays(w *hand, cluster, value string) bool {
+// mustPreserveValue reports whether a value belongs to a cluster that the writer could not read. The writer can attribute an address only
+// through the replica's own name.
+func (h *zoneSimulation) mustPreserveValue(w *simulatedWriter, cluster, value string) bool {
 	a, isAddress := h.addresses[value]
-	return slices.Contains(w.silent, cluster) && (!isAddress || slices.ContainsFunc(w.held, func(s dns.RecordSet) bool {
+	return slices.Contains(w.observedUnread, cluster) && (!isAddress || slices.ContainsFunc(w.observedZone, func(s dns.RecordSet) bool {
 		return s.Name == dns.ReplicaName(h.topology, a.id) && slices.Contains(s.Values, value)
 	}))
 }
 
-func (h *history) seedOfOthers(name string, unread []string) bool {
-	for i, id := range h.slots() {
-		if name == dns.SlotName(h.topology.Spec.DNS.Zone, i) {
+func (h *zoneSimulation) isSeedOfReadCluster(name string, unread []string) bool {
+	for i, id := range h.seeds() {
+		if name == dns.SeedName(h.topology.Spec.DNS.Zone, i) {
 			return !slices.Contains(unread, id.Cluster)
 		}
 	}
 	return false
 }
 
-// clusterOf returns the cluster of an address or SRV target.
-func (h *history) clusterOf(value string) string {
+// clusterOfValue returns the cluster of an address or SRV target.
+func (h *zoneSimulation) clusterOfValue(value string) string {
 	if a, ok := h.addresses[value]; ok {
 		return a.id.Cluster
 	}
@@ -98,49 +98,49 @@ func (h *history) clusterOf(value string) string {
 	return ""
 }
 
-// theirs reports whether a name has records but not our ownership.
-func theirs(sets []dns.RecordSet, name string) bool {
+// isForeignName reports whether a name has records but not our ownership.
+func isForeignName(sets []dns.RecordSet, name string) bool {
 	used := false
 	for _, s := range sets {
-		used = used || s.Name == name || s.Name == dns.OwnerName(name)
-		if s.Name == dns.OwnerName(name) && len(s.Values) == 1 && strings.Contains(s.Values[0], ";deployment=bank;") {
+		used = used || s.Name == name || s.Name == dns.OwnershipRecordName(name)
+		if s.Name == dns.OwnershipRecordName(name) && len(s.Values) == 1 && strings.Contains(s.Values[0], ";deployment=bank;") {
 			return false
 		}
 	}
 	return used
 }
 
-// quiet gives exactly the declared replicas a pod, and checks that one pass is enough.
-func (h *history) quiet(t *rapid.T) {
+// assertConverges gives exactly the declared replicas a pod, and checks that one pass is enough.
+func (h *zoneSimulation) assertConverges(t *rapid.T) {
 	maps.DeleteFunc(h.pods, func(id regions.ReplicaID, _ []string) bool {
 		return !slices.ContainsFunc(h.topology.Replicas(), func(r regions.Replica) bool { return r.ID == id })
 	})
 	for _, r := range h.topology.Replicas() {
 		if h.pods[r.ID] == nil {
-			h.renew(r.ID, false)
+			h.assignNewAddresses(r.ID, false)
 		}
 	}
-	first, second := &hand{zone: h.sets(t)}, &hand{}
-	for h.plan(t, first); len(first.planned) > 0; {
-		if err := h.writeNext(t, first); err != nil {
+	first, second := &simulatedWriter{zone: h.currentRecordSets(t)}, &simulatedWriter{}
+	for h.planChanges(t, first); len(first.planned) > 0; {
+		if err := h.writeNextChangeSet(t, first); err != nil {
 			t.Fatalf("error without a concurrent writer: %v", err)
 		}
 	}
-	second.zone = h.sets(t)
-	if plan := h.plan(t, second); len(plan.Sets)+len(plan.Edited)+len(plan.Kept) > 0 {
-		t.Fatalf("changes are still pending:\n%s%v", summary(plan), plan.Kept)
+	second.zone = h.currentRecordSets(t)
+	if plan := h.planChanges(t, second); len(plan.Sets)+len(plan.Edited)+len(plan.Kept) > 0 {
+		t.Fatalf("changes are still pending:\n%s%v", formatPlan(plan), plan.Kept)
 	}
-	h.holds(t)
+	h.assertZoneAsDesired(t)
 }
 
-// holds ignores foreign names.
-func (h *history) holds(t *rapid.T) {
-	sets := h.sets(t)
+// assertZoneAsDesired ignores foreign names.
+func (h *zoneSimulation) assertZoneAsDesired(t *rapid.T) {
+	sets := h.currentRecordSets(t)
 	ours := func(s dns.RecordSet) bool {
-		return !(h.edited[s.Name] && theirs(sets, s.Name)) && slices.Contains(madeTypes, s.Type)
+		return !(h.edited[s.Name] && isForeignName(sets, s.Name)) && slices.Contains(managedTypes, s.Type)
 	}
 	other := func(s dns.RecordSet) bool { return !ours(s) }
-	wanted := slices.DeleteFunc(h.wanted(h.topology, nil).Sets, other)
+	wanted := slices.DeleteFunc(h.desiredZone(h.topology, nil).Sets, other)
 	if changes := dns.Diff(wanted, slices.DeleteFunc(slices.Clone(sets), other)); len(changes) > 0 {
 		t.Fatalf("the zone differs from the desired state by %+v", changes)
 	}

@@ -13,85 +13,85 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// address is a current or previous address of a pod.
-type address struct {
-	id  regions.ReplicaID
-	age int // higher is newer
+// podAddress is a current or previous address of a pod.
+type podAddress struct {
+	id       regions.ReplicaID
+	sequence int // higher is newer
 }
 
-type history struct {
+type zoneSimulation struct {
 	origin    string
 	zone      *dnstest.Zone
 	topology  *regions.Topology
 	pods      map[regions.ReplicaID][]string // current addresses
-	addresses map[string]address             // all addresses ever assigned
+	addresses map[string]podAddress          // all addresses ever assigned
 	newest    map[string]int                 // existing replica name → sequence of its newest address
 	edited    map[string]bool                // externally edited names
-	writers   []*hand
+	writers   []*simulatedWriter
 }
 
-type hand struct {
-	old     bool            // its topology lacks euw2
-	unread  []string        // clusters that it cannot reach
-	zone    []dns.RecordSet // as last read; nil if not read
-	planned []dns.ChangeSet // not yet written
+type simulatedWriter struct {
+	outdatedTopology bool            // its topology lacks euw2
+	unread           []string        // clusters that it cannot reach
+	zone             []dns.RecordSet // as last read; nil if not read
+	planned          []dns.ChangeSet // not yet written
 
 	// The state when the writer last observed the clusters.
-	held   []dns.RecordSet
-	silent []string
-	alive  map[string]bool // addresses and SRV targets
+	observedZone   []dns.RecordSet
+	observedUnread []string
+	observedValues map[string]bool // addresses and SRV targets
 }
 
-var madeTypes = []dns.Type{dns.TypeA, dns.TypeAAAA, dns.TypeSRV, dns.TypePTR}
+var managedTypes = []dns.Type{dns.TypeA, dns.TypeAAAA, dns.TypeSRV, dns.TypePTR}
 
 var allClusters = []string{"use1", "euw1", "euw2"}
 
-func newHistory(t *rapid.T, origin string) *history {
+func newZoneSimulation(t *rapid.T, origin string) *zoneSimulation {
 	zone, err := dnstest.NewZone(origin,
-		set(origin, dns.TypeSOA, 60, "ns1.db.example.com. hostmaster.db.example.com. 1 2 3 4 5"),
-		set("www.bank."+origin, dns.TypeA, 60, "192.0.2.1"))
+		recordSet(origin, dns.TypeSOA, 60, "ns1.db.example.com. hostmaster.db.example.com. 1 2 3 4 5"),
+		recordSet("www.bank."+origin, dns.TypeA, 60, "192.0.2.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &history{
-		origin: origin, zone: zone, topology: bank(), pods: map[regions.ReplicaID][]string{}, addresses: map[string]address{},
+	return &zoneSimulation{
+		origin: origin, zone: zone, topology: bankTopology(), pods: map[regions.ReplicaID][]string{}, addresses: map[string]podAddress{},
 		newest: map[string]int{}, edited: map[string]bool{"www.bank." + origin: true},
-		writers: []*hand{{}, {}},
+		writers: []*simulatedWriter{{}, {}},
 	}
 }
 
 func drawReplica(t *rapid.T) regions.ReplicaID {
-	return id(rapid.SampledFrom(allClusters).Draw(t, "cluster"), rapid.IntRange(0, 3).Draw(t, "ordinal"))
+	return replicaID(rapid.SampledFrom(allClusters).Draw(t, "cluster"), rapid.IntRange(0, 3).Draw(t, "ordinal"))
 }
 
-func (h *history) pod(t *rapid.T) {
+func (h *zoneSimulation) deleteOrRecreatePod(t *rapid.T) {
 	id := drawReplica(t)
 	delete(h.pods, id)
 	if rapid.IntRange(0, 3).Draw(t, "away") > 0 {
-		h.renew(id, rapid.Bool().Draw(t, "IPv6"))
+		h.assignNewAddresses(id, rapid.Bool().Draw(t, "IPv6"))
 	}
 }
 
-func (h *history) renew(id regions.ReplicaID, six bool) {
-	if h.isReverse() {
-		h.reuse(id)
+func (h *zoneSimulation) assignNewAddresses(id regions.ReplicaID, ipv6 bool) {
+	if h.isReverseZone() {
+		h.assignLowestFreeAddress(id)
 		return
 	}
 	age := len(h.addresses) + 1
 	ips := []string{fmt.Sprintf("10.1.%d.%d", age/250, age%250+1)}
-	if six {
+	if ipv6 {
 		ips = append(ips, fmt.Sprintf("fd00::%x", age))
 	}
 	for _, ip := range ips {
-		h.addresses[ip] = address{id, age}
+		h.addresses[ip] = podAddress{id, age}
 	}
 	h.pods[id] = ips
 }
 
-func (h *history) isReverse() bool { return strings.HasSuffix(h.origin, ".arpa.") }
+func (h *zoneSimulation) isReverseZone() bool { return strings.HasSuffix(h.origin, ".arpa.") }
 
-// reuse can reuse the address of a deleted pod.
-func (h *history) reuse(id regions.ReplicaID) {
+// assignLowestFreeAddress can reuse the address of a deleted pod.
+func (h *zoneSimulation) assignLowestFreeAddress(id regions.ReplicaID) {
 	taken := slices.Concat(slices.Collect(maps.Values(h.pods))...)
 	for i := 1; h.pods[id] == nil; i++ {
 		if ip := fmt.Sprintf("10.1.0.%d", i); !slices.Contains(taken, ip) {
@@ -100,10 +100,10 @@ func (h *history) reuse(id regions.ReplicaID) {
 	}
 }
 
-// declare also restarts the writers, because they read the topology only once.
-func (h *history) declare(t *rapid.T) {
+// scaleCluster also restarts the writers, because they read the topology only once.
+func (h *zoneSimulation) scaleCluster(t *rapid.T) {
 	cluster, n := rapid.SampledFrom(allClusters).Draw(t, "cluster"), rapid.IntRange(0, 3).Draw(t, "replicas")
-	next := bank()
+	next := bankTopology()
 	for i, r := range h.topology.Spec.Regions {
 		next.Spec.Regions[i].Clusters = slices.Clone(r.Clusters)
 		for j := range r.Clusters {
@@ -114,12 +114,12 @@ func (h *history) declare(t *rapid.T) {
 	}
 	h.topology = next
 	for i, w := range h.writers {
-		h.writers[i] = &hand{old: rapid.IntRange(0, 3).Draw(t, "old") == 0, unread: w.unread}
+		h.writers[i] = &simulatedWriter{outdatedTopology: rapid.IntRange(0, 3).Draw(t, "old") == 0, unread: w.unread}
 	}
 }
 
-func (h *history) known(w *hand) *regions.Topology {
-	if !w.old {
+func (h *zoneSimulation) writerTopology(w *simulatedWriter) *regions.Topology {
+	if !w.outdatedTopology {
 		return h.topology
 	}
 	older := *h.topology
@@ -128,18 +128,20 @@ func (h *history) known(w *hand) *regions.Topology {
 	return &older
 }
 
-func (h *history) writer(t *rapid.T) *hand { return h.writers[rapid.IntRange(0, 1).Draw(t, "writer")] }
-
-func (h *history) silence(t *rapid.T) {
-	h.writer(t).unread = rapid.SliceOfNDistinct(rapid.SampledFrom(allClusters), 0, 2, rapid.ID).Draw(t, "unread")
+func (h *zoneSimulation) drawWriter(t *rapid.T) *simulatedWriter {
+	return h.writers[rapid.IntRange(0, 1).Draw(t, "writer")]
 }
 
-func (h *history) read(t *rapid.T) {
-	w := h.writer(t)
-	w.zone, w.planned = h.sets(t), nil
+func (h *zoneSimulation) changeUnreachableClusters(t *rapid.T) {
+	h.drawWriter(t).unread = rapid.SliceOfNDistinct(rapid.SampledFrom(allClusters), 0, 2, rapid.ID).Draw(t, "unread")
 }
 
-func (h *history) sets(t *rapid.T) []dns.RecordSet {
+func (h *zoneSimulation) readZone(t *rapid.T) {
+	w := h.drawWriter(t)
+	w.zone, w.planned = h.currentRecordSets(t), nil
+}
+
+func (h *zoneSimulation) currentRecordSets(t *rapid.T) []dns.RecordSet {
 	snapshot, err := h.zone.Read(t.Context(), h.origin, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -147,98 +149,98 @@ func (h *history) sets(t *rapid.T) []dns.RecordSet {
 	return snapshot.Sets
 }
 
-func (h *history) look(t *rapid.T) {
-	w := h.writer(t)
+func (h *zoneSimulation) observeAndPlan(t *rapid.T) {
+	w := h.drawWriter(t)
 	if w.zone == nil {
-		w.zone = h.sets(t)
+		w.zone = h.currentRecordSets(t)
 	}
-	h.plan(t, w)
+	h.planChanges(t, w)
 }
 
-func (h *history) plan(t *rapid.T, w *hand) dns.Reconciliation {
-	w.silent, w.alive = slices.Clone(w.unread), map[string]bool{}
-	if w.old {
-		w.silent = append(w.silent, "euw2")
+func (h *zoneSimulation) planChanges(t *rapid.T, w *simulatedWriter) dns.Reconciliation {
+	w.observedUnread, w.observedValues = slices.Clone(w.unread), map[string]bool{}
+	if w.outdatedTopology {
+		w.observedUnread = append(w.observedUnread, "euw2")
 	}
 	for id, ips := range h.pods {
 		for _, ip := range ips {
-			w.alive[ip] = !slices.Contains(w.silent, id.Cluster)
+			w.observedValues[ip] = !slices.Contains(w.observedUnread, id.Cluster)
 		}
-		w.alive[dns.ReplicaName(h.topology, id)] = !slices.Contains(w.silent, id.Cluster)
+		w.observedValues[dns.ReplicaName(h.topology, id)] = !slices.Contains(w.observedUnread, id.Cluster)
 	}
-	plan, err := dns.Reconcile(h.wanted(h.known(w), w.unread), dns.Snapshot{Sets: w.zone}, dns.Options{LiftDeleteCap: true})
+	plan, err := dns.Reconcile(h.desiredZone(h.writerTopology(w), w.unread), dns.Snapshot{Sets: w.zone}, dns.Options{LiftDeleteCap: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.planned, w.held, w.zone = plan.Sets, w.zone, nil
+	w.planned, w.observedZone, w.zone = plan.Sets, w.zone, nil
 	return plan
 }
 
-func (h *history) wanted(t *regions.Topology, unread []string) dns.Wanted {
+func (h *zoneSimulation) desiredZone(t *regions.Topology, unread []string) dns.DesiredZone {
 	var endpoints []dns.Endpoint
 	for id, ips := range h.pods {
 		if t.RegionOf(id.Cluster) != "" { // unknown clusters are not watched
 			endpoints = append(endpoints, dns.Endpoint{Replica: id, PodUID: ips[0], IPs: ips})
 		}
 	}
-	w := dns.WantedOf(t, h.slots(), endpoints, unread, sqlPort)
-	if h.isReverse() {
-		return w.InReverse([]string{h.origin})[h.origin]
+	w := dns.NewDesiredZone(t, h.seeds(), endpoints, unread, sqlPort)
+	if h.isReverseZone() {
+		return w.ForReverseZones([]string{h.origin})[h.origin]
 	}
 	return w
 }
 
-// slots returns the first five replicas, repeating them if there are fewer.
-func (h *history) slots() (slots []regions.ReplicaID) {
+// seeds returns the first five replicas, repeating them if there are fewer.
+func (h *zoneSimulation) seeds() (seeds []regions.ReplicaID) {
 	replicas := h.topology.Replicas()
 	for i := range min(5, 5*len(replicas)) {
-		slots = append(slots, replicas[i%len(replicas)].ID)
+		seeds = append(seeds, replicas[i%len(replicas)].ID)
 	}
-	return slots
+	return seeds
 }
 
-func (h *history) end(t *rapid.T) { h.writer(t).planned = nil }
+func (h *zoneSimulation) crashWriter(t *rapid.T) { h.drawWriter(t).planned = nil }
 
-// write writes some or all of a writer's remaining change sets.
-func (h *history) write(t *rapid.T) {
-	w := h.writer(t)
+// writePlannedChanges writes some or all of a writer's remaining change sets.
+func (h *zoneSimulation) writePlannedChanges(t *rapid.T) {
+	w := h.drawWriter(t)
 	for range min(rapid.IntRange(1, 30).Draw(t, "names"), len(w.planned)) {
-		_ = h.writeNext(t, w) // conflicts with other writers are expected
+		_ = h.writeNextChangeSet(t, w) // conflicts with other writers are expected
 	}
 }
 
-func (h *history) writeNext(t *rapid.T, w *hand) (conflict error) {
+func (h *zoneSimulation) writeNextChangeSet(t *rapid.T, w *simulatedWriter) (conflict error) {
 	next := w.planned[0]
 	w.planned = w.planned[1:]
-	before := h.sets(t)
+	before := h.currentRecordSets(t)
 	results, err := h.zone.Apply(t.Context(), h.origin, []dns.ChangeSet{next})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range dns.Diff(h.sets(t), before) {
-		h.judge(t, w, before, c)
+	for _, c := range dns.Diff(h.currentRecordSets(t), before) {
+		h.checkInvariants(t, w, before, c)
 	}
 	return results[0].Err
 }
 
-func (h *history) names() (names []string) {
-	if h.isReverse() {
+func (h *zoneSimulation) editableNames() (names []string) {
+	if h.isReverseZone() {
 		for i := range 8 {
 			names = append(names, fmt.Sprintf("%d.0.1.%s", i+1, h.origin))
 		}
 		return names
 	}
-	for _, n := range dns.Names(h.topology, h.slots()) {
+	for _, n := range dns.Names(h.topology, h.seeds()) {
 		names = append(names, n.Name)
 	}
 	return append(names, dns.ServiceName("sql", "us-east1.bank.db.example.com"))
 }
 
-func (h *history) edit(t *rapid.T) {
-	name := rapid.SampledFrom(h.names()).Draw(t, "name")
+func (h *zoneSimulation) editExternally(t *rapid.T) {
+	name := rapid.SampledFrom(h.editableNames()).Draw(t, "name")
 	at := map[dns.Type]dns.Change{}
-	for _, s := range h.sets(t) {
-		if s.Name == name || s.Name == dns.OwnerName(name) && s.Type == dns.TypeTXT {
+	for _, s := range h.currentRecordSets(t) {
+		if s.Name == name || s.Name == dns.OwnershipRecordName(name) && s.Type == dns.TypeTXT {
 			at[s.Type+dns.Type(strings.TrimSuffix(s.Name, name))] = dns.Change{
 				Action: dns.Delete, Name: s.Name, Type: s.Type,
 				Before: s.Values,

@@ -63,15 +63,15 @@ func ClusterName(zone, cluster string) string { return Canonical(cluster + "." +
 // RegionName returns the name for all replicas of a region, <region>.<zone>.
 func RegionName(zone, region string) string { return Canonical(region + "." + zone) }
 
-// SlotName returns the name of seed i, join-<i>.<zone>.
-func SlotName(zone string, i int) string { return Canonical("join-" + strconv.Itoa(i) + "." + zone) }
+// SeedName returns the name of seed i, join-<i>.<zone>.
+func SeedName(zone string, i int) string { return Canonical("join-" + strconv.Itoa(i) + "." + zone) }
 
 // Names returns all names for the topology and its seeds (in order), sorted, including those without an address.
-func Names(t *regions.Topology, slots []regions.ReplicaID) []Name {
-	return namesOf(t, slots, declared(t))
+func Names(t *regions.Topology, seeds []regions.ReplicaID) []Name {
+	return namesForReplicas(t, seeds, declaredReplicas(t))
 }
 
-func declared(t *regions.Topology) []regions.ReplicaID {
+func declaredReplicas(t *regions.Topology) []regions.ReplicaID {
 	replicas := t.Replicas()
 	ids := make([]regions.ReplicaID, len(replicas))
 	for i, r := range replicas {
@@ -80,10 +80,12 @@ func declared(t *regions.Topology) []regions.ReplicaID {
 	return ids
 }
 
-func namesOf(t *regions.Topology, slots, replicas []regions.ReplicaID) []Name {
+func namesForReplicas(t *regions.Topology, seeds, replicas []regions.ReplicaID) []Name {
 	zone := t.Spec.DNS.Zone
-	behind := map[string][]regions.ReplicaID{}
-	add := func(name string, ids ...regions.ReplicaID) { behind[name] = append(behind[name], ids...) }
+	replicasByName := map[string][]regions.ReplicaID{}
+	add := func(name string, ids ...regions.ReplicaID) {
+		replicasByName[name] = append(replicasByName[name], ids...)
+	}
 	regionOf := map[string]string{}
 	for _, r := range t.Spec.Regions {
 		add(RegionName(zone, r.Name))
@@ -97,15 +99,15 @@ func namesOf(t *regions.Topology, slots, replicas []regions.ReplicaID) []Name {
 		add(ClusterName(zone, id.Cluster), id)
 		add(RegionName(zone, regionOf[id.Cluster]), id)
 	}
-	for i, id := range slots {
-		add(SlotName(zone, i), id)
+	for i, id := range seeds {
+		add(SeedName(zone, i), id)
 	}
-	return sortedNames(behind)
+	return sortedNames(replicasByName)
 }
 
-func sortedNames(behind map[string][]regions.ReplicaID) []Name {
-	names := make([]Name, 0, len(behind))
-	for name, ids := range behind {
+func sortedNames(replicasByName map[string][]regions.ReplicaID) []Name {
+	names := make([]Name, 0, len(replicasByName))
+	for name, ids := range replicasByName {
 		slices.SortFunc(ids, regions.ReplicaID.Compare)
 		names = append(names, Name{Name: name, Replicas: slices.Compact(ids)})
 	}

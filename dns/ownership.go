@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// OwnerTTL is the TTL of ownership records in seconds. Clients never resolve them.
-const OwnerTTL = 60
+// OwnershipTTL is the TTL of ownership records in seconds. Clients never resolve them.
+const OwnershipTTL = 60
 
-// ownerLabel starts with an underscore, so it cannot collide with a host name (RFC 8552).
-const ownerLabel = "_owner."
+// ownershipLabelPrefix starts with an underscore, so it cannot collide with a host name (RFC 8552).
+const ownershipLabelPrefix = "_owner."
 
-// hashLength is the number of hex digits kept from the SHA-256 of a name's records.
-const hashLength = 16
+// recordsHashLength is the number of hex digits kept from the SHA-256 of a name's records.
+const recordsHashLength = 16
 
-// zoneMarkLength only needs to distinguish the few deployments that share both a name and a parent zone.
-const zoneMarkLength = 8
+// zoneHashLength only needs to distinguish the few deployments that share both a name and a parent zone.
+const zoneHashLength = 8
 
 // Ownership identifies the owner of a name in a shared zone. It is stored in a TXT record at OwnershipRecordName, where it can be a
 // prerequisite of every change, cannot collide with a pod name, and can coexist with a CNAME.
@@ -30,17 +30,19 @@ type Ownership struct {
 	Hash string
 }
 
-// ZoneMark returns a short hash of a zone name. The full name might not fit in the ownership record.
-func ZoneMark(zone string) string {
+// ZoneHash returns a short hash of a zone name. The full name might not fit in the ownership record.
+func ZoneHash(zone string) string {
 	sum := sha256.Sum256([]byte(Canonical(zone)))
-	return hex.EncodeToString(sum[:])[:zoneMarkLength]
+	return hex.EncodeToString(sum[:])[:zoneHashLength]
 }
 
-// OwnerName returns the name of the TXT record that holds a name's ownership.
-func OwnerName(name string) string { return ownerLabel + Canonical(name) }
+// OwnershipRecordName returns the name of the TXT record that holds a name's ownership.
+func OwnershipRecordName(name string) string { return ownershipLabelPrefix + Canonical(name) }
 
-// ownedName is the inverse of OwnershipRecordName. It returns false for other names.
-func ownedName(name string) (string, bool) { return strings.CutPrefix(Canonical(name), ownerLabel) }
+// trimOwnershipPrefix is the inverse of OwnershipRecordName. It returns false for other names.
+func trimOwnershipPrefix(name string) (string, bool) {
+	return strings.CutPrefix(Canonical(name), ownershipLabelPrefix)
+}
 
 // Text returns the TXT record's RDATA in presentation form.
 func (o Ownership) Text() string {
@@ -67,11 +69,11 @@ func ParseOwnership(text string) (Ownership, bool) {
 func HashSets(sets []RecordSet) string {
 	var lines []string
 	for _, s := range sets {
-		if managed(s.Type) {
-			lines = append(lines, fmt.Sprintf("%s %d %s\n", s.Type, s.TTL, strings.Join(normalValues(s.Type, s.Values), ",")))
+		if isManagedType(s.Type) {
+			lines = append(lines, fmt.Sprintf("%s %d %s\n", s.Type, s.TTL, strings.Join(normalizeValues(s.Type, s.Values), ",")))
 		}
 	}
 	slices.Sort(lines)
 	sum := sha256.Sum256([]byte(strings.Join(lines, "")))
-	return hex.EncodeToString(sum[:])[:hashLength]
+	return hex.EncodeToString(sum[:])[:recordsHashLength]
 }

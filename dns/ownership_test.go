@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func TestOwnership(t *testing.T) {
+func TestOwnershipParsingAndHash(t *testing.T) {
 	o := dns.Ownership{Deployment: "bank", Zone: "70a8c851", Cluster: "use1", Hash: "00ff"}
 	if got, ok := dns.ParseOwnership(o.Text()); !ok || got != o {
 		t.Errorf("%s reads %v", o.Text(), got)
@@ -19,9 +19,10 @@ func TestOwnership(t *testing.T) {
 			t.Errorf("%s was accepted as an ownership record", text)
 		}
 	}
-	sets := []dns.RecordSet{set("a.", dns.TypeA, 5, "10.0.0.2", "10.0.0.1"), set("a.", dns.TypeAAAA, 5, "FD00::1")}
+	sets := []dns.RecordSet{recordSet("a.", dns.TypeA, 5, "10.0.0.2", "10.0.0.1"), recordSet("a.", dns.TypeAAAA, 5, "FD00::1")}
 	same := []dns.RecordSet{
-		set("a.", dns.TypeAAAA, 5, "fd00::1"), set("a.", dns.TypeA, 5, "10.0.0.1", "10.0.0.2"), set("a.", dns.TypeTXT, 5, `"x"`),
+		recordSet("a.", dns.TypeAAAA, 5, "fd00::1"), recordSet("a.", dns.TypeA, 5, "10.0.0.1", "10.0.0.2"), recordSet("a.", dns.TypeTXT,
+			5, `"x"`),
 	}
 	if dns.HashSets(sets) != dns.HashSets(same) || dns.HashSets(sets) == dns.HashSets(sets[:1]) {
 		t.Error("the hash does not follow the records")

@@ -12,42 +12,43 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-const zone = "bank.db.example.com"
+const bankZone = "bank.db.example.com"
 
-func TestKeepUnread(t *testing.T) {
-	known := []dns.Endpoint{pod("use1", 0, "a", "10.1.0.4"), pod("euw1", 0, "c", "10.2.0.4"), pod("euw2", 0, "d", "10.3.0.4")}
-	actual := dns.Desired(bank(), bankSlots(), known)
-	moved := []dns.Endpoint{pod("use1", 0, "a2", "10.1.0.9"), pod("euw2", 0, "d2", "10.3.0.9")}
-	changes := dns.Diff(dns.Desired(bank(), bankSlots(), moved), actual)
-	kept := dns.KeepUnread(changes, zone, dns.Names(bank(), bankSlots()), actual, "euw1")
+func TestPreserveUnreadClusters(t *testing.T) {
+	known := []dns.Endpoint{podEndpoint("use1", 0, "a", "10.1.0.4"), podEndpoint("euw1", 0, "c", "10.2.0.4"), podEndpoint("euw2", 0,
+		"d", "10.3.0.4")}
+	actual := dns.Desired(bankTopology(), bankSeeds(), known)
+	moved := []dns.Endpoint{podEndpoint("use1", 0, "a2", "10.1.0.9"), podEndpoint("euw2", 0, "d2", "10.3.0.9")}
+	changes := dns.Diff(dns.Desired(bankTopology(), bankSeeds(), moved), actual)
+	kept := dns.PreserveUnreadClusters(changes, bankZone, dns.Names(bankTopology(), bankSeeds()), actual, "euw1")
 	after, err := dns.Apply(actual, kept)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := dns.Desired(bank(), bankSlots(), append(moved, known[1]))
-	if table(after) != table(want) {
-		t.Errorf("the zone became\n%s\nwant\n%s", table(after), table(want))
+	want := dns.Desired(bankTopology(), bankSeeds(), append(moved, known[1]))
+	if formatRecordSets(after) != formatRecordSets(want) {
+		t.Errorf("the zone became\n%s\nwant\n%s", formatRecordSets(after), formatRecordSets(want))
 	}
 }
 
-func TestKeepUnreadOfADroppedCluster(t *testing.T) {
+func TestPreserveUnreadClusterNotInTopology(t *testing.T) {
 	changes := []dns.Change{
 		{Action: dns.Delete, Name: "bank-0.old1.bank.db.example.com.", Type: dns.TypeA, Before: []string{"10.0.0.1"}},
 		{Action: dns.Delete, Name: "bank-0.old2.bank.db.example.com.", Type: dns.TypeA, Before: []string{"10.0.0.2"}},
 	}
-	kept := dns.KeepUnread(changes, zone, dns.Names(bank(), nil), nil, "old1")
+	kept := dns.PreserveUnreadClusters(changes, bankZone, dns.Names(bankTopology(), nil), nil, "old1")
 	if len(kept) != 1 || kept[0].Name != "bank-0.old2.bank.db.example.com." {
 		t.Errorf("kept %v, want the change of old2 alone", kept)
 	}
 }
 
 // This includes names that span clusters.
-func TestKeepUnreadNeverDeletes(t *testing.T) {
+func TestUnreadClusterNeverLosesAddresses(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		desired, actual := genZone(t, "desired"), genZone(t, "actual")
+		desired, actual := genRecordSets(t, "desired"), genRecordSets(t, "actual")
 		unread := rapid.SampledFrom([]string{"use1", "euw1", "euw2"}).Draw(t, "unread")
-		names := dns.Names(bank(), bankSlots())
-		kept := dns.KeepUnread(dns.Diff(desired, actual), zone, names, actual, unread)
+		names := dns.Names(bankTopology(), bankSeeds())
+		kept := dns.PreserveUnreadClusters(dns.Diff(desired, actual), bankZone, names, actual, unread)
 		after, err := dns.Apply(actual, kept)
 		if err != nil {
 			t.Fatal(err)
@@ -70,7 +71,7 @@ func TestKeepUnreadNeverDeletes(t *testing.T) {
 				continue
 			}
 			for _, v := range s.Values {
-				if len(lost[v]) > 0 && !holds(after, s, v) {
+				if len(lost[v]) > 0 && !containsValue(after, s, v) {
 					t.Fatalf("%s lost %s, which cluster %s holds at %v", s.Name, v, unread, lost[v])
 				}
 			}
@@ -78,13 +79,13 @@ func TestKeepUnreadNeverDeletes(t *testing.T) {
 	})
 }
 
-func holds(sets []dns.RecordSet, like dns.RecordSet, value string) bool {
+func containsValue(sets []dns.RecordSet, like dns.RecordSet, value string) bool {
 	return slices.ContainsFunc(sets, func(s dns.RecordSet) bool {
 		return s.Name == dns.Canonical(like.Name) && s.Type == like.Type && slices.Contains(s.Values, value)
 	})
 }
 
-func TestCheckDeletes(t *testing.T) {
+func TestCheckDeletesEnforcesCap(t *testing.T) {
 	tests := map[string]struct {
 		names, deleted int
 		refused        bool
@@ -100,14 +101,14 @@ func TestCheckDeletes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var actual, desired []dns.RecordSet
 			for i := range test.names {
-				owner := fmt.Sprintf("bank-%d.use1.%s.", i, zone)
-				actual = append(actual, set(owner, dns.TypeA, 10, "10.0.0.1"), set(owner, dns.TypeAAAA, 10, "fd00::1"))
+				owner := fmt.Sprintf("bank-%d.use1.%s.", i, bankZone)
+				actual = append(actual, recordSet(owner, dns.TypeA, 10, "10.0.0.1"), recordSet(owner, dns.TypeAAAA, 10, "fd00::1"))
 				if i >= test.deleted {
 					// Losing an IP family or changing an address does not count as deleting the name.
-					desired = append(desired, set(owner, dns.TypeA, 10, "10.0.0.2"))
+					desired = append(desired, recordSet(owner, dns.TypeA, 10, "10.0.0.2"))
 				}
 			}
-			err := dns.CheckDeletes(dns.Diff(desired, actual), zone, actual)
+			err := dns.CheckDeletes(dns.Diff(desired, actual), bankZone, actual)
 			refused, ok := errors.AsType[*dns.DeleteCapError](err)
 			if (err != nil) != test.refused || ok != test.refused {
 				t.Fatalf("got %v, refused: %v", err, test.refused)
@@ -120,7 +121,7 @@ func TestCheckDeletes(t *testing.T) {
 }
 
 // The error is embedded in other messages and in tables.
-func TestRefusedDeletesAreOneLine(t *testing.T) {
+func TestDeleteCapErrorsFitOnOneLine(t *testing.T) {
 	var actual []dns.RecordSet
 	var changes []dns.Change
 	for _, cluster := range []string{"use1", "usw1"} {

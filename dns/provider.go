@@ -63,7 +63,7 @@ func ChangeSets(changes []Change) []ChangeSet {
 	var sets []ChangeSet
 	at := map[string]int{}
 	for _, c := range changes {
-		name := baseName(c.Name)
+		name := stripOwnershipLabel(c.Name)
 		i, ok := at[name]
 		if !ok {
 			i = len(sets)
@@ -76,13 +76,15 @@ func ChangeSets(changes []Change) []ChangeSet {
 	return sets
 }
 
-// baseName returns the name that an ownership record describes. Other names are only canonicalised.
-func baseName(name string) string {
-	if base, ok := ownedName(name); ok {
+// stripOwnershipLabel returns the name that an ownership record describes. Other names are only canonicalised.
+func stripOwnershipLabel(name string) string {
+	if base, ok := trimOwnershipPrefix(name); ok {
 		return base
 	}
 	return Canonical(name)
 }
 
-// Belongs reports whether name is the set's name or that of its ownership record.
-func (s ChangeSet) Belongs(name string) bool { return baseName(name) == Canonical(s.Name) }
+// CoversName reports whether name is the set's name or that of its ownership record.
+func (s ChangeSet) CoversName(name string) bool {
+	return stripOwnershipLabel(name) == Canonical(s.Name)
+}

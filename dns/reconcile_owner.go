@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// ownership returns the changes that give each name an up-to-date ownership record, or delete it if the name has no records left.
-func (r *reconciler) ownership(changes []Change) []Change {
-	after := r.setsAfter(changes)
+// ownershipChanges returns the changes that give each name an up-to-date ownership record, or delete it if the name has no records left.
+func (r *reconciler) ownershipChanges(changes []Change) []Change {
+	after := r.setsByNameAfter(changes)
 	clusters := map[string]string{}
 	for _, c := range changes {
 		if _, known := clusters[c.Name]; !known || c.Action != Delete { // a deleted set may have belonged to another cluster
@@ -16,16 +16,16 @@ func (r *reconciler) ownership(changes []Change) []Change {
 		}
 	}
 	var out []Change
-	for _, name := range r.touched(changes) {
+	for _, name := range r.namesWithWritableOwnership(changes) {
 		var want []string
 		cluster, changed := clusters[name]
 		if sets := after[name]; len(sets) > 0 {
 			if !changed {
 				cluster = r.owners[name].Cluster
 			}
-			want = []string{Ownership{Deployment: r.w.Deployment, Zone: r.home, Cluster: cluster, Hash: HashSets(sets)}.Text()}
+			want = []string{Ownership{Deployment: r.desired.Deployment, Zone: r.zoneHash, Cluster: cluster, Hash: HashSets(sets)}.Text()}
 		}
-		c := r.ownerChange(name, want)
+		c := r.ownershipChange(name, want)
 		// even unchanged, it is a prerequisite: the name must still be ours
 		if differs := !slices.Equal(c.Before, want); differs || changed {
 			out = append(out, c)
@@ -34,14 +34,14 @@ func (r *reconciler) ownership(changes []Change) []Change {
 	return out
 }
 
-// touched returns the changed names, plus owned names that are publishable or empty, except those of unread clusters.
-func (r *reconciler) touched(changes []Change) []string {
+// namesWithWritableOwnership returns the changed names, plus owned names that are publishable or empty, except those of unread clusters.
+func (r *reconciler) namesWithWritableOwnership(changes []Change) []string {
 	var names []string
 	for _, c := range changes {
 		names = append(names, c.Name)
 	}
 	for name, owner := range r.owners {
-		if (r.open[name] || !r.used[name]) && !slices.Contains(r.unread, owner.Cluster) {
+		if (r.publishable[name] || !r.existingNames[name]) && !slices.Contains(r.unread, owner.Cluster) {
 			names = append(names, name)
 		}
 	}
@@ -49,10 +49,10 @@ func (r *reconciler) touched(changes []Change) []string {
 	return slices.Compact(names)
 }
 
-// ownerChange returns the change that sets a name's ownership record, or deletes it if want is empty.
-func (r *reconciler) ownerChange(name string, want []string) Change {
-	have := r.have[setKey{OwnerName(name), TypeTXT}].Values
-	c := Change{Name: OwnerName(name), Type: TypeTXT, Before: have, After: want, TTL: OwnerTTL}
+// ownershipChange returns the change that sets a name's ownership record, or deletes it if want is empty.
+func (r *reconciler) ownershipChange(name string, want []string) Change {
+	have := r.actual[recordSetKey{OwnershipRecordName(name), TypeTXT}].Values
+	c := Change{Name: OwnershipRecordName(name), Type: TypeTXT, Before: have, After: want, TTL: OwnershipTTL}
 	switch {
 	case len(have) == 0:
 		c.Action = Create
@@ -64,35 +64,35 @@ func (r *reconciler) ownerChange(name string, want []string) Change {
 	return c
 }
 
-func (r *reconciler) setsAfter(changes []Change) map[string][]RecordSet {
+func (r *reconciler) setsByNameAfter(changes []Change) map[string][]RecordSet {
 	after := map[string][]RecordSet{}
-	for _, s := range remaining(r.managed(), changes) {
+	for _, s := range setsAfterChanges(r.managedSets(), changes) {
 		after[s.Name] = append(after[s.Name], s)
 	}
 	return after
 }
 
-// edited returns the owned names whose records do not match their ownership hash.
-func (r *reconciler) edited(changes []ChangeSet) []Edit {
-	found := r.setsAfter(nil)
+// findExternalEdits returns the owned names whose records do not match their ownership hash.
+func (r *reconciler) findExternalEdits(changes []ChangeSet) []ExternalEdit {
+	found := r.setsByNameAfter(nil)
 	changed := map[string]bool{}
 	for _, set := range changes {
 		changed[set.Name] = true
 	}
-	var out []Edit
+	var out []ExternalEdit
 	for name, owner := range r.owners {
 		if HashSets(found[name]) != owner.Hash {
-			out = append(out, Edit{Name: name, Found: found[name], Stays: !changed[name]})
+			out = append(out, ExternalEdit{Name: name, Found: found[name], Stays: !changed[name]})
 		}
 	}
-	slices.SortFunc(out, func(a, b Edit) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b ExternalEdit) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
-// kept returns the owned names that are not desired but keep their records.
-func (r *reconciler) kept(changes []Change) []string {
+// keptStaleNames returns the owned names that are not desired but keep their records.
+func (r *reconciler) keptStaleNames(changes []Change) []string {
 	wanted, changed := map[string]bool{}, map[string]bool{}
-	for _, s := range r.w.Sets {
+	for _, s := range r.desired.Sets {
 		wanted[Canonical(s.Name)] = true
 	}
 	for _, c := range changes {
@@ -100,7 +100,7 @@ func (r *reconciler) kept(changes []Change) []string {
 	}
 	var out []string
 	for name := range r.owners {
-		if r.used[name] && !wanted[name] && !changed[name] {
+		if r.existingNames[name] && !wanted[name] && !changed[name] {
 			out = append(out, name)
 		}
 	}
@@ -108,38 +108,40 @@ func (r *reconciler) kept(changes []Change) []string {
 	return out
 }
 
-// counting excludes PTR records, which are deleted on every pod restart.
-func (r *reconciler) counting() []RecordSet {
-	return slices.DeleteFunc(r.managed(), func(s RecordSet) bool { return s.Type == TypePTR })
+// setsUnderDeleteCap excludes PTR records, which are deleted on every pod restart.
+func (r *reconciler) setsUnderDeleteCap() []RecordSet {
+	return slices.DeleteFunc(r.managedSets(), func(s RecordSet) bool { return s.Type == TypePTR })
 }
 
-// counted excludes a planned scale-down or cluster removal, including the cluster and SRV names that are deleted with the last replica.
-func (r *reconciler) counted(changes []Change) []Change {
+// changesUnderDeleteCap excludes a planned scale-down or cluster removal, including the cluster and SRV names that are deleted with the
+// last replica.
+func (r *reconciler) changesUnderDeleteCap(changes []Change) []Change {
 	names, clusters := map[string]bool{}, map[string]bool{}
-	for _, id := range r.w.Retired {
-		names[replicaName(r.w.Zone, id)], clusters[id.Cluster] = true, true
+	for _, id := range r.desired.Retired {
+		names[replicaName(r.desired.Zone, id)], clusters[id.Cluster] = true, true
 	}
 	return slices.DeleteFunc(slices.Clone(changes), func(c Change) bool {
-		return names[c.Name] || clusters[c.Cluster] && clusterLabel(r.w.Zone, c.Name) == "" ||
-			slices.Contains(r.w.Leaving, cmp.Or(c.Cluster, clusterLabel(r.w.Zone, c.Name)))
+		return names[c.Name] || clusters[c.Cluster] && clusterFromReplicaName(r.desired.Zone, c.Name) == "" ||
+			slices.Contains(r.desired.Leaving, cmp.Or(c.Cluster, clusterFromReplicaName(r.desired.Zone, c.Name)))
 	})
 }
 
-// awayTargets reports whether a change deletes an SRV set whose targets are all waiting for pods. Such a set is kept with its targets.
-func awayTargets(c Change, away map[string]bool) bool {
+// deletesSRVAwaitingPods reports whether a change deletes an SRV set whose targets are all waiting for pods. Such a set is kept with its
+// targets.
+func deletesSRVAwaitingPods(c Change, awaitingPods map[string]bool) bool {
 	return c.Action == Delete && c.Type == TypeSRV &&
-		!slices.ContainsFunc(c.Before, func(v string) bool { return !away[target(v)] })
+		!slices.ContainsFunc(c.Before, func(v string) bool { return !awaitingPods[srvTarget(v)] })
 }
 
-// writes reports whether an ownership record with our deployment name is really ours: a deployment in another zone can have the same
+// ownsName reports whether an ownership record with our deployment name is really ours: a deployment in another zone can have the same
 // name. Forgotten zones count as ours.
-func (r *reconciler) writes(name string, owner Ownership) bool {
-	holds := func(zone string) bool { return Within(name, zone) && name != Canonical(zone) }
-	return CheckName(name) == nil && (owner.Zone == r.home || r.isGivenUp(owner)) &&
-		(holds(r.w.Zone) || slices.ContainsFunc(r.forget, holds))
+func (r *reconciler) ownsName(name string, owner Ownership) bool {
+	isSubdomainOf := func(zone string) bool { return IsInZone(name, zone) && name != Canonical(zone) }
+	return CheckName(name) == nil && (owner.Zone == r.zoneHash || r.isInForgottenZone(owner)) &&
+		(isSubdomainOf(r.desired.Zone) || slices.ContainsFunc(r.forget, isSubdomainOf))
 }
 
-// isGivenUp reports whether the ownership was written for a zone in Options.Forget.
-func (r *reconciler) isGivenUp(o Ownership) bool {
-	return slices.Contains(r.givenUp, o.Zone)
+// isInForgottenZone reports whether the ownership was written for a zone in Options.Forget.
+func (r *reconciler) isInForgottenZone(o Ownership) bool {
+	return slices.Contains(r.forgottenZoneHashes, o.Zone)
 }

@@ -15,55 +15,59 @@ import (
 // For any zone, records of other owners and of unread clusters survive, and one pass publishes the desired records of the other clusters.
 func TestReconcileProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		zone := genOthers(t)
-		before := genPods(t, "before")
-		first, err := dns.Reconcile(wanted(before), dns.Snapshot{Sets: zone}, dns.Options{})
+		zone := genForeignRecords(t)
+		before := genPodEndpoints(t, "before")
+		first, err := dns.Reconcile(desiredBankZone(before), dns.Snapshot{Sets: zone}, dns.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		zone = made(t, zone, first)
+		zone = mustApplyPlan(t, zone, first)
 		var unread []string
 		for _, cluster := range []string{"use1", "euw1", "euw2"} {
 			if rapid.Bool().Draw(t, "unread "+cluster) {
 				unread = append(unread, cluster)
 			}
 		}
-		pods := slices.DeleteFunc(genPods(t, "after"), func(e dns.Endpoint) bool { return slices.Contains(unread, e.Replica.Cluster) })
-		w := wanted(pods, unread...)
+		pods := slices.DeleteFunc(genPodEndpoints(t, "after"), func(e dns.Endpoint) bool {
+			return slices.Contains(unread,
+				e.Replica.Cluster)
+		})
+		w := desiredBankZone(pods, unread...)
 		plan, err := dns.Reconcile(w, dns.Snapshot{Sets: zone}, dns.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		after := made(t, zone, plan)
-		checkOthers(t, zone, after, unread)
-		checkWanted(t, w, after, plan)
+		after := mustApplyPlan(t, zone, plan)
+		assertForeignAndUnreadUnchanged(t, zone, after, unread)
+		assertDesiredSetsPublished(t, w, after, plan)
 		if again, err := dns.Reconcile(w, dns.Snapshot{Sets: after}, dns.Options{}); err != nil || len(again.Sets) > 0 {
 			t.Fatalf("one pass was not enough: %v, %v", again.Sets, err)
 		}
 	})
 }
 
-// genOthers puts some records at desired names.
-func genOthers(t *rapid.T) []dns.RecordSet {
+// genForeignRecords puts some records at desired names.
+func genForeignRecords(t *rapid.T) []dns.RecordSet {
 	var zone []dns.RecordSet
-	for _, n := range append(dns.Names(bank(), bankSlots()), dns.Name{Name: "www.bank.db.example.com."}) {
+	for _, n := range append(dns.Names(bankTopology(), bankSeeds()), dns.Name{Name: "www.bank.db.example.com."}) {
 		switch rapid.IntRange(0, 9).Draw(t, n.Name) {
 		case 0:
-			zone = append(zone, set(n.Name, dns.TypeA, 60, "192.0.2.7"))
+			zone = append(zone, recordSet(n.Name, dns.TypeA, 60, "192.0.2.7"))
 		case 1:
-			zone = append(zone, set(n.Name, dns.TypeCNAME, 60, "elsewhere.net."))
+			zone = append(zone, recordSet(n.Name, dns.TypeCNAME, 60, "elsewhere.net."))
 		case 2:
-			zone = append(zone, set(n.Name, dns.TypeTXT, 60, `"theirs"`))
+			zone = append(zone, recordSet(n.Name, dns.TypeTXT, 60, `"theirs"`))
 		case 3:
-			zone = append(zone, set(dns.OwnerName(n.Name), dns.TypeTXT, 60, dns.Ownership{Deployment: "other", Hash: "1"}.Text()))
+			zone = append(zone, recordSet(dns.OwnershipRecordName(n.Name), dns.TypeTXT, 60, dns.Ownership{Deployment: "other",
+				Hash: "1"}.Text()))
 		}
 	}
 	return zone
 }
 
-func genPods(t *rapid.T, label string) []dns.Endpoint {
+func genPodEndpoints(t *rapid.T, label string) []dns.Endpoint {
 	var pods []dns.Endpoint
-	for i, id := range []regions.ReplicaID{id("use1", 0), id("use1", 1), id("euw1", 0), id("euw2", 0)} {
+	for i, id := range []regions.ReplicaID{replicaID("use1", 0), replicaID("use1", 1), replicaID("euw1", 0), replicaID("euw2", 0)} {
 		if n := rapid.IntRange(0, 3).Draw(t, fmt.Sprint(label, id)); n > 0 {
 			ips := []string{fmt.Sprintf("10.%d.0.%d", i, n)}
 			if n == 3 {
@@ -75,13 +79,13 @@ func genPods(t *rapid.T, label string) []dns.Endpoint {
 	return pods
 }
 
-func checkOthers(t *rapid.T, before, after []dns.RecordSet, unread []string) {
+func assertForeignAndUnreadUnchanged(t *rapid.T, before, after []dns.RecordSet, unread []string) {
 	for _, s := range before {
 		name, isOwner := strings.CutPrefix(s.Name, "_owner.")
-		theirs := s.Type == dns.TypeCNAME || slices.Contains(s.Values, "192.0.2.7") || slices.Contains(s.Values, `"theirs"`) ||
+		foreign := s.Type == dns.TypeCNAME || slices.Contains(s.Values, "192.0.2.7") || slices.Contains(s.Values, `"theirs"`) ||
 			strings.Contains(s.Values[0], "deployment=other")
 		ofUnread := slices.ContainsFunc(unread, func(c string) bool { return strings.HasSuffix(name, "."+c+".bank.db.example.com.") })
-		if !theirs && !ofUnread || isOwner && !theirs && !ofUnread {
+		if !foreign && !ofUnread || isOwner && !foreign && !ofUnread {
 			continue
 		}
 		if !slices.ContainsFunc(after, func(a dns.RecordSet) bool {
@@ -92,8 +96,8 @@ func checkOthers(t *rapid.T, before, after []dns.RecordSet, unread []string) {
 	}
 }
 
-// checkWanted skips blocked names and sets that can involve unread clusters.
-func checkWanted(t *rapid.T, w dns.Wanted, after []dns.RecordSet, plan dns.Reconciliation) {
+// assertDesiredSetsPublished skips blocked names and sets that can involve unread clusters.
+func assertDesiredSetsPublished(t *rapid.T, w dns.DesiredZone, after []dns.RecordSet, plan dns.Reconciliation) {
 	blocked := map[string]bool{}
 	for _, o := range plan.Obstacles {
 		blocked[o.Name] = true

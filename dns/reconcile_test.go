@@ -13,9 +13,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestReconcilePublishes(t *testing.T) {
-	zone := published(t, allPods())
-	text := table(zone)
+func TestReconcilePublishesAllRecords(t *testing.T) {
+	zone := zoneWithPublishedPods(t, allPods())
+	text := formatRecordSets(zone)
 	for _, line := range []string{
 		`bank-0.use1.bank.db.example.com. 15 A 10.1.0.4`,
 		`_sql._tcp.bank.db.example.com. 30 SRV 0 100 26257 bank-0.euw1.bank.db.example.com.,0 100 26257 bank-0.euw2`,
@@ -29,21 +29,21 @@ func TestReconcilePublishes(t *testing.T) {
 			t.Errorf("the zone lacks %q:\n%s", line, text)
 		}
 	}
-	if again := summary(reconcile(t, wanted(allPods()), zone, dns.Options{})); again != "" {
+	if again := formatPlan(mustReconcile(t, desiredBankZone(allPods()), zone, dns.Options{})); again != "" {
 		t.Errorf("published names change again:\n%s", again)
 	}
 }
 
-func TestReconcileCases(t *testing.T) {
+func TestReconcileWithExternalEditsAndUnreadClusters(t *testing.T) {
 	const host = "bank-0.use1.bank.db.example.com."
 	without := func(sets []dns.RecordSet, name string, types ...dns.Type) []dns.RecordSet {
 		return slices.DeleteFunc(slices.Clone(sets), func(s dns.RecordSet) bool { return s.Name == name && slices.Contains(types, s.Type) })
 	}
-	moved := slices.Replace(allPods(), 0, 1, pod("use1", 0, "a2", "10.1.0.9"))
+	moved := slices.Replace(allPods(), 0, 1, podEndpoint("use1", 0, "a2", "10.1.0.9"))
 	type test struct {
 		name    string
 		zone    func([]dns.RecordSet) []dns.RecordSet
-		wanted  dns.Wanted
+		wanted  dns.DesiredZone
 		options dns.Options
 		want    string // expected substrings of the formatted plan, one per line; a leading ! forbids one
 	}
@@ -52,75 +52,77 @@ func TestReconcileCases(t *testing.T) {
 	}
 	tests := []test{
 		{
-			name: "a pod moved", wanted: wanted(moved), want: "update " + host +
+			name: "a pod moved", wanted: desiredBankZone(moved), want: "update " + host +
 				" 10.1.0.4 → 10.1.0.9\nupdate join-0.bank.db.example.com. 10.1.0.4 → 10.1.0.9\n!edited",
 		},
 		{
 			name:   "a pod is away",
-			wanted: wanted(allPods()[1:]),
+			wanted: desiredBankZone(allPods()[1:]),
 			want:   "!update " + host + "\nupdate us-east1.bank.db.example.com. 10.1.0.4,10.1.0.5 → 10.1.0.5\n!join-0",
 		},
-		{name: "a cluster is unread", wanted: wanted(allPods()[2:], "use1"), want: "!use1\n!us-east1\n!_sql\n!join"},
+		{name: "a cluster is unread", wanted: desiredBankZone(allPods()[2:], "use1"), want: "!use1\n!us-east1\n!_sql\n!join"},
 		{name: "edited by hand", zone: func(s []dns.RecordSet) []dns.RecordSet {
-			return append(without(s, host, dns.TypeA), set(host, dns.TypeA, 15, "10.9.9.9"))
-		}, wanted: wanted(allPods()), want: "update " + host + " 10.9.9.9 → 10.1.0.4\nedited " + host},
+			return append(without(s, host, dns.TypeA), recordSet(host, dns.TypeA, 15, "10.9.9.9"))
+		}, wanted: desiredBankZone(allPods()), want: "update " + host + " 10.9.9.9 → 10.1.0.4\nedited " + host},
 		{name: "deleted by hand", zone: func(s []dns.RecordSet) []dns.RecordSet {
 			return without(s, host, dns.TypeA)
-		}, wanted: wanted(allPods()), want: "create " + host + "  → 10.1.0.4\nedited " + host},
+		}, wanted: desiredBankZone(allPods()), want: "create " + host + "  → 10.1.0.4\nedited " + host},
 		{name: "ownership deleted", zone: func(s []dns.RecordSet) []dns.RecordSet {
-			return without(s, dns.OwnerName(host), dns.TypeTXT)
-		}, wanted: wanted(moved), want: "obstacle " + host + "\n!update " + host},
+			return without(s, dns.OwnershipRecordName(host), dns.TypeTXT)
+		}, wanted: desiredBankZone(moved), want: "obstacle " + host + "\n!update " + host},
 		{name: "another deployment's", zone: func(s []dns.RecordSet) []dns.RecordSet {
-			return append(without(s, dns.OwnerName(host), dns.TypeTXT),
-				set(dns.OwnerName(host), dns.TypeTXT, 60, dns.Ownership{Deployment: "other", Hash: "0"}.Text()))
-		}, wanted: wanted(moved), want: "obstacle " + host},
+			return append(without(s, dns.OwnershipRecordName(host), dns.TypeTXT),
+				recordSet(dns.OwnershipRecordName(host), dns.TypeTXT, 60, dns.Ownership{Deployment: "other", Hash: "0"}.Text()))
+		}, wanted: desiredBankZone(moved), want: "obstacle " + host},
 		{
 			name: "taken over", zone: func(s []dns.RecordSet) []dns.RecordSet {
-				return without(s, dns.OwnerName(host), dns.TypeTXT)
-			}, wanted: wanted(moved), options: dns.Options{TakeOver: []string{"BANK-0.use1.bank.db.example.com"}},
+				return without(s, dns.OwnershipRecordName(host), dns.TypeTXT)
+			}, wanted: desiredBankZone(moved), options: dns.Options{TakeOver: []string{"BANK-0.use1.bank.db.example.com"}},
 			want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!obstacle",
 		},
 		{
-			name: "unrelated TXT record", zone: add(set(host, dns.TypeTXT, 60, `"hello"`)), wanted: wanted(moved),
+			name: "unrelated TXT record", zone: add(recordSet(host, dns.TypeTXT, 60, `"hello"`)), wanted: desiredBankZone(moved),
 			want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!delete\n!hello\n!obstacle",
 		},
 		{name: "an alias in the way", zone: func(s []dns.RecordSet) []dns.RecordSet {
-			return append(without(without(s, host, dns.TypeA), dns.OwnerName(host), dns.TypeTXT),
-				set(host, dns.TypeCNAME, 60, "www.db.example.com."))
-		}, wanted: wanted(allPods()), want: "obstacle " + host},
+			return append(without(without(s, host, dns.TypeA), dns.OwnershipRecordName(host), dns.TypeTXT),
+				recordSet(host, dns.TypeCNAME, 60, "www.db.example.com."))
+		}, wanted: desiredBankZone(allPods()), want: "obstacle " + host},
 		{
-			name: "a wildcard, nothing new", zone: add(set("*.db.example.com.", dns.TypeA, 60, "192.0.2.9")), wanted: wanted(moved),
-			want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!obstacle",
+			name: "a wildcard, nothing new", zone: add(recordSet("*.db.example.com.", dns.TypeA, 60, "192.0.2.9")),
+			wanted: desiredBankZone(moved),
+			want:   "update " + host + " 10.1.0.4 → 10.1.0.9\n!obstacle",
 		},
 		{name: "a wildcard, a new name", zone: func(s []dns.RecordSet) []dns.RecordSet {
-			return append(without(without(s, host, dns.TypeA), dns.OwnerName(host), dns.TypeTXT),
-				set("*.use1.bank.db.example.com.", dns.TypeA, 60, "192.0.2.9"))
-		}, wanted: wanted(allPods()), want: "obstacle " + host},
+			return append(without(without(s, host, dns.TypeA), dns.OwnershipRecordName(host), dns.TypeTXT),
+				recordSet("*.use1.bank.db.example.com.", dns.TypeA, 60, "192.0.2.9"))
+		}, wanted: desiredBankZone(allPods()), want: "obstacle " + host},
 		{name: "a wildcard above the closest encloser", zone: func(s []dns.RecordSet) []dns.RecordSet {
-			return append(without(without(s, host, dns.TypeA), dns.OwnerName(host), dns.TypeTXT),
-				set("*.db.example.com.", dns.TypeA, 60, "192.0.2.9"))
-		}, wanted: wanted(allPods()), want: "create " + host + "  → 10.1.0.4\n!obstacle"},
+			return append(without(without(s, host, dns.TypeA), dns.OwnershipRecordName(host), dns.TypeTXT),
+				recordSet("*.db.example.com.", dns.TypeA, 60, "192.0.2.9"))
+		}, wanted: desiredBankZone(allPods()), want: "create " + host + "  → 10.1.0.4\n!obstacle"},
 		{name: "a wildcard, nothing there yet", zone: func([]dns.RecordSet) []dns.RecordSet {
 			return []dns.RecordSet{
-				set("db.example.com.", dns.TypeSOA, 60, "ns1.db.example.com. hostmaster.db.example.com. 1 2 3 4 5"),
-				set("*.db.example.com.", dns.TypeA, 60, "192.0.2.9"),
+				recordSet("db.example.com.", dns.TypeSOA, 60, "ns1.db.example.com. hostmaster.db.example.com. 1 2 3 4 5"),
+				recordSet("*.db.example.com.", dns.TypeA, 60, "192.0.2.9"),
 			}
-		}, wanted: wanted(allPods()), want: "create " + host + "  → 10.1.0.4\n!obstacle"},
+		}, wanted: desiredBankZone(allPods()), want: "create " + host + "  → 10.1.0.4\n!obstacle"},
 		{
 			name: "stale view of an unread cluster",
 			zone: func([]dns.RecordSet) []dns.RecordSet {
-				return published(t, slices.Replace(allPods(), 2, 3, pod("euw1", 0, "c2", "10.2.0.9")))
+				return zoneWithPublishedPods(t, slices.Replace(allPods(), 2, 3, podEndpoint("euw1", 0, "c2", "10.2.0.9")))
 			},
-			wanted: wanted(allPods(), "euw1"), want: "!10.2.0.4",
+			wanted: desiredBankZone(allPods(), "euw1"), want: "!10.2.0.4",
 		},
 		{
 			name: "a cluster of a newer topology",
 			zone: func(s []dns.RecordSet) []dns.RecordSet {
 				s = append(without(s, "us-east1.bank.db.example.com.", dns.TypeA),
-					set("us-east1.bank.db.example.com.", dns.TypeA, 15, "10.1.0.4", "10.1.0.5", "10.7.0.1"))
-				return append(s, ours("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...)
+					recordSet("us-east1.bank.db.example.com.", dns.TypeA, 15, "10.1.0.4", "10.1.0.5", "10.7.0.1"))
+				return append(s, ownedRecordSets("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...)
 			},
-			wanted: wanted(moved), want: "update us-east1.bank.db.example.com. 10.1.0.4,10.1.0.5,10.7.0.1 → 10.1.0.5,10.1.0.9,10.7.0.1",
+			wanted: desiredBankZone(moved), want: "update us-east1.bank.db.example.com. 10.1.0.4,10.1.0.5,10.7.0.1 → " +
+				"10.1.0.5,10.1.0.9,10.7.0.1",
 		},
 		{ // its targets are not written yet
 			name: "a service of a newer topology",
@@ -132,77 +134,81 @@ func TestReconcileCases(t *testing.T) {
 				}
 				return s
 			},
-			wanted: wanted(moved), want: "!usw9",
+			wanted: desiredBankZone(moved), want: "!usw9",
 		},
 		{
 			name: "a seed that another cluster had",
 			zone: func(s []dns.RecordSet) []dns.RecordSet {
 				s = append(without(s, "join-0.bank.db.example.com.", dns.TypeA),
-					set("join-0.bank.db.example.com.", dns.TypeA, 15, "10.7.0.1"))
-				return append(s, ours("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...)
+					recordSet("join-0.bank.db.example.com.", dns.TypeA, 15, "10.7.0.1"))
+				return append(s, ownedRecordSets("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...)
 			},
-			wanted: wanted(allPods()), want: "update join-0.bank.db.example.com. 10.7.0.1 → 10.1.0.4",
+			wanted: desiredBankZone(allPods()), want: "update join-0.bank.db.example.com. 10.7.0.1 → 10.1.0.4",
 		},
 		{
-			name: "a delegation above", zone: add(set("use1.bank.db.example.com.", dns.TypeNS, 60, "ns.elsewhere.net.")),
-			wanted: wanted(moved), want: "obstacle " + host,
+			name: "a delegation above", zone: add(recordSet("use1.bank.db.example.com.", dns.TypeNS, 60, "ns.elsewhere.net.")),
+			wanted: desiredBankZone(moved), want: "obstacle " + host,
 		},
 		{
-			name: "a DNAME above", zone: add(set("use1.bank.db.example.com.", dns.TypeDNAME, 60, "elsewhere.net.")), wanted: wanted(moved),
-			want: "obstacle " + host,
+			name: "a DNAME above", zone: add(recordSet("use1.bank.db.example.com.", dns.TypeDNAME, 60, "elsewhere.net.")),
+			wanted: desiredBankZone(moved),
+			want:   "obstacle " + host,
 		},
 		{
-			name: "unknown cluster", zone: add(ours("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...),
-			wanted: wanted(moved), want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!usw9",
+			name: "unknown cluster", zone: add(ownedRecordSets("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...),
+			wanted: desiredBankZone(moved), want: "update " + host + " 10.1.0.4 → 10.1.0.9\n!usw9",
 		},
 		{
-			name: "a cluster that is gone", zone: add(ours("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...),
-			wanted: wanted(moved), options: dns.Options{Forget: []string{"usw9"}},
+			name: "a cluster that is gone", zone: add(ownedRecordSets("bank-0.usw9.bank.db.example.com.", "usw9", "10.7.0.1")...),
+			wanted: desiredBankZone(moved), options: dns.Options{Forget: []string{"usw9"}},
 			want: "delete bank-0.usw9.bank.db.example.com. 10.7.0.1 → ",
 		},
 		{
-			name: "unknown region", zone: add(ours("asia1.bank.db.example.com.", "", "10.7.0.1")...), wanted: wanted(moved),
-			want: "!asia1",
+			name: "unknown region", zone: add(ownedRecordSets("asia1.bank.db.example.com.", "", "10.7.0.1")...),
+			wanted: desiredBankZone(moved),
+			want:   "!asia1",
 		},
 		{
-			name: "a region that is gone", zone: add(ours("asia1.bank.db.example.com.", "", "10.7.0.1")...), wanted: wanted(moved),
+			name: "a region that is gone", zone: add(ownedRecordSets("asia1.bank.db.example.com.", "", "10.7.0.1")...),
+			wanted:  desiredBankZone(moved),
 			options: dns.Options{Forget: []string{"asia1"}}, want: "delete asia1.bank.db.example.com. 10.7.0.1 → ",
 		},
 		{
-			name: "a replica that is gone", zone: add(ours("bank-7.use1.bank.db.example.com.", "use1", "10.7.0.1")...),
-			wanted: wanted(moved), want: "delete bank-7.use1.bank.db.example.com. 10.7.0.1 → ",
+			name: "a replica that is gone", zone: add(ownedRecordSets("bank-7.use1.bank.db.example.com.", "use1", "10.7.0.1")...),
+			wanted: desiredBankZone(moved), want: "delete bank-7.use1.bank.db.example.com. 10.7.0.1 → ",
 		},
 		{
-			name: "ownership without a name", zone: add(ours("bank-7.use1.bank.db.example.com.", "use1")...), wanted: wanted(allPods()),
-			want: "edited bank-7.use1.bank.db.example.com.",
+			name: "ownership without a name", zone: add(ownedRecordSets("bank-7.use1.bank.db.example.com.", "use1")...),
+			wanted: desiredBankZone(allPods()),
+			want:   "edited bank-7.use1.bank.db.example.com.",
 		},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			zone := published(t, allPods())
+			zone := zoneWithPublishedPods(t, allPods())
 			if test.zone != nil {
 				zone = test.zone(zone)
 			}
-			plan := reconcile(t, test.wanted, zone, test.options)
-			said.WriteString(obstaclesAt(host, test.name, plan))
-			got := summary(plan)
+			plan := mustReconcile(t, test.wanted, zone, test.options)
+			output.WriteString(formatObstaclesAt(host, test.name, plan))
+			got := formatPlan(plan)
 			for line := range strings.SplitSeq(test.want, "\n") {
 				if forbidden, not := strings.CutPrefix(line, "!"); not == strings.Contains(got, strings.TrimPrefix(line, "!")) {
 					t.Errorf("want %q (forbidden: %v, %q) in:\n%s", line, not, forbidden, got)
 				}
 			}
-			after := made(t, zone, plan)
-			again := reconcile(t, test.wanted, after, test.options)
+			after := mustApplyPlan(t, zone, plan)
+			again := mustReconcile(t, test.wanted, after, test.options)
 			if len(again.Sets) > 0 {
-				t.Errorf("the second pass still has changes:\n%s%v", summary(again), again.Sets)
+				t.Errorf("the second pass still has changes:\n%s%v", formatPlan(again), again.Sets)
 			}
 		})
 	}
-	golden.Assert(t, said.String(), "obstacles.golden")
+	golden.Assert(t, output.String(), "obstacles.golden")
 }
 
-func obstaclesAt(name, test string, plan dns.Reconciliation) string {
+func formatObstaclesAt(name, test string, plan dns.Reconciliation) string {
 	var b strings.Builder
 	for _, o := range plan.Obstacles {
 		if o.Name == name {
@@ -212,9 +218,9 @@ func obstaclesAt(name, test string, plan dns.Reconciliation) string {
 	return b.String()
 }
 
-func TestReconcileFresh(t *testing.T) {
-	zone := []dns.RecordSet{set("bank-1.use1.bank.db.example.com.", dns.TypeTXT, 60, `"kept"`)}
-	plan := reconcile(t, wanted(allPods()), zone, dns.Options{})
+func TestReconcileMarksOnlyNewNamesFresh(t *testing.T) {
+	zone := []dns.RecordSet{recordSet("bank-1.use1.bank.db.example.com.", dns.TypeTXT, 60, `"kept"`)}
+	plan := mustReconcile(t, desiredBankZone(allPods()), zone, dns.Options{})
 	for _, s := range plan.Sets {
 		if !s.Fresh {
 			t.Errorf("%s is not fresh", s.Name)
@@ -223,8 +229,8 @@ func TestReconcileFresh(t *testing.T) {
 	if len(plan.Obstacles) != 1 || plan.Obstacles[0].Name != "bank-1.use1.bank.db.example.com." {
 		t.Errorf("obstacles are %v, want bank-1.use1 alone", plan.Obstacles)
 	}
-	zone = published(t, allPods())
-	plan = reconcile(t, wanted(slices.Replace(allPods(), 0, 1, pod("use1", 0, "a2", "10.1.0.9"))), zone, dns.Options{})
+	zone = zoneWithPublishedPods(t, allPods())
+	plan = mustReconcile(t, desiredBankZone(slices.Replace(allPods(), 0, 1, podEndpoint("use1", 0, "a2", "10.1.0.9"))), zone, dns.Options{})
 	for _, s := range plan.Sets {
 		if s.Fresh {
 			t.Errorf("%s is marked fresh although it exists", s.Name)
@@ -237,36 +243,37 @@ func TestReconcileDeleteCap(t *testing.T) {
 	var zone []dns.RecordSet
 	var retired []regions.ReplicaID
 	for i := 2; i < 14; i++ {
-		zone = append(zone, ours(fmt.Sprintf("bank-%d.use1.bank.db.example.com.", i), "use1", fmt.Sprintf("10.1.1.%d", i))...)
-		retired = append(retired, id("use1", i))
+		zone = append(zone, ownedRecordSets(fmt.Sprintf("bank-%d.use1.bank.db.example.com.", i), "use1", fmt.Sprintf("10.1.1.%d", i))...)
+		retired = append(retired, replicaID("use1", i))
 	}
-	w := wanted(allPods())
+	w := desiredBankZone(allPods())
 	var refused *dns.DeleteCapError
 	if _, err := dns.Reconcile(w, dns.Snapshot{Sets: zone}, dns.Options{}); !errors.As(err, &refused) || refused.Cluster != "use1" ||
 		refused.Deleted != 12 {
 		t.Errorf("got %v, want a DeleteCapError of use1", err)
 	}
-	if plan := reconcile(t, w, zone, dns.Options{LiftDeleteCap: true}); strings.Count(summary(plan), "delete ") != 12 {
-		t.Errorf("deletions with the cap lifted:\n%s", summary(plan))
+	if plan := mustReconcile(t, w, zone, dns.Options{LiftDeleteCap: true}); strings.Count(formatPlan(plan), "delete ") != 12 {
+		t.Errorf("deletions with the cap lifted:\n%s", formatPlan(plan))
 	}
 	w.Retired = retired
-	if plan := reconcile(t, w, zone, dns.Options{}); strings.Count(summary(plan), "delete ") != 12 {
-		t.Errorf("planned deletions:\n%s", summary(plan))
+	if plan := mustReconcile(t, w, zone, dns.Options{}); strings.Count(formatPlan(plan), "delete ") != 12 {
+		t.Errorf("planned deletions:\n%s", formatPlan(plan))
 	}
 }
 
-func TestReconcileRefusesNames(t *testing.T) {
-	w := wanted(allPods())
-	w.Sets = append(w.Sets, set("bank-0.elsewhere.net.", dns.TypeA, 5, "10.0.0.1"), set("*.bank.db.example.com.", dns.TypeA, 5, "10.0.0.1"))
+func TestReconcileRejectsInvalidNames(t *testing.T) {
+	w := desiredBankZone(allPods())
+	w.Sets = append(w.Sets, recordSet("bank-0.elsewhere.net.", dns.TypeA, 5, "10.0.0.1"), recordSet("*.bank.db.example.com.", dns.TypeA,
+		5, "10.0.0.1"))
 	_, err := dns.Reconcile(w, dns.Snapshot{}, dns.Options{})
-	outside, ok := errors.AsType[*dns.OutsideError](err)
+	outside, ok := errors.AsType[*dns.OutsideZoneError](err)
 	if !ok || outside.Name != "bank-0.elsewhere.net." || !strings.Contains(err.Error(), "*.bank.db.example.com.") {
 		t.Errorf("got %v, want both names", err)
 	}
 	// 247 characters are valid, but not with the "_owner." prefix.
 	long := strings.Repeat(strings.Repeat("a", 56)+".", 4) + "bank.db.example.com"
-	w = wanted(allPods())
-	w.Sets = append(w.Sets, set(long+".", dns.TypeA, 5, "10.0.0.1"))
+	w = desiredBankZone(allPods())
+	w.Sets = append(w.Sets, recordSet(long+".", dns.TypeA, 5, "10.0.0.1"))
 	if _, err := dns.Reconcile(w, dns.Snapshot{}, dns.Options{}); dns.CheckName(long) != nil || err == nil ||
 		!strings.Contains(err.Error(), "_owner."+long) {
 		t.Errorf("got %v, want the length of the ownership record's name", err)

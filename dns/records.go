@@ -24,8 +24,8 @@ const (
 	TypeSOA   Type = "SOA"
 )
 
-// managed reports whether quorate manages this type. Other types at a name are never changed.
-func managed(t Type) bool {
+// isManagedType reports whether quorate manages this type. Other types at a name are never changed.
+func isManagedType(t Type) bool {
 	return t == TypeA || t == TypeAAAA || t == TypeSRV || t == TypePTR
 }
 

@@ -21,12 +21,12 @@ func ReverseName(ip netip.Addr) string {
 	return name.String() + "ip6.arpa."
 }
 
-// Reverse returns the PTR sets for the replica names (<pod>.<cluster>.<zone>) in sets, keyed by the longest enclosing reverse zone.
-// Addresses outside reverseZones get no PTR record; quorate never guesses a reverse zone.
-func Reverse(sets []RecordSet, zone string, reverseZones []string) map[string][]RecordSet {
+// ReverseRecordSets returns the PTR sets for the replica names (<pod>.<cluster>.<zone>) in sets, keyed by the longest enclosing reverse
+// zone. Addresses outside reverseZones get no PTR record; quorate never guesses a reverse zone.
+func ReverseRecordSets(sets []RecordSet, zone string, reverseZones []string) map[string][]RecordSet {
 	out := map[string][]RecordSet{}
 	for _, s := range sets {
-		if s.Type != TypeA && s.Type != TypeAAAA || clusterLabel(zone, s.Name) == "" {
+		if s.Type != TypeA && s.Type != TypeAAAA || clusterFromReplicaName(zone, s.Name) == "" {
 			continue
 		}
 		for _, v := range s.Values {
@@ -35,32 +35,32 @@ func Reverse(sets []RecordSet, zone string, reverseZones []string) map[string][]
 				continue
 			}
 			name := ReverseName(ip)
-			if in := enclosing(name, reverseZones); in != "" {
-				out[in] = append(out[in], RecordSet{
+			if reverseZone := longestEnclosingZone(name, reverseZones); reverseZone != "" {
+				out[reverseZone] = append(out[reverseZone], RecordSet{
 					Name: name, Type: TypePTR, TTL: s.TTL, Values: []string{Canonical(s.Name)}, Cluster: s.Cluster,
 				})
 			}
 		}
 	}
-	for in, ptrs := range out {
-		out[in] = sorted(index(ptrs))
+	for reverseZone, ptrs := range out {
+		out[reverseZone] = sortedRecordSets(indexRecordSets(ptrs))
 	}
 	return out
 }
 
-// enclosing returns a canonical zone name, or "" if no zone contains the name.
-func enclosing(name string, zones []string) string {
+// longestEnclosingZone returns a canonical zone name, or "" if no zone contains the name.
+func longestEnclosingZone(name string, zones []string) string {
 	best := ""
 	for _, z := range zones {
-		if z = Canonical(z); Within(name, z) && len(z) > len(best) {
+		if z = Canonical(z); IsInZone(name, z) && len(z) > len(best) {
 			best = z
 		}
 	}
 	return best
 }
 
-// Within reports whether a name is the zone's apex or a subdomain of it.
-func Within(name, zone string) bool {
+// IsInZone reports whether a name is the zone's apex or a subdomain of it.
+func IsInZone(name, zone string) bool {
 	name, zone = Canonical(name), Canonical(zone)
 	return zone == "." || name == zone || strings.HasSuffix(name, "."+zone)
 }

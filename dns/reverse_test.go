@@ -8,12 +8,12 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func TestReverse(t *testing.T) {
-	w := wanted(allPods())
-	in := w.InReverse([]string{"10.in-addr.arpa", "1.10.in-addr.arpa.", "0.0.d.f.ip6.arpa", "9.in-addr.arpa"})
-	got := fmt.Sprint(len(in["9.in-addr.arpa."].Sets)) + "\n"
+func TestReverseZonePTRRecords(t *testing.T) {
+	w := desiredBankZone(allPods())
+	byZone := w.ForReverseZones([]string{"10.in-addr.arpa", "1.10.in-addr.arpa.", "0.0.d.f.ip6.arpa", "9.in-addr.arpa"})
+	got := fmt.Sprint(len(byZone["9.in-addr.arpa."].Sets)) + "\n"
 	for _, zone := range []string{"10.in-addr.arpa.", "1.10.in-addr.arpa.", "0.0.d.f.ip6.arpa."} {
-		got += table(in[zone].Sets)
+		got += formatRecordSets(byZone[zone].Sets)
 	}
 	want := `0
 4.0.2.10.in-addr.arpa. 15 PTR bank-0.euw1.bank.db.example.com. cluster="euw1"
@@ -26,9 +26,10 @@ func TestReverse(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	// A PTR record follows its pod, and those of an unread cluster are kept.
-	zone := made(t, nil, reconcile(t, in["10.in-addr.arpa."], nil, dns.Options{}))
-	next := wanted([]dns.Endpoint{pod("euw1", 0, "c2", "10.2.0.9")}, "euw2").InReverse([]string{"10.in-addr.arpa"})["10.in-addr.arpa."]
-	text := summary(reconcile(t, next, zone, dns.Options{}))
+	zone := mustApplyPlan(t, nil, mustReconcile(t, byZone["10.in-addr.arpa."], nil, dns.Options{}))
+	next := desiredBankZone([]dns.Endpoint{podEndpoint("euw1", 0, "c2", "10.2.0.9")},
+		"euw2").ForReverseZones([]string{"10.in-addr.arpa"})["10.in-addr.arpa."]
+	text := formatPlan(mustReconcile(t, next, zone, dns.Options{}))
 	if want := "delete 4.0.2.10.in-addr.arpa. bank-0.euw1.bank.db.example.com. → \ncreate 9.0.2.10.in-addr.arpa.  → " +
 		"bank-0.euw1.bank.db.example.com.\n"; text != want {
 		t.Errorf("got\n%s\nwant\n%s", text, want)

@@ -11,10 +11,10 @@ import (
 const (
 	// ServiceTTL is the TTL of SRV records in seconds. The list of replicas rarely changes.
 	ServiceTTL = 30
-	// MaxSet is the limit of BIND 9.18 (max-records-per-type). A secondary rejects a whole zone that exceeds it.
-	MaxSet = 100
-	// serviceWeight is the same for every target (RFC 2782).
-	serviceWeight = 100
+	// MaxRecordsPerSet is the limit of BIND 9.18 (max-records-per-type). A secondary rejects a whole zone that exceeds it.
+	MaxRecordsPerSet = 100
+	// srvWeight is the same for every target (RFC 2782).
+	srvWeight = 100
 )
 
 // Port is a client port with its IANA-style service name (RFC 6335 §5.1).
@@ -26,40 +26,40 @@ type Port struct {
 // ServiceName returns a port's SRV name, _<port>._tcp.<below> (RFC 2782), where below is the zone or a region name.
 func ServiceName(port, below string) string { return Canonical("_" + port + "._tcp." + below) }
 
-// services returns, for every port, one SRV set per region and one for the zone. Targets are the replicas that have an address. Above
+// desiredSRVSets returns, for every port, one SRV set per region and one for the zone. Targets are the replicas that have an address. Above
 // MaxRecordsPerSet targets, the zone's set has only the seeds and a region's set is truncated.
-func services(t *regions.Topology, slots []regions.ReplicaID, pods map[regions.ReplicaID]Endpoint, ports []Port) []RecordSet {
+func desiredSRVSets(t *regions.Topology, seeds []regions.ReplicaID, pods map[regions.ReplicaID]Endpoint, ports []Port) []RecordSet {
 	var all []regions.ReplicaID
-	in := map[string][]regions.ReplicaID{}
-	for _, id := range withUndeclared(t, pods) {
-		if region := t.RegionOf(id.Cluster); len(addressesOf(pods[id])) > 0 {
-			in[region] = append(in[region], id)
+	byRegion := map[string][]regions.ReplicaID{}
+	for _, id := range declaredAndRunningReplicas(t, pods) {
+		if region := t.RegionOf(id.Cluster); len(endpointAddresses(pods[id])) > 0 {
+			byRegion[region] = append(byRegion[region], id)
 			all = append(all, id)
 		}
 	}
-	if len(all) > MaxSet {
-		seeds := slices.Clone(slots)
-		all = slices.DeleteFunc(seeds, func(id regions.ReplicaID) bool { return len(addressesOf(pods[id])) == 0 })
+	if len(all) > MaxRecordsPerSet {
+		seeds := slices.Clone(seeds)
+		all = slices.DeleteFunc(seeds, func(id regions.ReplicaID) bool { return len(endpointAddresses(pods[id])) == 0 })
 	}
 	var sets []RecordSet
 	for _, p := range ports {
-		sets = append(sets, service(t, ServiceName(p.Name, t.Spec.DNS.Zone), p, all)...)
+		sets = append(sets, newSRVSet(t, ServiceName(p.Name, t.Spec.DNS.Zone), p, all)...)
 		for _, r := range t.Spec.Regions {
-			targets := spread(in[r.Name])
-			sets = append(sets, service(t, ServiceName(p.Name, RegionName(t.Spec.DNS.Zone, r.Name)), p,
-				targets[:min(len(targets), MaxSet)])...)
+			targets := interleaveByCluster(byRegion[r.Name])
+			sets = append(sets, newSRVSet(t, ServiceName(p.Name, RegionName(t.Spec.DNS.Zone, r.Name)), p,
+				targets[:min(len(targets), MaxRecordsPerSet)])...)
 		}
 	}
 	return sets
 }
 
-func service(t *regions.Topology, name string, p Port, targets []regions.ReplicaID) []RecordSet {
+func newSRVSet(t *regions.Topology, name string, p Port, targets []regions.ReplicaID) []RecordSet {
 	if len(targets) == 0 {
 		return nil
 	}
 	set := RecordSet{Name: name, Type: TypeSRV, TTL: ServiceTTL}
 	for _, id := range targets {
-		set.Values = append(set.Values, fmt.Sprintf("0 %d %d %s", serviceWeight, p.Number, ReplicaName(t, id)))
+		set.Values = append(set.Values, fmt.Sprintf("0 %d %d %s", srvWeight, p.Number, ReplicaName(t, id)))
 	}
 	if clusters := (Name{Replicas: targets}).Clusters(); len(clusters) == 1 {
 		set.Cluster = clusters[0]
@@ -67,8 +67,8 @@ func service(t *regions.Topology, name string, p Port, targets []regions.Replica
 	return []RecordSet{set}
 }
 
-// target returns the canonical target of SRV RDATA, or "" if it is malformed.
-func target(value string) string {
+// srvTarget returns the canonical target of SRV RDATA, or "" if it is malformed.
+func srvTarget(value string) string {
 	fields := strings.Fields(value)
 	if len(fields) != 4 {
 		return ""

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Wanted is the desired state of a DNS zone, as far as it is known.
-type Wanted struct {
+// DesiredZone is the desired state of a DNS zone, as far as it is known.
+type DesiredZone struct {
 	Deployment string
 	// Zone is the topology's zone or a reverse zone. The server's zone may be a parent of it.
 	Zone string
@@ -30,13 +30,13 @@ type Wanted struct {
 	Leaving []string
 }
 
-// WantedOf returns the desired state for a valid topology (see Desired). It ignores endpoints of unread clusters, so that stale data
+// NewDesiredZone returns the desired state for a valid topology (see Desired). It ignores endpoints of unread clusters, so that stale data
 // cannot overwrite another writer's newer records.
-func WantedOf(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoint, unread []string, ports ...Port) Wanted {
+func NewDesiredZone(t *regions.Topology, seeds []regions.ReplicaID, endpoints []Endpoint, unread []string, ports ...Port) DesiredZone {
 	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(e Endpoint) bool { return slices.Contains(unread, e.Replica.Cluster) })
-	w := Wanted{
+	w := DesiredZone{
 		Deployment: t.Metadata.Name, Zone: t.Spec.DNS.Zone, Unread: unread,
-		Names: Names(t, slots), Sets: Desired(t, slots, endpoints, ports...), Places: t.PoolNames(),
+		Names: Names(t, seeds), Sets: Desired(t, seeds, endpoints, ports...), Places: t.PoolNames(),
 	}
 	for _, r := range t.Spec.Regions {
 		w.Places = append(w.Places, r.Name)
@@ -44,28 +44,28 @@ func WantedOf(t *regions.Topology, slots []regions.ReplicaID, endpoints []Endpoi
 			w.Places = append(w.Places, c.Name)
 		}
 	}
-	for _, c := range regions.LeavingClusters(t) {
+	for _, c := range regions.ClustersBeingRemoved(t) {
 		w.Leaving = append(w.Leaving, c.Name)
 	}
 	return w
 }
 
-func (w Wanted) home() string { return cmp.Or(w.Forward, w.Zone) }
+func (w DesiredZone) forwardZone() string { return cmp.Or(w.Forward, w.Zone) }
 
-// InReverse returns the desired state of each reverse zone (see ReverseRecordSets). Zones without addresses are included, because they
-// may have records to delete.
-func (w Wanted) InReverse(zones []string) map[string]Wanted {
-	ptrs := Reverse(w.Sets, w.Zone, zones)
-	out := map[string]Wanted{}
+// ForReverseZones returns the desired state of each reverse zone (see ReverseRecordSets). Zones without addresses are included, because
+// they may have records to delete.
+func (w DesiredZone) ForReverseZones(zones []string) map[string]DesiredZone {
+	ptrs := ReverseRecordSets(w.Sets, w.Zone, zones)
+	out := map[string]DesiredZone{}
 	for _, zone := range zones {
 		zone = Canonical(zone)
-		out[zone] = Wanted{Deployment: w.Deployment, Zone: zone, Forward: w.Zone, Places: w.Places, Unread: w.Unread, Sets: ptrs[zone]}
+		out[zone] = DesiredZone{Deployment: w.Deployment, Zone: zone, Forward: w.Zone, Places: w.Places, Unread: w.Unread, Sets: ptrs[zone]}
 	}
 	return out
 }
 
 // OwnerNames returns the sorted names to pass to Provider.Read.
-func (w Wanted) OwnerNames() []string {
+func (w DesiredZone) OwnerNames() []string {
 	var names []string
 	for _, n := range w.Names {
 		names = append(names, Canonical(n.Name))
@@ -80,9 +80,9 @@ func (w Wanted) OwnerNames() []string {
 	return slices.Compact(names)
 }
 
-// Discovered returns, sorted, the replica names that the zone's SRV records point to and that OwnerNames lacks. A caller that reads the
-// zone by name must query these too, or their addresses under a region name cannot be attributed to a cluster.
-func (w Wanted) Discovered(actual Snapshot) []string {
+// UnknownSRVTargets returns, sorted, the replica names that the zone's SRV records point to and that OwnerNames lacks. A caller that
+// reads the zone by name must query these too, or their addresses under a region name cannot be attributed to a cluster.
+func (w DesiredZone) UnknownSRVTargets(actual Snapshot) []string {
 	var out []string
 	known := w.OwnerNames()
 	for _, s := range actual.Sets {
@@ -90,7 +90,7 @@ func (w Wanted) Discovered(actual Snapshot) []string {
 			continue
 		}
 		for _, v := range s.Values {
-			if name := target(v); clusterLabel(w.Zone, name) != "" && !slices.Contains(known, name) {
+			if name := srvTarget(v); clusterFromReplicaName(w.Zone, name) != "" && !slices.Contains(known, name) {
 				out = append(out, name)
 			}
 		}
@@ -99,30 +99,30 @@ func (w Wanted) Discovered(actual Snapshot) []string {
 	return slices.Compact(out)
 }
 
-// check reports the names that cannot be published in any state of the zone.
-func (w Wanted) check() error {
+// validateNames reports the names that cannot be published in any state of the zone.
+func (w DesiredZone) validateNames() error {
 	var problems *multierror.Error
 	for _, name := range w.OwnerNames() {
 		// The name and its ownership record are written together.
-		problems = multierror.Append(problems, cmp.Or(CheckName(name), CheckName(OwnerName(name))), checkWithin(name, w.Zone))
+		problems = multierror.Append(problems, cmp.Or(CheckName(name), CheckName(OwnershipRecordName(name))), checkInZone(name, w.Zone))
 	}
 	return problems.ErrorOrNil()
 }
 
 // CheckNameIn returns an error if a name is invalid or outside the zone.
-func CheckNameIn(name, zone string) error { return cmp.Or(CheckName(name), checkWithin(name, zone)) }
+func CheckNameIn(name, zone string) error { return cmp.Or(CheckName(name), checkInZone(name, zone)) }
 
-func checkWithin(name, zone string) error {
-	if !Within(name, zone) {
-		return &OutsideError{Name: name, Zone: zone}
+func checkInZone(name, zone string) error {
+	if !IsInZone(name, zone) {
+		return &OutsideZoneError{Name: name, Zone: zone}
 	}
 	return nil
 }
 
-// OutsideError reports a name that is outside the zone it should be published in.
-type OutsideError struct{ Name, Zone string }
+// OutsideZoneError reports a name that is outside the zone it should be published in.
+type OutsideZoneError struct{ Name, Zone string }
 
 // Error returns the name and the zone.
-func (e *OutsideError) Error() string {
+func (e *OutsideZoneError) Error() string {
 	return "DNS name " + e.Name + " is outside zone " + Canonical(e.Zone) + ": correct spec.dns.zone or the publisher's zone"
 }

@@ -16,26 +16,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func complete(t testing.TB, top *regions.Topology) kustomize.Rendering {
+func renderWithReferencedFiles(t testing.TB, top *regions.Topology) kustomize.Rendering {
 	t.Helper()
-	r := render(t, top)
-	assert.Equal(t, len(r.AddNamed(top, os.DirFS("testdata"))), 0)
+	r := mustRender(t, top)
+	assert.Equal(t, len(r.AddReferencedFiles(top, os.DirFS("testdata"))), 0)
 	return r
 }
 
-// ofSet returns a StatefulSet's pod spec, first container and first PVC template.
-func ofSet(t testing.TB, objects []map[string]any, name string) (pod, container, claim any) {
+// statefulSetParts returns a StatefulSet's pod spec, first container and first PVC template.
+func statefulSetParts(t testing.TB, objects []map[string]any, name string) (pod, container, pvc any) {
 	t.Helper()
-	set := object(t, objects, "StatefulSet", name)
-	pod = at(set, "spec", "template", "spec")
-	return pod, at(pod, "containers").([]any)[0], at(set, "spec", "volumeClaimTemplates").([]any)[0]
+	sts := mustFindObject(t, objects, "StatefulSet", name)
+	pod = valueAt(sts, "spec", "template", "spec")
+	return pod, valueAt(pod, "containers").([]any)[0], valueAt(sts, "spec", "volumeClaimTemplates").([]any)[0]
 }
 
-func TestClustersHaveWhatTheTopologyAdds(t *testing.T) {
-	for _, way := range []string{"podLabel", "statefulSetPerZone"} {
-		top := topology(t, "own")
-		top.Spec.Locality.Zone = way
-		r := complete(t, top)
+func TestClusterOverridesAndPatchesAreApplied(t *testing.T) {
+	for _, zoneMode := range []string{"podLabel", "statefulSetPerZone"} {
+		top := mustParseTopology(t, "own")
+		top.Spec.Locality.Zone = zoneMode
+		r := renderWithReferencedFiles(t, top)
 		for _, test := range []struct {
 			cluster, image, class, size, cpu string
 			tolerations                      any
@@ -46,41 +46,42 @@ func TestClustersHaveWhatTheTopologyAdds(t *testing.T) {
 			},
 			{"gcp", "cockroachdb/cockroach:v25.4.1", "premium-rwo", "100Gi", "4", nil},
 		} {
-			if way == "statefulSetPerZone" && test.cluster == "aws" {
+			if zoneMode == "statefulSetPerZone" && test.cluster == "aws" {
 				continue // its patch targets the single StatefulSet
 			}
-			objects := objectsOf(t, r, test.cluster)
+			objects := buildOverlayObjects(t, r, test.cluster)
 			c, _ := top.ClusterByName(test.cluster)
-			assert.NilError(t, kustomize.CheckPools(top, profile(t, top), c, objects))
-			object(t, objects, "PodMonitor", "bank")
+			assert.NilError(t, kustomize.CheckPools(top, mustLoadProfile(t, top), c, objects))
+			mustFindObject(t, objects, "PodMonitor", "bank")
 			for _, pool := range top.Pools(c) {
-				pod, container, claim := ofSet(t, objects, pool.Name)
-				want(t, "image", at(container, "image"), test.image)
-				want(t, "class", at(claim, "spec", "storageClassName"), test.class)
-				want(t, "size", at(claim, "spec", "resources", "requests", "storage"), test.size)
+				pod, container, pvc := statefulSetParts(t, objects, pool.Name)
+				assertEqual(t, "image", valueAt(container, "image"), test.image)
+				assertEqual(t, "class", valueAt(pvc, "spec", "storageClassName"), test.class)
+				assertEqual(t, "size", valueAt(pvc, "spec", "resources", "requests", "storage"), test.size)
 				for _, side := range []string{"requests", "limits"} {
-					want(t, side, at(container, "resources", side), map[string]any{"cpu": test.cpu, "memory": "16Gi"})
+					assertEqual(t, side, valueAt(container, "resources", side), map[string]any{"cpu": test.cpu, "memory": "16Gi"})
 				}
-				want(t, "pull secret", at(pod, "imagePullSecrets"), []any{map[string]any{"name": "regcred"}})
-				want(t, "tolerations", at(pod, "tolerations"), test.tolerations)
-				args := at(container, "args").([]any)
-				want(t, "flags of component and patch", args[len(args)-2:], []any{"--vmodule=store=1", "--cache=35%"})
-				want(t, "flags", len(args), 4)
+				assertEqual(t, "pull secret", valueAt(pod, "imagePullSecrets"), []any{map[string]any{"name": "regcred"}})
+				assertEqual(t, "tolerations", valueAt(pod, "tolerations"), test.tolerations)
+				args := valueAt(container, "args").([]any)
+				assertEqual(t, "flags of component and patch", args[len(args)-2:], []any{"--vmodule=store=1", "--cache=35%"})
+				assertEqual(t, "flags", len(args), 4)
 			}
 		}
 	}
 }
 
-func TestWhatIsReliedOnStays(t *testing.T) {
-	top := topology(t, "own")
-	without := top.WithAdditions("", nil)
-	before, err := build.Objects(mustYAML(t, complete(t, without), "overlays/gcp"))
+func TestHarmlessPatchesPassProtectedFieldCheck(t *testing.T) {
+	top := mustParseTopology(t, "own")
+	without := top.WithCustomizations("", nil)
+	before, err := build.Objects(mustBuildYAML(t, renderWithReferencedFiles(t, without), "overlays/gcp"))
 	assert.NilError(t, err)
 	c, _ := top.ClusterByName("gcp")
-	assert.NilError(t, kustomize.CheckKept(top, profile(t, top), c, before, objectsOf(t, complete(t, top), "gcp")))
+	assert.NilError(t, kustomize.CheckProtectedFields(top, mustLoadProfile(t, top), c, before, buildOverlayObjects(t,
+		renderWithReferencedFiles(t, top), "gcp")))
 }
 
-func mustYAML(t testing.TB, r kustomize.Rendering, dir string) []byte {
+func mustBuildYAML(t testing.TB, r kustomize.Rendering, dir string) []byte {
 	t.Helper()
 	stream, err := build.Build(r.Files, dir)
 	assert.NilError(t, err)
@@ -88,8 +89,8 @@ func mustYAML(t testing.TB, r kustomize.Rendering, dir string) []byte {
 }
 
 // The output is plain kustomize, and the referenced files are copied unchanged.
-func TestRenderedAdditions(t *testing.T) {
-	r := complete(t, topology(t, "own"))
+func TestRenderPatchesAndComponentsGolden(t *testing.T) {
+	r := renderWithReferencedFiles(t, mustParseTopology(t, "own"))
 	dir := filepath.Join("testdata", "golden", "own")
 	if golden.FlagUpdate() {
 		writeGolden(t, dir, r.Files)
@@ -97,9 +98,9 @@ func TestRenderedAdditions(t *testing.T) {
 	compareGolden(t, dir, r.Files)
 }
 
-func TestReliedOnIsNamed(t *testing.T) {
+func TestProtectedFieldChangesAreRejected(t *testing.T) {
 	const pod, container = "/spec/template/spec", "/spec/template/spec/containers/0"
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct{ topology, cluster, kind, operation string }{
 		{"three", "use1", "StatefulSet", "{op: replace, path: " + container + "/args, value: [--cache=35%]}"},
 		{"three", "use1", "StatefulSet", "{op: add, path: " + container + "/args/-, value: '--locality=region=moon'}"},
@@ -114,23 +115,23 @@ func TestReliedOnIsNamed(t *testing.T) {
 		{"three", "use1", "Service", "{op: replace, path: /spec/ports/0/port, value: 1}"},
 		{"perzone", "", "StatefulSet", "{op: replace, path: " + pod + "/affinity, value: {}}"},
 	} {
-		top := topology(t, test.topology)
+		top := mustParseTopology(t, test.topology)
 		c := top.Spec.Regions[0].Clusters[0]
-		before := objectsOf(t, render(t, top), c.Name)
+		before := buildOverlayObjects(t, mustRender(t, top), c.Name)
 		top.Spec.Patches = []regions.Patch{{Target: &regions.PatchTarget{Kind: test.kind}, Patch: "- " + test.operation}}
-		after := objectsOf(t, render(t, top), c.Name)
-		err := kustomize.CheckKept(top, profile(t, top), c, before, after)
+		after := buildOverlayObjects(t, mustRender(t, top), c.Name)
+		err := kustomize.CheckProtectedFields(top, mustLoadProfile(t, top), c, before, after)
 		assert.Assert(t, err != nil, test.operation)
-		fmt.Fprintf(&said, "%s:\n%s\n", test.operation, told(err))
+		fmt.Fprintf(&output, "%s:\n%s\n", test.operation, compactErrorText(err))
 	}
-	golden.Assert(t, said.String(), "errors-kept.golden")
+	golden.Assert(t, output.String(), "errors-kept.golden")
 }
 
 // kustomize silently ignores a target that matches nothing.
-func TestTargetsThatChooseNothing(t *testing.T) {
-	top := topology(t, "own")
-	target := func(of regions.PatchTarget) regions.Patch {
-		return regions.Patch{Target: &of, Patch: "- {op: add, path: /metadata/annotations, value: {a: b}}"}
+func TestUnmatchedPatchTargetsAreReported(t *testing.T) {
+	top := mustParseTopology(t, "own")
+	target := func(patchTarget regions.PatchTarget) regions.Patch {
+		return regions.Patch{Target: &patchTarget, Patch: "- {op: add, path: /metadata/annotations, value: {a: b}}"}
 	}
 	top.Spec.Patches = []regions.Patch{
 		target(regions.PatchTarget{Kind: "StatefulSet", Name: "ba.*", Group: "apps", Version: "v1"}),
@@ -140,43 +141,43 @@ func TestTargetsThatChooseNothing(t *testing.T) {
 		target(regions.PatchTarget{Kind: "PodMonitor"}),
 	}
 	built := map[string][]map[string]any{}
-	r := complete(t, top)
+	r := renderWithReferencedFiles(t, top)
 	for _, c := range []string{"aws", "gcp"} {
-		built[c] = objectsOf(t, r, c)
+		built[c] = buildOverlayObjects(t, r, c)
 	}
 	var paths []string
-	for _, p := range kustomize.CheckTargets(top, built) {
+	for _, p := range kustomize.CheckPatchTargets(top, built) {
 		paths = append(paths, p.Path)
 	}
 	assert.DeepEqual(t, paths, []string{"spec.patches[1].target", "spec.patches[3].target"})
 }
 
-func TestFilesBesideTheTopology(t *testing.T) {
+func TestInvalidReferencedFilesAreReported(t *testing.T) {
 	component := func(more string) *fstest.MapFile {
-		return plain("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n" + more)
+		return textFile("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n" + more)
 	}
-	beside := fstest.MapFS{
-		"good/kustomization.yaml": component("resources: [../common, a.yaml]\n"), "good/a.yaml": plain("a: 1"),
-		"common/kustomization.yaml":  plain("resources: []\n"),
-		"base/kustomization.yaml":    plain("kind: Kustomization\n"),
-		"empty/a.yaml":               plain(""),
+	topologyDir := fstest.MapFS{
+		"good/kustomization.yaml": component("resources: [../common, a.yaml]\n"), "good/a.yaml": textFile("a: 1"),
+		"common/kustomization.yaml":  textFile("resources: []\n"),
+		"base/kustomization.yaml":    textFile("kind: Kustomization\n"),
+		"empty/a.yaml":               textFile(""),
 		"remote/kustomization.yaml":  component("resources: [https://example.com/a.yaml]\n"),
 		"git/kustomization.yaml":     component("resources: [\"github.com/acme/parts?ref=v1\"]\n"),
 		"fetches/kustomization.yaml": component("patches: [{path: \"https://example.com/a.yaml\"}]\n"),
 		"outside/kustomization.yaml": component("resources: [../../a.yaml]\n"),
-		"odd/kustomization.yaml":     plain("a: ["),
-		"a.yaml":                     plain("spec: {}"),
+		"odd/kustomization.yaml":     textFile("a: ["),
+		"a.yaml":                     textFile("spec: {}"),
 	}
-	top := topology(t, "own")
+	top := mustParseTopology(t, "own")
 	top.Spec.Components = []string{"./good", "common", "base", "empty", "none", "remote", "git", "fetches", "outside", "odd", "a.yaml"}
 	top.Spec.Patches = []regions.Patch{{Path: "a.yaml"}, {Path: "none.yaml"}, {Path: "good"}}
 	top.Spec.Regions[0].Clusters[0].Patches = nil
-	r := render(t, top)
-	var said strings.Builder
-	for _, p := range r.AddNamed(top, beside) {
-		fmt.Fprintln(&said, p)
+	r := mustRender(t, top)
+	var output strings.Builder
+	for _, p := range r.AddReferencedFiles(top, topologyDir) {
+		fmt.Fprintln(&output, p)
 	}
-	golden.Assert(t, said.String(), "errors-beside.golden")
+	golden.Assert(t, output.String(), "errors-beside.golden")
 	for _, name := range []string{"topology/good/a.yaml", "topology/common/kustomization.yaml", "overlays/aws/topology/a.yaml"} {
 		assert.Assert(t, r.Files[name] != nil, name)
 	}

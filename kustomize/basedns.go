@@ -16,51 +16,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// dnsSettings are the dnsPolicy and dnsConfig fields of a pod spec in the base.
-type dnsSettings map[string]any
+// podDNSSettings are the dnsPolicy and dnsConfig fields of a pod spec in the base.
+type podDNSSettings map[string]any
 
-// dnsOption is an element of dnsConfig.options.
-type dnsOption struct{ Name, Value string }
+// podDNSOption is an element of dnsConfig.options.
+type podDNSOption struct{ Name, Value string }
 
-// merge applies a manifest or a strategic merge patch: null removes a field, and lists are replaced (see PodDNSConfig).
-func (d *dnsSettings) merge(podSpec *yaml.Node) {
-	if policy := child(podSpec, "dnsPolicy"); policy != nil {
-		d.set("dnsPolicy", policy.Value)
+// mergePodSpec applies a manifest or a strategic merge patch: null removes a field, and lists are replaced (see PodDNSConfig).
+func (d *podDNSSettings) mergePodSpec(podSpec *yaml.Node) {
+	if policy := yamlChild(podSpec, "dnsPolicy"); policy != nil {
+		d.setField("dnsPolicy", policy.Value)
 	}
 	var config map[string]any
-	if n := child(podSpec, "dnsConfig"); n == nil || n.Decode(&config) != nil {
+	if n := yamlChild(podSpec, "dnsConfig"); n == nil || n.Decode(&config) != nil {
 		return // the API server rejects any other type
 	}
 	merged := map[string]any{}
-	if had, ok := (*d)["dnsConfig"].(map[string]any); ok && config != nil {
-		maps.Copy(merged, had)
+	if previous, ok := (*d)["dnsConfig"].(map[string]any); ok && config != nil {
+		maps.Copy(merged, previous)
 	}
 	maps.Copy(merged, config)
-	d.set("dnsConfig", merged)
+	d.setField("dnsConfig", merged)
 }
 
-// set copies the map before writing, because clusters may share it.
-func (d *dnsSettings) set(key string, value any) {
-	changed := dnsSettings{key: value}
-	for other, had := range *d {
+// setField copies the map before writing, because clusters may share it.
+func (d *podDNSSettings) setField(key string, value any) {
+	changed := podDNSSettings{key: value}
+	for other, previous := range *d {
 		if other != key {
-			changed[other] = had
+			changed[other] = previous
 		}
 	}
 	*d = changed
 }
 
-// operate applies the DNS-related operations of a JSON patch (RFC 6902).
-func (d *dnsSettings) operate(operations []map[string]any) error {
+// applyJSONPatch applies the DNS-related operations of a JSON patch (RFC 6902).
+func (d *podDNSSettings) applyJSONPatch(operations []map[string]any) error {
 	const podSpec = "/spec/template/spec/"
-	own := slices.DeleteFunc(slices.Clone(operations), func(op map[string]any) bool {
+	dnsOps := slices.DeleteFunc(slices.Clone(operations), func(op map[string]any) bool {
 		return !strings.HasPrefix(fmt.Sprint(op["path"]), podSpec+"dns")
 	})
-	for i := range own {
-		own[i]["path"] = strings.TrimPrefix(fmt.Sprint(own[i]["path"]), strings.TrimSuffix(podSpec, "/"))
+	for i := range dnsOps {
+		dnsOps[i]["path"] = strings.TrimPrefix(fmt.Sprint(dnsOps[i]["path"]), strings.TrimSuffix(podSpec, "/"))
 	}
-	encoded, err := json.Marshal(own)
-	if err != nil || len(own) == 0 {
+	encoded, err := json.Marshal(dnsOps)
+	if err != nil || len(dnsOps) == 0 {
 		return err
 	}
 	patch, err := jsonpatch.DecodePatch(encoded)
@@ -79,93 +79,93 @@ func (d *dnsSettings) operate(operations []map[string]any) error {
 	return json.Unmarshal(after, d)
 }
 
-// withNameServer returns the search domains and options for pods that query the topology's DNS server. With dnsPolicy None the kubelet
+// searchesAndOptions returns the search domains and options for pods that query the topology's DNS server. With dnsPolicy None the kubelet
 // adds no defaults, so they are added here unless the base already has a complete search list.
-func (d dnsSettings) withNameServer(namespace, kubeDomain string) (searches []string, options []dnsOption) {
+func (d podDNSSettings) searchesAndOptions(namespace, kubeDomain string) (searches []string, options []podDNSOption) {
 	config, _ := d["dnsConfig"].(map[string]any)
-	said, _ := config["searches"].([]any)
-	for _, domain := range said {
+	configured, _ := config["searches"].([]any)
+	for _, domain := range configured {
 		searches = append(searches, fmt.Sprint(domain))
 	}
 	// A search list that includes the Service domain is complete.
-	whole := slices.ContainsFunc(searches, func(domain string) bool { return strings.Contains("."+domain, ".svc.") })
-	if len(said) == 0 || !whole && d["dnsPolicy"] != "None" {
+	complete := slices.ContainsFunc(searches, func(domain string) bool { return strings.Contains("."+domain, ".svc.") })
+	if len(configured) == 0 || !complete && d["dnsPolicy"] != "None" {
 		cluster := []string{namespace + ".svc." + kubeDomain, "svc." + kubeDomain, kubeDomain}
 		searches = append(cluster, slices.DeleteFunc(searches, func(domain string) bool { return slices.Contains(cluster, domain) })...)
 	}
 	list, _ := config["options"].([]any)
 	for _, element := range list {
 		option, _ := element.(map[string]any)
-		o := dnsOption{Name: fmt.Sprint(option["name"])}
+		o := podDNSOption{Name: fmt.Sprint(option["name"])}
 		if value := option["value"]; value != nil {
 			o.Value = fmt.Sprint(value)
 		}
 		options = append(options, o)
 	}
-	if !slices.ContainsFunc(options, func(o dnsOption) bool { return o.Name == "ndots" }) {
-		options = append([]dnsOption{{"ndots", "1"}}, options...)
+	if !slices.ContainsFunc(options, func(o podDNSOption) bool { return o.Name == "ndots" }) {
+		options = append([]podDNSOption{{"ndots", "1"}}, options...)
 	}
 	return searches, options
 }
 
-// patchDNS applies the DNS settings in a kustomization's patches to the matching StatefulSets. Invalid patches are left for kustomize to
-// report.
-func (r *baseReader) patchDNS(file string, root *yaml.Node, sets []foundSet) {
+// applyDNSPatches applies the DNS settings in a kustomization's patches to the matching StatefulSets. Invalid patches are left for
+// kustomize to report.
+func (r *baseReader) applyDNSPatches(file string, root *yaml.Node, statefulSets []baseStatefulSet) {
 	for _, field := range []string{"patchesStrategicMerge", "patches", "patchesJson6902"} {
-		list := child(root, field)
+		list := yamlChild(root, field)
 		if list == nil {
 			continue
 		}
 		for _, patch := range list.Content {
-			r.patchOneDNS(path.Dir(file), resolved(patch), sets)
+			r.applyDNSPatch(path.Dir(file), resolveAlias(patch), statefulSets)
 		}
 	}
 }
 
-func (r *baseReader) patchOneDNS(dir string, patch *yaml.Node, sets []foundSet) {
-	written, named := patch.Value, patch.Value // a patchesStrategicMerge entry can be either
+func (r *baseReader) applyDNSPatch(dir string, patch *yaml.Node, statefulSets []baseStatefulSet) {
+	content, fileName := patch.Value, patch.Value // a patchesStrategicMerge entry can be either
 	if patch.Kind == yaml.MappingNode {
-		written, named = text(patch, "patch"), text(patch, "path")
+		content, fileName = yamlString(patch, "patch"), yamlString(patch, "path")
 	}
-	if data, ok := r.tree.files[path.Join(dir, named)]; ok && named != "" {
-		written = string(data)
+	if data, ok := r.tree.files[path.Join(dir, fileName)]; ok && fileName != "" {
+		content = string(data)
 	}
-	if !strings.Contains(written, "dns") {
+	if !strings.Contains(content, "dns") {
 		return
 	}
-	docs, _ := documentsOf([]byte(written))
+	docs, _ := parseYAMLDocuments([]byte(content))
 	for _, doc := range slices.DeleteFunc(docs, func(doc *yaml.Node) bool { return len(doc.Content) == 0 }) {
-		for i := range sets {
+		for i := range statefulSets {
 			var operations []map[string]any
 			switch {
-			case !reaches(child(patch, "target"), doc.Content[0], sets[i]):
+			case !patchTargetsStatefulSet(yamlChild(patch, "target"), doc.Content[0], statefulSets[i]):
 			case doc.Decode(&operations) == nil:
-				_ = sets[i].dns.operate(operations)
+				_ = statefulSets[i].dns.applyJSONPatch(operations)
 			default:
-				sets[i].dns.merge(podSpec(doc))
+				statefulSets[i].dns.mergePodSpec(podSpecNode(doc))
 			}
 		}
 	}
 }
 
-// reaches matches by the patch's target or, if it has none, by the kind and name in the patch.
-func reaches(target, doc *yaml.Node, set foundSet) bool {
-	name, of := text(target, "name"), regions.ObjectRef{
-		APIVersion: text(target, "group") + "/", Kind: cmp.Or(text(target, "kind"), "StatefulSet"),
+// patchTargetsStatefulSet matches by the patch's target or, if it has none, by the kind and name in the patch.
+func patchTargetsStatefulSet(target, doc *yaml.Node, sts baseStatefulSet) bool {
+	name, ref := yamlString(target, "name"), regions.ObjectRef{
+		APIVersion: yamlString(target, "group") + "/", Kind: cmp.Or(yamlString(target, "kind"), "StatefulSet"),
 	}
 	if target == nil {
-		name, of = regexp.QuoteMeta(text(child(doc, "metadata"), "name")), regions.ObjectRef{
-			APIVersion: text(doc, "apiVersion"), Kind: cmp.Or(text(doc, "kind"), "StatefulSet"),
+		name, ref = regexp.QuoteMeta(yamlString(yamlChild(doc, "metadata"), "name")), regions.ObjectRef{
+			APIVersion: yamlString(doc, "apiVersion"), Kind: cmp.Or(yamlString(doc, "kind"), "StatefulSet"),
 		}
 	}
 	pattern, err := regexp.Compile("^(?:" + name + ")$")
-	return of.Is("StatefulSet") && err == nil &&
-		(name == "" || pattern.MatchString(set.written) || pattern.MatchString(set.name))
+	return ref.IsBuiltinKind("StatefulSet") && err == nil &&
+		(name == "" || pattern.MatchString(sts.manifestName) || pattern.MatchString(sts.name))
 }
 
-func (r *baseReader) dnsOfSets() map[string]dnsSettings {
-	out := map[string]dnsSettings{}
-	for _, s := range r.sets {
+func (r *baseReader) dnsByStatefulSet() map[string]podDNSSettings {
+	out := map[string]podDNSSettings{}
+	for _, s := range r.statefulSets {
 		out[s.name] = s.dns
 	}
 	return out

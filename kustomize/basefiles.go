@@ -9,9 +9,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fileFields returns the kustomization fields that reference files with objects, patches or settings (sigs.k8s.io/kustomize/api/types,
-// Kustomization).
-func fileFields() [][]string {
+// manifestFileFields returns the kustomization fields that reference files with objects, patches or settings
+// (sigs.k8s.io/kustomize/api/types, Kustomization).
+func manifestFileFields() [][]string {
 	return [][]string{
 		{"crds"},
 		{"configurations"},
@@ -23,8 +23,8 @@ func fileFields() [][]string {
 	}
 }
 
-// dataFields returns the fields that reference ConfigMap or Secret data files, as path or key=path.
-func dataFields() [][]string {
+// generatorFileFields returns the fields that reference ConfigMap or Secret data files, as path or key=path.
+func generatorFileFields() [][]string {
 	var out [][]string
 	for _, generator := range []string{"configMapGenerator", "secretGenerator"} {
 		for _, field := range []string{"files", "envs", "env"} {
@@ -34,61 +34,61 @@ func dataFields() [][]string {
 	return out
 }
 
-// outsideFile describes a file that kustomize's load restrictions reject.
-const outsideFile = "is outside the kustomization's directory, so kustomize will not load it. Copy the file into that directory"
+// msgFileOutsideRoot describes a file that kustomize's load restrictions reject.
+const msgFileOutsideRoot = "is outside the kustomization's directory, so kustomize will not load it. Copy the file into that directory"
 
-// checkFiles checks every file that a kustomization references. It converts manifests and patches to UTF-8, but not data files.
-func (r *baseReader) checkFiles(file string, root *yaml.Node) {
-	for _, at := range fileFields() {
-		for _, n := range scalars(root, at...) {
-			if !isInline(n.Value) && r.checkFile(file, at[0], n, n.Value) {
-				r.toUTF8(path.Join(path.Dir(file), n.Value))
+// checkFileReferences checks every file that a kustomization references. It converts manifests and patches to UTF-8, but not data files.
+func (r *baseReader) checkFileReferences(file string, root *yaml.Node) {
+	for _, at := range manifestFileFields() {
+		for _, n := range yamlScalarsAt(root, at...) {
+			if !isInlineDocument(n.Value) && r.checkFileReference(file, at[0], n, n.Value) {
+				r.convertToUTF8(path.Join(path.Dir(file), n.Value))
 			}
 		}
 	}
-	for _, at := range dataFields() {
-		for _, n := range scalars(root, at...) {
+	for _, at := range generatorFileFields() {
+		for _, n := range yamlScalarsAt(root, at...) {
 			_, name, keyed := strings.Cut(n.Value, "=")
 			if !keyed {
 				name = n.Value
 			}
-			r.checkFile(file, at[0], n, name)
+			r.checkFileReference(file, at[0], n, name)
 		}
 	}
 }
 
-// checkFile reports whether kustomize can load a file, and records a problem if not.
-func (r *baseReader) checkFile(file, field string, n *yaml.Node, name string) bool {
+// checkFileReference reports whether kustomize can load a file, and records a problem if not.
+func (r *baseReader) checkFileReference(file, field string, n *yaml.Node, name string) bool {
 	dir := path.Dir(file)
 	target := path.Join(dir, name)
-	_, there := r.tree.files[target]
-	why, odd := r.tree.odd[target]
-	said := name
+	_, exists := r.tree.files[target]
+	reason, unreadable := r.tree.unreadable[target]
+	displayName := name
 	if key, _, keyed := strings.Cut(n.Value, "="); keyed && field == "secretGenerator" {
-		said = key + "=…" // it may be a password that belongs under literals
+		displayName = key + "=…" // it may be a password that belongs under literals
 	}
 	switch {
 	case strings.Contains(name, "://"):
-		r.report(file, n.Line, "%s: %q is a remote resource, which is not supported because its content can change. Copy it into "+
-			"spec.base", field, said)
-	case path.IsAbs(name) || !includes(dir, target):
-		r.report(file, n.Line, "%s: %q %s", field, said, outsideFile)
-	case odd:
-		r.report(file, n.Line, "%s: %q %s", field, said, why)
-	case !there:
-		r.report(file, n.Line, "%s: file %q not found", field, said)
+		r.reportProblem(file, n.Line, "%s: %q is a remote resource, which is not supported because its content can change. Copy it into "+
+			"spec.base", field, displayName)
+	case path.IsAbs(name) || !isWithinDir(dir, target):
+		r.reportProblem(file, n.Line, "%s: %q %s", field, displayName, msgFileOutsideRoot)
+	case unreadable:
+		r.reportProblem(file, n.Line, "%s: %q %s", field, displayName, reason)
+	case !exists:
+		r.reportProblem(file, n.Line, "%s: file %q not found", field, displayName)
 	default:
 		return true
 	}
 	return false
 }
 
-// toUTF8 converts a manifest in place, and reports whether it succeeded.
-func (r *baseReader) toUTF8(file string) bool {
-	text := regions.InUTF8(r.tree.files[file])
+// convertToUTF8 converts a manifest in place, and reports whether it succeeded.
+func (r *baseReader) convertToUTF8(file string) bool {
+	text := regions.ToUTF8(r.tree.files[file])
 	r.tree.files[file] = text
-	if found, invalid := diagnoseYAML(text); invalid {
-		r.notYAML(file, found)
+	if found, invalid := diagnoseInvalidYAML(text); invalid {
+		r.reportInvalidYAML(file, found)
 		return false
 	}
 	return true

@@ -13,12 +13,12 @@ import (
 // Manifests exported with kubectl get -o yaml have server-populated fields. Another API server rejects them, or mistakes the object for a
 // different one.
 
-// withoutLiveFields removes server-populated fields from the documents, and rewrites the file only if it had any.
-func (r *baseReader) withoutLiveFields(file string, docs []*yaml.Node) []*yaml.Node {
+// stripLiveFields removes server-populated fields from the documents, and rewrites the file only if it had any.
+func (r *baseReader) stripLiveFields(file string, docs []*yaml.Node) []*yaml.Node {
 	changed := false
 	var kept []*yaml.Node
 	for _, doc := range docs {
-		if len(doc.Content) == 1 && cleaned(doc.Content[0], &changed) {
+		if len(doc.Content) == 1 && sanitizeObject(doc.Content[0], &changed) {
 			kept = append(kept, doc)
 		}
 	}
@@ -30,7 +30,7 @@ func (r *baseReader) withoutLiveFields(file string, docs []*yaml.Node) []*yaml.N
 	encoder.SetIndent(2)
 	for _, doc := range kept {
 		if err := encoder.Encode(doc); err != nil {
-			r.report(file, doc.Line, "cannot write the manifest without server-populated fields: %w", err)
+			r.reportProblem(file, doc.Line, "cannot write the manifest without server-populated fields: %w", err)
 			return docs
 		}
 	}
@@ -39,66 +39,67 @@ func (r *baseReader) withoutLiveFields(file string, docs []*yaml.Node) []*yaml.N
 	return kept
 }
 
-// cleaned removes server-populated fields from an object or the items of a List. It returns false for an object to drop from the base:
-// one that the cluster generates, or a hook that does not run at installation.
-func cleaned(object *yaml.Node, changed *bool) bool {
-	if items := child(object, "items"); items != nil && strings.HasSuffix(text(object, "kind"), "List") {
+// sanitizeObject removes server-populated fields from an object or the items of a List. It returns false for an object to drop from the
+// base: one that the cluster generates, or a hook that does not run at installation.
+func sanitizeObject(object *yaml.Node, changed *bool) bool {
+	if items := yamlChild(object, "items"); items != nil && strings.HasSuffix(yamlString(object, "kind"), "List") {
 		before := len(items.Content)
-		items.Content = slices.DeleteFunc(items.Content, func(item *yaml.Node) bool { return !cleaned(resolved(item), changed) })
+		items.Content = slices.DeleteFunc(items.Content, func(item *yaml.Node) bool { return !sanitizeObject(resolveAlias(item), changed) })
 		*changed = *changed || len(items.Content) < before
 		return true
 	}
-	if runsAtOtherTimes(object) {
+	if isNonInstallHook(object) {
 		*changed = true
 		return false
 	}
-	if !isLive(object) {
+	if !isLiveObject(object) {
 		return true
 	}
 	*changed = true
-	if madeByCluster(object) {
+	if isClusterGenerated(object) {
 		return false
 	}
-	for _, path := range liveFields(regions.ObjectRef{APIVersion: text(object, "apiVersion"), Kind: text(object, "kind")}) {
-		remove(object, path...)
+	for _, path := range serverPopulatedFields(regions.ObjectRef{APIVersion: yamlString(object, "apiVersion"), Kind: yamlString(object,
+		"kind")}) {
+		removeYAMLField(object, path...)
 	}
 	return true
 }
 
-// isLive reports whether an object was exported from a cluster. Generators also write some of these fields, but empty.
-func isLive(object *yaml.Node) bool {
-	metadata := child(object, "metadata")
+// isLiveObject reports whether an object was exported from a cluster. Generators also write some of these fields, but empty.
+func isLiveObject(object *yaml.Node) bool {
+	metadata := yamlChild(object, "metadata")
 	for _, field := range []string{"uid", "resourceVersion", "managedFields", "creationTimestamp", "ownerReferences"} {
-		if n := child(metadata, field); n != nil && (len(n.Content) > 0 || n.Value != "" && n.ShortTag() != "!!null") {
+		if n := yamlChild(metadata, field); n != nil && (len(n.Content) > 0 || n.Value != "" && n.ShortTag() != "!!null") {
 			return true
 		}
 	}
-	return child(child(metadata, "annotations"), lastApplied) != nil
+	return yamlChild(yamlChild(metadata, "annotations"), annotationLastApplied) != nil
 }
 
-const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
+const annotationLastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-// madeByCluster reports whether a built-in controller creates the object, such as a StatefulSet's pod or the root CA ConfigMap.
-func madeByCluster(object *yaml.Node) bool {
-	switch kind := text(object, "kind"); {
-	case kind == "Event", kind == "Endpoints", kind == "Secret" && text(object, "type") == "kubernetes.io/service-account-token",
-		kind == "ConfigMap" && text(child(object, "metadata"), "name") == "kube-root-ca.crt":
+// isClusterGenerated reports whether a built-in controller creates the object, such as a StatefulSet's pod or the root CA ConfigMap.
+func isClusterGenerated(object *yaml.Node) bool {
+	switch kind := yamlString(object, "kind"); {
+	case kind == "Event", kind == "Endpoints", kind == "Secret" && yamlString(object, "type") == "kubernetes.io/service-account-token",
+		kind == "ConfigMap" && yamlString(yamlChild(object, "metadata"), "name") == "kube-root-ca.crt":
 		return true
 	}
-	owners := child(child(object, "metadata"), "ownerReferences")
+	owners := yamlChild(yamlChild(object, "metadata"), "ownerReferences")
 	if owners == nil {
 		return false
 	}
 	// Controllers of other API groups may not run in the target clusters.
 	builtIn := []string{"v1", "apps/v1", "batch/v1"}
 	return slices.ContainsFunc(owners.Content, func(owner *yaml.Node) bool {
-		return text(owner, "controller") == "true" && slices.Contains(builtIn, text(owner, "apiVersion"))
+		return yamlString(owner, "controller") == "true" && slices.Contains(builtIn, yamlString(owner, "apiVersion"))
 	})
 }
 
-// liveFields returns the fields of a kind that the API server sets or that are specific to one cluster.
-func liveFields(of regions.ObjectRef) [][]string {
-	fields := [][]string{{"status"}, {"metadata", "annotations", lastApplied}}
+// serverPopulatedFields returns the fields of a kind that the API server sets or that are specific to one cluster.
+func serverPopulatedFields(ref regions.ObjectRef) [][]string {
+	fields := [][]string{{"status"}, {"metadata", "annotations", annotationLastApplied}}
 	for _, field := range []string{
 		"uid", "resourceVersion", "managedFields", "generation", "creationTimestamp", "selfLink", "ownerReferences",
 		"deletionTimestamp", "deletionGracePeriodSeconds",
@@ -106,20 +107,20 @@ func liveFields(of regions.ObjectRef) [][]string {
 		fields = append(fields, []string{"metadata", field})
 	}
 	switch {
-	case of.Is("Namespace"):
+	case ref.IsBuiltinKind("Namespace"):
 		fields = append(fields, []string{"metadata", "labels", "kubernetes.io/metadata.name"})
-	case of.Is("Service"):
+	case ref.IsBuiltinKind("Service"):
 		fields = append(fields, []string{"spec", "clusterIP"}, []string{"spec", "clusterIPs"}, []string{"spec", "ipFamilies"},
 			[]string{"spec", "healthCheckNodePort"}) // nodePort is kept: external load balancers may use it
-	case of.Is("ServiceAccount"):
+	case ref.IsBuiltinKind("ServiceAccount"):
 		fields = append(fields, []string{"secrets"})
-	case of.Is("StatefulSet"):
+	case ref.IsBuiltinKind("StatefulSet"):
 		fields = append(fields, []string{"spec", "updateStrategy", "rollingUpdate", "partition"})
-	case of.Is("PersistentVolumeClaim"):
+	case ref.IsBuiltinKind("PersistentVolumeClaim"):
 		fields = append(fields, []string{"spec", "volumeName"}, []string{"metadata", "annotations", "pv.kubernetes.io/bind-completed"},
 			[]string{"metadata", "annotations", "pv.kubernetes.io/bound-by-controller"},
 			[]string{"metadata", "annotations", "volume.kubernetes.io/selected-node"})
-	case of.Is("Job"):
+	case ref.IsBuiltinKind("Job"):
 		fields = append(fields, []string{"spec", "selector"})
 		for _, label := range []string{"controller-uid", "batch.kubernetes.io/controller-uid", "job-name", "batch.kubernetes.io/job-name"} {
 			fields = append(fields, []string{"metadata", "labels", label}, []string{"spec", "template", "metadata", "labels", label})
@@ -128,18 +129,18 @@ func liveFields(of regions.ObjectRef) [][]string {
 	return fields
 }
 
-// remove removes the field at a path, descending into every list element. It keeps clusterIP: None, which users set.
-func remove(node *yaml.Node, path ...string) {
-	node = resolved(node)
+// removeYAMLField removes the field at a path, descending into every list element. It keeps clusterIP: None, which users set.
+func removeYAMLField(node *yaml.Node, path ...string) {
+	node = resolveAlias(node)
 	switch {
 	case node == nil:
 	case node.Kind == yaml.SequenceNode:
 		for _, element := range node.Content {
-			remove(element, path...)
+			removeYAMLField(element, path...)
 		}
 	case node.Kind != yaml.MappingNode:
 	case len(path) > 1:
-		remove(child(node, path[0]), path[1:]...)
+		removeYAMLField(yamlChild(node, path[0]), path[1:]...)
 	default:
 		for i := 0; i+1 < len(node.Content); i += 2 {
 			if node.Content[i].Value == path[0] && node.Content[i+1].Value != "None" {

@@ -12,34 +12,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// foundSet is a StatefulSet found in the base.
-type foundSet struct {
-	written    string
-	name       string // after namePrefix and nameSuffix
-	service    string // the governing Service
-	containers []string
-	volumes    []string
-	dns        dnsSettings
+// baseStatefulSet is a StatefulSet found in the base.
+type baseStatefulSet struct {
+	manifestName string
+	name         string // after namePrefix and nameSuffix
+	service      string // the governing Service
+	containers   []string
+	volumes      []string
+	dns          podDNSSettings
 }
 
 // readManifest records the StatefulSets and Namespaces of a file.
-func (r *baseReader) readManifest(file string, names around) {
-	if !r.toUTF8(file) {
+func (r *baseReader) readManifest(file string, names parentContext) {
+	if !r.convertToUTF8(file) {
 		return
 	}
-	docs, err := documentsOf(r.tree.files[file])
+	docs, err := parseYAMLDocuments(r.tree.files[file])
 	if err != nil {
-		r.syntax(file, err)
+		r.reportParseError(file, err)
 		return
 	}
-	docs = r.withoutLiveFields(file, docs)
+	docs = r.stripLiveFields(file, docs)
 	for _, doc := range docs {
 		r.readObject(file, doc, names)
 	}
 }
 
-// documentsOf returns all documents, including empty ones. It rejects recursive aliases, so walking the nodes terminates.
-func documentsOf(data []byte) ([]*yaml.Node, error) {
+// parseYAMLDocuments returns all documents, including empty ones. It rejects recursive aliases, so walking the nodes terminates.
+func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var docs []*yaml.Node
 	for {
@@ -59,30 +59,31 @@ func documentsOf(data []byte) ([]*yaml.Node, error) {
 	}
 }
 
-func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
+func (r *baseReader) readObject(file string, doc *yaml.Node, names parentContext) {
 	var object struct {
 		APIVersion string `yaml:"apiVersion"`
 		Kind       string
 		Metadata   struct{ Name string }
 	}
 	if err := doc.Decode(&object); err != nil {
-		r.report(file, doc.Line, "cannot read the manifest: %w", err)
+		r.reportProblem(file, doc.Line, "cannot read the manifest: %w", err)
 		return
 	}
 	if object.Metadata.Name == "" && object.Kind != "" && !strings.HasSuffix(object.Kind, "List") {
-		r.report(file, firstLine(doc), "%s has no metadata.name: set a fixed name (generateName would create a new object on every "+
+		r.reportProblem(file, firstContentLine(doc), "%s has no metadata.name: set a fixed name (generateName would create a new object "+
+			"on every "+
 			"apply)", object.Kind)
 		return
 	}
 	switch ref := (regions.ObjectRef{APIVersion: object.APIVersion, Kind: object.Kind}); {
-	case ref.Is("Namespace"):
+	case ref.IsBuiltinKind("Namespace"):
 		r.hasNamespace = true
-	case ref.Is("StatefulSet"):
-		r.readSet(file, doc, object.Metadata.Name, names)
-	case ref.Is("List"), ref.Is("StatefulSetList"), ref.Is("NamespaceList"):
+	case ref.IsBuiltinKind("StatefulSet"):
+		r.readStatefulSet(file, doc, object.Metadata.Name, names)
+	case ref.IsBuiltinKind("List"), ref.IsBuiltinKind("StatefulSetList"), ref.IsBuiltinKind("NamespaceList"):
 		var list struct{ Items []yaml.Node }
 		if err := doc.Decode(&list); err != nil {
-			r.report(file, doc.Line, "cannot read the items of the List manifest: %w", err)
+			r.reportProblem(file, doc.Line, "cannot read the items of the List manifest: %w", err)
 		}
 		for i := range list.Items {
 			r.readObject(file, &list.Items[i], names)
@@ -90,10 +91,10 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names around) {
 	}
 }
 
-func firstLine(doc *yaml.Node) int { return rootOf(doc).Line }
+func firstContentLine(doc *yaml.Node) int { return documentRoot(doc).Line }
 
-func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names around) {
-	var set struct {
+func (r *baseReader) readStatefulSet(file string, doc *yaml.Node, name string, names parentContext) {
+	var sts struct {
 		Spec struct {
 			ServiceName string `yaml:"serviceName"`
 			Template    struct {
@@ -103,50 +104,51 @@ func (r *baseReader) readSet(file string, doc *yaml.Node, name string, names aro
 			}
 		}
 	}
-	found := foundSet{written: name, name: names.prefix + name + names.suffix}
-	if err := doc.Decode(&set); err != nil {
-		r.report(file, doc.Line, "cannot read StatefulSet %s: %w", found.name, err)
+	found := baseStatefulSet{manifestName: name, name: names.prefix + name + names.suffix}
+	if err := doc.Decode(&sts); err != nil {
+		r.reportProblem(file, doc.Line, "cannot read StatefulSet %s: %w", found.name, err)
 		return
 	}
-	if set.Spec.ServiceName != "" {
-		found.service = names.prefix + set.Spec.ServiceName + names.suffix
+	if sts.Spec.ServiceName != "" {
+		found.service = names.prefix + sts.Spec.ServiceName + names.suffix
 	}
-	for _, c := range set.Spec.Template.Spec.Containers {
+	for _, c := range sts.Spec.Template.Spec.Containers {
 		found.containers = append(found.containers, c.Name)
 	}
-	for _, name := range slices.Concat(scalars(podSpec(doc), "volumes", "name"), scalars(child(rootOf(doc), "spec"), "volumeClaimTemplates",
+	for _, name := range slices.Concat(yamlScalarsAt(podSpecNode(doc), "volumes", "name"), yamlScalarsAt(yamlChild(documentRoot(doc),
+		"spec"), "volumeClaimTemplates",
 		"metadata", "name")) {
 		found.volumes = append(found.volumes, name.Value)
 	}
-	found.dns.merge(podSpec(doc))
-	r.sets = append(r.sets, found)
+	found.dns.mergePodSpec(podSpecNode(doc))
+	r.statefulSets = append(r.statefulSets, found)
 }
 
-// podSpec returns the pod spec of a StatefulSet or its patch, or nil.
-func podSpec(doc *yaml.Node) *yaml.Node {
-	return child(child(child(rootOf(doc), "spec"), "template"), "spec")
+// podSpecNode returns the pod spec of a StatefulSet or its patch, or nil.
+func podSpecNode(doc *yaml.Node) *yaml.Node {
+	return yamlChild(yamlChild(yamlChild(documentRoot(doc), "spec"), "template"), "spec")
 }
 
-// rootOf unwraps a document node, and returns any other node unchanged.
-func rootOf(doc *yaml.Node) *yaml.Node {
+// documentRoot unwraps a document node, and returns any other node unchanged.
+func documentRoot(doc *yaml.Node) *yaml.Node {
 	if doc.Kind == yaml.DocumentNode && len(doc.Content) > 0 {
 		return doc.Content[0]
 	}
 	return doc
 }
 
-func (r *baseReader) statefulSets() map[string][]string {
+func (r *baseReader) containersByStatefulSet() map[string][]string {
 	out := map[string][]string{}
-	for _, s := range r.sets {
+	for _, s := range r.statefulSets {
 		out[s.name] = s.containers
 	}
 	return out
 }
 
-// services returns the governing Service of each StatefulSet.
-func (r *baseReader) services() map[string]string {
+// servicesByStatefulSet returns the governing Service of each StatefulSet.
+func (r *baseReader) servicesByStatefulSet() map[string]string {
 	out := map[string]string{}
-	for _, s := range r.sets {
+	for _, s := range r.statefulSets {
 		out[s.name] = s.service
 	}
 	return out

@@ -16,40 +16,40 @@ import (
 
 // baseReader follows the kustomizations of a user base to its manifests.
 type baseReader struct {
-	tree         *baseTree
-	visited      map[visit]bool
-	entered      map[string]bool // directories being read, to detect cycles
-	sets         []foundSet
+	tree         *baseFileTree
+	visited      map[directoryVisit]bool
+	inProgress   map[string]bool // directories being read, to detect cycles
+	statefulSets []baseStatefulSet
 	hasNamespace bool
 	problems     *multierror.Error
 }
 
-func newBaseReader(tree *baseTree) *baseReader {
-	return &baseReader{tree: tree, visited: map[visit]bool{}, entered: map[string]bool{}}
+func newBaseReader(tree *baseFileTree) *baseReader {
+	return &baseReader{tree: tree, visited: map[directoryVisit]bool{}, inProgress: map[string]bool{}}
 }
 
-// around is the effect of the enclosing kustomizations on a directory.
-type around struct {
+// parentContext is the effect of the enclosing kustomizations on a directory.
+type parentContext struct {
 	prefix, suffix string // accumulated namePrefix and nameSuffix
-	// from is the index of the first StatefulSet that the directory's patches can change. A component patches those of the including
-	// kustomization; any other directory patches only its own.
-	from int
+	// firstPatchable is the index of the first StatefulSet that the directory's patches can change. A component patches those of the
+	// including kustomization; any other directory patches only its own.
+	firstPatchable int
 }
 
-// visit identifies one inclusion of a directory. Several kustomizations may include it with different name prefixes.
-type visit struct {
+// directoryVisit identifies one inclusion of a directory. Several kustomizations may include it with different name prefixes.
+type directoryVisit struct {
 	dir string
-	around
+	parentContext
 }
 
-// goStruct matches the YAML decoder's error for a non-mapping value, which exposes a Go type.
-var goStruct = regexp.MustCompile("cannot unmarshal !!(\\w+)( `.*`)? into struct .*")
+// unmarshalStructErrorPattern matches the YAML decoder's error for a non-mapping value, which exposes a Go type.
+var unmarshalStructErrorPattern = regexp.MustCompile("cannot unmarshal !!(\\w+)( `.*`)? into struct .*")
 
-// report records a problem once, even if its file is read repeatedly.
-func (r *baseReader) report(file string, line int, format string, args ...any) {
-	err := fmt.Errorf("spec.base: %s:%d: %w", r.tree.name(file), line, fmt.Errorf(format, args...))
-	if goStruct.MatchString(err.Error()) {
-		err = errors.New(goStruct.ReplaceAllString(err.Error(), "expected a mapping, but found a value of type $1$2"))
+// reportProblem records a problem once, even if its file is read repeatedly.
+func (r *baseReader) reportProblem(file string, line int, format string, args ...any) {
+	err := fmt.Errorf("spec.base: %s:%d: %w", r.tree.displayPath(file), line, fmt.Errorf(format, args...))
+	if unmarshalStructErrorPattern.MatchString(err.Error()) {
+		err = errors.New(unmarshalStructErrorPattern.ReplaceAllString(err.Error(), "expected a mapping, but found a value of type $1$2"))
 	}
 	if text := strings.Replace(err.Error(), "yaml: unmarshal errors:\n  ", "", 1); text != err.Error() {
 		err = errors.New(text)
@@ -62,21 +62,21 @@ func (r *baseReader) report(file string, line int, format string, args ...any) {
 	}
 }
 
-func (r *baseReader) syntax(file string, err error) {
-	r.notYAML(file, regions.ExplainYAML(err, r.tree.files[file]))
+func (r *baseReader) reportParseError(file string, err error) {
+	r.reportInvalidYAML(file, regions.ExplainYAMLError(err, r.tree.files[file]))
 }
 
-func (r *baseReader) notYAML(file string, found regions.SyntaxError) {
-	r.report(file, found.Line, "invalid YAML: %s; %s", found.Message, found.Hint)
+func (r *baseReader) reportInvalidYAML(file string, found regions.SyntaxError) {
+	r.reportProblem(file, found.Line, "invalid YAML: %s; %s", found.Message, found.Hint)
 }
 
-func kustomizationNames() []string {
+func kustomizationFileNames() []string {
 	return []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
 }
 
-// kustomizationIn returns the path of a directory's kustomization file, or "".
-func kustomizationIn(files map[string][]byte, dir string) string {
-	for _, name := range kustomizationNames() {
+// findKustomizationFile returns the path of a directory's kustomization file, or "".
+func findKustomizationFile(files map[string][]byte, dir string) string {
+	for _, name := range kustomizationFileNames() {
 		file := path.Join(dir, name)
 		if _, ok := files[file]; ok {
 			return file
@@ -86,125 +86,127 @@ func kustomizationIn(files map[string][]byte, dir string) string {
 }
 
 // readDir reads a directory's kustomization and everything that it references.
-func (r *baseReader) readDir(dir string, outer around) {
-	this := visit{dir, outer}
-	if r.visited[this] || r.entered[dir] {
+func (r *baseReader) readDir(dir string, outer parentContext) {
+	this := directoryVisit{dir, outer}
+	if r.visited[this] || r.inProgress[dir] {
 		return
 	}
-	r.visited[this], r.entered[dir] = true, true
-	defer delete(r.entered, dir)
-	file := kustomizationIn(r.tree.files, dir)
-	for _, name := range kustomizationNames() {
+	r.visited[this], r.inProgress[dir] = true, true
+	defer delete(r.inProgress, dir)
+	file := findKustomizationFile(r.tree.files, dir)
+	for _, name := range kustomizationFileNames() {
 		if other := path.Join(dir, name); other != file && r.tree.files[other] != nil {
-			r.report(other, 1, "this directory also contains %s, but kustomize allows only one kustomization file. Remove one of the "+
+			r.reportProblem(other, 1, "this directory also contains %s, but kustomize allows only one kustomization file. Remove one of "+
+				"the "+
 				"two files", path.Base(file))
 		}
 	}
-	root := r.kustomization(file)
+	root := r.parseKustomization(file)
 	if root == nil {
 		return
 	}
-	inner := around{prefix: outer.prefix + text(root, "namePrefix"), suffix: text(root, "nameSuffix") + outer.suffix, from: outer.from}
+	inner := parentContext{prefix: outer.prefix + yamlString(root, "namePrefix"), suffix: yamlString(root, "nameSuffix") + outer.suffix,
+		firstPatchable: outer.firstPatchable}
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {
-		for _, entry := range scalars(root, field) {
+		for _, entry := range yamlScalarsAt(root, field) {
 			r.readEntry(file, field, entry, inner)
 		}
 	}
 	if field, line := findHelmChart(r.tree.files, dir, root); field != "" {
-		r.report(file, line, "%s is not supported; %s instead", field, helmAdvice)
+		r.reportProblem(file, line, "%s is not supported; %s instead", field, helmChartHint)
 	}
-	r.checkFiles(file, root)
-	r.patchDNS(file, root, r.sets[outer.from:])
+	r.checkFileReferences(file, root)
+	r.applyDNSPatches(file, root, r.statefulSets[outer.firstPatchable:])
 }
 
-// kustomization returns the root node of a kustomization file, or nil after reporting a problem.
-func (r *baseReader) kustomization(file string) *yaml.Node {
-	if !r.toUTF8(file) {
+// parseKustomization returns the root node of a kustomization file, or nil after reporting a problem.
+func (r *baseReader) parseKustomization(file string) *yaml.Node {
+	if !r.convertToUTF8(file) {
 		return nil
 	}
-	docs, err := documentsOf(r.tree.files[file])
+	docs, err := parseYAMLDocuments(r.tree.files[file])
 	if err != nil {
-		r.syntax(file, err)
+		r.reportParseError(file, err)
 		return nil
 	}
 	if len(docs) == 0 || len(docs[0].Content) == 0 || docs[0].Content[0].Kind != yaml.MappingNode {
-		r.report(file, 1, "the kustomization is not a YAML mapping")
+		r.reportProblem(file, 1, "the kustomization is not a YAML mapping")
 		return nil
 	}
-	if found, invalid := diagnoseKeys(r.tree.files[file], docs[0].Content[0]); invalid {
-		r.report(file, found.Line, "unknown field; %s", found.Hint)
+	if found, invalid := diagnoseInvisibleKeyChars(r.tree.files[file], docs[0].Content[0]); invalid {
+		r.reportProblem(file, found.Line, "unknown field; %s", found.Hint)
 		return nil
 	}
 	return docs[0].Content[0]
 }
 
 // readEntry reads a list entry of a kustomization: a manifest or another directory.
-func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer around) {
+func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer parentContext) {
 	dir := path.Dir(file)
 	target := path.Join(dir, entry.Value)
 	_, isFile := r.tree.files[target]
 	switch {
-	case isInline(entry.Value):
-	case isFile && includes(dir, target) && (field == "resources" || field == "bases"):
+	case isInlineDocument(entry.Value):
+	case isFile && isWithinDir(dir, target) && (field == "resources" || field == "bases"):
 		r.readManifest(target, outer)
-	case isFile && includes(dir, target):
-		r.toUTF8(target)
-	case path.IsAbs(entry.Value) || includes(target, dir) || !r.hasKustomization(target):
-		r.notAnEntry(file, field, entry)
+	case isFile && isWithinDir(dir, target):
+		r.convertToUTF8(target)
+	case path.IsAbs(entry.Value) || isWithinDir(target, dir) || !r.hasKustomization(target):
+		r.reportInvalidEntry(file, field, entry)
 	default:
-		if err := r.tree.load(target); err != nil {
-			r.report(file, entry.Line, "%s: %w", field, err)
+		if err := r.tree.loadDir(target); err != nil {
+			r.reportProblem(file, entry.Line, "%s: %w", field, err)
 			return
 		}
 		if field != "components" {
-			outer.from = len(r.sets)
+			outer.firstPatchable = len(r.statefulSets)
 		}
 		r.readDir(target, outer)
 	}
 }
 
-func (r *baseReader) notAnEntry(file, field string, entry *yaml.Node) {
+func (r *baseReader) reportInvalidEntry(file, field string, entry *yaml.Node) {
 	dir := path.Dir(file)
 	target := path.Join(dir, entry.Value)
-	why, odd := r.tree.odd[target]
-	isDir, there := r.tree.stat(target)
+	reason, unreadable := r.tree.unreadable[target]
+	isDir, exists := r.tree.statPath(target)
 	switch {
-	case odd:
+	case unreadable:
 	case strings.Contains(entry.Value, "://"):
-		why = "is a remote resource, which is not supported because its content can change. Copy it into spec.base"
+		reason = "is a remote resource, which is not supported because its content can change. Copy it into spec.base"
 	case path.IsAbs(entry.Value):
-		why = "is an absolute path, which kustomize does not allow. Use a path relative to this file"
-	case includes(target, dir):
-		why = "is a directory that contains this kustomization, which would create a cycle. Reference a sibling directory instead"
-	case there && isDir && r.tree.isHelmChart(target):
-		why = "is a Helm chart; " + helmAdvice + " instead"
-	case there && isDir:
-		why = "is a directory without a kustomization.yaml: create that file"
-	case there:
-		why = outsideFile
-	case r.tree.leadsOut(target):
-		why = "is outside the allowed directory (the git work tree that contains the topology). Copy it into the work tree, or re-run " +
+		reason = "is an absolute path, which kustomize does not allow. Use a path relative to this file"
+	case isWithinDir(target, dir):
+		reason = "is a directory that contains this kustomization, which would create a cycle. Reference a sibling directory instead"
+	case exists && isDir && r.tree.isHelmChart(target):
+		reason = "is a Helm chart; " + helmChartHint + " instead"
+	case exists && isDir:
+		reason = "is a directory without a kustomization.yaml: create that file"
+	case exists:
+		reason = msgFileOutsideRoot
+	case r.tree.escapesRoot(target):
+		reason = "is outside the allowed directory (the git work tree that contains the topology). Copy it into the work tree, or re-run " +
 			"with --also-read DIR"
 	default:
-		why = "does not exist locally. Check the path. If it is a remote resource, copy it into spec.base"
+		reason = "does not exist locally. Check the path. If it is a remote resource, copy it into spec.base"
 	}
-	r.report(file, entry.Line, "%s: %q %s", field, entry.Value, why)
+	r.reportProblem(file, entry.Line, "%s: %q %s", field, entry.Value, reason)
 }
 
 // hasKustomization reports whether dir is a kustomize directory, inside or outside the base.
 func (r *baseReader) hasKustomization(dir string) bool {
-	return kustomizationIn(r.tree.files, dir) != "" || slices.ContainsFunc(kustomizationNames(), func(name string) bool {
-		isDir, there := r.tree.stat(path.Join(dir, name))
-		return there && !isDir
+	return findKustomizationFile(r.tree.files, dir) != "" || slices.ContainsFunc(kustomizationFileNames(), func(name string) bool {
+		isDir, exists := r.tree.statPath(path.Join(dir, name))
+		return exists && !isDir
 	})
 }
 
-// isInline reports whether a kustomization entry is an embedded document rather than a file name.
-func isInline(value string) bool { return strings.ContainsAny(value, "\n{") }
+// isInlineDocument reports whether a kustomization entry is an embedded document rather than a file name.
+func isInlineDocument(value string) bool { return strings.ContainsAny(value, "\n{") }
 
-// child returns the value of a mapping key, following aliases and merge keys, or nil.
-func child(mapping *yaml.Node, key string) *yaml.Node {
-	mapping = resolved(mapping)
+// yamlChild returns the value of a mapping key, following aliases and merge keys, or nil.
+func yamlChild(mapping *yaml.Node, key string) *yaml.Node {
+	mapping = resolveAlias(mapping)
 	if mapping == nil || mapping.Kind != yaml.MappingNode {
 		return nil
 	}
@@ -212,54 +214,54 @@ func child(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
 		switch mapping.Content[i].Value {
 		case key:
-			return resolved(mapping.Content[i+1])
+			return resolveAlias(mapping.Content[i+1])
 		case "<<":
-			merged = resolved(mapping.Content[i+1])
+			merged = resolveAlias(mapping.Content[i+1])
 		}
 	}
 	if merged == nil {
 		return nil
 	}
 	if merged.Kind != yaml.SequenceNode {
-		return child(merged, key)
+		return yamlChild(merged, key)
 	}
 	for _, from := range merged.Content {
-		if found := child(from, key); found != nil {
+		if found := yamlChild(from, key); found != nil {
 			return found
 		}
 	}
 	return nil
 }
 
-// scalars returns the scalars at a path, descending into every list element.
-func scalars(node *yaml.Node, keys ...string) []*yaml.Node {
-	node = resolved(node)
+// yamlScalarsAt returns the scalars at a path, descending into every list element.
+func yamlScalarsAt(node *yaml.Node, keys ...string) []*yaml.Node {
+	node = resolveAlias(node)
 	switch {
 	case node == nil || node.ShortTag() == "!!null": // a list whose elements are all commented out
 		return nil
 	case node.Kind == yaml.SequenceNode:
 		var out []*yaml.Node
 		for _, element := range node.Content {
-			out = append(out, scalars(element, keys...)...)
+			out = append(out, yamlScalarsAt(element, keys...)...)
 		}
 		return out
 	case len(keys) > 0:
-		return scalars(child(node, keys[0]), keys[1:]...)
+		return yamlScalarsAt(yamlChild(node, keys[0]), keys[1:]...)
 	case node.Kind == yaml.ScalarNode:
 		return []*yaml.Node{node}
 	}
 	return nil
 }
 
-func resolved(n *yaml.Node) *yaml.Node {
+func resolveAlias(n *yaml.Node) *yaml.Node {
 	if n != nil && n.Kind == yaml.AliasNode {
 		return n.Alias
 	}
 	return n
 }
 
-func text(mapping *yaml.Node, key string) string {
-	if n := child(mapping, key); n != nil {
+func yamlString(mapping *yaml.Node, key string) string {
+	if n := yamlChild(mapping, key); n != nil {
 		return n.Value
 	}
 	return ""

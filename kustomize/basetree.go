@@ -12,115 +12,115 @@ import (
 // maxBaseBytes limits the size of a user base and the directories that it includes, to catch a wrong path early.
 const maxBaseBytes = 16 << 20
 
-// RenderedList is the file in which package tree lists what it wrote. A directory that contains it is quorate's output and is excluded
-// from an enclosing base.
-const RenderedList = ".quorate-rendered"
+// RenderedChecksumFile is the file in which package tree lists what it wrote. A directory that contains it is quorate's output and is
+// excluded from an enclosing base.
+const RenderedChecksumFile = ".quorate-rendered"
 
-// baseTree holds the files of spec.base and of the kustomize directories that it includes. Paths are relative to root.
-type baseTree struct {
-	root   fs.FS
-	dir    string // spec.base
-	files  map[string][]byte
-	odd    map[string]string // reason by path
-	loaded []string          // each was loaded recursively
-	size   int64
-	// largest is reported as the likely cause if the size limit is exceeded.
-	largest     string
+// baseFileTree holds the files of spec.base and of the kustomize directories that it includes. Paths are relative to root.
+type baseFileTree struct {
+	root       fs.FS
+	dir        string // spec.base
+	files      map[string][]byte
+	unreadable map[string]string // reason by path
+	loadedDirs []string          // each was loaded recursively
+	size       int64
+	// largestFile is reported as the likely cause if the size limit is exceeded.
+	largestFile string
 	largestSize int64
 }
 
-func newBaseTree(root fs.FS, dir string) *baseTree {
-	return &baseTree{root: root, dir: dir, files: map[string][]byte{}, odd: map[string]string{}}
+func newBaseFileTree(root fs.FS, dir string) *baseFileTree {
+	return &baseFileTree{root: root, dir: dir, files: map[string][]byte{}, unreadable: map[string]string{}}
 }
 
-// load reads a directory recursively, once. It uses fs.Sub, so that a disk-backed root can confine reads to that directory.
-func (t *baseTree) load(dir string) error {
-	if t.root == nil || slices.ContainsFunc(t.loaded, func(of string) bool { return includes(of, dir) }) {
+// loadDir reads a directory recursively, once. It uses fs.Sub, so that a disk-backed root can confine reads to that directory.
+func (t *baseFileTree) loadDir(dir string) error {
+	if t.root == nil || slices.ContainsFunc(t.loadedDirs, func(loadedDir string) bool { return isWithinDir(loadedDir, dir) }) {
 		return nil
 	}
-	t.loaded = append(t.loaded, dir)
+	t.loadedDirs = append(t.loadedDirs, dir)
 	files, err := fs.Sub(t.root, dir)
 	if err != nil {
 		return fmt.Errorf("cannot read spec.base: %w", err)
 	}
-	return fs.WalkDir(files, ".", func(below string, d fs.DirEntry, err error) error {
-		if err != nil && below == "." {
+	return fs.WalkDir(files, ".", func(relPath string, d fs.DirEntry, err error) error {
+		if err != nil && relPath == "." {
 			return fmt.Errorf("cannot read spec.base: %w", err)
 		}
-		name := path.Join(dir, below)
+		name := path.Join(dir, relPath)
 		_, read := t.files[name]
 		skip := fs.SkipDir
 		if !d.IsDir() {
 			skip = nil
 		}
 		switch {
-		case err != nil || !fs.ValidPath(below):
-			t.odd[name] = unreadable(err)
+		case err != nil || !fs.ValidPath(relPath):
+			t.unreadable[name] = describeUnreadable(err)
 			return skip
-		case below != "." && (d.Name() == ".git" || d.IsDir() && isRendered(files, below)):
+		case relPath != "." && (d.Name() == ".git" || d.IsDir() && isRenderedOutputDir(files, relPath)):
 			return skip
 		case d.IsDir() || read:
 			return nil
 		}
-		return t.read(files, below, name, d)
+		return t.loadFile(files, relPath, name, d)
 	})
 }
 
-func unreadable(err error) string {
+func describeUnreadable(err error) string {
 	if err == nil {
 		return "has a name that is not valid UTF-8: rename it"
 	}
 	return "cannot be read: " + err.Error()
 }
 
-func isRendered(files fs.FS, dir string) bool {
-	_, err := fs.Stat(files, path.Join(dir, RenderedList))
+func isRenderedOutputDir(files fs.FS, dir string) bool {
+	_, err := fs.Stat(files, path.Join(dir, RenderedChecksumFile))
 	return err == nil
 }
 
-// read reads one file. An unreadable or irregular file is only recorded, since it matters only if something references it.
-func (t *baseTree) read(files fs.FS, below, name string, d fs.DirEntry) error {
+// loadFile reads one file. An unreadable or irregular file is only recorded, since it matters only if something references it.
+func (t *baseFileTree) loadFile(files fs.FS, relPath, name string, d fs.DirEntry) error {
 	info, err := d.Info()
 	if err != nil {
-		t.odd[name] = unreadable(err)
+		t.unreadable[name] = describeUnreadable(err)
 		return nil
 	}
 	if info.Mode().Type() == fs.ModeSymlink {
-		if below, info, err = t.follow(files, below, name); err != nil {
-			t.odd[name] = err.Error()
+		if relPath, info, err = t.resolveFileSymlink(files, relPath, name); err != nil {
+			t.unreadable[name] = err.Error()
 			return nil
 		}
 	}
 	if !info.Mode().IsRegular() {
-		t.odd[name] = "is not a regular file"
+		t.unreadable[name] = "is not a regular file"
 		return nil
 	}
 	if info.Size() > t.largestSize {
-		t.largest, t.largestSize = name, info.Size()
+		t.largestFile, t.largestSize = name, info.Size()
 	}
 	if t.size += info.Size(); t.size > maxBaseBytes {
 		return fmt.Errorf("spec.base exceeds the limit of %d MiB (largest file: %s). Move large files that are not manifests out of the "+
-			"directory", maxBaseBytes>>20, t.name(t.largest))
+			"directory", maxBaseBytes>>20, t.displayPath(t.largestFile))
 	}
-	data, err := fs.ReadFile(files, below)
+	data, err := fs.ReadFile(files, relPath)
 	if err != nil {
-		t.odd[name] = unreadable(err)
+		t.unreadable[name] = describeUnreadable(err)
 		return nil
 	}
 	t.files[name] = data
 	return nil
 }
 
-// follow returns a symlink's target. As in kustomize, the target must be inside the loaded directory.
-func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, error) {
+// resolveFileSymlink returns a symlink's target. As in kustomize, the target must be inside the loaded directory.
+func (t *baseFileTree) resolveFileSymlink(files fs.FS, link, name string) (string, fs.FileInfo, error) {
 	to, err := fs.ReadLink(files, link)
 	if err != nil {
 		return "", nil, fmt.Errorf("is a symlink that cannot be read: %w", err)
 	}
-	target, err := followed(files, link)
-	if errors.Is(err, errLeadsOut) { // the link may re-enter the directory, as ../base/x does in base
+	target, err := evalSymlinks(files, link)
+	if errors.Is(err, errSymlinkEscapes) { // the link may re-enter the directory, as ../base/x does in base
 		dir := strings.TrimSuffix(strings.TrimSuffix(name, link), "/")
-		if real, outer := followed(t.root, name); outer == nil && dir != "" && strings.HasPrefix(real, dir+"/") {
+		if real, outer := evalSymlinks(t.root, name); outer == nil && dir != "" && strings.HasPrefix(real, dir+"/") {
 			target, err = strings.TrimPrefix(real, dir+"/"), nil
 		}
 	}
@@ -129,7 +129,7 @@ func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, 
 		info, err = fs.Lstat(files, target)
 	}
 	switch {
-	case errors.Is(err, errLeadsOut):
+	case errors.Is(err, errSymlinkEscapes):
 		return "", nil, fmt.Errorf("is a symlink to %s, which is outside its directory. Replace the symlink with a copy of the file", to)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return "", nil, fmt.Errorf("is a symlink to %s, which cannot be read: %w", to, err)
@@ -139,33 +139,33 @@ func (t *baseTree) follow(files fs.FS, link, name string) (string, fs.FileInfo, 
 	return target, info, nil
 }
 
-// name returns a path relative to spec.base, for messages.
-func (t *baseTree) name(file string) string { return seenFrom(t.dir, file) }
+// displayPath returns a path relative to spec.base, for messages.
+func (t *baseFileTree) displayPath(file string) string { return relativePath(t.dir, file) }
 
-// rooted returns all files, and the path of spec.base, relative to their closest common directory.
-func (t *baseTree) rooted() (files map[string][]byte, dir string) {
+// filesFromCommonRoot returns all files, and the path of spec.base, relative to their closest common directory.
+func (t *baseFileTree) filesFromCommonRoot() (files map[string][]byte, dir string) {
 	top := t.dir
-	for _, other := range t.loaded {
-		for !includes(top, other) {
+	for _, other := range t.loadedDirs {
+		for !isWithinDir(top, other) {
 			top = path.Dir(top)
 		}
 	}
 	files = make(map[string][]byte, len(t.files))
 	for name, data := range t.files {
-		files[seenFrom(top, name)] = data
+		files[relativePath(top, name)] = data
 	}
-	return files, seenFrom(top, t.dir)
+	return files, relativePath(top, t.dir)
 }
 
-// includes reports whether name is dir or below it.
-func includes(dir, name string) bool {
+// isWithinDir reports whether name is dir or below it.
+func isWithinDir(dir, name string) bool {
 	return dir == "." && name != ".." && !strings.HasPrefix(name, "../") || name == dir || strings.HasPrefix(name, dir+"/")
 }
 
-// seenFrom returns name relative to dir. Both must be below the same root.
-func seenFrom(dir, name string) string {
+// relativePath returns name relative to dir. Both must be below the same root.
+func relativePath(dir, name string) string {
 	up := ""
-	for !includes(dir, name) {
+	for !isWithinDir(dir, name) {
 		dir, up = path.Dir(dir), up+"../"
 	}
 	rest := name
@@ -175,8 +175,8 @@ func seenFrom(dir, name string) string {
 	return path.Clean(up + rest)
 }
 
-// stat inspects a path, which need not have been loaded.
-func (t *baseTree) stat(name string) (isDir, there bool) {
+// statPath inspects a path, which need not have been loaded.
+func (t *baseFileTree) statPath(name string) (isDir, exists bool) {
 	if t.root == nil || !fs.ValidPath(name) {
 		return false, false
 	}
@@ -184,11 +184,11 @@ func (t *baseTree) stat(name string) (isDir, there bool) {
 	return err == nil && info.IsDir(), err == nil
 }
 
-// leadsOut reports whether a path leaves the root, directly or through a symlink.
-func (t *baseTree) leadsOut(name string) bool {
+// escapesRoot reports whether a path leaves the root, directly or through a symlink.
+func (t *baseFileTree) escapesRoot(name string) bool {
 	if t.root == nil {
 		return false
 	}
-	_, err := followed(t.root, name)
-	return errors.Is(err, errLeadsOut)
+	_, err := evalSymlinks(t.root, name)
+	return errors.Is(err, errSymlinkEscapes)
 }

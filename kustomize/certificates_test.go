@@ -10,36 +10,37 @@ import (
 )
 
 // The database process must be able to read the keys, and only the probe endpoint may be plaintext.
-func TestCertificatesInPods(t *testing.T) {
+func TestPodsMountBuiltinCertificates(t *testing.T) {
 	for _, name := range []string{"three", "members", "perzone"} {
 		for security, mode := range map[string]any{
 			"": int64(0o400), regions.PodSecurityRestricted: int64(0o440), regions.PodSecurityOpenShift: int64(0o440),
 		} {
-			top := topology(t, name)
+			top := mustParseTopology(t, name)
 			top.Spec.TLS.Mode, top.Spec.PodSecurity = regions.TLSBuiltin, security
 			c := top.Spec.Regions[0].Clusters[0]
-			set := object(t, built(t, top, c.Name), "StatefulSet", top.Pools(c)[0].Name)
-			volume := at(set, "spec", "template", "spec", "volumes").([]any)[0]
-			want(t, name+security+": the Secret", at(volume, "secret", "secretName"), "quorate-"+top.Metadata.Name+"-certificates")
-			want(t, name+security+": mode of the keys", at(volume, "secret", "defaultMode"), mode)
-			container := at(set, "spec", "template", "spec", "containers").([]any)[0]
-			for _, argument := range append(at(container, "command").([]any), at(container, "args").([]any)...) {
+			sts := mustFindObject(t, renderAndBuild(t, top, c.Name), "StatefulSet", top.Pools(c)[0].Name)
+			volume := valueAt(sts, "spec", "template", "spec", "volumes").([]any)[0]
+			assertEqual(t, name+security+": the Secret", valueAt(volume, "secret", "secretName"),
+				"quorate-"+top.Metadata.Name+"-certificates")
+			assertEqual(t, name+security+": mode of the keys", valueAt(volume, "secret", "defaultMode"), mode)
+			container := valueAt(sts, "spec", "template", "spec", "containers").([]any)[0]
+			for _, argument := range append(valueAt(container, "command").([]any), valueAt(container, "args").([]any)...) {
 				if text := argument.(string); text == "--insecure" || strings.Contains(text, "http://") &&
 					!strings.HasPrefix(text, "--listen-metrics-urls=") {
 					t.Errorf("%s%s: a replica is started with %s", name, security, text)
 				}
 			}
-			if mounts := fmt.Sprint(at(container, "volumeMounts")); !strings.Contains(mounts, "certificates") {
+			if mounts := fmt.Sprint(valueAt(container, "volumeMounts")); !strings.Contains(mounts, "certificates") {
 				t.Errorf("%s%s: the certificates are not mounted: %s", name, security, mounts)
 			}
 		}
 	}
 }
 
-func TestCommandsOfASecureDatabase(t *testing.T) {
+func TestProfileCommandsFollowTLSMode(t *testing.T) {
 	for _, name := range []string{"three", "members"} {
-		top := topology(t, name)
-		for mode, not := range map[string]string{
+		top := mustParseTopology(t, name)
+		for mode, forbidden := range map[string]string{
 			regions.TLSBuiltin: "--insecure sslmode=disable http://", "disabled": "--certs-dir= sslcert= https:// --cacert=",
 		} {
 			top.Spec.TLS.Mode = mode
@@ -48,7 +49,7 @@ func TestCommandsOfASecureDatabase(t *testing.T) {
 				t.Fatal(err)
 			}
 			text := fmt.Sprintf("%+v %+v %+v", *p.Hooks.ClusterID, p.Hooks.Gate.Tables, p.Hooks.Init)
-			for word := range strings.FieldsSeq(not) {
+			for word := range strings.FieldsSeq(forbidden) {
 				if strings.Contains(text, word) {
 					t.Errorf("%s, %s: a command has %s: %s", name, mode, word, text)
 				}
@@ -62,12 +63,12 @@ func TestCommandsOfASecureDatabase(t *testing.T) {
 
 // Peers use plaintext, and clients can connect with or without certificates.
 func TestOptionalCertificates(t *testing.T) {
-	top := topology(t, "members")
+	top := mustParseTopology(t, "members")
 	top.Spec.TLS = regions.TLS{Mode: regions.TLSBuiltin, Certificates: regions.CertificatesOptional}
 	c := top.Spec.Regions[0].Clusters[0]
-	set := object(t, built(t, top, c.Name), "StatefulSet", top.Pools(c)[0].Name)
-	container := at(set, "spec", "template", "spec", "containers").([]any)[0]
-	command := fmt.Sprint(at(container, "command"), at(container, "args"))
+	sts := mustFindObject(t, renderAndBuild(t, top, c.Name), "StatefulSet", top.Pools(c)[0].Name)
+	container := valueAt(sts, "spec", "template", "spec", "containers").([]any)[0]
+	command := fmt.Sprint(valueAt(container, "command"), valueAt(container, "args"))
 	for _, flag := range []string{
 		"--listen-client-urls=https://0.0.0.0:2379,http://0.0.0.0:2379", "--listen-peer-urls=http://0.0.0.0:2380", "--peer-cert-file=",
 		"--advertise-client-urls=http://", "--initial-advertise-peer-urls=http://",
@@ -81,8 +82,8 @@ func TestOptionalCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	const host = "kv-0.we1.kv.db.example.com"
-	want(t, "peer address", p.Members.Address.Wanted(host, 0), `["http://`+host+`:2380"]`)
-	want(t, "clients with certificates", strings.Contains(fmt.Sprint(p.Hooks.ClusterID), "--cacert="), true)
-	want(t, "certificates for a second address", strings.Contains(fmt.Sprint(p.Shadowing.Answers), " --dest-cacert=/"), true)
-	want(t, "clients without certificates", strings.Contains(fmt.Sprint(p.Plain().Hooks.ClusterID), "--cacert="), false)
+	assertEqual(t, "peer address", p.Members.Address.DesiredAddress(host, 0), `["http://`+host+`:2380"]`)
+	assertEqual(t, "clients with certificates", strings.Contains(fmt.Sprint(p.Hooks.ClusterID), "--cacert="), true)
+	assertEqual(t, "certificates for a second address", strings.Contains(fmt.Sprint(p.Shadowing.Answers), " --dest-cacert=/"), true)
+	assertEqual(t, "clients without certificates", strings.Contains(fmt.Sprint(p.WithoutTLS().Hooks.ClusterID), "--cacert="), false)
 }

@@ -15,41 +15,41 @@ import (
 // StatefulSet is an error, because quorate would not coordinate its rollout. Autoscalers of a pool, Jobs with a TTL, and invalid or
 // implausible values are also errors. The error lists every problem with its cluster.
 func CheckPools(t *regions.Topology, p Profile, c regions.Cluster, objects []map[string]any) error {
-	if errs := checkVersions(objects); len(errs) > 0 {
-		return asError(inCluster(c, errs)) // the other checks would report follow-on errors
+	if errs := checkAPIVersions(objects); len(errs) > 0 {
+		return asError(prefixWithCluster(c, errs)) // the other checks would report follow-on errors
 	}
-	sets := map[string]map[string]any{}
+	statefulSets := map[string]map[string]any{}
 	for _, o := range objects {
 		if regions.IsKind(o, "StatefulSet") {
-			sets[nameOf(o)] = o
+			statefulSets[objectName(o)] = o
 		}
 	}
-	names := slices.Sorted(maps.Keys(sets))
+	names := slices.Sorted(maps.Keys(statefulSets))
 	var errs []error
 	for _, pool := range t.Pools(c) {
-		set, ok := sets[pool.Name]
+		sts, ok := statefulSets[pool.Name]
 		if !ok {
-			errs = append(errs, noSuchPool(c, pool, names))
+			errs = append(errs, missingStatefulSetError(c, pool, names))
 			continue
 		}
-		delete(sets, pool.Name)
-		errs = append(errs, checkSet(set, pool, imageOf(t, p, c))...)
-		errs = append(errs, checkNamed(set, objects)...)
+		delete(statefulSets, pool.Name)
+		errs = append(errs, checkStatefulSet(sts, pool, expectedImageFor(t, p, c))...)
+		errs = append(errs, checkPodDNSRequirements(sts, objects)...)
 	}
-	for _, name := range slices.Sorted(maps.Keys(sets)) {
+	for _, name := range slices.Sorted(maps.Keys(statefulSets)) {
 		errs = append(errs, fmt.Errorf("StatefulSet %s is not listed in the cluster's \"pools\" field in the topology. Add it to "+
 			"\"pools\" (with 0 replicas if it should not run in this cluster), or remove it from spec.base", name))
 	}
 	errs = append(errs, checkJobTTL(objects)...)
-	errs = append(errs, checkAutoscaled(t.Pools(c), objects)...)
-	errs = append(errs, checkServices(t, objects)...)
-	errs = append(errs, checkTypes(objects)...)
+	errs = append(errs, checkAutoscalers(t.Pools(c), objects)...)
+	errs = append(errs, checkWatchedServices(t, objects)...)
+	errs = append(errs, checkFieldTypes(objects)...)
 	errs = append(errs, checkWorkloads(objects)...)
-	errs = append(errs, checkUnits(objects)...)
-	return asError(inCluster(c, errs))
+	errs = append(errs, checkResourceUnits(objects)...)
+	return asError(prefixWithCluster(c, errs))
 }
 
-func inCluster(c regions.Cluster, errs []error) *multierror.Error {
+func prefixWithCluster(c regions.Cluster, errs []error) *multierror.Error {
 	var all *multierror.Error
 	for _, err := range errs {
 		all = multierror.Append(all, fmt.Errorf("cluster %s: %w", c.Name, err))
@@ -65,50 +65,51 @@ func asError(all *multierror.Error) error {
 	return all.ErrorOrNil()
 }
 
-// wantedImage is the image that a pool's StatefulSet must run. An empty image accepts any.
-type wantedImage struct{ container, image string }
+// expectedImage is the image that a pool's StatefulSet must run. An empty image accepts any.
+type expectedImage struct{ container, image string }
 
-func imageOf(t *regions.Topology, p Profile, c regions.Cluster) wantedImage {
+func expectedImageFor(t *regions.Topology, p Profile, c regions.Cluster) expectedImage {
 	container := t.Spec.Container
 	if container == "" && t.Spec.Base == "" {
 		container = p.Container
 	}
-	return wantedImage{container: container, image: t.ImageOf(c)}
+	return expectedImage{container: container, image: t.ImageOf(c)}
 }
 
-func checkSet(set map[string]any, pool regions.PoolSize, want wantedImage) []error {
+func checkStatefulSet(sts map[string]any, pool regions.PoolSize, want expectedImage) []error {
 	var errs []error
-	if n, _ := field(set, "spec", "replicas").(int64); n != int64(pool.Replicas) {
-		errs = append(errs, fmt.Errorf("StatefulSet %s has spec.replicas %v, but the topology specifies %d", pool.Name, field(set, "spec",
+	if n, _ := nestedField(sts, "spec", "replicas").(int64); n != int64(pool.Replicas) {
+		errs = append(errs, fmt.Errorf("StatefulSet %s has spec.replicas %v, but the topology specifies %d", pool.Name, nestedField(sts,
+			"spec",
 			"replicas"), pool.Replicas))
 	}
-	if n := field(set, "spec", "updateStrategy", "rollingUpdate", "partition"); n != nil {
+	if n := nestedField(sts, "spec", "updateStrategy", "rollingUpdate", "partition"); n != nil {
 		errs = append(errs, fmt.Errorf("StatefulSet %s sets a rolling-update partition (%v), but quorate manages that field. Remove the "+
 			"field from the manifest in spec.base", pool.Name, n))
 	}
-	if s := field(set, "spec", "updateStrategy", "type"); s == "OnDelete" {
+	if s := nestedField(sts, "spec", "updateStrategy", "type"); s == "OnDelete" {
 		errs = append(errs, fmt.Errorf("StatefulSet %s has updateStrategy OnDelete, which ignores the rolling-update partition that "+
 			"quorate uses to update one pod at a time. Use RollingUpdate", pool.Name))
 	}
-	if want.image != "" && !slices.ContainsFunc(containers(set), want.isIn) {
+	if want.image != "" && !slices.ContainsFunc(podContainers(sts), want.matchesContainer) {
 		errs = append(errs, fmt.Errorf("StatefulSet %s has no container %q with image %s after rendering. Check for a patch or an image "+
 			"override in spec.base that conflicts with spec.image", pool.Name, want.container, want.image))
 	}
 	return errs
 }
 
-// isIn reports whether a container has the expected image and, if one is set, the expected name.
-func (w wantedImage) isIn(container map[string]any) bool {
+// matchesContainer reports whether a container has the expected image and, if one is set, the expected name.
+func (w expectedImage) matchesContainer(container map[string]any) bool {
 	return container["image"] == w.image && (w.container == "" || container["name"] == w.container)
 }
 
-func containers(set map[string]any) []map[string]any {
-	pod, _ := field(set, "spec", "template", "spec").(map[string]any)
-	return listOf(pod, "containers")
+func podContainers(sts map[string]any) []map[string]any {
+	pod, _ := nestedField(sts, "spec", "template", "spec").(map[string]any)
+	return objectList(pod, "containers")
 }
 
-// field returns the value at a path, or nil.
-func field(object map[string]any, keys ...string) any {
+// nestedField returns the value at a path, or nil.
+func nestedField(object map[string]any, keys ...string) any {
 	var v any = object
 	for _, key := range keys {
 		m, ok := v.(map[string]any)

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// checkAutoscaled reports autoscalers that target a pool. It detects them by their target reference, so that unknown kinds are covered.
-func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error {
+// checkAutoscalers reports autoscalers that target a pool. It detects them by their target reference, so that unknown kinds are covered.
+func checkAutoscalers(pools []regions.PoolSize, objects []map[string]any) []error {
 	var errs []error
 	isPool := func(ref any) (string, bool) {
 		target, _ := ref.(map[string]any)
@@ -19,30 +19,30 @@ func checkAutoscaled(pools []regions.PoolSize, objects []map[string]any) []error
 		})
 	}
 	for _, o := range objects {
-		set, scaled := isPool(field(o, "spec", "scaleTargetRef"))
+		sts, scaled := isPool(nestedField(o, "spec", "scaleTargetRef"))
 		if !scaled {
-			set, scaled = isPool(field(o, "spec", "targetRef"))
-			scaled = scaled && changesPods(o)
+			sts, scaled = isPool(nestedField(o, "spec", "targetRef"))
+			scaled = scaled && isActiveAutoscaler(o)
 		}
 		switch {
 		case !scaled:
-		case o["kind"] == verticalAutoscaler:
+		case o["kind"] == kindVerticalPodAutoscaler:
 			errs = append(errs, fmt.Errorf("%s %s would restart pods of StatefulSet %s to resize them, in several clusters at once and "+
 				"without checking the quorum. Set updatePolicy: {updateMode: \"Off\"} to get recommendations only, or remove the "+
-				"autoscaler from spec.base", o["kind"], nameOf(o), set))
+				"autoscaler from spec.base", o["kind"], objectName(o), sts))
 		default:
 			errs = append(errs, fmt.Errorf("%s %s scales StatefulSet %s and could remove replicas without checking the quorum. Remove "+
-				"the autoscaler from spec.base, and set the replica count in the topology", o["kind"], nameOf(o), set))
+				"the autoscaler from spec.base, and set the replica count in the topology", o["kind"], objectName(o), sts))
 		}
 	}
 	return errs
 }
 
-const verticalAutoscaler = "VerticalPodAutoscaler"
+const kindVerticalPodAutoscaler = "VerticalPodAutoscaler"
 
-// changesPods excludes recommendation-only autoscalers and other kinds with a targetRef, such as policies.
-func changesPods(object map[string]any) bool {
+// isActiveAutoscaler excludes recommendation-only autoscalers and other kinds with a targetRef, such as policies.
+func isActiveAutoscaler(object map[string]any) bool {
 	kind, _ := object["kind"].(string)
-	mode := field(object, "spec", "updatePolicy", "updateMode")
+	mode := nestedField(object, "spec", "updatePolicy", "updateMode")
 	return strings.HasSuffix(kind, "Autoscaler") && mode != "Off" && mode != "Initial"
 }

@@ -10,56 +10,56 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestPitfallsOfOwnManifests(t *testing.T) {
+func TestCheckPitfallsWarnsAboutUserBase(t *testing.T) {
 	t.Parallel()
-	const lost, shared = regions.CodeNoDataVolume, regions.CodeSharedNodes
-	const apart = `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+	const noDataVolume, shared = regions.CodeNoDataVolume, regions.CodeSharedNodes
+	const antiAffinity = `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
 		{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}]}}`
 	const mounted = `containers: [{name: db, volumeMounts: [{name: data, mountPath: /data}]}]`
-	const claims = `, volumeClaimTemplates: [{metadata: {name: data}}]`
+	const pvcs = `, volumeClaimTemplates: [{metadata: {name: data}}]`
 	for name, test := range map[string]struct {
 		pod, rest string // fields of the pod spec and of the StatefulSet spec
 		replicas  int
 		want      []string
 	}{
-		"good":               {mounted + ", " + apart, claims, 3, nil},
-		"no pitfall avoided": {`containers: [{name: db}]`, "", 3, []string{lost, shared}},
-		"one replica":        {mounted, claims, 1, nil},
+		"good":               {mounted + ", " + antiAffinity, pvcs, 3, nil},
+		"no pitfall avoided": {`containers: [{name: db}]`, "", 3, []string{noDataVolume, shared}},
+		"one replica":        {mounted, pvcs, 1, nil},
 		"none here":          {`containers: [{name: db}]`, "", 0, nil},
-		"an unmounted PVC":   {`containers: [{name: db}], ` + apart, claims, 3, []string{lost}},
-		"an emptyDir volume": {mounted + `, volumes: [{name: data, emptyDir: {}}], ` + apart, "", 3, []string{lost}},
-		"an ephemeral PVC":   {mounted + `, volumes: [{name: data, ephemeral: {}}], ` + apart, "", 3, []string{lost}},
-		"a hostPath volume":  {mounted + `, volumes: [{name: data, hostPath: {path: /x}}], ` + apart, "", 3, nil},
+		"an unmounted PVC":   {`containers: [{name: db}], ` + antiAffinity, pvcs, 3, []string{noDataVolume}},
+		"an emptyDir volume": {mounted + `, volumes: [{name: data, emptyDir: {}}], ` + antiAffinity, "", 3, []string{noDataVolume}},
+		"an ephemeral PVC":   {mounted + `, volumes: [{name: data, ephemeral: {}}], ` + antiAffinity, "", 3, []string{noDataVolume}},
+		"a hostPath volume":  {mounted + `, volumes: [{name: data, hostPath: {path: /x}}], ` + antiAffinity, "", 3, nil},
 		"a raw disk": {
-			`containers: [{name: db, volumeDevices: [{name: data, devicePath: /dev/x}]}], ` + apart, claims, 3, nil,
+			`containers: [{name: db, volumeDevices: [{name: data, devicePath: /dev/x}]}], ` + antiAffinity, pvcs, 3, nil,
 		},
 		"preferred anti-affinity": {
 			mounted + `, affinity: {podAntiAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1,
-			podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}}]}}`, claims, 3,
+			podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}}]}}`, pvcs, 3,
 			[]string{shared},
 		},
 		"anti-affinity to other pods": {mounted + `, affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
-			{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}`, claims, 3, []string{shared}},
+			{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}`, pvcs, 3, []string{shared}},
 		"spread": {mounted + `, topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname,
-			whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: db}}}]`, claims, 3, nil},
+			whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: db}}}]`, pvcs, 3, nil},
 		"spread over zones": {mounted + `, topologySpreadConstraints: [{maxSkew: 1, topologyKey: topology.kubernetes.io/zone,
-			whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: db}}}]`, claims, 3, []string{shared}},
+			whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: db}}}]`, pvcs, 3, []string{shared}},
 		"a hostPort": {
 			`containers: [{name: db, ports: [{containerPort: 1, hostPort: 1}], volumeMounts: [{name: data, mountPath: /data}]}]`,
-			claims, 3, nil,
+			pvcs, 3, nil,
 		},
 	} {
-		var set map[string]any
+		var sts map[string]any
 		text := "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {template: {metadata: {labels: {app: db}}, spec: {" +
 			test.pod + "}}" + test.rest + "}}"
-		if err := yaml.Unmarshal([]byte(text), &set); err != nil {
+		if err := yaml.Unmarshal([]byte(text), &sts); err != nil {
 			t.Fatalf("%s: %v\n%s", name, err, text)
 		}
-		top := generic()
+		top := genericTopology()
 		top.Spec.Regions[0].Clusters = []regions.Cluster{
 			{Name: "c", Pools: map[string]int{"db": test.replicas}}, {Name: "d", Pools: map[string]int{"db": test.replicas}},
 		}
-		objects := map[string][]map[string]any{"c": {set}, "d": {set}}
+		objects := map[string][]map[string]any{"c": {sts}, "d": {sts}}
 		var got []string
 		for _, p := range kustomize.CheckPitfalls(top, objects) {
 			got = append(got, p.Code)

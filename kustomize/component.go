@@ -10,61 +10,61 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// component reads a component and everything that it includes. All of it must be in the topology's directory, because remote content
+// loadComponent reads a component and everything that it includes. All of it must be in the topology's directory, because remote content
 // could change after the plan is approved.
-func (r *besideReader) component(dir string) error {
-	if err := r.kustomization(dir); err != nil {
+func (r *referenceReader) loadComponent(dir string) error {
+	if err := r.loadKustomizeDir(dir); err != nil {
 		return err
 	}
-	file := kustomizationIn(r.files, dir)
-	root, err := r.mapping(file)
+	file := findKustomizationFile(r.files, dir)
+	root, err := r.parseKustomization(file)
 	if err != nil {
 		return err
 	}
-	if kind := text(root, "kind"); kind != "Component" {
+	if kind := yamlString(root, "kind"); kind != "Component" {
 		return fmt.Errorf("%s has kind %q, so it is not a kustomize component. Set `apiVersion: kustomize.config.k8s.io/v1alpha1` and "+
 			"`kind: Component`", file, kind)
 	}
 	return nil
 }
 
-// kustomization reads a kustomize directory and the directories that it includes, each once.
-func (r *besideReader) kustomization(dir string) error {
-	if r.checked[dir] {
+// loadKustomizeDir reads a kustomize directory and the directories that it includes, each once.
+func (r *referenceReader) loadKustomizeDir(dir string) error {
+	if r.visitedDirs[dir] {
 		return nil
 	}
-	r.checked[dir] = true
-	if err := r.directory(dir); err != nil {
+	r.visitedDirs[dir] = true
+	if err := r.loadDir(dir); err != nil {
 		return err
 	}
-	file := kustomizationIn(r.files, dir)
+	file := findKustomizationFile(r.files, dir)
 	if _, isChart := r.files[path.Join(dir, helmChartFile)]; isChart && file == "" {
-		return fmt.Errorf("directory \"%s\" is a Helm chart; %s instead", dir, helmAdvice)
+		return fmt.Errorf("directory \"%s\" is a Helm chart; %s instead", dir, helmChartHint)
 	}
 	if file == "" {
-		return misnamed("directory \"" + dir + "\" has no kustomization.yaml")
+		return invalidPathError("directory \"" + dir + "\" has no kustomization.yaml")
 	}
-	root, err := r.mapping(file)
+	root, err := r.parseKustomization(file)
 	if err != nil {
 		return err
 	}
-	if err := r.namedToUTF8(dir, root); err != nil {
+	if err := r.convertReferencedToUTF8(dir, root); err != nil {
 		return err
 	}
 	if field, line := findHelmChart(r.files, dir, root); field != "" {
-		return fmt.Errorf("%s:%d: %s is not supported; %s instead", file, line, field, helmAdvice)
+		return fmt.Errorf("%s:%d: %s is not supported; %s instead", file, line, field, helmChartHint)
 	}
-	if remote := remoteFile(root); remote != nil {
+	if remote := findRemoteReference(root); remote != nil {
 		return fmt.Errorf("%s:%d: %q is a remote resource, which is not supported because its content can change. Copy it into the "+
 			"topology's directory", file, remote.Line, remote.Value)
 	}
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {
-		list := child(root, field)
+		list := yamlChild(root, field)
 		if list == nil {
 			continue
 		}
 		for _, entry := range list.Content {
-			if err := r.entry(file, resolved(entry)); err != nil {
+			if err := r.loadEntry(file, resolveAlias(entry)); err != nil {
 				return err
 			}
 		}
@@ -72,8 +72,8 @@ func (r *besideReader) kustomization(dir string) error {
 	return nil
 }
 
-// entry reads a list entry of a kustomization: a file in its directory, or another kustomize directory.
-func (r *besideReader) entry(file string, entry *yaml.Node) error {
+// loadEntry reads a list entry of a kustomization: a file in its directory, or another kustomize directory.
+func (r *referenceReader) loadEntry(file string, entry *yaml.Node) error {
 	target := path.Join(path.Dir(file), entry.Value)
 	if _, isFile := r.files[target]; isFile || strings.ContainsAny(entry.Value, "\n{") {
 		return nil
@@ -81,39 +81,39 @@ func (r *besideReader) entry(file string, entry *yaml.Node) error {
 	if path.IsAbs(entry.Value) || target == ".." || strings.HasPrefix(target, "../") {
 		return fmt.Errorf("%s:%d: %q is outside the topology's directory: copy it into that directory", file, entry.Line, entry.Value)
 	}
-	if err := r.kustomization(target); err != nil {
+	if err := r.loadKustomizeDir(target); err != nil {
 		return fmt.Errorf("%s:%d: %q must be a local file or kustomize directory, because quorate fetches no remote resources: %s",
 			file, entry.Line, entry.Value, err.Error())
 	}
 	return nil
 }
 
-func (r *besideReader) mapping(file string) (*yaml.Node, error) {
-	if err := r.toUTF8(file); err != nil {
+func (r *referenceReader) parseKustomization(file string) (*yaml.Node, error) {
+	if err := r.convertToUTF8(file); err != nil {
 		return nil, err
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(r.files[file], &doc); err != nil {
-		return nil, fmt.Errorf("%s is not valid YAML: %w", file, regions.ExplainYAML(err, r.files[file]))
+		return nil, fmt.Errorf("%s is not valid YAML: %w", file, regions.ExplainYAMLError(err, r.files[file]))
 	}
 	if len(doc.Content) == 0 || doc.Content[0].Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("%s is not a YAML mapping", file)
 	}
-	if found, invalid := diagnoseKeys(r.files[file], doc.Content[0]); invalid {
+	if found, invalid := diagnoseInvisibleKeyChars(r.files[file], doc.Content[0]); invalid {
 		return nil, fmt.Errorf("%s has an unknown field: %w", file, found)
 	}
 	return doc.Content[0], nil
 }
 
-// remoteFile returns the first URL in a field that references files, or nil.
-func remoteFile(n *yaml.Node) *yaml.Node {
+// findRemoteReference returns the first URL in a field that references files, or nil.
+func findRemoteReference(n *yaml.Node) *yaml.Node {
 	for i, value := range n.Content {
 		if n.Kind == yaml.MappingNode {
-			if i%2 == 0 || !namesFiles(n.Content[i-1].Value) {
+			if i%2 == 0 || !mayReferenceFiles(n.Content[i-1].Value) {
 				continue
 			}
 		}
-		if found := remoteFile(resolved(value)); found != nil {
+		if found := findRemoteReference(resolveAlias(value)); found != nil {
 			return found
 		}
 	}
@@ -123,8 +123,8 @@ func remoteFile(n *yaml.Node) *yaml.Node {
 	return nil
 }
 
-// namesFiles reports whether a kustomization field, at any depth, can hold file names (sigs.k8s.io/kustomize/api/types).
-func namesFiles(field string) bool {
+// mayReferenceFiles reports whether a kustomization field, at any depth, can hold file names (sigs.k8s.io/kustomize/api/types).
+func mayReferenceFiles(field string) bool {
 	switch field {
 	case "patch", "literals", "options", "labels", "commonLabels", "commonAnnotations", "images", "target", "source", "targets", "name",
 		"namespace", "buildMetadata":
@@ -133,4 +133,4 @@ func namesFiles(field string) bool {
 	return true
 }
 
-func contains(dir, name string) bool { return strings.HasPrefix(name, dir+"/") }
+func isBelowDir(dir, name string) bool { return strings.HasPrefix(name, dir+"/") }

@@ -8,10 +8,10 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-func TestDNSSettingsOfTheBase(t *testing.T) {
-	const own = "[db.svc.corp.example, svc.corp.example]"
+func TestBaseDNSSearchesAndOptionsArePreserved(t *testing.T) {
+	const customSearches = "[db.svc.corp.example, svc.corp.example]"
 	const dnsPatch = "apiVersion: apps/v1\n    kind: StatefulSet\n    metadata: {name: db}\n    spec: {template: {spec: {dnsConfig: " +
-		"{searches: " + own + "}}}}\n"
+		"{searches: " + customSearches + "}}}}\n"
 	cluster := []string{"db.svc.cluster.local", "svc.cluster.local", "cluster.local"}
 	corp := []string{"db.svc.corp.example", "svc.corp.example"}
 	tests := []struct {
@@ -20,13 +20,13 @@ func TestDNSSettingsOfTheBase(t *testing.T) {
 		options                      string // name=value of the last option
 	}{
 		{"not set", "", "", cluster, "ndots=1"},
-		{"another cluster domain", "dnsConfig: {searches: " + own + "}, ", "", corp, "ndots=1"},
+		{"another cluster domain", "dnsConfig: {searches: " + customSearches + "}, ", "", corp, "ndots=1"},
 		{"a domain to add", "dnsConfig: {searches: [corp.example]}, ", "", append(cluster[:3:3], "corp.example"), "ndots=1"},
 		{"a list of its own", "dnsPolicy: None, dnsConfig: {searches: [corp.example]}, ", "", []string{"corp.example"}, "ndots=1"},
 		{"options", "dnsConfig: {options: [{name: ndots, value: \"2\"}, {name: use-vc}]}, ", "", cluster, "use-vc=<nil>"},
 		{"a patch", "", "patches:\n- patch: |-\n    " + dnsPatch, corp, "ndots=1"},
 		{
-			"operations", "dnsConfig: {searches: " + own + "}, ",
+			"operations", "dnsConfig: {searches: " + customSearches + "}, ",
 			"patches:\n- target: {kind: StatefulSet}\n  patch: '[{\"op\": \"add\", \"path\": " +
 				"\"/spec/template/spec/dnsConfig/searches/-\", \"value\": \"x.example\"}]'\n", append(corp[:2:2], "x.example"), "ndots=1",
 		},
@@ -38,30 +38,31 @@ func TestDNSSettingsOfTheBase(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			top := generic()
+			top := genericTopology()
 			top.Spec.Regions[0].Clusters[0].DNSServers = []string{"10.0.0.53"}
-			manifest := strings.Replace(strings.ReplaceAll(set+headless, "NAME", "db"), "spec: {containers",
+			manifest := strings.Replace(strings.ReplaceAll(statefulSetYAML+headlessServiceYAML, "NAME", "db"), "spec: {containers",
 				"spec: {"+test.podSpec+"containers", 1)
-			base := fstest.MapFS{"kustomization.yaml": plain("resources: [db.yaml]\n" + test.kustomization), "db.yaml": plain(manifest)}
+			base := fstest.MapFS{"kustomization.yaml": textFile("resources: [db.yaml]\n" + test.kustomization),
+				"db.yaml": textFile(manifest)}
 			if strings.Contains(test.name, "component") {
-				base["clusters/c/kustomization.yaml"] = plain("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
+				base["clusters/c/kustomization.yaml"] = textFile("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
 					"Component\npatches:\n- patch: |-\n    " + dnsPatch)
-				base["clusters/d/kustomization.yaml"] = plain("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
+				base["clusters/d/kustomization.yaml"] = textFile("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
 					"Component\npatches:\n- patch: |-\n    " + strings.ReplaceAll(dnsPatch, "corp", "d"))
 			}
-			r, err := kustomize.Render(top, profile(t, top), base)
+			r, err := kustomize.Render(top, mustLoadProfile(t, top), base)
 			if err != nil {
 				t.Fatal(err)
 			}
-			pod := at(object(t, mustBuild(t, r, "overlays/c"), "StatefulSet", "db"), "spec", "template", "spec")
-			want(t, "policy", at(pod, "dnsPolicy"), "None")
-			want(t, "name servers", texts(at(pod, "dnsConfig", "nameservers")), []string{"10.0.0.53"})
-			want(t, "search list", texts(at(pod, "dnsConfig", "searches")), test.searches)
-			options := at(pod, "dnsConfig", "options").([]any)
+			pod := valueAt(mustFindObject(t, mustBuildObjects(t, r, "overlays/c"), "StatefulSet", "db"), "spec", "template", "spec")
+			assertEqual(t, "policy", valueAt(pod, "dnsPolicy"), "None")
+			assertEqual(t, "name servers", toStringSlice(valueAt(pod, "dnsConfig", "nameservers")), []string{"10.0.0.53"})
+			assertEqual(t, "search list", toStringSlice(valueAt(pod, "dnsConfig", "searches")), test.searches)
+			options := valueAt(pod, "dnsConfig", "options").([]any)
 			name, value, _ := strings.Cut(test.options, "=")
-			want(t, "last option", at(options[len(options)-1], "name"), name)
+			assertEqual(t, "last option", valueAt(options[len(options)-1], "name"), name)
 			if value != "<nil>" {
-				want(t, "its value", at(options[len(options)-1], "value"), value)
+				assertEqual(t, "its value", valueAt(options[len(options)-1], "value"), value)
 			}
 		})
 	}

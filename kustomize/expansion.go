@@ -20,139 +20,139 @@ type fileTemplate struct {
 	trees map[string]*parse.Tree // by name, including the shared templates
 }
 
-func functions() map[string]any {
+func templateFuncs() map[string]any {
 	return map[string]any{
-		"scalar": scalar, "each": joinReplicas, "since": since, "print": fmt.Sprint, "index": index,
+		"scalar": formatYAMLScalar, "each": joinReplicas, "since": imageVersionAtLeast, "print": fmt.Sprint, "index": indexCollection,
 		"len": func(list any) int { return reflect.ValueOf(list).Len() },
 		"eq":  func(a, b string) bool { return a == b },
 		"gt":  func(a, b int) bool { return a > b },
-		"not": func(v any) bool { return !truth(v) },
-		"or":  func(a, b any) bool { return truth(a) || truth(b) },
+		"not": func(v any) bool { return !isTruthy(v) },
+		"or":  func(a, b any) bool { return isTruthy(a) || isTruthy(b) },
 	}
 }
 
 // parseTemplate parses a profile template together with the shared templates.
 func parseTemplate(name, source string) (fileTemplate, error) {
 	m := fileTemplate{name: name, trees: map[string]*parse.Tree{}}
-	shared, err := fs.Glob(profiles.Shared(), "*.tmpl")
+	shared, err := fs.Glob(profiles.SharedTemplates(), "*.tmpl")
 	if err != nil {
 		return m, fmt.Errorf("cannot list the shared profile templates: %w", err)
 	}
 	for _, file := range shared {
-		text, err := fs.ReadFile(profiles.Shared(), file)
+		text, err := fs.ReadFile(profiles.SharedTemplates(), file)
 		if err != nil {
 			return m, fmt.Errorf("cannot read a shared profile template: %w", err)
 		}
-		if err := m.parse(file, string(text)); err != nil {
+		if err := m.addParseTrees(file, string(text)); err != nil {
 			return m, fmt.Errorf("cannot parse a shared profile template: %w", err)
 		}
 	}
-	return m, m.parse(name, source)
+	return m, m.addParseTrees(name, source)
 }
 
-func (m fileTemplate) parse(name, source string) error {
-	trees, err := parse.Parse(name, source, "", "", functions())
+func (m fileTemplate) addParseTrees(name, source string) error {
+	trees, err := parse.Parse(name, source, "", "", templateFuncs())
 	maps.Copy(m.trees, trees)
 	return err
 }
 
-func (m fileTemplate) expand(v any) ([]byte, error) {
+func (m fileTemplate) execute(v any) ([]byte, error) {
 	var out bytes.Buffer
-	err := m.call(&out, m.name, v)
+	err := m.executeNamed(&out, m.name, v)
 	return out.Bytes(), err
 }
 
-func (m fileTemplate) call(out *bytes.Buffer, name string, v any) error {
+func (m fileTemplate) executeNamed(out *bytes.Buffer, name string, v any) error {
 	tree := m.trees[name]
 	if tree == nil {
 		return fmt.Errorf("template %q not found", name)
 	}
-	return m.walk(out, scope{dot: v, variables: map[string]any{"$": v}}, tree.Root)
+	return m.executeList(out, templateScope{dot: v, variables: map[string]any{"$": v}}, tree.Root)
 }
 
-var errUnsupported = errors.New("this syntax is not supported in manifest templates")
+var errUnsupportedSyntax = errors.New("this syntax is not supported in manifest templates")
 
-func (m fileTemplate) walk(out *bytes.Buffer, s scope, list *parse.ListNode) error {
+func (m fileTemplate) executeList(out *bytes.Buffer, s templateScope, list *parse.ListNode) error {
 	if list == nil { // no else branch
 		return nil
 	}
 	for _, node := range list.Nodes {
-		if err := m.write(out, s, node); err != nil {
+		if err := m.executeNode(out, s, node); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m fileTemplate) write(out *bytes.Buffer, s scope, node parse.Node) error {
+func (m fileTemplate) executeNode(out *bytes.Buffer, s templateScope, node parse.Node) error {
 	switch n := node.(type) {
 	case *parse.TextNode:
 		out.Write(n.Text)
 		return nil
 	case *parse.ActionNode:
-		v, err := s.pipe(n.Pipe)
+		v, err := s.evalPipeline(n.Pipe)
 		if err != nil {
-			return m.at(n, err)
+			return m.errorAt(n, err)
 		}
 		fmt.Fprint(out, v)
 		return nil
 	case *parse.IfNode:
-		v, err := s.pipe(n.Pipe)
+		v, err := s.evalPipeline(n.Pipe)
 		switch {
 		case err != nil:
-			return m.at(n, err)
-		case truth(v):
-			return m.walk(out, s, n.List)
+			return m.errorAt(n, err)
+		case isTruthy(v):
+			return m.executeList(out, s, n.List)
 		}
-		return m.walk(out, s, n.ElseList)
+		return m.executeList(out, s, n.ElseList)
 	case *parse.RangeNode:
-		return m.repeat(out, s, n)
+		return m.executeRange(out, s, n)
 	case *parse.TemplateNode:
-		v, err := s.pipe(n.Pipe)
+		v, err := s.evalPipeline(n.Pipe)
 		if err != nil {
-			return m.at(n, err)
+			return m.errorAt(n, err)
 		}
-		return m.call(out, n.Name, v)
+		return m.executeNamed(out, n.Name, v)
 	}
-	return m.at(node, errUnsupported)
+	return m.errorAt(node, errUnsupportedSyntax)
 }
 
-// at adds the node's position in the template to an error.
-func (m fileTemplate) at(node parse.Node, err error) error {
-	place, text := m.trees[m.name].ErrorContext(node)
-	return fmt.Errorf("%s: %s: %w", place, text, err)
+// errorAt adds the node's position in the template to an error.
+func (m fileTemplate) errorAt(node parse.Node, err error) error {
+	location, text := m.trees[m.name].ErrorContext(node)
+	return fmt.Errorf("%s: %s: %w", location, text, err)
 }
 
-// repeat iterates over a list, or over a map in key order.
-func (m fileTemplate) repeat(out *bytes.Buffer, s scope, n *parse.RangeNode) error {
-	over, err := s.pipe(&parse.PipeNode{Cmds: n.Pipe.Cmds})
+// executeRange iterates over a list, or over a map in key order.
+func (m fileTemplate) executeRange(out *bytes.Buffer, s templateScope, n *parse.RangeNode) error {
+	collection, err := s.evalPipeline(&parse.PipeNode{Cmds: n.Pipe.Cmds})
 	if err != nil {
-		return m.at(n, err)
+		return m.errorAt(n, err)
 	}
-	if !truth(over) {
-		return m.walk(out, s, n.ElseList)
+	if !isTruthy(collection) {
+		return m.executeList(out, s, n.ElseList)
 	}
 	var keys []any
-	if byName, ok := over.(map[string]string); ok {
+	if byName, ok := collection.(map[string]string); ok {
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			keys = append(keys, name)
 		}
 	} else {
-		for i := range reflect.ValueOf(over).Len() {
+		for i := range reflect.ValueOf(collection).Len() {
 			keys = append(keys, i)
 		}
 	}
 	for _, key := range keys {
-		element, err := index(over, key)
+		element, err := indexCollection(collection, key)
 		if err != nil {
-			return m.at(n, err)
+			return m.errorAt(n, err)
 		}
-		inner := scope{dot: element, variables: maps.Clone(s.variables)}
+		inner := templateScope{dot: element, variables: maps.Clone(s.variables)}
 		declared := []any{key, element}
 		for i, variable := range n.Pipe.Decl { // the last one is the element
 			inner.variables[variable.Ident[0]] = declared[len(declared)-len(n.Pipe.Decl)+i]
 		}
-		if err := m.walk(out, inner, n.List); err != nil {
+		if err := m.executeList(out, inner, n.List); err != nil {
 			return err
 		}
 	}

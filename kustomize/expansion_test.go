@@ -6,7 +6,7 @@ import (
 	"text/template"
 )
 
-func TestExpansionIsThatOfTextTemplate(t *testing.T) {
+func TestTemplateOutputMatchesTextTemplate(t *testing.T) {
 	const text = `{{/* Nothing is written of this. */ -}}
 {{define "part"}}
 {{- if .DNSServers}} part of {{.Name}}{{range .DNSServers}} {{$.Name}}:{{.}}{{end}}{{end}}
@@ -26,16 +26,16 @@ name: {{scalar .Name}} {{scalar "yes"}} {{print .Name "-" .Ports.http 1}}
 {{- if index .Limits "cpu"}} cpu{{end}}
 {{each .Replicas "{pod}:{port}" .Ports.http}}
 `
-	theirs := template.Must(template.New("t").Option("missingkey=error").Funcs(template.FuncMap{
-		"scalar": scalar,
+	stdlib := template.Must(template.New("t").Option("missingkey=error").Funcs(template.FuncMap{
+		"scalar": formatYAMLScalar,
 		"each":   joinReplicas,
 	}).Parse(text))
-	ours, err := parseTemplate("t", text)
+	custom, err := parseTemplate("t", text)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ports, replicas := map[string]int{"http": 8080}, []string{"bank-0.use1.bank.example.com", "bank-1.use1.bank.example.com"}
-	for name, v := range map[string]values{
+	for name, v := range map[string]templateValues{
 		"little": {Name: "12", Ports: ports},
 		"much": {
 			Name: "bank", Ports: ports, Replicas: replicas, ZoneSource: "none", PerZone: true,
@@ -45,16 +45,16 @@ name: {{scalar .Name}} {{scalar "yes"}} {{print .Name "-" .Ports.http 1}}
 		"per zone": {Name: "bank", Ports: ports, PerZone: true, DNSServers: []string{"::1"}},
 	} {
 		var want strings.Builder
-		if err := theirs.Execute(&want, v); err != nil {
+		if err := stdlib.Execute(&want, v); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := ours.expand(v); err != nil || string(got) != want.String() {
+		if got, err := custom.execute(v); err != nil || string(got) != want.String() {
 			t.Errorf("%s: %v\n%s\nwant\n%s", name, err, got, want.String())
 		}
 	}
 }
 
-func TestExpansionRefuses(t *testing.T) {
+func TestInvalidTemplatesReportPosition(t *testing.T) {
 	for _, source := range []string{
 		`{{.Nothing}}`, `{{.Ports.nothing}}`, `{{.Name.More}}`, `{{scalar}}`, `{{scalar 1}}`, `{{scalar .Ports}}`,
 		`{{index .DNSServers 0}}`, `{{index .Name 0}}`, `{{template "nothing" .}}`, `{{template "names"}}`, `{{.Name | scalar}}`,
@@ -63,7 +63,7 @@ func TestExpansionRefuses(t *testing.T) {
 	} {
 		m, err := parseTemplate("t", "a\n"+source)
 		if err == nil {
-			_, err = m.expand(values{Name: "bank", Replicas: []string{"a"}})
+			_, err = m.execute(templateValues{Name: "bank", Replicas: []string{"a"}})
 		}
 		if err == nil || !strings.Contains(err.Error(), "t:2") && !strings.Contains(err.Error(), `"nothing"`) {
 			t.Errorf("%s: %v", source, err)
@@ -73,8 +73,8 @@ func TestExpansionRefuses(t *testing.T) {
 
 // Templates cannot call methods, so the error for an unknown name must not suggest that they can.
 func TestExpansionReportsUnknownFieldOrKey(t *testing.T) {
-	for _, v := range []any{values{}, map[string]int{}} {
-		if _, err := member(v, []string{"Missing"}); err == nil || !strings.HasSuffix(err.Error(), "has no field or key Missing") {
+	for _, v := range []any{templateValues{}, map[string]int{}} {
+		if _, err := lookupFieldPath(v, []string{"Missing"}); err == nil || !strings.HasSuffix(err.Error(), "has no field or key Missing") {
 			t.Errorf("%T: %v", v, err)
 		}
 	}

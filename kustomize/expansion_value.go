@@ -6,61 +6,61 @@ import (
 	"text/template/parse"
 )
 
-type scope struct {
+type templateScope struct {
 	dot       any
 	variables map[string]any // names include the dollar sign
 }
 
-// pipe evaluates an action, which must be a single value or function call.
-func (s scope) pipe(p *parse.PipeNode) (any, error) {
+// evalPipeline evaluates an action, which must be a single value or function call.
+func (s templateScope) evalPipeline(p *parse.PipeNode) (any, error) {
 	if p == nil || len(p.Cmds) != 1 || len(p.Decl) > 0 {
-		return nil, errUnsupported
+		return nil, errUnsupportedSyntax
 	}
 	arguments := p.Cmds[0].Args
-	function, calls := arguments[0].(*parse.IdentifierNode)
-	if !calls {
+	function, isCall := arguments[0].(*parse.IdentifierNode)
+	if !isCall {
 		if len(arguments) > 1 {
-			return nil, errUnsupported
+			return nil, errUnsupportedSyntax
 		}
-		return s.value(arguments[0])
+		return s.evalNode(arguments[0])
 	}
 	values := make([]any, len(arguments)-1)
 	for i, argument := range arguments[1:] {
 		var err error
-		if values[i], err = s.value(argument); err != nil {
+		if values[i], err = s.evalNode(argument); err != nil {
 			return nil, err
 		}
 	}
-	return invoke(functions()[function.Ident], values)
+	return callTemplateFunc(templateFuncs()[function.Ident], values)
 }
 
-func (s scope) value(node parse.Node) (any, error) {
+func (s templateScope) evalNode(node parse.Node) (any, error) {
 	switch n := node.(type) {
 	case *parse.DotNode:
 		return s.dot, nil
 	case *parse.FieldNode:
-		return member(s.dot, n.Ident)
+		return lookupFieldPath(s.dot, n.Ident)
 	case *parse.VariableNode:
-		return member(s.variables[n.Ident[0]], n.Ident[1:])
+		return lookupFieldPath(s.variables[n.Ident[0]], n.Ident[1:])
 	case *parse.StringNode:
 		return n.Text, nil
 	case *parse.NumberNode:
 		return int(n.Int64), nil
 	case *parse.PipeNode:
-		return s.pipe(n)
+		return s.evalPipeline(n)
 	}
-	return nil, errUnsupported
+	return nil, errUnsupportedSyntax
 }
 
-// member follows a path of struct fields and map keys, all of which must exist. Methods are not supported.
-func member(v any, names []string) (any, error) {
+// lookupFieldPath follows a path of struct fields and map keys, all of which must exist. Methods are not supported.
+func lookupFieldPath(v any, names []string) (any, error) {
 	for _, name := range names {
-		within, found := reflect.ValueOf(v), reflect.Value{}
-		switch within.Kind() {
+		parent, found := reflect.ValueOf(v), reflect.Value{}
+		switch parent.Kind() {
 		case reflect.Struct:
-			found = within.FieldByName(name)
+			found = parent.FieldByName(name)
 		case reflect.Map:
-			found = within.MapIndex(reflect.ValueOf(name))
+			found = parent.MapIndex(reflect.ValueOf(name))
 		default: // other kinds have no fields
 		}
 		if !found.IsValid() {
@@ -71,12 +71,12 @@ func member(v any, names []string) (any, error) {
 	return v, nil
 }
 
-// index returns a list element or a map value. A missing map key yields the zero value.
-func index(of, key any) (any, error) {
-	v := reflect.ValueOf(of)
-	i, byPlace := key.(int)
+// indexCollection returns a list element or a map value. A missing map key yields the zero value.
+func indexCollection(collection, key any) (any, error) {
+	v := reflect.ValueOf(collection)
+	i, isInt := key.(int)
 	switch {
-	case v.Kind() == reflect.Slice && byPlace && i >= 0 && i < v.Len():
+	case v.Kind() == reflect.Slice && isInt && i >= 0 && i < v.Len():
 		return v.Index(i).Interface(), nil
 	case v.Kind() == reflect.Map && reflect.TypeOf(key) == v.Type().Key():
 		if found := v.MapIndex(reflect.ValueOf(key)); found.IsValid() {
@@ -84,11 +84,11 @@ func index(of, key any) (any, error) {
 		}
 		return reflect.Zero(v.Type().Elem()).Interface(), nil
 	}
-	return nil, fmt.Errorf("value of type %T has no element %v", of, key)
+	return nil, fmt.Errorf("value of type %T has no element %v", collection, key)
 }
 
-// truth reports whether a value is neither empty nor zero.
-func truth(v any) bool {
+// isTruthy reports whether a value is neither empty nor zero.
+func isTruthy(v any) bool {
 	switch value := reflect.ValueOf(v); value.Kind() {
 	case reflect.Map, reflect.Slice:
 		return value.Len() > 0
@@ -97,18 +97,18 @@ func truth(v any) bool {
 	}
 }
 
-// invoke calls a function that returns a value and optionally an error.
-func invoke(function any, arguments []any) (any, error) {
+// callTemplateFunc calls a function that returns a value and optionally an error.
+func callTemplateFunc(function any, arguments []any) (any, error) {
 	f := reflect.ValueOf(function)
-	takes := f.Type()
-	if len(arguments) != takes.NumIn() && !takes.IsVariadic() {
-		return nil, fmt.Errorf("got %d arguments, expected %d", len(arguments), takes.NumIn())
+	funcType := f.Type()
+	if len(arguments) != funcType.NumIn() && !funcType.IsVariadic() {
+		return nil, fmt.Errorf("got %d arguments, expected %d", len(arguments), funcType.NumIn())
 	}
 	in := make([]reflect.Value, len(arguments))
 	for i, argument := range arguments {
 		in[i] = reflect.ValueOf(argument)
-		if !takes.IsVariadic() && !in[i].Type().AssignableTo(takes.In(i)) {
-			return nil, fmt.Errorf("argument %d has type %T, expected %s", i+1, argument, takes.In(i))
+		if !funcType.IsVariadic() && !in[i].Type().AssignableTo(funcType.In(i)) {
+			return nil, fmt.Errorf("argument %d has type %T, expected %s", i+1, argument, funcType.In(i))
 		}
 	}
 	out := f.Call(in)

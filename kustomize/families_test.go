@@ -10,7 +10,7 @@ import (
 
 // Members must listen on IPv6 if their Service publishes IPv6 addresses. Otherwise the flag must not change, even with dual-stack pod
 // CIDRs, because that would restart every replica.
-func TestMembersListenWhereTheyAreReached(t *testing.T) {
+func TestListenAddressFollowsIPFamilies(t *testing.T) {
 	both := []string{"10.2.0.0/16", "fd00:2::/48"}
 	families := []regions.Patch{{
 		Target: &regions.PatchTarget{Kind: "Service", Name: "kv"}, Patch: "- {op: add, path: " +
@@ -33,28 +33,28 @@ func TestMembersListenWhereTheyAreReached(t *testing.T) {
 		"both, and both asked": {both, families, "[::]"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			top := topology(t, "members")
+			top := mustParseTopology(t, "members")
 			top.Spec.Patches = c.patches
 			top.Spec.Regions[len(top.Spec.Regions)-1].Clusters[0].PodCIDRs = c.ranges
 			p, err := kustomize.ProfileOf(top)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkListens(t, top, p, c.host)
+			assertListenAddress(t, top, p, c.host)
 			// Additions are validated against the same overlay without them, so the address must not differ.
-			checkListens(t, top.WithAdditions("", nil), p, c.host)
+			assertListenAddress(t, top.WithCustomizations("", nil), p, c.host)
 		})
 	}
 }
 
-func checkListens(t *testing.T, top *regions.Topology, p kustomize.Profile, host string) {
+func assertListenAddress(t *testing.T, top *regions.Topology, p kustomize.Profile, host string) {
 	t.Helper()
 	r, err := kustomize.Render(top, p, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	set := object(t, objectsOf(t, r, top.OrderedClusters()[0].Name), "StatefulSet", top.Metadata.Name)
-	command := listAt(listAt(set, "spec", "template", "spec", "containers")[0], "command")
+	sts := mustFindObject(t, buildOverlayObjects(t, r, top.OrderedClusters()[0].Name), "StatefulSet", top.Metadata.Name)
+	command := listAt(listAt(sts, "spec", "template", "spec", "containers")[0], "command")
 	for _, flag := range []string{
 		"--listen-peer-urls=http://" + host + ":2380", "--listen-client-urls=http://" + host + ":2379",
 		"--listen-metrics-urls=http://" + host + ":2381",

@@ -10,15 +10,15 @@ import (
 )
 
 // A new profile needs no legacy definition, and the plain variant is the fallback for TLS.
-func TestNewProfileHasNoFormerDefinition(t *testing.T) {
+func TestLegacyDefinitionIsOptional(t *testing.T) {
 	t.Parallel()
-	digest, err := formerDigest(fstest.MapFS{}, hooks.ConnectionOptions{AdvertisedScheme: "http"})
+	digest, err := legacyDigestV1(fstest.MapFS{}, hooks.ConnectionOptions{AdvertisedScheme: "http"})
 	assert.NilError(t, err)
 	assert.Equal(t, digest, "")
 	dir := fstest.MapFS{"former/plain.json": {Data: []byte("{}")}}
-	plain, err := formerDigest(dir, hooks.ConnectionOptions{AdvertisedScheme: "http"})
+	plain, err := legacyDigestV1(dir, hooks.ConnectionOptions{AdvertisedScheme: "http"})
 	assert.NilError(t, err)
-	secure, err := formerDigest(dir, hooks.ConnectionOptions{CertDir: "/certs", AdvertisedScheme: "https"})
+	secure, err := legacyDigestV1(dir, hooks.ConnectionOptions{CertDir: "/certs", AdvertisedScheme: "https"})
 	assert.NilError(t, err)
 	assert.Assert(t, plain != "" && plain == secure)
 }

@@ -7,20 +7,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// FoundingList returns the member list with which the replicas bootstrap the database.
-func FoundingList(t *regions.Topology, p Profile) regions.MemberList {
+// BootstrapMemberList returns the member list with which the replicas bootstrap the database.
+func BootstrapMemberList(t *regions.Topology, p Profile) regions.MemberList {
 	var entries []string
-	for _, host := range replicaNames(t) {
-		entries = append(entries, p.Members.Entry(host, p.SeedPort))
+	for _, host := range replicaDNSNames(t) {
+		entries = append(entries, p.Members.ListEntry(host, p.SeedPort))
 	}
-	return regions.FoundingList(entries)
+	return regions.BootstrapMemberList(entries)
 }
 
-// FoundingFile returns the path of the ConfigMap manifest that enables bootstrapping in a manual installation. No overlay includes it,
+// BootstrapFilePath returns the path of the ConfigMap manifest that enables bootstrapping in a manual installation. No overlay includes it,
 // because every apply would re-enable bootstrapping.
-func FoundingFile(cluster string) string { return path.Join("founding", cluster+".yaml") }
+func BootstrapFilePath(cluster string) string { return path.Join("founding", cluster+".yaml") }
 
-const foundingText = `%[1]s
+const bootstrapConfigMapFormat = `%[1]s
 #
 # Allows the replicas in cluster %[2]s to bootstrap the database. It is only needed to
 # install without quorate: create it once (kubectl create -f), and do not let Argo CD
@@ -39,22 +39,22 @@ data:
   %[7]s: %[8]q
 `
 
-// renderFounding does nothing unless quorate manages the member list.
-func renderFounding(files map[string][]byte, t *regions.Topology, p Profile) {
-	if !t.RunsListMembers() {
+// renderBootstrapFiles does nothing unless quorate manages the member list.
+func renderBootstrapFiles(files map[string][]byte, t *regions.Topology, p Profile) {
+	if !t.HasDynamicMembership() {
 		return
 	}
-	list, closed := FoundingList(t, p), regions.ClosedList()
+	list, closed := BootstrapMemberList(t, p), regions.ClosedMemberList()
 	for _, c := range t.OrderedClusters() {
-		files[FoundingFile(c.Name)] = fmt.Appendf(nil, foundingText, baseHeader(t), c.Name, c.Namespace,
+		files[BootstrapFilePath(c.Name)] = fmt.Appendf(nil, bootstrapConfigMapFormat, generatedFileHeader(t), c.Name, c.Namespace,
 			regions.MemberListName(t.Metadata.Name), regions.MemberStateKey, list.State, regions.MemberListKey, list.List,
 			closed.State, closed.List)
 	}
 }
 
-// memberList returns "" unless quorate manages the member list.
-func memberList(t *regions.Topology) string {
-	if !t.RunsListMembers() {
+// memberListConfigMapName returns "" unless quorate manages the member list.
+func memberListConfigMapName(t *regions.Topology) string {
+	if !t.HasDynamicMembership() {
 		return ""
 	}
 	return regions.MemberListName(t.Metadata.Name)

@@ -16,19 +16,19 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-func dynamic(t *testing.T, name string) *regions.Topology {
+func dynamicMembershipTopology(t *testing.T, name string) *regions.Topology {
 	t.Helper()
-	top := topology(t, name)
+	top := mustParseTopology(t, name)
 	top.Spec.Membership = regions.MembershipDynamic
 	return top
 }
 
-func podTemplates(t *testing.T, top *regions.Topology, cluster string) []map[string]any {
+func buildPodTemplates(t *testing.T, top *regions.Topology, cluster string) []map[string]any {
 	t.Helper()
 	var out []map[string]any
-	for _, o := range built(t, top, cluster) {
+	for _, o := range renderAndBuild(t, top, cluster) {
 		if regions.IsKind(o, "StatefulSet") {
-			out = append(out, at(o, "spec", "template").(map[string]any))
+			out = append(out, valueAt(o, "spec", "template").(map[string]any))
 		}
 	}
 	assert.Assert(t, len(out) > 0)
@@ -36,13 +36,14 @@ func podTemplates(t *testing.T, top *regions.Topology, cluster string) []map[str
 }
 
 // etcd exits if both a flag and its variable are set, and bootstraps a separate cluster if neither is.
-func TestTheListComesFromVariablesAlone(t *testing.T) {
+func TestMemberListIsPassedOnlyByEnvVars(t *testing.T) {
 	for _, name := range []string{"members", "perzone-members"} {
-		top := dynamic(t, name)
+		top := dynamicMembershipTopology(t, name)
 		for _, c := range top.OrderedClusters() {
-			for _, template := range podTemplates(t, top, c.Name) {
-				container := first(at(template, "spec", "containers"))
-				for _, argument := range append(texts(at(container, "command")), texts(at(container, "args"))...) {
+			for _, template := range buildPodTemplates(t, top, c.Name) {
+				container := firstItemAt(valueAt(template, "spec", "containers"))
+				for _, argument := range append(toStringSlice(valueAt(container, "command")), toStringSlice(valueAt(container,
+					"args"))...) {
 					flag, _, _ := strings.Cut(argument, "=")
 					assert.Assert(t, flag != "--initial-cluster" && flag != "--initial-cluster-state", argument)
 				}
@@ -50,7 +51,7 @@ func TestTheListComesFromVariablesAlone(t *testing.T) {
 					want := map[string]any{"name": variable, "valueFrom": map[string]any{
 						"configMapKeyRef": map[string]any{"name": regions.MemberListName(top.Metadata.Name), "key": key}, // not optional
 					}}
-					env := at(container, "env").([]any)
+					env := valueAt(container, "env").([]any)
 					assert.Assert(t, slices.ContainsFunc(env, func(v any) bool { return reflect.DeepEqual(v, want) }), env)
 				}
 			}
@@ -58,43 +59,45 @@ func TestTheListComesFromVariablesAlone(t *testing.T) {
 	}
 }
 
-func TestOtherMembersChangeNoPod(t *testing.T) {
-	before, grown, shrunk := dynamic(t, "members"), dynamic(t, "members"), dynamic(t, "members")
-	grown.Spec.Regions[0].Clusters[0].Replicas++
-	shrunk.Spec.Regions = shrunk.Spec.Regions[:2]
-	for _, after := range []*regions.Topology{grown, shrunk} {
-		assert.DeepEqual(t, podTemplates(t, after, "no1"), podTemplates(t, before, "no1"))
+func TestMembershipChangeKeepsPodTemplates(t *testing.T) {
+	before, scaledUp, scaledDown := dynamicMembershipTopology(t, "members"), dynamicMembershipTopology(t, "members"),
+		dynamicMembershipTopology(t, "members")
+	scaledUp.Spec.Regions[0].Clusters[0].Replicas++
+	scaledDown.Spec.Regions = scaledDown.Spec.Regions[:2]
+	for _, after := range []*regions.Topology{scaledUp, scaledDown} {
+		assert.DeepEqual(t, buildPodTemplates(t, after, "no1"), buildPodTemplates(t, before, "no1"))
 	}
 }
 
 // Certificates, NetworkPolicies and DNS servers may depend on the other clusters, but the replicas' pods must not.
-func TestAnotherRegionChangesNoPod(t *testing.T) {
-	in := func(regionsOf int) *regions.Topology {
-		top := dynamic(t, "members")
+func TestAddingRegionKeepsPodTemplates(t *testing.T) {
+	withRegions := func(regionCount int) *regions.Topology {
+		top := dynamicMembershipTopology(t, "members")
 		top.Spec.TLS.Mode, top.Spec.NetworkPolicy = regions.TLSBuiltin, &regions.NetworkPolicy{}
-		top.Spec.DNS.Publish, top.Spec.Regions = topology(t, "inside").Spec.DNS.Publish, top.Spec.Regions[:regionsOf]
+		top.Spec.DNS.Publish, top.Spec.Regions = mustParseTopology(t, "inside").Spec.DNS.Publish, top.Spec.Regions[:regionCount]
 		for i := range top.Spec.Regions {
 			c := &top.Spec.Regions[i].Clusters[0]
 			c.DNSServers, c.PodCIDRs = []string{"10.96.0.53"}, []string{fmt.Sprintf("10.%d.0.0/16", i+1)}
 		}
 		return top
 	}
-	two, three := in(2), in(3)
-	assert.Assert(t, !reflect.DeepEqual(built(t, two, "no1"), built(t, three, "no1")), "the policy and the DNS server must change")
-	assert.DeepEqual(t, podTemplates(t, three, "no1"), podTemplates(t, two, "no1"))
-	home, facts := two.Spec.Regions[0].Clusters[0], profile(t, two).Certificates
-	assert.DeepEqual(t, certificates.For(three, home, facts), certificates.For(two, home, facts))
+	two, three := withRegions(2), withRegions(3)
+	assert.Assert(t, !reflect.DeepEqual(renderAndBuild(t, two, "no1"), renderAndBuild(t, three, "no1")),
+		"the policy and the DNS server must change")
+	assert.DeepEqual(t, buildPodTemplates(t, three, "no1"), buildPodTemplates(t, two, "no1"))
+	cluster, facts := two.Spec.Regions[0].Clusters[0], mustLoadProfile(t, two).Certificates
+	assert.DeepEqual(t, certificates.RequiredForCluster(three, cluster, facts), certificates.RequiredForCluster(two, cluster, facts))
 }
 
 // The bootstrap members equal the static list, and no overlay includes their ConfigMap.
-func TestFoundingFiles(t *testing.T) {
-	top := dynamic(t, "members")
-	static, _ := etcd(t).Members.Listed(podTemplates(t, topology(t, "members"), "no1")[0])
+func TestBootstrapConfigMapFiles(t *testing.T) {
+	top := dynamicMembershipTopology(t, "members")
+	static, _ := etcdProfile(t).Members.InitialMembers(buildPodTemplates(t, mustParseTopology(t, "members"), "no1")[0])
 	for _, c := range top.OrderedClusters() {
-		for _, o := range built(t, top, c.Name) {
-			assert.Assert(t, at(o, "metadata", "name") != "quorate-kv-members", c.Name)
+		for _, o := range renderAndBuild(t, top, c.Name) {
+			assert.Assert(t, valueAt(o, "metadata", "name") != "quorate-kv-members", c.Name)
 		}
-		objects, err := build.Objects(render(t, top).Files[kustomize.FoundingFile(c.Name)])
+		objects, err := build.Objects(mustRender(t, top).Files[kustomize.BootstrapFilePath(c.Name)])
 		assert.NilError(t, err)
 		assert.DeepEqual(t, objects, []map[string]any{{
 			"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": "quorate-kv-members", "namespace": c.Namespace},
@@ -104,17 +107,17 @@ func TestFoundingFiles(t *testing.T) {
 }
 
 // TestRenderGolden covers the content of these files.
-func TestStaticMembershipIsNone(t *testing.T) {
-	top := topology(t, "members")
-	without := render(t, top).Files
+func TestStaticMembershipIsDefault(t *testing.T) {
+	top := mustParseTopology(t, "members")
+	without := mustRender(t, top).Files
 	top.Spec.Membership = regions.MembershipStatic
-	assert.DeepEqual(t, render(t, top).Files, without)
+	assert.DeepEqual(t, mustRender(t, top).Files, without)
 	assert.Assert(t, !slices.ContainsFunc(slices.Collect(maps.Keys(without)), func(f string) bool {
 		return strings.HasPrefix(f, "founding/")
 	}))
 }
 
-func TestPatchesLeaveTheListAlone(t *testing.T) {
+func TestPatchesCannotChangeMemberList(t *testing.T) {
 	const container = "/spec/template/spec/containers/0"
 	for operation, refused := range map[string]bool{
 		"{op: add, path: " + container + "/env/-, value: {name: ETCD_LOG_LEVEL, value: warn}}":            false,
@@ -125,21 +128,22 @@ func TestPatchesLeaveTheListAlone(t *testing.T) {
 		"{op: replace, path: " + container + "/env/1/valueFrom/configMapKeyRef/name, value: other}":       true,
 		"{op: remove, path: " + container + "/env/2}":                                                     true,
 	} {
-		top := dynamic(t, "members")
+		top := dynamicMembershipTopology(t, "members")
 		c := top.Spec.Regions[0].Clusters[0]
-		before := built(t, top, c.Name)
+		before := renderAndBuild(t, top, c.Name)
 		top.Spec.Patches = []regions.Patch{{Target: &regions.PatchTarget{Kind: "StatefulSet"}, Patch: "- " + operation}}
-		if err := kustomize.CheckKept(top, profile(t, top), c, before, built(t, top, c.Name)); (err != nil) != refused {
+		if err := kustomize.CheckProtectedFields(top, mustLoadProfile(t, top), c, before, renderAndBuild(t, top,
+			c.Name)); (err != nil) != refused {
 			t.Errorf("%s: %v", operation, err)
 		}
 	}
 }
 
-func TestNoComponentBringsTheList(t *testing.T) {
-	top := dynamic(t, "members")
+func TestComponentsCannotAddMemberListConfigMap(t *testing.T) {
+	top := dynamicMembershipTopology(t, "members")
 	c := top.Spec.Regions[0].Clusters[0]
-	list, err := build.Objects(render(t, top).Files[kustomize.FoundingFile(c.Name)])
+	list, err := build.Objects(mustRender(t, top).Files[kustomize.BootstrapFilePath(c.Name)])
 	assert.NilError(t, err)
-	before := built(t, top, c.Name)
-	assert.Assert(t, kustomize.CheckKept(top, profile(t, top), c, before, slices.Concat(before, list)) != nil)
+	before := renderAndBuild(t, top, c.Name)
+	assert.Assert(t, kustomize.CheckProtectedFields(top, mustLoadProfile(t, top), c, before, slices.Concat(before, list)) != nil)
 }

@@ -14,44 +14,45 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestGuideOfWhatClustersNeed(t *testing.T) {
+func TestCustomizingGuideExamplesBuild(t *testing.T) {
 	guide, err := os.ReadFile("../docs/guides/customizing.md")
 	assert.NilError(t, err)
-	beside := fstest.MapFS{
-		"components/metrics/kustomization.yaml": plain("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
+	topologyDir := fstest.MapFS{
+		"components/metrics/kustomization.yaml": textFile("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
 			"Component\ncommonAnnotations: {team: shop}\n"),
-		"patches/sidecar.yaml": plain("apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: bank}\nspec: {template: {spec: " +
+		"patches/sidecar.yaml": textFile("apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: bank}\nspec: {template: {spec: " +
 			"{containers: [{name: sidecar, image: 'a:1'}]}}}\n"),
 	}
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(guide, -1)
 	assert.Assert(t, len(blocks) >= 5)
 	for _, block := range blocks {
-		top := overExample(t, block[1])
-		r := render(t, top)
-		assert.Equal(t, len(r.AddNamed(top, beside)), 0, "%s", block[1])
-		built, plain := map[string][]map[string]any{}, render(t, top.WithAdditions("", nil))
+		top := mergeIntoExampleTopology(t, block[1])
+		r := mustRender(t, top)
+		assert.Equal(t, len(r.AddReferencedFiles(top, topologyDir)), 0, "%s", block[1])
+		built, plain := map[string][]map[string]any{}, mustRender(t, top.WithCustomizations("", nil))
 		for _, c := range top.OrderedClusters() {
-			built[c.Name] = objectsOf(t, r, c.Name)
-			assert.NilError(t, kustomize.CheckPools(top, profile(t, top), c, built[c.Name]))
-			assert.NilError(t, kustomize.CheckKept(top, profile(t, top), c, objectsOf(t, plain, c.Name), built[c.Name]))
+			built[c.Name] = buildOverlayObjects(t, r, c.Name)
+			assert.NilError(t, kustomize.CheckPools(top, mustLoadProfile(t, top), c, built[c.Name]))
+			assert.NilError(t, kustomize.CheckProtectedFields(top, mustLoadProfile(t, top), c, buildOverlayObjects(t, plain, c.Name),
+				built[c.Name]))
 		}
-		assert.Equal(t, len(kustomize.CheckTargets(top, built)), 0, "%s", block[1])
+		assert.Equal(t, len(kustomize.CheckPatchTargets(top, built)), 0, "%s", block[1])
 	}
 }
 
-// overExample overrides the spec fields of an example topology with those in part.
-func overExample(t *testing.T, part []byte) *regions.Topology {
+// mergeIntoExampleTopology overrides the spec fields of an example topology with those in part.
+func mergeIntoExampleTopology(t *testing.T, part []byte) *regions.Topology {
 	t.Helper()
 	example, err := os.ReadFile("../docs/examples/bank/topology.yaml")
 	assert.NilError(t, err)
-	var full, over map[string]map[string]any
+	var full, overrides map[string]map[string]any
 	var whole map[string]any
 	assert.NilError(t, yaml.Unmarshal(example, &whole))
-	assert.NilError(t, yaml.Unmarshal(part, &over))
+	assert.NilError(t, yaml.Unmarshal(part, &overrides))
 	full = map[string]map[string]any{"spec": whole["spec"].(map[string]any)}
 	delete(full["spec"], "rollout")
 	delete(full["spec"], "survive")
-	maps.Copy(full["spec"], over["spec"])
+	maps.Copy(full["spec"], overrides["spec"])
 	text, err := yaml.Marshal(whole)
 	assert.NilError(t, err)
 	top, problems := regions.Parse(text, "")

@@ -6,7 +6,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const helmAdvice = "quorate does not run Helm: render the chart with `helm template RELEASE CHART --namespace NAMESPACE --values " +
+const helmChartHint = "quorate does not run Helm: render the chart with `helm template RELEASE CHART --namespace NAMESPACE --values " +
 	"values.yaml > chart.yaml`, and list chart.yaml under resources in a kustomization.yaml"
 
 // helmChartFile marks a directory as a Helm chart.
@@ -16,18 +16,18 @@ const helmChartFile = "Chart.yaml"
 // kustomize, it ignores helmGlobals and empty lists.
 func findHelmChart(files map[string][]byte, dir string, root *yaml.Node) (field string, line int) {
 	for _, field := range []string{"helmCharts", "helmChartInflationGenerator"} {
-		if charts := child(root, field); charts != nil && len(charts.Content) > 0 {
+		if charts := yamlChild(root, field); charts != nil && len(charts.Content) > 0 {
 			return field, charts.Line
 		}
 	}
-	for _, entry := range scalars(root, "generators") {
+	for _, entry := range yamlScalarsAt(root, "generators") {
 		config := []byte(entry.Value)
-		if !isInline(entry.Value) {
+		if !isInlineDocument(entry.Value) {
 			config = files[path.Join(dir, entry.Value)]
 		}
-		docs, _ := documentsOf(config) // syntax errors are reported where the file is read
+		docs, _ := parseYAMLDocuments(config) // syntax errors are reported where the file is read
 		for _, doc := range docs {
-			if kind := text(rootOf(doc), "kind"); kind == "HelmChartInflationGenerator" {
+			if kind := yamlString(documentRoot(doc), "kind"); kind == "HelmChartInflationGenerator" {
 				return "generators: " + kind, entry.Line
 			}
 		}
@@ -36,7 +36,7 @@ func findHelmChart(files map[string][]byte, dir string, root *yaml.Node) (field 
 }
 
 // isHelmChart reports whether a directory is a Helm chart. It need not have been loaded.
-func (t *baseTree) isHelmChart(dir string) bool {
-	_, exists := t.stat(path.Join(dir, helmChartFile))
+func (t *baseFileTree) isHelmChart(dir string) bool {
+	_, exists := t.statPath(path.Join(dir, helmChartFile))
 	return exists
 }

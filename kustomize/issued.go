@@ -5,22 +5,23 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// issuedCertificate is a certificate that cert-manager issues for a cluster's replicas.
-type issuedCertificate struct {
-	certificates.Wanted
+// certManagerCertificate is a certificate that cert-manager issues for a cluster's replicas.
+type certManagerCertificate struct {
+	certificates.Requirement
 	Name   string // names the Certificate, and the Secret that the pods mount
 	Filled string // names the Secret that cert-manager writes
 }
 
-func issuedCertificates(t *regions.Topology, c regions.Cluster, p Profile) []issuedCertificate {
-	if !t.AsksCertManager() {
+func certManagerCertificates(t *regions.Topology, c regions.Cluster, p Profile) []certManagerCertificate {
+	if !t.UsesCertManager() {
 		return nil
 	}
-	var out []issuedCertificate
-	for _, want := range certificates.For(t, c, p.Certificates) {
-		issued := issuedCertificate{want, regions.IssuedName(t.Metadata.Name, want.File), regions.IssuedName(t.Metadata.Name, want.File)}
-		if regions.HandsOn(t) {
-			issued.Filled = regions.FilledName(t.Metadata.Name, want.File)
+	var out []certManagerCertificate
+	for _, want := range certificates.RequiredForCluster(t, c, p.Certificates) {
+		issued := certManagerCertificate{want, regions.IssuedSecretName(t.Metadata.Name, want.File),
+			regions.IssuedSecretName(t.Metadata.Name, want.File)}
+		if regions.DistributesCertificates(t) {
+			issued.Filled = regions.StagingSecretName(t.Metadata.Name, want.File)
 		}
 		out = append(out, issued)
 	}

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// strangers has custom resources whose kinds have the names of built-in kinds.
-const strangers = `---
+// lookalikeCustomResourcesYAML has custom resources whose kinds have the names of built-in kinds.
+const lookalikeCustomResourcesYAML = `---
 apiVersion: apps.kruise.io/v1beta1
 kind: StatefulSet
 metadata: {name: NAME}
@@ -29,19 +29,20 @@ metadata: {name: setup}
 spec: {ttlSecondsAfterFinished: 60}
 `
 
-func TestKindsOfOtherMakers(t *testing.T) {
+func TestSameKindInOtherAPIGroupIsIgnored(t *testing.T) {
 	for _, name := range []string{"db", "web"} {
-		top := generic()
-		r, err := kustomize.Render(top, profile(t, top), fstest.MapFS{
-			"kustomization.yaml": plain("resources: [others.yaml, db.yaml]"),
-			"others.yaml":        plain(strings.ReplaceAll(strangers, "NAME", name)),
-			"db.yaml":            plain(strings.ReplaceAll(set+headless, "NAME", "db")),
+		top := genericTopology()
+		r, err := kustomize.Render(top, mustLoadProfile(t, top), fstest.MapFS{
+			"kustomization.yaml": textFile("resources: [others.yaml, db.yaml]"),
+			"others.yaml":        textFile(strings.ReplaceAll(lookalikeCustomResourcesYAML, "NAME", name)),
+			"db.yaml":            textFile(strings.ReplaceAll(statefulSetYAML+headlessServiceYAML, "NAME", "db")),
 		})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if err := kustomize.CheckPools(top, profile(t, top), top.Spec.Regions[0].Clusters[0], mustBuild(t, r, "overlays/c")); err != nil {
+		if err := kustomize.CheckPools(top, mustLoadProfile(t, top), top.Spec.Regions[0].Clusters[0], mustBuildObjects(t, r,
+			"overlays/c")); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-var errLeadsOut = errors.New("points outside its directory")
+var errSymlinkEscapes = errors.New("points outside its directory")
 
-// maxLinks detects symlink loops, with the same limit as Linux (path_resolution(7)).
-const maxLinks = 40
+// maxSymlinkHops detects symlink loops, with the same limit as Linux (path_resolution(7)).
+const maxSymlinkHops = 40
 
-// followed resolves every symlink in a path, including those of parent directories, and fails if one leaves root.
-func followed(root fs.FS, name string) (string, error) {
-	at, rest := ".", strings.Split(name, "/")
+// evalSymlinks resolves every symlink in a path, including those of parent directories, and fails if one leaves root.
+func evalSymlinks(root fs.FS, name string) (string, error) {
+	current, rest := ".", strings.Split(name, "/")
 	for links := 0; len(rest) > 0; {
-		next := path.Join(at, rest[0])
+		next := path.Join(current, rest[0])
 		if !fs.ValidPath(next) {
-			return "", errLeadsOut
+			return "", errSymlinkEscapes
 		}
 		info, err := fs.Lstat(root, next)
 		if err != nil {
@@ -26,19 +26,19 @@ func followed(root fs.FS, name string) (string, error) {
 		}
 		rest = rest[1:]
 		if info.Mode().Type() != fs.ModeSymlink {
-			at = next
+			current = next
 			continue
 		}
-		to, err := fs.ReadLink(root, next)
+		target, err := fs.ReadLink(root, next)
 		switch links++; {
 		case err != nil:
 			return "", err
-		case path.IsAbs(to):
-			return "", errLeadsOut
-		case links > maxLinks:
+		case path.IsAbs(target):
+			return "", errSymlinkEscapes
+		case links > maxSymlinkHops:
 			return "", errors.New("too many levels of symbolic links")
 		}
-		rest = append(strings.Split(to, "/"), rest...)
+		rest = append(strings.Split(target, "/"), rest...)
 	}
-	return at, nil
+	return current, nil
 }

@@ -12,27 +12,27 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-const budget = "---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: db, annotations: {note: \"für drei 🗄\"}}\nspec: " +
+const pdbYAML = "---\napiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: db, annotations: {note: \"für drei 🗄\"}}\nspec: " +
 	"{maxUnavailable: 1}\n"
 
-// objectsOfBase builds a base that consists of a kustomization, db.yaml and patch.yaml.
-func objectsOfBase(t *testing.T, kustomization, manifest, patch string) []map[string]any {
+// buildBaseObjects builds a base that consists of a kustomization, db.yaml and patch.yaml.
+func buildBaseObjects(t *testing.T, kustomization, manifest, patch string) []map[string]any {
 	t.Helper()
-	top := generic()
-	r, err := kustomize.Render(top, profile(t, top), fstest.MapFS{
-		"kustomization.yaml": plain(kustomization), "db.yaml": plain(manifest), "patch.yaml": plain(patch),
+	top := genericTopology()
+	r, err := kustomize.Render(top, mustLoadProfile(t, top), fstest.MapFS{
+		"kustomization.yaml": textFile(kustomization), "db.yaml": textFile(manifest), "patch.yaml": textFile(patch),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects := mustBuild(t, r, "overlays/c")
-	if err := kustomize.CheckPools(top, profile(t, top), top.Spec.Regions[0].Clusters[0], objects); err != nil {
+	objects := mustBuildObjects(t, r, "overlays/c")
+	if err := kustomize.CheckPools(top, mustLoadProfile(t, top), top.Spec.Regions[0].Clusters[0], objects); err != nil {
 		t.Error(err)
 	}
 	return objects
 }
 
-func utf16In(order binary.AppendByteOrder, text string) string {
+func encodeUTF16(order binary.AppendByteOrder, text string) string {
 	var out []byte
 	for _, unit := range utf16.Encode([]rune(text)) {
 		out = order.AppendUint16(out, unit)
@@ -40,37 +40,37 @@ func utf16In(order binary.AppendByteOrder, text string) string {
 	return string(out)
 }
 
-func TestEncodingsOfManifests(t *testing.T) {
-	const mark = "\ufeff"
+func TestManifestEncodingsAreAccepted(t *testing.T) {
+	const bom = "\ufeff"
 	const kustomization = "resources: [db.yaml]\npatches: [{path: patch.yaml}]\n"
 	const patch = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: db}\nspec: {maxUnavailable: 2}\n"
-	manifest := strings.ReplaceAll(set+headless+budget, "NAME", "db")
-	want := objectsOfBase(t, kustomization, manifest, patch)
+	manifest := strings.ReplaceAll(statefulSetYAML+headlessServiceYAML+pdbYAML, "NAME", "db")
+	want := buildBaseObjects(t, kustomization, manifest, patch)
 	if len(want) != 4 { // with the Namespace
 		t.Fatalf("%d objects", len(want))
 	}
-	for name, saved := range map[string]func(string) string{
-		"with a byte order mark":         func(s string) string { return mark + s },
-		"two files with one each":        func(s string) string { return mark + strings.ReplaceAll(s, "---\n", "---\n"+mark) },
+	for name, encode := range map[string]func(string) string{
+		"with a byte order mark":         func(s string) string { return bom + s },
+		"two files with one each":        func(s string) string { return bom + strings.ReplaceAll(s, "---\n", "---\n"+bom) },
 		"CRLF line endings":              func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
 		"CR line endings":                func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
-		"UTF-16LE":                       func(s string) string { return utf16In(binary.LittleEndian, mark+s) },
-		"UTF-16BE":                       func(s string) string { return utf16In(binary.BigEndian, mark+s) },
-		"UTF-16 without byte order mark": func(s string) string { return utf16In(binary.LittleEndian, s) },
+		"UTF-16LE":                       func(s string) string { return encodeUTF16(binary.LittleEndian, bom+s) },
+		"UTF-16BE":                       func(s string) string { return encodeUTF16(binary.BigEndian, bom+s) },
+		"UTF-16 without byte order mark": func(s string) string { return encodeUTF16(binary.LittleEndian, s) },
 		"UTF-16 with CRLF": func(s string) string {
-			return utf16In(binary.LittleEndian, mark+strings.ReplaceAll(s, "\n", "\r\n"))
+			return encodeUTF16(binary.LittleEndian, bom+strings.ReplaceAll(s, "\n", "\r\n"))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := objectsOfBase(t, saved(kustomization), saved(manifest), saved(patch)); !reflect.DeepEqual(got, want) {
+			if got := buildBaseObjects(t, encode(kustomization), encode(manifest), encode(patch)); !reflect.DeepEqual(got, want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		})
 	}
 }
 
-// exported is the output of kubectl get all -o yaml --show-managed-fields.
-const exported = `apiVersion: v1
+// kubectlExportYAML is the output of kubectl get all -o yaml --show-managed-fields.
+const kubectlExportYAML = `apiVersion: v1
 kind: List
 metadata: {resourceVersion: ""}
 items:
@@ -106,32 +106,33 @@ items:
   status: {replicas: 3}
 `
 
-func TestManifestsFromACluster(t *testing.T) {
+func TestServerPopulatedFieldsAreStripped(t *testing.T) {
 	const pod = "metadata: {name: db-1, uid: p, ownerReferences: [{apiVersion: apps/v1, kind: StatefulSet, name: db, uid: s, controller: " +
 		"true}]}"
-	objects := objectsOfBase(t, "resources: [db.yaml, patch.yaml]", exported, "apiVersion: v1\nkind: Pod\n"+pod)
+	objects := buildBaseObjects(t, "resources: [db.yaml, patch.yaml]", kubectlExportYAML, "apiVersion: v1\nkind: Pod\n"+pod)
 	for _, o := range objects {
 		for _, field := range []string{"uid", "resourceVersion", "managedFields", "generation", "creationTimestamp", "ownerReferences"} {
-			want(t, "field "+field, at(o, "metadata", field), nil)
+			assertEqual(t, "field "+field, valueAt(o, "metadata", field), nil)
 		}
-		want(t, "status", o["status"], nil)
+		assertEqual(t, "status", o["status"], nil)
 	}
 	if slices.ContainsFunc(objects, func(o map[string]any) bool { return o["kind"] == "Pod" }) {
 		t.Error("a pod owned by the StatefulSet was kept")
 	}
-	want(t, "the governing Service", at(object(t, objects, "Service", "db"), "spec", "clusterIP"), "None")
-	clients := object(t, objects, "Service", "clients")
-	want(t, "cluster-specific address", at(clients, "spec", "clusterIP"), nil)
-	want(t, "a port that others may know", first(at(clients, "spec", "ports"), "nodePort"), int64(30001))
+	assertEqual(t, "the governing Service", valueAt(mustFindObject(t, objects, "Service", "db"), "spec", "clusterIP"), "None")
+	clients := mustFindObject(t, objects, "Service", "clients")
+	assertEqual(t, "cluster-specific address", valueAt(clients, "spec", "clusterIP"), nil)
+	assertEqual(t, "a port that others may know", firstItemAt(valueAt(clients, "spec", "ports"), "nodePort"), int64(30001))
 }
 
 // Generators write some server-populated fields with empty values.
-func TestManifestsOfToolsStayAsTheyAre(t *testing.T) {
-	text := strings.Replace(strings.ReplaceAll(set+headless, "NAME", "db"), "{name: db}", "{name: db, creationTimestamp: null} # ours", 1) +
+func TestGeneratedManifestsAreNotRewritten(t *testing.T) {
+	text := strings.Replace(strings.ReplaceAll(statefulSetYAML+headlessServiceYAML, "NAME", "db"), "{name: db}",
+		"{name: db, creationTimestamp: null} # ours", 1) +
 		"status: {}\n"
-	top := generic()
-	r, err := kustomize.Render(top, profile(t, top), fstest.MapFS{
-		"kustomization.yaml": plain("resources: [db.yaml]"), "db.yaml": plain(text),
+	top := genericTopology()
+	r, err := kustomize.Render(top, mustLoadProfile(t, top), fstest.MapFS{
+		"kustomization.yaml": textFile("resources: [db.yaml]"), "db.yaml": textFile(text),
 	})
 	if err != nil || string(r.Files["base/db.yaml"]) != text {
 		t.Errorf("%v: the file became\n%s", err, r.Files["base/db.yaml"])

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func etcd(t testing.TB) kustomize.Profile {
+func etcdProfile(t testing.TB) kustomize.Profile {
 	t.Helper()
 	p, err := kustomize.LoadProfile("etcd")
 	if err != nil {
@@ -23,10 +23,10 @@ func etcd(t testing.TB) kustomize.Profile {
 func TestEtcdDataQuota(t *testing.T) {
 	const flag = "--quota-backend-bytes="
 	for value, want := range map[string]string{"": "2147483648", "2Gi": "2147483648", "1.5Gi": "1610612736", "5G": "5000000000"} {
-		top := topology(t, "members")
+		top := mustParseTopology(t, "members")
 		top.Spec.DataQuota = value
-		set := object(t, built(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
-		command := texts(first(at(set, "spec", "template", "spec", "containers"), "command"))
+		sts := mustFindObject(t, renderAndBuild(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
+		command := toStringSlice(firstItemAt(valueAt(sts, "spec", "template", "spec", "containers"), "command"))
 		if got := slices.DeleteFunc(command, func(arg string) bool { return !strings.HasPrefix(arg, flag) }); !slices.Equal(got,
 			[]string{flag + want}) {
 			t.Errorf("dataQuota %q gives %q", value, got)
@@ -38,10 +38,10 @@ func TestEtcdDataQuota(t *testing.T) {
 func TestEtcdDataChecks(t *testing.T) {
 	const checks = "--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true"
 	for _, value := range []string{"", regions.DataChecksDisabled, regions.DataChecksEnabled} {
-		top := topology(t, "members")
+		top := mustParseTopology(t, "members")
 		top.Spec.DataChecks = value
-		set := object(t, built(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
-		command := texts(first(at(set, "spec", "template", "spec", "containers"), "command"))
+		sts := mustFindObject(t, renderAndBuild(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
+		command := toStringSlice(firstItemAt(valueAt(sts, "spec", "template", "spec", "containers"), "command"))
 		if slices.Contains(command, checks) != (value == regions.DataChecksEnabled) {
 			t.Errorf("dataChecks %q gives %q", value, command)
 		}
@@ -50,7 +50,7 @@ func TestEtcdDataChecks(t *testing.T) {
 
 func TestEtcdHooks(t *testing.T) {
 	const host = "kv-1.no1.kv.db.example.com."
-	p := etcd(t)
+	p := etcdProfile(t)
 	if p.Model != regions.ModelQuorumGroup || p.Hooks.Init != nil || p.Ports["peer"] != 2380 || p.SeedPort != p.Ports["client"] {
 		t.Errorf("unexpected profile %+v", p)
 	}
@@ -75,7 +75,7 @@ func TestEtcdHooks(t *testing.T) {
 		"Error: etcdserver: can only promote a learner member which is in sync with leader\n":           false,
 		`{"error":"desc = etcdserver: can only promote a learner member which is in sync with leader"}`: false,
 	} {
-		if p.Members.PostAdd.Done(answer) != done {
+		if p.Members.PostAdd.IsAlreadyDone(answer) != done {
 			t.Errorf("%q counts as promoted: %t", answer, !done)
 		}
 	}
@@ -100,33 +100,33 @@ func TestEtcdHooks(t *testing.T) {
 	}
 }
 
-func TestTopologiesKnowStaticProfiles(t *testing.T) {
+func TestDeclaresMembersMatchesProfile(t *testing.T) {
 	for _, name := range kustomize.ProfileNames() {
 		p, err := kustomize.LoadProfile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		top := &regions.Topology{Spec: regions.Spec{Profile: name}}
-		if top.DeclaresMembers() != (p.Members.ListedIn != "") {
-			t.Errorf("profile %s lists its members in %q, a topology says %v", name, p.Members.ListedIn, top.DeclaresMembers())
+		if top.HasStaticMembership() != (p.Members.ListedIn != "") {
+			t.Errorf("profile %s lists its members in %q, a topology says %v", name, p.Members.ListedIn, top.HasStaticMembership())
 		}
 	}
 }
 
 // Each entry must have exactly the name and URL that the member advertises.
-func TestMembersAreTheSameEverywhere(t *testing.T) {
-	top := topology(t, "members")
+func TestStaticMemberListIsIdenticalInAllClusters(t *testing.T) {
+	top := mustParseTopology(t, "members")
 	var listed []string
 	var advertised []string
 	for _, region := range top.Spec.Regions {
 		c := region.Clusters[0]
-		template := at(object(t, built(t, top, c.Name), "StatefulSet", "kv"), "spec", "template").(map[string]any)
-		members, found := etcd(t).Members.Listed(template)
+		template := valueAt(mustFindObject(t, renderAndBuild(t, top, c.Name), "StatefulSet", "kv"), "spec", "template").(map[string]any)
+		members, found := etcdProfile(t).Members.InitialMembers(template)
 		if !found || listed != nil && !slices.Equal(listed, members) {
 			t.Errorf("%s is given %q, %v", c.Name, members, found)
 		}
 		listed = members
-		args := texts(first(at(template, "spec", "containers"), "args"))
+		args := toStringSlice(firstItemAt(valueAt(template, "spec", "containers"), "args"))
 		for ordinal := range c.Replicas {
 			pod := map[string]string{}
 			for _, arg := range args {
@@ -143,39 +143,39 @@ func TestMembersAreTheSameEverywhere(t *testing.T) {
 }
 
 // The replica count does change the list, and the planner refuses such a change.
-func TestMembersFollowTheTopology(t *testing.T) {
-	before, moved, grown := topology(t, "members"), topology(t, "members"), topology(t, "members")
+func TestStaticMemberListIgnoresRegionOrder(t *testing.T) {
+	before, moved, scaledUp := mustParseTopology(t, "members"), mustParseTopology(t, "members"), mustParseTopology(t, "members")
 	slices.Reverse(moved.Spec.Regions)
-	grown.Spec.Regions[2].Clusters[0].Replicas = 2
+	scaledUp.Spec.Regions[2].Clusters[0].Replicas = 2
 	template := func(top *regions.Topology) any {
-		return at(object(t, built(t, top, "no1"), "StatefulSet", "kv"), "spec", "template")
+		return valueAt(mustFindObject(t, renderAndBuild(t, top, "no1"), "StatefulSet", "kv"), "spec", "template")
 	}
 	if !reflect.DeepEqual(template(before), template(moved)) {
 		t.Error("another order of the regions changes the pods")
 	}
-	if reflect.DeepEqual(template(before), template(grown)) {
+	if reflect.DeepEqual(template(before), template(scaledUp)) {
 		t.Error("another member does not change the pods")
 	}
 }
 
 // A member's probes must not depend on other members or on a shell, which the image lacks.
-func TestEtcdPods(t *testing.T) {
-	set := object(t, built(t, topology(t, "members"), "ea1"), "StatefulSet", "kv")
-	pod := at(set, "spec", "template", "spec")
-	container := first(at(pod, "containers"))
-	want(t, "readiness", at(container, "readinessProbe", "httpGet", "path"), "/readyz?exclude=linearizable_read")
-	want(t, "liveness", at(container, "livenessProbe", "httpGet", "path"), "/livez")
-	want(t, "startup", at(container, "startupProbe", "httpGet", "path"), "/livez")
+func TestEtcdPodSpec(t *testing.T) {
+	sts := mustFindObject(t, renderAndBuild(t, mustParseTopology(t, "members"), "ea1"), "StatefulSet", "kv")
+	pod := valueAt(sts, "spec", "template", "spec")
+	container := firstItemAt(valueAt(pod, "containers"))
+	assertEqual(t, "readiness", valueAt(container, "readinessProbe", "httpGet", "path"), "/readyz?exclude=linearizable_read")
+	assertEqual(t, "liveness", valueAt(container, "livenessProbe", "httpGet", "path"), "/livez")
+	assertEqual(t, "startup", valueAt(container, "startupProbe", "httpGet", "path"), "/livez")
 	for _, probe := range []string{"readinessProbe", "livenessProbe", "startupProbe"} {
-		want(t, probe+" asks port", at(container, probe, "httpGet", "port"), "metrics")
+		assertEqual(t, probe+" asks port", valueAt(container, probe, "httpGet", "port"), "metrics")
 	}
-	want(t, "preStop", at(container, "lifecycle", "preStop"), map[string]any{"sleep": map[string]any{"seconds": int64(5)}})
-	want(t, "program", texts(at(container, "command"))[0], "/usr/local/bin/etcd")
-	want(t, "root", at(container, "securityContext", "readOnlyRootFilesystem"), true)
-	want(t, "pod management", at(set, "spec", "podManagementPolicy"), "Parallel")
-	want(t, "name servers", at(pod, "dnsConfig", "nameservers"), []any{"10.96.0.53"})
-	mount, _ := first(at(container, "volumeMounts"), "mountPath").(string)
-	if !slices.Contains(texts(at(container, "command")), "--data-dir="+mount+"/data") {
+	assertEqual(t, "preStop", valueAt(container, "lifecycle", "preStop"), map[string]any{"sleep": map[string]any{"seconds": int64(5)}})
+	assertEqual(t, "program", toStringSlice(valueAt(container, "command"))[0], "/usr/local/bin/etcd")
+	assertEqual(t, "root", valueAt(container, "securityContext", "readOnlyRootFilesystem"), true)
+	assertEqual(t, "pod management", valueAt(sts, "spec", "podManagementPolicy"), "Parallel")
+	assertEqual(t, "name servers", valueAt(pod, "dnsConfig", "nameservers"), []any{"10.96.0.53"})
+	mount, _ := firstItemAt(valueAt(container, "volumeMounts"), "mountPath").(string)
+	if !slices.Contains(toStringSlice(valueAt(container, "command")), "--data-dir="+mount+"/data") {
 		t.Errorf("the data is not in a directory of its own below %s", mount)
 	}
 }

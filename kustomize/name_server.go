@@ -20,30 +20,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nameServerTemplates are the manifests of the in-cluster DNS server. They are executed with dnsServerValues.
+// dnsServerTemplates are the manifests of the in-cluster DNS server. They are executed with dnsServerValues.
 //
 //go:embed authority
-var nameServerTemplates embed.FS
+var dnsServerTemplates embed.FS
 
-// nameServerDir is the DNS server's kustomize directory in an overlay.
-const nameServerDir = "authority"
+// dnsServerDir is the DNS server's kustomize directory in an overlay.
+const dnsServerDir = "authority"
 
 // Container ports of the DNS server's pods. The Service port is 53.
 const (
-	nameServerDNSPort    = 1053 // receives the pods' queries
-	nameServerHealthPort = 1055
-	forwarderHealthPort  = 8080 // CoreDNS defaults
-	forwarderReadyPort   = 8181
+	forwarderDNSPort    = 1053 // receives the pods' queries
+	dnsServerHealthPort = 1055
+	forwarderHealthPort = 8080 // CoreDNS defaults
+	forwarderReadyPort  = 8181
 )
 
-const nameServerStateDir = "/var/lib/quorate"
+const dnsServerStateDir = "/var/lib/quorate"
 
 // NameServerDir returns the kustomize directory of the overlay's DNS server. It is only rendered if the topology has in-cluster DNS
 // servers.
-func (o Overlay) NameServerDir() string { return path.Join(o.Dir, nameServerDir) }
+func (o Overlay) NameServerDir() string { return path.Join(o.Dir, dnsServerDir) }
 
-// nameServerValues are the values of the DNS server's templates, which access the fields by name.
-type nameServerValues struct {
+// dnsServerValues are the values of the DNS server's templates, which access the fields by name.
+type dnsServerValues struct {
 	Header                                  string
 	Name, Cluster, Namespace, Zone          string
 	Object                                  string // the name of every object
@@ -63,65 +63,66 @@ type nameServerValues struct {
 	Digest                                  string // see dnsServerConfigDigest
 }
 
-// renderNameServer writes the DNS server's directory for one cluster. services maps StatefulSets to their governing Services.
-func renderNameServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, services map[string]string) error {
-	v, err := newNameServerValues(services, t, c)
+// renderDNSServer writes the DNS server's directory for one cluster. services maps StatefulSets to their governing Services.
+func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c regions.Cluster, services map[string]string) error {
+	v, err := newDNSServerValues(services, t, c)
 	if err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
-	to := path.Join(dir, nameServerDir)
-	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
+	to := path.Join(dir, dnsServerDir)
+	if err := renderTemplateDir(files, dnsServerTemplates, dnsServerDir, to, v); err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
 	// The Deployment contains the digest of the Corefile, so the templates are executed twice.
-	if v.Digest, err = nameServerDigest(t, files[path.Join(to, "Corefile")]); err != nil {
+	if v.Digest, err = dnsServerConfigDigest(t, files[path.Join(to, "Corefile")]); err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
-	if err := expandTemplates(files, nameServerTemplates, nameServerDir, to, v); err != nil {
+	if err := renderTemplateDir(files, dnsServerTemplates, dnsServerDir, to, v); err != nil {
 		return fmt.Errorf("cannot render the in-cluster DNS server: %w", err)
 	}
 	return nil
 }
 
-func newNameServerValues(governing map[string]string, t *regions.Topology, c regions.Cluster) (nameServerValues, error) {
-	in := t.NameServerInCluster()
+func newDNSServerValues(governing map[string]string, t *regions.Topology, c regions.Cluster) (dnsServerValues, error) {
+	config := t.InClusterDNSServer()
 	if len(c.DNSServers) == 0 || len(c.PodCIDRs) == 0 {
-		return nameServerValues{}, errors.New("the fields \"dnsServers\" (the server's address) and \"podCIDRs\" (the clients that may " +
+		return dnsServerValues{}, errors.New("the fields \"dnsServers\" (the server's address) and \"podCIDRs\" (the clients that may " +
 			"query it) are required")
 	}
-	canonical, err := regions.Canonical(t.WithAdditions("", nil)) // the DNS server needs no patches or components
+	canonical, err := regions.CanonicalYAML(t.WithCustomizations("", nil)) // the DNS server needs no patches or components
 	if err != nil {
-		return nameServerValues{}, err
+		return dnsServerValues{}, err
 	}
-	services, err := governingServices(governing, t)
+	services, err := poolServicePairs(governing, t)
 	if err != nil {
-		return nameServerValues{}, err
+		return dnsServerValues{}, err
 	}
-	v := nameServerValues{
-		Header: baseHeader(t), Name: t.Metadata.Name, Cluster: c.Name, Namespace: c.Namespace, Zone: zoneName(t),
-		Object: regions.NameServerName(t.Metadata.Name), Record: regions.RecordName(t.Metadata.Name),
-		Credentials: regions.CredentialsName(t.Metadata.Name), CredentialsDir: regions.CredentialsDir, StateDir: nameServerStateDir,
-		Component:  regions.NameServerComponent,
-		PodAccount: regions.NameServerPodAccount(t.Metadata.Name), PriorityClass: in.PriorityClassName, APIPorts: apiPorts(t),
-		Image: in.Image, Forwarder: in.Forwarder, Limited: in.ForwarderLimits == regions.ForwarderLimitsEnabled, DNSServers: c.DNSServers,
-		PodCIDRs: c.PodCIDRs, Services: services,
-		Port: regions.NameServerPort, DNSPort: nameServerDNSPort, HealthPort: nameServerHealthPort,
+	v := dnsServerValues{
+		Header: generatedFileHeader(t), Name: t.Metadata.Name, Cluster: c.Name, Namespace: c.Namespace, Zone: normalizedDNSZone(t),
+		Object: regions.DNSServerName(t.Metadata.Name), Record: regions.StateConfigMapName(t.Metadata.Name),
+		Credentials: regions.CredentialsSecretName(t.Metadata.Name), CredentialsDir: regions.CredentialsDir, StateDir: dnsServerStateDir,
+		Component:  regions.DNSServerComponent,
+		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),
+		Image: config.Image, Forwarder: config.Forwarder, Limited: config.ForwarderLimits == regions.ForwarderLimitsEnabled,
+		DNSServers: c.DNSServers,
+		PodCIDRs:   c.PodCIDRs, Services: services,
+		Port: regions.DNSServerPort, DNSPort: forwarderDNSPort, HealthPort: dnsServerHealthPort,
 		ForwarderHealthPort: forwarderHealthPort, ForwarderReadyPort: forwarderReadyPort,
 		Topology: strings.TrimSuffix(string(canonical), "\n"), OpenShift: t.Spec.PodSecurity == regions.PodSecurityOpenShift,
 	}
 	for _, server := range c.DNSServers {
 		family, err := ipFamily(server)
 		if err != nil {
-			return nameServerValues{}, err
+			return dnsServerValues{}, err
 		}
 		v.Families = append(v.Families, family)
 	}
 	return v, nil
 }
 
-// apiPorts returns the sorted ports of all API servers, or nil unless the topology has every address. It always includes 443 and 6443,
-// because a NetworkPolicy sees the endpoint behind a Service, whose port may differ.
-func apiPorts(t *regions.Topology) []int {
+// apiServerPorts returns the sorted ports of all API servers, or nil unless the topology has every address. It always includes 443 and
+// 6443, because a NetworkPolicy sees the endpoint behind a Service, whose port may differ.
+func apiServerPorts(t *regions.Topology) []int {
 	ports := []int{443, 6443}
 	for _, c := range t.OrderedClusters() {
 		server, err := url.Parse(c.APIServer)
@@ -148,9 +149,9 @@ func ipFamily(address string) (string, error) {
 	return "IPv6", nil
 }
 
-// nameServerDigest changes whenever the DNS server's pods must restart: with the Corefile and with the topology's DNS records, but not
+// dnsServerConfigDigest changes whenever the DNS server's pods must restart: with the Corefile and with the topology's DNS records, but not
 // with the database's image or storage.
-func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
+func dnsServerConfigDigest(t *regions.Topology, corefile []byte) (string, error) {
 	type cluster struct {
 		Name, Namespace string
 		Pools           []regions.PoolSize
@@ -159,18 +160,18 @@ func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
 		Name     string
 		Clusters []cluster
 	}
-	told := struct {
+	config := struct {
 		Name, Zone, TTL, Corefile string
 		Regions                   []region
-	}{Name: t.Metadata.Name, Zone: zoneName(t), TTL: t.Spec.DNS.TTL, Corefile: string(corefile)}
+	}{Name: t.Metadata.Name, Zone: normalizedDNSZone(t), TTL: t.Spec.DNS.TTL, Corefile: string(corefile)}
 	for _, r := range t.Spec.Regions {
-		at := region{Name: r.Name}
+		entry := region{Name: r.Name}
 		for _, c := range r.Clusters {
-			at.Clusters = append(at.Clusters, cluster{Name: c.Name, Namespace: c.Namespace, Pools: t.Pools(c)})
+			entry.Clusters = append(entry.Clusters, cluster{Name: c.Name, Namespace: c.Namespace, Pools: t.Pools(c)})
 		}
-		told.Regions = append(told.Regions, at)
+		config.Regions = append(config.Regions, entry)
 	}
-	encoded, err := json.Marshal(told)
+	encoded, err := json.Marshal(config)
 	if err != nil {
 		return "", fmt.Errorf("cannot hash the DNS configuration of %s: %w", t.Metadata.Name, err)
 	}
@@ -178,17 +179,17 @@ func nameServerDigest(t *regions.Topology, corefile []byte) (string, error) {
 	return "sha256:" + hex.EncodeToString(sum[:]), nil
 }
 
-// renderedServices returns the governing Service of each StatefulSet in a built-in base.
-func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]string, error) {
-	tree := newBaseTree(nil, "base")
+// profileGoverningServices returns the governing Service of each StatefulSet in a built-in base.
+func profileGoverningServices(files map[string][]byte, t *regions.Topology) (map[string]string, error) {
+	tree := newBaseFileTree(nil, "base")
 	tree.files = files
 	r := newBaseReader(tree)
-	r.readDir("base", around{})
-	if !t.SetPerZone() {
-		return r.services(), asError(r.problems)
+	r.readDir("base", parentContext{})
+	if !t.HasStatefulSetPerZone() {
+		return r.servicesByStatefulSet(), asError(r.problems)
 	}
-	r.readDir("base/statefulset", around{}) // only included by the overlays, once per zone
-	services := r.services()
+	r.readDir("base/statefulset", parentContext{}) // only included by the overlays, once per zone
+	services := r.servicesByStatefulSet()
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {
 			services[pool.Name] = services[t.Metadata.Name]
@@ -197,9 +198,9 @@ func renderedServices(files map[string][]byte, t *regions.Topology) (map[string]
 	return services, asError(r.problems)
 }
 
-// governingServices returns pool=service for all pools, sorted. The names come from the base; checkWatchedServices detects a patch that
+// poolServicePairs returns pool=service for all pools, sorted. The names come from the base; checkWatchedServices detects a patch that
 // changes one.
-func governingServices(services map[string]string, t *regions.Topology) ([]string, error) {
+func poolServicePairs(services map[string]string, t *regions.Topology) ([]string, error) {
 	pools := map[string]bool{}
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {
@@ -219,17 +220,17 @@ func governingServices(services map[string]string, t *regions.Topology) ([]strin
 	return out, asError(all)
 }
 
-// checkServices checks that the built DNS server watches the governing Services of the built StatefulSets.
-func checkServices(t *regions.Topology, objects []map[string]any) []error {
+// checkWatchedServices checks that the built DNS server watches the governing Services of the built StatefulSets.
+func checkWatchedServices(t *regions.Topology, objects []map[string]any) []error {
 	var watched []string
 	governing := map[string]string{}
 	for _, o := range objects {
-		name, _ := field(o, "metadata", "name").(string)
+		name, _ := nestedField(o, "metadata", "name").(string)
 		switch {
 		case regions.IsKind(o, "StatefulSet"):
-			governing[name], _ = field(o, "spec", "serviceName").(string)
-		case regions.IsKind(o, "Deployment") && name == regions.NameServerName(t.Metadata.Name):
-			watched = serviceArguments(o)
+			governing[name], _ = nestedField(o, "spec", "serviceName").(string)
+		case regions.IsKind(o, "Deployment") && name == regions.DNSServerName(t.Metadata.Name):
+			watched = watchedServiceArgs(o)
 		}
 	}
 	var errs []error
@@ -243,9 +244,9 @@ func checkServices(t *regions.Topology, objects []map[string]any) []error {
 	return errs
 }
 
-func serviceArguments(deployment map[string]any) []string {
+func watchedServiceArgs(deployment map[string]any) []string {
 	var out []string
-	for _, c := range containers(deployment) {
+	for _, c := range podContainers(deployment) {
 		args, _ := c["args"].([]any)
 		for _, a := range args {
 			text, _ := a.(string)

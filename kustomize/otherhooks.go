@@ -9,20 +9,23 @@ import (
 
 // The output of `helm template` includes hooks that Helm and Argo CD do not apply during an installation or upgrade.
 
-// runsAtOtherTimes reports whether an object is a hook only for deletion, rollback or tests. Applied with the rest, a cleanup Job would
+// isNonInstallHook reports whether an object is a hook only for deletion, rollback or tests. Applied with the rest, a cleanup Job would
 // delete the data during the installation.
-func runsAtOtherTimes(object *yaml.Node) bool {
-	annotations := child(child(object, "metadata"), "annotations")
-	var times []string
+func isNonInstallHook(object *yaml.Node) bool {
+	annotations := yamlChild(yamlChild(object, "metadata"), "annotations")
+	var phases []string
 	for _, key := range []string{"helm.sh/hook", "argocd.argoproj.io/hook"} {
-		times = append(times, strings.FieldsFunc(text(annotations, key), func(r rune) bool { return r == ',' || r == ' ' })...)
+		phases = append(phases, strings.FieldsFunc(yamlString(annotations, key), func(r rune) bool { return r == ',' || r == ' ' })...)
 	}
-	return len(times) > 0 && !slices.ContainsFunc(times, func(when string) bool { return !slices.Contains(otherTimes(), when) })
+	return len(phases) > 0 && !slices.ContainsFunc(phases, func(phase string) bool {
+		return !slices.Contains(nonInstallHookPhases(),
+			phase)
+	})
 }
 
-// otherTimes lists those phases for Helm (https://helm.sh/docs/topics/charts_hooks/) and Argo CD
+// nonInstallHookPhases lists those phases for Helm (https://helm.sh/docs/topics/charts_hooks/) and Argo CD
 // (https://argo-cd.readthedocs.io/en/stable/user-guide/sync-waves/).
-func otherTimes() []string {
+func nonInstallHookPhases() []string {
 	return []string{
 		"pre-delete", "post-delete", "pre-rollback", "post-rollback", "test", "test-success", "test-failure",
 		"PreDelete", "PostDelete", "SyncFail", "Skip",

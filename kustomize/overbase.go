@@ -9,24 +9,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownOverlays is the profile whose overlay templates are used with a user base.
-const ownOverlays = "generic"
+// userBaseOverlayProfile is the profile whose overlay templates are used with a user base.
+const userBaseOverlayProfile = "generic"
 
-// overBase replaces the profile's manifests with the generic overlays if the topology sets spec.base. Hooks, ports and the quorum model
+// forUserBase replaces the profile's manifests with the generic overlays if the topology sets spec.base. Hooks, ports and the quorum model
 // are kept.
-func (p Profile) overBase(t *regions.Topology) (Profile, error) {
-	if t.Spec.Base == "" || !p.BringsManifests() {
+func (p Profile) forUserBase(t *regions.Topology) (Profile, error) {
+	if t.Spec.Base == "" || !p.HasBuiltinManifests() {
 		return p, nil
 	}
-	generic, err := LoadProfile(ownOverlays)
-	p.own, p.manifests = p.manifests, generic.manifests
+	generic, err := LoadProfile(userBaseOverlayProfile)
+	p.userBaseTemplates, p.manifests = p.manifests, generic.manifests
 	return p, err
 }
 
-// byOwnKeys switches to the health table keys and the quota advice that apply to a user base.
-func (p *Profile) byOwnKeys() {
-	if p.plain != nil {
-		p.plain.byOwnKeys()
+// applyUserBaseOverrides switches to the health table keys and the quota advice that apply to a user base.
+func (p *Profile) applyUserBaseOverrides() {
+	if p.withoutTLS != nil {
+		p.withoutTLS.applyUserBaseOverrides()
 	}
 	if space := p.Hooks.Space; space != nil && space.WayOut.BaseField != "" {
 		space.WayOut.Field = space.WayOut.BaseField
@@ -35,44 +35,44 @@ func (p *Profile) byOwnKeys() {
 		return
 	}
 	for i, t := range p.Hooks.Gate.Tables {
-		if own := t.OwnKey; own != nil {
-			t.Key, t.KeyValue, t.KeyAfter = own.Key, own.KeyValue, own.KeyAfter
+		if override := t.OwnKey; override != nil {
+			t.Key, t.KeyValue, t.KeyAfter = override.Key, override.KeyValue, override.KeyAfter
 			p.Hooks.Gate.Tables[i] = t
 		}
 	}
 }
 
-// renderSpread writes the patch that gives the replicas of a user base their DNS names and locality.
-func renderSpread(files map[string][]byte, dir string, p Profile, v values) error {
+// renderRegionExpansionPatch writes the patch that gives the replicas of a user base their DNS names and locality.
+func renderRegionExpansionPatch(files map[string][]byte, dir string, p Profile, v templateValues) error {
 	if !v.Spread {
 		return nil
 	}
-	return expandTemplates(files, p.own, "own", dir, v)
+	return renderTemplateDir(files, p.userBaseTemplates, "own", dir, v)
 }
 
-// clustersDir holds a user base's per-cluster components, clusters/<cluster>. The cluster's overlay applies its component before it sets
-// the replica count and image.
-const clustersDir = "clusters"
+// clusterComponentsDir holds a user base's per-cluster components, clusters/<cluster>. The cluster's overlay applies its component before
+// it sets the replica count and image.
+const clusterComponentsDir = "clusters"
 
-// readClusterDirs reads each cluster's component and stores the resulting DNS settings in dns, by cluster name.
-func (r *baseReader) readClusterDirs(dns map[string]map[string]dnsSettings) {
-	common := slices.Clone(r.sets)
+// readClusterComponents reads each cluster's component and stores the resulting DNS settings in dns, by cluster name.
+func (r *baseReader) readClusterComponents(dns map[string]map[string]podDNSSettings) {
+	common := slices.Clone(r.statefulSets)
 	for _, file := range slices.Sorted(maps.Keys(r.tree.files)) {
 		dir := path.Dir(file)
-		if path.Dir(dir) != path.Join(r.tree.dir, clustersDir) || kustomizationIn(r.tree.files, dir) != file {
+		if path.Dir(dir) != path.Join(r.tree.dir, clusterComponentsDir) || findKustomizationFile(r.tree.files, dir) != file {
 			continue
 		}
-		r.readDir(dir, around{})
-		dns[path.Base(dir)] = r.dnsOfSets()
-		copy(r.sets, common)
+		r.readDir(dir, parentContext{})
+		dns[path.Base(dir)] = r.dnsByStatefulSet()
+		copy(r.statefulSets, common)
 	}
 }
 
-// component returns the path from the overlay to the cluster's component, or "" if there is none.
-func (b userBase) component(c regions.Cluster) string {
-	dir := path.Join(b.dir, clustersDir, c.Name)
-	if strings.Contains(c.Name, "/") || kustomizationIn(b.files, dir) == "" {
+// clusterComponentPath returns the path from the overlay to the cluster's component, or "" if there is none.
+func (b userBase) clusterComponentPath(c regions.Cluster) string {
+	dir := path.Join(b.dir, clusterComponentsDir, c.Name)
+	if strings.Contains(c.Name, "/") || findKustomizationFile(b.files, dir) == "" {
 		return ""
 	}
-	return path.Join(renderedBase, dir)
+	return path.Join(basePathFromOverlay, dir)
 }

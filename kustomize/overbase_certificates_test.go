@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownEtcd returns a topology with the given spec.tls, and a base whose pods have the named volume.
-func ownEtcd(t *testing.T, tls, volume string) (*regions.Topology, fstest.MapFS) {
+// etcdUserBaseFixture returns a topology with the given spec.tls, and a base whose pods have the named volume.
+func etcdUserBaseFixture(t *testing.T, tls, volume string) (*regions.Topology, fstest.MapFS) {
 	t.Helper()
 	top, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, base: ./base, spread: enabled, membership: dynamic, dns: {zone: db.example.com}, tls: {`+tls+`},
@@ -21,7 +21,7 @@ func ownEtcd(t *testing.T, tls, volume string) (*regions.Topology, fstest.MapFS)
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
-	return top, fstest.MapFS{"kustomization.yaml": plain("resources: [db.yaml]\n"), "db.yaml": plain(fmt.Sprintf(`apiVersion: apps/v1
+	return top, fstest.MapFS{"kustomization.yaml": textFile("resources: [db.yaml]\n"), "db.yaml": textFile(fmt.Sprintf(`apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: db}
 spec:
@@ -33,7 +33,7 @@ spec:
 }
 
 // The base's volumes are kept, and the environment variables and profile commands point to the new mount.
-func TestCertificatesOverABase(t *testing.T) {
+func TestOverlayMountsCertificatesInUserBase(t *testing.T) {
 	for tls, c := range map[string]struct {
 		peers, clients string
 		issued         bool
@@ -42,52 +42,53 @@ func TestCertificatesOverABase(t *testing.T) {
 		"mode: builtin":                                        {"https://0.0.0.0:2380", "https://0.0.0.0:2379", false},
 		"mode: cert-manager, issuer: {name: a}, services: [s]": {"https://0.0.0.0:2380", "https://0.0.0.0:2379", true},
 	} {
-		top, base := ownEtcd(t, tls, "certificates")
-		r, err := kustomize.Render(top, connected(t, top), base)
+		top, base := etcdUserBaseFixture(t, tls, "certificates")
+		r, err := kustomize.Render(top, mustProfileOf(t, top), base)
 		if err != nil {
 			t.Fatal(err)
 		}
-		objects := objectsOf(t, r, "use1")
-		pods, err := startup.Of(at(object(t, objects, "StatefulSet", "db"), "spec", "template").(map[string]any), "", "", "")
+		objects := buildOverlayObjects(t, r, "use1")
+		pods, err := startup.ParsePodTemplate(valueAt(mustFindObject(t, objects, "StatefulSet", "db"), "spec",
+			"template").(map[string]any), "", "", "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		start, _ := pods.Start()
+		start, _ := pods.FindInvocation()
 		mounts := map[string]string{}
 		for _, m := range pods.Spec.Containers[0].VolumeMounts {
 			mounts[m.Name] = m.MountPath
 		}
 		directory := mounts[regions.CertificatesVolume]
-		want(t, "volumes", len(pods.Spec.Volumes), 2)
-		want(t, "the base's mount", mounts["certificates"], "/etc/etcd/certificates")
-		want(t, "peers", start.Given("--listen-peer-urls"), c.peers)
-		want(t, "clients", start.Given("--listen-client-urls"), c.clients)
-		want(t, "the key", start.Given("--peer-key-file"), directory+"/member.key")
-		want(t, "commands", slices.Contains(connected(t, top).Client.Argv, "--cacert="+directory+"/ca.crt"), true)
+		assertEqual(t, "volumes", len(pods.Spec.Volumes), 2)
+		assertEqual(t, "the base's mount", mounts["certificates"], "/etc/etcd/certificates")
+		assertEqual(t, "peers", start.FlagOrEnvValue("--listen-peer-urls"), c.peers)
+		assertEqual(t, "clients", start.FlagOrEnvValue("--listen-client-urls"), c.clients)
+		assertEqual(t, "the key", start.FlagOrEnvValue("--peer-key-file"), directory+"/member.key")
+		assertEqual(t, "commands", slices.Contains(mustProfileOf(t, top).Client.Argv, "--cacert="+directory+"/ca.crt"), true)
 		if c.issued {
-			names, _ := at(object(t, objects, "Certificate", "quorate-db-member"), "spec", "dnsNames").([]any)
+			names, _ := valueAt(mustFindObject(t, objects, "Certificate", "quorate-db-member"), "spec", "dnsNames").([]any)
 			for _, name := range []any{"s", "s.db.svc", "*.s", "*.s.db.svc.cluster.local"} {
-				want(t, fmt.Sprint(name), slices.Contains(names, name), true)
+				assertEqual(t, fmt.Sprint(name), slices.Contains(names, name), true)
 			}
 		}
 	}
 }
 
-func TestAVolumeWithTheNameOfTheCertificates(t *testing.T) {
+func TestReservedCertificateVolumeNameIsRejected(t *testing.T) {
 	for tls, refused := range map[string]bool{"mode: builtin": true, "mode: disabled": false} {
-		top, base := ownEtcd(t, tls, regions.CertificatesVolume)
-		_, err := kustomize.Render(top, connected(t, top), base)
-		want(t, tls, err != nil && strings.Contains(err.Error(), regions.CertificatesVolume), refused)
+		top, base := etcdUserBaseFixture(t, tls, regions.CertificatesVolume)
+		_, err := kustomize.Render(top, mustProfileOf(t, top), base)
+		assertEqual(t, tls, err != nil && strings.Contains(err.Error(), regions.CertificatesVolume), refused)
 	}
 }
 
-func TestCommandsUseTheFilesOfTheTopology(t *testing.T) {
-	top, _ := ownEtcd(t, "mode: secret, files: {ca: /a/root.pem, cert: /b/tls.crt, key: /b/tls.key}", "any")
-	want(t, "arguments", strings.Join(connected(t, top).Hooks.ClusterID.Argv[1:4], " "),
+func TestCommandsUseConfiguredTLSFiles(t *testing.T) {
+	top, _ := etcdUserBaseFixture(t, "mode: secret, files: {ca: /a/root.pem, cert: /b/tls.crt, key: /b/tls.key}", "any")
+	assertEqual(t, "arguments", strings.Join(mustProfileOf(t, top).Hooks.ClusterID.Argv[1:4], " "),
 		"--cacert=/a/root.pem --cert=/b/tls.crt --key=/b/tls.key")
 }
 
-func connected(t *testing.T, top *regions.Topology) kustomize.Profile {
+func mustProfileOf(t *testing.T, top *regions.Topology) kustomize.Profile {
 	t.Helper()
 	p, err := kustomize.ProfileOf(top)
 	if err != nil {

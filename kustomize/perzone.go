@@ -11,38 +11,39 @@ import (
 //go:embed perzone
 var perZoneTemplates embed.FS
 
-func zoneDir(zone string) string { return "zone-" + zone }
+func zoneOverlayDir(zone string) string { return "zone-" + zone }
 
-// moveStatefulSet moves the base's StatefulSet to a directory that each zone includes. kustomize can include a directory twice, but
+// moveStatefulSetToSubdir moves the base's StatefulSet to a directory that each zone includes. kustomize can include a directory twice, but
 // cannot load a file outside its root.
-func moveStatefulSet(files map[string][]byte, v values) error {
+func moveStatefulSetToSubdir(files map[string][]byte, v templateValues) error {
 	files["base/statefulset/statefulset.yaml"] = files["base/statefulset.yaml"]
 	delete(files, "base/statefulset.yaml")
-	return expandTemplate(files, perZoneTemplates, "perzone/base.yaml", "base/statefulset/kustomization.yaml", v)
+	return renderTemplateFile(files, perZoneTemplates, "perzone/base.yaml", "base/statefulset/kustomization.yaml", v)
 }
 
-// renderZones replaces the overlay's StatefulSet patch with one StatefulSet per availability zone.
-func renderZones(files map[string][]byte, p Profile, dir string, v values) error {
+// renderZoneStatefulSets replaces the overlay's StatefulSet patch with one StatefulSet per availability zone.
+func renderZoneStatefulSets(files map[string][]byte, p Profile, dir string, v templateValues) error {
 	delete(files, path.Join(dir, "statefulset.yaml"))
 	for _, pool := range v.Pools {
-		own := v
-		own.Set, own.Zone, own.Pools = pool.Name, pool.Zone, []poolValues{pool}
+		zoneValues := v
+		zoneValues.Set, zoneValues.Zone, zoneValues.Pools = pool.Name, pool.Zone, []poolValues{pool}
 		to := path.Join(dir, pool.Dir)
-		if err := expandTemplate(files, p.manifests, "overlay/statefulset.yaml", path.Join(to, "statefulset.yaml"), own); err != nil {
+		if err := renderTemplateFile(files, p.manifests, "overlay/statefulset.yaml", path.Join(to, "statefulset.yaml"),
+			zoneValues); err != nil {
 			return err
 		}
-		if err := expandTemplate(files, perZoneTemplates, "perzone/kustomization.yaml", path.Join(to, "kustomization.yaml"),
-			own); err != nil {
+		if err := renderTemplateFile(files, perZoneTemplates, "perzone/kustomization.yaml", path.Join(to, "kustomization.yaml"),
+			zoneValues); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// zonesProblem requires every cluster to list its zones if each zone has a StatefulSet. regions.Parse reports the same with a line
+// validateClusterZones requires every cluster to list its zones if each zone has a StatefulSet. regions.Parse reports the same with a line
 // number.
-func zonesProblem(t *regions.Topology) []error {
-	if !t.SetPerZone() {
+func validateClusterZones(t *regions.Topology) []error {
+	if !t.HasStatefulSetPerZone() {
 		return nil
 	}
 	var errs []error

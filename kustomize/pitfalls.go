@@ -17,10 +17,10 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 		return nil
 	}
 	var out regions.Problems
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	warn := func(code, pool, message, hint string) {
-		if !told[code+pool] {
-			told[code+pool] = true
+		if !reported[code+pool] {
+			reported[code+pool] = true
 			out = append(out, regions.Problem{
 				Severity: regions.SeverityWarning, Code: code, Path: "spec.base", Message: message, Hint: hint,
 			})
@@ -29,18 +29,18 @@ func CheckPitfalls(t *regions.Topology, built map[string][]map[string]any) regio
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {
 			at := slices.IndexFunc(built[c.Name], func(o map[string]any) bool {
-				return regions.IsKind(o, "StatefulSet") && nameOf(o) == pool.Name
+				return regions.IsKind(o, "StatefulSet") && objectName(o) == pool.Name
 			})
 			if at < 0 || pool.Replicas == 0 {
 				continue
 			}
-			set := built[c.Name][at]
-			if !manifest.MountsPersistentVolume(set) {
+			sts := built[c.Name][at]
+			if !manifest.MountsPersistentVolume(sts) {
 				warn(regions.CodeNoDataVolume, pool.Name, fmt.Sprintf("StatefulSet %s (cluster %s) has no persistent volume: a replica "+
 					"loses its data when its pod is recreated", pool.Name, c.Name),
 					"add volumeClaimTemplates to the StatefulSet in spec.base, and mount the volume at the database's data directory")
 			}
-			if pool.Replicas > 1 && !manifest.SeparatesNodes(set) {
+			if pool.Replicas > 1 && !manifest.KeepsPodsOnSeparateNodes(sts) {
 				warn(regions.CodeSharedNodes, pool.Name, fmt.Sprintf("replicas of StatefulSet %s (cluster %s) can be scheduled on the "+
 					"same node, so one node failure can take down several replicas", pool.Name, c.Name),
 					"in spec.base, add a required podAntiAffinity that selects the StatefulSet's pods, with topologyKey "+

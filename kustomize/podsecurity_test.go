@@ -7,7 +7,7 @@ import (
 )
 
 // Without spec.podSecurity the pods must be unchanged. TestRestrictedNamespaceTakesThePods checks the level against an API server.
-func TestPodSecurity(t *testing.T) {
+func TestPodSecurityContext(t *testing.T) {
 	for _, name := range []string{"three", "members"} {
 		for _, test := range []struct {
 			value                  string
@@ -18,23 +18,24 @@ func TestPodSecurity(t *testing.T) {
 			{regions.PodSecurityOpenShift, true, nil, nil},
 		} {
 			t.Run(name+" "+test.value, func(t *testing.T) {
-				top := topology(t, name)
+				top := mustParseTopology(t, name)
 				top.Spec.PodSecurity = test.value
-				set := object(t, built(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
-				context := at(set, "spec", "template", "spec", "securityContext")
-				want(t, "not root", at(context, "runAsNonRoot"), test.notRoot)
-				want(t, "user", at(context, "runAsUser"), test.user)
-				want(t, "group", at(context, "runAsGroup"), test.user)
-				want(t, "group of the volume", at(context, "fsGroup"), test.fsGroup)
+				sts := mustFindObject(t, renderAndBuild(t, top, top.Spec.Regions[0].Clusters[0].Name), "StatefulSet", top.Metadata.Name)
+				context := valueAt(sts, "spec", "template", "spec", "securityContext")
+				assertEqual(t, "not root", valueAt(context, "runAsNonRoot"), test.notRoot)
+				assertEqual(t, "user", valueAt(context, "runAsUser"), test.user)
+				assertEqual(t, "group", valueAt(context, "runAsGroup"), test.user)
+				assertEqual(t, "group of the volume", valueAt(context, "fsGroup"), test.fsGroup)
 			})
 		}
 	}
 }
 
 // OpenShift rejects a UID outside the namespace's range.
-func TestNameServerOnOpenShift(t *testing.T) {
-	top := topology(t, "inside")
+func TestDNSServerSetsNoUIDOnOpenShift(t *testing.T) {
+	top := mustParseTopology(t, "inside")
 	top.Spec.PodSecurity = regions.PodSecurityOpenShift
-	context := at(nameServerOf(t, top, "par1")["Deployment"], "spec", "template", "spec", "securityContext")
-	want(t, "securityContext", context, map[string]any{"runAsNonRoot": true, "seccompProfile": map[string]any{"type": "RuntimeDefault"}})
+	context := valueAt(buildDNSServerObjects(t, top, "par1")["Deployment"], "spec", "template", "spec", "securityContext")
+	assertEqual(t, "securityContext", context, map[string]any{"runAsNonRoot": true,
+		"seccompProfile": map[string]any{"type": "RuntimeDefault"}})
 }

@@ -42,30 +42,30 @@ type Profile struct {
 	Client *Client `yaml:"client" json:"-"`
 	// Shadowing handles environment variables that conflict with the client's flags. It is nil if flags take precedence, and is not part
 	// of the digest.
-	Shadowing *Shadowing `yaml:"shadowing" json:"-"`
+	Shadowing *EnvFlagConflict `yaml:"shadowing" json:"-"`
 	// Certificates, Topology and Running are read by other packages, as profiles.Facts.
 	Certificates profiles.Certificates `yaml:"certificates"`
 	Topology     profiles.Topology     `yaml:"topology"`
-	Running      profiles.Running      `yaml:"running"`
+	Running      profiles.CommandLine  `yaml:"running"`
 
-	manifests fs.FS    // base/ and overlay/ templates
-	own       fs.FS    // own/ templates, set only with a user base
-	plain     *Profile // set only if certificates are optional
-	anywhere  string   // if empty, derived from the rendered topology
-	// releasedDigest is the digest that commit 94c3d5b9 wrote into saved plans. It is empty for a newer profile.
-	releasedDigest string
+	manifests         fs.FS    // base/ and overlay/ templates
+	userBaseTemplates fs.FS    // own/ templates, set only with a user base
+	withoutTLS        *Profile // set only if certificates are optional
+	listenAddress     string   // if empty, derived from the rendered topology
+	// legacyDigest is the digest that commit 94c3d5b9 wrote into saved plans. It is empty for a newer profile.
+	legacyDigest string
 }
 
-// Plain returns the profile with plaintext commands, for replicas that have no certificates yet.
-func (p Profile) Plain() Profile {
-	if p.plain == nil {
+// WithoutTLS returns the profile with plaintext commands, for replicas that have no certificates yet.
+func (p Profile) WithoutTLS() Profile {
+	if p.withoutTLS == nil {
 		return p
 	}
-	return *p.plain
+	return *p.withoutTLS
 }
 
-// BringsManifests reports whether the profile includes a base. Otherwise the topology must set spec.base.
-func (p Profile) BringsManifests() bool {
+// HasBuiltinManifests reports whether the profile includes a base. Otherwise the topology must set spec.base.
+func (p Profile) HasBuiltinManifests() bool {
 	if p.manifests == nil {
 		return false
 	}
@@ -78,49 +78,49 @@ func ProfileNames() []string { return profiles.Names() }
 
 // LoadProfile reads a built-in profile. The error for an unknown name lists the available profiles.
 func LoadProfile(name string) (Profile, error) {
-	return loadProfile(name, hooks.ConnectionOptions{AdvertisedScheme: "http"})
+	return loadBuiltinProfile(name, hooks.ConnectionOptions{AdvertisedScheme: "http"})
 }
 
 // ProfileOf returns a topology's profile, with commands that use TLS if the topology does. It also fixes the listen address, so that
 // rendering the topology without its additions, for comparison, uses the same address.
 func ProfileOf(t *regions.Topology) (Profile, error) {
-	p, err := connectedProfile(t)
-	p.anywhere = anywhere(t)
+	p, err := loadProfileForTopology(t)
+	p.listenAddress = wildcardListenAddress(t)
 	if t.Spec.Base != "" {
-		p.byOwnKeys()
+		p.applyUserBaseOverrides()
 	}
 	return p, err
 }
 
-func connectedProfile(t *regions.Topology) (Profile, error) {
-	how := hooks.ConnectionOptions{AdvertisedScheme: "http"}
+func loadProfileForTopology(t *regions.Topology) (Profile, error) {
+	opts := hooks.ConnectionOptions{AdvertisedScheme: "http"}
 	if t.Secure() {
-		how = reachOf(t)
+		opts = tlsConnectionOptions(t)
 	}
-	how.UserBase = t.Spec.Base != ""
-	p, err := loadProfile(t.Spec.Profile, how)
+	opts.UserBase = t.Spec.Base != ""
+	p, err := loadBuiltinProfile(t.Spec.Profile, opts)
 	if err != nil || !t.Secure() || regions.RequiresCertificates(t) {
 		return p, err
 	}
 	plain, err := LoadProfile(t.Spec.Profile)
-	p.plain = &plain
+	p.withoutTLS = &plain
 	return p, err
 }
 
-func reachOf(t *regions.Topology) hooks.ConnectionOptions {
-	how := hooks.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"), AdvertisedScheme: scheme(t)}
+func tlsConnectionOptions(t *regions.Topology) hooks.ConnectionOptions {
+	opts := hooks.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"), AdvertisedScheme: advertisedURLScheme(t)}
 	facts, _ := profiles.Of(t.Spec.Profile)
 	for _, issued := range facts.Certificates.Issued {
-		if own := t.Spec.TLS.Files; own != nil && !issued.Server {
-			how.CertFiles = map[string]string{
-				facts.Certificates.Trusted: own.CA, issued.File + ".crt": own.Cert, issued.File + ".key": own.Key,
+		if custom := t.Spec.TLS.Files; custom != nil && !issued.Server {
+			opts.CertFiles = map[string]string{
+				facts.Certificates.Trusted: custom.CA, issued.File + ".crt": custom.Cert, issued.File + ".key": custom.Key,
 			}
 		}
 	}
-	return how
+	return opts
 }
 
-func loadProfile(name string, how hooks.ConnectionOptions) (Profile, error) {
+func loadBuiltinProfile(name string, opts hooks.ConnectionOptions) (Profile, error) {
 	for _, known := range ProfileNames() {
 		if known != name {
 			continue
@@ -129,34 +129,34 @@ func loadProfile(name string, how hooks.ConnectionOptions) (Profile, error) {
 		if err != nil {
 			return Profile{}, fmt.Errorf("cannot open profile %s: %w", name, err)
 		}
-		p, err := readProfile(dir, path.Join("profiles", name), how)
+		p, err := readProfile(dir, path.Join("profiles", name), opts)
 		if err != nil {
 			return p, err
 		}
-		former, err := formerDigest(dir, how)
-		if former == "" {
+		v1Digest, err := legacyDigestV1(dir, opts)
+		if v1Digest == "" {
 			return p, err
 		}
-		p.Formerly = append(p.Formerly, former)
-		p.releasedDigest, err = releasedDigest(dir, how, former)
+		p.Formerly = append(p.Formerly, v1Digest)
+		p.legacyDigest, err = legacyDigestV2(dir, opts, v1Digest)
 		return p, err
 	}
 	return Profile{}, fmt.Errorf("unknown profile %q; built-in profiles: %s", name, strings.Join(ProfileNames(), ", "))
 }
 
 // readProfile decodes and validates dir/profile.yaml. location is the name of dir in errors.
-func readProfile(dir fs.FS, place string, how hooks.ConnectionOptions) (Profile, error) {
-	place = path.Join(place, "profile.yaml")
+func readProfile(dir fs.FS, location string, opts hooks.ConnectionOptions) (Profile, error) {
+	location = path.Join(location, "profile.yaml")
 	data, err := fs.ReadFile(dir, "profile.yaml")
 	if err != nil {
-		return Profile{}, fmt.Errorf("cannot read %s: %w", place, err)
+		return Profile{}, fmt.Errorf("cannot read %s: %w", location, err)
 	}
-	definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.Running](data, how)
+	definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.CommandLine](data, opts)
 	if err != nil {
-		return Profile{}, fmt.Errorf("cannot decode %s: %w", place, err)
+		return Profile{}, fmt.Errorf("cannot decode %s: %w", location, err)
 	}
 	if err := asError(multierror.Append(nil, definition.Validate()...)); err != nil {
-		return Profile{}, fmt.Errorf("invalid profile %s: %w", place, err)
+		return Profile{}, fmt.Errorf("invalid profile %s: %w", location, err)
 	}
 	return Profile{
 		Name: definition.Name, Formerly: definition.Formerly, Model: definition.Model, Container: definition.Container,

@@ -20,7 +20,7 @@ func (p Profile) Digest() string {
 
 // MatchesDigest reports whether a saved plan with this profile digest runs unchanged with the profile.
 func (p Profile) MatchesDigest(digest string) bool {
-	return digest == p.Digest() || digest != "" && digest == p.releasedDigest
+	return digest == p.Digest() || digest != "" && digest == p.legacyDigest
 }
 
 func hashText(text string) string {
@@ -28,8 +28,8 @@ func hashText(text string) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// isProse reports whether the field at this path of profile.yaml is only used in messages.
-func isProse(path string) bool {
+// isMessageOnlyField reports whether the field at this path of profile.yaml is only used in messages.
+func isMessageOnlyField(path string) bool {
 	return slices.Contains([]string{
 		"hooks.gate.tables.name", "hooks.gate.tables.words", "hooks.voters.of", "running.title", "topology.image", "upgrade.minor",
 		"upgrade.lower", "upgrade.finalization.blocked", "upgrade.finalization.obstacles.says", "upgrade.finalization.obstacles.asks",
@@ -71,7 +71,7 @@ func addDigestFields(fields map[string]any, v reflect.Value, path string) {
 		name = cmp.Or(name, strings.ToLower(field.Name)) // as the YAML decoder names it
 		fieldPath := strings.TrimPrefix(path+"."+name, ".")
 		switch {
-		case !field.IsExported(), v.Field(i).IsZero(), name == "-", field.Tag.Get("json") == "-", isProse(fieldPath):
+		case !field.IsExported(), v.Field(i).IsZero(), name == "-", field.Tag.Get("json") == "-", isMessageOnlyField(fieldPath):
 		case options == "inline":
 			addDigestFields(fields, v.Field(i), path)
 		default:

@@ -23,7 +23,7 @@ func TestLoadProfile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p.Model != regions.ModelRanges || p.Container != "cockroachdb" || p.SeedPort != 26257 || p.Ports["http"] != 8080 ||
-		!p.BringsManifests() {
+		!p.HasBuiltinManifests() {
 		t.Errorf("unexpected profile %+v", p)
 	}
 	if p.DefaultVoters[regions.FailureRegion] != 5 || p.DefaultVoters[regions.FailureZone] != 3 {
@@ -33,7 +33,7 @@ func TestLoadProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g.Model != regions.ModelNone || g.BringsManifests() || g.Hooks != (Hooks{Connects: g.Hooks.Connects}) {
+	if g.Model != regions.ModelNone || g.HasBuiltinManifests() || g.Hooks != (Hooks{Connects: g.Hooks.Connects}) {
 		t.Errorf("unexpected profile %+v", g)
 	}
 	if _, err := LoadProfile("cassandra"); err == nil || !strings.Contains(err.Error(), "cockroachdb, etcd, generic") {
@@ -72,17 +72,17 @@ func TestCockroachHooks(t *testing.T) {
 		}
 	}
 	gate := p.Hooks.Gate
-	if got := gate.Tables[0].Expected(host, p.SeedPort); got != "bank-0.use1.bank.db.example.com:26257" {
+	if got := gate.Tables[0].ExpectedKey(host, p.SeedPort); got != "bank-0.use1.bank.db.example.com:26257" {
 		t.Errorf("the gate looks for %s", got)
 	}
 	// The metrics refresh every 10 s, so a full refresh must fit between two checks.
 	if d := gate.IntervalDuration(); d <= 20*time.Second {
 		t.Errorf("the gate's interval is %s", d)
 	}
-	if p.Hooks.Init.Done("Cluster successfully initialized\n") {
+	if p.Hooks.Init.IsAlreadyDone("Cluster successfully initialized\n") {
 		t.Error("a first init counts as already done")
 	}
-	if !p.Hooks.Init.Done("ERROR: cluster has already been initialized\nFailed running \"init\"\n") {
+	if !p.Hooks.Init.IsAlreadyDone("ERROR: cluster has already been initialized\nFailed running \"init\"\n") {
 		t.Error("a second init is not recognised")
 	}
 	id, err := p.Hooks.ClusterID.Extract("crdb_internal.cluster_id\n1aa3f0e8-6f5c-4a0e-9d0f-3a2b1c4d5e6f\n")
@@ -96,7 +96,7 @@ func TestCockroachHooks(t *testing.T) {
 	}
 }
 
-func TestBadProfiles(t *testing.T) {
+func TestInvalidProfilesAreRejected(t *testing.T) {
 	const head = "name: x\nmodel: none\nseedPort: 1\n"
 	gate := func(more string) string {
 		return head + "hooks: {gate: {interval: 1s, tables: [{name: n, argv: [a], timeout: 1s, key: k, keyValue: '{host}', " + more +
@@ -131,12 +131,12 @@ func TestBadProfiles(t *testing.T) {
 		{"preAdd", head + "members: {preAdd: {argv: [], timeout: 1s}}\n"},
 		{"listedIn", head + "members: {listedIn: 'a,b'}\n"},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range tests {
 		_, err := readProfile(fstest.MapFS{"profile.yaml": {Data: []byte(test.yaml)}}, "p", hooks.ConnectionOptions{})
-		fmt.Fprintf(&said, "%s: %s\n", test.name, strings.TrimSpace(fmt.Sprint(err)))
+		fmt.Fprintf(&output, "%s: %s\n", test.name, strings.TrimSpace(fmt.Sprint(err)))
 	}
-	golden.Assert(t, said.String(), "errors-profiles.golden")
+	golden.Assert(t, output.String(), "errors-profiles.golden")
 }
 
 // Profile is copied field by field from the decoded definition, and a field that was missed would silently be unset.
@@ -146,7 +146,7 @@ func TestProfileHasEveryDecodedField(t *testing.T) {
 		assert.NilError(t, err)
 		data, err := fs.ReadFile(dir, "profile.yaml")
 		assert.NilError(t, err)
-		definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.Running](data, hooks.ConnectionOptions{})
+		definition, err := hooks.Decode[profiles.Certificates, profiles.Topology, profiles.CommandLine](data, hooks.ConnectionOptions{})
 		assert.NilError(t, err)
 		profile, err := readProfile(dir, name, hooks.ConnectionOptions{})
 		assert.NilError(t, err)

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SeedSlots is the number of seed DNS names, join-0 … join-4. They are reassigned when regions are added or removed.
-const SeedSlots = 5
+// SeedCount is the number of seed DNS names, join-0 … join-4. They are reassigned when regions are added or removed.
+const SeedCount = 5
 
 // Rendering is a topology rendered as kustomize directories.
 type Rendering struct {
@@ -40,70 +40,70 @@ func Render(t *regions.Topology, p Profile, base fs.FS) (Rendering, error) {
 // RenderWithin is Render for a user base at dir in root. The base may include other directories of root, such as ../../base. Each is read
 // through fs.Sub, and symlinks are only followed within it.
 func RenderWithin(t *regions.Topology, p Profile, root fs.FS, dir string) (Rendering, error) {
-	p, err := p.overBase(t)
+	p, err := p.forUserBase(t)
 	if err != nil {
 		return Rendering{}, err
 	}
-	if err := renderable(t, p, root); err != nil {
+	if err := validateRenderable(t, p, root); err != nil {
 		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
 	r := Rendering{Files: map[string][]byte{}}
-	var own userBase
-	if p.BringsManifests() {
+	var userManifests userBase
+	if p.HasBuiltinManifests() {
 		err = renderBase(r.Files, t, p)
-		if err == nil && t.NameServerInCluster() != nil {
-			own.services, err = renderedServices(r.Files, t)
+		if err == nil && t.InClusterDNSServer() != nil {
+			userManifests.services, err = profileGoverningServices(r.Files, t)
 		}
-	} else if own, err = readUserBase(root, dir); err == nil {
-		own.copyInto(r.Files)
+	} else if userManifests, err = readUserBase(root, dir); err == nil {
+		userManifests.copyInto(r.Files)
 	}
 	if err != nil {
 		return Rendering{}, fmt.Errorf("cannot render the base of deployment %s: %w", t.Metadata.Name, err)
 	}
-	if err := renderOverlays(&r, t, p, own); err != nil {
+	if err := renderOverlays(&r, t, p, userManifests); err != nil {
 		return Rendering{}, fmt.Errorf("cannot render deployment %s: %w", t.Metadata.Name, err)
 	}
-	renderFounding(r.Files, t, p)
+	renderBootstrapFiles(r.Files, t, p)
 	return r, nil
 }
 
 // renderBase writes the profile's shared base.
 func renderBase(files map[string][]byte, t *regions.Topology, p Profile) error {
-	v := baseValues(t, p)
-	if err := expandTemplates(files, p.manifests, "base", "base", v); err != nil || !v.PerZone {
+	v := baseTemplateValues(t, p)
+	if err := renderTemplateDir(files, p.manifests, "base", "base", v); err != nil || !v.PerZone {
 		return err
 	}
-	return moveStatefulSet(files, v)
+	return moveStatefulSetToSubdir(files, v)
 }
 
-func renderOverlays(r *Rendering, t *regions.Topology, p Profile, own userBase) error {
-	templates, err := readTemplates(p.manifests, "overlay")
+func renderOverlays(r *Rendering, t *regions.Topology, p Profile, userManifests userBase) error {
+	templates, err := readTemplateDir(p.manifests, "overlay")
 	if err != nil {
 		return err
 	}
-	base := baseValues(t, p)
+	base := baseTemplateValues(t, p)
 	var all *multierror.Error
 	for _, region := range t.Spec.Regions {
 		for _, c := range region.Clusters {
-			v := overlayValues(base, t, p, region, c)
-			if !p.BringsManifests() {
-				if problems := inCluster(c, own.complete(&v, t, c)); problems.ErrorOrNil() != nil {
+			v := overlayTemplateValues(base, t, p, region, c)
+			if !p.HasBuiltinManifests() {
+				if problems := prefixWithCluster(c, userManifests.fillOverlayValues(&v, t, c)); problems.ErrorOrNil() != nil {
 					all = multierror.Append(all, problems)
 					continue
 				}
 			}
-			if v.layers, err = layersOf(t, c, !p.BringsManifests()); err != nil {
+			if v.overlayLayers, err = buildOverlayLayers(t, c, !p.HasBuiltinManifests()); err != nil {
 				return err
 			}
 			o := Overlay{Cluster: c.Name, Dir: path.Join("overlays", c.Name)}
-			v.services = own.services
+			v.governingServices = userManifests.services
 			if err := renderOverlay(r.Files, o.Dir, templates, t, p, c, v); err != nil {
 				all = multierror.Append(all, fmt.Errorf("cluster %s: %w", c.Name, err))
 			}
 			r.Overlays = append(r.Overlays, o)
 		}
 	}
-	if own.hasNamespace {
+	if userManifests.hasNamespace {
 		for _, o := range r.Overlays {
 			delete(r.Files, path.Join(o.Dir, "namespace.yaml"))
 		}
@@ -111,42 +111,42 @@ func renderOverlays(r *Rendering, t *regions.Topology, p Profile, own userBase) 
 	return asError(all)
 }
 
-// policyFile is only included in an overlay if the topology sets spec.networkPolicy.
-const policyFile = "networkpolicy.yaml"
+// networkPolicyFile is only included in an overlay if the topology sets spec.networkPolicy.
+const networkPolicyFile = "networkpolicy.yaml"
 
-// issuedFile is only included in an overlay if cert-manager issues the certificates.
-const issuedFile = "certificates.yaml"
+// certificatesFile is only included in an overlay if cert-manager issues the certificates.
+const certificatesFile = "certificates.yaml"
 
 func renderOverlay(
-	files map[string][]byte, dir string, templates templates, t *regions.Topology, p Profile, c regions.Cluster, v values,
+	files map[string][]byte, dir string, templates templateList, t *regions.Topology, p Profile, c regions.Cluster, v templateValues,
 ) error {
-	if err := templates.expand(files, dir, v); err != nil {
+	if err := templates.renderInto(files, dir, v); err != nil {
 		return err
 	}
-	if err := renderSpread(files, dir, p, v); err != nil {
+	if err := renderRegionExpansionPatch(files, dir, p, v); err != nil {
 		return err
 	}
 	if !v.Policy {
-		delete(files, path.Join(dir, policyFile))
+		delete(files, path.Join(dir, networkPolicyFile))
 	}
 	if v.Issuer.Name == "" {
-		delete(files, path.Join(dir, issuedFile))
+		delete(files, path.Join(dir, certificatesFile))
 	}
 	if v.PerZone {
-		if err := renderZones(files, p, dir, v); err != nil {
+		if err := renderZoneStatefulSets(files, p, dir, v); err != nil {
 			return err
 		}
 	}
-	if err := v.separateOwn(files, dir, v); err != nil || !v.Authority {
+	if err := v.renderClusterComponent(files, dir, v); err != nil || !v.Authority {
 		return err
 	}
-	return renderNameServer(files, dir, t, c, v.services)
+	return renderDNSServer(files, dir, t, c, v.governingServices)
 }
 
-func renderable(t *regions.Topology, p Profile, base fs.FS) error {
-	problems := userBaseProblems
-	if p.BringsManifests() {
-		problems = ownManifestProblems
+func validateRenderable(t *regions.Topology, p Profile, base fs.FS) error {
+	problems := validateForUserBase
+	if p.HasBuiltinManifests() {
+		problems = validateForBuiltinManifests
 	}
 	var all *multierror.Error
 	all = multierror.Append(all, problems(t, base)...)
@@ -156,7 +156,7 @@ func renderable(t *regions.Topology, p Profile, base fs.FS) error {
 	return asError(all)
 }
 
-func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
+func validateForBuiltinManifests(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
 	if base != nil || s.Base != "" {
@@ -168,10 +168,10 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 		errs = append(errs, fmt.Errorf("spec.tls.mode: %q is not supported yet. Use \"%s\" for TLS, or \"disabled\" to run without TLS",
 			s.TLS.Mode, regions.TLSBuiltin))
 	}
-	if z := s.Locality.Zone; z != "podLabel" && z != "none" && !t.SetPerZone() {
+	if z := s.Locality.Zone; z != "podLabel" && z != "none" && !t.HasStatefulSetPerZone() {
 		errs = append(errs, fmt.Errorf("spec.locality.zone: unknown value %q", z))
 	}
-	errs = append(errs, zonesProblem(t)...)
+	errs = append(errs, validateClusterZones(t)...)
 	for _, field := range [][2]string{
 		{"spec.image", s.Image},
 		{"spec.dns.zone", s.DNS.Zone},
@@ -193,8 +193,8 @@ func ownManifestProblems(t *regions.Topology, base fs.FS) []error {
 	return errs
 }
 
-// userBaseProblems requires a base, and rejects topology fields that a user base would make ineffective.
-func userBaseProblems(t *regions.Topology, base fs.FS) []error {
+// validateForUserBase requires a base, and rejects topology fields that a user base would make ineffective.
+func validateForUserBase(t *regions.Topology, base fs.FS) []error {
 	var errs []error
 	s := t.Spec
 	switch {
@@ -204,8 +204,8 @@ func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 		errs = append(errs, fmt.Errorf("spec.base is missing, and profile \"%s\" has no built-in manifests. Set spec.base to your "+
 			"kustomize directory", s.Profile))
 	}
-	ignored := func(field string, set bool) {
-		if set {
+	ignored := func(field string, isSet bool) {
+		if isSet {
 			errs = append(errs, fmt.Errorf("%s has no effect with profile \"%s\" and your own manifests. Remove the field from the "+
 				"topology, and configure the setting in the manifests in spec.base", field, s.Profile))
 		}
@@ -215,7 +215,7 @@ func userBaseProblems(t *regions.Topology, base fs.FS) []error {
 	return errs
 }
 
-// zoneName returns the DNS zone in lower case, without the trailing dot.
-func zoneName(t *regions.Topology) string {
+// normalizedDNSZone returns the DNS zone in lower case, without the trailing dot.
+func normalizedDNSZone(t *regions.Topology) string {
 	return strings.ToLower(strings.TrimSuffix(t.Spec.DNS.Zone, "."))
 }

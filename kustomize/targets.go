@@ -11,18 +11,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CheckTargets reports patches whose target matches no object in any cluster, which kustomize silently ignores. built has each cluster's
-// objects, with all additions applied.
-func CheckTargets(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
-	found, order := map[string]bool{}, []regions.Addition(nil)
+// CheckPatchTargets reports patches whose target matches no object in any cluster, which kustomize silently ignores. built has each
+// cluster's objects, with all additions applied.
+func CheckPatchTargets(t *regions.Topology, built map[string][]map[string]any) regions.Problems {
+	found, order := map[string]bool{}, []regions.Customization(nil)
 	for _, c := range t.OrderedClusters() {
-		for _, a := range t.AdditionsOf(c.Name) {
+		for _, a := range t.CustomizationsOf(c.Name) {
 			if _, known := found[a.Path]; !known && a.Patch.Target != nil {
 				found[a.Path] = strings.Contains(a.Patch.Patch, "$patch: delete") // the matched object was deleted
 				order = append(order, a)
 			}
 			for _, o := range built[c.Name] {
-				if a.Patch.Target != nil && !found[a.Path] && chooses(*a.Patch.Target, o) {
+				if a.Patch.Target != nil && !found[a.Path] && targetMatchesObject(*a.Patch.Target, o) {
 					found[a.Path] = true
 				}
 			}
@@ -34,51 +34,52 @@ func CheckTargets(t *regions.Topology, built map[string][]map[string]any) region
 			problems = append(problems, regions.Problem{
 				Severity: regions.SeverityError, Code: regions.CodeInvalidPatch, Path: a.Path + ".target",
 				Message: "the target matches no object in any cluster, so the patch has no effect",
-				Hint:    "available objects: " + objectNames(built),
+				Hint:    "available objects: " + describeObjects(built),
 			})
 		}
 	}
 	return problems
 }
 
-// objectNames lists the distinct kinds and names in all clusters.
-func objectNames(built map[string][]map[string]any) string {
+// describeObjects lists the distinct kinds and names in all clusters.
+func describeObjects(built map[string][]map[string]any) string {
 	var names []string
 	for _, objects := range built {
 		for _, o := range objects {
-			names = append(names, fmt.Sprintf("%v %s", o["kind"], nameOf(o)))
+			names = append(names, fmt.Sprintf("%v %s", o["kind"], objectName(o)))
 		}
 	}
 	slices.Sort(names)
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-// chooses mirrors kustomize's matching (sigs.k8s.io/kustomize/api/types, SelectorRegex). It ignores the namespace, which is set after
-// patching.
-func chooses(target regions.PatchTarget, o map[string]any) bool {
+// targetMatchesObject mirrors kustomize's matching (sigs.k8s.io/kustomize/api/types, SelectorRegex). It ignores the namespace, which is
+// set after patching.
+func targetMatchesObject(target regions.PatchTarget, o map[string]any) bool {
 	apiVersion, _ := o["apiVersion"].(string)
 	group, version, grouped := strings.Cut(apiVersion, "/")
 	if !grouped {
 		group, version = "", apiVersion
 	}
 	kind, _ := o["kind"].(string)
-	for _, f := range [][2]string{{target.Group, group}, {target.Version, version}, {target.Kind, kind}, {target.Name, nameOf(o)}} {
+	for _, f := range [][2]string{{target.Group, group}, {target.Version, version}, {target.Kind, kind}, {target.Name, objectName(o)}} {
 		if f[0] == "" {
 			continue
 		}
-		if whole, err := regexp.Compile("^(?:" + f[0] + ")$"); err != nil || !whole.MatchString(f[1]) {
+		if pattern, err := regexp.Compile("^(?:" + f[0] + ")$"); err != nil || !pattern.MatchString(f[1]) {
 			return false
 		}
 	}
-	return selects(target.LabelSelector, o, "labels") && selects(target.AnnotationSelector, o, "annotations")
+	return selectorMatchesMetadata(target.LabelSelector, o, "labels") && selectorMatchesMetadata(target.AnnotationSelector, o,
+		"annotations")
 }
 
-func selects(selector string, o map[string]any, of string) bool {
+func selectorMatchesMetadata(selector string, o map[string]any, metadataField string) bool {
 	parsed, err := labels.Parse(selector)
-	set := labels.Set{}
-	values, _ := field(o, "metadata", of).(map[string]any)
+	labelSet := labels.Set{}
+	values, _ := nestedField(o, "metadata", metadataField).(map[string]any)
 	for name, value := range values {
-		set[name], _ = value.(string)
+		labelSet[name], _ = value.(string)
 	}
-	return err == nil && parsed.Matches(set)
+	return err == nil && parsed.Matches(labelSet)
 }

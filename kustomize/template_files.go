@@ -9,24 +9,24 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// expandTemplates executes every template in the directory from, and stores the results under to.
-func expandTemplates(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
-	templates, err := readTemplates(manifests, from)
+// renderTemplateDir executes every template in the directory from, and stores the results under to.
+func renderTemplateDir(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
+	templates, err := readTemplateDir(manifests, from)
 	if err != nil {
 		return err
 	}
-	return templates.expand(files, to, v)
+	return templates.renderInto(files, to, v)
 }
 
-// templates holds the templates of one directory, sorted by name.
-type templates []fileTemplate
+// templateList holds the templates of one directory, sorted by name.
+type templateList []fileTemplate
 
-func readTemplates(manifests fs.FS, from string) (templates, error) {
+func readTemplateDir(manifests fs.FS, from string) (templateList, error) {
 	entries, err := fs.ReadDir(manifests, from)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the profile's templates: %w", err)
 	}
-	var out templates
+	var out templateList
 	for _, e := range entries {
 		tmpl, err := readTemplate(manifests, path.Join(from, e.Name()))
 		if err != nil {
@@ -49,9 +49,9 @@ func readTemplate(manifests fs.FS, from string) (fileTemplate, error) {
 	return tmpl, nil
 }
 
-func (ts templates) expand(files map[string][]byte, to string, v any) error {
+func (ts templateList) renderInto(files map[string][]byte, to string, v any) error {
 	for _, tmpl := range ts {
-		out, err := tmpl.expand(v)
+		out, err := tmpl.execute(v)
 		if err != nil {
 			return fmt.Errorf("cannot expand the profile's template: %w", err)
 		}
@@ -60,12 +60,12 @@ func (ts templates) expand(files map[string][]byte, to string, v any) error {
 	return nil
 }
 
-func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
+func renderTemplateFile(files map[string][]byte, manifests fs.FS, from, to string, v any) error {
 	tmpl, err := readTemplate(manifests, from)
 	if err != nil {
 		return err
 	}
-	out, err := tmpl.expand(v)
+	out, err := tmpl.execute(v)
 	if err != nil {
 		return fmt.Errorf("cannot expand the profile's template: %w", err)
 	}
@@ -73,8 +73,8 @@ func expandTemplate(files map[string][]byte, manifests fs.FS, from, to string, v
 	return nil
 }
 
-// scalar quotes a string if YAML 1.1 or 1.2 would parse it as a number, a boolean or null.
-func scalar(s string) (string, error) {
+// formatYAMLScalar quotes a string if YAML 1.1 or 1.2 would parse it as a number, a boolean or null.
+func formatYAMLScalar(s string) (string, error) {
 	if strings.ContainsAny(s, "\r\n") {
 		return "", fmt.Errorf("%q contains a line break and cannot be rendered", s)
 	}

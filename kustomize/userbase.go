@@ -16,65 +16,66 @@ import (
 type userBase struct {
 	files map[string][]byte // by path below base/ in the rendering
 	dir   string            // the path of spec.base in files
-	// statefulSets and services map each StatefulSet to its container names and its governing Service.
-	statefulSets map[string][]string
+	// containers and services map each StatefulSet to its container names and its governing Service.
+	containers   map[string][]string
 	services     map[string]string
 	volumes      map[string][]string // by StatefulSet
 	hasNamespace bool                // the manifests include a Namespace
 	// dns is keyed by cluster, then StatefulSet. The cluster "" holds the defaults.
-	dns map[string]map[string]dnsSettings
+	dns map[string]map[string]podDNSSettings
 }
 
 // readUserBase reads dir in root and checks everything that its kustomizations reference. Remote resources are rejected, because they
 // could change after the plan is approved.
 func readUserBase(root fs.FS, dir string) (userBase, error) {
-	tree := newBaseTree(root, dir)
-	if err := tree.load(dir); err != nil {
+	tree := newBaseFileTree(root, dir)
+	if err := tree.loadDir(dir); err != nil {
 		return userBase{}, err
 	}
-	if kustomizationIn(tree.files, dir) == "" {
-		return userBase{}, noKustomization(tree)
+	if findKustomizationFile(tree.files, dir) == "" {
+		return userBase{}, missingKustomizationError(tree)
 	}
 	r := newBaseReader(tree)
-	r.readDir(dir, around{})
-	b := userBase{dns: map[string]map[string]dnsSettings{"": r.dnsOfSets()}}
-	r.readClusterDirs(b.dns)
+	r.readDir(dir, parentContext{})
+	b := userBase{dns: map[string]map[string]podDNSSettings{"": r.dnsByStatefulSet()}}
+	r.readClusterComponents(b.dns)
 	if err := asError(r.problems); err != nil {
 		return userBase{}, err
 	}
-	b.statefulSets, b.services, b.hasNamespace = r.statefulSets(), r.services(), r.hasNamespace
+	b.containers, b.services, b.hasNamespace = r.containersByStatefulSet(), r.servicesByStatefulSet(), r.hasNamespace
 	b.volumes = map[string][]string{}
-	for _, set := range r.sets {
-		b.volumes[set.name] = set.volumes
+	for _, sts := range r.statefulSets {
+		b.volumes[sts.name] = sts.volumes
 	}
-	b.files, b.dir = tree.rooted()
+	b.files, b.dir = tree.filesFromCommonRoot()
 	return b, nil
 }
 
-// noKustomization suggests what to put in the kustomization, or which directory may have been intended.
-func noKustomization(t *baseTree) error {
-	for _, name := range kustomizationNames() {
-		if why, odd := t.odd[path.Join(t.dir, name)]; odd {
-			return fmt.Errorf("spec.base: %s %s", name, why)
+// missingKustomizationError suggests what to put in the kustomization, or which directory may have been intended.
+func missingKustomizationError(t *baseFileTree) error {
+	for _, name := range kustomizationFileNames() {
+		if reason, unreadable := t.unreadable[path.Join(t.dir, name)]; unreadable {
+			return fmt.Errorf("spec.base: %s %s", name, reason)
 		}
 	}
 	if t.isHelmChart(t.dir) {
-		return errors.New("spec.base is a Helm chart; " + helmAdvice + ". Then set spec.base to the directory of that kustomization.yaml")
+		return errors.New("spec.base is a Helm chart; " + helmChartHint + ". Then set spec.base to the directory of that " +
+			"kustomization.yaml")
 	}
-	var manifests, below []string
+	var manifests, subdirs []string
 	for _, file := range slices.Sorted(maps.Keys(t.files)) {
-		name := t.name(file)
+		name := t.displayPath(file)
 		switch {
-		case slices.Contains(kustomizationNames(), path.Base(name)):
-			below = append(below, path.Dir(name))
-		case isYAML(name) && !strings.Contains(name, "/"):
+		case slices.Contains(kustomizationFileNames(), path.Base(name)):
+			subdirs = append(subdirs, path.Dir(name))
+		case hasYAMLExtension(name) && !strings.Contains(name, "/"):
 			manifests = append(manifests, name)
 		}
 	}
 	switch {
-	case len(manifests) == 0 && len(below) > 0:
+	case len(manifests) == 0 && len(subdirs) > 0:
 		return fmt.Errorf("spec.base has no kustomization.yaml, but these subdirectories do: %s. Set spec.base to the directory that "+
-			"you would pass to `kubectl kustomize`", strings.Join(below, ", "))
+			"you would pass to `kubectl kustomize`", strings.Join(subdirs, ", "))
 	case len(manifests) == 0:
 		return errors.New("spec.base contains no kustomization.yaml and no other YAML files: check the path")
 	}
@@ -88,23 +89,23 @@ func (b userBase) copyInto(files map[string][]byte) {
 	}
 }
 
-// complete sets the values that depend on the base: its path, whether it has a Namespace, and each pool's DNS settings and database
-// container.
-func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []error {
+// fillOverlayValues sets the values that depend on the base: its path, whether it has a Namespace, and each pool's DNS settings and
+// database container.
+func (b userBase) fillOverlayValues(v *templateValues, t *regions.Topology, c regions.Cluster) []error {
 	var errs []error
 	v.BaseHasNamespace = b.hasNamespace
-	v.Base, v.Component = path.Join(v.Base, b.dir), b.component(c)
-	dns, own := b.dns[c.Name]
-	if !own {
+	v.Base, v.Component = path.Join(v.Base, b.dir), b.clusterComponentPath(c)
+	dns, hasComponent := b.dns[c.Name]
+	if !hasComponent {
 		dns = b.dns[""]
 	}
 	for i, pool := range t.Pools(c) {
-		containers, ok := b.statefulSets[pool.Name]
+		containers, ok := b.containers[pool.Name]
 		if !ok {
-			errs = append(errs, noSuchPool(c, pool, slices.Sorted(maps.Keys(b.statefulSets))))
+			errs = append(errs, missingStatefulSetError(c, pool, slices.Sorted(maps.Keys(b.containers))))
 			continue
 		}
-		v.Pools[i].Searches, v.Pools[i].Options = dns[pool.Name].withNameServer(c.Namespace, c.DNSDomain())
+		v.Pools[i].Searches, v.Pools[i].Options = dns[pool.Name].searchesAndOptions(c.Namespace, c.DNSDomain())
 		if v.MountedAt != "" && slices.Contains(b.volumes[pool.Name], v.Volume) {
 			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume named \"%s\", a name that quorate reserves for "+
 				"certificates. Rename the volume", pool.Name, v.Volume))
@@ -112,7 +113,7 @@ func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []
 		if v.Image == "" && !v.Spread {
 			continue
 		}
-		container, err := chooseContainer(pool.Name, t.Spec.Container, containers)
+		container, err := chooseDatabaseContainer(pool.Name, t.Spec.Container, containers)
 		if err != nil {
 			errs = append(errs, err)
 		}
@@ -123,8 +124,8 @@ func (b userBase) complete(v *values, t *regions.Topology, c regions.Cluster) []
 	return errs
 }
 
-// chooseContainer returns the container whose image spec.image replaces.
-func chooseContainer(pool, wanted string, containers []string) (string, error) {
+// chooseDatabaseContainer returns the container whose image spec.image replaces.
+func chooseDatabaseContainer(pool, wanted string, containers []string) (string, error) {
 	switch {
 	case wanted != "" && slices.Contains(containers, wanted):
 		return wanted, nil
@@ -140,26 +141,26 @@ func chooseContainer(pool, wanted string, containers []string) (string, error) {
 	}
 }
 
-// noSuchPool lists the available StatefulSets. For a cluster without pools, it explains that the StatefulSet must have the deployment's
-// name.
-func noSuchPool(c regions.Cluster, pool regions.PoolSize, sets []string) error {
-	there := "no apps/v1 StatefulSet"
-	switch len(sets) {
+// missingStatefulSetError lists the available StatefulSets. For a cluster without pools, it explains that the StatefulSet must have the
+// deployment's name.
+func missingStatefulSetError(c regions.Cluster, pool regions.PoolSize, statefulSets []string) error {
+	available := "no apps/v1 StatefulSet"
+	switch len(statefulSets) {
 	case 0:
 	case 1:
-		there = "the StatefulSet " + sets[0]
+		available = "the StatefulSet " + statefulSets[0]
 	default:
-		there = "the StatefulSets " + strings.Join(sets, ", ")
+		available = "the StatefulSets " + strings.Join(statefulSets, ", ")
 	}
-	if len(c.Pools) == 0 && len(sets) > 0 {
+	if len(c.Pools) == 0 && len(statefulSets) > 0 {
 		return fmt.Errorf("spec.base has no StatefulSet named %q (the topology's metadata.name). It has %s. To use a StatefulSet with a "+
-			"different name, replace the cluster's \"replicas\" field in the topology with `pools: {%s: %d}`", pool.Name, there,
-			sets[0], pool.Replicas)
+			"different name, replace the cluster's \"replicas\" field in the topology with `pools: {%s: %d}`", pool.Name, available,
+			statefulSets[0], pool.Replicas)
 	}
-	return fmt.Errorf("the topology lists %q under \"pools\", but no StatefulSet has that name. spec.base has %s", pool.Name, there)
+	return fmt.Errorf("the topology lists %q under \"pools\", but no StatefulSet has that name. spec.base has %s", pool.Name, available)
 }
 
-func isYAML(name string) bool {
+func hasYAMLExtension(name string) bool {
 	ext := path.Ext(name)
 	return ext == ".yaml" || ext == ".yml"
 }

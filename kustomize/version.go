@@ -7,15 +7,15 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// versionTag matches MAJOR.MINOR with an optional patch number, pre-release and build suffix.
-var versionTag = regexp.MustCompile(`^v?((?:0|[1-9]\d*)\.(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))?)(?:-((?:alpha|beta|rc)[0-9A-Za-z.-]*))?(?:[-_+].*)?$`)
+// versionTagPattern matches MAJOR.MINOR with an optional patch number, pre-release and build suffix.
+var versionTagPattern = regexp.MustCompile(`^v?((?:0|[1-9]\d*)\.(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))?)(?:-((?:alpha|beta|rc)[0-9A-Za-z.-]*))?(?:[-_+].*)?$`)
 
 // VersionOf returns the version in an image tag, such as v25.4.1 or v3.7.0-rc.0, or "" for a digest, latest or a date. Build suffixes
 // such as -0 or -fips are dropped.
 func VersionOf(image string) string {
 	image, _, _ = strings.Cut(image, "@")
 	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
-	m := versionTag.FindStringSubmatch(tag)
+	m := versionTagPattern.FindStringSubmatch(tag)
 	if m == nil {
 		return ""
 	}
@@ -26,5 +26,7 @@ func VersionOf(image string) string {
 	return version
 }
 
-// since returns false for an image without a version tag.
-func since(version, image string) bool { return semver.Compare(VersionOf(image), version) >= 0 }
+// imageVersionAtLeast returns false for an image without a version tag.
+func imageVersionAtLeast(version, image string) bool {
+	return semver.Compare(VersionOf(image), version) >= 0
+}

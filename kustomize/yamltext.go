@@ -16,21 +16,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// diagnoseYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab. Other errors are
-// left to kustomize, as is JSON, for which it may use another parser.
-func diagnoseYAML(text []byte) (regions.SyntaxError, bool) {
+// diagnoseInvalidYAML explains a syntax error caused by the encoding, a Markdown code fence, an invisible character or a tab. Other
+// errors are left to kustomize, as is JSON, for which it may use another parser.
+func diagnoseInvalidYAML(text []byte) (regions.SyntaxError, bool) {
 	_, suspect := regions.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
 		return regions.SyntaxError{}, false
 	}
-	if err := regions.CheckYAML(text); err != nil {
-		return regions.ExplainYAML(err, text), true
+	if err := regions.CheckYAMLSyntax(text); err != nil {
+		return regions.ExplainYAMLError(err, text), true
 	}
 	return regions.SyntaxError{}, false
 }
 
-// diagnoseKeys finds an invisible character in a top-level key of a kustomization, which kustomize would reject as an unknown field.
-func diagnoseKeys(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
+// diagnoseInvisibleKeyChars finds an invisible character in a top-level key of a kustomization, which kustomize would reject as an
+// unknown field.
+func diagnoseInvisibleKeyChars(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
 	for i := 0; i < len(root.Content); i += 2 {
 		if _, suspect := regions.DiagnoseText([]byte(root.Content[i].Value), 0); suspect {
 			return regions.DiagnoseText(text, root.Content[i].Line)
@@ -39,12 +40,12 @@ func diagnoseKeys(text []byte, root *yaml.Node) (regions.SyntaxError, bool) {
 	return regions.SyntaxError{}, false
 }
 
-func (r *besideReader) toUTF8(file string) error {
-	text := regions.InUTF8(r.files[file])
-	if found, invalid := diagnoseYAML(text); invalid {
+func (r *referenceReader) convertToUTF8(file string) error {
+	text := regions.ToUTF8(r.files[file])
+	if found, invalid := diagnoseInvalidYAML(text); invalid {
 		return fmt.Errorf("%s is not valid YAML: %w", file, found)
 	}
-	if losesDocuments(r.files[file]) {
+	if isMultiDocumentUTF16(r.files[file]) {
 		return nil // converting it would change the objects of a running deployment; CheckEncodings warns instead
 	}
 	// kustomize requires strict JSON of a patch that starts with [, but accepts any YAML after a byte order mark.
@@ -55,27 +56,27 @@ func (r *besideReader) toUTF8(file string) error {
 	return nil
 }
 
-// losesDocuments detects a file that kustomize silently truncates: it finds no document separators in UTF-16, so it reads only the first
-// document.
-func losesDocuments(data []byte) bool {
-	hasMark := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
-	if !hasMark {
+// isMultiDocumentUTF16 detects a file that kustomize silently truncates: it finds no document separators in UTF-16, so it reads only the
+// first document.
+func isMultiDocumentUTF16(data []byte) bool {
+	hasBOM := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
+	if !hasBOM {
 		return false
 	}
-	docs, _ := documentsOf(data) // the parser reads UTF-16, but not UTF-32
-	return len(docs) > 1 && slices.ContainsFunc(docs[1:], func(doc *yaml.Node) bool { return len(rootOf(doc).Content) > 0 })
+	docs, _ := parseYAMLDocuments(data) // the parser reads UTF-16, but not UTF-32
+	return len(docs) > 1 && slices.ContainsFunc(docs[1:], func(doc *yaml.Node) bool { return len(documentRoot(doc).Content) > 0 })
 }
 
 // CheckEncodings warns about each file from AddReferencedFiles of which kustomize reads only the first document. The problems have a
 // field path but no line.
 func (r Rendering) CheckEncodings() regions.Problems {
-	fields := map[string]string{besideDir: "spec.components"}
+	fields := map[string]string{referencedFilesDir: "spec.components"}
 	for _, o := range r.Overlays {
-		fields[path.Join(o.Dir, besideDir)] = "spec.patches"
+		fields[path.Join(o.Dir, referencedFilesDir)] = "spec.patches"
 	}
 	found := map[string]string{}
 	for name, data := range r.Files {
-		if !losesDocuments(data) {
+		if !isMultiDocumentUTF16(data) {
 			continue
 		}
 		for dir, field := range fields {
@@ -88,22 +89,23 @@ func (r Rendering) CheckEncodings() regions.Problems {
 	for _, file := range slices.Sorted(maps.Keys(found)) {
 		out = append(out, regions.Problem{
 			Severity: regions.SeverityWarning, Code: regions.CodeDocumentsIgnored, Path: found[file],
-			Message: regions.InLine(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
+			Message: regions.SafeValue(file) + " is in UTF-16, so kustomize ignores all YAML documents after the first",
 			Hint:    "save the file as UTF-8, then run `quorate plan` to review the objects that were ignored until now",
 		})
 	}
 	return out
 }
 
-// namedToUTF8 converts the manifests and patches that a kustomization references, but not generator data files.
-func (r *besideReader) namedToUTF8(dir string, root *yaml.Node) error {
-	for _, at := range slices.Concat(fileFields(), [][]string{{"resources"}, {"bases"}, {"generators"}, {"transformers"}, {"validators"}}) {
-		for _, entry := range scalars(root, at...) {
+// convertReferencedToUTF8 converts the manifests and patches that a kustomization references, but not generator data files.
+func (r *referenceReader) convertReferencedToUTF8(dir string, root *yaml.Node) error {
+	for _, at := range slices.Concat(manifestFileFields(), [][]string{{"resources"}, {"bases"}, {"generators"}, {"transformers"},
+		{"validators"}}) {
+		for _, entry := range yamlScalarsAt(root, at...) {
 			file := path.Join(dir, entry.Value)
 			if _, isFile := r.files[file]; !isFile || at[0] == "openapi" { // an OpenAPI schema may be binary
 				continue
 			}
-			if err := r.toUTF8(file); err != nil {
+			if err := r.convertToUTF8(file); err != nil {
 				return err
 			}
 		}

@@ -5,66 +5,66 @@ import (
 	"strings"
 )
 
-// Absence is the reason why a plan skips a cluster and counts its replicas as down. It is empty for an available cluster.
+// UnavailableReason is the reason why a plan skips a cluster and counts its replicas as down. It is empty for an available cluster.
 //
 // An emptied cluster is available: its replicas are recreated. So is a reachable cluster in a region that --exclude-region names; it only
 // loses its vote in the lock quorum. The type does not apply to clusters that were removed from the topology.
-type Absence string
+type UnavailableReason string
 
 // The reasons why a cluster is unavailable.
 const (
-	Silent        Absence = "silent"         // its API server cannot be reached
-	Evacuated     Absence = "evacuated"      // its region is evacuated, whether it is reachable or not
-	NamespaceGoes Absence = "namespace-goes" // its namespace is being deleted, so nothing can be created
+	ReasonUnreachable          UnavailableReason = "silent"         // its API server cannot be reached
+	ReasonEvacuated            UnavailableReason = "evacuated"      // its region is evacuated, whether it is reachable or not
+	ReasonNamespaceTerminating UnavailableReason = "namespace-goes" // its namespace is being deleted, so nothing can be created
 )
 
-func (in Input) absence(seen Observation) Absence {
+func (in Input) unavailableReason(observed Observation) UnavailableReason {
 	switch {
-	case in.evacuated(seen.Cluster):
-		return Evacuated
-	case seen.Unreachable != "":
-		return Silent
-	case seen.State.NamespaceTerminating:
-		return NamespaceGoes
+	case in.isEvacuated(observed.Cluster):
+		return ReasonEvacuated
+	case observed.Unreachable != "":
+		return ReasonUnreachable
+	case observed.State.NamespaceTerminating:
+		return ReasonNamespaceTerminating
 	}
 	return ""
 }
 
-// away returns the clusters that the plan skips, in rollout order.
-func (in Input) away() []string {
+// unavailableClusters returns the clusters that the plan skips, in rollout order.
+func (in Input) unavailableClusters() []string {
 	var out []string
 	for _, c := range in.Topology.OrderedClusters() {
-		if in.absence(in.seen(c.Name)) != "" {
+		if in.unavailableReason(in.observationOf(c.Name)) != "" {
 			out = append(out, c.Name)
 		}
 	}
 	return out
 }
 
-// absent lists the clusters or regions that are unavailable for one reason. In its messages, %s stands for the names.
-type absent struct {
-	names        []string
-	is           string
-	until, order string // the condition that ends the unavailability, and the user's next step
+// unavailableGroup lists the clusters or regions that are unavailable for one reason. In its messages, %s stands for the names.
+type unavailableGroup struct {
+	names         []string
+	reason        string
+	until, remedy string // the condition that ends the unavailability, and the user's next step
 }
 
-// absent returns one group per reason, starting with those that need no waiting.
-func (p *Plan) absent() []absent {
-	return slices.DeleteFunc([]absent{
-		{p.Evacuated(), "%s is evacuated", "%s is restored", "run " + BringBack(p.Evacuated())},
-		{p.Mute(), "%s is unreachable", "%s is reachable", "wait until %s is reachable"},
+// unavailableGroups returns one group per reason, starting with those that need no waiting.
+func (p *Plan) unavailableGroups() []unavailableGroup {
+	return slices.DeleteFunc([]unavailableGroup{
+		{p.EvacuatedRegions(), "%s is evacuated", "%s is restored", "run " + RestoreRegionsHint(p.EvacuatedRegions())},
+		{p.UnreachableClusters(), "%s is unreachable", "%s is reachable", "wait until %s is reachable"},
 		{
-			p.NamespacesGoing(), "the namespace in %s is being deleted", "the namespace in %s is fully deleted",
+			p.ClustersWithTerminatingNamespace(), "the namespace in %s is being deleted", "the namespace in %s is fully deleted",
 			"wait until the namespace in %s is fully deleted",
 		},
-	}, func(a absent) bool { return len(a.names) == 0 })
+	}, func(a unavailableGroup) bool { return len(a.names) == 0 })
 }
 
-// said formats one sentence per group.
-func (p *Plan) said(words func(absent) string) []string {
+// formatUnavailable formats one sentence per group.
+func (p *Plan) formatUnavailable(format func(unavailableGroup) string) []string {
 	var out []string
-	for _, a := range p.absent() {
-		text := words(a)
+	for _, a := range p.unavailableGroups() {
+		text := format(a)
 		if len(a.names) > 1 {
 			text = strings.NewReplacer("the namespace in %s is", "the namespaces in %s are", "%s is", "%s are").Replace(text)
 		}
@@ -73,11 +73,13 @@ func (p *Plan) said(words func(absent) string) []string {
 	return out
 }
 
-func (p *Plan) whyAway() string { return enumerate(p.said(func(a absent) string { return a.is })) }
+func (p *Plan) describeUnavailable() string {
+	return joinWithAnd(p.formatUnavailable(func(a unavailableGroup) string { return a.reason }))
+}
 
-// Until describes the condition under which the deferred steps can run. It is empty if nothing is deferred.
-func (p *Plan) Until() string {
-	out := p.said(func(a absent) string { return a.until })
+// DeferredUntil describes the condition under which the deferred steps can run. It is empty if nothing is deferred.
+func (p *Plan) DeferredUntil() string {
+	out := p.formatUnavailable(func(a unavailableGroup) string { return a.until })
 	if len(out) == 0 && len(p.ToReplace) > 0 {
 		return "`quorate replace` has replaced " + joinIDs(p.ToReplace)
 	}
@@ -94,7 +96,7 @@ func (p *Plan) Until() string {
 	return strings.Join(out, " and ")
 }
 
-// comeBack tells the user how to make the skipped clusters available again.
-func (p *Plan) comeBack() string {
-	return strings.Join(p.said(func(a absent) string { return a.order }), ", ")
+// availabilityHint tells the user how to make the skipped clusters available again.
+func (p *Plan) availabilityHint() string {
+	return strings.Join(p.formatUnavailable(func(a unavailableGroup) string { return a.remedy }), ", ")
 }

@@ -2,8 +2,8 @@ package planner
 
 import "quorate.dev/quorate/regions"
 
-// Answering returns the names of the reachable clusters.
-func Answering(observed []Observation) []string {
+// ReachableClusters returns the names of the reachable clusters.
+func ReachableClusters(observed []Observation) []string {
 	var out []string
 	for _, o := range observed {
 		if o.Unreachable == "" {
@@ -13,8 +13,8 @@ func Answering(observed []Observation) []string {
 	return out
 }
 
-// States returns the states of the reachable clusters.
-func States(observed []Observation) []regions.ClusterState {
+// ReachableStates returns the states of the reachable clusters.
+func ReachableStates(observed []Observation) []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, o := range observed {
 		if o.Unreachable == "" {

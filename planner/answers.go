@@ -8,62 +8,62 @@ import (
 
 // Package kustomize/answers parses database output. This file keeps aliases for existing callers.
 
-// Answer is an alias of answers.Answer.
-type Answer = answers.Answer
+// Answer is an alias of answers.HealthResponse.
+type Answer = answers.HealthResponse
 
 // Output is an alias of answers.Output.
 type Output = answers.Output
 
-// QuorumAnswer is an alias of answers.QuorumAnswer.
-type QuorumAnswer = answers.QuorumAnswer
+// QuorumAnswer is an alias of answers.QuorumStatus.
+type QuorumAnswer = answers.QuorumStatus
 
 // Disk is an alias of answers.Disk.
 type Disk = answers.Disk
 
 // Aliases of the constants in kustomize/answers.
 const (
-	QuorumPatience = answers.QuorumPatience
-	QuorumAtOnce   = answers.QuorumAtOnce
+	QuorumPatience = answers.QuorumQueryTimeout
+	QuorumAtOnce   = answers.QuorumQueryConcurrency
 )
 
-// Judge calls [answers.Judge].
-func Judge(gate kustomize.Gate, port int, said []Answer, hosts []string) []string {
-	return answers.Judge(gate, port, said, hosts)
+// Judge calls [answers.EvaluateHealth].
+func Judge(gate kustomize.Gate, port int, responses []Answer, hosts []string) []string {
+	return answers.EvaluateHealth(gate, port, responses, hosts)
 }
 
-// JudgeGrowing calls [answers.JudgeGrowing].
-func JudgeGrowing(gate kustomize.Gate, port int, said []Answer, hosts, absent []string) []string {
-	return answers.JudgeGrowing(gate, port, said, hosts, absent)
+// JudgeGrowing calls [answers.EvaluateHealthForScaleUp].
+func JudgeGrowing(gate kustomize.Gate, port int, responses []Answer, hosts, absent []string) []string {
+	return answers.EvaluateHealthForScaleUp(gate, port, responses, hosts, absent)
 }
 
-// JudgeWithout calls [answers.JudgeWithout].
-func JudgeWithout(gate kustomize.Gate, port int, said []Answer, hosts, absent []string) []string {
-	return answers.JudgeWithout(gate, port, said, hosts, absent)
+// JudgeWithout calls [answers.EvaluateHealthExcluding].
+func JudgeWithout(gate kustomize.Gate, port int, responses []Answer, hosts, absent []string) []string {
+	return answers.EvaluateHealthExcluding(gate, port, responses, hosts, absent)
 }
 
 // ReadLeader calls [answers.ReadLeader].
-func ReadLeader(ask kustomize.Ask, stdout string) (self string, leader string, err error) {
+func ReadLeader(ask kustomize.LeaderQuery, stdout string) (self string, leader string, err error) {
 	return answers.ReadLeader(ask, stdout)
 }
 
 // ReadAddress calls [answers.ReadAddress].
-func ReadAddress(how kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
-	return answers.ReadAddress(how, stdout, host, port)
+func ReadAddress(cfg kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
+	return answers.ReadAddress(cfg, stdout, host, port)
 }
 
 // ReadReplication calls [answers.ReadReplication].
-func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replication, error) {
-	return answers.ReadReplication(how, stdout)
+func ReadReplication(cfg kustomize.Replication, stdout string) ([]regions.ReplicationRule, error) {
+	return answers.ReadReplication(cfg, stdout)
 }
 
 // ReadVoters calls [answers.ReadVoters].
-func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, error) {
-	return answers.ReadVoters(how, stdout)
+func ReadVoters(cfg kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
+	return answers.ReadVoters(cfg, stdout)
 }
 
 // ReadDisks calls [answers.ReadDisks].
-func ReadDisks(how kustomize.Stores, stdout string) ([]Disk, error) {
-	return answers.ReadDisks(how, stdout)
+func ReadDisks(cfg kustomize.DiskUsageQuery, stdout string) ([]Disk, error) {
+	return answers.ReadDisks(cfg, stdout)
 }
 
 // ReadQuorum calls [answers.ReadQuorum].
@@ -71,8 +71,8 @@ func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Ou
 	return answers.ReadQuorum(hooks, id, serves, noQuorum)
 }
 
-// KnowsQuorum calls [answers.KnowsQuorum].
-func KnowsQuorum(hooks kustomize.Hooks) bool { return answers.KnowsQuorum(hooks) }
+// KnowsQuorum calls [answers.SupportsQuorumQuery].
+func KnowsQuorum(hooks kustomize.Hooks) bool { return answers.SupportsQuorumQuery(hooks) }
 
-// Unanswered calls [answers.Unanswered].
-func Unanswered(argv []string, reason string) Output { return answers.Unanswered(argv, reason) }
+// Unanswered calls [answers.FailedOutput].
+func Unanswered(argv []string, reason string) Output { return answers.FailedOutput(argv, reason) }

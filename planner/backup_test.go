@@ -13,35 +13,35 @@ func TestRequireBackup(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 	for name, test := range map[string]struct {
-		backup  planner.Backup
-		same    bool
-		refused bool
-		unasked []string
+		backup    planner.Backup
+		unchanged bool
+		refused   bool
+		unchecked []string
 	}{
 		"not queried": {},
 		"query pending": {backup: planner.Backup{Unasked: []string{"./last-backup"}},
-			unasked: []string{"rollout.backupCommand"}},
-		"query forbidden":          {backup: planner.Backup{Forbidden: true}, unasked: []string{"rollout.requireBackup"}},
-		"query pending, no change": {backup: planner.Backup{Unasked: []string{"./last-backup"}}, same: true},
+			unchecked: []string{"rollout.backupCommand"}},
+		"query forbidden":          {backup: planner.Backup{Forbidden: true}, unchecked: []string{"rollout.requireBackup"}},
+		"query pending, no change": {backup: planner.Backup{Unasked: []string{"./last-backup"}}, unchanged: true},
 		"no backup":                {backup: planner.Backup{Asked: true}, refused: true},
 		"query failed":             {backup: planner.Backup{Asked: true, Ended: now, Problem: "exit status 1"}, refused: true},
 		"too old":                  {backup: planner.Backup{Asked: true, Ended: now.Add(-25 * time.Hour)}, refused: true},
 		"fresh":                    {backup: planner.Backup{Asked: true, Ended: now.Add(-23 * time.Hour)}},
 		"a rollback":               {backup: planner.Backup{Asked: true, Waived: true}},
-		"no change":                {backup: planner.Backup{Asked: true}, same: true},
+		"no change":                {backup: planner.Backup{Asked: true}, unchanged: true},
 	} {
-		w := installed(t, deployment(t, "etcd", static, staticPlan))
+		w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal))
 		w.topology.Spec.Rollout.RequireBackup = "24h"
-		if !test.same {
+		if !test.unchanged {
 			w.image = "v9"
 		}
-		in := w.input()
+		in := w.buildInput()
 		in.Now, in.Backup = now, test.backup
 		plan := planner.Build(in)
-		if got := slices.Contains(refused(plan), "no-backup"); got != test.refused || !slices.Equal(plan.Unasked, test.unasked) {
+		if got := slices.Contains(refusalCodes(plan), "no-backup"); got != test.refused || !slices.Equal(plan.Unasked, test.unchecked) {
 			t.Errorf("%s: refused: %t; not queried: %q", name, got, plan.Unasked)
 		}
-		if needs := planner.NeedsBackup(in); needs != (!test.same && !test.backup.Waived) {
+		if needs := planner.NeedsBackup(in); needs != (!test.unchanged && !test.backup.Waived) {
 			t.Errorf("%s: requires a backup: %t", name, needs)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Brief summarises the plan in one line.
-func (p *Plan) Brief() string {
+// SummaryLine summarises the plan in one line.
+func (p *Plan) SummaryLine() string {
 	text := "Objects: " + p.objectCounts() + "."
 	if p.Discards {
 		return text
@@ -41,7 +41,8 @@ func (p *Plan) objectCounts() string {
 		case t.Orphans && !s.ChangesReplicas():
 			recreated++
 			if slices.ContainsFunc(p.Objects, func(c ObjectChange) bool {
-				return c.Action == ActionUpdate && c.Cluster == s.Cluster && c.Object.Is("StatefulSet") && c.Object.Name == s.Payload.Pool
+				return c.Action == ActionUpdate && c.Cluster == s.Cluster && c.Object.IsBuiltinKind("StatefulSet") &&
+					c.Object.Name == s.Payload.Pool
 			}) {
 				updated--
 			}
@@ -54,13 +55,13 @@ func (p *Plan) objectCounts() string {
 	}
 	text := fmt.Sprintf("%d to create, %d to update, %d to delete", p.Summary.Create, updated, p.Summary.Delete)
 	if adopted > 0 {
-		text += ", " + count(adopted, "object") + " to adopt"
+		text += ", " + formatCount(adopted, "object") + " to adopt"
 	}
 	if recreated > 0 {
-		text += ", " + count(recreated, "StatefulSet") + " to recreate"
+		text += ", " + formatCount(recreated, "StatefulSet") + " to recreate"
 	}
 	if expanded > 0 {
-		text += ", " + count(expanded, "PVC") + " to expand"
+		text += ", " + formatCount(expanded, "PVC") + " to expand"
 	}
 	return text
 }
@@ -96,15 +97,15 @@ func (p *Plan) describeRestarts() string {
 	case n > 1:
 		return fmt.Sprintf("%d to replace, one at a time", n)
 	}
-	if n, how := p.countStoppedReplicas(); n > 0 {
-		return fmt.Sprintf("%d to %s", n, how)
+	if n, verb := p.countStoppedReplicas(); n > 0 {
+		return fmt.Sprintf("%d to %s", n, verb)
 	}
 	n := p.Summary.Disruptive
 	for _, s := range p.Steps {
 		switch {
 		case s.Payload.Fault == FaultIsolate:
 			return fmt.Sprintf("%d to isolate (they may restart)", n)
-		case s.Payload.Fault.Cuts():
+		case s.Payload.Fault.IsNetworkPartition():
 			n = 0
 		}
 	}
@@ -119,13 +120,13 @@ func (p *Plan) describeRestarts() string {
 }
 
 // countStoppedReplicas also returns the verb for the summary line, such as "terminate".
-func (p *Plan) countStoppedReplicas() (n int, how string) {
+func (p *Plan) countStoppedReplicas() (n int, verb string) {
 	for _, s := range p.Steps {
 		if end := s.Traits().End; end != "" {
-			n, how = n+len(s.Payload.Targets), end
+			n, verb = n+len(s.Payload.Targets), end
 		}
 	}
-	return n, how
+	return n, verb
 }
 
 func (p *Plan) describeRestartPace() string {

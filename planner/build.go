@@ -9,39 +9,40 @@ import (
 // Build builds the plan for an apply. It never fails: a forbidden change becomes a refusal, and a cluster that could not be read is
 // marked unreachable. The same input gives the same plan, regardless of the order of its observations.
 func Build(in Input) *Plan {
-	pic := newPicture(in)
-	steps := installation()
-	if pic.initialised {
+	ps := newPlanState(in)
+	steps := installOperations()
+	if ps.initialised {
 		steps = operations()
 	}
 	if in.LoseDisk != (regions.ReplicaID{}) {
-		return write(pic, []operation{listClusters, refuseWrongClusters, loseDisk})
+		return runOperations(ps, []operation{listClusters, refuseWrongClusters, restartWithEmptyVolume})
 	}
-	first, last := []operation{listsFirst, takeOutLeavers}, []operation{listNames}
-	return write(pic.withMoves(), slices.Concat(review(), first, forStaying(steps...), last),
+	first, last := []operation{closeMemberListsFirst, removeClusters}, []operation{listDNSChanges}
+	return runOperations(ps.withMembershipChanges(), slices.Concat(validationOperations(), first, forRemainingClusters(steps...), last),
 		summariseRemoval, requireRemovalApproval, recordScaleInState)
 }
 
 // operation is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.
-type operation func(*picture, *draft)
+type operation func(*planState, *planBuilder)
 
-// review returns the operations that diff the objects and refuse unsafe changes before any step is added.
-func review() []operation {
-	staying := forStaying(compareObjects, checkVolumes, noteKeptVolumes, noteReadOnly, noteForced)
-	return append([]operation{listClusters, refuseUnsafe, checkManifests}, staying...)
+// validationOperations returns the operations that diff the objects and refuse unsafe changes before any step is added.
+func validationOperations() []operation {
+	remaining := forRemainingClusters(compareObjects, checkVolumeChanges, noteVolumesNotRolledBack, markReadOnlyPlan,
+		noteUnusedForceManagers)
+	return append([]operation{listClusters, refuseUnsafeChanges, checkManifests}, remaining...)
 }
 
-// installation returns the operations that install a new database, in step order.
-func installation() []operation {
+// installOperations returns the operations that install a new database, in step order.
+func installOperations() []operation {
 	return []operation{
 		applyObjects,
-		noteOrdered,
-		notePitfalls,
-		startNameServers,
-		certify,
-		install,
-		hold,
-		retire,
+		noteOrderedReadyPolicy,
+		noteManifestPitfalls,
+		startDNSServers,
+		ensureCertificates,
+		installDatabase,
+		pinPartitions,
+		pruneObjects,
 	}
 }
 
@@ -49,100 +50,100 @@ func installation() []operation {
 // replica is restarted. To add an operation, put it in its own file and list it here.
 func operations() []operation {
 	return []operation{
-		leaveAt(leaveFirst),
+		scaleDownAt(scaleDownFirst),
 		applyObjects,
-		noteSets,
-		startNameServers,
-		certify,
-		checkUpgrade,
-		refuseFinalized,
-		checkQuota,
-		identify,
-		readmit,
-		grow,
-		proveNamesEarly,
-		repair,
-		disarmEarly,
-		leaveAt(leaveRepaired),
-		closeFounding,
-		refuseOwnCertificates,
+		noteStatefulSetStates,
+		startDNSServers,
+		ensureCertificates,
+		checkUpgradePath,
+		refuseDowngradeAfterFinalize,
+		checkDataQuota,
+		recordDatabaseIDEarly,
+		markRegionsRestored,
+		expandPVCs,
+		checkConnectivityBeforeRepair,
+		repairReplicas,
+		disarmQuotaAlarmBeforeUpdate,
+		scaleDownAt(scaleDownAfterRepair),
+		disableBootstrap,
+		checkUserCertificates,
 		refuseMissingSecrets,
-		reloadOwn,
-		proveNames,
-		renew,
-		raiseVoters,
-		placeEarly,
-		keepVersion,
-		offerDynamic,
-		update,
-		refuseHalfRenamed,
-		hold,
-		disarmLate,
-		handOnLate,
-		remount,
-		remake,
-		scaleOut,
-		growing,
-		raiseVotersFirst,
-		placeLate,
-		leaveAt(leaveLast),
-		raiseVotersLate,
-		placeLate,
-		noteRules,
-		noteTheWay,
-		finalize,
-		identifyLate,
-		retire,
+		reloadUserCertificates,
+		checkConnectivityBeforeUpdate,
+		applyTemplateAfterRecovery,
+		raiseReplicationBeforeUpdate,
+		awaitPlacementBeforeUpdate,
+		blockAutoFinalization,
+		suggestDynamicMembership,
+		updateReplicas,
+		refusePartialHostnameChange,
+		pinPartitions,
+		disarmQuotaAlarmAfterUpdate,
+		distributeCertificatesAfterRestart,
+		restartToExpandPVCs,
+		recreateStatefulSets,
+		scaleUp,
+		relaxScaleUpHealthChecks,
+		raiseReplicationForNewRegions,
+		awaitPlacementAfterScaling,
+		scaleDownAt(scaleDownLast),
+		raiseReplicationAfterScaling,
+		awaitPlacementAfterScaling,
+		noteUnplaceableData,
+		noteRegionExpansionCosts,
+		finalizeUpgrade,
+		recordDatabaseIDLate,
+		pruneObjects,
 	}
 }
 
-// write builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
-func write(pic *picture, ops []operation, final ...operation) *Plan {
-	d := pic.newPlanBuilder()
+// runOperations builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
+func runOperations(ps *planState, ops []operation, final ...operation) *Plan {
+	b := ps.newPlanBuilder()
 	for _, plan := range ops {
-		if plan(pic, d); len(d.waits) > 0 {
+		if plan(ps, b); len(b.blocked) > 0 {
 			break // no healthy replica is restarted while another replica is down
 		}
 	}
-	dropIdle(pic, d)
-	refuseFailedPrechecks(pic, d)
+	dropUnneededSupportSteps(ps, b)
+	refuseFailedPrechecks(ps, b)
 	for _, op := range final {
-		op(pic, d)
+		op(ps, b)
 	}
-	refuseDestructiveStarts(pic, d)
-	keepDisks(pic, d)
-	refuseWithoutBackup(pic, d)
-	refuseFailedRemovalCheck(pic, d)
-	awaitNodes(pic, d)
-	listSettings(pic, d)
-	markDeclaredLost(pic, d)
-	summarise(pic, d)
-	foresee(pic, d)
-	return d.plan
+	refuseDestructiveStarts(ps, b)
+	refuseVolumeLoss(ps, b)
+	refuseWithoutBackup(ps, b)
+	refuseFailedRemovalCheck(ps, b)
+	checkSchedulability(ps, b)
+	listSettingChanges(ps, b)
+	markDeclaredLost(ps, b)
+	summarisePlan(ps, b)
+	estimateRun(ps, b)
+	return b.plan
 }
 
 // listClusters adds the clusters to the plan, with a note for each that is skipped.
-func listClusters(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		d.plan.Clusters = append(d.plan.Clusters, s.view())
+func listClusters(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		b.plan.Clusters = append(b.plan.Clusters, s.clusterView())
 		switch {
-		case s.namespaceGoes():
-			d.note(s.goesText())
-		case s.absent == Silent && !s.leaves:
-			d.note("cluster " + s.name + " is unreachable: its replicas count as down, and the plan skips it")
+		case s.isNamespaceTerminating():
+			b.addNote(s.describeTerminatingNamespace())
+		case s.unavailable == ReasonUnreachable && !s.beingRemoved:
+			b.addNote("cluster " + s.name + " is unreachable: its replicas count as down, and the plan skips it")
 		}
 	}
-	noteEvacuated(pic, d)
-	listLeavers(pic, d)
+	noteEvacuatedRegions(ps, b)
+	listRemovedClusters(ps, b)
 }
 
-func (s *site) view() ClusterView {
-	state, trouble := s.answer.State, s.answer.Unreachable
-	if s.namespaceGoes() {
-		trouble = "namespace " + state.Namespace + " is being deleted"
+func (s *targetCluster) clusterView() ClusterView {
+	state, problem := s.observation.State, s.observation.Unreachable
+	if s.isNamespaceTerminating() {
+		problem = "namespace " + state.Namespace + " is being deleted"
 	}
 	return ClusterView{
-		Name: s.name, Region: s.region, Reachable: trouble == "", Error: trouble, Evacuated: s.absent == Evacuated,
-		NamespaceGoes: s.namespaceGoes(), Version: state.ServerVersion, Sandbox: state.Sandbox,
+		Name: s.name, Region: s.region, Reachable: problem == "", Error: problem, Evacuated: s.unavailable == ReasonEvacuated,
+		NamespaceGoes: s.isNamespaceTerminating(), Version: state.ServerVersion, Sandbox: state.Sandbox,
 	}
 }

@@ -7,61 +7,64 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// calm is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
-type calm struct {
-	begins  string // for messages, such as "a drill"
-	without string // a region that may already be down, if any
+// steadyState is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
+type steadyState struct {
+	action       string // for messages, such as "a drill"
+	exemptRegion string // a region that may already be down, if any
 }
 
-func (c calm) refuse(pic *picture, d *draft) {
-	if p := regions.Paused(pic.answers); p != nil {
-		d.refuse(Refusal{Code: "paused", Message: p.Reason(), Hint: "find out why the deployment was paused, then run `quorate resume`"})
+func (c steadyState) refuseUnlessMet(ps *planState, b *planBuilder) {
+	if p := regions.ActivePause(ps.clusterStates); p != nil {
+		b.addRefusal(Refusal{Code: "paused", Message: p.Reason(), Hint: "find out why the deployment was paused, then run `quorate " +
+			"resume`"})
 	}
-	refuseMoving(pic, d)
-	refuseLeavers(pic, d)
-	if away := pic.away(); len(away) > 0 {
-		d.refuseAway(away, "", c.begins+" requires a fully healthy deployment, but "+d.plan.whyAway())
+	refuseDuringMembershipChange(ps, b)
+	refusePendingClusterRemoval(ps, b)
+	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
+		b.refuseUnavailable(unavailable, "", c.action+" requires a fully healthy deployment, but "+b.plan.describeUnavailable())
 		return
 	}
-	if !pic.initialised {
-		d.refuse(Refusal{
+	if !ps.initialised {
+		b.addRefusal(Refusal{
 			Code: "not-installed", Message: "the database is not installed yet",
 			Hint: "finish the installation first: quorate apply",
 		})
 		return
 	}
-	for _, p := range pic.pools() {
+	for _, p := range ps.allPools() {
 		if p.live == nil {
 			continue // its replicas are reported as down below
 		}
-		if len(p.site.state.Adrift(p.name)) > 0 {
-			d.refuse(Refusal{
-				Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods are orphaned",
+		if len(p.cluster.state.OrphanedPods(p.name)) > 0 {
+			b.addRefusal(Refusal{
+				Code: "set-gone", Cluster: p.cluster.name, Message: p.cluster.missingStatefulSetMessage(p.name) + ", and its pods are " +
+					"orphaned",
 				Hint: "recreate the StatefulSet first (its pods keep running): quorate apply",
 			})
 			continue
 		}
-		emptied := p.site.region == c.without && p.replicas() == 0 // by a run that crashed before the controller observed it
-		if reason := p.poolPendingUpdateReason(); reason != "" && !emptied {
-			d.refuse(Refusal{
-				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": " + reason,
+		// by a run that crashed before the controller observed it
+		scaledToZero := p.cluster.region == c.exemptRegion && p.liveReplicas() == 0
+		if reason := p.poolPendingUpdateReason(); reason != "" && !scaledToZero {
+			b.addRefusal(Refusal{
+				Code: "update-pending", Cluster: p.cluster.name, Message: p.cluster.name + ": " + reason,
 				Hint: "finish the update first: quorate apply",
 			})
 		}
 	}
-	if down := c.down(pic, d); len(down) > 0 {
-		d.refuse(Refusal{
-			Code: "replicas-down", Message: c.begins + " requires a fully healthy deployment, but these replicas are down: " +
+	if down := c.downReplicas(ps, b); len(down) > 0 {
+		b.addRefusal(Refusal{
+			Code: "replicas-down", Message: c.action + " requires a fully healthy deployment, but these replicas are down: " +
 				strings.Join(down, ", "),
 			Hint: "recover these replicas first: quorate apply",
 		})
 	}
 }
 
-func (c calm) down(pic *picture, d *draft) []string {
+func (c steadyState) downReplicas(ps *planState, b *planBuilder) []string {
 	var out []string
-	for id, down := range d.members.Down {
-		if down && (c.without == "" || pic.Topology.RegionOf(id.Cluster) != c.without) {
+	for id, down := range b.members.Down {
+		if down && (c.exemptRegion == "" || ps.Topology.RegionOf(id.Cluster) != c.exemptRegion) {
 			out = append(out, id.String())
 		}
 	}

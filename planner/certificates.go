@@ -8,146 +8,147 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// certify gives the replicas in every cluster the certificates that they need, before any replica starts or restarts.
-func certify(pic *picture, d *draft) {
-	if pic.Topology.Secure() && !regions.RequiresCertificates(pic.Topology) {
-		d.note("traffic between replicas is unencrypted, and clients can connect with or without a certificate. Once all clients use " +
+// ensureCertificates gives the replicas in every cluster the certificates that they need, before any replica starts or restarts.
+func ensureCertificates(ps *planState, b *planBuilder) {
+	if ps.Topology.Secure() && !regions.RequiresCertificates(ps.Topology) {
+		b.addNote("traffic between replicas is unencrypted, and clients can connect with or without a certificate. Once all clients use " +
 			"https, remove tls.certificates from the topology")
 	}
-	if pic.Topology.BringsCertificates() {
-		useBrought(pic, d)
+	if ps.Topology.HasExternalCertificates() {
+		loadUserProvidedCertificates(ps, b)
 	}
-	if !pic.Topology.IssuesCertificates() {
+	if !ps.Topology.IssuesCertificates() {
 		return
 	}
-	_, present := certificates.Generations(pic.answers)
-	target := pic.generation()
-	refuseUnsigned(pic, d)
-	issueDue(pic, d, present, target)
-	replaceAuthority(pic, d, target)
-	ends := certificates.AuthorityEnds(pic.answers)
+	_, present := certificates.GenerationRange(ps.clusterStates)
+	target := ps.targetCertificateGeneration()
+	refuseUnusableCA(ps, b)
+	issueDueCertificates(ps, b, present, target)
+	rotateCA(ps, b, target)
+	expiry := certificates.EarliestCAExpiry(ps.clusterStates)
 	switch {
-	case certificates.Move(target) == certificates.MoveTrustBoth:
-		d.note("once the replicas in all clusters trust the new CA, issue a new certificate to every client (`quorate certs client`), " +
+	case certificates.RotationPhase(target) == certificates.PhaseTrustBoth:
+		b.addNote("once the replicas in all clusters trust the new CA, issue a new certificate to every client (`quorate certs client`), " +
 			"then run `quorate certs rotate --finish`")
-	case target == present && !ends.IsZero() && ends.Sub(pic.Now) < certificates.Lifetime/2:
-		d.note("the CA expires on " + ends.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date. Rotate the CA " +
+	case target == present && !expiry.IsZero() && expiry.Sub(ps.Now) < certificates.Lifetime/2:
+		b.addNote("the CA expires on " + expiry.UTC().Format(time.DateOnly) + ", and no certificate is valid beyond that date. Rotate " +
+			"the CA " +
 			"with `quorate certs rotate --ca`")
 	}
 }
 
-// issueDue issues certificates that are missing, expiring or being rotated. It skips clusters that a CA rotation phase gives new
-// certificates anyway.
-func issueDue(pic *picture, d *draft, present, target int) {
+// issueDueCertificates issues certificates that are missing, expiring or being rotated. It skips clusters that a CA rotation phase gives
+// new certificates anyway.
+func issueDueCertificates(ps *planState, b *planBuilder, present, target int) {
 	var steps []Step
-	for _, s := range pic.sites {
-		if s.away() {
+	for _, s := range ps.clusters {
+		if s.isUnavailable() {
 			continue
 		}
 		generation := present // so that replicas with new certificates and the others trust each other
-		if s.certified() {
+		if s.hasBuiltinCertificates() {
 			generation = s.state.Certificates.Generation
 		}
-		why := certificates.DueIn(pic.Topology, s.name, s.state.Certificates, pic.Now)
-		if why == "" && pic.Rotation == RotateCertificates {
+		why := certificates.ClusterRenewalReason(ps.Topology, s.name, s.state.Certificates, ps.Now)
+		if why == "" && ps.Rotation == RotateCertificates {
 			why = "rotation was requested"
 		}
 		step := certificatesStep(s, "", "Issue certificates for "+s.name, why, generation)
-		if why == "" && s.unproven() { // before any rotation phase that depends on them
-			step = unprovenStep(s, generation)
-		} else if why == "" || (s.certified() || pic.replacement() > 0) && generation < target {
+		if why == "" && s.hasUnverifiedCertificates() { // before any rotation phase that depends on them
+			step = verifyCertificatesStep(s, generation)
+		} else if why == "" || (s.hasBuiltinCertificates() || ps.lostCAReplacementGeneration() > 0) && generation < target {
 			continue
 		}
-		step.Payload.Together = generation > 0 && generation == pic.CA.Replaces // some replicas may have lost their keys too
-		if pic.Rotation == RotateCertificates {
-			step.Payload.IssuedAfter = pic.Now
+		step.Payload.Together = generation > 0 && generation == ps.CA.Replaces // some replicas may have lost their keys too
+		if ps.Rotation == RotateCertificates {
+			step.Payload.IssuedAfter = ps.Now
 		}
 		steps = append(steps, step)
 	}
-	d.together(steps)
+	b.addParallel(steps)
 }
 
-// replaceAuthority completes each rotation phase in all clusters before the next, so that the replicas always trust each other.
-func replaceAuthority(pic *picture, d *draft, target int) {
-	lowest, highest := certificates.Generations(pic.answers)
-	if next := pic.replacement(); next > 0 {
-		replaceLost(pic, d, next)
+// rotateCA completes each rotation phase in all clusters before the next, so that the replicas always trust each other.
+func rotateCA(ps *planState, b *planBuilder, target int) {
+	lowest, highest := certificates.GenerationRange(ps.clusterStates)
+	if next := ps.lostCAReplacementGeneration(); next > 0 {
+		rotateLostCA(ps, b, next)
 		return
 	}
 	// Starting no lower than highest lets a lost CA be replaced in one phase, regardless of any earlier rotation.
 	for generation := max(lowest+1, highest); generation <= target; generation++ {
 		var steps []Step
-		for _, s := range pic.sites {
-			if s.certified() && s.state.Certificates.Generation >= generation || s.away() {
+		for _, s := range ps.clusters {
+			if s.hasBuiltinCertificates() && s.state.Certificates.Generation >= generation || s.isUnavailable() {
 				continue
 			}
-			steps = append(steps, replacingStep(s, generation))
+			steps = append(steps, caRotationStep(s, generation))
 		}
-		d.together(steps)
+		b.addParallel(steps)
 	}
 }
 
-func replacingStep(s *site, generation int) Step {
+func caRotationStep(s *targetCluster, generation int) Step {
 	id, summary := "/finish", "Remove the old CA from the trust bundle in "+s.name
-	switch certificates.Move(generation) {
-	case certificates.MoveTrustBoth:
+	switch certificates.RotationPhase(generation) {
+	case certificates.PhaseTrustBoth:
 		id, summary = "/begin", "Add the new CA to the trust bundle in "+s.name
-	case certificates.MoveIssue:
+	case certificates.PhaseReissue:
 		id, summary = "/move", "Issue certificates for "+s.name+" from the new CA"
 	}
 	return certificatesStep(s, id, summary, "part of the CA rotation", generation)
 }
 
-// replaceLost adds a new CA to the trust bundle beside the CA whose key is lost. Clusters that keep their certificates go first: once
+// rotateLostCA adds a new CA to the trust bundle beside the CA whose key is lost. Clusters that keep their certificates go first: once
 // they trust both CAs, the others can serve certificates from the new one.
-func replaceLost(pic *picture, d *draft, generation int) {
-	var carrying, anew []Step
-	without := pic.withoutKeys()
-	for _, s := range pic.sites {
-		if s.away() || s.certified() && s.state.Certificates.Generation >= generation {
+func rotateLostCA(ps *planState, b *planBuilder, generation int) {
+	var withKeys, reissued []Step
+	keyless := ps.clustersWithLostKeys()
+	for _, s := range ps.clusters {
+		if s.isUnavailable() || s.hasBuiltinCertificates() && s.state.Certificates.Generation >= generation {
 			continue
 		}
-		step := replacingStep(s, generation)
+		step := caRotationStep(s, generation)
 		step.Why = "the private key of the current CA is lost"
-		if slices.Contains(without, s.name) {
+		if slices.Contains(keyless, s.name) {
 			step.Payload.Together = true
-			anew = append(anew, step)
+			reissued = append(reissued, step)
 		} else {
-			carrying = append(carrying, step)
+			withKeys = append(withKeys, step)
 		}
 	}
-	d.together(carrying)
-	d.together(anew)
+	b.addParallel(withKeys)
+	b.addParallel(reissued)
 }
 
-// unproven reports whether a run issued certificates but stopped before verifying that all replicas serve them.
-func (s *site) unproven() bool { return s.state.Record.Trust.Unproven != "" }
+// hasUnverifiedCertificates reports whether a run issued certificates but stopped before verifying that all replicas serve them.
+func (s *targetCluster) hasUnverifiedCertificates() bool { return s.state.Record.Trust.Unproven != "" }
 
-func unprovenStep(s *site, generation int) Step {
+func verifyCertificatesStep(s *targetCluster, generation int) Step {
 	why := "run " + s.state.Record.Trust.Unproven + " stopped before verifying the certificates"
 	return certificatesStep(s, "", "Verify that the replicas in "+s.name+" serve their new certificates", why, generation)
 }
 
-func certificatesStep(s *site, suffix, summary, why string, generation int) Step {
+func certificatesStep(s *targetCluster, suffix, summary, why string, generation int) Step {
 	return Step{
 		ID: s.name + "/certificates" + suffix, Kind: KindHook, Cluster: s.name, Region: s.region, Summary: summary, Why: why,
 		Payload: Payload{Hook: HookCertificates, Generation: generation},
 	}
 }
 
-// certified reports whether the replicas have certificates, valid or not, from the deployment's own CA.
-func (s *site) certified() bool {
+// hasBuiltinCertificates reports whether the replicas have certificates, valid or not, from the deployment's own CA.
+func (s *targetCluster) hasBuiltinCertificates() bool {
 	certs := s.state.Certificates
 	return certs != nil && len(certs.Chains) > 0 && !certs.OfOthers
 }
 
-// together adds steps that run in parallel. The next step in the chain waits for all of them.
-func (d *draft) together(steps []Step) {
+// addParallel adds steps that run in parallel. The next step in the chain waits for all of them.
+func (b *planBuilder) addParallel(steps []Step) {
 	var added []string
 	for _, s := range steps {
-		added = append(added, d.add(s, d.before()...))
+		added = append(added, b.addStep(s, b.chainDependencies()...))
 	}
 	if len(added) > 0 {
-		d.last = slices.Clip(added)
+		b.chainTail = slices.Clip(added)
 	}
 }

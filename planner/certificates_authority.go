@@ -23,110 +23,110 @@ type CA struct {
 	// Replaces is the generation in which the replicas trust a CA that was created to replace one with a lost key, or 0.
 	Replaces int
 	// Trust describes the CAs that the replicas trust.
-	Trust certificates.Trust
+	Trust certificates.MajorityTrust
 }
 
-const codeLostCA = "ca-lost"
+const codeCAKeyLost = "ca-lost"
 
-// signer tells whether a CA key is available to sign the plan's certificates.
-type signer int
+// caKeyStatus tells whether a CA key is available to sign the plan's certificates.
+type caKeyStatus int
 
 const (
-	signerKept    signer = iota // a cluster has the key, or this was not checked
-	signerFirst                 // the run creates the first CA
-	signerGone                  // no key, and only the database's volumes remain
-	signerLost                  // no key, and running replicas trust the CA
-	signerAway                  // an unavailable cluster may have the key
-	signerForeign               // the replicas do not trust the stored CA
-	signerSpoilt                // the user must repair the CA Secret
+	caKeyAvailable        caKeyStatus = iota // a cluster has the key, or this was not checked
+	caKeyNotCreated                          // the run creates the first CA
+	caKeyLostDatabaseDown                    // no key, and only the database's volumes remain
+	caKeyLost                                // no key, and running replicas trust the CA
+	caKeyUnreachable                         // an unavailable cluster may have the key
+	caKeyUntrusted                           // the replicas do not trust the stored CA
+	caKeyInvalid                             // the user must repair the CA Secret
 )
 
-func (in Input) signer() signer {
-	certified := in.certifiedClusters()
+func (in Input) caKeyStatus() caKeyStatus {
+	certified := in.clustersWithCertificates()
 	switch ca := in.CA; {
 	case !ca.Asked || ca.Unread != "":
-		return signerKept
+		return caKeyAvailable
 	case ca.Problem != "":
-		return signerSpoilt
-	case ca.Kept != "" && len(certified) > 0 && ca.Trust.Trusted != "" && !ca.Trust.Includes(ca.Kept):
-		return signerForeign
+		return caKeyInvalid
+	case ca.Kept != "" && len(certified) > 0 && ca.Trust.Trusted != "" && !ca.Trust.IncludesAny(ca.Kept):
+		return caKeyUntrusted
 	case ca.Kept != "":
-		return signerKept
-	case len(in.away()) > 0 && (len(certified) > 0 || in.hadClients()):
-		return signerAway
+		return caKeyAvailable
+	case len(in.unavailableClusters()) > 0 && (len(certified) > 0 || in.hadTLSClients()):
+		return caKeyUnreachable
 	case len(certified) > 0:
-		return signerLost
-	case in.hadClients():
-		return signerGone
+		return caKeyLost
+	case in.hadTLSClients():
+		return caKeyLostDatabaseDown
 	}
-	return signerFirst
+	return caKeyNotCreated
 }
 
-// certifiedClusters returns the clusters in which replicas run with certificates, so that they and their clients depend on a CA.
-func (in Input) certifiedClusters() []string {
+// clustersWithCertificates returns the clusters in which replicas run with certificates, so that they and their clients depend on a CA.
+func (in Input) clustersWithCertificates() []string {
 	var out []string
-	for _, state := range in.states() {
-		if Certified(in.Topology, state) {
+	for _, state := range in.availableStates() {
+		if RunsWithCertificates(in.Topology, state) {
 			out = append(out, state.Cluster)
 		}
 	}
 	return out
 }
 
-// Certified reports whether any replica in the cluster runs with certificates.
-func Certified(t *regions.Topology, state regions.ClusterState) bool {
-	return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return pod.Running() && !RunsInsecurely(t, state, pod) })
+// RunsWithCertificates reports whether any replica in the cluster runs with certificates.
+func RunsWithCertificates(t *regions.Topology, state regions.ClusterState) bool {
+	return slices.ContainsFunc(state.Pods, func(pod regions.PodState) bool { return pod.Running() && !RunsWithoutTLS(t, state, pod) })
 }
 
-// hadClients reports whether a stopped database probably had clients with certificates: its state ConfigMap shows that it has data, or
+// hadTLSClients reports whether a stopped database probably had clients with certificates: its state ConfigMap shows that it has data, or
 // there are PVCs without a state ConfigMap. It is false if any replica runs, or last ran, without certificates.
-func (in Input) hadClients() bool {
-	recorded, claims, data := false, false, false
-	for _, s := range in.states() {
-		if slices.ContainsFunc(s.Pods, regions.PodState.Running) || hadNone(in.Topology, s) {
+func (in Input) hadTLSClients() bool {
+	recorded, pvcs, data := false, false, false
+	for _, s := range in.availableStates() {
+		if slices.ContainsFunc(s.Pods, regions.PodState.Running) || lastRanWithoutTLS(in.Topology, s) {
 			return false // callers have ruled out running replicas with certificates
 		}
 		database := s.Record.Database
-		recorded, claims = recorded || s.Record.Exists, claims || len(s.Claims) > 0
+		recorded, pvcs = recorded || s.Record.Exists, pvcs || len(s.Claims) > 0
 		data = data || database.ClusterID != "" || database.Installed != "" || database.IntentRun != ""
 	}
-	return data || claims && !recorded
+	return data || pvcs && !recorded
 }
 
-func hadNone(t *regions.Topology, state regions.ClusterState) bool {
-	return slices.ContainsFunc(state.StatefulSets, func(set regions.StatefulSetState) bool {
-		return slices.ContainsFunc(set.Revisions, func(r regions.Revision) bool {
-			return r.Name == set.CurrentRevision && securityOf(t, r.Template) == insecure
+func lastRanWithoutTLS(t *regions.Topology, state regions.ClusterState) bool {
+	return slices.ContainsFunc(state.StatefulSets, func(sts regions.StatefulSetState) bool {
+		return slices.ContainsFunc(sts.Revisions, func(r regions.Revision) bool {
+			return r.Name == sts.CurrentRevision && tlsLevelOf(t, r.Template) == tlsDisabled
 		})
 	})
 }
 
-// AsksCA reports whether certificates must be issued, so that the plan needs Input.CA.
-func AsksCA(in Input) bool {
-	return in.Topology.IssuesCertificates() && !in.Offline && (in.Rotation != "" || len(in.uncertified()) > 0)
+// NeedsCAStatus reports whether certificates must be issued, so that the plan needs Input.CA.
+func NeedsCAStatus(in Input) bool {
+	return in.Topology.IssuesCertificates() && !in.Offline && (in.Rotation != "" || len(in.certificatesDue()) > 0)
 }
 
-// uncertified returns the reason for each available cluster that needs new certificates.
-func (in Input) uncertified() map[string]string {
+// certificatesDue returns the reason for each available cluster that needs new certificates.
+func (in Input) certificatesDue() map[string]string {
 	out := map[string]string{}
-	for _, s := range in.states() {
-		if why := certificates.DueIn(in.Topology, s.Cluster, s.Certificates, in.Now); why != "" {
+	for _, s := range in.availableStates() {
+		if why := certificates.ClusterRenewalReason(in.Topology, s.Cluster, s.Certificates, in.Now); why != "" {
 			out[s.Cluster] = why
 		}
 	}
 	return out
 }
 
-// replacement returns the generation in which the replicas also trust the new CA, if the user asked to rotate a CA whose key is lost. It
-// returns 0 if no key is lost, or if the replicas already trust the new CA.
-func (in Input) replacement() int {
-	if in.Rotation != RotateAuthority {
+// lostCAReplacementGeneration returns the generation in which the replicas also trust the new CA, if the user asked to rotate a CA whose
+// key is lost. It returns 0 if no key is lost, or if the replicas already trust the new CA.
+func (in Input) lostCAReplacementGeneration() int {
+	if in.Rotation != RotateCA {
 		return 0
 	}
-	_, highest := certificates.Generations(in.states())
+	_, highest := certificates.GenerationRange(in.availableStates())
 	next := in.CA.Replaces
-	if in.signer() == signerLost {
-		next = certificates.AfterLoss(highest)
+	if in.caKeyStatus() == caKeyLost {
+		next = certificates.GenerationAfterKeyLoss(highest)
 	}
 	if next <= highest {
 		return 0
@@ -134,11 +134,11 @@ func (in Input) replacement() int {
 	return next
 }
 
-// TrustUnrecorded returns, by cluster, the PEM trust bundles that differ from the state ConfigMap because an earlier version of quorate
-// issued the certificates. It omits bundles that the replicas may not have loaded yet.
-func TrustUnrecorded(in Input) map[string]string {
+// UnrecordedTrustBundles returns, by cluster, the PEM trust bundles that differ from the state ConfigMap because an earlier version of
+// quorate issued the certificates. It omits bundles that the replicas may not have loaded yet.
+func UnrecordedTrustBundles(in Input) map[string]string {
 	out := map[string]string{}
-	for _, s := range in.states() {
+	for _, s := range in.availableStates() {
 		certs := s.Certificates
 		known := certs != nil && certs.Trusted != "" && certs.Unmounted == "" && s.Record.Exists && s.Record.Trust.Unproven == ""
 		if known && in.Topology.IssuesCertificates() && s.Record.Trust.Trusted != certs.Trusted {
@@ -148,79 +148,81 @@ func TrustUnrecorded(in Input) map[string]string {
 	return out
 }
 
-// MakesCA returns an error if a run may not create a CA although no cluster has one. Otherwise it returns the PEM certificate of the
-// previous CA that the replicas must still trust, if any.
-func MakesCA(in Input) (former string, err error) {
-	if refusal := RefusedCA(in); refusal != nil {
+// CheckCACreation returns an error if a run may not create a CA although no cluster has one. Otherwise it returns the PEM certificate of
+// the previous CA that the replicas must still trust, if any.
+func CheckCACreation(in Input) (previous string, err error) {
+	if refusal := CARefusal(in); refusal != nil {
 		return "", fmt.Errorf("%s: %s", refusal.Message, refusal.Hint)
 	}
-	if in.signer() == signerLost {
+	if in.caKeyStatus() == caKeyLost {
 		return in.CA.Trust.Trusted, nil
 	}
 	return "", nil
 }
 
-// refuseUnsigned refuses a plan whose certificates cannot be signed, or would be rejected by the replicas.
-func refuseUnsigned(pic *picture, d *draft) {
-	if !AsksCA(pic.Input) {
+// refuseUnusableCA refuses a plan whose certificates cannot be signed, or would be rejected by the replicas.
+func refuseUnusableCA(ps *planState, b *planBuilder) {
+	if !NeedsCAStatus(ps.Input) {
 		return
 	}
-	if refusal := RefusedCA(pic.Input); refusal != nil {
-		d.refuse(*refusal)
+	if refusal := CARefusal(ps.Input); refusal != nil {
+		b.addRefusal(*refusal)
 		return
 	}
-	switch pic.signer() {
-	case signerGone:
-		d.note("a new CA will be created, and existing client certificates will be rejected. Issue a new certificate to every client " +
+	switch ps.caKeyStatus() {
+	case caKeyLostDatabaseDown:
+		b.addNote("a new CA will be created, and existing client certificates will be rejected. Issue a new certificate to every client " +
 			"with `quorate certs client`")
-	case signerLost:
-		noteLost(pic, d)
+	case caKeyLost:
+		noteLostCAKey(ps, b)
 	default:
-		if pic.CA.Unread != "" && (len(pic.certifiedClusters()) > 0 || pic.hadClients()) {
-			d.note("cannot check whether any cluster has the CA key (the apply may fail if the key is lost): " + pic.CA.Unread)
+		if ps.CA.Unread != "" && (len(ps.clustersWithCertificates()) > 0 || ps.hadTLSClients()) {
+			b.addNote("cannot check whether any cluster has the CA key (the apply may fail if the key is lost): " + ps.CA.Unread)
 		}
 	}
 }
 
-func noteLost(pic *picture, d *draft) {
-	d.note("no cluster has the private key of the current CA, so quorate creates a new CA. The replicas will trust both CAs. " +
-		strings.Join(pic.CA.Trust.Told, "; "))
-	if without := pic.withoutKeys(); len(without) > 0 {
-		d.note(fmt.Sprintf("the replicas in %s have also lost their private keys, so they get certificates from the new CA immediately. "+
+func noteLostCAKey(ps *planState, b *planBuilder) {
+	b.addNote("no cluster has the private key of the current CA, so quorate creates a new CA. The replicas will trust both CAs. " +
+		strings.Join(ps.CA.Trust.Told, "; "))
+	if keyless := ps.clustersWithLostKeys(); len(keyless) > 0 {
+		b.addNote(fmt.Sprintf("the replicas in %s have also lost their private keys, so they get certificates from the new CA "+
+			"immediately. "+
 			"Clients must trust the new CA to connect to these replicas. While the certificates reload, new connections between "+
-			"replicas fail briefly", strings.Join(without, ", ")))
+			"replicas fail briefly", strings.Join(keyless, ", ")))
 	}
 }
 
-// withoutKeys returns the clusters whose replicas run with certificates that are no longer in any Secret.
-func (in Input) withoutKeys() []string {
-	return slices.DeleteFunc(in.certifiedClusters(), func(cluster string) bool {
-		certs := stateOf(in.states(), cluster).Certificates
+// clustersWithLostKeys returns the clusters whose replicas run with certificates that are no longer in any Secret.
+func (in Input) clustersWithLostKeys() []string {
+	return slices.DeleteFunc(in.clustersWithCertificates(), func(cluster string) bool {
+		certs := findClusterState(in.availableStates(), cluster).Certificates
 		return certs != nil && !certs.Gone
 	})
 }
 
-// RefusedCA returns the refusal if certificates cannot be issued, and otherwise nil.
-func RefusedCA(in Input) *Refusal {
-	secret := regions.CAName(in.Topology.Metadata.Name)
+// CARefusal returns the refusal if certificates cannot be issued, and otherwise nil.
+func CARefusal(in Input) *Refusal {
+	secret := regions.CASecretName(in.Topology.Metadata.Name)
 	restore := fmt.Sprintf("restore Secret %s from a backup into its original namespace in any one cluster", secret)
-	told := strings.Join(in.CA.Trust.Told, "; ")
-	switch in.signer() {
-	case signerAway:
+	trustDetails := strings.Join(in.CA.Trust.Told, "; ")
+	switch in.caKeyStatus() {
+	case caKeyUnreachable:
 		return &Refusal{
-			Code: "ca-away", Message: fmt.Sprintf("no reachable cluster has the CA key; it may be in %s", strings.Join(in.away(), ", ")),
+			Code: "ca-away", Message: fmt.Sprintf("no reachable cluster has the CA key; it may be in %s",
+				strings.Join(in.unavailableClusters(), ", ")),
 			Hint: "re-run the command when all clusters are reachable",
 		}
-	case signerSpoilt:
+	case caKeyInvalid:
 		return &Refusal{Code: "ca-unfit", Message: in.CA.Problem, Hint: "fix the CA Secret, then re-run the command"}
-	case signerForeign:
+	case caKeyUntrusted:
 		return &Refusal{
 			Code: "ca-foreign", Message: fmt.Sprintf("the CA in Secret %s in %s is not the CA that the replicas trust (%s)", secret,
-				strings.Join(in.CA.KeptIn, ", "), told),
+				strings.Join(in.CA.KeptIn, ", "), trustDetails),
 			Hint: "restore the correct Secret from a backup. Without a backup, delete the Secret in these clusters, then create a new " +
 				"CA with `quorate certs rotate --ca`",
 		}
-	case signerGone:
+	case caKeyLostDatabaseDown:
 		if in.NewCA {
 			return nil
 		}
@@ -229,48 +231,48 @@ func RefusedCA(in Input) *Refusal {
 				"client needs a new certificate",
 			Hint: restore + ". If you have no backup, create a new CA: quorate apply --new-ca",
 		}
-	case signerLost:
-		return in.refusedWhileLost(restore, told)
+	case caKeyLost:
+		return in.lostCAKeyRefusal(restore, trustDetails)
 	default:
 		return nil
 	}
 }
 
-// refusedWhileLost handles running replicas whose CA key is lost. It allows only a CA rotation, and only if the currently trusted CA is
+// lostCAKeyRefusal handles running replicas whose CA key is lost. It allows only a CA rotation, and only if the currently trusted CA is
 // known.
-func (in Input) refusedWhileLost(restore, told string) *Refusal {
-	afresh := "stop all replicas at once (`kubectl scale statefulset NAME --replicas=0` in every cluster). Then run `quorate apply " +
+func (in Input) lostCAKeyRefusal(restore, trustDetails string) *Refusal {
+	restartAll := "stop all replicas at once (`kubectl scale statefulset NAME --replicas=0` in every cluster). Then run `quorate apply " +
 		"--new-ca` to start them with new certificates"
-	switch without := in.withoutKeys(); {
-	case in.Rotation != RotateAuthority:
+	switch keyless := in.clustersWithLostKeys(); {
+	case in.Rotation != RotateCA:
 		return &Refusal{
-			Code: codeLostCA, Message: "cannot issue certificates: no cluster has the private key of the CA that the replicas trust" +
-				in.dueText(),
+			Code: codeCAKeyLost, Message: "cannot issue certificates: no cluster has the private key of the CA that the replicas trust" +
+				in.describeFirstDue(),
 			Hint: restore + ". If you have no backup, create a new CA with `quorate certs rotate --ca`. The replicas will trust both " +
 				"the current CA and the new CA",
 		}
 	case in.CA.Trust.Trusted == "":
 		return &Refusal{
 			Code: "ca-unknown", Message: "cannot issue certificates: no cluster has the CA key, and it is unclear which CA a majority " +
-				"of replicas trust: " + told,
-			Hint: restore + ". If you have no backup, " + afresh,
+				"of replicas trust: " + trustDetails,
+			Hint: restore + ". If you have no backup, " + restartAll,
 		}
-	case len(without) > 0 && in.Profile.Certificates.TrustedAtStart:
+	case len(keyless) > 0 && in.Profile.Certificates.TrustedAtStart:
 		return &Refusal{
 			Code: "ca-keyless", Hint: fmt.Sprintf("restore Secret %s in %s from a backup. If you have no backup, %s",
-				regions.CertificatesName(in.Topology.Metadata.Name), strings.Join(without, ", "), afresh),
+				regions.CertificatesName(in.Topology.Metadata.Name), strings.Join(keyless, ", "), restartAll),
 			Message: fmt.Sprintf("the CA key and the private keys of the replicas in %s are lost. A CA rotation cannot fix this: the "+
 				"replicas would reject each other's certificates, because this database loads trusted CAs only at startup",
-				strings.Join(without,
+				strings.Join(keyless,
 					", ")),
 		}
 	}
 	return nil
 }
 
-// dueText names the first cluster that needs certificates, with the reason, in parentheses. It is empty if there is none.
-func (in Input) dueText() string {
-	due := in.uncertified()
+// describeFirstDue names the first cluster that needs certificates, with the reason, in parentheses. It is empty if there is none.
+func (in Input) describeFirstDue() string {
+	due := in.certificatesDue()
 	for _, c := range in.Topology.OrderedClusters() {
 		if why := due[c.Name]; why != "" {
 			return fmt.Sprintf(" (%s: %s)", c.Name, why)

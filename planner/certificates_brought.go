@@ -11,73 +11,73 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// useBrought refuses invalid user-provided certificates before any replica depends on them, and makes the replicas load new ones.
-// Certificates that cert-manager has yet to issue get the same checks as soon as they exist.
-func useBrought(pic *picture, d *draft) {
-	for _, p := range regions.CheckAlsoTrust(pic.Topology, pic.Now) {
-		d.note(p.Message + "; " + p.Hint + " (" + p.Code + ")")
+// loadUserProvidedCertificates refuses invalid user-provided certificates before any replica depends on them, and makes the replicas load
+// new ones. Certificates that cert-manager has yet to issue get the same checks as soon as they exist.
+func loadUserProvidedCertificates(ps *planState, b *planBuilder) {
+	for _, p := range regions.CheckAlsoTrust(ps.Topology, ps.Now) {
+		b.addNote(p.Message + "; " + p.Hint + " (" + p.Code + ")")
 	}
-	issued := issuanceOf(pic)
-	if !issued.anew {
-		refuseUnfit(pic, d)
-		noteAuthorityEnds(pic, d)
+	issued := newCertManagerState(ps)
+	if !issued.reissuing {
+		refuseInvalidCertificates(ps, b)
+		noteCAExpiry(ps, b)
 	}
-	if regions.HandsOn(pic.Topology) {
-		issued.handOn(d)
+	if regions.DistributesCertificates(ps.Topology) {
+		issued.distributeTrustAndCertificates(b)
 		return
 	}
-	refuseNewIssuer(pic, d)
-	refuseUnhanded(pic, d)
-	issued.steps(d, "", "Load the externally issued certificates in %s", func(s *site) string {
-		if issued.awaited || s.unproven() || certificates.Changed(pic.Topology, s.name, pic.answers) {
+	refuseUntrustedIssuer(ps, b)
+	refuseUndistributedCertificates(ps, b)
+	issued.addClusterSteps(b, "", "Load the externally issued certificates in %s", func(s *targetCluster) string {
+		if issued.pending || s.hasUnverifiedCertificates() || certificates.HasExternalChanges(ps.Topology, s.name, ps.clusterStates) {
 			return "new certificates were issued"
 		}
 		return ""
 	})
 }
 
-func refuseUnfit(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		if len(certificates.Awaited(pic.Topology, s.name, pic.answers)) > 0 && pic.Topology.AsksCertManager() {
+func refuseInvalidCertificates(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		if len(certificates.PendingFiles(ps.Topology, s.name, ps.clusterStates)) > 0 && ps.Topology.UsesCertManager() {
 			continue
 		}
-		for _, why := range UnfitCertificates(pic.Topology, pic.slots, s.name, pic.answers, pic.Now) {
-			hint := pic.renewalHint(s)
+		for _, why := range CertificateProblems(ps.Topology, ps.seeds, s.name, ps.clusterStates, ps.Now) {
+			hint := ps.renewalHint(s)
 			if strings.Contains(why, certificates.IncompleteChain) {
 				hint = "correct the Secret or its issuer, then re-run. Each certificate file needs the certificate followed by its " +
 					"intermediate CAs, and ca.crt needs the root CA"
 			}
-			d.refuse(Refusal{Code: "certificates-unfit", Cluster: s.name, Message: s.name + ": " + why, Hint: hint})
+			b.addRefusal(Refusal{Code: "certificates-unfit", Cluster: s.name, Message: s.name + ": " + why, Hint: hint})
 		}
 	}
 }
 
 // renewalHint asks for a longer-lived CA if the current one expires too early, and otherwise lists the required names.
-func (pic *picture) renewalHint(s *site) string {
-	if first, _ := certificates.Lasts(pic.Topology, s.name, pic.answers); first.Authority != "" {
-		return HowToRenew(pic.Topology, s.name)
+func (ps *planState) renewalHint(s *targetCluster) string {
+	if first, _ := certificates.IssuedValidityPeriod(ps.Topology, s.name, ps.clusterStates); first.Authority != "" {
+		return ReissueCertificatesHint(ps.Topology, s.name)
 	}
-	return "the replicas' certificate must be valid for " + strings.Join(certificates.Names(pic.Topology, s.cluster),
+	return "the replicas' certificate must be valid for " + strings.Join(certificates.ReplicaDNSNames(ps.Topology, s.spec),
 		", ") + " and 127.0.0.1"
 }
 
-// UnfitCertificates validates the user-provided certificates of a cluster, and returns one sentence per problem.
-func UnfitCertificates(
-	t *regions.Topology, slots []regions.ReplicaID, cluster string, states []regions.ClusterState, now time.Time,
+// CertificateProblems validates the user-provided certificates of a cluster, and returns one sentence per problem.
+func CertificateProblems(
+	t *regions.Topology, seeds []regions.ReplicaID, cluster string, states []regions.ClusterState, now time.Time,
 ) []string {
 	var names []string
-	for _, n := range dns.Names(t, slots) {
+	for _, n := range dns.Names(t, seeds) {
 		if slices.Contains(n.Clusters(), cluster) {
 			names = append(names, n.Name)
 		}
 	}
 	c, _ := t.ClusterByName(cluster)
-	if NoneSecure(t, states) {
-		states = withoutUsed(states)
+	if NoReplicaUsesTLS(t, states) {
+		states = withOnlyUserProvidedCertificates(states)
 	}
-	out := certificates.Unfit(t, cluster, states, names, now)
+	out := certificates.ValidateExternal(t, cluster, states, names, now)
 	if at := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == cluster }); at >= 0 {
-		if why := shortLived(t, states[at], states); why != "" {
+		if why := shortLifetimeProblem(t, states[at], states); why != "" {
 			out = append(out, why)
 		}
 	}
@@ -87,8 +87,8 @@ func UnfitCertificates(
 	return out
 }
 
-// withoutUsed returns the states without the certificates that the replicas used before.
-func withoutUsed(states []regions.ClusterState) []regions.ClusterState {
+// withOnlyUserProvidedCertificates returns the states without the certificates that the replicas used before.
+func withOnlyUserProvidedCertificates(states []regions.ClusterState) []regions.ClusterState {
 	out := slices.Clone(states)
 	for i, s := range out {
 		if s.Certificates != nil {
@@ -98,14 +98,14 @@ func withoutUsed(states []regions.ClusterState) []regions.ClusterState {
 	return out
 }
 
-// refuseNewIssuer refuses an issuer change until all replicas trust both CAs, because the new issuer signs immediately.
-func refuseNewIssuer(pic *picture, d *draft) {
-	for _, s := range pic.sites {
+// refuseUntrustedIssuer refuses an issuer change until all replicas trust both CAs, because the new issuer signs immediately.
+func refuseUntrustedIssuer(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
 		for _, o := range s.objects {
-			if !isCertificate(o.Ref) || o.Live == nil || issuerOf(o.Live) == issuerOf(o.After) || pic.allClustersTrustBothCAs() {
+			if !isCertificate(o.Ref) || o.Live == nil || issuerOf(o.Live) == issuerOf(o.After) || ps.allClustersTrustBothCAs() {
 				continue
 			}
-			d.refuse(Refusal{
+			b.addRefusal(Refusal{
 				Code: "issuer-changed", Cluster: s.name,
 				Message: fmt.Sprintf("%s: the issuer of Certificate/%s would change, but not all replicas trust both the old and the "+
 					"new CA", s.name, o.Ref.Name),
@@ -116,25 +116,26 @@ func refuseNewIssuer(pic *picture, d *draft) {
 	}
 }
 
-// refuseUnhanded refuses to remove tls.handOn while renewed certificates await distribution. Without that field, cert-manager writes the
-// mounted Secret directly, possibly with certificates from a CA that is not trusted yet.
-func refuseUnhanded(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		if certificates.Newer(s.state.Certificates).IsZero() || !slices.ContainsFunc(s.objects, endsHandingOn) {
+// refuseUndistributedCertificates refuses to remove tls.handOn while renewed certificates await distribution. Without that field,
+// cert-manager writes the mounted Secret directly, possibly with certificates from a CA that is not trusted yet.
+func refuseUndistributedCertificates(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		if certificates.RenewedSince(s.state.Certificates).IsZero() || !slices.ContainsFunc(s.objects, disablesDistribution) {
 			continue
 		}
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: "issuer-changed", Cluster: s.name,
 			Message: s.name + ": cannot remove tls.handOn yet. Renewed certificates are waiting to be distributed, and some replicas " +
 				"may not trust the CA that issued them",
-			Hint: "keep `tls.handOn: " + regions.HandOnEnabled + "` in the topology and run `quorate certs renew` to distribute the " +
+			Hint: "keep `tls.handOn: " + regions.CertDistributionEnabled + "` in the topology and run `quorate certs renew` to " +
+				"distribute the " +
 				"certificates. Then remove tls.handOn",
 		})
 	}
 }
 
-// endsHandingOn reports whether the change makes cert-manager write directly to the Secret that the pods mount.
-func endsHandingOn(o regions.ObjectState) bool {
+// disablesDistribution reports whether the change makes cert-manager write directly to the Secret that the pods mount.
+func disablesDistribution(o regions.ObjectState) bool {
 	if !isCertificate(o.Ref) || o.Live == nil || o.After == nil {
 		return false
 	}
@@ -151,9 +152,9 @@ func issuerOf(certificate map[string]any) string {
 
 // allClustersTrustBothCAs reports whether tls.alsoTrust includes the current issuers' CAs, so that existing certificates stay trusted,
 // and whether the replicas in all clusters already trust every CA in it.
-func (pic *picture) allClustersTrustBothCAs() bool {
-	also := certificates.Bundle(pic.Topology.Spec.TLS.AlsoTrust)
-	return also != "" && !slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
+func (ps *planState) allClustersTrustBothCAs() bool {
+	also := certificates.Bundle(ps.Topology.Spec.TLS.AlsoTrust)
+	return also != "" && !slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
 		certs := s.Certificates
 		return certs == nil || certs.Brought == nil || certificates.Bundle(also, certs.Brought.Trusted) != also ||
 			certificates.Bundle(certs.Trusted, also) != certificates.Bundle(certs.Trusted)

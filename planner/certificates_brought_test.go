@@ -11,31 +11,31 @@ import (
 )
 
 // The issuer may change once all clusters trust its CA.
-func TestRefuseNewIssuer(t *testing.T) {
+func TestIssuerChangeRequiresTrustedCA(t *testing.T) {
 	t.Parallel()
 	ca, err := certificates.NewCA("next", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	former, err := certificates.NewCA("former", time.Now(), rand.Reader)
+	previous, err := certificates.NewCA("former", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, both := string(ca.Certificate()), string(ca.Certificate())+string(former.Certificate())
+	next, both := string(ca.Certificate()), string(ca.Certificate())+string(previous.Certificate())
 	certificate := func(issuer string) map[string]any {
 		return map[string]any{"spec": map[string]any{"issuerRef": map[string]any{"kind": "Issuer", "name": issuer}}}
 	}
 	for name, test := range map[string]struct {
-		live, wanted  string
-		also, trusted string // tls.alsoTrust, and the replicas' CA bundle
-		refused       bool
+		live, wanted       string
+		alsoTrust, trusted string // tls.alsoTrust, and the replicas' CA bundle
+		refused            bool
 	}{
 		"unchanged":                  {live: "ours", wanted: "ours"},
 		"first issuer":               {wanted: "ours"},
 		"another":                    {live: "ours", wanted: "theirs", refused: true},
-		"new issuer not trusted yet": {live: "ours", wanted: "theirs", also: both, refused: true},
-		"forgotten":                  {live: "ours", wanted: "theirs", also: next, trusted: both, refused: true},
-		"new issuer trusted":         {live: "ours", wanted: "theirs", also: both, trusted: both},
+		"new issuer not trusted yet": {live: "ours", wanted: "theirs", alsoTrust: both, refused: true},
+		"forgotten":                  {live: "ours", wanted: "theirs", alsoTrust: next, trusted: both, refused: true},
+		"new issuer trusted":         {live: "ours", wanted: "theirs", alsoTrust: both, trusted: both},
 	} {
 		state := regions.ObjectState{
 			Ref: regions.ObjectRef{
@@ -45,15 +45,15 @@ func TestRefuseNewIssuer(t *testing.T) {
 		if test.live != "" {
 			state.Live = certificate(test.live)
 		}
-		pic := &picture{
-			Input: Input{Topology: &regions.Topology{Spec: regions.Spec{TLS: regions.TLS{AlsoTrust: test.also}}}},
-			sites: []*site{{name: "use1", objects: []regions.ObjectState{state}}},
+		pic := &planState{
+			Input:    Input{Topology: &regions.Topology{Spec: regions.Spec{TLS: regions.TLS{AlsoTrust: test.alsoTrust}}}},
+			clusters: []*targetCluster{{name: "use1", objects: []regions.ObjectState{state}}},
 		}
-		pic.answers = []regions.ClusterState{{Cluster: "use1", Certificates: &regions.CertificatesState{
-			Trusted: test.trusted, Brought: &regions.CertificatesState{Trusted: string(former.Certificate())},
+		pic.clusterStates = []regions.ClusterState{{Cluster: "use1", Certificates: &regions.CertificatesState{
+			Trusted: test.trusted, Brought: &regions.CertificatesState{Trusted: string(previous.Certificate())},
 		}}}
-		d := &draft{plan: &Plan{}}
-		refuseNewIssuer(pic, d)
+		d := &planBuilder{plan: &Plan{}}
+		refuseUntrustedIssuer(pic, d)
 		if refused := len(d.plan.Refusals) == 1 && d.plan.Refusals[0].Code == "issuer-changed"; refused != test.refused {
 			t.Errorf("%s: %+v", name, d.plan.Refusals)
 		}
@@ -61,7 +61,7 @@ func TestRefuseNewIssuer(t *testing.T) {
 }
 
 // tls.handOn cannot be removed while renewed certificates await distribution, because their CA may not be trusted yet.
-func TestHandOnRemoved(t *testing.T) {
+func TestDisablingDistributionWithPendingCertificates(t *testing.T) {
 	t.Parallel()
 	ca, err := certificates.NewCA("ours", time.Now(), rand.Reader)
 	if err != nil {
@@ -79,11 +79,11 @@ func TestHandOnRemoved(t *testing.T) {
 			Ref: regions.ObjectRef{APIVersion: "cert-manager.io/v1", Kind: "Certificate", Name: name}, Live: certificate(name + "-issued"),
 			After: certificate(name),
 		}
-		pic := &picture{sites: []*site{{
+		pic := &planState{clusters: []*targetCluster{{
 			name: "use1", objects: []regions.ObjectState{object}, state: regions.ClusterState{Certificates: certs},
 		}}}
-		d := &draft{plan: &Plan{}}
-		refuseUnhanded(pic, d)
+		d := &planBuilder{plan: &Plan{}}
+		refuseUndistributedCertificates(pic, d)
 		if got := len(d.plan.Refusals) > 0; got != refused {
 			t.Errorf("renewed %s: %+v", renewed, d.plan.Refusals)
 		}
@@ -91,7 +91,7 @@ func TestHandOnRemoved(t *testing.T) {
 }
 
 // Certificates left over from before TLS was disabled do not block certificates from another CA.
-func TestBroughtAfterNone(t *testing.T) {
+func TestUserProvidedCertificatesAfterDisablingTLS(t *testing.T) {
 	t.Parallel()
 	topology := &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{Profile: "etcd", TLS: regions.TLS{Mode: regions.TLSSecret}},
@@ -107,7 +107,7 @@ func TestBroughtAfterNone(t *testing.T) {
 			t.Fatal(err)
 		}
 		certs := &regions.CertificatesState{Trusted: string(ca.Certificate()), Chains: map[string]string{}}
-		for _, want := range certificates.For(topology, topology.Spec.Regions[0].Clusters[0], facts.Certificates) {
+		for _, want := range certificates.RequiredForCluster(topology, topology.Spec.Regions[0].Clusters[0], facts.Certificates) {
 			pair, err := ca.Issue(want, time.Now(), rand.Reader)
 			if err != nil {
 				t.Fatal(err)
@@ -116,12 +116,12 @@ func TestBroughtAfterNone(t *testing.T) {
 		}
 		return certs
 	}
-	former, next := issued("former"), issued("next")
-	for mounts, fit := range map[string]bool{"quorate-bank-certificates": false, "other": true} {
+	previous, next := issued("former"), issued("next")
+	for mounts, valid := range map[string]bool{"quorate-bank-certificates": false, "other": true} {
 		template := map[string]any{"spec": map[string]any{"volumes": []any{map[string]any{"secret": map[string]any{"secretName": mounts}}}}}
 		var states []regions.ClusterState
 		for _, c := range topology.Spec.Regions[0].Clusters {
-			certs := *former
+			certs := *previous
 			certs.Brought = next
 			states = append(states, regions.ClusterState{
 				Cluster: c.Name, Certificates: &certs,
@@ -129,14 +129,14 @@ func TestBroughtAfterNone(t *testing.T) {
 				StatefulSets: []regions.StatefulSetState{{Name: "bank", Revisions: []regions.Revision{{Name: "now", Template: template}}}},
 			})
 		}
-		if unfit := UnfitCertificates(topology, nil, "use1", states, time.Now()); (len(unfit) == 0) != fit {
-			t.Errorf("replicas that mount %s: %v", mounts, unfit)
+		if problems := CertificateProblems(topology, nil, "use1", states, time.Now()); (len(problems) == 0) != valid {
+			t.Errorf("replicas that mount %s: %v", mounts, problems)
 		}
 	}
 }
 
 // Manual distribution needs certificates with enough lifetime. Certificates that were already distributed stay in use.
-func TestShortLivedAreNotHandedOn(t *testing.T) {
+func TestShortLivedCertificatesAreNotDistributed(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{Profile: "cockroachdb"}}
@@ -144,14 +144,14 @@ func TestShortLivedAreNotHandedOn(t *testing.T) {
 	topology.Spec.Regions = []regions.Region{{Name: "us", Clusters: []regions.Cluster{{Name: "use1", Namespace: "bank"}}}}
 	facts, _ := profiles.Of("cockroachdb")
 	for _, test := range []struct {
-		handOn   string
-		days     int // until the CA expires
-		handedOn bool
-		fit      bool
+		handOn      string
+		days        int // until the CA expires
+		distributed bool
+		valid       bool
 	}{
-		{regions.HandOnEnabled, 60, false, false},
-		{regions.HandOnEnabled, 60, true, true},
-		{regions.HandOnEnabled, 100, false, true},
+		{regions.CertDistributionEnabled, 60, false, false},
+		{regions.CertDistributionEnabled, 60, true, true},
+		{regions.CertDistributionEnabled, 100, false, true},
 		{"", 60, false, true},
 	} {
 		topology.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, HandOn: test.handOn}
@@ -160,7 +160,7 @@ func TestShortLivedAreNotHandedOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		issued := &regions.CertificatesState{Trusted: string(ca.Certificate()), Chains: map[string]string{}}
-		for _, want := range certificates.For(topology, topology.Spec.Regions[0].Clusters[0], facts.Certificates) {
+		for _, want := range certificates.RequiredForCluster(topology, topology.Spec.Regions[0].Clusters[0], facts.Certificates) {
 			pair, err := ca.Issue(want, now, rand.Reader)
 			if err != nil {
 				t.Fatal(err)
@@ -168,10 +168,10 @@ func TestShortLivedAreNotHandedOn(t *testing.T) {
 			issued.Chains[want.File] = string(pair.Certificate)
 		}
 		states := []regions.ClusterState{{
-			Cluster: "use1", Certificates: &regions.CertificatesState{Brought: issued, HandedOn: test.handedOn},
+			Cluster: "use1", Certificates: &regions.CertificatesState{Brought: issued, HandedOn: test.distributed},
 		}}
-		if unfit := UnfitCertificates(topology, nil, "use1", states, now); (len(unfit) == 0) != test.fit {
-			t.Errorf("%+v: %v", test, unfit)
+		if problems := CertificateProblems(topology, nil, "use1", states, now); (len(problems) == 0) != test.valid {
+			t.Errorf("%+v: %v", test, problems)
 		}
 	}
 }

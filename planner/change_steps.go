@@ -20,58 +20,58 @@ func StepsFor(p *Plan, change regions.Change) []string {
 		}
 		return ids
 	}
-	if ids := matching(func(s Step) bool { return makesChange(s, change) }); len(ids) > 0 {
+	if ids := matching(func(s Step) bool { return stepMakesChange(s, change) }); len(ids) > 0 {
 		return ids
 	}
 	return matching(func(s Step) bool { return s.Traits().Overlay })
 }
 
-func makesChange(s Step, c regions.Change) bool {
+func stepMakesChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {
 	case regions.ChangeVersion, regions.ChangeQuota, regions.ChangeResources, regions.ChangePods:
-		return t.Renews && t.Replicas == Restarts || t.News == regions.ChangeRepaired
-	case regions.ChangeProtection:
+		return t.Renews && t.Replicas == EffectRestarts || t.News == regions.ChangeRepaired
+	case regions.ChangeScaleInProtection:
 		return s.Payload.ScaleIn != nil && s.Payload.ScaleIn.Protection == c.To
 	case regions.ChangeStorage:
 		return t.Resizes
-	case regions.ChangeCertificates, regions.ChangeAuthority:
+	case regions.ChangeCertificates, regions.ChangeCARotated:
 		return t.News == regions.ChangeCertificates
 	case regions.ChangeRestarted:
-		return t.News == c.Kind || t.Replicas == Restarts && t.Named
-	case regions.ChangeLeft, regions.ChangeReplicas, regions.ChangeRepaired:
-		return changesReplicasOf(s, c)
+		return t.News == c.Kind || t.Replicas == EffectRestarts && t.Named
+	case regions.ChangeClusterRemoved, regions.ChangeReplicas, regions.ChangeRepaired:
+		return stepChangesReplicasOf(s, c)
 	default:
-		return makesLocalChange(s, c)
+		return stepMakesScopedChange(s, c)
 	}
 }
 
-// changesReplicasOf handles changes to the replicas of one cluster.
-func changesReplicasOf(s Step, c regions.Change) bool {
+// stepChangesReplicasOf handles changes to the replicas of one cluster.
+func stepChangesReplicasOf(s Step, c regions.Change) bool {
 	t := s.Traits()
-	removes := t.Removes && slices.Contains(ClustersWith(s.Payload.Targets), c.Where)
-	resizes := s.Cluster == c.Where && s.resizes() != 0
+	removes := t.Removes && slices.Contains(ClustersOfReplicas(s.Payload.Targets), c.Where)
+	resizes := s.Cluster == c.Where && s.replicaDelta() != 0
 	switch c.Kind {
-	case regions.ChangeLeft:
+	case regions.ChangeClusterRemoved:
 		return removes || s.Cluster == c.Where || slices.Contains(s.Payload.Leavers, c.Where)
 	case regions.ChangeReplicas:
 		return removes || resizes
 	default:
-		return resizes || t.News == c.Kind && whereOf(c.Kind, s) == c.Where
+		return resizes || t.News == c.Kind && changeLocation(c.Kind, s) == c.Where
 	}
 }
 
-// makesLocalChange handles the other changes that name a region, a cluster or a replica.
-func makesLocalChange(s Step, c regions.Change) bool {
+// stepMakesScopedChange handles the other changes that name a region, a cluster or a replica.
+func stepMakesScopedChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {
-	case regions.ChangeReleased, regions.ChangeHeld:
-		return (s.Payload.Release || s.Payload.TakeBack) && whereOf(c.Kind, s) == c.Where
+	case regions.ChangeReleased, regions.ChangePartitionPinned:
+		return (s.Payload.Release || s.Payload.TakeBack) && changeLocation(c.Kind, s) == c.Where
 	case regions.ChangeEvacuated:
-		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == Ends)
+		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == EffectStops)
 	case regions.ChangeRestored:
-		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == Adds)
+		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == EffectAdds)
 	default:
-		return t.News == c.Kind && (c.Where == "" || whereOf(c.Kind, s) == c.Where)
+		return t.News == c.Kind && (c.Where == "" || changeLocation(c.Kind, s) == c.Where)
 	}
 }

@@ -18,43 +18,43 @@ const (
 )
 
 // compareObjects diffs each cluster's overlay against the live objects, and refuses API server rejections and field manager conflicts.
-func compareObjects(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		if pic.Offline {
-			createAll(d, s)
+func compareObjects(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		if ps.Offline {
+			listAllAsCreated(b, s)
 			continue
 		}
-		noteRemoved(pic, d, s)
+		noteDeletedObjects(ps, b, s)
 		for _, o := range s.objects {
-			if !madeAnew(o) {
-				refuseRejected(pic, d, s, o)
+			if !isRecreatedHookJob(o) {
+				refuseRejectedObject(ps, b, s, o)
 			}
-			refuseConflicts(pic, d, s, o)
-			noteLeft(d, s, o)
+			refuseFieldConflicts(ps, b, s, o)
+			noteUnappliedFields(b, s, o)
 			if change := objectChange(s.name, o); change != nil {
-				if madeAnew(o) {
+				if isRecreatedHookJob(o) {
 					change.Note = "Helm hook: the Job is deleted and runs again"
 				}
-				if pods := s.state.Adrift(o.Ref.Name); o.Ref.Is("StatefulSet") && len(pods) > 0 {
-					change.Note = "recreated; adopts the running pods " + joinIDs(idsOf(pods))
+				if pods := s.state.OrphanedPods(o.Ref.Name); o.Ref.IsBuiltinKind("StatefulSet") && len(pods) > 0 {
+					change.Note = "recreated; adopts the running pods " + joinIDs(podReplicaIDs(pods))
 				}
-				if o.Ref.Is("StatefulSet") && s.makesOtherVolumes(o.Ref.Name) {
+				if o.Ref.IsBuiltinKind("StatefulSet") && s.pvcTemplatesDifferFor(o.Ref.Name) {
 					change.Note = "recreated without deleting its pods"
 				}
-				if managers := pic.forces(o); len(managers) > 0 {
+				if managers := ps.forcedManagers(o); len(managers) > 0 {
 					change.Note = "overwrites field manager " + strings.Join(managers, ", ")
 				}
-				d.plan.Objects = append(d.plan.Objects, *change)
+				b.plan.Objects = append(b.plan.Objects, *change)
 			}
 		}
 	}
-	judgeWarnings(pic, d)
+	checkAPIWarnings(ps, b)
 }
 
-// createAll is used for offline plans.
-func createAll(d *draft, s *site) {
+// listAllAsCreated is used for offline plans.
+func listAllAsCreated(b *planBuilder, s *targetCluster) {
 	for _, object := range s.desired {
-		d.plan.Objects = append(d.plan.Objects, ObjectChange{
+		b.plan.Objects = append(b.plan.Objects, ObjectChange{
 			Cluster: s.name, Object: RefOf(object), Action: ActionCreate,
 		})
 	}
@@ -66,8 +66,8 @@ func objectChange(cluster string, o regions.ObjectState) *ObjectChange {
 		change.Action = ActionCreate
 		return change
 	}
-	change.Fields = diffObjects(comparableLive(o), o.After)
-	attribute(change.Fields, o.Conflicts)
+	change.Fields = diffObjects(comparableLiveObject(o), o.After)
+	attributeToManagers(change.Fields, o.Conflicts)
 	switch {
 	case len(change.Fields) > 0:
 		change.Action = ActionUpdate
@@ -89,34 +89,34 @@ func (c ObjectChange) ChangesTemplate() bool {
 	})
 }
 
-// attribute records which other field manager set the current value of each changed field.
-func attribute(fields []FieldChange, conflicts []regions.FieldConflict) {
+// attributeToManagers records which other field manager set the current value of each changed field.
+func attributeToManagers(fields []FieldChange, conflicts []regions.FieldConflict) {
 	for i := range fields {
-		for _, same := range []func(a, b string) bool{samePath, sameOutline} {
+		for _, same := range []func(a, b string) bool{isPathPrefix, isPathPrefixIgnoringItems} {
 			at := slices.IndexFunc(conflicts, func(c regions.FieldConflict) bool { return same(c.Field, fields[i].Path) })
 			if at >= 0 {
-				fields[i].By = fmt.Sprintf("set by %q", conflicts[at].Manager) + since(conflicts, conflicts[at].Manager)
+				fields[i].By = fmt.Sprintf("set by %q", conflicts[at].Manager) + describeWriteTime(conflicts, conflicts[at].Manager)
 				break
 			}
 		}
 	}
 }
 
-// samePath reports whether a manager's field is the changed field or one of its parents. The field is in structured-merge-diff notation,
-// such as .spec.containers[name="db"].image.
-func samePath(field, path string) bool {
-	field, path = plainPath(field), plainPath(path)
+// isPathPrefix reports whether a manager's field is the changed field or one of its parents. The field is in structured-merge-diff
+// notation, such as .spec.containers[name="db"].image.
+func isPathPrefix(field, path string) bool {
+	field, path = normalizeFieldPath(field), normalizeFieldPath(path)
 	rest, found := strings.CutPrefix(path, field)
 	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
-// sameOutline ignores list item keys, which differ between the two notations for some lists.
-func sameOutline(field, path string) bool {
+// isPathPrefixIgnoringItems ignores list item keys, which differ between the two notations for some lists.
+func isPathPrefixIgnoringItems(field, path string) bool {
 	items := regexp.MustCompile(`\[[^]]*\]`)
-	return samePath(items.ReplaceAllString(plainPath(field), ""), items.ReplaceAllString(plainPath(path), ""))
+	return isPathPrefix(items.ReplaceAllString(normalizeFieldPath(field), ""), items.ReplaceAllString(normalizeFieldPath(path), ""))
 }
 
-func plainPath(path string) string {
+func normalizeFieldPath(path string) string {
 	path = regexp.MustCompile(`\['([^']*)'\]`).ReplaceAllString(strings.TrimPrefix(path, "."), ".$1")
 	return regexp.MustCompile(`\[name="([^"]*)"\]`).ReplaceAllString(path, "[$1]")
 }

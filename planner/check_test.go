@@ -8,31 +8,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func checkPlan(f fataler, p *planner.Plan) {
+func assertPlanInvariants(f testingT, p *planner.Plan) {
 	f.Helper()
-	checkEncoding(f, p)
-	reach := reachable(p)
-	checkLine(f, p, reach)
-	checkPartitions(f, p)
-	checkObjects(f, p)
+	assertEncodingRoundTrips(f, p)
+	deps := transitiveDependencies(p)
+	assertStepOrdering(f, p, deps)
+	assertPartitionsRepinned(f, p)
+	assertChangedObjectsHaveSteps(f, p)
 	if len(p.Steps) == 0 && p.Steps == nil {
 		f.Fatalf("an empty step list is encoded as null")
 	}
 }
 
-func checkEncoding(f fataler, p *planner.Plan) {
+func assertEncodingRoundTrips(f testingT, p *planner.Plan) {
 	f.Helper()
-	data := encoded(f, p)
+	data := mustEncodePlan(f, p)
 	decoded, err := planner.Decode([]byte(data))
 	if err != nil {
 		f.Fatalf("decode: %v\n%s", err, data)
 	}
-	if again := encoded(f, decoded); again != data {
+	if again := mustEncodePlan(f, decoded); again != data {
 		f.Fatalf("decoding changed the plan:\n%s\nwas\n%s", again, data)
 	}
 }
 
-func encoded(f fataler, p *planner.Plan) string {
+func mustEncodePlan(f testingT, p *planner.Plan) string {
 	f.Helper()
 	data, err := planner.Encode(p)
 	if err != nil {
@@ -41,8 +41,8 @@ func encoded(f fataler, p *planner.Plan) string {
 	return string(data)
 }
 
-// reachable maps each step ID to the steps that it depends on, directly or indirectly.
-func reachable(p *planner.Plan) map[string]map[string]bool {
+// transitiveDependencies maps each step ID to the steps that it depends on, directly or indirectly.
+func transitiveDependencies(p *planner.Plan) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	for _, s := range p.Steps {
 		out[s.ID] = map[string]bool{}
@@ -56,38 +56,38 @@ func reachable(p *planner.Plan) map[string]map[string]bool {
 	return out
 }
 
-// checkLine checks that disruptive steps never overlap, and that steps on replicas come after all steps that write objects.
-func checkLine(f fataler, p *planner.Plan, reach map[string]map[string]bool) {
+// assertStepOrdering checks that disruptive steps never overlap, and that steps on replicas come after all steps that write objects.
+func assertStepOrdering(f testingT, p *planner.Plan, deps map[string]map[string]bool) {
 	f.Helper()
 	last := ""
 	for _, s := range p.Steps {
-		if s.Kind == planner.KindNamespace || s.Kind == planner.KindApply || isHold(s) {
+		if s.Kind == planner.KindNamespace || s.Kind == planner.KindApply || isPinPartitionStep(s) {
 			continue
 		}
 		for _, before := range p.Steps {
-			writes := before.Kind == planner.KindNamespace || before.Kind == planner.KindApply || isHold(before)
-			if s.Kind == planner.KindCredentials && startsNameServer(before) {
+			writes := before.Kind == planner.KindNamespace || before.Kind == planner.KindApply || isPinPartitionStep(before)
+			if s.Kind == planner.KindCredentials && isDNSServerStartStep(before) {
 				continue // the credentials must exist before the Deployment
 			}
-			if writes && !reach[s.ID][before.ID] {
+			if writes && !deps[s.ID][before.ID] {
 				f.Fatalf("step %s may run before %s", s.ID, before.ID)
 			}
 		}
 		if !s.Disruptive() && s.Kind != planner.KindInit {
 			continue
 		}
-		if last != "" && !reach[s.ID][last] {
+		if last != "" && !deps[s.ID][last] {
 			f.Fatalf("steps %s and %s may run concurrently", last, s.ID)
 		}
 		last = s.ID
 	}
 }
 
-func startsNameServer(s planner.Step) bool { return s.ID == s.Cluster+"/apply/authority" }
+func isDNSServerStartStep(s planner.Step) bool { return s.ID == s.Cluster+"/apply/authority" }
 
-func isHold(s planner.Step) bool { return s.ID == s.Cluster+"/hold/"+s.Payload.Pool }
+func isPinPartitionStep(s planner.Step) bool { return s.ID == s.Cluster+"/hold/"+s.Payload.Pool }
 
-func checkPartitions(f fataler, p *planner.Plan) {
+func assertPartitionsRepinned(f testingT, p *planner.Plan) {
 	f.Helper()
 	lowered := map[regions.ReplicaID]string{}
 	for _, s := range p.Steps {
@@ -95,9 +95,9 @@ func checkPartitions(f fataler, p *planner.Plan) {
 			continue
 		}
 		pool := regions.ReplicaID{Cluster: s.Cluster, Pool: s.Payload.Pool}
-		if s.Payload.Condition == planner.ConditionSettled {
+		if s.Payload.Condition == planner.ConditionRolledOut {
 			delete(lowered, pool)
-		} else if !isHold(s) {
+		} else if !isPinPartitionStep(s) {
 			lowered[pool] = s.ID
 		}
 	}
@@ -109,7 +109,7 @@ func checkPartitions(f fataler, p *planner.Plan) {
 	}
 }
 
-func checkObjects(f fataler, p *planner.Plan) {
+func assertChangedObjectsHaveSteps(f testingT, p *planner.Plan) {
 	f.Helper()
 	for _, c := range p.Objects {
 		written := slices.ContainsFunc(p.Steps, func(s planner.Step) bool {

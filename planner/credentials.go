@@ -8,43 +8,43 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DueCredentials lists the changes to the tokens with which one cluster's DNS server watches the other clusters.
-type DueCredentials struct {
+// DNSCredentialsUpdate lists the changes to the tokens with which one cluster's DNS server watches the other clusters.
+type DNSCredentialsUpdate struct {
 	Cluster string   // the cluster whose DNS server gets the tokens
 	Peers   []string // the clusters to issue tokens for, in rollout order
 	Extra   []string // clusters outside the topology whose tokens are removed, sorted
 	Why     string
 }
 
-// CredentialsDue returns the token changes that the in-cluster DNS servers need, in rollout order. Each server needs a token for every
-// other cluster, issued for that cluster's current ServiceAccount. Clusters that are not in states, or whose credentials may not be read,
-// are skipped.
-func CredentialsDue(t *regions.Topology, states []regions.ClusterState) []DueCredentials {
-	var out []DueCredentials
+// DNSCredentialsUpdates returns the token changes that the in-cluster DNS servers need, in rollout order. Each server needs a token for
+// every other cluster, issued for that cluster's current ServiceAccount. Clusters that are not in states, or whose credentials may not be
+// read, are skipped.
+func DNSCredentialsUpdates(t *regions.Topology, states []regions.ClusterState) []DNSCredentialsUpdate {
+	var out []DNSCredentialsUpdate
 	for _, c := range t.OrderedClusters() {
-		receiver := stateOf(states, c.Name)
-		if receiver == nil || slices.Contains(receiver.NotLooked, regions.NotLookedCredentials) {
+		receiver := findClusterState(states, c.Name)
+		if receiver == nil || slices.Contains(receiver.NotLooked, regions.UnreadDNSCredentials) {
 			continue
 		}
-		due := DueCredentials{Cluster: c.Name, Extra: extraCredentials(receiver.Authority)}
+		due := DNSCredentialsUpdate{Cluster: c.Name, Extra: obsoleteTokenClusters(receiver.Authority)}
 		var reasons []string
 		for _, other := range t.OrderedClusters() {
-			peer := stateOf(states, other.Name)
+			peer := findClusterState(states, other.Name)
 			if peer == nil || other.Name == c.Name {
 				continue
 			}
-			if why := credentialDue(*receiver, *peer); why != "" {
+			if why := tokenIssueReason(*receiver, *peer); why != "" {
 				due.Peers, reasons = append(due.Peers, other.Name), append(reasons, why)
 			}
 		}
-		if due.Why = whyDue(due.Peers, reasons); len(due.Peers)+len(due.Extra) > 0 {
+		if due.Why = joinTokenReasons(due.Peers, reasons); len(due.Peers)+len(due.Extra) > 0 {
 			out = append(out, due)
 		}
 	}
 	return out
 }
 
-func stateOf(states []regions.ClusterState, cluster string) *regions.ClusterState {
+func findClusterState(states []regions.ClusterState, cluster string) *regions.ClusterState {
 	i := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == cluster })
 	if i < 0 {
 		return nil
@@ -52,8 +52,8 @@ func stateOf(states []regions.ClusterState, cluster string) *regions.ClusterStat
 	return &states[i]
 }
 
-// credentialDue returns why the receiver needs a new token for the peer, or "" if it does not.
-func credentialDue(receiver, peer regions.ClusterState) string {
+// tokenIssueReason returns why the receiver needs a new token for the peer, or "" if it does not.
+func tokenIssueReason(receiver, peer regions.ClusterState) string {
 	credential := receiver.Authority.CredentialFor(peer.Cluster)
 	owner, account := credential.Account, ""
 	if peer.Authority != nil {
@@ -71,7 +71,7 @@ func credentialDue(receiver, peer regions.ClusterState) string {
 	return credential.Due
 }
 
-func extraCredentials(server *regions.NameServerState) []string {
+func obsoleteTokenClusters(server *regions.DNSServerState) []string {
 	if server == nil {
 		return nil
 	}
@@ -85,8 +85,8 @@ func extraCredentials(server *regions.NameServerState) []string {
 	return out
 }
 
-// whyDue returns the common reason, or each cluster with its own reason if they differ.
-func whyDue(peers, reasons []string) string {
+// joinTokenReasons returns the common reason, or each cluster with its own reason if they differ.
+func joinTokenReasons(peers, reasons []string) string {
 	if len(slices.Compact(slices.Sorted(slices.Values(reasons)))) == 1 {
 		return reasons[0]
 	}
@@ -98,13 +98,13 @@ func whyDue(peers, reasons []string) string {
 }
 
 // Summary describes which tokens are added and removed.
-func (d DueCredentials) Summary() string {
+func (u DNSCredentialsUpdate) Summary() string {
 	var texts []string
-	if len(d.Peers) > 0 {
-		texts = append(texts, "add tokens for "+enumerate(d.Peers))
+	if len(u.Peers) > 0 {
+		texts = append(texts, "add tokens for "+joinWithAnd(u.Peers))
 	}
-	if len(d.Extra) > 0 {
-		texts = append(texts, "remove tokens for "+enumerate(d.Extra))
+	if len(u.Extra) > 0 {
+		texts = append(texts, "remove tokens for "+joinWithAnd(u.Extra))
 	}
-	return fmt.Sprintf("Update the DNS server credentials in %s (%s)", d.Cluster, strings.Join(texts, "; "))
+	return fmt.Sprintf("Update the DNS server credentials in %s (%s)", u.Cluster, strings.Join(texts, "; "))
 }

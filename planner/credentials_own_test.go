@@ -9,9 +9,9 @@ import (
 
 // A token for a per-cluster ServiceAccount must be reissued once that account is deleted, regardless of the shared account. Accounts that
 // cannot be listed are assumed to exist.
-func TestCredentialsOfTheirOwnAccounts(t *testing.T) {
+func TestDNSTokenDueWhenPerClusterAccountIsDeleted(t *testing.T) {
 	t.Parallel()
-	topology := inside(deployment(t, "cockroachdb", three, promised))
+	topology := withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	for name, c := range map[string]struct {
 		accounts map[string]string
 		due      bool
@@ -21,10 +21,10 @@ func TestCredentialsOfTheirOwnAccounts(t *testing.T) {
 		"recreated": {map[string]string{"use1": "another"}, true},
 		"unknown":   {nil, false},
 	} {
-		holder := &regions.NameServerState{Credentials: []regions.Credential{{Cluster: "usw1", Account: "shared long ago", Own: "mine"}}}
-		peer := &regions.NameServerState{Account: "shared", Accounts: c.accounts}
+		holder := &regions.DNSServerState{Credentials: []regions.Credential{{Cluster: "usw1", Account: "shared long ago", Own: "mine"}}}
+		peer := &regions.DNSServerState{Account: "shared", Accounts: c.accounts}
 		due := false
-		for _, d := range planner.CredentialsDue(topology, []regions.ClusterState{
+		for _, d := range planner.DNSCredentialsUpdates(topology, []regions.ClusterState{
 			{Cluster: "use1", Authority: holder}, {Cluster: "usw1", Authority: peer},
 		}) {
 			due = due || d.Cluster == "use1"

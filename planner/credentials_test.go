@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nameServer is the state of a fake cluster's in-cluster DNS server.
-type nameServer struct {
+// fakeDNSServer is the state of a fake cluster's in-cluster DNS server.
+type fakeDNSServer struct {
 	account string            // UID of its ServiceAccount
 	exists  bool              // whether its Deployment exists
 	unready int               // of its two replicas
@@ -23,7 +23,7 @@ type nameServer struct {
 	due     map[string]string // cluster → reason for reissuing
 }
 
-func (a *nameServer) apply(cluster string, ref regions.ObjectRef) {
+func (a *fakeDNSServer) applyObject(cluster string, ref regions.ObjectRef) {
 	switch {
 	case ref.Kind == "ServiceAccount" && a.account == "":
 		a.account = "account-" + cluster
@@ -32,17 +32,17 @@ func (a *nameServer) apply(cluster string, ref regions.ObjectRef) {
 	}
 }
 
-func (w *world) nameServerState(c regions.Cluster) *regions.NameServerState {
-	if w.topology.NameServerInCluster() == nil {
+func (w *fakeDeployment) dnsServerState(c regions.Cluster) *regions.DNSServerState {
+	if w.topology.InClusterDNSServer() == nil {
 		return nil
 	}
-	a := w.clusters[c.Name].nameServer
-	state := &regions.NameServerState{
+	a := w.clusters[c.Name].dnsServer
+	state := &regions.DNSServerState{
 		Account: a.account, Exists: a.exists, Seen: true, Wanted: 2, Updated: 2, Total: 2, Ready: 2 - a.unready,
 	}
 	for _, other := range w.topology.OrderedClusters() {
 		if a.tokens[other.Name] == "" && other.Name != c.Name {
-			state.Credentials = append(state.Credentials, regions.Credential{Cluster: other.Name, Due: regions.DueNever})
+			state.Credentials = append(state.Credentials, regions.Credential{Cluster: other.Name, Due: regions.ReasonNeverIssued})
 		}
 	}
 	for peer, account := range a.tokens {
@@ -55,23 +55,23 @@ func (w *world) nameServerState(c regions.Cluster) *regions.NameServerState {
 	return state
 }
 
-func (w *world) nameServerObjects(c regions.Cluster) []map[string]any {
-	inside := w.topology.NameServerInCluster()
-	if inside == nil {
+func (w *fakeDeployment) dnsServerObjects(c regions.Cluster) []map[string]any {
+	inCluster := w.topology.InClusterDNSServer()
+	if inCluster == nil {
 		return nil
 	}
-	account := object("v1", "ServiceAccount", c.Namespace, regions.NameServerName("bank"), nil)
-	deployment := object("apps/v1", "Deployment", c.Namespace, regions.NameServerName("bank"), map[string]any{"image": inside.Image})
+	account := newObject("v1", "ServiceAccount", c.Namespace, regions.DNSServerName("bank"), nil)
+	deployment := newObject("apps/v1", "Deployment", c.Namespace, regions.DNSServerName("bank"), map[string]any{"image": inCluster.Image})
 	for _, o := range []map[string]any{account, deployment} {
-		o["metadata"].(map[string]any)["labels"] = map[string]any{"app.kubernetes.io/component": regions.NameServerComponent}
+		o["metadata"].(map[string]any)["labels"] = map[string]any{"app.kubernetes.io/component": regions.DNSServerComponent}
 	}
 	return []map[string]any{account, deployment}
 }
 
-// giveCredentials simulates a credentials step.
-func (e engine) giveCredentials(s planner.Step) {
+// issueDNSCredentials simulates a credentials step.
+func (e fakeEngine) issueDNSCredentials(s planner.Step) {
 	e.Helper()
-	a := &e.clusters[s.Cluster].nameServer
+	a := &e.clusters[s.Cluster].dnsServer
 	tokens := map[string]string{}
 	for peer, account := range a.tokens {
 		if _, known := e.topology.ClusterByName(peer); known {
@@ -79,66 +79,70 @@ func (e engine) giveCredentials(s planner.Step) {
 		}
 	}
 	for _, peer := range s.Payload.Peers {
-		if e.clusters[peer].nameServer.account == "" {
+		if e.clusters[peer].dnsServer.account == "" {
 			e.Fatalf("step %s requests a token from %s for a missing ServiceAccount", s.ID, peer)
 		}
-		tokens[peer] = e.clusters[peer].nameServer.account
+		tokens[peer] = e.clusters[peer].dnsServer.account
 	}
 	a.tokens, a.due = tokens, nil
 }
 
-func inside(t *regions.Topology) *regions.Topology {
+func withInClusterDNS(t *regions.Topology) *regions.Topology {
 	t.Spec.DNS.Publish = []regions.Publisher{{Serve: &regions.ServePublisher{
 		InCluster: &regions.InClusterServe{Image: "quorate:v1", Forwarder: "coredns:v1"},
 	}}}
 	return t
 }
 
-func addNameServer(t *testing.T, all map[string]func() *world) {
+func addDNSServerScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	t.Helper()
-	usual := func() *regions.Topology { return inside(deployment(t, "cockroachdb", three, promised)) }
-	standing := func(edit func(*world)) func() *world {
-		return func() *world { return installed(t, usual()).change(edit) }
+	baseline := func() *regions.Topology {
+		return withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	}
-	all["authority-install"] = func() *world { return newWorld(t, usual(), "A") }
-	all["authority-install-after-objects"] = func() *world { return crashed(t, usual(), "euw1/apply") }
-	all["authority-unchanged"] = standing(func(*world) {})
-	all["authority-added"] = func() *world {
-		return installed(t, deployment(t, "cockroachdb", three, promised)).change(func(w *world) { w.topology = usual() }).change(to("B"))
+	installedWith := func(edit func(*fakeDeployment)) func() *fakeDeployment {
+		return func() *fakeDeployment { return installedDeployment(t, baseline()).withEdit(edit) }
 	}
-	all["authority-updated"] = standing(func(w *world) { w.topology.NameServerInCluster().Image = "quorate:v2" })
-	all["authority-down"] = standing(func(w *world) { w.clusters["usw1"].nameServer.unready = 2 })
-	all["authority-degraded"] = standing(func(w *world) { w.clusters["usw1"].nameServer.unready = 1 })
-	all["authority-account-anew"] = standing(func(w *world) { w.clusters["euw1"].nameServer.account = "another" })
-	all["authority-tokens-due"] = standing(func(w *world) {
-		w.clusters["use1"].nameServer.due = map[string]string{
+	all["authority-install"] = func() *fakeDeployment { return newFakeDeployment(t, baseline(), "A") }
+	all["authority-install-after-objects"] = func() *fakeDeployment { return newInterruptedInstall(t, baseline(), "euw1/apply") }
+	all["authority-unchanged"] = installedWith(func(*fakeDeployment) {})
+	all["authority-added"] = func() *fakeDeployment {
+		return installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+			surviveRegionGoal)).withEdit(func(w *fakeDeployment) { w.topology = baseline() }).withEdit(setImage("B"))
+	}
+	all["authority-updated"] = installedWith(func(w *fakeDeployment) { w.topology.InClusterDNSServer().Image = "quorate:v2" })
+	all["authority-down"] = installedWith(func(w *fakeDeployment) { w.clusters["usw1"].dnsServer.unready = 2 })
+	all["authority-degraded"] = installedWith(func(w *fakeDeployment) { w.clusters["usw1"].dnsServer.unready = 1 })
+	all["authority-account-anew"] = installedWith(func(w *fakeDeployment) { w.clusters["euw1"].dnsServer.account = "another" })
+	all["authority-tokens-due"] = installedWith(func(w *fakeDeployment) {
+		w.clusters["use1"].dnsServer.due = map[string]string{
 			"usw1": "expires 2026-04-01T00:00:00Z", "euw1": "expired 2026-03-01T00:00:00Z",
 		}
 	})
-	all["authority-outsider"] = standing(func(w *world) {
-		w.clusters["use1"].nameServer.tokens["gone1"] = "account-gone1"
+	all["authority-outsider"] = installedWith(func(w *fakeDeployment) {
+		w.clusters["use1"].dnsServer.tokens["gone1"] = "account-gone1"
 	})
-	all["authority-region-added"] = standing(func(w *world) {
-		grown(t, three+"; asia: as1*3")(w)
-		inside(w.topology)
+	all["authority-region-added"] = installedWith(func(w *fakeDeployment) {
+		scaleToLayout(t, nineReplicaLayout+"; asia: as1*3")(w)
+		withInClusterDNS(w.topology)
 	})
 }
 
-func TestNameServerGoesFirst(t *testing.T) {
-	for name, make := range scenarios(t) {
+func TestDNSServerStartsBeforeReplicas(t *testing.T) {
+	for name, make := range planScenarios(t) {
 		if !strings.HasPrefix(name, "authority-") {
 			continue
 		}
-		p := make().build()
-		reach := closure(p)
+		p := make().buildPlan()
+		deps := stepPredecessors(p)
 		for _, s := range p.Steps {
 			for _, before := range p.Steps {
-				early := before.Kind == planner.KindCredentials || before.Payload.Condition == planner.ConditionStanding
-				early = early && !(startsNameServer(s) && before.Payload.Condition == planner.ConditionStanding)
-				late := startsNameServer(s) || s.Kind == planner.KindScale || s.Kind == planner.KindWait || s.Kind == planner.KindInit ||
+				early := before.Kind == planner.KindCredentials || before.Payload.Condition == planner.ConditionDNSServerReady
+				early = early && !(isDNSServerStartStep(s) && before.Payload.Condition == planner.ConditionDNSServerReady)
+				late := isDNSServerStartStep(s) || s.Kind == planner.KindScale || s.Kind == planner.KindWait ||
+					s.Kind == planner.KindInit ||
 					s.Disruptive() ||
 					s.Kind == planner.KindVerifyDNS && s.Payload.Condition == ""
-				if early && late && !reach[s.ID][before.ID] {
+				if early && late && !deps[s.ID][before.ID] {
 					t.Errorf("%s: step %s may run before %s", name, s.ID, before.ID)
 				}
 			}
@@ -149,7 +153,7 @@ func TestNameServerGoesFirst(t *testing.T) {
 	}
 }
 
-func closure(p *planner.Plan) map[string]map[string]bool {
+func stepPredecessors(p *planner.Plan) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	for _, s := range p.Steps {
 		out[s.ID] = map[string]bool{}
@@ -164,10 +168,10 @@ func closure(p *planner.Plan) map[string]map[string]bool {
 }
 
 // Steps that involve the unreachable cluster are omitted with a note, and the rest is planned.
-func TestNameServerOfASilentCluster(t *testing.T) {
-	w := newWorld(t, inside(deployment(t, "cockroachdb", three, promised)), "A")
+func TestDNSCredentialsSkipUnreachableCluster(t *testing.T) {
+	w := newFakeDeployment(t, withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)), "A")
 	w.clusters["euw1"].unreachable = "dial tcp: i/o timeout"
-	p := w.build()
+	p := w.buildPlan()
 	var got []string
 	for _, s := range p.Steps {
 		if s.Kind == planner.KindCredentials {
@@ -177,44 +181,44 @@ func TestNameServerOfASilentCluster(t *testing.T) {
 	if want := []string{"use1[usw1]", "usw1[use1]"}; !slices.Equal(got, want) {
 		t.Errorf("credentials %v, want %v", got, want)
 	}
-	golden.Assert(t, remarks(p), "notes-authority-silent.golden")
+	golden.Assert(t, formatNotesAndRefusals(p), "notes-authority-silent.golden")
 }
 
 // Credentials that cannot be read do not count as missing.
-func TestCredentialsNotLooked(t *testing.T) {
-	w := installed(t, inside(deployment(t, "cockroachdb", three, promised)))
+func TestUnreadableDNSCredentialsAreNoted(t *testing.T) {
+	w := installedDeployment(t, withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)))
 	k := w.clusters["use1"]
-	k.nameServer.tokens, k.state.NotLooked = nil, []string{regions.NotLookedCredentials}
-	p := w.build()
+	k.dnsServer.tokens, k.state.NotLooked = nil, []string{regions.UnreadDNSCredentials}
+	p := w.buildPlan()
 	if len(p.Steps) > 0 {
-		t.Errorf("steps:\n%s", text(p))
+		t.Errorf("steps:\n%s", formatPlan(p))
 	}
-	golden.Assert(t, remarks(p), "notes-credentials-not-looked.golden")
+	golden.Assert(t, formatNotesAndRefusals(p), "notes-credentials-not-looked.golden")
 }
 
-func TestNameServerInsideStands(t *testing.T) {
-	w := newWorld(t, inside(deployment(t, "cockroachdb", three, promised)), "A")
+func TestInClusterDNSSufficesOutsideSandbox(t *testing.T) {
+	w := newFakeDeployment(t, withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)), "A")
 	for _, k := range w.clusters {
 		k.state.Sandbox = false
 	}
-	if got := refused(w.build()); len(got) > 0 {
+	if got := refusalCodes(w.buildPlan()); len(got) > 0 {
 		t.Errorf("refused with %v", got)
 	}
 }
 
-func TestCredentialsDue(t *testing.T) {
-	topology := inside(deployment(t, "cockroachdb", three+"; asia: as1*3", promised))
+func TestDNSCredentialsIssuedOnlyWhenDue(t *testing.T) {
+	topology := withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout+"; asia: as1*3", surviveRegionGoal))
 	rapid.Check(t, func(r *rapid.T) {
-		w := newWorld(r, topology, "A")
+		w := newFakeDeployment(r, topology, "A")
 		var states []regions.ClusterState
 		want := map[string][]string{}
-		answers := map[string]bool{}
+		isReachable := map[string]bool{}
 		for _, c := range topology.OrderedClusters() {
-			answers[c.Name] = rapid.Bool().Draw(r, "answers")
-			w.clusters[c.Name].nameServer.account = rapid.SampledFrom([]string{"", "one", "two"}).Draw(r, "account")
+			isReachable[c.Name] = rapid.Bool().Draw(r, "answers")
+			w.clusters[c.Name].dnsServer.account = rapid.SampledFrom([]string{"", "one", "two"}).Draw(r, "account")
 		}
 		for _, c := range topology.OrderedClusters() {
-			a := &w.clusters[c.Name].nameServer
+			a := &w.clusters[c.Name].dnsServer
 			a.tokens, a.due = map[string]string{}, map[string]string{}
 			for _, other := range topology.OrderedClusters() {
 				if other.Name == c.Name {
@@ -222,21 +226,21 @@ func TestCredentialsDue(t *testing.T) {
 				}
 				a.tokens[other.Name] = rapid.SampledFrom([]string{"", "one", "two"}).Draw(r, "had")
 				a.due[other.Name] = rapid.SampledFrom([]string{"", "", "expired"}).Draw(r, "due")
-				lacks := a.tokens[other.Name] == "" || a.due[other.Name] != "" ||
-					a.tokens[other.Name] != w.clusters[other.Name].nameServer.account
-				if lacks && answers[c.Name] && answers[other.Name] {
+				missing := a.tokens[other.Name] == "" || a.due[other.Name] != "" ||
+					a.tokens[other.Name] != w.clusters[other.Name].dnsServer.account
+				if missing && isReachable[c.Name] && isReachable[other.Name] {
 					want[c.Name] = append(want[c.Name], other.Name)
 				}
 				if a.tokens[other.Name] == "" {
 					delete(a.tokens, other.Name)
 				}
 			}
-			if answers[c.Name] {
-				states = append(states, regions.ClusterState{Cluster: c.Name, Authority: w.nameServerState(c)})
+			if isReachable[c.Name] {
+				states = append(states, regions.ClusterState{Cluster: c.Name, Authority: w.dnsServerState(c)})
 			}
 		}
 		got := map[string][]string{}
-		for _, d := range planner.CredentialsDue(topology, states) {
+		for _, d := range planner.DNSCredentialsUpdates(topology, states) {
 			got[d.Cluster] = d.Peers
 			if d.Why == "" || len(d.Extra) > 0 {
 				r.Fatalf("due %+v", d)

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// quotaFlag matches the data quota flag in an argument list as fmt prints it. It captures the number of bytes.
-func quotaFlag(profile kustomize.Profile) *regexp.Regexp {
+// quotaFlagPattern matches the data quota flag in an argument list as fmt prints it. It captures the number of bytes.
+func quotaFlagPattern(profile kustomize.Profile) *regexp.Regexp {
 	return regexp.MustCompile(regexp.QuoteMeta(profile.Topology.DataQuota.Flag) + `[= ](\d+)`)
 }
 
@@ -26,8 +26,8 @@ func configuredQuota(t *regions.Topology, profile kustomize.Profile, template ma
 	if rules.Flag == "" || template == nil {
 		return 0
 	}
-	pods, _ := startup.Of(template, "", "", "") // an invalid template has no containers
-	start, recognised := pods.Start()
+	pods, _ := startup.ParsePodTemplate(template, "", "", "") // an invalid template has no containers
+	start, recognised := pods.FindInvocation()
 	if _, found := start.Setting(profile.Running.ConfigFile); recognised && found {
 		return 0
 	}
@@ -41,14 +41,14 @@ func configuredQuota(t *regions.Topology, profile kustomize.Profile, template ma
 	case container == nil, !found && container["envFrom"] != nil, found && (err != nil || quota < 0):
 		return 0
 	case quota == 0:
-		return regions.Bytes(rules.Default)
+		return regions.QuantityBytes(rules.Default)
 	}
 	return quota
 }
 
 func quotaInContainer(profile kustomize.Profile, container map[string]any) (value string, found bool) {
 	rules := profile.Topology.DataQuota
-	if flags := quotaFlag(profile).FindAllStringSubmatch(fmt.Sprint(container["command"], container["args"]), -1); flags != nil {
+	if flags := quotaFlagPattern(profile).FindAllStringSubmatch(fmt.Sprint(container["command"], container["args"]), -1); flags != nil {
 		return flags[len(flags)-1][1], true // the last flag wins
 	}
 	name := profile.Running.VariableFor(rules.Flag)
@@ -64,17 +64,17 @@ func quotaInContainer(profile kustomize.Profile, container map[string]any) (valu
 
 // WithConfiguredQuotas fills in the quota of members whose version does not report it, from the template that their pod runs.
 func WithConfiguredQuotas(
-	t *regions.Topology, profile kustomize.Profile, members []answers.Space, states ...regions.ClusterState,
-) []answers.Space {
-	if !slices.ContainsFunc(members, func(m answers.Space) bool { return m.Quota == 0 }) {
+	t *regions.Topology, profile kustomize.Profile, members []answers.QuotaUsage, states ...regions.ClusterState,
+) []answers.QuotaUsage {
+	if !slices.ContainsFunc(members, func(m answers.QuotaUsage) bool { return m.Quota == 0 }) {
 		return members
 	}
 	out := slices.Clone(members)
 	for _, state := range states {
 		for _, pod := range state.Pods {
-			host := HostNow(t, state, pod.ID)
-			if at := slices.IndexFunc(out, func(m answers.Space) bool { return m.Host == host && m.Quota == 0 }); at >= 0 {
-				out[at].Quota = configuredQuota(t, profile, templateOf(state, pod))
+			host := CurrentHostname(t, state, pod.ID)
+			if at := slices.IndexFunc(out, func(m answers.QuotaUsage) bool { return m.Host == host && m.Quota == 0 }); at >= 0 {
+				out[at].Quota = configuredQuota(t, profile, templateOfPod(state, pod))
 			}
 		}
 	}
@@ -87,9 +87,9 @@ func LivenessWindowSeconds(t *regions.Topology, profile kustomize.Profile, state
 	const defaultFailures, defaultPeriod = 3, 10
 	var windows []int
 	for _, state := range states {
-		for _, set := range state.StatefulSets {
-			template := NewestTemplate(set)
-			pods, _ := startup.Of(template, "", "", "") // an invalid template has no containers
+		for _, sts := range state.StatefulSets {
+			template := NewestTemplate(sts)
+			pods, _ := startup.ParsePodTemplate(template, "", "", "") // an invalid template has no containers
 			for _, c := range pods.Spec.Containers {
 				if p := c.LivenessProbe; p != nil && p.TCPSocket == nil && c.Name == databaseContainer(template, t, profile)["name"] {
 					failures, period := cmp.Or(p.FailureThreshold, defaultFailures), cmp.Or(p.PeriodSeconds, defaultPeriod)

@@ -13,51 +13,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// setQuota replaces the "-quota-SIZE" image suffix of every container in value by --quota-backend-bytes.
-func setQuota(value any) {
+// moveQuotaFromImageTagToFlag replaces the "-quota-SIZE" image suffix of every container in value by --quota-backend-bytes.
+func moveQuotaFromImageTagToFlag(value any) {
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			setQuota(item)
+			moveQuotaFromImageTagToFlag(item)
 		}
 	case map[string]any:
 		if image, quota, has := strings.Cut(fmt.Sprint(v["image"]), "-quota-"); has {
-			v["image"], v["args"] = image, []any{fmt.Sprint("--quota-backend-bytes=", regions.Bytes(quota))}
+			v["image"], v["args"] = image, []any{fmt.Sprint("--quota-backend-bytes=", regions.QuantityBytes(quota))}
 		}
 		for _, inner := range v {
-			setQuota(inner)
+			moveQuotaFromImageTagToFlag(inner)
 		}
 	}
 }
 
-// quotaInput changes the quota of a running etcd from 1Gi to quota. An empty size means that the data size is unknown.
-func quotaInput(t *testing.T, quota, size string, alarm bool) planner.Input {
+// newQuotaChangeInput changes the quota of a running etcd from 1Gi to quota. An empty size means that the data size is unknown.
+func newQuotaChangeInput(t *testing.T, quota, size string, alarm bool) planner.Input {
 	t.Helper()
 	const now = "v3.6.16-quota-1Gi"
-	w := installed(t, deployment(t, "etcd", static, staticPlan))
+	w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal))
 	for _, c := range w.clusters {
-		s := c.sets["bank"]
+		s := c.statefulSets["bank"]
 		s.image, s.current, s.history, s.pods[0].image = now, now, []string{now}, now
 	}
 	w.image = "v3.6.16-quota-" + quota
-	in := w.input()
+	in := w.buildInput()
 	for _, o := range in.Observed {
 		for _, object := range o.Objects {
-			setQuota([]any{object.Live, object.After})
+			moveQuotaFromImageTagToFlag([]any{object.Live, object.After})
 		}
 		for _, revision := range o.State.StatefulSets[0].Revisions {
-			setQuota(revision.Template)
+			moveQuotaFromImageTagToFlag(revision.Template)
 		}
 		if id := (regions.ReplicaID{Cluster: o.Cluster, Pool: "bank"}); size != "" {
-			in.Space = append(in.Space, answers.Space{
-				Host: planner.Host(in.Topology, id), Size: regions.Bytes(size), Quota: 1 << 30, Alarm: alarm,
+			in.Space = append(in.Space, answers.QuotaUsage{
+				Host: planner.Hostname(in.Topology, id), Size: regions.QuantityBytes(size), Quota: 1 << 30, Alarm: alarm,
 			})
 		}
 	}
 	return in
 }
 
-func TestDataQuota(t *testing.T) {
+func TestDataQuotaChanges(t *testing.T) {
 	t.Parallel()
 	small := []string{"quota-too-small"}
 	for name, tt := range map[string]struct {
@@ -78,8 +78,8 @@ func TestDataQuota(t *testing.T) {
 		"unchanged, space freed":    {quota: "1Gi", size: "100Mi", alarm: true, disarms: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := planner.Build(quotaInput(t, tt.quota, tt.size, tt.alarm))
-			if got := refused(plan); !slices.Equal(got, tt.refused) {
+			plan := planner.Build(newQuotaChangeInput(t, tt.quota, tt.size, tt.alarm))
+			if got := refusalCodes(plan); !slices.Equal(got, tt.refused) {
 				t.Fatalf("refused with %v", got)
 			}
 			if tt.refused != nil {
@@ -99,13 +99,13 @@ func TestDataQuota(t *testing.T) {
 	}
 }
 
-func TestDataQuotaOnRecord(t *testing.T) {
+func TestDataQuotaChangeIsRecorded(t *testing.T) {
 	t.Parallel()
 	for quota, want := range map[string]regions.Change{
 		"2Gi": {Kind: regions.ChangeQuota, From: "1Gi", To: "2Gi"},
-		"1Gi": {Kind: regions.ChangeDisarmed},
+		"1Gi": {Kind: regions.ChangeAlarmDisarmed},
 	} {
-		in := quotaInput(t, quota, "100Mi", true)
-		assert.DeepEqual(t, planner.WhatChanges(in, planner.Build(in)), []regions.Change{want})
+		in := newQuotaChangeInput(t, quota, "100Mi", true)
+		assert.DeepEqual(t, planner.IntendedChanges(in, planner.Build(in)), []regions.Change{want})
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// deployment builds a valid topology from a layout of regions and clusters, such as
+// mustParseTopology builds a valid topology from a layout of regions and clusters, such as
 //
 //	us: use1*3 use2*3; eu: euw1=broker:3,controller:1
 //
 // Every cluster has zones a, b and c. extra holds additional lines of the spec.
-func deployment(f fataler, profile, text string, extra ...string) *regions.Topology {
+func mustParseTopology(f testingT, profile, layout string, extra ...string) *regions.Topology {
 	f.Helper()
 	var y strings.Builder
 	fmt.Fprintf(&y, "apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: bank}\nspec:\n  profile: %s\n", profile)
@@ -35,21 +35,21 @@ func deployment(f fataler, profile, text string, extra ...string) *regions.Topol
 		y.WriteString("  " + line + "\n")
 	}
 	y.WriteString("  regions:\n")
-	for region := range strings.SplitSeq(text, ";") {
+	for region := range strings.SplitSeq(layout, ";") {
 		name, clusters, _ := strings.Cut(region, ":")
 		fmt.Fprintf(&y, "    - name: %s\n      clusters:\n", strings.TrimSpace(name))
 		for c := range strings.FieldsSeq(clusters) {
-			y.WriteString("        - " + clusterLine(c) + "\n")
+			y.WriteString("        - " + clusterYAML(c) + "\n")
 		}
 	}
 	t, problems := regions.Parse([]byte(y.String()), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
-		f.Fatalf("topology %q is invalid: %v\n%s", text, errs, y.String())
+		f.Fatalf("topology %q is invalid: %v\n%s", layout, errs, y.String())
 	}
 	return t
 }
 
-func clusterLine(text string) string {
+func clusterYAML(text string) string {
 	if name, pools, ok := strings.Cut(text, "="); ok {
 		return fmt.Sprintf("{name: %s, pools: {%s}, zones: [%s-a, %s-b, %s-c]}", name,
 			strings.NewReplacer(":", ": ", ",", ", ").Replace(pools), name, name, name)
@@ -58,35 +58,35 @@ func clusterLine(text string) string {
 	return fmt.Sprintf("{name: %s, replicas: %s, zones: [%s-a, %s-b, %s-c]}", name, replicas, name, name, name)
 }
 
-func (w *world) desired() map[string][]map[string]any {
+func (w *fakeDeployment) desiredObjects() map[string][]map[string]any {
 	out := map[string][]map[string]any{}
 	for _, c := range w.topology.OrderedClusters() {
-		out[c.Name] = w.overlay(c)
+		out[c.Name] = w.overlayObjects(c)
 	}
 	return out
 }
 
-func (w *world) overlay(c regions.Cluster) []map[string]any {
+func (w *fakeDeployment) overlayObjects(c regions.Cluster) []map[string]any {
 	objects := []map[string]any{
-		object("v1", "Namespace", "", c.Namespace, nil),
-		object("v1", "Service", c.Namespace, "bank", map[string]any{"clusterIP": "None"}),
-		object("policy/v1", "PodDisruptionBudget", c.Namespace, "bank", map[string]any{"maxUnavailable": int64(1)}),
+		newObject("v1", "Namespace", "", c.Namespace, nil),
+		newObject("v1", "Service", c.Namespace, "bank", map[string]any{"clusterIP": "None"}),
+		newObject("policy/v1", "PodDisruptionBudget", c.Namespace, "bank", map[string]any{"maxUnavailable": int64(1)}),
 	}
-	objects = append(objects, w.nameServerObjects(c)...)
-	for _, name := range w.settings {
-		objects = append(objects, object("v1", "ConfigMap", c.Namespace, name, nil))
+	objects = append(objects, w.dnsServerObjects(c)...)
+	for _, name := range w.configMaps {
+		objects = append(objects, newObject("v1", "ConfigMap", c.Namespace, name, nil))
 	}
 	for _, p := range w.topology.Pools(c) {
-		spec := map[string]any{"replicas": int64(p.Replicas), "serviceName": "bank", "template": w.template(w.image)}
-		if w.profile.BringsManifests() {
+		spec := map[string]any{"replicas": int64(p.Replicas), "serviceName": "bank", "template": w.podTemplate(w.image)}
+		if w.profile.HasBuiltinManifests() {
 			spec["podManagementPolicy"] = "Parallel"
 		}
-		objects = append(objects, object("apps/v1", "StatefulSet", c.Namespace, p.Name, spec))
+		objects = append(objects, newObject("apps/v1", "StatefulSet", c.Namespace, p.Name, spec))
 	}
 	return objects
 }
 
-func object(version, kind, namespace, name string, spec map[string]any) map[string]any {
+func newObject(version, kind, namespace, name string, spec map[string]any) map[string]any {
 	metadata := map[string]any{"name": name}
 	if namespace != "" {
 		metadata["namespace"] = namespace
@@ -98,11 +98,13 @@ func object(version, kind, namespace, name string, spec map[string]any) map[stri
 	return out
 }
 
-// template returns the pod template for an image, including the static member list if there is one.
-func (w *world) template(image string) map[string]any { return templateFor(image, w.memberList()) }
+// podTemplate returns the pod template for an image, including the static member list if there is one.
+func (w *fakeDeployment) podTemplate(image string) map[string]any {
+	return podTemplateWithMembers(image, w.memberListFlag())
+}
 
-func templateFor(image, list string) map[string]any {
-	out := template(image)
+func podTemplateWithMembers(image, list string) map[string]any {
+	out := podTemplateForImage(image)
 	if list != "" {
 		containers := out["spec"].(map[string]any)["containers"].([]any)
 		containers[0].(map[string]any)["command"] = []any{"db", list}
@@ -110,9 +112,9 @@ func templateFor(image, list string) map[string]any {
 	return out
 }
 
-// memberList returns the argument that lists all members, or "" if membership is not static.
-func (w *world) memberList() string {
-	if !w.topology.DeclaresMembers() {
+// memberListFlag returns the argument that lists all members, or "" if membership is not static.
+func (w *fakeDeployment) memberListFlag() string {
+	if !w.topology.HasStaticMembership() {
 		return ""
 	}
 	var members []string
@@ -123,7 +125,7 @@ func (w *world) memberList() string {
 	return w.profile.Members.ListedIn + strings.Join(members, ",")
 }
 
-func template(image string) map[string]any {
+func podTemplateForImage(image string) map[string]any {
 	return map[string]any{
 		"metadata": map[string]any{"labels": map[string]any{"app.kubernetes.io/name": "bank"}},
 		"spec":     map[string]any{"containers": []any{map[string]any{"name": "db", "image": "registry.example.com/db:" + image}}},

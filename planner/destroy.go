@@ -12,54 +12,55 @@ import (
 // BuildDestroy builds the plan that terminates all replicas and deletes every object that quorate created. The PVCs, the state ConfigMap,
 // the member list and the certificates are kept, so that an apply restores the same database. With deleteData they are deleted too,
 // including retained PVCs.
-func BuildDestroy(in Input, data bool) *Plan {
+func BuildDestroy(in Input, deleteData bool) *Plan {
 	for _, region := range in.Topology.Spec.Regions {
 		in.Returns = append(in.Returns, region.Name) // evacuated regions are included
 	}
-	pic := newPicture(in)
-	for _, s := range pic.sites {
+	ps := newPlanState(in)
+	for _, s := range ps.clusters {
 		s.destroyed = true
 	}
-	return write(pic, []operation{listClusters, refuseWrongClusters, func(pic *picture, d *draft) {
-		d.plan.Destroys = true
-		noteDropped(pic, d)
-		refuseDestroy(pic, d, data)
-		if len(d.plan.Refusals) > 0 {
+	return runOperations(ps, []operation{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+		b.plan.Destroys = true
+		noteDroppedClusters(ps, b)
+		refuseUnsafeDestroy(ps, b, deleteData)
+		if len(b.plan.Refusals) > 0 {
 			return
 		}
-		d.stopAll(pic)
-		d.removeAll(pic)
-		if data {
-			d.eraseAll(pic)
-			noteRemovedClusters(pic, d)
+		b.stopAllReplicas(ps)
+		b.deleteAllObjects(ps)
+		if deleteData {
+			b.deleteAllData(ps)
+			noteRemovedClusterVolumes(ps, b)
 		}
-		d.makeRoomForLocks(pic)
+		b.ensureLockNamespaces(ps)
 	}})
 }
 
-// BeforeDestroy returns the conditions, as clauses, that a destroy must wait for: the deletion of terminating namespaces, for example
-// after an interrupted destroy. It returns nil if waiting does not help.
-func BeforeDestroy(in Input) []string {
+// DestroyWaitConditions returns the conditions, as clauses, that a destroy must wait for: the deletion of terminating namespaces, for
+// example after an interrupted destroy. It returns nil if waiting does not help.
+func DestroyWaitConditions(in Input) []string {
 	p := BuildDestroy(in, true)
-	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 && len(p.Refusals) == 1 {
-		return []string{"the namespace in " + strings.Join(going, ", ") + " is fully deleted"}
+	if terminating := p.ClustersWithTerminatingNamespace(); len(terminating) > 0 && len(p.UnreachableClusters()) == 0 &&
+		len(p.Refusals) == 1 {
+		return []string{"the namespace in " + strings.Join(terminating, ", ") + " is fully deleted"}
 	}
 	return nil
 }
 
-// makeRoomForLocks recreates deleted namespaces, because the run needs a Lease in every cluster.
-func (d *draft) makeRoomForLocks(pic *picture) {
-	if len(d.plan.Steps) == 0 {
+// ensureLockNamespaces recreates deleted namespaces, because the run needs a Lease in every cluster.
+func (b *planBuilder) ensureLockNamespaces(ps *planState) {
+	if len(b.plan.Steps) == 0 {
 		return
 	}
-	for _, s := range pic.sites {
+	for _, s := range ps.clusters {
 		refs := slices.DeleteFunc(s.desiredRefs(), func(r regions.ObjectRef) bool {
-			return !r.Is("Namespace") || r.Name != s.cluster.Namespace
+			return !r.IsBuiltinKind("Namespace") || r.Name != s.spec.Namespace
 		})
 		if s.state.NamespaceExists || len(refs) == 0 {
 			continue
 		}
-		d.add(Step{
+		b.addStep(Step{
 			ID: s.name + "/namespace", Kind: KindNamespace, Cluster: s.name, Region: s.region,
 			Summary: namespaceSummary(s, refs), Why: "the namespace is missing, and the deployment lock (a Lease) needs it",
 			Payload: Payload{Objects: refs},
@@ -67,59 +68,60 @@ func (d *draft) makeRoomForLocks(pic *picture) {
 	}
 }
 
-// refuseDestroy refuses if a cluster is unavailable, or if deleting a StatefulSet would delete PVCs that should be kept.
-func refuseDestroy(pic *picture, d *draft, data bool) {
-	if away := pic.away(); len(away) > 0 {
-		d.refuse(Refusal{
-			Code: "silent-cluster", Cluster: away[0], Message: "cannot delete the deployment from all clusters: " + d.plan.whyAway(),
-			Hint: pic.destroyUnavailableHint(d.plan),
+// refuseUnsafeDestroy refuses if a cluster is unavailable, or if deleting a StatefulSet would delete PVCs that should be kept.
+func refuseUnsafeDestroy(ps *planState, b *planBuilder, deleteData bool) {
+	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
+		b.addRefusal(Refusal{
+			Code: "silent-cluster", Cluster: unavailable[0], Message: "cannot delete the deployment from all clusters: " +
+				b.plan.describeUnavailable(),
+			Hint: ps.destroyUnavailableHint(b.plan),
 		})
 	}
-	if !data {
-		refuseDestroyedDisks(pic, d)
+	if !deleteData {
+		refuseVolumeLossOnDestroy(ps, b)
 	}
-	for _, p := range pic.pools() {
-		if p.live != nil && p.live.TakesClaims && !data {
-			d.refuse(Refusal{
-				Code: "volumes-go", Cluster: p.site.name,
+	for _, p := range ps.allPools() {
+		if p.live != nil && p.live.TakesClaims && !deleteData {
+			b.addRefusal(Refusal{
+				Code: "volumes-go", Cluster: p.cluster.name,
 				Message: fmt.Sprintf("%s: cannot uninstall the database and keep its data: deleting StatefulSet %s would also delete "+
-					"its PVCs (persistentVolumeClaimRetentionPolicy.whenDeleted)", p.site.name, p.name),
+					"its PVCs (persistentVolumeClaimRetentionPolicy.whenDeleted)", p.cluster.name, p.name),
 				Hint: "to keep the data, set whenDeleted to Retain and run `quorate apply` first. To delete the data too, run `quorate " +
-					"destroy --delete-data " + d.plan.Deployment + "`",
+					"destroy --delete-data " + b.plan.Deployment + "`",
 			})
 		}
 	}
 }
 
-func (pic *picture) destroyUnavailableHint(p *Plan) string {
-	if going := p.NamespacesGoing(); len(going) > 0 && len(p.Mute()) == 0 {
-		c, _ := pic.Topology.ClusterByName(going[0])
+func (ps *planState) destroyUnavailableHint(p *Plan) string {
+	if terminating := p.ClustersWithTerminatingNamespace(); len(terminating) > 0 && len(p.UnreachableClusters()) == 0 {
+		c, _ := ps.Topology.ClusterByName(terminating[0])
 		return fmt.Sprintf("re-run the command, which waits for the namespace deletion. If the deletion is stuck, see why: kubectl "+
-			"--context %s describe namespace %s", ShellWord(c.Context), c.Namespace)
+			"--context %s describe namespace %s", ShellQuote(c.Context), c.Namespace)
 	}
 	return "wait until the cluster is reachable. If the cluster is permanently lost, remove it from the topology and lower spec.survive " +
 		"to a goal that the remaining clusters can meet. Then re-run the command"
 }
 
-// stopAll terminates the replicas in all clusters in parallel. Most databases cannot serve from one remaining cluster, whose replicas
-// would wait for the others in vain.
-func (d *draft) stopAll(pic *picture) {
-	for _, s := range pic.sites {
-		refs, replicas := s.toStop()
+// stopAllReplicas terminates the replicas in all clusters in parallel. Most databases cannot serve from one remaining cluster, whose
+// replicas would wait for the others in vain.
+func (b *planBuilder) stopAllReplicas(ps *planState) {
+	for _, s := range ps.clusters {
+		refs, replicas := s.workloadsToStop()
 		if len(refs)+len(replicas) == 0 {
 			continue
 		}
-		summary := fmt.Sprintf("Terminate %s in %s", replicaCount(len(replicas)), s.name)
+		summary := fmt.Sprintf("Terminate %s in %s", formatReplicaCount(len(replicas)), s.name)
 		if len(replicas)+len(s.state.StatefulSets) == 0 {
 			summary = "Wait for StatefulSet deletion in " + s.name
 		}
 		for _, name := range s.state.Ending {
-			d.note(fmt.Sprintf("%s: StatefulSet %s is already being deleted, and quorate waits for the deletion to finish. If the "+
+			b.addNote(fmt.Sprintf("%s: StatefulSet %s is already being deleted, and quorate waits for the deletion to finish. If the "+
 				"deletion is stuck, check its finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name,
-				ShellWord(s.cluster.Context), s.cluster.Namespace, name))
+				ShellQuote(s.spec.Context), s.spec.Namespace, name))
 		}
-		d.goes(s, refs)
-		d.last = append(d.last, d.add(Step{
+		b.listAsDeleted(s, refs)
+		b.chainTail = append(b.chainTail, b.addStep(Step{
 			ID: s.name + "/stop", Kind: KindStop, Cluster: s.name, Region: s.region, Summary: summary,
 			Why:     "PVCs are kept unless a later step deletes them",
 			Payload: Payload{Objects: refs, Targets: replicas},
@@ -127,128 +129,130 @@ func (d *draft) stopAll(pic *picture) {
 	}
 }
 
-// toStop returns the cluster's StatefulSets, including terminating ones, and all running or requested replicas.
-func (s *site) toStop() (sets []regions.ObjectRef, replicas []regions.ReplicaID) {
+// workloadsToStop returns the cluster's StatefulSets, including terminating ones, and all running or requested replicas.
+func (s *targetCluster) workloadsToStop() (statefulSets []regions.ObjectRef, replicas []regions.ReplicaID) {
 	names := slices.Clone(s.state.Ending)
-	for _, set := range s.state.StatefulSets {
-		names = append(names, set.Name)
-		for ordinal := range set.Replicas {
-			replicas = append(replicas, regions.ReplicaID{Cluster: s.name, Pool: set.Name, Ordinal: ordinal})
+	for _, sts := range s.state.StatefulSets {
+		names = append(names, sts.Name)
+		for ordinal := range sts.Replicas {
+			replicas = append(replicas, regions.ReplicaID{Cluster: s.name, Pool: sts.Name, Ordinal: ordinal})
 		}
 	}
 	for _, name := range names {
-		sets = append(sets, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.cluster.Namespace, Name: name})
+		statefulSets = append(statefulSets, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.spec.Namespace,
+			Name: name})
 	}
 	for _, pod := range s.state.Pods {
 		if !slices.Contains(replicas, pod.ID) { // orphaned by the user or by an interrupted run
 			replicas = append(replicas, pod.ID)
 		}
 	}
-	return sets, replicas
+	return statefulSets, replicas
 }
 
-// removeAll deletes the remaining objects that quorate created, except those that hold data.
-func (d *draft) removeAll(pic *picture) {
-	before := d.last
+// deleteAllObjects deletes the remaining objects that quorate created, except those that hold data.
+func (b *planBuilder) deleteAllObjects(ps *planState) {
+	before := b.chainTail
 	var removed []string
-	for _, s := range pic.sites {
-		noteStrange(d, s, s.state.Record.Inventory)
-		refs := slices.DeleteFunc(slices.Concat(s.owned(s.state.Record.Inventory), nameServerLeftovers(d.plan.Deployment, s)), hasData)
+	for _, s := range ps.clusters {
+		noteUnownedInventory(b, s, s.state.Record.Inventory)
+		refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Record.Inventory), dnsServerAccessObjects(b.plan.Deployment, s)),
+			mayHoldData)
 		slices.SortFunc(refs, regions.ObjectRef.Compare)
 		refs = slices.Compact(refs)
 		if len(refs) == 0 {
 			continue
 		}
-		d.goes(s, refs)
-		removed = append(removed, d.add(Step{
-			ID: s.name + "/retire", Kind: KindRetire, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("Delete %s from %s", count(len(refs), "object"), s.name), Payload: Payload{Objects: refs},
+		b.listAsDeleted(s, refs)
+		removed = append(removed, b.addStep(Step{
+			ID: s.name + "/retire", Kind: KindPrune, Cluster: s.name, Region: s.region,
+			Summary: fmt.Sprintf("Delete %s from %s", formatCount(len(refs), "object"), s.name), Payload: Payload{Objects: refs},
 		}, before...))
 	}
 	if len(removed) > 0 {
-		d.last = removed
+		b.chainTail = removed
 	}
 }
 
-// nameServerLeftovers returns the in-cluster DNS server's credentials and RBAC objects, which are not part of the overlay.
-func nameServerLeftovers(deployment string, s *site) []regions.ObjectRef {
-	nameServer := s.state.Authority
-	if nameServer == nil {
+// dnsServerAccessObjects returns the in-cluster DNS server's credentials and RBAC objects, which are not part of the overlay.
+func dnsServerAccessObjects(deployment string, s *targetCluster) []regions.ObjectRef {
+	dnsServer := s.state.Authority
+	if dnsServer == nil {
 		return nil
 	}
 	var out []regions.ObjectRef
-	for receiver := range nameServer.Accounts {
-		for _, object := range regions.HolderObjects(deployment, s.cluster.Namespace, receiver) {
+	for receiver := range dnsServer.Accounts {
+		for _, object := range regions.WatchAccountObjects(deployment, s.spec.Namespace, receiver) {
 			out = append(out, RefOf(object))
 		}
 	}
-	if !slices.ContainsFunc(nameServer.Credentials, func(c regions.Credential) bool { return c.Account != "" }) {
+	if !slices.ContainsFunc(dnsServer.Credentials, func(c regions.Credential) bool { return c.Account != "" }) {
 		return out
 	}
-	for _, object := range regions.PublisherObjects(deployment, s.cluster.Namespace) {
+	for _, object := range regions.CredentialStatusRBAC(deployment, s.spec.Namespace) {
 		out = append(out, RefOf(object))
 	}
 	for _, kind := range []string{"ConfigMap", "Secret"} {
 		out = append(out, regions.ObjectRef{
-			APIVersion: "v1", Kind: kind, Namespace: s.cluster.Namespace, Name: regions.CredentialsName(deployment),
+			APIVersion: "v1", Kind: kind, Namespace: s.spec.Namespace, Name: regions.CredentialsSecretName(deployment),
 		})
 	}
 	return out
 }
 
-// eraseAll deletes the state ConfigMap last, so that an interrupted command can be re-run.
-func (d *draft) eraseAll(pic *picture) {
-	before := d.last
-	for _, s := range pic.sites {
+// deleteAllData deletes the state ConfigMap last, so that an interrupted command can be re-run.
+func (b *planBuilder) deleteAllData(ps *planState) {
+	before := b.chainTail
+	for _, s := range ps.clusters {
 		var refs []regions.ObjectRef
 		add := func(kind, namespace, name string) {
 			refs = append(refs, regions.ObjectRef{APIVersion: "v1", Kind: kind, Namespace: namespace, Name: name})
 		}
-		former := d.deletableVolumes(s)
-		var volumes []Discard
-		for _, claim := range s.state.Claims {
-			if !slices.ContainsFunc(former, func(k regions.KeptDisk) bool { return k.Claim == claim.Name && k.UID == claim.UID }) {
-				add("PersistentVolumeClaim", s.cluster.Namespace, claim.Name)
-				volumes = append(volumes, pic.replicaVolume(s, claim)...)
+		retained := b.deletableVolumes(s)
+		var volumes []VolumeToDelete
+		for _, pvc := range s.state.Claims {
+			if !slices.ContainsFunc(retained, func(k regions.RetainedVolume) bool { return k.Claim == pvc.Name && k.UID == pvc.UID }) {
+				add("PersistentVolumeClaim", s.spec.Namespace, pvc.Name)
+				volumes = append(volumes, ps.replicaVolume(s, pvc)...)
 			}
 		}
-		claims, before := len(refs), before
-		if len(former) > 0 {
-			before = []string{d.discard(pic, s.name+"/discard", former, before...)}
+		pvcs, before := len(refs), before
+		if len(retained) > 0 {
+			before = []string{b.deleteRetainedPVCs(ps, s.name+"/discard", retained, before...)}
 		}
-		if s.hasCertificates() {
-			add("Secret", s.cluster.Namespace, regions.CertificatesName(d.plan.Deployment))
-			add("ConfigMap", s.cluster.Namespace, regions.CertificatesName(d.plan.Deployment))
-			for _, name := range certificates.FilledByOthers(pic.Topology) { // they outlive their Certificates and contain keys
-				add("Secret", s.cluster.Namespace, name)
+		if s.mayHaveCertificates() {
+			add("Secret", s.spec.Namespace, regions.CertificatesName(b.plan.Deployment))
+			add("ConfigMap", s.spec.Namespace, regions.CertificatesName(b.plan.Deployment))
+			for _, name := range certificates.CertManagerSecretNames(ps.Topology) { // they outlive their Certificates and contain keys
+				add("Secret", s.spec.Namespace, name)
 			}
 		}
 		if list := s.state.MemberList; list != nil && list.ResourceVersion != "" {
-			add("ConfigMap", s.cluster.Namespace, regions.MemberListName(d.plan.Deployment))
+			add("ConfigMap", s.spec.Namespace, regions.MemberListName(b.plan.Deployment))
 		}
-		if s.state.Record.Exists || len(former)+len(volumes) > 0 { // deleting volumes creates a state ConfigMap
-			add("ConfigMap", s.cluster.Namespace, regions.RecordName(d.plan.Deployment))
+		if s.state.Record.Exists || len(retained)+len(volumes) > 0 { // deleting volumes creates a state ConfigMap
+			add("ConfigMap", s.spec.Namespace, regions.StateConfigMapName(b.plan.Deployment))
 		}
 		if len(refs) == 0 {
 			continue
 		}
-		d.goes(s, refs)
-		d.add(Step{
-			ID: s.name + "/erase", Kind: KindErase, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("Delete the data in %s (%s)", s.name, count(claims, "PVC")),
+		b.listAsDeleted(s, refs)
+		b.addStep(Step{
+			ID: s.name + "/erase", Kind: KindDeleteData, Cluster: s.name, Region: s.region,
+			Summary: fmt.Sprintf("Delete the data in %s (%s)", s.name, formatCount(pvcs, "PVC")),
 			Why:     "the data can only be recovered from a backup",
 			Payload: Payload{Objects: refs, Discards: volumes},
 		}, before...)
 	}
 }
 
-func (s *site) hasCertificates() bool {
+func (s *targetCluster) mayHaveCertificates() bool {
 	c := s.state.Certificates
 	return c != nil && (s.state.Record.Exists || c.Trusted != "" || len(c.Chains) > 0)
 }
 
-func (d *draft) goes(s *site, refs []regions.ObjectRef) {
+func (b *planBuilder) listAsDeleted(s *targetCluster, refs []regions.ObjectRef) {
 	for _, ref := range refs {
-		d.plan.Objects = append(d.plan.Objects, ObjectChange{Cluster: s.name, Object: ref, Action: ActionDelete})
+		b.plan.Objects = append(b.plan.Objects, ObjectChange{Cluster: s.name, Object: ref, Action: ActionDelete})
 	}
 }

@@ -10,17 +10,17 @@ import (
 )
 
 // Destroy waits only if nothing else blocks it, and its hint never suggests an apply.
-func TestDestroyWhileANamespaceGoes(t *testing.T) {
+func TestDestroyWaitsForTerminatingNamespace(t *testing.T) {
 	t.Parallel()
-	in := installed(t, deployment(t, "cockroachdb", three, promised)).input()
-	assert.Equal(t, len(planner.BeforeDestroy(in)), 0)
+	in := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)).buildInput()
+	assert.Equal(t, len(planner.DestroyWaitConditions(in)), 0)
 
-	namespaceGoes(&in.Observed[1])
-	assert.Equal(t, len(planner.BeforeDestroy(in)), 1)
+	markNamespaceTerminating(&in.Observed[1])
+	assert.Equal(t, len(planner.DestroyWaitConditions(in)), 1)
 	p := planner.BuildDestroy(in, true)
-	assert.DeepEqual(t, refused(p), []string{"silent-cluster"})
-	assert.Assert(t, !strings.Contains(remarks(p), "quorate apply"), remarks(p))
+	assert.DeepEqual(t, refusalCodes(p), []string{"silent-cluster"})
+	assert.Assert(t, !strings.Contains(formatNotesAndRefusals(p), "quorate apply"), formatNotesAndRefusals(p))
 
 	in.Observed[0].Unreachable = "connection refused"
-	assert.Equal(t, len(planner.BeforeDestroy(in)), 0)
+	assert.Equal(t, len(planner.DestroyWaitConditions(in)), 0)
 }

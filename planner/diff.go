@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// masked replaces a secret value in a field change.
-const masked = "(secret)"
+// maskedValue replaces a secret value in a field change.
+const maskedValue = "(secret)"
 
 // diffObjects lists the fields in which after differs from before, sorted by path. The values of Secrets are masked.
 func diffObjects(before, after map[string]any) []FieldChange {
@@ -37,10 +37,10 @@ func maskSecrets(changes []FieldChange) {
 			continue
 		}
 		if c.Before != nil {
-			changes[i].Before = masked + " before"
+			changes[i].Before = maskedValue + " before"
 		}
 		if c.After != nil {
-			changes[i].After = masked + " after"
+			changes[i].After = maskedValue + " after"
 		}
 	}
 }
@@ -70,7 +70,7 @@ func joinPath(path, key string) string {
 }
 
 func diffValues(path string, before, after any, out *[]FieldChange) {
-	if identical(before, after) {
+	if equalJSON(before, after) {
 		return
 	}
 	bm, bIsMap := before.(map[string]any)
@@ -90,8 +90,8 @@ func diffValues(path string, before, after any, out *[]FieldChange) {
 // diffLists compares lists of named items by name. It compares other lists by position if their lengths match, and otherwise as a whole.
 // Reordering counts as a change, because order matters for environment variables and init containers.
 func diffLists(path string, before, after []any, out *[]FieldChange) {
-	b, bNamed := byName(before)
-	a, aNamed := byName(after)
+	b, bNamed := itemsByName(before)
+	a, aNamed := itemsByName(after)
 	known := len(*out)
 	switch {
 	case bNamed && aNamed:
@@ -106,7 +106,7 @@ func diffLists(path string, before, after []any, out *[]FieldChange) {
 			diffValues(path+"["+n+"]", b[n], a[n], out)
 		}
 		if len(*out) == known {
-			*out = append(*out, FieldChange{Path: path + "[order]", Before: names(before), After: names(after)})
+			*out = append(*out, FieldChange{Path: path + "[order]", Before: itemNames(before), After: itemNames(after)})
 		}
 	case len(before) == len(after):
 		for i := range before {
@@ -117,7 +117,7 @@ func diffLists(path string, before, after []any, out *[]FieldChange) {
 	}
 }
 
-func byName(list []any) (map[string]any, bool) {
+func itemsByName(list []any) (map[string]any, bool) {
 	out := make(map[string]any, len(list))
 	for _, item := range list {
 		m, _ := item.(map[string]any)
@@ -130,7 +130,7 @@ func byName(list []any) (map[string]any, bool) {
 	return out, true
 }
 
-func names(list []any) []any {
+func itemNames(list []any) []any {
 	out := make([]any, len(list))
 	for i, item := range list {
 		m, _ := item.(map[string]any)
@@ -139,9 +139,9 @@ func names(list []any) []any {
 	return out
 }
 
-// within returns the part of live that after also has: maps are reduced to the keys of after, recursively. Items of unnamed lists are
-// reduced only if both lists have the same length.
-func within(live, after any) any {
+// restrictToFieldsOf returns the part of live that after also has: maps are reduced to the keys of after, recursively. Items of unnamed
+// lists are reduced only if both lists have the same length.
+func restrictToFieldsOf(live, after any) any {
 	switch wanted := after.(type) {
 	case map[string]any:
 		have, ok := live.(map[string]any)
@@ -151,32 +151,32 @@ func within(live, after any) any {
 		out := map[string]any{}
 		for k, v := range wanted {
 			if value, exists := have[k]; exists {
-				out[k] = within(value, v)
+				out[k] = restrictToFieldsOf(value, v)
 			}
 		}
 		return out
 	case []any:
-		return itemsWithin(live, wanted)
+		return restrictListItems(live, wanted)
 	}
 	return live
 }
 
-// itemsWithin reduces the items that have a counterpart in wanted. It keeps the others, because the apply would remove them.
-func itemsWithin(live any, wanted []any) any {
+// restrictListItems reduces the items that have a counterpart in wanted. It keeps the others, because the apply would remove them.
+func restrictListItems(live any, wanted []any) any {
 	have, ok := live.([]any)
 	if !ok {
 		return live
 	}
-	byItsName, named := byName(wanted)
+	byItsName, named := itemsByName(wanted)
 	out := make([]any, len(have))
 	for i, item := range have {
 		m, _ := item.(map[string]any)
 		name, _ := m["name"].(string)
 		switch {
 		case named && byItsName[name] != nil:
-			out[i] = within(item, byItsName[name])
+			out[i] = restrictToFieldsOf(item, byItsName[name])
 		case !named && len(have) == len(wanted):
-			out[i] = within(item, wanted[i])
+			out[i] = restrictToFieldsOf(item, wanted[i])
 		default:
 			out[i] = item
 		}
@@ -188,38 +188,38 @@ func itemsWithin(live any, wanted []any) any {
 func (c FieldChange) String() string {
 	by := ""
 	if c.By != "" {
-		by = "  (" + regions.OneLine(c.By) + ")"
+		by = "  (" + regions.SafeLine(c.By) + ")"
 	}
-	path := regions.InLine(c.Path)
+	path := regions.SafeValue(c.Path)
 	switch {
 	case c.Before == nil:
-		return fmt.Sprintf("%s: + %s%s", path, valueText(c.After), by)
+		return fmt.Sprintf("%s: + %s%s", path, formatValue(c.After), by)
 	case c.After == nil:
-		return fmt.Sprintf("%s: - %s%s", path, valueText(c.Before), by)
+		return fmt.Sprintf("%s: - %s%s", path, formatValue(c.Before), by)
 	}
-	before, after := valueTexts(c.Before, c.After)
+	before, after := formatValuePair(c.Before, c.After)
 	return fmt.Sprintf("%s: %s → %s%s", path, before, after, by)
 }
 
-// valueText formats a value for use within a line; nil becomes "absent".
-func valueText(v any) string {
+// formatValue formats a value for use within a line; nil becomes "absent".
+func formatValue(v any) string {
 	if v == nil {
 		return "absent"
 	}
-	return regions.InLine(plainText(v))
+	return regions.SafeValue(formatRawValue(v))
 }
 
-// valueTexts formats two different values so that the difference stays visible.
-func valueTexts(a, b any) (string, string) {
+// formatValuePair formats two different values so that the difference stays visible.
+func formatValuePair(a, b any) (string, string) {
 	if a == nil || b == nil {
-		return valueText(a), valueText(b)
+		return formatValue(a), formatValue(b)
 	}
-	return regions.InLineBoth(plainText(a), plainText(b))
+	return regions.SafeValueDiff(formatRawValue(a), formatRawValue(b))
 }
 
-func plainText(v any) string {
+func formatRawValue(v any) string {
 	if s, ok := v.(string); ok {
 		return s
 	}
-	return regions.OneLine(compactJSON(v))
+	return regions.SafeLine(compactJSON(v))
 }

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func parsed(t *testing.T, text string) map[string]any {
+func mustParseJSON(t *testing.T, text string) map[string]any {
 	t.Helper()
 	out := map[string]any{}
 	if err := json.Unmarshal([]byte(text), &out); err != nil {
@@ -18,7 +18,7 @@ func parsed(t *testing.T, text string) map[string]any {
 	return out
 }
 
-func TestDiff(t *testing.T) {
+func TestDiffObjects(t *testing.T) {
 	tests := map[string]struct{ before, after, want string }{
 		"equal":          {`{"a": {"b": [1, "x"]}}`, `{"a": {"b": [1, "x"]}}`, ``},
 		"changed":        {`{"a": 1}`, `{"a": 2}`, `a: 1 → 2`},
@@ -49,7 +49,7 @@ func TestDiff(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			var lines []string
-			for _, c := range diffObjects(parsed(t, test.before), parsed(t, test.after)) {
+			for _, c := range diffObjects(mustParseJSON(t, test.before), mustParseJSON(t, test.after)) {
 				lines = append(lines, c.String())
 			}
 			if got := strings.Join(lines, "|"); got != test.want {
@@ -59,7 +59,7 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-func TestNumbers(t *testing.T) {
+func TestEqualValuesAcrossNumberTypes(t *testing.T) {
 	const big = int64(1) << 53
 	equal := [][2]any{{1, int64(1)}, {int64(3), 3.0}, {uint64(7), 7}, {int32(2), uint8(2)}, {1.5, 1.5}}
 	for _, pair := range equal {
@@ -76,7 +76,7 @@ func TestNumbers(t *testing.T) {
 }
 
 // No Secret value appears in a plan, wherever it is in the object.
-func TestSecrets(t *testing.T) {
+func TestDiffMasksSecretValues(t *testing.T) {
 	const value = "hunter2"
 	hidden := base64.StdEncoding.EncodeToString([]byte(value))
 	plain := `{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}`
@@ -90,7 +90,7 @@ func TestSecrets(t *testing.T) {
 		for _, pair := range [][2]string{
 			{plain, text}, {text, plain}, {text, strings.ReplaceAll(strings.ReplaceAll(text, hidden, "b3RoZXI="), value, "other")},
 		} {
-			changes := diffObjects(parsed(t, pair[0]), parsed(t, pair[1]))
+			changes := diffObjects(mustParseJSON(t, pair[0]), mustParseJSON(t, pair[1]))
 			if len(changes) == 0 {
 				t.Errorf("%s: the change is not shown", name)
 			}
@@ -99,24 +99,25 @@ func TestSecrets(t *testing.T) {
 				t.Errorf("%s: the plan leaks the secret: %s", name, got)
 			}
 		}
-		if got := compactJSON(withoutSecretValues(parsed(t, text))); name != "anything" &&
+		if got := compactJSON(withoutSecretValues(mustParseJSON(t, text))); name != "anything" &&
 			(strings.Contains(got, value) || strings.Contains(got, hidden)) {
 			t.Errorf("%s: the digest includes the secret: %s", name, got)
 		}
 	}
-	changes := diffObjects(parsed(t, plain),
-		parsed(t, `{"apiVersion": "v1", "kind": "Secret", "type": "Opaque", "metadata": {"name": "s", "labels": {"a": "b"}}}`))
-	if got := compactJSON(changes); strings.Contains(got, masked) {
+	changes := diffObjects(mustParseJSON(t, plain),
+		mustParseJSON(t, `{"apiVersion": "v1", "kind": "Secret", "type": "Opaque", "metadata": {"name": "s", "labels": {"a": "b"}}}`))
+	if got := compactJSON(changes); strings.Contains(got, maskedValue) {
 		t.Errorf("labels and type should not be redacted: %s", got)
 	}
 }
 
 // Without a dry run only the overlay's fields are compared, because any other field may be an API server default.
-func TestClientSide(t *testing.T) {
-	live := parsed(t, `{"kind": "StatefulSet", "spec": {"revisionHistoryLimit": 10, "template": {"spec": {"dnsPolicy": "ClusterFirst",
+func TestClientSideDiffIgnoresServerDefaults(t *testing.T) {
+	live := mustParseJSON(t,
+		`{"kind": "StatefulSet", "spec": {"revisionHistoryLimit": 10, "template": {"spec": {"dnsPolicy": "ClusterFirst",
 		"containers": [{"name": "db", "image": "db:A", "terminationMessagePath": "/dev/termination-log"}], "tolerations": [{"key": "a", "effect": ""}]}}}}`)
 	desired := func(image string) map[string]any {
-		return parsed(t, `{"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "db", "image": "`+image+
+		return mustParseJSON(t, `{"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "db", "image": "`+image+
 			`"}], "tolerations": [{"key": "a"}]}}}}`)
 	}
 	state := func(image string) regions.ObjectState {
@@ -135,13 +136,13 @@ func TestClientSide(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	gone := state("db:A")
-	gone.After = parsed(t, `{"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "other"}]}}}}`)
+	gone.After = mustParseJSON(t, `{"kind": "StatefulSet", "spec": {"template": {"spec": {"containers": [{"name": "other"}]}}}}`)
 	if change := objectChange("use1", gone); change == nil || len(change.Fields) != 2 {
 		t.Errorf("the removal of a live-only item is not shown: %+v", change)
 	}
 }
 
-func TestTemplateReason(t *testing.T) {
+func TestDescribeTemplateChange(t *testing.T) {
 	tests := map[string][]FieldChange{
 		"": nil,
 		"image v1 → v2": {
@@ -154,7 +155,7 @@ func TestTemplateReason(t *testing.T) {
 		"a and 2 more fields change":         {{Path: "a"}, {Path: "b"}, {Path: "c"}},
 	}
 	for want, fields := range tests {
-		if got := templateReason(fields); got != want {
+		if got := describeTemplateChange(fields); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -19,17 +19,17 @@ const (
 	FaultStop Fault = "stop"
 	// FaultIsolate partitions running replicas from the replicas in other regions.
 	FaultIsolate Fault = "isolate"
-	// FaultNames blocks traffic from running replicas to all DNS servers.
-	FaultNames Fault = "no-names"
+	// FaultDNS blocks traffic from running replicas to all DNS servers.
+	FaultDNS Fault = "no-names"
 	// FaultAPI blocks traffic from running replicas to their cluster's API server.
 	FaultAPI Fault = "no-api"
 )
 
 // Faults lists all faults.
-func Faults() []Fault { return []Fault{FaultRestart, FaultStop, FaultIsolate, FaultNames, FaultAPI} }
+func Faults() []Fault { return []Fault{FaultRestart, FaultStop, FaultIsolate, FaultDNS, FaultAPI} }
 
-// Cuts reports whether the fault only blocks traffic and leaves the replicas running.
-func (f Fault) Cuts() bool { return f == FaultIsolate || f == FaultNames || f == FaultAPI }
+// IsNetworkPartition reports whether the fault only blocks traffic and leaves the replicas running.
+func (f Fault) IsNetworkPartition() bool { return f == FaultIsolate || f == FaultDNS || f == FaultAPI }
 
 // Drill describes the failure to inject, and its timing.
 type Drill struct {
@@ -44,28 +44,29 @@ type Drill struct {
 	// Unavailable is set if the user accepts a loss of quorum.
 	Unavailable bool
 	// Openings has, by cluster, the NetworkPolicies that would allow traffic despite a network partition.
-	Openings map[string]Opening
+	Openings map[string]AllowingPolicies
 }
 
-// TakesAway reports whether the database must run without the target replicas for a while.
-func (r Drill) TakesAway() bool {
+// KeepsReplicasDown reports whether the database must run without the target replicas for a while.
+func (r Drill) KeepsReplicasDown() bool {
 	return r.Evacuates != "" || r.Fault == FaultStop || r.Fault == FaultIsolate
 }
 
 // BuildDrill builds the plan that injects a failure and then recovers from it. It is refused unless the deployment is fully healthy.
 func BuildDrill(in Input, drill Drill) *Plan {
-	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, listsFirst, drill.refuse, func(pic *picture, d *draft) {
-		if len(d.plan.Refusals) == 0 {
-			drill.steps(pic, d)
-		}
-	}})
+	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, closeMemberListsFirst, drill.refuseIfUnsafe,
+		func(ps *planState, b *planBuilder) {
+			if len(b.plan.Refusals) == 0 {
+				drill.addSteps(ps, b)
+			}
+		}})
 }
 
-func (r Drill) steps(pic *picture, d *draft) {
-	checkHealth(pic, d, "")
-	soak(d, "before", r.Before)
+func (r Drill) addSteps(ps *planState, b *planBuilder) {
+	addHealthCheck(ps, b, "")
+	addSoak(b, "before", r.Before)
 	if r.Evacuates != "" {
-		r.failover(pic, d)
+		r.addFailoverSteps(ps, b)
 		return
 	}
 	fault := Step{
@@ -73,113 +74,116 @@ func (r Drill) steps(pic *picture, d *draft) {
 		Why:     "injected failure; it ends automatically if quorate exits",
 		Payload: Payload{Fault: r.Fault, Targets: r.Replicas},
 	}
-	if r.Fault.Cuts() {
-		fault.Summary = r.cutting()
+	if r.Fault.IsNetworkPartition() {
+		fault.Summary = r.networkPartitionSummary()
 	}
 	if r.Fault != FaultRestart {
 		fault.Summary += " for " + r.Hold.String()
 		fault.Payload.Duration = r.Hold.String()
 	}
-	d.takeDown(d.exposed(fault))
-	d.link(Step{
+	b.chainDisruption(b.withFaultTolerance(fault))
+	b.chainStep(Step{
 		ID: "heal", Kind: KindHeal, Summary: "Restore " + r.What,
 		Payload: Payload{Targets: r.Replicas, Condition: ConditionReady},
 	})
-	checkHealth(pic, d, "heal")
-	soak(d, "after", r.After)
+	addHealthCheck(ps, b, "heal")
+	addSoak(b, "after", r.After)
 }
 
-// settledWithin is how long the remaining replicas have to become healthy before the region is restored.
-const settledWithin = 2 * time.Minute
+// failoverHealthTimeout is how long the remaining replicas have to become healthy before the region is restored.
+const failoverHealthTimeout = 2 * time.Minute
 
-// returnTime exceeds the time that a region's replicas need to recover.
-const returnTime = time.Hour
+// evacuationExpiryMargin exceeds the time that a region's replicas need to recover.
+const evacuationExpiryMargin = time.Hour
 
-// failover evacuates a region and restores it. If quorate crashes in between, the evacuation expires, and the region's replicas then
-// count as missing.
-func (r Drill) failover(pic *picture, d *draft) {
-	Evacuation{Region: r.Evacuates}.steps(pic, d, r.Hold+returnTime)
-	if last := &d.plan.Steps[len(d.plan.Steps)-1]; last.Traits().Gate {
-		last.Payload.Within = settledWithin.String()
+// addFailoverSteps evacuates a region and restores it. If quorate crashes in between, the evacuation expires, and the region's replicas
+// then count as missing.
+func (r Drill) addFailoverSteps(ps *planState, b *planBuilder) {
+	Evacuation{Region: r.Evacuates}.addSteps(ps, b, r.Hold+evacuationExpiryMargin)
+	if last := &b.plan.Steps[len(b.plan.Steps)-1]; last.Traits().Gate {
+		last.Payload.Within = failoverHealthTimeout.String()
 	}
-	d.link(Step{
+	b.chainStep(Step{
 		ID: "away/soak", Kind: KindSoak, Summary: "Check that all other replicas stay ready for " + r.Hold.String(),
-		Exposure: d.exposureBetween(),
+		Exposure: b.toleranceBetweenDisruptions(),
 		Why:      "if another replica fails, region " + r.Evacuates + " is restored immediately",
 		Payload:  Payload{Duration: r.Hold.String(), Condition: ConditionReady},
 	})
-	failback(pic, d, r.Evacuates, r.Replicas, func(*pool) int { return 0 }, (*pool).replicas)
-	soak(d, "after", r.After)
+	addFailbackSteps(ps, b, r.Evacuates, r.Replicas, func(*pool) int { return 0 }, (*pool).liveReplicas)
+	addSoak(b, "after", r.After)
 }
 
-// failback scales each pool of a region from one replica count to another. The pools start in parallel, because the database may need all
-// of them.
-func failback(pic *picture, d *draft, region string, replicas []regions.ReplicaID, from, to func(*pool) int) {
-	d.link(readmission(region, replicas))
-	before, started := d.before(), []string{}
-	for _, s := range pic.in(region) {
+// addFailbackSteps scales each pool of a region from one replica count to another. The pools start in parallel, because the database may
+// need all of them.
+func addFailbackSteps(ps *planState, b *planBuilder, region string, replicas []regions.ReplicaID, from, to func(*pool) int) {
+	b.chainStep(markRestoredStep(region, replicas))
+	before, started := b.chainDependencies(), []string{}
+	for _, s := range ps.clustersInRegion(region) {
 		for _, p := range s.pools {
 			if from(p) < to(p) {
-				started = append(started, d.add(p.parallelStartStep(from(p), to(p), "their PVCs were kept"), before...))
+				started = append(started, b.addStep(p.parallelStartStep(from(p), to(p), "their PVCs were kept"), before...))
 			}
 		}
 	}
 	if len(started) > 0 {
-		d.last = started
+		b.chainTail = started
 	}
-	d.link(Step{
-		ID: "returned", Kind: KindWait, Summary: "Wait for " + replicaCount(len(replicas)) + " in region " + region + " to become ready",
+	b.chainStep(Step{
+		ID: "returned", Kind: KindWait, Summary: "Wait for " + formatReplicaCount(len(replicas)) + " in region " + region +
+			" to become ready",
 		Payload: Payload{Targets: replicas, Condition: ConditionReady},
 	})
-	d.recovered(replicas...)
-	checkHealth(pic, d, "restored")
+	b.markRecovered(replicas...)
+	addHealthCheck(ps, b, "restored")
 }
 
 // BuildFailback builds the plan that restores the given replicas of a region that an interrupted drill left evacuated. The plan is empty
 // if the region is not evacuated.
 func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan {
 	in.Returns = append(slices.Clone(in.Returns), region)
-	return write(newPicture(in), []operation{listClusters, refuseWrongClusters, listsFirst, func(pic *picture, d *draft) {
-		if !pic.leaves(region) || len(d.plan.Refusals) > 0 {
+	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, closeMemberListsFirst, func(ps *planState,
+		b *planBuilder) {
+		if !ps.isMarkedEvacuated(region) || len(b.plan.Refusals) > 0 {
 			return
 		}
-		failback(pic, d, region, replicas, (*pool).replicas, func(p *pool) int {
+		addFailbackSteps(ps, b, region, replicas, (*pool).liveReplicas, func(p *pool) int {
 			return len(slices.DeleteFunc(slices.Clone(replicas), func(id regions.ReplicaID) bool {
-				return id.Cluster != p.site.name || id.Pool != p.name
+				return id.Cluster != p.cluster.name || id.Pool != p.name
 			}))
 		})
 	}})
 }
 
-// refuse refuses a drill if the database is already unhealthy, or is not expected to tolerate the failure.
-func (r Drill) refuse(pic *picture, d *draft) {
-	calm{begins: "a drill"}.refuse(pic, d)
-	if r.Fault.Cuts() {
-		r.refuseCut(pic, d)
+// refuseIfUnsafe refuses a drill if the database is already unhealthy, or is not expected to tolerate the failure.
+func (r Drill) refuseIfUnsafe(ps *planState, b *planBuilder) {
+	steadyState{action: "a drill"}.refuseUnlessMet(ps, b)
+	if r.Fault.IsNetworkPartition() {
+		r.refuseIneffectivePartition(ps, b)
 	}
 	if r.Evacuates != "" {
-		refuseLostVolumes(pic, d, r.Evacuates)
+		refusePVCDeletionOnScale(ps, b, r.Evacuates)
 	}
-	if len(d.plan.Refusals) == 0 {
-		refuseOutage(d, r.What, r.Replicas, r.Unavailable)
+	if len(b.plan.Refusals) == 0 {
+		refuseQuorumLoss(b, r.What, r.Replicas, r.Unavailable)
 	}
-	if len(d.plan.Refusals) == 0 && r.TakesAway() {
-		refuseNoRoom(pic, d, r.Replicas, r.Unavailable)
+	if len(b.plan.Refusals) == 0 && r.KeepsReplicasDown() {
+		refuseOverloadingOtherRegions(ps, b, r.Replicas, r.Unavailable)
 	}
 }
 
-// refuseOutage refuses to stop replicas that the quorum needs, unless the user accepts an outage.
-func refuseOutage(d *draft, what string, replicas []regions.ReplicaID, agreed bool) {
+// refuseQuorumLoss refuses to stop replicas that the quorum needs, unless the user accepts an outage.
+func refuseQuorumLoss(b *planBuilder, what string, replicas []regions.ReplicaID, acceptsOutage bool) {
 	const hint = "if you accept an outage, re-run the command with --expect-unavailable"
-	exposure := d.members.Exposure(replicas...)
+	tolerance := b.members.FaultTolerance(replicas...)
 	switch {
-	case agreed:
-	case d.members.Layout.Model == regions.ModelNone:
-		d.refuse(Refusal{Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what, Hint: hint})
-	case !exposure.Available():
-		d.refuse(Refusal{
+	case acceptsOutage:
+	case b.members.Layout.Model == regions.ModelNone:
+		b.addRefusal(Refusal{Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what,
+			Hint: hint})
+	case !tolerance.HasQuorum():
+		b.addRefusal(Refusal{
 			Code: "drill-outage", Message: fmt.Sprintf("this drill would cause an outage: the database would lose quorum without %s "+
-				"(quorum margin %d)%s", what, exposure.Slack, d.weakestText()),
+				"(quorum margin %d)%s", what, tolerance.Slack, b.describeWeakestRule()),
 			Hint: hint,
 		})
 	}

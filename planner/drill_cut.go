@@ -8,16 +8,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Opening names a cluster's NetworkPolicies that allow traffic that a drill should block. NetworkPolicies are additive, so the drill
-// cannot override them.
-type Opening struct {
+// AllowingPolicies names a cluster's NetworkPolicies that allow traffic that a drill should block. NetworkPolicies are additive, so the
+// drill cannot override them.
+type AllowingPolicies struct {
 	Out []string // egress to the other side
 	In  []string // ingress from the other side
 }
 
-func (r Drill) cutting() string {
+func (r Drill) networkPartitionSummary() string {
 	switch r.Fault {
-	case FaultNames:
+	case FaultDNS:
 		return "Disconnect " + r.What + " from all DNS servers"
 	case FaultAPI:
 		return "Disconnect " + r.What + " from the Kubernetes API"
@@ -26,40 +26,40 @@ func (r Drill) cutting() string {
 	}
 }
 
-// Beyond returns the pod CIDRs on the other side of a network partition from a cluster, whether that cluster is isolated or not.
-func Beyond(t *regions.Topology, cut []string, cluster string) []string {
+// BlockedPodCIDRs returns the pod CIDRs on the other side of a network partition from a cluster, whether that cluster is isolated or not.
+func BlockedPodCIDRs(t *regions.Topology, isolated []string, cluster string) []string {
 	var out []string
 	for _, c := range t.OrderedClusters() {
-		if slices.Contains(cut, c.Name) != slices.Contains(cut, cluster) {
+		if slices.Contains(isolated, c.Name) != slices.Contains(isolated, cluster) {
 			out = append(out, c.PodCIDRs...)
 		}
 	}
 	return out
 }
 
-// refuseCut refuses a network partition that would have no effect, or none that the profile's probes can detect.
-func (r Drill) refuseCut(pic *picture, d *draft) {
+// refuseIneffectivePartition refuses a network partition that would have no effect, or none that the profile's probes can detect.
+func (r Drill) refuseIneffectivePartition(ps *planState, b *planBuilder) {
 	if r.Fault == FaultIsolate {
-		refuseUnknownPods(pic, d)
+		refuseMissingPodCIDRs(ps, b)
 	}
-	hooks := pic.Profile.Hooks
-	if seen := map[Fault]bool{
-		FaultIsolate: hooks.Serves != nil, FaultNames: hooks.Gate != nil, FaultAPI: hooks.Connects != nil,
-	}; !seen[r.Fault] {
-		d.refuse(Refusal{
-			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + pic.Profile.Name +
+	hooks := ps.Profile.Hooks
+	if detectable := map[Fault]bool{
+		FaultIsolate: hooks.Serves != nil, FaultDNS: hooks.Gate != nil, FaultAPI: hooks.Connects != nil,
+	}; !detectable[r.Fault] {
+		b.addRefusal(Refusal{
+			Code: "drill-unknown", Message: "cannot verify that this drill takes effect: profile \"" + ps.Profile.Name +
 				"\" has no probe that detects the failure",
 			Hint: "use the region-loss drill instead",
 		})
 	}
-	r.refuseOpenings(d)
+	r.refuseAllowingPolicies(b)
 }
 
-// refuseUnknownPods refuses if a cluster has no podCIDRs, because remote pods can be identified only by address.
-func refuseUnknownPods(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		if len(s.cluster.PodCIDRs) == 0 {
-			d.refuse(Refusal{
+// refuseMissingPodCIDRs refuses if a cluster has no podCIDRs, because remote pods can be identified only by address.
+func refuseMissingPodCIDRs(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		if len(s.spec.PodCIDRs) == 0 {
+			b.addRefusal(Refusal{
 				Code: "no-pod-ranges", Cluster: s.name, Message: s.name + ": a network partition drill needs the cluster's pod address " +
 					"ranges, but the topology does not set podCIDRs",
 				Hint: "set podCIDRs for each cluster in the topology",
@@ -68,32 +68,32 @@ func refuseUnknownPods(pic *picture, d *draft) {
 	}
 }
 
-// refuseOpenings refuses a network partition that existing NetworkPolicies would defeat. Replicas can connect if one cluster allows the
-// egress and the other allows the ingress. For the other faults, only egress matters.
-func (r Drill) refuseOpenings(d *draft) {
-	cut := ClustersWith(r.Replicas)
-	for _, cluster := range cut {
+// refuseAllowingPolicies refuses a network partition that existing NetworkPolicies would defeat. Replicas can connect if one cluster
+// allows the egress and the other allows the ingress. For the other faults, only egress matters.
+func (r Drill) refuseAllowingPolicies(b *planBuilder) {
+	isolated := ClustersOfReplicas(r.Replicas)
+	for _, cluster := range isolated {
 		here := r.Openings[cluster]
 		if r.Fault != FaultIsolate {
-			refuseOpening(d, cluster, here.Out)
+			addAllowingPolicyRefusal(b, cluster, here.Out)
 			continue
 		}
 		for _, other := range slices.Sorted(maps.Keys(r.Openings)) {
-			if slices.Contains(cut, other) {
+			if slices.Contains(isolated, other) {
 				continue
 			}
 			there := r.Openings[other]
 			if len(here.Out) > 0 && len(there.In) > 0 {
-				refuseOpening(d, cluster, here.Out)
+				addAllowingPolicyRefusal(b, cluster, here.Out)
 			}
 			if len(there.Out) > 0 && len(here.In) > 0 {
-				refuseOpening(d, other, there.Out)
+				addAllowingPolicyRefusal(b, other, there.Out)
 			}
 		}
 	}
 }
 
-func refuseOpening(d *draft, cluster string, policies []string) {
+func addAllowingPolicyRefusal(b *planBuilder, cluster string, policies []string) {
 	if len(policies) == 0 {
 		return
 	}
@@ -103,7 +103,7 @@ func refuseOpening(d *draft, cluster string, policies []string) {
 			strings.Join(policies, ", ") + " allows it",
 		Hint: "restrict that NetworkPolicy for the duration of the drill, or use the region-loss drill instead",
 	}
-	if !slices.Contains(d.plan.Refusals, refusal) {
-		d.refuse(refusal)
+	if !slices.Contains(b.plan.Refusals, refusal) {
+		b.addRefusal(refusal)
 	}
 }

@@ -42,14 +42,14 @@ func Decode(data []byte) (*Plan, error) {
 		return nil, fmt.Errorf("cannot decode plan: unsupported format version %q (this version of quorate reads 1.x). Save a new plan "+
 			"with `quorate plan -o FILE`", p.FormatVersion)
 	}
-	if err := checkSteps(p.Steps); err != nil {
+	if err := validateSteps(p.Steps); err != nil {
 		return nil, fmt.Errorf("the saved plan of %s is invalid: %w. Save a new plan with `quorate plan -o FILE`", p.Deployment, err)
 	}
 	return &p, nil
 }
 
-// checkSteps checks that IDs are unique, kinds are known, and dependencies name earlier steps, so that the graph is acyclic.
-func checkSteps(steps []Step) error {
+// validateSteps checks that IDs are unique, kinds are known, and dependencies name earlier steps, so that the graph is acyclic.
+func validateSteps(steps []Step) error {
 	seen := map[string]bool{}
 	for i, s := range steps {
 		switch {
@@ -62,7 +62,7 @@ func checkSteps(steps []Step) error {
 		case s.Disruptive() && s.Exposure == nil:
 			return fmt.Errorf("step %q is missing the \"exposure\" field (the fault tolerance during the step), which every step that "+
 				"stops replicas requires", s.ID)
-		case s.Exposure != nil && !s.Disruptive() && s.Traits().Replicas != Looks && !s.Traits().Counts:
+		case s.Exposure != nil && !s.Disruptive() && s.Traits().Replicas != EffectChecks && !s.Traits().Counts:
 			return fmt.Errorf("step %q (kind %q) has an unexpected \"exposure\" field (the fault tolerance during a step that stops "+
 				"replicas)", s.ID, s.Kind)
 		}
@@ -71,16 +71,16 @@ func checkSteps(steps []Step) error {
 				return fmt.Errorf("step %q depends on step %q, which is missing or does not come before it", s.ID, need)
 			}
 		}
-		if lacks := s.lacks(); lacks != "" {
-			return fmt.Errorf("step %q (kind %q) is missing the required parameter %q", s.ID, s.Kind, lacks)
+		if missing := s.missingPayloadField(); missing != "" {
+			return fmt.Errorf("step %q (kind %q) is missing the required parameter %q", s.ID, s.Kind, missing)
 		}
 		seen[s.ID] = true
 	}
 	return nil
 }
 
-// digest covers what a reviewer approved. It excludes health, versions and addresses, which may change between plan and apply.
-func digest(in Input, p *Plan) string {
+// planDigest covers what a reviewer approved. It excludes health, versions and addresses, which may change between plan and apply.
+func planDigest(in Input, p *Plan) string {
 	desired := map[string][]map[string]any{}
 	for cluster, objects := range in.Desired {
 		for _, o := range objects {
@@ -91,7 +91,7 @@ func digest(in Input, p *Plan) string {
 		Topology any
 		Desired  any
 		Objects  any
-	}{reviewedTopology(in.Topology), desired, p.Objects}
+	}{topologyForDigest(in.Topology), desired, p.Objects}
 	sum := sha256.Sum256([]byte(compactJSON(reviewed)))
 	return "sha256:" + hex.EncodeToString(sum[:])
 }

@@ -11,20 +11,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const smallPlan = `{"format_version": "1.0", "deployment": "bank", "steps": [
+const minimalPlanJSON = `{"format_version": "1.0", "deployment": "bank", "steps": [
   {"id": "a", "kind": "apply", "summary": "x"},
   {"id": "b", "kind": "partition", "needs": ["a"], "summary": "y", "payload": {"pool": "bank", "partition": 3}}]}`
 
-func TestDecode(t *testing.T) {
+func TestDecodePlanErrors(t *testing.T) {
 	tests := []struct{ name, from, to string }{
 		{"as it is", "", ""},
 		{"newer minor", `"1.0"`, `"1.9"`},
 		{"unknown field", `"deployment"`, `"news": 1, "deployment"`},
 		{"no version", `"1.0"`, `""`},
 		{"unknown major", `"1.0"`, `"2.0"`},
-		{"no document", smallPlan, ``},
-		{"no JSON", smallPlan, `{`},
-		{"two documents", smallPlan, smallPlan + smallPlan},
+		{"no document", minimalPlanJSON, ``},
+		{"no JSON", minimalPlanJSON, `{`},
+		{"two documents", minimalPlanJSON, minimalPlanJSON + minimalPlanJSON},
 		{"no id", `"id": "a"`, `"id": ""`},
 		{"same id", `"id": "b"`, `"id": "a"`},
 		{"unknown kind", `"apply"`, `"explode"`},
@@ -43,16 +43,16 @@ func TestDecode(t *testing.T) {
 		{"nothing to retire", `"kind": "partition"`, `"kind": "retire"`},
 		{"no duration", `"kind": "partition"`, `"kind": "soak"`},
 	}
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range tests {
-		_, err := Decode([]byte(strings.Replace(smallPlan, test.from, test.to, 1)))
-		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+		_, err := Decode([]byte(strings.Replace(minimalPlanJSON, test.from, test.to, 1)))
+		fmt.Fprintf(&out, "%s: %v\n", test.name, err)
 	}
-	golden.Assert(t, said.String(), "errors-decode.golden")
+	golden.Assert(t, out.String(), "errors-decode.golden")
 }
 
 // A field value is displayed and hashed exactly as it was written.
-func TestNumbersSurvive(t *testing.T) {
+func TestEncodingPreservesLargeNumbers(t *testing.T) {
 	p := &Plan{FormatVersion: FormatVersion, Objects: []ObjectChange{{
 		Object: regions.ObjectRef{Kind: "X"}, Fields: []FieldChange{{Path: "a", Before: int64(1)<<60 + 1, After: 1e21}},
 	}}}
@@ -75,7 +75,7 @@ func TestNumbersSurvive(t *testing.T) {
 
 // FuzzDecode checks that every plan that Decode accepts round-trips unchanged.
 func FuzzDecode(f *testing.F) {
-	f.Add([]byte(smallPlan))
+	f.Add([]byte(minimalPlanJSON))
 	f.Add([]byte(`{"format_version": "1", "steps": [{"id": "a", "kind": "replace", "disrupts": ["c/p-1"], "exposure": {"survives": {"node": true}, "slack": 1}, "payload": {"pool": "p", "targets": ["c/p-1"]}}]}`))
 	f.Add([]byte(`{"format_version": "1.0", "objects": [{"fields": [{"path": "a", "before": 1.50, "after": [1e9]}]}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -9,70 +9,70 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// engine executes a plan on a fakeDeployment without injecting failures. It simulates the StatefulSet controller, and fails the test if a
-// step takes down a ready replica that it does not declare, or exceeds maxUnavailable.
-type engine struct {
-	*world
+// fakeEngine executes a plan on a fakeDeployment without injecting failures. It simulates the StatefulSet controller, and fails the test
+// if a step takes down a ready replica that it does not declare, or exceeds maxUnavailable.
+type fakeEngine struct {
+	*fakeDeployment
 	plan *planner.Plan
 }
 
-func (w *world) run(p *planner.Plan) {
+func (w *fakeDeployment) runPlan(p *planner.Plan) {
 	w.Helper()
-	w.runFirst(p, len(p.Steps))
-	slots := planner.Slots(w.input())
+	w.runFirstSteps(p, len(p.Steps))
+	seeds := planner.SeedReplicas(w.buildInput())
 	for name, k := range w.clusters {
 		if !p.Promise.InForce {
 			k.state.Record.Database.Installed = "run"
 		}
 		k.state.Record.Database.Unverified = ""
-		if got := k.state.Record.Database.Slots; !slices.Equal(got, slots) {
-			w.Fatalf("%s records the seed slots %v, want %v", name, got, slots)
+		if got := k.state.Record.Database.Slots; !slices.Equal(got, seeds) {
+			w.Fatalf("%s records the seed slots %v, want %v", name, got, seeds)
 		}
 	}
 }
 
-// runFirst simulates a run that crashes after n steps.
-func (w *world) runFirst(p *planner.Plan, n int) {
+// runFirstSteps simulates a run that crashes after n steps.
+func (w *fakeDeployment) runFirstSteps(p *planner.Plan, n int) {
 	w.Helper()
 	if len(p.Refusals) > 0 {
 		w.Fatalf("the plan is refused: %v", p.Refusals)
 	}
 	for _, s := range p.Steps[:n] {
-		w.step(p, s)
+		w.runStep(p, s)
 	}
 }
 
-func (w *world) step(p *planner.Plan, s planner.Step) {
+func (w *fakeDeployment) runStep(p *planner.Plan, s planner.Step) {
 	w.Helper()
-	e := engine{w, p}
-	e.guard(s)
-	serving := e.serving()
-	e.act(s)
-	for id, born := range serving {
-		now := e.pod(id)
-		if (now == nil || now.born != born) && !slices.Contains(s.Disrupts, id) {
+	e := fakeEngine{w, p}
+	e.assertMaxUnavailable(s)
+	ready := e.readyReplicas()
+	e.executeStep(s)
+	for id, incarnation := range ready {
+		now := e.findPod(id)
+		if (now == nil || now.incarnation != incarnation) && !slices.Contains(s.Disrupts, id) {
 			w.Fatalf("step %s took down %s without declaring it", s.ID, id)
 		}
 	}
-	e.verify(s)
+	e.assertStepCompleted(s)
 }
 
-// guard checks that, once the survival goal applies, taking down a healthy replica does not exceed maxUnavailable.
-func (e engine) guard(s planner.Step) {
+// assertMaxUnavailable checks that, once the survival goal applies, taking down a healthy replica does not exceed maxUnavailable.
+func (e fakeEngine) assertMaxUnavailable(s planner.Step) {
 	e.Helper()
 	if !s.Disruptive() || !e.plan.Promise.InForce {
 		return
 	}
 	down, healthy := 0, 0
 	for name, k := range e.clusters {
-		for pool, set := range k.sets {
-			for ordinal := range max(set.replicas, set.claims) {
+		for pool, sts := range k.statefulSets {
+			for ordinal := range max(sts.replicas, sts.pvcs) {
 				id := regions.ReplicaID{Cluster: name, Pool: pool, Ordinal: ordinal}
-				p := set.pods[ordinal]
+				p := sts.pods[ordinal]
 				switch {
-				case (p == nil || !p.up) && !slices.Contains(s.Disrupts, id):
+				case (p == nil || !p.ready) && !slices.Contains(s.Disrupts, id):
 					down++
-				case p != nil && p.up && slices.Contains(s.Disrupts, id):
+				case p != nil && p.ready && slices.Contains(s.Disrupts, id):
 					healthy++
 				}
 			}
@@ -83,15 +83,15 @@ func (e engine) guard(s planner.Step) {
 	}
 }
 
-func (e engine) act(s planner.Step) {
+func (e fakeEngine) executeStep(s planner.Step) {
 	e.Helper()
 	k, p := e.clusters[s.Cluster], s.Payload
 	switch s.Kind {
 	case planner.KindNamespace, planner.KindApply:
-		e.apply(s)
+		e.applyObjects(s)
 	case planner.KindPartition:
-		pool := k.sets[p.Pool]
-		if p.Condition == planner.ConditionSettled && pool.current != pool.image {
+		pool := k.statefulSets[p.Pool]
+		if p.Condition == planner.ConditionRolledOut && pool.current != pool.image {
 			e.Fatalf("step %s raises the partition of an unsettled StatefulSet (%s, %s)", s.ID, pool.current, pool.image)
 		}
 		pool.partition, pool.managers, pool.released = *p.Partition, []string{planner.RolloutManager}, p.Release
@@ -101,14 +101,14 @@ func (e engine) act(s planner.Step) {
 		} else if p.TakeBack {
 			record.Released = slices.DeleteFunc(record.Released, func(name string) bool { return name == p.Pool })
 		}
-	case planner.KindReplace:
+	case planner.KindRecreatePod:
 		for _, id := range p.Targets {
-			if old := e.pod(id); old != nil && !old.up {
-				e.delete(id)
+			if old := e.findPod(id); old != nil && !old.ready {
+				e.recreatePod(id)
 			}
 		}
 	case planner.KindScale:
-		pool := k.sets[p.Pool]
+		pool := k.statefulSets[p.Pool]
 		if pool.replicas < *p.Replicas {
 			pool.replicas, pool.partition = *p.Replicas, max(pool.partition, *p.Replicas)
 			if p.Partition != nil {
@@ -116,148 +116,148 @@ func (e engine) act(s planner.Step) {
 			}
 		}
 	case planner.KindCredentials:
-		e.giveCredentials(s)
+		e.issueDNSCredentials(s)
 	case planner.KindVerifyDNS:
-		if p.Condition == planner.ConditionStanding {
-			k.nameServer.unready = 0
+		if p.Condition == planner.ConditionDNSServerReady {
+			k.dnsServer.unready = 0
 		}
 	case planner.KindInit:
-		e.initialise(s)
+		e.initialiseDatabase(s)
 	case planner.KindHook:
 		for _, k := range e.clusters {
 			switch p.Hook {
 			case planner.HookClusterID:
 				k.state.Record.Database.ClusterID = "founded"
-			case planner.HookHold:
+			case planner.HookBlockFinalization:
 				k.state.Record.Upgrade = &regions.UpgradeRecord{From: "25.4"}
-			case planner.HookUpdated:
-				k.state.Record.Upgrade = &regions.UpgradeRecord{From: "25.4", Since: upgraded}
+			case planner.HookStartRollbackWindow:
+				k.state.Record.Upgrade = &regions.UpgradeRecord{From: "25.4", Since: upgradeCompletedAt}
 			case planner.HookFinalize:
 				k.state.Record.Upgrade = nil
 			}
 		}
-	case planner.KindRetire:
+	case planner.KindPrune:
 		for _, ref := range p.Objects {
 			delete(k.objects, ref)
 		}
-		k.state.Record.Inventory = e.refs(s.Cluster)
+		k.state.Record.Inventory = e.overlayRefs(s.Cluster)
 	case planner.KindWait:
 		if p.Condition == planner.ConditionReady {
-			e.heal(p.Targets)
+			e.recoverPods(p.Targets)
 		}
 	}
 	if !strings.Contains(s.ID, "/hold/") { // pinning wins the race with the controller
-		e.reconcileAll(s.Cluster)
+		e.reconcileStatefulSets(s.Cluster)
 	}
 }
 
-func (e engine) apply(s planner.Step) {
+func (e fakeEngine) applyObjects(s planner.Step) {
 	k := e.clusters[s.Cluster]
-	k.shared = nil
+	k.coOwners = nil
 	c, _ := e.topology.ClusterByName(s.Cluster)
-	for _, o := range e.overlay(c) {
+	for _, o := range e.overlayObjects(c) {
 		ref := planner.RefOf(o)
 		if !slices.Contains(s.Payload.Objects, ref) {
 			continue
 		}
 		if ref.Kind != "StatefulSet" {
 			k.objects[ref] = o
-			k.nameServer.apply(s.Cluster, ref)
+			k.dnsServer.applyObject(s.Cluster, ref)
 			continue
 		}
-		if k.sets[ref.Name] == nil {
+		if k.statefulSets[ref.Name] == nil {
 			want := int(o["spec"].(map[string]any)["replicas"].(int64))
-			k.sets[ref.Name] = &set{
-				partition: want, image: e.image, current: e.image, pods: map[int]*pod{},
+			k.statefulSets[ref.Name] = &fakeStatefulSet{
+				partition: want, image: e.image, current: e.image, pods: map[int]*fakePod{},
 				managers: []string{planner.RolloutManager}, ordered: e.profile.Name == "generic",
 			}
 		}
-		pool := k.sets[ref.Name]
-		pool.image, pool.list = e.image, e.memberList()
+		pool := k.statefulSets[ref.Name]
+		pool.image, pool.memberList = e.image, e.memberListFlag()
 		if i := slices.Index(pool.history, e.image); i >= 0 { // the controller reuses an identical revision
 			pool.history = slices.Delete(pool.history, i, i+1)
 		}
 		pool.history = append(pool.history, e.image)
 	}
 	if s.Kind == planner.KindApply {
-		e.record(s.Cluster)
+		e.writeStateConfigMap(s.Cluster)
 	}
 }
 
-// record records what the real engine records during an apply.
-func (e engine) record(cluster string) {
+// writeStateConfigMap records what the real engine records during an apply.
+func (e fakeEngine) writeStateConfigMap(cluster string) {
 	r := &e.clusters[cluster].state.Record
 	r.Exists = true
-	r.Inventory = append(r.Inventory, e.refs(cluster)...)
+	r.Inventory = append(r.Inventory, e.overlayRefs(cluster)...)
 	slices.SortFunc(r.Inventory, regions.ObjectRef.Compare)
 	r.Inventory = slices.Compact(r.Inventory)
 	r.Clusters = map[string]string{}
 	for name, k := range e.clusters {
 		r.Clusters[name] = k.state.UID
 	}
-	r.Database.Slots = planner.Slots(e.input())
-	r.Database.Zone = e.input().Topology.Spec.DNS.Zone
+	r.Database.Slots = planner.SeedReplicas(e.buildInput())
+	r.Database.Zone = e.buildInput().Topology.Spec.DNS.Zone
 	r.Database.Released = slices.DeleteFunc(slices.Clone(r.Database.Released), func(pool string) bool {
-		return !e.clusters[cluster].sets[pool].released
+		return !e.clusters[cluster].statefulSets[pool].released
 	})
 	if e.plan.Promise.InForce && r.Database.Installed == "" {
 		r.Database.Installed = "run"
 	}
 }
 
-func (e engine) refs(cluster string) []regions.ObjectRef {
+func (e fakeEngine) overlayRefs(cluster string) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	c, _ := e.topology.ClusterByName(cluster)
-	for _, o := range e.overlay(c) {
+	for _, o := range e.overlayObjects(c) {
 		out = append(out, planner.RefOf(o))
 	}
 	slices.SortFunc(out, regions.ObjectRef.Compare)
 	return out
 }
 
-// initialise fails if the target is unready while other replicas are ready, because that would bootstrap a second database.
-func (e engine) initialise(s planner.Step) {
+// initialiseDatabase fails if the target is unready while other replicas are ready, because that would bootstrap a second database.
+func (e fakeEngine) initialiseDatabase(s planner.Step) {
 	e.Helper()
-	target := e.pod(s.Payload.Targets[0])
-	switch serving := e.serving(); {
-	case target == nil || target.why != "":
+	target := e.findPod(s.Payload.Targets[0])
+	switch serving := e.readyReplicas(); {
+	case target == nil || target.reason != "":
 		e.Fatalf("init in %s, which is not running", s.Payload.Targets[0])
-	case len(serving) > 0 && !target.up:
+	case len(serving) > 0 && !target.ready:
 		e.Fatalf("init in %s, which is not serving while others are", s.Payload.Targets[0])
 	}
 	for _, k := range e.clusters {
 		k.state.Record.Database.ClusterID = "founded"
 	}
-	e.heal(nil)
+	e.recoverPods(nil)
 }
 
-// verify checks the postconditions that the real engine would wait for.
-func (e engine) verify(s planner.Step) {
+// assertStepCompleted checks the postconditions that the real engine would wait for.
+func (e fakeEngine) assertStepCompleted(s planner.Step) {
 	e.Helper()
-	if s.Kind == planner.KindProbe || s.Kind == planner.KindSoak {
-		if down := e.down(); len(down) > 0 {
+	if s.Kind == planner.KindHealthCheck || s.Kind == planner.KindSoak {
+		if down := e.unreadyReplicas(); len(down) > 0 {
 			e.Fatalf("step %s never finishes: %v are down", s.ID, down)
 		}
 	}
 	for _, id := range s.Payload.Targets {
-		p := e.pod(id)
+		p := e.findPod(id)
 		switch {
-		case s.Payload.Condition == planner.ConditionRunning && (p == nil || p.why != ""):
+		case s.Payload.Condition == planner.ConditionRunning && (p == nil || p.reason != ""):
 			e.Fatalf("step %s never finishes: %s is not running", s.ID, id)
-		case s.Payload.Condition == planner.ConditionReady && (p == nil || !p.up):
+		case s.Payload.Condition == planner.ConditionReady && (p == nil || !p.ready):
 			e.Fatalf("step %s never finishes: %s is not ready", s.ID, id)
-		case s.Payload.Ordinal != nil && p.image != e.clusters[id.Cluster].sets[id.Pool].image:
+		case s.Payload.Ordinal != nil && p.image != e.clusters[id.Cluster].statefulSets[id.Pool].image:
 			e.Fatalf("step %s never finishes: %s still has template %s", s.ID, id, p.image)
 		}
 	}
 }
 
-func (e engine) down() []regions.ReplicaID {
+func (e fakeEngine) unreadyReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for cluster, k := range e.clusters {
-		for pool, s := range k.sets {
+		for pool, s := range k.statefulSets {
 			for ordinal := range s.replicas {
-				if p := s.pods[ordinal]; p == nil || !p.up {
+				if p := s.pods[ordinal]; p == nil || !p.ready {
 					out = append(out, regions.ReplicaID{Cluster: cluster, Pool: pool, Ordinal: ordinal})
 				}
 			}
@@ -266,5 +266,5 @@ func (e engine) down() []regions.ReplicaID {
 	return out
 }
 
-// upgraded is the simulated time at which the last replica of an upgrade is updated.
-var upgraded = time.Date(2026, time.March, 1, 12, 0, 0, 0, time.UTC)
+// upgradeCompletedAt is the simulated time at which the last replica of an upgrade is updated.
+var upgradeCompletedAt = time.Date(2026, time.March, 1, 12, 0, 0, 0, time.UTC)

@@ -15,7 +15,7 @@ func equalValues(a, b any) bool {
 	if second, isObject := b.(map[string]any); isObject {
 		b = regions.WithQuantitiesOf(second, first)
 	}
-	return identical(a, b)
+	return equalJSON(a, b)
 }
 
 // sameFieldValue compares two values of the field at a path as JSON text, since one may come from a file. Quantities in
@@ -32,15 +32,15 @@ func sameFieldValue(path string, a, b any) bool {
 	return normalized(a) == normalized(b)
 }
 
-// identical compares JSON-like values. Numbers compare by value, since one side may come from YAML and the other from JSON.
-func identical(a, b any) bool {
+// equalJSON compares JSON-like values. Numbers compare by value, since one side may come from YAML and the other from JSON.
+func equalJSON(a, b any) bool {
 	switch av := a.(type) {
 	case map[string]any:
 		bv, ok := b.(map[string]any)
-		return ok && maps.EqualFunc(av, bv, identical)
+		return ok && maps.EqualFunc(av, bv, equalJSON)
 	case []any:
 		bv, ok := b.([]any)
-		return ok && slices.EqualFunc(av, bv, identical)
+		return ok && slices.EqualFunc(av, bv, equalJSON)
 	}
 	if isNumber(a) && isNumber(b) {
 		return equalNumbers(reflect.ValueOf(a), reflect.ValueOf(b))

@@ -13,66 +13,72 @@ import (
 )
 
 // An evacuation requires healthy remaining regions, which must keep quorum unless the operator accepts an outage.
-func TestRefusedEvacuations(t *testing.T) {
+func TestEvacuationRefusals(t *testing.T) {
 	t.Parallel()
-	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
+	baseline := func() *fakeDeployment {
+		return installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	}
 	for name, test := range map[string]struct {
-		world  *world
-		agreed bool
-		want   []string
+		fixture       *fakeDeployment
+		acceptsOutage bool
+		want          []string
 	}{
-		"healthy":                         {usual(), false, nil},
-		"a replica is down in the region": {usual().change(func(w *world) { w.put("use1/bank", "pods=A,A~,A") }), false, nil},
-		"a replica is down in another region": {usual().change(func(w *world) {
-			w.put("euw1/bank", "pods=A,A~,A")
+		"healthy": {baseline(), false, nil},
+		"a replica is down in the region": {baseline().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "pods=A,A~,A") }),
+			false, nil},
+		"a replica is down in another region": {baseline().withEdit(func(w *fakeDeployment) {
+			w.setPoolState("euw1/bank", "pods=A,A~,A")
 		}), false, []string{"replicas-down"}},
-		"update in progress": {usual().change(func(w *world) {
-			w.put("euw1/bank", "partition=1 pods=A,B,B")
+		"update in progress": {baseline().withEdit(func(w *fakeDeployment) {
+			w.setPoolState("euw1/bank", "partition=1 pods=A,B,B")
 		}), false, []string{"update-pending"}},
-		"a cluster is unreachable": {usual().change(func(w *world) {
+		"a cluster is unreachable": {baseline().withEdit(func(w *fakeDeployment) {
 			w.clusters["euw1"].unreachable = "connection refused"
 		}), false, []string{"silent-cluster"}},
-		"another region is evacuated": {evacuated(usual(), "euw1", time.Time{}), false, []string{"silent-cluster"}},
+		"another region is evacuated": {markEvacuated(baseline(), "euw1", time.Time{}), false, []string{"silent-cluster"}},
 		"nothing is installed": {
-			newWorld(t, deployment(t, "cockroachdb", three, promised), "A"), false, []string{"not-installed"},
+			newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A"), false,
+			[]string{"not-installed"},
 		},
-		"fault tolerance unknown":                {installed(t, deployment(t, "generic", three)), false, []string{"drill-unknown"}},
-		"fault tolerance unknown, with override": {installed(t, deployment(t, "generic", three)), true, nil},
+		"fault tolerance unknown": {installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), false,
+			[]string{"drill-unknown"}},
+		"fault tolerance unknown, with override": {installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), true, nil},
 	} {
-		p := planner.BuildEvacuate(test.world.input(), planner.Evacuation{
-			Region: test.world.topology.RegionOf("use1"), Unavailable: test.agreed,
+		p := planner.BuildEvacuate(test.fixture.buildInput(), planner.Evacuation{
+			Region: test.fixture.topology.RegionOf("use1"), Unavailable: test.acceptsOutage,
 		})
-		got := refused(p)
+		got := refusalCodes(p)
 		assert.Assert(t, slices.Equal(got, test.want), "%s: refused with %v, want %v", name, got, test.want)
 		assert.Equal(t, len(p.Steps) > 0, len(got) == 0, name)
 	}
 }
 
 // A run crashed right after scaling the StatefulSet to zero.
-func TestAnEvacuationGoesOnBeforeTheControllerHasSeenIt(t *testing.T) {
+func TestEvacuationResumesBeforeGenerationIsObserved(t *testing.T) {
 	t.Parallel()
-	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "use1", time.Time{})
-	w.put("use1/bank", "replicas=0 pods=A,A,A")
-	in := w.input()
+	w := markEvacuated(installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)), "use1",
+		time.Time{})
+	w.setPoolState("use1/bank", "replicas=0 pods=A,A,A")
+	in := w.buildInput()
 	at := slices.IndexFunc(in.Observed, func(o planner.Observation) bool { return o.Cluster == "use1" })
 	in.Observed[at].State.StatefulSets[0].Generation++
 	p := planner.BuildEvacuate(in, planner.Evacuation{Region: w.topology.RegionOf("use1")})
-	assert.DeepEqual(t, refused(p), []string(nil))
+	assert.DeepEqual(t, refusalCodes(p), []string(nil))
 	assert.Assert(t, len(p.Steps) > 0)
 }
 
 // Re-replication needs free space. Nine volumes hold 300 GB each. Without one region, 900 GB are copied to the other six, which can fill
 // them to 95%.
-func TestRoomForAnEvacuation(t *testing.T) {
+func TestEvacuationRequiresHeadroom(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		available string
-		busy      string
-		agreed    bool
-		problem   string
-		pods      string // state of the region after an interrupted evacuation
-		want      []string
-		notes     int // about headroom
+		available     string
+		busy          string
+		acceptsOutage bool
+		problem       string
+		pods          string // state of the region after an interrupted evacuation
+		want          []string
+		notes         int // about headroom
 	}{
 		"enough":                           {"300", "0.5", false, "", "", nil, 0},
 		"insufficient capacity":            {"150", "0.5", false, "", "", []string{"no-room"}, 0},
@@ -83,39 +89,41 @@ func TestRoomForAnEvacuation(t *testing.T) {
 		"overloaded afterwards":            {"300", "0.7", false, "", "", []string{"no-room"}, 0},
 		"load unknown":                     {"300", "NULL", false, "", "", nil, 0},
 	} {
-		w := installed(t, deployment(t, "cockroachdb", three, promised))
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 		if test.pods != "" {
-			w.put("use1/bank", test.pods)
+			w.setPoolState("use1/bank", test.pods)
 		}
-		in := w.input()
-		how := in.Profile.Hooks.Stores
+		in := w.buildInput()
+		hook := in.Profile.Hooks.Stores
 		text := "address,capacity,available,used,busy\n"
 		for _, r := range w.topology.Replicas() {
-			text += fmt.Sprintf("%s:26257,1000000000000,%s000000000,300000000000,%s\n", planner.Host(w.topology, r.ID), test.available,
+			text += fmt.Sprintf("%s:26257,1000000000000,%s000000000,300000000000,%s\n", planner.Hostname(w.topology, r.ID), test.available,
 				test.busy)
 		}
-		disks, err := planner.ReadDisks(*how, text)
+		volumes, err := planner.ReadDisks(*hook, text)
 		assert.NilError(t, err)
-		in.Room = planner.Room{Disks: disks, Problem: test.problem}
-		p := planner.BuildEvacuate(in, planner.Evacuation{Region: w.topology.RegionOf("use1"), Unavailable: test.agreed})
-		got := refused(p)
+		in.Room = planner.Headroom{Disks: volumes, Problem: test.problem}
+		p := planner.BuildEvacuate(in, planner.Evacuation{Region: w.topology.RegionOf("use1"), Unavailable: test.acceptsOutage})
+		got := refusalCodes(p)
 		assert.Assert(t, slices.Equal(got, test.want), "%s: refused with %v, want %v", name, got, test.want)
-		quiet := w.input()
-		assert.Equal(t, len(p.Notes)-len(planner.BuildEvacuate(quiet, planner.Evacuation{Region: w.topology.RegionOf("use1")}).Notes),
+		withoutUsage := w.buildInput()
+		assert.Equal(t, len(p.Notes)-len(planner.BuildEvacuate(withoutUsage,
+			planner.Evacuation{Region: w.topology.RegionOf("use1")}).Notes),
 			test.notes, name)
 	}
 }
 
-func TestDestroyOfAnEvacuatedRegion(t *testing.T) {
+func TestDestroyIncludesEvacuatedRegion(t *testing.T) {
 	t.Parallel()
-	p := planner.BuildDestroy(evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "euw1", time.Time{}).input(), false)
+	p := planner.BuildDestroy(markEvacuated(installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+		surviveRegionGoal)), "euw1", time.Time{}).buildInput(), false)
 	assert.Equal(t, len(p.Refusals), 0, "%v", p.Refusals)
 	assert.Assert(t, slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Cluster == "euw1" && s.Kind == planner.KindStop }))
 }
 
-func TestDestroyOfNothing(t *testing.T) {
+func TestDestroyIsEmptyWhenNothingExists(t *testing.T) {
 	t.Parallel()
-	in := newWorld(t, deployment(t, "cockroachdb", three, promised), "A").input()
+	in := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A").buildInput()
 	for i := range in.Observed {
 		in.Observed[i].State.Certificates = &regions.CertificatesState{Chains: map[string]string{}} // as reported if there are none
 	}
@@ -123,58 +131,61 @@ func TestDestroyOfNothing(t *testing.T) {
 	assert.Assert(t, p.Empty(), "%+v", p.Steps)
 }
 
-// evacuated records the evacuation of one cluster in all state ConfigMaps.
-func evacuated(w *world, cluster string, until time.Time) *world {
+// markEvacuated records the evacuation of one cluster in all state ConfigMaps.
+func markEvacuated(w *fakeDeployment, cluster string, until time.Time) *fakeDeployment {
 	for _, c := range w.clusters {
 		c.state.Record.Evacuations = map[string]regions.Evacuation{cluster: {On: true, By: "run", At: time.Unix(1, 0), Until: until}}
 	}
 	return w
 }
 
-func TestRestorable(t *testing.T) {
+func TestRestorableRegionsExcludeUnreachable(t *testing.T) {
 	t.Parallel()
-	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "euw1", time.Time{})
+	w := markEvacuated(installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)), "euw1",
+		time.Time{})
 	region := w.topology.RegionOf("euw1")
-	w.put("euw1/bank", "replicas=0 pods=.,.,.")
+	w.setPoolState("euw1/bank", "replicas=0 pods=.,.,.")
 	w.clusters["use1"].unreachable = "connection refused"
-	assert.DeepEqual(t, w.build().Restorable(), []string{region})
+	assert.DeepEqual(t, w.buildPlan().RestorableRegions(), []string{region})
 	w.clusters["euw1"].unreachable = "connection refused"
-	p := w.build()
-	assert.DeepEqual(t, p.Evacuated(), []string{region})
-	assert.Equal(t, len(p.Restorable()), 0)
+	p := w.buildPlan()
+	assert.DeepEqual(t, p.EvacuatedRegions(), []string{region})
+	assert.Equal(t, len(p.RestorableRegions()), 0)
 }
 
 // Until an evacuated region is restored, every plan skips it, reports that, and preserves quorum in the other regions.
-func TestPlansLeaveEvacuatedRegionsAlone(t *testing.T) {
+func TestPlansSkipEvacuatedRegions(t *testing.T) {
 	t.Parallel()
-	w := evacuated(installed(t, deployment(t, "cockroachdb", three, promised)), "euw1", time.Unix(1000, 0))
+	w := markEvacuated(installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)), "euw1",
+		time.Unix(1000, 0))
 	region := w.topology.RegionOf("euw1")
-	w.put("euw1/bank", "replicas=0 pods=.,.,.")
+	w.setPoolState("euw1/bank", "replicas=0 pods=.,.,.")
 	w.image = "B"
-	in := w.input()
+	in := w.buildInput()
 	p := planner.Build(in)
-	assert.DeepEqual(t, p.Away(), []string{"euw1"})
-	assert.DeepEqual(t, p.Evacuated(), []string{region})
-	assert.Equal(t, len(p.Unreachable()), 0)
+	assert.DeepEqual(t, p.UnavailableClusters(), []string{"euw1"})
+	assert.DeepEqual(t, p.EvacuatedRegions(), []string{region})
+	assert.Equal(t, len(p.UnreachableOrTerminating()), 0)
 	assert.Equal(t, len(p.Refusals), 0, "%v", p.Refusals)
 	assert.Equal(t, len(p.Held), 6) // deferred, as with an unreachable region
 	assert.Assert(t, !slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Cluster == "euw1" || s.Disruptive() }))
 
 	in.Returns = []string{region}
-	back := planner.Build(in)
-	assert.Equal(t, len(back.Away()), 0)
+	restore := planner.Build(in)
+	assert.Equal(t, len(restore.UnavailableClusters()), 0)
 	// There is no note about a manual scale-down.
-	assert.Equal(t, len(back.Notes), len(installed(t, w.topology).change(func(w *world) { w.image = "B" }).build().Notes), "%v", back.Notes)
-	assert.Equal(t, back.Summary.Added, 3)
-	for _, change := range planner.WhatChanges(in, back) {
+	assert.Equal(t, len(restore.Notes), len(installedDeployment(t,
+		w.topology).withEdit(func(w *fakeDeployment) { w.image = "B" }).buildPlan().Notes), "%v", restore.Notes)
+	assert.Equal(t, restore.Summary.Added, 3)
+	for _, change := range planner.IntendedChanges(in, restore) {
 		assert.Check(t, change.Kind != regions.ChangeRepaired, "a restore is not a repair: %v", change)
 	}
-	at := func(is func(planner.Step) bool) int { return slices.IndexFunc(back.Steps, is) }
-	said := at(func(s planner.Step) bool { return s.Payload.Hook == planner.HookRestored })
-	assert.Assert(t, said >= 0 && said < at(func(s planner.Step) bool {
+	at := func(is func(planner.Step) bool) int { return slices.IndexFunc(restore.Steps, is) }
+	recordStep := at(func(s planner.Step) bool { return s.Payload.Hook == planner.HookRestored })
+	assert.Assert(t, recordStep >= 0 && recordStep < at(func(s planner.Step) bool {
 		return s.Kind == planner.KindScale
 	}), "a replica starts before the restore is recorded")
 
 	in.Returns, in.Now = nil, time.Unix(1001, 0) // the evacuation has expired
-	assert.Equal(t, len(planner.Build(in).Away()), 0)
+	assert.Equal(t, len(planner.Build(in).UnavailableClusters()), 0)
 }

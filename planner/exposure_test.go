@@ -8,10 +8,10 @@ import (
 )
 
 // Unready replicas count as down even if their StatefulSet was scaled down. Status and plan must agree.
-func TestExposureNow(t *testing.T) {
+func TestCurrentFaultTolerance(t *testing.T) {
 	tests := map[string]struct {
-		pool  string // in the syntax of setPoolState
-		slack int    // five voters, at most two per region
+		pool         string // in the syntax of setPoolState
+		quorumMargin int    // five voters, at most two per region
 	}{
 		"all serving":                   {"pods=A,A,A", 2},
 		"one is starting":               {"pods=A,A,A~", 1},
@@ -22,16 +22,16 @@ func TestExposureNow(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			w := installed(t, deployment(t, "cockroachdb", three, promised))
-			w.put("use1/bank", test.pool)
-			in := w.input()
+			w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+			w.setPoolState("use1/bank", test.pool)
+			in := w.buildInput()
 			var states []regions.ClusterState
 			for _, o := range in.Observed {
 				states = append(states, o.State)
 			}
-			got, plan := planner.ExposureNow(w.topology, states), planner.Build(in).Promise.Now
-			if got.Slack != test.slack || got.String() != plan.String() {
-				t.Errorf("%s, want quorum margin %d; the plan reports: %s", got, test.slack, plan)
+			got, plan := planner.CurrentFaultTolerance(w.topology, states), planner.Build(in).Promise.Now
+			if got.Slack != test.quorumMargin || got.String() != plan.String() {
+				t.Errorf("%s, want quorum margin %d; the plan reports: %s", got, test.quorumMargin, plan)
 			}
 		})
 	}

@@ -11,9 +11,9 @@ import (
 )
 
 // A single state ConfigMap cannot close the rollback window of an upgrade.
-func TestUpgradeIsOpenByMost(t *testing.T) {
+func TestRollbackWindowIsDecidedByMajority(t *testing.T) {
 	t.Parallel()
-	topology := deployment(t, "cockroachdb", three, promised)
+	topology := mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)
 	at := func(hour int) *regions.UpgradeRecord {
 		if hour < 0 {
 			return &regions.UpgradeRecord{From: "25.4"}
@@ -21,8 +21,8 @@ func TestUpgradeIsOpenByMost(t *testing.T) {
 		return &regions.UpgradeRecord{From: "25.4", Since: time.Date(2026, 3, 1, hour, 0, 0, 0, time.UTC)}
 	}
 	for _, test := range map[string]struct {
-		told []*regions.UpgradeRecord
-		want *regions.UpgradeRecord
+		recorded []*regions.UpgradeRecord
+		want     *regions.UpgradeRecord
 	}{
 		"none":                                 {[]*regions.UpgradeRecord{nil, nil}, nil},
 		"one cluster reports an early time":    {[]*regions.UpgradeRecord{at(0), at(9), at(9)}, at(9)},
@@ -31,10 +31,10 @@ func TestUpgradeIsOpenByMost(t *testing.T) {
 		"some clusters have no upgrade record": {[]*regions.UpgradeRecord{nil, at(9), nil}, at(9)},
 	} {
 		var states []regions.ClusterState
-		for _, r := range test.told {
-			states = append(states, regions.ClusterState{Record: regions.Record{Upgrade: r}})
+		for _, r := range test.recorded {
+			states = append(states, regions.ClusterState{Record: regions.StateConfigMap{Upgrade: r}})
 		}
-		got, _ := planner.UpgradeOpen(topology, states)
+		got, _ := planner.UnfinalizedUpgrade(topology, states)
 		assert.DeepEqual(t, got, test.want)
 	}
 }

@@ -14,10 +14,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// writtenTo returns an installed deployment in which edit modifies the objects of one kind in use1.
-func writtenTo(t *testing.T, kind string, edit func(*regions.ObjectState)) *world {
+// newDeploymentWithEditedObjects returns an installed deployment in which edit modifies the objects of one kind in use1.
+func newDeploymentWithEditedObjects(t *testing.T, kind string, edit func(*regions.ObjectState)) *fakeDeployment {
 	t.Helper()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.clusters["use1"].edit = func(o *regions.ObjectState) {
 		if o.Ref.Kind == kind {
 			edit(o)
@@ -26,23 +26,23 @@ func writtenTo(t *testing.T, kind string, edit func(*regions.ObjectState)) *worl
 	return w
 }
 
-// fought returns a deployment in which kubectl-edit has changed a field of a Service.
-func fought(t *testing.T) *world {
+// newDeploymentWithFieldConflict returns a deployment in which kubectl-edit has changed a field of a Service.
+func newDeploymentWithFieldConflict(t *testing.T) *fakeDeployment {
 	t.Helper()
-	return writtenTo(t, "Service", func(o *regions.ObjectState) {
-		o.Live = object("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
+	return newDeploymentWithEditedObjects(t, "Service", func(o *regions.ObjectState) {
+		o.Live = newObject("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
 		o.Conflicts = []regions.FieldConflict{{
 			Manager: "kubectl-edit", Field: ".spec.clusterIP", Time: time.Date(2026, 11, 5, 4, 3, 2, 0, time.UTC),
 		}}
 	})
 }
 
-func TestConflictSaysWhoAndWhatToRun(t *testing.T) {
+func TestFieldConflictNamesManagerAndCommands(t *testing.T) {
 	t.Parallel()
-	golden.Assert(t, text(fought(t).build()), "refusals-conflict.golden")
+	golden.Assert(t, formatPlan(newDeploymentWithFieldConflict(t).buildPlan()), "refusals-conflict.golden")
 }
 
-func TestForceManager(t *testing.T) {
+func TestForceManagerOverridesOnlyNamedManagers(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name    string
@@ -56,7 +56,7 @@ func TestForceManager(t *testing.T) {
 		{"both", []string{"helm", "kubectl-edit"}, 0, "helm"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			in := fought(t).input()
+			in := newDeploymentWithFieldConflict(t).buildInput()
 			in.ForceManagers = test.force
 			p := planner.Build(in)
 			if len(p.Refusals) != test.refused || !strings.Contains(strings.Join(p.Notes, "\n"), test.unknown) {
@@ -73,20 +73,20 @@ func TestForceManager(t *testing.T) {
 			if !slices.ContainsFunc(p.Objects, func(o planner.ObjectChange) bool {
 				return o.Cluster == "use1" && o.Object.Kind == "Service" && strings.Contains(o.Note, "kubectl-edit")
 			}) {
-				t.Errorf("the plan does not name the overridden field manager:\n%s", text(p))
+				t.Errorf("the plan does not name the overridden field manager:\n%s", formatPlan(p))
 			}
-			again, moved := planner.Continue(planner.Save(p, in), fought(t).input())
-			if len(moved) > 0 || len(again.Refusals) > 0 {
-				t.Errorf("the saved plan loses the forced field managers: %v %v", moved, again.Refusals)
+			again, drift := planner.ReplanSaved(planner.Save(p, in), newDeploymentWithFieldConflict(t).buildInput())
+			if len(drift) > 0 || len(again.Refusals) > 0 {
+				t.Errorf("the saved plan loses the forced field managers: %v %v", drift, again.Refusals)
 			}
 		})
 	}
 }
 
 // Forcing only one of two managers of an object is refused, because a forced apply would overwrite both.
-func TestTwoManagersAtOnce(t *testing.T) {
+func TestAllConflictingManagersMustBeForced(t *testing.T) {
 	t.Parallel()
-	w := fought(t)
+	w := newDeploymentWithFieldConflict(t)
 	one := w.clusters["use1"].edit
 	w.clusters["use1"].edit = func(o *regions.ObjectState) {
 		if one(o); len(o.Conflicts) > 0 {
@@ -99,7 +99,7 @@ func TestTwoManagersAtOnce(t *testing.T) {
 		{[]string{"kubectl-edit"}, []string{"helm"}, nil},
 		{[]string{"helm", "kubectl-edit"}, nil, []string{"helm", "kubectl-edit"}},
 	} {
-		in := w.input()
+		in := w.buildInput()
 		in.ForceManagers = test.force
 		p := planner.Build(in)
 		for i, manager := range test.refused {
@@ -117,11 +117,11 @@ func TestTwoManagersAtOnce(t *testing.T) {
 	}
 }
 
-func TestAttribution(t *testing.T) {
+func TestFieldChangesAreAttributedToManagers(t *testing.T) {
 	t.Parallel()
-	for field, set := range map[string]struct{ before, after map[string]any }{
+	for field, specs := range map[string]struct{ before, after map[string]any }{
 		`.spec.template.spec.containers[name="db"].image`: {
-			map[string]any{"template": template("A")}, map[string]any{"template": template("B")},
+			map[string]any{"template": podTemplateForImage("A")}, map[string]any{"template": podTemplateForImage("B")},
 		},
 		`.spec.ports[port=80,protocol="TCP"].targetPort`: {
 			map[string]any{"ports": []any{map[string]any{"port": int64(80), "targetPort": int64(1)}}},
@@ -135,60 +135,61 @@ func TestAttribution(t *testing.T) {
 			map[string]any{"selector": map[string]any{"app": "a"}}, map[string]any{"selector": map[string]any{"app": "b"}},
 		},
 	} {
-		w := writtenTo(t, "Service", func(o *regions.ObjectState) {
-			o.Live, o.After = object("v1", "Service", "bank", "bank", set.before), object("v1", "Service", "bank", "bank", set.after)
+		w := newDeploymentWithEditedObjects(t, "Service", func(o *regions.ObjectState) {
+			o.Live, o.After = newObject("v1", "Service", "bank", "bank", specs.before), newObject("v1", "Service", "bank", "bank",
+				specs.after)
 			o.Conflicts = []regions.FieldConflict{{Manager: "hand", Field: field}}
 		})
-		p := w.build()
+		p := w.buildPlan()
 		if !slices.ContainsFunc(p.Objects, func(o planner.ObjectChange) bool {
 			return slices.ContainsFunc(o.Fields, func(f planner.FieldChange) bool { return strings.Contains(f.By, `"hand"`) })
 		}) {
-			t.Errorf("%s is not attributed:\n%s", field, text(p))
+			t.Errorf("%s is not attributed:\n%s", field, formatPlan(p))
 		}
 	}
 }
 
-func TestRemovedByHand(t *testing.T) {
+func TestManuallyDeletedObjectsAreRecreated(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	for ref := range w.clusters["euw1"].objects {
 		if ref.Kind != "Namespace" {
 			delete(w.clusters["euw1"].objects, ref)
 		}
 	}
-	p := w.build()
-	golden.Assert(t, remarks(p), "notes-removed-by-hand.golden")
+	p := w.buildPlan()
+	golden.Assert(t, formatNotesAndRefusals(p), "notes-removed-by-hand.golden")
 	if p.Summary.Create != 2 || p.Summary.Disruptive > 0 {
 		t.Errorf("%+v", p.Summary)
 	}
-	w.run(p)
-	if again := w.build(); !again.Empty() || len(again.Notes) > 0 {
-		t.Errorf("the object is not recreated:\n%s", text(again))
+	w.runPlan(p)
+	if again := w.buildPlan(); !again.Empty() || len(again.Notes) > 0 {
+		t.Errorf("the object is not recreated:\n%s", formatPlan(again))
 	}
 }
 
 // The hint gives the exact topology edit that adopts the replicas. After that edit, quorate owns the replica count.
-func TestAdoptReplicas(t *testing.T) {
+func TestAdoptManuallyAddedReplicas(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
-	w.put("use1/bank", "replicas=5 pods=A,A,A,A,A managers=kubectl")
-	in := w.input()
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	w.setPoolState("use1/bank", "replicas=5 pods=A,A,A,A,A managers=kubectl")
+	in := w.buildInput()
 	in.ReplicasAt = map[string]string{"use1": "topology.yaml:31"}
 	p := planner.Build(in)
-	golden.Assert(t, remarks(p), "refusals-replicas-by-hand.golden")
-	w.topology = deployment(t, "cockroachdb", "us: use1*5; west: usw1*3; eu: euw1*3", promised)
-	p = w.build()
+	golden.Assert(t, formatNotesAndRefusals(p), "refusals-replicas-by-hand.golden")
+	w.topology = mustParseTopology(t, "cockroachdb", "us: use1*5; west: usw1*3; eu: euw1*3", surviveRegionGoal)
+	p = w.buildPlan()
 	if len(p.Refusals) > 0 || p.Summary.Disruptive > 0 || p.Summary.Added > 0 {
-		t.Errorf("after the edit:\n%s", text(p))
+		t.Errorf("after the edit:\n%s", formatPlan(p))
 	}
-	w.run(p)
-	if managers := w.clusters["use1"].sets["bank"].managers; !slices.Equal(managers, []string{planner.RolloutManager}) {
+	w.runPlan(p)
+	if managers := w.clusters["use1"].statefulSets["bank"].managers; !slices.Equal(managers, []string{planner.RolloutManager}) {
 		t.Errorf("replicas is still managed by %v", managers)
 	}
 }
 
 // Refusals for immutable fields name the field and give a hint. Other refusals quote the API server.
-func TestImmutableFields(t *testing.T) {
+func TestImmutableFieldRefusals(t *testing.T) {
 	t.Parallel()
 	const forbidden = "StatefulSet.apps \"bank\" is invalid: spec: Forbidden: updates to statefulset spec for fields other than " +
 		"'replicas', 'template' are forbidden"
@@ -225,30 +226,30 @@ func TestImmutableFields(t *testing.T) {
 			"another refusal", "Service", "spec.ports: Required value", func(spec map[string]any) { spec["ports"] = nil },
 		},
 	}
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range tests {
-		w := writtenTo(t, test.kind, func(o *regions.ObjectState) {
+		w := newDeploymentWithEditedObjects(t, test.kind, func(o *regions.ObjectState) {
 			spec := maps.Clone(o.Live["spec"].(map[string]any))
 			if test.kind == "StatefulSet" {
 				o.Live["spec"].(map[string]any)["volumeClaimTemplates"] = []any{map[string]any{"spec": map[string]any{"size": "1Gi"}}}
 				spec["volumeClaimTemplates"] = []any{map[string]any{"spec": map[string]any{"size": "1Gi"}}}
 			}
 			test.change(spec)
-			o.After = object(o.Ref.APIVersion, o.Ref.Kind, "bank", "bank", spec)
+			o.After = newObject(o.Ref.APIVersion, o.Ref.Kind, "bank", "bank", spec)
 			o.Rejected = test.rejected
 		})
-		p := w.build()
-		if got := refused(p); !slices.Equal(got, []string{"rejected"}) {
+		p := w.buildPlan()
+		if got := refusalCodes(p); !slices.Equal(got, []string{"rejected"}) {
 			t.Errorf("%s: refused with %v", test.name, got)
 		}
-		fmt.Fprintf(&said, "%s:\n%s", test.name, remarks(p))
+		fmt.Fprintf(&out, "%s:\n%s", test.name, formatNotesAndRefusals(p))
 	}
-	golden.Assert(t, said.String(), "refusals-immutable.golden")
+	golden.Assert(t, out.String(), "refusals-immutable.golden")
 }
 
-func TestReadOnly(t *testing.T) {
+func TestReadOnlyPlanNotesItsLimitations(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	for _, k := range w.clusters {
 		k.edit = func(o *regions.ObjectState) {
 			o.ClientSide = "read-only"
@@ -258,12 +259,12 @@ func TestReadOnly(t *testing.T) {
 		}
 	}
 	w.image = "B"
-	in := w.input()
+	in := w.buildInput()
 	in.ReadOnly = true
 	p := planner.Build(in)
-	checkPlan(t, p)
-	got := text(p)
-	golden.Assert(t, remarks(p), "notes-read-only.golden")
+	assertPlanInvariants(t, p)
+	got := formatPlan(p)
+	golden.Assert(t, formatNotesAndRefusals(p), "notes-read-only.golden")
 	if !p.ReadOnly || strings.Contains(got, "filledIn") || p.Summary.Disruptive != 9 {
 		t.Errorf("read only %t:\n%s", p.ReadOnly, got)
 	}

@@ -11,12 +11,12 @@ import (
 // gitOpsController returns the controller that reconciles a pool's StatefulSet: "Argo CD", "Flux" or empty. A StatefulSet that quorate
 // has recreated lacks the controller's marks until the next sync, so those of its governing Service count too.
 func (p *pool) gitOpsController() string {
-	if set := FindSet(p.site.state, p.name); set != nil && set.AppliedBy != "" {
-		return set.AppliedBy
+	if sts := FindStatefulSet(p.cluster.state, p.name); sts != nil && sts.AppliedBy != "" {
+		return sts.AppliedBy
 	}
-	service := textAt(p.site.desiredSet(p.name), "spec.serviceName")
-	for _, o := range p.site.objects {
-		if o.Ref.Is("Service") && o.Ref.Name == service {
+	service := fieldText(p.cluster.desiredStatefulSet(p.name), "spec.serviceName")
+	for _, o := range p.cluster.objects {
+		if o.Ref.IsBuiltinKind("Service") && o.Ref.Name == service {
 			return o.AppliedBy
 		}
 	}
@@ -26,29 +26,29 @@ func (p *pool) gitOpsController() string {
 // checkGitOps is called for every step that may delete a StatefulSet in order to recreate it, and reports whether the step stays in the
 // plan. Without --gitops-suspended it warns, or refuses under scale-in protection. A plan that restores a missing StatefulSet or an
 // evacuated region is never refused for this: the step is deferred instead.
-func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
+func checkGitOps(ps *planState, b *planBuilder, p *pool, step Step) bool {
 	controller := p.gitOpsController()
 	if controller == "" {
 		return true
 	}
-	set := p.site.name + "/" + p.name
+	name := p.cluster.name + "/" + p.name
 	danger := fmt.Sprintf("%s manages StatefulSet %s, which this plan deletes and recreates. If %[1]s recreates it first, replicas are "+
-		"terminated without a quorum check", controller, set)
+		"terminated without a quorum check", controller, name)
 	switch {
-	case pic.GitOpsSuspended:
-		noteOnce(d, fmt.Sprintf("resume %s for StatefulSet %s only after this run is complete and the new overlay is committed",
-			controller, set))
-	case !pic.isScaleInProtected():
-		noteOnce(d, danger+"; "+suspendAdvice(controller))
-	case len(pic.Returns) > 0 || slices.ContainsFunc(pic.pools(), isStatefulSetMissing):
-		d.putOffUntil(step, controller+" manages this StatefulSet. If it reconciles while quorate recreates the StatefulSet, replicas "+
+	case ps.GitOpsSuspended:
+		addNoteOnce(b, fmt.Sprintf("resume %s for StatefulSet %s only after this run is complete and the new overlay is committed",
+			controller, name))
+	case !ps.isScaleInProtected():
+		addNoteOnce(b, danger+"; "+suspendGitOpsHint(controller))
+	case len(ps.Returns) > 0 || slices.ContainsFunc(ps.allPools(), isStatefulSetMissing):
+		b.deferStepUntil(step, controller+" manages this StatefulSet. If it reconciles while quorate recreates the StatefulSet, replicas "+
 			"could be terminated",
 			"you have suspended GitOps reconciliation (then run `quorate apply --gitops-suspended`)")
 		return false
-	case !slices.ContainsFunc(d.plan.Refusals, func(r Refusal) bool { return r.Message == danger }):
-		d.refuse(Refusal{
-			Code: "gitops-not-suspended", Cluster: p.site.name, Message: danger,
-			Hint: suspendAdvice(controller) + ". Then run `quorate apply --gitops-suspended`",
+	case !slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Message == danger }):
+		b.addRefusal(Refusal{
+			Code: "gitops-not-suspended", Cluster: p.cluster.name, Message: danger,
+			Hint: suspendGitOpsHint(controller) + ". Then run `quorate apply --gitops-suspended`",
 		})
 	}
 	return true
@@ -56,10 +56,10 @@ func checkGitOps(pic *picture, d *draft, p *pool, step Step) bool {
 
 // isStatefulSetMissing reports whether a pool has database members but no StatefulSet, as after a run that was killed.
 func isStatefulSetMissing(p *pool) bool {
-	return !p.site.away() && p.members > 0 && FindSet(p.site.state, p.name) == nil
+	return !p.cluster.isUnavailable() && p.members > 0 && FindStatefulSet(p.cluster.state, p.name) == nil
 }
 
-func suspendAdvice(controller string) string {
+func suspendGitOpsHint(controller string) string {
 	if controller == "Flux" {
 		return "suspend reconciliation with `flux suspend kustomization NAME` before you commit the new volume size. Never set `force: " +
 			"true` in the Flux Kustomization"
@@ -68,8 +68,8 @@ func suspendAdvice(controller string) string {
 		"also add /spec/syncPolicy to the ApplicationSet's ignoreApplicationDifferences"
 }
 
-func noteOnce(d *draft, text string) {
-	if !slices.Contains(d.plan.Notes, text) {
-		d.note(text)
+func addNoteOnce(b *planBuilder, text string) {
+	if !slices.Contains(b.plan.Notes, text) {
+		b.addNote(text)
 	}
 }

@@ -8,43 +8,45 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Blocker explains why a replica does not meet a condition yet, or returns "" if it does. The rules are stricter than those of kstatus:
-// the controller must have observed the latest spec, PVCs must be bound, and a ready pod must also be available (minReadySeconds).
-func Blocker(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
-	return blocker(state, id, want, regions.InLine)
+// ReadinessBlocker explains why a replica does not meet a condition yet, or returns "" if it does. The rules are stricter than those of
+// kstatus: the controller must have observed the latest spec, PVCs must be bound, and a ready pod must also be available
+// (minReadySeconds).
+func ReadinessBlocker(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
+	return describeReadinessBlocker(state, id, want, regions.SafeValue)
 }
 
-// BlockerVerbatim is like ReadinessBlocker, but leaves the cluster's messages unchanged, for machine-readable output.
-func BlockerVerbatim(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
-	return blocker(state, id, want, func(words string) string { return words })
+// ReadinessBlockerVerbatim is like ReadinessBlocker, but leaves the cluster's messages unchanged, for machine-readable output.
+func ReadinessBlockerVerbatim(state regions.ClusterState, id regions.ReplicaID, want Condition) string {
+	return describeReadinessBlocker(state, id, want, func(text string) string { return text })
 }
 
-// blocker passes text from the cluster through format.
-func blocker(state regions.ClusterState, id regions.ReplicaID, want Condition, told func(words string) string) string {
-	set := FindSet(state, id.Pool)
-	if set == nil {
-		return fmt.Sprintf("%s: StatefulSet %s %s", id, id.Pool, absence(state, id))
+// describeReadinessBlocker passes text from the cluster through format.
+func describeReadinessBlocker(state regions.ClusterState, id regions.ReplicaID, want Condition, format func(text string) string) string {
+	sts := FindStatefulSet(state, id.Pool)
+	if sts == nil {
+		return fmt.Sprintf("%s: StatefulSet %s %s", id, id.Pool, describeAbsentStatefulSet(state, id))
 	}
-	if set.ObservedGeneration < set.Generation || set.ObservedGeneration == 0 {
-		return fmt.Sprintf("%s: the StatefulSet controller has not processed generation %d yet", id, set.Generation)
+	if sts.ObservedGeneration < sts.Generation || sts.ObservedGeneration == 0 {
+		return fmt.Sprintf("%s: the StatefulSet controller has not processed generation %d yet", id, sts.Generation)
 	}
 	pod := FindPod(state, id)
 	if pod == nil {
-		return fmt.Sprintf("%s: pod does not exist yet%s%s", id, turn(state, *set, id), failure(*set, told))
+		return fmt.Sprintf("%s: pod does not exist yet%s%s", id, describeOrderedReadyWait(state, *sts, id), describeCreateFailure(*sts,
+			format))
 	}
-	if reason := podBlocker(*pod, want, told); reason != "" {
+	if reason := describePodBlocker(*pod, want, format); reason != "" {
 		return fmt.Sprintf("%s: %s", id, reason)
 	}
-	if claim := unboundClaim(state, id); claim != "" {
-		return fmt.Sprintf("%s: PVC %s is not bound", id, claim)
+	if pvc := findUnboundPVC(state, id); pvc != "" {
+		return fmt.Sprintf("%s: PVC %s is not bound", id, pvc)
 	}
-	if want == ConditionReady && set.MinReadySeconds > 0 && set.AvailableReplicas < countUp(state, id.Pool) {
-		return fmt.Sprintf("%s: pod is ready, but not yet available (minReadySeconds: %d)", id, set.MinReadySeconds)
+	if want == ConditionReady && sts.MinReadySeconds > 0 && sts.AvailableReplicas < countReadyPods(state, id.Pool) {
+		return fmt.Sprintf("%s: pod is ready, but not yet available (minReadySeconds: %d)", id, sts.MinReadySeconds)
 	}
 	return ""
 }
 
-func absence(state regions.ClusterState, id regions.ReplicaID) string {
+func describeAbsentStatefulSet(state regions.ClusterState, id regions.ReplicaID) string {
 	switch pod := FindPod(state, id); {
 	case slices.Contains(state.Ending, id.Pool):
 		return "is being deleted"
@@ -54,39 +56,39 @@ func absence(state regions.ClusterState, id regions.ReplicaID) string {
 	return "does not exist"
 }
 
-// turn names the replica that a missing pod waits for under podManagementPolicy OrderedReady, or returns "".
-func turn(state regions.ClusterState, set regions.StatefulSetState, id regions.ReplicaID) string {
-	if set.Parallel {
+// describeOrderedReadyWait names the replica that a missing pod waits for under podManagementPolicy OrderedReady, or returns "".
+func describeOrderedReadyWait(state regions.ClusterState, sts regions.StatefulSetState, id regions.ReplicaID) string {
+	if sts.Parallel {
 		return ""
 	}
 	for ordinal := range id.Ordinal {
 		before := regions.ReplicaID{Cluster: id.Cluster, Pool: id.Pool, Ordinal: ordinal}
-		if pod := FindPod(state, before); pod == nil || !pod.Up() {
+		if pod := FindPod(state, before); pod == nil || !pod.IsUp() {
 			return fmt.Sprintf("; it is created when %s is ready (podManagementPolicy OrderedReady)", before.Pod())
 		}
 	}
 	return ""
 }
 
-func failure(set regions.StatefulSetState, told func(string) string) string {
-	if set.CreateFailure == "" {
+func describeCreateFailure(sts regions.StatefulSetState, format func(string) string) string {
+	if sts.CreateFailure == "" {
 		return ""
 	}
-	return ": " + told(set.CreateFailure)
+	return ": " + format(sts.CreateFailure)
 }
 
-func podBlocker(pod regions.PodState, want Condition, told func(string) string) string {
+func describePodBlocker(pod regions.PodState, want Condition, format func(string) string) string {
 	switch {
 	case pod.Terminating:
 		return "the old pod is terminating"
 	case pod.Loose != nil && pod.Loose.Owner != "":
-		return "pod is owned by " + told(pod.Loose.Owner)
+		return "pod is owned by " + format(pod.Loose.Owner)
 	case pod.Loose != nil && len(pod.Loose.Lacks) > 0:
 		return "pod is missing label " + strings.Join(pod.Loose.Lacks, ", ") + ", which its StatefulSet and Service select on"
 	case pod.Waiting != "":
-		return waitsFor(pod, told)
+		return formatWaitingReason(pod, format)
 	case pod.Phase != "Running":
-		return "pod is " + told(pod.Phase)
+		return "pod is " + format(pod.Phase)
 	case len(pod.IPs) == 0:
 		return "pod has no IP address yet"
 	case want == ConditionReady && !pod.Ready:
@@ -95,37 +97,39 @@ func podBlocker(pod regions.PodState, want Condition, told func(string) string) 
 	return ""
 }
 
-// WaitsFor returns the reason and message that Kubernetes reports for a waiting pod.
-func WaitsFor(pod regions.PodState) string { return waitsFor(pod, regions.InLine) }
-
-func waitsFor(pod regions.PodState, told func(string) string) string {
-	if pod.WaitingMessage == "" {
-		return told(pod.Waiting)
-	}
-	return told(pod.Waiting) + ": " + told(pod.WaitingMessage)
+// PodWaitingReason returns the reason and message that Kubernetes reports for a waiting pod.
+func PodWaitingReason(pod regions.PodState) string {
+	return formatWaitingReason(pod, regions.SafeValue)
 }
 
-func unboundClaim(state regions.ClusterState, id regions.ReplicaID) string {
+func formatWaitingReason(pod regions.PodState, format func(string) string) string {
+	if pod.WaitingMessage == "" {
+		return format(pod.Waiting)
+	}
+	return format(pod.Waiting) + ": " + format(pod.WaitingMessage)
+}
+
+func findUnboundPVC(state regions.ClusterState, id regions.ReplicaID) string {
 	for _, c := range state.Claims {
-		if regions.ClaimOf(state, c, id) && c.Phase != "Bound" {
+		if regions.IsPVCOfReplica(state, c, id) && c.Phase != "Bound" {
 			return c.Name
 		}
 	}
 	return ""
 }
 
-func countUp(state regions.ClusterState, pool string) int {
+func countReadyPods(state regions.ClusterState, pool string) int {
 	n := 0
 	for _, p := range state.Pods {
-		if p.ID.Pool == pool && p.Up() {
+		if p.ID.Pool == pool && p.IsUp() {
 			n++
 		}
 	}
 	return n
 }
 
-// FindSet returns the pool's StatefulSet, or nil if there is none.
-func FindSet(state regions.ClusterState, pool string) *regions.StatefulSetState {
+// FindStatefulSet returns the pool's StatefulSet, or nil if there is none.
+func FindStatefulSet(state regions.ClusterState, pool string) *regions.StatefulSetState {
 	for i := range state.StatefulSets {
 		if state.StatefulSets[i].Name == pool {
 			return &state.StatefulSets[i]
@@ -139,32 +143,32 @@ func FindPod(state regions.ClusterState, id regions.ReplicaID) *regions.PodState
 	return regions.FindPod(state, id)
 }
 
-// Expected returns the replicas that a cluster should have now: the live spec.replicas of every StatefulSet, plus orphaned pods.
-func Expected(state regions.ClusterState) []regions.ReplicaID {
+// ExpectedReplicas returns the replicas that a cluster should have now: the live spec.replicas of every StatefulSet, plus orphaned pods.
+func ExpectedReplicas(state regions.ClusterState) []regions.ReplicaID {
 	n := 0
-	for _, set := range state.StatefulSets {
-		n += set.Replicas
+	for _, sts := range state.StatefulSets {
+		n += sts.Replicas
 	}
 	out := make([]regions.ReplicaID, 0, n)
-	for _, set := range state.StatefulSets {
-		for i := range set.Replicas {
-			out = append(out, regions.ReplicaID{Cluster: state.Cluster, Pool: set.Name, Ordinal: i})
+	for _, sts := range state.StatefulSets {
+		for i := range sts.Replicas {
+			out = append(out, regions.ReplicaID{Cluster: state.Cluster, Pool: sts.Name, Ordinal: i})
 		}
 	}
 	for _, pod := range state.Pods {
-		if pod.Loose != nil && !pod.Terminating && FindSet(state, pod.ID.Pool) == nil {
+		if pod.Loose != nil && !pod.Terminating && FindStatefulSet(state, pod.ID.Pool) == nil {
 			out = append(out, pod.ID)
 		}
 	}
 	return out
 }
 
-// Down returns the expected replicas that are not ready, for any reason.
-func Down(states []regions.ClusterState) map[regions.ReplicaID]bool {
+// DownReplicas returns the expected replicas that are not ready, for any reason.
+func DownReplicas(states []regions.ClusterState) map[regions.ReplicaID]bool {
 	down := map[regions.ReplicaID]bool{}
 	for _, state := range states {
-		for _, id := range Expected(state) {
-			if pod := FindPod(state, id); pod == nil || !pod.Up() {
+		for _, id := range ExpectedReplicas(state) {
+			if pod := FindPod(state, id); pod == nil || !pod.IsUp() {
 				down[id] = true
 			}
 		}

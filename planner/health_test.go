@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestBlocker(t *testing.T) {
+func TestReadinessBlocker(t *testing.T) {
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 1}
 	healthy := func() regions.ClusterState {
 		return regions.ClusterState{
@@ -20,7 +20,7 @@ func TestBlocker(t *testing.T) {
 				Name: "bank", Generation: 3, ObservedGeneration: 3, Replicas: 2, AvailableReplicas: 1, ReadyReplicas: 1,
 			}},
 			Pods:   []regions.PodState{{ID: id, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"}}},
-			Claims: []regions.ClaimState{{Name: "data-bank-1", Phase: "Bound"}, {Name: "data-bank-11", Phase: "Pending"}},
+			Claims: []regions.PVCState{{Name: "data-bank-1", Phase: "Bound"}, {Name: "data-bank-11", Phase: "Pending"}},
 		}
 	}
 	tests := []struct {
@@ -55,20 +55,20 @@ func TestBlocker(t *testing.T) {
 		}},
 		{"another set's claim", func(s *regions.ClusterState) {
 			s.StatefulSets = append(s.StatefulSets, regions.StatefulSetState{Name: "old-bank"})
-			s.Claims = append(s.Claims, regions.ClaimState{Name: "data-old-bank-1", Phase: "Pending"})
+			s.Claims = append(s.Claims, regions.PVCState{Name: "data-old-bank-1", Phase: "Pending"})
 		}},
 	}
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range tests {
 		state := healthy()
 		test.edit(&state)
-		fmt.Fprintf(&said, "%s: running? %s; ready? %s\n", test.name,
-			cmp.Or(Blocker(state, id, ConditionRunning), "yes"), cmp.Or(Blocker(state, id, ConditionReady), "yes"))
+		fmt.Fprintf(&out, "%s: running? %s; ready? %s\n", test.name,
+			cmp.Or(ReadinessBlocker(state, id, ConditionRunning), "yes"), cmp.Or(ReadinessBlocker(state, id, ConditionReady), "yes"))
 	}
-	golden.Assert(t, said.String(), "blockers.golden")
+	golden.Assert(t, out.String(), "blockers.golden")
 }
 
-func TestDown(t *testing.T) {
+func TestDownReplicas(t *testing.T) {
 	id := func(ordinal int) regions.ReplicaID {
 		return regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: ordinal}
 	}
@@ -82,14 +82,14 @@ func TestDown(t *testing.T) {
 			{ID: id(4), Phase: "Running"}, // being scaled down, so not counted
 		},
 	}
-	down := Down([]regions.ClusterState{state})
+	down := DownReplicas([]regions.ClusterState{state})
 	if len(down) != 3 || !down[id(1)] || !down[id(2)] || !down[id(3)] {
 		t.Errorf("replicas down: %v", down)
 	}
 }
 
 // Of several identical revisions, the controller uses the newest.
-func TestRevisionOf(t *testing.T) {
+func TestMatchingRevisionIsNewest(t *testing.T) {
 	template := func(image string) map[string]any { return map[string]any{"image": image} }
 	revisions := []regions.Revision{
 		{Name: "a2", Number: 5, Template: template("A")},
@@ -98,7 +98,7 @@ func TestRevisionOf(t *testing.T) {
 		{Name: "a3", Number: 6, Template: template("A")},
 	}
 	for image, want := range map[string]string{"A": "a3", "B": "b", "C": ""} {
-		if got := revisionOf(revisions, template(image)); got != want {
+		if got := findMatchingRevision(revisions, template(image)); got != want {
 			t.Errorf("template %s has revision %q, want %q", image, got, want)
 		}
 	}

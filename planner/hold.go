@@ -8,34 +8,34 @@ import (
 // RolloutManager is the field manager that is the only owner of the replica count and the partition.
 const RolloutManager = "quorate-rollout"
 
-// hold sets every pool's partition to its replica count, so that a template change restarts no pods by itself.
-func hold(pic *picture, d *draft) {
-	for _, p := range pic.pools() {
-		holdPool(pic, d, p)
+// pinPartitions sets every pool's partition to its replica count, so that a template change restarts no pods by itself.
+func pinPartitions(ps *planState, b *planBuilder) {
+	for _, p := range ps.allPools() {
+		pinPoolPartition(ps, b, p)
 	}
 }
 
-// holdPool pins the partition once every replica of the pool is updated, unless it is already pinned.
-func holdPool(pic *picture, d *draft, p *pool) {
-	if p.live == nil || p.leftAlone || d.held[p] {
+// pinPoolPartition pins the partition once every replica of the pool is updated, unless it is already pinned.
+func pinPoolPartition(ps *planState, b *planBuilder, p *pool) {
+	if p.live == nil || p.staysReleased || b.pinned[p] {
 		return
 	}
 	replicas := p.members
-	if !pic.initialised {
+	if !ps.initialised {
 		replicas = max(p.live.Replicas, p.want)
 	}
 	owned := slices.Contains(p.live.PartitionManagers, RolloutManager) && slices.Contains(p.live.ReplicasManagers, RolloutManager)
-	if !d.lowered[p] && owned && p.live.Partition >= replicas {
+	if !b.lowered[p] && owned && p.live.Partition >= replicas {
 		return
 	}
 	why := "prevents pod template changes from restarting pods automatically"
 	if !owned {
-		why = "quorate takes ownership of the replicas and partition fields" + ownersText(p.live.ReplicasManagers)
+		why = "quorate takes ownership of the replicas and partition fields" + describeReplicasManagers(p.live.ReplicasManagers)
 	}
-	d.held[p] = true
-	d.link(Step{
-		ID: p.site.name + "/rest/" + p.name, Kind: KindPartition, Cluster: p.site.name, Region: p.site.region,
-		Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s at %d", p.site.name, p.name, replicas), Why: why,
-		Payload: Payload{Pool: p.name, Partition: &replicas, Condition: ConditionSettled, TakeBack: p.released()},
+	b.pinned[p] = true
+	b.chainStep(Step{
+		ID: p.cluster.name + "/rest/" + p.name, Kind: KindPartition, Cluster: p.cluster.name, Region: p.cluster.region,
+		Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s at %d", p.cluster.name, p.name, replicas), Why: why,
+		Payload: Payload{Pool: p.name, Partition: &replicas, Condition: ConditionRolledOut, TakeBack: p.isPartitionReleased()},
 	})
 }

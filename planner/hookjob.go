@@ -7,10 +7,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// madeAnew reports whether the object is a Helm hook Job with a changed immutable field, which is deleted and recreated. Helm does the
-// same before it runs the hook (helm.sh, "Chart Hooks": before-hook-creation is the default hook-delete-policy).
-func madeAnew(o regions.ObjectState) bool {
-	if o.Rejected == "" || o.Live == nil || !o.Ref.Is("Job") || len(immutableFields(o)) == 0 {
+// isRecreatedHookJob reports whether the object is a Helm hook Job with a changed immutable field, which is deleted and recreated. Helm
+// does the same before it runs the hook (helm.sh, "Chart Hooks": before-hook-creation is the default hook-delete-policy).
+func isRecreatedHookJob(o regions.ObjectState) bool {
+	if o.Rejected == "" || o.Live == nil || !o.Ref.IsBuiltinKind("Job") || len(changedImmutableFields(o)) == 0 {
 		return false
 	}
 	metadata, _ := o.After["metadata"].(map[string]any)
@@ -20,10 +20,10 @@ func madeAnew(o regions.ObjectState) bool {
 	return hook != "" && (policy == "" || strings.Contains(policy, "before-hook-creation"))
 }
 
-func anew(s *site) []regions.ObjectRef {
+func hookJobsToRecreate(s *targetCluster) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, o := range s.objects {
-		if madeAnew(o) {
+		if isRecreatedHookJob(o) {
 			out = append(out, o.Ref)
 		}
 	}

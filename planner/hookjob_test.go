@@ -11,7 +11,7 @@ import (
 )
 
 // A change to any other Job is refused.
-func TestHookJobs(t *testing.T) {
+func TestChangedHelmHookJobsAreRecreated(t *testing.T) {
 	t.Parallel()
 	job := func(image string, annotations map[string]any) map[string]any {
 		return map[string]any{
@@ -39,8 +39,8 @@ func TestHookJobs(t *testing.T) {
 		"without annotations": {nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := installed(t, deployment(t, "cockroachdb", three, promised))
-			in := w.input()
+			w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+			in := w.buildInput()
 			before, after := job("db:v1", test.annotations), job("db:v2", test.annotations)
 			in.Desired["use1"] = append(in.Desired["use1"], after)
 			for i := range in.Observed {
@@ -52,11 +52,11 @@ func TestHookJobs(t *testing.T) {
 				}
 			}
 			p := planner.Build(in)
-			assert.Equal(t, slices.Contains(refused(p), "rejected"), test.refused, text(p))
+			assert.Equal(t, slices.Contains(refusalCodes(p), "rejected"), test.refused, formatPlan(p))
 			recreated := slices.ContainsFunc(p.Steps, func(s planner.Step) bool {
 				return slices.Contains(s.Payload.Anew, planner.RefOf(after))
 			})
-			assert.Equal(t, recreated, !test.refused, text(p))
+			assert.Equal(t, recreated, !test.refused, formatPlan(p))
 		})
 	}
 }

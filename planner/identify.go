@@ -2,60 +2,62 @@ package planner
 
 import "slices"
 
-// identify records the database ID if a ready replica can report it. The ID may be missing after a crash, or if quorate did not install
-// the database.
-func identify(pic *picture, d *draft) {
-	if !pic.mayHaveDatabaseID() && pic.canQueryDatabaseID() {
-		recordDatabase(pic, d)
+// recordDatabaseIDEarly records the database ID if a ready replica can report it. The ID may be missing after a crash, or if quorate did
+// not install the database.
+func recordDatabaseIDEarly(ps *planState, b *planBuilder) {
+	if !ps.mayHaveDatabaseID() && ps.canQueryDatabaseID() {
+		recordDatabaseID(ps, b)
 	}
 }
 
-// identifyLate records the ID after all other steps, if no replica could report it earlier.
-func identifyLate(pic *picture, d *draft) {
-	if !pic.mayHaveDatabaseID() && !pic.canQueryDatabaseID() {
-		recordDatabase(pic, d)
+// recordDatabaseIDLate records the ID after all other steps, if no replica could report it earlier.
+func recordDatabaseIDLate(ps *planState, b *planBuilder) {
+	if !ps.mayHaveDatabaseID() && !ps.canQueryDatabaseID() {
+		recordDatabaseID(ps, b)
 	}
 }
 
 // mayHaveDatabaseID reports whether a state ConfigMap has the ID, or an unavailable cluster's state ConfigMap may have it.
-func (pic *picture) mayHaveDatabaseID() bool { return pic.incomplete() || pic.hasDatabaseID() }
+func (ps *planState) mayHaveDatabaseID() bool {
+	return ps.hasUnavailableCluster() || ps.hasDatabaseID()
+}
 
-func (pic *picture) hasDatabaseID() bool { return pic.databaseID() != "" }
+func (ps *planState) hasDatabaseID() bool { return ps.databaseID() != "" }
 
 // canQueryDatabaseID reports whether a ready replica can report the ID. An init command must run in seed 0; otherwise any replica will
 // do.
-func (pic *picture) canQueryDatabaseID() bool {
-	if pic.Profile.Hooks.Init == nil {
-		return slices.ContainsFunc(pic.wanted(), pic.serves)
+func (ps *planState) canQueryDatabaseID() bool {
+	if ps.Profile.Hooks.Init == nil {
+		return slices.ContainsFunc(ps.desiredReplicas(), ps.isReady)
 	}
-	return len(pic.slots) > 0 && pic.serves(pic.slots[0])
+	return len(ps.seeds) > 0 && ps.isReady(ps.seeds[0])
 }
 
-// recordDatabase gets the ID from the init command, if there is one: a ready replica reports that the database is already initialised. In
+// recordDatabaseID gets the ID from the init command, if there is one: a ready replica reports that the database is already initialised. In
 // an unready replica the command could bootstrap a second database, so the plan first waits for seed 0.
-func recordDatabase(pic *picture, d *draft) {
-	if len(pic.slots) == 0 {
+func recordDatabaseID(ps *planState, b *planBuilder) {
+	if len(ps.seeds) == 0 {
 		return // no replicas
 	}
-	if pic.Profile.Hooks.Init == nil {
-		recordID(pic, d, "the database is running, but no cluster has recorded its ID")
+	if ps.Profile.Hooks.Init == nil {
+		recordIDFromReplicas(ps, b, "the database is running, but no cluster has recorded its ID")
 		return
 	}
-	slot := pic.slots[0]
-	d.link(Step{
-		ID: "init/ready", Kind: KindWait, Cluster: slot.Cluster, Region: pic.Topology.RegionOf(slot.Cluster),
-		Summary: "Wait for " + slot.String() + " to become ready", Why: "only a ready replica is certain to belong to this database",
-		Payload: Payload{Condition: ConditionReady, Targets: pic.slots[:1]},
+	seed := ps.seeds[0]
+	b.chainStep(Step{
+		ID: "init/ready", Kind: KindWait, Cluster: seed.Cluster, Region: ps.Topology.RegionOf(seed.Cluster),
+		Summary: "Wait for " + seed.String() + " to become ready", Why: "only a ready replica is certain to belong to this database",
+		Payload: Payload{Condition: ConditionReady, Targets: ps.seeds[:1]},
 	})
-	initialise(pic, d, "Record the database ID", "the database is running, but no cluster has recorded its ID")
+	addInitStep(ps, b, "Record the database ID", "the database is running, but no cluster has recorded its ID")
 }
 
-// recordID records the ID of a database without an init command. All replicas must report the same ID.
-func recordID(pic *picture, d *draft, why string) {
-	if pic.Profile.Hooks.ClusterID == nil {
+// recordIDFromReplicas records the ID of a database without an init command. All replicas must report the same ID.
+func recordIDFromReplicas(ps *planState, b *planBuilder, why string) {
+	if ps.Profile.Hooks.ClusterID == nil {
 		return
 	}
-	d.link(Step{
+	b.chainStep(Step{
 		ID: "record", Kind: KindHook, Summary: "Record the database ID", Why: why,
 		Payload: Payload{Hook: HookClusterID},
 	})

@@ -24,11 +24,11 @@ type Input struct {
 	// ForceManagers are the field managers whose values the user allows to be overwritten.
 	ForceManagers []string
 	// Replication has the replication rules that the database reported (see ReadReplication), if any.
-	Replication []regions.Replication
+	Replication []regions.ReplicationRule
 	// Placing is the progress of data placement across regions, or nil if it was not queried (see PlacementQuery).
-	Placing *regions.Placing
-	// OwnSecrets describes the user-managed Secrets of an adopted database before a multi-region expansion.
-	OwnSecrets OwnSecrets
+	Placing *regions.RangePlacement
+	// UserSecrets describes the user-managed Secrets of an adopted database before a multi-region expansion.
+	OwnSecrets UserSecrets
 	// Obstacles are the upgrade blockers that the database reported, as sentences (see UpgradeBlockerQueries).
 	Obstacles []string
 	// Rotation is the requested certificate rotation. If it is empty, only certificates that are due are issued.
@@ -57,7 +57,7 @@ type Input struct {
 	// LeaveClaims allows retained PVCs to keep their names where they cannot be renamed.
 	LeaveClaims bool
 	// Offers has the results of the storage checks in clusters whose volumes change (see VolumesToCheck).
-	Offers map[string]regions.StorageOffer
+	Offers map[string]regions.ExpansionPrecheck
 	// NewDisks updates the volumeClaimTemplates without expanding any PVC, in preparation for `quorate replace --all`.
 	NewDisks bool
 	// RestartToGrow allows restarting replicas whose CSI driver does not support online expansion.
@@ -87,17 +87,17 @@ type Input struct {
 	// DataVersion is the version of the database's data, such as 26.2, if it was queried (see DataVersionQuery).
 	DataVersion string
 	// Space has the members' data sizes according to a majority of clusters, if they were queried (see DataSizeQuery).
-	Space []answers.Space
+	Space []answers.QuotaUsage
 	// Backup describes the latest backup, if rollout.requireBackup is set.
 	Backup Backup
 	// Former has the pod templates of the recorded topology. They are needed to recreate a missing StatefulSet if no ControllerRevision
 	// remains (see NeedsPreviousTemplates).
-	Former Templates
+	Former PodTemplates
 	// FormerUntried is set if the templates in Former are not known to have worked. Replicas without a pod are then not recreated from
 	// them.
 	FormerUntried bool
 	// Room describes the database's disk usage and load, if a region is evacuated or replicas are removed.
-	Room Room
+	Room Headroom
 	// RemovalCheck is the result of the database's dry run, if members are removed or replaced (CheckRemoval).
 	RemovalCheck RemovalCheck
 	// Quorum has the replicas' quorum reports, if they were queried (see ReplicasToQueryForQuorum).
@@ -117,50 +117,52 @@ type Observation struct {
 	Unreachable string
 }
 
-const notAsked = "the cluster was not contacted"
+const reasonNotContacted = "the cluster was not contacted"
 
-// seen treats a cluster without an observation as unreachable. For an offline plan, every cluster is empty.
-func (in Input) seen(cluster string) Observation {
+// observationOf treats a cluster without an observation as unreachable. For an offline plan, every cluster is empty.
+func (in Input) observationOf(cluster string) Observation {
 	empty := Observation{Cluster: cluster, State: regions.ClusterState{Cluster: cluster}}
 	if in.Offline {
 		return empty
 	}
 	for _, o := range in.Observed {
 		if o.Cluster == cluster {
-			return in.setAside(o)
+			return in.maskIfUnusable(o)
 		}
 	}
-	empty.Unreachable = notAsked
+	empty.Unreachable = reasonNotContacted
 	return empty
 }
 
-// present returns the observations of the available clusters in topology order, so that the plan is deterministic.
-func (in Input) present() []Observation {
+// availableObservations returns the observations of the available clusters in topology order, so that the plan is deterministic.
+func (in Input) availableObservations() []Observation {
 	if in.Offline {
 		return nil
 	}
 	var out []Observation
 	for _, c := range in.Topology.OrderedClusters() {
-		if o := in.seen(c.Name); in.absence(o) == "" {
+		if o := in.observationOf(c.Name); in.unavailableReason(o) == "" {
 			out = append(out, o)
 		}
 	}
 	return out
 }
 
-// Term returns the lock's current term according to the available clusters.
-func (in Input) Term() regions.Term { return regions.TermNow(in.Topology, in.states()) }
+// LockTerm returns the lock's current term according to the available clusters.
+func (in Input) LockTerm() regions.Term {
+	return regions.ObservedTerm(in.Topology, in.availableStates())
+}
 
-func (in Input) states() []regions.ClusterState {
+func (in Input) availableStates() []regions.ClusterState {
 	var out []regions.ClusterState
-	for _, o := range in.present() {
+	for _, o := range in.availableObservations() {
 		out = append(out, o.State)
 	}
 	return out
 }
 
-// forces returns the field managers that the user named and that have conflicting values in the object.
-func (in Input) forces(o regions.ObjectState) []string {
+// forcedManagers returns the field managers that the user named and that have conflicting values in the object.
+func (in Input) forcedManagers(o regions.ObjectState) []string {
 	return slices.DeleteFunc(conflictManagers(o.Conflicts), func(manager string) bool {
 		return !slices.Contains(in.ForceManagers, manager)
 	})
@@ -168,6 +170,6 @@ func (in Input) forces(o regions.ObjectState) []string {
 
 // databaseID returns the database ID in most of the state ConfigMaps.
 func (in Input) databaseID() string {
-	id, _ := regions.RecordedDatabase(in.states()) // the run determines the real ID
+	id, _ := regions.RecordedDatabaseID(in.availableStates()) // the run determines the real ID
 	return id
 }

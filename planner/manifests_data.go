@@ -9,20 +9,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseDataMoves refuses a change after which a replica's data directory would map to a different path on a PVC, or to no PVC.
-func refuseDataMoves(pic *picture, d *draft, s *site) {
+// refuseDataDirectoryMoves refuses a change after which a replica's data directory would map to a different path on a PVC, or to no PVC.
+func refuseDataDirectoryMoves(ps *planState, b *planBuilder, s *targetCluster) {
 	for _, p := range s.pools {
-		moves := pic.dataDirectoryMoves(p)
+		moves := ps.dataDirectoryMoves(p)
 		if len(moves) == 0 {
 			continue
 		}
-		text := regions.OneLine(fmt.Sprintf("%s: StatefulSet %s: replicas would restart without their data: %s", s.name, p.name,
+		text := regions.SafeLine(fmt.Sprintf("%s: StatefulSet %s: replicas would restart without their data: %s", s.name, p.name,
 			strings.Join(moves, "; ")))
-		if pic.SkipDataVolumeChecks {
-			d.note(text + " (allowed by " + manifest.SkipDataChecksFlag + ")")
+		if ps.SkipDataVolumeChecks {
+			b.addNote(text + " (allowed by " + manifest.SkipDataChecksFlag + ")")
 			continue
 		}
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: "data-volume-changed", Cluster: s.name, Message: text,
 			Hint: "restore the previous volumeMounts and directory flags. For a deliberate migration that moves the data, pass " +
 				manifest.SkipDataChecksFlag,
@@ -30,21 +30,21 @@ func refuseDataMoves(pic *picture, d *draft, s *site) {
 	}
 }
 
-func (pic *picture) dataDirectoryMoves(p *pool) []string {
-	s := p.site
-	desired := s.desiredSet(p.name)
+func (ps *planState) dataDirectoryMoves(p *pool) []string {
+	s := p.cluster
+	desired := s.desiredStatefulSet(p.name)
 	changesConfig := slices.ContainsFunc(s.objects, func(o regions.ObjectState) bool {
-		return o.Ref.Is("ConfigMap") && !equalValues(o.Live["data"], o.After["data"])
+		return o.Ref.IsBuiltinKind("ConfigMap") && !equalValues(o.Live["data"], o.After["data"])
 	})
-	if !pic.initialised || desired == nil || s.emptied || p.live != nil && len(p.outdated()) == 0 && !changesConfig {
+	if !ps.initialised || desired == nil || s.emptied || p.live != nil && len(p.outdatedOrdinals()) == 0 && !changesConfig {
 		return nil
 	}
-	next := manifest.NewWorkload(pic.Topology, s.cluster, desired, pic.desiredObjects(s))
+	next := manifest.NewWorkload(ps.Topology, s.spec, desired, ps.desiredObjects(s))
 	known := map[string][]string{}
 	movesFrom := func(revision string) []string {
 		moves, found := known[revision]
-		if template := pic.revisionTemplate(p, revision); !found && template != nil {
-			moves = manifest.DataMoves(pic.deployedWorkload(p, template, pic.liveObjects(s)), next)
+		if template := ps.revisionTemplate(p, revision); !found && template != nil {
+			moves = manifest.DescribeDataMoves(ps.deployedWorkload(p, template, ps.liveObjects(s)), next)
 			known[revision] = moves
 		}
 		return moves
@@ -52,7 +52,7 @@ func (pic *picture) dataDirectoryMoves(p *pool) []string {
 	for ordinal := range p.created {
 		moves := movesFrom(p.replicaRevision(ordinal))
 		// A replica that failed during an update may return to the mounts that it had before.
-		if reverts := p.live != nil && !p.serves(ordinal) && len(movesFrom(p.live.CurrentRevision)) == 0; len(moves) > 0 && !reverts {
+		if reverts := p.live != nil && !p.isReady(ordinal) && len(movesFrom(p.live.CurrentRevision)) == 0; len(moves) > 0 && !reverts {
 			return moves
 		}
 	}

@@ -7,77 +7,80 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// deployedFaults computes the findings for the live objects. It does so on demand, because most manifests have no findings to compare.
-type deployedFaults struct {
-	pic    *picture
-	bySite map[*site][]manifest.Finding
+// deployedFindings computes the findings for the live objects. It does so on demand, because most manifests have no findings to compare.
+type deployedFindings struct {
+	state     *planState
+	byCluster map[*targetCluster][]manifest.Finding
 }
 
-func (c deployedFaults) in(s *site) []manifest.Finding {
-	found, known := c.bySite[s]
+func (c deployedFindings) findingsIn(s *targetCluster) []manifest.Finding {
+	found, known := c.byCluster[s]
 	if known {
 		return found
 	}
-	t, cluster := c.pic.deployedTopology(s)
+	t, cluster := c.state.deployedTopology(s)
 	for _, p := range s.pools {
-		for _, w := range c.pic.deployedWorkloads(s, p.name) {
-			found = append(found, w.Under(t, cluster).Findings()...)
+		for _, w := range c.state.deployedWorkloads(s, p.name) {
+			found = append(found, w.WithTopology(t, cluster).Findings()...)
 		}
 	}
 	for _, o := range s.objects {
 		found = append(found, manifest.CheckSchema(o.Live)...)
 	}
-	c.bySite[s] = found
+	c.byCluster[s] = found
 	return found
 }
 
 // deployedTopology returns the topology of the latest run, to compare the live objects with: against the new one, a changed storage.size
 // would look like an existing override. It falls back to the new topology if none is recorded.
-func (pic *picture) deployedTopology(s *site) (*regions.Topology, regions.Cluster) {
-	if latest, found := regions.LatestTopology(pic.answers, pic.Now); found {
+func (ps *planState) deployedTopology(s *targetCluster) (*regions.Topology, regions.Cluster) {
+	if latest, found := regions.LatestTopology(ps.clusterStates, ps.Now); found {
 		if t, problems := regions.Parse([]byte(latest.Text), "topology.yaml"); len(problems.Errors()) == 0 {
 			if c, has := t.ClusterByName(s.name); has {
 				return t, c
 			}
 		}
 	}
-	return pic.Topology, s.cluster
+	return ps.Topology, s.spec
 }
 
-// has reports whether a fault is deployed in a cluster. A new or rebuilt StatefulSet may inherit one from its own cluster, or one
+// isDeployed reports whether a fault is deployed in a cluster. A new or rebuilt StatefulSet may inherit one from its own cluster, or one
 // that every other cluster has.
-func (c deployedFaults) has(s *site, f manifest.Finding) bool {
-	if f.In(c.in(s)) {
+func (c deployedFindings) isDeployed(s *targetCluster, f manifest.Finding) bool {
+	if f.IsListedIn(c.findingsIn(s)) {
 		return true
 	}
-	if f.Kind != "StatefulSet" || len(c.pic.deployedWorkloads(s, f.Name)) > 0 {
+	if f.Kind != "StatefulSet" || len(c.state.deployedWorkloads(s, f.Name)) > 0 {
 		return false
 	}
-	if slices.ContainsFunc(c.in(s), f.SameFault) {
+	if slices.ContainsFunc(c.findingsIn(s), f.IsSameProblem) {
 		return true
 	}
-	running := slices.DeleteFunc(slices.Clone(c.pic.sites), func(other *site) bool { return len(other.state.Pods) == 0 || other.leaves })
-	lacksFault := func(other *site) bool { return !slices.ContainsFunc(c.in(other), f.SameFault) }
+	running := slices.DeleteFunc(slices.Clone(c.state.clusters), func(other *targetCluster) bool {
+		return len(other.state.Pods) == 0 ||
+			other.beingRemoved
+	})
+	lacksFault := func(other *targetCluster) bool { return !slices.ContainsFunc(c.findingsIn(other), f.IsSameProblem) }
 	return len(running) > 0 && !slices.ContainsFunc(running, lacksFault)
 }
 
 // deployedWorkloads returns a StatefulSet with each pod template that its replicas run or last ran. It is empty for a new one.
-func (pic *picture) deployedWorkloads(s *site, name string) []*manifest.Workload {
-	p := pic.findPool(regions.ReplicaID{Cluster: s.name, Pool: name})
+func (ps *planState) deployedWorkloads(s *targetCluster, name string) []*manifest.Workload {
+	p := ps.findPool(regions.ReplicaID{Cluster: s.name, Pool: name})
 	if p == nil {
 		return nil
 	}
 	var revisions []string
 	var out []*manifest.Workload
-	replicas := max(p.members, p.replicas())
+	replicas := max(p.members, p.liveReplicas())
 	if p.live != nil {
 		replicas = max(replicas, 1) // a StatefulSet without replicas has a template too
 	}
 	for ordinal := range replicas {
 		if revision := p.replicaRevision(ordinal); !slices.Contains(revisions, revision) {
 			revisions = append(revisions, revision)
-			if template := pic.revisionTemplate(p, revision); template != nil {
-				out = append(out, pic.deployedWorkload(p, template, pic.liveObjects(s)))
+			if template := ps.revisionTemplate(p, revision); template != nil {
+				out = append(out, ps.deployedWorkload(p, template, ps.liveObjects(s)))
 			}
 		}
 	}
@@ -86,7 +89,7 @@ func (pic *picture) deployedWorkloads(s *site, name string) []*manifest.Workload
 
 // replicaRevision returns the revision that a replica runs or, without a pod, the last one that all replicas ran.
 func (p *pool) replicaRevision(ordinal int) string {
-	if pod := p.pod(ordinal); pod != nil {
+	if pod := p.findPod(ordinal); pod != nil {
 		return pod.Revision
 	}
 	if p.live != nil {
@@ -96,58 +99,58 @@ func (p *pool) replicaRevision(ordinal int) string {
 }
 
 // revisionTemplate returns the pod template of a revision. If that is gone, it returns the live or the recorded template, or nil.
-func (pic *picture) revisionTemplate(p *pool, revision string) map[string]any {
+func (ps *planState) revisionTemplate(p *pool, revision string) map[string]any {
 	if p.live != nil {
 		if at := slices.IndexFunc(p.live.Revisions, func(r regions.Revision) bool { return r.Name == revision }); at >= 0 {
 			return p.live.Revisions[at].Template
 		}
 	}
-	if object := findSetObject(p.site.objects, p.name); object != nil && object.Live != nil {
+	if object := findStatefulSetObject(p.cluster.objects, p.name); object != nil && object.Live != nil {
 		return podTemplate(object.Live)
 	}
-	return pic.Former[p.site.name][p.name]
+	return ps.Former[p.cluster.name][p.name]
 }
 
 // deployedWorkload returns a pool's StatefulSet with a pod template, and with the live volume claim templates if there are any.
-func (pic *picture) deployedWorkload(p *pool, template map[string]any, objects []map[string]any) *manifest.Workload {
-	set := p.site.desiredSet(p.name)
-	if object := findSetObject(p.site.objects, p.name); object != nil && object.Live != nil {
-		set = object.Live
+func (ps *planState) deployedWorkload(p *pool, template map[string]any, objects []map[string]any) *manifest.Workload {
+	sts := p.cluster.desiredStatefulSet(p.name)
+	if object := findStatefulSetObject(p.cluster.objects, p.name); object != nil && object.Live != nil {
+		sts = object.Live
 	}
-	if set == nil {
-		return manifest.NewWorkload(pic.Topology, p.site.cluster, nil, nil)
+	if sts == nil {
+		return manifest.NewWorkload(ps.Topology, p.cluster.spec, nil, nil)
 	}
-	return manifest.NewWorkload(pic.Topology, p.site.cluster, WithTemplate(set, template), objects)
+	return manifest.NewWorkload(ps.Topology, p.cluster.spec, WithTemplate(sts, template), objects)
 }
 
 // liveObjects returns the objects of a cluster as they are now. Where one was not read, the desired object stands in for it.
-func (pic *picture) liveObjects(s *site) []map[string]any {
+func (ps *planState) liveObjects(s *targetCluster) []map[string]any {
 	var out []map[string]any
 	for _, o := range s.objects {
 		if o.Live != nil {
 			out = append(out, o.Live)
 		}
 	}
-	return slices.Concat(out, pic.desiredObjects(s))
+	return slices.Concat(out, ps.desiredObjects(s))
 }
 
 // desiredObjects returns the objects of a cluster as they are after an apply.
-func (pic *picture) desiredObjects(s *site) []map[string]any {
-	return slices.Concat(s.desired, pic.ConfigMaps[s.name])
+func (ps *planState) desiredObjects(s *targetCluster) []map[string]any {
+	return slices.Concat(s.desired, ps.ConfigMaps[s.name])
 }
 
 // ConfigMapsToRead returns, by cluster, the ConfigMaps that configure the database and are not in its overlay: those that users manage
 // themselves, and earlier versions of generated ones. The caller reads them into Input.ConfigMaps.
 func ConfigMapsToRead(in Input) map[string][]string {
 	in.ConfigMaps = nil
-	pic, out := newPicture(in), map[string][]string{}
-	for _, p := range pic.pools() {
-		s := p.site
-		if s.away() || s.leaves {
+	ps, out := newPlanState(in), map[string][]string{}
+	for _, p := range ps.allPools() {
+		s := p.cluster
+		if s.isUnavailable() || s.beingRemoved {
 			continue
 		}
-		desired := manifest.NewWorkload(pic.Topology, s.cluster, s.desiredSet(p.name), s.desired)
-		for _, w := range append(pic.deployedWorkloads(s, p.name), desired) {
+		desired := manifest.NewWorkload(ps.Topology, s.spec, s.desiredStatefulSet(p.name), s.desired)
+		for _, w := range append(ps.deployedWorkloads(s, p.name), desired) {
 			for _, name := range w.MissingConfigMaps() {
 				if !slices.Contains(out[s.name], name) {
 					out[s.name] = append(out[s.name], name)

@@ -9,129 +9,131 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// founds reports whether replicas with empty volumes may bootstrap the database: no database is known to exist, and every cluster with
-// pods or PVCs has the bootstrap member list. A PVC without that list may hold a database whose state ConfigMaps are all lost.
-func (pic *picture) founds() bool {
-	if !pic.Topology.RunsListMembers() || pic.initialised || pic.incomplete() {
+// mayBootstrap reports whether replicas with empty volumes may bootstrap the database: no database is known to exist, and every cluster
+// with pods or PVCs has the bootstrap member list. A PVC without that list may hold a database whose state ConfigMaps are all lost.
+func (ps *planState) mayBootstrap() bool {
+	if !ps.Topology.HasDynamicMembership() || ps.initialised || ps.hasUnavailableCluster() {
 		return false
 	}
-	return !slices.ContainsFunc(pic.sites, func(s *site) bool {
+	return !slices.ContainsFunc(ps.clusters, func(s *targetCluster) bool {
 		list := s.state.MemberList
-		return !list.Founds() && (s.begun() || list != nil && !list.Missing())
+		return !list.Bootstraps() && (s.hasPodsOrPVCs() || list != nil && !list.IsMissing())
 	})
 }
 
-func (s *site) begun() bool { return len(s.state.Pods)+len(s.state.Claims) > 0 }
+func (s *targetCluster) hasPodsOrPVCs() bool { return len(s.state.Pods)+len(s.state.Claims) > 0 }
 
-// allReported must be true before bootstrap is disabled, or an initial member could be locked out.
-func (pic *picture) allReported(list *regions.MemberList) bool {
-	if members := pic.members(); members != nil {
-		return len(members.Unstarted()) == 0
+// allInitialMembersStarted must be true before bootstrap is disabled, or an initial member could be locked out.
+func (ps *planState) allInitialMembersStarted(list *regions.MemberList) bool {
+	if members := ps.databaseMembers(); members != nil {
+		return len(members.UnstartedVoters()) == 0
 	}
-	return pic.initialised && !slices.ContainsFunc(list.Founders(), func(id regions.ReplicaID) bool { return !pic.serves(id) })
+	return ps.initialised && !slices.ContainsFunc(list.BootstrapMembers(), func(id regions.ReplicaID) bool { return !ps.isReady(id) })
 }
 
-// members returns the member list that the database reported, or nil if it is unknown.
-func (pic *picture) members() regions.DatabaseMembers {
-	if len(pic.answers) == 0 {
+// databaseMembers returns the member list that the database reported, or nil if it is unknown.
+func (ps *planState) databaseMembers() regions.DatabaseMembers {
+	if len(ps.clusterStates) == 0 {
 		return nil
 	}
-	return pic.answers[0].Members
+	return ps.clusterStates[0].Members
 }
 
-// listsFirst closes open member lists and writes missing ones before any other step. No pod starts without a list, and an open list lets
-// a replica with an empty volume vote. A cluster without the namespace gets its list with its other objects.
-func listsFirst(pic *picture, d *draft) {
-	if pic.founds() {
+// closeMemberListsFirst closes open member lists and writes missing ones before any other step. No pod starts without a list, and an open
+// list lets a replica with an empty volume vote. A cluster without the namespace gets its list with its other objects.
+func closeMemberListsFirst(ps *planState, b *planBuilder) {
+	if ps.mayBootstrap() {
 		return
 	}
-	for _, s := range pic.sites {
+	for _, s := range ps.clusters {
 		if !s.state.NamespaceExists {
 			continue
 		}
-		if step, due := listStep(pic, d, s); due {
-			d.last = append(d.last, d.add(step))
+		if step, due := memberListStep(ps, b, s); due {
+			b.chainTail = append(b.chainTail, b.addStep(step))
 		}
 	}
-	d.beforeAll()
+	b.endChainAsBarrier()
 }
 
-// listWithObjects writes the cluster's member list unless an earlier step does, and returns the dependency for the next step.
-func listWithObjects(pic *picture, d *draft, s *site, before string) string {
-	if step, due := listStep(pic, d, s); due {
-		return d.add(step, before)
+// addMemberListStep writes the cluster's member list unless an earlier step does, and returns the dependency for the next step.
+func addMemberListStep(ps *planState, b *planBuilder, s *targetCluster, before string) string {
+	if step, due := memberListStep(ps, b, s); due {
+		return b.addStep(step, before)
 	}
 	return before
 }
 
-// listStep returns the step that writes the member list that the cluster needs at the start of the run. It returns false if the list is
-// up to date, or must stay open for initial members that have not started.
-func listStep(pic *picture, d *draft, s *site) (Step, bool) {
+// memberListStep returns the step that writes the member list that the cluster needs at the start of the run. It returns false if the
+// list is up to date, or must stay open for initial members that have not started.
+func memberListStep(ps *planState, b *planBuilder, s *targetCluster) (Step, bool) {
 	list := s.state.MemberList
-	if !pic.Topology.RunsListMembers() || s.away() || d.listed[s] != "" || s.leaves && len(s.state.Pods) == 0 {
+	if !ps.Topology.HasDynamicMembership() || s.isUnavailable() || b.memberListSteps[s] != "" || s.beingRemoved && len(s.state.Pods) == 0 {
 		return Step{}, false
 	}
-	step := closeStep(s, "list")
+	step := disableBootstrapStep(s, "list")
 	switch {
-	case pic.founds():
+	case ps.mayBootstrap():
 		step.Summary, step.Payload.Founds = "Enable database bootstrap in "+s.name, true
 		step.Why = "only until all initial members have started"
-		return step, !list.Says(kustomize.FoundingList(pic.Topology, pic.Profile))
-	case list.Founds() && !pic.allReported(list), list.Says(regions.ClosedList()):
+		return step, !list.Matches(kustomize.BootstrapMemberList(ps.Topology, ps.Profile))
+	case list.Bootstraps() && !ps.allInitialMembersStarted(list), list.Matches(regions.ClosedMemberList()):
 		return step, false
-	case list.Founds():
+	case list.Bootstraps():
 		step.Payload.Reported = true
-	case !list.Open():
+	case !list.IsOpen():
 		step.Summary, step.Why = "Write the member list in "+s.name+" with bootstrap disabled",
 			"pods need this ConfigMap to start; with bootstrap disabled, a replica with an empty volume does not start"
 	}
-	d.listed[s] = step.ID
+	b.memberListSteps[s] = step.ID
 	return step, true
 }
 
-func closeStep(s *site, name string) Step {
+func disableBootstrapStep(s *targetCluster, name string) Step {
 	return Step{
-		ID: s.name + "/" + name, Kind: KindList, Cluster: s.name, Region: s.region, Summary: "Disable database bootstrap in " + s.name,
+		ID: s.name + "/" + name, Kind: KindMemberList, Cluster: s.name, Region: s.region, Summary: "Disable database bootstrap in " +
+			s.name,
 		Why: "prevents a replica with an empty volume from bootstrapping a second database or joining this one",
 	}
 }
 
-// closeFounding closes the bootstrap member list in every cluster that still has it, once all initial members have started.
-func closeFounding(pic *picture, d *draft) {
-	before, closed := d.before(), []string{}
-	for _, s := range pic.sites {
-		if s.away() || d.listed[s] != "" || !pic.founds() && !s.state.MemberList.Founds() {
+// disableBootstrap closes the bootstrap member list in every cluster that still has it, once all initial members have started.
+func disableBootstrap(ps *planState, b *planBuilder) {
+	before, closed := b.chainDependencies(), []string{}
+	for _, s := range ps.clusters {
+		if s.isUnavailable() || b.memberListSteps[s] != "" || !ps.mayBootstrap() && !s.state.MemberList.Bootstraps() {
 			continue
 		}
-		step := closeStep(s, "close")
+		step := disableBootstrapStep(s, "close")
 		step.Payload.Reported = true
-		d.listed[s] = step.ID
-		closed = append(closed, d.add(step, before...))
+		b.memberListSteps[s] = step.ID
+		closed = append(closed, b.addStep(step, before...))
 	}
 	if len(closed) > 0 {
-		d.last = closed
+		b.chainTail = closed
 	}
 }
 
-// refuseOtherFounders refuses a different bootstrap member list once a replica has started with the current one, because that would
+// refuseChangedInitialMembers refuses a different bootstrap member list once a replica has started with the current one, because that would
 // create two databases.
-func refuseOtherFounders(pic *picture, d *draft) {
-	if !pic.Topology.RunsListMembers() || pic.initialised || pic.incomplete() || !slices.ContainsFunc(pic.sites, (*site).begun) {
+func refuseChangedInitialMembers(ps *planState, b *planBuilder) {
+	if !ps.Topology.HasDynamicMembership() || ps.initialised || ps.hasUnavailableCluster() || !slices.ContainsFunc(ps.clusters,
+		(*targetCluster).hasPodsOrPVCs) {
 		return
 	}
-	if !pic.founds() {
-		d.note("no new database is bootstrapped, because the existing volumes may already contain one. The replicas start from those " +
-			"volumes. If you know that the volumes are empty, run `quorate destroy --delete-data " + d.plan.Deployment + "` and install " +
+	if !ps.mayBootstrap() {
+		b.addNote("no new database is bootstrapped, because the existing volumes may already contain one. The replicas start from those " +
+			"volumes. If you know that the volumes are empty, run `quorate destroy --delete-data " + b.plan.Deployment + "` and install " +
 			"again")
 		return
 	}
-	wanted := slices.SortedFunc(slices.Values(pic.wanted()), regions.ReplicaID.Compare)
-	for _, s := range pic.sites {
-		if founders := s.state.MemberList.Founders(); len(founders) > 0 && !slices.Equal(founders, wanted) {
-			d.refuse(Refusal{
+	wanted := slices.SortedFunc(slices.Values(ps.desiredReplicas()), regions.ReplicaID.Compare)
+	for _, s := range ps.clusters {
+		if initial := s.state.MemberList.BootstrapMembers(); len(initial) > 0 && !slices.Equal(initial, wanted) {
+			b.addRefusal(Refusal{
 				Code: codeMembersChanged, Cluster: s.name,
 				Message: fmt.Sprintf("%s: bootstrap has already started with members %s, but the topology lists different replicas",
-					s.name, joinIDs(founders)),
+					s.name, joinIDs(initial)),
 				Hint: "restore the previous clusters and replica counts in the topology and finish the installation. Change clusters or " +
 					"replica counts only after that",
 			})
@@ -140,46 +142,50 @@ func refuseOtherFounders(pic *picture, d *draft) {
 	}
 }
 
-// dynamicLine is the topology line that allows members to be added and removed.
-const dynamicLine = "`membership: " + regions.MembershipDynamic + "`"
+// dynamicMembershipSetting is the topology line that allows members to be added and removed.
+const dynamicMembershipSetting = "`membership: " + regions.MembershipDynamic + "`"
 
-func (p *pool) readsList(deployment string) bool {
-	set := FindSet(p.site.state, p.name)
-	return set != nil && strings.Contains(fmt.Sprint(NewestTemplate(*set)), regions.MemberListName(deployment))
+func (p *pool) usesMemberListConfigMap(deployment string) bool {
+	sts := FindStatefulSet(p.cluster.state, p.name)
+	return sts != nil && strings.Contains(fmt.Sprint(NewestTemplate(*sts)), regions.MemberListName(deployment))
 }
 
-// offerDynamic adds a note if the plan restarts every replica anyway, and warns if the plan reverts to static membership.
-func offerDynamic(pic *picture, d *draft) {
-	if pic.Topology.DeclaresMembers() && slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.readsList(d.plan.Deployment) }) {
-		d.note("this plan switches the database from " + dynamicLine + " back to a static member list. With a static list, replicas " +
-			"with empty volumes could bootstrap a second database. To keep dynamic membership, add " + dynamicLine + " under spec and " +
+// suggestDynamicMembership adds a note if the plan restarts every replica anyway, and warns if the plan reverts to static membership.
+func suggestDynamicMembership(ps *planState, b *planBuilder) {
+	if ps.Topology.HasStaticMembership() && slices.ContainsFunc(ps.allPools(),
+		func(p *pool) bool { return p.usesMemberListConfigMap(b.plan.Deployment) }) {
+		b.addNote("this plan switches the database from " + dynamicMembershipSetting + " back to a static member list. With a static " +
+			"list, replicas " +
+			"with empty volumes could bootstrap a second database. To keep dynamic membership, add " + dynamicMembershipSetting +
+			" under spec and " +
 			"run `quorate apply`")
 		return
 	}
-	if pic.Topology.DeclaresMembers() && pic.Topology.Spec.Base == "" && !pic.GoesBack && len(d.plan.Refusals) == 0 &&
-		len(pic.outdatedReplicas().update) == len(pic.wanted()) {
-		d.note("this plan restarts every replica anyway, so consider adding " + dynamicLine + " under spec. This setting lets you add, " +
+	if ps.Topology.HasStaticMembership() && ps.Topology.Spec.Base == "" && !ps.GoesBack && len(b.plan.Refusals) == 0 &&
+		len(ps.outdatedReplicas().update) == len(ps.desiredReplicas()) {
+		b.addNote("this plan restarts every replica anyway, so consider adding " + dynamicMembershipSetting + " under spec. This " +
+			"setting lets you add, " +
 			"remove and replace members, and prevents replicas with empty volumes from bootstrapping a second database")
 	}
 }
 
-// StartsStatic reports whether the replica's next pod would have a static member list in its arguments, and ignore the member list
-// ConfigMap.
-func StartsStatic(profile kustomize.Profile, state regions.ClusterState, id regions.ReplicaID) bool {
-	set := FindSet(state, id.Pool)
-	if set == nil {
+// StartsWithStaticMembers reports whether the replica's next pod would have a static member list in its arguments, and ignore the member
+// list ConfigMap.
+func StartsWithStaticMembers(profile kustomize.Profile, state regions.ClusterState, id regions.ReplicaID) bool {
+	sts := FindStatefulSet(state, id.Pool)
+	if sts == nil {
 		return false
 	}
-	name := nextRevision(*set, id)
-	return slices.ContainsFunc(set.Revisions, func(r regions.Revision) bool {
-		_, listed := profile.Members.Listed(r.Template)
+	name := nextPodRevision(*sts, id)
+	return slices.ContainsFunc(sts.Revisions, func(r regions.Revision) bool {
+		_, listed := profile.Members.InitialMembers(r.Template)
 		return r.Name == name && listed
 	})
 }
 
-func nextRevision(set regions.StatefulSetState, id regions.ReplicaID) string {
-	if id.Ordinal < set.Partition || id.Ordinal >= set.Replicas {
-		return set.CurrentRevision
+func nextPodRevision(sts regions.StatefulSetState, id regions.ReplicaID) string {
+	if id.Ordinal < sts.Partition || id.Ordinal >= sts.Replicas {
+		return sts.CurrentRevision
 	}
-	return set.UpdateRevision
+	return sts.UpdateRevision
 }

@@ -6,116 +6,117 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// moves has the ordinals of a pool whose membership an apply changes, or cannot repair.
-type moves struct {
-	// departs are removed permanently, highest first.
-	departs []int
-	// recalls have an unfinished removal or replacement that is cancelled.
-	recalls []int
+// membershipChanges has the ordinals of a pool whose membership an apply changes, or cannot repair.
+type membershipChanges struct {
+	// removals are removed permanently, highest first.
+	removals []int
+	// cancellations have an unfinished removal or replacement that is cancelled.
+	cancellations []int
 	// stale have a recorded change that matches nothing in the database or the cluster. They are cancelled too, which clears it.
 	stale []int
 	// joins have an unfinished join: the database expects them, or their pods run without being members.
 	joins []int
-	// out has the members that only `quorate replace` can recover, each with the reason.
-	out map[int]string
+	// needsReplace has the members that only `quorate replace` can recover, each with the reason.
+	needsReplace map[int]string
 }
 
-func (pic *picture) canMove() bool {
-	return pic.Profile.Members.CanRemove() && !pic.Topology.DeclaresMembers()
+func (ps *planState) canRemoveMembers() bool {
+	return ps.Profile.Members.CanRemove() && !ps.Topology.HasStaticMembership()
 }
 
-// withMoves determines the membership changes, and drops the removed replicas from their pools, so that other operations see the pools at
-// their final size. During a multi-region expansion they stay, because they are updated too.
-func (pic *picture) withMoves() *picture {
-	pic.spreading = pic.isExpandingRegions()
-	for _, p := range pic.pools() {
-		if !pic.initialised || p.site.away() {
+// withMembershipChanges determines the membership changes, and drops the removed replicas from their pools, so that other operations see
+// the pools at their final size. During a multi-region expansion they stay, because they are updated too.
+func (ps *planState) withMembershipChanges() *planState {
+	ps.expandingRegions = ps.isExpandingRegions()
+	for _, p := range ps.allPools() {
+		if !ps.initialised || p.cluster.isUnavailable() {
 			continue
 		}
-		p.findStaleMoves(pic)
-		if pic.canMove() && !p.scaledUpByHand() {
-			p.findDepartures(pic)
+		p.findStaleChanges(ps)
+		if ps.canRemoveMembers() && !p.wasScaledUpManually() {
+			p.findRemovals(ps)
 		}
-		p.findRecalls(pic)
-		p.findOutsiders(pic)
+		p.findCancellations(ps)
+		p.findNonMembers(ps)
 	}
-	return pic
+	return ps
 }
 
-// scaledUpByHand reports whether the StatefulSet was scaled beyond the topology outside quorate, perhaps in an emergency.
-func (p *pool) scaledUpByHand() bool {
-	state := p.site.state
-	return p.want < p.members && p.replicas() == p.members && p.byHand() &&
-		!slices.ContainsFunc(regions.Moving(state), func(m regions.Move) bool { return !isActiveMember(state.Members, m.Replica) })
+// wasScaledUpManually reports whether the StatefulSet was scaled beyond the topology outside quorate, perhaps in an emergency.
+func (p *pool) wasScaledUpManually() bool {
+	state := p.cluster.state
+	return p.want < p.members && p.liveReplicas() == p.members && p.wasScaledManually() &&
+		!slices.ContainsFunc(regions.PendingMembershipChanges(state),
+			func(m regions.MembershipChange) bool { return !isActiveMember(state.Members, m.Replica) })
 }
 
-// move returns a replica's unfinished membership change, or nil.
-func (p *pool) move(ordinal int) *regions.Move {
-	if m := p.site.state.Record.MoveOf(p.id(ordinal)); m != nil && !m.Ended && !slices.Contains(p.stale, ordinal) {
+// pendingChange returns a replica's unfinished membership change, or nil.
+func (p *pool) pendingChange(ordinal int) *regions.MembershipChange {
+	if m := p.cluster.state.Record.MembershipChangeOf(p.replicaID(ordinal)); m != nil && !m.Ended && !slices.Contains(p.stale, ordinal) {
 		return m
 	}
 	return nil
 }
 
-func (p *pool) moving() []regions.Move {
-	return slices.DeleteFunc(regions.Moving(p.site.state), func(m regions.Move) bool {
-		return m.Replica.Pool != p.name || !m.Replica.Possible()
+func (p *pool) pendingChanges() []regions.MembershipChange {
+	return slices.DeleteFunc(regions.PendingMembershipChanges(p.cluster.state), func(m regions.MembershipChange) bool {
+		return m.Replica.Pool != p.name || !m.Replica.HasPlausibleOrdinal()
 	})
 }
 
-// findStaleMoves finds recorded changes that no step could finish, and that would block other commands permanently.
-func (p *pool) findStaleMoves(pic *picture) {
-	for _, m := range p.moving() {
-		if p.isStaleMove(pic, m) {
+// findStaleChanges finds recorded changes that no step could finish, and that would block other commands permanently.
+func (p *pool) findStaleChanges(ps *planState) {
+	for _, m := range p.pendingChanges() {
+		if p.isStaleChange(ps, m) {
 			p.stale = append(p.stale, m.Replica.Ordinal)
 		}
 	}
 }
 
-func (p *pool) isStaleMove(pic *picture, m regions.Move) bool {
-	members := pic.members()
-	ordinal, listed := m.Replica.Ordinal, members.Of(m.Replica)
-	unaddressed := slices.ContainsFunc(members.Among(m.Members), func(m regions.DatabaseMember) bool { return m.Address == "" })
+func (p *pool) isStaleChange(ps *planState, m regions.MembershipChange) bool {
+	members := ps.databaseMembers()
+	ordinal, listed := m.Replica.Ordinal, members.ForReplica(m.Replica)
+	unaddressed := slices.ContainsFunc(members.WithIDs(m.Members), func(m regions.DatabaseMember) bool { return m.Address == "" })
 	switch {
-	case m.Kind == regions.MoveJoins && !pic.Topology.RunsListMembers(): // no joins are recorded for this database
+	case m.Kind == regions.MemberJoining && !ps.Topology.HasDynamicMembership(): // no joins are recorded for this database
 		return true
 	case members == nil || unaddressed:
 		return false
-	case len(listed) == 0 && ordinal >= p.members && p.pod(ordinal) == nil: // the replica does not exist
-		skipsOrdinals := ordinal > p.members && p.move(ordinal-1) == nil
-		return skipsOrdinals || m.Kind == regions.MoveLeaves && len(m.Disks) == 0
+	case len(listed) == 0 && ordinal >= p.members && p.findPod(ordinal) == nil: // the replica does not exist
+		skipsOrdinals := ordinal > p.members && p.pendingChange(ordinal-1) == nil
+		return skipsOrdinals || m.Kind == regions.MemberLeaving && len(m.Disks) == 0
 	}
 	// Neither a volume nor a previous member is left to remove.
-	return m.Kind == regions.MoveReplaced && len(m.Disks) == 0 && len(listed) == 1 && p.serves(ordinal) &&
+	return m.Kind == regions.MemberBeingReplaced && len(m.Disks) == 0 && len(listed) == 1 && p.isReady(ordinal) &&
 		isActiveMember(members, m.Replica)
 }
 
-// findDepartures removes the highest ordinals from the pool. A member that has already left the database cannot return, whatever the
+// findRemovals removes the highest ordinals from the pool. A member that has already left the database cannot return, whatever the
 // topology says: it and all higher ordinals are removed before new replicas take their place.
-func (p *pool) findDepartures(pic *picture) {
-	all, stay := p.members, p.want
-	for _, m := range p.moving() {
+func (p *pool) findRemovals(ps *planState) {
+	all, remaining := p.members, p.want
+	for _, m := range p.pendingChanges() {
 		ordinal := m.Replica.Ordinal
 		if slices.Contains(p.stale, ordinal) {
 			continue
 		}
-		if m.Kind == regions.MoveLeaves && pic.isGone(m) {
-			stay = min(stay, ordinal)
+		if m.Kind == regions.MemberLeaving && ps.isMemberRemoved(m) {
+			remaining = min(remaining, ordinal)
 		}
 		all = max(all, ordinal+1)
 	}
-	for ordinal := all - 1; ordinal >= stay; ordinal-- {
-		p.departs = append(p.departs, ordinal)
+	for ordinal := all - 1; ordinal >= remaining; ordinal-- {
+		p.removals = append(p.removals, ordinal)
 	}
-	if len(p.departs) > 0 {
-		if p.leftAlone = false; !pic.spreading {
-			p.resize(stay)
+	if len(p.removals) > 0 {
+		if p.staysReleased = false; !ps.expandingRegions {
+			p.truncateTo(remaining)
 		}
 	}
 }
 
-// resize makes the pool look as if it never had more than n replicas.
-func (p *pool) resize(n int) {
+// truncateTo makes the pool look as if it never had more than n replicas.
+func (p *pool) truncateTo(n int) {
 	p.members, p.created = min(p.members, n), min(p.created, n)
 	if p.live != nil {
 		live := *p.live
@@ -124,90 +125,96 @@ func (p *pool) resize(n int) {
 	}
 }
 
-// isGone reports whether the member of a change has left the database. The change comes from a single cluster, so it may name more
+// isMemberRemoved reports whether the member of a change has left the database. The change comes from a single cluster, so it may name more
 // members, but never hides one that the database lists for the replica. Without a member list, only a deleted PVC proves the removal.
-func (pic *picture) isGone(m regions.Move) bool {
-	members, state := pic.members(), pic.findCluster(m.Replica.Cluster).state
-	hasOldVolume := slices.ContainsFunc(m.Disks, func(disk regions.GivenUp) bool { c := disk.In(state); return c != nil && !c.Terminating })
+func (ps *planState) isMemberRemoved(m regions.MembershipChange) bool {
+	members, state := ps.databaseMembers(), ps.findCluster(m.Replica.Cluster).state
+	hasOldVolume := slices.ContainsFunc(m.Disks, func(volume regions.ReleasedVolume) bool {
+		c := volume.FindPVC(state)
+		return c != nil && !c.Terminating
+	})
 	if members == nil {
-		hasVolume := slices.ContainsFunc(claimsOf(state, m.Replica), func(c regions.ClaimState) bool { return !c.Terminating })
+		hasVolume := slices.ContainsFunc(replicaPVCs(state, m.Replica), func(c regions.PVCState) bool { return !c.Terminating })
 		return len(m.Disks) > 0 && !hasVolume
 	}
-	isSuccessor := m.Kind == regions.MoveReplaced && !hasOldVolume // a replaced replica joins as a new member, on a new volume
-	return len(members.Among(m.Members)) == 0 && (isSuccessor || len(members.Of(m.Replica)) == 0)
+	isSuccessor := m.Kind == regions.MemberBeingReplaced && !hasOldVolume // a replaced replica joins as a new member, on a new volume
+	return len(members.WithIDs(m.Members)) == 0 && (isSuccessor || len(members.ForReplica(m.Replica)) == 0)
 }
 
 // isActiveMember reports whether the database lists the replica as a live voter that is not leaving.
 func isActiveMember(members regions.DatabaseMembers, id regions.ReplicaID) bool {
-	return slices.ContainsFunc(members.Of(id), func(m regions.DatabaseMember) bool { return m.Live && !m.Leaving && !m.Learner })
+	return slices.ContainsFunc(members.ForReplica(id), func(m regions.DatabaseMember) bool { return m.Live && !m.Leaving && !m.Learner })
 }
 
-// findRecalls finds the changes that can be cancelled: the replica is in the topology, and still has its member and its volume.
-func (p *pool) findRecalls(pic *picture) {
-	for _, m := range p.moving() {
+// findCancellations finds the changes that can be cancelled: the replica is in the topology, and still has its member and its volume.
+func (p *pool) findCancellations(ps *planState) {
+	for _, m := range p.pendingChanges() {
 		ordinal := m.Replica.Ordinal
 		switch {
-		case slices.Contains(p.departs, ordinal):
-		case m.Kind == regions.MoveLeaves, slices.Contains(p.stale, ordinal):
-			p.recalls = append(p.recalls, ordinal)
-		case m.Kind == regions.MoveJoins:
-		case p.untouched(pic, m):
-			p.recalls = append(p.recalls, ordinal)
+		case slices.Contains(p.removals, ordinal):
+		case m.Kind == regions.MemberLeaving, slices.Contains(p.stale, ordinal):
+			p.cancellations = append(p.cancellations, ordinal)
+		case m.Kind == regions.MemberJoining:
+		case p.isReplacementUnstarted(ps, m):
+			p.cancellations = append(p.cancellations, ordinal)
 		default:
-			p.keepOut(ordinal, "`quorate replace "+m.Replica.String()+"` has not finished")
+			p.markNeedsReplace(ordinal, "`quorate replace "+m.Replica.String()+"` has not finished")
 		}
 	}
 }
 
-// untouched reports whether a replica marked for replacement is still ready with its old member and volumes.
-func (p *pool) untouched(pic *picture, m regions.Move) bool {
-	goes := func(disk regions.GivenUp) bool { c := disk.In(p.site.state); return c == nil || c.Terminating }
-	return p.serves(m.Replica.Ordinal) && len(m.Disks) > 0 && !slices.ContainsFunc(m.Disks, goes) &&
-		(pic.Profile.Members.List == nil || pic.members() != nil && !pic.isGone(m))
+// isReplacementUnstarted reports whether a replica marked for replacement is still ready with its old member and volumes.
+func (p *pool) isReplacementUnstarted(ps *planState, m regions.MembershipChange) bool {
+	isDeleted := func(volume regions.ReleasedVolume) bool {
+		c := volume.FindPVC(p.cluster.state)
+		return c == nil || c.Terminating
+	}
+	return p.isReady(m.Replica.Ordinal) && len(m.Disks) > 0 && !slices.ContainsFunc(m.Disks, isDeleted) &&
+		(ps.Profile.Members.List == nil || ps.databaseMembers() != nil && !ps.isMemberRemoved(m))
 }
 
-// staysOut counts the replicas above spec.replicas that the plan does not start.
-func (p *pool) staysOut() int {
+// countAwaitingReplacement counts the replicas above spec.replicas that the plan does not start.
+func (p *pool) countAwaitingReplacement() int {
 	n := 0
-	for ordinal := range p.out {
-		if ordinal >= p.replicas() {
+	for ordinal := range p.needsReplace {
+		if ordinal >= p.liveReplicas() {
 			n++
 		}
 	}
 	return n
 }
 
-func (p *pool) keepOut(ordinal int, why string) {
-	if p.out == nil {
-		p.out = map[int]string{}
+func (p *pool) markNeedsReplace(ordinal int, why string) {
+	if p.needsReplace == nil {
+		p.needsReplace = map[int]string{}
 	}
-	p.out[ordinal] = why
+	p.needsReplace[ordinal] = why
 }
 
-// findOutsiders finds the replicas that would not join just by being started, if the database has dynamic membership.
-func (p *pool) findOutsiders(pic *picture) {
-	if !pic.Topology.RunsListMembers() {
+// findNonMembers finds the replicas that would not join just by being started, if the database has dynamic membership.
+func (p *pool) findNonMembers(ps *planState) {
+	if !ps.Topology.HasDynamicMembership() {
 		return
 	}
-	members := pic.members()
+	members := ps.databaseMembers()
 	for ordinal := range p.want {
-		listed, move := members.Of(p.id(ordinal)), p.move(ordinal)
+		listed, change := members.ForReplica(p.replicaID(ordinal)), p.pendingChange(ordinal)
 		switch {
-		case p.out[ordinal] != "" || slices.Contains(p.departs, ordinal):
-		case move != nil && move.Kind == regions.MoveJoins, len(listed) > 0 && listed[0].Learner,
+		case p.needsReplace[ordinal] != "" || slices.Contains(p.removals, ordinal):
+		case change != nil && change.Kind == regions.MemberJoining, len(listed) > 0 && listed[0].Learner,
 			members != nil && len(listed) == 0 && ordinal < p.members:
-			p.halfIn(ordinal)
-		case ordinal >= p.created && ordinal < p.members && !p.stillFounds(ordinal, listed):
-			p.keepOut(ordinal, "it is a database member, but its volume is lost")
+			p.markJoining(ordinal)
+		case ordinal >= p.created && ordinal < p.members && !p.isUnstartedInitialMember(ordinal, listed):
+			p.markNeedsReplace(ordinal, "it is a database member, but its volume is lost")
 		}
 	}
-	if _, lacks := p.out[p.members-1]; lacks {
-		p.resize(p.created) // no step starts it
+	if _, missing := p.needsReplace[p.members-1]; missing {
+		p.truncateTo(p.created) // no step starts it
 	}
 }
 
-// halfIn counts a joining replica as part of the pool from now on.
-func (p *pool) halfIn(ordinal int) {
+// markJoining counts a joining replica as part of the pool from now on.
+func (p *pool) markJoining(ordinal int) {
 	p.joins, p.members = append(p.joins, ordinal), max(p.members, ordinal+1)
 	if p.live != nil && p.live.Replicas == ordinal {
 		live := *p.live
@@ -216,14 +223,14 @@ func (p *pool) halfIn(ordinal int) {
 	}
 }
 
-// stillFounds reports whether the replica is in the bootstrap member list and has never run.
-func (p *pool) stillFounds(ordinal int, listed regions.DatabaseMembers) bool {
-	return slices.Contains(p.site.state.MemberList.Founders(), p.id(ordinal)) && (len(listed) == 0 || !listed[0].Started)
+// isUnstartedInitialMember reports whether the replica is in the bootstrap member list and has never run.
+func (p *pool) isUnstartedInitialMember(ordinal int, listed regions.DatabaseMembers) bool {
+	return slices.Contains(p.cluster.state.MemberList.BootstrapMembers(), p.replicaID(ordinal)) && (len(listed) == 0 || !listed[0].Started)
 }
 
-func (pic *picture) replicasOf(ordinals func(*pool) []int) []replica {
+func (ps *planState) selectReplicas(ordinals func(*pool) []int) []replica {
 	var out []replica
-	for _, p := range pic.pools() {
+	for _, p := range ps.allPools() {
 		for _, ordinal := range ordinals(p) {
 			out = append(out, replica{p, ordinal})
 		}
@@ -231,22 +238,22 @@ func (pic *picture) replicasOf(ordinals func(*pool) []int) []replica {
 	return out
 }
 
-func (pic *picture) departing() []replica {
-	if pic.removed {
+func (ps *planState) replicasToRemove() []replica {
+	if ps.scaleDownDone {
 		return nil
 	}
-	return pic.replicasOf(func(p *pool) []int { return p.departs })
+	return ps.selectReplicas(func(p *pool) []int { return p.removals })
 }
 
-func (pic *picture) recalled() []replica {
-	return pic.replicasOf(func(p *pool) []int { return p.recalls })
+func (ps *planState) replicasWithCancelledChange() []replica {
+	return ps.selectReplicas(func(p *pool) []int { return p.cancellations })
 }
 
-func (pic *picture) joining() []replica {
-	return pic.replicasOf(func(p *pool) []int { return p.joins })
+func (ps *planState) joiningReplicas() []replica {
+	return ps.selectReplicas(func(p *pool) []int { return p.joins })
 }
 
-func identities(replicas []replica) []regions.ReplicaID {
+func replicaIDs(replicas []replica) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, r := range replicas {
 		out = append(out, r.id())
@@ -254,36 +261,36 @@ func identities(replicas []replica) []regions.ReplicaID {
 	return out
 }
 
-// regroup updates the simulated membership, and returns the fault tolerance afterwards.
-func (d *draft) regroup(pic *picture, come, leave []regions.ReplicaID) *regions.Exposure {
-	layout := &d.members.Layout
-	layout.Members = slices.DeleteFunc(slices.Clone(layout.Members), func(m regions.Member) bool { return slices.Contains(leave, m.ID) })
-	for _, id := range come {
+// applyMembershipChange updates the simulated membership, and returns the fault tolerance afterwards.
+func (b *planBuilder) applyMembershipChange(ps *planState, added, removed []regions.ReplicaID) *regions.FaultTolerance {
+	layout := &b.members.Layout
+	layout.Members = slices.DeleteFunc(slices.Clone(layout.Members), func(m regions.Member) bool { return slices.Contains(removed, m.ID) })
+	for _, id := range added {
 		if !slices.ContainsFunc(layout.Members, func(m regions.Member) bool { return m.ID == id }) {
-			layout.Members = append(layout.Members, pic.declared(id))
+			layout.Members = append(layout.Members, ps.declaredMember(id))
 		}
 	}
 	if layout.Model == regions.ModelQuorumGroup { // the voter count that the database reported no longer applies
-		layout.Replication, d.plan.Promise.Replication = nil, nil
+		layout.Replication, b.plan.Promise.Replication = nil, nil
 	}
-	d.recovered(slices.Concat(come, leave)...)
-	exposure := d.members.Exposure()
-	return &exposure
+	b.markRecovered(slices.Concat(added, removed)...)
+	tolerance := b.members.FaultTolerance()
+	return &tolerance
 }
 
-// declared returns the declared placement of a replica that does not run yet.
-func (pic *picture) declared(id regions.ReplicaID) regions.Member {
-	members := regions.DeclaredLayout(pic.Topology).Members
+// declaredMember returns the declared placement of a replica that does not run yet.
+func (ps *planState) declaredMember(id regions.ReplicaID) regions.Member {
+	members := regions.DeclaredLayout(ps.Topology).Members
 	if i := slices.IndexFunc(members, func(m regions.Member) bool { return m.ID == id }); i >= 0 {
 		return members[i]
 	}
-	return regions.Member{ID: id, Region: pic.Topology.RegionOf(id.Cluster)}
+	return regions.Member{ID: id, Region: ps.Topology.RegionOf(id.Cluster)}
 }
 
-// inRegion counts at this point of the plan.
-func (d *draft) inRegion(region string) int {
+// countMembersInRegion counts at this point of the plan.
+func (b *planBuilder) countMembersInRegion(region string) int {
 	n := 0
-	for _, m := range d.members.Layout.Members {
+	for _, m := range b.members.Layout.Members {
 		if m.Region == region {
 			n++
 		}

@@ -6,42 +6,42 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const codeMoving = "members-moving"
+const codeMembershipChanging = "members-moving"
 
-// refuseMoving refuses to take replicas down while a member is being added, removed or replaced.
-func refuseMoving(pic *picture, d *draft) {
-	if moves := regions.Moving(pic.answers...); len(moves) > 0 {
-		d.refuse(movingRefusal(moves[0]))
+// refuseDuringMembershipChange refuses to take replicas down while a member is being added, removed or replaced.
+func refuseDuringMembershipChange(ps *planState, b *planBuilder) {
+	if changes := regions.PendingMembershipChanges(ps.clusterStates...); len(changes) > 0 {
+		b.addRefusal(membershipChangeRefusal(changes[0]))
 	}
 }
 
-func movingRefusal(m regions.Move) Refusal {
+func membershipChangeRefusal(m regions.MembershipChange) Refusal {
 	what, command := "is being decommissioned", "quorate apply"
 	switch m.Kind {
-	case regions.MoveJoins:
+	case regions.MemberJoining:
 		what = "is joining the database"
-	case regions.MoveReplaced:
+	case regions.MemberBeingReplaced:
 		what, command = "is being replaced", replaceCommand(m.Replica)
 	default:
 	}
 	return Refusal{
-		Code: codeMoving, Cluster: m.Replica.Cluster,
-		Message: fmt.Sprintf("%s %s; no other replica can be changed until that finishes", regions.InLine(m.Replica.String()), what),
+		Code: codeMembershipChanging, Cluster: m.Replica.Cluster,
+		Message: fmt.Sprintf("%s %s; no other replica can be changed until that finishes", regions.SafeValue(m.Replica.String()), what),
 		Hint:    "finish the membership change first: " + command,
 	}
 }
 
-// stayOut defers every step that needs all replicas, if some are waiting for `quorate replace`.
-func stayOut(pic *picture, d *draft) {
-	for _, p := range pic.pools() {
+// deferUntilReplaced defers every step that needs all replicas, if some are waiting for `quorate replace`.
+func deferUntilReplaced(ps *planState, b *planBuilder) {
+	for _, p := range ps.allPools() {
 		for ordinal := range p.want {
-			why, id := p.out[ordinal], p.id(ordinal)
+			why, id := p.needsReplace[ordinal], p.replicaID(ordinal)
 			if why == "" {
 				continue
 			}
-			d.waits[id], d.plan.ToReplace = true, append(d.plan.ToReplace, id)
-			d.putOff(Step{ID: id.Cluster + "/join/" + id.Pod(), Cluster: id.Cluster, Summary: "Recover " + id.String()}, why)
-			d.note(fmt.Sprintf("%s cannot rejoin the database: %s. Run `quorate replace %s`, then re-run this command", id, why, id))
+			b.blocked[id], b.plan.ToReplace = true, append(b.plan.ToReplace, id)
+			b.deferStep(Step{ID: id.Cluster + "/join/" + id.Pod(), Cluster: id.Cluster, Summary: "Recover " + id.String()}, why)
+			b.addNote(fmt.Sprintf("%s cannot rejoin the database: %s. Run `quorate replace %s`, then re-run this command", id, why, id))
 		}
 	}
 }

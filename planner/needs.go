@@ -2,31 +2,35 @@ package planner
 
 import "slices"
 
-// need returns the name of a required field that the payload lacks, or "".
-type need func(Payload) string
+// payloadRequirement returns the name of a required field that the payload lacks, or "".
+type payloadRequirement func(Payload) string
 
-func needsPool(p Payload) string      { return named("pool", p.Pool == "") }
-func needsPartition(p Payload) string { return named("partition", p.Partition == nil) }
-func needsReplicas(p Payload) string  { return named("replicas", p.Replicas == nil) }
-func needsTarget(p Payload) string    { return named("target", len(p.Targets) != 1) }
-func needsTargets(p Payload) string   { return named("target", len(p.Targets) == 0) }
-func needsDuration(p Payload) string  { return named("duration", p.Duration == "") }
-func needsObjects(p Payload) string   { return named("object", len(p.Objects) == 0) }
-func needsDiscards(p Payload) string  { return named("disk", len(p.Discards) == 0) }
-func needsLeavers(p Payload) string   { return named("cluster", len(p.Leavers) == 0) }
-func needsClaim(p Payload) string     { return named("claim", p.Claim == "" || p.Size == "") }
-func needsHook(p Payload) string      { return named("hook", p.Hook == "") }
-func needsFault(p Payload) string     { return named("fault", !slices.Contains(Faults(), p.Fault)) }
+func requirePool(p Payload) string            { return nameIfMissing("pool", p.Pool == "") }
+func requirePartition(p Payload) string       { return nameIfMissing("partition", p.Partition == nil) }
+func requireReplicas(p Payload) string        { return nameIfMissing("replicas", p.Replicas == nil) }
+func requireOneTarget(p Payload) string       { return nameIfMissing("target", len(p.Targets) != 1) }
+func requireTargets(p Payload) string         { return nameIfMissing("target", len(p.Targets) == 0) }
+func requireDuration(p Payload) string        { return nameIfMissing("duration", p.Duration == "") }
+func requireObjects(p Payload) string         { return nameIfMissing("object", len(p.Objects) == 0) }
+func requireVolumesToDelete(p Payload) string { return nameIfMissing("disk", len(p.Discards) == 0) }
+func requireRemovedClusters(p Payload) string { return nameIfMissing("cluster", len(p.Leavers) == 0) }
+func requirePVCAndSize(p Payload) string {
+	return nameIfMissing("claim", p.Claim == "" || p.Size == "")
+}
+func requireHook(p Payload) string { return nameIfMissing("hook", p.Hook == "") }
+func requireFault(p Payload) string {
+	return nameIfMissing("fault", !slices.Contains(Faults(), p.Fault))
+}
 
-func named(name string, lacking bool) string {
-	if lacking {
+func nameIfMissing(name string, missing bool) string {
+	if missing {
 		return name
 	}
 	return ""
 }
 
-func (s Step) lacks() string {
-	for _, need := range s.Traits().needs {
+func (s Step) missingPayloadField() string {
+	for _, need := range s.Traits().requirements {
 		if name := need(s.Payload); name != "" {
 			return name
 		}
@@ -34,6 +38,8 @@ func (s Step) lacks() string {
 	return ""
 }
 
-func joinNeeds() []need { return []need{needsPool, needsReplicas, needsTarget} }
+func joinRequirements() []payloadRequirement {
+	return []payloadRequirement{requirePool, requireReplicas, requireOneTarget}
+}
 
-func (p Payload) replaces() bool { return p.Replaces }
+func (p Payload) isReplacement() bool { return p.Replaces }

@@ -16,12 +16,12 @@ func RefOf(object map[string]any) regions.ObjectRef {
 	}
 }
 
-// textAt returns the value at a dotted path as one line, or "" if it is absent.
-func textAt(object map[string]any, path string) string {
+// fieldText returns the value at a dotted path as one line, or "" if it is absent.
+func fieldText(object map[string]any, path string) string {
 	key, rest, nested := strings.Cut(path, ".")
 	if nested {
 		inner, _ := object[key].(map[string]any)
-		return textAt(inner, rest)
+		return fieldText(inner, rest)
 	}
 	switch v := object[key].(type) {
 	case nil:
@@ -33,8 +33,8 @@ func textAt(object map[string]any, path string) string {
 	}
 }
 
-// refersTo also matches if only one of the references has a namespace.
-func refersTo(a, b regions.ObjectRef) bool {
+// refersToSameObject also matches if only one of the references has a namespace.
+func refersToSameObject(a, b regions.ObjectRef) bool {
 	if a.Namespace == "" || b.Namespace == "" {
 		a.Namespace, b.Namespace = "", ""
 	}
@@ -43,10 +43,10 @@ func refersTo(a, b regions.ObjectRef) bool {
 
 // sameObject ignores the API version, since an object may be served under several.
 func sameObject(a, b regions.ObjectRef) bool {
-	return a.Kind == b.Kind && a.Namespace == b.Namespace && a.Name == b.Name && group(a) == group(b)
+	return a.Kind == b.Kind && a.Namespace == b.Namespace && a.Name == b.Name && apiGroup(a) == apiGroup(b)
 }
 
-func group(ref regions.ObjectRef) string {
+func apiGroup(ref regions.ObjectRef) string {
 	g, _, found := strings.Cut(ref.APIVersion, "/")
 	if !found {
 		return ""
@@ -54,8 +54,8 @@ func group(ref regions.ObjectRef) string {
 	return g
 }
 
-// hasData checks only the kind, because StatefulSets that are not pools have volumes too.
-func hasData(ref regions.ObjectRef) bool {
+// mayHoldData checks only the kind, because StatefulSets that are not pools have volumes too.
+func mayHoldData(ref regions.ObjectRef) bool {
 	switch ref.Kind {
 	case "StatefulSet", "Namespace", "PersistentVolumeClaim", "PersistentVolume":
 		return true
@@ -63,21 +63,21 @@ func hasData(ref regions.ObjectRef) bool {
 	return false
 }
 
-func findSetObject(objects []regions.ObjectState, name string) *regions.ObjectState {
+func findStatefulSetObject(objects []regions.ObjectState, name string) *regions.ObjectState {
 	for i := range objects {
-		if objects[i].Ref.Is("StatefulSet") && objects[i].Ref.Name == name {
+		if objects[i].Ref.IsBuiltinKind("StatefulSet") && objects[i].Ref.Name == name {
 			return &objects[i]
 		}
 	}
 	return nil
 }
 
-// comparableLive returns the live object in a form that can be compared with After. Without a dry run, After lacks the API server's
+// comparableLiveObject returns the live object in a form that can be compared with After. Without a dry run, After lacks the API server's
 // defaults, so only its own fields are compared.
-func comparableLive(o regions.ObjectState) map[string]any {
+func comparableLiveObject(o regions.ObjectState) map[string]any {
 	if o.Live == nil || o.ClientSide == "" && o.Rejected == "" {
 		return o.Live
 	}
-	reduced, _ := within(o.Live, o.After).(map[string]any)
+	reduced, _ := restrictToFieldsOf(o.Live, o.After).(map[string]any)
 	return reduced
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // The note appears once per pool if OrderedReady could block an installation, and never after the installation.
-func TestOrderedReadyIsNoted(t *testing.T) {
+func TestOrderedReadyPolicyIsNoted(t *testing.T) {
 	tests := map[string]struct {
 		profile, layout string
 		want            []string // the pools noted
@@ -18,15 +18,16 @@ func TestOrderedReadyIsNoted(t *testing.T) {
 		"twice":                             {"generic", "us: use1=db:2; eu: euw1=db:3", []string{"db"}},
 		"one cluster":                       {"generic", "us: use1=db:3; eu: euw1=db:0", nil},
 		"one replica in each":               {"generic", "us: use1=db:1; eu: euw1=db:1", nil},
-		"a profile with the correct policy": {"cockroachdb", three, nil},
+		"a profile with the correct policy": {"cockroachdb", nineReplicaLayout, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			topology := deployment(t, test.profile, test.layout)
+			topology := mustParseTopology(t, test.profile, test.layout)
 			for _, c := range []struct {
 				plan *planner.Plan
 				want []string
-			}{{newWorld(t, topology, "A").build(), test.want}, {installed(t, topology).change(to("B")).build(), nil}} {
+			}{{newFakeDeployment(t, topology, "A").buildPlan(), test.want}, {installedDeployment(t,
+				topology).withEdit(setImage("B")).buildPlan(), nil}} {
 				var got []string
 				for _, n := range c.plan.Notes {
 					if strings.Contains(n, "podManagementPolicy: Parallel") {
@@ -42,8 +43,8 @@ func TestOrderedReadyIsNoted(t *testing.T) {
 }
 
 // Steps name the pool if a cluster has several, and skip pools without replicas.
-func TestStartNamesThePool(t *testing.T) {
-	p := newWorld(t, deployment(t, "generic", "us: use1=db:2,proxy:1; eu: euw1=db:1,proxy:0"), "A").build()
+func TestStartStepsNameThePool(t *testing.T) {
+	p := newFakeDeployment(t, mustParseTopology(t, "generic", "us: use1=db:2,proxy:1; eu: euw1=db:1,proxy:0"), "A").buildPlan()
 	var got []string
 	for _, s := range p.Steps {
 		if s.Kind == planner.KindScale {

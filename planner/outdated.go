@@ -13,7 +13,7 @@ type replica struct {
 	ordinal int
 }
 
-func (r replica) id() regions.ReplicaID { return r.pool.id(r.ordinal) }
+func (r replica) id() regions.ReplicaID { return r.pool.replicaID(r.ordinal) }
 
 // stuckReplica is a replica that is down and that a new pod may repair.
 type stuckReplica struct {
@@ -23,15 +23,15 @@ type stuckReplica struct {
 	inPlace bool
 }
 
-// outdated has the replicas that do not run the desired template: stuck ones, which are repaired first, and those to update afterwards.
-// Clusters are in rollout order, and the highest ordinal comes first.
-type outdated struct {
+// pendingUpdates has the replicas that do not run the desired template: stuck ones, which are repaired first, and those to update
+// afterwards. Clusters are in rollout order, and the highest ordinal comes first.
+type pendingUpdates struct {
 	stuck  []stuckReplica
 	update []replica
 }
 
-// updatedByRepair counts the repairs that also apply the desired template. Such a replica can serve as the canary.
-func (o outdated) updatedByRepair() int {
+// countUpdatedByRepair counts the repairs that also apply the desired template. Such a replica can serve as the canary.
+func (o pendingUpdates) countUpdatedByRepair() int {
 	n := 0
 	for _, r := range o.stuck {
 		if !r.inPlace {
@@ -41,16 +41,16 @@ func (o outdated) updatedByRepair() int {
 	return n
 }
 
-func (pic *picture) outdatedReplicas() outdated {
-	var all outdated
-	for _, s := range pic.sites {
-		var here outdated
+func (ps *planState) outdatedReplicas() pendingUpdates {
+	var all pendingUpdates
+	for _, s := range ps.clusters {
+		var here pendingUpdates
 		for _, p := range s.pools {
 			o := p.outdatedReplicasInPool()
 			here.stuck, here.update = append(here.stuck, o.stuck...), append(here.update, o.update...)
 		}
-		if pic.Topology.SetPerZone() { // use the order of a single StatefulSet over all zones
-			compare := func(a, b replica) int { return pic.Topology.CompareUpdates(s.cluster, a.id(), b.id()) }
+		if ps.Topology.HasStatefulSetPerZone() { // use the order of a single StatefulSet over all zones
+			compare := func(a, b replica) int { return ps.Topology.CompareUpdateOrder(s.spec, a.id(), b.id()) }
 			slices.SortStableFunc(here.stuck, func(a, b stuckReplica) int { return compare(a.replica, b.replica) })
 			slices.SortStableFunc(here.update, compare)
 		}
@@ -62,15 +62,15 @@ func (pic *picture) outdatedReplicas() outdated {
 // outdatedReplicasInPool classifies a pool's outdated replicas. A repair applies the new template if no healthy outdated replica within
 // spec.replicas has a higher ordinal. With OrderedReady, the controller creates a pod only when all lower ordinals are ready, so the
 // lowest stuck replica is repaired first, and all but the highest are repaired in place.
-func (p *pool) outdatedReplicasInPool() outdated {
-	var out outdated
+func (p *pool) outdatedReplicasInPool() pendingUpdates {
+	var out pendingUpdates
 	healthyAbove := false
-	for _, ordinal := range p.outdated() {
+	for _, ordinal := range p.outdatedOrdinals() {
 		r := replica{p, ordinal}
 		switch {
 		case !r.isStuck():
 			out.update = append(out.update, r)
-			healthyAbove = healthyAbove || ordinal < p.replicas()
+			healthyAbove = healthyAbove || ordinal < p.liveReplicas()
 		case !healthyAbove && (len(out.stuck) == 0 || p.live.Parallel):
 			out.stuck = append(out.stuck, stuckReplica{replica: r})
 		default:
@@ -86,8 +86,8 @@ func (p *pool) outdatedReplicasInPool() outdated {
 
 // isStuck reports whether the replica's pod exists but is not ready, and a pod from another revision may fix that.
 func (r replica) isStuck() bool {
-	if slices.Contains(r.pool.joins, r.ordinal) || r.pool.out[r.ordinal] != "" {
+	if slices.Contains(r.pool.joins, r.ordinal) || r.pool.needsReplace[r.ordinal] != "" {
 		return false // it needs a membership change, which a new pod does not make
 	}
-	return replicas.IsStuck(r.pool.live, r.pool.pod(r.ordinal))
+	return replicas.IsStuck(r.pool.live, r.pool.findPod(r.ordinal))
 }

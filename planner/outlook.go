@@ -7,16 +7,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Outlook tells the user how long a run takes, what it waits for, and how to undo it. The run does not depend on it.
-type Outlook struct {
-	Length Length `json:"length"`
+// RunEstimate tells the user how long a run takes, what it waits for, and how to undo it. The run does not depend on it.
+type RunEstimate struct {
+	Length DurationEstimate `json:"length"`
 	// Waits are the waits for approvals, maintenance windows and external controllers.
-	Waits []Await `json:"waits,omitempty"`
-	Undo  Undo    `json:"undo"`
+	Waits []ExpectedWait `json:"waits,omitempty"`
+	Undo  Undo           `json:"undo"`
 }
 
-// Length is the approximate duration of a plan, excluding its waits.
-type Length struct {
+// DurationEstimate is the approximate duration of a plan, excluding its waits.
+type DurationEstimate struct {
 	Seconds int `json:"seconds"`
 	// Start is the startup time assumed for each replica. It is 0 if the plan starts none.
 	Start int `json:"start_seconds,omitempty"`
@@ -26,20 +26,20 @@ type Length struct {
 	Open []string `json:"open,omitempty"`
 }
 
-// Awaited is what a run waits for before it takes a replica down.
-type Awaited string
+// WaitReason is what a run waits for before it takes a replica down.
+type WaitReason string
 
 // The wait reasons.
 const (
-	AwaitResume       Awaited = "resume"       // the deployment is paused
-	AwaitApproval     Awaited = "approval"     // rollout.approve lists the region
-	AwaitWindow       Awaited = "window"       // rollout.windows
-	AwaitCertificates Awaited = "certificates" // cert-manager has yet to issue them
+	AwaitResume       WaitReason = "resume"       // the deployment is paused
+	AwaitApproval     WaitReason = "approval"     // rollout.approve lists the region
+	AwaitWindow       WaitReason = "window"       // rollout.windows
+	AwaitCertificates WaitReason = "certificates" // cert-manager has yet to issue them
 )
 
-// Await is one wait in a run.
-type Await struct {
-	For Awaited `json:"for"`
+// ExpectedWait is one wait in a run.
+type ExpectedWait struct {
+	For WaitReason `json:"for"`
 	// Place is the region that needs an approval, or the cluster that needs certificates.
 	Place string `json:"place,omitempty"`
 	Why   string `json:"why,omitempty"` // who paused the deployment, and when
@@ -49,59 +49,59 @@ type Await struct {
 	In     int       `json:"in_seconds,omitempty"` // seconds from planning until the window opens
 }
 
-// usualStart is used if no startup was observed. `quorate rehearse` assumes the same value.
-const usualStart = 30 * time.Second
+// defaultStartupTime is used if no startup was observed. `quorate rehearse` assumes the same value.
+const defaultStartupTime = 30 * time.Second
 
-// questions is how long the queries of a health check take, excluding the interval between them.
-const questions = time.Second
+// healthQueryTime is how long the queries of a health check take, excluding the interval between them.
+const healthQueryTime = time.Second
 
-// foresee sets Plan.Outlook for a plan that can run.
-func foresee(pic *picture, d *draft) {
-	if len(d.plan.Steps) == 0 || len(d.plan.Refusals) > 0 {
+// estimateRun sets Plan.Outlook for a plan that can run.
+func estimateRun(ps *planState, b *planBuilder) {
+	if len(b.plan.Steps) == 0 || len(b.plan.Refusals) > 0 {
 		return
 	}
-	noteRemovalEffects(pic, d)
-	length := d.plan.length(pic.startTime())
-	d.plan.Outlook = &Outlook{Length: length, Waits: pic.expectedWaits(d.plan, length), Undo: pic.undoInstructions(d.plan)}
+	noteRemovalEffects(ps, b)
+	length := b.plan.estimateDuration(ps.medianStartupTime())
+	b.plan.Outlook = &RunEstimate{Length: length, Waits: ps.expectedWaits(b.plan, length), Undo: ps.undoInstructions(b.plan)}
 }
 
-// startTime measures the running replicas. It uses the median and ignores values above rollout.timeout, because a replica that lost
+// medianStartupTime measures the running replicas. It uses the median and ignores values above rollout.timeout, because a replica that lost
 // readiness later, or waited for others, shows too long a time.
-func (pic *picture) startTime() (time.Duration, bool) {
+func (ps *planState) medianStartupTime() (time.Duration, bool) {
 	var took []time.Duration
-	for _, state := range pic.answers {
+	for _, state := range ps.clusterStates {
 		for _, pod := range state.Pods {
 			start := pod.ReadySince.Sub(pod.Created)
-			if pod.Up() && !pod.Created.IsZero() && start >= 0 && start <= pic.Topology.Spec.Rollout.TimeoutDuration() {
+			if pod.IsUp() && !pod.Created.IsZero() && start >= 0 && start <= ps.Topology.Spec.Rollout.TimeoutDuration() {
 				took = append(took, max(start, time.Second)) // API timestamps have whole seconds
 			}
 		}
 	}
 	if len(took) == 0 {
-		return usualStart, false
+		return defaultStartupTime, false
 	}
 	slices.Sort(took)
 	return took[len(took)/2], true
 }
 
-// length sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/fleet), but takes
-// minutes with many replicas.
-func (p *Plan) length(start time.Duration, seen bool) Length {
+// estimateDuration sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/fleet),
+// but takes minutes with many replicas.
+func (p *Plan) estimateDuration(start time.Duration, measured bool) DurationEstimate {
 	ends := map[string]time.Duration{}
-	var out Length
+	var out DurationEstimate
 	var last time.Duration
 	for _, s := range p.Steps {
 		var begins time.Duration
 		for _, need := range s.Needs {
 			begins = max(begins, ends[need])
 		}
-		lasts, starts := p.lasts(s, start)
-		ends[s.ID] = begins + lasts
+		duration, starts := p.estimateStepDuration(s, start)
+		ends[s.ID] = begins + duration
 		last = max(last, ends[s.ID])
 		if starts {
-			out.Start, out.Seen = int(start.Seconds()), seen
+			out.Start, out.Seen = int(start.Seconds()), measured
 		}
-		if open := s.open(); open != "" && !slices.Contains(out.Open, open) {
+		if open := s.unboundedWork(); open != "" && !slices.Contains(out.Open, open) {
 			out.Open = append(out.Open, open)
 		}
 	}
@@ -109,63 +109,64 @@ func (p *Plan) length(start time.Duration, seen bool) Length {
 	return out
 }
 
-// open names the step's work of unknown duration, if any.
-func (s Step) open() string {
+// unboundedWork names the step's work of unknown duration, if any.
+func (s Step) unboundedWork() string {
 	if s.Payload.MovesData {
 		return "data rebalancing"
 	}
 	return s.Traits().Open
 }
 
-// lasts also reports whether the duration comes from replicas starting or stopping.
-func (p *Plan) lasts(s Step, start time.Duration) (lasts time.Duration, starts bool) {
+// estimateStepDuration also reports whether the duration comes from replicas starting or stopping.
+func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.Duration, starts bool) {
 	t := s.Traits()
-	if declared, is := s.declaredLength(); is {
+	if declared, is := s.declaredDuration(); is {
 		return declared, false
 	}
 	switch {
 	case t.KeepsDisks && s.Payload.Condition == "":
 		return start / 3, true // a pod terminates, and the step does not wait for a new one
-	case t.Replicas != "" && t.Replicas != Ends && len(s.Payload.Targets) == 0 && !s.Disruptive():
+	case t.Replicas != "" && t.Replicas != EffectStops && len(s.Payload.Targets) == 0 && !s.Disruptive():
 		return 0, false // a later step waits for the replicas
 	case s.Payload.Condition == ConditionRunning && !s.Disruptive():
 		return start / 2, true // becoming ready takes the other half
-	case t.Replicas == Looks && !p.Promise.InForce:
+	case t.Replicas == EffectChecks && !p.Promise.InForce:
 		return 0, false // all replicas become ready together after the initialisation
-	case s.Disruptive(), t.Replicas == Adds, t.Replicas == Ends, t.Whole, t.KeepsDisks:
+	case s.Disruptive(), t.Replicas == EffectAdds, t.Replicas == EffectStops, t.Whole, t.KeepsDisks:
 		return start, true
 	}
 	return 0, false
 }
 
-// declaredLength returns the duration of a health check, a soak or a fault, and false for other steps.
-func (s Step) declaredLength() (time.Duration, bool) {
+// declaredDuration returns the duration of a health check, a soak or a fault, and false for other steps.
+func (s Step) declaredDuration() (time.Duration, bool) {
 	declared, err := time.ParseDuration(s.Payload.Duration)
 	if s.Traits().Gate {
-		return declared + questions, err == nil
+		return declared + healthQueryTime, err == nil
 	}
 	return declared, err == nil && s.Traits().Hook == ""
 }
 
 // expectedWaits returns a run's waits in order.
-func (pic *picture) expectedWaits(p *Plan, length Length) []Await {
-	var out []Await
+func (ps *planState) expectedWaits(p *Plan, length DurationEstimate) []ExpectedWait {
+	var out []ExpectedWait
 	for _, s := range p.Steps {
 		if s.Payload.AskedAnew {
-			out = append(out, Await{For: AwaitCertificates, Place: s.Cluster})
+			out = append(out, ExpectedWait{For: AwaitCertificates, Place: s.Cluster})
 		}
 	}
-	if by := regions.Paused(pic.answers); by != nil && p.Summary.Disruptive+p.Summary.Added > 0 &&
+	if by := regions.ActivePause(ps.clusterStates); by != nil && p.Summary.Disruptive+p.Summary.Added > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.StopsOnPause() || s.Payload.Replaces }) {
-		out = append(out, Await{For: AwaitResume, Why: regions.OneLine(by.Reason())})
+		out = append(out, ExpectedWait{For: AwaitResume, Why: regions.SafeLine(by.Reason())})
 	}
-	if window := pic.maintenanceWindowWait(p, length); window != nil {
+	if window := ps.maintenanceWindowWait(p, length); window != nil {
 		out = append(out, *window)
 	}
 	for _, s := range p.Steps {
-		for _, region := range pic.regionsOf(s) {
-			approval := Await{For: AwaitApproval, Place: region}
-			if slices.Contains(pic.Topology.Spec.Rollout.Approve, region) && pic.asksFirst(p, s) && !slices.Contains(out, approval) {
+		for _, region := range ps.regionsAffectedBy(s) {
+			approval := ExpectedWait{For: AwaitApproval, Place: region}
+			if slices.Contains(ps.Topology.Spec.Rollout.Approve, region) && ps.needsApprovalOrWindow(p, s) && !slices.Contains(out,
+				approval) {
 				out = append(out, approval)
 			}
 		}
@@ -173,12 +174,12 @@ func (pic *picture) expectedWaits(p *Plan, length Length) []Await {
 	return out
 }
 
-// regionsOf returns the regions that may have to approve a step. Members that are removed together may be in several.
-func (pic *picture) regionsOf(s Step) []string {
+// regionsAffectedBy returns the regions that may have to approve a step. Members that are removed together may be in several.
+func (ps *planState) regionsAffectedBy(s Step) []string {
 	out := []string{s.Region}
 	if s.Traits().Removes {
 		for _, id := range s.Payload.Targets {
-			out = append(out, pic.Topology.RegionOf(id.Cluster))
+			out = append(out, ps.Topology.RegionOf(id.Cluster))
 		}
 	}
 	return out
@@ -186,33 +187,33 @@ func (pic *picture) regionsOf(s Step) []string {
 
 // maintenanceWindowWait returns the window that a run waits for, or the one that closes before the run can finish. Otherwise it returns
 // nil.
-func (pic *picture) maintenanceWindowWait(p *Plan, length Length) *Await {
-	if pic.Now.IsZero() || !slices.ContainsFunc(p.Steps, func(s Step) bool { return pic.asksFirst(p, s) }) {
+func (ps *planState) maintenanceWindowWait(p *Plan, length DurationEstimate) *ExpectedWait {
+	if ps.Now.IsZero() || !slices.ContainsFunc(p.Steps, func(s Step) bool { return ps.needsApprovalOrWindow(p, s) }) {
 		return nil
 	}
-	rollout := pic.Topology.Spec.Rollout
-	if opens := rollout.Opens(pic.Now); !opens.IsZero() {
-		return &Await{For: AwaitWindow, Opens: opens, Closes: rollout.Closes(opens), In: int(opens.Sub(pic.Now).Seconds())}
+	rollout := ps.Topology.Spec.Rollout
+	if opens := rollout.NextWindowStart(ps.Now); !opens.IsZero() {
+		return &ExpectedWait{For: AwaitWindow, Opens: opens, Closes: rollout.CurrentWindowEnd(opens), In: int(opens.Sub(ps.Now).Seconds())}
 	}
-	closes, ends := rollout.Closes(pic.Now), pic.Now.Add(time.Duration(length.Seconds)*time.Second)
+	closes, ends := rollout.CurrentWindowEnd(ps.Now), ps.Now.Add(time.Duration(length.Seconds)*time.Second)
 	if closes.IsZero() || !closes.Before(ends) {
 		return nil
 	}
-	return &Await{For: AwaitWindow, Closes: closes}
+	return &ExpectedWait{For: AwaitWindow, Closes: closes}
 }
 
-// asksFirst mirrors the engine's rules (planner/rollout): repairs, rollbacks and drills need neither.
-func (pic *picture) asksFirst(p *Plan, s Step) bool {
+// needsApprovalOrWindow mirrors the engine's rules (planner/rollout): repairs, rollbacks and drills need neither.
+func (ps *planState) needsApprovalOrWindow(p *Plan, s Step) bool {
 	t := s.Traits()
 	switch {
-	case pic.GoesBack, !p.Promise.InForce, t.Calm, s.Payload.Missing, s.Payload.Together:
+	case ps.GoesBack, !p.Promise.InForce, t.Calm, s.Payload.Missing, s.Payload.Together:
 		return false
 	case s.Payload.Replaces:
-		return slices.ContainsFunc(s.Disrupts, pic.serves)
-	case t.Replicas == Adds, t.Replicas == Regroups && t.Removes:
-		return !slices.ContainsFunc(regions.Moving(pic.answers...), func(m regions.Move) bool {
+		return slices.ContainsFunc(s.Disrupts, ps.isReady)
+	case t.Replicas == EffectAdds, t.Replicas == EffectChangesMembership && t.Removes:
+		return !slices.ContainsFunc(regions.PendingMembershipChanges(ps.clusterStates...), func(m regions.MembershipChange) bool {
 			return slices.Contains(s.Payload.Targets, m.Replica) // an earlier run was already allowed to start it
 		})
 	}
-	return t.Replicas == Restarts && slices.ContainsFunc(s.Disrupts, pic.serves)
+	return t.Replicas == EffectRestarts && slices.ContainsFunc(s.Disrupts, ps.isReady)
 }

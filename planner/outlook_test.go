@@ -11,20 +11,20 @@ import (
 )
 
 // Every kind of plan tells the approver how to undo it.
-func TestHowToUndoAPlan(t *testing.T) {
+func TestUndoInstructions(t *testing.T) {
 	t.Parallel()
-	text := deployment(t, "cockroachdb", three, promised, "rollout: {finalizeAfter: 72h}")
-	w := installed(t, text)
-	in := w.input()
+	topology := mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal, "rollout: {finalizeAfter: 72h}")
+	w := installedDeployment(t, topology)
+	in := w.buildInput()
 	undo := func(p *planner.Plan) planner.Undo {
 		t.Helper()
 		assert.Assert(t, p.Outlook != nil, "%v %v", p.Refusals, p.Notes)
 		return p.Outlook.Undo
 	}
-	assert.DeepEqual(t, undo(newWorld(t, text, "A").build()), planner.Undo{Command: "quorate destroy --delete-data bank"})
-	disks := newWorld(t, text, "A").input()
-	disks.Observed[0].State.Claims = []regions.ClaimState{{Name: "data-bank-0", Phase: "Bound"}}
-	assert.DeepEqual(t, undo(planner.Build(disks)), planner.Undo{Command: "quorate destroy"}) // earlier data exists
+	assert.DeepEqual(t, undo(newFakeDeployment(t, topology, "A").buildPlan()), planner.Undo{Command: "quorate destroy --delete-data bank"})
+	withPVCs := newFakeDeployment(t, topology, "A").buildInput()
+	withPVCs.Observed[0].State.Claims = []regions.PVCState{{Name: "data-bank-0", Phase: "Bound"}}
+	assert.DeepEqual(t, undo(planner.Build(withPVCs)), planner.Undo{Command: "quorate destroy"}) // earlier data exists
 	assert.DeepEqual(t, undo(planner.BuildRestart(in, planner.Restart{})), planner.Undo{})
 	evacuation := planner.BuildEvacuate(in, planner.Evacuation{Region: "us"})
 	assert.DeepEqual(t, undo(evacuation), planner.Undo{Command: "quorate region restore us"})
@@ -35,16 +35,16 @@ func TestHowToUndoAPlan(t *testing.T) {
 	drill := planner.Drill{Fault: planner.FaultRestart, Replicas: []regions.ReplicaID{in.Topology.Replicas()[0].ID}, What: "one"}
 	assert.DeepEqual(t, undo(planner.BuildDrill(in, drill)), planner.Undo{})
 
-	gone := installed(t, text)
+	gone := installedDeployment(t, topology)
 	for ref := range gone.clusters["use1"].objects {
 		delete(gone.clusters["use1"].objects, ref)
 	}
-	repair := planner.Build(gone.input())
+	repair := planner.Build(gone.buildInput())
 	assert.Assert(t, len(repair.Objects) > 0)
 	assert.DeepEqual(t, undo(repair), planner.Undo{}) // the topology did not change
 
 	w.image = "B"
-	in = w.input()
+	in = w.buildInput()
 	in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{
 		Command: "quorate apply",
@@ -53,59 +53,59 @@ func TestHowToUndoAPlan(t *testing.T) {
 	in.GoesBack = true
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply --reapply"})
 	in.GoesBack = false
-	onRecord(t, in)
+	recordSuccessfulRun(t, in)
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate rollback", Within: "72h"})
 }
 
 // A scale-up can be rolled back if the database supports removing members. A scale-down cannot.
-func TestHowToUndoOtherNumbers(t *testing.T) {
+func TestUndoInstructionsForScaling(t *testing.T) {
 	t.Parallel()
-	grown := installed(t, deployment(t, "cockroachdb", three, promised))
-	grown.topology.Spec.Regions[0].Clusters[0].Replicas++
-	in := grown.input()
+	scaledUp := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	scaledUp.topology.Spec.Regions[0].Clusters[0].Replicas++
+	in := scaledUp.buildInput()
 	in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-	onRecord(t, in)
+	recordSuccessfulRun(t, in)
 	assert.DeepEqual(t, planner.Build(in).Outlook.Undo, planner.Undo{Command: "quorate rollback"})
 	in.Profile.Members.PreRemove = nil
 	assert.Equal(t, len(planner.Build(in).Outlook.Undo.Final), 1)
 
-	w := installed(t, deployment(t, "cockroachdb", three, promised, "rollout: {approve: [us, eu]}"))
-	w.put("use1/bank", "replicas=4 partition=4 claims=4 pods=A,A,A,A")
-	w.put("euw1/bank", "replicas=4 partition=4 claims=4 pods=A,A,A,A")
-	outlook := w.build().Outlook
-	assert.Equal(t, len(outlook.Undo.Final), 1)
-	assert.Equal(t, len(outlook.Length.Open), 1)
-	assert.DeepEqual(t, outlook.Waits, []planner.Await{
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal, "rollout: {approve: [us, eu]}"))
+	w.setPoolState("use1/bank", "replicas=4 partition=4 claims=4 pods=A,A,A,A")
+	w.setPoolState("euw1/bank", "replicas=4 partition=4 claims=4 pods=A,A,A,A")
+	estimate := w.buildPlan().Outlook
+	assert.Equal(t, len(estimate.Undo.Final), 1)
+	assert.Equal(t, len(estimate.Length.Open), 1)
+	assert.DeepEqual(t, estimate.Waits, []planner.ExpectedWait{
 		{For: planner.AwaitApproval, Place: "us"}, {For: planner.AwaitApproval, Place: "eu"},
 	})
 }
 
-func TestNoWayBackFromAMinorVersion(t *testing.T) {
+func TestEtcdMinorUpgradeIsIrreversible(t *testing.T) {
 	t.Parallel()
 	for image, want := range map[string]planner.Undo{
 		"v3.6.17": {Command: "quorate rollback"},
 		"v3.7.3":  {Final: []string{"etcd cannot be downgraded to v3.6 once all replicas run v3.7"}},
 	} {
-		w := installed(t, deployment(t, "etcd", static, staticPlan))
+		w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal))
 		for _, c := range w.clusters {
-			s := c.sets["bank"]
+			s := c.statefulSets["bank"]
 			s.image, s.current, s.history, s.pods[0].image = "v3.6.16", "v3.6.16", []string{"v3.6.16"}, "v3.6.16"
 		}
 		w.image = image
-		in := w.input()
+		in := w.buildInput()
 		in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-		onRecord(t, in)
+		recordSuccessfulRun(t, in)
 		assert.DeepEqual(t, planner.Build(in).Outlook.Undo, want)
 	}
 }
 
-// onRecord records a successful run whose StatefulSets differ from the desired ones.
-func onRecord(t *testing.T, in planner.Input) {
+// recordSuccessfulRun records a successful run whose StatefulSets differ from the desired ones.
+func recordSuccessfulRun(t *testing.T, in planner.Input) {
 	t.Helper()
-	var topologies regions.Topologies
-	topologies, err := topologies.With("kind: Topology\n")
+	var topologies regions.TopologyHistory
+	topologies, err := topologies.WithTopology("kind: Topology\n")
 	assert.NilError(t, err)
-	runs, err := regions.Runs("").With(regions.RunRecord{
+	runs, err := regions.RunHistory("").WithRun(regions.RunRecord{
 		ID: "20260301T100000Z-000000", Started: in.Now.Add(-time.Hour), Ended: in.Now, Outcome: regions.OutcomeDone, Sets: "others",
 		Topology: regions.TopologyID("kind: Topology\n"),
 	})
@@ -116,12 +116,12 @@ func onRecord(t *testing.T, in planner.Input) {
 }
 
 // A plan lists the approvals and maintenance windows that it will wait for, and a window that closes too early.
-func TestForWhomAPlanWaits(t *testing.T) {
+func TestExpectedWaits(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised,
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal,
 		`rollout: {soak: 2m, approve: [us], windows: [{from: "22:00", to: "23:00"}]}`))
 	w.image = "B"
-	waits := func(in planner.Input, at time.Time) []planner.Await {
+	waits := func(in planner.Input, at time.Time) []planner.ExpectedWait {
 		t.Helper()
 		in.Now = at
 		p := planner.Build(in)
@@ -129,13 +129,13 @@ func TestForWhomAPlanWaits(t *testing.T) {
 		return p.Outlook.Waits
 	}
 	day := func(hour, minute int) time.Time { return time.Date(2026, 3, 2, hour, minute, 0, 0, time.UTC) }
-	approval := planner.Await{For: planner.AwaitApproval, Place: "us"}
-	in := w.input()
-	assert.DeepEqual(t, waits(in, day(12, 0)), []planner.Await{
+	approval := planner.ExpectedWait{For: planner.AwaitApproval, Place: "us"}
+	in := w.buildInput()
+	assert.DeepEqual(t, waits(in, day(12, 0)), []planner.ExpectedWait{
 		{For: planner.AwaitWindow, Opens: day(22, 0), Closes: day(23, 0), In: 10 * 3600}, approval,
 	})
-	assert.DeepEqual(t, waits(in, day(22, 1)), []planner.Await{approval})
-	assert.DeepEqual(t, waits(in, day(22, 58)), []planner.Await{{For: planner.AwaitWindow, Closes: day(23, 0)}, approval})
+	assert.DeepEqual(t, waits(in, day(22, 1)), []planner.ExpectedWait{approval})
+	assert.DeepEqual(t, waits(in, day(22, 58)), []planner.ExpectedWait{{For: planner.AwaitWindow, Closes: day(23, 0)}, approval})
 	for i := range in.Observed {
 		in.Observed[i].State.Record.Control.Pause = &regions.Pause{On: true, By: "jane", At: day(9, 0)}
 	}
@@ -146,11 +146,11 @@ func TestForWhomAPlanWaits(t *testing.T) {
 }
 
 // Replicas that were temporarily unready, or have no timestamps, do not affect the estimate.
-func TestHowLongReplicasTookToStart(t *testing.T) {
+func TestStartupTimeEstimate(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	in := w.input()
+	in := w.buildInput()
 	assert.Equal(t, planner.Build(in).Outlook.Length.Seen, false)
 	created := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 	for i := range in.Observed {
@@ -167,18 +167,18 @@ func TestHowLongReplicasTookToStart(t *testing.T) {
 	assert.Equal(t, length.Start, 50)
 }
 
-func TestPlansNameSettingsOfTheDatabase(t *testing.T) {
+func TestPlanListsChangedDatabaseSettings(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "v25.4.1")
+	w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "v25.4.1")
 	var names []string
-	for _, c := range w.build().Settings {
+	for _, c := range w.buildPlan().Settings {
 		names = append(names, c.Name+" "+c.Before+" "+c.After)
 	}
 	assert.DeepEqual(t, names, []string{"server.shutdown.drain_wait 0s 10s", "num_replicas of RANGE default 3 5"})
-	w.run(w.build())
+	w.runPlan(w.buildPlan())
 	w.image = "v26.2.0"
 	names = nil
-	for _, c := range w.build().Settings {
+	for _, c := range w.buildPlan().Settings {
 		names = append(names, c.Step+" "+c.Name+" "+c.Before+" "+c.After)
 	}
 	assert.DeepEqual(t, names, []string{
@@ -186,5 +186,5 @@ func TestPlansNameSettingsOfTheDatabase(t *testing.T) {
 		"finalize cluster.preserve_downgrade_option 25.4 ",
 	})
 	w.image = "v25.4.2"
-	assert.Equal(t, len(w.build().Settings), 0)
+	assert.Equal(t, len(w.buildPlan().Settings), 0)
 }

@@ -7,15 +7,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Owned returns the inventory objects that belong to the deployment and may be deleted. The inventory is untrusted: anyone with write
-// access to one namespace can add any object to it.
-func Owned(refs []regions.ObjectRef, namespace string, desired []map[string]any) []regions.ObjectRef {
+// OwnedObjects returns the inventory objects that belong to the deployment and may be deleted. The inventory is untrusted: anyone with
+// write access to one namespace can add any object to it.
+func OwnedObjects(refs []regions.ObjectRef, namespace string, desired []map[string]any) []regions.ObjectRef {
 	return slices.DeleteFunc(slices.Clone(refs), func(ref regions.ObjectRef) bool { return !isOwned(ref, namespace, desired) })
 }
 
 // isOwned reports whether the object is in the deployment's namespace, or in the overlay, or in a namespace that the overlay uses.
 func isOwned(ref regions.ObjectRef, namespace string, desired []map[string]any) bool {
-	if ref.Namespace == namespace || ref.Is("Namespace") && ref.Name == namespace {
+	if ref.Namespace == namespace || ref.IsBuiltinKind("Namespace") && ref.Name == namespace {
 		return true
 	}
 	return slices.ContainsFunc(desired, func(object map[string]any) bool {
@@ -24,21 +24,21 @@ func isOwned(ref regions.ObjectRef, namespace string, desired []map[string]any) 
 	})
 }
 
-func (s *site) owned(refs []regions.ObjectRef) []regions.ObjectRef {
-	return Owned(refs, s.cluster.Namespace, s.desired)
+func (s *targetCluster) ownedObjects(refs []regions.ObjectRef) []regions.ObjectRef {
+	return OwnedObjects(refs, s.spec.Namespace, s.desired)
 }
 
-// noteStrange notes inventory objects that quorate does not delete, because they are outside the deployment's namespaces.
-func noteStrange(d *draft, s *site, refs []regions.ObjectRef) {
+// noteUnownedInventory notes inventory objects that quorate does not delete, because they are outside the deployment's namespaces.
+func noteUnownedInventory(b *planBuilder, s *targetCluster, refs []regions.ObjectRef) {
 	for _, ref := range refs {
-		if isOwned(ref, s.cluster.Namespace, s.desired) {
+		if isOwned(ref, s.spec.Namespace, s.desired) {
 			continue
 		}
 		where := "is cluster-scoped"
 		if ref.Namespace != "" {
 			where = "is in namespace " + ref.Namespace
 		}
-		d.note(fmt.Sprintf("%s: %s is listed in the state ConfigMap but is not in the overlay. quorate does not delete the object, "+
+		b.addNote(fmt.Sprintf("%s: %s is listed in the state ConfigMap but is not in the overlay. quorate does not delete the object, "+
 			"because it %s. If the object is unused, delete it manually. The next run that makes changes removes the entry from the "+
 			"state ConfigMap", s.name, ref, where))
 	}

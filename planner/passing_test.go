@@ -10,59 +10,66 @@ import (
 )
 
 // Planning waits for transient problems that block the plan, and does not suggest changing the topology.
-func TestPassing(t *testing.T) {
+func TestPlanWaitsForTransientRejections(t *testing.T) {
 	t.Parallel()
-	fresh := func() *world { return newWorld(t, deployment(t, "cockroachdb", three, promised), "A") }
-	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
-	going := func(names ...string) func(*world) {
-		return func(w *world) {
+	fresh := func() *fakeDeployment {
+		return newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
+	}
+	baseline := func() *fakeDeployment {
+		return installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	}
+	terminating := func(names ...string) func(*fakeDeployment) {
+		return func(w *fakeDeployment) {
 			for _, name := range names {
 				w.clusters[name].state.NamespaceTerminating = true
 			}
 		}
 	}
-	answers := func(text string) func(*world) {
-		return edited("use1", func(o *regions.ObjectState) {
+	rejectWith := func(text string) func(*fakeDeployment) {
+		return editObservedObjects("use1", func(o *regions.ObjectState) {
 			if o.Ref.Kind == "Service" {
 				o.Rejected = text
 			}
 		})
 	}
 	for name, test := range map[string]struct {
-		world  *world
-		waits  bool
-		early  bool
-		refuse string
+		fixture   *fakeDeployment
+		waits     bool
+		transient bool
+		refuse    string
 	}{
 		"no obstacle":                    {fresh(), false, false, ""},
-		"all namespaces are terminating": {fresh().change(going("use1", "usw1", "euw1")), true, false, "silent-cluster"},
-		"one namespace is terminating, the others continue": {usual().change(going("euw1")), false, false, ""},
-		"one namespace is terminating, another cluster is unreachable": {fresh().change(going("euw1")).change(func(w *world) {
+		"all namespaces are terminating": {fresh().withEdit(terminating("use1", "usw1", "euw1")), true, false, "silent-cluster"},
+		"one namespace is terminating, the others continue": {baseline().withEdit(terminating("euw1")), false, false, ""},
+		"one namespace is terminating, another cluster is " +
+			"unreachable": {fresh().withEdit(terminating("euw1")).withEdit(func(w *fakeDeployment) {
 			w.clusters["use1"].unreachable = "EOF"
 		}), false, false, "silent-cluster"},
 		"the namespace has just started terminating": {
-			fresh().change(answers(`services "bank" is forbidden: unable to create new content in namespace bank because it is being terminated`)), true, true, "not-yet",
+			fresh().withEdit(rejectWith(`services "bank" is forbidden: unable to create new content in namespace bank because it is being terminated`)), true, true, "not-yet",
 		},
 		"quota status is not computed yet": {
-			fresh().change(answers(`services "bank" is forbidden: status unknown for quota: compute, resources: services`)), true, true,
+			fresh().withEdit(rejectWith(`services "bank" is forbidden: status unknown for quota: compute, resources: services`)), true,
+			true,
 			"not-yet",
 		},
 		"the server has just started": {
-			fresh().change(answers(`services "bank" is forbidden: not yet ready to handle request`)), true, true, "not-yet",
+			fresh().withEdit(rejectWith(`services "bank" is forbidden: not yet ready to handle request`)), true, true, "not-yet",
 		},
-		"a previous object is terminating": {usual().change(answers(`object is being deleted: services "bank" already exists`)), true,
+		"a previous object is terminating": {baseline().withEdit(rejectWith(`object is being deleted: services "bank" already exists`)),
+			true,
 			true, "not-yet"},
-		"the object is invalid": {fresh().change(answers("spec.ports: Required value")), false, false, "rejected"},
+		"the object is invalid": {fresh().withEdit(rejectWith("spec.ports: Required value")), false, false, "rejected"},
 	} {
-		in := test.world.input()
+		in := test.fixture.buildInput()
 		p := planner.Build(in)
-		assert.Equal(t, len(planner.Passing(in)) > 0, test.waits, "%s: %v", name, planner.Passing(in))
-		assert.Equal(t, p.Early(), test.early, name)
+		assert.Equal(t, len(planner.TransientWaitConditions(in)) > 0, test.waits, "%s: %v", name, planner.TransientWaitConditions(in))
+		assert.Equal(t, p.HasOnlyTransientRefusals(), test.transient, name)
 		if test.refuse == "" {
 			assert.Equal(t, len(p.Refusals), 0, "%s: %v", name, p.Refusals)
 			continue
 		}
-		for _, code := range refused(p) {
+		for _, code := range refusalCodes(p) {
 			assert.Equal(t, code, test.refuse, name)
 		}
 		assert.Assert(t, len(p.Refusals) > 0, name)

@@ -13,34 +13,40 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const perZone = "locality: {zone: statefulSetPerZone}"
+const statefulSetPerZoneSpec = "locality: {zone: statefulSetPerZone}"
 
-func zoned(f fataler, text string) *regions.Topology {
+func perZoneTopology(f testingT, text string) *regions.Topology {
 	f.Helper()
-	return deployment(f, "cockroachdb", text, promised, perZone)
+	return mustParseTopology(f, "cockroachdb", text, surviveRegionGoal, statefulSetPerZoneSpec)
 }
 
-func addPerZone(t *testing.T, all map[string]func() *world) {
+func addPerZoneScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	t.Helper()
 	const five = "us: use1*5; west: usw1*3; eu: euw1*2"
-	all["perzone-install"] = func() *world { return newWorld(t, zoned(t, five), "A") }
-	all["perzone-update"] = func() *world { return installed(t, zoned(t, five)).change(to("B")) }
-	all["perzone-scale-out"] = func() *world {
-		return installed(t, zoned(t, five)).change(func(w *world) { w.topology = zoned(w, "us: use1*8; west: usw1*4; eu: euw1*2") })
+	all["perzone-install"] = func() *fakeDeployment { return newFakeDeployment(t, perZoneTopology(t, five), "A") }
+	all["perzone-update"] = func() *fakeDeployment {
+		return installedDeployment(t, perZoneTopology(t, five)).withEdit(setImage("B"))
 	}
-	all["perzone-repair"] = func() *world {
-		return installed(t, zoned(t, five)).change(to("C")).change(func(w *world) {
-			w.put("use1/bank-use1-a", "template=Z partition=1 pods=A,Z!")
-			w.put("use1/bank-use1-b", "template=Z partition=2")
+	all["perzone-scale-out"] = func() *fakeDeployment {
+		return installedDeployment(t, perZoneTopology(t, five)).withEdit(func(w *fakeDeployment) {
+			w.topology = perZoneTopology(w,
+				"us: use1*8; west: usw1*4; eu: euw1*2")
 		})
 	}
-	all["perzone-static-update"] = func() *world {
-		return installed(t, deployment(t, "etcd", "us: use1*2; west: usw1*2; eu: euw1*1", staticPlan, perZone)).change(to("B"))
+	all["perzone-repair"] = func() *fakeDeployment {
+		return installedDeployment(t, perZoneTopology(t, five)).withEdit(setImage("C")).withEdit(func(w *fakeDeployment) {
+			w.setPoolState("use1/bank-use1-a", "template=Z partition=1 pods=A,Z!")
+			w.setPoolState("use1/bank-use1-b", "template=Z partition=2")
+		})
+	}
+	all["perzone-static-update"] = func() *fakeDeployment {
+		return installedDeployment(t, mustParseTopology(t, "etcd", "us: use1*2; west: usw1*2; eu: euw1*1", etcdSurviveRegionGoal,
+			statefulSetPerZoneSpec)).withEdit(setImage("B"))
 	}
 }
 
-// touched returns the cluster and zone of the replica that each step of a kind targets, in plan order.
-func touched(w *world, p *planner.Plan, kind planner.Kind) []string {
+// targetZonesOfSteps returns the cluster and zone of the replica that each step of a kind targets, in plan order.
+func targetZonesOfSteps(w *fakeDeployment, p *planner.Plan, kind planner.Kind) []string {
 	zones := map[regions.ReplicaID]string{}
 	for _, m := range w.topology.Replicas() {
 		zones[m.ID] = m.Zone
@@ -54,20 +60,21 @@ func touched(w *world, p *planner.Plan, kind planner.Kind) []string {
 	return out
 }
 
-func TestPerZoneOrder(t *testing.T) {
+func TestPerZoneRolloutOrderMatchesSingleStatefulSet(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
 		n, m := rapid.IntRange(3, 5).Draw(r, "replicas"), rapid.IntRange(0, 4).Draw(r, "more")
 		layout, more := fmt.Sprintf("us: use1*%d; eu: euw1*2", n), fmt.Sprintf("us: use1*%d; eu: euw1*2", n+m)
 		var updates, additions [][]string
-		for _, extra := range [][]string{{}, {perZone}} {
-			w := installed(r, deployment(r, "cockroachdb", layout, append(extra, "survive: {failure: none, voters: 3}")...))
+		for _, extra := range [][]string{{}, {statefulSetPerZoneSpec}} {
+			w := installedDeployment(r, mustParseTopology(r, "cockroachdb", layout, append(extra,
+				"survive: {failure: none, voters: 3}")...))
 			w.image = "B"
-			p := w.build()
-			updates = append(updates, touched(w, p, planner.KindPartition))
-			w.run(p)
-			w.topology = deployment(r, "cockroachdb", more, append(extra, "survive: {failure: none, voters: 3}")...)
-			additions = append(additions, touched(w, w.build(), planner.KindScale))
+			p := w.buildPlan()
+			updates = append(updates, targetZonesOfSteps(w, p, planner.KindPartition))
+			w.runPlan(p)
+			w.topology = mustParseTopology(r, "cockroachdb", more, append(extra, "survive: {failure: none, voters: 3}")...)
+			additions = append(additions, targetZonesOfSteps(w, w.buildPlan(), planner.KindScale))
 		}
 		if !slices.Equal(updates[0], updates[1]) {
 			r.Fatalf("update order is\n%v with one StatefulSet and\n%v with one per zone", updates[0], updates[1])
@@ -78,58 +85,60 @@ func TestPerZoneOrder(t *testing.T) {
 	})
 }
 
-// relocated returns an edit that changes locality.zone.
-func relocated(way string) func(*world) {
-	return func(w *world) {
-		w.topology = deployment(w, "cockroachdb", three, "survive: {failure: region, voters: 5}", "locality: {zone: "+way+"}")
+// setZoneLocality returns an edit that changes locality.zone.
+func setZoneLocality(mode string) func(*fakeDeployment) {
+	return func(w *fakeDeployment) {
+		w.topology = mustParseTopology(w, "cockroachdb", nineReplicaLayout, "survive: {failure: region, voters: 5}",
+			"locality: {zone: "+mode+"}")
 	}
 }
 
 // The change would start a second database next to the first.
-func TestLocalityChanged(t *testing.T) {
-	var said strings.Builder
+func TestLocalityChangeIsRefused(t *testing.T) {
+	var out strings.Builder
 	for _, tt := range []struct {
 		name, from, to string
-		edit           func(*world)
+		edit           func(*fakeDeployment)
 	}{
 		{"to a set per zone", "podLabel", "statefulSetPerZone", nil},
 		{"to none", "statefulSetPerZone", "none", nil},
-		{"with no record left", "podLabel", "statefulSetPerZone", forgotten},
+		{"with no record left", "podLabel", "statefulSetPerZone", deleteStateConfigMaps},
 	} {
-		w := installed(t, deployment(t, "cockroachdb", three, "survive: {failure: region, voters: 5}",
-			"locality: {zone: "+tt.from+"}")).change(relocated(tt.to))
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, "survive: {failure: region, voters: 5}",
+			"locality: {zone: "+tt.from+"}")).withEdit(setZoneLocality(tt.to))
 		if tt.edit != nil {
 			tt.edit(w)
 		}
-		p := w.build()
-		if got := refused(p); !slices.Contains(got, "locality-changed") || slices.Contains(got, "dropped-statefulset") {
-			t.Fatalf("%s: refused with %v:\n%s", tt.name, got, text(p))
+		p := w.buildPlan()
+		if got := refusalCodes(p); !slices.Contains(got, "locality-changed") || slices.Contains(got, "dropped-statefulset") {
+			t.Fatalf("%s: refused with %v:\n%s", tt.name, got, formatPlan(p))
 		}
-		fmt.Fprintf(&said, "%s:\n%s", tt.name, remarks(p))
+		fmt.Fprintf(&out, "%s:\n%s", tt.name, formatNotesAndRefusals(p))
 	}
-	golden.Assert(t, said.String(), "refusals-locality.golden")
-	w := installed(t, deployment(t, "cockroachdb", three, "locality: {zone: podLabel}")).change(func(w *world) {
-		w.topology = deployment(w, "cockroachdb", three, "locality: {zone: none}")
+	golden.Assert(t, out.String(), "refusals-locality.golden")
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+		"locality: {zone: podLabel}")).withEdit(func(w *fakeDeployment) {
+		w.topology = mustParseTopology(w, "cockroachdb", nineReplicaLayout, "locality: {zone: none}")
 	})
-	if got := refused(w.build()); len(got) > 0 {
+	if got := refusalCodes(w.buildPlan()); len(got) > 0 {
 		t.Errorf("keeping a single StatefulSet is refused with %v", got)
 	}
 }
 
-// forgotten makes the database look manually installed.
-func forgotten(w *world) {
+// deleteStateConfigMaps makes the database look manually installed.
+func deleteStateConfigMaps(w *fakeDeployment) {
 	for _, k := range w.clusters {
-		k.state.Record = regions.Record{}
+		k.state.Record = regions.StateConfigMap{}
 	}
 }
 
 // Removing a zone is refused, because it would drop a StatefulSet. Reordering zones moves replicas between StatefulSets: one replica is
 // added and one is removed.
-func TestZonesOfSetsStay(t *testing.T) {
+func TestZoneListChangesWithPerZoneStatefulSets(t *testing.T) {
 	for name, tt := range map[string]struct {
-		edit  func(*regions.Topology)
-		code  string
-		moves int
+		edit     func(*regions.Topology)
+		code     string
+		removals int
 	}{
 		"zone removed": {func(t *regions.Topology) {
 			t.Spec.Regions[0].Clusters[0].Zones = []string{"use1-a", "use1-b"}
@@ -143,12 +152,12 @@ func TestZonesOfSetsStay(t *testing.T) {
 			c.Zones, c.Replicas = append(c.Zones, "use1-d"), 7
 		}, "", 0},
 	} {
-		w := installed(t, zoned(t, "us: use1*4; west: usw1*3; eu: euw1*3"))
+		w := installedDeployment(t, perZoneTopology(t, "us: use1*4; west: usw1*3; eu: euw1*3"))
 		tt.edit(w.topology)
-		p := w.build()
-		got := refused(p)
-		if len(p.Removed()) != tt.moves {
-			t.Errorf("%s: removes %v, want %d", name, p.Removed(), tt.moves)
+		p := w.buildPlan()
+		got := refusalCodes(p)
+		if len(p.RemovedReplicas()) != tt.removals {
+			t.Errorf("%s: removes %v, want %d", name, p.RemovedReplicas(), tt.removals)
 		}
 		if tt.code == "" && len(got) > 0 || tt.code != "" && !slices.Contains(got, tt.code) {
 			t.Errorf("%s: refused with %v, want %q", name, got, tt.code)
@@ -156,11 +165,11 @@ func TestZonesOfSetsStay(t *testing.T) {
 	}
 }
 
-func TestPodLabelNeeds(t *testing.T) {
-	var said strings.Builder
+func TestPodLabelLocalityRequiresServerSupport(t *testing.T) {
+	var out strings.Builder
 	for _, tt := range []struct {
 		version string
-		copied  regions.ZoneCopy
+		copied  regions.ZoneLabelCopy
 		unknown string
 		code    string // of the refusal
 	}{
@@ -180,31 +189,31 @@ func TestPodLabelNeeds(t *testing.T) {
 		{"", regions.ZoneCopied, "", ""},
 		{"", regions.ZoneNotCopied, "", "zone-not-copied"},
 	} {
-		w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
+		w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
 		state := &w.clusters["euw1"].state
 		state.ServerVersion, state.ZoneCopy, state.ZoneCopyUnknown = tt.version, tt.copied, tt.unknown
-		p := w.build()
-		if got := strings.Join(refused(p), " "); got != tt.code {
+		p := w.buildPlan()
+		if got := strings.Join(refusalCodes(p), " "); got != tt.code {
 			t.Errorf("%q, %q: refused with %q, want %q", tt.version, tt.copied, got, tt.code)
 		}
-		fmt.Fprintf(&said, "version %q, zone %q, reason unknown %q:\n%s", tt.version, tt.copied, tt.unknown, remarks(p))
-		w.topology = zoned(t, three)
-		if got := refused(w.build()); len(got) > 0 {
+		fmt.Fprintf(&out, "version %q, zone %q, reason unknown %q:\n%s", tt.version, tt.copied, tt.unknown, formatNotesAndRefusals(p))
+		w.topology = perZoneTopology(t, nineReplicaLayout)
+		if got := refusalCodes(w.buildPlan()); len(got) > 0 {
 			t.Errorf("%q: a StatefulSet per zone is refused with %v", tt.version, got)
 		}
 	}
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.clusters["euw1"].state.ZoneCopy = regions.ZoneNotCopied
-	fmt.Fprintf(&said, "once installed:\n%s", remarks(w.build()))
-	golden.Assert(t, said.String(), "refusals-pod-label.golden")
+	fmt.Fprintf(&out, "once installed:\n%s", formatNotesAndRefusals(w.buildPlan()))
+	golden.Assert(t, out.String(), "refusals-pod-label.golden")
 }
 
-func TestZoneWithoutNodes(t *testing.T) {
-	w := newWorld(t, zoned(t, "us: use1*4; west: usw1*3; eu: euw1*2"), "A")
+func TestZoneWithoutNodesIsNoted(t *testing.T) {
+	w := newFakeDeployment(t, perZoneTopology(t, "us: use1*4; west: usw1*3; eu: euw1*2"), "A")
 	for _, k := range w.clusters {
 		k.state.Nodes = slices.DeleteFunc(k.state.Nodes, func(n regions.NodeState) bool {
 			return n.Zone == "use1-a" || n.Zone == "euw1-c"
 		})
 	}
-	golden.Assert(t, remarks(w.build()), "notes-zone-without-nodes.golden")
+	golden.Assert(t, formatNotesAndRefusals(w.buildPlan()), "notes-zone-without-nodes.golden")
 }

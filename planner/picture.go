@@ -6,81 +6,81 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// picture is the desired and observed state from which a plan is built. Operations do not modify it.
-type picture struct {
+// planState is the desired and observed state from which a plan is built. Operations do not modify it.
+type planState struct {
 	Input
-	sites   []*site                // in rollout order
-	answers []regions.ClusterState // of the available clusters, in the same order; empty if offline
-	slots   []regions.ReplicaID    // the replicas behind the seed DNS names
+	clusters      []*targetCluster       // in rollout order
+	clusterStates []regions.ClusterState // of the available clusters, in the same order; empty if offline
+	seeds         []regions.ReplicaID    // the replicas behind the seed DNS names
 	// initialised is set if a state ConfigMap or a ready replica shows that the database has data. The survival goal then applies.
 	initialised bool
-	// leavers are the clusters that are being removed. fullTopology includes all of them, even untouched ones.
-	leavers []leaver
-	wide    *regions.Topology
-	// removed is set if earlier steps have removed all replicas that are to go (see stateAfterClusterRemoval).
-	removed bool
-	// spreading is set if the plan continues a multi-region expansion. It is determined by withMembershipChanges.
-	spreading bool
+	// removedClusters are the clusters that are being removed. fullTopology includes all of them, even untouched ones.
+	removedClusters []removedCluster
+	fullTopology    *regions.Topology
+	// scaleDownDone is set if earlier steps have removed all replicas that are to go (see stateAfterClusterRemoval).
+	scaleDownDone bool
+	// expandingRegions is set if the plan continues a multi-region expansion. It is determined by withMembershipChanges.
+	expandingRegions bool
 }
 
-func newPicture(in Input) *picture {
+func newPlanState(in Input) *planState {
 	// The caller may already have done this for its own output; the call is idempotent.
-	in.Observed = Heard(in.Topology, in.Without, in.Observed)
-	wide := in.Topology
-	leavers, in := leaversOf(in)
-	pic := &picture{Input: in, answers: in.states(), slots: Slots(in), leavers: leavers, wide: wide}
-	pic.initialised = regions.HoldsData(in.Topology, pic.answers)
+	in.Observed = MajorityView(in.Topology, in.Without, in.Observed)
+	full := in.Topology
+	removed, in := findRemovedClusters(in)
+	ps := &planState{Input: in, clusterStates: in.availableStates(), seeds: SeedReplicas(in), removedClusters: removed, fullTopology: full}
+	ps.initialised = regions.DatabaseHasData(in.Topology, ps.clusterStates)
 	for _, c := range in.Topology.OrderedClusters() {
-		pic.sites = append(pic.sites, newSite(pic, c))
+		ps.clusters = append(ps.clusters, newTargetCluster(ps, c))
 	}
-	return pic
+	return ps
 }
 
-// Slots returns the replicas behind the seed DNS names, keeping the recorded assignment where possible.
-func Slots(in Input) []regions.ReplicaID {
-	return regions.Slots(in.Topology, regions.RecordedSlots(in.states()))
+// SeedReplicas returns the replicas behind the seed DNS names, keeping the recorded assignment where possible.
+func SeedReplicas(in Input) []regions.ReplicaID {
+	return regions.AssignSeeds(in.Topology, regions.RecordedSeeds(in.availableStates()))
 }
 
-func (pic *picture) incomplete() bool { return len(pic.away()) > 0 }
+func (ps *planState) hasUnavailableCluster() bool { return len(ps.unavailableClusters()) > 0 }
 
-func (pic *picture) pools() []*pool {
+func (ps *planState) allPools() []*pool {
 	var out []*pool
-	for _, s := range pic.sites {
+	for _, s := range ps.clusters {
 		out = append(out, s.pools...)
 	}
 	return out
 }
 
 // findPool returns a replica's pool, or nil if the topology has none.
-func (pic *picture) findPool(id regions.ReplicaID) *pool {
-	pools := pic.pools()
-	if at := slices.IndexFunc(pools, func(p *pool) bool { return p.site.name == id.Cluster && p.name == id.Pool }); at >= 0 {
+func (ps *planState) findPool(id regions.ReplicaID) *pool {
+	pools := ps.allPools()
+	if at := slices.IndexFunc(pools, func(p *pool) bool { return p.cluster.name == id.Cluster && p.name == id.Pool }); at >= 0 {
 		return pools[at]
 	}
 	return nil
 }
 
-func (pic *picture) wanted() []regions.ReplicaID {
+func (ps *planState) desiredReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, p := range pic.pools() {
+	for _, p := range ps.allPools() {
 		out = append(out, p.firstReplicas(p.want)...)
 	}
 	return out
 }
 
-func (pic *picture) serves(id regions.ReplicaID) bool {
-	return slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
+func (ps *planState) isReady(id regions.ReplicaID) bool {
+	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
 		pod := FindPod(s, id)
-		return pod != nil && pod.Up()
+		return pod != nil && pod.IsUp()
 	})
 }
 
-// initIntent returns the run that started to initialise the database, and the replica that it used, from the first state ConfigMap that
-// has them. Both are empty if there was no attempt.
-func (pic *picture) initIntent() (run, replica string) {
-	for _, s := range pic.answers {
-		if d := s.Record.Database; d.IntentRun != "" || d.IntentReplica != "" {
-			return d.IntentRun, d.IntentReplica
+// recordedInitAttempt returns the run that started to initialise the database, and the replica that it used, from the first state
+// ConfigMap that has them. Both are empty if there was no attempt.
+func (ps *planState) recordedInitAttempt() (run, replica string) {
+	for _, s := range ps.clusterStates {
+		if database := s.Record.Database; database.IntentRun != "" || database.IntentReplica != "" {
+			return database.IntentRun, database.IntentReplica
 		}
 	}
 	return "", ""

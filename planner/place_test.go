@@ -9,12 +9,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// updating plans an update of nine replicas after editing the observed state of use1/bank-1.
-func updating(t *testing.T, edit func(*planner.Input, *regions.ClusterState, *regions.PodState)) *planner.Plan {
+// buildUpdateWithEditedPod plans an update of nine replicas after editing the observed state of use1/bank-1.
+func buildUpdateWithEditedPod(t *testing.T, edit func(*planner.Input, *regions.ClusterState, *regions.PodState)) *planner.Plan {
 	t.Helper()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	in := w.input()
+	in := w.buildInput()
 	state := &in.Observed[0].State
 	if state.Cluster != "use1" {
 		t.Fatalf("the first cluster is %s", state.Cluster)
@@ -24,13 +24,13 @@ func updating(t *testing.T, edit func(*planner.Input, *regions.ClusterState, *re
 }
 
 // The plan notes which replicas will wait for a node, in the same words as the run, and is not refused.
-func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
+func TestPlanNotesUnschedulableReplicas(t *testing.T) {
 	t.Parallel()
-	none, some := regions.NewPlace("n", map[string]string{"n": regions.BarCordoned}), &regions.Place{Node: "n"}
+	none, some := regions.NewSchedulability("n", map[string]string{"n": regions.FilterCordoned}), &regions.Schedulability{Node: "n"}
 	for name, test := range map[string]struct {
-		edit   func(*planner.Input, *regions.ClusterState, *regions.PodState)
-		waits  bool
-		remark bool
+		edit     func(*planner.Input, *regions.ClusterState, *regions.PodState)
+		waits    bool
+		wantNote bool
 	}{
 		"a node is available": {func(_ *planner.Input, _ *regions.ClusterState, p *regions.PodState) {
 			p.Return, p.ReturnUpdated = some, some
@@ -51,21 +51,21 @@ func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 			p.Return, p.ReturnUpdated, in.ExpectNodes = none, none, true
 		}, false, true},
 		"listing nodes is forbidden": {func(_ *planner.Input, s *regions.ClusterState, _ *regions.PodState) {
-			s.Nodes, s.NotLooked = nil, []string{regions.NotLookedNodes}
+			s.Nodes, s.NotLooked = nil, []string{regions.UnreadNodes}
 		}, false, true},
 	} {
 		var state regions.ClusterState
-		p := updating(t, func(in *planner.Input, s *regions.ClusterState, pod *regions.PodState) {
+		p := buildUpdateWithEditedPod(t, func(in *planner.Input, s *regions.ClusterState, pod *regions.PodState) {
 			test.edit(in, s, pod)
 			state = *s
 		})
 		var awaited []string
 		for _, step := range p.Steps {
-			awaited = append(awaited, p.AwaitedNodes(step, []regions.ClusterState{state})...)
+			awaited = append(awaited, p.NodeWaitConditions(step, []regions.ClusterState{state})...)
 		}
-		said := slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, "be rescheduled") })
-		if len(p.Refusals) > 0 || len(awaited) > 0 != test.waits || said != test.remark {
-			t.Errorf("%s: waits for %q, noted %t, refused with %v", name, awaited, said, p.Refusals)
+		noted := slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, "be rescheduled") })
+		if len(p.Refusals) > 0 || len(awaited) > 0 != test.waits || noted != test.wantNote {
+			t.Errorf("%s: waits for %q, noted %t, refused with %v", name, awaited, noted, p.Refusals)
 		}
 		for _, node := range awaited {
 			if !slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, node) }) {
@@ -76,19 +76,20 @@ func TestPlansSayWhichNodesTheyAwait(t *testing.T) {
 }
 
 // A cordoned node also needs no zone label.
-func TestCordonedNodesMakeNoZone(t *testing.T) {
+func TestCordonedNodesDoNotCountForZones(t *testing.T) {
 	t.Parallel()
 	cordoned := func(zone string) []string {
-		w := installed(t, deployment(t, "cockroachdb", three, promised))
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 		node := &w.clusters["use1"].state.Nodes[1]
 		node.Cordoned, node.Zone = true, zone
-		p := w.build()
+		p := w.buildPlan()
 		if len(p.Refusals) > 0 {
 			t.Errorf("refused with %v", p.Refusals)
 		}
 		return p.Notes
 	}
-	zone := installed(t, deployment(t, "cockroachdb", three, promised)).clusters["use1"].state.Nodes[1].Zone
+	zone := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+		surviveRegionGoal)).clusters["use1"].state.Nodes[1].Zone
 	for _, notes := range [][]string{cordoned(zone), cordoned("")} {
 		if !slices.ContainsFunc(notes, func(note string) bool { return strings.Contains(note, zone) }) {
 			t.Errorf("no note reports that zone %s is unschedulable: %q", zone, notes)

@@ -14,131 +14,132 @@ import (
 // spec.spread, quorate therefore queries the actual placement, and assumes no tolerance of a region loss until no range depends on one
 // region.
 
-// placesData reports whether the database must place its data to tolerate the loss of a region, and can report its progress.
-func placesData(in Input) bool {
+// tracksPlacement reports whether the database must place its data to tolerate the loss of a region, and can report its progress.
+func tracksPlacement(in Input) bool {
 	t := in.Topology
-	return regions.Spreads(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
-		regions.DeclaredLayout(regions.Staying(t)).Exposure(nil).Survives[regions.FailureRegion]
+	return regions.HasRegionExpansion(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
+		regions.DeclaredLayout(regions.WithoutRemovedClusters(t)).FaultTolerance(nil).Survives[regions.FailureRegion]
 }
 
-// PlacementAsks returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
+// PlacementQuery returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
 // is down, the database moves its voters to the others, so the count says nothing about its quorum.
-func PlacementAsks(in Input) *kustomize.Hook {
-	if !placesData(in) || in.Offline || !regions.HoldsData(in.Topology, in.states()) {
+func PlacementQuery(in Input) *kustomize.Hook {
+	if !tracksPlacement(in) || in.Offline || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
 		return nil
 	}
-	members, serves := regions.MembersNow(in.Topology, in.states(), regions.UnaskedStay), map[string]bool{}
+	members, regionUp := regions.ObservedMembership(in.Topology, in.availableStates(), regions.SurplusCountsAsMember), map[string]bool{}
 	for _, m := range members.Layout.Members {
-		serves[m.Region] = serves[m.Region] || !members.Down[m.ID]
+		regionUp[m.Region] = regionUp[m.Region] || !members.Down[m.ID]
 	}
-	for _, up := range serves {
+	for _, up := range regionUp {
 		if !up {
 			return nil
 		}
 	}
-	return &in.Commands().Hooks.Placement.Hook
+	return &in.EffectiveProfile().Hooks.Placement.Hook
 }
 
-// Rules returns the rules that determine fault tolerance: the database's own, plus one for ranges that are not placed yet.
-func Rules(in Input) []regions.Replication {
-	if !unplaced(in) {
+// EffectiveReplicationRules returns the rules that determine fault tolerance: the database's own, plus one for ranges that are not placed
+// yet.
+func EffectiveReplicationRules(in Input) []regions.ReplicationRule {
+	if !hasUnplacedRanges(in) {
 		return in.Replication
 	}
 	voters := in.Topology.Spec.Survive.Voters
-	if how := in.Profile.Hooks.Replication; how != nil && len(in.Replication) > 0 {
-		voters = regions.VotersOf(in.Replication, how.Default)
+	if cfg := in.Profile.Hooks.Replication; cfg != nil && len(in.Replication) > 0 {
+		voters = regions.VotersOfRule(in.Replication, cfg.Default)
 	}
-	return append(slices.Clone(in.Replication), in.Placing.Rule(voters))
+	return append(slices.Clone(in.Replication), in.Placing.AsReplicationRule(voters))
 }
 
-func unplaced(in Input) bool { return in.Placing != nil && !in.Placing.Done() }
+func hasUnplacedRanges(in Input) bool { return in.Placing != nil && !in.Placing.Done() }
 
 // isAwaitingPlacement reports whether the expansion is waiting for data placement. A replica that is down takes priority.
-func (pic *picture) isAwaitingPlacement() bool {
-	if !unplaced(pic.Input) || len(pic.describeUnplaceableData()) > 0 {
+func (ps *planState) isAwaitingPlacement() bool {
+	if !hasUnplacedRanges(ps.Input) || len(ps.describeUnplaceableData()) > 0 {
 		return false
 	}
-	down := regions.MembersNow(pic.Topology, pic.answers, regions.UnaskedStay).Down
+	down := regions.ObservedMembership(ps.Topology, ps.clusterStates, regions.SurplusCountsAsMember).Down
 	return !slices.Contains(slices.Collect(maps.Values(down)), true)
 }
 
 // describeUnplaceableData names the data that would never be replicated across regions, however long a run waits.
-func (pic *picture) describeUnplaceableData() []string {
-	layout := regions.DeclaredLayout(pic.Topology)
+func (ps *planState) describeUnplaceableData() []string {
+	layout := regions.DeclaredLayout(ps.Topology)
 	var out []string
-	for _, rule := range pic.Replication {
-		switch name := regions.InLine(rule.Of); {
+	for _, rule := range ps.Replication {
+		switch name := regions.SafeValue(rule.Of); {
 		case rule.OneRegion:
 			out = append(out, name+" is constrained to one region")
-		case !pic.isRuleToRaise(rule) && !layout.HasPlacesFor(rule.Voters):
-			out = append(out, fmt.Sprintf("%s has %s", name, count(rule.Voters, "voter")))
+		case !ps.isRuleToRaise(rule) && !layout.CanSpreadVoters(rule.Voters):
+			out = append(out, fmt.Sprintf("%s has %s", name, formatCount(rule.Voters, "voter")))
 		}
 	}
-	if own := pic.Profile.Hooks.Placement.Internal; !layout.HasPlacesFor(own) {
+	if own := ps.Profile.Hooks.Placement.Internal; !layout.CanSpreadVoters(own) {
 		out = append(out, fmt.Sprintf("the database's system ranges have %d voters, and too many of them would be in one region", own))
 	}
 	return out
 }
 
 // isRuleToRaise reports whether this is the default rule and has fewer voters than survive.voters.
-func (pic *picture) isRuleToRaise(rule regions.Replication) bool {
-	return rule.Of == pic.Profile.Hooks.Replication.Default && rule.Voters < pic.Topology.Spec.Survive.Voters
+func (ps *planState) isRuleToRaise(rule regions.ReplicationRule) bool {
+	return rule.Of == ps.Profile.Hooks.Replication.Default && rule.Voters < ps.Topology.Spec.Survive.Voters
 }
 
-// noteRules names the user's replication rules that give some data a lower fault tolerance. quorate does not change them.
-func noteRules(pic *picture, d *draft) {
-	if !placesData(pic.Input) {
+// noteUnplaceableData names the user's replication rules that give some data a lower fault tolerance. quorate does not change them.
+func noteUnplaceableData(ps *planState, b *planBuilder) {
+	if !tracksPlacement(ps.Input) {
 		return
 	}
-	if stuck := pic.describeUnplaceableData(); len(stuck) > 0 {
-		d.note("the database cannot tolerate the loss of a region, because " + strings.Join(stuck,
+	if stuck := ps.describeUnplaceableData(); len(stuck) > 0 {
+		b.addNote("the database cannot tolerate the loss of a region, because " + strings.Join(stuck,
 			"; ") + ". This run therefore does not wait for data to rebalance. To tolerate the loss of a region, change the database's " +
 			"replication settings or the number of replicas")
 	}
-	for _, rule := range pic.Replication {
-		if want := pic.Topology.Spec.Survive.Voters; pic.spreading && rule.Voters < want && !pic.isRuleToRaise(rule) {
-			d.note(fmt.Sprintf("%s is configured in the database with %s, but survive.voters is %d. quorate does not change that "+
-				"database setting", regions.InLine(rule.Of), count(rule.Voters, "voter"), want))
+	for _, rule := range ps.Replication {
+		if want := ps.Topology.Spec.Survive.Voters; ps.expandingRegions && rule.Voters < want && !ps.isRuleToRaise(rule) {
+			b.addNote(fmt.Sprintf("%s is configured in the database with %s, but survive.voters is %d. quorate does not change that "+
+				"database setting", regions.SafeValue(rule.Of), formatCount(rule.Voters, "voter"), want))
 		}
 	}
-	if pic.Placing == nil && PlacementAsks(pic.Input) != nil {
-		d.note("data placement across regions was not checked; see `quorate status`")
+	if ps.Placing == nil && PlacementQuery(ps.Input) != nil {
+		b.addNote("data placement across regions was not checked; see `quorate status`")
 	}
 }
 
-// placeEarly waits for data placement before any restart if the expansion is otherwise complete. The restarts then tolerate the loss of a
-// region.
-func placeEarly(pic *picture, d *draft) {
-	if unplaced(pic.Input) && !pic.hasExpansionStepsLeft() && place(pic, d) {
-		d.plan.Promise.Replication = d.members.Layout.Replication
+// awaitPlacementBeforeUpdate waits for data placement before any restart if the expansion is otherwise complete. The restarts then
+// tolerate the loss of a region.
+func awaitPlacementBeforeUpdate(ps *planState, b *planBuilder) {
+	if hasUnplacedRanges(ps.Input) && !ps.hasExpansionStepsLeft() && addPlacementStep(ps, b) {
+		b.plan.Promise.Replication = b.members.Layout.Replication
 	}
 }
 
-// placeLate waits once all replicas and voters exist. That is before the scale-down, unless the surplus replicas would force their region
-// to hold a majority of some range's voters.
-func placeLate(pic *picture, d *draft) {
-	if pic.spreading || unplaced(pic.Input) {
-		place(pic, d)
+// awaitPlacementAfterScaling waits once all replicas and voters exist. That is before the scale-down, unless the surplus replicas would
+// force their region to hold a majority of some range's voters.
+func awaitPlacementAfterScaling(ps *planState, b *planBuilder) {
+	if ps.expandingRegions || hasUnplacedRanges(ps.Input) {
+		addPlacementStep(ps, b)
 	}
 }
 
-// place adds the step if the members at this point of the plan allow the placement, and reports whether it did.
-func place(pic *picture, d *draft) bool {
-	if !placesData(pic.Input) || d.plan.runs(HookPlacement) || pic.incomplete() || len(pic.describeUnplaceableData()) > 0 {
+// addPlacementStep adds the step if the members at this point of the plan allow the placement, and reports whether it did.
+func addPlacementStep(ps *planState, b *planBuilder) bool {
+	if !tracksPlacement(ps.Input) || b.plan.runsHook(HookPlacement) || ps.hasUnavailableCluster() || len(ps.describeUnplaceableData()) > 0 {
 		return false
 	}
-	layout, voters := &d.members.Layout, pic.Topology.Spec.Survive.Voters
-	if !layout.HasPlacesFor(voters) || !layout.HasPlacesFor(pic.Profile.Hooks.Placement.Internal) {
+	layout, voters := &b.members.Layout, ps.Topology.Spec.Survive.Voters
+	if !layout.CanSpreadVoters(voters) || !layout.CanSpreadVoters(ps.Profile.Hooks.Placement.Internal) {
 		return false
 	}
-	if layout.Replication = regions.Placed(layout.Replication); d.plan.runs(HookReplication) {
-		layout.Replication = pic.raisedReplicationRules()
+	if layout.Replication = regions.RulesAfterRebalancing(layout.Replication); b.plan.runsHook(HookReplication) {
+		layout.Replication = ps.raisedReplicationRules()
 	}
 	why := "until the data is replicated, the database does not tolerate the loss of a region"
-	if unplaced(pic.Input) {
-		why += "; the database currently has " + pic.Placing.String()
+	if hasUnplacedRanges(ps.Input) {
+		why += "; the database currently has " + ps.Placing.String()
 	}
-	d.link(Step{
+	b.chainStep(Step{
 		ID: "placement", Kind: KindHook, Summary: "Wait for all ranges to be replicated across regions", Why: why,
 		Payload: Payload{Hook: HookPlacement, Rules: layout.Replication},
 	})

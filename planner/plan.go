@@ -23,16 +23,16 @@ type Plan struct {
 	// Digest identifies what was reviewed: the topology, the desired objects and the approved field changes. Addresses and
 	// health are not part of it.
 	Digest   string        `json:"digest"`
-	Promise  Promise       `json:"promise"`
+	Promise  SurvivalGoal  `json:"promise"`
 	ReadOnly bool          `json:"read_only,omitempty"` // built without dry runs, so it cannot be applied
 	Clusters []ClusterView `json:"clusters"`
 	// Removal is set if the plan removes replicas or clusters permanently.
 	Removal *Removal `json:"removal,omitempty"`
 	// Leavers are the clusters that are being removed because the topology file no longer lists them.
-	Leavers  []LeaverView   `json:"leavers,omitempty"`
-	Preamble []string       `json:"preamble,omitempty"` // what a run creates before its first step
-	Steps    []Step         `json:"steps"`
-	Objects  []ObjectChange `json:"objects"`
+	Leavers  []RemovedClusterView `json:"leavers,omitempty"`
+	Preamble []string             `json:"preamble,omitempty"` // what a run creates before its first step
+	Steps    []Step               `json:"steps"`
+	Objects  []ObjectChange       `json:"objects"`
 	// Settings are the changes to database settings, in step order.
 	Settings []SettingChange `json:"settings,omitempty"`
 	DNS      DNSChanges      `json:"dns"`
@@ -40,7 +40,7 @@ type Plan struct {
 	Refusals []Refusal       `json:"refusals,omitempty"`
 	// Held has the steps that are deferred until all clusters are available, no volume is at risk, or members are replaced. The rest of
 	// the plan runs.
-	Held []Held `json:"held,omitempty"`
+	Held []DeferredStep `json:"held,omitempty"`
 	// DisksAtRisk are the replicas that lose their volumes when their pods terminate, because their PVCs are terminating or lost.
 	DisksAtRisk []regions.ReplicaID `json:"disks_at_risk,omitempty"`
 	// ToReplace are the members that only `quorate replace` can recover.
@@ -60,29 +60,29 @@ type Plan struct {
 	Destroys bool    `json:"destroys,omitempty"`
 	Summary  Summary `json:"summary"`
 	// Outlook estimates the run. It is nil if the plan is empty or refused.
-	Outlook *Outlook `json:"outlook,omitempty"`
+	Outlook *RunEstimate `json:"outlook,omitempty"`
 }
 
 // Empty reports whether there is nothing to do. A plan with refusals is not empty.
 func (p *Plan) Empty() bool { return len(p.Steps) == 0 && len(p.Refusals) == 0 }
 
-// Promise has the deployment's survival goal and its observed fault tolerance.
-type Promise struct {
-	Failure       regions.Failure  `json:"failure"`
-	WhileUpdating regions.Failure  `json:"while_updating"`
-	InForce       bool             `json:"in_force"` // false before the database is initialised
-	Basis         string           `json:"basis"`    // declared | live: the source of the zones and nodes
-	AtRest        regions.Exposure `json:"at_rest"`  // with every replica ready
-	Now           regions.Exposure `json:"now"`      // without the replicas that are down or unreachable
+// SurvivalGoal has the deployment's survival goal and its observed fault tolerance.
+type SurvivalGoal struct {
+	Failure       regions.Failure        `json:"failure"`
+	WhileUpdating regions.Failure        `json:"while_updating"`
+	InForce       bool                   `json:"in_force"` // false before the database is initialised
+	Basis         string                 `json:"basis"`    // declared | live: the source of the zones and nodes
+	AtRest        regions.FaultTolerance `json:"at_rest"`  // with every replica ready
+	Now           regions.FaultTolerance `json:"now"`      // without the replicas that are down or unreachable
 	// Replication has the database's distinct replication rules, weakest first, which determine the steps' fault tolerance. If it is
 	// empty, survive.voters applies.
-	Replication []regions.Replication `json:"replication,omitempty"`
+	Replication []regions.ReplicationRule `json:"replication,omitempty"`
 	// Guaranteed is set if the scheduling rules of the manifests guarantee less than Failure and WhileUpdating.
-	Guaranteed *Guarantee `json:"guaranteed,omitempty"`
+	Guaranteed *SchedulingGuarantee `json:"guaranteed,omitempty"`
 }
 
-// Guarantee has the failures that are tolerated wherever the scheduler places the replicas.
-type Guarantee struct {
+// SchedulingGuarantee has the failures that are tolerated wherever the scheduler places the replicas.
+type SchedulingGuarantee struct {
 	Failure       regions.Failure `json:"failure"`
 	WhileUpdating regions.Failure `json:"while_updating"`
 }
@@ -93,7 +93,8 @@ type ClusterView struct {
 	Region    string `json:"region"`
 	Reachable bool   `json:"reachable"`
 	Evacuated bool   `json:"evacuated,omitempty"` // its replicas stay stopped, and the plan skips it
-	// NamespaceGoes is set if the cluster's namespace is being deleted. The cluster counts as unreachable until the deletion finishes.
+	// ReasonNamespaceTerminating is set if the cluster's namespace is being deleted. The cluster counts as unreachable until the deletion
+	// finishes.
 	NamespaceGoes bool   `json:"namespace_goes,omitempty"`
 	Error         string `json:"error,omitempty"`
 	Version       string `json:"version,omitempty"`
@@ -155,5 +156,5 @@ type Refusal struct {
 	Message string `json:"message"`
 	Hint    string `json:"hint,omitempty"`
 	// Stranger describes the cluster that the context points to, if that is not the recorded cluster.
-	Stranger *Stranger `json:"stranger,omitempty"`
+	Stranger *ClusterUIDMismatch `json:"stranger,omitempty"`
 }

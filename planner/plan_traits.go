@@ -6,20 +6,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Installs reports whether the plan installs a new database.
-func (p *Plan) Installs() bool {
+// InstallsDatabase reports whether the plan installs a new database.
+func (p *Plan) InstallsDatabase() bool {
 	return !p.Promise.InForce && !p.Destroys && slices.ContainsFunc(p.Steps, func(s Step) bool { return s.ID == "ready" })
 }
 
-// Has reports whether the traits of any step match.
-func (p *Plan) Has(trait func(Traits) bool) bool {
+// HasStep reports whether the traits of any step match.
+func (p *Plan) HasStep(trait func(Traits) bool) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return trait(s.Traits()) })
 }
 
-func (p *Plan) runs(hook string) bool { return p.Has(func(t Traits) bool { return t.Hook == hook }) }
+func (p *Plan) runsHook(hook string) bool {
+	return p.HasStep(func(t Traits) bool { return t.Hook == hook })
+}
 
-// Final describes the steps that cannot be undone, one line per reason.
-func (p *Plan) Final() []string {
+// IrreversibleEffects describes the steps that cannot be undone, one line per reason.
+func (p *Plan) IrreversibleEffects() []string {
 	var reasons, first []string
 	more := map[string]int{}
 	for _, s := range p.Steps {
@@ -34,31 +36,31 @@ func (p *Plan) Final() []string {
 	for i, why := range reasons {
 		subject := `step "` + first[i] + `" is`
 		if n := more[why]; n > 0 {
-			subject = `step "` + first[i] + `" and ` + count(n, "more step") + " are"
+			subject = `step "` + first[i] + `" and ` + formatCount(n, "more step") + " are"
 		}
 		reasons[i] = subject + " irreversible, because " + why
 	}
 	return reasons
 }
 
-// Leaving returns the replicas that the plan stops while keeping their PVCs.
-func (p *Plan) Leaving() []regions.ReplicaID {
+// EvacuatedReplicas returns the replicas that the plan stops while keeping their PVCs.
+func (p *Plan) EvacuatedReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range p.Steps {
-		if t := s.Traits(); t.Replicas == Ends && t.Calm {
+		if t := s.Traits(); t.Replicas == EffectStops && t.Calm {
 			out = append(out, s.Payload.Targets...)
 		}
 	}
 	return out
 }
 
-// Resizes reports whether the plan resizes a PVC or a volumeClaimTemplate in a cluster.
-func (p *Plan) Resizes(cluster string) bool {
+// ResizesVolumesIn reports whether the plan resizes a PVC or a volumeClaimTemplate in a cluster.
+func (p *Plan) ResizesVolumesIn(cluster string) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Traits().Resizes && s.Cluster == cluster })
 }
 
-// Rights returns the mode of `quorate rbac` that grants what the plan needs.
-func (p *Plan) Rights() string {
+// RBACMode returns the mode of `quorate rbac` that grants what the plan needs.
+func (p *Plan) RBACMode() string {
 	for _, s := range p.Steps {
 		if mode := s.Traits().Rights; mode != "" {
 			return mode

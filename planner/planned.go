@@ -8,20 +8,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Templates are pod templates by cluster and pool.
-type Templates map[string]map[string]map[string]any
+// PodTemplates are pod templates by cluster and pool.
+type PodTemplates map[string]map[string]map[string]any
 
 // PlannedTemplates returns the pools' pod templates after the apply, according to server-side dry runs. It omits pools without a dry run.
-func PlannedTemplates(in Input) Templates {
-	out := Templates{}
+func PlannedTemplates(in Input) PodTemplates {
+	out := PodTemplates{}
 	if in.LoseDisk != (regions.ReplicaID{}) {
 		return out // the plan applies no overlay
 	}
-	for _, o := range in.present() {
+	for _, o := range in.availableObservations() {
 		pools := map[string]map[string]any{}
 		for _, object := range o.Objects {
 			template := podTemplate(object.After)
-			if object.Ref.Is("StatefulSet") && object.ClientSide == "" && object.Rejected == "" && template != nil {
+			if object.Ref.IsBuiltinKind("StatefulSet") && object.ClientSide == "" && object.Rejected == "" && template != nil {
 				pools[object.Ref.Name] = template
 			}
 		}
@@ -30,13 +30,13 @@ func PlannedTemplates(in Input) Templates {
 	return out
 }
 
-// ForeignTemplate reports a pod template that was changed after planning. New pods would use it.
-type ForeignTemplate struct {
+// TemplateDriftError reports a pod template that was changed after planning. New pods would use it.
+type TemplateDriftError struct {
 	Cluster, Pool string
 	Changes       []FieldChange // from the planned template to the live one, each with its field manager
 }
 
-func (f *ForeignTemplate) Error() string {
+func (f *TemplateDriftError) Error() string {
 	const shown = 3
 	var fields []string
 	for _, c := range f.Changes[:min(shown, len(f.Changes))] {
@@ -50,39 +50,39 @@ func (f *ForeignTemplate) Error() string {
 }
 
 // NewestTemplate returns the template of the StatefulSet's update revision, or nil until the controller has observed the latest spec.
-func NewestTemplate(set regions.StatefulSetState) map[string]any {
-	if set.ObservedGeneration < set.Generation {
+func NewestTemplate(sts regions.StatefulSetState) map[string]any {
+	if sts.ObservedGeneration < sts.Generation {
 		return nil
 	}
-	for _, r := range set.Revisions {
-		if r.Name == set.UpdateRevision {
-			return plainTemplate(r.Template)
+	for _, r := range sts.Revisions {
+		if r.Name == sts.UpdateRevision {
+			return normalizeTemplate(r.Template)
 		}
 	}
 	return nil
 }
 
-// Changed compares a StatefulSet's latest template with the planned one. It returns nil if they are equal.
-func Changed(cluster string, set regions.StatefulSetState, planned map[string]any) *ForeignTemplate {
-	now := NewestTemplate(set)
+// DetectTemplateDrift compares a StatefulSet's latest template with the planned one. It returns nil if they are equal.
+func DetectTemplateDrift(cluster string, sts regions.StatefulSetState, planned map[string]any) *TemplateDriftError {
+	now := NewestTemplate(sts)
 	if now == nil || planned == nil {
 		return nil
 	}
-	changes := diffObjects(inSet(plainTemplate(planned)), inSet(now))
+	changes := diffObjects(wrapInStatefulSet(normalizeTemplate(planned)), wrapInStatefulSet(now))
 	if len(changes) == 0 {
 		return nil
 	}
-	attribute(changes, set.TemplateWriters)
+	attributeToManagers(changes, sts.TemplateWriters)
 	for i := range changes {
-		if changes[i].By == "" && len(set.TemplateWriters) > 0 { // a removed field has no owner
-			last := slices.MaxFunc(set.TemplateWriters, func(a, b regions.FieldConflict) int { return a.Time.Compare(b.Time) })
-			changes[i].By = fmt.Sprintf("last modified by %q at %s", last.Manager, instant(last.Time))
+		if changes[i].By == "" && len(sts.TemplateWriters) > 0 { // a removed field has no owner
+			last := slices.MaxFunc(sts.TemplateWriters, func(a, b regions.FieldConflict) int { return a.Time.Compare(b.Time) })
+			changes[i].By = fmt.Sprintf("last modified by %q at %s", last.Manager, formatTimestamp(last.Time))
 		}
 	}
-	return &ForeignTemplate{Cluster: cluster, Pool: set.Name, Changes: changes}
+	return &TemplateDriftError{Cluster: cluster, Pool: sts.Name, Changes: changes}
 }
 
-// inSet nests a pod template under spec.template, so that its fields have their full paths.
-func inSet(template map[string]any) map[string]any {
+// wrapInStatefulSet nests a pod template under spec.template, so that its fields have their full paths.
+func wrapInStatefulSet(template map[string]any) map[string]any {
 	return map[string]any{"spec": map[string]any{"template": template}}
 }

@@ -8,10 +8,10 @@ import (
 
 // pool is one StatefulSet of a targetCluster.
 type pool struct {
-	site *site
-	name string
-	want int                       // replicas according to the topology
-	live *regions.StatefulSetState // nil if it does not exist; with orphaned pods, the one that a run will create
+	cluster *targetCluster
+	name    string
+	want    int                       // replicas according to the topology
+	live    *regions.StatefulSetState // nil if it does not exist; with orphaned pods, the one that a run will create
 	// created is how many replicas were ever created: the live spec.replicas, plus those whose PVCs remain after a manual scale-down or
 	// deletion of the StatefulSet.
 	created int
@@ -19,45 +19,45 @@ type pool struct {
 	// cluster it is the topology's count. With static membership it is at least the topology's count, because a replica that was never
 	// created is a member too.
 	members int
-	// leftAlone is set if the partition is released and the plan does not change the pool.
-	leftAlone bool
+	// staysReleased is set if the partition is released and the plan does not change the pool.
+	staysReleased bool
 	// templateChanged is set if the apply changes the live pod template.
 	templateChanged bool
 	template        map[string]any // the desired template, as far as it is known
-	// target is the revision that has the desired template. It is empty if the controller has yet to create it.
-	target string
-	moves
+	// targetRevision is the revision that has the desired template. It is empty if the controller has yet to create it.
+	targetRevision string
+	membershipChanges
 }
 
-func newPool(pic *picture, s *site, size regions.PoolSize) *pool {
-	p := &pool{site: s, name: size.Name, want: size.Replicas, live: FindSet(s.state, size.Name)}
+func newPool(ps *planState, s *targetCluster, size regions.PoolSize) *pool {
+	p := &pool{cluster: s, name: size.Name, want: size.Replicas, live: FindStatefulSet(s.state, size.Name)}
 	if p.live == nil {
-		p.live = p.takenUp(pic)
+		p.live = p.adoptingStatefulSet(ps)
 	}
 	if p.live == nil {
-		p.live = p.asBefore(pic)
+		p.live = p.statefulSetWithPreviousTemplate(ps)
 	}
-	p.readTemplate(pic)
-	p.created = max(p.replicas(), claimedReplicas(s.state, size.Name, pic.Topology.Pools(s.cluster)))
-	p.members = max(p.created, s.state.Record.Returns(size))
+	p.compareTemplates(ps)
+	p.created = max(p.liveReplicas(), countReplicasWithPVCs(s.state, size.Name, ps.Topology.Pools(s.spec)))
+	p.members = max(p.created, s.state.Record.ReplicasBeingRestored(size))
 	switch {
-	case pic.Topology.RunsListMembers() && s.state.Members != nil:
-		p.members = max(p.created, p.listed())
+	case ps.Topology.HasDynamicMembership() && s.state.Members != nil:
+		p.members = max(p.created, p.countListedMembers())
 	case s.emptied:
 		p.members = p.want
-	case pic.Topology.RunsListMembers() && pic.initialised:
-		p.members = max(p.members, p.listed())
-	case pic.Topology.DeclaresMembers() && pic.initialised && !s.away():
+	case ps.Topology.HasDynamicMembership() && ps.initialised:
+		p.members = max(p.members, p.countListedMembers())
+	case ps.Topology.HasStaticMembership() && ps.initialised && !s.isUnavailable():
 		p.members = max(p.members, p.want)
 	}
-	p.leftAlone = p.leaveAlone()
+	p.staysReleased = p.canStayReleased()
 	return p
 }
 
-// listed returns the pool's highest ordinal in the database's member list, plus one.
-func (p *pool) listed() int {
+// countListedMembers returns the pool's highest ordinal in the database's member list, plus one.
+func (p *pool) countListedMembers() int {
 	n := 0
-	for _, id := range p.site.state.Listed() {
+	for _, id := range p.cluster.state.ListedVoters() {
 		if id.Pool == p.name {
 			n = max(n, id.Ordinal+1)
 		}
@@ -65,42 +65,42 @@ func (p *pool) listed() int {
 	return n
 }
 
-// readTemplate compares the live template with the desired one.
-func (p *pool) readTemplate(pic *picture) {
+// compareTemplates compares the live template with the desired one.
+func (p *pool) compareTemplates(ps *planState) {
 	if p.live == nil {
 		return
 	}
-	p.target = p.live.UpdateRevision
-	object := findSetObject(p.site.objects, p.name)
+	p.targetRevision = p.live.UpdateRevision
+	object := findStatefulSetObject(p.cluster.objects, p.name)
 	if object == nil {
 		return
 	}
 	if object.Live == nil {
-		if FindSet(p.site.state, p.name) == nil { // it is recreated
-			p.readTakenUp(pic, object)
+		if FindStatefulSet(p.cluster.state, p.name) == nil { // it is recreated
+			p.compareOrphanTemplates(ps, object)
 		}
 		return
 	}
-	live, after := podTemplate(comparableLive(*object)), podTemplate(object.After)
+	live, after := podTemplate(comparableLiveObject(*object)), podTemplate(object.After)
 	p.template, p.templateChanged = after, after != nil && !equalValues(live, after)
 	switch {
 	case p.templateChanged:
-		p.target = revisionOf(p.live.Revisions, after)
+		p.targetRevision = findMatchingRevision(p.live.Revisions, after)
 	case p.live.ObservedGeneration < p.live.Generation:
 		// The status, including its update revision, is older than the spec.
-		p.target = revisionOf(p.live.Revisions, podTemplate(object.Live))
+		p.targetRevision = findMatchingRevision(p.live.Revisions, podTemplate(object.Live))
 	}
 }
 
-// claimedReplicas returns the pool's highest ordinal that has a PVC, plus one, regardless of the topology. It returns 0 if there is no
-// PVC.
-func claimedReplicas(state regions.ClusterState, pool string, sizes []regions.PoolSize) int {
+// countReplicasWithPVCs returns the pool's highest ordinal that has a PVC, plus one, regardless of the topology. It returns 0 if there is
+// no PVC.
+func countReplicasWithPVCs(state regions.ClusterState, pool string, sizes []regions.PoolSize) int {
 	names := make([]string, len(sizes))
 	for i, size := range sizes {
 		names[i] = size.Name
 	}
 	n := 0
-	for _, id := range regions.Claimed(state, names) {
+	for _, id := range regions.ReplicasWithPVCs(state, names) {
 		if id.Pool == pool {
 			n = max(n, id.Ordinal+1)
 		}
@@ -108,93 +108,97 @@ func claimedReplicas(state regions.ClusterState, pool string, sizes []regions.Po
 	return n
 }
 
-// replicas returns the live spec.replicas, or 0 if there is no StatefulSet.
-func (p *pool) replicas() int {
+// liveReplicas returns the live spec.replicas, or 0 if there is no StatefulSet.
+func (p *pool) liveReplicas() int {
 	if p.live == nil {
 		return 0
 	}
 	return p.live.Replicas
 }
 
-func (p *pool) id(ordinal int) regions.ReplicaID {
-	return regions.ReplicaID{Cluster: p.site.name, Pool: p.name, Ordinal: ordinal}
+func (p *pool) replicaID(ordinal int) regions.ReplicaID {
+	return regions.ReplicaID{Cluster: p.cluster.name, Pool: p.name, Ordinal: ordinal}
 }
 
-func (p *pool) pod(ordinal int) *regions.PodState { return FindPod(p.site.state, p.id(ordinal)) }
+func (p *pool) findPod(ordinal int) *regions.PodState {
+	return FindPod(p.cluster.state, p.replicaID(ordinal))
+}
 
-func (p *pool) serves(ordinal int) bool {
-	pod := p.pod(ordinal)
-	return pod != nil && pod.Up()
+func (p *pool) isReady(ordinal int) bool {
+	pod := p.findPod(ordinal)
+	return pod != nil && pod.IsUp()
 }
 
 func (p *pool) firstReplicas(n int) []regions.ReplicaID {
 	out := make([]regions.ReplicaID, n)
 	for i := range out {
-		out[i] = p.id(i)
+		out[i] = p.replicaID(i)
 	}
 	return out
 }
 
-// outdated returns the ordinals that do not run the desired template, highest first, as in the controller's own updates. A missing or
-// terminating pod counts too, unless it can only be recreated from the desired template: its template depends on the partition at that
-// moment.
-func (p *pool) outdated() []int {
-	if p.live == nil || p.leftAlone {
+// outdatedOrdinals returns the ordinals that do not run the desired template, highest first, as in the controller's own updates. A
+// missing or terminating pod counts too, unless it can only be recreated from the desired template: its template depends on the partition
+// at that moment.
+func (p *pool) outdatedOrdinals() []int {
+	if p.live == nil || p.staysReleased {
 		return nil
 	}
 	var out []int
 	for ordinal := p.members - 1; ordinal >= 0; ordinal-- {
 		revision := p.live.CurrentRevision
-		if pod := p.pod(ordinal); pod != nil && !pod.Terminating {
+		if pod := p.findPod(ordinal); pod != nil && !pod.Terminating {
 			revision = pod.Revision
 		}
-		if p.target == "" || revision != p.target {
+		if p.targetRevision == "" || revision != p.targetRevision {
 			out = append(out, ordinal)
 		}
 	}
 	return out
 }
 
-// rollsByItself reports whether a healthy outdated replica is at or above the partition, so that its controller may restart it at any
-// time, even while other replicas are down.
-func (p *pool) rollsByItself() bool {
-	return slices.ContainsFunc(p.outdated(), func(ordinal int) bool { return ordinal >= p.live.Partition && p.serves(ordinal) })
+// mayRestartAutomatically reports whether a healthy outdated replica is at or above the partition, so that its controller may restart it
+// at any time, even while other replicas are down.
+func (p *pool) mayRestartAutomatically() bool {
+	return slices.ContainsFunc(p.outdatedOrdinals(), func(ordinal int) bool { return ordinal >= p.live.Partition && p.isReady(ordinal) })
 }
 
-func (p *pool) released() bool { return p.live != nil && Released(p.site.state, *p.live) }
+func (p *pool) isPartitionReleased() bool {
+	return p.live != nil && IsPartitionReleased(p.cluster.state, *p.live)
+}
 
-// leaveAlone reports whether the partition is released and the plan changes nothing in the pool. An update that was started outside
+// canStayReleased reports whether the partition is released and the plan changes nothing in the pool. An update that was started outside
 // quorate is left to the controller.
-func (p *pool) leaveAlone() bool {
-	s := p.site
-	if !p.released() || p.want != p.members || p.replicas() != p.members {
+func (p *pool) canStayReleased() bool {
+	s := p.cluster
+	if !p.isPartitionReleased() || p.want != p.members || p.liveReplicas() != p.members {
 		return false
 	}
-	object := findSetObject(s.objects, p.name)
+	object := findStatefulSetObject(s.objects, p.name)
 	return object == nil || object.Rejected == "" && objectChange(s.name, *object) == nil
 }
 
-// deleted reports whether the inventory lists the StatefulSet, but neither it nor any of its PVCs exists. All StatefulSets are created
-// before the first replica starts.
-func (p *pool) deleted() bool {
-	s := p.site
+// wasDeletedWithPVCs reports whether the inventory lists the StatefulSet, but neither it nor any of its PVCs exists. All StatefulSets are
+// created before the first replica starts.
+func (p *pool) wasDeletedWithPVCs() bool {
+	s := p.cluster
 	return p.live == nil && p.created == 0 && p.want > 0 && slices.ContainsFunc(s.state.Record.Inventory, func(ref regions.ObjectRef) bool {
-		return ref.Is("StatefulSet") && ref.Name == p.name
+		return ref.IsBuiltinKind("StatefulSet") && ref.Name == p.name
 	})
 }
 
-// byHand reports whether another field manager set spec.replicas. A manager that sets a different value becomes the only owner, whereas a
-// run that takes over the field shares it.
-func (p *pool) byHand() bool {
+// wasScaledManually reports whether another field manager set spec.replicas. A manager that sets a different value becomes the only
+// owner, whereas a run that takes over the field shares it.
+func (p *pool) wasScaledManually() bool {
 	return p.live != nil && len(p.live.ReplicasManagers) > 0 && !slices.Contains(p.live.ReplicasManagers, RolloutManager)
 }
 
-func (p *pool) claimsFrom(first int) []string {
-	s := p.site
+func (p *pool) pvcNamesFromOrdinal(first int) []string {
+	s := p.cluster
 	var out []string
 	for ordinal := first; ordinal < p.members; ordinal++ {
 		for _, c := range s.state.Claims {
-			if regions.ClaimOf(s.state, c, p.id(ordinal)) {
+			if regions.IsPVCOfReplica(s.state, c, p.replicaID(ordinal)) {
 				out = append(out, c.Name)
 			}
 		}

@@ -11,31 +11,31 @@ import (
 const codeWriteDenied = "write-denied"
 
 // refuseFailedPrechecks refuses a destructive plan that admission or a ResourceQuota would stop halfway (Input.Prechecks).
-func refuseFailedPrechecks(pic *picture, d *draft) {
-	if len(pic.Prechecks) == 0 || len(d.plan.Refusals) > 0 || !d.plan.Has(Traits.destructive) {
+func refuseFailedPrechecks(ps *planState, b *planBuilder) {
+	if len(ps.Prechecks) == 0 || len(b.plan.Refusals) > 0 || !b.plan.HasStep(Traits.isDestructive) {
 		return
 	}
-	for _, s := range pic.sites {
-		result := pic.Prechecks[s.name]
+	for _, s := range ps.clusters {
+		result := ps.Prechecks[s.name]
 		if result.Problem != "" {
-			d.refuse(Refusal{
+			b.addRefusal(Refusal{
 				Code: "precheck-failed", Cluster: s.name, Hint: "re-run the command",
 				Message: s.name + ": the server-side dry run of this plan's changes could not be completed: " +
-					regions.OneLine(result.Problem),
+					regions.SafeLine(result.Problem),
 			})
 			continue
 		}
-		writes := pic.plannedWrites(d.plan, s)
-		if refusal := pic.precheckRefusal(d.plan, s, writes); refusal.Code != "" {
-			d.refuse(refusal)
+		writes := ps.plannedWrites(b.plan, s)
+		if refusal := ps.precheckRefusal(b.plan, s, writes); refusal.Code != "" {
+			b.addRefusal(refusal)
 		}
-		notePrecheckGaps(d, s, result, writes)
+		noteUncheckedWrites(b, s, result, writes)
 	}
 }
 
 // precheckRefusal returns the first reason why a cluster would stop the plan; zero if there is none.
-func (pic *picture) precheckRefusal(plan *Plan, s *site, writes []regions.PlannedWrite) Refusal {
-	result := pic.Prechecks[s.name]
+func (ps *planState) precheckRefusal(plan *Plan, s *targetCluster, writes []regions.PlannedWrite) Refusal {
+	result := ps.Prechecks[s.name]
 	refusal := func(code, message, hint string) Refusal {
 		return Refusal{Code: code, Cluster: s.name, Message: s.name + ": " + message, Hint: hint}
 	}
@@ -49,7 +49,7 @@ func (pic *picture) precheckRefusal(plan *Plan, s *site, writes []regions.Planne
 	if exceeded := quotaBlockingRecreation(result.Quotas, s.state, writes); exceeded != "" {
 		return refusal("no-room", exceeded, "raise the quota, then re-run the command")
 	}
-	if exceeded := quotaProblem(result, writes, pic.plannedStorageChanges(plan, s)); exceeded != "" {
+	if exceeded := quotaProblem(result, writes, ps.plannedStorageChanges(plan, s)); exceeded != "" {
 		return refusal("no-room", exceeded+" (retained PVCs count too)",
 			"raise the quota, or delete unneeded retained PVCs (`quorate volumes` lists them); then re-run the command")
 	}
@@ -58,7 +58,8 @@ func (pic *picture) precheckRefusal(plan *Plan, s *site, writes []regions.Planne
 
 // isControllerWrite reports whether the StatefulSet controller sends the write, not quorate.
 func isControllerWrite(write regions.PlannedWrite) bool {
-	return write.Action == regions.WriteReplacementPod || write.Action == regions.WriteCreate && write.Object.Is("PersistentVolumeClaim")
+	return write.Action == regions.WriteReplacementPod || write.Action == regions.WriteCreate &&
+		write.Object.IsBuiltinKind("PersistentVolumeClaim")
 }
 
 // firstDenial describes the first write that admission denies; empty: none. A run can do without the retained PVC.
@@ -72,8 +73,8 @@ func firstDenial(result regions.Precheck, writes []regions.PlannedWrite) string 
 }
 
 func describeDenial(write regions.PlannedWrite, message string) string {
-	return fmt.Sprintf("the API server denies %s %s %s: %s", write.Action, regions.InLine(write.Object.Kind),
-		regions.InLine(write.Object.Name), regions.OneLine(message))
+	return fmt.Sprintf("the API server denies %s %s %s: %s", write.Action, regions.SafeValue(write.Object.Kind),
+		regions.SafeValue(write.Object.Name), regions.SafeLine(message))
 }
 
 // quotaProblem describes a ResourceQuota that the changes exceed; empty: none. If quotas may not be listed, the dry runs stand in for
@@ -87,41 +88,41 @@ func quotaProblem(result regions.Precheck, writes []regions.PlannedWrite, change
 		added += change.count
 	}
 	for _, write := range writes {
-		if message := result.OverQuota[write.WriteKey]; message != "" && added > 0 && write.Object.Is("PersistentVolumeClaim") {
+		if message := result.OverQuota[write.WriteKey]; message != "" && added > 0 && write.Object.IsBuiltinKind("PersistentVolumeClaim") {
 			return describeDenial(write, message)
 		}
 	}
 	return ""
 }
 
-func notePrecheckGaps(d *draft, s *site, result regions.Precheck, writes []regions.PlannedWrite) {
+func noteUncheckedWrites(b *planBuilder, s *targetCluster, result regions.Precheck, writes []regions.PlannedWrite) {
 	for _, write := range writes {
 		if message := result.Denied[write.WriteKey]; message != "" && write.Action == regions.WriteRetainedPVC {
-			d.note(fmt.Sprintf("%s: %s. PV %s will be retained without a PVC; `quorate volumes` lists it", s.name,
-				describeDenial(write, message), regions.InLine(write.Volume)))
+			b.addNote(fmt.Sprintf("%s: %s. PV %s will be retained without a PVC; `quorate volumes` lists it", s.name,
+				describeDenial(write, message), regions.SafeValue(write.Volume)))
 		}
 	}
 	if at := slices.IndexFunc(writes, func(w regions.PlannedWrite) bool { return result.Unchecked[w.WriteKey] != "" }); at >= 0 {
-		d.note(fmt.Sprintf("%s: the request \"%s %s\" could not be tested with a dry run, so the API server may still deny it during "+
-			"the run: %s", s.name, writes[at].Action, writes[at].Object, regions.OneLine(result.Unchecked[writes[at].WriteKey])))
+		b.addNote(fmt.Sprintf("%s: the request \"%s %s\" could not be tested with a dry run, so the API server may still deny it during "+
+			"the run: %s", s.name, writes[at].Action, writes[at].Object, regions.SafeLine(result.Unchecked[writes[at].WriteKey])))
 	}
 }
 
 // retentionRefusal returns the refusal for a scale-down whose PVs cannot be moved to retained PVCs in a cluster; nil if they can.
-func (pic *picture) retentionRefusal(s *site) *Refusal {
+func (ps *planState) retentionRefusal(s *targetCluster) *Refusal {
 	var ids []regions.ReplicaID
-	var claims []regions.ClaimState
+	var pvcs []regions.PVCState
 	for _, p := range s.pools {
-		for _, ordinal := range p.departs {
-			ids, claims = append(ids, p.id(ordinal)), append(claims, claimsOf(s.state, p.id(ordinal))...)
+		for _, ordinal := range p.removals {
+			ids, pvcs = append(ids, p.replicaID(ordinal)), append(pvcs, replicaPVCs(s.state, p.replicaID(ordinal))...)
 		}
 	}
-	if slices.Contains(pic.VolumesDenied, s.name) {
-		return new(volumesDenied(s.name, ids))
+	if slices.Contains(ps.VolumesDenied, s.name) {
+		return new(pvPermissionRefusal(s.name, ids))
 	}
-	claims = slices.DeleteFunc(claims, func(c regions.ClaimState) bool { return c.Terminating }) // too late to keep their names
-	result, writes := pic.Prechecks[s.name], retainWrites(s, claims)
-	denial, exceeded := firstDenial(result, writes), exceededQuota(result.Quotas, retainDemand(claims))
+	pvcs = slices.DeleteFunc(pvcs, func(c regions.PVCState) bool { return c.Terminating }) // too late to keep their names
+	result, writes := ps.Prechecks[s.name], retainWrites(s, pvcs)
+	denial, exceeded := firstDenial(result, writes), exceededQuota(result.Quotas, retentionStorageChanges(pvcs))
 	refusal := &Refusal{
 		Cluster: s.name,
 		Message: fmt.Sprintf("%s: the volumes of %s cannot be retained: %s", s.name, joinIDs(ids), cmp.Or(denial, exceeded)),

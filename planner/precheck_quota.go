@@ -16,57 +16,57 @@ type storageChange struct {
 	bytes, count int64
 }
 
-func (pic *picture) plannedStorageChanges(plan *Plan, s *site) []storageChange {
+func (ps *planState) plannedStorageChanges(plan *Plan, s *targetCluster) []storageChange {
 	var out []storageChange
 	for _, step := range plan.Steps {
 		if step.Cluster != s.name {
 			continue
 		}
-		retained := pic.pvcsRetainedBy(step)
-		out = append(out, retainDemand(retained)...)
+		retained := ps.pvcsRetainedBy(step)
+		out = append(out, retentionStorageChanges(retained)...)
 		defaultClass := ""
 		if len(retained) > 0 {
 			defaultClass = retained[0].Class
 		}
-		for _, claim := range pic.pvcsCreatedBy(step) {
-			class, size := cmp.Or(textAt(claim, "spec.storageClassName"), defaultClass), textAt(claim, "spec.resources.requests.storage")
-			out = append(out, storageChange{class, regions.Bytes(size), 1})
+		for _, pvc := range ps.pvcsCreatedBy(step) {
+			class, size := cmp.Or(fieldText(pvc, "spec.storageClassName"), defaultClass), fieldText(pvc, "spec.resources.requests.storage")
+			out = append(out, storageChange{class, regions.QuantityBytes(size), 1})
 		}
-		out = append(out, pic.growthStorageChanges(plan, s, step)...)
+		out = append(out, ps.growthStorageChanges(plan, s, step)...)
 	}
 	return out
 }
 
-// retainDemand returns the effect of retaining the PVs of these PVCs. A retained PVC requests the PV's capacity, which can be far more
-// than the original request.
-func retainDemand(claims []regions.ClaimState) []storageChange {
+// retentionStorageChanges returns the effect of retaining the PVs of these PVCs. A retained PVC requests the PV's capacity, which can be
+// far more than the original request.
+func retentionStorageChanges(pvcs []regions.PVCState) []storageChange {
 	var out []storageChange
-	for _, claim := range claims {
-		out = append(out, storageChange{claim.Class, -regions.Bytes(claim.Size), -1})
-		if hasVolume(claim) {
-			out = append(out, storageChange{claim.Class, regions.Bytes(cmp.Or(claim.Capacity, claim.Size)), 1})
+	for _, pvc := range pvcs {
+		out = append(out, storageChange{pvc.Class, -regions.QuantityBytes(pvc.Size), -1})
+		if hasVolume(pvc) {
+			out = append(out, storageChange{pvc.Class, regions.QuantityBytes(cmp.Or(pvc.Capacity, pvc.Size)), 1})
 		}
 	}
 	return out
 }
 
 // growthStorageChanges returns the effect of a step that expands a PVC or adds replicas.
-func (pic *picture) growthStorageChanges(plan *Plan, s *site, step Step) []storageChange {
+func (ps *planState) growthStorageChanges(plan *Plan, s *targetCluster, step Step) []storageChange {
 	var out []storageChange
-	for _, claim := range s.state.Claims {
-		if more := regions.Bytes(step.Payload.Size) - regions.Bytes(claim.Size); claim.Name == step.Payload.Claim && more > 0 {
-			out = append(out, storageChange{claim.Class, more, 0})
+	for _, pvc := range s.state.Claims {
+		if more := regions.QuantityBytes(step.Payload.Size) - regions.QuantityBytes(pvc.Size); pvc.Name == step.Payload.Claim && more > 0 {
+			out = append(out, storageChange{pvc.Class, more, 0})
 		}
 	}
-	if step.Traits().Replicas != Adds || step.Payload.Replaces {
+	if step.Traits().Replicas != EffectAdds || step.Payload.Replaces {
 		return out
 	}
 	for _, id := range step.Payload.Targets {
-		if len(claimsOf(s.state, id)) > 0 && !slices.Contains(plan.Removed(), id) {
+		if len(replicaPVCs(s.state, id)) > 0 && !slices.Contains(plan.RemovedReplicas(), id) {
 			continue
 		}
-		for _, template := range pic.findPool(id).wantedVolumes() {
-			out = append(out, storageChange{template.Class, regions.Bytes(template.Size), 1})
+		for _, template := range ps.findPool(id).desiredPVCTemplates() {
+			out = append(out, storageChange{template.Class, regions.QuantityBytes(template.Size), 1})
 		}
 	}
 	return out
@@ -80,7 +80,7 @@ func exceededQuota(quotas []regions.Quota, changes []storageChange) string {
 		if !perClass {
 			resource = strings.TrimPrefix(q.Resource, "count/")
 		}
-		needed, requests, text := q.Used, false, regions.SizeText
+		needed, requests, text := q.Used, false, regions.FormatQuantity
 		for _, change := range changes {
 			var amount int64
 			switch {
@@ -93,8 +93,8 @@ func exceededQuota(quotas []regions.Quota, changes []storageChange) string {
 			needed, requests = needed+amount, requests || amount > 0
 		}
 		if requests && needed > q.Hard {
-			return fmt.Sprintf("ResourceQuota %s limits %s to %s, but %s would be needed", regions.InLine(q.Name),
-				regions.InLine(q.Resource), text(q.Hard), text(needed))
+			return fmt.Sprintf("ResourceQuota %s limits %s to %s, but %s would be needed", regions.SafeValue(q.Name),
+				regions.SafeValue(q.Resource), text(q.Hard), text(needed))
 		}
 	}
 	return ""
@@ -107,7 +107,8 @@ func quotaBlockingRecreation(quotas []regions.Quota, state regions.ClusterState,
 		for _, q := range quotas {
 			needed := q.Used
 			switch {
-			case write.Action == regions.WriteCreate && write.Object.Is("StatefulSet") && q.Resource == "count/statefulsets.apps":
+			case write.Action == regions.WriteCreate && write.Object.IsBuiltinKind("StatefulSet") &&
+				q.Resource == "count/statefulsets.apps":
 			case write.Action != regions.WriteReplacementPod:
 				continue
 			case q.Resource == "pods" || q.Resource == "count/pods":
@@ -119,7 +120,7 @@ func quotaBlockingRecreation(quotas []regions.Quota, state regions.ClusterState,
 			}
 			if needed > q.Hard {
 				return fmt.Sprintf("%s %s could not be recreated: it would exceed ResourceQuota %s for %s", write.Object.Kind,
-					regions.InLine(write.Object.Name), regions.InLine(q.Name), regions.InLine(q.Resource))
+					regions.SafeValue(write.Object.Name), regions.SafeValue(q.Name), regions.SafeValue(q.Resource))
 			}
 		}
 	}

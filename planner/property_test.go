@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// anyDeployment generates one to three regions, each with one or two small clusters.
-func anyDeployment(r *rapid.T) string {
+// drawLayout generates one to three regions, each with one or two small clusters.
+func drawLayout(r *rapid.T) string {
 	var regions []string
 	for i := range rapid.IntRange(1, 3).Draw(r, "regions") {
 		var clusters []string
@@ -25,27 +25,27 @@ func anyDeployment(r *rapid.T) string {
 	return strings.Join(regions, "; ")
 }
 
-// anyWorld generates an installation that crashed at any step, or a database in mid-update: its pods run either template, are down or
+// drawDeployment generates an installation that crashed at any step, or a database in mid-update: its pods run either template, are down or
 // cannot pull an image, and its partitions are arbitrary.
-func anyWorld(r *rapid.T) *world {
+func drawDeployment(r *rapid.T) *fakeDeployment {
 	profile := rapid.SampledFrom([]string{"generic", "cockroachdb", "etcd"}).Draw(r, "profile")
 	var locality []string
 	if profile != "generic" && rapid.Bool().Draw(r, "per zone") {
-		locality = []string{perZone}
+		locality = []string{statefulSetPerZoneSpec}
 	}
-	w := newWorld(r, deployment(r, profile, anyDeployment(r), locality...), "A")
-	p := w.build()
+	w := newFakeDeployment(r, mustParseTopology(r, profile, drawLayout(r), locality...), "A")
+	p := w.buildPlan()
 	if n := rapid.IntRange(0, 2*len(p.Steps)).Draw(r, "crash"); n < len(p.Steps) {
-		w.runFirst(p, n)
+		w.runFirstSteps(p, n)
 		w.image = rapid.SampledFrom([]string{"A", "B"}).Draw(r, "corrected")
 		return w
 	}
-	w.run(p)
+	w.runPlan(p)
 	for _, c := range w.topology.OrderedClusters() {
-		sets := w.clusters[c.Name].sets
+		sets := w.clusters[c.Name].statefulSets
 		for _, name := range slices.Sorted(maps.Keys(sets)) {
 			if n := sets[name].replicas; n > 0 {
-				w.put(c.Name+"/"+name, anySet(r, n))
+				w.setPoolState(c.Name+"/"+name, drawPoolState(r, n))
 			}
 		}
 	}
@@ -53,8 +53,8 @@ func anyWorld(r *rapid.T) *world {
 	return w
 }
 
-// anySet generates the state of one pool during an update from A to B or Z.
-func anySet(r *rapid.T, replicas int) string {
+// drawPoolState generates the state of one pool during an update from A to B or Z.
+func drawPoolState(r *rapid.T, replicas int) string {
 	next := rapid.SampledFrom([]string{"A", "B", "Z"}).Draw(r, "template")
 	partition := rapid.IntRange(0, replicas).Draw(r, "partition")
 	pods := make([]string, replicas)
@@ -77,57 +77,57 @@ func anySet(r *rapid.T, replicas int) string {
 }
 
 // From any state, a plan is well formed and deterministic, and after a successful run the next plan is empty.
-func TestAnyPlan(t *testing.T) {
+func TestRandomPlansAreValidAndConverge(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
-		w := anyWorld(r)
-		p := w.build()
-		if first, second := encoded(r, p), encoded(r, w.build()); first != second {
+		w := drawDeployment(r)
+		p := w.buildPlan()
+		if first, second := mustEncodePlan(r, p), mustEncodePlan(r, w.buildPlan()); first != second {
 			r.Fatalf("the same input gave two plans:\n%s\nand\n%s", first, second)
 		}
-		checkPlan(r, p)
+		assertPlanInvariants(r, p)
 		if len(p.Refusals) > 0 { // too few replicas are up to restart one
-			if got := refused(p); !slices.Equal(got, []string{"breaks-promise"}) {
+			if got := refusalCodes(p); !slices.Equal(got, []string{"breaks-promise"}) {
 				r.Fatalf("refused with %v", got)
 			}
 			return
 		}
 		if n := rapid.IntRange(0, 2*len(p.Steps)).Draw(r, "killed"); n < len(p.Steps) {
-			w.runFirst(p, n)
-			p = w.build()
-			checkPlan(r, p)
+			w.runFirstSteps(p, n)
+			p = w.buildPlan()
+			assertPlanInvariants(r, p)
 		}
-		w.run(p)
-		if again := w.build(); !again.Empty() {
-			r.Fatalf("steps remain after the run:\n%s\nthe plan was:\n%s", text(again), text(p))
+		w.runPlan(p)
+		if again := w.buildPlan(); !again.Empty() {
+			r.Fatalf("steps remain after the run:\n%s\nthe plan was:\n%s", formatPlan(again), formatPlan(p))
 		}
 	})
 }
 
 // The plan must also not initialise the database.
-func TestAnySilence(t *testing.T) {
+func TestRandomPlansSkipUnreachableCluster(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
-		w := anyWorld(r)
-		gone := rapid.SampledFrom(w.topology.OrderedClusters()).Draw(r, "silent").Name
-		w.clusters[gone].unreachable = "no route to host"
-		p := w.build()
-		checkPlan(r, p)
+		w := drawDeployment(r)
+		unreachable := rapid.SampledFrom(w.topology.OrderedClusters()).Draw(r, "silent").Name
+		w.clusters[unreachable].unreachable = "no route to host"
+		p := w.buildPlan()
+		assertPlanInvariants(r, p)
 		for _, s := range p.Steps {
-			if s.Cluster == gone || s.Kind == planner.KindInit {
-				r.Fatalf("step %s is planned while %s is unreachable", s.ID, gone)
+			if s.Cluster == unreachable || s.Kind == planner.KindInit {
+				r.Fatalf("step %s is planned while %s is unreachable", s.ID, unreachable)
 			}
 		}
 	})
 }
 
 // With the standard CockroachDB layout, each update step tolerates the loss of a zone, but not of a region.
-func TestUsualUpdate(t *testing.T) {
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+func TestUpdateStepsTolerateZoneLoss(t *testing.T) {
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	p := w.build()
+	p := w.buildPlan()
 	if len(p.Refusals) > 0 {
-		t.Fatalf("refused:\n%s", text(p))
+		t.Fatalf("refused:\n%s", formatPlan(p))
 	}
 	n := 0
 	for _, s := range p.Steps {

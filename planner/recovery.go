@@ -32,7 +32,7 @@ func (c Corruption) Summary() string {
 	case len(c.Replicas) == 0:
 		return "alarm " + c.Alarm + " is still active for a removed member"
 	}
-	return "alarm " + c.Alarm + " is active for " + regions.InLine(joinIDs(c.Replicas))
+	return "alarm " + c.Alarm + " is active for " + regions.SafeValue(joinIDs(c.Replicas))
 }
 
 // Advice describes the recovery.
@@ -49,46 +49,46 @@ func (c Corruption) Advice() string {
 	return commands
 }
 
-// ChecksCorruption reports whether the database exists and can raise a corruption alarm.
-func ChecksCorruption(in Input) bool {
-	return in.Profile.Members.Recovery != nil && regions.HoldsData(in.Topology, in.states())
+// CanDetectCorruption reports whether the database exists and can raise a corruption alarm.
+func CanDetectCorruption(in Input) bool {
+	return in.Profile.Members.Recovery != nil && regions.DatabaseHasData(in.Topology, in.availableStates())
 }
 
 // FindCorruption returns the corruption alarm in the database's member list (WithMembers); nil if there is none.
 func FindCorruption(in Input) *Corruption {
-	if !ChecksCorruption(in) {
+	if !CanDetectCorruption(in) {
 		return nil
 	}
-	return newPicture(in).findCorruption()
+	return newPlanState(in).findCorruption()
 }
 
-func (pic *picture) findCorruption() *Corruption {
-	how, members := pic.Profile.Members.Recovery, pic.members()
-	if how == nil || !pic.hasCorruptionAlarm() {
+func (ps *planState) findCorruption() *Corruption {
+	cfg, members := ps.Profile.Members.Recovery, ps.databaseMembers()
+	if cfg == nil || !ps.hasCorruptionAlarm() {
 		return nil
 	}
 	corrupt := slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Gone || !m.Corrupt })
-	out, intact := &Corruption{Alarm: how.Advice.Alarm, Replicas: replicasOfMembers(corrupt)}, pic.connectedVoters()
+	out, intact := &Corruption{Alarm: cfg.Advice.Alarm, Replicas: replicasOfMembers(corrupt)}, ps.connectedVoters()
 	if out.NeedsRestore = 2*len(intact) <= len(votingMembers(members)); out.NeedsRestore {
-		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !pic.isRunning(id) })
-		out.Commands = []string{clientCommand(running, how.Advice.Compare)}
+		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !ps.isRunning(id) })
+		out.Commands = []string{clientCommand(running, cfg.Advice.Compare)}
 		return out
 	}
-	if id, found := pic.replacementClearingAlarm(corrupt); found {
+	if id, found := ps.replacementClearingAlarm(corrupt); found {
 		out.Commands = []string{replaceCommand(id)}
 		return out
 	}
 	// Disarming clears the alarms of all members, so every corrupt member is removed first.
 	for _, m := range corrupt {
-		out.Commands = append(out.Commands, removeCommand(*how, intact, m))
+		out.Commands = append(out.Commands, removeMemberCommand(*cfg, intact, m))
 	}
-	out.Commands = append(out.Commands, clientCommand(replicasOfMembers(intact), how.Advice.Disarm))
-	if len(out.Replicas) > 0 && pic.Topology.DeclaresMembers() {
-		out.Needs, out.Commands = dynamicLine, append(out.Commands, "quorate apply")
+	out.Commands = append(out.Commands, clientCommand(replicasOfMembers(intact), cfg.Advice.Disarm))
+	if len(out.Replicas) > 0 && ps.Topology.HasStaticMembership() {
+		out.Needs, out.Commands = dynamicMembershipSetting, append(out.Commands, "quorate apply")
 	}
-	for _, move := range regions.Moving(pic.answers...) { // an interrupted replacement blocks all others
-		if move.Kind == regions.MoveReplaced && !slices.Contains(out.Replicas, move.Replica) {
-			out.Commands = append(out.Commands, replaceCommand(move.Replica))
+	for _, change := range regions.PendingMembershipChanges(ps.clusterStates...) { // an interrupted replacement blocks all others
+		if change.Kind == regions.MemberBeingReplaced && !slices.Contains(out.Replicas, change.Replica) {
+			out.Commands = append(out.Commands, replaceCommand(change.Replica))
 		}
 	}
 	for _, id := range out.Replicas {
@@ -99,22 +99,22 @@ func (pic *picture) findCorruption() *Corruption {
 
 // replacementClearingAlarm returns the replica whose replacement alone recovers from the alarm: the only corrupt member, or the
 // replica whose interrupted replacement has already removed it.
-func (pic *picture) replacementClearingAlarm(corrupt regions.DatabaseMembers) (regions.ReplicaID, bool) {
-	moves := regions.Moving(pic.answers...)
+func (ps *planState) replacementClearingAlarm(corrupt regions.DatabaseMembers) (regions.ReplicaID, bool) {
+	changes := regions.PendingMembershipChanges(ps.clusterStates...)
 	switch {
-	case pic.Topology.DeclaresMembers() || len(corrupt) > 1 || len(moves) > 1:
-	case len(moves) == 1:
-		id, own := moves[0].Replica, pic.members().Of(moves[0].Replica)
+	case ps.Topology.HasStaticMembership() || len(corrupt) > 1 || len(changes) > 1:
+	case len(changes) == 1:
+		id, own := changes[0].Replica, ps.databaseMembers().ForReplica(changes[0].Replica)
 		removed := len(corrupt) == 0 && len(votingMembers(own)) == 0
-		return id, moves[0].Kind == regions.MoveReplaced && (removed || len(corrupt) == 1 && corrupt[0].Replica == id)
+		return id, changes[0].Kind == regions.MemberBeingReplaced && (removed || len(corrupt) == 1 && corrupt[0].Replica == id)
 	case len(corrupt) == 1:
-		return corrupt[0].Replica, pic.findPool(corrupt[0].Replica) != nil
+		return corrupt[0].Replica, ps.findPool(corrupt[0].Replica) != nil
 	}
 	return regions.ReplicaID{}, false
 }
 
-func (pic *picture) hasCorruptionAlarm() bool {
-	return slices.ContainsFunc(pic.members(), func(m regions.DatabaseMember) bool { return m.Corrupt })
+func (ps *planState) hasCorruptionAlarm() bool {
+	return slices.ContainsFunc(ps.databaseMembers(), func(m regions.DatabaseMember) bool { return m.Corrupt })
 }
 
 func votingMembers(members regions.DatabaseMembers) regions.DatabaseMembers {
@@ -123,23 +123,23 @@ func votingMembers(members regions.DatabaseMembers) regions.DatabaseMembers {
 
 // connectedVoters returns the voters that are ready and not corrupt. A corruption alarm fails the readiness probe of every member,
 // so while one is active it is enough that the pod runs.
-func (pic *picture) connectedVoters() regions.DatabaseMembers {
-	alarm := pic.hasCorruptionAlarm()
-	return slices.DeleteFunc(votingMembers(pic.members()), func(m regions.DatabaseMember) bool {
-		pod := pic.observedPod(m.Replica)
-		return m.Corrupt || pod == nil || !pod.Up() && (!alarm || !pod.Running())
+func (ps *planState) connectedVoters() regions.DatabaseMembers {
+	alarm := ps.hasCorruptionAlarm()
+	return slices.DeleteFunc(votingMembers(ps.databaseMembers()), func(m regions.DatabaseMember) bool {
+		pod := ps.observedPod(m.Replica)
+		return m.Corrupt || pod == nil || !pod.IsUp() && (!alarm || !pod.Running())
 	})
 }
 
-func (pic *picture) observedPod(id regions.ReplicaID) *regions.PodState {
-	if at := slices.IndexFunc(pic.answers, func(s regions.ClusterState) bool { return s.Cluster == id.Cluster }); at >= 0 {
-		return FindPod(pic.answers[at], id)
+func (ps *planState) observedPod(id regions.ReplicaID) *regions.PodState {
+	if at := slices.IndexFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Cluster == id.Cluster }); at >= 0 {
+		return FindPod(ps.clusterStates[at], id)
 	}
 	return nil
 }
 
-func (pic *picture) isRunning(id regions.ReplicaID) bool {
-	pod := pic.observedPod(id)
+func (ps *planState) isRunning(id regions.ReplicaID) bool {
+	pod := ps.observedPod(id)
 	return pod != nil && pod.Running()
 }
 
@@ -156,7 +156,7 @@ func replicasOfMembers(members regions.DatabaseMembers) []regions.ReplicaID {
 }
 
 func replaceCommand(id regions.ReplicaID) string {
-	return "quorate replace " + ShellWord(regions.InLine(id.String()))
+	return "quorate replace " + ShellQuote(regions.SafeValue(id.String()))
 }
 
 // clientCommand returns the command that runs the database's client in the first of the replicas, which need not be ready.
@@ -164,50 +164,50 @@ func clientCommand(replicas []regions.ReplicaID, arguments string) string {
 	if len(replicas) == 0 {
 		return "quorate client -- " + arguments
 	}
-	return "quorate client --replica " + ShellWord(regions.InLine(replicas[0].String())) + " -- " + arguments
+	return "quorate client --replica " + ShellQuote(regions.SafeValue(replicas[0].String())) + " -- " + arguments
 }
 
-func removeCommand(how kustomize.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {
-	argv, err := kustomize.Hook{Argv: []string{how.Advice.Remove}}.CommandFor("", 0, m.ID)
+func removeMemberCommand(cfg kustomize.Recovery, connected regions.DatabaseMembers, m regions.DatabaseMember) string {
+	argv, err := kustomize.Hook{Argv: []string{cfg.Advice.Remove}}.CommandFor("", 0, m.ID)
 	if err != nil {
-		argv = []string{how.Advice.Remove} // the ID is out of range, so the placeholder stays
+		argv = []string{cfg.Advice.Remove} // the ID is out of range, so the placeholder stays
 	}
 	return clientCommand(replicasOfMembers(connected), argv[0])
 }
 
 // refuseDuringCorruption refuses to replace a replica while a corruption alarm is active, unless that recovers from it. No pod is
 // ready then, so a healthy replica would be mistaken for one that is down, and the new member could copy corrupt data.
-func refuseDuringCorruption(pic *picture, d *draft, id regions.ReplicaID) bool {
-	c := pic.findCorruption()
+func refuseDuringCorruption(ps *planState, b *planBuilder, id regions.ReplicaID) bool {
+	c := ps.findCorruption()
 	if c == nil || slices.Equal(c.Commands, []string{replaceCommand(id)}) {
 		return false
 	}
-	d.refuse(Refusal{
+	b.addRefusal(Refusal{
 		Code: "corruption-alarm", Cluster: id.Cluster, Message: fmt.Sprintf("%s cannot be replaced now: %s", id, c.Summary()),
 		Hint: c.Advice(),
 	})
 	return true
 }
 
-// disarmCorruption adds the step that clears the alarm once the corrupt member is removed. The other members then become ready.
-func disarmCorruption(r replacement, d *draft) {
-	if c := r.picture.findCorruption(); c != nil {
-		d.link(Step{
+// disarmCorruptionAlarm adds the step that clears the alarm once the corrupt member is removed. The other members then become ready.
+func disarmCorruptionAlarm(r replacement, b *planBuilder) {
+	if c := r.planState.findCorruption(); c != nil {
+		b.chainStep(Step{
 			ID: "disarm", Kind: KindHook, Summary: "Disarm alarm " + c.Alarm, Why: "writes are rejected until the alarm is cleared",
 			Payload: Payload{Hook: HookDisarm, Replaces: true, Targets: []regions.ReplicaID{r.id()}},
 		})
-		d.recovered(replicasOfMembers(r.picture.connectedVoters())...)
-		d.plan.Promise.Now = d.members.Exposure(r.id()) // the unready members have been voting all along
+		b.markRecovered(replicasOfMembers(r.planState.connectedVoters())...)
+		b.plan.Promise.Now = b.members.FaultTolerance(r.id()) // the unready members have been voting all along
 		return
 	}
 	// An interrupted run may have disarmed it moments ago. The final health check must not be skipped because of that.
-	if r.Profile.Members.Recovery != nil && r.earlier != nil && r.members() != nil && r.isGone(*r.earlier) &&
-		slices.ContainsFunc(r.earlier.Disks, func(disk regions.GivenUp) bool { return disk.In(r.state()) != nil }) {
-		voters := replicasOfMembers(votingMembers(r.members()))
-		d.recovered(slices.DeleteFunc(voters, func(id regions.ReplicaID) bool { return !r.picture.mayBecomeReady(id) })...)
+	if r.Profile.Members.Recovery != nil && r.recorded != nil && r.databaseMembers() != nil && r.isMemberRemoved(*r.recorded) &&
+		slices.ContainsFunc(r.recorded.Disks, func(volume regions.ReleasedVolume) bool { return volume.FindPVC(r.clusterState()) != nil }) {
+		voters := replicasOfMembers(votingMembers(r.databaseMembers()))
+		b.markRecovered(slices.DeleteFunc(voters, func(id regions.ReplicaID) bool { return !r.planState.mayBecomeReady(id) })...)
 	}
 }
 
-func (pic *picture) mayBecomeReady(id regions.ReplicaID) bool {
-	return pic.isRunning(id) && !pic.observedPod(id).KeepsEnding()
+func (ps *planState) mayBecomeReady(id regions.ReplicaID) bool {
+	return ps.isRunning(id) && !ps.observedPod(id).IsCrashLooping()
 }

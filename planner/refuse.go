@@ -8,49 +8,52 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseUnsafe runs the checks that do not depend on the plan's steps.
-func refuseUnsafe(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		refuseShapes(d, s)
+// refuseUnsafeChanges runs the checks that do not depend on the plan's steps.
+func refuseUnsafeChanges(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		refuseUnsupportedStatefulSets(b, s)
 	}
-	refuseSharedNames(pic, d)
-	refuseUnspread(pic, d)
-	refuseFractionalSizes(pic, d)
-	if pic.Offline {
+	refuseNameCollisions(ps, b)
+	refuseSingleClusterManifests(ps, b)
+	refuseFractionalSizes(ps, b)
+	if ps.Offline {
 		return
 	}
 	for _, check := range []operation{
-		refuseSilence, refuseUnknownClusters, refuseFormerNames, refuseChangedMembers, refuseNoNameServer, refuseWrongClusters,
-		refuseForgotten, refuseTakenBack, refuseOtherFounders,
+		refuseUnreachableMajority, refuseUnknownClusters, refuseRevertToLocalHostnames, refuseStaticMemberListChange,
+		refuseMissingDNSServer, refuseWrongClusters,
+		refuseLostLockState, refuseRolledBackTemplates, refuseChangedInitialMembers,
 	} {
-		check(pic, d)
+		check(ps, b)
 	}
-	for _, s := range pic.sites {
-		if s.away() {
+	for _, s := range ps.clusters {
+		if s.isUnavailable() {
 			continue
 		}
 		for _, check := range clusterChecks(s) {
-			check(pic, d, s)
+			check(ps, b, s)
 		}
 	}
 }
 
 // clusterChecks returns the checks that each available cluster must pass.
-func clusterChecks(s *site) []func(*picture, *draft, *site) {
-	if s.leaves {
-		return []func(*picture, *draft, *site){refuseScaleIn, refuseOnDelete, refuseLoosePods}
+func clusterChecks(s *targetCluster) []func(*planState, *planBuilder, *targetCluster) {
+	if s.beingRemoved {
+		return []func(*planState, *planBuilder, *targetCluster){refuseUnsupportedScaleDown, refuseOnDeleteStrategy, refuseOrphanedPods}
 	}
-	return []func(*picture, *draft, *site){
-		refuseMovedNamespace, refuseEmptiedMembers, refuseMovedZone, refuseChangedSecurity, refuseOtherIssuer, refuseNeighbours,
-		refuseDroppedObjects, refuseScaleIn, refuseLeftClaims, refuseOnDelete, refuseTakeUp, checkLocality, noteHistory, checkNotLooked,
-		refuseOverOwn, checkDeleted,
+	return []func(*planState, *planBuilder, *targetCluster){
+		refuseNamespaceChange, refuseStaticMembersWithoutData, refuseDNSZoneChange, refuseTLSToggle, refuseTLSModeChange,
+		refuseOverlappingDeployment,
+		refuseDroppedDataObjects, refuseUnsupportedScaleDown, refuseRetainedPVCReuse, refuseOnDeleteStrategy, refuseUnadoptablePods,
+		checkZoneLocality, noteMissingReplicas, checkUnreadableResources,
+		checkAdoptedDatabaseTLS, checkPendingDeletions,
 	}
 }
 
-// NoNameServer returns the refusal for a topology that configures no DNS server, or false if it configures one. The refusal does not
-// apply in a sandbox.
-func NoNameServer(t *regions.Topology) (Refusal, bool) {
-	if len(t.NameServers()) > 0 || t.NameServerInCluster() != nil {
+// MissingDNSServerRefusal returns the refusal for a topology that configures no DNS server, or false if it configures one. The refusal
+// does not apply in a sandbox.
+func MissingDNSServerRefusal(t *regions.Topology) (Refusal, bool) {
+	if len(t.ExternalDNSServers()) > 0 || t.InClusterDNSServer() != nil {
 		return Refusal{}, false
 	}
 	return Refusal{
@@ -63,43 +66,43 @@ func NoNameServer(t *regions.Topology) (Refusal, bool) {
 	}, true
 }
 
-func refuseNoNameServer(pic *picture, d *draft) {
-	refusal, missing := NoNameServer(pic.Topology)
-	first := slices.IndexFunc(pic.sites, func(s *site) bool { return !s.away() && !s.state.Sandbox })
+func refuseMissingDNSServer(ps *planState, b *planBuilder) {
+	refusal, missing := MissingDNSServerRefusal(ps.Topology)
+	first := slices.IndexFunc(ps.clusters, func(s *targetCluster) bool { return !s.isUnavailable() && !s.state.Sandbox })
 	if missing && first >= 0 {
-		refusal.Cluster = pic.sites[first].name
-		d.refuse(refusal)
+		refusal.Cluster = ps.clusters[first].name
+		b.addRefusal(refusal)
 	}
 }
 
-func refuseWrongClusters(pic *picture, d *draft) {
-	d.plan.Refusals = append(d.plan.Refusals, pic.wrongClusters(pic.answers)...)
-	refuseNotRebuilt(pic, d)
+func refuseWrongClusters(ps *planState, b *planBuilder) {
+	b.plan.Refusals = append(b.plan.Refusals, ps.wrongClusters(ps.clusterStates)...)
+	refuseInvalidRebuiltFlag(ps, b)
 }
 
-// refuseDroppedObjects refuses if an object that may hold data is missing from the overlay. Such objects are never pruned.
-func refuseDroppedObjects(pic *picture, d *draft, s *site) {
-	for _, ref := range s.owned(s.dropped()) {
-		if !hasData(ref) || pic.isPreviousLocalityStatefulSet(ref) {
+// refuseDroppedDataObjects refuses if an object that may hold data is missing from the overlay. Such objects are never pruned.
+func refuseDroppedDataObjects(ps *planState, b *planBuilder, s *targetCluster) {
+	for _, ref := range s.ownedObjects(s.objectsDroppedFromOverlay()) {
+		if !mayHoldData(ref) || ps.isPreviousLocalityStatefulSet(ref) {
 			continue
 		}
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: "dropped-" + strings.ToLower(ref.Kind), Cluster: s.name,
-			Message: fmt.Sprintf("%s: %s belongs to deployment %s, but is missing from the overlay", s.name, ref, d.plan.Deployment),
+			Message: fmt.Sprintf("%s: %s belongs to deployment %s, but is missing from the overlay", s.name, ref, b.plan.Deployment),
 			Hint:    "add it back to the manifests; quorate never prunes objects that hold data",
 		})
 	}
 }
 
-// refuseShapes refuses StatefulSets that are not pools, or cannot be rolled out by partition.
-func refuseShapes(d *draft, s *site) {
+// refuseUnsupportedStatefulSets refuses StatefulSets that are not pools, or cannot be rolled out by partition.
+func refuseUnsupportedStatefulSets(b *planBuilder, s *targetCluster) {
 	for _, object := range s.desired {
 		ref := RefOf(object)
-		if !ref.Is("StatefulSet") {
+		if !ref.IsBuiltinKind("StatefulSet") {
 			continue
 		}
 		if !slices.ContainsFunc(s.pools, func(p *pool) bool { return p.name == ref.Name }) {
-			d.refuse(Refusal{
+			b.addRefusal(Refusal{
 				Code: "unlisted-statefulset", Cluster: s.name,
 				Message: fmt.Sprintf("%s: the overlay has StatefulSet %s, but the topology does not list it in this cluster's `pools` "+
 					"field", s.name, ref.Name),
@@ -107,7 +110,7 @@ func refuseShapes(d *draft, s *site) {
 			})
 		}
 		if strategy := updateStrategy(object); strategy != "" && strategy != "RollingUpdate" {
-			d.refuse(Refusal{
+			b.addRefusal(Refusal{
 				Code: "update-strategy", Cluster: s.name,
 				Message: fmt.Sprintf("%s: the overlay's StatefulSet %s has updateStrategy %s", s.name, ref.Name, strategy),
 				Hint: "set updateStrategy.type to RollingUpdate in your manifests, or remove the field: quorate uses the " +
@@ -117,27 +120,27 @@ func refuseShapes(d *draft, s *site) {
 	}
 }
 
-func updateStrategy(set map[string]any) string {
-	spec, _ := set["spec"].(map[string]any)
+func updateStrategy(sts map[string]any) string {
+	spec, _ := sts["spec"].(map[string]any)
 	strategy, _ := spec["updateStrategy"].(map[string]any)
 	text, _ := strategy["type"].(string)
 	return text
 }
 
-// refuseOnDelete refuses a live StatefulSet with updateStrategy OnDelete. Its partition cannot be pinned, and switching to RollingUpdate
-// without a partition would restart pods immediately.
-func refuseOnDelete(_ *picture, d *draft, s *site) {
+// refuseOnDeleteStrategy refuses a live StatefulSet with updateStrategy OnDelete. Its partition cannot be pinned, and switching to
+// RollingUpdate without a partition would restart pods immediately.
+func refuseOnDeleteStrategy(_ *planState, b *planBuilder, s *targetCluster) {
 	for _, p := range s.pools {
 		if p.live == nil || !p.live.OnDelete {
 			continue
 		}
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: "update-strategy", Cluster: s.name,
 			Message: fmt.Sprintf("%s: StatefulSet %s has updateStrategy OnDelete", s.name, p.name),
 			Hint: fmt.Sprintf("quorate needs updateStrategy RollingUpdate with a rolling-update partition. Set both in one patch: "+
 				"kubectl --context %s -n %s patch statefulset %s --type merge -p "+
 				"'{\"spec\":{\"updateStrategy\":{\"type\":\"RollingUpdate\",\"rollingUpdate\":{\"partition\":%d}}}}'",
-				s.cluster.Context, s.cluster.Namespace, p.name, p.live.Replicas),
+				s.spec.Context, s.spec.Namespace, p.name, p.live.Replicas),
 		})
 	}
 }

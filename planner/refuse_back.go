@@ -13,31 +13,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseTakenBack keeps a user or a scheduled job from re-applying rolled-back pod templates by accident. With --reapply it adds a note,
-// for reviewers of a saved plan.
-func refuseTakenBack(pic *picture, d *draft) {
-	votes := regions.VotesOf(pic.Topology, ClustersOf(pic.Topology, pic.Without))
-	run := votes.TakenBack(pic.everybody(), SetsDigest(pic.Desired), pic.Now)
+// refuseRolledBackTemplates keeps a user or a scheduled job from re-applying rolled-back pod templates by accident. With --reapply it
+// adds a note, for reviewers of a saved plan.
+func refuseRolledBackTemplates(ps *planState, b *planBuilder) {
+	votes := regions.NewStateQuorum(ps.Topology, ClustersInRegions(ps.Topology, ps.Without))
+	run := votes.FindRollbackOf(ps.reachableStates(), StatefulSetsDigest(ps.Desired), ps.Now)
 	switch {
 	case run == nil:
-	case pic.Again:
-		d.plan.TakenBack = run.ID
-		d.note(fmt.Sprintf("this plan re-applies pod templates that run %s rolled back (--reapply)", run.ID))
+	case ps.Again:
+		b.plan.TakenBack = run.ID
+		b.addNote(fmt.Sprintf("this plan re-applies pod templates that run %s rolled back (--reapply)", run.ID))
 	case run.Doubt != "":
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code:    "taken-back",
 			Message: fmt.Sprintf("cannot determine whether run %s rolled back these pod templates: %s", run.ID, run.Doubt),
 			Hint: "if the pod templates were rolled back, fix the cause in the topology (for example the image). To apply them " +
 				"unchanged: quorate apply --reapply",
 		})
 	case run.Outcome != regions.OutcomeDone:
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code:    "taken-back",
 			Message: fmt.Sprintf("run %s started to roll back these pod templates, but did not finish", run.ID),
 			Hint:    "to resume the rollback, run `quorate rollback`. To retry the same pod templates, run `quorate apply --reapply`",
 		})
 	default:
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code:    "taken-back",
 			Message: fmt.Sprintf("this plan would re-apply pod templates that run %s rolled back", run.ID),
 			Hint: "fix the cause in the topology (for example the image). To retry the same pod templates instead, run `quorate " +
@@ -46,30 +46,31 @@ func refuseTakenBack(pic *picture, d *draft) {
 	}
 }
 
-// SetsDigest identifies the StatefulSets of all clusters. It excludes their replica counts, and the trust annotation, which depends on
-// cluster state.
-func SetsDigest(desired map[string][]map[string]any) string {
-	sets := map[string]any{}
+// StatefulSetsDigest identifies the StatefulSets of all clusters. It excludes their replica counts, and the trust annotation, which
+// depends on cluster state.
+func StatefulSetsDigest(desired map[string][]map[string]any) string {
+	statefulSets := map[string]any{}
 	for cluster, objects := range desired {
 		for _, object := range objects {
-			if ref := RefOf(object); ref.Is("StatefulSet") {
-				sets[cluster+"/"+ref.Name] = lacking(lacking(object, "spec", "template", "metadata", "annotations", trustAnnotation),
+			if ref := RefOf(object); ref.IsBuiltinKind("StatefulSet") {
+				statefulSets[cluster+"/"+ref.Name] = withoutField(withoutField(object, "spec", "template", "metadata", "annotations",
+					trustAnnotation),
 					"spec", "replicas")
 			}
 		}
 	}
-	return digestOf(sets)
+	return digestOf(statefulSets)
 }
 
-// lacking returns a copy of the object without the field at path.
-func lacking(object map[string]any, path ...string) map[string]any {
+// withoutField returns a copy of the object without the field at path.
+func withoutField(object map[string]any, path ...string) map[string]any {
 	out := maps.Clone(object)
 	if len(path) == 1 {
 		delete(out, path[0])
 		return out
 	}
 	if inner, ok := object[path[0]].(map[string]any); ok {
-		if rest := lacking(inner, path[1:]...); len(rest) > 0 {
+		if rest := withoutField(inner, path[1:]...); len(rest) > 0 {
 			out[path[0]] = rest
 		} else {
 			delete(out, path[0])
@@ -78,41 +79,41 @@ func lacking(object map[string]any, path ...string) map[string]any {
 	return out
 }
 
-// DowngradeAsks returns the query for the data version if the plan changes the database version, and otherwise nil.
-func DowngradeAsks(in Input) *kustomize.Hook {
-	rules := in.Commands().Upgrade
-	how := rules.Finalization
-	if how == nil && rules.Version == nil {
+// DataVersionQuery returns the query for the data version if the plan changes the database version, and otherwise nil.
+func DataVersionQuery(in Input) *kustomize.Hook {
+	rules := in.EffectiveProfile().Upgrade
+	cfg := rules.Finalization
+	if cfg == nil && rules.Version == nil {
 		return nil
 	}
-	pic := newPicture(in)
-	if how == nil {
-		if slices.ContainsFunc(pic.imageChanges(), lowers) {
+	ps := newPlanState(in)
+	if cfg == nil {
+		if slices.ContainsFunc(ps.imageChanges(), isMinorDowngrade) {
 			return rules.Version
 		}
 		return nil
 	}
-	if _, raises := pic.raisesDataVersion(); !raises && !slices.ContainsFunc(pic.imageChanges(), lowers) {
+	if _, raises := ps.raisesDataVersion(); !raises && !slices.ContainsFunc(ps.imageChanges(), isMinorDowngrade) {
 		return nil
 	}
-	return &how.Version
+	return &cfg.Version
 }
 
-func lowers(u upgrade) bool {
+func isMinorDowngrade(u imageChange) bool {
 	from, to := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
 	return from != "" && to != "" && semver.Compare(to, from) < 0
 }
 
-// refuseFinalized refuses a database version that can no longer read the data, because its first replica would not start.
-func refuseFinalized(pic *picture, d *draft) {
-	data := semver.MajorMinor("v" + pic.DataVersion)
-	for _, u := range pic.imageChanges() {
-		if to := kustomize.VersionOf(u.to); data != "" && lowers(u) && semver.Compare(semver.MajorMinor(to), data) < 0 {
-			d.refuse(Refusal{
+// refuseDowngradeAfterFinalize refuses a database version that can no longer read the data, because its first replica would not start.
+func refuseDowngradeAfterFinalize(ps *planState, b *planBuilder) {
+	data := semver.MajorMinor("v" + ps.DataVersion)
+	for _, u := range ps.imageChanges() {
+		if to := kustomize.VersionOf(u.to); data != "" && isMinorDowngrade(u) && semver.Compare(semver.MajorMinor(to), data) < 0 {
+			b.addRefusal(Refusal{
 				Code: "finalized",
 				Message: fmt.Sprintf("cannot downgrade to %s: the upgrade to %s is finalized, and older versions cannot read the data",
 					to, strings.TrimPrefix(data, "v")),
-				Hint: "use version " + strings.TrimPrefix(data, "v") + " or later; " + cmp.Or(pic.Profile.Upgrade.Lower,
+				Hint: "use version " + strings.TrimPrefix(data, "v") + " or later; " + cmp.Or(ps.Profile.Upgrade.Lower,
 					"returning to an earlier version requires restoring a backup"),
 			})
 			return

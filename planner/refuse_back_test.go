@@ -12,26 +12,26 @@ import (
 )
 
 // If the rollback is unfinished, the hint says how to finish it.
-func TestTakenBackRefusal(t *testing.T) {
+func TestRolledBackChangeIsRefused(t *testing.T) {
 	t.Parallel()
 	for outcome, next := range map[regions.Outcome]string{
 		regions.OutcomeDone: "fix the cause in the topology", regions.OutcomeFailed: "quorate rollback", "": "quorate rollback",
 	} {
-		w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to("B"))
-		takesBack := planner.SetsDigest(w.input().Desired)
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)).withEdit(setImage("B"))
+		digest := planner.StatefulSetsDigest(w.buildInput().Desired)
 		for _, cluster := range []string{"use1", "usw1"} {
-			assert.Equal(t, len(w.build().Refusals), 0, "before a majority of clusters record the rollback")
+			assert.Equal(t, len(w.buildPlan().Refusals), 0, "before a majority of clusters record the rollback")
 			state := &w.clusters[cluster].state
 			var err error
-			state.Record.Runs, err = state.Record.Runs.With(regions.RunRecord{
-				ID: "back", Started: time.Unix(1, 0), Outcome: outcome, Sets: "former", TakesBack: takesBack,
+			state.Record.Runs, err = state.Record.Runs.WithRun(regions.RunRecord{
+				ID: "back", Started: time.Unix(1, 0), Outcome: outcome, Sets: "former", TakesBack: digest,
 			})
 			assert.NilError(t, err)
 		}
-		p := w.build()
-		assert.DeepEqual(t, refused(p), []string{"taken-back"})
+		p := w.buildPlan()
+		assert.DeepEqual(t, refusalCodes(p), []string{"taken-back"})
 		assert.Assert(t, strings.Contains(p.Refusals[0].Hint, next), "%q: %s", outcome, p.Refusals[0].Hint)
-		in := w.input()
+		in := w.buildInput()
 		in.Again = true // --reapply
 		p = planner.Build(in)
 		assert.Equal(t, len(p.Refusals), 0)

@@ -14,23 +14,24 @@ type ForcedObject struct {
 	Managers []string          `json:"managers"` // sorted
 }
 
-// refuseConflicts adds a refusal for each field manager that owns conflicting values and is not forced.
-func refuseConflicts(pic *picture, d *draft, s *site, o regions.ObjectState) {
-	forced := pic.forces(o)
+// refuseFieldConflicts adds a refusal for each field manager that owns conflicting values and is not forced.
+func refuseFieldConflicts(ps *planState, b *planBuilder, s *targetCluster, o regions.ObjectState) {
+	forced := ps.forcedManagers(o)
 	for _, manager := range conflictManagers(o.Conflicts) {
 		if slices.Contains(forced, manager) {
 			continue
 		}
 		hint := fmt.Sprintf("to overwrite this field manager's value with the overlay's, run `quorate apply --force-manager %s`. To "+
-			"keep the live value, add it to the topology or your manifests. For details: %s", ShellWord(manager), kubectlGet(s.cluster,
-			o.Ref))
+			"keep the live value, add it to the topology or your manifests. For details: %s", ShellQuote(manager),
+			showManagedFieldsCommand(s.spec,
+				o.Ref))
 		if manager == RolloutManager {
 			hint = "quorate manages these fields during a run: remove them from your manifests"
 		}
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: "conflict", Cluster: s.name,
 			Message: fmt.Sprintf("%s: %s: conflict in %s: a different value was set by field manager %q%s", s.name, o.Ref,
-				strings.Join(conflictFields(o.Conflicts, manager), ", "), manager, since(o.Conflicts, manager)),
+				strings.Join(conflictFields(o.Conflicts, manager), ", "), manager, describeWriteTime(o.Conflicts, manager)),
 			Hint: hint,
 		})
 	}
@@ -56,20 +57,20 @@ func conflictFields(conflicts []regions.FieldConflict, manager string) []string 
 	return out
 }
 
-func kubectlGet(c regions.Cluster, ref regions.ObjectRef) string {
+func showManagedFieldsCommand(c regions.Cluster, ref regions.ObjectRef) string {
 	namespace := ""
 	if ref.Namespace != "" {
 		namespace = " -n " + ref.Namespace
 	}
-	return fmt.Sprintf("kubectl --context %s%s get %s %s -o yaml --show-managed-fields", ShellWord(c.Context), namespace,
+	return fmt.Sprintf("kubectl --context %s%s get %s %s -o yaml --show-managed-fields", ShellQuote(c.Context), namespace,
 		strings.ToLower(ref.Kind), ref.Name)
 }
 
-// since describes a manager's last write according to managedFields.
-func since(conflicts []regions.FieldConflict, manager string) string {
+// describeWriteTime describes a manager's last write according to managedFields.
+func describeWriteTime(conflicts []regions.FieldConflict, manager string) string {
 	for _, c := range conflicts {
 		if c.Manager == manager && !c.Time.IsZero() {
-			return " at " + instant(c.Time)
+			return " at " + formatTimestamp(c.Time)
 		}
 	}
 	return ""

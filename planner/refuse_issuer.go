@@ -6,11 +6,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseOtherIssuer refuses to switch between external and built-in certificates, because replicas would not trust both CAs during the
+// refuseTLSModeChange refuses to switch between external and built-in certificates, because replicas would not trust both CAs during the
 // update. Switching to a user-provided Secret is allowed: the user puts both CAs into it, and that is validated.
-func refuseOtherIssuer(pic *picture, d *draft, s *site) {
-	wanted := pic.Topology.Spec.TLS.Mode
-	if !pic.initialised || !pic.Topology.IssuesCertificates() && !pic.Topology.AsksCertManager() {
+func refuseTLSModeChange(ps *planState, b *planBuilder, s *targetCluster) {
+	wanted := ps.Topology.Spec.TLS.Mode
+	if !ps.initialised || !ps.Topology.IssuesCertificates() && !ps.Topology.UsesCertManager() {
 		return
 	}
 	for _, p := range s.pools {
@@ -18,21 +18,24 @@ func refuseOtherIssuer(pic *picture, d *draft, s *site) {
 			continue
 		}
 		for _, mode := range []string{regions.TLSBuiltin, regions.TLSCertManager, regions.TLSSecret} {
-			if mode != wanted && p.anyRuns(func(template map[string]any) bool { return issuerIn(pic.Topology, s, template) == mode }) {
-				d.refuse(pic.tlsModeChangeRefusal(d.plan.Deployment, s.name, mode))
+			if mode != wanted && p.anyPodRunsTemplate(func(template map[string]any) bool {
+				return tlsModeOfTemplate(ps.Topology, s,
+					template) == mode
+			}) {
+				b.addRefusal(ps.tlsModeChangeRefusal(b.plan.Deployment, s.name, mode))
 				return
 			}
 		}
 	}
 }
 
-// issuerIn returns "" for a template without certificates.
-func issuerIn(t *regions.Topology, s *site, template map[string]any) string {
-	alone, among := certificatesIn(t, template)
+// tlsModeOfTemplate returns "" for a template without certificates.
+func tlsModeOfTemplate(t *regions.Topology, s *targetCluster, template map[string]any) string {
+	direct, projected := certificateSecretMounts(t, template)
 	switch certs := s.state.Certificates; {
-	case among:
+	case projected:
 		return regions.TLSCertManager
-	case !alone:
+	case !direct:
 		return ""
 	case certs != nil && certs.OfOthers:
 		return regions.TLSSecret
@@ -40,18 +43,18 @@ func issuerIn(t *regions.Topology, s *site, template map[string]any) string {
 	return regions.TLSBuiltin
 }
 
-func (pic *picture) tlsModeChangeRefusal(deployment, cluster, now string) Refusal {
-	wanted := pic.Topology.Spec.TLS.Mode
+func (ps *planState) tlsModeChangeRefusal(deployment, cluster, current string) Refusal {
+	wanted := ps.Topology.Spec.TLS.Mode
 	hint := fmt.Sprintf("keep `tls.mode: %s`. To use a different CA, install a new deployment under another name and migrate the data "+
-		"with a backup", now)
-	if pic.Profile.Certificates.Optional {
+		"with a backup", current)
+	if ps.Profile.Certificates.Optional {
 		hint = fmt.Sprintf("migrate in four stages; TLS is disabled during part of the migration. After each stage, run `quorate apply` "+
 			"and update all clients. Under spec.tls, set (1) `mode: %s` with `certificates: %s`; (2) `mode: disabled`; (3) `mode: %s` "+
-			"with `certificates: %s`; (4) your final settings", now, regions.CertificatesOptional, wanted, regions.CertificatesOptional)
+			"with `certificates: %s`; (4) your final settings", current, regions.CertificatesOptional, wanted, regions.CertificatesOptional)
 	}
 	return Refusal{
 		Code: "issuer-changed", Cluster: cluster, Hint: hint,
 		Message: fmt.Sprintf("%s: the replicas of %s have certificates from `tls.mode: %s`, but the topology sets `tls.mode: %s`. "+
-			"Replicas with certificates from different CAs reject each other", cluster, deployment, now, wanted),
+			"Replicas with certificates from different CAs reject each other", cluster, deployment, current, wanted),
 	}
 }

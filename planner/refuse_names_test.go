@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// advertising sets each cluster's --advertise-host to hosts[cluster], falling back to hosts[""].
-func advertising(in planner.Input, how map[string]string) planner.Input {
+// withAdvertisedHosts sets each cluster's --advertise-host to hosts[fakeCluster], falling back to hosts[""].
+func withAdvertisedHosts(in planner.Input, hosts map[string]string) planner.Input {
 	for cluster, objects := range in.Desired {
-		name, own := how[cluster]
+		name, own := hosts[cluster]
 		if !own {
-			name = how[""]
+			name = hosts[""]
 		}
 		for _, o := range objects {
 			if o["kind"] != "StatefulSet" {
@@ -32,13 +32,13 @@ func advertising(in planner.Input, how map[string]string) planner.Input {
 }
 
 // No replica joins a database under a hostname that resolves to another replica.
-func TestSharedNames(t *testing.T) {
+func TestHostnameCollisions(t *testing.T) {
 	t.Parallel()
-	const one, grown = "us: use1*3", "us: use1*3; west: usw1*3; eu: euw1*3"
-	const inside, zone = "$(hostname -f)", "$(hostname).%s.bank.example.com"
+	const one, threeRegions = "us: use1*3", "us: use1*3; west: usw1*3; eu: euw1*3"
+	const localName, zone = "$(hostname -f)", "$(hostname).%s.bank.example.com"
 	unique := map[string]string{"use1": fmt.Sprintf(zone, "use1"), "usw1": fmt.Sprintf(zone, "usw1"), "euw1": fmt.Sprintf(zone, "euw1")}
 	everywhere := func(name string) map[string]string { return map[string]string{"": name} }
-	but := func(cluster, name string) map[string]string {
+	uniqueExcept := func(cluster, name string) map[string]string {
 		out := map[string]string{cluster: name}
 		for c, own := range unique {
 			if c != cluster {
@@ -53,44 +53,44 @@ func TestSharedNames(t *testing.T) {
 		}
 	}
 	for name, test := range map[string]struct {
-		runs, wanted string // current (empty: none) and desired layout
-		names        map[string]string
-		edit         func(*regions.Topology)
-		refused      bool
-		noted        bool
+		running, wanted string // current (empty: none) and desired layout
+		names           map[string]string
+		edit            func(*regions.Topology)
+		refused         bool
+		noted           bool
 	}{
-		"expanded from one cluster": {one, grown, everywhere(inside), nil, true, false},
-		"installed":                 {"", grown, everywhere(inside), nil, true, false},
-		"short names":               {one, grown, everywhere("$(hostname)"), nil, true, false},
-		"names in the DNS zone":     {one, grown, unique, nil, false, false},
-		"names in the DNS zone, except for running replicas": {one, grown, but("use1", inside), nil, true, false},
-		"the same name twice":                                {one, grown, but("usw1", unique["euw1"]), nil, true, false},
-		"distinct cluster domains":                           {one, grown, everywhere(inside), domains, false, false},
-		"a name known only inside the pod":                   {one, grown, everywhere("$(cat /etc/name)"), nil, false, false},
-		"all already running":                                {grown, grown, everywhere(inside), nil, false, true},
-		"all already running, one added in two clusters": {grown, "us: use1*3; west: usw1*4; eu: euw1*4", everywhere(inside), nil,
+		"expanded from one cluster": {one, threeRegions, everywhere(localName), nil, true, false},
+		"installed":                 {"", threeRegions, everywhere(localName), nil, true, false},
+		"short names":               {one, threeRegions, everywhere("$(hostname)"), nil, true, false},
+		"names in the DNS zone":     {one, threeRegions, unique, nil, false, false},
+		"names in the DNS zone, except for running replicas": {one, threeRegions, uniqueExcept("use1", localName), nil, true, false},
+		"the same name twice":                                {one, threeRegions, uniqueExcept("usw1", unique["euw1"]), nil, true, false},
+		"distinct cluster domains":                           {one, threeRegions, everywhere(localName), domains, false, false},
+		"a name known only inside the pod":                   {one, threeRegions, everywhere("$(cat /etc/name)"), nil, false, false},
+		"all already running":                                {threeRegions, threeRegions, everywhere(localName), nil, false, true},
+		"all already running, one added in two clusters": {threeRegions, "us: use1*3; west: usw1*4; eu: euw1*4", everywhere(localName), nil,
 			true, true},
 		"all already running, one added in one cluster": {
-			grown, "us: use1*3; west: usw1*3; eu: euw1*4", everywhere(inside), nil, false, true,
+			threeRegions, "us: use1*3; west: usw1*3; eu: euw1*4", everywhere(localName), nil, false, true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, deployment(t, "generic", test.wanted), "A")
-			if test.runs != "" {
-				w = installed(t, deployment(t, "generic", test.runs))
-				w.topology = deployment(t, "generic", test.wanted)
-				w.addClusters()
+			w := newFakeDeployment(t, mustParseTopology(t, "generic", test.wanted), "A")
+			if test.running != "" {
+				w = installedDeployment(t, mustParseTopology(t, "generic", test.running))
+				w.topology = mustParseTopology(t, "generic", test.wanted)
+				w.addMissingClusters()
 			}
 			if test.edit != nil {
 				test.edit(w.topology)
 			}
-			in := advertising(w.input(), test.names)
-			in.Offline = test.runs == ""
+			in := withAdvertisedHosts(w.buildInput(), test.names)
+			in.Offline = test.running == ""
 			p := planner.Build(in)
-			assert.Equal(t, slices.Contains(refused(p), "names-not-unique"), test.refused, "%+v", p.Refusals)
-			clean := planner.Build(advertising(w.input(), everywhere("$(cat /etc/name)")))
-			if test.runs != "" {
+			assert.Equal(t, slices.Contains(refusalCodes(p), "names-not-unique"), test.refused, "%+v", p.Refusals)
+			clean := planner.Build(withAdvertisedHosts(w.buildInput(), everywhere("$(cat /etc/name)")))
+			if test.running != "" {
 				assert.Equal(t, len(p.Notes) > len(clean.Notes), test.noted, "%q", p.Notes)
 			}
 		})
@@ -99,13 +99,14 @@ func TestSharedNames(t *testing.T) {
 
 // A run crashed after creating the StatefulSet in a new cluster. No replica starts there while the running replicas advertise hostnames
 // that would resolve to that cluster's pods.
-func TestOtherNamesBeforeMoreClusters(t *testing.T) {
+func TestHostnamesChangeBeforeNewClusterStarts(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "generic", "us: use1*3"))
-	w.topology = deployment(t, "generic", "us: use1*3; west: usw1*3")
-	w.addClusters()
-	w.clusters["usw1"].sets["bank"] = &set{partition: 3, image: w.image, current: w.image, history: []string{w.image}, pods: map[int]*pod{}}
-	in := advertising(w.input(), map[string]string{
+	w := installedDeployment(t, mustParseTopology(t, "generic", "us: use1*3"))
+	w.topology = mustParseTopology(t, "generic", "us: use1*3; west: usw1*3")
+	w.addMissingClusters()
+	w.clusters["usw1"].statefulSets["bank"] = &fakeStatefulSet{partition: 3, image: w.image, current: w.image,
+		history: []string{w.image}, pods: map[int]*fakePod{}}
+	in := withAdvertisedHosts(w.buildInput(), map[string]string{
 		"use1": "$(hostname).use1.bank.example.com", "usw1": "$(hostname).usw1.bank.example.com",
 	})
 	for _, o := range in.Observed {

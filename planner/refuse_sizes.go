@@ -10,44 +10,46 @@ import (
 // refuseFractionalSizes refuses an installation or a change that introduces a size that is not a whole number of bytes. A size that
 // the deployment already uses in any cluster is accepted, so that it can still be updated, scaled and repaired, and so that an
 // interrupted expansion can resume.
-func refuseFractionalSizes(pic *picture, d *draft) {
-	if pic.GoesBack || !pic.CheckManifests {
+func refuseFractionalSizes(ps *planState, b *planBuilder) {
+	if ps.GoesBack || !ps.CheckManifests {
 		return
 	}
 	var reported []string
-	for _, p := range pic.pools() {
-		for _, v := range p.wantedVolumes() {
-			problem, hint := regions.FractionalSize(v.Size)
-			if problem == "" || p.site.away() || slices.Contains(reported, v.Size) || pic.usesVolumeSize(regions.Bytes(v.Size)) {
+	for _, p := range ps.allPools() {
+		for _, v := range p.desiredPVCTemplates() {
+			problem, hint := regions.ExplainFractionalSize(v.Size)
+			if problem == "" || p.cluster.isUnavailable() || slices.Contains(reported,
+				v.Size) || ps.usesVolumeSize(regions.QuantityBytes(v.Size)) {
 				continue
 			}
 			reported = append(reported, v.Size)
-			d.refuse(Refusal{
-				Code: regions.CodeFractionalSize, Cluster: p.site.name, Hint: hint,
-				Message: fmt.Sprintf("%s: StatefulSet %s, volume %s: %s", p.site.name, p.name, regions.InLine(v.Name), problem),
+			b.addRefusal(Refusal{
+				Code: regions.CodeFractionalSize, Cluster: p.cluster.name, Hint: hint,
+				Message: fmt.Sprintf("%s: StatefulSet %s, volume %s: %s", p.cluster.name, p.name, regions.SafeValue(v.Name), problem),
 			})
 		}
 	}
-	quota := pic.Topology.Spec.DataQuota
-	if problem, hint := regions.FractionalSize(quota); problem != "" && pic.introducesQuota(regions.Bytes(quota)) {
-		d.refuse(Refusal{Code: regions.CodeFractionalSize, Message: "dataQuota " + problem, Hint: hint})
+	quota := ps.Topology.Spec.DataQuota
+	if problem, hint := regions.ExplainFractionalSize(quota); problem != "" && ps.introducesQuota(regions.QuantityBytes(quota)) {
+		b.addRefusal(Refusal{Code: regions.CodeFractionalSize, Message: "dataQuota " + problem, Hint: hint})
 	}
 }
 
 // usesVolumeSize reports whether a StatefulSet or a PVC of the deployment already requests this size.
-func (pic *picture) usesVolumeSize(bytes int64) bool {
-	return slices.ContainsFunc(pic.pools(), func(p *pool) bool {
-		claims := regions.VolumesIn(p.site.state, p.name, p.created, p.wantedVolumes())
-		return slices.ContainsFunc(p.liveVolumes(), func(v regions.VolumeTemplate) bool { return regions.Bytes(v.Size) == bytes }) ||
-			slices.ContainsFunc(claims, func(v regions.Volume) bool { return regions.Bytes(v.Claim.Size) == bytes })
+func (ps *planState) usesVolumeSize(bytes int64) bool {
+	return slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+		pvcs := regions.PoolVolumes(p.cluster.state, p.name, p.created, p.desiredPVCTemplates())
+		return slices.ContainsFunc(p.livePVCTemplates(),
+			func(v regions.VolumeTemplate) bool { return regions.QuantityBytes(v.Size) == bytes }) ||
+			slices.ContainsFunc(pvcs, func(v regions.Volume) bool { return regions.QuantityBytes(v.Claim.Size) == bytes })
 	})
 }
 
 // introducesQuota reports whether the plan installs the database with this quota, or changes to it before any StatefulSet has it.
-func (pic *picture) introducesQuota(bytes int64) bool {
-	applied := slices.ContainsFunc(pic.pools(), func(p *pool) bool {
-		set := findSetObject(p.site.objects, p.name)
-		return set != nil && configuredQuota(pic.Topology, pic.Profile, podTemplate(set.Live)) == bytes
+func (ps *planState) introducesQuota(bytes int64) bool {
+	applied := slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
+		sts := findStatefulSetObject(p.cluster.objects, p.name)
+		return sts != nil && configuredQuota(ps.Topology, ps.Profile, podTemplate(sts.Live)) == bytes
 	})
-	return !applied && (!pic.initialised || slices.ContainsFunc(pic.quotaChanges(), func(q quotaChange) bool { return q.to == bytes }))
+	return !applied && (!ps.initialised || slices.ContainsFunc(ps.quotaChanges(), func(q quotaChange) bool { return q.to == bytes }))
 }

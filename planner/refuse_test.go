@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func refused(p *planner.Plan) []string {
+func refusalCodes(p *planner.Plan) []string {
 	var out []string
 	for _, r := range p.Refusals {
 		out = append(out, r.Code)
@@ -21,60 +21,60 @@ func refused(p *planner.Plan) []string {
 	return slices.Compact(out)
 }
 
-type refusal struct {
+type refusalTestCase struct {
 	name, code, cluster string
-	edit                func(w *world)
+	edit                func(w *fakeDeployment)
 }
 
-func TestRefusedTopology(t *testing.T) {
-	checkRefusals(t, "refusals-topology.golden", []refusal{
+func TestTopologyContradictingRecordedStateIsRefused(t *testing.T) {
+	assertRefusals(t, "refusals-topology.golden", []refusalTestCase{
 		{
 			"cluster dropped, and no topology on record", "dropped-cluster", "euw1",
-			func(w *world) { w.topology = deployment(w, "cockroachdb", "us: use1*3; west: usw1*3") },
+			func(w *fakeDeployment) { w.topology = mustParseTopology(w, "cockroachdb", "us: use1*3; west: usw1*3") },
 		},
 		{
 			"cluster renamed", "dropped-cluster", "euw1",
-			func(w *world) {
-				w.topology = deployment(w, "cockroachdb", "us: use1*3; west: usw1*3; eu: par1*3")
-				w.addClusters()
+			func(w *fakeDeployment) {
+				w.topology = mustParseTopology(w, "cockroachdb", "us: use1*3; west: usw1*3; eu: par1*3")
+				w.addMissingClusters()
 				w.clusters["par1"].state.UID = "uid-euw1"
 			},
 		},
 		{
 			"set dropped", "dropped-statefulset", "use1",
-			owns("use1", regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "bank", Name: "log"}),
+			addToInventory("use1", regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "bank", Name: "log"}),
 		},
 		{
 			"volume dropped", "dropped-persistentvolumeclaim", "use1",
-			owns("use1", regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "bank", Name: "data"}),
+			addToInventory("use1", regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "bank", Name: "data"}),
 		},
 		{
 			"namespace changed", "dropped-namespace", "use1",
-			func(w *world) {
-				w.clusters["use1"].state.Record = regions.Record{}
+			func(w *fakeDeployment) {
+				w.clusters["use1"].state.Record = regions.StateConfigMap{}
 				w.clusters["use1"].state.ElsewhereNamespaces = []string{"money"}
 			},
 		},
 		{
 			"context of another cluster", "wrong-cluster", "use1",
-			func(w *world) {
+			func(w *fakeDeployment) {
 				w.clusters["use1"].state.UID = "stranger"
-				w.clusters["use1"].state.Record = regions.Record{}
-				w.clusters["usw1"].state.Record = regions.Record{}
+				w.clusters["use1"].state.Record = regions.StateConfigMap{}
+				w.clusters["usw1"].state.Record = regions.StateConfigMap{}
 			},
 		},
 		{
 			"two contexts of one cluster", "wrong-cluster", "usw1",
-			func(w *world) {
+			func(w *fakeDeployment) {
 				for _, k := range w.clusters {
-					k.state.Record = regions.Record{}
+					k.state.Record = regions.StateConfigMap{}
 				}
 				w.clusters["usw1"].state.UID = "uid-use1"
 			},
 		},
 		{
 			"zone changed", "zone-changed", "use1",
-			func(w *world) {
+			func(w *fakeDeployment) {
 				for _, c := range w.clusters {
 					c.state.Record.Database.Zone = "" // otherwise the majority would override it
 				}
@@ -83,34 +83,34 @@ func TestRefusedTopology(t *testing.T) {
 		},
 		{
 			"another deployment in the namespace", "other-deployment", "use1",
-			func(w *world) {
-				w.clusters["use1"].state.Record = regions.Record{}
-				w.clusters["use1"].state.Neighbours = []regions.Neighbour{
+			func(w *fakeDeployment) {
+				w.clusters["use1"].state.Record = regions.StateConfigMap{}
+				w.clusters["use1"].state.Neighbours = []regions.ColocatedDeployment{
 					{Deployment: "money", Namespace: "bank"}, {Deployment: "shop", Namespace: "shop", Zone: "shop.example.com"},
 				}
 			},
 		},
 		{
 			"another deployment with the zone", "other-deployment", "use1",
-			func(w *world) {
-				w.clusters["use1"].state.Record = regions.Record{}
-				w.clusters["use1"].state.Neighbours = []regions.Neighbour{{
+			func(w *fakeDeployment) {
+				w.clusters["use1"].state.Record = regions.StateConfigMap{}
+				w.clusters["use1"].state.Neighbours = []regions.ColocatedDeployment{{
 					Deployment: "money", Namespace: "money", Zone: w.topology.Spec.DNS.Zone,
 				}}
 			},
 		},
 		{
 			"no authority", "no-authority", "usw1",
-			func(w *world) { w.clusters["usw1"].state.Sandbox = false },
+			func(w *fakeDeployment) { w.clusters["usw1"].state.Sandbox = false },
 		},
 	})
 }
 
-func TestRefusedState(t *testing.T) {
-	checkRefusals(t, "refusals-state.golden", []refusal{
+func TestUnsupportedClusterStateIsRefused(t *testing.T) {
+	assertRefusals(t, "refusals-state.golden", []refusalTestCase{
 		{
 			"another manager's value", "conflict", "use1",
-			edited("use1", func(o *regions.ObjectState) {
+			editObservedObjects("use1", func(o *regions.ObjectState) {
 				if o.Ref.Kind == "StatefulSet" {
 					o.Conflicts = []regions.FieldConflict{
 						{Manager: "kubectl-edit", Field: ".spec.template"}, {Manager: "kubectl-edit", Field: ".spec.replicas"},
@@ -120,7 +120,7 @@ func TestRefusedState(t *testing.T) {
 		},
 		{
 			"immutable field", "rejected", "use1",
-			edited("use1", func(o *regions.ObjectState) {
+			editObservedObjects("use1", func(o *regions.ObjectState) {
 				if o.Ref.Kind == "StatefulSet" {
 					o.Rejected = "spec: Forbidden: updates to statefulset spec for fields other than …"
 				}
@@ -128,7 +128,7 @@ func TestRefusedState(t *testing.T) {
 		},
 		{
 			"invalid object", "rejected", "use1",
-			edited("use1", func(o *regions.ObjectState) {
+			editObservedObjects("use1", func(o *regions.ObjectState) {
 				if o.Ref.Kind == "Service" {
 					o.Rejected = "spec.ports: Required value"
 				}
@@ -136,21 +136,21 @@ func TestRefusedState(t *testing.T) {
 		},
 		{
 			"old server", "server-too-old", "euw1",
-			func(w *world) { w.clusters["euw1"].state.ServerVersion = "v1.34.9" },
+			func(w *fakeDeployment) { w.clusters["euw1"].state.ServerVersion = "v1.34.9" },
 		},
 		{
 			"nodes without a zone", "zone-label-missing", "use1",
-			func(w *world) {
+			func(w *fakeDeployment) {
 				w.clusters["use1"].state.Nodes[1].Zone, w.clusters["use1"].state.Nodes[2].Zone = "", ""
 			},
 		},
 		{
 			"set is OnDelete", "update-strategy", "use1",
-			func(w *world) { w.clusters["use1"].onDelete = true },
+			func(w *fakeDeployment) { w.clusters["use1"].onDelete = true },
 		},
 		{
 			"while updating a region", "breaks-promise", "use1",
-			func(w *world) {
+			func(w *fakeDeployment) {
 				w.image = "B"
 				w.topology.Spec.Survive.WhileUpdating = regions.FailureRegion // validation refuses it as well
 			},
@@ -158,16 +158,16 @@ func TestRefusedState(t *testing.T) {
 	})
 }
 
-// checkRefusals expects exactly one refusal code from each case, and compares the messages with a golden file.
-func checkRefusals(t *testing.T, file string, tests []refusal) {
+// assertRefusals expects exactly one refusal code from each case, and compares the messages with a golden file.
+func assertRefusals(t *testing.T, file string, tests []refusalTestCase) {
 	t.Helper()
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range tests {
-		w := installed(t, deployment(t, "cockroachdb", three, promised))
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 		test.edit(w)
-		p := w.build()
-		if got := refused(p); !slices.Equal(got, []string{test.code}) {
-			t.Fatalf("%s: refused with %v, want only %s\n%s", test.name, got, test.code, text(p))
+		p := w.buildPlan()
+		if got := refusalCodes(p); !slices.Equal(got, []string{test.code}) {
+			t.Fatalf("%s: refused with %v, want only %s\n%s", test.name, got, test.code, formatPlan(p))
 		}
 		if p.Empty() {
 			t.Errorf("%s: a refused plan counts as empty", test.name)
@@ -175,51 +175,51 @@ func checkRefusals(t *testing.T, file string, tests []refusal) {
 		if r := p.Refusals[0]; r.Cluster != test.cluster || r.Hint == "" {
 			t.Errorf("%s: refusal of cluster %q with hint %q", test.name, r.Cluster, r.Hint)
 		}
-		checkEncoding(t, p)
-		fmt.Fprintf(&said, "%s:\n%s", test.name, remarks(p))
+		assertEncodingRoundTrips(t, p)
+		fmt.Fprintf(&out, "%s:\n%s", test.name, formatNotesAndRefusals(p))
 	}
-	golden.Assert(t, said.String(), file)
+	golden.Assert(t, out.String(), file)
 }
 
-func owns(cluster string, ref regions.ObjectRef) func(*world) {
-	return func(w *world) {
+func addToInventory(cluster string, ref regions.ObjectRef) func(*fakeDeployment) {
+	return func(w *fakeDeployment) {
 		record := &w.clusters[cluster].state.Record
 		record.Inventory = append(record.Inventory, ref)
 	}
 }
 
-func edited(cluster string, edit func(*regions.ObjectState)) func(*world) {
-	return func(w *world) { w.clusters[cluster].edit = edit }
+func editObservedObjects(cluster string, edit func(*regions.ObjectState)) func(*fakeDeployment) {
+	return func(w *fakeDeployment) { w.clusters[cluster].edit = edit }
 }
 
-func TestNotRefused(t *testing.T) {
-	tests := map[string]func(w *world){
-		"provider's version": func(w *world) { w.clusters["use1"].state.ServerVersion = "v1.35.0-gke.100" },
-		"one state ConfigMap lists another cluster": func(w *world) {
+func TestHarmlessAnomaliesAreNotRefused(t *testing.T) {
+	tests := map[string]func(w *fakeDeployment){
+		"provider's version": func(w *fakeDeployment) { w.clusters["use1"].state.ServerVersion = "v1.35.0-gke.100" },
+		"one state ConfigMap lists another cluster": func(w *fakeDeployment) {
 			w.clusters["use1"].state.Record.Clusters["gone"] = "uid"
 		},
-		"one state ConfigMap has another DNS zone": func(w *world) {
+		"one state ConfigMap has another DNS zone": func(w *fakeDeployment) {
 			w.clusters["use1"].state.Record.Database.Zone = "evil.example.com"
 		},
-		"unknown version":                  func(w *world) { w.clusters["use1"].state.ServerVersion = "" },
-		"nodes cannot be listed":           func(w *world) { w.clusters["use1"].state.Nodes = nil },
-		"served under another API version": reversion,
-		"a neighbour's namespace": func(w *world) {
+		"unknown version":                  func(w *fakeDeployment) { w.clusters["use1"].state.ServerVersion = "" },
+		"nodes cannot be listed":           func(w *fakeDeployment) { w.clusters["use1"].state.Nodes = nil },
+		"served under another API version": recordOldAPIVersion,
+		"a neighbour's namespace": func(w *fakeDeployment) {
 			w.clusters["use1"].state.ElsewhereNamespaces = []string{"bank"}
 		},
 	}
 	for name, edit := range tests {
 		t.Run(name, func(t *testing.T) {
-			w := installed(t, deployment(t, "cockroachdb", three, promised))
+			w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 			edit(w)
-			if p := w.build(); len(p.Refusals) > 0 {
-				t.Errorf("refused:\n%s", text(p))
+			if p := w.buildPlan(); len(p.Refusals) > 0 {
+				t.Errorf("refused:\n%s", formatPlan(p))
 			}
 		})
 	}
 }
 
-func reversion(w *world) {
+func recordOldAPIVersion(w *fakeDeployment) {
 	for i, ref := range w.clusters["use1"].state.Record.Inventory {
 		if ref.Kind == "PodDisruptionBudget" {
 			w.clusters["use1"].state.Record.Inventory[i].APIVersion = "policy/v1beta1"
@@ -228,30 +228,30 @@ func reversion(w *world) {
 }
 
 // Each of them then sees the other's state ConfigMap in another namespace.
-func TestTwoNamespacesOfOneCluster(t *testing.T) {
-	topology := deployment(t, "generic", "us: use1*1; eu: euw1*1")
+func TestClustersMayShareOneKubernetesCluster(t *testing.T) {
+	topology := mustParseTopology(t, "generic", "us: use1*1; eu: euw1*1")
 	for i := range topology.Spec.Regions {
 		topology.Spec.Regions[i].Clusters[0].Namespace = "bank-" + topology.Spec.Regions[i].Name
 	}
-	w := newWorld(t, topology, "A")
+	w := newFakeDeployment(t, topology, "A")
 	w.clusters["euw1"].state.UID = w.clusters["use1"].state.UID
 	w.clusters["euw1"].state.ElsewhereNamespaces = []string{"bank-us"}
-	p := w.build()
+	p := w.buildPlan()
 	if len(p.Refusals) > 0 {
-		t.Fatalf("refused:\n%s", text(p))
+		t.Fatalf("refused:\n%s", formatPlan(p))
 	}
-	w.run(p)
+	w.runPlan(p)
 }
 
 // These refusals need no cluster access.
-func TestDesiredShapes(t *testing.T) {
+func TestUnsupportedStatefulSetsAreRefused(t *testing.T) {
 	for _, offline := range []bool{true, false} {
-		w := newWorld(t, deployment(t, "generic", "us: use1*1"), "A")
-		in := w.input()
+		w := newFakeDeployment(t, mustParseTopology(t, "generic", "us: use1*1"), "A")
+		in := w.buildInput()
 		in.Offline = offline
-		extra := object("apps/v1", "StatefulSet", "bank", "log", map[string]any{"updateStrategy": map[string]any{"type": "OnDelete"}})
+		extra := newObject("apps/v1", "StatefulSet", "bank", "log", map[string]any{"updateStrategy": map[string]any{"type": "OnDelete"}})
 		in.Desired["use1"] = append(in.Desired["use1"], extra)
-		if got := refused(planner.Build(in)); !slices.Equal(got, []string{"unlisted-statefulset", "update-strategy"}) {
+		if got := refusalCodes(planner.Build(in)); !slices.Equal(got, []string{"unlisted-statefulset", "update-strategy"}) {
 			t.Errorf("offline %v: refused with %v", offline, got)
 		}
 	}

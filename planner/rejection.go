@@ -11,18 +11,19 @@ type fieldError struct{ field, detail string }
 
 func (e fieldError) isImmutable() bool {
 	return slices.ContainsFunc([]string{
-		"field is immutable", "may not change once set", "spec is immutable after creation", "cannot change roleRef", fixedSetFields,
+		"field is immutable", "may not change once set", "spec is immutable after creation", "cannot change roleRef",
+		immutableStatefulSetMessage,
 	}, func(phrase string) bool { return strings.Contains(e.detail, phrase) })
 }
 
-// deniedByAdmission recognises a denial by an admission policy or webhook. The rest of such a message is free text.
-func deniedByAdmission(reason string) bool {
+// isDeniedByAdmission recognises a denial by an admission policy or webhook. The rest of such a message is free text.
+func isDeniedByAdmission(reason string) bool {
 	return strings.Contains(reason, " denied request") || strings.Contains(reason, " denied the request")
 }
 
-// fieldErrors splits a validation error into its entries. It returns none for any other rejection.
-func fieldErrors(reason string) []fieldError {
-	if deniedByAdmission(reason) {
+// parseFieldErrors splits a validation error into its entries. It returns none for any other rejection.
+func parseFieldErrors(reason string) []fieldError {
+	if isDeniedByAdmission(reason) {
 		return nil
 	}
 	starts := regexp.MustCompile(`(?:^|is invalid: \[?|, )([a-zA-Z][\w.[\]/-]*): (?:Invalid value|Unsupported value|Duplicate value|`+
@@ -40,7 +41,7 @@ func fieldErrors(reason string) []fieldError {
 
 // RejectsImmutableField reports whether an API server's message names a change of an immutable field as a reason.
 func RejectsImmutableField(reason string) bool {
-	return slices.ContainsFunc(fieldErrors(reason), fieldError.isImmutable)
+	return slices.ContainsFunc(parseFieldErrors(reason), fieldError.isImmutable)
 }
 
 // RejectionHint returns the next step for an object that an API server rejected with this message. It is empty if the message is
@@ -49,7 +50,7 @@ func RejectionHint(reason string) string {
 	const source = " in the topology's patches or in your manifests"
 	schema := regexp.MustCompile(`failed to create typed patch object \(.*?\): (?:errors:\s+)?\.(\S+): (.*)`).FindStringSubmatch(reason)
 	switch {
-	case deniedByAdmission(reason):
+	case isDeniedByAdmission(reason):
 		return "change the object to satisfy this admission policy or webhook, or ask the cluster's administrator for an exemption"
 	case strings.Contains(reason, "exceeded quota: "):
 		return "raise this ResourceQuota, or free some of it in the namespace"
@@ -62,7 +63,7 @@ func RejectionHint(reason string) string {
 		return "correct the type of " + schema[1] + source
 	}
 	var fields []string
-	for _, e := range fieldErrors(reason) {
+	for _, e := range parseFieldErrors(reason) {
 		if !e.isImmutable() && !slices.Contains(fields, e.field) {
 			fields = append(fields, e.field)
 		}
@@ -70,5 +71,5 @@ func RejectionHint(reason string) string {
 	if len(fields) == 0 {
 		return ""
 	}
-	return "correct " + enumerate(fields) + " in the topology or in your manifests"
+	return "correct " + joinWithAnd(fields) + " in the topology or in your manifests"
 }

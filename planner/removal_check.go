@@ -26,25 +26,25 @@ type RemovalCheck struct {
 func CheckRemoval(
 	in Input, replaced []regions.ReplicaID, exec func(id regions.ReplicaID, argv []string, timeout time.Duration) answers.Output,
 ) RemovalCheck {
-	profile := in.Commands()
-	how := profile.Members
-	if how.Checks == nil || !how.CanRemove() || in.ReadOnly ||
-		!slices.ContainsFunc(in.states(), func(s regions.ClusterState) bool { return s.Members != nil }) {
+	profile := in.EffectiveProfile()
+	cfg := profile.Members
+	if cfg.Checks == nil || !cfg.CanRemove() || in.ReadOnly ||
+		!slices.ContainsFunc(in.availableStates(), func(s regions.ClusterState) bool { return s.Members != nil }) {
 		return RemovalCheck{}
 	}
 	targets, members := removalTargets(in, replaced)
 	if !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Leaving }) {
 		return RemovalCheck{} // a run skips the checks too
 	}
-	hook := how.PreRemove.WithArgument(how.Checks.DryRun)
-	hook.Timeout = how.Checks.Timeout
+	hook := cfg.PreRemove.WithArgument(cfg.Checks.DryRun)
+	hook.Timeout = cfg.Checks.Timeout
 	result := RemovalCheck{Message: "no remaining replica is ready"}
-	for _, state := range in.states() {
+	for _, state := range in.availableStates() {
 		id, found := replicas.FirstUp(state, replicas.WithPods(state, targets...))
 		if !found {
 			continue
 		}
-		argv, err := hook.CommandForAll(HostNow(in.Topology, state, id), profile.SeedPort, members.IDs())
+		argv, err := hook.CommandForAll(CurrentHostname(in.Topology, state, id), profile.SeedPort, members.IDs())
 		if err != nil {
 			return RemovalCheck{Message: err.Error()}
 		}
@@ -54,11 +54,11 @@ func CheckRemoval(
 		switch {
 		case out.Succeeded(hook):
 			return RemovalCheck{}
-		case out.Failure != "" || how.Later(text): // try the next cluster
-		case how.Checks.IsUnsupported(text):
+		case out.Failure != "" || cfg.IsRetryable(text): // try the next cluster
+		case cfg.Checks.IsUnsupported(text):
 			return result
 		default:
-			result.Blocked = how.Checks.IsBlocked(text)
+			result.Blocked = cfg.Checks.IsBlocked(text)
 			result.Failed = !result.Blocked
 			return result
 		}
@@ -68,18 +68,18 @@ func CheckRemoval(
 
 // removalTargets returns the replicas and the members that are removed.
 func removalTargets(in Input, replaced []regions.ReplicaID) (targets []regions.ReplicaID, members regions.DatabaseMembers) {
-	pic := newPicture(in).withMoves()
+	ps := newPlanState(in).withMembershipChanges()
 	var ids []string
 	if targets = replaced; len(replaced) == 0 {
-		targets = identities(pic.departing())
-		if clusters := pic.clustersToForceRemove(); len(clusters) > 0 {
-			ids = Expelled(pic.members(), clusters).IDs()
+		targets = replicaIDs(ps.replicasToRemove())
+		if clusters := ps.clustersToForceRemove(); len(clusters) > 0 {
+			ids = MembersToForceRemove(ps.databaseMembers(), clusters).IDs()
 		}
 	}
 	for _, id := range targets {
-		ids = append(ids, pic.members().Of(id).IDs()...)
+		ids = append(ids, ps.databaseMembers().ForReplica(id).IDs()...)
 	}
-	return targets, pic.members().Among(ids)
+	return targets, ps.databaseMembers().WithIDs(ids)
 }
 
 // errorSummary returns the start of a command's error output as one line.
@@ -87,14 +87,14 @@ func errorSummary(out answers.Output) string {
 	const maxLines = 3
 	text := cmp.Or(out.Failure, strings.TrimSpace(out.Stderr), strings.TrimSpace(out.Stdout), fmt.Sprint("exit code ", out.ExitCode))
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
-	return regions.OneLine(strings.Join(lines[:min(len(lines), maxLines)], "; "))
+	return regions.SafeLine(strings.Join(lines[:min(len(lines), maxLines)], "; "))
 }
 
 // refuseFailedRemovalCheck refuses a plan whose removal the database has rejected in a dry run. The result only holds for the current
 // members, so it is a note if the plan adds replicas first or some are down. The database repeats the check when the removal starts.
-func refuseFailedRemovalCheck(pic *picture, d *draft) {
-	check, last := pic.RemovalCheck, -1
-	for i, s := range d.plan.Steps {
+func refuseFailedRemovalCheck(ps *planState, b *planBuilder) {
+	check, last := ps.RemovalCheck, -1
+	for i, s := range b.plan.Steps {
 		if removesMember(s) {
 			last = i
 		}
@@ -102,25 +102,25 @@ func refuseFailedRemovalCheck(pic *picture, d *draft) {
 	if check.Message == "" || last < 0 {
 		return
 	}
-	step := d.plan.Steps[last]
-	addsFirst := slices.ContainsFunc(d.plan.Steps[:last], func(s Step) bool {
-		return s.Traits().Replicas == Adds || s.Traits().News == regions.ChangeRecalled
+	step := b.plan.Steps[last]
+	addsFirst := slices.ContainsFunc(b.plan.Steps[:last], func(s Step) bool {
+		return s.Traits().Replicas == EffectAdds || s.Traits().News == regions.ChangeRemovalCancelled
 	})
 	switch {
 	case check.Blocked && step.Payload.Replaces: // expected where the new member is the only place for the data
-	case !check.Blocked && !check.Failed, !pic.remainingReplicasReady(d.plan):
-		d.note("the database's dry run of the removal was inconclusive: " + check.Message)
+	case !check.Blocked && !check.Failed, !ps.remainingReplicasReady(b.plan):
+		b.addNote("the database's dry run of the removal was inconclusive: " + check.Message)
 	case check.Blocked && addsFirst:
-		d.note("the database cannot remove these members yet. This run checks again once the other replicas are ready. The database " +
+		b.addNote("the database cannot remove these members yet. This run checks again once the other replicas are ready. The database " +
 			"reported: " + check.Message)
 	case check.Blocked:
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: codeRemovalRejected, Cluster: step.Cluster, Step: step.ID,
 			Message: "the database cannot move all data off the members to be removed: " + check.Message,
-			Hint:    pic.Profile.Members.Checks.Hint,
+			Hint:    ps.Profile.Members.Checks.Hint,
 		})
 	default:
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: codeRemovalRejected, Cluster: step.Cluster, Step: step.ID,
 			Message: "the database's command to remove a member failed in a dry run: " + check.Message,
 			Hint:    "fix that error, then re-run this command",
@@ -131,14 +131,14 @@ func refuseFailedRemovalCheck(pic *picture, d *draft) {
 const codeRemovalRejected = "removal-rejected"
 
 // remainingReplicasReady reports whether every running replica is ready that the plan neither removes nor replaces first.
-func (pic *picture) remainingReplicasReady(p *Plan) bool {
-	excluded := p.Removed()
+func (ps *planState) remainingReplicasReady(p *Plan) bool {
+	excluded := p.RemovedReplicas()
 	if at := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Payload.Replaces }); at >= 0 {
 		excluded = p.Steps[at].Payload.Targets
 	}
-	return !slices.ContainsFunc(pic.stateAfterClusterRemoval().pools(), func(pool *pool) bool {
+	return !slices.ContainsFunc(ps.stateAfterClusterRemoval().allPools(), func(pool *pool) bool {
 		return slices.ContainsFunc(pool.firstReplicas(pool.members), func(id regions.ReplicaID) bool {
-			return !pool.serves(id.Ordinal) && !slices.Contains(excluded, id)
+			return !pool.isReady(id.Ordinal) && !slices.Contains(excluded, id)
 		})
 	})
 }

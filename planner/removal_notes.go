@@ -13,20 +13,23 @@ func (s Step) StopsOnPause() bool {
 }
 
 // removesMember reports whether the step removes members from the database, including the old member of a replaced replica.
-func removesMember(s Step) bool { return s.Traits().Replicas == Regroups && s.Traits().Counts }
+func removesMember(s Step) bool {
+	return s.Traits().Replicas == EffectChangesMembership && s.Traits().Counts
+}
 
 // noteRemovalEffects adds notes on how a removal interacts with a pause and with node maintenance.
-func noteRemovalEffects(pic *picture, d *draft) {
-	if by := regions.Paused(pic.answers); by != nil && slices.ContainsFunc(d.plan.Steps, Step.StopsOnPause) {
-		d.note(regions.OneLine(by.Reason()) + ". Run `quorate resume` first. Otherwise, this run will stop before it removes or " +
+func noteRemovalEffects(ps *planState, b *planBuilder) {
+	if by := regions.ActivePause(ps.clusterStates); by != nil && slices.ContainsFunc(b.plan.Steps, Step.StopsOnPause) {
+		b.addNote(regions.SafeLine(by.Reason()) + ". Run `quorate resume` first. Otherwise, this run will stop before it removes or " +
 			"replaces a member")
 	}
-	if pic.removalMovesData() && slices.ContainsFunc(d.plan.Steps, removesMember) {
-		d.note("pod evictions are blocked until the data has moved, which can take hours. Suspend managed node upgrades until this run " +
+	if ps.removalMovesData() && slices.ContainsFunc(b.plan.Steps, removesMember) {
+		b.addNote("pod evictions are blocked until the data has moved, which can take hours. Suspend managed node upgrades until this " +
+			"run " +
 			"has finished: EKS fails an upgrade after 15 minutes, and GKE evicts the pods after an hour")
 	}
 }
 
-func (pic *picture) removalMovesData() bool {
-	return pic.Profile.Members.List != nil && pic.Profile.Members.List.Holds != ""
+func (ps *planState) removalMovesData() bool {
+	return ps.Profile.Members.List != nil && ps.Profile.Members.List.Holds != ""
 }

@@ -10,26 +10,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseBlockedAdd refuses a replacement whose new member the database would reject because other voters are down. That would only
+// refuseBlockedMemberAdd refuses a replacement whose new member the database would reject because other voters are down. That would only
 // show after the previous member is removed and its volume discarded.
-func refuseBlockedAdd(r replacement, d *draft) {
-	how, own := r.Profile.Members.Recovery, r.members().Of(r.id())
-	added := r.earlier != nil && len(own) > 0 && !r.startsOver() && !slices.Contains(r.earlier.Members, own[0].ID)
-	if how == nil || added || len(d.plan.Refusals) > 0 {
+func refuseBlockedMemberAdd(r replacement, b *planBuilder) {
+	cfg, own := r.Profile.Members.Recovery, r.databaseMembers().ForReplica(r.id())
+	added := r.recorded != nil && len(own) > 0 && !r.mustStartOver() && !slices.Contains(r.recorded.Members, own[0].ID)
+	if cfg == nil || added || len(b.plan.Refusals) > 0 {
 		return
 	}
 	isOwn := func(m regions.DatabaseMember) bool { return m.Replica == r.id() }
-	connected := slices.DeleteFunc(r.picture.connectedVoters(), isOwn)
+	connected := slices.DeleteFunc(r.planState.connectedVoters(), isOwn)
 	down := otherVotersDown(r, connected)
 	if len(down) == 0 || len(connected) == 0 {
 		return
 	}
-	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), regions.InLine(joinIDs(replicasOfMembers(down)))
+	title, names := cmp.Or(r.Profile.Running.Title, r.Profile.Name), regions.SafeValue(joinIDs(replicasOfMembers(down)))
 	hint := fmt.Sprintf("recover %s first. If the data of %s is lost, run `%s`", names, names, strings.Join(commandsForLostVoters(r,
 		connected, down), "`, then `"))
-	version, fixedIn, known := r.picture.versionBlockingAdd(connected)
+	version, fixedIn, known := r.planState.versionBlockingAdd(connected)
 	refusal := Refusal{Code: "member-add-blocked", Cluster: r.id().Cluster, Hint: hint}
-	switch voters := len(slices.DeleteFunc(votingMembers(r.members()), isOwn)); {
+	switch voters := len(slices.DeleteFunc(votingMembers(r.databaseMembers()), isOwn)); {
 	case fixedIn != "":
 		refusal.Message = fmt.Sprintf("%s %s cannot add a member while a voter is down (that requires %s or later). Down: %s",
 			title, version, fixedIn, names)
@@ -37,20 +37,20 @@ func refuseBlockedAdd(r replacement, d *draft) {
 		refusal.Message = fmt.Sprintf("%s cannot add a member: only %d voters are connected. With the new member there would be %d "+
 			"voters, and too few would be connected for a quorum. Down: %s", title, voters-len(down), voters+1, names)
 	case !known:
-		d.note(fmt.Sprintf("%s versions older than %s cannot add a member while a voter is down, and the image tag does not show the "+
-			"exact version. If adding %s times out, %s", title, enumerate(how.AddWithQuorumSince), r.id(), hint))
+		b.addNote(fmt.Sprintf("%s versions older than %s cannot add a member while a voter is down, and the image tag does not show the "+
+			"exact version. If adding %s times out, %s", title, joinWithAnd(cfg.AddWithQuorumSince), r.id(), hint))
 		return
 	default:
 		return
 	}
-	d.refuse(refusal)
+	b.addRefusal(refusal)
 }
 
 // otherVotersDown returns the voters besides the replaced one that are known to be down.
 func otherVotersDown(r replacement, connected regions.DatabaseMembers) regions.DatabaseMembers {
-	return slices.DeleteFunc(votingMembers(r.members()), func(m regions.DatabaseMember) bool {
+	return slices.DeleteFunc(votingMembers(r.databaseMembers()), func(m regions.DatabaseMember) bool {
 		// Once the member is removed, refusing protects nothing, so the run waits for pods that are about to become ready.
-		starting := len(r.members().Of(r.id())) == 0 && r.picture.mayBecomeReady(m.Replica)
+		starting := len(r.databaseMembers().ForReplica(r.id())) == 0 && r.planState.mayBecomeReady(m.Replica)
 		external := m.Replica == regions.ReplicaID{} // its state is unknown
 		return m.Replica == r.id() || slices.Contains(connected, m) || starting || external
 	})
@@ -60,8 +60,8 @@ func otherVotersDown(r replacement, connected regions.DatabaseMembers) regions.D
 func commandsForLostVoters(r replacement, connected, down regions.DatabaseMembers) []string {
 	var removals, replacements []string
 	for _, m := range down {
-		removals = append(removals, removeCommand(*r.Profile.Members.Recovery, connected, m))
-		if p := r.picture.findPool(m.Replica); p != nil && m.Replica.Ordinal < min(p.want, p.replicas()) {
+		removals = append(removals, removeMemberCommand(*r.Profile.Members.Recovery, connected, m))
+		if p := r.planState.findPool(m.Replica); p != nil && m.Replica.Ordinal < min(p.want, p.liveReplicas()) {
 			replacements = append(replacements, replaceCommand(m.Replica))
 		}
 	}
@@ -73,11 +73,11 @@ func commandsForLostVoters(r replacement, connected, down regions.DatabaseMember
 
 // versionBlockingAdd returns a version among the members that adds no member while a voter is down, and the release that fixed that.
 // known is false if some member's version cannot be read from its image.
-func (pic *picture) versionBlockingAdd(members regions.DatabaseMembers) (version, fixedIn string, known bool) {
+func (ps *planState) versionBlockingAdd(members regions.DatabaseMembers) (version, fixedIn string, known bool) {
 	known = true
 	for _, id := range replicasOfMembers(members) {
-		version = kustomize.VersionOf(pic.observedPod(id).Image)
-		fixedIn, exact := pic.Profile.Members.Recovery.AddFixedIn(version)
+		version = kustomize.VersionOf(ps.observedPod(id).Image)
+		fixedIn, exact := ps.Profile.Members.Recovery.MinVersionForDegradedAdd(version)
 		if fixedIn != "" {
 			return version, fixedIn, true
 		}

@@ -13,67 +13,68 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func counted(w *world, rules ...regions.Replication) *planner.Plan {
-	in := w.input()
+func buildWithReplicationRules(w *fakeDeployment, rules ...regions.ReplicationRule) *planner.Plan {
+	in := w.buildInput()
 	in.Replication = rules
 	return planner.Build(in)
 }
 
 // Three voters do not tolerate the loss of a zone during a restart. If there is no update, the plan is empty and only has a note.
-func TestMissingVotersComeFirst(t *testing.T) {
+func TestReplicationFactorIsRaisedBeforeUpdate(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
-	few := regions.Replication{Of: "RANGE default", Voters: 3}
-	idle := counted(w, few)
-	assert.Assert(t, idle.Empty(), text(idle))
-	assert.Equal(t, len(idle.Notes), 1, text(idle))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	few := regions.ReplicationRule{Of: "RANGE default", Voters: 3}
+	idle := buildWithReplicationRules(w, few)
+	assert.Assert(t, idle.Empty(), formatPlan(idle))
+	assert.Equal(t, len(idle.Notes), 1, formatPlan(idle))
 	w.image = "B"
-	p := counted(w, few)
-	assert.Equal(t, len(p.Refusals), 0, text(p))
+	p := buildWithReplicationRules(w, few)
+	assert.Equal(t, len(p.Refusals), 0, formatPlan(p))
 	raised := false
 	for _, s := range p.Steps {
 		raised = raised || s.Payload.Hook == planner.HookReplication && s.Payload.Voters == 5
 		if s.Disruptive() && !raised {
-			t.Fatalf("%s precedes the replication factor change\n%s", s.ID, text(p))
+			t.Fatalf("%s precedes the replication factor change\n%s", s.ID, formatPlan(p))
 		}
 	}
 	assert.Equal(t, p.Promise.Replication[0].Voters, 5)
-	enough := counted(w, regions.Replication{Of: "RANGE default", Voters: 7})
+	enough := buildWithReplicationRules(w, regions.ReplicationRule{Of: "RANGE default", Voters: 7})
 	for _, s := range enough.Steps {
 		assert.Assert(t, s.Payload.Hook != planner.HookReplication, "a replication factor of seven was changed")
 	}
 }
 
 // A scale-up raises the replication factor last. A run applies the plan's rules to all steps, so they must use the current factor.
-func TestLateVotersDoNotCountBefore(t *testing.T) {
+func TestReplicationRaisedAfterScaleUpIsNotAssumed(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
-	w.topology = deployment(t, "cockroachdb", "us: use1*3; west: usw1*3; eu: euw1*4", promised)
-	p := counted(w, regions.Replication{Of: "RANGE default", Voters: 3})
-	assert.Assert(t, slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookReplication }), text(p))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	w.topology = mustParseTopology(t, "cockroachdb", "us: use1*3; west: usw1*3; eu: euw1*4", surviveRegionGoal)
+	p := buildWithReplicationRules(w, regions.ReplicationRule{Of: "RANGE default", Voters: 3})
+	assert.Assert(t, slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookReplication }),
+		formatPlan(p))
 	assert.Equal(t, p.Promise.Replication[0].Voters, 3)
 }
 
 // User-defined replication rules are not changed, but count towards the survival goal.
-func TestWeakestDataIsNamed(t *testing.T) {
+func TestRefusalNamesWeakestReplicationRule(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	var said strings.Builder
-	for _, rule := range []regions.Replication{
+	var out strings.Builder
+	for _, rule := range []regions.ReplicationRule{
 		{Of: "TABLE bank.public.log", Voters: 3}, {Of: "DATABASE bank", Voters: 3, OneRegion: true},
 	} {
-		p := counted(w, regions.Replication{Of: "RANGE default", Voters: 5}, rule)
-		assert.Assert(t, len(p.Refusals) > 0, text(p))
+		p := buildWithReplicationRules(w, regions.ReplicationRule{Of: "RANGE default", Voters: 5}, rule)
+		assert.Assert(t, len(p.Refusals) > 0, formatPlan(p))
 		assert.Equal(t, p.Refusals[0].Code, "breaks-promise")
-		said.WriteString(p.Refusals[0].Message + "\n" + p.Refusals[0].Hint + "\n")
+		out.WriteString(p.Refusals[0].Message + "\n" + p.Refusals[0].Hint + "\n")
 	}
-	golden.Assert(t, said.String(), "refusals-weakest-data.golden")
+	golden.Assert(t, out.String(), "refusals-weakest-data.golden")
 }
 
 // The data version is pinned before the first replica is updated. The upgrade is finalized at the end of the run, or after
 // rollout.finalizeAfter.
-func TestUpgradeCanBeTakenBack(t *testing.T) {
+func TestUpgradeCanBeRolledBackUntilFinalized(t *testing.T) {
 	t.Parallel()
 	hooks := func(p *planner.Plan) string {
 		var out []string
@@ -87,38 +88,38 @@ func TestUpgradeCanBeTakenBack(t *testing.T) {
 		}
 		return strings.Join(out, " ")
 	}
-	at := func(w *world, hours int) *planner.Plan {
-		in := w.input()
-		in.Now = upgraded.Add(time.Duration(hours) * time.Hour)
+	at := func(w *fakeDeployment, hours int) *planner.Plan {
+		in := w.buildInput()
+		in.Now = upgradeCompletedAt.Add(time.Duration(hours) * time.Hour)
 		return planner.Build(in)
 	}
-	usual, patient := []string{promised}, []string{promised, "rollout: {finalizeAfter: 72h}"}
+	baseline, delayed := []string{surviveRegionGoal}, []string{surviveRegionGoal, "rollout: {finalizeAfter: 72h}"}
 	for name, test := range map[string]struct {
 		spec     []string
 		from, to string
 		steps    string
 		after    [2]string // steps one hour and four days later
-		back     string    // steps of a rollback one hour later
+		rollback string    // steps of a rollback one hour later
 	}{
-		"to the next release": {usual, "v25.4.1", "v26.2.0", "settings hold update finalize26.2", [2]string{"", ""}, ""},
+		"to the next release": {baseline, "v25.4.1", "v26.2.0", "settings hold update finalize26.2", [2]string{"", ""}, ""},
 		"with a finalization delay": {
-			patient, "v25.4.1", "v26.2.0", "settings hold update updated", [2]string{"", "finalize26.2"}, "update finalize25.4",
+			delayed, "v25.4.1", "v26.2.0", "settings hold update updated", [2]string{"", "finalize26.2"}, "update finalize25.4",
 		},
-		"a patch":          {patient, "v25.4.1", "v25.4.2", "update", [2]string{"", ""}, "update"},
-		"no version known": {usual, "A", "B", "settings hold update finalize", [2]string{"", ""}, "settings hold update finalize"},
+		"a patch":          {delayed, "v25.4.1", "v25.4.2", "update", [2]string{"", ""}, "update"},
+		"no version known": {baseline, "A", "B", "settings hold update finalize", [2]string{"", ""}, "settings hold update finalize"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, deployment(t, "cockroachdb", three, test.spec...), test.from)
-			w.run(w.build())
+			w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, test.spec...), test.from)
+			w.runPlan(w.buildPlan())
 			w.image = test.to
-			p := w.build()
-			assert.Equal(t, hooks(p), test.steps, text(p))
-			w.run(p)
+			p := w.buildPlan()
+			assert.Equal(t, hooks(p), test.steps, formatPlan(p))
+			w.runPlan(p)
 			assert.Equal(t, hooks(at(w, 1)), test.after[0])
 			assert.Equal(t, hooks(at(w, 96)), test.after[1])
-			if test.back != "" {
+			if test.rollback != "" {
 				w.image = test.from
-				assert.Equal(t, hooks(at(w, 1)), test.back)
+				assert.Equal(t, hooks(at(w, 1)), test.rollback)
 			}
 		})
 	}

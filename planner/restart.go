@@ -23,119 +23,121 @@ func (r Restart) Scope() string {
 	return r.Cluster
 }
 
-// Names reports whether a replica is selected.
-func (r Restart) Names(id regions.ReplicaID) bool {
+// Includes reports whether a replica is selected.
+func (r Restart) Includes(id regions.ReplicaID) bool {
 	return (r.Cluster == "" || r.Cluster == id.Cluster) && (r.Replica == (regions.ReplicaID{}) || r.Replica == id)
 }
 
-// In returns a cluster's selected replicas, in update order.
-func (r Restart) In(t *regions.Topology, state regions.ClusterState) []regions.ReplicaID {
+// ReplicasIn returns a cluster's selected replicas, in update order.
+func (r Restart) ReplicasIn(t *regions.Topology, state regions.ClusterState) []regions.ReplicaID {
 	c, _ := t.ClusterByName(state.Cluster)
-	out := slices.DeleteFunc(Expected(state), func(id regions.ReplicaID) bool {
+	out := slices.DeleteFunc(ExpectedReplicas(state), func(id regions.ReplicaID) bool {
 		known := slices.ContainsFunc(t.Pools(c), func(p regions.PoolSize) bool { return p.Name == id.Pool })
-		return !known || !r.Names(id)
+		return !known || !r.Includes(id)
 	})
-	slices.SortStableFunc(out, func(a, b regions.ReplicaID) int { return t.CompareUpdates(c, a, b) })
+	slices.SortStableFunc(out, func(a, b regions.ReplicaID) int { return t.CompareUpdateOrder(c, a, b) })
 	return out
 }
 
 // BuildRestart builds the plan that restarts replicas one at a time, with the same checks as an update, and changes no template. The pods
 // to restart are recorded, so that re-running the command resumes an interrupted restart.
 func BuildRestart(in Input, r Restart) *Plan {
-	p := write(newPicture(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, listsFirst, r.plan})
+	p := runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, closeMemberListsFirst,
+		r.addSteps})
 	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }
 
-// round is the progress of a new or interrupted rolling restart.
-type round struct {
+// restartProgress is the progress of a new or interrupted rolling restart.
+type restartProgress struct {
 	Restart
-	sites []*site // the available clusters in scope
-	// begun is set if some cluster has recorded the restart. finished is set if all replicas were restarted, and only the marker remains.
-	begun, ended bool
-	unrecorded   []*site // clusters that have not recorded the restart yet
-	done         int     // replicas that are already restarted
-	down, up     []replica
-	left         bool // this plan cannot restart every replica
+	clusters []*targetCluster // the available clusters in scope
+	// started is set if some cluster has recorded the restart. finished is set if all replicas were restarted, and only the marker remains.
+	started, finished bool
+	unrecorded        []*targetCluster // clusters that have not recorded the restart yet
+	done              int              // replicas that are already restarted
+	down, up          []replica
+	incomplete        bool // this plan cannot restart every replica
 }
 
-func (r Restart) plan(pic *picture, d *draft) {
-	now := r.look(pic)
-	now.refuse(pic, d)
-	if len(d.plan.Refusals) > 0 {
+func (r Restart) addSteps(ps *planState, b *planBuilder) {
+	progress := r.readProgress(ps)
+	progress.refuseIfUnsafe(ps, b)
+	if len(b.plan.Refusals) > 0 {
 		return
 	}
-	now.tell(d)
-	if len(now.unrecorded) > 0 && !now.ended {
-		d.link(now.begin())
+	progress.noteResumption(b)
+	if len(progress.unrecorded) > 0 && !progress.finished {
+		b.chainStep(progress.recordStartStep())
 	}
-	now.mend(pic, d)
-	for _, one := range now.up {
-		step := pic.restartStep(one)
-		if now.takes(d, one, step) {
-			checkHealth(pic, d, step.ID)
-			soak(d, step.ID, pic.soakDuration(now.done-1))
+	progress.restartDownReplicas(ps, b)
+	for _, target := range progress.up {
+		step := ps.restartStep(target)
+		if progress.addRestartStep(b, target, step) {
+			addHealthCheck(ps, b, step.ID)
+			addSoak(b, step.ID, ps.soakDuration(progress.done-1))
 		}
 	}
-	if !now.left {
-		d.link(now.end())
+	if !progress.incomplete {
+		b.chainStep(progress.recordCompletionStep())
 	}
 }
 
-func (r Restart) look(pic *picture) round {
-	now := round{Restart: r}
-	for _, s := range pic.sites {
-		record := s.answer.State.Record.Restart
-		mine := record != nil && record.Scope == r.Scope()
-		now.begun = now.begun || mine
-		now.ended = now.ended || mine && record.Ended
+func (r Restart) readProgress(ps *planState) restartProgress {
+	progress := restartProgress{Restart: r}
+	for _, s := range ps.clusters {
+		record := s.observation.State.Record.Restart
+		sameScope := record != nil && record.Scope == r.Scope()
+		progress.started = progress.started || sameScope
+		progress.finished = progress.finished || sameScope && record.Ended
 		switch {
 		case r.Cluster != "" && r.Cluster != s.name:
 			continue
-		case s.away(): // an evacuated region gets new pods when it is restored
-			now.left = now.left || s.absent != Evacuated
+		case s.isUnavailable(): // an evacuated region gets new pods when it is restored
+			progress.incomplete = progress.incomplete || s.unavailable != ReasonEvacuated
 			continue
-		case !mine:
-			now.unrecorded = append(now.unrecorded, s)
+		case !sameScope:
+			progress.unrecorded = append(progress.unrecorded, s)
 		}
-		now.sites = append(now.sites, s)
+		progress.clusters = append(progress.clusters, s)
 	}
-	for _, s := range now.sites {
-		now.count(pic, s, slices.Contains(now.unrecorded, s))
+	for _, s := range progress.clusters {
+		progress.classifyReplicas(ps, s, slices.Contains(progress.unrecorded, s))
 	}
-	return now
+	return progress
 }
 
-// count visits a cluster's replicas in update order. Replicas that are down are ordered lowest first, because with OrderedReady no pod is
-// created until all lower ordinals are ready.
-func (now *round) count(pic *picture, s *site, first bool) {
+// classifyReplicas visits a cluster's replicas in update order. Replicas that are down are ordered lowest first, because with
+// OrderedReady no pod is created until all lower ordinals are ready.
+func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluster, unrecorded bool) {
 	var down []replica
-	for _, id := range now.In(pic.Topology, s.state) {
+	for _, id := range progress.ReplicasIn(ps.Topology, s.state) {
 		at := slices.IndexFunc(s.pools, func(p *pool) bool { return p.name == id.Pool })
-		pod, one := FindPod(s.state, id), replica{s.pools[at], id.Ordinal}
+		pod, r := FindPod(s.state, id), replica{s.pools[at], id.Ordinal}
 		switch {
-		case now.ended:
-		case !first && (pod == nil || !s.state.Record.Restart.Owes(*pod)):
-			now.done++ // or is restarting now
+		case progress.finished:
+		case !unrecorded && (pod == nil || !s.state.Record.Restart.NeedsRestart(*pod)):
+			progress.done++ // or is restarting now
 		case pod == nil || pod.Terminating:
-		case pod.Up():
-			now.up = append(now.up, one)
+		case pod.IsUp():
+			progress.up = append(progress.up, r)
 		default:
-			down = append(down, one)
+			down = append(down, r)
 		}
 	}
 	slices.Reverse(down)
-	now.down = append(now.down, down...)
+	progress.down = append(progress.down, down...)
 }
 
-func (now *round) tell(d *draft) {
-	switch what, left := restartCommand(now.Scope()), len(now.down)+len(now.up); {
-	case now.ended, now.begun && left == 0 && !now.left:
-		d.note("no replica will be restarted: an earlier `" + what + "` restarted all of them, but was not recorded as complete. This " +
+func (progress *restartProgress) noteResumption(b *planBuilder) {
+	switch what, remaining := restartCommand(progress.Scope()), len(progress.down)+len(progress.up); {
+	case progress.finished, progress.started && remaining == 0 && !progress.incomplete:
+		b.addNote("no replica will be restarted: an earlier `" + what + "` restarted all of them, but was not recorded as complete. This " +
 			"run only records its completion. For another rolling restart, run the command again once this run has finished")
-	case now.begun:
-		d.note(fmt.Sprintf("resuming an interrupted `%s`: %s %s already restarted, %d remaining", what, replicaCount(now.done),
-			isAre(now.done), left))
+	case progress.started:
+		b.addNote(fmt.Sprintf("resuming an interrupted `%s`: %s %s already restarted, %d remaining", what,
+			formatReplicaCount(progress.done),
+			isOrAre(progress.done), remaining))
 	}
 }
 
@@ -143,87 +145,88 @@ func restartCommand(scope string) string {
 	if scope == "" {
 		return "quorate restart"
 	}
-	return "quorate restart " + ShellWord(regions.InLine(scope))
+	return "quorate restart " + ShellQuote(regions.SafeValue(scope))
 }
 
-// begin records which pods to restart, before the first one is deleted.
-func (now *round) begin() Step {
+// recordStartStep records which pods to restart, before the first one is deleted.
+func (progress *restartProgress) recordStartStep() Step {
 	return Step{
-		ID: "restart", Kind: KindHook, Cluster: now.Cluster, Summary: "Record the replicas to restart",
-		Why: "lets the command resume after an interruption", Payload: Payload{Hook: HookRestart, Targets: now.named()},
+		ID: "restart", Kind: KindHook, Cluster: progress.Cluster, Summary: "Record the replicas to restart",
+		Why: "lets the command resume after an interruption", Payload: Payload{Hook: HookRestart, Targets: progress.namedReplica()},
 	}
 }
 
-func (now *round) end() Step {
+func (progress *restartProgress) recordCompletionStep() Step {
 	return Step{
-		ID: "restarted", Kind: KindHook, Cluster: now.Cluster, Summary: "Mark the restart as complete",
-		Why: "the next `quorate restart` starts from the beginning", Payload: Payload{Hook: HookRestarted, Targets: now.named()},
+		ID: "restarted", Kind: KindHook, Cluster: progress.Cluster, Summary: "Mark the restart as complete",
+		Why: "the next `quorate restart` starts from the beginning", Payload: Payload{Hook: HookRestarted,
+			Targets: progress.namedReplica()},
 	}
 }
 
-// named returns the single selected replica, if any.
-func (now *round) named() []regions.ReplicaID {
-	if now.Replica == (regions.ReplicaID{}) {
+// namedReplica returns the single selected replica, if any.
+func (progress *restartProgress) namedReplica() []regions.ReplicaID {
+	if progress.Replica == (regions.ReplicaID{}) {
 		return nil
 	}
-	return []regions.ReplicaID{now.Replica}
+	return []regions.ReplicaID{progress.Replica}
 }
 
-// mend restarts the selected replicas that are down, waits for all others, and checks database health before any healthy replica is
-// restarted. It also makes the health check that an interrupted run skipped.
-func (now *round) mend(pic *picture, d *draft) {
-	mended := 0
-	for _, one := range now.down {
-		if now.takes(d, one, pic.restartStep(one)) {
-			mended++
+// restartDownReplicas restarts the selected replicas that are down, waits for all others, and checks database health before any healthy
+// replica is restarted. It also makes the health check that an interrupted run skipped.
+func (progress *restartProgress) restartDownReplicas(ps *planState, b *planBuilder) {
+	restarted := 0
+	for _, r := range progress.down {
+		if progress.addRestartStep(b, r, ps.restartStep(r)) {
+			restarted++
 		} else {
-			d.waits[one.id()] = true
+			b.blocked[r.id()] = true
 		}
 	}
-	waited, unverified := waitForOthers(pic, d), pic.unverifiedRun()
-	if len(d.waits) > 0 || mended+waited+len(now.up) == 0 && unverified == "" {
+	waited, unverified := awaitOtherDownReplicas(ps, b), ps.unverifiedRun()
+	if len(b.blocked) > 0 || restarted+waited+len(progress.up) == 0 && unverified == "" {
 		return
 	}
-	checkHealth(pic, d, "before")
+	addHealthCheck(ps, b, "before")
 	if unverified != "" {
-		d.note("an earlier run (" + unverified + ") stopped before its final health check; this plan performs that check first")
+		b.addNote("an earlier run (" + unverified + ") stopped before its final health check; this plan performs that check first")
 	}
-	if mended+waited > 0 || unverified != "" {
-		soak(d, "before", pic.soakDuration(now.done-1))
+	if restarted+waited > 0 || unverified != "" {
+		addSoak(b, "before", ps.soakDuration(progress.done-1))
 	}
 }
 
-// takes adds the step that restarts a replica, and returns false if the step is deferred.
-func (now *round) takes(d *draft, one replica, step Step) bool {
-	step = d.exposed(step)
+// addRestartStep adds the step that restarts a replica, and returns false if the step is deferred.
+func (progress *restartProgress) addRestartStep(b *planBuilder, r replica, step Step) bool {
+	step = b.withFaultTolerance(step)
 	switch {
-	case d.putOffForDisk(one.pool, step):
-	case len(d.waits) > 0:
-		d.putOff(step, waitsForDisk)
-	case d.keepsPromise(step):
-		now.done++
+	case b.deferIfVolumeAtRisk(r.pool, step):
+	case len(b.blocked) > 0:
+		b.deferStep(step, reasonVolumeAtRisk)
+	case b.checkSurvivalGoal(step):
+		progress.done++
 		if step.Payload.Condition == ConditionReady {
-			d.takeDown(step)
+			b.chainDisruption(step)
 		} else {
-			d.link(step) // the replica counts as down until step "recovered"
+			b.chainStep(step) // the replica counts as down until step "recovered"
 		}
 		return true
 	}
-	now.left = true
+	progress.incomplete = true
 	return false
 }
 
-func (pic *picture) restartStep(one replica) Step {
-	id, why, until := one.id(), "", ConditionReady
+func (ps *planState) restartStep(r replica) Step {
+	id, why, until := r.id(), "", ConditionReady
 	switch {
-	case !one.pool.serves(one.ordinal):
+	case !r.pool.isReady(r.ordinal):
 		// Its readiness may depend on other replicas that are also stuck.
 		why, until = "the replica is already down, so a restart does not reduce availability", ConditionRunning
-	case pic.Profile.Hooks.Handover != nil:
+	case ps.Profile.Hooks.Handover != nil:
 		why = "transfers leadership first if it is the leader"
 	}
 	return Step{
-		ID: id.Cluster + "/restart/" + id.Pod(), Kind: KindRestart, Cluster: id.Cluster, Region: one.pool.site.region,
+		ID: id.Cluster + "/restart/" + id.Pod(), Kind: KindRestart, Cluster: id.Cluster, Region: r.pool.cluster.region,
 		Summary: "Restart " + id.String(), Why: why, Disrupts: []regions.ReplicaID{id},
 		Payload: Payload{Targets: []regions.ReplicaID{id}, Condition: until},
 	}

@@ -7,140 +7,143 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (now *round) refuse(pic *picture, d *draft) {
+func (progress *restartProgress) refuseIfUnsafe(ps *planState, b *planBuilder) {
 	switch {
-	case !pic.initialised && pic.incomplete():
-		d.refuseAway(pic.away(), "", "cannot determine whether the database is installed: "+d.plan.whyAway())
+	case !ps.initialised && ps.hasUnavailableCluster():
+		b.refuseUnavailable(ps.unavailableClusters(), "", "cannot determine whether the database is installed: "+
+			b.plan.describeUnavailable())
 		return
-	case !pic.initialised:
-		d.refuse(Refusal{
+	case !ps.initialised:
+		b.addRefusal(Refusal{
 			Code: "not-installed", Message: "there is nothing to restart yet: the database is not installed",
 			Hint: "finish the installation first: quorate apply",
 		})
 		return
-	case len(now.sites) == 0:
-		d.refuseAway(pic.away(), "", "cannot restart the requested replicas: "+d.plan.whyAway())
+	case len(progress.clusters) == 0:
+		b.refuseUnavailable(ps.unavailableClusters(), "", "cannot restart the requested replicas: "+b.plan.describeUnavailable())
 		return
-	case now.Replica != (regions.ReplicaID{}):
-		if _, p := pic.poolOf(now.Replica); p == nil {
-			d.refuse(Refusal{
-				Code: "no-such-replica", Cluster: now.Cluster, Message: fmt.Sprintf("replica %s is not running yet", now.Replica),
+	case progress.Replica != (regions.ReplicaID{}):
+		if _, p := ps.findRequestedReplica(progress.Replica); p == nil {
+			b.addRefusal(Refusal{
+				Code: "no-such-replica", Cluster: progress.Cluster, Message: fmt.Sprintf("replica %s is not running yet", progress.Replica),
 				Hint: "specify a replica listed by `quorate status`; to start replicas added to the topology, run `quorate apply`",
 			})
 			return
 		}
 	}
-	now.refuseOthers(pic, d)
-	refuseMoving(pic, d)
-	for _, p := range pic.pools() {
-		if !p.site.away() {
-			refuseIncomplete(d, p)
+	progress.refuseOtherUnfinishedRestart(ps, b)
+	refuseDuringMembershipChange(ps, b)
+	for _, p := range ps.allPools() {
+		if !p.cluster.isUnavailable() {
+			refuseIncompletePool(b, p)
 		}
 	}
-	for _, s := range now.sites {
-		refuseOnDelete(pic, d, s)
+	for _, s := range progress.clusters {
+		refuseOnDeleteStrategy(ps, b, s)
 	}
-	if len(d.plan.Refusals) == 0 {
-		now.refuseChanged(pic, d)
+	if len(b.plan.Refusals) == 0 {
+		progress.refusePendingUpdate(ps, b)
 	}
 }
 
-// refuseOthers refuses while a restart with a different scope is unfinished, unless the user abandons it.
-func (now *round) refuseOthers(pic *picture, d *draft) {
-	told := []string{now.Scope()}
-	for _, s := range pic.sites {
+// refuseOtherUnfinishedRestart refuses while a restart with a different scope is unfinished, unless the user abandons it.
+func (progress *restartProgress) refuseOtherUnfinishedRestart(ps *planState, b *planBuilder) {
+	reported := []string{progress.Scope()}
+	for _, s := range ps.clusters {
 		other := s.state.Record.Restart // nil for an evacuated region, which has no pods to restart
-		if other == nil || other.Ended || slices.Contains(told, other.Scope) || other.Scope != "" && !owes(s) {
+		if other == nil || other.Ended || slices.Contains(reported, other.Scope) || other.Scope != "" && !hasPendingRestarts(s) {
 			continue
 		}
-		told = append(told, other.Scope)
-		if now.Instead {
-			d.note("abandoning the unfinished `" + restartCommand(other.Scope) + "` (--abandon-previous)")
-			now.unrecorded = append(now.unrecorded, s)
+		reported = append(reported, other.Scope)
+		if progress.Instead {
+			b.addNote("abandoning the unfinished `" + restartCommand(other.Scope) + "` (--abandon-previous)")
+			progress.unrecorded = append(progress.unrecorded, s)
 			continue
 		}
-		d.refuse(Refusal{
-			Code: codeUnfinished, Cluster: s.name, Message: "an earlier `" + restartCommand(other.Scope) + "` has not finished",
+		b.addRefusal(Refusal{
+			Code: codeRestartUnfinished, Cluster: s.name, Message: "an earlier `" + restartCommand(other.Scope) + "` has not finished",
 			Hint: "finish it with `" + restartCommand(other.Scope) + "`. To abandon the earlier restart instead, re-run this command " +
 				"with --abandon-previous",
 		})
 	}
 }
 
-const codeUnfinished = "restart-unfinished"
+const codeRestartUnfinished = "restart-unfinished"
 
-// Firm reports whether the plan has a refusal that would remain if the unreachable clusters became reachable.
-func (p *Plan) Firm() bool {
-	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeUnfinished })
+// IsRefusedRegardlessOfOutage reports whether the plan has a refusal that would remain if the unreachable clusters became reachable.
+func (p *Plan) IsRefusedRegardlessOfOutage() bool {
+	return slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeRestartUnfinished })
 }
 
-// owes reports whether any replica in the cluster still has to restart. If the earlier run was only waiting for other replicas,
-// restarting those may unblock it.
-func owes(s *site) bool { return slices.ContainsFunc(s.state.Pods, s.state.Record.Restart.Owes) }
+// hasPendingRestarts reports whether any replica in the cluster still has to restart. If the earlier run was only waiting for other
+// replicas, restarting those may unblock it.
+func hasPendingRestarts(s *targetCluster) bool {
+	return slices.ContainsFunc(s.state.Pods, s.state.Record.Restart.NeedsRestart)
+}
 
-// refuseIncomplete refuses if replicas are missing that only an apply recreates, or if pods are orphaned.
-func refuseIncomplete(d *draft, p *pool) {
-	set, replicas := FindSet(p.site.state, p.name), 0
-	if set != nil {
-		replicas = set.Replicas
+// refuseIncompletePool refuses if replicas are missing that only an apply recreates, or if pods are orphaned.
+func refuseIncompletePool(b *planBuilder, p *pool) {
+	sts, replicas := FindStatefulSet(p.cluster.state, p.name), 0
+	if sts != nil {
+		replicas = sts.Replicas
 	}
 	switch {
-	case len(p.site.state.Adrift(p.name)) > 0:
-		d.refuse(Refusal{
-			Code: "set-gone", Cluster: p.site.name, Message: p.site.missingSet(p.name) + ", and its pods are orphaned",
+	case len(p.cluster.state.OrphanedPods(p.name)) > 0:
+		b.addRefusal(Refusal{
+			Code: "set-gone", Cluster: p.cluster.name, Message: p.cluster.missingStatefulSetMessage(p.name) + ", and its pods are orphaned",
 			Hint: "recreate the StatefulSet first (its pods keep running): quorate apply",
 		})
 	case replicas < p.members:
-		d.refuse(Refusal{
-			Code: "replicas-down", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s is scaled to %s, but the database "+
-				"expects %d", p.site.name, p.name, replicaCount(replicas), p.members),
+		b.addRefusal(Refusal{
+			Code: "replicas-down", Cluster: p.cluster.name, Message: fmt.Sprintf("%s: StatefulSet %s is scaled to %s, but the database "+
+				"expects %d", p.cluster.name, p.name, formatReplicaCount(replicas), p.members),
 			Hint: "recover the missing replicas first: quorate apply",
 		})
 	}
 }
 
-// refuseChanged refuses if a pod would restart with a different template, or if its controller is about to restart pods itself.
-func (now *round) refuseChanged(pic *picture, d *draft) {
-	for _, p := range pic.pools() {
-		if p.live == nil || p.site.away() {
+// refusePendingUpdate refuses if a pod would restart with a different template, or if its controller is about to restart pods itself.
+func (progress *restartProgress) refusePendingUpdate(ps *planState, b *planBuilder) {
+	for _, p := range ps.allPools() {
+		if p.live == nil || p.cluster.isUnavailable() {
 			continue
 		}
-		for _, id := range p.firstReplicas(p.replicas()) {
-			reason := ReturnsChanged(p.site.state, id)
-			if reason == "" || !now.Names(id) && id.Ordinal < p.live.Partition {
+		for _, id := range p.firstReplicas(p.liveReplicas()) {
+			reason := RevisionChangeOnRestart(p.cluster.state, id)
+			if reason == "" || !progress.Includes(id) && id.Ordinal < p.live.Partition {
 				continue
 			}
 			hint := "finish the update first: quorate apply"
-			if p.released() {
+			if p.isPartitionReleased() {
 				hint = "wait until the StatefulSet controller has updated all replicas. To have quorate finish the update instead, run " +
-					"`quorate release --undo " + p.site.name + "`, then `quorate apply`"
+					"`quorate release --undo " + p.cluster.name + "`, then `quorate apply`"
 			}
-			d.refuse(Refusal{Code: "update-pending", Cluster: p.site.name, Message: reason, Hint: hint})
+			b.addRefusal(Refusal{Code: "update-pending", Cluster: p.cluster.name, Message: reason, Hint: hint})
 			break
 		}
 	}
 }
 
-// ReturnsChanged explains how a replica would differ if its pod were deleted now, or returns "". The controller creates pods below the
-// partition from the current revision, and the others from the update revision. Both the planner and the engine check this before a
-// restart.
-func ReturnsChanged(state regions.ClusterState, id regions.ReplicaID) string {
-	set, pod := FindSet(state, id.Pool), FindPod(state, id)
+// RevisionChangeOnRestart explains how a replica would differ if its pod were deleted now, or returns "". The controller creates pods
+// below the partition from the current revision, and the others from the update revision. Both the planner and the engine check this
+// before a restart.
+func RevisionChangeOnRestart(state regions.ClusterState, id regions.ReplicaID) string {
+	sts, pod := FindStatefulSet(state, id.Pool), FindPod(state, id)
 	switch {
 	case pod == nil || pod.Terminating:
 		return ""
-	case set == nil || pod.Loose != nil:
+	case sts == nil || pod.Loose != nil:
 		return "pod " + id.String() + " has no StatefulSet, so it would not be recreated"
-	case set.ObservedGeneration < set.Generation:
-		return fmt.Sprintf("%s: the controller has not processed the latest change to StatefulSet %s yet", id, set.Name)
+	case sts.ObservedGeneration < sts.Generation:
+		return fmt.Sprintf("%s: the controller has not processed the latest change to StatefulSet %s yet", id, sts.Name)
 	}
-	revision := set.UpdateRevision
-	if id.Ordinal < set.Partition && !set.OnDelete {
-		revision = set.CurrentRevision
+	revision := sts.UpdateRevision
+	if id.Ordinal < sts.Partition && !sts.OnDelete {
+		revision = sts.CurrentRevision
 	}
 	if revision == pod.Revision {
 		return ""
 	}
 	return fmt.Sprintf("an update of StatefulSet %s is in progress, so restarting %s would also change its pod template from revision "+
-		"%s to revision %s", set.Name, id, pod.Revision, revision)
+		"%s to revision %s", sts.Name, id, pod.Revision, revision)
 }

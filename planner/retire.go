@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// retire deletes objects that are no longer in the overlays and hold no data. It is the last operation.
-func retire(pic *picture, d *draft) {
-	for _, s := range pic.sites {
-		noteStrange(d, s, s.dropped())
-		refs := slices.DeleteFunc(s.owned(s.dropped()), hasData)
+// pruneObjects deletes objects that are no longer in the overlays and hold no data. It is the last operation.
+func pruneObjects(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
+		noteUnownedInventory(b, s, s.objectsDroppedFromOverlay())
+		refs := slices.DeleteFunc(s.ownedObjects(s.objectsDroppedFromOverlay()), mayHoldData)
 		if len(refs) == 0 {
 			continue
 		}
 		for _, ref := range refs {
-			d.plan.Objects = append(d.plan.Objects, ObjectChange{Cluster: s.name, Object: ref, Action: ActionDelete})
+			b.plan.Objects = append(b.plan.Objects, ObjectChange{Cluster: s.name, Object: ref, Action: ActionDelete})
 		}
-		d.link(Step{
-			ID: s.name + "/retire", Kind: KindRetire, Cluster: s.name, Region: s.region,
-			Summary: fmt.Sprintf("Delete %s from %s (no longer in the overlay)", count(len(refs), "object"), s.name),
+		b.chainStep(Step{
+			ID: s.name + "/retire", Kind: KindPrune, Cluster: s.name, Region: s.region,
+			Summary: fmt.Sprintf("Delete %s from %s (no longer in the overlay)", formatCount(len(refs), "object"), s.name),
 			Payload: Payload{Objects: refs},
 		})
 	}

@@ -9,62 +9,64 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Room is the database's disk usage and load before replicas are stopped or removed. It is zero if no data moves, or if it was not
+// Headroom is the database's disk usage and load before replicas are stopped or removed. It is zero if no data moves, or if it was not
 // queried.
-type Room struct {
+type Headroom struct {
 	Disks   []Disk
 	Problem string // why it is unknown
 }
 
-// refuseNoRoom refuses if the other regions could not take over a stopped region's load and, eventually, its data.
-func refuseNoRoom(pic *picture, d *draft, leaving []regions.ReplicaID, agreed bool) {
-	if !agreed {
-		refuseWithoutRoom(pic, d, leaving, stayers{
+// refuseOverloadingOtherRegions refuses if the other regions could not take over a stopped region's load and, eventually, its data.
+func refuseOverloadingOtherRegions(ps *planState, b *planBuilder, removed []regions.ReplicaID, acceptsOutage bool) {
+	if !acceptsOutage {
+		refuseInsufficientHeadroom(ps, b, removed, headroomLabels{
 			"the other regions", "the replicas in the other regions", "accept an outage by re-running the command with " +
 				"--expect-unavailable",
 		})
 	}
 }
 
-// stayers has the wording for the remaining replicas, as a location and as replicas, and the user's alternative if they lack capacity.
-type stayers struct{ place, replicas, instead string }
+// headroomLabels has the wording for the remaining replicas, as a location and as replicas, and the user's alternative if they lack
+// capacity.
+type headroomLabels struct{ place, replicas, alternative string }
 
-func refuseWithoutRoom(pic *picture, d *draft, leaving []regions.ReplicaID, who stayers) {
-	if pic.Room.Problem != "" {
-		d.note("cannot determine whether " + who.place + " have enough capacity for the data and the load: " + pic.Room.Problem)
+func refuseInsufficientHeadroom(ps *planState, b *planBuilder, removed []regions.ReplicaID, labels headroomLabels) {
+	if ps.Room.Problem != "" {
+		b.addNote("cannot determine whether " + labels.place + " have enough capacity for the data and the load: " + ps.Room.Problem)
 		return
 	}
 	var hosts []string
-	for _, id := range leaving {
-		hosts = append(hosts, pic.currentHostname(id))
+	for _, id := range removed {
+		hosts = append(hosts, ps.currentHostname(id))
 	}
-	pic.Room.refuseData(d, hosts, who)
-	pic.Room.refuseLoad(d, hosts, pic.Profile.Hooks.Stores, who)
+	ps.Room.refuseInsufficientStorage(b, hosts, labels)
+	ps.Room.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.Stores, labels)
 }
 
-func (r Room) refuseData(d *draft, leaving []string, who stayers) {
+func (r Headroom) refuseInsufficientStorage(b *planBuilder, removed []string, labels headroomLabels) {
 	all, stay, free := int64(0), int64(0), int64(0)
 	for _, disk := range r.Disks {
 		all += disk.Used
-		if !slices.Contains(leaving, disk.Host) {
+		if !slices.Contains(removed, disk.Host) {
 			stay += disk.Used
 			free += disk.Free
 		}
 	}
-	layout := d.members.Layout
-	copies := min(layout.Voters, len(layout.Members)-len(leaving)) // fewer if too few replicas are left for all copies
+	layout := b.members.Layout
+	copies := min(layout.Voters, len(layout.Members)-len(removed)) // fewer if too few replicas are left for all copies
 	if missing := all/int64(max(1, layout.Voters))*int64(copies) - stay; missing > free {
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code: "no-room",
-			Message: fmt.Sprintf("the database would copy %s to %s, but their volumes have only %s free", gigabytes(missing), who.place,
-				gigabytes(free)),
-			Hint: "expand their volumes first: raise storage.size and run `quorate apply`. Alternatively, " + who.instead,
+			Message: fmt.Sprintf("the database would copy %s to %s, but their volumes have only %s free", formatGigabytes(missing),
+				labels.place,
+				formatGigabytes(free)),
+			Hint: "expand their volumes first: raise storage.size and run `quorate apply`. Alternatively, " + labels.alternative,
 		})
 	}
 }
 
-// refuseLoad distributes the total load evenly over the remaining replicas, which all have the same CPU resources.
-func (r Room) refuseLoad(d *draft, leaving []string, how *kustomize.Stores, who stayers) {
+// refuseInsufficientCPU distributes the total load evenly over the remaining replicas, which all have the same CPU resources.
+func (r Headroom) refuseInsufficientCPU(b *planBuilder, removed []string, cfg *kustomize.DiskUsageQuery, labels headroomLabels) {
 	busy := map[string]float64{} // a replica with several disks has a row for each
 	for _, disk := range r.Disks {
 		if disk.Busy == nil {
@@ -72,27 +74,27 @@ func (r Room) refuseLoad(d *draft, leaving []string, how *kustomize.Stores, who 
 		}
 		busy[disk.Host] = *disk.Busy
 	}
-	load, staying := 0.0, 0
+	load, remaining := 0.0, 0
 	for _, host := range slices.Sorted(maps.Keys(busy)) {
 		load += busy[host]
-		if !slices.Contains(leaving, host) {
-			staying++
+		if !slices.Contains(removed, host) {
+			remaining++
 		}
 	}
-	if staying == 0 {
+	if remaining == 0 {
 		return
 	}
-	switch each := load / float64(staying); {
+	switch each := load / float64(remaining); {
 	case each >= 1:
-		d.refuse(Refusal{
+		b.addRefusal(Refusal{
 			Code:    "no-room",
-			Message: fmt.Sprintf("%s would need %.0f%% of their CPU to handle the current load", who.replicas, each*100),
-			Hint:    "wait for lower load, or add replicas first. Alternatively, " + who.instead,
+			Message: fmt.Sprintf("%s would need %.0f%% of their CPU to handle the current load", labels.replicas, each*100),
+			Hint:    "wait for lower load, or add replicas first. Alternatively, " + labels.alternative,
 		})
-	case each > how.Busiest:
-		d.note(fmt.Sprintf("%s would use about %.0f%% of their CPU; more than %.0f%% is not sustainable", who.replicas, each*100,
-			how.Busiest*100))
+	case each > cfg.Busiest:
+		b.addNote(fmt.Sprintf("%s would use about %.0f%% of their CPU; more than %.0f%% is not sustainable", labels.replicas, each*100,
+			cfg.Busiest*100))
 	}
 }
 
-func gigabytes(n int64) string { return fmt.Sprintf("%.1f GB", float64(n)/1e9) }
+func formatGigabytes(n int64) string { return fmt.Sprintf("%.1f GB", float64(n)/1e9) }

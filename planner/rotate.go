@@ -16,38 +16,39 @@ type Rotation string
 // The rotations.
 const (
 	RotateCertificates Rotation = "certificates" // reissue the certificates of all replicas
-	RotateAuthority    Rotation = "authority"    // also trust a new CA, so that clients can migrate to it
+	RotateCA           Rotation = "authority"    // also trust a new CA, so that clients can migrate to it
 	RotateFinish       Rotation = "finish"       // move the replicas to the new CA, and trust only that CA
 )
 
-// RefuseRotation returns a refused plan if a rotation cannot start, an empty plan if it is already complete, and otherwise nil. Any other
+// CheckRotation returns a refused plan if a rotation cannot start, an empty plan if it is already complete, and otherwise nil. Any other
 // change must first be applied in a separate run. An interrupted rotation may resume.
-func RefuseRotation(in Input, rotation Rotation) *Plan {
+func CheckRotation(in Input, rotation Rotation) *Plan {
 	plan := Build(in)
 	in.Rotation = rotation
-	lost := in.replacement() > 0
+	lost := in.lostCAReplacementGeneration() > 0
 	if lost { // rotating the CA is the remedy
-		plan.Refusals = slices.DeleteFunc(plan.Refusals, func(r Refusal) bool { return r.Code == codeLostCA })
+		plan.Refusals = slices.DeleteFunc(plan.Refusals, func(r Refusal) bool { return r.Code == codeCAKeyLost })
 	}
 	if len(plan.Refusals) > 0 {
 		return plan
 	}
-	if !lost && plan.rotated(in.states(), rotation) {
+	if !lost && plan.noteIfRotationComplete(in.availableStates(), rotation) {
 		return plan
 	}
-	message, hint := plan.againstRotation(in.states(), rotation)
-	switch _, highest := certificates.Generations(in.states()); {
+	message, hint := plan.rotationBlocker(in.availableStates(), rotation)
+	switch _, highest := certificates.GenerationRange(in.availableStates()); {
 	case lost:
-		message, hint = plan.againstReplacement()
+		message, hint = plan.lostCARotationBlocker()
 	case rotation == RotateCertificates && in.CA.Replaces > 0 && in.CA.Replaces == highest:
 		message = "the private key of the current CA is lost. New certificates would have to be issued by the new CA, which clients may " +
 			"not trust yet"
 		hint = "issue a new certificate to every client, then run `quorate certs rotate --finish`, which also renews the replicas' " +
 			"certificates"
 	}
-	if away := plan.Away(); len(away) > 0 {
-		message, hint = "certificate rotation requires all clusters to be available, but "+strings.Join(away, ", ")+" is unavailable",
-			plan.comeBack()+", then re-run the command"
+	if unavailable := plan.UnavailableClusters(); len(unavailable) > 0 {
+		message, hint = "certificate rotation requires all clusters to be available, but "+strings.Join(unavailable,
+			", ")+" is unavailable",
+			plan.availabilityHint()+", then re-run the command"
 	}
 	if in.Profile.Certificates.TrustedAtStart && rotation != RotateCertificates && len(plan.DisksAtRisk) > 0 {
 		message, hint = "cannot rotate the certificates, because the rotation restarts all replicas. These replicas would lose their "+
@@ -57,27 +58,28 @@ func RefuseRotation(in Input, rotation Rotation) *Plan {
 	if message == "" {
 		return nil
 	}
-	return plan.notForCertificates(message, hint)
+	return plan.withRotationRefusal(message, hint)
 }
 
-// notForCertificates replaces the plan's steps with a refusal.
-func (p *Plan) notForCertificates(message, hint string) *Plan {
+// withRotationRefusal replaces the plan's steps with a refusal.
+func (p *Plan) withRotationRefusal(message, hint string) *Plan {
 	p.Steps, p.Refusals = []Step{}, []Refusal{{Code: "rotation-refused", Message: message, Hint: hint}}
 	return p
 }
 
-const lacksMore = "the topology has other changes that are not applied yet"
+const reasonUnappliedChanges = "the topology has other changes that are not applied yet"
 
-// rotated reports whether the rotation is already complete, as when the user repeats a command that was killed at its very end.
-func (p *Plan) rotated(states []regions.ClusterState, rotation Rotation) bool {
-	_, highest := certificates.Generations(states)
-	if !p.Empty() || len(p.Away()) > 0 || highest == 0 {
+// noteIfRotationComplete reports whether the rotation is already complete, as when the user repeats a command that was killed at its very
+// end.
+func (p *Plan) noteIfRotationComplete(states []regions.ClusterState, rotation Rotation) bool {
+	_, highest := certificates.GenerationRange(states)
+	if !p.Empty() || len(p.UnavailableClusters()) > 0 || highest == 0 {
 		return false
 	}
-	switch move := certificates.Move(highest); {
-	case rotation == RotateAuthority && move == certificates.MoveTrustBoth: // ensureCertificates has noted the next step
+	switch phase := certificates.RotationPhase(highest); {
+	case rotation == RotateCA && phase == certificates.PhaseTrustBoth: // ensureCertificates has noted the next step
 		return true
-	case rotation == RotateFinish && move == 0:
+	case rotation == RotateFinish && phase == 0:
 		p.Notes = append(p.Notes, "the CA rotation is complete: all replicas have certificates from the new CA and trust only that CA")
 		return true
 	}
@@ -89,49 +91,50 @@ func (p *Plan) rotated(states []regions.ClusterState, rotation Rotation) bool {
 func BuildRenewal(in Input) *Plan {
 	plan := Build(in)
 	restarts := slices.ContainsFunc(plan.Steps, Step.Disruptive) && !in.Profile.Certificates.TrustedAtStart
-	if len(plan.Refusals) > 0 || plan.Empty() || plan.changesOnlyTrust() && !restarts {
+	if len(plan.Refusals) > 0 || plan.Empty() || plan.changesOnlyCertificates() && !restarts {
 		return plan
 	}
-	return plan.notForCertificates(lacksMore, "run `quorate apply` first, or run this command with the last applied topology")
+	return plan.withRotationRefusal(reasonUnappliedChanges, "run `quorate apply` first, or run this command with the last applied topology")
 }
 
-// againstRotation explains why a rotation cannot start, based on the plan without it. The message is empty if the rotation can start or
+// rotationBlocker explains why a rotation cannot start, based on the plan without it. The message is empty if the rotation can start or
 // resume.
-func (p *Plan) againstRotation(states []regions.ClusterState, rotation Rotation) (message, hint string) {
-	lowest, highest := certificates.Generations(states)
-	move, left := certificates.Move(highest), highest > 0 && !p.Empty() && p.changesOnlyTrust()
-	clientsHaveTime := move == certificates.MoveTrustBoth
+func (p *Plan) rotationBlocker(states []regions.ClusterState, rotation Rotation) (message, hint string) {
+	lowest, highest := certificates.GenerationRange(states)
+	phase, interrupted := certificates.RotationPhase(highest), highest > 0 && !p.Empty() && p.changesOnlyCertificates()
+	clientsHaveTime := phase == certificates.PhaseTrustBoth
 	switch {
-	case left && (rotation == RotateAuthority && clientsHaveTime || rotation == RotateFinish && !clientsHaveTime):
+	case interrupted && (rotation == RotateCA && clientsHaveTime || rotation == RotateFinish && !clientsHaveTime):
 		return "", "" // resumes an interrupted rotation
-	case rotation == RotateFinish && move == 0:
+	case rotation == RotateFinish && phase == 0:
 		return "no CA rotation is in progress", "to start a CA rotation, run `quorate certs rotate --ca`"
-	case rotation == RotateAuthority && move != 0:
+	case rotation == RotateCA && phase != 0:
 		return "a CA rotation is already in progress", "issue a new certificate to every client, then run `quorate certs rotate --finish`"
-	case lowest == highest && p.changesOnlyTrust() && !slices.ContainsFunc(p.Steps, Step.Disruptive):
+	case lowest == highest && p.changesOnlyCertificates() && !slices.ContainsFunc(p.Steps, Step.Disruptive):
 		return "", ""
 	}
-	return lacksMore, "run `quorate apply` first"
+	return reasonUnappliedChanges, "run `quorate apply` first"
 }
 
-// againstReplacement explains why a CA with a lost key cannot be rotated now. The same run may recreate missing replicas and objects,
+// lostCARotationBlocker explains why a CA with a lost key cannot be rotated now. The same run may recreate missing replicas and objects,
 // which may be missing for lack of certificates, but must not change existing ones.
-func (p *Plan) againstReplacement() (message, hint string) {
-	if p.changesFields() || len(p.Leavers)+p.Summary.Removed > 0 {
+func (p *Plan) lostCARotationBlocker() (message, hint string) {
+	if p.changesExistingObjects() || len(p.Leavers)+p.Summary.Removed > 0 {
 		return "the topology has other changes that would modify objects in the clusters",
 			"revert the other topology changes and rotate the CA. Then make the other changes again"
 	}
 	return "", ""
 }
 
-// changesOnlyTrust also allows a change of the trust annotation.
-func (p *Plan) changesOnlyTrust() bool {
-	return !p.Has(func(t Traits) bool { return t.Replicas == Adds || t.Replicas == Regroups }) && !p.changesFields() &&
+// changesOnlyCertificates also allows a change of the trust annotation.
+func (p *Plan) changesOnlyCertificates() bool {
+	return !p.HasStep(func(t Traits) bool { return t.Replicas == EffectAdds || t.Replicas == EffectChangesMembership }) &&
+		!p.changesExistingObjects() &&
 		len(p.Leavers) == 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return len(o.Fields) == 0 })
 }
 
-// changesFields ignores the trust annotation.
-func (p *Plan) changesFields() bool {
+// changesExistingObjects ignores the trust annotation.
+func (p *Plan) changesExistingObjects() bool {
 	return slices.ContainsFunc(p.Objects, func(o ObjectChange) bool {
 		return o.Action != ActionCreate && slices.ContainsFunc(o.Fields, func(f FieldChange) bool {
 			return !strings.Contains(fmt.Sprint(f.Path, f.Before, f.After), trustAnnotation)
@@ -139,22 +142,24 @@ func (p *Plan) changesFields() bool {
 	})
 }
 
-func (pic *picture) generation() int { return targetGeneration(pic.Input) }
+func (ps *planState) targetCertificateGeneration() int {
+	return certificateGenerationAfterPlan(ps.Input)
+}
 
-func targetGeneration(in Input) int {
-	_, highest := certificates.Generations(in.states())
-	if len(in.away()) > 0 {
+func certificateGenerationAfterPlan(in Input) int {
+	_, highest := certificates.GenerationRange(in.availableStates())
+	if len(in.unavailableClusters()) > 0 {
 		return highest // no phase starts until every cluster has completed the previous one
 	}
-	if next := in.replacement(); next > 0 {
+	if next := in.lostCAReplacementGeneration(); next > 0 {
 		return next
 	}
-	switch move := certificates.Move(highest); {
-	case move == certificates.MoveIssue: // a rotation was interrupted near its end
+	switch phase := certificates.RotationPhase(highest); {
+	case phase == certificates.PhaseReissue: // a rotation was interrupted near its end
 		return highest + 1
-	case move == 0 && in.Rotation == RotateAuthority:
+	case phase == 0 && in.Rotation == RotateCA:
 		return highest + 1
-	case move == certificates.MoveTrustBoth && in.Rotation == RotateFinish:
+	case phase == certificates.PhaseTrustBoth && in.Rotation == RotateFinish:
 		return highest + 2
 	}
 	return highest
@@ -163,20 +168,20 @@ func targetGeneration(in Input) int {
 // trustAnnotation counts the changes of the trust bundle, in the pod templates of databases that load it only at startup.
 const trustAnnotation = "quorate.dev/trust"
 
-// MarkTrust updates the annotation in the desired objects if the trust bundle changes, which triggers a rolling restart. It reports
-// whether it changed anything.
-func MarkTrust(in Input) bool {
+// SetTrustAnnotation updates the annotation in the desired objects if the trust bundle changes, which triggers a rolling restart. It
+// reports whether it changed anything.
+func SetTrustAnnotation(in Input) bool {
 	if !in.Topology.MountsCertificates() || !in.Profile.Certificates.TrustedAtStart {
 		return false
 	}
 	changed := false
 	for _, c := range in.Topology.OrderedClusters() {
-		mark := trustChanges(in, c.Name)
+		mark := countTrustChanges(in, c.Name)
 		for _, object := range in.Desired[c.Name] {
-			if mark == 0 || !RefOf(object).Is("StatefulSet") {
+			if mark == 0 || !RefOf(object).IsBuiltinKind("StatefulSet") {
 				continue
 			}
-			annotations := mapIn(mapIn(mapIn(mapIn(object, "spec"), "template"), "metadata"), "annotations")
+			annotations := ensureMap(ensureMap(ensureMap(ensureMap(object, "spec"), "template"), "metadata"), "annotations")
 			changed = changed || annotations[trustAnnotation] != strconv.Itoa(mark)
 			annotations[trustAnnotation] = strconv.Itoa(mark)
 		}
@@ -184,23 +189,23 @@ func MarkTrust(in Input) bool {
 	return changed
 }
 
-// trustChanges returns how often a cluster's trust bundle will have changed after the plan. No new CA is trusted while a cluster is
+// countTrustChanges returns how often a cluster's trust bundle will have changed after the plan. No new CA is trusted while a cluster is
 // unavailable.
-func trustChanges(in Input, cluster string) int {
+func countTrustChanges(in Input, cluster string) int {
 	if in.Topology.IssuesCertificates() {
-		return certificates.TrustChanges(targetGeneration(in))
+		return certificates.TrustChangeCount(certificateGenerationAfterPlan(in))
 	}
-	if len(in.away()) == 0 {
-		return certificates.GenerationOffered(in.Topology, cluster, in.states())
+	if len(in.unavailableClusters()) == 0 {
+		return certificates.ExternalGeneration(in.Topology, cluster, in.availableStates())
 	}
-	if state := stateOf(in.states(), cluster); state != nil && state.Certificates != nil {
+	if state := findClusterState(in.availableStates(), cluster); state != nil && state.Certificates != nil {
 		return state.Certificates.Generation
 	}
 	return 0
 }
 
-// mapIn returns the map at a key of an object, creating it if necessary.
-func mapIn(object map[string]any, key string) map[string]any {
+// ensureMap returns the map at a key of an object, creating it if necessary.
+func ensureMap(object map[string]any, key string) map[string]any {
 	inner, _ := object[key].(map[string]any)
 	if inner == nil {
 		inner = map[string]any{}

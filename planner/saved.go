@@ -16,17 +16,17 @@ import (
 // SavedVersion is the format version of a saved plan: a plan document with two more fields, which readers of 1.0 ignore.
 const SavedVersion = "1.1"
 
-// Saved is a plan to apply later, with the baseline from which drift is detected. It contains neither the values of Secrets nor digests
+// SavedPlan is a plan to apply later, with the baseline from which drift is detected. It contains neither the values of Secrets nor digests
 // of them.
-type Saved struct {
+type SavedPlan struct {
 	*Plan
-	Basis Basis `json:"basis"`
+	Basis Baseline `json:"basis"`
 	// Checksum covers the document with this field left empty. It detects corruption and edits, but is not a signature.
 	Checksum string `json:"checksum"`
 }
 
-// Basis has the inputs of a saved plan that must not change before it is applied.
-type Basis struct {
+// Baseline has the inputs of a saved plan that must not change before it is applied.
+type Baseline struct {
 	Topology map[string]any `json:"topology"` // as read, with defaults, and without the values of Secrets
 	Profile  string         `json:"profile"`  // a digest of the profile's definition
 	Offline  bool           `json:"offline,omitempty"`
@@ -55,20 +55,20 @@ type Basis struct {
 	// LoseDisk is the replica that the user asked to restart with an empty volume.
 	LoseDisk   regions.ReplicaID `json:"lose_disk,omitzero"`
 	DatabaseID string            `json:"database_id,omitempty"` // empty if none was recorded
-	Clusters   []ClusterBasis    `json:"clusters"`              // in rollout order
+	Clusters   []ClusterBaseline `json:"clusters"`              // in rollout order
 }
 
-// ClusterBasis is one cluster at the time of planning.
-type ClusterBasis struct {
+// ClusterBaseline is one cluster at the time of planning.
+type ClusterBaseline struct {
 	Name    string           `json:"name"`
 	UID     string           `json:"uid,omitempty"`     // empty if the cluster was not contacted
 	Emptied bool             `json:"emptied,omitempty"` // it once had replicas, but was empty at planning time
-	Pools   []PoolBasis      `json:"pools"`
+	Pools   []PoolBaseline   `json:"pools"`
 	Objects []RenderedDigest `json:"objects"` // sorted
 }
 
-// PoolBasis is a StatefulSet at the time of planning. UID is empty if it did not exist.
-type PoolBasis struct {
+// PoolBaseline is a StatefulSet at the time of planning. UID is empty if it did not exist.
+type PoolBaseline struct {
 	Name     string `json:"name"`
 	UID      string `json:"uid,omitempty"`
 	Replicas int    `json:"replicas"` // live
@@ -82,30 +82,31 @@ type RenderedDigest struct {
 }
 
 // Save returns the plan together with its baseline.
-func Save(p *Plan, in Input) *Saved {
+func Save(p *Plan, in Input) *SavedPlan {
 	plan := *p
 	plan.FormatVersion = SavedVersion
-	return &Saved{Plan: &plan, Basis: basisOf(in)}
+	return &SavedPlan{Plan: &plan, Basis: newBaseline(in)}
 }
 
-func basisOf(in Input) Basis {
-	b := Basis{
-		Topology: plainTopology(in.Topology), Profile: in.Profile.Digest(), Offline: in.Offline,
-		ForceManagers: slices.Clone(in.ForceManagers), Again: in.Again, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes, Rebuilt: in.Shown(),
+func newBaseline(in Input) Baseline {
+	b := Baseline{
+		Topology: redactedTopology(in.Topology), Profile: in.Profile.Digest(), Offline: in.Offline,
+		ForceManagers: slices.Clone(in.ForceManagers), Again: in.Again, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes,
+		Rebuilt:  in.RebuiltClusterUIDs(),
 		LoseDisk: in.LoseDisk, LeaveClaims: in.LeaveClaims, NewDisks: in.NewDisks, RestartToGrow: in.RestartToGrow,
 		GitOpsSuspended: in.GitOpsSuspended, AllowRemoval: slices.Clone(in.AllowRemoval), SkipDataVolumeChecks: in.SkipDataVolumeChecks,
-		DatabaseID: in.databaseID(), Clusters: []ClusterBasis{},
+		DatabaseID: in.databaseID(), Clusters: []ClusterBaseline{},
 	}
-	for _, s := range newPicture(in).sites {
-		b.Clusters = append(b.Clusters, clusterBasis(s))
+	for _, s := range newPlanState(in).clusters {
+		b.Clusters = append(b.Clusters, newClusterBaseline(s))
 	}
 	return b
 }
 
-func clusterBasis(s *site) ClusterBasis {
-	out := ClusterBasis{Name: s.name, UID: s.state.UID, Emptied: s.emptied, Pools: []PoolBasis{}, Objects: renderedDigests(s.desired)}
+func newClusterBaseline(s *targetCluster) ClusterBaseline {
+	out := ClusterBaseline{Name: s.name, UID: s.state.UID, Emptied: s.emptied, Pools: []PoolBaseline{}, Objects: renderedDigests(s.desired)}
 	for _, p := range s.pools {
-		pool := PoolBasis{Name: p.name, Replicas: p.replicas(), Want: p.want}
+		pool := PoolBaseline{Name: p.name, Replicas: p.liveReplicas(), Want: p.want}
 		if p.live != nil {
 			pool.UID = p.live.UID
 		}
@@ -140,7 +141,7 @@ func digestOf(v any) string {
 }
 
 // EncodeSaved encodes a saved plan as one indented JSON document. The output is deterministic.
-func EncodeSaved(s *Saved) ([]byte, error) {
+func EncodeSaved(s *SavedPlan) ([]byte, error) {
 	unsealed := *s
 	unsealed.Checksum = ""
 	data, err := encodeDocument(unsealed)
@@ -148,9 +149,9 @@ func EncodeSaved(s *Saved) ([]byte, error) {
 		return nil, fmt.Errorf("cannot encode the saved plan of %s: %w", s.Deployment, err)
 	}
 	sum := sha256.Sum256(data)
-	sealed := checksumMember("sha256:" + hex.EncodeToString(sum[:]))
-	at := bytes.LastIndex(data, checksumMember("")) // the document's last field
-	return slices.Concat(data[:at], sealed, data[at+len(checksumMember("")):]), nil
+	sealed := checksumField("sha256:" + hex.EncodeToString(sum[:]))
+	at := bytes.LastIndex(data, checksumField("")) // the document's last field
+	return slices.Concat(data[:at], sealed, data[at+len(checksumField("")):]), nil
 }
 
 func encodeDocument(v any) ([]byte, error) {
@@ -162,20 +163,20 @@ func encodeDocument(v any) ([]byte, error) {
 	return buf.Bytes(), err
 }
 
-func checksumMember(sum string) []byte { return []byte(`"checksum": "` + sum + `"`) }
+func checksumField(sum string) []byte { return []byte(`"checksum": "` + sum + `"`) }
 
 // ErrNotSaved is the error for a document that is not a saved plan.
 var ErrNotSaved = errors.New("not a plan file saved by `quorate plan -o`")
 
 // DecodeSaved decodes the output of EncodeSaved. In addition to the checks of Decode, it rejects a plan that was printed instead of
 // saved, and a modified document.
-func DecodeSaved(data []byte) (*Saved, error) {
+func DecodeSaved(data []byte) (*SavedPlan, error) {
 	var s struct {
-		FormatVersion string  `json:"format_version"`
-		Deployment    *string `json:"deployment"`
-		Steps         []any   `json:"steps"`
-		Basis         *Basis  `json:"basis"`
-		Checksum      string  `json:"checksum"`
+		FormatVersion string    `json:"format_version"`
+		Deployment    *string   `json:"deployment"`
+		Steps         []any     `json:"steps"`
+		Basis         *Baseline `json:"basis"`
+		Checksum      string    `json:"checksum"`
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
@@ -196,22 +197,22 @@ func DecodeSaved(data []byte) (*Saved, error) {
 		return nil, fmt.Errorf("%w: this is the output of `quorate plan --output json`, which omits the data needed to apply a plan",
 			ErrNotSaved)
 	}
-	if err := checkSum(data, s.Checksum); err != nil {
+	if err := verifyChecksum(data, s.Checksum); err != nil {
 		return nil, err
 	}
-	return &Saved{Plan: plan, Basis: *s.Basis, Checksum: s.Checksum}, nil
+	return &SavedPlan{Plan: plan, Basis: *s.Basis, Checksum: s.Checksum}, nil
 }
 
-func checkSum(data []byte, want string) error {
+func verifyChecksum(data []byte, want string) error {
 	if !regexp.MustCompile(`^sha256:[0-9a-f]{64}$`).MatchString(want) {
 		return fmt.Errorf("the plan file has an invalid checksum %q. Save a new plan with `quorate plan -o FILE`", want)
 	}
-	at := bytes.LastIndex(data, checksumMember(want))
+	at := bytes.LastIndex(data, checksumField(want))
 	if at < 0 {
 		return errors.New("the plan file was reformatted by another program, so its checksum cannot be verified. Save a new plan with " +
 			"`quorate plan -o FILE`")
 	}
-	sum := sha256.Sum256(slices.Concat(data[:at], checksumMember(""), data[at+len(checksumMember(want)):]))
+	sum := sha256.Sum256(slices.Concat(data[:at], checksumField(""), data[at+len(checksumField(want)):]))
 	if got := "sha256:" + hex.EncodeToString(sum[:]); got != want {
 		return errors.New("the plan file was modified after it was saved (checksum mismatch). Save a new plan with `quorate plan -o FILE`")
 	}

@@ -13,9 +13,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (w *world) saved() *planner.Saved {
+func (w *fakeDeployment) saveAndReloadPlan() *planner.SavedPlan {
 	w.Helper()
-	in := w.input()
+	in := w.buildInput()
 	data, err := planner.EncodeSaved(planner.Save(planner.Build(in), in))
 	if err != nil {
 		w.Fatalf("encode: %v", err)
@@ -27,113 +27,113 @@ func (w *world) saved() *planner.Saved {
 	return s
 }
 
-// goOnWith runs the remaining steps of a saved plan, and checks that nothing is left to do.
-func (w *world) goOnWith(s *planner.Saved, where string) {
+// resumeSavedPlan runs the remaining steps of a saved plan, and checks that nothing is left to do.
+func (w *fakeDeployment) resumeSavedPlan(s *planner.SavedPlan, crashedIn string) {
 	w.Helper()
-	rest, moved := planner.Continue(s, w.input())
-	if len(moved) > 0 {
-		w.Fatalf("after a crash in %s the saved plan is stale: %v", where, moved)
+	rest, drift := planner.ReplanSaved(s, w.buildInput())
+	if len(drift) > 0 {
+		w.Fatalf("after a crash in %s the saved plan is stale: %v", crashedIn, drift)
 	}
 	if rest.Digest != s.Digest {
 		w.Fatalf("the remaining plan has digest %s, the reviewed plan %s", rest.Digest, s.Digest)
 	}
-	w.run(rest)
-	if again, moved := planner.Continue(s, w.input()); !again.Empty() || len(moved) > 0 {
-		w.Fatalf("steps remain after a crash in %s and a resume: %v\n%s", where, moved, text(again))
+	w.runPlan(rest)
+	if again, drift := planner.ReplanSaved(s, w.buildInput()); !again.Empty() || len(drift) > 0 {
+		w.Fatalf("steps remain after a crash in %s and a resume: %v\n%s", crashedIn, drift, formatPlan(again))
 	}
 }
 
-func TestSavedGoesOn(t *testing.T) {
+func TestSavedPlanResumesAfterCrash(t *testing.T) {
 	t.Parallel()
-	for name := range scenarios(t) {
+	for name := range planScenarios(t) {
 		t.Run(name, func(t *testing.T) {
-			w := scenarios(t)[name]()
-			s, p := w.saved(), w.build()
-			w.clone().goOnWith(s, "no step")
+			w := planScenarios(t)[name]()
+			s, p := w.saveAndReloadPlan(), w.buildPlan()
+			w.clone().resumeSavedPlan(s, "no step")
 			for i, step := range p.Steps {
-				w.step(p, step)
-				if !crashes(p, i) {
+				w.runStep(p, step)
+				if !shouldCrashAfterStep(p, i) {
 					continue
 				}
 				crashed := w.clone()
-				crashed.takeDown(step.Disrupts)
-				crashed.goOnWith(s, step.ID)
+				crashed.markPodsUnready(step.Disrupts)
+				crashed.resumeSavedPlan(s, step.ID)
 			}
 		})
 	}
 }
 
-func TestSavedDone(t *testing.T) {
+func TestSavedPlanCountsCompletedSteps(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	s, p := w.saved(), w.build()
+	s, p := w.saveAndReloadPlan(), w.buildPlan()
 	for i := range p.Steps {
-		rest, _ := planner.Continue(s, w.input())
-		if done := s.Done(rest); i == 0 && done != 0 || done > i+2 || done < i-5 {
+		rest, _ := planner.ReplanSaved(s, w.buildInput())
+		if done := s.CountCompletedSteps(rest); i == 0 && done != 0 || done > i+2 || done < i-5 {
 			t.Errorf("after %d steps, %d count as done", i, done)
 		}
-		w.step(p, p.Steps[i])
+		w.runStep(p, p.Steps[i])
 	}
-	if rest, _ := planner.Continue(s, w.input()); s.Done(rest) != len(p.Steps) {
-		t.Errorf("at the end, %d of %d steps count as done", s.Done(rest), len(p.Steps))
+	if rest, _ := planner.ReplanSaved(s, w.buildInput()); s.CountCompletedSteps(rest) != len(p.Steps) {
+		t.Errorf("at the end, %d of %d steps count as done", s.CountCompletedSteps(rest), len(p.Steps))
 	}
 }
 
-func TestSavedOffline(t *testing.T) {
+func TestOfflineSavedPlanRunsOnEmptyClusters(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
-	in := w.input()
+	w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
+	in := w.buildInput()
 	in.Observed, in.Offline = nil, true
 	p := planner.Build(in)
 	s := planner.Save(p, in)
-	live := w.build()
+	live := w.buildPlan()
 	for _, step := range live.Steps {
-		w.clone().goOnWith(s, "before "+step.ID)
-		w.step(live, step)
+		w.clone().resumeSavedPlan(s, "before "+step.ID)
+		w.runStep(live, step)
 	}
-	w = newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
+	w = newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "Service", Namespace: "bank", Name: "bank"}
-	w.clusters["use1"].objects[ref] = object("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
-	if _, moved := planner.Continue(s, w.input()); !isMoved(moved, "field", "use1") {
-		t.Errorf("a foreign object is not reported: %v", moved)
+	w.clusters["use1"].objects[ref] = newObject("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
+	if _, drift := planner.ReplanSaved(s, w.buildInput()); !hasDrift(drift, "field", "use1") {
+		t.Errorf("a foreign object is not reported: %v", drift)
 	}
 }
 
-func isMoved(moved []planner.Moved, code, cluster string) bool {
-	return slices.ContainsFunc(moved, func(m planner.Moved) bool { return m.Code == code && m.Cluster == cluster })
+func hasDrift(drift []planner.Drift, code, cluster string) bool {
+	return slices.ContainsFunc(drift, func(m planner.Drift) bool { return m.Code == code && m.Cluster == cluster })
 }
 
-// foreignChange is an unreviewed change, with its expected drift code.
-type foreignChange struct {
+// driftTestCase is an unreviewed change, with its expected drift code.
+type driftTestCase struct {
 	name, code, cluster string
-	make                func(*world)
+	apply               func(*fakeDeployment)
 }
 
-func foreignChanges() []foreignChange {
+func driftTestCases() []driftTestCase {
 	service := regions.ObjectRef{APIVersion: "v1", Kind: "Service", Namespace: "bank", Name: "bank"}
-	return []foreignChange{
-		{"topology", "topology", "", func(w *world) {
+	return []driftTestCase{
+		{"topology", "topology", "", func(w *fakeDeployment) {
 			edited := *w.topology
 			edited.Spec.Rollout.Soak = "31s"
 			w.topology = &edited
 		}},
-		{"rendered", "rendered", "use1", func(w *world) { w.settings = append(w.settings, "foreign") }},
-		{"cluster", "cluster", "use1", func(w *world) { w.clusters["use1"].state.UID = "other" }},
-		{"field", "field", "usw1", func(w *world) {
+		{"rendered", "rendered", "use1", func(w *fakeDeployment) { w.configMaps = append(w.configMaps, "foreign") }},
+		{"cluster", "cluster", "use1", func(w *fakeDeployment) { w.clusters["use1"].state.UID = "other" }},
+		{"field", "field", "usw1", func(w *fakeDeployment) {
 			w.clusters["usw1"].edit = func(o *regions.ObjectState) {
 				if o.Ref == service && o.Live != nil {
-					o.Live = object("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
+					o.Live = newObject("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "10.0.0.1"})
 				}
 			}
 		}},
-		{"template", "field", "euw1", func(w *world) { w.put("euw1/bank", "template=Z") }},
-		{"object", "object", "euw1", func(w *world) { delete(w.clusters["euw1"].objects, service) }},
-		{"set", "replicas", "usw1", func(w *world) { delete(w.clusters["usw1"].sets, "bank") }},
-		{"grown by hand", "replicas", "use1", func(w *world) { w.put("use1/bank", "replicas=4") }},
-		{"shrunk by hand", "replicas", "use1", func(w *world) { w.put("use1/bank", "replicas=2 claims=3") }},
-		{"shared", "object", "use1", func(w *world) { w.clusters["use1"].shared = []string{"kubectl"} }},
-		{"database", "database", "", func(w *world) {
+		{"template", "field", "euw1", func(w *fakeDeployment) { w.setPoolState("euw1/bank", "template=Z") }},
+		{"object", "object", "euw1", func(w *fakeDeployment) { delete(w.clusters["euw1"].objects, service) }},
+		{"set", "replicas", "usw1", func(w *fakeDeployment) { delete(w.clusters["usw1"].statefulSets, "bank") }},
+		{"grown by hand", "replicas", "use1", func(w *fakeDeployment) { w.setPoolState("use1/bank", "replicas=4") }},
+		{"shrunk by hand", "replicas", "use1", func(w *fakeDeployment) { w.setPoolState("use1/bank", "replicas=2 claims=3") }},
+		{"shared", "object", "use1", func(w *fakeDeployment) { w.clusters["use1"].coOwners = []string{"kubectl"} }},
+		{"database", "database", "", func(w *fakeDeployment) {
 			for _, k := range w.clusters {
 				k.state.Record.Database.ClusterID = "other"
 			}
@@ -141,86 +141,86 @@ func foreignChanges() []foreignChange {
 	}
 }
 
-func TestSavedSaysWhatMoved(t *testing.T) {
+func TestSavedPlanDriftMessages(t *testing.T) {
 	t.Parallel()
-	var said strings.Builder
-	for _, change := range foreignChanges() {
-		w := installed(t, deployment(t, "cockroachdb", three, promised))
+	var out strings.Builder
+	for _, change := range driftTestCases() {
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 		w.image = "B"
-		s := w.saved()
-		change.make(w)
-		_, moved := planner.Continue(s, w.input())
-		fmt.Fprintf(&said, "%s:\n", change.name)
-		for _, m := range moved {
-			fmt.Fprintf(&said, "    %s, %s\n", m.Code, m)
+		s := w.saveAndReloadPlan()
+		change.apply(w)
+		_, drift := planner.ReplanSaved(s, w.buildInput())
+		fmt.Fprintf(&out, "%s:\n", change.name)
+		for _, m := range drift {
+			fmt.Fprintf(&out, "    %s, %s\n", m.Code, m)
 		}
 	}
-	golden.Assert(t, said.String(), "moved.golden")
+	golden.Assert(t, out.String(), "moved.golden")
 }
 
 // The change may happen before or during the run. The run's own changes do not make the plan stale.
-func TestSavedStale(t *testing.T) {
+func TestExternalChangeMakesSavedPlanStale(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
-		w := installed(r, deployment(r, "cockroachdb", three, promised))
+		w := installedDeployment(r, mustParseTopology(r, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 		w.image = rapid.SampledFrom([]string{"A", "B"}).Draw(r, "desired")
-		s, p := w.saved(), w.build()
-		w.runFirst(p, rapid.IntRange(0, len(p.Steps)).Draw(r, "crash"))
-		if _, moved := planner.Continue(s, w.input()); len(moved) > 0 {
-			r.Fatalf("stale although nothing changed: %v", moved)
+		s, p := w.saveAndReloadPlan(), w.buildPlan()
+		w.runFirstSteps(p, rapid.IntRange(0, len(p.Steps)).Draw(r, "crash"))
+		if _, drift := planner.ReplanSaved(s, w.buildInput()); len(drift) > 0 {
+			r.Fatalf("stale although nothing changed: %v", drift)
 		}
-		change := foreignChanges()[rapid.IntRange(0, len(foreignChanges())-1).Draw(r, "foreign")]
-		change.make(w)
-		if _, moved := planner.Continue(s, w.input()); !isMoved(moved, change.code, change.cluster) {
-			r.Fatalf("%s: want %s of %q, got %v", change.name, change.code, change.cluster, moved)
+		change := driftTestCases()[rapid.IntRange(0, len(driftTestCases())-1).Draw(r, "foreign")]
+		change.apply(w)
+		if _, drift := planner.ReplanSaved(s, w.buildInput()); !hasDrift(drift, change.code, change.cluster) {
+			r.Fatalf("%s: want %s of %q, got %v", change.name, change.code, change.cluster, drift)
 		}
 	})
 }
 
 // Editing a field that the plan changes makes it stale, unless the value is the planned old or new value.
-func TestSavedAgainstHands(t *testing.T) {
+func TestSavedPlanDetectsManualFieldEdits(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
-		w := installed(r, deployment(r, "cockroachdb", three, promised))
+		w := installedDeployment(r, mustParseTopology(r, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 		w.image = "B"
-		s := w.saved()
+		s := w.saveAndReloadPlan()
 		value := rapid.SampledFrom([]string{"A", "B", "C", "D", ""}).Draw(r, "value")
 		cluster := rapid.SampledFrom([]string{"use1", "usw1", "euw1"}).Draw(r, "cluster")
-		set := w.clusters[cluster].sets["bank"]
-		set.image, set.history = value, append(set.history, value)
-		_, moved := planner.Continue(s, w.input())
-		if stale := len(moved) > 0; stale != (value != "A" && value != "B") {
-			r.Fatalf("with %q in %s: %v", value, cluster, moved)
+		sts := w.clusters[cluster].statefulSets["bank"]
+		sts.image, sts.history = value, append(sts.history, value)
+		_, drift := planner.ReplanSaved(s, w.buildInput())
+		if stale := len(drift) > 0; stale != (value != "A" && value != "B") {
+			r.Fatalf("with %q in %s: %v", value, cluster, drift)
 		}
 	})
 }
 
 // A replica that went down after planning is repaired. An unplanned restart of a healthy replica counts as drift.
-func TestSavedMends(t *testing.T) {
+func TestSavedPlanRepairsOnlyDownReplicas(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	s := w.saved()
-	w.put("use1/bank", "template=B pods=A,A!,A")
-	w.clone().goOnWith(s, "no step")
-	w = installed(t, deployment(t, "cockroachdb", three, promised))
-	w.settings = []string{"more"}
-	s = w.saved()
-	w.put("use1/bank", "pods=A,Z,A")
-	if _, moved := planner.Continue(s, w.input()); !isMoved(moved, "disruption", "use1") {
-		t.Errorf("an unreviewed restart is not reported: %v", moved)
+	s := w.saveAndReloadPlan()
+	w.setPoolState("use1/bank", "template=B pods=A,A!,A")
+	w.clone().resumeSavedPlan(s, "no step")
+	w = installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	w.configMaps = []string{"more"}
+	s = w.saveAndReloadPlan()
+	w.setPoolState("use1/bank", "pods=A,Z,A")
+	if _, drift := planner.ReplanSaved(s, w.buildInput()); !hasDrift(drift, "disruption", "use1") {
+		t.Errorf("an unreviewed restart is not reported: %v", drift)
 	}
 }
 
 // The changes to an unreachable cluster were not reviewed.
-func TestSavedAfterSilence(t *testing.T) {
+func TestSavedPlanIsStaleWhenUnreachableClusterReturns(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
 	w.clusters["use1"].unreachable = "no route to host"
-	s := w.saved()
+	s := w.saveAndReloadPlan()
 	w.clusters["use1"].unreachable = ""
-	if _, moved := planner.Continue(s, w.input()); !isMoved(moved, "cluster", "use1") {
-		t.Errorf("a previously unreachable cluster is not reported: %v", moved)
+	if _, drift := planner.ReplanSaved(s, w.buildInput()); !hasDrift(drift, "cluster", "use1") {
+		t.Errorf("a previously unreachable cluster is not reported: %v", drift)
 	}
 }

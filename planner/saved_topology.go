@@ -8,30 +8,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// plainTopology returns the topology as JSON-like data, without the values that it writes into Secrets.
-func plainTopology(t *regions.Topology) map[string]any {
+// redactedTopology returns the topology as JSON-like data, without the values that it writes into Secrets.
+func redactedTopology(t *regions.Topology) map[string]any {
 	out := map[string]any{}
-	dec := json.NewDecoder(bytes.NewReader([]byte(compactJSON(regions.Staying(t)))))
+	dec := json.NewDecoder(bytes.NewReader([]byte(compactJSON(regions.WithoutRemovedClusters(t)))))
 	dec.UseNumber()
 	if err := dec.Decode(&out); err != nil {
 		return map[string]any{"unreadable": err.Error()} // unreachable: the struct always round-trips
 	}
-	hideSecrets(out)
+	redactSecrets(out)
 	return out
 }
 
-// topologyOf returns the saved topology without the values of Secrets, which plans saved up to commit 15f7125 contain.
-func (b Basis) topologyOf() map[string]any {
-	hideSecrets(b.Topology)
+// redactedTopology returns the saved topology without the values of Secrets, which plans saved up to commit 15f7125 contain.
+func (b Baseline) redactedTopology() map[string]any {
+	redactSecrets(b.Topology)
 	return b.Topology
 }
 
-// hideSecrets removes the Secret values from all patches in JSON-like data.
-func hideSecrets(v any) {
+// redactSecrets removes the Secret values from all patches in JSON-like data.
+func redactSecrets(v any) {
 	switch v := v.(type) {
 	case []any:
 		for _, item := range v {
-			hideSecrets(item)
+			redactSecrets(item)
 		}
 	case map[string]any:
 		if _, inline := v["patch"].(string); inline {
@@ -40,25 +40,25 @@ func hideSecrets(v any) {
 				p.Target = &regions.PatchTarget{} // written by a later version: the target may be a Secret
 				p.Patch, _ = v["patch"].(string)
 			}
-			without, _ := p.WithoutSecrets()
+			without, _ := p.RedactSecrets()
 			v["patch"] = without.Patch
 		}
 		for _, item := range v {
-			hideSecrets(item)
+			redactSecrets(item)
 		}
 	}
 }
 
-// reviewedTopology omits the values of Secrets, which could be guessed from a digest.
-func reviewedTopology(t *regions.Topology) any {
-	t = regions.Staying(t)
+// topologyForDigest omits the values of Secrets, which could be guessed from a digest.
+func topologyForDigest(t *regions.Topology) any {
+	t = regions.WithoutRemovedClusters(t)
 	patches := slices.Clone(t.Spec.Patches)
 	for _, c := range t.OrderedClusters() {
 		patches = append(patches, c.Patches...)
 	}
 	for _, p := range patches {
-		if _, some := p.WithoutSecrets(); p.Patch != "" && some {
-			return plainTopology(t)
+		if _, some := p.RedactSecrets(); p.Patch != "" && some {
+			return redactedTopology(t)
 		}
 	}
 	return t

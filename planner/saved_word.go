@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Overrides returns the flags with which the user allowed something that quorate otherwise refuses or waits for, sorted. They must be
+// OverrideFlags returns the flags with which the user allowed something that quorate otherwise refuses or waits for, sorted. They must be
 // repeated when the saved plan is applied, so that a tampered plan file cannot set them.
-func (b Basis) Overrides() []string {
+func (b Baseline) OverrideFlags() []string {
 	out := allowRemovalFlags(b.AllowRemoval)
 	for flag, given := range map[string]bool{
 		"--again": b.Again, "--expect-nodes": b.ExpectNodes, "--leave-claims": b.LeaveClaims, "--new-ca": b.NewCA,
@@ -21,13 +21,13 @@ func (b Basis) Overrides() []string {
 		}
 	}
 	for _, manager := range b.ForceManagers {
-		out = append(out, "--force-manager "+ShellWord(manager))
+		out = append(out, "--force-manager "+ShellQuote(manager))
 	}
 	if b.LoseDisk != (regions.ReplicaID{}) {
-		out = append(out, "--lose-disk "+ShellWord(b.LoseDisk.String()))
+		out = append(out, "--lose-disk "+ShellQuote(b.LoseDisk.String()))
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(b.Rebuilt)) {
-		out = append(out, "--rebuilt "+ShellWord(cluster))
+		out = append(out, "--rebuilt "+ShellQuote(cluster))
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

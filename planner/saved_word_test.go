@@ -12,32 +12,32 @@ import (
 )
 
 // Override flags must be repeated verbatim at apply time, so a plan file alone cannot set them.
-func TestOverrides(t *testing.T) {
+func TestSavedPlanListsOverrideFlags(t *testing.T) {
 	t.Parallel()
-	all := planner.Basis{
+	all := planner.Baseline{
 		Again: true, ExpectNodes: true, LeaveClaims: true,
 		ForceManagers: []string{"helm", "a; reboot", "helm"}, NewCA: true, Rebuilt: map[string]string{"use1": "uid", "euw1": ""},
 		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2},
 	}
-	assert.DeepEqual(t, all.Overrides(), []string{
+	assert.DeepEqual(t, all.OverrideFlags(), []string{
 		"--again", "--expect-nodes", "--force-manager 'a; reboot'", "--force-manager helm", "--leave-claims", "--lose-disk use1/bank-2",
 		"--new-ca", "--rebuilt euw1", "--rebuilt use1",
 	})
 }
 
 // Every field of a saved plan's baseline is either a fact, which is verified against the files and clusters, or an override flag.
-func TestNoWishIsBelievedFromTheFile(t *testing.T) {
+func TestEverySavedOverrideMustBeRepeated(t *testing.T) {
 	t.Parallel()
 	facts := []string{"Topology", "Profile", "Offline", "DatabaseID", "Clusters"}
-	wishes := reflect.ValueOf(planner.Basis{
+	overrides := reflect.ValueOf(planner.Baseline{
 		ForceManagers: []string{"helm"}, Again: true, NewCA: true, ExpectNodes: true, Rebuilt: map[string]string{"use1": ""},
 		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, LeaveClaims: true, NewDisks: true, RestartToGrow: true,
 		GitOpsSuspended: true, AllowRemoval: []string{"use1"}, SkipDataVolumeChecks: true,
 	})
-	for i := range wishes.NumField() {
-		var one planner.Basis
-		reflect.ValueOf(&one).Elem().Field(i).Set(wishes.Field(i))
-		name := wishes.Type().Field(i).Name
-		assert.Equal(t, len(one.Overrides()) == 1, !slices.Contains(facts, name), name)
+	for i := range overrides.NumField() {
+		var one planner.Baseline
+		reflect.ValueOf(&one).Elem().Field(i).Set(overrides.Field(i))
+		name := overrides.Type().Field(i).Name
+		assert.Equal(t, len(one.OverrideFlags()) == 1, !slices.Contains(facts, name), name)
 	}
 }

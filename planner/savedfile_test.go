@@ -14,11 +14,11 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-func TestDecodeSaved(t *testing.T) {
+func TestDecodeSavedPlanErrors(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
-	in := w.input()
+	in := w.buildInput()
 	p := planner.Build(in)
 	file, err := planner.EncodeSaved(planner.Save(p, in))
 	if err != nil {
@@ -28,12 +28,12 @@ func TestDecodeSaved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newer := reseal(strings.Replace(string(file), `"1.1"`, `"1.9"`, 1))
-	newer = reseal(strings.Replace(newer, `"basis":`, `"news": {"a": 1}, "basis":`, 1))
+	newer := recomputeChecksum(strings.Replace(string(file), `"1.1"`, `"1.9"`, 1))
+	newer = recomputeChecksum(strings.Replace(newer, `"basis":`, `"news": {"a": 1}, "basis":`, 1))
 	tests := []struct{ name, file string }{
 		{"as it is", string(file)},
 		{"a newer minor", newer},
-		{"a newer major", reseal(strings.Replace(string(file), `"1.1"`, `"2.0"`, 1))},
+		{"a newer major", recomputeChecksum(strings.Replace(string(file), `"1.1"`, `"2.0"`, 1))},
 		{"printed", string(printed)},
 		{"edited", strings.Replace(string(file), "db:B", "db:C", 1)},
 		{"cut off", string(file[:len(file)/2])},
@@ -43,29 +43,29 @@ func TestDecodeSaved(t *testing.T) {
 		{"YAML", "apiVersion: v1\n"},
 		{"empty", ""},
 		{"no checksum", regexp.MustCompile(`"checksum": "[^"]*"`).ReplaceAllString(string(file), `"checksum": "md5:0"`)},
-		{"an unknown act", reseal(strings.Replace(string(file), `"kind": "apply"`, `"kind": "explode"`, 1))},
+		{"an unknown act", recomputeChecksum(strings.Replace(string(file), `"kind": "apply"`, `"kind": "explode"`, 1))},
 	}
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range tests {
 		_, err := planner.DecodeSaved([]byte(test.file))
-		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+		fmt.Fprintf(&out, "%s: %v\n", test.name, err)
 	}
-	golden.Assert(t, said.String(), "errors-decode-saved.golden")
+	golden.Assert(t, out.String(), "errors-decode-saved.golden")
 }
 
-// reseal gives an edited plan file a valid checksum, as a malicious program would.
-func reseal(file string) string {
+// recomputeChecksum gives an edited plan file a valid checksum, as a malicious program would.
+func recomputeChecksum(file string) string {
 	at := strings.LastIndex(file, `"checksum": "`) + len(`"checksum": "`)
 	end := at + strings.Index(file[at:], `"`)
 	sum := sha256.Sum256([]byte(file[:at] + file[end:]))
 	return fmt.Sprintf("%ssha256:%s%s", file[:at], hex.EncodeToString(sum[:]), file[end:])
 }
 
-func TestSavedKeepsSecrets(t *testing.T) {
+func TestSavedPlanOmitsSecretValues(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
-	in := w.input()
-	secret := object("v1", "Secret", "bank", "keys", nil)
+	w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
+	in := w.buildInput()
+	secret := newObject("v1", "Secret", "bank", "keys", nil)
 	secret["stringData"] = map[string]any{"password": "hunter2"}
 	in.Desired["use1"] = append(in.Desired["use1"], secret)
 	with, err := planner.EncodeSaved(planner.Save(planner.Build(in), in))
@@ -84,7 +84,7 @@ func TestSavedKeepsSecrets(t *testing.T) {
 
 // FuzzDecodeSaved checks that every plan that DecodeSaved accepts round-trips unchanged.
 func FuzzDecodeSaved(f *testing.F) {
-	f.Add([]byte(reseal(`{"format_version": "1.1", "deployment": "bank", "steps": [], "basis": {"topology": {"a": 1.50}, "clusters": null}, "checksum": ""}`)))
+	f.Add([]byte(recomputeChecksum(`{"format_version": "1.1", "deployment": "bank", "steps": [], "basis": {"topology": {"a": 1.50}, "clusters": null}, "checksum": ""}`)))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := planner.DecodeSaved(data)
 		if err != nil {

@@ -12,36 +12,36 @@ const codeRemovalNotAllowed = "removal-not-allowed"
 
 // isScaleInProtected reports whether scale-in protection applies to this run. A topology can turn it on at once, but turns it off only for
 // later runs. If the clusters are evenly split, it applies.
-func (pic *picture) isScaleInProtected() bool {
-	protected, total := pic.countScaleInRecords(isProtected)
-	return pic.declaredProtection() == regions.ScaleInProtectionEnabled || protected > 0 && 2*protected >= total
+func (ps *planState) isScaleInProtected() bool {
+	protected, total := ps.countScaleInRecords(isProtected)
+	return ps.declaredProtection() == regions.ScaleInProtectionEnabled || protected > 0 && 2*protected >= total
 }
 
 func isProtected(r regions.ScaleInRecord) bool { return r.Protected }
 
 // declaredProtection returns spec.scaleInProtection. A rollback ignores the value in the topology that it restores.
-func (pic *picture) declaredProtection() string {
-	if pic.GoesBack {
+func (ps *planState) declaredProtection() string {
+	if ps.GoesBack {
 		return ""
 	}
-	return pic.Topology.Spec.ScaleInProtection
+	return ps.Topology.Spec.ScaleInProtection
 }
 
 // protectionToRecord returns the setting that every cluster should store after the run; empty: each keeps its own. Without the field,
 // the majority's setting is copied to new clusters.
-func (pic *picture) protectionToRecord() string {
-	if declared := pic.declaredProtection(); declared != "" {
+func (ps *planState) protectionToRecord() string {
+	if declared := ps.declaredProtection(); declared != "" {
 		return declared
 	}
-	if protected, total := pic.countScaleInRecords(isProtected); 2*protected > total {
+	if protected, total := ps.countScaleInRecords(isProtected); 2*protected > total {
 		return regions.ScaleInProtectionEnabled
 	}
 	return ""
 }
 
 // countScaleInRecords counts the reachable clusters whose record matches, and all to which a run has applied the deployment.
-func (pic *picture) countScaleInRecords(matches func(regions.ScaleInRecord) bool) (matching, total int) {
-	for _, state := range pic.answers {
+func (ps *planState) countScaleInRecords(matches func(regions.ScaleInRecord) bool) (matching, total int) {
+	for _, state := range ps.clusterStates {
 		if len(state.Record.Clusters) == 0 {
 			continue
 		}
@@ -55,8 +55,8 @@ func (pic *picture) countScaleInRecords(matches func(regions.ScaleInRecord) bool
 
 // isApprovedInMajority reports whether a majority of clusters recorded an approval for everything that is removed from one cluster.
 // Unreachable clusters count against it.
-func (pic *picture) isApprovedInMajority(removal *Removal, cluster string) bool {
-	approved, total := pic.countScaleInRecords(func(r regions.ScaleInRecord) bool {
+func (ps *planState) isApprovedInMajority(removal *Removal, cluster string) bool {
+	approved, total := ps.countScaleInRecords(func(r regions.ScaleInRecord) bool {
 		if slices.Contains(removal.Clusters, cluster) {
 			return slices.Contains(r.ApprovedClusters, cluster)
 		}
@@ -64,103 +64,104 @@ func (pic *picture) isApprovedInMajority(removal *Removal, cluster string) bool 
 			return id.Cluster == cluster && !slices.Contains(r.ApprovedReplicas, id)
 		})
 	})
-	for _, l := range pic.leavers {
+	for _, l := range ps.removedClusters {
 		if l.lost {
 			total++
 		}
 	}
-	return 2*approved > total+len(pic.away())
+	return 2*approved > total+len(ps.unavailableClusters())
 }
 
 // requireRemovalApproval refuses a removal from clusters that the user has not named, or leaves them for the caller to prompt for.
-func requireRemovalApproval(pic *picture, d *draft) {
-	removal := d.plan.Removal
-	if removal == nil || !pic.isScaleInProtected() {
+func requireRemovalApproval(ps *planState, b *planBuilder) {
+	removal := b.plan.Removal
+	if removal == nil || !ps.isScaleInProtected() {
 		return
 	}
 	needed := slices.DeleteFunc(removal.AffectedClusters(), func(cluster string) bool {
-		return pic.isApprovedInMajority(removal, cluster)
+		return ps.isApprovedInMajority(removal, cluster)
 	})
 	if len(needed) < len(removal.AffectedClusters()) {
-		d.note("--allow-removal is not needed, because you approved this removal for an earlier run that did not finish. To withdraw " +
+		b.addNote("--allow-removal is not needed, because you approved this removal for an earlier run that did not finish. To withdraw " +
 			"the approval, apply a topology that keeps these replicas")
 	}
-	missing := slices.DeleteFunc(slices.Clone(needed), func(cluster string) bool { return slices.Contains(pic.AllowRemoval, cluster) })
+	missing := slices.DeleteFunc(slices.Clone(needed), func(cluster string) bool { return slices.Contains(ps.AllowRemoval, cluster) })
 	switch {
 	case len(missing) == 0:
-	case pic.PromptsForRemoval:
+	case ps.PromptsForRemoval:
 		removal.Unconfirmed = missing
 	default:
-		d.refuse(pic.removalNotAllowedRefusal(removal, missing, needed))
+		b.addRefusal(ps.removalNotAllowedRefusal(removal, missing, needed))
 	}
 }
 
-func (pic *picture) removalNotAllowedRefusal(removal *Removal, missing, needed []string) Refusal {
+func (ps *planState) removalNotAllowedRefusal(removal *Removal, missing, needed []string) Refusal {
 	state, hint := "enabled", "if the removal is intended, re-run with "+strings.Join(allowRemovalFlags(needed), " ")
-	if pic.declaredProtection() == regions.ScaleInProtectionDisabled {
+	if ps.declaredProtection() == regions.ScaleInProtectionDisabled {
 		state = "still enabled (disabling it takes effect from the next run)"
 	}
-	if !pic.GoesBack {
+	if !ps.GoesBack {
 		hint = "if the topology file is outdated or incomplete, fix it; " + hint
 	}
 	return Refusal{
 		Code: codeRemovalNotAllowed, Cluster: missing[0], Hint: hint,
-		Message: fmt.Sprintf("scale-in protection is %s, and this plan removes %s", state, removal.describe(missing)),
+		Message: fmt.Sprintf("scale-in protection is %s, and this plan removes %s", state, removal.describeClusters(missing)),
 	}
 }
 
 func allowRemovalFlags(clusters []string) []string {
 	var flags []string
 	for _, cluster := range clusters {
-		flags = append(flags, "--allow-removal "+ShellWord(cluster))
+		flags = append(flags, "--allow-removal "+ShellQuote(cluster))
 	}
 	return flags
 }
 
 // recordScaleInState adds the steps that keep the clusters' ScaleInRecords current. An approval is recorded before anything else, and
 // cleared before a new replica can get the name of a removed one: it must never cover a later removal.
-func recordScaleInState(pic *picture, d *draft) {
-	if len(d.waits) > 0 {
+func recordScaleInState(ps *planState, b *planBuilder) {
+	if len(b.blocked) > 0 {
 		return // the plan stops early, and an approved removal is still to be resumed
 	}
-	final := regions.ScaleInUpdate{Protection: pic.protectionToRecord()}
+	final := regions.ScaleInUpdate{Protection: ps.protectionToRecord()}
 	var first regions.ScaleInUpdate
 	summary := "Clear the approval of an earlier removal"
-	if removal := d.plan.Removal; removal != nil && pic.isScaleInProtected() {
+	if removal := b.plan.Removal; removal != nil && ps.isScaleInProtected() {
 		first.Replicas, first.Clusters, summary = removal.Replicas, removal.Clusters, "Record the approval of this removal"
 		if final.Protection == regions.ScaleInProtectionEnabled {
 			first.Protection = final.Protection
 		}
 	}
 	needsFirst, needsFinal := false, false
-	for _, s := range pic.sites {
-		if s.away() {
+	for _, s := range ps.clusters {
+		if s.isUnavailable() {
 			continue
 		}
 		now := s.state.Record.ScaleIn
-		afterFirst := now.With(first)
+		afterFirst := now.WithUpdate(first)
 		needsFirst = needsFirst || !now.Equal(afterFirst) && s.state.Record.Exists
-		needsFinal = needsFinal || !afterFirst.Equal(afterFirst.With(final)) && !s.leaves
+		needsFinal = needsFinal || !afterFirst.Equal(afterFirst.WithUpdate(final)) && !s.beingRemoved
 	}
 	if needsFinal {
-		d.insertBarrier(afterRemovalsAndOverlays(d.plan.Steps), scaleInStep("scale-in/record", finalSummary(first, final), final))
+		b.insertBarrier(indexAfterRemovalsAndApplies(b.plan.Steps), recordScaleInStep("scale-in/record", finalScaleInSummary(first,
+			final), final))
 	}
 	if needsFirst {
-		d.insertBarrier(0, scaleInStep("scale-in/approval", summary, first))
+		b.insertBarrier(0, recordScaleInStep("scale-in/approval", summary, first))
 	}
 }
 
-// afterRemovalsAndOverlays returns the first index at which the removal is finished and every cluster has a state ConfigMap.
-func afterRemovalsAndOverlays(steps []Step) int {
+// indexAfterRemovalsAndApplies returns the first index at which the removal is finished and every cluster has a state ConfigMap.
+func indexAfterRemovalsAndApplies(steps []Step) int {
 	for i, s := range slices.Backward(steps) {
-		if t := s.Traits(); t.Removes || t.Overlay || t.News == regions.ChangeLeft {
+		if t := s.Traits(); t.Removes || t.Overlay || t.News == regions.ChangeClusterRemoved {
 			return i + 1
 		}
 	}
 	return 0
 }
 
-func finalSummary(first, final regions.ScaleInUpdate) string {
+func finalScaleInSummary(first, final regions.ScaleInUpdate) string {
 	switch {
 	case final.Protection == regions.ScaleInProtectionDisabled:
 		return "Disable scale-in protection for later runs"
@@ -170,14 +171,14 @@ func finalSummary(first, final regions.ScaleInUpdate) string {
 	return "Enable scale-in protection"
 }
 
-func scaleInStep(id, summary string, update regions.ScaleInUpdate) Step {
+func recordScaleInStep(id, summary string, update regions.ScaleInUpdate) Step {
 	return Step{ID: id, Kind: KindHook, Summary: summary, Payload: Payload{Hook: HookScaleIn, ScaleIn: &update}}
 }
 
 // insertBarrier inserts a step that runs after all steps before this index, and before all others. Namespaces are created before the
 // run takes its lock, so those steps are left out.
-func (d *draft) insertBarrier(at int, barrier Step) {
-	steps := d.plan.Steps
+func (b *planBuilder) insertBarrier(at int, barrier Step) {
+	steps := b.plan.Steps
 	var before []string
 	for _, s := range steps[:at] {
 		before = append(before, s.ID)
@@ -192,5 +193,5 @@ func (d *draft) insertBarrier(at int, barrier Step) {
 			s.Needs = slices.Sorted(slices.Values(append(slices.Clone(s.Needs), barrier.ID)))
 		}
 	}
-	d.plan.Steps = slices.Insert(steps, at, barrier)
+	b.plan.Steps = slices.Insert(steps, at, barrier)
 }

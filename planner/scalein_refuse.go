@@ -7,77 +7,77 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const formerNumbers = "restore the previous replica counts"
+const restoreReplicaCountsHint = "restore the previous replica counts"
 
-// refuseRemoval checks the preconditions of a removal. A removal that an earlier run started is exempt from most of them.
-func refuseRemoval(pic *picture, d *draft, leaving []replica) {
-	if away := pic.away(); len(away) > 0 {
-		d.refuseAway(away, "", "scaling down requires all clusters to be available, but "+d.plan.whyAway())
+// refuseUnsafeScaleDown checks the preconditions of a removal. A removal that an earlier run started is exempt from most of them.
+func refuseUnsafeScaleDown(ps *planState, b *planBuilder, removed []replica) {
+	if unavailable := ps.unavailableClusters(); len(unavailable) > 0 {
+		b.refuseUnavailable(unavailable, "", "scaling down requires all clusters to be available, but "+b.plan.describeUnavailable())
 		return
 	}
-	refuseKeeping(pic, d, leaving)
-	if !slices.ContainsFunc(leaving, func(r replica) bool { return !r.removalStarted() }) {
+	refuseUnretainableVolumes(ps, b, removed)
+	if !slices.ContainsFunc(removed, func(r replica) bool { return !r.removalStarted() }) {
 		return
 	}
-	for _, p := range pic.pools() {
+	for _, p := range ps.allPools() {
 		for ordinal := range p.want {
-			if why := p.out[ordinal]; why != "" {
-				d.refuse(Refusal{
-					Code: codeMoving, Cluster: p.site.name,
-					Message: fmt.Sprintf("cannot scale down while %s needs to be replaced: %s", p.id(ordinal), why),
-					Hint:    "replace it first: quorate replace " + p.id(ordinal).String(),
+			if why := p.needsReplace[ordinal]; why != "" {
+				b.addRefusal(Refusal{
+					Code: codeMembershipChanging, Cluster: p.cluster.name,
+					Message: fmt.Sprintf("cannot scale down while %s needs to be replaced: %s", p.replicaID(ordinal), why),
+					Hint:    "replace it first: quorate replace " + p.replicaID(ordinal).String(),
 				})
 				return
 			}
 		}
 	}
-	if !pic.halfOut() && !pic.spreading {
-		refuseUnsettled(pic, d)
+	if !ps.isRemovalInProgress() && !ps.expandingRegions {
+		refuseScaleDownWhileUnstable(ps, b)
 	}
-	if pic.turnToLeave() != leaveLast || !pic.addsReplicas() {
-		refuseNoRoomLeft(pic, d, identities(leaving))
+	if ps.chooseScaleDownPhase() != scaleDownLast || !ps.addsReplicas() {
+		refuseOverloadingRemainingReplicas(ps, b, replicaIDs(removed))
 	}
 }
 
-// refuseUnsettled refuses a removal during an update, or while replicas are down that the plan could recover only later.
-func refuseUnsettled(pic *picture, d *draft) {
-	for _, p := range pic.pools() {
-		set := FindSet(p.site.state, p.name)
-		if set == nil || set.Replicas == 0 || set.ObservedGeneration == 0 {
+// refuseScaleDownWhileUnstable refuses a removal during an update, or while replicas are down that the plan could recover only later.
+func refuseScaleDownWhileUnstable(ps *planState, b *planBuilder) {
+	for _, p := range ps.allPools() {
+		sts := FindStatefulSet(p.cluster.state, p.name)
+		if sts == nil || sts.Replicas == 0 || sts.ObservedGeneration == 0 {
 			continue
 		}
-		if reason := Pending(p.site.state, *set); reason != "" {
-			d.refuse(Refusal{
-				Code: "update-pending", Cluster: p.site.name, Message: p.site.name + ": cannot scale down while " + reason,
-				Hint: formerNumbers + ", and finish or roll back the update. Then scale down",
+		if reason := PendingUpdateReason(p.cluster.state, *sts); reason != "" {
+			b.addRefusal(Refusal{
+				Code: "update-pending", Cluster: p.cluster.name, Message: p.cluster.name + ": cannot scale down while " + reason,
+				Hint: restoreReplicaCountsHint + ", and finish or roll back the update. Then scale down",
 			})
 			return
 		}
 	}
-	if pic.lacksReplicas() && pic.mustLeaveFirst() || !pic.lacksReplicas() && !d.serves() {
-		d.refuse(Refusal{
+	if ps.hasMissingReplicas() && ps.mustScaleDownBeforeApply() || !ps.hasMissingReplicas() && !b.hasQuorum() {
+		b.addRefusal(Refusal{
 			Code: "replicas-down", Message: "cannot scale down while replicas are down or missing",
-			Hint: formerNumbers + " and run `quorate apply`. Then scale down",
+			Hint: restoreReplicaCountsHint + " and run `quorate apply`. Then scale down",
 		})
 	}
 }
 
-func refuseNoRoomLeft(pic *picture, d *draft, leaving []regions.ReplicaID) {
-	refuseWithoutRoom(pic, d, leaving, stayers{"the remaining replicas", "the remaining replicas", "remove fewer replicas"})
+func refuseOverloadingRemainingReplicas(ps *planState, b *planBuilder, removed []regions.ReplicaID) {
+	refuseInsufficientHeadroom(ps, b, removed, headroomLabels{"the remaining replicas", "the remaining replicas", "remove fewer replicas"})
 }
 
-func refuseKeeping(pic *picture, d *draft, leaving []replica) {
-	for _, s := range pic.sites {
-		here := slices.DeleteFunc(slices.Clone(leaving), func(r replica) bool { return r.pool.site != s })
+func refuseUnretainableVolumes(ps *planState, b *planBuilder, removed []replica) {
+	for _, s := range ps.clusters {
+		here := slices.DeleteFunc(slices.Clone(removed), func(r replica) bool { return r.pool.cluster != s })
 		if len(here) == 0 {
 			continue
 		}
-		r, refusal := here[0], pic.retentionRefusal(s)
+		r, refusal := here[0], ps.retentionRefusal(s)
 		if refusal == nil {
 			continue
 		}
 		switch {
-		case !pic.LeaveClaims:
+		case !ps.LeaveClaims:
 			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so a manual scale-up would " +
 				"start new pods with the old data"
 		case r.pool.live != nil && r.pool.live.DropsClaims:
@@ -87,15 +87,15 @@ func refuseKeeping(pic *picture, d *draft, leaving []replica) {
 			refusal.Hint += ". Alternatively, finish the scale-down with the lower replica count first, because a new replica would " +
 				"reuse one of these PVCs"
 		default:
-			d.note(fmt.Sprintf("%s: the PVCs of %s keep their names (--keep-pvc-names), so scaling up manually would reuse them",
-				s.name, joinIDs(identities(here))))
+			b.addNote(fmt.Sprintf("%s: the PVCs of %s keep their names (--keep-pvc-names), so scaling up manually would reuse them",
+				s.name, joinIDs(replicaIDs(here))))
 			continue
 		}
-		d.refuse(*refusal)
+		b.addRefusal(*refusal)
 	}
 }
 
-func volumesDenied(cluster string, ids []regions.ReplicaID) Refusal {
+func pvPermissionRefusal(cluster string, ids []regions.ReplicaID) Refusal {
 	return Refusal{
 		Code: "volumes-denied", Cluster: cluster,
 		Message: fmt.Sprintf("%s: no permission to modify PVs, so the volumes of %s cannot be retained under new PVC names", cluster,
@@ -104,42 +104,43 @@ func volumesDenied(cluster string, ids []regions.ReplicaID) Refusal {
 	}
 }
 
-// refuseWeaker checks survive.whileUpdating after each removal, and survive.failure after the last. The remaining replicas count as
-// ready, because the run waits for them.
-func refuseWeaker(pic *picture, d *draft, step Step, last bool) {
-	begun := !slices.ContainsFunc(pic.departing(), func(r replica) bool {
+// refuseRemovalBelowSurvivalGoal checks survive.whileUpdating after each removal, and survive.failure after the last. The remaining
+// replicas count as ready, because the run waits for them.
+func refuseRemovalBelowSurvivalGoal(ps *planState, b *planBuilder, step Step, last bool) {
+	started := !slices.ContainsFunc(ps.replicasToRemove(), func(r replica) bool {
 		return slices.Contains(step.Payload.Targets, r.id()) && !r.removalStarted()
 	})
-	if begun || d.members.Layout.Model == regions.ModelNone {
+	if started || b.members.Layout.Model == regions.ModelNone {
 		return
 	}
-	layout := d.members.Layout
-	layout.Replication = regions.Placed(layout.Replication) // unplaced ranges are no reason to keep a member
-	exposure := layout.Exposure(nil)
-	reason := BreaksPromise(exposure, d.plan.Promise.WhileUpdating)
-	if promise := d.plan.Promise.Failure; last && promise != "" && promise != regions.FailureNone && !exposure.Survives[promise] {
+	layout := b.members.Layout
+	layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // unplaced ranges are no reason to keep a member
+	tolerance := layout.FaultTolerance(nil)
+	reason := SurvivalGoalViolation(tolerance, b.plan.Promise.WhileUpdating)
+	if goal := b.plan.Promise.Failure; last && goal != "" && goal != regions.FailureNone && !tolerance.Survives[goal] {
 		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, and this removal would break that requirement. "+
-			"After the removal, the database %s. The quorum margin is the number of additional voting replicas that can fail", promise,
-			exposure)
+			"After the removal, the database %s. The quorum margin is the number of additional voting replicas that can fail", goal,
+			tolerance)
 	}
 	if reason == "" {
 		return
 	}
 	hint := "remove fewer replicas, or lower the survival goal (spec.survive)"
-	if pic.addsReplicas() {
+	if ps.addsReplicas() {
 		hint = "add the new replicas in a separate run first, then scale down"
 	}
-	d.refuse(Refusal{
-		Code: "breaks-promise", Cluster: step.Cluster, Step: step.ID, Message: step.Summary + ": " + reason + d.weakestText(), Hint: hint,
+	b.addRefusal(Refusal{
+		Code: "breaks-promise", Cluster: step.Cluster, Step: step.ID, Message: step.Summary + ": " + reason + b.describeWeakestRule(),
+		Hint: hint,
 	})
 }
 
-// movedRemovals returns the replica removals that are not in the saved plan.
-func (s *Saved) movedRemovals(fresh *Plan) []Moved {
-	var out []Moved
-	for _, id := range fresh.Removed() {
-		if !slices.Contains(s.Removed(), id) {
-			out = append(out, Moved{"replicas", id.Cluster, id.Pod() + " would now be removed, which is not in the saved plan"})
+// replicaRemovalDrift returns the replica removals that are not in the saved plan.
+func (s *SavedPlan) replicaRemovalDrift(fresh *Plan) []Drift {
+	var out []Drift
+	for _, id := range fresh.RemovedReplicas() {
+		if !slices.Contains(s.RemovedReplicas(), id) {
+			out = append(out, Drift{"replicas", id.Cluster, id.Pod() + " would now be removed, which is not in the saved plan"})
 		}
 	}
 	return out

@@ -15,76 +15,77 @@ import (
 )
 
 const (
-	three   = "us: use1*3; west: usw1*3; eu: euw1*3"
-	smaller = "home: h1*3"
+	nineReplicaLayout   = "us: use1*3; west: usw1*3; eu: euw1*3"
+	singleClusterLayout = "home: h1*3"
 )
 
-// promised is the standard CockroachDB survival goal: five voters across three regions.
-const promised = "survive: {failure: region, voters: 5, whileUpdating: zone}"
+// surviveRegionGoal is the standard CockroachDB survival goal: five voters across three regions.
+const surviveRegionGoal = "survive: {failure: region, voters: 5, whileUpdating: zone}"
 
-func TestPlans(t *testing.T) {
-	for name := range scenarios(t) {
+func TestScenarioPlansMatchGoldenFiles(t *testing.T) {
+	for name := range planScenarios(t) {
 		t.Run(name, func(t *testing.T) {
-			w := scenarios(t)[name]()
-			p := w.build()
-			golden.Assert(t, text(p), filepath.Join("plans", name+".txt"))
-			checkPlan(t, p)
-			w.run(p)
-			if again := w.build(); !again.Empty() {
-				t.Errorf("steps remain after the run:\n%s", text(again))
+			w := planScenarios(t)[name]()
+			p := w.buildPlan()
+			golden.Assert(t, formatPlan(p), filepath.Join("plans", name+".txt"))
+			assertPlanInvariants(t, p)
+			w.runPlan(p)
+			if again := w.buildPlan(); !again.Empty() {
+				t.Errorf("steps remain after the run:\n%s", formatPlan(again))
 			}
 		})
 	}
 }
 
 // Each run crashes after steps that change something, both before and after the step's replicas are ready. A new plan must converge.
-func TestResume(t *testing.T) {
+func TestScenariosResumeAfterCrash(t *testing.T) {
 	t.Parallel()
-	for name := range scenarios(t) {
+	for name := range planScenarios(t) {
 		t.Run(name, func(t *testing.T) {
-			w := scenarios(t)[name]()
-			p := w.build()
+			w := planScenarios(t)[name]()
+			p := w.buildPlan()
 			for i, s := range p.Steps {
-				w.step(p, s)
-				if !crashes(p, i) || s.Kind == planner.KindProbe || s.Kind == planner.KindSoak || s.Kind == planner.KindVerifyDNS {
+				w.runStep(p, s)
+				if !shouldCrashAfterStep(p, i) || s.Kind == planner.KindHealthCheck || s.Kind == planner.KindSoak ||
+					s.Kind == planner.KindVerifyDNS {
 					continue // a read-only step adds no new crash point
 				}
-				goOn(t, w.clone(), s.ID)
+				assertResumeConverges(t, w.clone(), s.ID)
 				if s.Disruptive() {
 					crashed := w.clone()
-					crashed.takeDown(s.Disrupts)
-					goOn(t, crashed, s.ID)
+					crashed.markPodsUnready(s.Disrupts)
+					assertResumeConverges(t, crashed, s.ID)
 				}
 			}
 		})
 	}
 }
 
-// crashes selects the crash points: every step if QUORATE_SEEDS is set, otherwise the first and last step of each kind and every fifth
-// step.
-func crashes(p *planner.Plan, i int) bool {
+// shouldCrashAfterStep selects the crash points: every step if QUORATE_SEEDS is set, otherwise the first and last step of each kind and
+// every fifth step.
+func shouldCrashAfterStep(p *planner.Plan, i int) bool {
 	alike := func(s planner.Step) bool { return s.Kind == p.Steps[i].Kind }
 	return os.Getenv("QUORATE_SEEDS") != "" || i%5 == 2 ||
 		!slices.ContainsFunc(p.Steps[:i], alike) || !slices.ContainsFunc(p.Steps[i+1:], alike)
 }
 
-func goOn(t *testing.T, w *world, crashedIn string) {
+func assertResumeConverges(t *testing.T, w *fakeDeployment, crashedIn string) {
 	t.Helper()
-	rest := w.build()
-	checkPlan(t, rest)
-	w.run(rest)
-	if again := w.build(); !again.Empty() {
-		t.Fatalf("steps remain after a crash in %s and a second run:\n%s", crashedIn, text(again))
+	rest := w.buildPlan()
+	assertPlanInvariants(t, rest)
+	w.runPlan(rest)
+	if again := w.buildPlan(); !again.Empty() {
+		t.Fatalf("steps remain after a crash in %s and a second run:\n%s", crashedIn, formatPlan(again))
 	}
 }
 
-func (w *world) takeDown(ids []regions.ReplicaID) {
+func (w *fakeDeployment) markPodsUnready(ids []regions.ReplicaID) {
 	for _, id := range ids {
-		w.clusters[id.Cluster].sets[id.Pool].pods[id.Ordinal].up = false
+		w.clusters[id.Cluster].statefulSets[id.Pool].pods[id.Ordinal].ready = false
 	}
 }
 
-func text(p *planner.Plan) string {
+func formatPlan(p *planner.Plan) string {
 	var b strings.Builder
 	for _, s := range p.Steps {
 		fmt.Fprintf(&b, "%s (%s)", s.ID, s.Kind)
@@ -112,15 +113,15 @@ func text(p *planner.Plan) string {
 	for _, c := range p.DNS.Changes {
 		fmt.Fprintf(&b, "%s %s %s\n", c.Action, c.Type, c.Name)
 	}
-	b.WriteString(remarks(p))
+	b.WriteString(formatNotesAndRefusals(p))
 	fmt.Fprintf(&b, "promise: %s, while updating %s, in force %v, %s; at rest %s\n",
 		p.Promise.Failure, p.Promise.WhileUpdating, p.Promise.InForce, p.Promise.Basis, p.Promise.AtRest)
 	fmt.Fprintf(&b, "%+v\n", p.Summary)
 	return b.String()
 }
 
-// remarks also lists the deferred steps.
-func remarks(p *planner.Plan) string {
+// formatNotesAndRefusals also lists the deferred steps.
+func formatNotesAndRefusals(p *planner.Plan) string {
 	var b strings.Builder
 	for _, n := range p.Notes {
 		fmt.Fprintf(&b, "note: %s\n", n)

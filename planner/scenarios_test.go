@@ -8,22 +8,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// installed returns a deployment in steady state that runs template A.
-func installed(f fataler, t *regions.Topology) *world {
+// installedDeployment returns a deployment in steady state that runs template A.
+func installedDeployment(f testingT, t *regions.Topology) *fakeDeployment {
 	f.Helper()
-	w := newWorld(f, t, "A")
-	w.run(w.build())
+	w := newFakeDeployment(f, t, "A")
+	w.runPlan(w.buildPlan())
 	return w
 }
 
-// crashed returns a deployment whose first installation crashed after the given step.
-func crashed(f fataler, t *regions.Topology, step string) *world {
+// newInterruptedInstall returns a deployment whose first installation crashed after the given step.
+func newInterruptedInstall(f testingT, t *regions.Topology, step string) *fakeDeployment {
 	f.Helper()
-	w := newWorld(f, t, "A")
-	p := w.build()
+	w := newFakeDeployment(f, t, "A")
+	p := w.buildPlan()
 	for i, s := range p.Steps {
 		if s.ID == step {
-			w.runFirst(p, i+1)
+			w.runFirstSteps(p, i+1)
 			return w
 		}
 	}
@@ -31,28 +31,35 @@ func crashed(f fataler, t *regions.Topology, step string) *world {
 	return nil
 }
 
-// change applies edit to w and returns w, for chaining.
-func (w *world) change(edit func(*world)) *world {
+// withEdit applies edit to w and returns w, for chaining.
+func (w *fakeDeployment) withEdit(edit func(*fakeDeployment)) *fakeDeployment {
 	edit(w)
 	return w
 }
 
-// scenarios returns deployment constructors, keyed by the name of their plan's golden file. None of the plans is refused.
-func scenarios(t *testing.T) map[string]func() *world {
+// planScenarios returns deployment constructors, keyed by the name of their plan's golden file. None of the plans is refused.
+func planScenarios(t *testing.T) map[string]func() *fakeDeployment {
 	t.Helper()
-	usual := func() *regions.Topology { return deployment(t, "cockroachdb", three, promised) }
-	all := map[string]func() *world{
-		"install":               func() *world { return newWorld(t, usual(), "A") },
-		"install-shared-region": func() *world { return newWorld(t, deployment(t, "cockroachdb", "us: use1*2 use2*2; eu: euw1*2"), "A") },
-		"install-after-namespaces": func() *world {
-			return crashed(t, usual(), "euw1/namespace").change(func(w *world) { clear(w.clusters["euw1"].objects) })
+	baseline := func() *regions.Topology {
+		return mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)
+	}
+	all := map[string]func() *fakeDeployment{
+		"install": func() *fakeDeployment { return newFakeDeployment(t, baseline(), "A") },
+		"install-shared-region": func() *fakeDeployment {
+			return newFakeDeployment(t, mustParseTopology(t, "cockroachdb", "us: use1*2 use2*2; eu: euw1*2"), "A")
 		},
-		"install-after-objects":      func() *world { return crashed(t, usual(), "euw1/apply") },
-		"install-after-first-region": func() *world { return crashed(t, usual(), "use1/names") },
-		"install-before-init":        func() *world { return crashed(t, usual(), "euw1/names") },
-		"install-corrected":          func() *world { return crashed(t, usual(), "usw1/names").change(to("B")) },
-		"install-init-unrecorded": func() *world {
-			return crashed(t, usual(), "init").change(func(w *world) {
+		"install-after-namespaces": func() *fakeDeployment {
+			return newInterruptedInstall(t, baseline(),
+				"euw1/namespace").withEdit(func(w *fakeDeployment) { clear(w.clusters["euw1"].objects) })
+		},
+		"install-after-objects":      func() *fakeDeployment { return newInterruptedInstall(t, baseline(), "euw1/apply") },
+		"install-after-first-region": func() *fakeDeployment { return newInterruptedInstall(t, baseline(), "use1/names") },
+		"install-before-init":        func() *fakeDeployment { return newInterruptedInstall(t, baseline(), "euw1/names") },
+		"install-corrected": func() *fakeDeployment {
+			return newInterruptedInstall(t, baseline(), "usw1/names").withEdit(setImage("B"))
+		},
+		"install-init-unrecorded": func() *fakeDeployment {
+			return newInterruptedInstall(t, baseline(), "init").withEdit(func(w *fakeDeployment) {
 				for _, k := range w.clusters {
 					k.state.Record.Database.ClusterID = ""
 					k.state.Record.Database.IntentReplica = "use1/bank-0"
@@ -60,166 +67,190 @@ func scenarios(t *testing.T) map[string]func() *world {
 			})
 		},
 	}
-	addUpdates(t, all)
-	addRepairs(t, all)
-	addGeneric(t, all)
-	addCorners(t, all)
-	addNameServer(t, all)
-	addStatic(t, all)
-	addPerZone(t, all)
+	addUpdateScenarios(t, all)
+	addRepairScenarios(t, all)
+	addGenericProfileScenarios(t, all)
+	addEdgeCaseScenarios(t, all)
+	addDNSServerScenarios(t, all)
+	addStaticMembershipScenarios(t, all)
+	addPerZoneScenarios(t, all)
 	return all
 }
 
-// to returns an edit that changes the desired pod template.
-func to(image string) func(*world) { return func(w *world) { w.image = image } }
+// setImage returns an edit that changes the desired pod template.
+func setImage(image string) func(*fakeDeployment) { return func(w *fakeDeployment) { w.image = image } }
 
-func addUpdates(t *testing.T, all map[string]func() *world) {
+func addUpdateScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	t.Helper()
-	usual := func() *regions.Topology { return deployment(t, "cockroachdb", three, promised) }
-	maps.Copy(all, map[string]func() *world{
-		"unchanged":       func() *world { return installed(t, usual()) },
-		"update":          func() *world { return installed(t, usual()).change(to("B")) },
-		"update-resumed":  func() *world { return halfway(t, usual()).change(to("B")) },
-		"update-reverted": func() *world { return halfway(t, usual()) },
-		"update-unseen": func() *world {
-			return installed(t, usual()).change(to("B")).change(func(w *world) {
+	baseline := func() *regions.Topology {
+		return mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)
+	}
+	maps.Copy(all, map[string]func() *fakeDeployment{
+		"unchanged":       func() *fakeDeployment { return installedDeployment(t, baseline()) },
+		"update":          func() *fakeDeployment { return installedDeployment(t, baseline()).withEdit(setImage("B")) },
+		"update-resumed":  func() *fakeDeployment { return newInterruptedUpdate(t, baseline()).withEdit(setImage("B")) },
+		"update-reverted": func() *fakeDeployment { return newInterruptedUpdate(t, baseline()) },
+		"update-unseen": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(setImage("B")).withEdit(func(w *fakeDeployment) {
 				for _, pool := range []string{"use1/bank", "usw1/bank", "euw1/bank"} {
-					w.put(pool, "template=B unseen=A")
+					w.setPoolState(pool, "template=B unseen=A")
 				}
 			})
 		},
-		"scale-out": func() *world { return installed(t, usual()).change(grown(t, "us: use1*4; west: usw1*3; eu: euw1*4")) },
-		"scale-out-update": func() *world {
-			return installed(t, usual()).change(grown(t, "us: use1*4; west: usw1*3; eu: euw1*3")).change(to("B"))
+		"scale-out": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(scaleToLayout(t, "us: use1*4; west: usw1*3; eu: euw1*4"))
 		},
-		"region-added": func() *world { return installed(t, usual()).change(grown(t, three+"; asia: as1*3")) },
-		"fell-out": func() *world {
-			return installed(t, usual()).change(func(w *world) {
-				w.settings = []string{"tuning"}
-				w.run(w.build())
-				w.settings = nil
+		"scale-out-update": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(scaleToLayout(t,
+				"us: use1*4; west: usw1*3; eu: euw1*3")).withEdit(setImage("B"))
+		},
+		"region-added": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(scaleToLayout(t, nineReplicaLayout+"; asia: as1*3"))
+		},
+		"fell-out": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(func(w *fakeDeployment) {
+				w.configMaps = []string{"tuning"}
+				w.runPlan(w.buildPlan())
+				w.configMaps = nil
 			})
 		},
 	})
 }
 
-// addRepairs adds deployments with replicas that are down, or with manual changes.
-func addRepairs(t *testing.T, all map[string]func() *world) {
+// addRepairScenarios adds deployments with replicas that are down, or with manual changes.
+func addRepairScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	t.Helper()
-	usual := func() *regions.Topology { return deployment(t, "cockroachdb", three, promised) }
-	maps.Copy(all, map[string]func() *world{
-		"repair-canary": func() *world {
-			return installed(t, usual()).change(to("C")).change(func(w *world) {
-				w.put("use1/bank", "template=Z partition=2 pods=A,A,Z!")
+	baseline := func() *regions.Topology {
+		return mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)
+	}
+	maps.Copy(all, map[string]func() *fakeDeployment{
+		"repair-canary": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(setImage("C")).withEdit(func(w *fakeDeployment) {
+				w.setPoolState("use1/bank", "template=Z partition=2 pods=A,A,Z!")
 			})
 		},
-		"repair-middle": func() *world {
-			return installed(t, usual()).change(to("C")).change(func(w *world) {
-				w.put("use1/bank", "template=Z partition=1 pods=A,Z!,A")
+		"repair-middle": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(setImage("C")).withEdit(func(w *fakeDeployment) {
+				w.setPoolState("use1/bank", "template=Z partition=1 pods=A,Z!,A")
 			})
 		},
-		"repair-other-down": func() *world {
-			return installed(t, usual()).change(to("B")).change(func(w *world) { w.put("usw1/bank", "pods=A,A~,A") })
+		"repair-other-down": func() *fakeDeployment {
+			return installedDeployment(t,
+				baseline()).withEdit(setImage("B")).withEdit(func(w *fakeDeployment) { w.setPoolState("usw1/bank", "pods=A,A~,A") })
 		},
-		"repair-recreated": func() *world {
-			return installed(t, usual()).change(func(w *world) { delete(w.clusters["euw1"].sets, "bank"); w.leaveVolumes("euw1", 3) })
+		"repair-recreated": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(func(w *fakeDeployment) {
+				delete(w.clusters["euw1"].statefulSets,
+					"bank")
+				w.addLeftoverPVCs("euw1", 3)
+			})
 		},
-		"repair-emptied-update": func() *world { return installed(t, usual()).change(wipe("euw1")).change(to("B")) },
-		"take-over":             func() *world { return installed(t, usual()).change(byHand) },
-		"take-over-update":      func() *world { return installed(t, usual()).change(byHand).change(to("B")) },
-		"rolled-by-hand": func() *world {
-			return installed(t, usual()).change(to("B")).change(func(w *world) {
-				w.put("use1/bank", "template=B partition=0 pods=A,A,B~ managers=kubectl")
+		"repair-emptied-update": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(wipeCluster("euw1")).withEdit(setImage("B"))
+		},
+		"take-over": func() *fakeDeployment { return installedDeployment(t, baseline()).withEdit(simulateKubectlInstall) },
+		"take-over-update": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(simulateKubectlInstall).withEdit(setImage("B"))
+		},
+		"rolled-by-hand": func() *fakeDeployment {
+			return installedDeployment(t, baseline()).withEdit(setImage("B")).withEdit(func(w *fakeDeployment) {
+				w.setPoolState("use1/bank", "template=B partition=0 pods=A,A,B~ managers=kubectl")
 			})
 		},
 	})
 }
 
-func addCorners(t *testing.T, all map[string]func() *world) {
+func addEdgeCaseScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	t.Helper()
-	usual := func() *world { return installed(t, deployment(t, "cockroachdb", three, promised)) }
+	baseline := func() *fakeDeployment {
+		return installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	}
 	// A new pod must not start with the faulty template that the other pods are being recreated to fix.
-	all["install-corrected-grown"] = func() *world {
-		w := crashed(t, deployment(t, "cockroachdb", three, promised), "usw1/names").change(to("B"))
-		return w.change(grown(t, "us: use1*4; west: usw1*3; eu: euw1*3"))
+	all["install-corrected-grown"] = func() *fakeDeployment {
+		w := newInterruptedInstall(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal),
+			"usw1/names").withEdit(setImage("B"))
+		return w.withEdit(scaleToLayout(t, "us: use1*4; west: usw1*3; eu: euw1*3"))
 	}
 	// Seed 0 is a replica that does not exist yet, so initialising it would create a second database.
-	all["take-over-region-added"] = func() *world {
-		return usual().change(byHand).change(grown(t, "asia: as1*3; "+three))
+	all["take-over-region-added"] = func() *fakeDeployment {
+		return baseline().withEdit(simulateKubectlInstall).withEdit(scaleToLayout(t, "asia: as1*3; "+nineReplicaLayout))
 	}
-	all["take-over-unshared"] = func() *world {
-		w := usual().change(byHand)
+	all["take-over-unshared"] = func() *fakeDeployment {
+		w := baseline().withEdit(simulateKubectlInstall)
 		for _, k := range w.clusters {
-			k.shared = nil
+			k.coOwners = nil
 		}
 		return w
 	}
 	// The terminating pod is recreated from its previous template, because the partition is raised.
-	all["rolled-by-hand-going"] = func() *world {
-		w := usual().change(to("B"))
-		w.put("use1/bank", "template=B partition=0 pods=A,A,B- managers=kubectl")
+	all["rolled-by-hand-going"] = func() *fakeDeployment {
+		w := baseline().withEdit(setImage("B"))
+		w.setPoolState("use1/bank", "template=B partition=0 pods=A,A,B- managers=kubectl")
 		return w
 	}
 	// The live state matches the topology, but the final health check never passed.
-	all["unverified"] = func() *world {
-		return usual().change(func(w *world) { w.clusters["usw1"].state.Record.Database.Unverified = "20261105T040302Z-abcdef" })
+	all["unverified"] = func() *fakeDeployment {
+		return baseline().withEdit(func(w *fakeDeployment) {
+			w.clusters["usw1"].state.Record.Database.Unverified = "20261105T040302Z-abcdef"
+		})
 	}
-	all["scale-out-slots"] = func() *world {
-		w := installed(t, deployment(t, "cockroachdb", smaller))
-		return w.change(func(w *world) { w.topology = deployment(t, "cockroachdb", "home: h1*5") })
+	all["scale-out-slots"] = func() *fakeDeployment {
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", singleClusterLayout))
+		return w.withEdit(func(w *fakeDeployment) { w.topology = mustParseTopology(t, "cockroachdb", "home: h1*5") })
 	}
 }
 
-// halfway returns an update to B that stopped after two replicas of the first cluster.
-func halfway(t *testing.T, topology *regions.Topology) *world {
+// newInterruptedUpdate returns an update to B that stopped after two replicas of the first cluster.
+func newInterruptedUpdate(t *testing.T, topology *regions.Topology) *fakeDeployment {
 	t.Helper()
-	w := installed(t, topology)
-	w.put("use1/bank", "template=B partition=1 pods=A,B,B")
-	w.put("usw1/bank", "template=B")
-	w.put("euw1/bank", "template=B")
+	w := installedDeployment(t, topology)
+	w.setPoolState("use1/bank", "template=B partition=1 pods=A,B,B")
+	w.setPoolState("usw1/bank", "template=B")
+	w.setPoolState("euw1/bank", "template=B")
 	return w
 }
 
-func addGeneric(t *testing.T, all map[string]func() *world) {
+func addGenericProfileScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	t.Helper()
 	streams := func() *regions.Topology {
-		return deployment(t, "generic", "us: use1=broker:2,controller:1; eu: euw1=broker:2,controller:1")
+		return mustParseTopology(t, "generic", "us: use1=broker:2,controller:1; eu: euw1=broker:2,controller:1")
 	}
-	all["generic-install"] = func() *world { return newWorld(t, streams(), "A") }
-	all["generic-update"] = func() *world { return installed(t, streams()).change(to("B")) }
-	all["generic-repair-ordered"] = func() *world {
-		return installed(t, deployment(t, "generic", smaller)).change(to("C")).change(func(w *world) {
-			w.put("h1/bank", "template=Z partition=1 pods=A,A!,Z!")
+	all["generic-install"] = func() *fakeDeployment { return newFakeDeployment(t, streams(), "A") }
+	all["generic-update"] = func() *fakeDeployment { return installedDeployment(t, streams()).withEdit(setImage("B")) }
+	all["generic-repair-ordered"] = func() *fakeDeployment {
+		return installedDeployment(t, mustParseTopology(t, "generic",
+			singleClusterLayout)).withEdit(setImage("C")).withEdit(func(w *fakeDeployment) {
+			w.setPoolState("h1/bank", "template=Z partition=1 pods=A,A!,Z!")
 		})
 	}
 }
 
-// grown returns an edit that changes the topology's clusters and replica counts.
-func grown(t *testing.T, text string) func(*world) {
-	return func(w *world) {
-		promise := promised
-		if w.topology.DeclaresMembers() {
-			promise = staticPlan
+// scaleToLayout returns an edit that changes the topology's clusters and replica counts.
+func scaleToLayout(t *testing.T, layout string) func(*fakeDeployment) {
+	return func(w *fakeDeployment) {
+		goal := surviveRegionGoal
+		if w.topology.HasStaticMembership() {
+			goal = etcdSurviveRegionGoal
 		}
-		w.topology = deployment(t, w.topology.Spec.Profile, text, promise)
-		w.addClusters()
+		w.topology = mustParseTopology(t, w.topology.Spec.Profile, layout, goal)
+		w.addMissingClusters()
 	}
 }
 
-// byHand makes the deployment look as if kubectl apply -k had installed it.
-func byHand(w *world) {
+// simulateKubectlInstall makes the deployment look as if kubectl apply -k had installed it.
+func simulateKubectlInstall(w *fakeDeployment) {
 	for name, k := range w.clusters {
-		k.state.Record, k.shared = regions.Record{}, []string{"kubectl"}
-		for pool := range k.sets {
-			w.put(name+"/"+pool, "partition=0 managers=kubectl")
+		k.state.Record, k.coOwners = regions.StateConfigMap{}, []string{"kubectl"}
+		for pool := range k.statefulSets {
+			w.setPoolState(name+"/"+pool, "partition=0 managers=kubectl")
 		}
 	}
 }
 
-// leaveVolumes adds the n PVCs that a deleted StatefulSet leaves behind.
-func (w *world) leaveVolumes(cluster string, n int) {
+// addLeftoverPVCs adds the n PVCs that a deleted StatefulSet leaves behind.
+func (w *fakeDeployment) addLeftoverPVCs(cluster string, n int) {
 	k := w.clusters[cluster]
 	for i := range n {
-		k.state.Claims = append(k.state.Claims, regions.ClaimState{Name: fmt.Sprintf("data-bank-%d", i), Phase: "Bound"})
+		k.state.Claims = append(k.state.Claims, regions.PVCState{Name: fmt.Sprintf("data-bank-%d", i), Phase: "Bound"})
 	}
 }

@@ -7,63 +7,63 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// changeSettings changes database settings whose defaults do not suit Kubernetes, unless the user has set them.
-func changeSettings(pic *picture, d *draft) {
-	if len(pic.Profile.Settings) == 0 {
+// configureUnsetSettings changes database settings whose defaults do not suit Kubernetes, unless the user has set them.
+func configureUnsetSettings(ps *planState, b *planBuilder) {
+	if len(ps.Profile.Settings) == 0 {
 		return
 	}
-	d.link(Step{
+	b.chainStep(Step{
 		ID: "settings", Kind: KindHook, Summary: "Configure unset database settings",
 		Why: "the database's defaults are not suited to Kubernetes", Payload: Payload{Hook: HookSettings},
 	})
 }
 
-// listSettings lists every database setting that the steps change, so that no change is hidden from the user.
-func listSettings(pic *picture, d *draft) {
-	for _, s := range d.plan.Steps {
-		changes := s.Traits().settings
+// listSettingChanges lists every database setting that the steps change, so that no change is hidden from the user.
+func listSettingChanges(ps *planState, b *planBuilder) {
+	for _, s := range b.plan.Steps {
+		changes := s.Traits().settingChanges
 		if changes == nil {
 			continue
 		}
-		for _, change := range changes(pic, s.Payload) {
+		for _, change := range changes(ps, s.Payload) {
 			if change.Name != "" {
 				change.Step = s.ID
-				d.plan.Settings = append(d.plan.Settings, change)
+				b.plan.Settings = append(b.plan.Settings, change)
 			}
 		}
 	}
 }
 
-func unsetSettings(pic *picture, _ Payload) []SettingChange {
+func unsetSettingChanges(ps *planState, _ Payload) []SettingChange {
 	var out []SettingChange
-	for _, setting := range pic.Profile.Settings {
+	for _, setting := range ps.Profile.Settings {
 		out = append(out, SettingChange{Name: setting.Name, Before: setting.Before, After: setting.After, Unless: true})
 	}
 	return out
 }
 
-// voterSetting describes the change of the default replication factor.
-func voterSetting(pic *picture, p Payload) []SettingChange {
-	how := pic.Profile.Hooks.Replication
-	now := how.Fresh
-	if len(pic.Replication) > 0 {
-		now = regions.VotersOf(pic.Replication, how.Default)
+// replicationSettingChange describes the change of the default replication factor.
+func replicationSettingChange(ps *planState, p Payload) []SettingChange {
+	cfg := ps.Profile.Hooks.Replication
+	current := cfg.Fresh
+	if len(ps.Replication) > 0 {
+		current = regions.VotersOfRule(ps.Replication, cfg.Default)
 	}
-	return []SettingChange{{Name: how.Setting, Before: strconv.Itoa(now), After: strconv.Itoa(p.Voters)}}
+	return []SettingChange{{Name: cfg.Setting, Before: strconv.Itoa(current), After: strconv.Itoa(p.Voters)}}
 }
 
-func keptVersion(pic *picture, _ Payload) []SettingChange {
-	return []SettingChange{{Name: pic.Profile.Upgrade.Finalization.Setting, After: pic.keptAt()}}
+func pinVersionSettingChange(ps *planState, _ Payload) []SettingChange {
+	return []SettingChange{{Name: ps.Profile.Upgrade.Finalization.Setting, After: ps.pinnedDataVersion()}}
 }
 
-func releasedVersion(pic *picture, _ Payload) []SettingChange {
-	return []SettingChange{{Name: pic.Profile.Upgrade.Finalization.Setting, Before: pic.keptAt()}}
+func unpinVersionSettingChange(ps *planState, _ Payload) []SettingChange {
+	return []SettingChange{{Name: ps.Profile.Upgrade.Finalization.Setting, Before: ps.pinnedDataVersion()}}
 }
 
-func (pic *picture) keptAt() string {
-	if record := regions.RecordedUpgrade(pic.answers); record != nil {
+func (ps *planState) pinnedDataVersion() string {
+	if record := regions.RecordedUpgrade(ps.clusterStates); record != nil {
 		return record.From
 	}
-	from, _ := pic.raisesDataVersion()
-	return cmp.Or(pic.DataVersion, from)
+	from, _ := ps.raisesDataVersion()
+	return cmp.Or(ps.DataVersion, from)
 }

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Held is a step that is deferred, usually until every cluster is available or no volume is at risk.
-type Held struct {
+// DeferredStep is a step that is deferred, usually until every cluster is available or no volume is at risk.
+type DeferredStep struct {
 	Step    string `json:"step"` // its ID in a later plan
 	Cluster string `json:"cluster,omitempty"`
 	Summary string `json:"summary"`
@@ -18,54 +18,55 @@ type Held struct {
 	Until string `json:"until,omitempty"`
 }
 
-// refuseSilence refuses a plan with unavailable clusters, unless the others are known to have the database and form a lock quorum.
-func refuseSilence(pic *picture, d *draft) {
-	silent := pic.away()
-	if len(silent) == 0 {
+// refuseUnreachableMajority refuses a plan with unavailable clusters, unless the others are known to have the database and form a lock
+// quorum.
+func refuseUnreachableMajority(ps *planState, b *planBuilder) {
+	unreachable := ps.unavailableClusters()
+	if len(unreachable) == 0 {
 		return
 	}
-	electorate := regions.StandingNow(pic.Topology, pic.answers).Without(ClustersOf(pic.Topology, pic.Without))
-	answers := func(cluster string) bool { return slices.Contains(d.plan.Answering(), cluster) }
+	lockQuorum := regions.ObservedLockQuorum(ps.Topology, ps.clusterStates).WithoutClusters(ClustersInRegions(ps.Topology, ps.Without))
+	isReachable := func(cluster string) bool { return slices.Contains(b.plan.ReachableClusters(), cluster) }
 	switch {
-	case !pic.initialised:
-		d.refuseAway(silent, "", "cannot determine whether a database already exists in "+enumerate(silent))
-	case electorate.Lacking(answers) != nil:
-		lacking := electorate.Lacking(answers)
-		silent = d.plan.names(func(c ClusterView) bool { return !c.Reachable })
-		names := strings.Join(silent, ", ")
-		hint := d.plan.comeBack()
-		if len(d.plan.Mute()) > 0 {
+	case !ps.initialised:
+		b.refuseUnavailable(unreachable, "", "cannot determine whether a database already exists in "+joinWithAnd(unreachable))
+	case lockQuorum.UnmetQuorum(isReachable) != nil:
+		lacking := lockQuorum.UnmetQuorum(isReachable)
+		unreachable = b.plan.clusterNamesWhere(func(c ClusterView) bool { return !c.Reachable })
+		names := strings.Join(unreachable, ", ")
+		hint := b.plan.availabilityHint()
+		if len(b.plan.UnreachableClusters()) > 0 {
 			hint += ". If you are sure that no other quorate run is active there, exclude the unreachable region from the lock " +
-				"quorum: " + pic.excludeRegionCommand(silent)
+				"quorum: " + ps.excludeRegionCommand(unreachable)
 		}
-		d.refuse(Refusal{
-			Code: "no-majority", Cluster: silent[0], Hint: hint,
+		b.addRefusal(Refusal{
+			Code: "no-majority", Cluster: unreachable[0], Hint: hint,
 			Message: fmt.Sprintf("the deployment lock needs %d of these clusters (one per region) to be reachable: %s. Unreachable: %s",
-				lacking.Needed(), strings.Join(lacking.Voters, ", "), names),
+				lacking.MajoritySize(), strings.Join(lacking.Voters, ", "), names),
 		})
 	}
 }
 
-// refuseAway refuses an operation that needs the unavailable clusters.
-func (d *draft) refuseAway(away []string, step, message string) {
-	d.refuse(Refusal{
-		Code: "silent-cluster", Cluster: away[0], Step: step, Message: message,
-		Hint: d.plan.comeBack() + ", then re-run the command",
+// refuseUnavailable refuses an operation that needs the unavailable clusters.
+func (b *planBuilder) refuseUnavailable(unavailable []string, step, message string) {
+	b.addRefusal(Refusal{
+		Code: "silent-cluster", Cluster: unavailable[0], Step: step, Message: message,
+		Hint: b.plan.availabilityHint() + ", then re-run the command",
 	})
 }
 
-func (pic *picture) excludeRegionCommand(silent []string) string {
+func (ps *planState) excludeRegionCommand(unreachable []string) string {
 	command := []string{"quorate apply"}
-	for _, region := range pic.Topology.Spec.Regions {
-		if slices.ContainsFunc(region.Clusters, func(c regions.Cluster) bool { return slices.Contains(silent, c.Name) }) {
+	for _, region := range ps.Topology.Spec.Regions {
+		if slices.ContainsFunc(region.Clusters, func(c regions.Cluster) bool { return slices.Contains(unreachable, c.Name) }) {
 			command = append(command, "--exclude-region", region.Name)
 		}
 	}
 	return strings.Join(command, " ")
 }
 
-// ClustersOf returns the clusters of the given regions.
-func ClustersOf(t *regions.Topology, names []string) []string {
+// ClustersInRegions returns the clusters of the given regions.
+func ClustersInRegions(t *regions.Topology, names []string) []string {
 	var out []string
 	for _, c := range t.OrderedClusters() {
 		if slices.Contains(names, t.RegionOf(c.Name)) {
@@ -75,8 +76,8 @@ func ClustersOf(t *regions.Topology, names []string) []string {
 	return out
 }
 
-// ClustersWith returns the clusters that have any of the replicas, sorted.
-func ClustersWith(ids []regions.ReplicaID) []string {
+// ClustersOfReplicas returns the clusters that have any of the replicas, sorted.
+func ClustersOfReplicas(ids []regions.ReplicaID) []string {
 	var out []string
 	for _, id := range ids {
 		out = append(out, id.Cluster)
@@ -85,68 +86,68 @@ func ClustersWith(ids []regions.ReplicaID) []string {
 	return slices.Compact(out)
 }
 
-// PromisedMeanwhile returns the failure that the database must still tolerate while a replica is down. An unreachable or evacuated
+// GoalDuringDisruption returns the failure that the database must still tolerate while a replica is down. An unreachable or evacuated
 // cluster already is the failure that the survival goal covers, so only the quorum must then be preserved.
-func (p *Plan) PromisedMeanwhile() regions.Failure {
-	if len(p.Away()) > 0 {
+func (p *Plan) GoalDuringDisruption() regions.Failure {
+	if len(p.UnavailableClusters()) > 0 {
 		return regions.FailureNone
 	}
 	return p.Promise.WhileUpdating
 }
 
-func (d *draft) putOff(s Step, reason string) {
-	d.plan.Held = append(d.plan.Held, Held{Step: s.ID, Cluster: s.Cluster, Summary: s.Summary, Reason: reason})
+func (b *planBuilder) deferStep(s Step, reason string) {
+	b.plan.Held = append(b.plan.Held, DeferredStep{Step: s.ID, Cluster: s.Cluster, Summary: s.Summary, Reason: reason})
 }
 
-func (d *draft) putOffUntil(s Step, reason, until string) {
-	d.plan.Held = append(d.plan.Held, Held{Step: s.ID, Cluster: s.Cluster, Summary: s.Summary, Reason: reason, Until: until})
+func (b *planBuilder) deferStepUntil(s Step, reason, until string) {
+	b.plan.Held = append(b.plan.Held, DeferredStep{Step: s.ID, Cluster: s.Cluster, Summary: s.Summary, Reason: reason, Until: until})
 }
 
-// HoldsBack reports whether the plan defers the update of a replica.
-func (p *Plan) HoldsBack(id regions.ReplicaID) bool {
-	return slices.ContainsFunc(p.Held, func(h Held) bool { return h.Step == updateID(id) })
+// DefersUpdateOf reports whether the plan defers the update of a replica.
+func (p *Plan) DefersUpdateOf(id regions.ReplicaID) bool {
+	return slices.ContainsFunc(p.Held, func(h DeferredStep) bool { return h.Step == updateStepID(id) })
 }
 
-// Tries reports whether the replicas will run the planned templates after the run. While clusters are unavailable, a run may apply the
-// templates but defer every update.
-func (p *Plan) Tries() bool {
-	waits := slices.ContainsFunc(p.Held, func(h Held) bool { return strings.HasPrefix(h.Step, h.Cluster+"/partition/") })
-	return !waits && (len(p.Away()) == 0 || p.Summary.Disruptive > 0)
+// RollsOutTemplates reports whether the replicas will run the planned templates after the run. While clusters are unavailable, a run may
+// apply the templates but defer every update.
+func (p *Plan) RollsOutTemplates() bool {
+	deferred := slices.ContainsFunc(p.Held, func(h DeferredStep) bool { return strings.HasPrefix(h.Step, h.Cluster+"/partition/") })
+	return !deferred && (len(p.UnavailableClusters()) == 0 || p.Summary.Disruptive > 0)
 }
 
-// putOffWhileSilent defers a step that affects every cluster, and reports whether it did.
-func putOffWhileSilent(pic *picture, d *draft, s Step) bool {
-	if len(pic.away()) == 0 {
+// deferIfClusterUnavailable defers a step that affects every cluster, and reports whether it did.
+func deferIfClusterUnavailable(ps *planState, b *planBuilder, s Step) bool {
+	if len(ps.unavailableClusters()) == 0 {
 		return false
 	}
-	d.putOff(s, "this step needs all clusters, so it is deferred until "+d.plan.Until())
+	b.deferStep(s, "this step needs all clusters, so it is deferred until "+b.plan.DeferredUntil())
 	return true
 }
 
-// dropIdle removes an update's health checks and settings if all its other steps are deferred, so that re-running the command during an
-// outage does not repeat them.
-func dropIdle(pic *picture, d *draft) {
-	if len(d.plan.Held) == 0 || pic.unverifiedRun() != "" || slices.ContainsFunc(d.plan.Steps, Step.ChangesReplicas) {
+// dropUnneededSupportSteps removes an update's health checks and settings if all its other steps are deferred, so that re-running the
+// command during an outage does not repeat them.
+func dropUnneededSupportSteps(ps *planState, b *planBuilder) {
+	if len(b.plan.Held) == 0 || ps.unverifiedRun() != "" || slices.ContainsFunc(b.plan.Steps, Step.ChangesReplicas) {
 		return
 	}
 	needs := map[string][]string{} // the dependencies of each removed step
 	kept := []Step{}
-	for _, s := range d.plan.Steps {
-		var left []string
+	for _, s := range b.plan.Steps {
+		var resolved []string
 		for _, need := range s.Needs {
-			if behind, gone := needs[need]; gone {
-				left = append(left, behind...)
+			if inherited, gone := needs[need]; gone {
+				resolved = append(resolved, inherited...)
 			} else {
-				left = append(left, need)
+				resolved = append(resolved, need)
 			}
 		}
-		slices.Sort(left)
-		s.Needs = slices.Compact(left)
+		slices.Sort(resolved)
+		s.Needs = slices.Compact(resolved)
 		if s.Traits().Serves {
 			needs[s.ID] = s.Needs
 			continue
 		}
 		kept = append(kept, s)
 	}
-	d.plan.Steps = kept
+	b.plan.Steps = kept
 }

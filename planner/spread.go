@@ -13,15 +13,15 @@ import (
 // normal update first gives its replicas names in the DNS zone, and only then do new replicas join. Surplus replicas are updated too,
 // because the new ones must reach them, and are removed last.
 
-func (pic *picture) replicasWithLocalHostnames() []regions.ReplicaID {
-	if !regions.Spreads(pic.Topology) {
+func (ps *planState) replicasWithLocalHostnames() []regions.ReplicaID {
+	if !regions.HasRegionExpansion(ps.Topology) {
 		return nil
 	}
 	var out []regions.ReplicaID
-	for _, state := range pic.answers {
-		hosts := HostsNow(pic.Topology, state)
-		for _, id := range Expected(state) {
-			if hosts[id] != Host(pic.Topology, id) {
+	for _, state := range ps.clusterStates {
+		hosts := CurrentHostnames(ps.Topology, state)
+		for _, id := range ExpectedReplicas(state) {
+			if hosts[id] != Hostname(ps.Topology, id) {
 				out = append(out, id)
 			}
 		}
@@ -30,54 +30,54 @@ func (pic *picture) replicasWithLocalHostnames() []regions.ReplicaID {
 }
 
 // isExpandingRegions reports whether the plan continues a multi-region expansion. Unfinished removals of members or clusters go first.
-func (pic *picture) isExpandingRegions() bool {
-	moves := regions.Moving(pic.answers...)
-	half := func(kind regions.MoveKind) bool {
-		return slices.ContainsFunc(moves, func(m regions.Move) bool { return m.Kind == kind })
+func (ps *planState) isExpandingRegions() bool {
+	changes := regions.PendingMembershipChanges(ps.clusterStates...)
+	inProgress := func(kind regions.MembershipChangeKind) bool {
+		return slices.ContainsFunc(changes, func(m regions.MembershipChange) bool { return m.Kind == kind })
 	}
-	if !regions.Spreads(pic.Topology) || !pic.initialised || half(regions.MoveLeaves) || len(pic.leavers) > 0 {
+	if !regions.HasRegionExpansion(ps.Topology) || !ps.initialised || inProgress(regions.MemberLeaving) || len(ps.removedClusters) > 0 {
 		return false
 	}
-	return pic.hasExpansionStepsLeft() || half(regions.MoveJoins) || pic.isAwaitingPlacement()
+	return ps.hasExpansionStepsLeft() || inProgress(regions.MemberJoining) || ps.isAwaitingPlacement()
 }
 
 // hasExpansionStepsLeft reports whether hostnames, replicas or voters must still change before the database can place its data.
-func (pic *picture) hasExpansionStepsLeft() bool {
-	return len(pic.replicasWithLocalHostnames()) > 0 || pic.addsReplicas() || pic.isReplicationFactorTooLow()
+func (ps *planState) hasExpansionStepsLeft() bool {
+	return len(ps.replicasWithLocalHostnames()) > 0 || ps.addsReplicas() || ps.isReplicationFactorTooLow()
 }
 
-// promiseOnTheWay lowers survive.whileUpdating to what the existing replicas can meet, because the new regions are added later.
-func promiseOnTheWay(pic *picture, d *draft) {
-	p, layout := &d.plan.Promise, d.members.Layout
-	if !pic.spreading || layout.Model == regions.ModelNone {
+// relaxGoalDuringExpansion lowers survive.whileUpdating to what the existing replicas can meet, because the new regions are added later.
+func relaxGoalDuringExpansion(ps *planState, b *planBuilder) {
+	p, layout := &b.plan.Promise, b.members.Layout
+	if !ps.expandingRegions || layout.Model == regions.ModelNone {
 		return
 	}
-	if !pic.hasExpansionStepsLeft() {
-		layout.Replication = regions.Placed(layout.Replication) // the plan waits for the placement first
+	if !ps.hasExpansionStepsLeft() {
+		layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // the plan waits for the placement first
 	}
-	failures := append([]regions.Failure{regions.FailureNone}, regions.Failures()...)
+	failures := append([]regions.Failure{regions.FailureNone}, regions.FailureKinds()...)
 	at := slices.Index(failures, p.WhileUpdating)
 	for at > 0 && slices.ContainsFunc(layout.Members, func(m regions.Member) bool {
-		return !layout.Exposure(map[regions.ReplicaID]bool{m.ID: true}).Survives[failures[at]]
+		return !layout.FaultTolerance(map[regions.ReplicaID]bool{m.ID: true}).Survives[failures[at]]
 	}) {
 		at--
 	}
 	if at >= 0 && failures[at] != p.WhileUpdating {
-		d.note(fmt.Sprintf("`survive.whileUpdating: %s` cannot be met until the new replicas are added. Until then, this run restarts "+
+		b.addNote(fmt.Sprintf("`survive.whileUpdating: %s` cannot be met until the new replicas are added. Until then, this run restarts "+
 			"replicas under the weaker goal `survive.whileUpdating: %s`", p.WhileUpdating, failures[at]))
 		p.WhileUpdating = failures[at]
 	}
 }
 
-// refuseUnspread refuses manifests with which a replica would not advertise its name in the DNS zone, or would not start.
-func refuseUnspread(pic *picture, d *draft) {
-	if !regions.Spreads(pic.Topology) {
+// refuseSingleClusterManifests refuses manifests with which a replica would not advertise its name in the DNS zone, or would not start.
+func refuseSingleClusterManifests(ps *planState, b *planBuilder) {
+	if !regions.HasRegionExpansion(ps.Topology) {
 		return
 	}
-	for _, p := range pic.pools() {
-		if why := pic.singleClusterManifestProblem(p); why != "" {
-			d.refuse(Refusal{
-				Code: "not-spread", Cluster: p.site.name, Message: fmt.Sprintf("%s: StatefulSet %s %s", p.site.name, p.name, why),
+	for _, p := range ps.allPools() {
+		if why := ps.singleClusterManifestProblem(p); why != "" {
+			b.addRefusal(Refusal{
+				Code: "not-spread", Cluster: p.cluster.name, Message: fmt.Sprintf("%s: StatefulSet %s %s", p.cluster.name, p.name, why),
 				Hint: "run `quorate adopt --into` to generate a kustomize component that changes the container command. List that " +
 					"component under spec.components in the topology",
 			})
@@ -86,116 +86,122 @@ func refuseUnspread(pic *picture, d *draft) {
 	}
 }
 
-func (pic *picture) singleClusterManifestProblem(p *pool) string {
-	set, c := p.site.desiredSet(p.name), p.site.cluster
-	pods, err := startup.Of(podTemplate(set), textAt(set, "spec.serviceName"), c.Namespace, c.DNSDomain())
-	if set == nil || err != nil {
+func (ps *planState) singleClusterManifestProblem(p *pool) string {
+	sts, c := p.cluster.desiredStatefulSet(p.name), p.cluster.spec
+	pods, err := startup.ParsePodTemplate(podTemplate(sts), fieldText(sts, "spec.serviceName"), c.Namespace, c.DNSDomain())
+	if sts == nil || err != nil {
 		return "" // checked elsewhere
 	}
-	start, found := pods.Start()
+	start, found := pods.FindInvocation()
 	if !found {
-		return "has no container command that quorate recognises as starting " + pic.Profile.Running.Title
+		return "has no container command that quorate recognises as starting " + ps.Profile.Running.Title
 	}
-	if left := start.Unspread(); len(left) > 0 {
-		return "still sets " + strings.Join(left, ", ") + ". To expand the database to more regions, quorate must control these " +
+	if conflicting := start.FlagsBlockingExpansion(); len(conflicting) > 0 {
+		return "still sets " + strings.Join(conflicting, ", ") + ". To expand the database to more regions, quorate must control these " +
 			"settings itself"
 	}
-	want := Host(pic.Topology, p.id(0))
-	if a := advertisedBy(pic.Topology, c, podTemplate(set), pods.Service)(p.id(0)).addresses; len(a) != 1 || a[0].Host != want {
-		return "would not make pod " + p.id(0).Pod() + " advertise the hostname " + want
+	want := Hostname(ps.Topology, p.replicaID(0))
+	if a := advertisedAddressesFunc(ps.Topology, c, podTemplate(sts), pods.Service)(p.replicaID(0)).addresses; len(a) != 1 ||
+		a[0].Host != want {
+		return "would not make pod " + p.replicaID(0).Pod() + " advertise the hostname " + want
 	}
 	return ""
 }
 
-// proveNames checks that the running replicas reach each other by their new hostnames before any of them depends on those.
-func proveNames(pic *picture, d *draft) { reach(pic, d, "reach") }
+// checkConnectivityBeforeUpdate checks that the running replicas reach each other by their new hostnames before any of them depends on
+// those.
+func checkConnectivityBeforeUpdate(ps *planState, b *planBuilder) {
+	addConnectivityCheck(ps, b, "reach")
+}
 
-// proveNamesEarly makes that check before a repair renames a replica. Without a quorum, the replicas could not respond.
-func proveNamesEarly(pic *picture, d *draft) {
-	if regions.Spreads(pic.Topology) && pic.outdatedReplicas().updatedByRepair() > 0 && d.serves() {
-		reach(pic, d, "before/reach")
+// checkConnectivityBeforeRepair makes that check before a repair renames a replica. Without a quorum, the replicas could not respond.
+func checkConnectivityBeforeRepair(ps *planState, b *planBuilder) {
+	if regions.HasRegionExpansion(ps.Topology) && ps.outdatedReplicas().countUpdatedByRepair() > 0 && b.hasQuorum() {
+		addConnectivityCheck(ps, b, "before/reach")
 	}
 }
 
-// reach checks the replicas that are ready at this point of the plan.
-func reach(pic *picture, d *draft, id string) {
-	if len(pic.replicasWithLocalHostnames()) == 0 || pic.Profile.Hooks.Who == nil {
+// addConnectivityCheck checks the replicas that are ready at this point of the plan.
+func addConnectivityCheck(ps *planState, b *planBuilder, id string) {
+	if len(ps.replicasWithLocalHostnames()) == 0 || ps.Profile.Hooks.Who == nil {
 		return
 	}
 	var running []regions.ReplicaID
-	for _, p := range pic.pools() {
-		running = append(running, p.firstReplicas(p.replicas())...)
+	for _, p := range ps.allPools() {
+		running = append(running, p.firstReplicas(p.liveReplicas())...)
 	}
-	running = slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return d.members.Down[id] })
+	running = slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return b.members.Down[id] })
 	if len(running) == 0 {
 		return
 	}
 	why := "tested from inside the pods before the names are used"
-	if pic.Topology.Secure() {
+	if ps.Topology.Secure() {
 		why += "; the certificates must also be valid for these names"
 	}
-	d.link(Step{
-		ID: id, Kind: KindReach, Summary: "Check that the replicas can reach each other by their DNS names in " +
-			pic.Topology.Spec.DNS.Zone,
+	b.chainStep(Step{
+		ID: id, Kind: KindCheckConnectivity, Summary: "Check that the replicas can reach each other by their DNS names in " +
+			ps.Topology.Spec.DNS.Zone,
 		Why: why, Payload: Payload{Targets: running},
 	})
 }
 
-// noteTheWay also warns if traffic between regions is unencrypted.
-func noteTheWay(pic *picture, d *draft) {
-	p := d.plan.Promise
+// noteRegionExpansionCosts also warns if traffic between regions is unencrypted.
+func noteRegionExpansionCosts(ps *planState, b *planBuilder) {
+	p := b.plan.Promise
 	// from then on it is a normal scale-up
-	if !pic.spreading || len(pic.replicasWithLocalHostnames()) == 0 && p.AtRest.Survives[p.Failure] {
+	if !ps.expandingRegions || len(ps.replicasWithLocalHostnames()) == 0 && p.AtRest.Survives[p.Failure] {
 		return
 	}
-	if costs := pic.describeExpansionCosts(d.plan); len(costs) > 0 {
-		d.note("cost of the multi-region expansion: " + strings.Join(costs, "; "))
+	if costs := ps.describeExpansionCosts(b.plan); len(costs) > 0 {
+		b.addNote("cost of the multi-region expansion: " + strings.Join(costs, "; "))
 	}
 	switch {
-	case len(pic.replicasWithLocalHostnames()) == 0 || pic.Topology.Secure():
-	case pic.Profile.Certificates.Optional:
-		d.note("TLS is disabled, so traffic between regions is unencrypted; you can enable TLS in separate runs after the multi-region " +
+	case len(ps.replicasWithLocalHostnames()) == 0 || ps.Topology.Secure():
+	case ps.Profile.Certificates.Optional:
+		b.addNote("TLS is disabled, so traffic between regions is unencrypted; you can enable TLS in separate runs after the " +
+			"multi-region " +
 			"expansion")
 	default:
-		d.note("TLS is disabled, so traffic between regions is unencrypted; TLS cannot be enabled later without migrating the data to a " +
+		b.addNote("TLS is disabled, so traffic between regions is unencrypted; TLS cannot be enabled later without migrating the data " +
+			"to a " +
 			"new database")
 	}
 }
 
-func (pic *picture) describeExpansionCosts(p *Plan) []string {
+func (ps *planState) describeExpansionCosts(p *Plan) []string {
 	var out []string
-	restarts, added, disks, bytes := 0, 0, 0, int64(0)
+	restarts, added, volumes, bytes := 0, 0, 0, int64(0)
 	for _, s := range p.Steps {
 		restarts += len(s.Disrupts)
 	}
-	for _, s := range pic.sites {
-		for _, v := range s.newVolumes() {
-			disks, bytes = disks+1, bytes+regions.Bytes(v.Size)
+	for _, s := range ps.clusters {
+		for _, v := range s.volumesOfNewReplicas() {
+			volumes, bytes = volumes+1, bytes+regions.QuantityBytes(v.Size)
 		}
 		for _, pool := range s.pools {
 			added += max(0, pool.want-pool.created)
 		}
 	}
 	if restarts > 0 {
-		out = append(out, count(restarts, "restart")+", one at a time")
+		out = append(out, formatCount(restarts, "restart")+", one at a time")
 	}
 	if added > 0 {
-		out = append(out, pic.describeDataTransfer(added))
+		out = append(out, ps.describeDataTransfer(added))
 	}
-	if disks > 0 {
-		out = append(out, fmt.Sprintf("%s, %s in total", count(disks, "new volume"), regions.SizeText(bytes)))
+	if volumes > 0 {
+		out = append(out, fmt.Sprintf("%s, %s in total", formatCount(volumes, "new volume"), regions.FormatQuantity(bytes)))
 	}
-	if n := len(p.Removed()); n > 0 {
-		out = append(out, "the volumes of the "+replicaCount(n)+" to be removed are retained until you delete them")
+	if n := len(p.RemovedReplicas()); n > 0 {
+		out = append(out, "the volumes of the "+formatReplicaCount(n)+" to be removed are retained until you delete them")
 	}
 	return out
 }
 
-func (pic *picture) describeDataTransfer(added int) string {
+func (ps *planState) describeDataTransfer(added int) string {
 	text := fmt.Sprintf("each new replica (%d in total) receives a full copy of the data across regions", added)
-	if pic.Topology.Spec.Survive.Model == regions.ModelRanges {
-		voters, all := pic.Topology.Spec.Survive.Voters, len(pic.wanted())
-		text = fmt.Sprintf("filling %s copies about %.1f times the database's data size between regions", count(added, "new replica"),
+	if ps.Topology.Spec.Survive.Model == regions.ModelRanges {
+		voters, all := ps.Topology.Spec.Survive.Voters, len(ps.desiredReplicas())
+		text = fmt.Sprintf("filling %s copies about %.1f times the database's data size between regions", formatCount(added, "new replica"),
 			float64(voters*added)/float64(all))
 	}
 	return text

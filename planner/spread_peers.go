@@ -13,45 +13,45 @@ import (
 // The members of an adopted etcd may serve one certificate to clients and another to their peers, which also verify it on incoming
 // connections. No profile command uses the peer port, so both certificates are read from TLS handshakes.
 
-// loopback is the address at which a profile's commands reach their own replica.
-const loopback = "127.0.0.1"
+// loopbackAddress is the address at which a profile's commands reach their own replica.
+const loopbackAddress = "127.0.0.1"
 
-// memberRules are the requirements that a cluster's members place on certificates once they run the latest template.
-type memberRules struct {
-	start startup.Start
-	t     *regions.Topology
+// peerCertificateRules are the requirements that a cluster's members place on certificates once they run the latest template.
+type peerCertificateRules struct {
+	start    startup.Invocation
+	topology *regions.Topology
 }
 
-// rulesOf returns false unless the certificates of such a database come from the user's own manifests.
-func rulesOf(t *regions.Topology, cluster string, template map[string]any) (memberRules, bool) {
+// peerRulesOfTemplate returns false unless the certificates of such a database come from the user's own manifests.
+func peerRulesOfTemplate(t *regions.Topology, cluster string, template map[string]any) (peerCertificateRules, bool) {
 	c, _ := t.ClusterByName(cluster)
-	_, start, found := startIn(c, template)
-	return memberRules{start, t}, found && regions.Spreads(t) && t.Spec.TLS.Mode == regions.TLSSecret
+	_, start, found := parseTLSStartup(c, template)
+	return peerCertificateRules{start, t}, found && regions.HasRegionExpansion(t) && t.Spec.TLS.Mode == regions.TLSSecret
 }
 
-// checksPeers is false if the members generate their own peer certificates and accept any.
-func (r memberRules) checksPeers() bool {
-	return !r.start.Turned(r.start.Known.Running.TLS.Callers.Auto)
+// verifiesPeers is false if the members generate their own peer certificates and accept any.
+func (r peerCertificateRules) verifiesPeers() bool {
+	return !r.start.IsSettingEnabled(r.start.Known.Running.TLS.Callers.Auto)
 }
 
-// checksAddress reports whether a name in a connecting peer's certificate must resolve to that peer.
-func (r memberRules) checksAddress() bool {
-	return r.checksPeers() && !slices.ContainsFunc(r.start.Known.Running.TLS.Callers.AnyAddress, r.start.Turned)
+// verifiesPeerAddress reports whether a name in a connecting peer's certificate must resolve to that peer.
+func (r peerCertificateRules) verifiesPeerAddress() bool {
+	return r.verifiesPeers() && !slices.ContainsFunc(r.start.Known.Running.TLS.Callers.AnyAddress, r.start.IsSettingEnabled)
 }
 
-// unfit returns one sentence per problem with a member's certificates. hosts are the names by which the member is reached.
-func (r memberRules) unfit(id regions.ReplicaID, own OwnCertificate, hosts ...string) []string {
+// certificateProblems returns one sentence per problem with a member's certificates. hosts are the names by which the member is reached.
+func (r peerCertificateRules) certificateProblems(id regions.ReplicaID, cert UserCertificate, hosts ...string) []string {
 	var out []string
-	if lacks := notFor(leafOf(own.Shown), append(slices.Clone(hosts), loopback)); lacks != "" {
-		out = append(out, fmt.Sprintf("the server certificate of %s is not valid for %s", id, lacks))
+	if missing := uncoveredHostnames(leafCertificate(cert.Shown), append(slices.Clone(hosts), loopbackAddress)); missing != "" {
+		out = append(out, fmt.Sprintf("the server certificate of %s is not valid for %s", id, missing))
 	}
-	peer := leafOf(own.Peer)
-	if peer == nil || !r.checksPeers() {
+	peer := leafCertificate(cert.Peer)
+	if peer == nil || !r.verifiesPeers() {
 		return out
 	}
-	why := r.refusedCaller(id, peer)
-	if lacks := notFor(peer, hosts); lacks != "" {
-		why = "is not valid for " + lacks
+	why := r.peerRejectionReason(id, peer)
+	if missing := uncoveredHostnames(peer, hosts); missing != "" {
+		why = "is not valid for " + missing
 	}
 	if why != "" {
 		out = append(out, fmt.Sprintf("the peer certificate of %s %s", id, why))
@@ -59,55 +59,55 @@ func (r memberRules) unfit(id regions.ReplicaID, own OwnCertificate, hosts ...st
 	return out
 }
 
-// notFor lists the names for which a certificate is not valid. It returns "" for a nil certificate.
-func notFor(leaf *x509.Certificate, names []string) string {
+// uncoveredHostnames lists the names for which a certificate is not valid. It returns "" for a nil certificate.
+func uncoveredHostnames(leaf *x509.Certificate, names []string) string {
 	if leaf == nil {
 		return ""
 	}
-	return regions.OneLine(strings.Join(slices.DeleteFunc(slices.Compact(slices.Clone(names)), func(name string) bool {
+	return regions.SafeLine(strings.Join(slices.DeleteFunc(slices.Compact(slices.Clone(names)), func(name string) bool {
 		return leaf.VerifyHostname(name) == nil
 	}), ", "))
 }
 
-// refusedCaller explains why members in other clusters would reject a peer that connects with this certificate.
-func (r memberRules) refusedCaller(id regions.ReplicaID, leaf *x509.Certificate) string {
-	how := r.start.Known.Running.TLS.Callers
-	allows := func(flag string, such func(string) bool) bool {
-		list := r.start.Given(flag)
-		return list == "" || strings.Contains(list, "$") || slices.ContainsFunc(strings.Split(list, ","), such)
+// peerRejectionReason explains why members in other clusters would reject a peer that connects with this certificate.
+func (r peerCertificateRules) peerRejectionReason(id regions.ReplicaID, leaf *x509.Certificate) string {
+	cfg := r.start.Known.Running.TLS.Callers
+	allows := func(flag string, matches func(string) bool) bool {
+		list := r.start.FlagOrEnvValue(flag)
+		return list == "" || strings.Contains(list, "$") || slices.ContainsFunc(strings.Split(list, ","), matches)
 	}
-	switch host := Host(r.t, id); {
-	case r.start.Given(how.Cert) != "" && r.checksAddress():
-		return "differs from its peer client certificate (" + how.Cert + "), so quorate cannot verify that the peer client certificate " +
+	switch host := Hostname(r.topology, id); {
+	case r.start.FlagOrEnvValue(cfg.Cert) != "" && r.verifiesPeerAddress():
+		return "differs from its peer client certificate (" + cfg.Cert + "), so quorate cannot verify that the peer client certificate " +
 			"is valid for " + host
-	case r.start.Given(how.Cert) != "":
-	case r.checksAddress() && !slices.Contains(leaf.DNSNames, host):
+	case r.start.FlagOrEnvValue(cfg.Cert) != "":
+	case r.verifiesPeerAddress() && !slices.Contains(leaf.DNSNames, host):
 		return "matches " + host + " only through a wildcard name, and members in other clusters reject wildcard matches"
-	case !allows(how.Users, func(user string) bool { return user == leaf.Subject.CommonName }):
-		return "has a common name that is not listed in " + how.Users
-	case !allows(how.Names, func(name string) bool { return leaf.VerifyHostname(name) == nil }):
-		return "is not valid for any hostname listed in " + how.Names
+	case !allows(cfg.Users, func(user string) bool { return user == leaf.Subject.CommonName }):
+		return "has a common name that is not listed in " + cfg.Users
+	case !allows(cfg.Names, func(name string) bool { return leaf.VerifyHostname(name) == nil }):
+		return "is not valid for any hostname listed in " + cfg.Names
 	}
 	return ""
 }
 
-// needs lists the additional names that the certificates of a cluster's members need. running are its current replicas.
-func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
-	all := "*." + cluster + "." + r.t.Spec.DNS.Zone
-	text := fmt.Sprintf("the server certificate must be valid for %s and %s", all, loopback)
+// describeRequiredNames lists the additional names that the certificates of a cluster's members need. running are its current replicas.
+func (r peerCertificateRules) describeRequiredNames(cluster string, running []regions.ReplicaID) string {
+	all := "*." + cluster + "." + r.topology.Spec.DNS.Zone
+	text := fmt.Sprintf("the server certificate must be valid for %s and %s", all, loopbackAddress)
 	switch {
-	case !r.checksPeers():
+	case !r.verifiesPeers():
 		return text
-	case !r.checksAddress():
+	case !r.verifiesPeerAddress():
 		return text + ", and the peer certificate for " + all
 	}
 	var hosts []string
 	for _, id := range running {
-		hosts = append(hosts, Host(r.t, id))
+		hosts = append(hosts, Hostname(r.topology, id))
 	}
-	for _, replica := range r.t.Replicas() {
+	for _, replica := range r.topology.Replicas() {
 		if replica.ID.Cluster == cluster {
-			hosts = append(hosts, Host(r.t, replica.ID))
+			hosts = append(hosts, Hostname(r.topology, replica.ID))
 		}
 	}
 	return fmt.Sprintf("%s, and the peer certificate for %s. A peer certificate with a wildcard name requires %s=true. With that "+
@@ -115,68 +115,70 @@ func (r memberRules) needs(cluster string, running []regions.ReplicaID) string {
 		strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.Running.TLS.Callers.AnyAddress[0])
 }
 
-func (pic *picture) peerRulesOfCluster(s *site) (memberRules, bool) {
+func (ps *planState) peerRulesOfCluster(s *targetCluster) (peerCertificateRules, bool) {
 	if len(s.pools) == 0 {
-		return memberRules{}, false
+		return peerCertificateRules{}, false
 	}
-	return rulesOf(pic.Topology, s.name, podTemplate(s.desiredSet(s.pools[0].name)))
+	return peerRulesOfTemplate(ps.Topology, s.name, podTemplate(s.desiredStatefulSet(s.pools[0].name)))
 }
 
-// refuseMemberCertificates refuses to rename a member whose certificates its peers would then reject. For new members it only notes the
+// checkMemberCertificates refuses to rename a member whose certificates its peers would then reject. For new members it only notes the
 // requirements, because their certificates can be read only when they join.
-func refuseMemberCertificates(pic *picture, d *draft) {
-	asked := CertificatesAsks(pic.Input)
-	for _, s := range pic.sites {
-		rules, found := pic.peerRulesOfCluster(s)
+func checkMemberCertificates(ps *planState, b *planBuilder) {
+	toCheck := ReplicasToCheckCertificates(ps.Input)
+	for _, s := range ps.clusters {
+		rules, found := ps.peerRulesOfCluster(s)
 		if !found {
 			continue
 		}
-		needs := rules.needs(s.name, Expected(s.state))
-		if slices.ContainsFunc(s.pools, func(p *pool) bool { return p.want > p.replicas() }) {
-			d.note("in " + s.name + ", " + needs + ". Without these certificates, a new member is not promoted to voter")
+		required := rules.describeRequiredNames(s.name, ExpectedReplicas(s.state))
+		if slices.ContainsFunc(s.pools, func(p *pool) bool { return p.want > p.liveReplicas() }) {
+			b.addNote("in " + s.name + ", " + required + ". Without these certificates, a new member is not promoted to voter")
 		}
-		for _, id := range asked {
+		for _, id := range toCheck {
 			if id.Cluster == s.name {
-				rules.refuse(d, id, pic.OwnSecrets.Certificates[id], HostNow(pic.Topology, s.state, id), needs)
+				rules.refuseInvalidCertificate(b, id, ps.OwnSecrets.Certificates[id], CurrentHostname(ps.Topology, s.state, id), required)
 			}
 		}
 	}
 }
 
-func (r memberRules) refuse(d *draft, id regions.ReplicaID, own OwnCertificate, now, needs string) {
-	if own == (OwnCertificate{}) {
-		d.note("the certificates of " + id.String() + " were not checked against its new hostname; `quorate apply` checks them before " +
+func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id regions.ReplicaID, cert UserCertificate, currentHost,
+	required string) {
+	if cert == (UserCertificate{}) {
+		b.addNote("the certificates of " + id.String() + " were not checked against its new hostname; `quorate apply` checks them before " +
 			"making changes")
 	}
-	if own.Unseen != "" {
-		d.refuse(Refusal{
+	if cert.Unseen != "" {
+		b.addRefusal(Refusal{
 			Code: "certificate-unseen", Cluster: id.Cluster,
-			Message: "cannot read the certificates served by " + id.String() + ": " + regions.OneLine(own.Unseen),
+			Message: "cannot read the certificates served by " + id.String() + ": " + regions.SafeLine(cert.Unseen),
 			Hint:    "quorate reads them through the API server, which requires permission for pods/portforward (`quorate rbac`)",
 		})
 	}
-	for _, why := range r.unfit(id, own, now, Host(r.t, id)) {
-		d.refuse(Refusal{
+	for _, why := range r.certificateProblems(id, cert, currentHost, Hostname(r.topology, id)) {
+		b.addRefusal(Refusal{
 			Code: "certificate-names", Cluster: id.Cluster, Message: why,
-			Hint: "in addition to their current names, " + needs + ". Reissue the certificates from the same CA and update the Secrets " +
+			Hint: "in addition to their current names, " + required + ". Reissue the certificates from the same CA and update the " +
+				"Secrets " +
 				"that the pods mount. Members load the new certificates within about two minutes, without a restart",
 		})
 	}
 }
 
-// ShowsOwnCertificates reports whether a new member has certificates from the user's own manifests, to be checked with
+// UsesUserCertificates reports whether a new member has certificates from the user's own manifests, to be checked with
 // MemberCertificateProblem.
-func ShowsOwnCertificates(t *regions.Topology, state regions.ClusterState, pod regions.PodState) bool {
-	_, found := rulesOf(t, state.Cluster, templateOf(state, pod))
+func UsesUserCertificates(t *regions.Topology, state regions.ClusterState, pod regions.PodState) bool {
+	_, found := peerRulesOfTemplate(t, state.Cluster, templateOfPod(state, pod))
 	return found
 }
 
-// UnfitMember describes what is wrong with such a member's certificates and which names they need, or returns "".
-func UnfitMember(t *regions.Topology, state regions.ClusterState, pod regions.PodState, own OwnCertificate) string {
-	rules, _ := rulesOf(t, state.Cluster, templateOf(state, pod))
-	unfit := rules.unfit(pod.ID, own, Host(t, pod.ID))
-	if len(unfit) == 0 {
+// MemberCertificateProblem describes what is wrong with such a member's certificates and which names they need, or returns "".
+func MemberCertificateProblem(t *regions.Topology, state regions.ClusterState, pod regions.PodState, cert UserCertificate) string {
+	rules, _ := peerRulesOfTemplate(t, state.Cluster, templateOfPod(state, pod))
+	problems := rules.certificateProblems(pod.ID, cert, Hostname(t, pod.ID))
+	if len(problems) == 0 {
 		return ""
 	}
-	return strings.Join(unfit, "; ") + ". In " + state.Cluster + ", " + rules.needs(state.Cluster, nil)
+	return strings.Join(problems, "; ") + ". In " + state.Cluster + ", " + rules.describeRequiredNames(state.Cluster, nil)
 }

@@ -8,42 +8,42 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Moved is one change since a plan was saved.
-type Moved struct {
+// Drift is one change since a plan was saved.
+type Drift struct {
 	Code    string `json:"code"` // stable: topology, profile, rendered, cluster, database, replicas, object, field, disruption, volume
 	Cluster string `json:"cluster,omitempty"`
 	Message string `json:"message"` // the old and the new value
 }
 
 // String formats the drift as one line.
-func (m Moved) String() string {
+func (m Drift) String() string {
 	if m.Cluster == "" {
-		return regions.OneLine(m.Message)
+		return regions.SafeLine(m.Message)
 	}
-	return regions.OneLine(m.Cluster + ": " + m.Message)
+	return regions.SafeLine(m.Cluster + ": " + m.Message)
 }
 
-// MovedOffline returns the drift in the topology, the profile and the rendered overlays, in that order. It contacts no cluster.
-func (s *Saved) MovedOffline(in Input) []Moved {
-	var out []Moved
-	for _, f := range diffObjects(s.Basis.topologyOf(), plainTopology(in.Topology)) {
-		out = append(out, Moved{Code: "topology", Message: "topology: " + f.String()})
+// OfflineDrift returns the drift in the topology, the profile and the rendered overlays, in that order. It contacts no cluster.
+func (s *SavedPlan) OfflineDrift(in Input) []Drift {
+	var out []Drift
+	for _, f := range diffObjects(s.Basis.redactedTopology(), redactedTopology(in.Topology)) {
+		out = append(out, Drift{Code: "topology", Message: "topology: " + f.String()})
 	}
-	if !in.Profile.MatchesDigest(s.Basis.Profile) && !s.ofFormerProfile(in) {
-		out = append(out, Moved{
+	if !in.Profile.MatchesDigest(s.Basis.Profile) && !s.usesEarlierCompatibleProfile(in) {
+		out = append(out, Drift{
 			Code: "profile", Message: fmt.Sprintf("profile \"%s\" has changed (different quorate version, or the profile was edited)",
 				in.Profile.Name),
 		})
 	}
 	for _, c := range in.Topology.OrderedClusters() {
-		if saved := s.cluster(c.Name); saved != nil {
-			out = append(out, movedObjects(c.Name, saved.Objects, comparableDigests(saved.Objects, in.Desired[c.Name]))...)
+		if saved := s.findClusterBaseline(c.Name); saved != nil {
+			out = append(out, overlayDrift(c.Name, saved.Objects, comparableDigests(saved.Objects, in.Desired[c.Name]))...)
 		}
 	}
 	return out
 }
 
-func (s *Saved) cluster(name string) *ClusterBasis {
+func (s *SavedPlan) findClusterBaseline(name string) *ClusterBaseline {
 	for i := range s.Basis.Clusters {
 		if s.Basis.Clusters[i].Name == name {
 			return &s.Basis.Clusters[i]
@@ -52,70 +52,70 @@ func (s *Saved) cluster(name string) *ClusterBasis {
 	return nil
 }
 
-func movedObjects(cluster string, before, after []RenderedDigest) []Moved {
-	was := map[regions.ObjectRef]string{}
+func overlayDrift(cluster string, before, after []RenderedDigest) []Drift {
+	saved := map[regions.ObjectRef]string{}
 	for _, o := range before {
-		was[o.Object] = o.Digest
+		saved[o.Object] = o.Digest
 	}
-	var out []Moved
-	moved := func(ref regions.ObjectRef, what string) {
-		out = append(out, Moved{Code: "rendered", Cluster: cluster, Message: fmt.Sprintf("%s %s", ref, what)})
+	var out []Drift
+	drift := func(ref regions.ObjectRef, what string) {
+		out = append(out, Drift{Code: "rendered", Cluster: cluster, Message: fmt.Sprintf("%s %s", ref, what)})
 	}
 	for _, o := range after {
-		digest, known := was[o.Object]
-		delete(was, o.Object)
+		digest, known := saved[o.Object]
+		delete(saved, o.Object)
 		switch {
 		case !known:
-			moved(o.Object, "was added to the overlay")
+			drift(o.Object, "was added to the overlay")
 		case digest != o.Digest:
-			moved(o.Object, "no longer matches the saved plan, because the topology or your manifests changed")
+			drift(o.Object, "no longer matches the saved plan, because the topology or your manifests changed")
 		}
 	}
 	for _, o := range before {
-		if _, gone := was[o.Object]; gone {
-			moved(o.Object, "was removed from the overlay")
+		if _, gone := saved[o.Object]; gone {
+			drift(o.Object, "was removed from the overlay")
 		}
 	}
 	return out
 }
 
-// Continue builds the plan that executes a saved plan from the live state, for a first run or after an interruption at any point.
+// ReplanSaved builds the plan that executes a saved plan from the live state, for a first run or after an interruption at any point.
 // Anything in it that the saved plan lacks is drift: a different topology or overlay, a different cluster behind a context, a field that
 // has neither its old nor its new value, or a restart of a healthy replica. Repairs are always allowed. The plan must not run if there is
 // any drift.
 //
 // The plan carries the saved plan's digest, because that is what was reviewed.
-func Continue(s *Saved, in Input) (*Plan, []Moved) {
-	said := s.Basis
-	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = said.ForceManagers, said.Again, said.NewCA,
-		said.ExpectNodes, said.Rebuilt, said.LoseDisk
-	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = said.LeaveClaims, said.NewDisks, said.RestartToGrow,
-		said.GitOpsSuspended
-	in.SkipDataVolumeChecks = said.SkipDataVolumeChecks
-	moved := s.MovedOffline(in)
+func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
+	baseline := s.Basis
+	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = baseline.ForceManagers, baseline.Again, baseline.NewCA,
+		baseline.ExpectNodes, baseline.Rebuilt, baseline.LoseDisk
+	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = baseline.LeaveClaims, baseline.NewDisks, baseline.RestartToGrow,
+		baseline.GitOpsSuspended
+	in.SkipDataVolumeChecks = baseline.SkipDataVolumeChecks
+	drift := s.OfflineDrift(in)
 	fresh := Build(in)
-	for _, site := range newPicture(in).sites {
-		if !site.away() {
-			moved = append(moved, s.movedSite(site)...)
+	for _, cluster := range newPlanState(in).clusters {
+		if !cluster.isUnavailable() {
+			drift = append(drift, s.clusterDrift(cluster)...)
 		}
 	}
-	if was, is := s.Basis.DatabaseID, in.databaseID(); was != "" && was != is {
-		moved = append(moved, Moved{Code: "database", Message: fmt.Sprintf("the recorded database ID was %s and is now %s", was,
+	if saved, is := s.Basis.DatabaseID, in.databaseID(); saved != "" && saved != is {
+		drift = append(drift, Drift{Code: "database", Message: fmt.Sprintf("the recorded database ID was %s and is now %s", saved,
 			orNone(is))})
 	}
-	if s.Promise.InForce && !fresh.Promise.InForce && len(fresh.Away()) == 0 {
-		moved = append(moved, Moved{Code: "database", Message: "the database existed when the plan was saved, but can no longer be found"})
+	if s.Promise.InForce && !fresh.Promise.InForce && len(fresh.UnavailableClusters()) == 0 {
+		drift = append(drift, Drift{Code: "database", Message: "the database existed when the plan was saved, but can no longer be found"})
 	}
 	for _, change := range fresh.Objects {
-		moved = append(moved, s.movedChange(change)...)
+		drift = append(drift, s.objectDrift(change)...)
 	}
-	moved = append(moved, s.movedDisruptions(fresh, in)...)
-	moved = append(moved, slices.Concat(s.movedCommands(fresh, in), s.movedVolumes(fresh))...)
-	if moved = append(moved, s.movedLeavers(fresh)...); len(moved) == 0 { // otherwise the cause of a removal is already reported
-		moved = s.movedRemovals(fresh)
+	drift = append(drift, s.disruptionDrift(fresh, in)...)
+	drift = append(drift, slices.Concat(s.hookDrift(fresh, in), s.volumeDrift(fresh))...)
+	if drift = append(drift, s.clusterRemovalDrift(fresh)...); len(drift) == 0 { // otherwise the cause of a removal is already reported
+		drift = s.replicaRemovalDrift(fresh)
 	}
 	fresh.Digest = s.Digest
-	return fresh, moved
+	return fresh, drift
 }
 
 func orNone(text string) string {
@@ -125,123 +125,123 @@ func orNone(text string) string {
 	return text
 }
 
-// movedSite checks the cluster's UID, and that each pool's size is between its saved and its planned size.
-func (s *Saved) movedSite(now *site) []Moved {
-	name := now.name
-	was := s.cluster(name)
+// clusterDrift checks the cluster's UID, and that each pool's size is between its saved and its planned size.
+func (s *SavedPlan) clusterDrift(current *targetCluster) []Drift {
+	name := current.name
+	saved := s.findClusterBaseline(name)
 	switch {
-	case was == nil:
+	case saved == nil:
 		return nil // already reported as topology drift
-	case was.UID == "" && !s.Basis.Offline:
-		return []Moved{{"cluster", name, "the cluster was unreachable when the plan was saved, but is reachable now"}}
-	case was.UID != "" && was.UID != now.state.UID:
-		return []Moved{{
-			"cluster", name, fmt.Sprintf("context %q points to a different cluster: the UID was %s and is now %s", now.cluster.Context,
-				was.UID, now.state.UID),
+	case saved.UID == "" && !s.Basis.Offline:
+		return []Drift{{"cluster", name, "the cluster was unreachable when the plan was saved, but is reachable now"}}
+	case saved.UID != "" && saved.UID != current.state.UID:
+		return []Drift{{
+			"cluster", name, fmt.Sprintf("context %q points to a different cluster: the UID was %s and is now %s", current.spec.Context,
+				saved.UID, current.state.UID),
 		}}
-	case now.emptied && !was.Emptied && s.Basis.Offline: // an online plan detects this from the StatefulSet UIDs
-		return []Moved{{"cluster", name, "the cluster has no replicas now, but the other clusters' state ConfigMaps show that it had " +
+	case current.emptied && !saved.Emptied && s.Basis.Offline: // an online plan detects this from the StatefulSet UIDs
+		return []Drift{{"cluster", name, "the cluster has no replicas now, but the other clusters' state ConfigMaps show that it had " +
 			"replicas before"}}
 	}
-	var out []Moved
-	for _, p := range now.pools {
-		for _, before := range was.Pools {
+	var out []Drift
+	for _, p := range current.pools {
+		for _, before := range saved.Pools {
 			if before.Name != p.name {
 				continue
 			}
-			if s.remakes(name, p.name) {
-				before = before.remade(p)
+			if s.recreatesStatefulSet(name, p.name) {
+				before = before.allowingRecreation(p)
 			}
-			if what := movedPool(before, p); what != "" {
-				out = append(out, Moved{"replicas", name, what})
+			if what := describePoolDrift(before, p); what != "" {
+				out = append(out, Drift{"replicas", name, what})
 			}
 		}
 	}
 	return out
 }
 
-func movedPool(before PoolBasis, now *pool) string {
+func describePoolDrift(before PoolBaseline, current *pool) string {
 	low, high := min(before.Replicas, before.Want), max(before.Replicas, before.Want)
-	switch n := now.replicas(); {
-	case now.site.leaves && now.live == nil:
-	case before.UID != "" && now.live == nil:
-		return fmt.Sprintf("StatefulSet %s was deleted", now.name)
-	case before.UID != "" && now.live.UID != before.UID:
-		return fmt.Sprintf("StatefulSet %s was deleted and recreated", now.name)
+	switch n := current.liveReplicas(); {
+	case current.cluster.beingRemoved && current.live == nil:
+	case before.UID != "" && current.live == nil:
+		return fmt.Sprintf("StatefulSet %s was deleted", current.name)
+	case before.UID != "" && current.live.UID != before.UID:
+		return fmt.Sprintf("StatefulSet %s was deleted and recreated", current.name)
 	case n < low, n > high:
-		return fmt.Sprintf("StatefulSet %s had %s and now has %d%s", now.name, replicaCount(before.Replicas), n,
-			ownersText(now.live.ReplicasManagers))
+		return fmt.Sprintf("StatefulSet %s had %s and now has %d%s", current.name, formatReplicaCount(before.Replicas), n,
+			describeReplicasManagers(current.live.ReplicasManagers))
 	}
 	return ""
 }
 
-// change returns the saved plan's change to an object, or nil.
-func (s *Saved) change(cluster string, ref regions.ObjectRef) *ObjectChange {
+// findObjectChange returns the saved plan's change to an object, or nil.
+func (s *SavedPlan) findObjectChange(cluster string, ref regions.ObjectRef) *ObjectChange {
 	for i, c := range s.Objects {
-		if c.Cluster == cluster && refersTo(c.Object, ref) {
+		if c.Cluster == cluster && refersToSameObject(c.Object, ref) {
 			return &s.Objects[i]
 		}
 	}
 	return nil
 }
 
-// movedChange returns the parts of an object change that are not in the saved plan.
-func (s *Saved) movedChange(now ObjectChange) []Moved {
-	was := s.change(now.Cluster, now.Object)
-	moved := func(code, format string, args ...any) []Moved {
-		return []Moved{{code, now.Cluster, now.Object.String() + " " + fmt.Sprintf(format, args...)}}
+// objectDrift returns the parts of an object change that are not in the saved plan.
+func (s *SavedPlan) objectDrift(current ObjectChange) []Drift {
+	saved := s.findObjectChange(current.Cluster, current.Object)
+	drift := func(code, format string, args ...any) []Drift {
+		return []Drift{{code, current.Cluster, current.Object.String() + " " + fmt.Sprintf(format, args...)}}
 	}
 	switch {
-	case now.Action == ActionCreate && s.creates(now):
+	case current.Action == ActionCreate && s.createsObject(current):
 		return nil
-	case now.Action == ActionCreate:
-		return moved("object", "was deleted")
-	case now.Action == ActionDelete && (was == nil || was.Action != ActionDelete):
-		return moved("object", "is now part of the deployment and would be deleted")
-	case now.Action == ActionDelete:
+	case current.Action == ActionCreate:
+		return drift("object", "was deleted")
+	case current.Action == ActionDelete && (saved == nil || saved.Action != ActionDelete):
+		return drift("object", "is now part of the deployment and would be deleted")
+	case current.Action == ActionDelete:
 		return nil
-	case now.Action == ActionTakeOver && !s.takesOver(now):
-		return moved("object", "now has another field manager; quorate %s", now.Note)
+	case current.Action == ActionTakeOver && !s.takesOwnershipOf(current):
+		return drift("object", "now has another field manager; quorate %s", current.Note)
 	}
-	var out []Moved
-	for _, f := range now.Fields {
-		if text := movedField(was, f); text != "" {
-			out = append(out, moved("field", "%s", text+changedBy(f))...)
+	var out []Drift
+	for _, f := range current.Fields {
+		if text := describeFieldDrift(saved, f); text != "" {
+			out = append(out, drift("field", "%s", text+describeFieldManager(f))...)
 		}
 	}
 	return out
 }
 
-func changedBy(f FieldChange) string {
+func describeFieldManager(f FieldChange) string {
 	if f.By == "" {
 		return ""
 	}
 	return " (" + f.By + ")"
 }
 
-func (s *Saved) takesOver(now ObjectChange) bool {
+func (s *SavedPlan) takesOwnershipOf(current ObjectChange) bool {
 	return slices.ContainsFunc(s.Steps, func(step Step) bool {
-		return step.Cluster == now.Cluster && slices.ContainsFunc(step.Payload.TakeOver, func(ref regions.ObjectRef) bool {
-			return refersTo(ref, now.Object)
+		return step.Cluster == current.Cluster && slices.ContainsFunc(step.Payload.TakeOver, func(ref regions.ObjectRef) bool {
+			return refersToSameObject(ref, current.Object)
 		})
 	})
 }
 
-func movedField(was *ObjectChange, now FieldChange) string {
-	path := regions.InLine(now.Path)
-	before, after := valueTexts(now.Before, now.After)
-	if was != nil && was.Action == ActionCreate {
+func describeFieldDrift(saved *ObjectChange, current FieldChange) string {
+	path := regions.SafeValue(current.Path)
+	before, after := formatValuePair(current.Before, current.After)
+	if saved != nil && saved.Action == ActionCreate {
 		return fmt.Sprintf("was created after the plan was saved. Field %s is %s and would become %s", path, before, after)
 	}
-	if was != nil {
-		for _, f := range was.Fields {
+	if saved != nil {
+		for _, f := range saved.Fields {
 			switch {
-			case f.Path != now.Path:
-			case !sameFieldValue(f.Path, f.After, now.After):
-				would, planned := valueTexts(now.After, f.After)
+			case f.Path != current.Path:
+			case !sameFieldValue(f.Path, f.After, current.After):
+				would, planned := formatValuePair(current.After, f.After)
 				return fmt.Sprintf("%s would become %s, but the saved plan sets it to %s", path, would, planned)
-			case !sameFieldValue(f.Path, f.Before, now.Before):
-				once, present := valueTexts(f.Before, now.Before)
+			case !sameFieldValue(f.Path, f.Before, current.Before):
+				once, present := formatValuePair(f.Before, current.Before)
 				return fmt.Sprintf("%s was %s and is now %s", path, once, present)
 			default:
 				return ""
@@ -251,8 +251,8 @@ func movedField(was *ObjectChange, now FieldChange) string {
 	return fmt.Sprintf("%s was %s and is now %s", path, after, before)
 }
 
-// movedDisruptions returns the restarts of healthy replicas that are not in the saved plan.
-func (s *Saved) movedDisruptions(fresh *Plan, in Input) []Moved {
+// disruptionDrift returns the restarts of healthy replicas that are not in the saved plan.
+func (s *SavedPlan) disruptionDrift(fresh *Plan, in Input) []Drift {
 	approved := map[regions.ReplicaID]bool{}
 	for _, step := range s.Steps {
 		for _, id := range step.Disrupts {
@@ -260,16 +260,16 @@ func (s *Saved) movedDisruptions(fresh *Plan, in Input) []Moved {
 		}
 	}
 	serving := map[regions.ReplicaID]bool{}
-	for _, state := range in.states() {
+	for _, state := range in.availableStates() {
 		for _, pod := range state.Pods {
-			serving[pod.ID] = pod.Up()
+			serving[pod.ID] = pod.IsUp()
 		}
 	}
-	var out []Moved
+	var out []Drift
 	for _, step := range fresh.Steps {
 		for _, id := range step.Disrupts {
 			if !approved[id] && serving[id] {
-				out = append(out, Moved{
+				out = append(out, Drift{
 					"disruption", id.Cluster, fmt.Sprintf("%s would now be restarted, which is not in the saved plan: %s", id.Pod(),
 						strings.TrimSuffix(step.Why, ".")),
 				})
@@ -279,11 +279,11 @@ func (s *Saved) movedDisruptions(fresh *Plan, in Input) []Moved {
 	return out
 }
 
-// Done counts the saved steps that the remaining plan no longer has.
-func (s *Saved) Done(left *Plan) int {
+// CountCompletedSteps counts the saved steps that the remaining plan no longer has.
+func (s *SavedPlan) CountCompletedSteps(remaining *Plan) int {
 	n := 0
 	for _, step := range s.Steps {
-		if !slices.ContainsFunc(left.Steps, func(other Step) bool { return other.ID == step.ID }) {
+		if !slices.ContainsFunc(remaining.Steps, func(other Step) bool { return other.ID == step.ID }) {
 			n++
 		}
 	}

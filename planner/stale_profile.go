@@ -5,21 +5,22 @@ import (
 	"slices"
 )
 
-// ofFormerProfile reports whether the plan was saved with an earlier version of the profile, which the current one only extends.
-func (s *Saved) ofFormerProfile(in Input) bool {
+// usesEarlierCompatibleProfile reports whether the plan was saved with an earlier version of the profile, which the current one only
+// extends.
+func (s *SavedPlan) usesEarlierCompatibleProfile(in Input) bool {
 	return slices.Contains(in.Profile.Formerly, s.Basis.Profile)
 }
 
-// movedCommands returns the hook steps that only the current profile adds, and that were therefore not reviewed.
-func (s *Saved) movedCommands(fresh *Plan, in Input) []Moved {
-	if !s.ofFormerProfile(in) {
+// hookDrift returns the hook steps that only the current profile adds, and that were therefore not reviewed.
+func (s *SavedPlan) hookDrift(fresh *Plan, in Input) []Drift {
+	if !s.usesEarlierCompatibleProfile(in) {
 		return nil
 	}
-	var out []Moved
+	var out []Drift
 	for _, step := range fresh.Steps {
 		reviewed := slices.ContainsFunc(s.Steps, func(was Step) bool { return was.ID == step.ID })
 		if step.Traits().Hook != "" && !reviewed {
-			out = append(out, Moved{
+			out = append(out, Drift{
 				Code: "profile", Message: fmt.Sprintf("this version of quorate adds a step that is not in the saved plan: %s (%s)",
 					step.Summary, step.Why),
 			})

@@ -7,81 +7,81 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restart starts the missing replicas if too few are ready for a quorum, and returns their number. It does not wait for each, because
-// none can become ready alone. They start in parallel only if the database is certainly not serving; otherwise one at a time, with a
-// fresh read of all clusters before each.
-func restart(pic *picture, d *draft) int {
-	pools := pic.incompletePools()
-	if d.serves() || len(pools) == 0 {
+// startMissingWithoutQuorum starts the missing replicas if too few are ready for a quorum, and returns their number. It does not wait for
+// each, because none can become ready alone. They start in parallel only if the database is certainly not serving; otherwise one at a
+// time, with a fresh read of all clusters before each.
+func startMissingWithoutQuorum(ps *planState, b *planBuilder) int {
+	pools := ps.poolsWithMissingMembers()
+	if b.hasQuorum() || len(pools) == 0 {
 		return 0
 	}
-	doubt, started := pic.mayServe(), 0
-	if doubt != "" {
-		d.note("the missing replicas are started one at a time, and no other replica is changed until all are ready. Fewer than a " +
-			"quorum of replicas are ready, but the database may still be serving: " + doubt)
+	maybeServing, started := ps.possibleQuorumReason(), 0
+	if maybeServing != "" {
+		b.addNote("the missing replicas are started one at a time, and no other replica is changed until all are ready. Fewer than a " +
+			"quorum of replicas are ready, but the database may still be serving: " + maybeServing)
 	}
-	before, together := d.before(), []string{}
+	before, together := b.chainDependencies(), []string{}
 	for _, p := range pools {
-		started += p.members - p.replicas()
-		step := p.parallelStartStep(p.replicas(), p.members, "the database has no quorum, so starting the replicas together is safe")
+		started += p.members - p.liveReplicas()
+		step := p.parallelStartStep(p.liveReplicas(), p.members, "the database has no quorum, so starting the replicas together is safe")
 		step.Payload.Missing = true
-		if doubt == "" {
-			together = append(together, d.add(step, before...))
+		if maybeServing == "" {
+			together = append(together, b.addStep(step, before...))
 			continue
 		}
 		step.Summary += ", one at a time"
 		step.Why, step.Payload.Together, step.Payload.Condition = "disrupts no running replica, and may be needed to regain quorum",
 			false, ""
-		d.link(step)
+		b.chainStep(step)
 	}
-	if doubt == "" {
-		d.last = together
+	if maybeServing == "" {
+		b.chainTail = together
 	}
 	return started
 }
 
-// awaitRestarted waits for all replicas that are down, once none is missing.
-func awaitRestarted(pic *picture, d *draft) {
+// awaitQuorumRecovery waits for all replicas that are down, once none is missing.
+func awaitQuorumRecovery(ps *planState, b *planBuilder) {
 	var down []regions.ReplicaID
-	for _, p := range pic.pools() {
+	for _, p := range ps.allPools() {
 		for _, id := range p.firstReplicas(p.members) {
-			if d.members.Down[id] && !d.waits[id] && !slices.Contains(slices.Concat(p.joins, p.recalls), id.Ordinal) {
+			if b.members.Down[id] && !b.blocked[id] && !slices.Contains(slices.Concat(p.joins, p.cancellations), id.Ordinal) {
 				down = append(down, id)
 			}
 		}
 	}
-	d.link(Step{
+	b.chainStep(Step{
 		ID: "restarted", Kind: KindWait, Summary: "Wait for the database to recover",
 		Why:     "no replica can become ready until a majority is running",
 		Payload: Payload{Condition: ConditionReady, Targets: down},
 	})
-	d.recovered(down...)
+	b.markRecovered(down...)
 }
 
-func (pic *picture) incompletePools() []*pool {
-	return slices.DeleteFunc(pic.pools(), func(p *pool) bool { return p.replicas() >= p.members })
+func (ps *planState) poolsWithMissingMembers() []*pool {
+	return slices.DeleteFunc(ps.allPools(), func(p *pool) bool { return p.liveReplicas() >= p.members })
 }
 
-// serves reports whether the database has a quorum at this point of the plan.
-func (d *draft) serves() bool { return HasQuorum(d.members) }
+// hasQuorum reports whether the database has a quorum at this point of the plan.
+func (b *planBuilder) hasQuorum() bool { return HasQuorum(b.members) }
 
 // HasQuorum reports whether enough replicas are ready for the database to serve. If the quorum model is unknown, it requires a majority.
 func HasQuorum(members regions.Membership) bool {
 	if members.Layout.Model == regions.ModelNone {
 		return 2*len(members.Down) < len(members.Layout.Members)
 	}
-	return members.Exposure().Available()
+	return members.FaultTolerance().HasQuorum()
 }
 
 // parallelStartStep scales a pool from one count to another without waiting for any other replica.
 func (p *pool) parallelStartStep(from, to int, why string) Step {
 	var targets []regions.ReplicaID
 	for ordinal := from; ordinal < to; ordinal++ {
-		targets = append(targets, p.id(ordinal))
+		targets = append(targets, p.replicaID(ordinal))
 	}
 	return Step{
-		ID: p.site.name + "/restart/" + p.name, Kind: KindScale, Cluster: p.site.name, Region: p.site.region,
-		Summary: fmt.Sprintf("Start %s in %s again", replicaCount(len(targets)), p.site.name), Why: why,
+		ID: p.cluster.name + "/restart/" + p.name, Kind: KindScale, Cluster: p.cluster.name, Region: p.cluster.region,
+		Summary: fmt.Sprintf("Start %s in %s again", formatReplicaCount(len(targets)), p.cluster.name), Why: why,
 		Payload: Payload{Pool: p.name, Replicas: &to, Condition: ConditionRunning, Targets: targets, Together: true},
 	}
 }

@@ -8,22 +8,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// mostLost deletes the StatefulSets of two of three clusters, and keeps their PVCs.
-func mostLost(t *testing.T, profile string) *world {
+// newDeploymentWithLostQuorum deletes the StatefulSets of two of three clusters, and keeps their PVCs.
+func newDeploymentWithLostQuorum(t *testing.T, profile string) *fakeDeployment {
 	t.Helper()
-	promise := map[string][]string{"cockroachdb": {promised}, "etcd": {staticPlan}}
-	return installed(t, deployment(t, profile, three, promise[profile]...)).change(func(w *world) {
+	goal := map[string][]string{"cockroachdb": {surviveRegionGoal}, "etcd": {etcdSurviveRegionGoal}}
+	return installedDeployment(t, mustParseTopology(t, profile, nineReplicaLayout, goal[profile]...)).withEdit(func(w *fakeDeployment) {
 		for _, cluster := range []string{"usw1", "euw1"} {
-			delete(w.clusters[cluster].sets, "bank")
-			w.leaveVolumes(cluster, 3)
+			delete(w.clusters[cluster].statefulSets, "bank")
+			w.addLeftoverPVCs(cluster, 3)
 		}
 	})
 }
 
-// buildAsked builds the plan after querying the replicas for quorum. With a nil answer, none is queried.
-func (w *world) buildAsked(answer func(regions.ReplicaID) planner.QuorumAnswer) *planner.Plan {
-	in := w.input()
-	for _, id := range planner.AsksQuorum(in) {
+// buildWithQuorumAnswers builds the plan after querying the replicas for quorum. With a nil answer, none is queried.
+func (w *fakeDeployment) buildWithQuorumAnswers(answer func(regions.ReplicaID) planner.QuorumAnswer) *planner.Plan {
+	in := w.buildInput()
+	for _, id := range planner.ReplicasToQueryForQuorum(in) {
 		if answer != nil {
 			in.Quorum = append(in.Quorum, answer(id))
 		}
@@ -32,12 +32,12 @@ func (w *world) buildAsked(answer func(regions.ReplicaID) planner.QuorumAnswer) 
 }
 
 // Quorum loss must be certain: either no pod is running, or every running pod reports it.
-func TestWhoIsStartedTogether(t *testing.T) {
+func TestReplicasStartInParallelOnlyWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	none := func(id regions.ReplicaID) planner.QuorumAnswer { return planner.QuorumAnswer{Replica: id} }
-	last := func(w *world) { delete(w.clusters["use1"].sets, "bank"); w.leaveVolumes("use1", 3) }
+	loseLastCluster := func(w *fakeDeployment) { delete(w.clusters["use1"].statefulSets, "bank"); w.addLeftoverPVCs("use1", 3) }
 	for name, test := range map[string]struct {
-		change   func(*world)
+		change   func(*fakeDeployment)
 		answer   func(regions.ReplicaID) planner.QuorumAnswer // nil: not queried
 		together bool
 	}{
@@ -52,16 +52,17 @@ func TestWhoIsStartedTogether(t *testing.T) {
 		"one pod reports a quorum": {answer: func(id regions.ReplicaID) planner.QuorumAnswer {
 			return planner.QuorumAnswer{Replica: id, Serves: id.Ordinal == 2}
 		}},
-		"no pod runs":                           {change: last, together: true},
-		"no pod runs in the reachable clusters": {change: func(w *world) { last(w); w.clusters["euw1"].unreachable = "it is gone" }},
+		"no pod runs": {change: loseLastCluster, together: true},
+		"no pod runs in the reachable " +
+			"clusters": {change: func(w *fakeDeployment) { loseLastCluster(w); w.clusters["euw1"].unreachable = "it is gone" }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := mostLost(t, "cockroachdb")
+			w := newDeploymentWithLostQuorum(t, "cockroachdb")
 			if test.change != nil {
 				test.change(w)
 			}
-			plan := w.buildAsked(test.answer)
+			plan := w.buildWithQuorumAnswers(test.answer)
 			missing := 0
 			for _, s := range plan.Steps {
 				if s.Kind != planner.KindScale {
@@ -73,74 +74,79 @@ func TestWhoIsStartedTogether(t *testing.T) {
 				}
 			}
 			if missing < 6 {
-				t.Errorf("the plan starts %d replicas:\n%s", missing, text(plan))
+				t.Errorf("the plan starts %d replicas:\n%s", missing, formatPlan(plan))
 			}
 			if test.change == nil {
-				w.run(plan)
+				w.runPlan(plan)
 			}
 		})
 	}
 }
 
-func TestWhoIsAskedForAQuorum(t *testing.T) {
+func TestQuorumIsQueriedOnlyWhenNeeded(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		world *world
-		want  int
+		fixture *fakeDeployment
+		want    int
 	}{
-		"a majority of nodes is lost":     {mostLost(t, "cockroachdb"), 3},
-		"a majority of members is lost":   {mostLost(t, "etcd"), 3},
-		"the profile has no quorum query": {mostLost(t, "generic"), 0},
-		"healthy":                         {installed(t, deployment(t, "cockroachdb", three, promised)), 0},
-		"one cluster is lost": {installed(t, deployment(t, "cockroachdb", three, promised)).change(func(w *world) {
-			delete(w.clusters["euw1"].sets, "bank")
-			w.leaveVolumes("euw1", 3)
+		"a majority of nodes is lost":     {newDeploymentWithLostQuorum(t, "cockroachdb"), 3},
+		"a majority of members is lost":   {newDeploymentWithLostQuorum(t, "etcd"), 3},
+		"the profile has no quorum query": {newDeploymentWithLostQuorum(t, "generic"), 0},
+		"healthy": {installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+			surviveRegionGoal)), 0},
+		"one cluster is lost": {installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+			surviveRegionGoal)).withEdit(func(w *fakeDeployment) {
+			delete(w.clusters["euw1"].statefulSets, "bank")
+			w.addLeftoverPVCs("euw1", 3)
 		}), 0},
-		"nothing is missing": {installed(t, deployment(t, "cockroachdb", three, promised)).change(func(w *world) {
-			w.put("use1/bank", "pods=A~,A~,A~")
-			w.put("euw1/bank", "pods=A~,A~,A~")
+		"nothing is missing": {installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+			surviveRegionGoal)).withEdit(func(w *fakeDeployment) {
+			w.setPoolState("use1/bank", "pods=A~,A~,A~")
+			w.setPoolState("euw1/bank", "pods=A~,A~,A~")
 		}), 0},
-		"nothing is installed": {newWorld(t, deployment(t, "cockroachdb", three, promised), "A"), 0},
+		"nothing is installed": {newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A"), 0},
 	} {
-		if got := planner.AsksQuorum(test.world.input()); len(got) != test.want {
+		if got := planner.ReplicasToQueryForQuorum(test.fixture.buildInput()); len(got) != test.want {
 			t.Errorf("%s: %v are queried", name, got)
 		}
 	}
 }
 
 // The other replicas may need the missing ones to become ready.
-func TestMissingReplicasAreNotWaitedWith(t *testing.T) {
+func TestMissingReplicasStartBeforeWaitingForOthers(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to("B")).change(func(w *world) {
-		w.put("use1/bank", "pods=A,A~,A")
-		delete(w.clusters["euw1"].sets, "bank")
-		w.leaveVolumes("euw1", 3)
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+		surviveRegionGoal)).withEdit(setImage("B")).withEdit(func(w *fakeDeployment) {
+		w.setPoolState("use1/bank", "pods=A,A~,A")
+		delete(w.clusters["euw1"].statefulSets, "bank")
+		w.addLeftoverPVCs("euw1", 3)
 	})
-	plan := w.build()
-	place := func(kind planner.Kind) int {
+	plan := w.buildPlan()
+	indexOf := func(kind planner.Kind) int {
 		return slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.Kind == kind })
 	}
-	if scale, wait := place(planner.KindScale), place(planner.KindWait); scale < 0 || wait < scale {
-		t.Errorf("the plan starts replicas in step %d, and waits in step %d:\n%s", scale, wait, text(plan))
+	if scale, wait := indexOf(planner.KindScale), indexOf(planner.KindWait); scale < 0 || wait < scale {
+		t.Errorf("the plan starts replicas in step %d, and waits in step %d:\n%s", scale, wait, formatPlan(plan))
 	}
 }
 
 // No replica is updated until the wiped cluster is restored, because the database may be under-replicated until then.
-func TestEmptiedClusterIsFilledFirst(t *testing.T) {
+func TestWipedClusterIsRestoredFirstAfterCrash(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised)).change(wipe("euw1")).change(to("B"))
-	first := w.build()
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+		surviveRegionGoal)).withEdit(wipeCluster("euw1")).withEdit(setImage("B"))
+	first := w.buildPlan()
 	for i, s := range first.Steps {
 		if s.Disruptive() {
 			break
 		}
-		w.step(first, s)
-		rest := w.clone().build()
+		w.runStep(first, s)
+		rest := w.clone().buildPlan()
 		update := slices.IndexFunc(rest.Steps, planner.Step.Disruptive)
 		if late := slices.IndexFunc(rest.Steps[max(update, 0):], func(s planner.Step) bool {
 			return s.Kind == planner.KindScale
 		}); update < 0 || late >= 0 {
-			t.Errorf("killed after step %d, %s: a replica is started after an update:\n%s", i, s.ID, text(rest))
+			t.Errorf("killed after step %d, %s: a replica is started after an update:\n%s", i, s.ID, formatPlan(rest))
 		}
 	}
 }

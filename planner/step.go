@@ -17,10 +17,10 @@ type Step struct {
 	Disrupts []regions.ReplicaID `json:"disrupts,omitempty"`
 	// Exposure is the fault tolerance while the step runs. It is set for disruptive steps, and for the health checks and soaks between
 	// them.
-	Exposure *regions.Exposure `json:"exposure,omitempty"`
-	Summary  string            `json:"summary"`
-	Why      string            `json:"why,omitempty"`
-	Payload  Payload           `json:"payload,omitzero"`
+	Exposure *regions.FaultTolerance `json:"exposure,omitempty"`
+	Summary  string                  `json:"summary"`
+	Why      string                  `json:"why,omitempty"`
+	Payload  Payload                 `json:"payload,omitzero"`
 }
 
 // Payload has the parameters of a step. Each kind uses a few fields; the comments name the kinds by their JSON values. Objects are
@@ -43,16 +43,16 @@ type Payload struct {
 	Ordinal   *int                `json:"ordinal,omitempty"`   // partition: the replica to update; absent when pinning
 	Targets   []regions.ReplicaID `json:"targets,omitempty"`   // wait, verify-dns, init, replace, fault, heal, leave
 	// wait, scale, partition, replace, verify-dns: what completes the step; soak: what must stay true
-	Condition Condition  `json:"condition,omitempty"`
-	Duration  string     `json:"duration,omitempty"` // soak, probe, fault, hook HookEvacuated: a Go duration
-	Within    string     `json:"within,omitempty"`   // probe: a timeout that overrides rollout.timeout
-	Growing   bool       `json:"growing,omitempty"`  // probe: a scale-up follows, so data may be under-replicated
-	Hook      string     `json:"hook,omitempty"`     // hook: which one, such as HookClusterID
-	Voters    int        `json:"voters,omitempty"`   // hook HookReplication
-	Rebuilt   *Successor `json:"rebuilt,omitempty"`  // hook HookRebuilt
-	Version   string     `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
-	Asked     bool       `json:"asked,omitempty"`    // HookFinalize: requested by the user, regardless of the database's policy
-	Back      bool       `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back, so nothing is finalized
+	Condition Condition       `json:"condition,omitempty"`
+	Duration  string          `json:"duration,omitempty"` // soak, probe, fault, hook HookEvacuated: a Go duration
+	Within    string          `json:"within,omitempty"`   // probe: a timeout that overrides rollout.timeout
+	Growing   bool            `json:"growing,omitempty"`  // probe: a scale-up follows, so data may be under-replicated
+	Hook      string          `json:"hook,omitempty"`     // hook: which one, such as HookClusterID
+	Voters    int             `json:"voters,omitempty"`   // hook HookReplication
+	Rebuilt   *RebuiltCluster `json:"rebuilt,omitempty"`  // hook HookRebuilt
+	Version   string          `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
+	Asked     bool            `json:"asked,omitempty"`    // HookFinalize: requested by the user, regardless of the database's policy
+	Back      bool            `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back, so nothing is finalized
 	// Generation is the resulting certificate generation. Certificates issued after IssuedAfter count as new (HookCertificates).
 	Generation  int       `json:"generation,omitempty"`
 	IssuedAfter time.Time `json:"issuedAfter,omitzero"`
@@ -76,13 +76,13 @@ type Payload struct {
 	// MovesData is set if the removal finishes only after the members' data is re-replicated (remove).
 	MovesData bool `json:"movesData,omitempty"`
 	// Rules are the replication rules that determine fault tolerance after the step (placement).
-	Rules []regions.Replication `json:"rules,omitempty"`
+	Rules []regions.ReplicationRule `json:"rules,omitempty"`
 	// Last is set if the members count as normal members until this step (remove).
 	Last bool `json:"last,omitempty"`
 	// KeepsDisk is set if the replica keeps its current volume (give-up).
 	KeepsDisk bool `json:"keepsDisk,omitempty"`
 	// Discards are the volumes to delete (discard).
-	Discards []Discard `json:"discards,omitempty"`
+	Discards []VolumeToDelete `json:"discards,omitempty"`
 	// Leavers are the removed clusters whose members are force-removed (expel).
 	Leavers []string `json:"leavers,omitempty"`
 	// LeaveClaims is set if retained PVCs keep their names (shrink).
@@ -108,9 +108,10 @@ type Condition string
 
 // The conditions.
 const (
-	ConditionRunning Condition = "running" // containers are running, and PVCs are bound
-	ConditionReady   Condition = "ready"   // ready and available, with bound PVCs and correct DNS records
-	ConditionSettled Condition = "settled" // the controller counts every replica as updated
-	// ConditionStanding requires that all replicas of the cluster's DNS server are ready, run their latest template, and serve the zone.
-	ConditionStanding Condition = "standing"
+	ConditionRunning   Condition = "running" // containers are running, and PVCs are bound
+	ConditionReady     Condition = "ready"   // ready and available, with bound PVCs and correct DNS records
+	ConditionRolledOut Condition = "settled" // the controller counts every replica as updated
+	// ConditionDNSServerReady requires that all replicas of the cluster's DNS server are ready, run their latest template, and serve the
+	// zone.
+	ConditionDNSServerReady Condition = "standing"
 )

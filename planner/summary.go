@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// summarise completes a plan with its counts and its digest.
-func summarise(pic *picture, d *draft) {
-	notePromise(pic, d)
-	sum := &d.plan.Summary
-	for _, o := range d.plan.Objects {
+// summarisePlan completes a plan with its counts and its digest.
+func summarisePlan(ps *planState, b *planBuilder) {
+	noteUnmetSurvivalGoal(ps, b)
+	sum := &b.plan.Summary
+	for _, o := range b.plan.Objects {
 		switch o.Action {
 		case ActionCreate:
 			sum.Create++
@@ -23,34 +23,34 @@ func summarise(pic *picture, d *draft) {
 			sum.Delete++
 		}
 	}
-	for _, s := range d.plan.Steps {
+	for _, s := range b.plan.Steps {
 		sum.Disruptive += len(s.Disrupts)
 	}
-	for _, p := range pic.pools() {
-		if !p.site.away() && !d.plan.Destroys && !d.plan.Discards && len(d.plan.Leaving()) == 0 {
-			sum.Added += max(0, p.want-p.replicas()-p.staysOut())
+	for _, p := range ps.allPools() {
+		if !p.cluster.isUnavailable() && !b.plan.Destroys && !b.plan.Discards && len(b.plan.EvacuatedReplicas()) == 0 {
+			sum.Added += max(0, p.want-p.liveReplicas()-p.countAwaitingReplacement())
 		}
 	}
-	sum.Removed = len(pic.departing())
-	if len(d.plan.Steps) > 0 {
-		d.plan.Preamble = pic.describeLockAcquisition()
+	sum.Removed = len(ps.replicasToRemove())
+	if len(b.plan.Steps) > 0 {
+		b.plan.Preamble = ps.describeLockAcquisition()
 	}
-	d.plan.Digest = digest(pic.Input, d.plan)
+	b.plan.Digest = planDigest(ps.Input, b.plan)
 }
 
 // describeLockAcquisition returns the plan's preamble: what a run does before its first step.
-func (pic *picture) describeLockAcquisition() []string {
+func (ps *planState) describeLockAcquisition() []string {
 	clusters := map[string][]string{} // namespace → clusters
-	for _, s := range pic.sites {
-		if s.away() {
+	for _, s := range ps.clusters {
+		if s.isUnavailable() {
 			continue
 		}
-		clusters[s.cluster.Namespace] = append(clusters[s.cluster.Namespace], s.name)
+		clusters[s.spec.Namespace] = append(clusters[s.spec.Namespace], s.name)
 	}
 	var out []string
 	for _, namespace := range slices.Sorted(maps.Keys(clusters)) {
 		out = append(out, fmt.Sprintf("Acquire the deployment lock (Lease %s/%s) in %s", namespace,
-			regions.RecordName(pic.Topology.Metadata.Name), strings.Join(clusters[namespace], ", ")))
+			regions.StateConfigMapName(ps.Topology.Metadata.Name), strings.Join(clusters[namespace], ", ")))
 	}
 	return out
 }

@@ -11,22 +11,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func orphan(ordinal int, revision string, change func(*regions.LoosePod)) regions.PodState {
-	loose := &regions.LoosePod{Labels: map[string]string{"app": "db"}, Claims: []string{"data-db-" + string(rune('0'+ordinal))}}
+func newOrphanedPod(ordinal int, revision string, change func(*regions.OrphanedPod)) regions.PodState {
+	orphaned := &regions.OrphanedPod{Labels: map[string]string{"app": "db"}, Claims: []string{"data-db-" + string(rune('0'+ordinal))}}
 	if change != nil {
-		change(loose)
+		change(orphaned)
 	}
 	return regions.PodState{
 		ID: regions.ReplicaID{Cluster: "use1", Pool: "db", Ordinal: ordinal}, Revision: revision, Phase: "Running", Ready: true,
-		Loose: loose,
+		Loose: orphaned,
 	}
 }
 
-func templateWith(image string) map[string]any {
+func minimalPodTemplate(image string) map[string]any {
 	return map[string]any{"spec": map[string]any{"containers": []any{map[string]any{"name": "db", "image": image}}}}
 }
 
-func setOf(template map[string]any) map[string]any {
+func statefulSetWithTemplate(template map[string]any) map[string]any {
 	return map[string]any{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"name": "db"}, "spec": map[string]any{
 		"selector":             map[string]any{"matchLabels": map[string]any{"app": "db"}},
 		"volumeClaimTemplates": []any{map[string]any{"metadata": map[string]any{"name": "data"}}},
@@ -35,62 +35,64 @@ func setOf(template map[string]any) map[string]any {
 }
 
 // The StatefulSet uses the revision of the lowest orphaned pod, falling back to the recorded topology and then the new template.
-func TestTemplateAroundPods(t *testing.T) {
+func TestTemplateForAdoptingOrphans(t *testing.T) {
 	t.Parallel()
-	revisions := []regions.Revision{{Name: "db-a", Template: templateWith("a")}, {Name: "db-b", Template: templateWith("b")}}
-	former := planner.Templates{"use1": {"db": templateWith("recorded")}}
+	revisions := []regions.Revision{{Name: "db-a", Template: minimalPodTemplate("a")}, {Name: "db-b", Template: minimalPodTemplate("b")}}
+	previous := planner.PodTemplates{"use1": {"db": minimalPodTemplate("recorded")}}
 	cases := []struct {
 		name      string
 		pods      []regions.PodState
 		revisions []regions.Revision
-		former    planner.Templates
+		previous  planner.PodTemplates
 		want      string
 	}{
-		{"no pods", nil, revisions, former, "new"},
-		{"update in progress", []regions.PodState{orphan(0, "db-a", nil), orphan(1, "db-b", nil)}, revisions, former, "a"},
-		{"the revision of the lowest ordinal is gone", []regions.PodState{orphan(0, "db-x", nil), orphan(1, "db-b", nil)}, revisions,
-			former, "b"},
-		{"all revisions are gone", []regions.PodState{orphan(0, "db-a", nil)}, nil, former, "recorded"},
-		{"no revision or recorded template", []regions.PodState{orphan(0, "db-a", nil)}, nil, nil, "new"},
+		{"no pods", nil, revisions, previous, "new"},
+		{"update in progress", []regions.PodState{newOrphanedPod(0, "db-a", nil), newOrphanedPod(1, "db-b", nil)}, revisions, previous,
+			"a"},
+		{"the revision of the lowest ordinal is gone", []regions.PodState{newOrphanedPod(0, "db-x", nil), newOrphanedPod(1, "db-b",
+			nil)}, revisions,
+			previous, "b"},
+		{"all revisions are gone", []regions.PodState{newOrphanedPod(0, "db-a", nil)}, nil, previous, "recorded"},
+		{"no revision or recorded template", []regions.PodState{newOrphanedPod(0, "db-a", nil)}, nil, nil, "new"},
 	}
 	for _, tc := range cases {
 		state := regions.ClusterState{Cluster: "use1", Pods: tc.pods, LooseRevisions: tc.revisions}
-		object, err := planner.TakeUp(state, setOf(templateWith("new")), tc.former)
+		object, err := planner.AdoptOrphans(state, statefulSetWithTemplate(minimalPodTemplate("new")), tc.previous)
 		assert.NilError(t, err, tc.name)
 		template, _ := object["spec"].(map[string]any)["template"].(map[string]any)
-		assert.Equal(t, planner.ImageIn(template, "db"), tc.want, tc.name)
+		assert.Equal(t, planner.ContainerImage(template, "db"), tc.want, tc.name)
 	}
 }
 
 // A pod cannot be adopted if it has another owner, does not match the selector, or mounts other PVCs.
-func TestUnfitPods(t *testing.T) {
+func TestUnadoptablePodsAreRejected(t *testing.T) {
 	t.Parallel()
-	changes := map[string]func(*regions.LoosePod){
-		"Job/copy": func(l *regions.LoosePod) { l.Owner = "Job/copy" },
-		"label":    func(l *regions.LoosePod) { l.Labels = nil },
-		"volume":   func(l *regions.LoosePod) { l.Claims = []string{"disk-db-0"} },
+	changes := map[string]func(*regions.OrphanedPod){
+		"Job/copy": func(l *regions.OrphanedPod) { l.Owner = "Job/copy" },
+		"label":    func(l *regions.OrphanedPod) { l.Labels = nil },
+		"volume":   func(l *regions.OrphanedPod) { l.Claims = []string{"disk-db-0"} },
 	}
 	for name, change := range changes {
-		state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{orphan(0, "db-a", change)}}
-		if _, err := planner.TakeUp(state, setOf(templateWith("new")), nil); err == nil {
+		state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{newOrphanedPod(0, "db-a", change)}}
+		if _, err := planner.AdoptOrphans(state, statefulSetWithTemplate(minimalPodTemplate("new")), nil); err == nil {
 			t.Errorf("%s: the pod was adopted", name)
 		}
 	}
 }
 
-func TestPlanAroundPods(t *testing.T) {
+func TestPlanAdoptsOrphansWithoutRestarts(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
+	w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
 	for _, cluster := range []string{"use1", "usw1", "euw1"} {
-		w.put(cluster+"/bank", "replicas=3 partition=3 template=A current=A pods=A,A,A managers=quorate-rollout")
+		w.setPoolState(cluster+"/bank", "replicas=3 partition=3 template=A current=A pods=A,A,A managers=quorate-rollout")
 	}
-	in := w.input()
+	in := w.buildInput()
 	for i := range in.Observed {
 		state := &in.Observed[i].State
 		state.LooseRevisions, state.StatefulSets = state.StatefulSets[0].Revisions, nil
 		for j := range state.Pods {
-			state.Pods[j].Loose = &regions.LoosePod{
-				Labels: planner.SelectorOf(desiredSetOf(in, state.Cluster)), Claims: claimsFor(in, state.Pods[j].ID),
+			state.Pods[j].Loose = &regions.OrphanedPod{
+				Labels: planner.SelectorOf(desiredStatefulSet(in, state.Cluster)), Claims: pvcNamesOfReplica(in, state.Pods[j].ID),
 			}
 		}
 		for j, o := range in.Observed[i].Objects {
@@ -111,14 +113,14 @@ func TestPlanAroundPods(t *testing.T) {
 	assert.Assert(t, slices.ContainsFunc(refused.Refusals, func(r planner.Refusal) bool { return r.Code == "unfit-pods" }))
 }
 
-func TestLabelsBack(t *testing.T) {
+func TestOrphanWithMissingLabelGetsHint(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, deployment(t, "cockroachdb", three, promised), "A")
-	in := w.input()
+	w := newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A")
+	in := w.buildInput()
 	state := &in.Observed[0].State
 	id := regions.ReplicaID{Cluster: state.Cluster, Pool: "bank"}
-	state.Pods = []regions.PodState{{ID: id, Phase: "Running", Ready: true, Loose: &regions.LoosePod{Claims: claimsFor(in, id)}}}
-	desired, _ := desiredSetOf(in, state.Cluster)["spec"].(map[string]any)
+	state.Pods = []regions.PodState{{ID: id, Phase: "Running", Ready: true, Loose: &regions.OrphanedPod{Claims: pvcNamesOfReplica(in, id)}}}
+	desired, _ := desiredStatefulSet(in, state.Cluster)["spec"].(map[string]any)
 	desired["selector"] = map[string]any{"matchLabels": map[string]any{"app": "db"}}
 	refusals := planner.Build(in).Refusals
 	at := slices.IndexFunc(refusals, func(r planner.Refusal) bool { return r.Code == "unfit-pods" })
@@ -126,7 +128,7 @@ func TestLabelsBack(t *testing.T) {
 	assert.Assert(t, strings.Contains(refusals[at].Hint, "label pod bank-0 --overwrite app=db"), refusals[at].Hint)
 }
 
-func desiredSetOf(in planner.Input, cluster string) map[string]any {
+func desiredStatefulSet(in planner.Input, cluster string) map[string]any {
 	for _, object := range in.Desired[cluster] {
 		if planner.RefOf(object).Kind == "StatefulSet" {
 			return object
@@ -135,9 +137,9 @@ func desiredSetOf(in planner.Input, cluster string) map[string]any {
 	return nil
 }
 
-func claimsFor(in planner.Input, id regions.ReplicaID) []string {
+func pvcNamesOfReplica(in planner.Input, id regions.ReplicaID) []string {
 	var out []string
-	for _, name := range planner.ClaimTemplatesOf(desiredSetOf(in, id.Cluster)) {
+	for _, name := range planner.PVCTemplateNames(desiredStatefulSet(in, id.Cluster)) {
 		out = append(out, name+"-"+id.Pod())
 	}
 	return out

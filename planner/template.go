@@ -7,27 +7,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func podTemplate(set map[string]any) map[string]any {
-	spec, _ := set["spec"].(map[string]any)
+func podTemplate(sts map[string]any) map[string]any {
+	spec, _ := sts["spec"].(map[string]any)
 	template, _ := spec["template"].(map[string]any)
 	return template
 }
 
-// revisionOf finds the newest revision with an equal template, which the controller reuses (getStatefulSetRevisions in
+// findMatchingRevision finds the newest revision with an equal template, which the controller reuses (getStatefulSetRevisions in
 // stateful_set_control.go). A rollback therefore restarts only the pods on another revision.
-func revisionOf(revisions []regions.Revision, template map[string]any) string {
+func findMatchingRevision(revisions []regions.Revision, template map[string]any) string {
 	name, number := "", int64(-1)
-	template = regions.CanonicalQuantities(plainTemplate(template))
+	template = regions.CanonicalQuantities(normalizeTemplate(template))
 	for _, r := range revisions {
-		if r.Number > number && identical(regions.CanonicalQuantities(plainTemplate(r.Template)), template) {
+		if r.Number > number && equalJSON(regions.CanonicalQuantities(normalizeTemplate(r.Template)), template) {
 			name, number = r.Name, r.Number
 		}
 	}
 	return name
 }
 
-// plainTemplate removes the $patch key that a ControllerRevision adds, and the always-null creationTimestamp.
-func plainTemplate(template map[string]any) map[string]any {
+// normalizeTemplate removes the $patch key that a ControllerRevision adds, and the always-null creationTimestamp.
+func normalizeTemplate(template map[string]any) map[string]any {
 	out := map[string]any{}
 	for k, v := range template {
 		if k == "$patch" {
@@ -51,36 +51,36 @@ func withoutNulls(m map[string]any) map[string]any {
 	return out
 }
 
-// templateReason summarises a template diff. If the image changes it names only that, because most updates are about the image.
-func templateReason(fields []FieldChange) string {
+// describeTemplateChange summarises a template diff. If the image changes it names only that, because most updates are about the image.
+func describeTemplateChange(fields []FieldChange) string {
 	for _, f := range fields {
 		if strings.HasSuffix(f.Path, ".image") {
-			return imageReason(f.Before, f.After)
+			return describeImageChange(f.Before, f.After)
 		}
 	}
 	switch len(fields) {
 	case 0:
 		return ""
 	case 1:
-		return regions.InLine(fields[0].Path) + " changes"
+		return regions.SafeValue(fields[0].Path) + " changes"
 	case 2:
-		return regions.InLine(fields[0].Path) + ", " + regions.InLine(fields[1].Path) + " change"
+		return regions.SafeValue(fields[0].Path) + ", " + regions.SafeValue(fields[1].Path) + " change"
 	}
-	return fmt.Sprintf("%s and %d more fields change", regions.InLine(fields[0].Path), len(fields)-1)
+	return fmt.Sprintf("%s and %d more fields change", regions.SafeValue(fields[0].Path), len(fields)-1)
 }
 
-// imageReason shows only the tags, unless the repositories differ.
-func imageReason(before, after any) string {
+// describeImageChange shows only the tags, unless the repositories differ.
+func describeImageChange(before, after any) string {
 	old, _ := before.(string)
 	wanted, _ := after.(string)
-	if repository(old) == repository(wanted) {
+	if imageRepository(old) == imageRepository(wanted) {
 		old, wanted = imageTag(before), imageTag(after)
 	}
-	old, wanted = regions.InLineBoth(old, wanted)
+	old, wanted = regions.SafeValueDiff(old, wanted)
 	return fmt.Sprintf("image %s → %s", old, wanted)
 }
 
-func repository(image string) string {
+func imageRepository(image string) string {
 	if i := strings.LastIndexAny(image, ":@"); i >= 0 && !strings.Contains(image[i:], "/") {
 		image = strings.TrimSuffix(image[:i], "@sha256")
 	}
@@ -96,8 +96,8 @@ func imageTag(image any) string {
 	return text
 }
 
-// ImageIn returns the image of a container in a pod template. It is empty if there is no such container.
-func ImageIn(template map[string]any, container string) string {
+// ContainerImage returns the image of a container in a pod template. It is empty if there is no such container.
+func ContainerImage(template map[string]any, container string) string {
 	spec, _ := template["spec"].(map[string]any)
 	containers, _ := spec["containers"].([]any)
 	for _, c := range containers {
@@ -109,9 +109,9 @@ func ImageIn(template map[string]any, container string) string {
 	return ""
 }
 
-// OtherVersion compares only the tags, because an admission controller may rewrite a pod's image to a mirror. It is false if either image
-// has a digest.
-func OtherVersion(a, b string) bool {
+// ImageTagsDiffer compares only the tags, because an admission controller may rewrite a pod's image to a mirror. It is false if either
+// image has a digest.
+func ImageTagsDiffer(a, b string) bool {
 	if a == "" || b == "" || strings.Contains(a, "@") || strings.Contains(b, "@") {
 		return false
 	}

@@ -2,13 +2,13 @@ package planner
 
 import "slices"
 
-// OtherTemplates returns the StatefulSets, as sorted <cluster>/<name>, that are missing or whose pod template differs from the desired
-// one. It skips unavailable clusters.
-func OtherTemplates(in Input) []string {
+// StatefulSetsOutOfSync returns the StatefulSets, as sorted <cluster>/<name>, that are missing or whose pod template differs from the
+// desired one. It skips unavailable clusters.
+func StatefulSetsOutOfSync(in Input) []string {
 	var out []string
-	for _, p := range newPicture(in).pools() {
-		if !p.site.away() && (p.live == nil || p.templateChanged) {
-			out = append(out, p.site.name+"/"+p.name)
+	for _, p := range newPlanState(in).allPools() {
+		if !p.cluster.isUnavailable() && (p.live == nil || p.templateChanged) {
+			out = append(out, p.cluster.name+"/"+p.name)
 		}
 	}
 	slices.Sort(out)

@@ -9,9 +9,9 @@ import (
 )
 
 // An automatic rollback returns only to the pod templates that the StatefulSets had before the run.
-func TestOtherTemplates(t *testing.T) {
+func TestStatefulSetsOutOfSync(t *testing.T) {
 	t.Parallel()
-	w := installed(t, deployment(t, "cockroachdb", three, promised))
-	assert.Equal(t, len(planner.OtherTemplates(w.input())), 0)
-	assert.Equal(t, len(planner.OtherTemplates(w.change(to("B")).input())), 3)
+	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
+	assert.Equal(t, len(planner.StatefulSetsOutOfSync(w.buildInput())), 0)
+	assert.Equal(t, len(planner.StatefulSetsOutOfSync(w.withEdit(setImage("B")).buildInput())), 3)
 }

@@ -6,28 +6,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Effect is what a step does to replicas.
-type Effect string
+// ReplicaEffect is what a step does to replicas.
+type ReplicaEffect string
 
 // The effects. The empty value means none.
 const (
-	Looks    Effect = "looks"    // checks replicas without changing them
-	Adds     Effect = "adds"     // starts replicas
-	Restarts Effect = "restarts" // takes replicas down temporarily
-	Ends     Effect = "ends"     // stops replicas, which stay stopped
-	Regroups Effect = "regroups" // changes database membership without starting or stopping pods
+	EffectChecks            ReplicaEffect = "looks"    // checks replicas without changing them
+	EffectAdds              ReplicaEffect = "adds"     // starts replicas
+	EffectRestarts          ReplicaEffect = "restarts" // takes replicas down temporarily
+	EffectStops             ReplicaEffect = "ends"     // stops replicas, which stay stopped
+	EffectChangesMembership ReplicaEffect = "regroups" // changes database membership without starting or stopping pods
 )
 
 // Traits are the properties of a step kind. Code checks traits instead of comparing kinds, so a new kind needs only one row in
 // step_kinds.go and one step handler in planner/rollout.
 type Traits struct {
-	Kind Kind
-	Hook string // which hook, for KindHook
-	only func(Payload) bool
-	// needs lists what the payload must contain.
-	needs []need
+	Kind    Kind
+	Hook    string // which hook, for KindHook
+	matches func(Payload) bool
+	// requirements lists what the payload must contain.
+	requirements []payloadRequirement
 
-	Replicas Effect
+	Replicas ReplicaEffect
 	// Counts is set if the number of members changes, so that the step reports the fault tolerance afterwards.
 	Counts bool
 	// Removes is set if the target replicas are removed permanently, so that nothing waits for them.
@@ -84,8 +84,8 @@ type Traits struct {
 	Final string
 	// Undo is the command that undoes the step (plan_undo.go), if any.
 	Undo string
-	// settings returns the database settings that the step changes. It may be nil.
-	settings func(*picture, Payload) []SettingChange
+	// settingChanges returns the database settings that the step changes. It may be nil.
+	settingChanges func(*planState, Payload) []SettingChange
 	// Open names work of unknown duration in this step or the following ones.
 	Open string
 	// Beside is the step's label when a printed plan shows it on the line of the step that it belongs to.
@@ -97,19 +97,20 @@ type Traits struct {
 // Kinds lists all kinds.
 func Kinds() []Kind {
 	var out []Kind
-	for _, t := range kinds {
+	for _, t := range traitsTable {
 		out = append(out, t.Kind)
 	}
 	return slices.Compact(out)
 }
 
 // AllTraits returns all rows of the traits table.
-func AllTraits() []Traits { return slices.Clone(kinds[:]) }
+func AllTraits() []Traits { return slices.Clone(traitsTable[:]) }
 
 // Traits returns the traits of the step's kind; for an unknown kind all are unset.
 func (s Step) Traits() Traits {
-	for i := range kinds {
-		if t := &kinds[i]; t.Kind == s.Kind && (t.Hook == "" || t.Hook == s.Payload.Hook) && (t.only == nil || t.only(s.Payload)) {
+	for i := range traitsTable {
+		if t := &traitsTable[i]; t.Kind == s.Kind && (t.Hook == "" || t.Hook == s.Payload.Hook) && (t.matches == nil ||
+			t.matches(s.Payload)) {
 			return *t
 		}
 	}
@@ -122,5 +123,5 @@ func (s Step) Disruptive() bool { return len(s.Disrupts) > 0 }
 // ChangesReplicas reports whether the step starts or restarts replicas, or changes membership. A health check must follow it.
 func (s Step) ChangesReplicas() bool {
 	effect := s.Traits().Replicas
-	return s.Disruptive() || effect == Adds || effect == Restarts || effect == Regroups
+	return s.Disruptive() || effect == EffectAdds || effect == EffectRestarts || effect == EffectChangesMembership
 }

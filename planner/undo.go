@@ -24,32 +24,32 @@ type Undo struct {
 
 // The commands that revert steps. {names} stands for the regions or clusters of those steps.
 const (
-	undoInstall  = "quorate destroy --delete-data {names}" // {names} is the deployment
-	undoReturn   = "quorate destroy"
-	undoRestore  = "quorate region evacuate {names}"
-	undoEvacuate = "quorate region restore {names}"
-	undoUpdate   = "quorate rollback"
-	undoRelease  = "quorate release --undo {names}"
-	undoHold     = "quorate release {names}"
-	undoTakeOver = "quorate release"
-	undoDestroy  = "quorate apply"
-	undoChange   = "quorate apply" + formerValues
+	undoInstall       = "quorate destroy --delete-data {names}" // {names} is the deployment
+	undoReinstall     = "quorate destroy"
+	undoRestore       = "quorate region evacuate {names}"
+	undoEvacuate      = "quorate region restore {names}"
+	undoUpdate        = "quorate rollback"
+	undoRelease       = "quorate release --undo {names}"
+	undoPin           = "quorate release {names}"
+	undoTakeOwnership = "quorate release"
+	undoDestroy       = "quorate apply"
+	undoChange        = "quorate apply" + needsTopologyRevertMarker
 )
 
-// formerValues marks a command that works only after the user has reverted the topology.
-const formerValues = " #"
+// needsTopologyRevertMarker marks a command that works only after the user has reverted the topology.
+const needsTopologyRevertMarker = " #"
 
-// undoings lists first the commands that also revert the effects of later ones.
-func undoings() []string {
-	return []string{undoRestore, undoEvacuate, undoUpdate, undoRelease, undoHold, undoTakeOver, undoDestroy, undoChange}
+// undoCommandsByPriority lists first the commands that also revert the effects of later ones.
+func undoCommandsByPriority() []string {
+	return []string{undoRestore, undoEvacuate, undoUpdate, undoRelease, undoPin, undoTakeOwnership, undoDestroy, undoChange}
 }
 
-func (pic *picture) undoInstructions(p *Plan) Undo {
-	final := p.Final()
-	if pic.Rotation == RotateFinish {
+func (ps *planState) undoInstructions(p *Plan) Undo {
+	final := p.IrreversibleEffects()
+	if ps.Rotation == RotateFinish {
 		final = append(final, "once the CA rotation is finished, client certificates from the old CA are rejected")
 	}
-	if at := slices.IndexFunc(p.Steps, Step.grows); at >= 0 && !pic.canMove() {
+	if at := slices.IndexFunc(p.Steps, Step.isScaleUp); at >= 0 && !ps.canRemoveMembers() {
 		final = append(final, "step \""+p.Steps[at].Summary+"\" is irreversible, because quorate cannot decommission members of this "+
 			"database")
 	}
@@ -59,107 +59,109 @@ func (pic *picture) undoInstructions(p *Plan) Undo {
 	names := map[string][]string{}
 	for _, s := range p.Steps {
 		if command := s.Traits().Undo; command != "" {
-			names[command] = append(names[command], s.place(command))
+			names[command] = append(names[command], s.undoArgument(command))
 		}
 	}
-	_, leaves := names[undoEvacuate]
-	_, returns := names[undoRestore]
+	_, evacuates := names[undoEvacuate]
+	_, restores := names[undoRestore]
 	switch {
-	case leaves && returns, p.Has(func(t Traits) bool { return t.BringsBack && t.Whole }):
+	case evacuates && restores, p.HasStep(func(t Traits) bool { return t.BringsBack && t.Whole }):
 		return Undo{} // a drill reverts itself
-	case !p.Destroys && (!p.Promise.InForce || pic.nowhere()):
-		return pic.undoInstallation(p)
+	case !p.Destroys && (!p.Promise.InForce || ps.hasNoStatefulSets()):
+		return ps.undoInstallation(p)
 	}
-	for _, command := range undoings() {
+	for _, command := range undoCommandsByPriority() {
 		if _, due := names[command]; due {
-			return pic.undoBy(p, fill(command, names[command]))
+			return ps.undoWithCommand(p, fillNamesPlaceholder(command, names[command]))
 		}
 	}
 	return Undo{}
 }
 
-func (pic *picture) nowhere() bool {
-	return !slices.ContainsFunc(pic.pools(), func(p *pool) bool { return p.live != nil })
+func (ps *planState) hasNoStatefulSets() bool {
+	return !slices.ContainsFunc(ps.allPools(), func(p *pool) bool { return p.live != nil })
 }
 
 // undoInstallation suggests deleting the data only if there was certainly none before: no PVC and no unavailable cluster.
-func (pic *picture) undoInstallation(p *Plan) Undo {
-	disks := slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool { return len(s.Claims) > 0 })
-	if p.Promise.InForce || disks || pic.incomplete() {
-		return Undo{Command: undoReturn}
+func (ps *planState) undoInstallation(p *Plan) Undo {
+	hasPVCs := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.Claims) > 0 })
+	if p.Promise.InForce || hasPVCs || ps.hasUnavailableCluster() {
+		return Undo{Command: undoReinstall}
 	}
-	return Undo{Command: fill(undoInstall, []string{p.Deployment})}
+	return Undo{Command: fillNamesPlaceholder(undoInstall, []string{p.Deployment})}
 }
 
-// place returns the step's value for {names} in the command.
-func (s Step) place(command string) string {
+// undoArgument returns the step's value for {names} in the command.
+func (s Step) undoArgument(command string) string {
 	if strings.HasPrefix(command, "quorate region ") {
 		return s.Region
 	}
 	return s.Cluster
 }
 
-func fill(command string, names []string) string {
+func fillNamesPlaceholder(command string, names []string) string {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
 	slices.Sort(names)
 	return strings.ReplaceAll(command, "{names}", strings.Join(slices.Compact(names), " "))
 }
 
-// undoBy returns the command with its preconditions. A rollback needs a recorded successful run with different pod templates or replica
-// counts.
-func (pic *picture) undoBy(p *Plan, command string) Undo {
-	const putBack = "restore the previous values in the topology"
-	if change, byHand := strings.CutSuffix(command, formerValues); byHand {
-		if len(p.Objects) > 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return !pic.remade(p, o) }) {
+// undoWithCommand returns the command with its preconditions. A rollback needs a recorded successful run with different pod templates or
+// replica counts.
+func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
+	const revertTopology = "restore the previous values in the topology"
+	if change, needsRevert := strings.CutSuffix(command, needsTopologyRevertMarker); needsRevert {
+		if len(p.Objects) > 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return !ps.recreatesDeletedObject(p, o) }) {
 			return Undo{} // the plan only recreates objects that were deleted outside quorate
 		}
-		return Undo{Command: change, First: putBack}
+		return Undo{Command: change, First: revertTopology}
 	}
 	if command != undoUpdate {
 		return Undo{Command: command}
 	}
-	if pic.GoesBack {
+	if ps.GoesBack {
 		return Undo{Command: "quorate apply --reapply"}
 	}
-	if why := pic.irreversibleUpgradeReason(); why != "" {
+	if why := ps.irreversibleUpgradeReason(); why != "" {
 		return Undo{Final: []string{why}}
 	}
-	votes := regions.VotesOf(pic.Topology, pic.away())
-	if !votes.HasWayBack(pic.answers, pic.Topology, SetsDigest(pic.Desired), pic.Now) {
-		return Undo{Command: "quorate apply", First: putBack}
+	votes := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters())
+	if !votes.HasRollbackTarget(ps.clusterStates, ps.Topology, StatefulSetsDigest(ps.Desired), ps.Now) {
+		return Undo{Command: "quorate apply", First: revertTopology}
 	}
 	out := Undo{Command: command}
-	if p.runs(HookUpdated) {
-		out.Within = pic.Topology.Spec.Rollout.FinalizeAfter
+	if p.runsHook(HookStartRollbackWindow) {
+		out.Within = ps.Topology.Spec.Rollout.FinalizeAfter
 	}
 	return out
 }
 
 // irreversibleUpgradeReason explains why a completed update cannot be rolled back: the profile warns about minor upgrades, and the
 // database has no finalization to delay. It is empty for all other updates.
-func (pic *picture) irreversibleUpgradeReason() string {
-	if rules := pic.Profile.Upgrade; rules.Minor == "" || rules.Finalization != nil {
+func (ps *planState) irreversibleUpgradeReason() string {
+	if rules := ps.Profile.Upgrade; rules.Minor == "" || rules.Finalization != nil {
 		return ""
 	}
-	for _, u := range pic.imageChanges() {
+	for _, u := range ps.imageChanges() {
 		before, after := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
 		if before != "" && semver.Compare(before, after) < 0 {
-			return pic.Profile.Name + " cannot be downgraded to " + before + " once all replicas run " + after
+			return ps.Profile.Name + " cannot be downgraded to " + before + " once all replicas run " + after
 		}
 	}
 	return ""
 }
 
-// remade reports whether the object existed before and was deleted, possibly with its cluster's state ConfigMap.
-func (pic *picture) remade(p *Plan, o ObjectChange) bool {
+// recreatesDeletedObject reports whether the object existed before and was deleted, possibly with its cluster's state ConfigMap.
+func (ps *planState) recreatesDeletedObject(p *Plan, o ObjectChange) bool {
 	return o.Action == ActionCreate && (slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return s.Cluster == o.Cluster && s.Payload.Missing
-	}) || slices.ContainsFunc(pic.answers, func(s regions.ClusterState) bool {
+	}) || slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
 		return s.Cluster == o.Cluster && slices.Contains(s.Record.Inventory, o.Object)
 	}))
 }
 
-// grows reports whether a step adds new members, as opposed to installing or recovering replicas.
-func (p Payload) grows() bool { return p.Condition == ConditionReady && !p.Missing && !p.Together }
+// isScaleUp reports whether a step adds new members, as opposed to installing or recovering replicas.
+func (p Payload) isScaleUp() bool { return p.Condition == ConditionReady && !p.Missing && !p.Together }
 
-func (s Step) grows() bool { return s.Traits().Replicas == Adds && s.Traits().Undo == undoUpdate }
+func (s Step) isScaleUp() bool {
+	return s.Traits().Replicas == EffectAdds && s.Traits().Undo == undoUpdate
+}

@@ -11,37 +11,37 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// upgrade is a change of the database's image that at least one replica needs.
-type upgrade struct{ from, to string }
+// imageChange is a change of the database's image that at least one replica needs.
+type imageChange struct{ from, to string }
 
-// checkUpgrade refuses an update that skips a required intermediate version, because its first replica would not start or could not read
-// the others' data. It also adds the profile's note on minor upgrades, once.
-func checkUpgrade(pic *picture, d *draft) {
-	rules, told := pic.Profile.Upgrade, false
-	title := cmp.Or(pic.Profile.Running.Title, pic.Profile.Name)
-	for _, u := range pic.imageChanges() {
+// checkUpgradePath refuses an update that skips a required intermediate version, because its first replica would not start or could not
+// read the others' data. It also adds the profile's note on minor upgrades, once.
+func checkUpgradePath(ps *planState, b *planBuilder) {
+	rules, noted := ps.Profile.Upgrade, false
+	title := cmp.Or(ps.Profile.Running.Title, ps.Profile.Name)
+	for _, u := range ps.imageChanges() {
 		from, to := kustomize.VersionOf(u.from), kustomize.VersionOf(u.to)
-		switch v := judgeUpdate(rules.Path, from, to); {
-		case v.first != "":
-			d.refuse(Refusal{
+		switch v := evaluateUpgradePath(rules.Path, from, to); {
+		case v.intermediate != "":
+			b.addRefusal(Refusal{
 				Code:    "skipped-version",
 				Message: fmt.Sprintf("%s cannot be upgraded directly from %s to %s", title, from, to),
-				Hint:    fmt.Sprintf("upgrade all replicas to %s first", releaseOf(v.first)),
+				Hint:    fmt.Sprintf("upgrade all replicas to %s first", describeIntermediateRelease(v.intermediate)),
 			})
 			continue
 		case v.unknown:
-			d.note(fmt.Sprintf("quorate does not know whether %s can be upgraded directly from %s to %s: check the database's "+
+			b.addNote(fmt.Sprintf("quorate does not know whether %s can be upgraded directly from %s to %s: check the database's "+
 				"documentation first", title, imageTag(u.from), imageTag(u.to)))
 		}
 		before, after := semver.MajorMinor(from), semver.MajorMinor(to)
-		if rules.Minor != "" && !told && before != "" && semver.Compare(before, after) < 0 {
-			d.note(fmt.Sprintf("%s %s → %s: %s", pic.Profile.Name, before, after, rules.Minor))
-			told = true
+		if rules.Minor != "" && !noted && before != "" && semver.Compare(before, after) < 0 {
+			b.addNote(fmt.Sprintf("%s %s → %s: %s", ps.Profile.Name, before, after, rules.Minor))
+			noted = true
 		}
 	}
 }
 
-func releaseOf(stop string) string {
+func describeIntermediateRelease(stop string) string {
 	if minor := semver.MajorMinor(stop); minor != stop {
 		return fmt.Sprintf("the latest %s release (%s or later)", minor, stop)
 	}
@@ -50,13 +50,13 @@ func releaseOf(stop string) string {
 
 // imageChanges returns the plan's distinct image changes. They are based on what each replica runs, not on the StatefulSet, so the
 // replicas that an interrupted update left behind count.
-func (pic *picture) imageChanges() []upgrade {
-	var out []upgrade
-	for _, p := range pic.pools() {
-		to := DatabaseImage(p.template, pic.Topology, pic.Profile)
-		for _, ordinal := range p.outdated() {
-			from := DatabaseImage(p.runs(ordinal), pic.Topology, pic.Profile)
-			if u := (upgrade{from, to}); from != "" && to != "" && from != to && !slices.Contains(out, u) {
+func (ps *planState) imageChanges() []imageChange {
+	var out []imageChange
+	for _, p := range ps.allPools() {
+		to := DatabaseImage(p.template, ps.Topology, ps.Profile)
+		for _, ordinal := range p.outdatedOrdinals() {
+			from := DatabaseImage(p.templateOfReplica(ordinal), ps.Topology, ps.Profile)
+			if u := (imageChange{from, to}); from != "" && to != "" && from != to && !slices.Contains(out, u) {
 				out = append(out, u)
 			}
 		}
@@ -64,10 +64,10 @@ func (pic *picture) imageChanges() []upgrade {
 	return out
 }
 
-// runs returns the pod template that a replica runs, or would be recreated from. It returns nil if that revision is gone.
-func (p *pool) runs(ordinal int) map[string]any {
+// templateOfReplica returns the pod template that a replica runs, or would be recreated from. It returns nil if that revision is gone.
+func (p *pool) templateOfReplica(ordinal int) map[string]any {
 	name := p.live.CurrentRevision
-	if pod := p.pod(ordinal); pod != nil && !pod.Terminating {
+	if pod := p.findPod(ordinal); pod != nil && !pod.Terminating {
 		name = pod.Revision
 	}
 	for _, r := range p.live.Revisions {

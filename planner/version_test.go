@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestJudgeUpdate(t *testing.T) {
+func TestEvaluateUpgradePath(t *testing.T) {
 	const unknown = "unknown"
 	for _, test := range []struct {
 		database, from string
@@ -50,8 +50,8 @@ func TestJudgeUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 		for to, want := range test.to {
-			v := judgeUpdate(profile.Upgrade.Path, test.from, to)
-			if v != (ruling{first: want}) && (want != unknown || v != (ruling{unknown: true})) {
+			v := evaluateUpgradePath(profile.Upgrade.Path, test.from, to)
+			if v != (upgradeVerdict{intermediate: want}) && (want != unknown || v != (upgradeVerdict{unknown: true})) {
 				t.Errorf("%s from %s to %s: %+v, want %q", test.database, test.from, to, v, want)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // A warning is noted if the object changes, and becomes a refusal if new pods would not start.
-func TestWarnings(t *testing.T) {
+func TestAPIServerWarnings(t *testing.T) {
 	const violates = `would violate PodSecurity "restricted:latest": runAsNonRoot != true (pod must not set securityContext.runAsNonRoot=false)`
 	const fractional = `spec.template.spec.containers[0].resources.limits[memory]: fractional byte value "512m" is invalid, must be an integer`
 	for _, test := range []struct {
@@ -25,18 +25,19 @@ func TestWarnings(t *testing.T) {
 		{"deprecated API", "policy/v1beta1 PodDisruptionBudget is deprecated", "", "B", false, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to(test.image))
-			w.change(edited("use1", func(o *regions.ObjectState) {
+			w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+				surviveRegionGoal)).withEdit(setImage(test.image))
+			w.withEdit(editObservedObjects("use1", func(o *regions.ObjectState) {
 				switch o.Ref.Kind {
 				case "StatefulSet":
 					o.Warnings = []string{test.warning}
 				case "Namespace":
-					o.Live = object(o.Ref.APIVersion, "Namespace", "", o.Ref.Name, nil)
+					o.Live = newObject(o.Ref.APIVersion, "Namespace", "", o.Ref.Name, nil)
 					o.Live["metadata"].(map[string]any)["labels"] = map[string]any{"pod-security.kubernetes.io/enforce": test.enforces}
 					o.After = o.Live
 				}
 			}))
-			p := w.build()
+			p := w.buildPlan()
 			refused := slices.ContainsFunc(p.Refusals, func(r planner.Refusal) bool {
 				return r.Code == "pods-refused" && r.Cluster == "use1" && strings.Contains(r.Message, test.warning) && r.Hint != ""
 			})
@@ -51,18 +52,19 @@ func TestWarnings(t *testing.T) {
 }
 
 // If a namespace rejects the pods of an object, a plan that would create such pods is refused.
-func TestPodsRefused(t *testing.T) {
+func TestPodSecurityRejectionIsRefused(t *testing.T) {
 	for _, test := range []struct {
 		image   string
 		refused bool
 	}{{"A", false}, {"B", true}} {
-		w := installed(t, deployment(t, "cockroachdb", three, promised)).change(to(test.image))
-		w.change(edited("use1", func(o *regions.ObjectState) {
+		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout,
+			surviveRegionGoal)).withEdit(setImage(test.image))
+		w.withEdit(editObservedObjects("use1", func(o *regions.ObjectState) {
 			if o.Ref.Kind == "StatefulSet" {
 				o.PodsRefused = "violates PodSecurity"
 			}
 		}))
-		p := w.build()
+		p := w.buildPlan()
 		refused := slices.ContainsFunc(p.Refusals, func(r planner.Refusal) bool {
 			return r.Code == "pods-refused" && r.Cluster == "use1" && strings.Contains(r.Hint, "podSecurity: restricted")
 		})

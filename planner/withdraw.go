@@ -9,221 +9,230 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// takeOutLeavers runs before any apply, because the new overlays would lock out the members of removed clusters. It removes the members,
+// removeClusters runs before any apply, because the new overlays would lock out the members of removed clusters. It removes the members,
 // then quorate's objects, and finally the entries in the other state ConfigMaps. The command can be re-run as long as a majority of those
 // list the cluster.
-func takeOutLeavers(pic *picture, d *draft) {
-	if len(pic.leavers) == 0 || !mayTakeOut(pic, d) {
+func removeClusters(ps *planState, b *planBuilder) {
+	if len(ps.removedClusters) == 0 || !checkClusterRemoval(ps, b) {
 		return
 	}
-	if p := d.plan.Promise; p.AtRest.Survives[regions.FailureRegion] && p.Failure != regions.FailureRegion &&
-		!regions.DeclaredLayout(pic.Topology).Exposure(nil).Survives[regions.FailureRegion] {
-		d.note("the database tolerates the loss of a region now, but will not after this plan. To make quorate refuse such plans, set " +
+	if p := b.plan.Promise; p.AtRest.Survives[regions.FailureRegion] && p.Failure != regions.FailureRegion &&
+		!regions.DeclaredLayout(ps.Topology).FaultTolerance(nil).Survives[regions.FailureRegion] {
+		b.addNote("the database tolerates the loss of a region now, but will not after this plan. To make quorate refuse such plans, set " +
 			"`survive.failure: region`")
 	}
-	expel(pic, d)
-	if pic.removedClustersHaveReplicas() {
-		leaveAt(leaveFirst)(pic, d)
+	forceRemoveMembers(ps, b)
+	if ps.removedClustersHaveReplicas() {
+		scaleDownAt(scaleDownFirst)(ps, b)
 	}
-	for _, l := range pic.leavers {
-		if s := pic.findCluster(l.Name); s != nil {
-			withdraw(pic, d, s)
+	for _, l := range ps.removedClusters {
+		if s := ps.findCluster(l.Name); s != nil {
+			uninstallFromCluster(ps, b, s)
 		}
-		forget(pic, d, l)
+		unregisterCluster(ps, b, l)
 	}
-	d.beforeAll()
+	b.endChainAsBarrier()
 }
 
-// mayTakeOut adds a refusal for each blocker, and reports whether there was none.
-func mayTakeOut(pic *picture, d *draft) bool {
-	before := len(d.plan.Refusals)
-	refuseUnseen(pic, d)
-	for _, l := range pic.leavers {
-		if l.lost && !pic.canMove() {
-			d.refuse(Refusal{
+// checkClusterRemoval adds a refusal for each blocker, and reports whether there was none.
+func checkClusterRemoval(ps *planState, b *planBuilder) bool {
+	before := len(b.plan.Refusals)
+	refuseRemovalWhileUnavailable(ps, b)
+	for _, l := range ps.removedClusters {
+		if l.lost && !ps.canRemoveMembers() {
+			b.addRefusal(Refusal{
 				Code: "scale-in", Cluster: l.Name, Message: "cluster " + l.Name + " is unreachable, and its replicas may still be " +
 					"database members",
-				Hint: putBack(l.Name) + "; " + pic.whyNoRemoval(),
+				Hint: addBackToTopologyHint(l.Name) + "; " + ps.explainUnsupportedRemoval(),
 			})
 		}
 	}
-	if len(d.plan.Refusals) == before && (pic.removedClustersHaveReplicas() && pic.lacksReplicas() ||
-		len(pic.clustersToForceRemove()) > 0 && !pic.remainingClustersReady()) {
-		d.refuse(Refusal{
+	if len(b.plan.Refusals) == before && (ps.removedClustersHaveReplicas() && ps.hasMissingReplicas() ||
+		len(ps.clustersToForceRemove()) > 0 && !ps.remainingClustersReady()) {
+		b.addRefusal(Refusal{
 			Code: "replicas-down", Message: "cannot remove a cluster while replicas in the remaining clusters are down or missing",
-			Hint: putBack(namesOf(pic.leavers)...) + " and run `quorate apply` to recover the replicas; then retry the removal",
+			Hint: addBackToTopologyHint(removedClusterNames(ps.removedClusters)...) + " and run `quorate apply` to recover the " +
+				"replicas; then retry the removal",
 		})
 	}
-	return len(d.plan.Refusals) == before
+	return len(b.plan.Refusals) == before
 }
 
-// refuseUnseen refuses while any cluster that is not declared lost is unavailable. Every remaining cluster must record the removal.
-func refuseUnseen(pic *picture, d *draft) {
-	for _, s := range pic.sites {
+// refuseRemovalWhileUnavailable refuses while any cluster that is not declared lost is unavailable. Every remaining cluster must record
+// the removal.
+func refuseRemovalWhileUnavailable(ps *planState, b *planBuilder) {
+	for _, s := range ps.clusters {
 		switch {
-		case s.leaves && s.absent == Silent:
-			d.refuse(Refusal{
+		case s.beingRemoved && s.unavailable == ReasonUnreachable:
+			b.addRefusal(Refusal{
 				Code: "silent-cluster", Cluster: s.name, Message: "cannot remove cluster " + s.name + ": it is unreachable",
 				Hint: fmt.Sprintf("wait until context %s is reachable, or %s. If the cluster is permanently lost, force the removal of "+
-					"its members: quorate apply --exclude-region %s", ShellWord(regions.InLine(s.cluster.Context)), putBack(s.name),
+					"its members: quorate apply --exclude-region %s", ShellQuote(regions.SafeValue(s.spec.Context)),
+					addBackToTopologyHint(s.name),
 					s.region),
 			})
-		case s.away():
-			d.refuseAway([]string{s.name}, "", "removing a cluster requires all other clusters to be available, but "+d.plan.whyAway())
+		case s.isUnavailable():
+			b.refuseUnavailable([]string{s.name}, "", "removing a cluster requires all other clusters to be available, but "+
+				b.plan.describeUnavailable())
 			return
 		}
 	}
-	if lost := slices.IndexFunc(pic.leavers, func(l leaver) bool { return l.lost }); lost >= 0 {
-		refuseLastVotes(pic, d, pic.leavers[lost])
+	if lost := slices.IndexFunc(ps.removedClusters, func(l removedCluster) bool { return l.lost }); lost >= 0 {
+		refuseLosingLockQuorum(ps, b, ps.removedClusters[lost])
 	}
 }
 
-// refuseLastVotes refuses to unregister a cluster whose vote later runs need for the lock, because --exclude-region could no longer name
-// it.
-func refuseLastVotes(pic *picture, d *draft, lost leaver) {
-	answers := func(cluster string) bool { return slices.Contains(d.plan.Answering(), cluster) }
-	if lacking := regions.StandingNow(pic.wide, pic.answers).Lacking(answers); lacking != nil || !pic.initialised {
-		d.refuse(Refusal{
+// refuseLosingLockQuorum refuses to unregister a cluster whose vote later runs need for the lock, because --exclude-region could no
+// longer name it.
+func refuseLosingLockQuorum(ps *planState, b *planBuilder, lost removedCluster) {
+	isReachable := func(cluster string) bool { return slices.Contains(b.plan.ReachableClusters(), cluster) }
+	if lacking := regions.ObservedLockQuorum(ps.fullTopology, ps.clusterStates).UnmetQuorum(isReachable); lacking != nil ||
+		!ps.initialised {
+		b.addRefusal(Refusal{
 			Code: "no-majority", Cluster: lost.Name,
 			Message: fmt.Sprintf("cluster %s is unreachable, and cannot be removed, because too few clusters would remain to acquire "+
 				"the deployment lock", lost.Name),
-			Hint: putBack(lost.Name) + ". Until the cluster is reachable, run `quorate apply --exclude-region " + lost.Region + "`",
+			Hint: addBackToTopologyHint(lost.Name) + ". Until the cluster is reachable, run `quorate apply --exclude-region " +
+				lost.Region + "`",
 		})
 	}
 }
 
-func (pic *picture) remainingClustersReady() bool {
-	return !slices.ContainsFunc(pic.stateAfterClusterRemoval().pools(), func(p *pool) bool {
-		return slices.ContainsFunc(p.firstReplicas(p.members), func(id regions.ReplicaID) bool { return !p.serves(id.Ordinal) })
+func (ps *planState) remainingClustersReady() bool {
+	return !slices.ContainsFunc(ps.stateAfterClusterRemoval().allPools(), func(p *pool) bool {
+		return slices.ContainsFunc(p.firstReplicas(p.members), func(id regions.ReplicaID) bool { return !p.isReady(id.Ordinal) })
 	})
 }
 
-func namesOf(leavers []leaver) []string {
+func removedClusterNames(removed []removedCluster) []string {
 	var out []string
-	for _, l := range leavers {
+	for _, l := range removed {
 		out = append(out, l.Name)
 	}
 	return out
 }
 
 // clustersToForceRemove returns the removed clusters that may have members that will never run again.
-func (pic *picture) clustersToForceRemove() []string {
-	if !pic.initialised || !pic.canMove() {
+func (ps *planState) clustersToForceRemove() []string {
+	if !ps.initialised || !ps.canRemoveMembers() {
 		return nil
 	}
-	return namesOf(slices.DeleteFunc(slices.Clone(pic.leavers), func(l leaver) bool {
-		if s := pic.findCluster(l.Name); s != nil { // its members are decommissioned normally while the database can identify them
-			return !l.evacuated || len(s.state.Pods)+len(Expected(s.state)) > 0 || len(Expelled(pic.members(), nil)) == 0
+	return removedClusterNames(slices.DeleteFunc(slices.Clone(ps.removedClusters), func(l removedCluster) bool {
+		if s := ps.findCluster(l.Name); s != nil { // its members are decommissioned normally while the database can identify them
+			return !l.evacuated || len(s.state.Pods)+len(ExpectedReplicas(s.state)) > 0 ||
+				len(MembersToForceRemove(ps.databaseMembers(), nil)) == 0
 		}
-		return pic.members() != nil && len(Expelled(pic.members(), []string{l.Name})) == 0
+		return ps.databaseMembers() != nil && len(MembersToForceRemove(ps.databaseMembers(), []string{l.Name})) == 0
 	}))
 }
 
-// Expelled returns the members of clusters in which no replica runs. That includes dead members whose address the database no longer has,
-// so the caller must ensure that all replicas in the other clusters are ready.
-func Expelled(members regions.DatabaseMembers, clusters []string) regions.DatabaseMembers {
+// MembersToForceRemove returns the members of clusters in which no replica runs. That includes dead members whose address the database no
+// longer has, so the caller must ensure that all replicas in the other clusters are ready.
+func MembersToForceRemove(members regions.DatabaseMembers, clusters []string) regions.DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool {
 		return m.Gone || !slices.Contains(clusters, m.Replica.Cluster) && (m.Live || m.Address != "")
 	})
 }
 
-// expel removes members that are permanently down. That costs no live vote, so it comes first.
-func expel(pic *picture, d *draft) {
-	clusters := pic.clustersToForceRemove()
+// forceRemoveMembers removes members that are permanently down. That costs no live vote, so it comes first.
+func forceRemoveMembers(ps *planState, b *planBuilder) {
+	clusters := ps.clustersToForceRemove()
 	if len(clusters) == 0 {
 		return
 	}
 	var ids []regions.ReplicaID
-	for _, m := range d.members.Layout.Members {
+	for _, m := range b.members.Layout.Members {
 		if slices.Contains(clusters, m.ID.Cluster) {
 			ids = append(ids, m.ID)
 		}
 	}
-	d.link(Step{
-		ID: "expel", Kind: KindExpel, Summary: "Remove the members in " + enumerate(clusters) + " from the database",
-		Why: "these members are not known to be running, so they cannot transfer data or leadership first", Exposure: d.regroup(pic,
+	b.chainStep(Step{
+		ID: "expel", Kind: KindForceRemoveMembers, Summary: "Remove the members in " + joinWithAnd(clusters) + " from the database",
+		Why: "these members are not known to be running, so they cannot transfer data or leadership first",
+		Exposure: b.applyMembershipChange(ps,
 			nil, ids),
 		Payload: Payload{Leavers: clusters},
 	})
-	checkHealth(pic, d, "expel")
+	addHealthCheck(ps, b, "expel")
 }
 
-// withdraw deletes quorate's objects in a cluster without replicas. It keeps namespaces and volumes.
-func withdraw(pic *picture, d *draft, s *site) {
-	noteStrange(d, s, s.state.Record.Inventory)
-	refs := slices.Concat(pic.objectsToUninstall(s), []regions.ObjectRef{
-		{APIVersion: "v1", Kind: "ConfigMap", Namespace: s.cluster.Namespace, Name: regions.RecordName(d.plan.Deployment)},
+// uninstallFromCluster deletes quorate's objects in a cluster without replicas. It keeps namespaces and volumes.
+func uninstallFromCluster(ps *planState, b *planBuilder, s *targetCluster) {
+	noteUnownedInventory(b, s, s.state.Record.Inventory)
+	refs := slices.Concat(ps.objectsToUninstall(s), []regions.ObjectRef{
+		{APIVersion: "v1", Kind: "ConfigMap", Namespace: s.spec.Namespace, Name: regions.StateConfigMapName(b.plan.Deployment)},
 	})
-	d.goes(s, refs)
+	b.listAsDeleted(s, refs)
 	why := "also deletes the Lease; the namespace and volumes are kept"
-	if pic.Topology.IssuesCertificates() {
+	if ps.Topology.IssuesCertificates() {
 		why = "also deletes the Lease and this cluster's copy of the CA key; the namespace and volumes are kept"
 	}
-	d.link(Step{
-		ID: s.name + "/withdraw", Kind: KindWithdraw, Cluster: s.name, Region: s.region,
-		Summary: fmt.Sprintf("Delete %s from %s", count(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
+	b.chainStep(Step{
+		ID: s.name + "/withdraw", Kind: KindUninstallCluster, Cluster: s.name, Region: s.region,
+		Summary: fmt.Sprintf("Delete %s from %s", formatCount(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
 	})
 	if len(s.state.Claims)+len(s.state.Kept) > 0 {
-		d.note(s.name + ": the cluster's PVs are retained; `quorate volumes` lists them and prints the commands to delete them")
+		b.addNote(s.name + ": the cluster's PVs are retained; `quorate volumes` lists them and prints the commands to delete them")
 	}
 }
 
 // objectsToUninstall excludes the state ConfigMap. Secrets and ConfigMaps come last, because a running DNS server or cert-manager would
 // recreate them.
-func (pic *picture) objectsToUninstall(s *site) []regions.ObjectRef {
-	deployment := pic.Topology.Metadata.Name
-	refs := slices.DeleteFunc(slices.Concat(s.owned(s.state.Record.Inventory), nameServerLeftovers(deployment, s)), hasData)
+func (ps *planState) objectsToUninstall(s *targetCluster) []regions.ObjectRef {
+	deployment := ps.Topology.Metadata.Name
+	refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Record.Inventory), dnsServerAccessObjects(deployment, s)), mayHoldData)
 	add := func(version, kind string, names ...string) {
 		for _, name := range names {
-			refs = append(refs, regions.ObjectRef{APIVersion: version, Kind: kind, Namespace: s.cluster.Namespace, Name: name})
+			refs = append(refs, regions.ObjectRef{APIVersion: version, Kind: kind, Namespace: s.spec.Namespace, Name: name})
 		}
 	}
-	for _, set := range s.state.StatefulSets {
-		add("apps/v1", "StatefulSet", set.Name)
+	for _, sts := range s.state.StatefulSets {
+		add("apps/v1", "StatefulSet", sts.Name)
 	}
-	if pic.Topology.NameServerInCluster() != nil { // the list of its credentials may already be deleted
-		add("v1", "Secret", regions.CredentialsName(deployment))
-		add("v1", "ConfigMap", regions.CredentialsName(deployment))
+	if ps.Topology.InClusterDNSServer() != nil { // the list of its credentials may already be deleted
+		add("v1", "Secret", regions.CredentialsSecretName(deployment))
+		add("v1", "ConfigMap", regions.CredentialsSecretName(deployment))
 	}
-	if pic.Topology.RunsListMembers() {
+	if ps.Topology.HasDynamicMembership() {
 		add("v1", "ConfigMap", regions.MemberListName(deployment))
 	}
-	if pic.Topology.MountsCertificates() {
-		add("v1", "Secret", append(certificates.FilledByOthers(pic.Topology), regions.CertificatesName(deployment))...)
+	if ps.Topology.MountsCertificates() {
+		add("v1", "Secret", append(certificates.CertManagerSecretNames(ps.Topology), regions.CertificatesName(deployment))...)
 		add("v1", "ConfigMap", regions.CertificatesName(deployment))
 	}
 	slices.SortFunc(refs, regions.ObjectRef.Compare)
 	refs = slices.Compact(refs)
-	written := func(ref regions.ObjectRef) bool { return ref.Is("Secret") || ref.Is("ConfigMap") }
+	written := func(ref regions.ObjectRef) bool { return ref.IsBuiltinKind("Secret") || ref.IsBuiltinKind("ConfigMap") }
 	return slices.Concat(slices.DeleteFunc(slices.Clone(refs), written), slices.DeleteFunc(refs, func(ref regions.ObjectRef) bool {
-		return !written(ref) || ref.Is("ConfigMap") && ref.Name == regions.RecordName(deployment)
+		return !written(ref) || ref.IsBuiltinKind("ConfigMap") && ref.Name == regions.StateConfigMapName(deployment)
 	}))
 }
 
-// forget deletes a cluster from the other state ConfigMaps, and revokes its DNS server's tokens.
-func forget(pic *picture, d *draft, l leaver) {
+// unregisterCluster deletes a cluster from the other state ConfigMaps, and revokes its DNS server's tokens.
+func unregisterCluster(ps *planState, b *planBuilder, l removedCluster) {
 	step := Step{
-		ID: l.Name + "/forget", Kind: KindForget, Cluster: l.Name, Region: l.Region,
+		ID: l.Name + "/forget", Kind: KindUnregisterCluster, Cluster: l.Name, Region: l.Region,
 		Summary: "Remove " + l.Name + " from the other clusters' state ConfigMaps", Why: "a cluster added later under this name is " +
 			"treated as new",
 	}
-	if pic.Topology.NameServerInCluster() != nil {
+	if ps.Topology.InClusterDNSServer() != nil {
 		step.Summary += " and revoke its tokens"
 	}
-	d.link(step)
+	b.chainStep(step)
 	switch {
 	case l.lost:
-		d.note(pic.describeLostCluster(l))
-	case l.Untouched != "" && pic.initialised && !pic.canMove():
-		d.note(l.Name + ": " + l.Untouched + ". If the database still has members in that cluster, remove them with the database's own " +
+		b.addNote(ps.describeLostCluster(l))
+	case l.Untouched != "" && ps.initialised && !ps.canRemoveMembers():
+		b.addNote(l.Name + ": " + l.Untouched + ". If the database still has members in that cluster, remove them with the database's " +
+			"own " +
 			"tools")
 	}
 }
 
-func (pic *picture) describeLostCluster(l leaver) string {
+func (ps *planState) describeLostCluster(l removedCluster) string {
 	text := []string{fmt.Sprintf("nothing is deleted in cluster %s, because it is unreachable (%s). If it recovers, delete namespace %s "+
-		"there", l.Name, regions.OneLine(l.Untouched), l.Namespace)}
-	if pic.Topology.IssuesCertificates() {
+		"there", l.Name, regions.SafeLine(l.Untouched), l.Namespace)}
+	if ps.Topology.IssuesCertificates() {
 		text = append(text, "The cluster may still hold the CA key: if that key could be compromised, run `quorate certs rotate --ca`")
 	}
 	return strings.Join(text, ". ")

@@ -9,37 +9,37 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func count(n int, noun string) string {
+func formatCount(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-func replicaCount(n int) string { return count(n, "replica") }
+func formatReplicaCount(n int) string { return formatCount(n, "replica") }
 
-func doNot(n int) string {
+func replicasDoClause(n int) string {
 	if n == 1 {
 		return "1 replica does"
 	}
 	return fmt.Sprintf("%d replicas do", n)
 }
 
-func waits(n int) string {
+func replicasStayClause(n int) string {
 	if n == 1 {
 		return "1 replica stays"
 	}
 	return fmt.Sprintf("%d replicas stay", n)
 }
 
-func isAre(n int) string {
+func isOrAre(n int) string {
 	if n == 1 {
 		return "is"
 	}
 	return "are"
 }
 
-func itThem(n int) string {
+func itOrThem(n int) string {
 	if n == 1 {
 		return "it"
 	}
@@ -62,8 +62,8 @@ func joinIDs(ids []regions.ReplicaID) string {
 	return strings.Join(texts, ", ")
 }
 
-// enumerate returns "a", "a and b", or "a, b and c".
-func enumerate(words []string) string {
+// joinWithAnd returns "a", "a and b", or "a, b and c".
+func joinWithAnd(words []string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
 	}
@@ -71,16 +71,16 @@ func enumerate(words []string) string {
 	return strings.Join(words[:last], ", ") + " and " + words[last]
 }
 
-// scaledByText names the other field manager that set spec.replicas, and when.
-func scaledByText(set regions.StatefulSetState) string {
-	text := ownersText(set.ReplicasManagers)
-	if text == "" || set.ReplicasTime.IsZero() {
+// describeManualScaling names the other field manager that set spec.replicas, and when.
+func describeManualScaling(sts regions.StatefulSetState) string {
+	text := describeReplicasManagers(sts.ReplicasManagers)
+	if text == "" || sts.ReplicasTime.IsZero() {
 		return text
 	}
-	return strings.TrimSuffix(text, ")") + ", since " + instant(set.ReplicasTime) + ")"
+	return strings.TrimSuffix(text, ")") + ", since " + formatTimestamp(sts.ReplicasTime) + ")"
 }
 
-func ownersText(managers []string) string {
+func describeReplicasManagers(managers []string) string {
 	others := slices.DeleteFunc(slices.Clone(managers), func(m string) bool { return m == RolloutManager })
 	if len(others) == 0 {
 		return ""
@@ -88,10 +88,10 @@ func ownersText(managers []string) string {
 	return fmt.Sprintf(" (spec.replicas is managed by %s)", strings.Join(others, ", "))
 }
 
-func instant(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+func formatTimestamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// ShellWord quotes a word for a POSIX shell if necessary.
-func ShellWord(word string) string {
+// ShellQuote quotes a word for a POSIX shell if necessary.
+func ShellQuote(word string) string {
 	if word != "" && !strings.ContainsFunc(word, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@%+=,", r)
 	}) {

@@ -13,57 +13,57 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fataler is implemented by *testing.T and *rapid.T.
-type fataler interface {
+// testingT is implemented by *testing.T and *rapid.T.
+type testingT interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// world is an in-memory deployment with all its clusters. It provides the planner's input, and fakeEngine executes plans on it.
-type world struct {
-	fataler
-	topology *regions.Topology
-	profile  kustomize.Profile
-	image    string   // the desired image, which represents the whole pod template
-	settings []string // names of ConfigMaps in every overlay
-	clusters map[string]*cluster
+// fakeDeployment is an in-memory deployment with all its clusters. It provides the planner's input, and fakeEngine executes plans on it.
+type fakeDeployment struct {
+	testingT
+	topology   *regions.Topology
+	profile    kustomize.Profile
+	image      string   // the desired image, which represents the whole pod template
+	configMaps []string // names of ConfigMaps in every overlay
+	clusters   map[string]*fakeCluster
 }
 
-type cluster struct {
-	state       regions.ClusterState // excludes what is derived from the fields below
-	unreachable string
-	objects     map[regions.ObjectRef]map[string]any // all except StatefulSets
-	sets        map[string]*set
-	shared      []string // other field managers of every object
-	edit        func(*regions.ObjectState)
-	onDelete    bool
-	nameServer  nameServer
+type fakeCluster struct {
+	state        regions.ClusterState // excludes what is derived from the fields below
+	unreachable  string
+	objects      map[regions.ObjectRef]map[string]any // all except StatefulSets
+	statefulSets map[string]*fakeStatefulSet
+	coOwners     []string // other field managers of every object
+	edit         func(*regions.ObjectState)
+	onDelete     bool
+	dnsServer    fakeDNSServer
 }
 
-type set struct {
+type fakeStatefulSet struct {
 	replicas, partition int
 	image, current      string   // the live template and the current revision
 	history             []string // templates, oldest first
 	ordered             bool     // OrderedReady
 	managers            []string // field managers of replicas and partition
-	pods                map[int]*pod
-	claims              int // PVCs exist below this ordinal
-	unseen              string
+	pods                map[int]*fakePod
+	pvcs                int // PVCs exist below this ordinal
+	staleRevision       string
 	released            bool   // the partition has no field manager
-	list                string // the argument that lists all members
+	memberList          string // the argument that lists all members
 }
 
-type pod struct {
-	image string
-	up    bool
-	why   string // if unready: "" (running), "terminating" or a waiting reason
-	born  int    // number of earlier pods of this replica
+type fakePod struct {
+	image       string
+	ready       bool
+	reason      string // if unready: "" (running), "terminating" or a waiting reason
+	incarnation int    // number of earlier pods of this replica
 }
 
 // profileCache maps names to profiles, which are slow to decode. Tests must not modify a profile's maps, slices or pointers.
 var profileCache sync.Map
 
-func newWorld(f fataler, t *regions.Topology, image string) *world {
+func newFakeDeployment(f testingT, t *regions.Topology, image string) *fakeDeployment {
 	f.Helper()
 	profile, found := profileCache.Load(t.Spec.Profile)
 	if !found {
@@ -73,13 +73,13 @@ func newWorld(f fataler, t *regions.Topology, image string) *world {
 		}
 		profileCache.Store(t.Spec.Profile, profile)
 	}
-	w := &world{fataler: f, topology: t, profile: profile.(kustomize.Profile), image: image, clusters: map[string]*cluster{}}
-	w.addClusters()
+	w := &fakeDeployment{testingT: f, topology: t, profile: profile.(kustomize.Profile), image: image, clusters: map[string]*fakeCluster{}}
+	w.addMissingClusters()
 	return w
 }
 
-// addClusters adds an empty fakeCluster for each new cluster in the topology.
-func (w *world) addClusters() {
+// addMissingClusters adds an empty fakeCluster for each new cluster in the topology.
+func (w *fakeDeployment) addMissingClusters() {
 	for _, c := range w.topology.OrderedClusters() {
 		if w.clusters[c.Name] != nil {
 			continue
@@ -93,66 +93,68 @@ func (w *world) addClusters() {
 				Name: fmt.Sprint("node-", i), Zone: zone, Region: state.Region, Ready: true,
 			})
 		}
-		w.clusters[c.Name] = &cluster{state: state, objects: map[regions.ObjectRef]map[string]any{}, sets: map[string]*set{}}
+		w.clusters[c.Name] = &fakeCluster{state: state, objects: map[regions.ObjectRef]map[string]any{},
+			statefulSets: map[string]*fakeStatefulSet{}}
 	}
 }
 
 // clone returns an independent copy of the deployment.
-func (w *world) clone() *world {
+func (w *fakeDeployment) clone() *fakeDeployment {
 	out := *w
-	out.clusters = map[string]*cluster{}
+	out.clusters = map[string]*fakeCluster{}
 	for name, k := range w.clusters {
 		copied := *k
-		copied.objects, copied.sets = maps.Clone(k.objects), map[string]*set{}
+		copied.objects, copied.statefulSets = maps.Clone(k.objects), map[string]*fakeStatefulSet{}
 		copied.state.Record.Inventory = slices.Clone(k.state.Record.Inventory)
 		copied.state.Record.Clusters = maps.Clone(k.state.Record.Clusters)
 		copied.state.Record.Database.Released = slices.Clone(k.state.Record.Database.Released)
-		copied.nameServer.tokens = maps.Clone(k.nameServer.tokens)
-		for name, s := range k.sets {
+		copied.dnsServer.tokens = maps.Clone(k.dnsServer.tokens)
+		for name, s := range k.statefulSets {
 			twin := *s
-			twin.history, twin.pods = slices.Clone(s.history), map[int]*pod{}
+			twin.history, twin.pods = slices.Clone(s.history), map[int]*fakePod{}
 			for ordinal, p := range s.pods {
 				same := *p
 				twin.pods[ordinal] = &same
 			}
-			copied.sets[name] = &twin
+			copied.statefulSets[name] = &twin
 		}
 		out.clusters[name] = &copied
 	}
 	return &out
 }
 
-func (w *world) input() planner.Input {
-	in := planner.Input{Topology: w.topology, Profile: w.profile, Desired: w.desired()}
+func (w *fakeDeployment) buildInput() planner.Input {
+	in := planner.Input{Topology: w.topology, Profile: w.profile, Desired: w.desiredObjects()}
 	for _, c := range w.topology.OrderedClusters() {
-		in.Observed = append(in.Observed, w.observe(c))
+		in.Observed = append(in.Observed, w.observeCluster(c))
 	}
 	return in
 }
 
-func (w *world) build() *planner.Plan { return planner.Build(w.input()) }
+func (w *fakeDeployment) buildPlan() *planner.Plan { return planner.Build(w.buildInput()) }
 
-func (w *world) observe(c regions.Cluster) planner.Observation {
+func (w *fakeDeployment) observeCluster(c regions.Cluster) planner.Observation {
 	k := w.clusters[c.Name]
 	if k.unreachable != "" {
 		return planner.Observation{Cluster: c.Name, Unreachable: k.unreachable}
 	}
 	o := planner.Observation{Cluster: c.Name, State: k.state}
-	o.State.Authority = w.nameServerState(c)
+	o.State.Authority = w.dnsServerState(c)
 	o.State.Claims = slices.Clone(k.state.Claims)
 	for ref := range k.objects {
 		o.State.NamespaceExists = o.State.NamespaceExists || ref.Kind == "Namespace"
 	}
-	for _, name := range slices.Sorted(maps.Keys(k.sets)) {
-		k.sets[name].observe(c, name, &o.State)
+	for _, name := range slices.Sorted(maps.Keys(k.statefulSets)) {
+		k.statefulSets[name].addToClusterState(c, name, &o.State)
 		o.State.StatefulSets[len(o.State.StatefulSets)-1].OnDelete = k.onDelete
 	}
-	for _, object := range w.overlay(c) {
-		state := regions.ObjectState{Ref: planner.RefOf(object), After: object, Shared: k.shared}
-		if s := k.sets[state.Ref.Name]; state.Ref.Kind == "StatefulSet" {
+	for _, object := range w.overlayObjects(c) {
+		state := regions.ObjectState{Ref: planner.RefOf(object), After: object, Shared: k.coOwners}
+		if s := k.statefulSets[state.Ref.Name]; state.Ref.Kind == "StatefulSet" {
 			state.Live, state.After = nil, object
 			if s != nil {
-				state.Live, state.After = s.object(object, templateFor(s.image, s.list)), s.object(object, w.template(w.image))
+				state.Live, state.After = s.toUnstructured(object, podTemplateWithMembers(s.image, s.memberList)),
+					s.toUnstructured(object, w.podTemplate(w.image))
 			}
 		} else {
 			state.Live = k.objects[state.Ref]
@@ -165,8 +167,8 @@ func (w *world) observe(c regions.Cluster) planner.Observation {
 	return o
 }
 
-// object returns the desired StatefulSet with the given template and the live replica count and partition.
-func (s *set) object(desired, template map[string]any) map[string]any {
+// toUnstructured returns the desired StatefulSet with the given template and the live replica count and partition.
+func (s *fakeStatefulSet) toUnstructured(desired, template map[string]any) map[string]any {
 	out := maps.Clone(desired)
 	spec := maps.Clone(out["spec"].(map[string]any))
 	spec["replicas"] = int64(s.replicas)
@@ -176,7 +178,7 @@ func (s *set) object(desired, template map[string]any) map[string]any {
 	return out
 }
 
-func (s *set) observe(c regions.Cluster, name string, into *regions.ClusterState) {
+func (s *fakeStatefulSet) addToClusterState(c regions.Cluster, name string, into *regions.ClusterState) {
 	state := regions.StatefulSetState{
 		Name: name, UID: "uid-" + name, Generation: 7, ObservedGeneration: 7, Replicas: s.replicas, Partition: s.partition,
 		Parallel: !s.ordered, CurrentRevision: s.current, UpdateRevision: s.image,
@@ -185,24 +187,24 @@ func (s *set) observe(c regions.Cluster, name string, into *regions.ClusterState
 	if s.released {
 		state.PartitionManagers = nil
 	}
-	if s.unseen != "" { // the controller has not observed the latest template
-		state.Generation, state.UpdateRevision = 8, s.unseen
+	if s.staleRevision != "" { // the controller has not observed the latest template
+		state.Generation, state.UpdateRevision = 8, s.staleRevision
 	}
 	for i, image := range s.history {
-		revision := templateFor(image, s.list)
+		revision := podTemplateWithMembers(image, s.memberList)
 		revision["$patch"] = "replace"
 		revision["metadata"].(map[string]any)["creationTimestamp"] = nil
 		state.Revisions = append(state.Revisions, regions.Revision{Name: image, Number: int64(i + 1), Template: revision})
 	}
-	for i := range s.claims {
-		into.Claims = append(into.Claims, regions.ClaimState{Name: fmt.Sprintf("data-%s-%d", name, i), Phase: "Bound"})
+	for i := range s.pvcs {
+		into.Claims = append(into.Claims, regions.PVCState{Name: fmt.Sprintf("data-%s-%d", name, i), Phase: "Bound"})
 	}
 	for _, ordinal := range slices.Sorted(maps.Keys(s.pods)) {
 		p := s.pods[ordinal]
 		seen := regions.PodState{
 			ID:  regions.ReplicaID{Cluster: c.Name, Pool: name, Ordinal: ordinal},
-			UID: fmt.Sprintf("%s-%d-%d", name, ordinal, p.born), Revision: p.image, Phase: "Running", Ready: p.up,
-			Terminating: p.why == "terminating", IPs: []string{"10.0.0.1"}, Node: fmt.Sprint("node-", ordinal), Image: p.image,
+			UID: fmt.Sprintf("%s-%d-%d", name, ordinal, p.incarnation), Revision: p.image, Phase: "Running", Ready: p.ready,
+			Terminating: p.reason == "terminating", IPs: []string{"10.0.0.1"}, Node: fmt.Sprint("node-", ordinal), Image: p.image,
 		}
 		if len(c.Zones) > 0 {
 			seen.Zone = c.Zones[ordinal%len(c.Zones)]
@@ -210,10 +212,10 @@ func (s *set) observe(c regions.Cluster, name string, into *regions.ClusterState
 		if zone, perZone := strings.CutPrefix(name, "bank-"); perZone && slices.Contains(c.Zones, zone) {
 			seen.Zone, seen.Node = zone, "node-"+zone+fmt.Sprint("-", ordinal)
 		}
-		if p.why != "" && p.why != "terminating" {
-			seen.Phase, seen.Waiting = "Pending", p.why
+		if p.reason != "" && p.reason != "terminating" {
+			seen.Phase, seen.Waiting = "Pending", p.reason
 		}
-		if p.up {
+		if p.ready {
 			state.ReadyReplicas++
 			state.AvailableReplicas++
 		}
@@ -222,19 +224,19 @@ func (s *set) observe(c regions.Cluster, name string, into *regions.ClusterState
 	into.StatefulSets = append(into.StatefulSets, state)
 }
 
-// put sets the state of a pool from a short description, such as
+// setPoolState sets the state of a pool from a short description, such as
 //
 //	setPoolState("use1/bank", "replicas=3 partition=2 template=B current=A pods=A,A,B!")
 //
 // Each pod is written as its template, followed by nothing (ready), ~ (running but unready), ! (cannot pull its image) or -
 // (terminating). A dot is a missing pod.
-func (w *world) put(pool, text string) {
+func (w *fakeDeployment) setPoolState(pool, text string) {
 	w.Helper()
 	cluster, name, _ := strings.Cut(pool, "/")
-	s := w.clusters[cluster].sets[name]
+	s := w.clusters[cluster].statefulSets[name]
 	if s == nil {
-		s = &set{pods: map[int]*pod{}}
-		w.clusters[cluster].sets[name] = s
+		s = &fakeStatefulSet{pods: map[int]*fakePod{}}
+		w.clusters[cluster].statefulSets[name] = s
 	}
 	for field := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(field, "=")
@@ -245,7 +247,7 @@ func (w *world) put(pool, text string) {
 		case "partition":
 			s.partition = number
 		case "claims":
-			s.claims = number
+			s.pvcs = number
 		case "template":
 			s.image = value
 			if !slices.Contains(s.history, value) {
@@ -254,7 +256,7 @@ func (w *world) put(pool, text string) {
 		case "current":
 			s.current = value
 		case "unseen":
-			s.unseen = value
+			s.staleRevision = value
 		case "ordered":
 			s.ordered = true
 		case "managers":
@@ -267,15 +269,15 @@ func (w *world) put(pool, text string) {
 	}
 }
 
-func (s *set) setPods(texts []string) {
-	s.pods = map[int]*pod{}
+func (s *fakeStatefulSet) setPods(texts []string) {
+	s.pods = map[int]*fakePod{}
 	reasons := map[string]string{"~": "", "!": "ImagePullBackOff", "-": "terminating"}
 	for i, text := range texts {
 		if text == "." {
 			continue
 		}
 		image, mark := strings.TrimRight(text, "~!-"), strings.TrimLeft(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")
-		s.pods[i] = &pod{image: image, up: mark == "", why: reasons[mark]}
-		s.claims = max(s.claims, i+1)
+		s.pods[i] = &fakePod{image: image, ready: mark == "", reason: reasons[mark]}
+		s.pvcs = max(s.pvcs, i+1)
 	}
 }

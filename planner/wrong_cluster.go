@@ -7,11 +7,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const correctContext = "correct this cluster's context in the topology or in the kubeconfig"
+const correctContextHint = "correct this cluster's context in the topology or in the kubeconfig"
 
-// Stranger describes a cluster whose UID differs from the recorded one. quorate cannot tell whether the context is wrong or the cluster
-// was rebuilt; these facts let the user decide.
-type Stranger struct {
+// ClusterUIDMismatch describes a cluster whose UID differs from the recorded one. quorate cannot tell whether the context is wrong or the
+// cluster was rebuilt; these facts let the user decide.
+type ClusterUIDMismatch struct {
 	UID       string   `json:"uid"`
 	Recorded  string   `json:"recorded"`             // the UID of the recorded cluster
 	APIServer string   `json:"api_server,omitempty"` // the server that the context points to
@@ -29,7 +29,7 @@ func WrongClusters(t *regions.Topology, states []regions.ClusterState) []Refusal
 
 // WrongClusters checks the reachable clusters, except those that the user declared rebuilt (Input.Rebuilt).
 func (in Input) WrongClusters() []Refusal {
-	return in.wrongClusters(in.everybody())
+	return in.wrongClusters(in.reachableStates())
 }
 
 func (in Input) wrongClusters(states []regions.ClusterState) []Refusal {
@@ -43,23 +43,23 @@ func (in Input) wrongClusters(states []regions.ClusterState) []Refusal {
 		if !seen {
 			continue
 		}
-		if recorded, where := in.otherUID(state, states); recorded != "" && !in.saidRebuilt(state, recorded) {
-			out = append(out, in.notRecorded(c, state, recorded, where, states))
+		if recorded, where := in.conflictingRecordedUID(state, states); recorded != "" && !in.isDeclaredRebuilt(state, recorded) {
+			out = append(out, in.uidMismatchRefusal(c, state, recorded, where, states))
 			continue
 		}
-		out = append(out, sharesNamespace(in.Topology, c, state, byName)...)
+		out = append(out, sharedNamespaceRefusals(in.Topology, c, state, byName)...)
 	}
 	return out
 }
 
-// otherUID returns a recorded UID that differs from the cluster's current one, and the cluster that recorded it. It prefers the most
-// recently confirmed UID, then the first in rollout order. It is empty if only outdated state ConfigMaps differ, or if more of them have
-// the current UID.
-func (in Input) otherUID(state regions.ClusterState, states []regions.ClusterState) (uid, where string) {
-	if regions.Identified(state.Cluster, state.UID, states) {
+// conflictingRecordedUID returns a recorded UID that differs from the cluster's current one, and the cluster that recorded it. It prefers
+// the most recently confirmed UID, then the first in rollout order. It is empty if only outdated state ConfigMaps differ, or if more of
+// them have the current UID.
+func (in Input) conflictingRecordedUID(state regions.ClusterState, states []regions.ClusterState) (uid, where string) {
+	if regions.MatchesRecordedUID(state.Cluster, state.UID, states) {
 		return "", ""
 	}
-	word := regions.RebuiltNow(state.Cluster, states)
+	rebuilt := regions.LatestClusterRebuild(state.Cluster, states)
 	for _, c := range in.Topology.OrderedClusters() {
 		at := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == c.Name })
 		if at < 0 {
@@ -69,28 +69,30 @@ func (in Input) otherUID(state regions.ClusterState, states []regions.ClusterSta
 		if recorded == "" || recorded == state.UID {
 			continue
 		}
-		if uid == "" || recorded == word.UID && uid != word.UID {
+		if uid == "" || recorded == rebuilt.UID && uid != rebuilt.UID {
 			uid, where = recorded, c.Name
 		}
 	}
 	return uid, where
 }
 
-func (in Input) notRecorded(c regions.Cluster, state regions.ClusterState, recorded, where string, states []regions.ClusterState) Refusal {
-	stranger := Stranger{UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state), Empty: state.Empty()}
+func (in Input) uidMismatchRefusal(c regions.Cluster, state regions.ClusterState, recorded, where string,
+	states []regions.ClusterState) Refusal {
+	mismatch := ClusterUIDMismatch{UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state),
+		Empty: state.IsEmpty()}
 	return Refusal{
-		Code: "wrong-cluster", Cluster: c.Name, Stranger: &stranger,
+		Code: "wrong-cluster", Cluster: c.Name, Stranger: &mismatch,
 		Message: fmt.Sprintf("context %q points to a different cluster: it has UID %s (%s), but the state ConfigMap in %s records %s "+
-			"with UID %s", c.Context, state.UID, stranger.place(state), where, c.Name, recorded),
-		Hint: in.identityHint(c, state, recorded, states),
+			"with UID %s", c.Context, state.UID, mismatch.describeLocation(state), where, c.Name, recorded),
+		Hint: in.uidMismatchHint(c, state, recorded, states),
 	}
 }
 
-func (s Stranger) place(state regions.ClusterState) string {
+func (s ClusterUIDMismatch) describeLocation(state regions.ClusterState) string {
 	nodes := "its nodes have no region label"
 	switch {
 	case len(s.Regions) > 0:
-		nodes = "its nodes are in " + enumerate(s.Regions)
+		nodes = "its nodes are in " + joinWithAnd(s.Regions)
 	case slices.Contains(state.NotLooked, "nodes"):
 		nodes = "no permission to list its nodes"
 	case len(state.Nodes) == 0:
@@ -113,29 +115,31 @@ func nodeRegions(state regions.ClusterState) []string {
 	return slices.Compact(out)
 }
 
-// identityHint offers both remedies: correct the context, or declare the cluster rebuilt.
-func (in Input) identityHint(c regions.Cluster, state regions.ClusterState, recorded string, states []regions.ClusterState) string {
+// uidMismatchHint offers both remedies: correct the context, or declare the cluster rebuilt.
+func (in Input) uidMismatchHint(c regions.Cluster, state regions.ClusterState, recorded string, states []regions.ClusterState) string {
 	switch {
 	case !mayBeRebuilt(state, recorded):
-		return fmt.Sprintf("%s. This is not a rebuilt cluster: it already has %s of deployment %s", correctContext, contents(state),
+		return fmt.Sprintf("%s. This is not a rebuilt cluster: it already has %s of deployment %s", correctContextHint,
+			describeClusterContents(state),
 			in.Topology.Metadata.Name)
-	case in.Topology.DeclaresMembers() && regions.HoldsData(in.Topology, states):
-		return correctContext + ". If the cluster was rebuilt, its members are lost. To replace the members, first add " + dynamicLine +
+	case in.Topology.HasStaticMembership() && regions.DatabaseHasData(in.Topology, states):
+		return correctContextHint + ". If the cluster was rebuilt, its members are lost. To replace the members, first add " +
+			dynamicMembershipSetting +
 			" under spec"
 	}
 	return fmt.Sprintf("%s. If you are sure that the context is correct and this Kubernetes cluster was rebuilt, run: quorate %s "+
-		"--rebuilt %s", correctContext, in.bringsBack(c.Name), c.Name)
+		"--rebuilt %s", correctContextHint, in.recoverySubcommand(c.Name), c.Name)
 }
 
-// bringsBack returns the quorate subcommand that recreates a cluster's replicas.
-func (in Input) bringsBack(cluster string) string {
-	if region := in.Topology.RegionOf(cluster); slices.Contains(in.Returns, region) || in.evacuated(cluster) {
+// recoverySubcommand returns the quorate subcommand that recreates a cluster's replicas.
+func (in Input) recoverySubcommand(cluster string) string {
+	if region := in.Topology.RegionOf(cluster); slices.Contains(in.Returns, region) || in.isEvacuated(cluster) {
 		return "region restore " + region
 	}
 	return "apply"
 }
 
-func contents(state regions.ClusterState) string {
+func describeClusterContents(state regions.ClusterState) string {
 	var out []string
 	if state.Record.Exists {
 		out = append(out, "the state ConfigMap")
@@ -145,15 +149,16 @@ func contents(state regions.ClusterState) string {
 		noun string
 	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.Pods), "pod"}, {len(state.Claims), "PVC"}} {
 		if part.n > 0 {
-			out = append(out, count(part.n, part.noun))
+			out = append(out, formatCount(part.n, part.noun))
 		}
 	}
-	return enumerate(out)
+	return joinWithAnd(out)
 }
 
-// sharesNamespace refuses two clusters of the topology that use the same namespace of the same Kubernetes cluster. Each pair is reported
-// once.
-func sharesNamespace(t *regions.Topology, c regions.Cluster, state regions.ClusterState, byName map[string]regions.ClusterState) []Refusal {
+// sharedNamespaceRefusals refuses two clusters of the topology that use the same namespace of the same Kubernetes cluster. Each pair is
+// reported once.
+func sharedNamespaceRefusals(t *regions.Topology, c regions.Cluster, state regions.ClusterState,
+	byName map[string]regions.ClusterState) []Refusal {
 	var out []Refusal
 	for _, other := range t.OrderedClusters() {
 		if state.UID == "" || other.Name >= c.Name || other.Namespace != c.Namespace || byName[other.Name].UID != state.UID {
@@ -163,7 +168,7 @@ func sharesNamespace(t *regions.Topology, c regions.Cluster, state regions.Clust
 			Code: "wrong-cluster", Cluster: c.Name,
 			Message: fmt.Sprintf("contexts %q and %q point to the same cluster (UID %s), where %s and %s would share namespace %s",
 				c.Context, other.Context, state.UID, c.Name, other.Name, c.Namespace),
-			Hint: correctContext,
+			Hint: correctContextHint,
 		})
 	}
 	return out

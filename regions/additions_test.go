@@ -9,8 +9,8 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// withOwn returns a topology whose clusters override different fields. extraSpec is appended to spec.
-func withOwn(more string) []byte {
+// topologyWithOverrides returns a topology whose clusters override different fields. extraSpec is appended to spec.
+func topologyWithOverrides(extraSpec string) []byte {
 	return []byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: shop}
@@ -21,7 +21,7 @@ spec:
   resources: {requests: {cpu: 2, memory: 4Gi}}
   tls: {mode: disabled}
   dns: {zone: shop.db.example.com}
-` + more + `  regions:
+` + extraSpec + `  regions:
     - name: east
       clusters: [{name: e1, replicas: 3, zones: [1, 2, 3], storage: {className: gp3, size: 200Gi}, resources: {requests: {cpu: 4}, limits: {memory: 8Gi}}}]
     - name: west
@@ -29,8 +29,8 @@ spec:
 `)
 }
 
-func TestClustersHaveValuesOfTheirOwn(t *testing.T) {
-	top, problems := Parse(withOwn(""), "")
+func TestClusterOverridesTakePrecedence(t *testing.T) {
+	top, problems := Parse(topologyWithOverrides(""), "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	east, _ := top.ClusterByName("e1")
 	west, _ := top.ClusterByName("w1")
@@ -42,17 +42,17 @@ func TestClustersHaveValuesOfTheirOwn(t *testing.T) {
 		Requests: map[string]string{"cpu": "4", "memory": "4Gi"}, Limits: map[string]string{"memory": "8Gi"},
 	})
 	assert.DeepEqual(t, top.ResourcesOf(west), top.Spec.Resources)
-	canonical, err := Canonical(top)
+	canonical, err := CanonicalYAML(top)
 	assert.NilError(t, err)
 	again, _ := Parse(canonical, "")
 	assert.DeepEqual(t, again, top)
-	for _, text := range [][]byte{withOwn(""), canonical} {
-		assert.NilError(t, compiled(t).Validate(asJSON(t, text)))
+	for _, text := range [][]byte{topologyWithOverrides(""), canonical} {
+		assert.NilError(t, mustCompileSchema(t).Validate(yamlToJSONValue(t, text)))
 	}
 }
 
-func TestClustersOfWhichSomeAreWrong(t *testing.T) {
-	var said strings.Builder
+func TestInvalidClusterOverrides(t *testing.T) {
+	var output strings.Builder
 	for _, edit := range [][2]string{
 		{"storage: {className: pd-ssd}", "storage: {size: 1Gi}"},
 		{"className: pd-ssd", "className: pd_ssd"},
@@ -63,20 +63,20 @@ func TestClustersOfWhichSomeAreWrong(t *testing.T) {
 		{"image: \"mirror.example.com/cockroach:v25.4.1\"", "image: \"\""},
 		{"profile: cockroachdb", "profile: generic\n  base: ./base"},
 	} {
-		_, problems := Parse([]byte(strings.Replace(string(withOwn("")), edit[0], edit[1], 1)), "")
+		_, problems := Parse([]byte(strings.Replace(string(topologyWithOverrides("")), edit[0], edit[1], 1)), "")
 		assert.Assert(t, len(problems.Errors()) > 0, edit[1])
-		fmt.Fprintf(&said, "%s:\n  %s\n", edit[1], strings.ReplaceAll(problems.Errors().Error(), "\n", "\n  "))
+		fmt.Fprintf(&output, "%s:\n  %s\n", edit[1], strings.ReplaceAll(problems.Errors().Error(), "\n", "\n  "))
 	}
-	golden.Assert(t, said.String(), "errors-clusters.golden")
+	golden.Assert(t, output.String(), "errors-clusters.golden")
 }
 
-func TestAdditionsInTheirOrder(t *testing.T) {
-	text := strings.Replace(string(withOwn("  components: [./a]\n  patches: [{path: p.yaml}]\n")), "name: w1,",
+func TestComponentAndPatchOrder(t *testing.T) {
+	text := strings.Replace(string(topologyWithOverrides("  components: [./a]\n  patches: [{path: p.yaml}]\n")), "name: w1,",
 		"name: w1, components: [b], patches: [{path: q.yaml}],", 1)
 	top, problems := Parse([]byte(text), "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	paths := func(t *Topology, cluster string) (out []string) {
-		for _, a := range t.AdditionsOf(cluster) {
+		for _, a := range t.CustomizationsOf(cluster) {
 			out = append(out, a.Path+" "+a.Component+a.Patch.Path)
 		}
 		return out
@@ -86,13 +86,13 @@ func TestAdditionsInTheirOrder(t *testing.T) {
 		"spec.components[0] ./a", "spec.regions[1].clusters[0].components[0] b", "spec.patches[0] p.yaml",
 		"spec.regions[1].clusters[0].patches[0] q.yaml",
 	})
-	assert.Equal(t, len(paths(top.WithAdditions("w1", top.AdditionsOf("w1")[:3]), "w1")), 3)
-	assert.Equal(t, len(paths(top.WithAdditions("w1", top.AdditionsOf("w1")), "e1")), 0)
+	assert.Equal(t, len(paths(top.WithCustomizations("w1", top.CustomizationsOf("w1")[:3]), "w1")), 3)
+	assert.Equal(t, len(paths(top.WithCustomizations("w1", top.CustomizationsOf("w1")), "e1")), 0)
 	assert.Equal(t, len(paths(top, "w1")), 4)
 }
 
-func TestAdditionsThatKustomizeWouldNotTake(t *testing.T) {
-	var said strings.Builder
+func TestInvalidComponentsAndPatches(t *testing.T) {
+	var output strings.Builder
 	const set = "target: {kind: StatefulSet}, "
 	for _, line := range []string{
 		"components: [../outside]", "components: [/etc]", "components: [.]", "components: ['https://example.com/x']", "components: [a, a]",
@@ -108,29 +108,30 @@ func TestAdditionsThatKustomizeWouldNotTake(t *testing.T) {
 		"patches: [{target: {labelSelector: 'a=b=c'}, patch: '[]'}]",
 		"patches: [{target: {kind: A}, options: {allowNameChange: true}, patch: '[]'}]",
 	} {
-		_, problems := Parse(withOwn("  "+line+"\n"), "")
+		_, problems := Parse(topologyWithOverrides("  "+line+"\n"), "")
 		assert.Assert(t, len(problems.Errors()) > 0, line)
-		fmt.Fprintf(&said, "%s:\n  %s\n", line, strings.ReplaceAll(problems.Errors().Error(), "\n", "\n  "))
+		fmt.Fprintf(&output, "%s:\n  %s\n", line, strings.ReplaceAll(problems.Errors().Error(), "\n", "\n  "))
 	}
-	golden.Assert(t, said.String(), "errors-additions.golden")
+	golden.Assert(t, output.String(), "errors-additions.golden")
 }
 
 // The suggested patch must be valid when pasted unchanged.
-func TestFieldsOfManifestsLeadToPatches(t *testing.T) {
-	var said strings.Builder
+func TestManifestFieldHintSuggestsValidPatch(t *testing.T) {
+	var output strings.Builder
 	for _, key := range []string{"tolerations", "imagePullSecrets", "podAnnotations", "extraArgs", "serviceType", "imgae"} {
 		for _, text := range []string{
-			string(withOwn("  " + key + ": x\n")), strings.Replace(string(withOwn("")), "name: w1,", "name: w1, "+key+": x,", 1),
+			string(topologyWithOverrides("  " + key + ": x\n")), strings.Replace(string(topologyWithOverrides("")), "name: w1,",
+				"name: w1, "+key+": x,", 1),
 		} {
 			_, problems := Parse([]byte(text), "")
 			assert.Equal(t, problems.Errors()[0].Code, codeUnknownField)
-			fmt.Fprintln(&said, problems.Errors()[0])
+			fmt.Fprintln(&output, problems.Errors()[0])
 			_, patches, found := strings.Cut(problems.Errors()[0].Hint, "patches: ")
 			if found {
-				_, problems = Parse(withOwn("  patches: "+patches+"\n"), "")
+				_, problems = Parse(topologyWithOverrides("  patches: "+patches+"\n"), "")
 				assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 			}
 		}
 	}
-	golden.Assert(t, said.String(), "hints-manifests.golden")
+	golden.Assert(t, output.String(), "hints-manifests.golden")
 }

@@ -6,17 +6,17 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestRecordedByMost(t *testing.T) {
+func TestDatabaseIDAndSeedsFollowMajority(t *testing.T) {
 	t.Parallel()
 	one, two := []ReplicaID{{Cluster: "a", Pool: "db"}}, []ReplicaID{{Cluster: "a", Pool: "db"}, {Cluster: "b", Pool: "db"}}
-	state := func(id string, slots []ReplicaID) ClusterState {
-		return ClusterState{Record: Record{Database: DatabaseRecord{ClusterID: id, Slots: slots}}}
+	state := func(id string, seeds []ReplicaID) ClusterState {
+		return ClusterState{Record: StateConfigMap{Database: DatabaseRecord{ClusterID: id, Slots: seeds}}}
 	}
 	for name, test := range map[string]struct {
 		states []ClusterState
 		id     string
 		fails  bool
-		slots  []ReplicaID
+		seeds  []ReplicaID
 	}{
 		"nothing is recorded":      {nil, "", false, nil},
 		"all agree":                {[]ClusterState{state("x", one), state("x", one)}, "x", false, one},
@@ -25,9 +25,9 @@ func TestRecordedByMost(t *testing.T) {
 		"some have nothing yet":    {[]ClusterState{state("", nil), state("x", two), state("", nil)}, "x", false, two},
 		"a run died while writing": {[]ClusterState{state("x", one), state("x", two), state("", nil)}, "x", false, two},
 	} {
-		id, err := RecordedDatabase(test.states)
+		id, err := RecordedDatabaseID(test.states)
 		assert.Equal(t, id, test.id, name)
 		assert.Equal(t, err != nil, test.fails, name)
-		assert.DeepEqual(t, RecordedSlots(test.states), test.slots)
+		assert.DeepEqual(t, RecordedSeeds(test.states), test.seeds)
 	}
 }

@@ -16,7 +16,7 @@ func CheckAlsoTrust(t *Topology, now time.Time) Problems {
 		warn := func(code, problem, hint string) {
 			out = append(out, Problem{
 				Severity: SeverityWarning, Code: code, Path: "spec.tls.alsoTrust", Hint: hint,
-				Message: fmt.Sprintf("certificate %d of tls.alsoTrust (%s) %s", i+1, InLine(c.Subject.String()), problem),
+				Message: fmt.Sprintf("certificate %d of tls.alsoTrust (%s) %s", i+1, SafeValue(c.Subject.String()), problem),
 			})
 		}
 		if !canSignCertificates(c) {

@@ -4,31 +4,31 @@ import "strings"
 
 // The GitOps controllers that quorate recognises.
 const (
-	argoCD = "Argo CD"
-	flux   = "Flux"
+	toolArgoCD = "Argo CD"
+	toolFlux   = "Flux"
 )
 
-// MarkedBy returns the GitOps controller that tracks an object with these labels and annotations, or "". The keys are documented in Argo
-// CD's "Resource Tracking" and Flux's "Kustomization" and "HelmRelease". Argo CD's default label, app.kubernetes.io/instance, is ignored
-// because many other tools set it.
-func MarkedBy[V any](labels, annotations map[string]V) string {
+// GitOpsToolFromMetadata returns the GitOps controller that tracks an object with these labels and annotations, or "". The keys are
+// documented in Argo CD's "Resource Tracking" and Flux's "Kustomization" and "HelmRelease". Argo CD's default label,
+// app.kubernetes.io/instance, is ignored because many other tools set it.
+func GitOpsToolFromMetadata[V any](labels, annotations map[string]V) string {
 	has := func(marks map[string]V, key string) bool { _, found := marks[key]; return found }
 	switch {
 	case has(annotations, "argocd.argoproj.io/tracking-id"), has(labels, "argocd.argoproj.io/instance"):
-		return argoCD
+		return toolArgoCD
 	case has(labels, "kustomize.toolkit.fluxcd.io/name"), has(labels, "helm.toolkit.fluxcd.io/name"):
-		return flux
+		return toolFlux
 	}
 	return ""
 }
 
-// ToolOf returns the GitOps controller that uses a field manager, for client-side or server-side apply, or "".
-func ToolOf(manager string) string {
+// GitOpsToolFromManager returns the GitOps controller that uses a field manager, for client-side or server-side apply, or "".
+func GitOpsToolFromManager(manager string) string {
 	switch {
 	case strings.HasPrefix(manager, "argocd-"):
-		return argoCD
+		return toolArgoCD
 	case manager == "kustomize-controller", manager == "helm-controller":
-		return flux
+		return toolFlux
 	}
 	return ""
 }

@@ -8,16 +8,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Canonical encodes a valid topology, including all defaults, so that Parse returns the same topology again. The output is deterministic;
-// comments and the original formatting are lost. Secret values in inline patches are not redacted.
-func Canonical(t *Topology) ([]byte, error) {
+// CanonicalYAML encodes a valid topology, including all defaults, so that Parse returns the same topology again. The output is
+// deterministic; comments and the original formatting are lost. Secret values in inline patches are not redacted.
+func CanonicalYAML(t *Topology) ([]byte, error) {
 	var doc yaml.Node
 	if err := doc.Encode(t); err != nil {
 		return nil, fmt.Errorf("cannot encode topology %s: %w", t.Metadata.Name, err)
 	}
-	list := valueOf(valueOf(&doc, "spec"), "regions")
+	list := mappingValue(mappingValue(&doc, "spec"), "regions")
 	for i, region := range t.Spec.Regions {
-		clusters := valueOf(list.Content[i], "clusters")
+		clusters := mappingValue(list.Content[i], "clusters")
 		for j, c := range region.Clusters {
 			if c.Replicas == 0 && len(c.Pools) == 0 {
 				// omitempty dropped the field, but Parse requires a replica count.
@@ -36,8 +36,8 @@ func Canonical(t *Topology) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// valueOf returns the value of a key in a mapping, or an empty node.
-func valueOf(mapping *yaml.Node, key string) *yaml.Node {
+// mappingValue returns the value of a key in a mapping, or an empty node.
+func mappingValue(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {
 			return mapping.Content[i+1]

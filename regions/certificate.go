@@ -21,24 +21,30 @@ const (
 // CertificatesVolume is the volume that the overlay adds to the user's own manifests. It is mounted at certMountPathWithBase, because
 // those manifests may already use the profile's default path.
 const (
-	CertificatesVolume = "quorate-certificates"
-	besideOwn          = "/etc/quorate/certificates"
+	CertificatesVolume    = "quorate-certificates"
+	certMountPathWithBase = "/etc/quorate/certificates"
 )
 
 // CertificatesName returns the name of the Secret that the database pods mount, and of the ConfigMap that mirrors it without the private
 // keys.
-func CertificatesName(deployment string) string { return RecordName(deployment) + "-certificates" }
+func CertificatesName(deployment string) string {
+	return StateConfigMapName(deployment) + "-certificates"
+}
 
-// IssuedName returns the name of the cert-manager Certificate for one certificate file, and of its Secret.
-func IssuedName(deployment, file string) string { return RecordName(deployment) + "-" + file }
+// IssuedSecretName returns the name of the cert-manager Certificate for one certificate file, and of its Secret.
+func IssuedSecretName(deployment, file string) string {
+	return StateConfigMapName(deployment) + "-" + file
+}
 
-// FilledName returns the name of the Secret that cert-manager writes when quorate distributes the certificates. The replicas then mount
-// the Secret named by IssuedSecretName.
-func FilledName(deployment, file string) string { return IssuedName(deployment, file) + "-issued" }
+// StagingSecretName returns the name of the Secret that cert-manager writes when quorate distributes the certificates. The replicas then
+// mount the Secret named by IssuedSecretName.
+func StagingSecretName(deployment, file string) string {
+	return IssuedSecretName(deployment, file) + "-issued"
+}
 
-// CAName returns the name of the Secret with the deployment's CA key, and of its namespace. No pod runs in that namespace, so no pod can
-// mount the key. The name is unique, so RBAC can be limited to this Secret before the namespace exists.
-func CAName(deployment string) string { return RecordName(deployment) + "-ca" }
+// CASecretName returns the name of the Secret with the deployment's CA key, and of its namespace. No pod runs in that namespace, so no
+// pod can mount the key. The name is unique, so RBAC can be limited to this Secret before the namespace exists.
+func CASecretName(deployment string) string { return StateConfigMapName(deployment) + "-ca" }
 
 // Secure reports whether the replicas and their clients use TLS certificates.
 func (t *Topology) Secure() bool { return t.MountsCertificates() || t.Spec.TLS.Mode == TLSSecret }
@@ -51,46 +57,52 @@ func RequiresCertificates(t *Topology) bool {
 // IssuesCertificates reports whether quorate issues the replicas' certificates.
 func (t *Topology) IssuesCertificates() bool { return t.Spec.TLS.Mode == TLSBuiltin }
 
-// AsksCertManager reports whether cert-manager issues the replicas' certificates.
-func (t *Topology) AsksCertManager() bool { return t.Spec.TLS.Mode == TLSCertManager }
+// UsesCertManager reports whether cert-manager issues the replicas' certificates.
+func (t *Topology) UsesCertManager() bool { return t.Spec.TLS.Mode == TLSCertManager }
 
-// HandsOn reports whether quorate distributes cert-manager's certificates, once all replicas trust their CA.
-func HandsOn(t *Topology) bool { return t.AsksCertManager() && t.Spec.TLS.HandOn == HandOnEnabled }
+// DistributesCertificates reports whether quorate distributes cert-manager's certificates, once all replicas trust their CA.
+func DistributesCertificates(t *Topology) bool {
+	return t.UsesCertManager() && t.Spec.TLS.HandOn == CertDistributionEnabled
+}
 
-// GivesCertificates reports whether quorate writes the certificate Secrets that the database pods mount.
-func GivesCertificates(t *Topology) bool { return t.IssuesCertificates() || HandsOn(t) }
+// WritesCertificateSecrets reports whether quorate writes the certificate Secrets that the database pods mount.
+func WritesCertificateSecrets(t *Topology) bool {
+	return t.IssuesCertificates() || DistributesCertificates(t)
+}
 
-// BringsCertificates reports whether the mounted certificates come from cert-manager or the user.
-func (t *Topology) BringsCertificates() bool {
-	return t.AsksCertManager() || t.Spec.TLS.Mode == TLSSecret && t.Spec.Base == ""
+// HasExternalCertificates reports whether the mounted certificates come from cert-manager or the user.
+func (t *Topology) HasExternalCertificates() bool {
+	return t.UsesCertManager() || t.Spec.TLS.Mode == TLSSecret && t.Spec.Base == ""
 }
 
 // MountsCertificates reports whether the database pods mount quorate's certificate Secret, regardless of who writes it.
-func (t *Topology) MountsCertificates() bool { return t.IssuesCertificates() || t.BringsCertificates() }
+func (t *Topology) MountsCertificates() bool {
+	return t.IssuesCertificates() || t.HasExternalCertificates()
+}
 
 // CertificatesDirectory returns the certificate directory in the database container, or "" if it is unknown.
 func (t *Topology) CertificatesDirectory() string {
 	if t.Spec.Base != "" && t.MountsCertificates() {
-		return besideOwn
+		return certMountPathWithBase
 	}
-	return cmp.Or(t.Spec.TLS.Directory, t.database().Certificates.Directory)
+	return cmp.Or(t.Spec.TLS.Directory, t.profileFacts().Certificates.Directory)
 }
 
 // canIssueCertificates reports whether the profile describes the database's certificates and provides the manifests that mount them.
 func (t *Topology) canIssueCertificates() bool {
-	return len(t.database().Certificates.Issued) > 0 && t.Spec.Base == ""
+	return len(t.profileFacts().Certificates.Issued) > 0 && t.Spec.Base == ""
 }
 
 // canAddCertificatesToBase reports whether the overlay can add certificates to the user's own manifests.
 func (t *Topology) canAddCertificatesToBase() bool {
-	return t.Spec.Base != "" && Spreads(t) && t.database().Certificates.Optional
+	return t.Spec.Base != "" && HasRegionExpansion(t) && t.profileFacts().Certificates.Optional
 }
 
-func (t *Topology) securityBuilt() []string {
+func (t *Topology) supportedTLSModes() []string {
 	switch {
 	case t.canIssueCertificates(), t.canAddCertificatesToBase():
 		return []string{TLSBuiltin, TLSCertManager, TLSSecret, tlsDisabled}
-	case t.Spec.Base != "" && t.database().Topology.OwnBase:
+	case t.Spec.Base != "" && t.profileFacts().Topology.OwnBase:
 		return []string{TLSSecret, tlsDisabled}
 	}
 	return []string{tlsDisabled}
@@ -99,7 +111,7 @@ func (t *Topology) securityBuilt() []string {
 // CAClusters returns the clusters that store the CA key: one per region, so that the key survives a region outage.
 func (t *Topology) CAClusters() []string {
 	var out []string
-	for _, r := range Staying(t).Spec.Regions {
+	for _, r := range WithoutRemovedClusters(t).Spec.Regions {
 		if len(r.Clusters) > 0 {
 			out = append(out, r.Clusters[0].Name)
 		}

@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// ClaimReplica returns the pool and ordinal that a PVC belongs to. A StatefulSet names its PVCs <template>-<pool>-<ordinal>
+// ParsePVCName returns the pool and ordinal that a PVC belongs to. A StatefulSet names its PVCs <template>-<pool>-<ordinal>
 // (getPersistentVolumeClaimName in stateful_set_utils.go). If several pools match, such as bank and big-bank, the longest name wins. If
 // none matches, ok is false.
-func ClaimReplica(claim string, pools []string) (pool string, ordinal int, ok bool) {
-	dash := strings.LastIndexByte(claim, '-')
+func ParsePVCName(pvcName string, pools []string) (pool string, ordinal int, ok bool) {
+	dash := strings.LastIndexByte(pvcName, '-')
 	if dash < 0 {
 		return "", 0, false
 	}
-	n, err := strconv.Atoi(claim[dash+1:])
-	if err != nil || strconv.Itoa(n) != claim[dash+1:] {
+	n, err := strconv.Atoi(pvcName[dash+1:])
+	if err != nil || strconv.Itoa(n) != pvcName[dash+1:] {
 		return "", 0, false
 	}
 	for _, name := range pools {
-		template, found := strings.CutSuffix(claim[:dash], "-"+name)
+		template, found := strings.CutSuffix(pvcName[:dash], "-"+name)
 		if found && template != "" && len(name) > len(pool) {
 			pool, ordinal, ok = name, n, true
 		}
@@ -27,13 +27,13 @@ func ClaimReplica(claim string, pools []string) (pool string, ordinal int, ok bo
 	return pool, ordinal, ok
 }
 
-// Claimed returns the replicas of a cluster that have a PVC, sorted, even if no StatefulSet includes them any more. It considers the
-// given pools and those of the observed StatefulSets and pods.
-func Claimed(state ClusterState, pools []string) []ReplicaID {
-	pools = slices.Concat(pools, state.poolNames())
+// ReplicasWithPVCs returns the replicas of a cluster that have a PVC, sorted, even if no StatefulSet includes them any more. It considers
+// the given pools and those of the observed StatefulSets and pods.
+func ReplicasWithPVCs(state ClusterState, pools []string) []ReplicaID {
+	pools = slices.Concat(pools, state.observedPoolNames())
 	var out []ReplicaID
 	for _, c := range state.Claims {
-		if pool, ordinal, ok := ClaimReplica(c.Name, pools); ok {
+		if pool, ordinal, ok := ParsePVCName(c.Name, pools); ok {
 			out = append(out, ReplicaID{Cluster: state.Cluster, Pool: pool, Ordinal: ordinal})
 		}
 	}
@@ -41,13 +41,13 @@ func Claimed(state ClusterState, pools []string) []ReplicaID {
 	return slices.Compact(out)
 }
 
-// ClaimOf reports whether a PVC in the cluster belongs to the replica.
-func ClaimOf(state ClusterState, claim ClaimState, id ReplicaID) bool {
-	pool, ordinal, ok := ClaimReplica(claim.Name, append(state.poolNames(), id.Pool))
+// IsPVCOfReplica reports whether a PVC in the cluster belongs to the replica.
+func IsPVCOfReplica(state ClusterState, pvc PVCState, id ReplicaID) bool {
+	pool, ordinal, ok := ParsePVCName(pvc.Name, append(state.observedPoolNames(), id.Pool))
 	return ok && pool == id.Pool && ordinal == id.Ordinal
 }
 
-func (s ClusterState) poolNames() []string {
+func (s ClusterState) observedPoolNames() []string {
 	var out []string
 	for _, set := range s.StatefulSets {
 		out = append(out, set.Name)

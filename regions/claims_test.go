@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestClaimReplica(t *testing.T) {
+func TestParsePVCName(t *testing.T) {
 	both := []string{"bank", "big-bank"}
 	tests := []struct {
 		claim   string
@@ -35,7 +35,7 @@ func TestClaimReplica(t *testing.T) {
 		{"data-bank-0", nil, "", 0},
 	}
 	for _, tt := range tests {
-		pool, ordinal, ok := ClaimReplica(tt.claim, tt.pools)
+		pool, ordinal, ok := ParsePVCName(tt.claim, tt.pools)
 		if pool != tt.pool || ordinal != tt.ordinal || ok != (tt.pool != "") {
 			t.Errorf("PVC %q of %v belongs to %q %d, %v; want %q %d", tt.claim, tt.pools, pool, ordinal, ok, tt.pool, tt.ordinal)
 		}
@@ -43,35 +43,36 @@ func TestClaimReplica(t *testing.T) {
 }
 
 // A replica's PVC is attributed to it, unless a pool with a longer name also matches.
-func TestClaimIsOfOne(t *testing.T) {
+func TestPVCBelongsToExactlyOnePool(t *testing.T) {
 	name := rapid.StringMatching(`[a-c](-?[a-c]){0,4}`)
 	rapid.Check(t, func(t *rapid.T) {
 		pools := rapid.SliceOfN(name, 1, 4).Draw(t, "pools")
 		id := ReplicaID{Cluster: "c", Pool: rapid.SampledFrom(pools).Draw(t, "pool"), Ordinal: rapid.IntRange(0, 1000).Draw(t, "ordinal")}
-		claim := ClaimState{Name: name.Draw(t, "template") + "-" + id.Pod()}
-		pool, ordinal, ok := ClaimReplica(claim.Name, pools)
+		claim := PVCState{Name: name.Draw(t, "template") + "-" + id.Pod()}
+		pool, ordinal, ok := ParsePVCName(claim.Name, pools)
 		if !ok || ordinal != id.Ordinal || len(pool) < len(id.Pool) {
 			t.Fatalf("PVC %s of %s belongs to %s-%d (%v)", claim.Name, id, pool, ordinal, ok)
 		}
-		state := ClusterState{Cluster: "c", Claims: []ClaimState{claim}}
+		state := ClusterState{Cluster: "c", Claims: []PVCState{claim}}
 		for _, p := range pools {
 			state.StatefulSets = append(state.StatefulSets, StatefulSetState{Name: p})
 		}
 		owners := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(pools))), func(p string) bool {
-			return !ClaimOf(state, claim, ReplicaID{Cluster: "c", Pool: p, Ordinal: id.Ordinal})
+			return !IsPVCOfReplica(state, claim, ReplicaID{Cluster: "c", Pool: p, Ordinal: id.Ordinal})
 		})
 		if !slices.Equal(owners, []string{pool}) {
 			t.Fatalf("PVC %s belongs to %v, ClaimReplica returns %s", claim.Name, owners, pool)
 		}
-		if got := Claimed(state, nil); len(got) != 1 || got[0].Pool != pool {
+		if got := ReplicasWithPVCs(state, nil); len(got) != 1 || got[0].Pool != pool {
 			t.Fatalf("replicas with PVCs: %v", got)
 		}
 	})
 }
 
-func TestEmptied(t *testing.T) {
+func TestIsClusterEmptied(t *testing.T) {
 	pinned := func() []ClusterState {
-		one := Record{Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b"}, Database: DatabaseRecord{Installed: "r1"}}
+		one := StateConfigMap{Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b"},
+			Database: DatabaseRecord{Installed: "r1"}}
 		return []ClusterState{{Cluster: "a", Record: one}, {Cluster: "b"}}
 	}
 	tests := map[string]struct {
@@ -81,12 +82,12 @@ func TestEmptied(t *testing.T) {
 		"nothing left": {func([]ClusterState) {}, true},
 		"a set":        {func(s []ClusterState) { s[1].StatefulSets = []StatefulSetState{{Name: "bank"}} }, false},
 		"a pod":        {func(s []ClusterState) { s[1].Pods = []PodState{{}} }, false},
-		"a volume":     {func(s []ClusterState) { s[1].Claims = []ClaimState{{Name: "data-bank-0"}} }, false},
+		"a volume":     {func(s []ClusterState) { s[1].Claims = []PVCState{{Name: "data-bank-0"}} }, false},
 		"a record": {func(s []ClusterState) {
-			s[1].Record = Record{Exists: true, Inventory: []ObjectRef{{Kind: "StatefulSet", Name: "bank"}}}
+			s[1].Record = StateConfigMap{Exists: true, Inventory: []ObjectRef{{Kind: "StatefulSet", Name: "bank"}}}
 		}, false},
 		"state of a run that created nothing": {func(s []ClusterState) {
-			s[1].Record = Record{Exists: true, Database: DatabaseRecord{Unverified: "r2"}}
+			s[1].Record = StateConfigMap{Exists: true, Database: DatabaseRecord{Unverified: "r2"}}
 		}, true},
 		"unknown to all clusters": {func(s []ClusterState) { delete(s[0].Record.Clusters, "b") }, false},
 		"nothing installed":       {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{IntentRun: "r1"} }, false},
@@ -99,10 +100,10 @@ func TestEmptied(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			states := pinned()
 			tt.edit(states)
-			if got := Emptied(&Topology{}, "b", states); got != tt.want {
+			if got := IsClusterEmptied(&Topology{}, "b", states); got != tt.want {
 				t.Errorf("emptied: %v", got)
 			}
-			if Emptied(&Topology{}, "a", states) || Emptied(&Topology{}, "c", states) {
+			if IsClusterEmptied(&Topology{}, "a", states) || IsClusterEmptied(&Topology{}, "c", states) {
 				t.Error("an unobserved cluster, or one with a state ConfigMap, is treated as emptied")
 			}
 		})
@@ -111,10 +112,10 @@ func TestEmptied(t *testing.T) {
 
 // The replicas of an emptied cluster are still members; those of a new cluster are not yet.
 func TestLiveLayoutOfEmptiedCluster(t *testing.T) {
-	topology, state := liveBank(t)
+	topology, state := newObservedBankCluster(t)
 	topology.Spec.Regions = topology.Spec.Regions[:2]
 	lost := topology.Spec.Regions[1].Clusters[0]
-	state.Record = Record{Exists: true, Clusters: map[string]string{"use1": "u"}, Database: DatabaseRecord{Installed: "r1"}}
+	state.Record = StateConfigMap{Exists: true, Clusters: map[string]string{"use1": "u"}, Database: DatabaseRecord{Installed: "r1"}}
 	states := []ClusterState{state, {Cluster: lost.Name}}
 	if n := len(LiveLayout(topology, states).Members); n != 3 {
 		t.Errorf("a new region adds members: %d", n)

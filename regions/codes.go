@@ -52,18 +52,18 @@ const (
 	codeInvalidComponent     = CodeInvalidComponent
 	codeInvalidPatch         = CodeInvalidPatch
 
-	codeMissingDNSZone     = "missing-dns-zone"
-	codeInvalidDNSZone     = "invalid-dns-zone"
-	codeZoneInClusterNames = "zone-in-cluster-domain"
-	codeInvalidTTL         = "invalid-ttl"
-	codeInvalidPublisher   = "invalid-publisher"
-	codeInvalidKey         = "invalid-tsig-key"
-	codeRefusedAlgorithm   = "refused-tsig-algorithm"
-	codeWeakAlgorithm      = "weak-tsig-algorithm"
-	codePublisherZone      = "publisher-zone"
-	codeInvalidReverseZone = "invalid-reverse-zone"
-	codeInvalidAddress     = "invalid-address"
-	codeInvalidIP          = "invalid-ip"
+	codeMissingDNSZone       = "missing-dns-zone"
+	codeInvalidDNSZone       = "invalid-dns-zone"
+	codeZoneInClusterDomain  = "zone-in-cluster-domain"
+	codeInvalidTTL           = "invalid-ttl"
+	codeInvalidPublisher     = "invalid-publisher"
+	codeInvalidTSIGKey       = "invalid-tsig-key"
+	codeRefusedTSIGAlgorithm = "refused-tsig-algorithm"
+	codeWeakTSIGAlgorithm    = "weak-tsig-algorithm"
+	codePublisherZone        = "publisher-zone"
+	codeInvalidReverseZone   = "invalid-reverse-zone"
+	codeInvalidAddress       = "invalid-address"
+	codeInvalidIP            = "invalid-ip"
 
 	codeMissingDNSServer    = "missing-dns-server"
 	codeSeveralDNSServers   = "several-dns-servers"
@@ -106,18 +106,18 @@ const (
 	codeZonesRequired       = "zones-required"
 	codeDuplicateDNSEntry   = "duplicate-dns-server"
 
-	codeModelRequired        = "model-required"
-	codeModelMismatch        = "model-mismatch"
-	codeInvalidVoters        = "invalid-voters"
-	codeVotersMismatch       = "voters-mismatch"
-	codeVotersOverReplicas   = "voters-exceed-replicas"
-	codeEvenVoters           = "even-voters"
-	codePromiseNotKept       = "promise-not-kept"
-	codeUpdatePromiseNotKept = "update-promise-not-kept"
-	codeMaxUnavailableQuorum = "max-unavailable-breaks-quorum"
-	codeUpdatesStopService   = "updates-stop-service"
-	codePromiseComputed      = "promise-computed"
-	codeNothingPromised      = "nothing-promised"
+	codeModelRequired         = "model-required"
+	codeModelMismatch         = "model-mismatch"
+	codeInvalidVoters         = "invalid-voters"
+	codeVotersMismatch        = "voters-mismatch"
+	codeVotersOverReplicas    = "voters-exceed-replicas"
+	codeEvenVoters            = "even-voters"
+	codeSurvivalGoalNotMet    = "promise-not-kept"
+	codeUpdateGoalNotMet      = "update-promise-not-kept"
+	codeMaxUnavailableQuorum  = "max-unavailable-breaks-quorum"
+	codeUpdatesStopService    = "updates-stop-service"
+	codeSurvivalGoalDefaulted = "promise-computed"
+	codeNoSurvivalGoal        = "nothing-promised"
 )
 
 // Codes of problems that are found while rendering the overlays. Parse cannot find them, because it reads no files.
@@ -138,16 +138,16 @@ type CodeDoc struct {
 	Meaning  string // one line
 }
 
-// Codes lists all problem codes, grouped in the order of the documentation.
-func Codes() []CodeDoc {
+// ProblemCodes lists all problem codes, grouped in the order of the documentation.
+func ProblemCodes() []CodeDoc {
 	var all []CodeDoc
-	all = append(all, fileCodes()...)
-	all = append(all, profileCodes()...)
-	all = append(all, manifestCodes()...)
-	all = append(all, settingCodes()...)
-	all = append(all, runCodes()...)
-	all = append(all, layoutCodes()...)
-	return append(all, promiseCodes()...)
+	all = append(all, fileCodeDocs()...)
+	all = append(all, profileCodeDocs()...)
+	all = append(all, manifestCodeDocs()...)
+	all = append(all, settingCodeDocs()...)
+	all = append(all, rolloutCodeDocs()...)
+	all = append(all, layoutCodeDocs()...)
+	return append(all, survivalCodeDocs()...)
 }
 
 // CodeDocumentsIgnored is the code of the warning about a component or patch file that kustomize reads only in part.
@@ -160,7 +160,7 @@ const (
 	CodeTrustedNotYetValid = "trusted-certificate-not-yet-valid"
 )
 
-func fileCodes() []CodeDoc {
+func fileCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeTooLarge, SeverityError, "the file is larger than 1 MiB"},
 		{codeEmptyFile, SeverityError, "the file contains no YAML document"},
@@ -178,7 +178,7 @@ func fileCodes() []CodeDoc {
 	}
 }
 
-func profileCodes() []CodeDoc {
+func profileCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeUnknownValue, SeverityError, "a value is not one of the field's allowed values"},
 		{codeNotSupportedYet, SeverityError, "a field has a value that this version of quorate does not support yet"},

@@ -20,7 +20,7 @@ const (
 	CodeUndefinedVariable   = "undefined-variable"
 )
 
-func manifestCodes() []CodeDoc {
+func manifestCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{CodeDataNotOnPVC, SeverityWarning, "a data, WAL or store directory of the database is not on a PVC"},
 		{CodeDestructiveFlag, SeverityWarning, "the database is started with a one-off flag that destroys data or membership"},

@@ -5,7 +5,7 @@ import "fmt"
 // CodeFractionalSize is the code of both the warning and the refusal for a size that is not a whole number of bytes.
 const CodeFractionalSize = "fractional-size"
 
-func settingCodes() []CodeDoc {
+func settingCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeMissingName, SeverityError, "a required name is missing"},
 		{codeInvalidName, SeverityError, "a name is not a DNS label (RFC 1123; RFC 1035 for metadata.name)"},
@@ -37,14 +37,14 @@ func settingCodes() []CodeDoc {
 		{codeMissingDNSZone, SeverityError, "dns.zone is required but missing"},
 		{codeInvalidDNSZone, SeverityError, "dns.zone is invalid. It must be a lower-case DNS name without a trailing dot, and must not " +
 			"hide a cluster's Service DNS names"},
-		{codeZoneInClusterNames, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is authoritative"},
+		{codeZoneInClusterDomain, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is authoritative"},
 		{codeInvalidTTL, SeverityError, "dns.ttl is not a whole number of seconds from 1s to 1h"},
 		{codeInvalidPublisher, SeverityError, "a dns.publish entry is incomplete or a duplicate. Each entry must set exactly one of " +
 			"\"serve\" and \"rfc2136\""},
-		{codeInvalidKey, SeverityError, "an rfc2136 TSIG key is misconfigured. It needs a valid name, and either a file or an " +
+		{codeInvalidTSIGKey, SeverityError, "an rfc2136 TSIG key is misconfigured. It needs a valid name, and either a file or an " +
 			"environment variable that holds its secret"},
-		{codeRefusedAlgorithm, SeverityError, "the TSIG algorithm hmac-md5 is insecure and not allowed (RFC 8945 section 6)"},
-		{codeWeakAlgorithm, SeverityWarning, "the TSIG algorithm hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
+		{codeRefusedTSIGAlgorithm, SeverityError, "the TSIG algorithm hmac-md5 is insecure and not allowed (RFC 8945 section 6)"},
+		{codeWeakTSIGAlgorithm, SeverityWarning, "the TSIG algorithm hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
 		{codePublisherZone, SeverityError, "rfc2136.zone must be the same as dns.zone, or a parent zone of dns.zone"},
 		{codeInvalidReverseZone, SeverityError, "a reverse DNS zone is listed twice, is classless (RFC 2317), or does not end in " +
 			"in-addr.arpa or ip6.arpa"},
@@ -64,7 +64,7 @@ func settingCodes() []CodeDoc {
 	}
 }
 
-func runCodes() []CodeDoc {
+func rolloutCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeInvalidDuration, SeverityError, "a value is not a Go duration, or is outside the allowed range"},
 		{codeInvalidMaxUnavailable, SeverityError, "rollout.maxUnavailable is less than 1"},
@@ -79,7 +79,7 @@ func runCodes() []CodeDoc {
 	}
 }
 
-func layoutCodes() []CodeDoc {
+func layoutCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeNoRegions, SeverityError, "the topology has no regions"},
 		{codeNoClusters, SeverityError, "a region has no clusters"},
@@ -108,7 +108,7 @@ func layoutCodes() []CodeDoc {
 	}
 }
 
-func promiseCodes() []CodeDoc {
+func survivalCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeModelRequired, SeverityError, "survive.model is missing. quorate needs this quorum model to check the survival goal"},
 		{codeModelMismatch, SeverityError, "survive.model conflicts with the quorum model that the profile defines"},
@@ -119,15 +119,17 @@ func promiseCodes() []CodeDoc {
 		{codeVotersOverReplicas, SeverityError, "survive.voters exceeds the total number of replicas"},
 		{codeEvenVoters, SeverityWarning, "the database has an even number of voters, which adds no fault tolerance: 4 voters tolerate " +
 			"one failure, as 3 do"},
-		{codePromiseNotKept, SeverityError, "the replicas are too few or too concentrated to tolerate the failure that survive.failure " +
+		{codeSurvivalGoalNotMet, SeverityError, "the replicas are too few or too concentrated to tolerate the failure that " +
+			"survive.failure " +
 			"specifies"},
-		{codeUpdatePromiseNotKept, SeverityError, "during an update (with maxUnavailable replicas down), the database would not " +
+		{codeUpdateGoalNotMet, SeverityError, "during an update (with maxUnavailable replicas down), the database would not " +
 			"tolerate the failure that survive.whileUpdating specifies"},
 		{codeMaxUnavailableQuorum, SeverityError, "rollout.maxUnavailable is too high: the database loses quorum with that many " +
 			"replicas down"},
 		{codeUpdatesStopService, SeverityWarning, "the database loses quorum when one replica restarts, so every update would be refused"},
-		{codePromiseComputed, SeverityNote, "survive.failure or survive.whileUpdating is not set, so it defaults to the largest failure " +
+		{codeSurvivalGoalDefaulted, SeverityNote, "survive.failure or survive.whileUpdating is not set, so it defaults to the largest " +
+			"failure " +
 			"that the replica layout tolerates"},
-		{codeNothingPromised, SeverityNote, "survive.model is not set, so no survival goal is enforced"},
+		{codeNoSurvivalGoal, SeverityNote, "survive.model is not set, so no survival goal is enforced"},
 	}
 }

@@ -6,12 +6,12 @@ import (
 	"testing"
 )
 
-// expect parses a topology and expects the code at the line, or at problemMarker if line is 0.
-func expect(t *testing.T, text, code string, line int) {
+// assertProblemAtLine parses a topology and expects the code at the line, or at problemMarker if line is 0.
+func assertProblemAtLine(t *testing.T, text, code string, line int) {
 	t.Helper()
 	_, problems := Parse([]byte(text), "topology.yaml")
 	if line == 0 {
-		before, _, ok := strings.Cut(text, here)
+		before, _, ok := strings.Cut(text, problemMarker)
 		if !ok {
 			t.Fatal("neither a line nor a mark")
 		}
@@ -21,8 +21,8 @@ func expect(t *testing.T, text, code string, line int) {
 		t.Fatalf("no %s on line %d in:\n%v", code, line, problems)
 	}
 	for _, p := range problems {
-		doc := slices.IndexFunc(Codes(), func(d CodeDoc) bool { return d.Code == p.Code })
-		if doc < 0 || Codes()[doc].Severity != p.Severity {
+		doc := slices.IndexFunc(ProblemCodes(), func(d CodeDoc) bool { return d.Code == p.Code })
+		if doc < 0 || ProblemCodes()[doc].Severity != p.Severity {
 			t.Errorf("%s with severity %s is not documented so", p.Code, p.Severity)
 		}
 		if p.Severity == SeverityError && p.Hint == "" {
@@ -33,9 +33,9 @@ func expect(t *testing.T, text, code string, line int) {
 
 // These invalid topologies cannot be made by editing a valid one.
 func TestInvalidWholeFiles(t *testing.T) {
-	generic := string(readFile(t, "testdata/good/generic.yaml"))
+	generic := string(mustReadFile(t, "testdata/good/generic.yaml"))
 	group := strings.Replace(generic, "  profile: generic", "  survive: {model: quorum-group, voters: 5} # here\n  profile: generic", 1)
-	single := strings.Replace(string(readFile(t, "testdata/good/smallest.yaml")), "replicas: 3,", "replicas: 1,", 1)
+	single := strings.Replace(string(mustReadFile(t, "testdata/good/smallest.yaml")), "replicas: 3,", "replicas: 1,", 1)
 	many := "apiVersion: &a [" + strings.Repeat("1,", 9000) + "]\nspec: {regions: [" + strings.Repeat("{clusters: [{zones: *a}]},", 2) +
 		"]}\nkind: Topology"
 	tests := []struct {
@@ -53,35 +53,36 @@ func TestInvalidWholeFiles(t *testing.T) {
 		{"voters of a group", group, codeVotersMismatch, 0},
 		{"even group", strings.Replace(strings.Replace(group, ", voters: 5", "", 1), "replicas: 1", "replicas: 2", 1), codeEvenVoters, 12},
 		{"one replica", single, codeUpdatesStopService, 5},
-		{"no survival goal", generic, codeNothingPromised, 5},
+		{"no survival goal", generic, codeNoSurvivalGoal, 5},
 		{
 			"too many replicas", "spec:\n  regions: # here\n" + strings.Repeat("    - {clusters: [{replicas: 1000}]}\n", 11) +
 				"kind: Topology", codeTooManyReplicas, 0,
 		},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) { expect(t, tt.text, tt.code, tt.line) })
+		t.Run(tt.name, func(t *testing.T) { assertProblemAtLine(t, tt.text, tt.code, tt.line) })
 	}
 }
 
-func TestCodes(t *testing.T) {
+func TestEveryCodeIsDocumentedAndTested(t *testing.T) {
 	provoked := map[string]bool{
 		codeTooLarge: true, codeEmptyFile: true, codeTooManyAliases: true, codeVotersMismatch: true,
-		codeEvenVoters: true, codeUpdatesStopService: true, codeNothingPromised: true, codeTooManyReplicas: true,
+		codeEvenVoters: true, codeUpdatesStopService: true, codeNoSurvivalGoal: true, codeTooManyReplicas: true,
 		codeTooManyClusters:   true, // by TestTopologySizeLimits
 		CodeFractionalSize:    true, // by TestFractionalSizesInTopology
 		codeTwoRegions:        true, // by TestValidTopologies
 		codeSeveralDNSServers: true, // by TestDNSServerProblemMessages
 		CodeOverlay:           true, // by the script validate.txtar of the command line
-		CodeNoDataVolume:      true, // this and the next by [kustomize.TestPitfallsOfOwnManifests]
+		CodeNoDataVolume:      true, // this and the next by [kustomize.TestCheckPitfallsWarnsAboutUserBase]
 		CodeSharedNodes:       true,
 	}
-	for _, doc := range manifestCodes() {
+	for _, doc := range manifestCodeDocs() {
 		provoked[doc.Code] = true // by [session.TestManifestWarnings]
 	}
-	for _, cases := range [][]invalidCase{
-		fileCases(), habitCases(), profileCases(), nameCases(), dnsAndRolloutCases(), layoutCases(), promiseCases(), nameServerCases(),
-		updateCases(),
+	for _, cases := range [][]invalidTopologyCase{
+		invalidYAMLCases(), otherToolHabitCases(), invalidProfileCases(), invalidNameCases(), invalidDNSAndRolloutCases(),
+		invalidLayoutCases(), invalidSurvivalCases(), invalidDNSServerCases(),
+		invalidRFC2136Cases(),
 	} {
 		for _, tt := range cases {
 			provoked[tt.code] = true
@@ -90,9 +91,9 @@ func TestCodes(t *testing.T) {
 	for _, code := range []string{CodeTrustedNotCA, CodeTrustedExpired, CodeTrustedNotYetValid} {
 		provoked[code] = true // by TestCheckAlsoTrust
 	}
-	provoked[CodeDocumentsIgnored] = true // by [session.TestUTF16AdditionsKeepTheirObjects]
+	provoked[CodeDocumentsIgnored] = true // by [session.TestUTF16PatchesBuildOnlyFirstDocument]
 	seen := map[string]bool{}
-	for _, doc := range Codes() {
+	for _, doc := range ProblemCodes() {
 		if seen[doc.Code] || doc.Meaning == "" {
 			t.Errorf("code %s is documented twice or not at all", doc.Code)
 		}

@@ -2,8 +2,8 @@ package regions
 
 import "strings"
 
-// compareStrings returns the first non-zero comparison among the pairs.
-func compareStrings(pairs ...[2]string) int {
+// compareStringPairs returns the first non-zero comparison among the pairs.
+func compareStringPairs(pairs ...[2]string) int {
 	for _, p := range pairs {
 		if c := strings.Compare(p[0], p[1]); c != 0 {
 			return c

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Control holds the pause and the approvals that users stored in a cluster. If clusters disagree, StateQuorum.MajorityView decides.
-type Control struct {
+// RunControl holds the pause and the approvals that users stored in a cluster. If clusters disagree, StateQuorum.MajorityView decides.
+type RunControl struct {
 	Pause *Pause `json:"pause,omitempty"`
 	// Approved maps a region in rollout.approve to the run that may disrupt its replicas.
 	Approved map[string]string `json:"approved,omitempty"`
@@ -22,11 +22,11 @@ type Pause struct {
 	Over string `json:"-"`
 }
 
-// word identifies the pause or resume when clusters are compared.
-func (p *Pause) word() string { return p.By + " " + p.At.UTC().Format(time.RFC3339Nano) }
+// voteKey identifies the pause or resume when clusters are compared.
+func (p *Pause) voteKey() string { return p.By + " " + p.At.UTC().Format(time.RFC3339Nano) }
 
 // IsZero reports whether there is no pause and no approval.
-func (c Control) IsZero() bool { return c.Pause == nil && len(c.Approved) == 0 }
+func (c RunControl) IsZero() bool { return c.Pause == nil && len(c.Approved) == 0 }
 
 // Reason describes who paused all runs, and when.
 func (p Pause) Reason() string {
@@ -38,8 +38,8 @@ func (p Pause) Reason() string {
 	return reason
 }
 
-// Paused returns the pause that is in effect, or nil.
-func Paused(states []ClusterState) *Pause {
+// ActivePause returns the pause that is in effect, or nil.
+func ActivePause(states []ClusterState) *Pause {
 	var newest *Pause
 	for _, s := range states {
 		if p := s.Record.Control.Pause; p != nil && (newest == nil || p.At.After(newest.At)) {
@@ -52,8 +52,8 @@ func Paused(states []ClusterState) *Pause {
 	return newest
 }
 
-// Approved reports whether a user has approved the run for a region.
-func Approved(states []ClusterState, region, run string) bool {
+// IsRegionApproved reports whether a user has approved the run for a region.
+func IsRegionApproved(states []ClusterState, region, run string) bool {
 	for _, s := range states {
 		if s.Record.Control.Approved[region] == run {
 			return true

@@ -8,74 +8,74 @@ import (
 
 // effectiveDataQuota returns spec.dataQuota or the database's default, or "" if the database has no quota.
 func (t *Topology) effectiveDataQuota() string {
-	return cmp.Or(t.Spec.DataQuota, t.database().Topology.DataQuota.Default)
+	return cmp.Or(t.Spec.DataQuota, t.profileFacts().Topology.DataQuota.Default)
 }
 
-// quotaFor returns the largest quota, rounded down to whole MiB, that leaves space for the database's other files.
-func quotaFor(rules profiles.DataQuota, volume int64) int64 {
-	return max(0, volume-Bytes(rules.Beside)) / rules.Copies / leastBytes * leastBytes
+// maxQuotaForVolume returns the largest quota, rounded down to whole MiB, that leaves space for the database's other files.
+func maxQuotaForVolume(rules profiles.DataQuota, volume int64) int64 {
+	return max(0, volume-QuantityBytes(rules.Beside)) / rules.Copies / minPlausibleBytes * minPlausibleBytes
 }
 
-// FirstDataQuota returns spec.dataQuota for a new deployment: the database's default, or less if that does not fit the volume size. It is
+// InitialDataQuota returns spec.dataQuota for a new deployment: the database's default, or less if that does not fit the volume size. It is
 // empty if the profile has no quota, or if no quota fits.
-func FirstDataQuota(profile, size string) string {
+func InitialDataQuota(profile, size string) string {
 	facts, _ := profiles.Of(profile)
 	rules := facts.Topology.DataQuota
-	if rules.Flag == "" || quotaFor(rules, Bytes(size)) == 0 {
+	if rules.Flag == "" || maxQuotaForVolume(rules, QuantityBytes(size)) == 0 {
 		return ""
 	}
-	return SizeText(min(Bytes(rules.Default), quotaFor(rules, Bytes(size))))
+	return FormatQuantity(min(QuantityBytes(rules.Default), maxQuotaForVolume(rules, QuantityBytes(size))))
 }
 
 const dataQuotaPath = "spec.dataQuota"
 
-// dataQuota checks only an explicit quota: without one, volumes may have any size.
-func (c workloadCheck) dataQuota() {
-	s, rules := c.t.Spec, c.t.database().Topology.DataQuota
-	if s.DataQuota == "" && !c.written(dataQuotaPath) {
+// validateDataQuota checks only an explicit quota: without one, volumes may have any size.
+func (c workloadValidator) validateDataQuota() {
+	s, rules := c.t.Spec, c.t.profileFacts().Topology.DataQuota
+	if s.DataQuota == "" && !c.isSet(dataQuotaPath) {
 		return
 	}
 	if rules.Flag == "" {
 		c.errorf(dataQuotaPath, codeNotForProfile, "remove dataQuota", "profile \"%s\" does not support dataQuota", s.Profile)
 		return
 	}
-	if _, valid := c.quantity(dataQuotaPath, s.DataQuota); !valid {
+	if _, valid := c.validatePositiveQuantity(dataQuotaPath, s.DataQuota); !valid {
 		return
 	}
-	if problem, hint := WrongUnit("dataQuota", s.DataQuota); problem != "" {
+	if problem, hint := ExplainWrongUnit("dataQuota", s.DataQuota); problem != "" {
 		c.errorf(dataQuotaPath, codeInvalidQuantity, hint, "%s", problem)
 		return
 	}
-	if Bytes(s.DataQuota) <= 0 {
+	if QuantityBytes(s.DataQuota) <= 0 {
 		c.errorf(dataQuotaPath, codeInvalidQuantity, "use a size such as "+rules.Default, "%q is too large", shorten(s.DataQuota))
 		return
 	}
-	c.wholeBytes(dataQuotaPath, s.DataQuota)
-	if Bytes(s.DataQuota) > Bytes(rules.Suggested) {
+	c.warnFractionalSize(dataQuotaPath, s.DataQuota)
+	if QuantityBytes(s.DataQuota) > QuantityBytes(rules.Suggested) {
 		c.warnf(dataQuotaPath, codeLargeQuota, "before you use this quota, test how long a replica takes to start and to resync with "+
 			"that much data",
 			"dataQuota %s exceeds the maximum of %s that %s recommends", s.DataQuota, rules.Suggested, s.Profile)
 	}
-	c.quotaFits(rules)
+	c.validateQuotaFitsVolumes(rules)
 }
 
-// quotaFits compares the quota with the smallest volume.
-func (c workloadCheck) quotaFits(rules profiles.DataQuota) {
+// validateQuotaFitsVolumes compares the quota with the smallest volume.
+func (c workloadValidator) validateQuotaFitsVolumes(rules profiles.DataQuota) {
 	var where, size string
-	c.eachCluster(func(cl Cluster, _ Region, _ string) {
-		if own := c.t.StorageOf(cl).Size; Bytes(own) > 0 && (size == "" || Bytes(own) < Bytes(size)) {
+	c.forEachCluster(func(cl Cluster, _ Region, _ string) {
+		if own := c.t.StorageOf(cl).Size; QuantityBytes(own) > 0 && (size == "" || QuantityBytes(own) < QuantityBytes(size)) {
 			where, size = cl.Name, own
 		}
 	})
 	written := c.t.Spec.DataQuota
-	quota := Bytes(written)
-	hint := "set storage.size to at least " + SizeText(rules.Copies*quota+Bytes(rules.Beside)) + ", or lower dataQuota"
+	quota := QuantityBytes(written)
+	hint := "set storage.size to at least " + FormatQuantity(rules.Copies*quota+QuantityBytes(rules.Beside)) + ", or lower dataQuota"
 	switch {
 	case size == "": // already reported
-	case quota > Bytes(size):
+	case quota > QuantityBytes(size):
 		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s exceeds the volume size in cluster %s (%s)", written,
 			shorten(where), size)
-	case quota > (Bytes(size)-Bytes(rules.Beside))/rules.Copies:
+	case quota > (QuantityBytes(size)-QuantityBytes(rules.Beside))/rules.Copies:
 		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s is too large for the %s volumes in cluster %s. At peak, each "+
 			"volume must hold %d copies of the data, plus %s of other files", written, size, shorten(where), rules.Copies, rules.Beside)
 	}

@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestDataQuota(t *testing.T) {
+func TestDataQuotaValidation(t *testing.T) {
 	const text = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: kv}
@@ -49,9 +49,9 @@ spec:
 	}
 }
 
-func TestFirstDataQuota(t *testing.T) {
+func TestInitialDataQuotaFitsVolume(t *testing.T) {
 	for size, want := range map[string]string{"100Gi": "2Gi", "1Gi": "256Mi", "1G": "220Mi", "512Mi": ""} {
-		assert.Equal(t, FirstDataQuota("etcd", size), want)
+		assert.Equal(t, InitialDataQuota("etcd", size), want)
 	}
-	assert.Equal(t, FirstDataQuota("cockroachdb", "100Gi"), "")
+	assert.Equal(t, InitialDataQuota("cockroachdb", "100Gi"), "")
 }

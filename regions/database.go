@@ -6,14 +6,14 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// database returns the facts of the topology's profile, or the zero value if the profile is unknown.
-func (t *Topology) database() profiles.Facts {
+// profileFacts returns the facts of the topology's profile, or the zero value if the profile is unknown.
+func (t *Topology) profileFacts() profiles.Facts {
 	facts, _ := profiles.Of(t.Spec.Profile)
 	return facts
 }
 
-// profilesWith returns the sorted names of the profiles that match.
-func profilesWith(has func(profiles.Facts) bool) []string {
+// profileNamesWhere returns the sorted names of the profiles that match.
+func profileNamesWhere(has func(profiles.Facts) bool) []string {
 	var names []string
 	for _, facts := range profiles.All() {
 		if has(facts) {
@@ -33,21 +33,21 @@ func exampleImage() string {
 	return "registry.example.com/database:v1"
 }
 
-func imageHint(database profiles.Facts) string {
+func missingImageHint(database profiles.Facts) string {
 	if name, _, ok := strings.Cut(database.Topology.Image, ":"); ok {
 		return "set image: " + name + ":<version>"
 	}
 	return "set image to the registry, name and version of your " + database.Name + " image"
 }
 
-// votersFor returns the default number of voters for a survival goal, given the total number of replicas.
-func (t *Topology) votersFor(promise Failure, total int) int {
+// defaultVoterCount returns the default number of voters for a survival goal, given the total number of replicas.
+func (t *Topology) defaultVoterCount(goal Failure, total int) int {
 	if t.Spec.Survive.Model == ModelQuorumGroup {
 		return total
 	}
-	voters := t.database().DefaultVoters
-	if promise != FailureNone {
-		return voters[string(promise)]
+	voters := t.profileFacts().DefaultVoters
+	if goal != FailureNone {
+		return voters[string(goal)]
 	}
 	if fewest := voters[string(FailureNode)]; total >= fewest {
 		return fewest
@@ -55,14 +55,14 @@ func (t *Topology) votersFor(promise Failure, total int) int {
 	return 1
 }
 
-// ChecksData reports whether a profile's database has corruption checks (spec.dataChecks).
-func ChecksData(profile string) bool {
+// SupportsDataChecks reports whether a profile's database has corruption checks (spec.dataChecks).
+func SupportsDataChecks(profile string) bool {
 	facts, _ := profiles.Of(profile)
 	return facts.Topology.DataChecks
 }
 
-// StartsWithList reports whether a profile's replicas start with a list of all members (spec.membership).
-func StartsWithList(profile string) bool {
+// ProfileUsesMemberList reports whether a profile's replicas start with a list of all members (spec.membership).
+func ProfileUsesMemberList(profile string) bool {
 	facts, _ := profiles.Of(profile)
 	return facts.Members.ListedIn != ""
 }

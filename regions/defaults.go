@@ -3,19 +3,19 @@ package regions
 // Topology defaults. The survival goals default to what the layout tolerates (see validate_survival.go).
 const (
 	defaultTTL            = "10s"
-	defaultNetwork        = networkFlat
+	defaultNetworkMode    = networkFlat
 	defaultZoneSource     = zoneByPodLabel
 	defaultMaxUnavailable = 1
-	defaultCanary         = 1
+	defaultCanaryReplicas = 1
 	defaultSoak           = "30s"
 	defaultTimeout        = "15m"
 )
 
 // applyDefaults fills in omitted fields. isSet distinguishes an omitted number from an explicit zero, which is left to validation.
-func (t *Topology) applyDefaults(written func(path string) bool) {
+func (t *Topology) applyDefaults(isSet func(path string) bool) {
 	s := &t.Spec
 	setDefault(&s.Namespace, t.Metadata.Name)
-	setDefault(&s.Network.Mode, defaultNetwork)
+	setDefault(&s.Network.Mode, defaultNetworkMode)
 	if t.canIssueCertificates() {
 		setDefault(&s.TLS.Mode, TLSBuiltin)
 	}
@@ -24,10 +24,10 @@ func (t *Topology) applyDefaults(written func(path string) bool) {
 		setDefault(&s.TLS.Issuer.Group, "cert-manager.io")
 	}
 	setDefault(&s.Locality.Zone, defaultZoneSource)
-	if !written("spec.dns.ttl") {
+	if !isSet("spec.dns.ttl") {
 		s.DNS.TTL = defaultTTL
 	}
-	if in := t.NameServerInCluster(); in != nil {
+	if in := t.InClusterDNSServer(); in != nil {
 		setDefault(&in.PodDNS, podDNSConfig)
 	}
 	for _, p := range s.DNS.Publish {
@@ -43,29 +43,29 @@ func (t *Topology) applyDefaults(written func(path string) bool) {
 			setDefault(&c.Namespace, s.Namespace)
 		}
 	}
-	t.applyRolloutDefaults(written)
+	t.applyRolloutDefaults(isSet)
 }
 
-func (t *Topology) applyRolloutDefaults(written func(path string) bool) {
+func (t *Topology) applyRolloutDefaults(isSet func(path string) bool) {
 	r := &t.Spec.Rollout
-	if !written("spec.rollout.order") {
+	if !isSet("spec.rollout.order") {
 		for _, region := range t.Spec.Regions {
 			r.Order = append(r.Order, region.Name)
 		}
 	}
-	if !written("spec.rollout.maxUnavailable") {
+	if !isSet("spec.rollout.maxUnavailable") {
 		r.MaxUnavailable = defaultMaxUnavailable
 	}
-	if !written("spec.rollout.canary.replicas") {
-		r.Canary.Replicas = defaultCanary
+	if !isSet("spec.rollout.canary.replicas") {
+		r.Canary.Replicas = defaultCanaryReplicas
 	}
-	if !written("spec.rollout.soak") {
+	if !isSet("spec.rollout.soak") {
 		r.Soak = defaultSoak
 	}
-	if !written("spec.rollout.canary.soak") {
+	if !isSet("spec.rollout.canary.soak") {
 		r.Canary.Soak = r.Soak
 	}
-	if !written("spec.rollout.timeout") {
+	if !isSet("spec.rollout.timeout") {
 		r.Timeout = defaultTimeout
 	}
 }

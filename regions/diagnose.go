@@ -15,22 +15,22 @@ import (
 // the result of ToUTF8, and line is where parsing failed (0 if unknown). The result never quotes the file, so it is safe for files with
 // secrets. Invisible characters are legal in YAML values: a finding alone is no reason to reject a file.
 func DiagnoseText(text []byte, line int) (SyntaxError, bool) {
-	if e, found := findUnreadable(text); found {
+	if e, found := findIllegalCharacter(text); found {
 		return e, true
 	}
-	if e, found := findFence(text, line); found {
+	if e, found := findMarkdownFence(text, line); found {
 		return e, true
 	}
-	return findInvisible(text).explain(line)
+	return findInvisibleCharacters(text).explainFailure(line)
 }
 
 // Error returns the line, the message and the hint.
 func (e SyntaxError) Error() string {
-	return OneLine(fmt.Sprintf("line %d: %s (%s)", e.Line, e.Message, e.Hint))
+	return SafeLine(fmt.Sprintf("line %d: %s (%s)", e.Line, e.Message, e.Hint))
 }
 
-// findUnreadable finds the first byte that is not UTF-8, or the first control character. YAML allows neither, even in comments.
-func findUnreadable(text []byte) (SyntaxError, bool) {
+// findIllegalCharacter finds the first byte that is not UTF-8, or the first control character. YAML allows neither, even in comments.
+func findIllegalCharacter(text []byte) (SyntaxError, bool) {
 	line, column := 1, 1
 	for len(text) > 0 {
 		r, size := utf8.DecodeRune(text)
@@ -40,21 +40,21 @@ func findUnreadable(text []byte) (SyntaxError, bool) {
 		case r == '\n':
 			line, column = line+1, 0
 		case unicode.IsControl(r) && !strings.ContainsRune("\t\r\u0085", r):
-			return invisibleCharacter{line: line, column: column, r: r}.explain(), true
+			return invisibleCharacter{line: line, column: column, r: r}.toSyntaxError(), true
 		}
 		text, column = text[size:], column+1
 	}
 	return SyntaxError{}, false
 }
 
-var codeFence = regexp.MustCompile("^[ \t]*(```|~~~)")
+var markdownFencePattern = regexp.MustCompile("^[ \t]*(```|~~~)")
 
-// findFence finds a Markdown code fence. An indented fence may be part of a block scalar, so it only counts on the failing line.
-func findFence(text []byte, failing int) (SyntaxError, bool) {
+// findMarkdownFence finds a Markdown code fence. An indented fence may be part of a block scalar, so it only counts on the failing line.
+func findMarkdownFence(text []byte, failing int) (SyntaxError, bool) {
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
-		if m := codeFence.FindSubmatch(line); m != nil && (number == failing || len(m[0]) == len(m[1])) {
+		if m := markdownFencePattern.FindSubmatch(line); m != nil && (number == failing || len(m[0]) == len(m[1])) {
 			return SyntaxError{number, "Markdown code fence", "remove the lines with " + string(m[1]) + " and any text outside them"}, true
 		}
 	}
@@ -76,8 +76,8 @@ func isInvisible(r rune) bool {
 		unicode.In(r, unicode.Z, unicode.Cf, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
 }
 
-// findInvisible finds invisible characters outside comments.
-func findInvisible(text []byte) invisibleCharacters {
+// findInvisibleCharacters finds invisible characters outside comments.
+func findInvisibleCharacters(text []byte) invisibleCharacters {
 	var out invisibleCharacters
 	number := 0
 	for line := range bytes.Lines(text) {
@@ -109,9 +109,9 @@ func (all invisibleCharacters) onLine(line int) (invisibleCharacter, bool) {
 	return all[i], true
 }
 
-// explain picks the likeliest cause: the character on the failing line, or else the first one in a key. If the line is unknown (0), any
-// character qualifies.
-func (all invisibleCharacters) explain(failing int) (SyntaxError, bool) {
+// explainFailure picks the likeliest cause: the character on the failing line, or else the first one in a key. If the line is unknown
+// (0), any character qualifies.
+func (all invisibleCharacters) explainFailure(failing int) (SyntaxError, bool) {
 	c, found := all.onLine(failing)
 	if i := slices.IndexFunc(all, func(c invisibleCharacter) bool { return c.inKey }); !found && i >= 0 {
 		c, found = all[i], true
@@ -122,14 +122,14 @@ func (all invisibleCharacters) explain(failing int) (SyntaxError, bool) {
 	if !found {
 		return SyntaxError{}, false
 	}
-	e := c.explain()
+	e := c.toSyntaxError()
 	if len(all) > 1 {
 		e.Hint += fmt.Sprintf("; %d lines contain invisible characters", len(all))
 	}
 	return e, true
 }
 
-func (c invisibleCharacter) explain() SyntaxError {
+func (c invisibleCharacter) toSyntaxError() SyntaxError {
 	name, fix := "an invisible character", "remove it"
 	if unicode.Is(unicode.Zs, c.r) {
 		name, fix = "a non-ASCII space", "replace it with a regular space"
@@ -151,8 +151,8 @@ func (c invisibleCharacter) explain() SyntaxError {
 	return SyntaxError{c.line, "invisible character", fmt.Sprintf("line %d has %s (%U) in column %d: %s", c.line, name, c.r, c.column, fix)}
 }
 
-// withoutInvisible returns the text as it looks on a screen.
-func withoutInvisible(text []byte) []byte {
+// stripInvisible returns the text as it looks on a screen.
+func stripInvisible(text []byte) []byte {
 	return bytes.Map(func(r rune) rune {
 		switch {
 		case unicode.Is(unicode.Zs, r):
@@ -164,15 +164,15 @@ func withoutInvisible(text []byte) []byte {
 	}, text)
 }
 
-// hintAtInvisible adds the invisible character on an error's line to its hint, since the field or value would look correct.
-func hintAtInvisible(problems Problems, data []byte) Problems {
+// addInvisibleCharacterHints adds the invisible character on an error's line to its hint, since the field or value would look correct.
+func addInvisibleCharacterHints(problems Problems, data []byte) Problems {
 	if len(problems.Errors()) == 0 || len(data) > maxFileSize {
 		return problems
 	}
-	all := findInvisible(InUTF8(data))
+	all := findInvisibleCharacters(ToUTF8(data))
 	for i, p := range problems {
 		if c, found := all.onLine(p.Line); found && p.Severity == SeverityError && p.Code != codeNotYAML {
-			problems[i].Hint = c.explain().Hint
+			problems[i].Hint = c.toSyntaxError().Hint
 			if !c.inKey { // the error may be about another value on this line
 				problems[i].Hint += "; " + p.Hint
 			}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestEncodingsRoundTrip(t *testing.T) {
-	text := "# Zürich 😀\n" + string(readFile(t, "testdata/good/smallest.yaml"))
+	text := "# Zürich 😀\n" + string(mustReadFile(t, "testdata/good/smallest.yaml"))
 	want, _ := Parse([]byte(text), "")
 	for name, e := range map[string]encoding.Encoding{
 		"UTF-8 with BOM":       unicode.UTF8BOM,
@@ -27,19 +27,19 @@ func TestEncodingsRoundTrip(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			data, err := e.NewEncoder().Bytes([]byte(text))
 			assert.NilError(t, err)
-			assert.Equal(t, string(InUTF8(data)), text)
+			assert.Equal(t, string(ToUTF8(data)), text)
 			detected := DetectEncoding(data)
 			assert.DeepEqual(t, detected.Encode(detected.Decode(data)), data)
 			got, problems := Parse(data, "")
 			assert.Equal(t, len(problems.Errors()), 0, problems)
 			assert.DeepEqual(t, got, want)
-			_, err = readPatches(string(data))
+			_, err = parseInlinePatches(string(data))
 			assert.NilError(t, err)
 		})
 	}
 }
 
-const pastedTopology = `apiVersion: quorate.dev/v1alpha1
+const minimalGenericTopology = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata:
   name: bank
@@ -52,7 +52,7 @@ spec:
         - {name: use1, replicas: 3, context: east}
 `
 
-func TestPastedTopologies(t *testing.T) {
+func TestCopyPasteArtifactsAreDiagnosed(t *testing.T) {
 	for name, test := range map[string]struct {
 		old, new, code string
 		line           int
@@ -78,7 +78,7 @@ func TestPastedTopologies(t *testing.T) {
 		"closing fence":                  {"east}\n", "east}\n```\n", codeNotYAML, 12, "```"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, problems := Parse([]byte(strings.Replace(pastedTopology, test.old, test.new, 1)), "")
+			_, problems := Parse([]byte(strings.Replace(minimalGenericTopology, test.old, test.new, 1)), "")
 			for _, p := range problems.Errors() {
 				if p.Line == test.line && p.Code == test.code && strings.Contains(p.Hint, test.names) {
 					return
@@ -90,7 +90,7 @@ func TestPastedTopologies(t *testing.T) {
 }
 
 func TestLegalInvisibleCharacters(t *testing.T) {
-	text := "# a\u00a0comment\u200b\n" + strings.Replace(pastedTopology, "context: east", "context: \"my\u00a0east\"", 1)
+	text := "# a\u00a0comment\u200b\n" + strings.Replace(minimalGenericTopology, "context: east", "context: \"my\u00a0east\"", 1)
 	top, problems := Parse([]byte(text), "")
 	assert.Equal(t, len(problems.Errors()), 0, problems)
 	assert.Equal(t, top.Spec.Regions[0].Clusters[0].Context, "my\u00a0east")

@@ -2,9 +2,9 @@ package regions
 
 import "strings"
 
-// DiskOf returns the cloud disk type that a StorageClass provisions, such as gp3 or pd-ssd, or "" for an unknown provisioner. It ignores
-// the class name, because names such as "standard" mean something different in each cluster.
-func DiskOf(provisioner string, parameters map[string]string) string {
+// CloudDiskType returns the cloud disk type that a StorageClass provisions, such as gp3 or pd-ssd, or "" for an unknown provisioner. It
+// ignores the class name, because names such as "standard" mean something different in each cluster.
+func CloudDiskType(provisioner string, parameters map[string]string) string {
 	parameter := func(names ...string) string {
 		for key, value := range parameters {
 			for _, name := range names {
@@ -27,30 +27,30 @@ func DiskOf(provisioner string, parameters map[string]string) string {
 	case "kubernetes.io/gce-pd", "pd.csi.storage.gke.io":
 		return otherwise(parameter("type"), "pd-standard")
 	case "kubernetes.io/aws-ebs":
-		return magnetic(otherwise(parameter("type"), "gp2"))
+		return qualifyEBSType(otherwise(parameter("type"), "gp2"))
 	case "ebs.csi.aws.com", "ebs.csi.eks.amazonaws.com":
-		return magnetic(otherwise(parameter("type"), "gp3"))
+		return qualifyEBSType(otherwise(parameter("type"), "gp3"))
 	case "kubernetes.io/azure-disk", "disk.csi.azure.com":
 		return otherwise(parameter("skuName", "storageAccountType"), "StandardSSD_LRS")
 	case "kubernetes.io/azure-file", "file.csi.azure.com", "efs.csi.aws.com", "filestore.csi.storage.gke.io":
-		return fileShare
+		return diskTypeFileShare
 	}
 	return ""
 }
 
-const fileShare, awsMagnetic = "file share", "standard (EBS)"
+const diskTypeFileShare, diskTypeEBSMagnetic = "file share", "standard (EBS)"
 
-// magnetic renames EBS's magnetic type "standard", which is ambiguous across clouds.
-func magnetic(disk string) string {
+// qualifyEBSType renames EBS's magnetic type "standard", which is ambiguous across clouds.
+func qualifyEBSType(disk string) string {
 	if disk == "standard" {
-		return awsMagnetic
+		return diskTypeEBSMagnetic
 	}
 	return disk
 }
 
-// SlowDisk returns why a disk type is too slow for a database at this size (in bytes; 0 if unknown), and the parameters of a faster
+// ExplainSlowDisk returns why a disk type is too slow for a database at this size (in bytes; 0 if unknown), and the parameters of a faster
 // StorageClass in the same cloud. Both are empty if no problem is known.
-func SlowDisk(disk string, size int64) (why, faster string) {
+func ExplainSlowDisk(disk string, size int64) (why, faster string) {
 	const (
 		google = "provisioner pd.csi.storage.gke.io and type pd-ssd"
 		amazon = "provisioner ebs.csi.aws.com and type gp3"
@@ -62,13 +62,13 @@ func SlowDisk(disk string, size int64) (why, faster string) {
 	case kind == "gp2" && size < 1<<40:
 		// At 3 IOPS per GiB, the baseline reaches the burst rate of 3,000 at 1 TiB (AWS, "Amazon EBS volume types").
 		return "gp2 volumes under 1 TiB are only fast until their burst credits run out", amazon
-	case kind == "st1", kind == "sc1", disk == awsMagnetic:
+	case kind == "st1", kind == "sc1", disk == diskTypeEBSMagnetic:
 		return disk + " volumes are hard disks (HDD)", amazon
 	case kind == "standard":
 		return disk + " volumes are hard disks (HDD)", azure
 	case kind == "standardssd":
 		return disk + " disks are designed for light workloads", azure
-	case disk == fileShare:
+	case disk == diskTypeFileShare:
 		return "it provisions file shares, not block storage", "block storage instead of file shares"
 	}
 	return "", ""

@@ -21,18 +21,18 @@ type DrillRecord struct {
 	WritesLost *int `json:"writes_lost,omitempty"`
 }
 
-// keptDrills covers more than two years of monthly drills.
-const keptDrills = 30
+// maxRecordedDrills covers more than two years of monthly drills.
+const maxRecordedDrills = 30
 
-// WithDrill adds a drill to a cluster's list, and drops the oldest beyond the limit.
-func WithDrill(known []DrillRecord, d DrillRecord) []DrillRecord {
+// AppendDrill adds a drill to a cluster's list, and drops the oldest beyond the limit.
+func AppendDrill(known []DrillRecord, d DrillRecord) []DrillRecord {
 	out := append(slices.DeleteFunc(slices.Clone(known), func(k DrillRecord) bool { return k.Run == d.Run }), d)
 	slices.SortFunc(out, func(a, b DrillRecord) int { return a.Began.Compare(b.Began) })
-	return out[max(0, len(out)-keptDrills):]
+	return out[max(0, len(out)-maxRecordedDrills):]
 }
 
-// KnownDrills returns the drills that any cluster has recorded, newest first.
-func KnownDrills(states []ClusterState) []DrillRecord {
+// RecordedDrills returns the drills that any cluster has recorded, newest first.
+func RecordedDrills(states []ClusterState) []DrillRecord {
 	var out []DrillRecord
 	for _, s := range states {
 		for _, d := range s.Record.Drills {
@@ -51,32 +51,32 @@ type DrillNote struct {
 	Run string `json:"run"`
 	Who string `json:"who,omitempty"`
 	// Gap is the upper bound of the longest downtime of any probe since the failure was injected; 0 if unknown.
-	Gap    time.Duration `json:"gap_ns,omitempty"`
-	Failed bool          `json:"failed,omitempty"` // at least one probe failed
-	Asked  Asked         `json:"asked,omitempty"`
+	Gap    time.Duration   `json:"gap_ns,omitempty"`
+	Failed bool            `json:"failed,omitempty"` // at least one probe failed
+	Asked  DrillProbeScope `json:"asked,omitempty"`
 	// Audited is true if the drill checked for lost writes. Acknowledged is the number of acknowledged writes.
 	Audited      bool `json:"audited,omitempty"`
 	Acknowledged int  `json:"acknowledged,omitempty"`
 }
 
-// Asked is the set of targets that a drill probed.
-type Asked string
+// DrillProbeScope is the set of targets that a drill probed.
+type DrillProbeScope string
 
 // The probe scopes.
 const (
-	AskedDatabase Asked = "database"
-	AskedMore     Asked = "more" // also user-specified targets
+	ProbedDatabaseOnly DrillProbeScope = "database"
+	ProbedExtraTargets DrillProbeScope = "more" // also user-specified targets
 )
 
-// WithDrillNote appends a note to a cluster's list, and drops the oldest beyond the limit.
-func WithDrillNote(known []DrillNote, n DrillNote) []DrillNote {
-	n.Who = cut(n.Who, mostWord)
+// AppendDrillNote appends a note to a cluster's list, and drops the oldest beyond the limit.
+func AppendDrillNote(known []DrillNote, n DrillNote) []DrillNote {
+	n.Who = truncateBytes(n.Who, maxFieldBytes)
 	out := append(slices.DeleteFunc(slices.Clone(known), func(k DrillNote) bool { return k.Run == n.Run }), n)
-	return out[max(0, len(out)-keptDrills):]
+	return out[max(0, len(out)-maxRecordedDrills):]
 }
 
-// DrillNoteOf returns a drill's note from any cluster, or the zero value.
-func DrillNoteOf(states []ClusterState, run string) DrillNote {
+// FindDrillNote returns a drill's note from any cluster, or the zero value.
+func FindDrillNote(states []ClusterState, run string) DrillNote {
 	for _, s := range states {
 		if at := slices.IndexFunc(s.Record.DrillNotes, func(n DrillNote) bool { return n.Run == run }); at >= 0 {
 			return s.Record.DrillNotes[at]

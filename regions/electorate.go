@@ -9,28 +9,28 @@ import (
 type Term struct {
 	// Epoch increases with every run, so that the writes of a stale run can be fenced. It is 0 if not recorded.
 	Epoch      int        `json:"epoch,omitempty"`
-	Electorate Electorate `json:"electorate,omitzero"`
+	Electorate LockQuorum `json:"electorate,omitzero"`
 }
 
 // EpochAnnotation stores the epoch of the last run that fenced a StatefulSet.
 const EpochAnnotation = "quorate.dev/epoch"
 
-// Electorate is the set of clusters whose Leases form the deployment lock: a run needs a majority of them. Any two majorities intersect,
+// LockQuorum is the set of clusters whose Leases form the deployment lock: a run needs a majority of them. Any two majorities intersect,
 // so only one run can hold the lock, even while a region is unreachable.
 //
 // The set changes in two transitions, like Raft's joint consensus (Ongaro and Ousterhout 2014, §6). The first lists both the new and the
 // previous voters, and a run then needs a majority of each. Once a majority of each has stored it, the second lists only the new voters.
-type Electorate struct {
+type LockQuorum struct {
 	Epoch   int      `json:"epoch,omitempty"`   // of the run that set it; 0: not set by a run
 	Version int      `json:"version,omitempty"` // increases with each transition in that run
 	Voters  []string `json:"voters,omitempty"`  // sorted
 	Former  []string `json:"former,omitempty"`  // the previous voters, during joint consensus
 }
 
-// Voters returns the sorted clusters that should be in the lock quorum: the first cluster of each region, so that a region outage costs
-// only one vote. Clusters that are being removed have no vote.
-func Voters(t *Topology) []string {
-	return Staying(t).firstClusterPerRegion(func(string) bool { return true })
+// DeclaredLockVoters returns the sorted clusters that should be in the lock quorum: the first cluster of each region, so that a region
+// outage costs only one vote. Clusters that are being removed have no vote.
+func DeclaredLockVoters(t *Topology) []string {
+	return WithoutRemovedClusters(t).firstClusterPerRegion(func(string) bool { return true })
 }
 
 // firstClusterPerRegion returns the first matching cluster of each region, sorted.
@@ -45,30 +45,30 @@ func (t *Topology) firstClusterPerRegion(counts func(cluster string) bool) []str
 	return out
 }
 
-// TermNow returns the latest epoch and lock quorum. It reads the state ConfigMaps and StatefulSets as well as the Leases, because a Lease
-// may have been deleted.
-func TermNow(t *Topology, states []ClusterState) Term {
+// ObservedTerm returns the latest epoch and lock quorum. It reads the state ConfigMaps and StatefulSets as well as the Leases, because a
+// Lease may have been deleted.
+func ObservedTerm(t *Topology, states []ClusterState) Term {
 	var epochs []int
 	for _, s := range states {
-		there := []int{s.Record.Epoch}
+		inCluster := []int{s.Record.Epoch}
 		if s.Lease != nil && s.Lease.Term != nil {
-			there = append(there, s.Lease.Term.Epoch)
+			inCluster = append(inCluster, s.Lease.Term.Epoch)
 		}
 		for _, set := range s.StatefulSets {
-			there = append(there, set.Epoch)
+			inCluster = append(inCluster, set.Epoch)
 		}
-		epochs = append(epochs, slices.Max(slices.DeleteFunc(append(there, 0), func(n int) bool { return n > lastEpoch })))
+		epochs = append(epochs, slices.Max(slices.DeleteFunc(append(inCluster, 0), func(n int) bool { return n > maxEpoch })))
 	}
-	return Term{Epoch: LatestEpoch(epochs), Electorate: ElectorateNow(t, states)}
+	return Term{Epoch: LatestEpoch(epochs), Electorate: NewestLockQuorum(t, states)}
 }
 
-// ElectorateNow returns the newest lock quorum in any Lease, without verifying it (see ObservedLockQuorum). If no run has set one, it
+// NewestLockQuorum returns the newest lock quorum in any Lease, without verifying it (see ObservedLockQuorum). If no run has set one, it
 // returns one recorded cluster per region, or the topology's voters if no cluster is recorded.
-func ElectorateNow(t *Topology, states []ClusterState) Electorate {
-	newest := Electorate{}
+func NewestLockQuorum(t *Topology, states []ClusterState) LockQuorum {
+	newest := LockQuorum{}
 	for _, s := range states {
 		if s.Lease != nil && s.Lease.Term != nil {
-			newest = newest.Newest(s.Lease.Term.Electorate)
+			newest = newest.Newer(s.Lease.Term.Electorate)
 		}
 	}
 	if newest.Epoch > 0 {
@@ -80,33 +80,34 @@ func ElectorateNow(t *Topology, states []ClusterState) Electorate {
 			recorded[cluster] = true
 		}
 	}
-	return Electorate{Voters: t.firstClusterPerRegion(func(cluster string) bool { return len(recorded) == 0 || recorded[cluster] })}
+	return LockQuorum{Voters: t.firstClusterPerRegion(func(cluster string) bool { return len(recorded) == 0 || recorded[cluster] })}
 }
 
-// Newest returns the lock quorum with the higher epoch and version. Crashed runs may have left different ones in different clusters.
-func (e Electorate) Newest(other Electorate) Electorate {
+// Newer returns the lock quorum with the higher epoch and version. Crashed runs may have left different ones in different clusters.
+func (e LockQuorum) Newer(other LockQuorum) LockQuorum {
 	if cmp.Or(cmp.Compare(other.Epoch, e.Epoch), cmp.Compare(other.Version, e.Version)) > 0 {
 		return other
 	}
 	return e
 }
 
-// Named returns the same lock quorum, set again by the run with this epoch. Until a majority stores it, an older one may still reappear.
-func (e Electorate) Named(epoch int) Electorate {
+// WithEpoch returns the same lock quorum, set again by the run with this epoch. Until a majority stores it, an older one may still
+// reappear.
+func (e LockQuorum) WithEpoch(epoch int) LockQuorum {
 	e.Epoch, e.Version = epoch, 1
 	return e
 }
 
-// Carries reports whether the clusters for which has returns true are a majority of the voters and, during joint consensus, of the
+// HasMajority reports whether the clusters for which has returns true are a majority of the voters and, during joint consensus, of the
 // previous voters.
-func (e Electorate) Carries(has func(cluster string) bool) bool {
-	return majority(e.Voters, has) && (len(e.Former) == 0 || majority(e.Former, has))
+func (e LockQuorum) HasMajority(has func(cluster string) bool) bool {
+	return isMajority(e.Voters, has) && (len(e.Former) == 0 || isMajority(e.Former, has))
 }
 
-// Needed returns the number of voters that a run needs.
-func (e Electorate) Needed() int { return len(e.Voters)/2 + 1 }
+// MajoritySize returns the number of voters that a run needs.
+func (e LockQuorum) MajoritySize() int { return len(e.Voters)/2 + 1 }
 
-func majority(voters []string, has func(string) bool) bool {
+func isMajority(voters []string, has func(string) bool) bool {
 	n := 0
 	for _, cluster := range voters {
 		if has(cluster) {
@@ -116,21 +117,21 @@ func majority(voters []string, has func(string) bool) bool {
 	return n > len(voters)/2
 }
 
-// Without returns the lock quorum without the clusters that the user has temporarily excluded.
-func (e Electorate) Without(clusters []string) Electorate {
+// WithoutClusters returns the lock quorum without the clusters that the user has temporarily excluded.
+func (e LockQuorum) WithoutClusters(clusters []string) LockQuorum {
 	gone := func(cluster string) bool { return slices.Contains(clusters, cluster) }
 	e.Voters = slices.DeleteFunc(slices.Clone(e.Voters), gone)
 	e.Former = slices.DeleteFunc(slices.Clone(e.Former), gone)
 	return e
 }
 
-// Toward returns the next lock quorum on the way to the given voters. done is true if no transition is needed.
-func (e Electorate) Toward(voters []string) (next Electorate, done bool) {
+// NextTransition returns the next lock quorum on the way to the given voters. done is true if no transition is needed.
+func (e LockQuorum) NextTransition(voters []string) (next LockQuorum, done bool) {
 	switch {
 	case len(e.Former) > 0:
-		return Electorate{Epoch: e.Epoch, Version: e.Version + 1, Voters: e.Voters}, false // finish the pending change first
+		return LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: e.Voters}, false // finish the pending change first
 	case slices.Equal(e.Voters, voters):
 		return e, true
 	}
-	return Electorate{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false
+	return LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false
 }

@@ -5,18 +5,18 @@ import (
 	"testing"
 )
 
-func voted(version int, voters, former []string) ClusterState {
+func stateWithLockQuorum(version int, voters, previous []string) ClusterState {
 	return ClusterState{Lease: &LeaseState{Term: &Term{
-		Epoch: version, Electorate: Electorate{Epoch: version, Voters: voters, Former: former},
+		Epoch: version, Electorate: LockQuorum{Epoch: version, Voters: voters, Former: previous},
 	}}}
 }
 
-func TestElectorateNow(t *testing.T) {
-	topology, problems := Parse(readFile(t, "testdata/good/bank.yaml"), "topology.yaml")
+func TestNewestLockQuorum(t *testing.T) {
+	topology, problems := Parse(mustReadFile(t, "testdata/good/bank.yaml"), "topology.yaml")
 	if len(problems.Errors()) > 0 {
 		t.Fatal(problems)
 	}
-	all := Voters(topology)
+	all := DeclaredLockVoters(topology)
 	if len(all) != len(topology.Spec.Regions) || !slices.IsSorted(all) {
 		t.Fatalf("voters: %v", all)
 	}
@@ -25,14 +25,15 @@ func TestElectorateNow(t *testing.T) {
 		want   []string
 	}{
 		"nothing is known":         {nil, all},
-		"from the state ConfigMap": {[]ClusterState{{Record: Record{Clusters: map[string]string{all[0]: "uid"}}}}, all[:1]},
+		"from the state ConfigMap": {[]ClusterState{{Record: StateConfigMap{Clusters: map[string]string{all[0]: "uid"}}}}, all[:1]},
 		"from a Lease": {
 			[]ClusterState{
-				voted(2, []string{"a"}, nil), voted(3, []string{"b"}, nil), {Record: Record{Clusters: map[string]string{all[0]: "uid"}}},
+				stateWithLockQuorum(2, []string{"a"}, nil), stateWithLockQuorum(3, []string{"b"}, nil),
+				{Record: StateConfigMap{Clusters: map[string]string{all[0]: "uid"}}},
 			}, []string{"b"},
 		},
 	} {
-		if got := ElectorateNow(topology, test.states); !slices.Equal(got.Voters, test.want) {
+		if got := NewestLockQuorum(topology, test.states); !slices.Equal(got.Voters, test.want) {
 			t.Errorf("%s: %v, want %v", name, got.Voters, test.want)
 		}
 	}

@@ -8,9 +8,9 @@ import (
 
 // Strategic merge patches for fields that users look for in a topology, but that belong in a manifest. %s is the field with its value.
 const (
-	inPodMetadata = "metadata: {%s}"
-	inPodSpec     = "spec: {%s}"
-	inContainer   = "spec: {containers: [{name: " + containerPlaceholder + ", %s}]}"
+	podMetadataPatch = "metadata: {%s}"
+	podSpecPatch     = "spec: {%s}"
+	containerPatch   = "spec: {containers: [{name: " + containerPlaceholder + ", %s}]}"
 )
 
 // containerPlaceholder stands for the database container's name until the whole topology is decoded (see fillContainerNameInHints).
@@ -24,23 +24,23 @@ func podTemplatePatches() map[string]string {
 			out[name] = fmt.Sprintf(parent, field+": …")
 		}
 	}
-	add(inPodMetadata, "annotations", "podAnnotations")
-	add(inPodMetadata, "labels", "podLabels")
-	add(inPodSpec, "containers", "sidecars", "extraContainers")
-	add(inPodSpec, "initContainers", "extraInitContainers")
-	add(inPodSpec, "securityContext", "podSecurityContext")
-	add(inPodSpec, "imagePullSecrets", "pullSecrets")
-	add(inPodSpec, "volumes", "extraVolumes")
-	add(inContainer, "env", "extraEnv")
-	add(inContainer, "volumeMounts", "extraVolumeMounts")
+	add(podMetadataPatch, "annotations", "podAnnotations")
+	add(podMetadataPatch, "labels", "podLabels")
+	add(podSpecPatch, "containers", "sidecars", "extraContainers")
+	add(podSpecPatch, "initContainers", "extraInitContainers")
+	add(podSpecPatch, "securityContext", "podSecurityContext")
+	add(podSpecPatch, "imagePullSecrets", "pullSecrets")
+	add(podSpecPatch, "volumes", "extraVolumes")
+	add(containerPatch, "env", "extraEnv")
+	add(containerPatch, "volumeMounts", "extraVolumeMounts")
 	for _, field := range []string{
 		"affinity", "dnsConfig", "dnsPolicy", "hostAliases", "hostNetwork", "nodeSelector", "priorityClassName", "runtimeClassName",
 		"schedulerName", "serviceAccountName", "terminationGracePeriodSeconds", "tolerations", "topologySpreadConstraints",
 	} {
-		add(inPodSpec, field)
+		add(podSpecPatch, field)
 	}
 	for _, field := range []string{"envFrom", "imagePullPolicy", "lifecycle", "livenessProbe", "readinessProbe", "startupProbe"} {
-		add(inContainer, field)
+		add(containerPatch, field)
 	}
 	return out
 }
@@ -58,14 +58,14 @@ func unknownFieldHint(key string, fields []string) string {
 	case key == "service" || key == "serviceType":
 		target, patch = "kind: Service, name: .*-public", "- {op: add, path: /spec/type, value: …}"
 	default:
-		return suggest(key, fields)
+		return didYouMeanHint(key, fields)
 	}
 	return fmt.Sprintf("this field belongs to a Kubernetes manifest, not to the topology. To set it, add a patch under spec or under a "+
 		"cluster: patches: [{target: {%s}, patch: \"%s\"}]", target, patch)
 }
 
-func nameContainerInHints(f *findings, t *Topology) {
-	name := cmp.Or(t.Spec.Container, t.database().Container, containerPlaceholder)
+func fillContainerNameInHints(f *problemCollector, t *Topology) {
+	name := cmp.Or(t.Spec.Container, t.profileFacts().Container, containerPlaceholder)
 	for i := range f.items {
 		f.items[i].Hint = strings.ReplaceAll(f.items[i].Hint, containerPlaceholder, name)
 	}

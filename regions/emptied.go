@@ -1,41 +1,42 @@
 package regions
 
-// HoldsData reports whether the database is known to have data: it is recorded as initialised or installed, or a replica is up. If the
-// database uses a member list, a member can be ready before bootstrap, so a majority of the declared replicas must be up.
-func HoldsData(t *Topology, states []ClusterState) bool {
+// DatabaseHasData reports whether the database is known to have data: it is recorded as initialised or installed, or a replica is up. If
+// the database uses a member list, a member can be ready before bootstrap, so a majority of the declared replicas must be up.
+func DatabaseHasData(t *Topology, states []ClusterState) bool {
 	ready := 0
 	for _, s := range states {
 		if s.Record.Database.ClusterID != "" || s.Record.Database.Installed != "" {
 			return true
 		}
 		for _, pod := range s.Pods {
-			if pod.Up() {
+			if pod.IsUp() {
 				ready++
 			}
 		}
 	}
-	if t.ListsMembers() {
+	if t.UsesMemberList() {
 		return ready > len(t.Replicas())/2
 	}
 	return ready > 0
 }
 
-// DeclaresMembers reports whether the members are exactly the declared replicas, because each starts with a fixed list of all. A replica
-// that was never created then counts as a member that is down.
-func (t *Topology) DeclaresMembers() bool { return t.ListsMembers() && !t.RunsListMembers() }
+// HasStaticMembership reports whether the members are exactly the declared replicas, because each starts with a fixed list of all. A
+// replica that was never created then counts as a member that is down.
+func (t *Topology) HasStaticMembership() bool { return t.UsesMemberList() && !t.HasDynamicMembership() }
 
-// Emptied reports whether a cluster has lost all objects of the deployment: the database has data, and another cluster's state ConfigMap
-// lists this cluster, but it has no state ConfigMap, StatefulSet, pod or PVC. Its declared replicas count as members that are down.
+// IsClusterEmptied reports whether a cluster has lost all objects of the deployment: the database has data, and another cluster's state
+// ConfigMap lists this cluster, but it has no state ConfigMap, StatefulSet, pod or PVC. Its declared replicas count as members that are
+// down.
 //
 // A run writes a new cluster's own state ConfigMap first. If a new cluster still looks emptied, treating it so is safe.
-func Emptied(t *Topology, cluster string, states []ClusterState) bool {
-	pinned, empty := false, false
+func IsClusterEmptied(t *Topology, cluster string, states []ClusterState) bool {
+	recorded, empty := false, false
 	for _, s := range states {
 		if s.Cluster == cluster {
-			empty = s.Empty()
+			empty = s.IsEmpty()
 			continue
 		}
-		pinned = pinned || s.Record.Clusters[cluster] != ""
+		recorded = recorded || s.Record.Clusters[cluster] != ""
 	}
-	return pinned && empty && HoldsData(t, states)
+	return recorded && empty && DatabaseHasData(t, states)
 }

@@ -11,10 +11,10 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// InUTF8 converts text to UTF-8 without byte order marks, because most parsers split documents or blocks before they consider the
+// ToUTF8 converts text to UTF-8 without byte order marks, because most parsers split documents or blocks before they consider the
 // encoding. Text in an unrecognised encoding is returned unchanged.
-func InUTF8(data []byte) []byte {
-	data = withoutMarks(DetectEncoding(data).Decode(data))
+func ToUTF8(data []byte) []byte {
+	data = stripByteOrderMarks(DetectEncoding(data).Decode(data))
 	if !bytes.Contains(data, []byte("\n")) { // lines may end with only a carriage return (section 5.4)
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
@@ -43,7 +43,7 @@ func DetectEncoding(data []byte) Encoding {
 		if len(data) < e.width {
 			continue
 		}
-		if first := e.unit(data); first == '\ufeff' || first > 0 && first <= unicode.MaxLatin1 {
+		if first := e.firstCodeUnit(data); first == '\ufeff' || first > 0 && first <= unicode.MaxLatin1 {
 			return e
 		}
 	}
@@ -53,7 +53,7 @@ func DetectEncoding(data []byte) Encoding {
 // String returns the name of the encoding, such as UTF-16.
 func (e Encoding) String() string { return "UTF-" + strconv.Itoa(8*max(1, e.width)) }
 
-func (e Encoding) unit(data []byte) rune {
+func (e Encoding) firstCodeUnit(data []byte) rune {
 	if e.width == utf16Width {
 		return rune(e.order.Uint16(data))
 	}
@@ -68,9 +68,9 @@ func (e Encoding) Decode(data []byte) []byte {
 	}
 	var text []byte
 	for ; len(data) >= e.width; data = data[e.width:] {
-		r := e.unit(data)
+		r := e.firstCodeUnit(data)
 		if e.width == utf16Width && len(data) >= 2*e.width {
-			if pair := utf16.DecodeRune(r, e.unit(data[e.width:])); pair != unicode.ReplacementChar {
+			if pair := utf16.DecodeRune(r, e.firstCodeUnit(data[e.width:])); pair != unicode.ReplacementChar {
 				r, data = pair, data[e.width:]
 			}
 		}
@@ -97,8 +97,8 @@ func (e Encoding) Encode(text []byte) []byte {
 	return data
 }
 
-// withoutMarks removes the marks at the start of the text and of any line, where files were concatenated.
-func withoutMarks(text []byte) []byte {
+// stripByteOrderMarks removes the marks at the start of the text and of any line, where files were concatenated.
+func stripByteOrderMarks(text []byte) []byte {
 	if !bytes.Contains(text, []byte(byteOrderMark)) {
 		return text
 	}

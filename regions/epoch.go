@@ -6,26 +6,26 @@ import (
 )
 
 const (
-	// epochsApart is the largest plausible difference between the epochs of two runs.
-	epochsApart = 1 << 30
-	lastEpoch   = math.MaxInt / 2
+	// maxEpochGap is the largest plausible difference between the epochs of two runs.
+	maxEpochGap = 1 << 30
+	maxEpoch    = math.MaxInt / 2
 )
 
 // LatestEpoch returns the highest plausible epoch, given one per cluster. Anyone with write access to a namespace can store any number,
 // so an epoch far above the median is ignored.
-func LatestEpoch(told []int) int {
-	told = slices.DeleteFunc(slices.Clone(told), func(n int) bool { return n < 0 || n > lastEpoch })
-	if len(told) == 0 {
+func LatestEpoch(epochs []int) int {
+	epochs = slices.DeleteFunc(slices.Clone(epochs), func(n int) bool { return n < 0 || n > maxEpoch })
+	if len(epochs) == 0 {
 		return 0
 	}
-	slices.Sort(told)
-	slices.Reverse(told)
-	reached := told[len(told)/2]
-	for told[0]-reached > epochsApart {
-		told = told[1:]
+	slices.Sort(epochs)
+	slices.Reverse(epochs)
+	median := epochs[len(epochs)/2]
+	for epochs[0]-median > maxEpochGap {
+		epochs = epochs[1:]
 	}
-	return told[0]
+	return epochs[0]
 }
 
-// LaterEpoch reports whether number is the epoch of a later run. An implausibly high number belongs to no run, and is overwritten.
-func LaterEpoch(number, epoch int) bool { return number > epoch && number-epoch <= epochsApart }
+// IsLaterEpoch reports whether number is the epoch of a later run. An implausibly high number belongs to no run, and is overwritten.
+func IsLaterEpoch(number, epoch int) bool { return number > epoch && number-epoch <= maxEpochGap }

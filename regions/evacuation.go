@@ -17,20 +17,20 @@ type Evacuation struct {
 	Doubt string `json:"-"`
 }
 
-// word identifies the evacuation when clusters are compared. It is empty if the cluster is not evacuated.
-func (e Evacuation) word() string {
+// voteKey identifies the evacuation when clusters are compared. It is empty if the cluster is not evacuated.
+func (e Evacuation) voteKey() string {
 	if !e.On {
 		return ""
 	}
 	return e.By + " " + e.Until.UTC().Format(time.RFC3339Nano)
 }
 
-// EvacuationOf returns a cluster's newest evacuation entry, and whether it is in effect. The entries can differ if a cluster was
+// ActiveEvacuation returns a cluster's newest evacuation entry, and whether it is in effect. The entries can differ if a cluster was
 // unreachable for a time.
-func EvacuationOf(cluster string, now time.Time, records iter.Seq[map[string]Evacuation]) (Evacuation, bool) {
+func ActiveEvacuation(cluster string, now time.Time, records iter.Seq[map[string]Evacuation]) (Evacuation, bool) {
 	var newest Evacuation
 	for record := range records {
-		if e, said := record[cluster]; said && e.At.After(newest.At) {
+		if e, recorded := record[cluster]; recorded && e.At.After(newest.At) {
 			newest = e
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestEvacuationOf(t *testing.T) {
+func TestNewestEvacuationAppliesUntilExpiry(t *testing.T) {
 	t.Parallel()
 	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
 	on, off := Evacuation{On: true, At: at(1)}, Evacuation{At: at(2)}
@@ -24,20 +24,20 @@ func TestEvacuationOf(t *testing.T) {
 		"temporary":                           {[]map[string]Evacuation{{"use1": {On: true, At: at(1), Until: at(11)}}}, true},
 		"temporary, expired":                  {[]map[string]Evacuation{{"use1": {On: true, At: at(1), Until: at(10)}}}, false},
 	} {
-		_, got := EvacuationOf("use1", at(10), slices.Values(test.records))
+		_, got := ActiveEvacuation("use1", at(10), slices.Values(test.records))
 		assert.Equal(t, got, test.want, name)
 	}
 }
 
-func TestKnownDrills(t *testing.T) {
+func TestRecordedDrillsAreBoundedAndSorted(t *testing.T) {
 	t.Parallel()
 	drill := func(n int) DrillRecord { return DrillRecord{Run: string(rune('a' + n)), Began: time.Unix(int64(n), 0)} }
 	var one, two ClusterState
-	for n := range keptDrills + 5 {
-		one.Record.Drills = WithDrill(WithDrill(one.Record.Drills, drill(n)), drill(n))
+	for n := range maxRecordedDrills + 5 {
+		one.Record.Drills = AppendDrill(AppendDrill(one.Record.Drills, drill(n)), drill(n))
 	}
-	two.Record.Drills = WithDrill(two.Record.Drills, drill(50))
-	known := KnownDrills([]ClusterState{one, two, one})
-	assert.Equal(t, len(known), keptDrills+1)
-	assert.DeepEqual(t, known[:2], []DrillRecord{drill(50), drill(keptDrills + 4)})
+	two.Record.Drills = AppendDrill(two.Record.Drills, drill(50))
+	known := RecordedDrills([]ClusterState{one, two, one})
+	assert.Equal(t, len(known), maxRecordedDrills+1)
+	assert.DeepEqual(t, known[:2], []DrillRecord{drill(50), drill(maxRecordedDrills + 4)})
 }

@@ -15,8 +15,8 @@ func ExampleLayout_WorstExposure() {
 			layout.Members = append(layout.Members, regions.Member{ID: id, Region: region, Zone: region + "-" + zone})
 		}
 	}
-	fmt.Println("at rest:", layout.WorstExposure(0))
-	fmt.Println("one down:", layout.WorstExposure(1))
+	fmt.Println("at rest:", layout.WorstFaultTolerance(0))
+	fmt.Println("one down:", layout.WorstFaultTolerance(1))
 	// Output:
 	// at rest: tolerates the loss of one region (quorum margin 2)
 	// one down: tolerates the loss of one zone, but not a region (quorum margin 1)

@@ -6,16 +6,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const topologyHint = "check that this is your topology file; a topology starts with apiVersion: " + APIVersion + " and kind: " + Kind
+const notATopologyHint = "check that this is your topology file; a topology starts with apiVersion: " + APIVersion + " and kind: " + Kind
 
-// header is a document's apiVersion and kind; either may be empty.
-type header struct {
+// typeMeta is a document's apiVersion and kind; either may be empty.
+type typeMeta struct {
 	apiVersion, kind string
-	kindAt           place
+	kindAt           sourcePosition
 }
 
-func headerOf(n *yaml.Node) header {
-	h := header{kindAt: place{line: 1}}
+func readTypeMeta(n *yaml.Node) typeMeta {
+	h := typeMeta{kindAt: sourcePosition{line: 1}}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
 		if value.Kind == yaml.AliasNode {
@@ -26,34 +26,34 @@ func headerOf(n *yaml.Node) header {
 		case key.Value == "apiVersion" && h.apiVersion == "":
 			h.apiVersion = value.Value
 		case key.Value == "kind" && h.kind == "":
-			h.kind, h.kindAt = value.Value, place{line: key.Line, column: key.Column}
+			h.kind, h.kindAt = value.Value, sourcePosition{line: key.Line, column: key.Column}
 		}
 	}
 	return h
 }
 
-// isForeign reports whether a document is something else, such as a manifest or a kubeconfig. A matching API group or kind is enough for
+// isOtherKind reports whether a document is something else, such as a manifest or a kubeconfig. A matching API group or kind is enough for
 // a topology, so that a typo in the other does not hide the remaining problems.
-func isForeign(n *yaml.Node) bool {
+func isOtherKind(n *yaml.Node) bool {
 	if n.Kind != yaml.MappingNode {
 		return false
 	}
-	h := headerOf(n)
+	h := readTypeMeta(n)
 	group, _, _ := strings.Cut(APIVersion, "/")
 	return !strings.HasPrefix(h.apiVersion, group+"/") && !strings.EqualFold(h.kind, Kind)
 }
 
-// foreign reports only what the file is, not the topology fields that it lacks.
-func (f *findings) foreign(n *yaml.Node, file string) {
-	h := headerOf(n)
-	code, says := codeUnknownKind, "its kind is "+shorten(h.kind)
+// reportOtherKind reports only what the file is, not the topology fields that it lacks.
+func (f *problemCollector) reportOtherKind(n *yaml.Node, file string) {
+	h := readTypeMeta(n)
+	code, detail := codeUnknownKind, "its kind is "+shorten(h.kind)
 	switch {
 	case h.kind == "" && h.apiVersion == "":
-		code, says = codeMissingKind, "it has no apiVersion and no kind"
+		code, detail = codeMissingKind, "it has no apiVersion and no kind"
 	case h.kind == "":
-		code, says = codeMissingKind, "its apiVersion is "+shorten(h.apiVersion)+", and it has no kind"
+		code, detail = codeMissingKind, "its apiVersion is "+shorten(h.apiVersion)+", and it has no kind"
 	case h.apiVersion != "":
-		says += " (" + shorten(h.apiVersion) + ")"
+		detail += " (" + shorten(h.apiVersion) + ")"
 	}
-	f.errorAt(h.kindAt, "kind", code, topologyHint, "%s is not a topology: %s", name(file), says)
+	f.errorAt(h.kindAt, "kind", code, notATopologyHint, "%s is not a topology: %s", displayFileName(file), detail)
 }

@@ -8,9 +8,9 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-func TestForeignFiles(t *testing.T) {
+func TestNonTopologyFileReportsOneProblem(t *testing.T) {
 	const topology = "apiVersion: quorate.dev/v1alpha1\nkind: Topology\n"
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		name, text, code string
 		line             int
@@ -30,12 +30,12 @@ func TestForeignFiles(t *testing.T) {
 		if read != nil || len(problems) != 1 || problems[0].Code != test.code || problems[0].Line != test.line {
 			t.Errorf("%s: got %v and %v, want %s on line %d alone", test.name, read, problems, test.code, test.line)
 		}
-		fmt.Fprintf(&said, "%s: %v\n", test.name, problems)
+		fmt.Fprintf(&output, "%s: %v\n", test.name, problems)
 	}
-	golden.Assert(t, said.String(), "errors-foreign.golden")
+	golden.Assert(t, output.String(), "errors-foreign.golden")
 }
 
-func TestAlmostTopology(t *testing.T) {
+func TestTypoInKindStillReportsOtherProblems(t *testing.T) {
 	for _, text := range []string{
 		"kind: Topology\n", "kind: topology\n", "apiVersion: quorate.dev/v1alpha1\n", "apiVersion: quorate.dev/v1alpha1\nkind: Topolgy\n",
 	} {

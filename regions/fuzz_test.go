@@ -30,7 +30,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("? [a]\n: b\nkind: Topology\n"))
 	f.Add([]byte("kind: &k Job\napiVersion: *k\n---\n"))
 	codes := map[string]bool{}
-	for _, doc := range Codes() {
+	for _, doc := range ProblemCodes() {
 		codes[doc.Code] = true
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -51,21 +51,21 @@ func FuzzParse(f *testing.F) {
 			t.Fatal("neither a topology nor an error")
 		}
 		if len(problems.Errors()) == 0 {
-			usable(t, topology)
+			assertValidTopologyInvariants(t, topology)
 		}
 	})
 }
 
-func usable(t *testing.T, topology *Topology) {
+func assertValidTopologyInvariants(t *testing.T, topology *Topology) {
 	s := topology.Spec
-	if n := len(topology.Replicas()); n < 1 || n > maxTotalReplicas || len(Slots(topology, nil)) != seedSlots {
+	if n := len(topology.Replicas()); n < 1 || n > maxTotalReplicas || len(AssignSeeds(topology, nil)) != seedCount {
 		t.Fatalf("%d replicas", n)
 	}
-	if s.Survive.Failure != FailureNone && !DeclaredLayout(topology).Exposure(nil).Survives[s.Survive.Failure] {
+	if s.Survive.Failure != FailureNone && !DeclaredLayout(topology).FaultTolerance(nil).Survives[s.Survive.Failure] {
 		t.Fatalf("survival goal %s is not met", s.Survive.Failure)
 	}
 	if s.Survive.WhileUpdating != FailureNone &&
-		!DeclaredLayout(topology).WorstExposure(s.Rollout.MaxUnavailable).Survives[s.Survive.WhileUpdating] {
+		!DeclaredLayout(topology).WorstFaultTolerance(s.Rollout.MaxUnavailable).Survives[s.Survive.WhileUpdating] {
 		t.Fatalf("survival goal %s while updating is not met", s.Survive.WhileUpdating)
 	}
 	if s.DNS.TTLDuration() <= 0 || s.Rollout.TimeoutDuration() <= 0 || len(s.Rollout.Order) != len(s.Regions) {
@@ -74,7 +74,7 @@ func usable(t *testing.T, topology *Topology) {
 	if _, err := json.Marshal(topology); err != nil {
 		t.Fatal(err)
 	}
-	canonical, err := Canonical(topology)
+	canonical, err := CanonicalYAML(topology)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func usable(t *testing.T, topology *Topology) {
 	if len(problems.Errors()) > 0 || again == nil {
 		t.Fatalf("the canonical form is refused: %v\n%s", problems, canonical)
 	}
-	second, err := Canonical(again)
+	second, err := CanonicalYAML(again)
 	if err != nil || !bytes.Equal(canonical, second) {
 		t.Fatalf("the canonical form of the canonical form differs: %v\n%s\n%s", err, canonical, second)
 	}

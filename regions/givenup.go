@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// GivenUp is a volume that no replica may use again. A StatefulSet mounts any PVC named after its pod, so the PV is rebound to a PVC with
-// a different name (RetainedPVCName).
-type GivenUp struct {
+// ReleasedVolume is a volume that no replica may use again. A StatefulSet mounts any PVC named after its pod, so the PV is rebound to a
+// PVC with a different name (RetainedPVCName).
+type ReleasedVolume struct {
 	Replica ReplicaID `json:"replica"`
 	Claim   string    `json:"claim"`
 	UID     string    `json:"uid"`              // of the PVC
@@ -16,41 +16,41 @@ type GivenUp struct {
 	Since   time.Time `json:"since,omitzero"`
 }
 
-// KeptName returns the name of the PVC that retains the volume. It does not end in an ordinal, so no StatefulSet can mount it.
-func (g GivenUp) KeptName() string {
+// RetainedPVCName returns the name of the PVC that retains the volume. It does not end in an ordinal, so no StatefulSet can mount it.
+func (g ReleasedVolume) RetainedPVCName() string {
 	const shown = 8
 	uid := strings.ReplaceAll(g.UID, "-", "")
 	return "kept-" + g.Claim + "-v" + uid[max(0, len(uid)-shown):]
 }
 
-// OfItsReplica reports whether the PVC's name belongs to the volume's replica, in one of these pools. The state ConfigMap is untrusted
+// MatchesReplica reports whether the PVC's name belongs to the volume's replica, in one of these pools. The state ConfigMap is untrusted
 // input.
-func (g GivenUp) OfItsReplica(pools []string) bool {
-	pool, ordinal, ok := ClaimReplica(g.Claim, pools)
+func (g ReleasedVolume) MatchesReplica(pools []string) bool {
+	pool, ordinal, ok := ParsePVCName(g.Claim, pools)
 	return ok && g.UID != "" && pool == g.Replica.Pool && ordinal == g.Replica.Ordinal
 }
 
-// DisksOf returns a replica's volumes, as they would be released now.
-func DisksOf(state ClusterState, id ReplicaID, now time.Time) []GivenUp {
-	var out []GivenUp
+// VolumesToRelease returns a replica's volumes, as they would be released now.
+func VolumesToRelease(state ClusterState, id ReplicaID, now time.Time) []ReleasedVolume {
+	var out []ReleasedVolume
 	for _, c := range state.Claims {
-		if ClaimOf(state, c, id) {
-			out = append(out, GivenUp{Replica: id, Claim: c.Name, UID: c.UID, Volume: c.Volume, Since: now})
+		if IsPVCOfReplica(state, c, id) {
+			out = append(out, ReleasedVolume{Replica: id, Claim: c.Name, UID: c.UID, Volume: c.Volume, Since: now})
 		}
 	}
 	return out
 }
 
-// In returns the volume's PVC, or nil if it is gone. It compares the UID, because another PVC may have taken the name.
-func (g GivenUp) In(state ClusterState) *ClaimState {
-	if i := slices.IndexFunc(state.Claims, func(c ClaimState) bool { return c.Name == g.Claim && c.UID == g.UID }); i >= 0 {
+// FindPVC returns the volume's PVC, or nil if it is gone. It compares the UID, because another PVC may have taken the name.
+func (g ReleasedVolume) FindPVC(state ClusterState) *PVCState {
+	if i := slices.IndexFunc(state.Claims, func(c PVCState) bool { return c.Name == g.Claim && c.UID == g.UID }); i >= 0 {
 		return &state.Claims[i]
 	}
 	return nil
 }
 
-// KeptDisk is a released volume that still exists.
-type KeptDisk struct {
+// RetainedVolume is a released volume that still exists.
+type RetainedVolume struct {
 	Claim   string
 	UID     string
 	Replica ReplicaID // the replica that used it
@@ -70,31 +70,32 @@ type KeptDisk struct {
 	Unverified bool
 }
 
-// SetAsideLeft moves the PVCs that were retained under their original names from Claims to Kept, because their replicas are no longer
-// members. Call it after reading the state ConfigMap.
-func (s *ClusterState) SetAsideLeft() {
+// MarkRetainedInPlace moves the PVCs that were retained under their original names from Claims to Kept, because their replicas are no
+// longer members. Call it after reading the state ConfigMap.
+func (s *ClusterState) MarkRetainedInPlace() {
 	for _, disk := range s.Record.Left {
-		c := disk.In(*s)
+		c := disk.FindPVC(*s)
 		if c == nil {
 			continue
 		}
-		s.Kept = append(slices.Clone(s.Kept), KeptDisk{
+		s.Kept = append(slices.Clone(s.Kept), RetainedVolume{
 			Claim: c.Name, UID: c.UID, Replica: disk.Replica, Since: disk.Since, Size: c.Size, Volume: c.Volume, Left: true,
 			Terminating: c.Terminating,
 		})
-		s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c ClaimState) bool { return c.Name == disk.Claim })
+		s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c PVCState) bool { return c.Name == disk.Claim })
 	}
 }
 
-// LostDisk returns why a replica's pod can never start with its volume again, or "".
-func LostDisk(state ClusterState, id ReplicaID) string {
+// LostVolumeReason returns why a replica's pod can never start with its volume again, or "".
+func LostVolumeReason(state ClusterState, id ReplicaID) string {
 	for _, c := range state.Claims {
 		switch {
-		case !ClaimOf(state, c, id):
-		case c.Lost():
-			return "the PV of PVC " + InLine(c.Name) + " is lost"
+		case !IsPVCOfReplica(state, c, id):
+		case c.IsLost():
+			return "the PV of PVC " + SafeValue(c.Name) + " is lost"
 		case c.NodeGone != "":
-			return "PVC " + InLine(c.Name) + " is bound to a PV that can only be used on node " + InLine(c.NodeGone) + ", and that node " +
+			return "PVC " + SafeValue(c.Name) + " is bound to a PV that can only be used on node " + SafeValue(c.NodeGone) +
+				", and that node " +
 				"no longer exists"
 		}
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // Every problem must appear once, in file order, as text and as JSON.
-func TestManyProblems(t *testing.T) {
-	_, problems := Parse(readFile(t, "testdata/bad/many.yaml"), "many.yaml")
+func TestProblemReportMatchesGolden(t *testing.T) {
+	_, problems := Parse(mustReadFile(t, "testdata/bad/many.yaml"), "many.yaml")
 	encoded, err := json.MarshalIndent(problems, "", "  ")
 	if err != nil {
 		t.Fatal(err)

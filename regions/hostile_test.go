@@ -12,7 +12,7 @@ import (
 )
 
 // Each file must be rejected with a code and a line, in bounded time and memory.
-func TestHostileFiles(t *testing.T) {
+func TestMaliciousFilesUseBoundedResources(t *testing.T) {
 	const ours = "kind: Topology\n" // without it, Parse only reports that the file is not a topology
 	laughs := "a: &a [x, x, x, x, x, x, x, x, x, x]\n"
 	for c := 'b'; c <= 'k'; c++ {
@@ -37,7 +37,7 @@ func TestHostileFiles(t *testing.T) {
 		{"deep keys", strings.Repeat("? ", maxFileSize/2-1), codeNotYAML, 1},
 		{"many tags", strings.Repeat("!!str ", maxFileSize/7), codeNotYAML, 1},
 		{"many documents", strings.Repeat("---\n", maxFileSize/5), codeEmptyFile, 1},
-		{"many unknown fields", strings.Repeat("x", 100) + ": 1\n" + manyKeys(20_000) + ours, codeUnknownField, 1},
+		{"many unknown fields", strings.Repeat("x", 100) + ": 1\n" + generateYAMLKeys(20_000) + ours, codeUnknownField, 1},
 		{"zeros", strings.Repeat("\x00", maxFileSize), codeNotYAML, 1},
 		{"no UTF-8", strings.Repeat("\xff\xfe", maxFileSize/2), codeWrongType, 1},
 	}
@@ -63,7 +63,7 @@ func TestHostileFiles(t *testing.T) {
 	}
 }
 
-func manyKeys(n int) string {
+func generateYAMLKeys(n int) string {
 	var b strings.Builder
 	for i := range n {
 		b.WriteString("k" + strings.Repeat("y", i%7) + string(rune('a'+i%26)) + strings.Repeat("z", i/182) + ": 1\n")
@@ -74,9 +74,9 @@ func manyKeys(n int) string {
 	return b.String()
 }
 
-func TestNotYAMLSaysWhy(t *testing.T) {
+func TestSyntaxErrorNamesCauseAndLine(t *testing.T) {
 	const valid = "apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata:\n  name: bank\nspec:\n  profile: etcd\n"
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		name, old, new string
 		line           int
@@ -94,7 +94,7 @@ func TestNotYAMLSaysWhy(t *testing.T) {
 		if len(problems) != 1 || problems[0].Code != codeNotYAML || problems[0].Line != test.line {
 			t.Errorf("%s: got %v, want %s on line %d alone", test.name, problems, codeNotYAML, test.line)
 		}
-		fmt.Fprintf(&said, "%s: %v\n", test.name, problems)
+		fmt.Fprintf(&output, "%s: %v\n", test.name, problems)
 	}
-	golden.Assert(t, said.String(), "errors-not-yaml.golden")
+	golden.Assert(t, output.String(), "errors-not-yaml.golden")
 }

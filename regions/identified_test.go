@@ -6,7 +6,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestIdentified(t *testing.T) {
+func TestClusterUIDFollowsMajority(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		recorded []string
@@ -21,8 +21,8 @@ func TestIdentified(t *testing.T) {
 	} {
 		var states []ClusterState
 		for _, uid := range test.recorded {
-			states = append(states, ClusterState{Record: Record{Clusters: map[string]string{"a": uid}}})
+			states = append(states, ClusterState{Record: StateConfigMap{Clusters: map[string]string{"a": uid}}})
 		}
-		assert.Equal(t, Identified("a", "uid", states), test.want, name)
+		assert.Equal(t, MatchesRecordedUID("a", "uid", states), test.want, name)
 	}
 }

@@ -14,53 +14,55 @@ import (
 
 // Display limits, in characters.
 const (
-	mostValue    = 1000 // enough for a long message
-	mostSentence = 8000 // enough to list hundreds of replicas
+	maxValueLength    = 1000 // enough for a long message
+	maxSentenceLength = 8000 // enough to list hundreds of replicas
 )
 
-// InLine formats an untrusted value for use within a line. It quotes a value that is empty or has non-printable characters, and truncates
-// a long one.
-func InLine(value string) string {
-	value = shortened(value, mostValue)
+// SafeValue formats an untrusted value for use within a line. It quotes a value that is empty or has non-printable characters, and
+// truncates a long one.
+func SafeValue(value string) string {
+	value = truncateWithCount(value, maxValueLength)
 	if value == "" || !utf8.ValidString(value) || strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return strconv.Quote(value)
 	}
 	return value
 }
 
-// OneLine escapes line breaks and terminal control characters in a sentence that contains untrusted values, and truncates a long one.
-func OneLine(sentence string) string { return writtenOut(shortened(sentence, mostSentence), endsLine) }
+// SafeLine escapes line breaks and terminal control characters in a sentence that contains untrusted values, and truncates a long one.
+func SafeLine(sentence string) string {
+	return escapeRunes(truncateWithCount(sentence, maxSentenceLength), isUnsafeInLine)
+}
 
-// Harmless escapes terminal control characters, except newlines and tabs; ESC becomes \u001b. These are JSON escapes, so a JSON document
+// SafeText escapes terminal control characters, except newlines and tabs; ESC becomes \u001b. These are JSON escapes, so a JSON document
 // keeps its meaning.
-func Harmless(text string) string { return writtenOut(text, steers) }
+func SafeText(text string) string { return escapeRunes(text, isTerminalControl) }
 
-// steers reports whether a terminal interprets r instead of showing it: C0 and C1 controls (ISO 6429) other than newline and tab, and
-// bidirectional controls (Unicode Standard Annex 9).
-func steers(r rune) bool {
+// isTerminalControl reports whether a terminal interprets r instead of showing it: C0 and C1 controls (ISO 6429) other than newline and
+// tab, and bidirectional controls (Unicode Standard Annex 9).
+func isTerminalControl(r rune) bool {
 	return r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r))
 }
 
-func endsLine(r rune) bool {
-	return unicode.IsControl(r) || steers(r) || r == '\u2028' || r == '\u2029'
+func isUnsafeInLine(r rune) bool {
+	return unicode.IsControl(r) || isTerminalControl(r) || r == '\u2028' || r == '\u2029'
 }
 
-func writtenOut(text string, odd func(rune) bool) string {
-	if utf8.ValidString(text) && !strings.ContainsFunc(text, odd) {
+func escapeRunes(text string, unsafe func(rune) bool) string {
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, unsafe) {
 		return text
 	}
 	var out strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
 		switch {
-		case r == '\r' && !odd('\n') && strings.HasPrefix(text, "\r\n"): // a Windows line ending
+		case r == '\r' && !unsafe('\n') && strings.HasPrefix(text, "\r\n"): // a Windows line ending
 		case r == utf8.RuneError && size == 1: // 8-bit terminals read some such bytes as control characters
 			fmt.Fprintf(&out, `\x%02x`, text[0])
-		case r == '\n' && odd(r):
+		case r == '\n' && unsafe(r):
 			out.WriteString(`\n`)
-		case r == '\t' && odd(r):
+		case r == '\t' && unsafe(r):
 			out.WriteString(`\t`)
-		case odd(r):
+		case unsafe(r):
 			fmt.Fprintf(&out, `\u%04x`, r)
 		default:
 			out.WriteString(text[:size])
@@ -70,30 +72,30 @@ func writtenOut(text string, odd func(rune) bool) string {
 	return out.String()
 }
 
-// shortened truncates text to limit characters, and appends the number omitted.
-func shortened(text string, most int) string {
-	if len(text) <= most {
+// truncateWithCount truncates text to limit characters, and appends the number omitted.
+func truncateWithCount(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
 	characters := utf8.RuneCountInString(text)
-	if characters <= most {
+	if characters <= limit {
 		return text
 	}
 	end := 0
-	for range most {
+	for range limit {
 		_, size := utf8.DecodeRuneInString(text[end:])
 		end += size
 	}
-	return fmt.Sprintf("%s… (%d more characters)", text[:end], characters-most)
+	return fmt.Sprintf("%s… (%d more characters)", text[:end], characters-limit)
 }
 
-// InLineBoth formats two untrusted values for comparison. For long values it shows only the part that differs, with a little context from
-// the same lines.
-func InLineBoth(before, after string) (string, string) {
-	if len(before) <= mostValue && len(after) <= mostValue {
-		return InLine(before), InLine(after)
+// SafeValueDiff formats two untrusted values for comparison. For long values it shows only the part that differs, with a little context
+// from the same lines.
+func SafeValueDiff(before, after string) (string, string) {
+	if len(before) <= maxValueLength && len(after) <= maxValueLength {
+		return SafeValue(before), SafeValue(after)
 	}
-	start, end := differing(before, after)
+	start, end := commonAffixLengths(before, after)
 	part := func(value string) string {
 		shown := value[start : len(value)-end]
 		if start > 0 {
@@ -102,30 +104,30 @@ func InLineBoth(before, after string) (string, string) {
 		if end > 0 {
 			shown += "…"
 		}
-		return InLine(shown)
+		return SafeValue(shown)
 	}
 	return part(before), part(after)
 }
 
-// differing returns how many identical leading and trailing bytes can be omitted from both values.
-func differing(before, after string) (start, end int) {
+// commonAffixLengths returns how many identical leading and trailing bytes can be omitted from both values.
+func commonAffixLengths(before, after string) (start, end int) {
 	const around = 40 // bytes of context
-	shorter, same, alike := min(len(before), len(after)), 0, 0
-	for same < shorter && before[same] == after[same] {
-		same++
+	shorter, prefix, suffix := min(len(before), len(after)), 0, 0
+	for prefix < shorter && before[prefix] == after[prefix] {
+		prefix++
 	}
-	for alike < shorter-same && before[len(before)-1-alike] == after[len(after)-1-alike] {
-		alike++
+	for suffix < shorter-prefix && before[len(before)-1-suffix] == after[len(after)-1-suffix] {
+		suffix++
 	}
-	start, end = max(0, same-around), max(0, alike-around)
-	if line := strings.LastIndexByte(before[start:max(start, same-1)], '\n'); line >= 0 {
+	start, end = max(0, prefix-around), max(0, suffix-around)
+	if line := strings.LastIndexByte(before[start:max(start, prefix-1)], '\n'); line >= 0 {
 		start += line + 1
 	}
-	for start < same && before[start] == ' ' {
+	for start < prefix && before[start] == ' ' {
 		start++
 	}
-	if line := strings.IndexByte(before[len(before)-alike:len(before)-end], '\n'); line >= 0 {
-		end = alike - line
+	if line := strings.IndexByte(before[len(before)-suffix:len(before)-end], '\n'); line >= 0 {
+		end = suffix - line
 	}
 	for start > 0 && start < len(before) && !utf8.RuneStart(before[start]) {
 		start--

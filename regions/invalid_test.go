@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// here marks the line at which the problem must be reported.
-const here = "# here"
+// problemMarker marks the line at which the problem must be reported.
+const problemMarker = "# here"
 
-// invalidCase is good/bank.yaml with one edit. The problem is expected on line, or at problemMarker if line is 0.
-type invalidCase struct {
+// invalidTopologyCase is good/bank.yaml with one edit. The problem is expected on line, or at problemMarker if line is 0.
+type invalidTopologyCase struct {
 	code     string
 	old, new string
 	strip    string // removed before the edit
@@ -18,9 +18,9 @@ type invalidCase struct {
 	line     int
 }
 
-func fileCases() []invalidCase {
+func invalidYAMLCases() []invalidTopologyCase {
 	const head = "apiVersion: quorate.dev/v1alpha1"
-	return []invalidCase{
+	return []invalidTopologyCase{
 		{code: codeUnknownField, old: "  image: cock", new: "  imgae: x # here\n  image: cock"},
 		{code: codeUnknownField, old: "    - name: us-east1", new: "    - name: us-east1\n      replica: 3 # here"},
 		{code: codeUnknownField, old: "          replicas: 3", new: "          Replicas: 3 # here\n          replicas: 3"},
@@ -48,21 +48,21 @@ func fileCases() []invalidCase {
 	}
 }
 
-// habitCases returns mistakes that come from the conventions of other tools.
-func habitCases() []invalidCase {
+// otherToolHabitCases returns mistakes that come from the conventions of other tools.
+func otherToolHabitCases() []invalidTopologyCase {
 	const zone = "    zone: bank.db.example.com"
-	return []invalidCase{
+	return []invalidTopologyCase{
 		{code: codeInvalidImage, old: "  image: cockroachdb/cockroach:v25.4.1", new: "  image: cockroachdb/cockroach:${TAG} # here"},
 		{code: codeWrongType, old: "  image: cockroachdb/cockroach:v25.4.1", new: "  image: {{ .Values.image }} # here"},
 		{code: codeNotYAML, old: "  network: {mode: flat}", new: "  network: {mode: ${MODE}} # here"},
-		{code: codeZoneInClusterNames, old: zone, new: "    zone: cluster.local # here"},
-		{code: codeZoneInClusterNames, old: zone, new: "    zone: bank.svc.cluster.local # here"},
+		{code: codeZoneInClusterDomain, old: zone, new: "    zone: cluster.local # here"},
+		{code: codeZoneInClusterDomain, old: zone, new: "    zone: bank.svc.cluster.local # here"},
 	}
 }
 
-func profileCases() []invalidCase {
+func invalidProfileCases() []invalidTopologyCase {
 	const profile = "  profile: cockroachdb"
-	return []invalidCase{
+	return []invalidTopologyCase{
 		{code: codeMissingProfile, old: profile + "\n", line: 5},
 		{code: codeUnknownProfile, old: profile, new: "  profile: cockroach # here"},
 		{code: codeNotSupportedYet, old: profile, new: "  profile: ./mine # here"},
@@ -148,9 +148,9 @@ func profileCases() []invalidCase {
 	}
 }
 
-func nameCases() []invalidCase {
+func invalidNameCases() []invalidTopologyCase {
 	long := strings.Repeat("a", 60)
-	return []invalidCase{
+	return []invalidTopologyCase{
 		{code: codeMissingName, old: "  name: bank\n", new: "  name: # here\n"},
 		{code: codeInvalidName, old: "  name: bank\n", new: "  name: Bank # here\n"},
 		{code: codeInvalidName, old: "  name: bank\n", new: "  name: 2bank # here\n"},
@@ -198,8 +198,8 @@ func nameCases() []invalidCase {
 	}
 }
 
-func dnsAndRolloutCases() []invalidCase {
-	return []invalidCase{
+func invalidDNSAndRolloutCases() []invalidTopologyCase {
+	return []invalidTopologyCase{
 		{code: codeMissingDNSZone, old: "    zone: bank.db.example.com\n", line: 17},
 		{code: codeInvalidDNSZone, old: "zone: bank.db.example.com", new: "zone: bank.db.example.com. # here"},
 		{code: codeInvalidDNSZone, old: "zone: bank.db.example.com", new: "zone: Bank.example.com # here"},
@@ -268,8 +268,8 @@ func dnsAndRolloutCases() []invalidCase {
 	}
 }
 
-func layoutCases() []invalidCase {
-	return []invalidCase{
+func invalidLayoutCases() []invalidTopologyCase {
+	return []invalidTopologyCase{
 		{code: codeNoRegions, old: "  regions:", new: "  regions: # here\n  rest:"},
 		{code: codeNoClusters, old: "    - name: us-east1\n", new: "    - {name: mars} # here\n    - name: us-east1\n"},
 		{code: codeMissingReplicas, old: "          replicas: 3", new: "          replicas: # here"},
@@ -294,33 +294,34 @@ func layoutCases() []invalidCase {
 	}
 }
 
-func promiseCases() []invalidCase {
+func invalidSurvivalCases() []invalidTopologyCase {
 	const survive = "  survive: {failure: region, voters: 5, whileUpdating: zone}"
 	const generic = "  profile: generic\n  base: ./base"
-	promise := func(text string) string { return "  survive: {" + text + "} # here" }
-	return []invalidCase{
-		{code: codeUnknownValue, old: survive, new: promise("failure: continent")},
-		{code: codeUnknownValue, old: survive, new: promise("whileUpdating: regoin")},
-		{code: codeUnknownValue, old: survive, new: promise("model: raft")},
-		{code: codeModelMismatch, old: survive, new: promise("model: quorum-group")},
+	withGoal := func(text string) string { return "  survive: {" + text + "} # here" }
+	return []invalidTopologyCase{
+		{code: codeUnknownValue, old: survive, new: withGoal("failure: continent")},
+		{code: codeUnknownValue, old: survive, new: withGoal("whileUpdating: regoin")},
+		{code: codeUnknownValue, old: survive, new: withGoal("model: raft")},
+		{code: codeModelMismatch, old: survive, new: withGoal("model: quorum-group")},
 		{code: codeModelRequired, old: "  profile: cockroachdb", new: generic, line: 14},
-		{code: codeInvalidVoters, old: survive, new: promise("voters: 0")},
-		{code: codeInvalidVoters, old: survive, new: promise("voters: 4")},
-		{code: codeVotersOverReplicas, old: survive, new: promise("failure: region, voters: 11")},
-		{code: codePromiseNotKept, old: "          replicas: 3", new: "          replicas: 0", line: 13},
-		{code: codeUpdatePromiseNotKept, old: survive, new: promise("failure: region, whileUpdating: region")},
+		{code: codeInvalidVoters, old: survive, new: withGoal("voters: 0")},
+		{code: codeInvalidVoters, old: survive, new: withGoal("voters: 4")},
+		{code: codeVotersOverReplicas, old: survive, new: withGoal("failure: region, voters: 11")},
+		{code: codeSurvivalGoalNotMet, old: "          replicas: 3", new: "          replicas: 0", line: 13},
+		{code: codeUpdateGoalNotMet, old: survive, new: withGoal("failure: region, whileUpdating: region")},
 		{code: codeMaxUnavailableQuorum, old: "maxUnavailable: 1", new: "maxUnavailable: 3 # here"},
-		{code: codePromiseComputed, old: survive, new: promise("failure: region")},
-		{code: codePromiseComputed, old: survive + "\n", new: "", line: 5},
+		{code: codeSurvivalGoalDefaulted, old: survive, new: withGoal("failure: region")},
+		{code: codeSurvivalGoalDefaulted, old: survive + "\n", new: "", line: 5},
 	}
 }
 
 func TestInvalidTopologies(t *testing.T) {
-	bank := string(readFile(t, "testdata/good/bank.yaml"))
-	groups := map[string][]invalidCase{
-		"file": fileCases(), "habits": habitCases(), "profile": profileCases(), "names": nameCases(),
-		"dns and rollout": dnsAndRolloutCases(), "layout": layoutCases(), "promises": promiseCases(), "name server": nameServerCases(),
-		"update": updateCases(),
+	bank := string(mustReadFile(t, "testdata/good/bank.yaml"))
+	groups := map[string][]invalidTopologyCase{
+		"file": invalidYAMLCases(), "habits": otherToolHabitCases(), "profile": invalidProfileCases(), "names": invalidNameCases(),
+		"dns and rollout": invalidDNSAndRolloutCases(), "layout": invalidLayoutCases(), "promises": invalidSurvivalCases(),
+		"name server": invalidDNSServerCases(),
+		"update":      invalidRFC2136Cases(),
 	}
 	for group, cases := range groups {
 		for i, tt := range cases {
@@ -332,13 +333,13 @@ func TestInvalidTopologies(t *testing.T) {
 				if tt.zone != "" {
 					text = strings.Replace(text, "zone: bank.db.example.com", "zone: "+tt.zone, 1)
 				}
-				if tt.code == codeNoReplicas || tt.code == codePromiseNotKept {
+				if tt.code == codeNoReplicas || tt.code == codeSurvivalGoalNotMet {
 					text = strings.ReplaceAll(bank, tt.old, tt.new)
 				}
-				if tt.code == codePromiseNotKept {
+				if tt.code == codeSurvivalGoalNotMet {
 					text = strings.Replace(text, "replicas: 0", "replicas: 9", 1)
 				}
-				expect(t, text, tt.code, tt.line)
+				assertProblemAtLine(t, text, tt.code, tt.line)
 			})
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-const withFourth = `apiVersion: quorate.dev/v1alpha1
+const fourClusterTopology = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:
@@ -20,43 +20,43 @@ spec:
     - {name: rc, clusters: [{name: c, replicas: 1}]}
 `
 
-// fourthDropped returns a topology without cluster d, and its clusters' states after runs with and without d.
-func fourthDropped(t *testing.T) (*Topology, []ClusterState) {
+// topologyWithoutFourthCluster returns a topology without cluster d, and its clusters' states after runs with and without d.
+func topologyWithoutFourthCluster(t *testing.T) (*Topology, []ClusterState) {
 	t.Helper()
-	text := strings.Replace(withFourth, "{name: d, context: far, namespace: money, pools: {db: 2, log: 1}, zones: [z1]}, ", "", 1)
-	narrow, _ := Parse([]byte(text), "")
+	text := strings.Replace(fourClusterTopology, "{name: d, context: far, namespace: money, pools: {db: 2, log: 1}, zones: [z1]}, ", "", 1)
+	reduced, _ := Parse([]byte(text), "")
 	var states []ClusterState
-	for _, name := range ClusterNames(narrow) {
-		states = append(states, ClusterState{Cluster: name, UID: "uid-" + name, Record: Record{
+	for _, name := range ClusterNames(reduced) {
+		states = append(states, ClusterState{Cluster: name, UID: "uid-" + name, Record: StateConfigMap{
 			Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b", "c": "uid-c", "d": "uid-d"},
-			Topologies: recordedTexts(t, strings.Replace(withFourth, "far", "older", 1), withFourth, text),
+			Topologies: newTopologyHistory(t, strings.Replace(fourClusterTopology, "far", "older", 1), fourClusterTopology, text),
 		}})
 	}
-	return narrow, states
+	return reduced, states
 }
 
-func recordedTexts(t *testing.T, texts ...string) (out Topologies) {
+func newTopologyHistory(t *testing.T, texts ...string) (out TopologyHistory) {
 	t.Helper()
 	for _, text := range texts {
 		var err error
-		out, err = out.With(text)
+		out, err = out.WithTopology(text)
 		assert.NilError(t, err)
 	}
 	return out
 }
 
-func TestWhoLeaves(t *testing.T) {
+func TestClustersToRemoveNeedsMajority(t *testing.T) {
 	elsewhere := func(s *ClusterState, to string) {
-		s.Record.Topologies = recordedTexts(t, strings.Replace(withFourth, "far", to, 1))
+		s.Record.Topologies = newTopologyHistory(t, strings.Replace(fourClusterTopology, "far", to, 1))
 	}
 	for name, tt := range map[string]struct {
 		edit            func(*Topology, []ClusterState)
 		dropped, leaves bool
 	}{
 		"recorded in all clusters": {func(*Topology, []ClusterState) {}, true, true},
-		"one has forgotten it":     {func(_ *Topology, s []ClusterState) { s[0].Record.Forget("d") }, true, true},
+		"one has forgotten it":     {func(_ *Topology, s []ClusterState) { s[0].Record.ForgetCluster("d") }, true, true},
 		"most have forgotten it": {
-			func(_ *Topology, s []ClusterState) { s[0].Record.Forget("d"); s[1].Record.Forget("d") }, false, false,
+			func(_ *Topology, s []ClusterState) { s[0].Record.ForgetCluster("d"); s[1].Record.ForgetCluster("d") }, false, false,
 		},
 		"new state ConfigMaps do not vote": {
 			func(_ *Topology, s []ClusterState) { s[0].Record.Clusters, s[1].Record.Clusters = nil, nil }, true, true,
@@ -83,13 +83,13 @@ func TestWhoLeaves(t *testing.T) {
 		"another namespace of its cluster stays": {func(_ *Topology, s []ClusterState) { s[1].UID = "uid-d" }, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			narrow, states := fourthDropped(t)
-			tt.edit(narrow, states)
-			_, dropped := Dropped(narrow, states)["d"]
-			leavers := Leavers(narrow, states)
+			reduced, states := topologyWithoutFourthCluster(t)
+			tt.edit(reduced, states)
+			_, dropped := ClustersMissingFromTopology(reduced, states)["d"]
+			removed := ClustersToRemove(reduced, states)
 			assert.Equal(t, dropped, tt.dropped)
-			assert.Equal(t, len(leavers) == 1, tt.leaves)
-			for _, l := range leavers {
+			assert.Equal(t, len(removed) == 1, tt.leaves)
+			for _, l := range removed {
 				assert.Equal(t, l.Region+" "+l.UID, "ra uid-d")
 				assert.DeepEqual(t, l.Cluster, Cluster{
 					Name: "d", Context: "far", Namespace: "money", Pools: map[string]int{"db": 0, "log": 0},
@@ -100,9 +100,9 @@ func TestWhoLeaves(t *testing.T) {
 	}
 }
 
-func TestLeaverSpeaksForItself(t *testing.T) {
-	narrow, states := fourthDropped(t)
-	l := Leavers(narrow, states)[0]
+func TestRemovedClusterMustProveOwnership(t *testing.T) {
+	reduced, states := topologyWithoutFourthCluster(t)
+	l := ClustersToRemove(reduced, states)[0]
 	pods := []PodState{{ID: ReplicaID{Cluster: "d", Pool: "db"}}}
 	for name, tt := range map[string]struct {
 		state  ClusterState
@@ -114,29 +114,30 @@ func TestLeaverSpeaksForItself(t *testing.T) {
 		"another, and empty":  {ClusterState{UID: "uid-x"}, false},
 		"pods, and no record": {ClusterState{UID: "uid-d", Pods: pods}, false},
 		"another deployment of that name": {
-			ClusterState{UID: "uid-d", Record: Record{Exists: true, Clusters: map[string]string{"d": "uid-d", "a": "uid-other"}}}, false,
+			ClusterState{UID: "uid-d", Record: StateConfigMap{Exists: true, Clusters: map[string]string{"d": "uid-d",
+				"a": "uid-other"}}}, false,
 		},
 	} {
 		tt.state.Cluster = "d"
-		assert.Equal(t, l.Disowns(tt.state) == "", tt.usable, name)
+		assert.Equal(t, l.OwnershipProblem(tt.state) == "", tt.usable, name)
 	}
 }
 
-func TestWidened(t *testing.T) {
-	narrow, states := fourthDropped(t)
-	leavers := append(Leavers(narrow, states), Leaver{Cluster: Cluster{Name: "e", Leaves: true}, Region: "re"})
-	wide := Widened(narrow, leavers)
-	assert.DeepEqual(t, ClusterNames(wide), []string{"a", "d", "b", "c", "e"})
-	assert.DeepEqual(t, Voters(wide), []string{"a", "b", "c"})
-	assert.DeepEqual(t, wide.CAClusters(), []string{"a", "b", "c"})
-	assert.DeepEqual(t, wide.Replicas(), narrow.Replicas())
-	assert.DeepEqual(t, Staying(wide), narrow)
-	assert.DeepEqual(t, ClusterNames(narrow), []string{"a", "b", "c"})
+func TestRemovedClusterHasNoVoteCAOrReplicas(t *testing.T) {
+	reduced, states := topologyWithoutFourthCluster(t)
+	removed := append(ClustersToRemove(reduced, states), RemovedCluster{Cluster: Cluster{Name: "e", Leaves: true}, Region: "re"})
+	extended := WithRemovedClusters(reduced, removed)
+	assert.DeepEqual(t, ClusterNames(extended), []string{"a", "d", "b", "c", "e"})
+	assert.DeepEqual(t, DeclaredLockVoters(extended), []string{"a", "b", "c"})
+	assert.DeepEqual(t, extended.CAClusters(), []string{"a", "b", "c"})
+	assert.DeepEqual(t, extended.Replicas(), reduced.Replicas())
+	assert.DeepEqual(t, WithoutRemovedClusters(extended), reduced)
+	assert.DeepEqual(t, ClusterNames(reduced), []string{"a", "b", "c"})
 }
 
-func TestNoFileSaysThatAClusterLeaves(t *testing.T) {
+func TestTopologyFileCannotSetRemovalFlag(t *testing.T) {
 	for _, key := range []string{"leaves", `"-"`} {
-		parsed, problems := Parse([]byte(strings.Replace(withFourth, "{name: b, ", "{name: b, "+key+": true, ", 1)), "")
-		assert.Assert(t, len(problems.Errors()) == 1 && !Leaves(parsed, "b"), "%s: %v", key, problems)
+		parsed, problems := Parse([]byte(strings.Replace(fourClusterTopology, "{name: b, ", "{name: b, "+key+": true, ", 1)), "")
+		assert.Assert(t, len(problems.Errors()) == 1 && !IsClusterBeingRemoved(parsed, "b"), "%s: %v", key, problems)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestReplicaLines(t *testing.T) {
+func TestReplicaCountLineNumbers(t *testing.T) {
 	t.Parallel()
 	text := `apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -26,10 +26,10 @@ spec:
             broker: 3
 `
 	want := map[string]int{"use1": 9, "use2": 10, "euw1": 13, "euw2": 16}
-	if got := ReplicaLines([]byte(text), "t.yaml"); !maps.Equal(got, want) {
+	if got := ReplicaCountLines([]byte(text), "t.yaml"); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if got := ReplicaLines([]byte("a: [b"), "t.yaml"); len(got) > 0 {
+	if got := ReplicaCountLines([]byte("a: [b"), "t.yaml"); len(got) > 0 {
 		t.Errorf("got %v for invalid YAML", got)
 	}
 }

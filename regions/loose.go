@@ -2,9 +2,9 @@ package regions
 
 import "slices"
 
-// LoosePod is a replica's pod that no StatefulSet owns, so it is not recreated when it terminates. Its StatefulSet was deleted with
+// OrphanedPod is a replica's pod that no StatefulSet owns, so it is not recreated when it terminates. Its StatefulSet was deleted with
 // --cascade=orphan or released it, or a backup tool restored the pod first.
-type LoosePod struct {
+type OrphanedPod struct {
 	// Owner is the pod's other owner, such as Job/copy, if any.
 	Owner string
 	// Lacks lists the labels of its StatefulSet's selector that the pod lacks, as sorted key=value pairs. It is empty if there is no
@@ -15,12 +15,12 @@ type LoosePod struct {
 	Claims []string
 }
 
-// Serves reports whether the replica can be relied on. A pod that lost a selector label is no longer in its Service, and one with another
-// owner is not quorate's.
-func (l LoosePod) Serves() bool { return l.Owner == "" && len(l.Lacks) == 0 }
+// IsServing reports whether the replica can be relied on. A pod that lost a selector label is no longer in its Service, and one with
+// another owner is not quorate's.
+func (l OrphanedPod) IsServing() bool { return l.Owner == "" && len(l.Lacks) == 0 }
 
-// Adrift returns the non-terminating pods of a pool whose StatefulSet does not exist, by ordinal.
-func (s ClusterState) Adrift(pool string) []PodState {
+// OrphanedPods returns the non-terminating pods of a pool whose StatefulSet does not exist, by ordinal.
+func (s ClusterState) OrphanedPods(pool string) []PodState {
 	if slices.ContainsFunc(s.StatefulSets, func(set StatefulSetState) bool { return set.Name == pool }) {
 		return nil
 	}

@@ -11,18 +11,18 @@ const (
 	MembershipDynamic = "dynamic"
 )
 
-func memberships() []string { return []string{MembershipStatic, MembershipDynamic} }
+func membershipModes() []string { return []string{MembershipStatic, MembershipDynamic} }
 
-// ListsMembers reports whether a replica with an empty volume needs a member list to start.
-func (t *Topology) ListsMembers() bool { return t.database().Members.ListedIn != "" }
+// UsesMemberList reports whether a replica with an empty volume needs a member list to start.
+func (t *Topology) UsesMemberList() bool { return t.profileFacts().Members.ListedIn != "" }
 
-// RunsListMembers reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
-func (t *Topology) RunsListMembers() bool {
-	return t.ListsMembers() && t.Spec.Membership == MembershipDynamic
+// HasDynamicMembership reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
+func (t *Topology) HasDynamicMembership() bool {
+	return t.UsesMemberList() && t.Spec.Membership == MembershipDynamic
 }
 
 // MemberListName returns the name of the member list's ConfigMap.
-func MemberListName(deployment string) string { return RecordName(deployment) + "-members" }
+func MemberListName(deployment string) string { return StateConfigMapName(deployment) + "-members" }
 
 // The keys of the member list's ConfigMap.
 const (
@@ -32,13 +32,13 @@ const (
 
 // The initial cluster states of a replica with an empty volume.
 const (
-	stateFounds = "new"
-	stateJoins  = "existing"
+	clusterStateNew      = "new"
+	clusterStateExisting = "existing"
 )
 
-// nobody is the only entry of a closed list. It matches no member, because member names contain a dot, and its host cannot exist (RFC
-// 6761, §6.4).
-const nobody = "closed=http://closed.invalid:1"
+// closedListEntry is the only entry of a closed list. It matches no member, because member names contain a dot, and its host cannot exist
+// (RFC 6761, §6.4).
+const closedListEntry = "closed=http://closed.invalid:1"
 
 // MemberList is the startup configuration of a replica with an empty volume. A member with data ignores it.
 type MemberList struct {
@@ -48,18 +48,20 @@ type MemberList struct {
 	ResourceVersion string
 }
 
-// ClosedList returns the list with which no replica can bootstrap or join a database. It is not empty, because an empty list would
+// ClosedMemberList returns the list with which no replica can bootstrap or join a database. It is not empty, because an empty list would
 // bootstrap one.
-func ClosedList() MemberList { return MemberList{State: stateJoins, List: nobody} }
-
-// FoundingList returns the list with which these members bootstrap a database.
-func FoundingList(entries []string) MemberList {
-	return MemberList{State: stateFounds, List: strings.Join(slices.Sorted(slices.Values(entries)), ",")}
+func ClosedMemberList() MemberList {
+	return MemberList{State: clusterStateExisting, List: closedListEntry}
 }
 
-// JoiningList returns the list with which exactly one replica can join. The other members get names that match no replica, so that none
+// BootstrapMemberList returns the list with which these members bootstrap a database.
+func BootstrapMemberList(entries []string) MemberList {
+	return MemberList{State: clusterStateNew, List: strings.Join(slices.Sorted(slices.Values(entries)), ",")}
+}
+
+// JoinMemberList returns the list with which exactly one replica can join. The other members get names that match no replica, so that none
 // of them can return without its data.
-func JoiningList(id ReplicaID, members DatabaseMembers) MemberList {
+func JoinMemberList(id ReplicaID, members DatabaseMembers) MemberList {
 	var entries []string
 	for _, m := range members {
 		name := "member-" + m.ID
@@ -68,36 +70,38 @@ func JoiningList(id ReplicaID, members DatabaseMembers) MemberList {
 		}
 		entries = append(entries, name+"="+m.Address)
 	}
-	return MemberList{State: stateJoins, List: strings.Join(entries, ",")}
+	return MemberList{State: clusterStateExisting, List: strings.Join(entries, ",")}
 }
 
 // MemberName returns a replica's name in a member list.
 func MemberName(id ReplicaID) string { return id.Pod() + "." + id.Cluster }
 
-// Missing reports whether the ConfigMap was read and does not exist. No pod can start without it.
-func (l *MemberList) Missing() bool { return l != nil && l.ResourceVersion == "" }
+// IsMissing reports whether the ConfigMap was read and does not exist. No pod can start without it.
+func (l *MemberList) IsMissing() bool { return l != nil && l.ResourceVersion == "" }
 
-// Says reports whether the list exists and has the same content as other.
-func (l *MemberList) Says(other MemberList) bool {
-	return l != nil && !l.Missing() && l.State == other.State && l.List == other.List
+// Matches reports whether the list exists and has the same content as other.
+func (l *MemberList) Matches(other MemberList) bool {
+	return l != nil && !l.IsMissing() && l.State == other.State && l.List == other.List
 }
 
-// Open reports whether the list exists and is not closed.
-func (l *MemberList) Open() bool { return l != nil && !l.Missing() && !l.Says(ClosedList()) }
+// IsOpen reports whether the list exists and is not closed.
+func (l *MemberList) IsOpen() bool {
+	return l != nil && !l.IsMissing() && !l.Matches(ClosedMemberList())
+}
 
-// Founds reports whether a replica with an empty volume would bootstrap a database.
-func (l *MemberList) Founds() bool { return l.Open() && l.State == stateFounds }
+// Bootstraps reports whether a replica with an empty volume would bootstrap a database.
+func (l *MemberList) Bootstraps() bool { return l.IsOpen() && l.State == clusterStateNew }
 
-// Founders returns the replicas that bootstrap the database with this list, if it is a bootstrap list.
-func (l *MemberList) Founders() []ReplicaID {
-	if !l.Founds() {
+// BootstrapMembers returns the replicas that bootstrap the database with this list, if it is a bootstrap list.
+func (l *MemberList) BootstrapMembers() []ReplicaID {
+	if !l.Bootstraps() {
 		return nil
 	}
 	var out []ReplicaID
 	for entry := range strings.SplitSeq(l.List, ",") {
 		name, _, _ := strings.Cut(entry, "=")
 		pod, cluster, _ := strings.Cut(name, ".")
-		if id, err := ParseReplicaID(cluster + "/" + pod); err == nil && cluster != "" && id.Possible() {
+		if id, err := ParseReplicaID(cluster + "/" + pod); err == nil && cluster != "" && id.HasPlausibleOrdinal() {
 			out = append(out, id)
 		}
 	}
@@ -105,14 +109,14 @@ func (l *MemberList) Founders() []ReplicaID {
 	return out
 }
 
-// Listed returns the cluster's voting replicas in a database with a member list, even if they have no pod or PVC. It uses the database's
-// own list, or the bootstrap members if the database was not queried.
-func (s ClusterState) Listed() []ReplicaID {
+// ListedVoters returns the cluster's voting replicas in a database with a member list, even if they have no pod or PVC. It uses the
+// database's own list, or the bootstrap members if the database was not queried.
+func (s ClusterState) ListedVoters() []ReplicaID {
 	if s.MemberList == nil {
 		return nil
 	}
 	if s.Members == nil {
-		return slices.DeleteFunc(s.MemberList.Founders(), func(id ReplicaID) bool { return id.Cluster != s.Cluster })
+		return slices.DeleteFunc(s.MemberList.BootstrapMembers(), func(id ReplicaID) bool { return id.Cluster != s.Cluster })
 	}
 	var out []ReplicaID
 	for _, m := range s.Members {

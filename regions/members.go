@@ -16,8 +16,8 @@ type PoolSize struct {
 // Pools returns the StatefulSets of a cluster, sorted by name. A cluster with only a replica count has one pool named after the
 // deployment, or, with HasStatefulSetPerZone, one per availability zone in the declared order.
 func (t *Topology) Pools(c Cluster) []PoolSize {
-	if t.SetPerZone() && len(c.Zones) > 0 {
-		return t.zonePools(c)
+	if t.HasStatefulSetPerZone() && len(c.Zones) > 0 {
+		return t.poolsPerZone(c)
 	}
 	if len(c.Pools) == 0 {
 		return []PoolSize{{Name: t.Metadata.Name, Replicas: c.Replicas}}
@@ -49,18 +49,18 @@ func (t *Topology) Replicas() []Replica {
 	var out []Replica
 	for _, region := range t.Spec.Regions {
 		for _, c := range region.Clusters {
-			out = append(out, t.replicasOf(region.Name, c)...)
+			out = append(out, t.declaredReplicasIn(region.Name, c)...)
 		}
 	}
 	return out
 }
 
-func (t *Topology) replicasOf(region string, c Cluster) []Replica {
+func (t *Topology) declaredReplicasIn(region string, c Cluster) []Replica {
 	var out []Replica
 	for _, pool := range t.Pools(c) {
 		for ordinal := range pool.Replicas {
 			id := ReplicaID{Cluster: c.Name, Pool: pool.Name, Ordinal: ordinal}
-			out = append(out, Replica{ID: id, Region: region, Zone: t.zoneOf(c, id)})
+			out = append(out, Replica{ID: id, Region: region, Zone: t.declaredZoneOf(c, id)})
 		}
 	}
 	return out
@@ -109,18 +109,18 @@ func ClusterNames(t *Topology) []string {
 
 // OrderedClusters returns all clusters in rollout.order, and within a region in file order. Regions that the order omits come last.
 func (t *Topology) OrderedClusters() []Cluster {
-	places := map[string]int{}
+	positions := map[string]int{}
 	for i, name := range slices.Backward(t.Spec.Rollout.Order) {
-		places[name] = i // for a duplicate, the first position wins
+		positions[name] = i // for a duplicate, the first position wins
 	}
-	place := func(r Region) int {
-		if i, ordered := places[r.Name]; ordered {
+	position := func(r Region) int {
+		if i, ordered := positions[r.Name]; ordered {
 			return i
 		}
 		return len(t.Spec.Rollout.Order)
 	}
 	regions := slices.Clone(t.Spec.Regions)
-	slices.SortStableFunc(regions, func(a, b Region) int { return place(a) - place(b) })
+	slices.SortStableFunc(regions, func(a, b Region) int { return position(a) - position(b) })
 	var out []Cluster
 	for _, r := range regions {
 		out = append(out, r.Clusters...)
@@ -129,24 +129,24 @@ func (t *Topology) OrderedClusters() []Cluster {
 }
 
 // TTLDuration returns the TTL of the DNS records. Valid after Parse.
-func (d DNS) TTLDuration() time.Duration { return duration(d.TTL) }
+func (d DNS) TTLDuration() time.Duration { return parseDurationOrZero(d.TTL) }
 
 // SoakDuration returns the soak time after each replica. Valid after Parse.
-func (r Rollout) SoakDuration() time.Duration { return duration(r.Soak) }
+func (r Rollout) SoakDuration() time.Duration { return parseDurationOrZero(r.Soak) }
 
 // TimeoutDuration returns the timeout of each wait. Valid after Parse.
-func (r Rollout) TimeoutDuration() time.Duration { return duration(r.Timeout) }
+func (r Rollout) TimeoutDuration() time.Duration { return parseDurationOrZero(r.Timeout) }
 
 // GateIntervalDuration returns the interval between the two database health checks, or 0 for the profile's default. Valid after Parse.
-func (r Rollout) GateIntervalDuration() time.Duration { return duration(r.GateInterval) }
+func (r Rollout) GateIntervalDuration() time.Duration { return parseDurationOrZero(r.GateInterval) }
 
 // FinalizeAfterDuration returns how long a finished upgrade can be rolled back. Valid after Parse.
-func (r Rollout) FinalizeAfterDuration() time.Duration { return duration(r.FinalizeAfter) }
+func (r Rollout) FinalizeAfterDuration() time.Duration { return parseDurationOrZero(r.FinalizeAfter) }
 
 // SoakDuration returns the soak time after a canary replica. Valid after Parse.
-func (c Canary) SoakDuration() time.Duration { return duration(c.Soak) }
+func (c Canary) SoakDuration() time.Duration { return parseDurationOrZero(c.Soak) }
 
-func duration(s string) time.Duration {
+func parseDurationOrZero(s string) time.Duration {
 	d, err := time.ParseDuration(s)
 	if err != nil {
 		return 0

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func ids(members []Member) string {
+func joinMemberIDs(members []Member) string {
 	var out []string
 	for _, m := range members {
 		out = append(out, m.ID.String())
@@ -15,8 +15,8 @@ func ids(members []Member) string {
 	return strings.Join(out, " ")
 }
 
-func TestReplicas(t *testing.T) {
-	topology, _ := good(t, "pools.yaml")
+func TestDeclaredReplicasOrderAndZones(t *testing.T) {
+	topology, _ := mustParseFixture(t, "pools.yaml")
 	var got []string
 	for _, r := range topology.Replicas() {
 		got = append(got, fmt.Sprintf("%s %s", r.ID, r.Zone))
@@ -36,9 +36,9 @@ func TestReplicas(t *testing.T) {
 	}
 }
 
-func TestSlots(t *testing.T) {
-	slots := func(layout shape, recorded ...string) string {
-		topology, problems := Parse([]byte(cockroach("{failure: none}", layout)), "")
+func TestAssignSeeds(t *testing.T) {
+	seeds := func(layout layoutShape, recorded ...string) string {
+		topology, problems := Parse([]byte(cockroachTopologyYAML("{failure: none}", layout)), "")
 		if topology == nil {
 			t.Fatal(problems)
 		}
@@ -51,36 +51,37 @@ func TestSlots(t *testing.T) {
 			before = append(before, id)
 		}
 		var out []string
-		for _, id := range Slots(topology, before) {
+		for _, id := range AssignSeeds(topology, before) {
 			out = append(out, strings.Replace(id.String(), "/db", "", 1))
 		}
 		return strings.Join(out, " ")
 	}
-	three := shape{{3}, {3}, {3}}
+	three := layoutShape{{3}, {3}, {3}}
 	tests := []struct {
 		name, got, want string
 	}{
-		{"regions round-robin", slots(three), "c0-0-0 c1-0-0 c2-0-0 c0-0-1 c1-0-1"},
-		{"clusters of a region round-robin", slots(shape{{2, 2}, {1}}), "c0-0-0 c1-0-0 c0-1-0 c0-0-1 c0-1-1"},
-		{"too few replicas", slots(shape{{1}, {1, 1}}), "c0-0-0 c1-0-0 c1-1-0 c0-0-0 c1-0-0"},
-		{"no replicas", slots(shape{{0}}), ""},
+		{"regions round-robin", seeds(three), "c0-0-0 c1-0-0 c2-0-0 c0-0-1 c1-0-1"},
+		{"clusters of a region round-robin", seeds(layoutShape{{2, 2}, {1}}), "c0-0-0 c1-0-0 c0-1-0 c0-0-1 c0-1-1"},
+		{"too few replicas", seeds(layoutShape{{1}, {1, 1}}), "c0-0-0 c1-0-0 c1-1-0 c0-0-0 c1-0-0"},
+		{"no replicas", seeds(layoutShape{{0}}), ""},
 		{
-			"recorded stay", slots(three, "c2-0/db-2", "c0-0/db-0", "c1-0/db-1", "c1-0/db-0", "c0-0/db-1"),
+			"recorded stay", seeds(three, "c2-0/db-2", "c0-0/db-0", "c1-0/db-1", "c1-0/db-0", "c0-0/db-1"),
 			"c2-0-2 c0-0-0 c1-0-1 c1-0-0 c0-0-1",
 		},
 		{
-			"a region is removed", slots(shape{{3}, {3}}, "c0-0/db-0", "c1-0/db-0", "c2-0/db-0", "c0-0/db-1", "c1-0/db-1"),
+			"a region is removed", seeds(layoutShape{{3}, {3}}, "c0-0/db-0", "c1-0/db-0", "c2-0/db-0", "c0-0/db-1", "c1-0/db-1"),
 			"c0-0-0 c1-0-0 c0-0-2 c0-0-1 c1-0-1",
 		},
 		{
-			"a repeated slot is freed", slots(shape{{2}, {2}, {1}}, "c1-0/db-0", "c0-0/db-0", "c1-0/db-0", "c0-0/db-0", "c1-0/db-0"),
+			"a repeated slot is freed", seeds(layoutShape{{2}, {2}, {1}}, "c1-0/db-0", "c0-0/db-0", "c1-0/db-0", "c0-0/db-0", "c1-0/db-0"),
 			"c1-0-0 c0-0-0 c2-0-0 c0-0-1 c1-0-1",
 		},
 		{
-			"repeats stay while nothing is new", slots(shape{{1}, {1}}, "c1-0/db-0", "c0-0/db-0", "c0-0/db-0", "c1-0/db-0", "c1-0/db-0"),
+			"repeats stay while nothing is new", seeds(layoutShape{{1}, {1}}, "c1-0/db-0", "c0-0/db-0", "c0-0/db-0", "c1-0/db-0",
+				"c1-0/db-0"),
 			"c1-0-0 c0-0-0 c0-0-0 c1-0-0 c1-0-0",
 		},
-		{"fewer recorded than slots", slots(three, "c1-0/db-2"), "c1-0-2 c0-0-0 c1-0-0 c2-0-0 c0-0-1"},
+		{"fewer recorded than slots", seeds(three, "c1-0/db-2"), "c1-0-2 c0-0-0 c1-0-0 c2-0-0 c0-0-1"},
 	}
 	for _, tt := range tests {
 		if tt.got != tt.want {
@@ -89,9 +90,9 @@ func TestSlots(t *testing.T) {
 	}
 }
 
-// liveBank returns the three-region topology, and the state of cluster use1 for tests to modify.
-func liveBank(t *testing.T) (*Topology, ClusterState) {
-	topology, _ := good(t, "bank.yaml")
+// newObservedBankCluster returns the three-region topology, and the state of cluster use1 for tests to modify.
+func newObservedBankCluster(t *testing.T) (*Topology, ClusterState) {
+	topology, _ := mustParseFixture(t, "bank.yaml")
 	state := ClusterState{Cluster: "use1", Region: "us-east1", StatefulSets: []StatefulSetState{{Name: "bank", Replicas: 3}}}
 	for i, zone := range []string{"us-east1-b", "us-east1-c", ""} {
 		id := ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: i}
@@ -101,7 +102,7 @@ func liveBank(t *testing.T) (*Topology, ClusterState) {
 	return topology, state
 }
 
-func east(l Layout) []Member {
+func membersInUSEast(l Layout) []Member {
 	return slices.DeleteFunc(slices.Clone(l.Members), func(m Member) bool { return m.ID.Cluster != "use1" })
 }
 
@@ -133,14 +134,14 @@ func TestLiveLayout(t *testing.T) {
 			s.StatefulSets[0].Replicas, s.Pods = 2, s.Pods[:2]
 		}, "use1/bank-0 use1/bank-1", []string{"us-east1-b", "us-east1-c"}},
 		{"a replica with a PVC is a member", func(s *ClusterState) {
-			s.StatefulSets, s.Pods, s.Claims = nil, nil, []ClaimState{{Name: "data-bank-2"}}
+			s.StatefulSets, s.Pods, s.Claims = nil, nil, []PVCState{{Name: "data-bank-2"}}
 		}, "use1/bank-2", []string{"us-east1-d"}},
 		{"a PVC beyond the topology counts as a member", func(s *ClusterState) {
-			s.Claims = []ClaimState{{Name: "data-bank-4"}}
+			s.Claims = []PVCState{{Name: "data-bank-4"}}
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/bank-4", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-c"}},
 		{"a PVC of a pool with a longer name", func(s *ClusterState) {
 			s.StatefulSets = append(s.StatefulSets, StatefulSetState{Name: "big-bank"})
-			s.Claims = []ClaimState{{Name: "data-big-bank-4"}}
+			s.Claims = []PVCState{{Name: "data-big-bank-4"}}
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/big-bank-4", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-c"}},
 		{"a pod beyond the topology votes", func(s *ClusterState) {
 			s.StatefulSets[0].Replicas = 4
@@ -149,17 +150,17 @@ func TestLiveLayout(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			topology, state := liveBank(t)
+			topology, state := newObservedBankCluster(t)
 			tt.change(&state)
 			l := LiveLayout(topology, []ClusterState{state})
 			var zones []string
-			for _, m := range east(l) {
+			for _, m := range membersInUSEast(l) {
 				zones = append(zones, m.Zone)
 			}
-			if got := ids(east(l)); got != tt.want || !slices.Equal(zones, tt.zones) {
+			if got := joinMemberIDs(membersInUSEast(l)); got != tt.want || !slices.Equal(zones, tt.zones) {
 				t.Errorf("members %s in %q, want %s in %q", got, zones, tt.want, tt.zones)
 			}
-			if others := len(l.Members) - len(east(l)); others != 6 {
+			if others := len(l.Members) - len(membersInUSEast(l)); others != 6 {
 				t.Errorf("%d members in clusters that were not seen, want the 6 declared", others)
 			}
 		})
@@ -168,7 +169,7 @@ func TestLiveLayout(t *testing.T) {
 
 // A restarting pod must not make its region count as one zone: it is expected in the zone with the fewest replicas.
 func TestLiveLayoutWhileAPodRestarts(t *testing.T) {
-	topology, state := liveBank(t)
+	topology, state := newObservedBankCluster(t)
 	topology.Spec.Regions[0].Clusters[0].Zones, topology.Spec.Regions[1].Clusters[0].Zones = nil, nil
 	state.Nodes = []NodeState{
 		{Name: "n0", Zone: "us-east1-b", Ready: true},
@@ -176,34 +177,35 @@ func TestLiveLayoutWhileAPodRestarts(t *testing.T) {
 		{Name: "n3", Zone: "us-east1-d", Ready: true},
 	}
 	state.Pods[1].Node, state.Pods[1].Zone = "", ""
-	if m := east(LiveLayout(topology, []ClusterState{state}))[1]; m.Zone != "us-east1-d" || m.Node != "" {
+	if m := membersInUSEast(LiveLayout(topology, []ClusterState{state}))[1]; m.Zone != "us-east1-d" || m.Node != "" {
 		t.Errorf("it is expected on node %q in zone %q", m.Node, m.Zone)
 	}
 }
 
 // A cluster that is no longer in the topology votes until it is removed.
-func TestLiveLayoutOfDroppedCluster(t *testing.T) {
-	topology, state := liveBank(t)
+func TestLiveLayoutKeepsUndeclaredCluster(t *testing.T) {
+	topology, state := newObservedBankCluster(t)
 	state.Cluster, state.Region = "old", "mars"
 	for i := range state.Pods {
 		state.Pods[i].ID.Cluster = "old"
 	}
 	l := LiveLayout(topology, []ClusterState{state})
 	if len(l.Members) != 12 || l.Members[11].Region != "mars" || l.Members[11].ID.String() != "old/bank-2" {
-		t.Errorf("members %s", ids(l.Members))
+		t.Errorf("members %s", joinMemberIDs(l.Members))
 	}
 }
 
 // Replicas that share a zone lower the fault tolerance.
 func TestLiveLayoutDiffersFromDeclared(t *testing.T) {
-	topology, state := liveBank(t)
-	if got := DeclaredLayout(topology).WorstExposure(1).String(); got != "tolerates the loss of one zone, but not a region (quorum "+
+	topology, state := newObservedBankCluster(t)
+	if got := DeclaredLayout(topology).WorstFaultTolerance(1).String(); got != "tolerates the loss of one zone, but not a region (quorum "+
 		"margin 1)" {
 		t.Errorf("declared: %s", got)
 	}
 	state.Pods[1].Zone = "us-east1-c"
 	state.Pods[0].Zone = "us-east1-c"
-	if got := LiveLayout(topology, []ClusterState{state}).WorstExposure(1).String(); got != "tolerates the loss of one node, but not a "+
+	if got := LiveLayout(topology, []ClusterState{state}).WorstFaultTolerance(1).String(); got != "tolerates the loss of one node, but "+
+		"not a "+
 		"zone (quorum margin 1)" {
 		t.Errorf("live: %s", got)
 	}

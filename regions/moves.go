@@ -2,58 +2,59 @@ package regions
 
 import "slices"
 
-// MoveKind is the kind of a MembershipChange.
-type MoveKind string
+// MembershipChangeKind is the kind of a MembershipChange.
+type MembershipChangeKind string
 
 // The kinds of membership change.
 const (
-	MoveJoins    MoveKind = "joins"    // added to the database and promoted to voter
-	MoveLeaves   MoveKind = "leaves"   // removed from the database; its volume is retained
-	MoveReplaced MoveKind = "replaced" // its volume is retained, and it rejoins as a new member with an empty one
+	MemberJoining       MembershipChangeKind = "joins"    // added to the database and promoted to voter
+	MemberLeaving       MembershipChangeKind = "leaves"   // removed from the database; its volume is retained
+	MemberBeingReplaced MembershipChangeKind = "replaced" // its volume is retained, and it rejoins as a new member with an empty one
 )
 
-// Move is an unfinished addition, removal or replacement of a replica, recorded in that replica's cluster. It stores only the intent;
-// progress is observed in the database and the clusters.
-type Move struct {
-	Replica ReplicaID `json:"replica"`
-	Kind    MoveKind  `json:"kind"`
+// MembershipChange is an unfinished addition, removal or replacement of a replica, recorded in that replica's cluster. It stores only the
+// intent; progress is observed in the database and the clusters.
+type MembershipChange struct {
+	Replica ReplicaID            `json:"replica"`
+	Kind    MembershipChangeKind `json:"kind"`
 	// Members are the database IDs of the members to remove. Some databases forget the address of a member that has left.
 	Members []string `json:"members,omitempty"`
 	// Disks are the volumes to release.
-	Disks []GivenUp `json:"disks,omitempty"`
+	Disks []ReleasedVolume `json:"disks,omitempty"`
 	// Ended is true if a replaced replica is back, and only the final database check remains.
 	Ended bool `json:"ended,omitempty"`
 }
 
-// MoveOf returns a replica's recorded change, or nil.
-func (r Record) MoveOf(id ReplicaID) *Move {
-	if i := slices.IndexFunc(r.Moves, func(m Move) bool { return m.Replica == id }); i >= 0 {
+// MembershipChangeOf returns a replica's recorded change, or nil.
+func (r StateConfigMap) MembershipChangeOf(id ReplicaID) *MembershipChange {
+	if i := slices.IndexFunc(r.Moves, func(m MembershipChange) bool { return m.Replica == id }); i >= 0 {
 		return &r.Moves[i]
 	}
 	return nil
 }
 
-// SetMove records a change, replacing any earlier one for the same replica.
-func (r *Record) SetMove(move Move) {
-	r.EndMove(move.Replica)
-	r.Moves = append(r.Moves, move)
-	slices.SortFunc(r.Moves, func(a, b Move) int { return a.Replica.Compare(b.Replica) })
+// SetMembershipChange records a change, replacing any earlier one for the same replica.
+func (r *StateConfigMap) SetMembershipChange(change MembershipChange) {
+	r.FinishMembershipChange(change.Replica)
+	r.Moves = append(r.Moves, change)
+	slices.SortFunc(r.Moves, func(a, b MembershipChange) int { return a.Replica.Compare(b.Replica) })
 }
 
-// EndMove deletes a replica's change. Its PVs stay recorded in Retained, however far the change got.
-func (r *Record) EndMove(id ReplicaID) {
-	if move := r.MoveOf(id); move != nil {
-		r.Retained = r.Retained.With(move.Disks)
+// FinishMembershipChange deletes a replica's change. Its PVs stay recorded in Retained, however far the change got.
+func (r *StateConfigMap) FinishMembershipChange(id ReplicaID) {
+	if change := r.MembershipChangeOf(id); change != nil {
+		r.Retained = r.Retained.WithVolumes(change.Disks)
 	}
-	r.Moves = slices.DeleteFunc(slices.Clone(r.Moves), func(m Move) bool { return m.Replica == id })
+	r.Moves = slices.DeleteFunc(slices.Clone(r.Moves), func(m MembershipChange) bool { return m.Replica == id })
 	if len(r.Moves) == 0 {
 		r.Moves = nil
 	}
 }
 
-// Moving returns the unfinished changes of the given clusters, in their order. It ignores entries about another cluster's replicas.
-func Moving(states ...ClusterState) []Move {
-	var out []Move
+// PendingMembershipChanges returns the unfinished changes of the given clusters, in their order. It ignores entries about another
+// cluster's replicas.
+func PendingMembershipChanges(states ...ClusterState) []MembershipChange {
+	var out []MembershipChange
 	for _, s := range states {
 		for _, m := range s.Record.Moves {
 			if !m.Ended && m.Replica.Cluster == s.Cluster {
@@ -87,13 +88,13 @@ type DatabaseMember struct {
 // DatabaseMembers are all members that a database lists.
 type DatabaseMembers []DatabaseMember
 
-// Of returns a replica's members that have not left, in the database's order (newest last).
-func (all DatabaseMembers) Of(id ReplicaID) DatabaseMembers {
+// ForReplica returns a replica's members that have not left, in the database's order (newest last).
+func (all DatabaseMembers) ForReplica(id ReplicaID) DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || m.Replica != id })
 }
 
-// Among returns the members with these IDs that have not left.
-func (all DatabaseMembers) Among(ids []string) DatabaseMembers {
+// WithIDs returns the members with these IDs that have not left.
+func (all DatabaseMembers) WithIDs(ids []string) DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || !slices.Contains(ids, m.ID) })
 }
 
@@ -106,15 +107,15 @@ func (all DatabaseMembers) IDs() []string {
 	return out
 }
 
-// Unstarted returns the members that vote and have never run.
-func (all DatabaseMembers) Unstarted() DatabaseMembers {
+// UnstartedVoters returns the members that vote and have never run.
+func (all DatabaseMembers) UnstartedVoters() DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || m.Started || m.Learner })
 }
 
-// AgreedMembers returns the list that a majority of the answers agree on, ignoring the volatile fields Holds and Live. It returns false
-// if there is none.
-func AgreedMembers(answers []DatabaseMembers) (DatabaseMembers, bool) {
-	list, times := commonest(answers, func(a, b DatabaseMembers) bool {
+// MajorityMemberList returns the list that a majority of the answers agree on, ignoring the volatile fields Holds and Live. It returns
+// false if there is none.
+func MajorityMemberList(answers []DatabaseMembers) (DatabaseMembers, bool) {
+	list, times := mostCommon(answers, func(a, b DatabaseMembers) bool {
 		return slices.EqualFunc(a, b, func(x, y DatabaseMember) bool {
 			x.Holds, x.Live = y.Holds, y.Live
 			return x == y

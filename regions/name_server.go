@@ -7,23 +7,23 @@ import (
 
 // The in-cluster DNS server is a Deployment of `quorate dns serve --in-cluster` in every cluster. Each watches all clusters.
 const (
-	// NameServerComponent is the app.kubernetes.io/component label of the DNS server's objects.
-	NameServerComponent = "dns-authority"
-	// NameServerPort is the TCP port on which the DNS server listens, only on its pod's loopback interface.
-	NameServerPort = 1054
+	// DNSServerComponent is the app.kubernetes.io/component label of the DNS server's objects.
+	DNSServerComponent = "dns-authority"
+	// DNSServerPort is the TCP port on which the DNS server listens, only on its pod's loopback interface.
+	DNSServerPort = 1054
 	// CredentialsDir is the mount path of the DNS server's credentials Secret.
 	CredentialsDir = "/etc/quorate/credentials"
-	// CredentialsKubeconfig is the Secret key of the kubeconfig, which has a context named after each other cluster.
-	CredentialsKubeconfig = "kubeconfig"
-	// CredentialsState is the Secret key of the DNS server's last known state of all clusters. It is not a credential, but is stored
+	// CredentialsKubeconfigKey is the Secret key of the kubeconfig, which has a context named after each other cluster.
+	CredentialsKubeconfigKey = "kubeconfig"
+	// CredentialsStateKey is the Secret key of the DNS server's last known state of all clusters. It is not a credential, but is stored
 	// there so that a new pod starts with it.
-	CredentialsState = "state.json"
-	// NotLookedCredentials is in ClusterState.NotLooked if reading the credentials Secret is forbidden.
-	NotLookedCredentials = "the credentials of the name server"
+	CredentialsStateKey = "state.json"
+	// UnreadDNSCredentials is in ClusterState.NotLooked if reading the credentials Secret is forbidden.
+	UnreadDNSCredentials = "the credentials of the name server"
 )
 
-// NameServerInCluster returns the settings of the in-cluster DNS server, or nil if the topology has none.
-func (t *Topology) NameServerInCluster() *InClusterServe {
+// InClusterDNSServer returns the settings of the in-cluster DNS server, or nil if the topology has none.
+func (t *Topology) InClusterDNSServer() *InClusterServe {
 	for _, p := range t.Spec.DNS.Publish {
 		if p.Serve != nil && p.Serve.InCluster != nil {
 			return p.Serve.InCluster
@@ -32,32 +32,34 @@ func (t *Topology) NameServerInCluster() *InClusterServe {
 	return nil
 }
 
-// PodNameServers returns the nameservers in the dnsConfig of a cluster's database pods. It is empty if they use the cluster DNS.
-func (t *Topology) PodNameServers(c Cluster) []string {
-	if in := t.NameServerInCluster(); in != nil && in.PodDNS == podDNSStubDomain {
+// PodDNSServers returns the nameservers in the dnsConfig of a cluster's database pods. It is empty if they use the cluster DNS.
+func (t *Topology) PodDNSServers(c Cluster) []string {
+	if in := t.InClusterDNSServer(); in != nil && in.PodDNS == podDNSStubDomain {
 		return nil
 	}
 	return c.DNSServers
 }
 
-// NameServerName returns the name of the DNS server's objects, including its ServiceAccount and Deployment.
-func NameServerName(deployment string) string { return "quorate-dns-" + deployment }
+// DNSServerName returns the name of the DNS server's objects, including its ServiceAccount and Deployment.
+func DNSServerName(deployment string) string { return "quorate-dns-" + deployment }
 
-// NameServerPodAccount returns the name of the ServiceAccount of the DNS server pods. It has more permissions in its cluster than the
+// DNSServerPodAccount returns the name of the ServiceAccount of the DNS server pods. It has more permissions in its cluster than the
 // accounts with which other clusters watch it.
-func NameServerPodAccount(deployment string) string { return NameServerName(deployment) + "-pod" }
+func DNSServerPodAccount(deployment string) string { return DNSServerName(deployment) + "-pod" }
 
-// CredentialsName returns the name of the Secret with which one cluster's DNS server watches the others.
-func CredentialsName(deployment string) string { return NameServerName(deployment) + "-credentials" }
+// CredentialsSecretName returns the name of the Secret with which one cluster's DNS server watches the others.
+func CredentialsSecretName(deployment string) string {
+	return DNSServerName(deployment) + "-credentials"
+}
 
-// WriterName returns the name of the leader election Lease of `quorate dns sync`.
-func WriterName(deployment string) string { return NameServerName(deployment) + "-sync" }
+// DNSSyncLeaseName returns the name of the leader election Lease of `quorate dns sync`.
+func DNSSyncLeaseName(deployment string) string { return DNSServerName(deployment) + "-sync" }
 
-// CredentialsToken returns the Secret key of the token for one cluster.
-func CredentialsToken(cluster string) string { return cluster + ".token" }
+// CredentialsTokenKey returns the Secret key of the token for one cluster.
+func CredentialsTokenKey(cluster string) string { return cluster + ".token" }
 
-// NameServerState is the observed state of one cluster's DNS server. It never contains a token.
-type NameServerState struct {
+// DNSServerState is the observed state of one cluster's DNS server. It never contains a token.
+type DNSServerState struct {
 	// Account is the UID of the shared ServiceAccount with which other clusters' DNS servers watch this one; empty if it does not exist.
 	Account string
 	// Accounts are the UIDs of the per-cluster ServiceAccounts that watch this one, by cluster; nil if unknown.
@@ -88,11 +90,11 @@ type Credential struct {
 	Extra bool
 }
 
-// DueNever is the value of Credential.Due for a token that was never issued.
-const DueNever = "never issued"
+// ReasonNeverIssued is the value of Credential.Due for a token that was never issued.
+const ReasonNeverIssued = "never issued"
 
-// Missing returns why the DNS server's rollout is not complete, or "" if all replicas are updated and ready.
-func (a *NameServerState) Missing() string {
+// NotReadyReason returns why the DNS server's rollout is not complete, or "" if all replicas are updated and ready.
+func (a *DNSServerState) NotReadyReason() string {
 	switch {
 	case a == nil || !a.Exists:
 		return "the Deployment does not exist"
@@ -109,7 +111,7 @@ func (a *NameServerState) Missing() string {
 }
 
 // CredentialFor returns this DNS server's credential for another cluster. A missing one is returned as never issued.
-func (a *NameServerState) CredentialFor(cluster string) Credential {
+func (a *DNSServerState) CredentialFor(cluster string) Credential {
 	if a != nil {
 		for _, c := range a.Credentials {
 			if c.Cluster == cluster {
@@ -117,5 +119,5 @@ func (a *NameServerState) CredentialFor(cluster string) Credential {
 			}
 		}
 	}
-	return Credential{Cluster: cluster, Due: DueNever}
+	return Credential{Cluster: cluster, Due: ReasonNeverIssued}
 }

@@ -14,20 +14,21 @@ import (
 	"pgregory.net/rapid"
 )
 
-// nameServerCases each replace the publisher of good/bank.yaml with an in-cluster DNS server that has one mistake. euw1 has no dnsServers
-// or podCIDRs, so several problems are reported at once.
-func nameServerCases() []invalidCase {
+// invalidDNSServerCases each replace the publisher of good/bank.yaml with an in-cluster DNS server that has one mistake. euw1 has no
+// dnsServers or podCIDRs, so several problems are reported at once.
+func invalidDNSServerCases() []invalidTopologyCase {
 	const listen = `      - serve: {listen: "0.0.0.0:53"}`
 	const images = "image: q:1, forwarder: coredns:1"
 	const servers = "          dnsServers: [10.96.0.53]\n"
 	in := func(fields string) string { return "      - serve: {inCluster: {" + fields + "}} # here" }
 	with := func(fields string) string { return servers + "          " + fields + " # here\n" }
-	return []invalidCase{
+	return []invalidTopologyCase{
 		{code: codeInvalidPublisher, old: listen, new: "      - serve: {} # here"},
-		{code: codeInvalidPublisher, old: listen, new: in(images) + "\n" + strings.Replace(in(images), here, "", 1), line: 22},
+		{code: codeInvalidPublisher, old: listen, new: in(images) + "\n" + strings.Replace(in(images), problemMarker, "", 1), line: 22},
 		{code: codeInvalidAddress, old: listen, new: "      - serve: {listen: '', inCluster: {" + images + "}} # here"},
-		{code: codeInvalidDNSZone, zone: "svc.cluster.local", old: listen, new: strings.Replace(in(images), here, "", 1), line: 18},
-		{code: codeInvalidDNSZone, zone: "local", old: listen, new: strings.Replace(in(images), here, "", 1), line: 18},
+		{code: codeInvalidDNSZone, zone: "svc.cluster.local", old: listen, new: strings.Replace(in(images), problemMarker, "", 1),
+			line: 18},
+		{code: codeInvalidDNSZone, zone: "local", old: listen, new: strings.Replace(in(images), problemMarker, "", 1), line: 18},
 		{code: codeMissingImage, old: listen, new: in("forwarder: coredns:1")},
 		{code: codeMissingImage, old: listen, new: in("image: q:1")},
 		{code: codeInvalidImage, old: listen, new: in("image: 'Q q', forwarder: coredns:1")},
@@ -51,8 +52,8 @@ func nameServerCases() []invalidCase {
 }
 
 // These problems need several edits of good/bank.yaml, so they use another fixture.
-func TestNameServerProblems(t *testing.T) {
-	shop := string(readFile(t, "testdata/good/in-cluster.yaml"))
+func TestDNSServerProblemMessages(t *testing.T) {
+	shop := string(mustReadFile(t, "testdata/good/in-cluster.yaml"))
 	long := strings.Repeat("a", 52)
 	tests := []struct {
 		name, old, new, code string
@@ -64,66 +65,67 @@ func TestNameServerProblems(t *testing.T) {
 		{"two of IPv6", `[10.97.0.53,`, `["fd00:97::54",`, codeSeveralDNSServers, 32},
 		{"a long name", "name: shop", "name: " + long, codeNameTooLong, 4},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, tt := range tests {
 		_, problems := Parse([]byte(strings.Replace(shop, tt.old, tt.new, 1)), "topology.yaml")
 		i := slices.IndexFunc(problems, func(p Problem) bool { return p.Code == tt.code && p.Line == tt.line })
 		if i < 0 {
 			t.Fatalf("%s: no %s on line %d in:\n%v", tt.name, tt.code, tt.line, problems)
 		}
-		fmt.Fprintf(&said, "%s: %v\n", tt.name, problems[i])
+		fmt.Fprintf(&output, "%s: %v\n", tt.name, problems[i])
 	}
-	golden.Assert(t, said.String(), "errors-name-server.golden")
+	golden.Assert(t, output.String(), "errors-name-server.golden")
 }
 
-func TestSecretsAreNotQuoted(t *testing.T) {
-	shop := strings.Replace(string(readFile(t, "testdata/good/in-cluster.yaml")), "https://10.0.1.10", "https://me:hunter2@10.0.1.10", 1)
+func TestAPIServerErrorOmitsPassword(t *testing.T) {
+	shop := strings.Replace(string(mustReadFile(t, "testdata/good/in-cluster.yaml")), "https://10.0.1.10",
+		"https://me:hunter2@10.0.1.10", 1)
 	if _, problems := Parse([]byte(shop), "topology.yaml"); len(problems.Errors()) != 1 || strings.Contains(problems.Error(), "hunter2") {
 		t.Errorf("problems:\n%v", problems)
 	}
 }
 
-func TestNameServerInCluster(t *testing.T) {
-	bank, _ := good(t, "bank.yaml")
-	if bank.NameServerInCluster() != nil {
+func TestInClusterDNSServerSettings(t *testing.T) {
+	bank, _ := mustParseFixture(t, "bank.yaml")
+	if bank.InClusterDNSServer() != nil {
 		t.Error("bank has an in-cluster DNS server")
 	}
 	use1, _ := bank.ClusterByName("use1")
-	if got := bank.PodNameServers(use1); !slices.Equal(got, []string{"10.96.0.53"}) {
+	if got := bank.PodDNSServers(use1); !slices.Equal(got, []string{"10.96.0.53"}) {
 		t.Errorf("pod DNS servers: %v", got)
 	}
-	shop, _ := good(t, "in-cluster.yaml")
-	in := shop.NameServerInCluster()
+	shop, _ := mustParseFixture(t, "in-cluster.yaml")
+	in := shop.InClusterDNSServer()
 	if in == nil || in.Forwarder != "registry.example.com/coredns:v1.15.0" || in.PodDNS != "dnsConfig" {
 		t.Fatalf("name server %+v", in)
 	}
 	par1, _ := shop.ClusterByName("par1")
-	if got := shop.PodNameServers(par1); !slices.Equal(got, []string{"10.96.0.53"}) {
+	if got := shop.PodDNSServers(par1); !slices.Equal(got, []string{"10.96.0.53"}) {
 		t.Errorf("pod DNS servers: %v", got)
 	}
 	in.PodDNS = "stubDomain"
-	if got := shop.PodNameServers(par1); got != nil {
+	if got := shop.PodDNSServers(par1); got != nil {
 		t.Errorf("pod DNS servers with a stub domain: %v", got)
 	}
 }
 
 // Explicit zeros must survive the round trip too.
-func TestCanonical(t *testing.T) {
+func TestCanonicalYAMLRoundTrips(t *testing.T) {
 	files, err := filepath.Glob("testdata/good/*.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
 	for _, file := range files {
 		t.Run(file, func(t *testing.T) {
-			topology, _ := good(t, filepath.Base(file))
-			sameAgain(t, topology)
+			topology, _ := mustParseFixture(t, filepath.Base(file))
+			assertCanonicalRoundTrip(t, topology)
 		})
 	}
 }
 
-func sameAgain(t rapid.TB, topology *Topology) {
+func assertCanonicalRoundTrip(t rapid.TB, topology *Topology) {
 	t.Helper()
-	text, err := Canonical(topology)
+	text, err := CanonicalYAML(topology)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,14 +136,14 @@ func sameAgain(t rapid.TB, topology *Topology) {
 	if !reflect.DeepEqual(topology, again) {
 		t.Fatalf("%+v\nis read again as\n%+v\n%s", topology, again, text)
 	}
-	twice, err := Canonical(again)
+	twice, err := CanonicalYAML(again)
 	if err != nil || string(twice) != string(text) {
 		t.Fatalf("written again it is\n%s\nnot\n%s", twice, text)
 	}
 }
 
 // The generated names include some that YAML could parse as other types.
-func TestAnyTopologyIsReadAgain(t *testing.T) {
+func TestRandomTopologiesRoundTrip(t *testing.T) {
 	data, err := os.ReadFile("testdata/good/in-cluster.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -174,20 +176,20 @@ func TestAnyTopologyIsReadAgain(t *testing.T) {
 				c.Pools["1"] = rapid.IntRange(0, 3).Draw(t, "pool")
 			}
 		}
-		text, err := Canonical(topology)
+		text, err := CanonicalYAML(topology)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if again, problems := Parse(text, ""); len(problems.Errors()) == 0 && !reflect.DeepEqual(topology, again) {
 			t.Fatalf("%+v\nis read again as\n%+v\n%s", topology, again, text)
-		} else if len(problems.Errors()) > 0 && !onlyVoters(problems) {
+		} else if len(problems.Errors()) > 0 && !hasOnlyVoterErrors(problems) {
 			t.Fatalf("%v\n%s", problems, text)
 		}
 	})
 }
 
-// onlyVoters reports whether the only mistake is a voter count that no longer matches the replicas.
-func onlyVoters(problems Problems) bool {
+// hasOnlyVoterErrors reports whether the only mistake is a voter count that no longer matches the replicas.
+func hasOnlyVoterErrors(problems Problems) bool {
 	return !slices.ContainsFunc(problems.Errors(), func(p Problem) bool {
 		return p.Code != codeVotersMismatch && p.Code != codeInvalidVoters
 	})

@@ -7,8 +7,8 @@ import (
 )
 
 // These names can exceed the limit even if the replicas' names are short.
-func TestLongestNames(t *testing.T) {
-	good := string(readFile(t, "testdata/good/smallest.yaml"))
+func TestSRVAndSOANameLengthLimits(t *testing.T) {
+	good := string(mustReadFile(t, "testdata/good/smallest.yaml"))
 	good = strings.NewReplacer("name: shop", "name: s", "name: berlin", "name: b", "{name: b1,", "{name: c,").Replace(good)
 	for length, want := range map[int][]string{
 		229: nil, 230: {"_<port>._tcp."}, 242: {"_<port>._tcp."}, 243: {"hostmaster.", "_<port>._tcp."},

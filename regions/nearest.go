@@ -2,21 +2,21 @@ package regions
 
 import "strings"
 
-// suggest suggests the most similar known word, or lists all of them.
-func suggest(word string, known []string) string {
-	if near := nearest(word, known); near != "" {
+// didYouMeanHint suggests the most similar known word, or lists all of them.
+func didYouMeanHint(word string, known []string) string {
+	if near := closestMatch(word, known); near != "" {
 		return "did you mean " + near + "?"
 	}
 	return "possible values: " + strings.Join(known, ", ")
 }
 
-// nearest returns the known word that was most likely meant, or "". It ignores case, and prefers a small edit distance (at most a third
-// of the word) to a common prefix. Ties go to the first.
-func nearest(word string, known []string) string {
+// closestMatch returns the known word that was most likely meant, or "". It ignores case, and prefers a small edit distance (at most a
+// third of the word) to a common prefix. Ties go to the first.
+func closestMatch(word string, known []string) string {
 	lower := strings.ToLower(word)
 	best, least := "", max(1, len(word)/3)+1
 	for _, k := range known {
-		if d := distance(lower, strings.ToLower(k)); d < least {
+		if d := editDistance(lower, strings.ToLower(k)); d < least {
 			best, least = k, d
 		}
 	}
@@ -31,8 +31,8 @@ func nearest(word string, known []string) string {
 	return ""
 }
 
-// distance returns the optimal string alignment distance in bytes. Words longer than 64 bytes match nothing.
-func distance(a, b string) int {
+// editDistance returns the optimal string alignment distance in bytes. Words longer than 64 bytes match nothing.
+func editDistance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
 		return max(len(a), len(b))
 	}

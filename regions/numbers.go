@@ -12,14 +12,14 @@ import (
 
 // Numbers that all YAML parsers read alike: no leading zeros (octal in YAML 1.1), exponents or underscores.
 var (
-	plainWhole   = regexp.MustCompile(`^-?(0|[1-9][0-9]*)$`)
-	plainDecimal = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
+	plainIntegerPattern = regexp.MustCompile(`^-?(0|[1-9][0-9]*)$`)
+	plainDecimalPattern = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
 )
 
-// numberAs returns the JSON Schema type that a string field also accepts unquoted: "number" for quantities, as in Kubernetes manifests,
-// "integer" for availability zones, which some clouds number, and otherwise "". It accepts both Parse paths and schema paths.
-func numberAs(path string) string {
-	owner := parent(path)
+// unquotedNumberType returns the JSON Schema type that a string field also accepts unquoted: "number" for quantities, as in Kubernetes
+// manifests, "integer" for availability zones, which some clouds number, and otherwise "". It accepts both Parse paths and schema paths.
+func unquotedNumberType(path string) string {
+	owner := parentPath(path)
 	switch name := owner[strings.LastIndex(owner, ".")+1:]; {
 	case name == "requests", name == "limits", strings.HasSuffix(path, ".storage.size"):
 		return "number"
@@ -34,11 +34,11 @@ func isPlainNumber(n *yaml.Node, path string) bool {
 	if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!int" && n.ShortTag() != "!!float" {
 		return false
 	}
-	switch numberAs(path) {
+	switch unquotedNumberType(path) {
 	case "number":
-		return plainDecimal.MatchString(n.Value)
+		return plainDecimalPattern.MatchString(n.Value)
 	case "integer":
-		return plainWhole.MatchString(n.Value)
+		return plainIntegerPattern.MatchString(n.Value)
 	}
 	return false
 }

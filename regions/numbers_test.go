@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-const numbered = `apiVersion: quorate.dev/v1alpha1
+const unquotedNumbersTopology = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: shop}
 spec:
@@ -25,8 +25,8 @@ spec:
     - {name: north, clusters: [{name: n1, replicas: 3, zones: ["1", "2", "3"]}]}
 `
 
-func TestNumbersStandWhereKubernetesTakesThem(t *testing.T) {
-	topology, problems := Parse([]byte(numbered), "")
+func TestUnquotedQuantitiesAndZonesAreAccepted(t *testing.T) {
+	topology, problems := Parse([]byte(unquotedNumbersTopology), "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
 	s := topology.Spec
 	assert.Equal(t, s.Storage.Size, "107374182400")
@@ -34,11 +34,11 @@ func TestNumbersStandWhereKubernetesTakesThem(t *testing.T) {
 		Requests: map[string]string{"cpu": "0.5", "memory": "1073741824"}, Limits: map[string]string{"cpu": "2", "memory": "1073741824"},
 	})
 	assert.DeepEqual(t, s.Regions[0].Clusters[0].Zones, s.Regions[2].Clusters[0].Zones)
-	assert.NilError(t, compiled(t).Validate(asJSON(t, []byte(numbered))))
+	assert.NilError(t, mustCompileSchema(t).Validate(yamlToJSONValue(t, []byte(unquotedNumbersTopology))))
 }
 
-func TestNumbersThatYAMLSpoils(t *testing.T) {
-	var said strings.Builder
+func TestAmbiguousYAMLNumbersAreRejected(t *testing.T) {
+	var output strings.Builder
 	for _, edit := range [][2]string{
 		{"cpu: 2", "cpu: 010"},
 		{"cpu: 2", "cpu: 1e1"},
@@ -52,12 +52,12 @@ func TestNumbersThatYAMLSpoils(t *testing.T) {
 		{"[1, 2, 3]", "[01, 02, 3]"},
 		{"name: east", "name: 1e5"},
 	} {
-		_, problems := Parse([]byte(strings.Replace(numbered, edit[0], edit[1], 1)), "")
+		_, problems := Parse([]byte(strings.Replace(unquotedNumbersTopology, edit[0], edit[1], 1)), "")
 		assert.Assert(t, len(problems.Errors()) > 0, edit[1])
-		fmt.Fprintf(&said, "%s:\n", edit[1])
+		fmt.Fprintf(&output, "%s:\n", edit[1])
 		for _, p := range problems.Errors() {
-			fmt.Fprintf(&said, "  %v\n", p)
+			fmt.Fprintf(&output, "  %v\n", p)
 		}
 	}
-	golden.Assert(t, said.String(), "errors-numbers.golden")
+	golden.Assert(t, output.String(), "errors-numbers.golden")
 }

@@ -10,9 +10,9 @@ type ObjectRef struct {
 	Name       string `json:"name"`
 }
 
-// Is reports whether the object has this kind in an API group without a dot. Custom resources can reuse kind names: OpenKruise has a
-// StatefulSet, and Knative a Service.
-func (r ObjectRef) Is(kind string) bool {
+// IsBuiltinKind reports whether the object has this kind in an API group without a dot. Custom resources can reuse kind names: OpenKruise
+// has a StatefulSet, and Knative a Service.
+func (r ObjectRef) IsBuiltinKind(kind string) bool {
 	group, _, _ := strings.Cut(r.APIVersion, "/")
 	return r.Kind == kind && !strings.Contains(group, ".")
 }
@@ -21,7 +21,7 @@ func (r ObjectRef) Is(kind string) bool {
 func IsKind(object map[string]any, kind string) bool {
 	version, _ := object["apiVersion"].(string)
 	has, _ := object["kind"].(string)
-	return ObjectRef{APIVersion: version, Kind: has}.Is(kind)
+	return ObjectRef{APIVersion: version, Kind: has}.IsBuiltinKind(kind)
 }
 
 // String returns kind/name, with the namespace if there is one.
@@ -34,7 +34,7 @@ func (r ObjectRef) String() string {
 
 // Compare orders references by namespace, kind, name, API version.
 func (r ObjectRef) Compare(other ObjectRef) int {
-	return compareStrings(
+	return compareStringPairs(
 		[2]string{r.Namespace, other.Namespace}, [2]string{r.Kind, other.Kind},
 		[2]string{r.Name, other.Name}, [2]string{r.APIVersion, other.APIVersion})
 }

@@ -22,14 +22,14 @@ type ClusterState struct {
 	// LooseRevisions are the pools' orphaned ControllerRevisions, oldest first. They remain when a StatefulSet is deleted with
 	// --cascade=orphan.
 	LooseRevisions []Revision
-	Claims         []ClaimState // PVCs, by name
-	Kept           []KeptDisk   // retained PVCs, by name
-	Retained       []KeptDisk   // retained PVs that are not in Kept (AddRetained); only read to list or delete them
-	Nodes          []NodeState  // by name; empty if listing nodes is forbidden
-	Record         Record
+	Claims         []PVCState       // PVCs, by name
+	Kept           []RetainedVolume // retained PVCs, by name
+	Retained       []RetainedVolume // retained PVs that are not in Kept (AddRetained); only read to list or delete them
+	Nodes          []NodeState      // by name; empty if listing nodes is forbidden
+	Record         StateConfigMap
 	Lease          *LeaseState // nil if no run has acquired it
 	// Authority is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
-	Authority *NameServerState
+	Authority *DNSServerState
 	// Certificates is the state of the replicas' certificates; nil if quorate issues none, or if they were not read (as in a watch).
 	Certificates *CertificatesState
 	// MemberList is the list that replicas with empty volumes start with; nil if runs write none, or if it was not read (as in a watch).
@@ -37,33 +37,33 @@ type ClusterState struct {
 	// Members are the members in all clusters, as the database lists them; nil if the query was skipped or failed.
 	Members DatabaseMembers
 	// Neighbours are the other deployments with a state ConfigMap in this cluster, by namespace and name.
-	Neighbours []Neighbour
+	Neighbours []ColocatedDeployment
 	// ElsewhereNamespaces are the other namespaces with a state ConfigMap of this deployment, sorted. They show that the topology's
 	// namespace was changed.
 	ElsewhereNamespaces []string
 	// NotLooked describes what could not be read for lack of permissions, sorted, such as UnreadOtherNamespaces or UnreadNodes. Those
 	// objects may still exist.
 	NotLooked []string
-	// ZoneCopy reports whether the API server copies a node's zone label to its pods; empty if not checked or unknown.
-	ZoneCopy ZoneCopy
+	// ZoneLabelCopy reports whether the API server copies a node's zone label to its pods; empty if not checked or unknown.
+	ZoneCopy ZoneLabelCopy
 	// ZoneCopyUnknown is the reason why that check was inconclusive, if it was.
 	ZoneCopyUnknown string
 	// Seen is the resourceVersion at which each resource (pods, statefulsets, …) was read. Later writes are based on it.
 	Seen map[string]string
 }
 
-// ZoneCopy is whether an API server copies topology.kubernetes.io/zone from a node to its pods (KEP-4742, admission plugin
+// ZoneLabelCopy is whether an API server copies topology.kubernetes.io/zone from a node to its pods (KEP-4742, admission plugin
 // PodTopologyLabels, feature gate PodTopologyLabelsAdmission, on by default since 1.35).
-type ZoneCopy string
+type ZoneLabelCopy string
 
 // The values of ZoneLabelCopy.
 const (
-	ZoneCopied    ZoneCopy = "copied"
-	ZoneNotCopied ZoneCopy = "not copied"
+	ZoneCopied    ZoneLabelCopy = "copied"
+	ZoneNotCopied ZoneLabelCopy = "not copied"
 )
 
-// NotLookedElsewhere is in ClusterState.NotLooked if ElsewhereNamespaces could not be determined.
-const NotLookedElsewhere = "records in other namespaces"
+// UnreadOtherNamespaces is in ClusterState.NotLooked if ElsewhereNamespaces could not be determined.
+const UnreadOtherNamespaces = "records in other namespaces"
 
 // StatefulSetState is one pool's StatefulSet.
 type StatefulSetState struct {
@@ -132,20 +132,22 @@ type PodState struct {
 	Waiting        string
 	WaitingMessage string
 	// Loose is set if no StatefulSet owns the pod.
-	Loose *LoosePod
+	Loose *OrphanedPod
 	// Return is where a serving replica's pod could be scheduled if it were recreated unchanged, and ReturnUpdated the same with the
 	// latest template. They are nil if listing nodes is forbidden, or if the state comes from a watch.
-	Return, ReturnUpdated *Place
+	Return, ReturnUpdated *Schedulability
 }
 
 // Running reports whether the pod's containers are running and it is not terminating.
 func (p PodState) Running() bool { return p.Phase == "Running" && !p.Terminating && p.Waiting == "" }
 
-// Up reports whether the replica is serving: running, ready, not terminating, and reachable by its DNS name.
-func (p PodState) Up() bool { return p.Running() && p.Ready && (p.Loose == nil || p.Loose.Serves()) }
+// IsUp reports whether the replica is serving: running, ready, not terminating, and reachable by its DNS name.
+func (p PodState) IsUp() bool {
+	return p.Running() && p.Ready && (p.Loose == nil || p.Loose.IsServing())
+}
 
-// ClaimState is one PersistentVolumeClaim of a replica.
-type ClaimState struct {
+// PVCState is one PersistentVolumeClaim of a replica.
+type PVCState struct {
 	Name  string
 	UID   string
 	Phase string // Pending, Bound, Lost
@@ -179,8 +181,8 @@ func (l LeaseState) Expires() time.Time {
 	return l.RenewTime.Add(time.Duration(l.DurationSeconds) * time.Second)
 }
 
-// Record is the content of the ConfigMap in which quorate stores its state in each cluster.
-type Record struct {
+// StateConfigMap is the content of the ConfigMap in which quorate stores its state in each cluster.
+type StateConfigMap struct {
 	Exists    bool
 	Inventory []ObjectRef       // every object that quorate owns in this cluster, sorted
 	Clusters  map[string]string // the UID of every cluster of the deployment, by name
@@ -188,17 +190,17 @@ type Record struct {
 	// Upgrade is the unfinalized database upgrade, if any.
 	Upgrade *UpgradeRecord
 	// Control holds the pause and the approvals.
-	Control Control
+	Control RunControl
 	// Runs is the history of the latest runs.
-	Runs Runs
+	Runs RunHistory
 	// Topologies are the topologies of those runs.
-	Topologies Topologies
+	Topologies TopologyHistory
 	// Changes are the planned changes of those runs, newest first.
 	Changes []RunChanges
 	// Evacuations has the latest evacuation or restore of each cluster.
 	Evacuations map[string]Evacuation
 	// Rebuilt has the rebuilt clusters, by name.
-	Rebuilt map[string]Rebuilt
+	Rebuilt map[string]ClusterRebuild
 	// Returning is, by pool, the number of replicas that a run began to restore in an emptied cluster. They are still members, although
 	// their volumes are lost.
 	Returning map[string]int
@@ -213,17 +215,17 @@ type Record struct {
 	// Restart has the unfinished restarts, if any.
 	Restart *RestartRecord
 	// Moves are the unfinished membership changes of this cluster's replicas.
-	Moves []Move
+	Moves []MembershipChange
 	// Left are the volumes that were retained under their original PVC names.
-	Left []GivenUp
+	Left []ReleasedVolume
 	// Discarded are the volumes that a run began to delete, under the PVC names that they had then.
-	Discarded []GivenUp
+	Discarded []ReleasedVolume
 	// ScaleIn is the scale-in protection setting, and the removal that a user has approved.
 	ScaleIn ScaleInRecord
 	// Retained are the PVs that runs may have set to Retain.
-	Retained RetainedVolumes
+	Retained RetainedPVRecords
 	// Removed are the clusters that were removed from the deployment and may still have retained PVs.
-	Removed RemovedClusters
+	Removed ClusterRemovalRecords
 }
 
 // UpgradeRecord is a database upgrade that can still be rolled back.
@@ -255,15 +257,15 @@ type DatabaseRecord struct {
 	Released []string `json:"released,omitempty"`
 }
 
-// Neighbour is another deployment in the same cluster.
-type Neighbour struct {
+// ColocatedDeployment is another deployment in the same cluster.
+type ColocatedDeployment struct {
 	Deployment string
 	Namespace  string
 	Zone       string // its DNS zone; empty if not recorded
 }
 
-// RecordName returns the name of the state ConfigMap and of the lock's Lease.
-func RecordName(deployment string) string { return "quorate-" + deployment }
+// StateConfigMapName returns the name of the state ConfigMap and of the lock's Lease.
+func StateConfigMapName(deployment string) string { return "quorate-" + deployment }
 
-// DrillName returns the name of the objects with which a drill keeps pods down.
-func DrillName(deployment string) string { return "quorate-drill-" + deployment }
+// DrillObjectName returns the name of the objects with which a drill keeps pods down.
+func DrillObjectName(deployment string) string { return "quorate-drill-" + deployment }

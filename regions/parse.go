@@ -9,23 +9,23 @@ import "reflect"
 // The result is deterministic.
 func Parse(data []byte, file string) (*Topology, Problems) {
 	t, problems := decodeAndValidate(data, file)
-	return t, hintAtInvisible(problems, data)
+	return t, addInvisibleCharacterHints(problems, data)
 }
 
 func decodeAndValidate(data []byte, file string) (*Topology, Problems) {
-	f := newFindings()
-	node := document(data, file, f)
-	if node == nil || tooManyClusters(node, f) {
-		return nil, f.sorted()
+	f := newProblemCollector()
+	node := readSingleDocument(data, file, f)
+	if node == nil || rejectTooManyClusters(node, f) {
+		return nil, f.sortedProblems()
 	}
 	t := &Topology{}
-	d := &decoder{findings: f}
-	d.decode(node, reflect.ValueOf(t).Elem(), "")
-	if d.refused || f.broken[""] {
-		return nil, f.sorted()
+	d := &strictDecoder{problemCollector: f}
+	d.decodeNode(node, reflect.ValueOf(t).Elem(), "")
+	if d.aborted || f.undecodable[""] {
+		return nil, f.sortedProblems()
 	}
-	t.applyDefaults(f.written)
-	nameContainerInHints(f, t)
-	checker{findings: f, t: t}.all()
-	return t, f.sorted()
+	t.applyDefaults(f.isSet)
+	fillContainerNameInHints(f, t)
+	validator{problemCollector: f, t: t}.validateAll()
+	return t, f.sortedProblems()
 }

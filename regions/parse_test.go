@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func readFile(t testing.TB, path string) []byte {
+func mustReadFile(t testing.TB, path string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(filepath.FromSlash(path))
 	if err != nil {
@@ -17,32 +17,33 @@ func readFile(t testing.TB, path string) []byte {
 	return data
 }
 
-// good parses a valid topology from testdata/good.
-func good(t testing.TB, name string) (*Topology, Problems) {
+// mustParseFixture parses a valid topology from testdata/good.
+func mustParseFixture(t testing.TB, name string) (*Topology, Problems) {
 	t.Helper()
-	topology, problems := Parse(readFile(t, "testdata/good/"+name), name)
+	topology, problems := Parse(mustReadFile(t, "testdata/good/"+name), name)
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatalf("%s:\n%v", name, errs)
 	}
 	return topology, problems
 }
 
-func TestGoodTopologies(t *testing.T) {
+func TestValidTopologies(t *testing.T) {
 	tests := []struct {
 		name      string
 		want      Survive
 		remaining []string // codes of warnings and notes
 	}{
 		{"bank.yaml", Survive{FailureRegion, 5, FailureZone, ModelRanges}, nil},
-		{"smallest.yaml", Survive{FailureZone, 3, FailureNone, ModelRanges}, []string{codePromiseComputed, codePromiseComputed}},
-		{"in-cluster.yaml", Survive{FailureNone, 3, FailureNone, ModelRanges}, []string{codePromiseComputed, codeTwoRegions}},
-		{"generic.yaml", Survive{FailureNone, 0, FailureNone, ModelNone}, []string{codeNothingPromised, codeTwoRegions}},
-		{"pools.yaml", Survive{FailureZone, 7, FailureNode, ModelQuorumGroup}, []string{codePromiseComputed}},
+		{"smallest.yaml", Survive{FailureZone, 3, FailureNone, ModelRanges}, []string{codeSurvivalGoalDefaulted,
+			codeSurvivalGoalDefaulted}},
+		{"in-cluster.yaml", Survive{FailureNone, 3, FailureNone, ModelRanges}, []string{codeSurvivalGoalDefaulted, codeTwoRegions}},
+		{"generic.yaml", Survive{FailureNone, 0, FailureNone, ModelNone}, []string{codeNoSurvivalGoal, codeTwoRegions}},
+		{"pools.yaml", Survive{FailureZone, 7, FailureNode, ModelQuorumGroup}, []string{codeSurvivalGoalDefaulted}},
 		{"one-each.yaml", Survive{FailureRegion, 3, FailureNone, ModelQuorumGroup}, nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			topology, problems := good(t, tt.name)
+			topology, problems := mustParseFixture(t, tt.name)
 			if got := topology.Spec.Survive; got != tt.want {
 				t.Errorf("survival goals %+v, want %+v", got, tt.want)
 			}
@@ -57,8 +58,8 @@ func TestGoodTopologies(t *testing.T) {
 	}
 }
 
-func TestDefaults(t *testing.T) {
-	topology, _ := good(t, "smallest.yaml")
+func TestTopologyDefaults(t *testing.T) {
+	topology, _ := mustParseFixture(t, "smallest.yaml")
 	s := topology.Spec
 	c := s.Regions[0].Clusters[0]
 	got := []string{s.Namespace, c.Context, c.Namespace, s.Network.Mode, s.Locality.Zone, s.Rollout.Order[0]}
@@ -76,13 +77,13 @@ func TestDefaults(t *testing.T) {
 	if s.Rollout.MaxUnavailable != 1 || s.Rollout.Canary.Replicas != 1 {
 		t.Errorf("rollout %+v, want one replica at a time and a canary of one", s.Rollout)
 	}
-	if t2, _ := good(t, "pools.yaml"); t2.Spec.Rollout.Canary.Replicas != 0 {
+	if t2, _ := mustParseFixture(t, "pools.yaml"); t2.Spec.Rollout.Canary.Replicas != 0 {
 		t.Error("a canary of 0 that was written was replaced by the default")
 	}
 }
 
-func TestWrittenValuesAreKept(t *testing.T) {
-	topology, _ := good(t, "bank.yaml")
+func TestDefaultsKeepExplicitValues(t *testing.T) {
+	topology, _ := mustParseFixture(t, "bank.yaml")
 	r := topology.Spec.Rollout
 	if r.Canary.SoakDuration() != 5*time.Minute || r.GateIntervalDuration() != 22*time.Second {
 		t.Errorf("rollout %+v", r)
@@ -100,8 +101,8 @@ func TestWrittenValuesAreKept(t *testing.T) {
 	}
 }
 
-func TestDesignExample(t *testing.T) {
-	topology, problems := Parse(readFile(t, "testdata/bad/not-supported-yet.yaml"), "topology.yaml")
+func TestUnsupportedValuesAreRejected(t *testing.T) {
+	topology, problems := Parse(mustReadFile(t, "testdata/bad/not-supported-yet.yaml"), "topology.yaml")
 	if topology == nil {
 		t.Fatal("no topology")
 	}

@@ -10,9 +10,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Problem returns why kustomize would reject text as this patch, and a hint. Both are empty if it is valid.
-func (p Patch) Problem(text string) (problem, hint string) {
-	problem, hint = p.check(text)
+// ValidateText returns why kustomize would reject text as this patch, and a hint. Both are empty if it is valid.
+func (p Patch) ValidateText(text string) (problem, hint string) {
+	problem, hint = p.validateDocuments(text)
 	if problem == "" {
 		return "", ""
 	}
@@ -22,7 +22,7 @@ func (p Patch) Problem(text string) (problem, hint string) {
 	return problem, hint
 }
 
-func (p Patch) check(text string) (problem, hint string) {
+func (p Patch) validateDocuments(text string) (problem, hint string) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	for n := 0; ; n++ {
 		var doc yaml.Node
@@ -33,21 +33,21 @@ func (p Patch) check(text string) (problem, hint string) {
 		case errors.Is(err, io.EOF):
 			return "", ""
 		case err != nil:
-			return "the patch is not valid YAML: " + withoutAlias(strings.TrimPrefix(err.Error(), "yaml: ")),
+			return "the patch is not valid YAML: " + redactAliasName(strings.TrimPrefix(err.Error(), "yaml: ")),
 				"check the indentation; line numbers are relative to the start of the patch"
 		case n > 0 && p.Target != nil:
 			return "a patch with a target must contain only one YAML document", "use a separate patch for each document, or remove the " +
 				"target"
 		}
-		switch top := root(&doc); top.Kind {
+		switch top := rootNode(&doc); top.Kind {
 		case yaml.SequenceNode:
-			if problem, hint = p.operations(top); problem == "" && strings.HasPrefix(strings.TrimSpace(text), "[") &&
+			if problem, hint = p.validateJSONPatch(top); problem == "" && strings.HasPrefix(strings.TrimSpace(text), "[") &&
 				!json.Valid([]byte(text)) {
 				problem, hint = "the patch starts with [, so kustomize parses it as JSON, but it is not valid JSON",
 					"start each operation with a hyphen instead: - {op: add, …}"
 			}
 		case yaml.MappingNode:
-			problem, hint = p.manifest(top)
+			problem, hint = p.validateStrategicMerge(top)
 		default:
 			problem, hint = "the patch is neither a strategic merge patch nor a list of JSON patch operations",
 				"start a strategic merge patch with `apiVersion:` and `kind:`. Start a JSON patch with `- op:`"
@@ -58,15 +58,15 @@ func (p Patch) check(text string) (problem, hint string) {
 	}
 }
 
-// operations checks a list of RFC 6902 operations.
-func (p Patch) operations(list *yaml.Node) (problem, hint string) {
+// validateJSONPatch checks a list of RFC 6902 operations.
+func (p Patch) validateJSONPatch(list *yaml.Node) (problem, hint string) {
 	if p.Target == nil {
 		return "a JSON patch (a list of operations) requires a target", "add a target next to the patch, such as target: {kind: " +
 			"StatefulSet}"
 	}
 	for i, operation := range list.Content {
-		at := valueOf(operation, "path").Value
-		if valueOf(operation, "op").Value == "" || !strings.HasPrefix(at, "/") {
+		at := mappingValue(operation, "path").Value
+		if mappingValue(operation, "op").Value == "" || !strings.HasPrefix(at, "/") {
 			return fmt.Sprintf("operation %d of the patch needs both an \"op\" field and a \"path\" field that starts with /", i+1),
 				"use the form - {op: add, path: /spec/template/spec/priorityClassName, value: databases}"
 		}
@@ -74,15 +74,15 @@ func (p Patch) operations(list *yaml.Node) (problem, hint string) {
 	return "", ""
 }
 
-// manifest checks a partial manifest, which is merged into the objects that match its kind and name, or the target.
-func (p Patch) manifest(top *yaml.Node) (problem, hint string) {
+// validateStrategicMerge checks a partial manifest, which is merged into the objects that match its kind and name, or the target.
+func (p Patch) validateStrategicMerge(top *yaml.Node) (problem, hint string) {
 	for _, f := range []struct {
 		name, value string
 		needed      bool
 	}{
-		{"apiVersion", valueOf(top, "apiVersion").Value, p.Target == nil},
-		{"kind", valueOf(top, "kind").Value, true},
-		{"metadata.name", valueOf(valueOf(top, "metadata"), "name").Value, true},
+		{"apiVersion", mappingValue(top, "apiVersion").Value, p.Target == nil},
+		{"kind", mappingValue(top, "kind").Value, true},
+		{"metadata.name", mappingValue(mappingValue(top, "metadata"), "name").Value, true},
 	} {
 		if f.needed && f.value == "" {
 			return "the patch has no " + f.name, "include the apiVersion, kind and metadata.name of the object to patch. If the patch " +

@@ -13,7 +13,7 @@ import (
 // ParseCertificates parses the certificates in a PEM file of any text encoding. Other PEM blocks are an error, so that a stray private
 // key is never treated as public. So is a malformed block that most PEM parsers would silently skip.
 func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
-	data = InUTF8(data)
+	data = ToUTF8(data)
 	var out []*x509.Certificate
 	for from := 0; ; {
 		block, rest := pem.Decode(data[from:])
@@ -21,7 +21,7 @@ func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
 		if block != nil {
 			read, begun = len(data)-len(rest), 1
 		}
-		if err := skipped(data[:read], from, begun); err != nil {
+		if err := checkSkippedPEMBlocks(data[:read], from, begun); err != nil {
 			return nil, err
 		}
 		switch {
@@ -40,10 +40,10 @@ func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
 	}
 }
 
-// MissingIssuer follows a chain from its first certificate, and returns the name of the first issuer that is neither in the chain nor
+// FindMissingIssuer follows a chain from its first certificate, and returns the name of the first issuer that is neither in the chain nor
 // trusted, quoted for a message. The certificates do not show whether that is an intermediate or a root CA. It returns false if
 // the chain ends at a self-signed certificate or at the name of a trusted CA.
-func MissingIssuer(chain, trusted []*x509.Certificate) (string, bool) {
+func FindMissingIssuer(chain, trusted []*x509.Certificate) (string, bool) {
 	at := 0
 	for range chain { // bounds a cycle
 		current := chain[at]
@@ -52,14 +52,14 @@ func MissingIssuer(chain, trusted []*x509.Certificate) (string, bool) {
 			break
 		}
 		if at = slices.IndexFunc(chain, isIssuer); at < 0 {
-			return strconv.Quote(shortened(current.Issuer.String(), mostValue)), true
+			return strconv.Quote(truncateWithCount(current.Issuer.String(), maxValueLength)), true
 		}
 	}
 	return "", false
 }
 
-// skipped returns an error if text[from:] has more BEGIN or END markers than the number of blocks read.
-func skipped(text []byte, from, read int) error {
+// checkSkippedPEMBlocks returns an error if text[from:] has more BEGIN or END markers than the number of blocks read.
+func checkSkippedPEMBlocks(text []byte, from, read int) error {
 	const begin, end, lineEnd = "-----BEGIN ", "-----END ", "-----"
 	part := text[from:]
 	if max(bytes.Count(part, []byte(begin)), bytes.Count(part, []byte(end))) <= read {

@@ -19,7 +19,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func somebody(t *testing.T) string {
+func newCACertificatePEM(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	assert.NilError(t, err)
@@ -33,7 +33,7 @@ func somebody(t *testing.T) string {
 
 // Either all certificates are parsed, or the error names the line where one was lost.
 func TestParseCertificates(t *testing.T) {
-	one, two := somebody(t), somebody(t)
+	one, two := newCACertificatePEM(t), newCACertificatePEM(t)
 	wide := func(mark string) string {
 		var out bytes.Buffer
 		assert.NilError(t, binary.Write(&out, binary.LittleEndian, utf16.Encode([]rune(mark+one+two))))
@@ -43,7 +43,7 @@ func TestParseCertificates(t *testing.T) {
 	tests := []struct {
 		name, text string
 		found      int
-		says       string
+		wantErr    string
 	}{
 		{"as openssl writes them", one + two, 2, ""},
 		{"with words between them", "subject=one\n" + one + "\nsubject=two\n" + two, 2, ""},
@@ -64,8 +64,8 @@ func TestParseCertificates(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			found, err := ParseCertificates([]byte(test.text))
-			if test.says != "" {
-				assert.ErrorContains(t, err, test.says)
+			if test.wantErr != "" {
+				assert.ErrorContains(t, err, test.wantErr)
 				return
 			}
 			assert.NilError(t, err)

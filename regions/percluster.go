@@ -18,12 +18,12 @@ func (t *Topology) StorageOf(c Cluster) Storage {
 // ResourcesOf returns the requests and limits in a cluster: spec.resources with the cluster's overrides.
 func (t *Topology) ResourcesOf(c Cluster) Resources {
 	return Resources{
-		Requests: overlaid(t.Spec.Resources.Requests, c.Resources.Requests),
-		Limits:   overlaid(t.Spec.Resources.Limits, c.Resources.Limits),
+		Requests: mergeOverrides(t.Spec.Resources.Requests, c.Resources.Requests),
+		Limits:   mergeOverrides(t.Spec.Resources.Limits, c.Resources.Limits),
 	}
 }
 
-func overlaid(all, own map[string]string) map[string]string {
+func mergeOverrides(all, own map[string]string) map[string]string {
 	if len(own) == 0 {
 		return all
 	}
@@ -36,24 +36,24 @@ func overlaid(all, own map[string]string) map[string]string {
 	return out
 }
 
-// Addition is a kustomize component or patch that applies to a cluster. Path is its location in the topology, such as spec.patches[0].
+// Customization is a kustomize component or patch that applies to a cluster. Path is its location in the topology, such as spec.patches[0].
 // Component is the component's directory, or empty for a Patch.
-type Addition struct {
+type Customization struct {
 	Path      string
 	Component string
 	Patch     Patch
 }
 
-// AdditionsOf returns a cluster's customizations in the order in which they apply: components before patches, and global ones before the
-// cluster's own.
-func (t *Topology) AdditionsOf(cluster string) []Addition {
-	var components, patches []Addition
+// CustomizationsOf returns a cluster's customizations in the order in which they apply: components before patches, and global ones before
+// the cluster's own.
+func (t *Topology) CustomizationsOf(cluster string) []Customization {
+	var components, patches []Customization
 	add := func(owner string, dirs []string, list []Patch) {
 		for i, dir := range dirs {
-			components = append(components, Addition{Path: item(owner+".components", i), Component: dir})
+			components = append(components, Customization{Path: indexPath(owner+".components", i), Component: dir})
 		}
 		for i, patch := range list {
-			patches = append(patches, Addition{Path: item(owner+".patches", i), Patch: patch})
+			patches = append(patches, Customization{Path: indexPath(owner+".patches", i), Patch: patch})
 		}
 	}
 	add("spec", t.Spec.Components, t.Spec.Patches)
@@ -67,8 +67,8 @@ func (t *Topology) AdditionsOf(cluster string) []Addition {
 	return append(components, patches...)
 }
 
-// WithAdditions returns the topology with only these customizations, on one cluster.
-func (t *Topology) WithAdditions(cluster string, additions []Addition) *Topology {
+// WithCustomizations returns the topology with only these customizations, on one cluster.
+func (t *Topology) WithCustomizations(cluster string, additions []Customization) *Topology {
 	out := *t
 	out.Spec.Components, out.Spec.Patches, out.Spec.Regions = nil, nil, nil
 	var own Cluster

@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// perZoneText returns good/bank.yaml with a StatefulSet per zone, and the given old/new replacements.
-func perZoneText(t testing.TB, edits ...string) string {
+// perZoneTopologyYAML returns good/bank.yaml with a StatefulSet per zone, and the given old/new replacements.
+func perZoneTopologyYAML(t testing.TB, edits ...string) string {
 	t.Helper()
 	edits = append([]string{"{zone: podLabel}", "{zone: statefulSetPerZone}"}, edits...)
-	text := string(readFile(t, "testdata/good/bank.yaml"))
+	text := string(mustReadFile(t, "testdata/good/bank.yaml"))
 	for i := 0; i < len(edits); i += 2 {
 		if !strings.Contains(text, edits[i]) {
 			t.Fatalf("the good topology has no %q", edits[i])
@@ -24,7 +24,7 @@ func perZoneText(t testing.TB, edits ...string) string {
 	return text
 }
 
-func parsed(t testing.TB, text string) *Topology {
+func mustParseTopology(t testing.TB, text string) *Topology {
 	t.Helper()
 	top, problems := Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
@@ -34,26 +34,26 @@ func parsed(t testing.TB, text string) *Topology {
 }
 
 func TestPoolsPerZone(t *testing.T) {
-	top := parsed(t, perZoneText(t, "replicas: 3", "replicas: 5"))
+	top := mustParseTopology(t, perZoneTopologyYAML(t, "replicas: 3", "replicas: 5"))
 	want := []PoolSize{{"bank-us-east1-b", "us-east1-b", 2}, {"bank-us-east1-c", "us-east1-c", 2}, {"bank-us-east1-d", "us-east1-d", 1}}
 	cluster, _ := top.ClusterByName("use1")
 	if got := top.Pools(cluster); !slices.Equal(got, want) {
 		t.Errorf("pools %v, want %v", got, want)
 	}
 	var first []string
-	for _, id := range Slots(top, nil) {
+	for _, id := range AssignSeeds(top, nil) {
 		first = append(first, id.String())
 	}
-	slots := []string{
+	wantSeeds := []string{
 		"use1/bank-us-east1-b-0", "usw1/bank-us-west1-a-0", "euw1/bank-europe-west1-b-0", "use1/bank-us-east1-c-0",
 		"usw1/bank-us-west1-b-0",
 	}
-	if !slices.Equal(first, slots) {
-		t.Errorf("slots %v, want %v", first, slots)
+	if !slices.Equal(first, wantSeeds) {
+		t.Errorf("slots %v, want %v", first, wantSeeds)
 	}
 }
 
-func TestZonesThatCannotNameASet(t *testing.T) {
+func TestInvalidPerZoneStatefulSetNames(t *testing.T) {
 	long := strings.Repeat("a", 44)
 	tests := []struct {
 		name  string
@@ -74,42 +74,42 @@ func TestZonesThatCannotNameASet(t *testing.T) {
 			"  resources:\n    requests: {cpu: \"4\", memory: 16Gi}\n    limits: {cpu: \"4\", memory: 16Gi}\n", "",
 		}, codeNotSupportedYet, 13},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, tt := range tests {
-		_, problems := Parse([]byte(perZoneText(t, tt.edits...)), "topology.yaml")
+		_, problems := Parse([]byte(perZoneTopologyYAML(t, tt.edits...)), "topology.yaml")
 		i := slices.IndexFunc(problems, func(p Problem) bool { return p.Code == tt.code && p.Line == tt.line })
 		if i < 0 {
 			t.Fatalf("%s: no %s on line %d in:\n%v", tt.name, tt.code, tt.line, problems)
 		}
-		fmt.Fprintf(&said, "%s: %v\n", tt.name, problems[i])
+		fmt.Fprintf(&output, "%s: %v\n", tt.name, problems[i])
 	}
-	golden.Assert(t, said.String(), "errors-zones-of-sets.golden")
-	if _, problems := Parse([]byte(perZoneText(t, "  name: bank\n", "  name: "+long[:36]+"\n", "zones: [europe-west1-b",
+	golden.Assert(t, output.String(), "errors-zones-of-sets.golden")
+	if _, problems := Parse([]byte(perZoneTopologyYAML(t, "  name: bank\n", "  name: "+long[:36]+"\n", "zones: [europe-west1-b",
 		"zones: [europe-west-b")), "topology.yaml"); len(problems.Errors()) > 0 {
 		t.Errorf("a name of 52 characters is refused: %v", problems)
 	}
 }
 
-// perZoneCluster generates a cluster, and topologies for it with a StatefulSet per zone and with a single one.
-func perZoneCluster(r *rapid.T) (perZone, one *Topology, c Cluster) {
+// drawPerZoneCluster generates a cluster, and topologies for it with a StatefulSet per zone and with a single one.
+func drawPerZoneCluster(r *rapid.T) (perZone, one *Topology, c Cluster) {
 	var zones []string
 	for i := range rapid.IntRange(1, 5).Draw(r, "zones") {
 		zones = append(zones, fmt.Sprintf("z%d", (i*7+3)%5)) // not in alphabetical order
 	}
 	c = Cluster{Name: "c1", Zones: zones, Replicas: rapid.IntRange(0, 17).Draw(r, "replicas")}
-	make := func(way string) *Topology {
+	make := func(zoneSource string) *Topology {
 		return &Topology{Metadata: Metadata{Name: "bank"}, Spec: Spec{
-			Profile: "cockroachdb", Locality: Locality{Zone: way}, Regions: []Region{{Name: "r", Clusters: []Cluster{c}}},
+			Profile: "cockroachdb", Locality: Locality{Zone: zoneSource}, Regions: []Region{{Name: "r", Clusters: []Cluster{c}}},
 		}}
 	}
-	return make(zoneBySet), make(zoneByPodLabel), c
+	return make(zoneByStatefulSet), make(zoneByPodLabel), c
 }
 
 // Names are unique, zones are balanced, a scale-up moves or renames no replica, and updates and scale-ups visit the zones in the same
 // order as with a single StatefulSet.
-func TestPerZoneProperty(t *testing.T) {
+func TestPerZoneMatchesSingleStatefulSet(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		top, one, c := perZoneCluster(r)
+		top, one, c := drawPerZoneCluster(r)
 		sizes := map[string]int{}
 		seen := map[string]bool{}
 		replicas := top.Replicas()
@@ -139,20 +139,20 @@ func TestPerZoneProperty(t *testing.T) {
 		top.Spec.Regions[0].Clusters[0] = c
 		for _, order := range []func(*Topology) func(a, b Replica) int{
 			func(t *Topology) func(a, b Replica) int {
-				return func(a, b Replica) int { return t.CompareUpdates(c, a.ID, b.ID) }
+				return func(a, b Replica) int { return t.CompareUpdateOrder(c, a.ID, b.ID) }
 			},
 			func(t *Topology) func(a, b Replica) int {
-				return func(a, b Replica) int { return t.CompareGrowth(c, a.ID, b.ID) }
+				return func(a, b Replica) int { return t.CompareScaleUpOrder(c, a.ID, b.ID) }
 			},
 		} {
-			if got, want := zonesInOrder(top, order(top)), zonesInOrder(one, order(one)); !slices.Equal(got, want) {
+			if got, want := zonesInReplicaOrder(top, order(top)), zonesInReplicaOrder(one, order(one)); !slices.Equal(got, want) {
 				r.Fatalf("the zones' order is %v, with one set %v", got, want)
 			}
 		}
 	})
 }
 
-func zonesInOrder(t *Topology, order func(a, b Replica) int) []string {
+func zonesInReplicaOrder(t *Topology, order func(a, b Replica) int) []string {
 	var out []string
 	for _, m := range slices.SortedFunc(slices.Values(t.Replicas()), order) {
 		out = append(out, m.Zone)
@@ -160,10 +160,10 @@ func zonesInOrder(t *Topology, order func(a, b Replica) int) []string {
 	return out
 }
 
-func TestFormerPools(t *testing.T) {
-	perZone, one := parsed(t, perZoneText(t)), parsed(t, string(readFile(t, "testdata/good/bank.yaml")))
-	generic := parsed(t, string(readFile(t, "testdata/good/generic.yaml")))
-	adopted := parsed(t, string(readFile(t, "testdata/good/adopted.yaml")))
+func TestPoolsOfOtherLocalityAreRecognized(t *testing.T) {
+	perZone, one := mustParseTopology(t, perZoneTopologyYAML(t)), mustParseTopology(t, string(mustReadFile(t, "testdata/good/bank.yaml")))
+	generic := mustParseTopology(t, string(mustReadFile(t, "testdata/good/generic.yaml")))
+	adopted := mustParseTopology(t, string(mustReadFile(t, "testdata/good/adopted.yaml")))
 	for name, tt := range map[string]struct {
 		top       *Topology
 		set       string
@@ -180,10 +180,10 @@ func TestFormerPools(t *testing.T) {
 		"the user's, adopted":    {adopted, "shop-a", false, false},
 	} {
 		c := tt.top.Spec.Regions[0].Clusters[0]
-		if got := tt.top.IsFormerPool(tt.set); got != tt.isFormer {
+		if got := tt.top.IsOtherLocalityPool(tt.set); got != tt.isFormer {
 			t.Errorf("%s: %s is of another locality: %v", name, tt.set, got)
 		}
-		if got := slices.Contains(tt.top.FormerPools(c), tt.set); got != tt.lookedFor {
+		if got := slices.Contains(tt.top.OtherLocalityPools(c), tt.set); got != tt.lookedFor {
 			t.Errorf("%s: %s is looked for: %v", name, tt.set, got)
 		}
 	}
@@ -191,7 +191,7 @@ func TestFormerPools(t *testing.T) {
 
 // Observed replicas are in the zone of their StatefulSet.
 func TestLiveLayoutPerZone(t *testing.T) {
-	top := parsed(t, perZoneText(t))
+	top := mustParseTopology(t, perZoneTopologyYAML(t))
 	state := ClusterState{Cluster: "use1", StatefulSets: []StatefulSetState{{Name: "bank-us-east1-c", Replicas: 2}}}
 	for _, m := range LiveLayout(top, []ClusterState{state}).Members {
 		if m.ID.Cluster == "use1" && (m.Zone != "us-east1-c" || m.ID.Pool != "bank-us-east1-c") {

@@ -1,7 +1,7 @@
 package regions
 
-// PodTrial is whether a cluster would admit the pods of a workload.
-type PodTrial struct {
+// PodAdmissionResult is whether a cluster would admit the pods of a workload.
+type PodAdmissionResult struct {
 	Ref ObjectRef
 	// Refused is the reason why Pod Security admission or OpenShift's security context constraints reject them.
 	Refused string
@@ -9,8 +9,8 @@ type PodTrial struct {
 	Unknown string
 }
 
-// SecurityHint returns the advice for when a namespace's security level rejects the deployment's pods.
-func (t *Topology) SecurityHint() string {
+// PodSecurityHint returns the advice for when a namespace's security level rejects the deployment's pods.
+func (t *Topology) PodSecurityHint() string {
 	if t.Spec.Base != "" || t.Spec.PodSecurity != "" {
 		return "set a pod securityContext that meets the namespace's Pod Security level, or use a namespace with a less strict level"
 	}

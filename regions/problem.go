@@ -38,20 +38,20 @@ func (p Problem) String() string {
 	if p.Hint != "" {
 		s = strings.TrimSuffix(s, ".") + ". Hint: " + p.Hint
 	}
-	return OneLine(s)
+	return SafeLine(s)
 }
 
 // Problems is a list of problems in file order.
 type Problems []Problem
 
 // Errors returns the problems that make a topology invalid.
-func (ps Problems) Errors() Problems { return ps.with(SeverityError) }
+func (ps Problems) Errors() Problems { return ps.withSeverity(SeverityError) }
 
 // Warnings returns the problems with SeverityWarning.
-func (ps Problems) Warnings() Problems { return ps.with(SeverityWarning) }
+func (ps Problems) Warnings() Problems { return ps.withSeverity(SeverityWarning) }
 
 // Notes returns the informational problems, such as a defaulted survival goal.
-func (ps Problems) Notes() Problems { return ps.with(SeverityNote) }
+func (ps Problems) Notes() Problems { return ps.withSeverity(SeverityNote) }
 
 // OnlyUnknownFields reports whether all errors are unknown fields, which a newer quorate may have written.
 func (ps Problems) OnlyUnknownFields() bool {
@@ -59,7 +59,7 @@ func (ps Problems) OnlyUnknownFields() bool {
 	return len(errs) > 0 && !slices.ContainsFunc(errs, func(p Problem) bool { return p.Code != codeUnknownField })
 }
 
-func (ps Problems) with(s Severity) Problems {
+func (ps Problems) withSeverity(s Severity) Problems {
 	var out Problems
 	for _, p := range ps {
 		if p.Severity == s {

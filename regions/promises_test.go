@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// cockroach returns a topology with the given survive field and layout.
-func cockroach(survive string, layout shape) string {
+// cockroachTopologyYAML returns a topology with the given survive field and layout.
+func cockroachTopologyYAML(survive string, layout layoutShape) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -36,11 +36,11 @@ spec:
 }
 
 // The layout meets the default goal and no stronger one, and setting that goal explicitly changes nothing.
-func TestComputedPromiseIsTheStrongest(t *testing.T) {
+func TestDefaultSurvivalGoalIsStrongestPossible(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		zones := rapid.SliceOfN(rapid.IntRange(0, 3), 1, 3)
-		layout := shape(rapid.SliceOfN(zones, 1, 4).Draw(t, "layout"))
-		topology, problems := Parse([]byte(cockroach("{}", layout)), "")
+		layout := layoutShape(rapid.SliceOfN(zones, 1, 4).Draw(t, "layout"))
+		topology, problems := Parse([]byte(cockroachTopologyYAML("{}", layout)), "")
 		if len(problems.Errors()) > 0 {
 			if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Code == codeNoReplicas }) {
 				t.Fatalf("unexpected:\n%v", problems)
@@ -49,97 +49,98 @@ func TestComputedPromiseIsTheStrongest(t *testing.T) {
 		}
 		s := topology.Spec.Survive
 		declared := DeclaredLayout(topology)
-		if s.Failure != FailureNone && !declared.Exposure(nil).Survives[s.Failure] {
+		if s.Failure != FailureNone && !declared.FaultTolerance(nil).Survives[s.Failure] {
 			t.Fatalf("computed %s, which %v does not meet", s.Failure, layout)
 		}
-		if got := declared.Strongest(1); s.WhileUpdating != got {
+		if got := declared.LargestTolerated(1); s.WhileUpdating != got {
 			t.Fatalf("computed %s while updating, the layout meets %s", s.WhileUpdating, got)
 		}
-		for _, stronger := range Failures()[1+slices.Index(Failures(), s.Failure):] {
-			_, problems := Parse([]byte(cockroach(fmt.Sprintf("{failure: %s}", stronger), layout)), "")
+		for _, stronger := range FailureKinds()[1+slices.Index(FailureKinds(), s.Failure):] {
+			_, problems := Parse([]byte(cockroachTopologyYAML(fmt.Sprintf("{failure: %s}", stronger), layout)), "")
 			if len(problems.Errors()) == 0 {
 				t.Fatalf("computed %s, but %s is accepted", s.Failure, stronger)
 			}
 		}
 		text := fmt.Sprintf("{failure: %s, voters: %d, whileUpdating: %s}", s.Failure, s.Voters, s.WhileUpdating)
-		again, problems := Parse([]byte(cockroach(text, layout)), "")
+		again, problems := Parse([]byte(cockroachTopologyYAML(text, layout)), "")
 		if len(problems.Errors()) > 0 || again.Spec.Survive != s {
 			t.Fatalf("%s is not what was computed:\n%v", text, problems)
 		}
 	})
 }
 
-func TestComputedPromiseNeedsItsVoters(t *testing.T) {
-	topology, problems := Parse([]byte(cockroach("{}", shape{{1}, {1}, {1}, {1}})), "")
+func TestDefaultRegionGoalNeedsFiveReplicas(t *testing.T) {
+	topology, problems := Parse([]byte(cockroachTopologyYAML("{}", layoutShape{{1}, {1}, {1}, {1}})), "")
 	if errs := problems.Errors(); len(errs) > 0 || topology.Spec.Survive.Failure != FailureZone || topology.Spec.Survive.Voters != 3 {
 		t.Errorf("computed %+v:\n%v", topology.Spec.Survive, errs)
 	}
 }
 
-func TestPromiseHints(t *testing.T) {
+func TestFollowingSurvivalHintsMeetsGoal(t *testing.T) {
 	tests := []struct {
 		name          string
 		survive       string
-		layout        shape
+		layout        layoutShape
 		code          string
 		followSurvive string
-		followLayout  shape
+		followLayout  layoutShape
 	}{
 		{
 			"two regions", "{failure: region}",
-			shape{{1, 1, 1}, {1, 1, 1}},
-			codePromiseNotKept,
+			layoutShape{{1, 1, 1}, {1, 1, 1}},
+			codeSurvivalGoalNotMet,
 			"{failure: region}",
-			shape{{1, 1, 1}, {1, 1, 1}, {1}},
+			layoutShape{{1, 1, 1}, {1, 1, 1}, {1}},
 		},
 		{
 			"one zone", "{failure: zone}",
-			shape{{3}},
-			codePromiseNotKept,
+			layoutShape{{3}},
+			codeSurvivalGoalNotMet,
 			"{failure: zone}",
-			shape{{1, 1, 1}},
+			layoutShape{{1, 1, 1}},
 		},
 		{
 			"uneven regions", "{failure: region}",
-			shape{{1}, {1}, {1, 1, 1}},
-			codePromiseNotKept,
+			layoutShape{{1}, {1}, {1, 1, 1}},
+			codeSurvivalGoalNotMet,
 			"{failure: region, voters: 3}",
-			shape{{1}, {1}, {1, 1, 1}},
+			layoutShape{{1}, {1}, {1, 1, 1}},
 		},
 		{
-			"a region while updating", "{failure: region, whileUpdating: region}", usual(), codeUpdatePromiseNotKept,
+			"a region while updating", "{failure: region, whileUpdating: region}", threeByThreeShape(), codeUpdateGoalNotMet,
 			"{failure: region, whileUpdating: region}",
-			shape{{1}, {1}, {1}, {1}, {1}},
+			layoutShape{{1}, {1}, {1}, {1}, {1}},
 		},
 		{
 			"a node while updating", "{failure: zone, whileUpdating: node}",
-			shape{{2, 2, 2}},
-			codeUpdatePromiseNotKept,
+			layoutShape{{2, 2, 2}},
+			codeUpdateGoalNotMet,
 			"{failure: zone, whileUpdating: node, voters: 5}",
-			shape{{2, 2, 2}},
+			layoutShape{{2, 2, 2}},
 		},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, tt := range tests {
-		_, problems := Parse([]byte(cockroach(tt.survive, tt.layout)), "")
+		_, problems := Parse([]byte(cockroachTopologyYAML(tt.survive, tt.layout)), "")
 		i := slices.IndexFunc(problems, func(p Problem) bool { return p.Code == tt.code })
 		if i < 0 {
 			t.Fatalf("%s: no %s in:\n%v", tt.name, tt.code, problems)
 		}
-		fmt.Fprintf(&said, "%s: %s\n", tt.name, problems[i].Hint)
-		_, problems = Parse([]byte(cockroach(tt.followSurvive, tt.followLayout)), "")
+		fmt.Fprintf(&output, "%s: %s\n", tt.name, problems[i].Hint)
+		_, problems = Parse([]byte(cockroachTopologyYAML(tt.followSurvive, tt.followLayout)), "")
 		if errs := problems.Errors(); len(errs) > 0 {
 			t.Errorf("%s: after following the hint:\n%v", tt.name, errs)
 		}
 	}
-	golden.Assert(t, said.String(), "hints-promises.golden")
+	golden.Assert(t, output.String(), "hints-promises.golden")
 }
 
-func TestHiddenZones(t *testing.T) {
-	text := strings.Replace(cockroach("{failure: zone}", shape{{1, 1, 1}}), "  survive:", "  locality: {zone: none}\n  survive:", 1)
+func TestZoneGoalRequiresZoneLocality(t *testing.T) {
+	text := strings.Replace(cockroachTopologyYAML("{failure: zone}", layoutShape{{1, 1, 1}}), "  survive:", "  locality: {zone: none}\n"+
+		"  survive:", 1)
 	_, problems := Parse([]byte(text), "")
 	errs := problems.Errors()
-	if len(errs) != 1 || errs[0].Code != codePromiseNotKept || !strings.Contains(errs[0].Hint, "podLabel") {
+	if len(errs) != 1 || errs[0].Code != codeSurvivalGoalNotMet || !strings.Contains(errs[0].Hint, "podLabel") {
 		t.Errorf("problems:\n%v", problems)
 	}
 }

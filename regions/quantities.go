@@ -78,7 +78,7 @@ func NormalizeQuantities(object map[string]any) map[string]any {
 		case !valid:
 			return value
 		case q.CmpInt64(q.Value()) == 0:
-			return SizeText(q.Value())
+			return FormatQuantity(q.Value())
 		default:
 			return resource.NewDecimalQuantity(*q.AsDec(), resource.DecimalSI).String()
 		}
@@ -90,14 +90,14 @@ type quantityMapper func(value, counterpart any) any
 
 // mapQuantities replaces the quantities of an object. It copies only the maps and lists that change.
 func mapQuantities(object, other map[string]any, replace quantityMapper) map[string]any {
-	out, _ := replace.inMap(make([]string, 0, 16), object, other)
+	out, _ := replace.applyToMap(make([]string, 0, 16), object, other)
 	return out
 }
 
-func (replace quantityMapper) inMap(path []string, object, other map[string]any) (out map[string]any, changed bool) {
+func (replace quantityMapper) applyToMap(path []string, object, other map[string]any) (out map[string]any, changed bool) {
 	out = object
 	for key, value := range object {
-		if replaced, differs := replace.inValue(append(path, key), value, other[key]); differs {
+		if replaced, differs := replace.applyToValue(append(path, key), value, other[key]); differs {
 			if !changed {
 				out, changed = maps.Clone(object), true
 			}
@@ -107,16 +107,16 @@ func (replace quantityMapper) inMap(path []string, object, other map[string]any)
 	return out, changed
 }
 
-func (replace quantityMapper) inValue(path []string, value, other any) (any, bool) {
+func (replace quantityMapper) applyToValue(path []string, value, other any) (any, bool) {
 	switch v := value.(type) {
 	case map[string]any:
 		counterpart, _ := other.(map[string]any)
-		return replace.inMap(path, v, counterpart)
+		return replace.applyToMap(path, v, counterpart)
 	case []any:
 		others, _ := other.([]any)
 		out, changed := v, false
 		for i, item := range v {
-			if replaced, differs := replace.inValue(path, item, matchingItem(others, item, i)); differs {
+			if replaced, differs := replace.applyToValue(path, item, matchingItem(others, item, i)); differs {
 				if !changed {
 					out, changed = slices.Clone(v), true
 				}
@@ -148,16 +148,16 @@ func matchingItem(list []any, item any, index int) any {
 	return list[index]
 }
 
-// FractionalSize describes a size that is not a whole number of bytes, such as 1.6Ti, and suggests the next valid size in whole Mi
+// ExplainFractionalSize describes a size that is not a whole number of bytes, such as 1.6Ti, and suggests the next valid size in whole Mi
 // or Gi. It rounds up because a volume cannot shrink. Both results are empty for any other value.
-func FractionalSize(size string) (problem, hint string) {
+func ExplainFractionalSize(size string) (problem, hint string) {
 	q, valid := parseQuantity(size)
-	if !valid || q.CmpInt64(leastBytes) < 0 || q.CmpInt64(q.Value()) >= 0 {
+	if !valid || q.CmpInt64(minPlausibleBytes) < 0 || q.CmpInt64(q.Value()) >= 0 {
 		return "", "" // for a size below 1Mi, see ExplainWrongUnit
 	}
 	unit, suffix := int64(1<<20), "Mi"
 	if q.Value() >= 100<<30 {
 		unit, suffix = 1<<30, "Gi"
 	}
-	return fmt.Sprintf("%s is not a whole number of bytes", InLine(size)), fmt.Sprintf("use %d%s", (q.Value()-1)/unit+1, suffix)
+	return fmt.Sprintf("%s is not a whole number of bytes", SafeValue(size)), fmt.Sprintf("use %d%s", (q.Value()-1)/unit+1, suffix)
 }

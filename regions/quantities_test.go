@@ -49,7 +49,7 @@ func TestQuantitiesCompareByValue(t *testing.T) {
 	}
 }
 
-func sizedTopology(size, clusterSize, quota, cpu string) []byte {
+func topologyWithQuantities(size, clusterSize, quota, cpu string) []byte {
 	return fmt.Appendf(nil, `{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, image: "etcd:v3.6.0", storage: {size: %q, className: a}, dataQuota: %q, resources: {requests: {cpu: %q, memory: 1Gi}},
   dns: {zone: db.example.com}, regions: [{name: r, clusters: [{name: c, replicas: 3, storage: {size: %q}}]}]}}`,
@@ -66,7 +66,7 @@ func TestFractionalSizesInTopology(t *testing.T) {
 		{"1Ti", "1Ti", "1.6Gi", "spec.dataQuota", "1639Mi"},
 		{"1.5Ti", "1.6T", "0.5Gi", "", ""},
 	} {
-		_, problems := Parse(sizedTopology(c.size, c.clusterSize, c.quota, "1"), "topology.yaml")
+		_, problems := Parse(topologyWithQuantities(c.size, c.clusterSize, c.quota, "1"), "topology.yaml")
 		assert.Equal(t, len(problems.Errors()), 0, problems)
 		var paths []string
 		for _, p := range problems {
@@ -81,9 +81,9 @@ func TestFractionalSizesInTopology(t *testing.T) {
 
 func TestHistoryComparesQuantitiesByValue(t *testing.T) {
 	t.Parallel()
-	before, _ := Parse(sizedTopology("1.5Ti", "1Ti", "1Gi", "0.5"), "")
-	same, _ := Parse(sizedTopology("1536Gi", "1Ti", "1024Mi", "500m"), "")
-	other, _ := Parse(sizedTopology("1537Gi", "1Ti", "1Gi", "600m"), "")
-	assert.Equal(t, len(between(before, same)), 0)
-	assert.Equal(t, len(between(before, other)), 2)
+	before, _ := Parse(topologyWithQuantities("1.5Ti", "1Ti", "1Gi", "0.5"), "")
+	same, _ := Parse(topologyWithQuantities("1536Gi", "1Ti", "1024Mi", "500m"), "")
+	other, _ := Parse(topologyWithQuantities("1537Gi", "1Ti", "1Gi", "600m"), "")
+	assert.Equal(t, len(diffTopologies(before, same)), 0)
+	assert.Equal(t, len(diffTopologies(before, other)), 2)
 }

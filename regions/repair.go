@@ -10,88 +10,88 @@ import (
 
 // Limits that keep validation fast for large layouts. If the search reaches one, nothing is suggested.
 const (
-	maxUnits     = 6 // added replicas, zones and regions in total
-	maxTries     = 600
-	maxTriedWork = 100_000 // members in all evaluated layouts, times the number of settings
+	maxSearchAdditions = 6 // added replicas, zones and regions in total
+	maxSearchLayouts   = 600
+	maxSearchWork      = 100_000 // members in all evaluated layouts, times the number of settings
 )
 
-// repair finds the smallest change with which a topology meets its survival goals.
+// layoutSearch finds the smallest change with which a topology meets its survival goals.
 //
 // The size of a change is the number of replicas, zones and regions that it adds; a replica in a new region gets its own zone at no cost.
 // Among changes of equal size, the one that changes fewer settings wins. The settings are a lower maxUnavailable (only for the goal while
 // updating) and the number of voters (only for model ranges).
-type repair struct {
+type layoutSearch struct {
 	t             *Topology
 	failure       Failure // the goal in steady state, if any
 	whileUpdating Failure // the goal with maxUnavailable replicas down, if any
 }
 
-// change is a suggested change. Zero values mean no change.
-type change struct {
+// layoutChange is a suggested change. Zero values mean no change.
+type layoutChange struct {
 	maxUnavailable int
 	voters         int
-	growth         []growth
+	additions      []clusterAddition
 	regions        []int // the replica count of each new region, with one replica per zone
 }
 
-// growth is the replicas and zones added to an existing cluster.
-type growth struct {
+// clusterAddition is the replicas and zones added to an existing cluster.
+type clusterAddition struct {
 	cluster  string
 	replicas map[string]int // by pool
 	zones    int
 }
 
-// smallest returns false if no change within the limits meets the goals.
-func (r repair) smallest() (change, bool) {
-	levels := make([][]change, maxUnits+3)
-	levels[0] = []change{{}}
+// findSmallestChange returns false if no change within the limits meets the goals.
+func (r layoutSearch) findSmallestChange() (layoutChange, bool) {
+	levels := make([][]layoutChange, maxSearchAdditions+3)
+	levels[0] = []layoutChange{{}}
 	seen := map[string]bool{}
-	tries, work, settings := 0, 0, r.settings()
-	for units := 0; units <= maxUnits; units++ {
-		var here []change
+	tries, work, settings := 0, 0, r.candidateSettings()
+	for units := 0; units <= maxSearchAdditions; units++ {
+		var candidates []layoutChange
 		var layouts []Layout
 		for _, c := range levels[units] {
-			grown := c.apply(r.t)
-			if sign := signature(grown); !seen[sign] {
+			grown := c.applyToTopology(r.t)
+			if sign := layoutSignature(grown); !seen[sign] {
 				seen[sign] = true
-				here, layouts = append(here, c), append(layouts, DeclaredLayout(grown))
+				candidates, layouts = append(candidates, c), append(layouts, DeclaredLayout(grown))
 				tries++
 				work += (1 + len(layouts[len(layouts)-1].Members)) * len(settings)
 			}
-			if tries > maxTries || work > maxTriedWork {
-				return change{}, false
+			if tries > maxSearchLayouts || work > maxSearchWork {
+				return layoutChange{}, false
 			}
 		}
-		if i, c := r.firstSufficient(here, layouts, settings); i >= 0 {
+		if i, c := r.firstSufficientChange(candidates, layouts, settings); i >= 0 {
 			return c, true
 		}
-		for _, c := range here {
-			levels[units+1] = append(levels[units+1], r.addOne(c)...)
-			levels[units+2] = append(levels[units+2], c.withRegion())
+		for _, c := range candidates {
+			levels[units+1] = append(levels[units+1], r.oneStepExtensions(c)...)
+			levels[units+2] = append(levels[units+2], c.withNewRegion())
 		}
 	}
-	return change{}, false
+	return layoutChange{}, false
 }
 
-// firstSufficient tries changes of equal size with each choice of settings in turn. It returns -1 if none meets the goals.
-func (r repair) firstSufficient(changes []change, grown []Layout, choices []change) (int, change) {
+// firstSufficientChange tries changes of equal size with each choice of settings in turn. It returns -1 if none meets the goals.
+func (r layoutSearch) firstSufficientChange(changes []layoutChange, grown []Layout, choices []layoutChange) (int, layoutChange) {
 	for _, settings := range choices {
 		for i := range changes {
 			down := cmp.Or(settings.maxUnavailable, r.t.Spec.Rollout.MaxUnavailable)
 			layout := grown[i]
 			layout.Voters = cmp.Or(settings.voters, layout.Voters)
-			if r.isKept(layout, down) {
+			if r.meetsGoals(layout, down) {
 				c := changes[i]
 				c.maxUnavailable, c.voters = settings.maxUnavailable, settings.voters
 				return i, c
 			}
 		}
 	}
-	return -1, change{}
+	return -1, layoutChange{}
 }
 
-// settings returns the current settings, then the choices that change one setting, then two.
-func (r repair) settings() []change {
+// candidateSettings returns the current settings, then the choices that change one setting, then two.
+func (r layoutSearch) candidateSettings() []layoutChange {
 	voters := []int{0} // 0 keeps the current number
 	if s := r.t.Spec.Survive; s.Model == ModelRanges {
 		for _, n := range []int{3, 5, 7} {
@@ -101,49 +101,49 @@ func (r repair) settings() []change {
 		}
 	}
 	lowered := []int{0}
-	if isPromised(r.whileUpdating) {
+	if isGoalSet(r.whileUpdating) {
 		for down := r.t.Spec.Rollout.MaxUnavailable - 1; down >= 1; down-- {
 			lowered = append(lowered, down)
 		}
 	}
-	var out []change
+	var out []layoutChange
 	for _, down := range lowered[:min(len(lowered), 20)] {
 		for _, n := range voters {
-			out = append(out, change{maxUnavailable: down, voters: n})
+			out = append(out, layoutChange{maxUnavailable: down, voters: n})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b change) int { return a.settingsChanged() - b.settingsChanged() })
+	slices.SortStableFunc(out, func(a, b layoutChange) int { return a.changedSettingCount() - b.changedSettingCount() })
 	return out
 }
 
-func (c change) settingsChanged() int { return min(1, c.maxUnavailable) + min(1, c.voters) }
+func (c layoutChange) changedSettingCount() int { return min(1, c.maxUnavailable) + min(1, c.voters) }
 
-// isKept reports whether a layout meets both goals, with down replicas unavailable during an update.
-func (r repair) isKept(l Layout, down int) bool {
+// meetsGoals reports whether a layout meets both goals, with down replicas unavailable during an update.
+func (r layoutSearch) meetsGoals(l Layout, down int) bool {
 	if l.Model == ModelRanges && l.Voters > len(l.Members) {
 		return false
 	}
-	if isPromised(r.failure) && !l.Exposure(nil).Survives[r.failure] {
+	if isGoalSet(r.failure) && !l.FaultTolerance(nil).Survives[r.failure] {
 		return false
 	}
-	return !isPromised(r.whileUpdating) || l.WorstExposure(down).Survives[r.whileUpdating]
+	return !isGoalSet(r.whileUpdating) || l.WorstFaultTolerance(down).Survives[r.whileUpdating]
 }
 
-func isPromised(f Failure) bool { return f != "" && f != FailureNone }
+func isGoalSet(f Failure) bool { return f != "" && f != FailureNone }
 
-// addOne returns the changes that add one more replica or zone to c.
-func (r repair) addOne(c change) []change {
-	var out []change
+// oneStepExtensions returns the changes that add one more replica or zone to c.
+func (r layoutSearch) oneStepExtensions(c layoutChange) []layoutChange {
+	var out []layoutChange
 	for _, region := range r.t.Spec.Regions {
 		for _, cl := range region.Clusters {
 			for _, pool := range r.t.Pools(cl) {
-				out = append(out, c.with(cl.Name, func(g *growth) { g.replicas[pool.Name]++ }))
+				out = append(out, c.withClusterAddition(cl.Name, func(g *clusterAddition) { g.replicas[pool.Name]++ }))
 			}
 		}
 	}
 	for _, region := range r.t.Spec.Regions {
 		for _, cl := range region.Clusters {
-			out = append(out, c.with(cl.Name, func(g *growth) { g.zones++ }))
+			out = append(out, c.withClusterAddition(cl.Name, func(g *clusterAddition) { g.zones++ }))
 		}
 	}
 	for i := range c.regions {
@@ -155,50 +155,50 @@ func (r repair) addOne(c change) []change {
 	return out
 }
 
-func (c change) withRegion() change {
+func (c layoutChange) withNewRegion() layoutChange {
 	c.regions = append(slices.Clone(c.regions), 1)
 	return c
 }
 
-// with returns a copy of c with one cluster's addition edited.
-func (c change) with(cluster string, edit func(*growth)) change {
+// withClusterAddition returns a copy of c with one cluster's addition edited.
+func (c layoutChange) withClusterAddition(cluster string, edit func(*clusterAddition)) layoutChange {
 	out := c
-	out.growth = nil
-	for _, g := range c.growth {
+	out.additions = nil
+	for _, g := range c.additions {
 		g.replicas = maps.Clone(g.replicas)
-		out.growth = append(out.growth, g)
+		out.additions = append(out.additions, g)
 	}
-	i := slices.IndexFunc(out.growth, func(g growth) bool { return g.cluster == cluster })
+	i := slices.IndexFunc(out.additions, func(g clusterAddition) bool { return g.cluster == cluster })
 	if i < 0 {
-		i = len(out.growth)
-		out.growth = append(out.growth, growth{cluster: cluster, replicas: map[string]int{}})
+		i = len(out.additions)
+		out.additions = append(out.additions, clusterAddition{cluster: cluster, replicas: map[string]int{}})
 	}
-	edit(&out.growth[i])
+	edit(&out.additions[i])
 	return out
 }
 
-// apply returns the changed topology, without the changed settings.
-func (c change) apply(t *Topology) *Topology {
+// applyToTopology returns the changed topology, without the changed settings.
+func (c layoutChange) applyToTopology(t *Topology) *Topology {
 	out := *t
 	out.Spec.Regions = nil
 	for _, region := range t.Spec.Regions {
 		clusters := slices.Clone(region.Clusters)
 		for i := range clusters {
-			for _, g := range c.growth {
+			for _, g := range c.additions {
 				if g.cluster == clusters[i].Name {
-					g.apply(&clusters[i])
+					g.applyToCluster(&clusters[i])
 				}
 			}
 		}
 		out.Spec.Regions = append(out.Spec.Regions, Region{Name: region.Name, Clusters: clusters})
 	}
 	for i, size := range c.regions {
-		out.Spec.Regions = append(out.Spec.Regions, addedRegion(t, i, size))
+		out.Spec.Regions = append(out.Spec.Regions, newHypotheticalRegion(t, i, size))
 	}
 	return &out
 }
 
-func (g growth) apply(c *Cluster) {
+func (g clusterAddition) applyToCluster(c *Cluster) {
 	if len(c.Pools) > 0 {
 		c.Pools = maps.Clone(c.Pools)
 	}
@@ -215,8 +215,8 @@ func (g growth) apply(c *Cluster) {
 	}
 }
 
-// addedRegion returns a region with one cluster. Its name contains a space, so it cannot collide with a declared one.
-func addedRegion(t *Topology, nth, size int) Region {
+// newHypotheticalRegion returns a region with one cluster. Its name contains a space, so it cannot collide with a declared one.
+func newHypotheticalRegion(t *Topology, nth, size int) Region {
 	c := Cluster{Name: fmt.Sprintf("region %d more", nth), Replicas: size}
 	for i := range size {
 		c.Zones = append(c.Zones, fmt.Sprintf("%s, zone %d", c.Name, i))
@@ -227,9 +227,9 @@ func addedRegion(t *Topology, nth, size int) Region {
 	return Region{Name: c.Name, Clusters: []Cluster{c}}
 }
 
-// signature is equal for topologies that differ only in the names and order of regions and clusters, so that the search evaluates only
-// one of them. A zone that several clusters of a region share keeps its name.
-func signature(t *Topology) string {
+// layoutSignature is equal for topologies that differ only in the names and order of regions and clusters, so that the search evaluates
+// only one of them. A zone that several clusters of a region share keeps its name.
+func layoutSignature(t *Topology) string {
 	var all []string
 	for _, region := range t.Spec.Regions {
 		uses := map[string]int{}

@@ -13,17 +13,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sheet is a small topology that the tests render and edit independently of the code under test.
-type sheet struct {
+// testLayout is a small topology that the tests render and edit independently of the code under test.
+type testLayout struct {
 	model                  Model
-	clusters               [][]extent // by region
+	clusters               [][]clusterSize // by region
 	failure, whileUpdating Failure
 	down, voters           int
 }
 
-type extent struct{ replicas, zones int }
+type clusterSize struct{ replicas, zones int }
 
-func (s sheet) text() string {
+func (s testLayout) topologyYAML() string {
 	var b strings.Builder
 	fmt.Fprintln(&b, "apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: db}\nspec:")
 	if s.model == ModelRanges {
@@ -51,7 +51,7 @@ func (s sheet) text() string {
 	return b.String()
 }
 
-func (s sheet) clone() sheet {
+func (s testLayout) clone() testLayout {
 	out := s
 	out.clusters = nil
 	for _, region := range s.clusters {
@@ -60,9 +60,9 @@ func (s sheet) clone() sheet {
 	return out
 }
 
-func (s sheet) follow(c change) sheet {
+func (s testLayout) applyChange(c layoutChange) testLayout {
 	out := s.clone()
-	for _, g := range c.growth {
+	for _, g := range c.additions {
 		var region, cluster int
 		if _, err := fmt.Sscanf(g.cluster, "c%d-%d", &region, &cluster); err != nil {
 			panic(err)
@@ -71,31 +71,31 @@ func (s sheet) follow(c change) sheet {
 		out.clusters[region][cluster].zones += g.zones
 	}
 	for _, size := range c.regions {
-		out.clusters = append(out.clusters, []extent{{size, size}})
+		out.clusters = append(out.clusters, []clusterSize{{size, size}})
 	}
 	out.down = cmp.Or(c.maxUnavailable, s.down)
 	out.voters = cmp.Or(c.voters, s.voters)
 	return out
 }
 
-// brokenPromises returns the codes with which Parse rejects the layout.
-func (s sheet) brokenPromises(t rapid.TB) []string {
+// unmetGoalCodes returns the codes with which Parse rejects the layout.
+func (s testLayout) unmetGoalCodes(t rapid.TB) []string {
 	var out []string
-	_, problems := Parse([]byte(s.text()), "")
+	_, problems := Parse([]byte(s.topologyYAML()), "")
 	for _, p := range problems.Errors() {
 		switch p.Code {
-		case codePromiseNotKept, codeUpdatePromiseNotKept, codeVotersOverReplicas:
+		case codeSurvivalGoalNotMet, codeUpdateGoalNotMet, codeVotersOverReplicas:
 			out = append(out, p.Code)
 		case codeMaxUnavailableQuorum, codeNoReplicas: // unrelated to the survival goals
 		default:
-			t.Fatalf("unexpected: %v\n%s", p, s.text())
+			t.Fatalf("unexpected: %v\n%s", p, s.topologyYAML())
 		}
 	}
 	return out
 }
 
-// broken gives the same verdict as Parse, without searching for a suggestion.
-func (s sheet) broken() bool {
+// violatesGoals gives the same verdict as Parse, without searching for a suggestion.
+func (s testLayout) violatesGoals() bool {
 	t := &Topology{Metadata: Metadata{Name: "db"}}
 	t.Spec.Survive = Survive{Model: s.model, Failure: s.failure, Voters: s.voters}
 	for r, clusters := range s.clusters {
@@ -111,12 +111,12 @@ func (s sheet) broken() bool {
 	}
 	layout := DeclaredLayout(t)
 	return s.model == ModelRanges && s.voters > len(layout.Members) ||
-		isPromised(s.failure) && !layout.Exposure(nil).Survives[s.failure] ||
-		isPromised(s.whileUpdating) && !layout.WorstExposure(s.down).Survives[s.whileUpdating]
+		isGoalSet(s.failure) && !layout.FaultTolerance(nil).Survives[s.failure] ||
+		isGoalSet(s.whileUpdating) && !layout.WorstFaultTolerance(s.down).Survives[s.whileUpdating]
 }
 
-// edited visits every layout with units more replicas, zones and regions, possibly more than once.
-func (s sheet) edited(units int, visit func(sheet) bool) bool {
+// forEachLargerLayout visits every layout with units more replicas, zones and regions, possibly more than once.
+func (s testLayout) forEachLargerLayout(units int, visit func(testLayout) bool) bool {
 	if units == 0 {
 		return visit(s)
 	}
@@ -126,29 +126,29 @@ func (s sheet) edited(units int, visit func(sheet) bool) bool {
 			more.clusters[r][c].replicas++
 			wider := s.clone()
 			wider.clusters[r][c].zones++
-			if more.edited(units-1, visit) || wider.edited(units-1, visit) {
+			if more.forEachLargerLayout(units-1, visit) || wider.forEachLargerLayout(units-1, visit) {
 				return true
 			}
 		}
 	}
 	for size := 1; size < units; size++ {
 		region := s.clone()
-		region.clusters = append(region.clusters, []extent{{size, size}})
-		if region.edited(units-1-size, visit) {
+		region.clusters = append(region.clusters, []clusterSize{{size, size}})
+		if region.forEachLargerLayout(units-1-size, visit) {
 			return true
 		}
 	}
 	return false
 }
 
-// settings returns the layouts with exactly this number of settings changed.
-func (s sheet) settings(changed int) []sheet {
+// withChangedSettings returns the layouts with exactly this number of settings changed.
+func (s testLayout) withChangedSettings(changed int) []testLayout {
 	if changed == 0 {
-		return []sheet{s}
+		return []testLayout{s}
 	}
-	var out []sheet
-	for _, before := range s.settings(changed - 1) {
-		if before.down == s.down && isPromised(s.whileUpdating) {
+	var out []testLayout
+	for _, before := range s.withChangedSettings(changed - 1) {
+		if before.down == s.down && isGoalSet(s.whileUpdating) {
 			for down := 1; down < s.down; down++ {
 				lowered := before
 				lowered.down = down
@@ -166,12 +166,12 @@ func (s sheet) settings(changed int) []sheet {
 	return out
 }
 
-func drawSheet(t *rapid.T) sheet {
-	failures := append(Failures(), FailureNone)
-	cluster := rapid.Custom(func(t *rapid.T) extent {
-		return extent{rapid.IntRange(0, 3).Draw(t, "replicas"), rapid.IntRange(0, 2).Draw(t, "zones")}
+func drawTestLayout(t *rapid.T) testLayout {
+	failures := append(FailureKinds(), FailureNone)
+	cluster := rapid.Custom(func(t *rapid.T) clusterSize {
+		return clusterSize{rapid.IntRange(0, 3).Draw(t, "replicas"), rapid.IntRange(0, 2).Draw(t, "zones")}
 	})
-	s := sheet{
+	s := testLayout{
 		model:         rapid.SampledFrom([]Model{ModelRanges, ModelQuorumGroup}).Draw(t, "model"),
 		clusters:      rapid.SliceOfN(rapid.SliceOfN(cluster, 1, 2), 1, 3).Draw(t, "clusters"),
 		failure:       rapid.SampledFrom(failures).Draw(t, "failure"),
@@ -185,44 +185,45 @@ func drawSheet(t *rapid.T) sheet {
 }
 
 // The suggested change must meet the goals, and no smaller change may.
-func TestSmallestChange(t *testing.T) {
-	most := 25 // exhaustive searches; QUORATE_SEEDS raises the limit
+func TestSuggestedChangeIsSufficientAndMinimal(t *testing.T) {
+	budget := 25 // exhaustive searches; QUORATE_SEEDS raises the limit
 	if os.Getenv("QUORATE_SEEDS") != "" {
-		most = 10_000
+		budget = 10_000
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		s := drawSheet(t)
-		topology, problems := Parse([]byte(s.text()), "")
-		if broken := len(s.brokenPromises(t)) > 0; broken != s.broken() && !slices.ContainsFunc(problems, func(p Problem) bool {
+		s := drawTestLayout(t)
+		topology, problems := Parse([]byte(s.topologyYAML()), "")
+		if broken := len(s.unmetGoalCodes(t)) > 0; broken != s.violatesGoals() && !slices.ContainsFunc(problems, func(p Problem) bool {
 			return p.Code == codeNoReplicas
 		}) {
-			t.Fatalf("Parse says broken: %t\n%s", broken, s.text())
+			t.Fatalf("Parse says broken: %t\n%s", broken, s.topologyYAML())
 		}
-		if !s.broken() || slices.ContainsFunc(problems, func(p Problem) bool {
+		if !s.violatesGoals() || slices.ContainsFunc(problems, func(p Problem) bool {
 			return p.Code == codeVotersOverReplicas || p.Code == codeNoReplicas
 		}) {
 			t.Skip("meets its survival goals, or has another error")
 		}
-		if most--; most < 0 {
+		if budget--; budget < 0 {
 			return
 		}
-		found, ok := repair{t: topology, failure: s.failure, whileUpdating: s.whileUpdating}.smallest()
-		size, settings := maxUnits+1, 0
+		found, ok := layoutSearch{t: topology, failure: s.failure, whileUpdating: s.whileUpdating}.findSmallestChange()
+		size, settings := maxSearchAdditions+1, 0
 		if ok {
-			if after := s.follow(found); len(after.brokenPromises(t)) > 0 {
-				t.Fatalf("%s is not enough:\n%s", found.text(topology, s.voters > 0), after.text())
+			if after := s.applyChange(found); len(after.unmetGoalCodes(t)) > 0 {
+				t.Fatalf("%s is not enough:\n%s", found.describeEdits(topology, s.voters > 0), after.topologyYAML())
 			}
-			size, settings = found.units(), found.settingsChanged()
+			size, settings = found.additionCount(), found.changedSettingCount()
 		}
 		for units := range min(size+1, 2) { // TestLargerSuggestedChangesAreMinimal covers more units
 			for changed := range 3 {
 				if units == size && changed >= settings {
 					break
 				}
-				for _, before := range s.settings(changed) {
-					before.edited(units, func(smaller sheet) bool {
-						if !smaller.broken() {
-							t.Fatalf("%s is proposed (%t), and less would do:\n%s", found.text(topology, s.voters > 0), ok, smaller.text())
+				for _, before := range s.withChangedSettings(changed) {
+					before.forEachLargerLayout(units, func(smaller testLayout) bool {
+						if !smaller.violatesGoals() {
+							t.Fatalf("%s is proposed (%t), and less would do:\n%s", found.describeEdits(topology, s.voters > 0), ok,
+								smaller.topologyYAML())
 						}
 						return false
 					})
@@ -232,9 +233,9 @@ func TestSmallestChange(t *testing.T) {
 	})
 }
 
-func (c change) units() int {
+func (c layoutChange) additionCount() int {
 	n := 0
-	for _, g := range c.growth {
+	for _, g := range c.additions {
 		n += g.zones
 		for _, more := range g.replicas {
 			n += more
@@ -246,36 +247,36 @@ func (c change) units() int {
 	return n
 }
 
-func TestSmallestChangeOfMore(t *testing.T) {
+func TestLargerSuggestedChangesAreMinimal(t *testing.T) {
 	one, group := ModelRanges, ModelQuorumGroup
 	tests := []struct {
 		name string
-		s    sheet
+		s    testLayout
 	}{
-		{"a single cluster", sheet{one, [][]extent{{{3, 3}}}, FailureRegion, FailureNone, 1, 3}},
-		{"five voters", sheet{one, [][]extent{{{3, 3}}}, FailureRegion, FailureNone, 1, 5}},
-		{"a group of one", sheet{group, [][]extent{{{1, 1}}}, FailureZone, FailureNone, 1, 0}},
-		{"no zones", sheet{one, [][]extent{{{3, 0}}}, FailureZone, FailureNone, 1, 3}},
-		{"two at a time", sheet{one, [][]extent{{{3, 3}}, {{3, 3}}, {{3, 3}}}, FailureRegion, FailureZone, 2, 5}},
-		{"two settings", sheet{one, [][]extent{{{2, 2}}, {{2, 2}}, {{2, 2}}}, FailureNone, FailureNode, 2, 3}},
+		{"a single cluster", testLayout{one, [][]clusterSize{{{3, 3}}}, FailureRegion, FailureNone, 1, 3}},
+		{"five voters", testLayout{one, [][]clusterSize{{{3, 3}}}, FailureRegion, FailureNone, 1, 5}},
+		{"a group of one", testLayout{group, [][]clusterSize{{{1, 1}}}, FailureZone, FailureNone, 1, 0}},
+		{"no zones", testLayout{one, [][]clusterSize{{{3, 0}}}, FailureZone, FailureNone, 1, 3}},
+		{"two at a time", testLayout{one, [][]clusterSize{{{3, 3}}, {{3, 3}}, {{3, 3}}}, FailureRegion, FailureZone, 2, 5}},
+		{"two settings", testLayout{one, [][]clusterSize{{{2, 2}}, {{2, 2}}, {{2, 2}}}, FailureNone, FailureNode, 2, 3}},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, tt := range tests {
-		topology, _ := Parse([]byte(tt.s.text()), "")
-		found, ok := repair{t: topology, failure: tt.s.failure, whileUpdating: tt.s.whileUpdating}.smallest()
+		topology, _ := Parse([]byte(tt.s.topologyYAML()), "")
+		found, ok := layoutSearch{t: topology, failure: tt.s.failure, whileUpdating: tt.s.whileUpdating}.findSmallestChange()
 		if !ok {
 			t.Errorf("%s: nothing is proposed", tt.name)
 		}
-		fmt.Fprintf(&said, "%s: %s\n", tt.name, found.text(topology, tt.s.voters > 0))
-		if after := tt.s.follow(found); len(after.brokenPromises(t)) > 0 {
-			t.Errorf("%s: it is not enough:\n%s", tt.name, after.text())
+		fmt.Fprintf(&output, "%s: %s\n", tt.name, found.describeEdits(topology, tt.s.voters > 0))
+		if after := tt.s.applyChange(found); len(after.unmetGoalCodes(t)) > 0 {
+			t.Errorf("%s: it is not enough:\n%s", tt.name, after.topologyYAML())
 		}
-		for units := range found.units() {
+		for units := range found.additionCount() {
 			for changed := range 3 {
-				for _, before := range tt.s.settings(changed) {
-					before.edited(units, func(smaller sheet) bool {
-						if !smaller.broken() {
-							t.Fatalf("%s: less would do:\n%s", tt.name, smaller.text())
+				for _, before := range tt.s.withChangedSettings(changed) {
+					before.forEachLargerLayout(units, func(smaller testLayout) bool {
+						if !smaller.violatesGoals() {
+							t.Fatalf("%s: less would do:\n%s", tt.name, smaller.topologyYAML())
 						}
 						return false
 					})
@@ -283,16 +284,16 @@ func TestSmallestChangeOfMore(t *testing.T) {
 			}
 		}
 	}
-	golden.Assert(t, said.String(), "smallest-changes.golden")
+	golden.Assert(t, output.String(), "smallest-changes.golden")
 }
 
-func TestRepairIsBounded(t *testing.T) {
-	s := sheet{model: ModelRanges, failure: FailureRegion, whileUpdating: FailureRegion, down: 3, voters: 5}
+func TestLayoutSearchTimeIsBounded(t *testing.T) {
+	s := testLayout{model: ModelRanges, failure: FailureRegion, whileUpdating: FailureRegion, down: 3, voters: 5}
 	for range 50 {
-		s.clusters = append(s.clusters, []extent{{10, 3}, {9, 2}})
+		s.clusters = append(s.clusters, []clusterSize{{10, 3}, {9, 2}})
 	}
 	started := time.Now()
-	if got := s.brokenPromises(t); !slices.Equal(got, []string{codeUpdatePromiseNotKept}) {
+	if got := s.unmetGoalCodes(t); !slices.Equal(got, []string{codeUpdateGoalNotMet}) {
 		t.Errorf("got %v", got)
 	}
 	if took := time.Since(started); took > 20*time.Second {

@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// text returns the instruction, such as "add 1 replica to cluster use1 and set survive.voters: 5". If votersSet is true, it includes the
-// new voter count of a quorum group.
-func (c change) text(t *Topology, votersWritten bool) string {
+// describeEdits returns the instruction, such as "add 1 replica to cluster use1 and set survive.voters: 5". If votersSet is true, it
+// includes the new voter count of a quorum group.
+func (c layoutChange) describeEdits(t *Topology, votersSet bool) string {
 	var parts []string
-	for _, g := range c.growth {
-		parts = append(parts, g.text(t)...)
+	for _, g := range c.additions {
+		parts = append(parts, g.describeEdits(t)...)
 	}
-	parts = append(parts, c.regionsText()...)
+	parts = append(parts, c.describeNewRegions()...)
 	if c.maxUnavailable > 0 {
 		parts = append(parts, fmt.Sprintf("set rollout.maxUnavailable: %d", c.maxUnavailable))
 	}
-	if voters := c.votersAfter(t, votersWritten); voters > 0 {
+	if voters := c.votersToSet(t, votersSet); voters > 0 {
 		parts = append(parts, fmt.Sprintf("set survive.voters: %d", voters))
 	}
 	if last := len(parts) - 1; last > 0 {
@@ -27,15 +27,16 @@ func (c change) text(t *Topology, votersWritten bool) string {
 	return strings.Join(parts, "")
 }
 
-// votersAfter returns the new value of survive.voters, or 0 if it needs no edit.
-func (c change) votersAfter(t *Topology, written bool) int {
-	if total := len(c.apply(t).Replicas()); t.Spec.Survive.Model == ModelQuorumGroup && written && total != t.Spec.Survive.Voters {
+// votersToSet returns the new value of survive.voters, or 0 if it needs no edit.
+func (c layoutChange) votersToSet(t *Topology, votersSet bool) int {
+	if total := len(c.applyToTopology(t).Replicas()); t.Spec.Survive.Model == ModelQuorumGroup && votersSet &&
+		total != t.Spec.Survive.Voters {
 		return total
 	}
 	return c.voters
 }
 
-func (g growth) text(t *Topology) []string {
+func (g clusterAddition) describeEdits(t *Topology) []string {
 	var parts []string
 	declared, _ := t.ClusterByName(g.cluster)
 	for _, pool := range slices.Sorted(maps.Keys(g.replicas)) {
@@ -44,30 +45,30 @@ func (g growth) text(t *Topology) []string {
 			what = "pool " + shorten(pool) + " of " + what
 		}
 		if n := g.replicas[pool]; n > 0 {
-			parts = append(parts, fmt.Sprintf("add %s to %s", replicas(n), what))
+			parts = append(parts, fmt.Sprintf("add %s to %s", formatReplicas(n), what))
 		}
 	}
 	switch {
 	case g.zones > 0 && len(declared.Zones) == 0:
 		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list them in the cluster's \"zones\" field)", shorten(g.cluster),
-			counted(g.zones,
+			pluralize(g.zones,
 				"zone")))
 	case g.zones > 0:
 		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list all %d in the cluster's \"zones\" field)",
-			shorten(g.cluster), counted(g.zones, "more zone"), len(declared.Zones)+g.zones))
+			shorten(g.cluster), pluralize(g.zones, "more zone"), len(declared.Zones)+g.zones))
 	}
 	return parts
 }
 
-// regionsText groups regions of equal size, smallest first.
-func (c change) regionsText() []string {
+// describeNewRegions groups regions of equal size, smallest first.
+func (c layoutChange) describeNewRegions() []string {
 	bySize := map[int]int{}
 	for _, size := range c.regions {
 		bySize[size]++
 	}
 	var parts []string
 	for _, size := range slices.Sorted(maps.Keys(bySize)) {
-		text := fmt.Sprintf("add %s with %s", counted(bySize[size], "region"), replicas(size))
+		text := fmt.Sprintf("add %s with %s", pluralize(bySize[size], "region"), formatReplicas(size))
 		if bySize[size] > 1 {
 			text += " each"
 		}
@@ -79,7 +80,7 @@ func (c change) regionsText() []string {
 	return parts
 }
 
-func counted(n int, what string) string {
+func pluralize(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}

@@ -12,7 +12,7 @@ type ClusterResources struct {
 	Cluster        string
 	ServerVersion  string
 	StorageClasses []StorageClass // by name
-	Nodes          []NodeRoom     // ready, uncordoned nodes, by name
+	Nodes          []NodeHeadroom // ready, uncordoned nodes, by name
 	// Scaler is the node autoscaler, such as Karpenter, if one was detected.
 	Scaler string
 	Quotas []Quota // of the namespace, by name and resource
@@ -36,8 +36,8 @@ type StorageClass struct {
 	LateBinding       bool   // volumeBindingMode WaitForFirstConsumer
 }
 
-// NodeRoom is a node's free capacity: allocatable minus requested.
-type NodeRoom struct {
+// NodeHeadroom is a node's free capacity: allocatable minus requested.
+type NodeHeadroom struct {
 	Name, Zone string
 	PodCIDRs   []string
 	CPU        int64 // millicores

@@ -11,7 +11,7 @@ type RestartRecord struct {
 	Ended bool `json:"ended,omitempty"`
 }
 
-// Owes reports whether a pod still has to be restarted. A terminating pod is recreated anyway.
-func (r *RestartRecord) Owes(pod PodState) bool {
+// NeedsRestart reports whether a pod still has to be restarted. A terminating pod is recreated anyway.
+func (r *RestartRecord) NeedsRestart(pod PodState) bool {
 	return r != nil && !r.Ended && !pod.Terminating && pod.UID != "" && r.Pods[pod.ID.Pod()] == pod.UID
 }

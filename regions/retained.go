@@ -5,109 +5,112 @@ import (
 	"strings"
 )
 
-// NotLookedVolumeList is in ClusterState.NotLooked if PVs could not be listed: a retained PV that has no PVC was only found if the state
+// UnreadPVList is in ClusterState.NotLooked if PVs could not be listed: a retained PV that has no PVC was only found if the state
 // ConfigMap names it.
-const NotLookedVolumeList = "the list of PersistentVolumes"
+const UnreadPVList = "the list of PersistentVolumes"
 
-// With adds the volumes that have a PV and are not listed yet.
-func (v RetainedVolumes) With(disks []GivenUp) RetainedVolumes {
+// WithVolumes adds the volumes that have a PV and are not listed yet.
+func (v RetainedPVRecords) WithVolumes(disks []ReleasedVolume) RetainedPVRecords {
 	for _, disk := range disks {
-		if disk.Volume != "" && !slices.ContainsFunc(v, func(known GivenUp) bool { return known.Volume == disk.Volume }) {
+		if disk.Volume != "" && !slices.ContainsFunc(v, func(known ReleasedVolume) bool { return known.Volume == disk.Volume }) {
 			v = append(slices.Clone(v), disk)
 		}
 	}
 	return v
 }
 
-// ForgetVolume removes a PV from Retained once it is deleted or has its original reclaim policy again.
-func (r *Record) ForgetVolume(name string) {
-	if r.Retained = slices.DeleteFunc(slices.Clone(r.Retained), func(g GivenUp) bool { return g.Volume == name }); len(r.Retained) == 0 {
+// ForgetRetainedPV removes a PV from Retained once it is deleted or has its original reclaim policy again.
+func (r *StateConfigMap) ForgetRetainedPV(name string) {
+	if r.Retained = slices.DeleteFunc(slices.Clone(r.Retained),
+		func(g ReleasedVolume) bool { return g.Volume == name }); len(r.Retained) == 0 {
 		r.Retained = nil
 	}
 }
 
-// VolumesToCheck returns the PVs that the state ConfigMap names as possibly retained, and that no entry of Kept accounts for.
-func (s ClusterState) VolumesToCheck() []GivenUp {
+// UnaccountedRetainedPVs returns the PVs that the state ConfigMap names as possibly retained, and that no entry of Kept accounts for.
+func (s ClusterState) UnaccountedRetainedPVs() []ReleasedVolume {
 	recorded := s.Record.Retained
-	for _, move := range s.Record.Moves {
-		recorded = recorded.With(move.Disks)
+	for _, change := range s.Record.Moves {
+		recorded = recorded.WithVolumes(change.Disks)
 	}
-	return slices.DeleteFunc(slices.Clone(recorded), func(g GivenUp) bool { return s.keepsVolume(g.Volume) })
+	return slices.DeleteFunc(slices.Clone(recorded), func(g ReleasedVolume) bool { return s.hasRetainedPVCFor(g.Volume) })
 }
 
-func (s ClusterState) keepsVolume(name string) bool {
-	return slices.ContainsFunc(s.Kept, func(k KeptDisk) bool { return k.Volume == name })
+func (s ClusterState) hasRetainedPVCFor(name string) bool {
+	return slices.ContainsFunc(s.Kept, func(k RetainedVolume) bool { return k.Volume == name })
 }
 
 // AddRetained adds a retained PV to Retained, unless an entry of Kept accounts for it. disk names its replica's original PVC. While that
 // exists, the entry has its name; afterwards it has the name of the missing retained PVC, because the replica may have a new PVC by then.
-func (s *ClusterState) AddRetained(disk GivenUp, size, reclaim string, verified bool) {
-	if s.keepsVolume(disk.Volume) {
+func (s *ClusterState) AddRetained(disk ReleasedVolume, size, reclaim string, verified bool) {
+	if s.hasRetainedPVCFor(disk.Volume) {
 		return
 	}
-	found := KeptDisk{
+	found := RetainedVolume{
 		Claim: disk.Claim, UID: disk.UID, Replica: disk.Replica, Since: disk.Since, Size: size, Volume: disk.Volume,
 		Reclaim: reclaim, Unverified: !verified, Unbound: true,
 	}
 	found.Replica.Cluster = s.Cluster
-	if claim := disk.In(*s); claim != nil {
+	if claim := disk.FindPVC(*s); claim != nil {
 		found.Size, found.Unbound = claim.Size, false
-	} else if disk.OfItsReplica([]string{disk.Replica.Pool}) {
-		found.Claim = disk.KeptName()
+	} else if disk.MatchesReplica([]string{disk.Replica.Pool}) {
+		found.Claim = disk.RetainedPVCName()
 	}
 	s.Retained = append(slices.Clone(s.Retained), found)
 }
 
-// AllRetained returns every retained PV of a cluster: those of UnusedVolumes, then those that are still bound to their replica's PVC.
-func AllRetained(state ClusterState) []KeptDisk {
-	out := Aside(state)
+// AllRetainedVolumes returns every retained PV of a cluster: those of UnusedVolumes, then those that are still bound to their replica's
+// PVC.
+func AllRetainedVolumes(state ClusterState) []RetainedVolume {
+	out := UnusedVolumes(state)
 	for _, disk := range state.Retained {
-		if !slices.ContainsFunc(out, func(k KeptDisk) bool { return k.Volume == disk.Volume }) {
+		if !slices.ContainsFunc(out, func(k RetainedVolume) bool { return k.Volume == disk.Volume }) {
 			out = append(out, disk)
 		}
 	}
 	return out
 }
 
-// Is reports whether both are the same namespace of the same Kubernetes cluster, reached the same way.
-func (c RemovedCluster) Is(other RemovedCluster) bool {
+// IsSameCluster reports whether both are the same namespace of the same Kubernetes cluster, reached the same way.
+func (c ClusterRemovalRecord) IsSameCluster(other ClusterRemovalRecord) bool {
 	return c.Name == other.Name && c.Context == other.Context && c.Namespace == other.Namespace && c.UID == other.UID
 }
 
-// Unverified returns the recorded PVs, for when the cluster cannot be read.
-func (c RemovedCluster) Unverified() []KeptDisk {
-	var out []KeptDisk
+// UnverifiedVolumes returns the recorded PVs, for when the cluster cannot be read.
+func (c ClusterRemovalRecord) UnverifiedVolumes() []RetainedVolume {
+	var out []RetainedVolume
 	for _, disk := range c.Volumes {
-		out = append(out, KeptDisk{Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since, Volume: disk.Volume, Unverified: true})
+		out = append(out, RetainedVolume{Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since, Volume: disk.Volume,
+			Unverified: true})
 	}
 	return out
 }
 
-// With returns the list with these clusters, in place of earlier entries for them.
-func (c RemovedClusters) With(clusters ...RemovedCluster) RemovedClusters {
+// WithClusters returns the list with these clusters, in place of earlier entries for them.
+func (c ClusterRemovalRecords) WithClusters(clusters ...ClusterRemovalRecord) ClusterRemovalRecords {
 	for _, cluster := range clusters {
-		c = append(slices.DeleteFunc(slices.Clone(c), cluster.Is), cluster)
+		c = append(slices.DeleteFunc(slices.Clone(c), cluster.IsSameCluster), cluster)
 	}
 	return c
 }
 
-// RemovedClustersOf returns the removed clusters that a majority of the state ConfigMaps list, and those that only a minority list, which
-// must not be contacted. A cluster that is among the states again is left out.
-func RemovedClustersOf(states []ClusterState) (agreed, disputed RemovedClusters) {
-	var all RemovedClusters
+// RecordedClusterRemovals returns the removed clusters that a majority of the state ConfigMaps list, and those that only a minority list,
+// which must not be contacted. A cluster that is among the states again is left out.
+func RecordedClusterRemovals(states []ClusterState) (agreed, disputed ClusterRemovalRecords) {
+	var all ClusterRemovalRecords
 	records := 0
 	for _, s := range states {
-		all = all.With(s.Record.Removed...)
+		all = all.WithClusters(s.Record.Removed...)
 		if len(s.Record.Clusters) > 0 {
 			records++
 		}
 	}
 	for _, c := range all {
 		back := slices.ContainsFunc(states, func(s ClusterState) bool { return s.UID == c.UID && s.Namespace == c.Namespace })
-		lacks := func(s ClusterState) bool { return !slices.ContainsFunc(s.Record.Removed, c.Is) }
+		lacks := func(s ClusterState) bool { return !slices.ContainsFunc(s.Record.Removed, c.IsSameCluster) }
 		listing := slices.DeleteFunc(slices.Clone(states), lacks)
 		switch {
-		case back || !allLabels(c.Name, c.Namespace):
+		case back || !areDNSLabels(c.Name, c.Namespace):
 		case 2*len(listing) > records:
 			agreed = append(agreed, c)
 		default:
@@ -122,5 +125,5 @@ func FinalizersSuffix(finalizers []string) string {
 	if len(finalizers) == 0 {
 		return ""
 	}
-	return " (finalizers: " + InLine(strings.Join(finalizers, ", ")) + ")"
+	return " (finalizers: " + SafeValue(strings.Join(finalizers, ", ")) + ")"
 }

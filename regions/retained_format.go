@@ -2,28 +2,28 @@ package regions
 
 import "encoding/json"
 
-// RetainedVolumes are the PVs whose reclaim policy a run may have set to Retain, each under its replica's original PVC. An entry is only
+// RetainedPVRecords are the PVs whose reclaim policy a run may have set to Retain, each under its replica's original PVC. An entry is only
 // a hint: the PV itself shows whether it exists and is still retained. The entries let credentials that may get PVs, but not list them,
 // find a PV that has no PVC.
-type RetainedVolumes []GivenUp
+type RetainedPVRecords []ReleasedVolume
 
 // MarshalJSON writes the versioned document.
-func (v RetainedVolumes) MarshalJSON() ([]byte, error) { return encodeVersioned("volumes", v) }
+func (v RetainedPVRecords) MarshalJSON() ([]byte, error) { return encodeVersionedList("volumes", v) }
 
 // UnmarshalJSON reads the versioned document, and rejects an unknown major version.
-func (v *RetainedVolumes) UnmarshalJSON(data []byte) error {
-	return decodeVersioned("volumes", data, v)
+func (v *RetainedPVRecords) UnmarshalJSON(data []byte) error {
+	return decodeVersionedList("volumes", data, v)
 }
 
-func encodeVersioned[S ~[]E, E any](key string, list S) ([]byte, error) {
-	return json.Marshal(map[string]any{"format_version": keptVersion, key: append([]E{}, list...)})
+func encodeVersionedList[S ~[]E, E any](key string, list S) ([]byte, error) {
+	return json.Marshal(map[string]any{"format_version": listFormatVersion, key: append([]E{}, list...)})
 }
 
-func decodeVersioned[S ~[]E, E any](key string, data []byte, list *S) error {
+func decodeVersionedList[S ~[]E, E any](key string, data []byte, list *S) error {
 	if string(data) == "null" {
 		return nil
 	}
-	document, err := openKept(string(data), key)
+	document, err := parseVersionedList(string(data), key)
 	if err != nil {
 		return err
 	}
@@ -36,24 +36,26 @@ func decodeVersioned[S ~[]E, E any](key string, data []byte, list *S) error {
 	return nil
 }
 
-// RemovedCluster is a cluster whose removal is complete, but that may still have retained PVs.
-type RemovedCluster struct {
+// ClusterRemovalRecord is a cluster whose removal is complete, but that may still have retained PVs.
+type ClusterRemovalRecord struct {
 	Name      string `json:"name"`
 	Context   string `json:"context"`
 	Namespace string `json:"namespace"`
 	UID       string `json:"uid"`
 	// Volumes are the retained PVs at the time of the removal, under the names that `quorate volumes` gave them. There are none if the
 	// cluster was unreachable.
-	Volumes []GivenUp `json:"volumes,omitempty"`
+	Volumes []ReleasedVolume `json:"volumes,omitempty"`
 }
 
-// RemovedClusters are the removed clusters that one state ConfigMap lists.
-type RemovedClusters []RemovedCluster
+// ClusterRemovalRecords are the removed clusters that one state ConfigMap lists.
+type ClusterRemovalRecords []ClusterRemovalRecord
 
 // MarshalJSON writes the versioned document.
-func (c RemovedClusters) MarshalJSON() ([]byte, error) { return encodeVersioned("clusters", c) }
+func (c ClusterRemovalRecords) MarshalJSON() ([]byte, error) {
+	return encodeVersionedList("clusters", c)
+}
 
 // UnmarshalJSON reads the versioned document, and rejects an unknown major version.
-func (c *RemovedClusters) UnmarshalJSON(data []byte) error {
-	return decodeVersioned("clusters", data, c)
+func (c *ClusterRemovalRecords) UnmarshalJSON(data []byte) error {
+	return decodeVersionedList("clusters", data, c)
 }

@@ -7,30 +7,30 @@ import (
 	"testing"
 )
 
-const served = `- serve: {listen: "0.0.0.0:53"}`
+const servePublisherYAML = `- serve: {listen: "0.0.0.0:53"}`
 
-func update(fields string) string {
+func rfc2136PublisherYAML(fields string) string {
 	return "- rfc2136: {" + fields + "} # here"
 }
 
-func updateCases() []invalidCase {
+func invalidRFC2136Cases() []invalidTopologyCase {
 	const server, key = `server: "10.0.0.53:53", `, "keyName: quorate., keyFile: ./tsig.key"
 	cases := []struct{ code, fields string }{
 		{codeInvalidPublisher, key},
 		{codeInvalidAddress, `server: "10.0.0.53", ` + key},
-		{codeInvalidKey, server + "keyFile: ./tsig.key"},
-		{codeInvalidKey, server + "keyName: quorate."},
-		{codeInvalidKey, server + key + ", keyEnv: KEY"},
-		{codeInvalidKey, server + "keyName: 'a b', keyFile: ./tsig.key"},
-		{codeInvalidKey, server + "keyName: " + strings.Repeat("a", 64) + ", keyFile: ./tsig.key"},
-		{codeInvalidKey, server + "keyName: quorate., keyEnv: 'c2VjcmV0Cg=='"},
-		{codeInvalidKey, server + "keyName: quorate., keyFile: ./"},
-		{codeInvalidKey, server + key + ", transferKeyName: other."},
-		{codeInvalidKey, server + key + ", transferKeyFile: other.key"},
-		{codeInvalidKey, server + key + ", transferKeyName: other., transferKeyFile: a, transferKeyEnv: B"},
-		{codeRefusedAlgorithm, server + key + ", algorithm: hmac-md5"},
-		{codeRefusedAlgorithm, server + key + ", algorithm: hmac-md5.sig-alg.reg.int"},
-		{codeWeakAlgorithm, server + key + ", algorithm: hmac-sha1"},
+		{codeInvalidTSIGKey, server + "keyFile: ./tsig.key"},
+		{codeInvalidTSIGKey, server + "keyName: quorate."},
+		{codeInvalidTSIGKey, server + key + ", keyEnv: KEY"},
+		{codeInvalidTSIGKey, server + "keyName: 'a b', keyFile: ./tsig.key"},
+		{codeInvalidTSIGKey, server + "keyName: " + strings.Repeat("a", 64) + ", keyFile: ./tsig.key"},
+		{codeInvalidTSIGKey, server + "keyName: quorate., keyEnv: 'c2VjcmV0Cg=='"},
+		{codeInvalidTSIGKey, server + "keyName: quorate., keyFile: ./"},
+		{codeInvalidTSIGKey, server + key + ", transferKeyName: other."},
+		{codeInvalidTSIGKey, server + key + ", transferKeyFile: other.key"},
+		{codeInvalidTSIGKey, server + key + ", transferKeyName: other., transferKeyFile: a, transferKeyEnv: B"},
+		{codeRefusedTSIGAlgorithm, server + key + ", algorithm: hmac-md5"},
+		{codeRefusedTSIGAlgorithm, server + key + ", algorithm: hmac-md5.sig-alg.reg.int"},
+		{codeWeakTSIGAlgorithm, server + key + ", algorithm: hmac-sha1"},
 		{codeUnknownValue, server + key + ", algorithm: sha256"},
 		{codeUnknownValue, server + key + ", transfer: ixfr"},
 		{codePublisherZone, server + key + ", zone: other.example.com"},
@@ -46,16 +46,16 @@ func updateCases() []invalidCase {
 		{codeInvalidReverseZone, server + key + ", reverseZones: [1.10.in-addr.arpa, 1.10.in-addr.arpa]"},
 		{codeUnknownField, server + key + ", secret: c2VjcmV0Cg=="},
 	}
-	var out []invalidCase
+	var out []invalidTopologyCase
 	for _, c := range cases {
-		out = append(out, invalidCase{code: c.code, old: served, new: update(c.fields)})
+		out = append(out, invalidTopologyCase{code: c.code, old: servePublisherYAML, new: rfc2136PublisherYAML(c.fields)})
 	}
-	twice := "- rfc2136: {" + server + key + "}\n      " + update(server+key+", zone: example.com")
-	return append(out, invalidCase{code: codeInvalidPublisher, old: served, new: twice})
+	twice := "- rfc2136: {" + server + key + "}\n      " + rfc2136PublisherYAML(server+key+", zone: example.com")
+	return append(out, invalidTopologyCase{code: codeInvalidPublisher, old: servePublisherYAML, new: twice})
 }
 
-// updateVariants returns valid and invalid publishers.
-func updateVariants() []string {
+// rfc2136PublisherVariants returns valid and invalid publishers.
+func rfc2136PublisherVariants() []string {
 	var out []string
 	for _, key := range []string{
 		"keyName: k, keyFile: f", "keyName: K_1.a., keyEnv: _KEY", "keyName: k", "keyFile: f, keyEnv: F", "keyName: k, keyEnv: 1K",
@@ -72,9 +72,9 @@ func updateVariants() []string {
 	return out
 }
 
-func TestUpdated(t *testing.T) {
-	bank := string(readFile(t, "testdata/good/bank.yaml"))
-	text := strings.Replace(bank, served,
+func TestRFC2136DefaultsAndDNSServers(t *testing.T) {
+	bank := string(mustReadFile(t, "testdata/good/bank.yaml"))
+	text := strings.Replace(bank, servePublisherYAML,
 		`- rfc2136: {server: "10.0.0.53:53", keyName: quorate., keyFile: ./tsig.key, reverseZones: [1.10.in-addr.arpa]}
       - rfc2136: {server: "[fd00::53]:53", zone: db.example.com, keyName: quorate., keyEnv: KEY, algorithm: hmac-sha512, transfer: query}`, 1)
 	topology, problems := Parse([]byte(text), "bank.yaml")
@@ -82,18 +82,18 @@ func TestUpdated(t *testing.T) {
 		t.Fatal(problems)
 	}
 	var got []string
-	for _, p := range topology.Updated() {
+	for _, p := range topology.RFC2136Publishers() {
 		got = append(got, fmt.Sprint(p.Server, p.Zone, p.Algorithm, p.Transfer))
 	}
 	want := []string{"10.0.0.53:53bank.db.example.comaxfr", "[fd00::53]:53db.example.comhmac-sha512query"}
 	if !slices.Equal(got, want) {
 		t.Errorf("publishers %v, want %v", got, want)
 	}
-	if got := topology.NameServers(); !slices.Equal(got, topology.Spec.DNS.Authorities) || len(got) == 0 {
+	if got := topology.ExternalDNSServers(); !slices.Equal(got, topology.Spec.DNS.Authorities) || len(got) == 0 {
 		t.Errorf("queried %v, want the DNS servers in the topology", got)
 	}
 	topology.Spec.DNS.Authorities = nil
-	if got := topology.NameServers(); !slices.Equal(got, []string{"10.0.0.53:53", "[fd00::53]:53"}) {
+	if got := topology.ExternalDNSServers(); !slices.Equal(got, []string{"10.0.0.53:53", "[fd00::53]:53"}) {
 		t.Errorf("queried %v, want the primaries", got)
 	}
 }

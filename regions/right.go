@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Right is one action on an API server, in RBAC terms (rbac.authorization.k8s.io/v1, PolicyRule).
-type Right struct {
+// Permission is one action on an API server, in RBAC terms (rbac.authorization.k8s.io/v1, PolicyRule).
+type Permission struct {
 	Verb     string `json:"verb"`
 	Group    string `json:"group"`    // the API group; empty for core
 	Resource string `json:"resource"` // plural, with the subresource: pods/exec
@@ -18,7 +18,7 @@ type Right struct {
 }
 
 // String returns a phrase such as "patch statefulsets.apps bank in namespace bank".
-func (r Right) String() string {
+func (r Permission) String() string {
 	var text strings.Builder
 	text.WriteString(r.Verb + " " + r.Resource)
 	if r.Group != "" {
@@ -34,7 +34,7 @@ func (r Right) String() string {
 }
 
 // Compare orders permissions by namespace, group, resource, name and verb.
-func (r Right) Compare(o Right) int {
+func (r Permission) Compare(o Permission) int {
 	return cmp.Or(cmp.Compare(r.Namespace, o.Namespace), cmp.Compare(r.Group, o.Group),
 		cmp.Compare(r.Resource, o.Resource), cmp.Compare(r.Name, o.Name), cmp.Compare(r.Verb, o.Verb))
 }

@@ -42,11 +42,11 @@ type RunRecord struct {
 	Before string `json:"before,omitempty"`
 }
 
-// worked reports whether the run finished and updated all replicas.
-func (r RunRecord) worked() bool { return r.Outcome == OutcomeDone && !r.Untried }
+// succeeded reports whether the run finished and updated all replicas.
+func (r RunRecord) succeeded() bool { return r.Outcome == OutcomeDone && !r.Untried }
 
-// OnlyResizesBack reports whether the run is a rollback that changes only the StatefulSets' replica counts.
-func (r RunRecord) OnlyResizesBack() bool { return r.TakesBack != "" && r.TakesBack == r.Sets }
+// IsScaleOnlyRollback reports whether the run is a rollback that changes only the StatefulSets' replica counts.
+func (r RunRecord) IsScaleOnlyRollback() bool { return r.TakesBack != "" && r.TakesBack == r.Sets }
 
 // Outcome is how a run finished. It is empty if none was recorded.
 type Outcome string
@@ -59,50 +59,51 @@ const (
 	OutcomeInterrupted Outcome = "interrupted" // by the user, during a step
 )
 
-// CompareKnowledge orders entries for the same run, most up-to-date first. A cluster that was unreachable for a time has a stale entry.
-func (r RunRecord) CompareKnowledge(o RunRecord) int {
+// CompareFreshness orders entries for the same run, most up-to-date first. A cluster that was unreachable for a time has a stale entry.
+func (r RunRecord) CompareFreshness(o RunRecord) int {
 	ended := func(r RunRecord) int { return min(len(r.Outcome), 1) }
 	return cmp.Or(cmp.Compare(ended(o), ended(r)), o.Told.Compare(r.Told), cmp.Compare(o.Done, r.Done))
 }
 
 // The run history is limited, because a ConfigMap holds at most 1 MiB and every observation reads it.
 const (
-	mostRuns     = 30
-	mostRunBytes = 16 << 10
-	mostWord     = 120 // for a name, a version or a summary
-	mostReason   = 400
+	maxRecordedRuns    = 30
+	maxRunHistoryBytes = 16 << 10
+	maxFieldBytes      = 120 // for a name, a version or a summary
+	maxReasonBytes     = 400
 )
 
-// Runs is the JSON document with a cluster's latest runs, newest first, or empty. Fields that a newer quorate has added are preserved.
-type Runs string
+// RunHistory is the JSON document with a cluster's latest runs, newest first, or empty. Fields that a newer quorate has added are
+// preserved.
+type RunHistory string
 
-// With prepends a run, replaces its previous entry, and drops the oldest runs beyond the limits. A document in an unknown format is
+// WithRun prepends a run, replaces its previous entry, and drops the oldest runs beyond the limits. A document in an unknown format is
 // returned unchanged with an error. A corrupt one is replaced.
-func (r Runs) With(run RunRecord) (Runs, error) {
-	known, err := openKept(string(r), "runs")
-	if _, later := errors.AsType[laterFormat](err); later {
+func (r RunHistory) WithRun(run RunRecord) (RunHistory, error) {
+	known, err := parseVersionedList(string(r), "runs")
+	if _, later := errors.AsType[unsupportedFormatError](err); later {
 		return r, err
 	}
-	entry, err := json.Marshal(run.bounded())
+	entry, err := json.Marshal(run.withTruncatedFields())
 	if err != nil {
 		return r, fmt.Errorf("cannot encode run %s: %w", run.ID, err)
 	}
-	known.entries = slices.DeleteFunc(known.entries, func(e json.RawMessage) bool { return readRun(e).ID == run.ID })
+	known.entries = slices.DeleteFunc(known.entries, func(e json.RawMessage) bool { return decodeRunEntry(e).ID == run.ID })
 	known.entries = slices.Insert(known.entries, 0, json.RawMessage(entry))
-	for known.entries = known.entries[:min(len(known.entries), mostRuns)]; ; known.entries = known.entries[:len(known.entries)-1] {
-		text, err := known.encode()
-		if err != nil || len(text) <= mostRunBytes || len(known.entries) == 1 {
-			return Runs(text), err
+	for known.entries = known.entries[:min(len(known.entries), maxRecordedRuns)]; ; known.entries = known.entries[:len(known.entries)-1] {
+		text, err := known.encodeJSON()
+		if err != nil || len(text) <= maxRunHistoryBytes || len(known.entries) == 1 {
+			return RunHistory(text), err
 		}
 	}
 }
 
 // List returns the readable runs, newest first, and an error if any entry is corrupt.
-func (r Runs) List() ([]RunRecord, error) {
-	known, err := openKept(string(r), "runs")
+func (r RunHistory) List() ([]RunRecord, error) {
+	known, err := parseVersionedList(string(r), "runs")
 	var out []RunRecord
 	for i, entry := range known.entries {
-		if run := readRun(entry); run.ID != "" {
+		if run := decodeRunEntry(entry); run.ID != "" {
 			out = append(out, run)
 			continue
 		}
@@ -111,8 +112,8 @@ func (r Runs) List() ([]RunRecord, error) {
 	return out, err
 }
 
-// readRun returns the zero value for a corrupt entry.
-func readRun(entry json.RawMessage) RunRecord {
+// decodeRunEntry returns the zero value for a corrupt entry.
+func decodeRunEntry(entry json.RawMessage) RunRecord {
 	var run RunRecord
 	if json.Unmarshal(entry, &run) != nil {
 		return RunRecord{}
@@ -120,21 +121,21 @@ func readRun(entry json.RawMessage) RunRecord {
 	return run
 }
 
-func (r RunRecord) bounded() RunRecord {
+func (r RunRecord) withTruncatedFields() RunRecord {
 	for _, text := range []*string{
 		&r.ID, &r.Who, &r.Command, &r.Version, &r.Plan, &r.Summary, &r.Step, &r.Topology, &r.Sets, &r.TakesBack, &r.Before,
 	} {
-		*text = cut(*text, mostWord)
+		*text = truncateBytes(*text, maxFieldBytes)
 	}
-	r.Reason = cut(r.Reason, mostReason)
+	r.Reason = truncateBytes(r.Reason, maxReasonBytes)
 	return r
 }
 
-// cut truncates text to at most limit bytes of valid UTF-8.
-func cut(text string, most int) string {
+// truncateBytes truncates text to at most limit bytes of valid UTF-8.
+func truncateBytes(text string, limit int) string {
 	text = strings.ToValidUTF8(text, "\ufffd")
-	if len(text) <= most {
+	if len(text) <= limit {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most-len("…")], "") + "…"
+	return strings.ToValidUTF8(text[:limit-len("…")], "") + "…"
 }

@@ -10,9 +10,9 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestChangesInWords(t *testing.T) {
+func TestChangeDescriptionsAreSingleLine(t *testing.T) {
 	t.Parallel()
-	for kind := range changeWords() {
+	for kind := range changeTemplates() {
 		for _, c := range []Change{{kind, "use1", "a", "b"}, {kind, "x\ny", "x\ny", "x\ny"}} {
 			assert.Assert(t, c.String() != "" && !strings.ContainsAny(c.String(), "\n{}"), "%s: %q", kind, c)
 		}
@@ -25,7 +25,7 @@ func TestChangesInWords(t *testing.T) {
 }
 
 // The latest run must always be kept.
-func TestChangesAreBounded(t *testing.T) {
+func TestChangeHistoryIsBounded(t *testing.T) {
 	t.Parallel()
 	var many []Change
 	for i := range 200 {
@@ -33,27 +33,28 @@ func TestChangesAreBounded(t *testing.T) {
 	}
 	var known []RunChanges
 	for i := range 50 {
-		known = WithChanges(known, fmt.Sprint(i), many[:1+i*4])
-		known = WithChanges(known, fmt.Sprint(i), many[:1+i*4]) // a retry after a lost response
+		known = PrependRunChanges(known, fmt.Sprint(i), many[:1+i*4])
+		known = PrependRunChanges(known, fmt.Sprint(i), many[:1+i*4]) // a retry after a lost response
 		assert.Equal(t, known[0].Run, fmt.Sprint(i))
 	}
 	text, err := json.Marshal(known)
 	assert.NilError(t, err)
-	assert.Assert(t, len(text) <= mostChangeBytes && len(known) > 1 && known[0].Run != known[1].Run, "%d bytes", len(text))
-	assert.Equal(t, len(WithChanges(known, "none", nil)), len(known))
+	assert.Assert(t, len(text) <= maxChangeHistoryBytes && len(known) > 1 && known[0].Run != known[1].Run, "%d bytes", len(text))
+	assert.Equal(t, len(PrependRunChanges(known, "none", nil)), len(known))
 }
 
-func TestChangesByTheWordOfMost(t *testing.T) {
+func TestRecordedChangesFollowMajority(t *testing.T) {
 	t.Parallel()
 	state := func(to string) ClusterState {
-		return ClusterState{Record: Record{Changes: WithChanges(nil, "run", []Change{{Kind: ChangeVersion, From: "v1", To: to}})}}
+		return ClusterState{Record: StateConfigMap{Changes: PrependRunChanges(nil, "run", []Change{{Kind: ChangeVersion, From: "v1",
+			To: to}})}}
 	}
-	assert.Equal(t, ChangesOf([]ClusterState{state("v9"), state("v2"), {}, state("v2")}, "run")[0].To, "v2")
-	assert.Equal(t, len(ChangesOf([]ClusterState{state("v9"), state("v2")}, "run")), 0)
-	assert.Equal(t, len(ChangesOf([]ClusterState{state("v2")}, "other")), 0)
+	assert.Equal(t, RecordedChanges([]ClusterState{state("v9"), state("v2"), {}, state("v2")}, "run")[0].To, "v2")
+	assert.Equal(t, len(RecordedChanges([]ClusterState{state("v9"), state("v2")}, "run")), 0)
+	assert.Equal(t, len(RecordedChanges([]ClusterState{state("v2")}, "other")), 0)
 }
 
-func TestChangesOfFormerRuns(t *testing.T) {
+func TestLegacyRunChangesComeFromTopologyDiff(t *testing.T) {
 	t.Parallel()
 	text := func(image, cpu string, replicas int) string {
 		return fmt.Sprintf("apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: bank}\nspec:\n  profile: cockroachdb\n"+
@@ -63,9 +64,9 @@ func TestChangesOfFormerRuns(t *testing.T) {
 	var state ClusterState
 	var err error
 	for i, topology := range []string{text("v1", "1", 3), text("v2", "1", 3), text("v2", "1", 3), text("v2", "2", 4)} {
-		state.Record.Topologies, err = state.Record.Topologies.With(topology)
+		state.Record.Topologies, err = state.Record.Topologies.WithTopology(topology)
 		assert.NilError(t, err)
-		state.Record.Runs, err = state.Record.Runs.With(RunRecord{
+		state.Record.Runs, err = state.Record.Runs.WithRun(RunRecord{
 			ID: fmt.Sprint(i), Started: time.Unix(int64(i), 0), Topology: TopologyID(topology), Outcome: OutcomeDone,
 		})
 		assert.NilError(t, err)
@@ -73,10 +74,10 @@ func TestChangesOfFormerRuns(t *testing.T) {
 	states := []ClusterState{state}
 	runs, err := KnownRuns(states, time.Unix(9, 0))
 	assert.NilError(t, err)
-	Recall(states, runs)
-	var said []string
+	FillRunChanges(states, runs)
+	var summaries []string
 	for _, r := range runs {
-		said = append(said, Brief(r.Changes, 9))
+		summaries = append(summaries, SummarizeChanges(r.Changes, 9))
 	}
-	assert.DeepEqual(t, said, []string{"use1 3 → 4 replicas, resources", "", "v1 → v2", ""})
+	assert.DeepEqual(t, summaries, []string{"use1 3 → 4 replicas, resources", "", "v1 → v2", ""})
 }

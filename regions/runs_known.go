@@ -26,10 +26,10 @@ type KnownRun struct {
 	Unheard bool `json:"-"`
 }
 
-// Worked reports whether a majority of clusters recorded that the run finished and updated all replicas.
-func (r KnownRun) Worked() bool { return r.Doubt == "" && !r.Unheard && r.RunRecord.worked() }
+// Succeeded reports whether a majority of clusters recorded that the run finished and updated all replicas.
+func (r KnownRun) Succeeded() bool { return r.Doubt == "" && !r.Unheard && r.RunRecord.succeeded() }
 
-func newestRun(a, b KnownRun) int {
+func compareNewestFirst(a, b KnownRun) int {
 	return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(b.ID, a.ID))
 }
 
@@ -48,20 +48,20 @@ func KnownRuns(states []ClusterState, now time.Time) ([]KnownRun, error) {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b KnownRun) int {
-		return cmp.Or(cmp.Compare(a.ID, b.ID), a.CompareKnowledge(b.RunRecord))
+		return cmp.Or(cmp.Compare(a.ID, b.ID), a.CompareFreshness(b.RunRecord))
 	})
 	out = slices.CompactFunc(out, func(a, b KnownRun) bool { return a.ID == b.ID })
 	for i := range out {
 		out[i].Alive = out[i].Outcome == "" && slices.ContainsFunc(states, func(s ClusterState) bool {
-			return s.Lease.takenBy(out[i].ID, now)
+			return s.Lease.isHeldBy(out[i].ID, now)
 		})
 	}
-	slices.SortStableFunc(out, newestRun)
+	slices.SortStableFunc(out, compareNewestFirst)
 	return out, problems
 }
 
-// takenBy reports whether the run holds the Lease and it has not expired.
-func (l *LeaseState) takenBy(run string, now time.Time) bool {
+// isHeldBy reports whether the run holds the Lease and it has not expired.
+func (l *LeaseState) isHeldBy(run string, now time.Time) bool {
 	return l != nil && l.Holder == run && now.Before(l.Expires())
 }
 
@@ -76,8 +76,8 @@ func (r KnownRun) State() string {
 	return "dead"
 }
 
-// Took returns the run's duration so far, or for a dead run until its last write.
-func (r KnownRun) Took(now time.Time) time.Duration {
+// Elapsed returns the run's duration so far, or for a dead run until its last write.
+func (r KnownRun) Elapsed(now time.Time) time.Duration {
 	switch {
 	case r.Outcome != "":
 		return r.Ended.Sub(r.Started)

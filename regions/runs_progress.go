@@ -15,19 +15,19 @@ const (
 	ChangeDone    ChangeProgress = "done"
 )
 
-func (p ChangeProgress) stage() int {
+func (p ChangeProgress) stageIndex() int {
 	return slices.Index([]ChangeProgress{ChangePlanned, ChangeStarted, ChangeDone}, p)
 }
 
 // Irreversible reports whether no later run can undo the change.
-func (c Change) Irreversible() bool { return c.severity() > 0 }
+func (c Change) Irreversible() bool { return c.irreversibilityRank() > 0 }
 
-// severity is 2 for a change that removes members or data, 1 for another irreversible one, and 0 for the rest.
-func (c Change) severity() int {
+// irreversibilityRank is 2 for a change that removes members or data, 1 for another irreversible one, and 0 for the rest.
+func (c Change) irreversibilityRank() int {
 	switch {
-	case c.Shrinks(), c.Kind == ChangeReplaced, c.Kind == ChangeDiscarded, c.Kind == ChangeRemoved:
+	case c.IsScaleDown(), c.Kind == ChangeReplaced, c.Kind == ChangeVolumesDeleted, c.Kind == ChangeRemoved:
 		return 2
-	case c.Kind == ChangeFinalized, c.Kind == ChangeStorage && (c.To == "" || Bytes(c.To) > Bytes(c.From)):
+	case c.Kind == ChangeFinalized, c.Kind == ChangeStorage && (c.To == "" || QuantityBytes(c.To) > QuantityBytes(c.From)):
 		return 1
 	}
 	return 0
@@ -36,21 +36,21 @@ func (c Change) severity() int {
 // IrreversibleFirst returns the changes with removals first, then the other irreversible ones, and otherwise in their order.
 func IrreversibleFirst(changes []Change) []Change {
 	out := slices.Clone(changes)
-	slices.SortStableFunc(out, func(a, b Change) int { return cmp.Compare(b.severity(), a.severity()) })
+	slices.SortStableFunc(out, func(a, b Change) int { return cmp.Compare(b.irreversibilityRank(), a.irreversibilityRank()) })
 	return out
 }
 
-// WithProgress is PrependRunChanges, and also records the stage of each change.
-func WithProgress(known []RunChanges, run string, changes []Change, progress []ChangeProgress) []RunChanges {
-	out := WithChanges(known, run, changes)
+// PrependRunProgress is PrependRunChanges, and also records the stage of each change.
+func PrependRunProgress(known []RunChanges, run string, changes []Change, progress []ChangeProgress) []RunChanges {
+	out := PrependRunChanges(known, run, changes)
 	if len(changes) > 0 {
 		out[0].Progress = slices.Clone(progress[:min(len(progress), len(out[0].Changes))])
 	}
 	return out
 }
 
-// progressOf returns the furthest stage that any cluster recorded for each change of a run; nil if none recorded stages.
-func progressOf(states []ClusterState, run string, changes []Change) map[Change]ChangeProgress {
+// recordedProgress returns the furthest stage that any cluster recorded for each change of a run; nil if none recorded stages.
+func recordedProgress(states []ClusterState, run string, changes []Change) map[Change]ChangeProgress {
 	var out map[Change]ChangeProgress
 	for _, s := range states {
 		for _, known := range s.Record.Changes {
@@ -61,7 +61,7 @@ func progressOf(states []ClusterState, run string, changes []Change) map[Change]
 				if out == nil {
 					out = map[Change]ChangeProgress{}
 				}
-				if known.Progress[i].stage() > out[c].stage() {
+				if known.Progress[i].stageIndex() > out[c].stageIndex() {
 					out[c] = known.Progress[i]
 				}
 			}

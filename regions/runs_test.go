@@ -11,7 +11,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-const runsOnDisk = `{
+const runHistoryV1JSON = `{
  "format_version": "1.0",
  "runs": [
   {
@@ -42,7 +42,7 @@ const runsOnDisk = `{
  ]
 }`
 
-func runsWritten() []RunRecord {
+func runHistoryV1Records() []RunRecord {
 	at := func(day, minute, ms int) time.Time {
 		return time.Date(2026, 3, day, 10, minute, 0, ms*int(time.Millisecond), time.UTC)
 	}
@@ -59,23 +59,23 @@ func runsWritten() []RunRecord {
 	}
 }
 
-func TestTheFormatOfRuns(t *testing.T) {
+func TestRunHistoryFormatIsStable(t *testing.T) {
 	t.Parallel()
-	got, err := Runs(runsOnDisk).List()
+	got, err := RunHistory(runHistoryV1JSON).List()
 	assert.NilError(t, err)
-	assert.DeepEqual(t, got, runsWritten())
-	var again Runs
-	for _, run := range slices.Backward(runsWritten()) {
-		again, err = again.With(run)
+	assert.DeepEqual(t, got, runHistoryV1Records())
+	var again RunHistory
+	for _, run := range slices.Backward(runHistoryV1Records()) {
+		again, err = again.WithRun(run)
 		assert.NilError(t, err)
 	}
-	assert.Equal(t, string(again), runsOnDisk)
+	assert.Equal(t, string(again), runHistoryV1JSON)
 }
 
-func TestWhatIsNewerIsKept(t *testing.T) {
+func TestRunHistoryPreservesUnknownFields(t *testing.T) {
 	t.Parallel()
-	newer := Runs(`{"format_version":"1.7","approvals":{"eu":"ana"},"runs":[{"id":"a","epoch":12},{"id":"b","epoch":11}]}`)
-	with, err := newer.With(RunRecord{ID: "c"})
+	newer := RunHistory(`{"format_version":"1.7","approvals":{"eu":"ana"},"runs":[{"id":"a","epoch":12},{"id":"b","epoch":11}]}`)
+	with, err := newer.WithRun(RunRecord{ID: "c"})
 	assert.NilError(t, err)
 	var document struct {
 		FormatVersion string            `json:"format_version"`
@@ -88,8 +88,8 @@ func TestWhatIsNewerIsKept(t *testing.T) {
 	assert.NilError(t, json.Unmarshal([]byte(with), &document))
 	assert.Equal(t, fmt.Sprint(document), "{1.7 map[eu:ana] [{c 0} {a 12} {b 11}]}")
 
-	other := Runs(`{"format_version":"2.0","runs":{"a":{}}}`)
-	same, err := other.With(RunRecord{ID: "c"})
+	other := RunHistory(`{"format_version":"2.0","runs":{"a":{}}}`)
+	same, err := other.WithRun(RunRecord{ID: "c"})
 	assert.Assert(t, err != nil)
 	assert.Equal(t, same, other)
 	_, err = other.List()
@@ -97,50 +97,51 @@ func TestWhatIsNewerIsKept(t *testing.T) {
 }
 
 // Readers still get an error.
-func TestDamagedRuns(t *testing.T) {
+func TestCorruptRunHistoryDoesNotBlockWrites(t *testing.T) {
 	t.Parallel()
-	for _, damaged := range []Runs{Runs(runsOnDisk[:200]), "null", "[]", `"runs"`, `{"runs":7}`, `{"format_version":1}`} {
+	for _, damaged := range []RunHistory{RunHistory(runHistoryV1JSON[:200]), "null", "[]", `"runs"`, `{"runs":7}`, `{"format_version":1}`} {
 		if runs, err := damaged.List(); err == nil || len(runs) > 0 {
 			t.Errorf("%s: %v, %v", damaged, runs, err)
 		}
-		after, err := damaged.With(RunRecord{ID: "c"})
+		after, err := damaged.WithRun(RunRecord{ID: "c"})
 		assert.NilError(t, err)
 		runs, err := after.List()
 		assert.NilError(t, err)
 		assert.Equal(t, len(runs), 1)
 	}
-	runs, err := Runs(`{"format_version":"1.0","runs":[{"id":"a"},{"id":7},null,{"id":"b"}]}`).List()
+	runs, err := RunHistory(`{"format_version":"1.0","runs":[{"id":"a"},{"id":7},null,{"id":"b"}]}`).List()
 	assert.Equal(t, len(runs), 2)
 	assert.Assert(t, err != nil)
 }
 
-func TestRunsAreBounded(t *testing.T) {
+func TestRunHistoryIsBounded(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
 		"short": "x", "long": strings.Repeat("long ", 1000), "of others": strings.Repeat("é\x1b<\xff\"", 1000),
 	} {
-		var runs Runs
+		var runs RunHistory
 		var err error
-		for i := range 2 * mostRuns {
+		for i := range 2 * maxRecordedRuns {
 			run := RunRecord{
 				Who: text, Command: text, Version: text, Plan: text, Summary: text, Step: text, Reason: text, ID: fmt.Sprint(i),
 			}
-			runs, err = runs.With(run)
+			runs, err = runs.WithRun(run)
 			assert.NilError(t, err)
 		}
 		list, err := runs.List()
 		assert.NilError(t, err)
-		if len(runs) > mostRunBytes || len(list) > mostRuns || len(list) < 2 || list[0].ID != fmt.Sprint(2*mostRuns-1) ||
-			list[1].ID != fmt.Sprint(2*mostRuns-2) {
+		if len(runs) > maxRunHistoryBytes || len(list) > maxRecordedRuns || len(list) < 2 ||
+			list[0].ID != fmt.Sprint(2*maxRecordedRuns-1) ||
+			list[1].ID != fmt.Sprint(2*maxRecordedRuns-2) {
 			t.Errorf("%s: %d runs in %d bytes, the first is %.20q", name, len(list), len(runs), list[0].ID)
 		}
-		if name == "short" && len(list) != mostRuns {
+		if name == "short" && len(list) != maxRecordedRuns {
 			t.Errorf("only %d runs fit", len(list))
 		}
 	}
 }
 
-func TestTheRecordThatKnowsMost(t *testing.T) {
+func TestFreshestRunRecordSortsFirst(t *testing.T) {
 	t.Parallel()
 	at := func(second int) time.Time { return time.Date(2026, 3, 1, 10, 0, second, 0, time.UTC) }
 	inOrder := []RunRecord{
@@ -151,16 +152,16 @@ func TestTheRecordThatKnowsMost(t *testing.T) {
 		{Told: at(8), Done: 1},
 	}
 	shuffled := []RunRecord{inOrder[3], inOrder[1], inOrder[4], inOrder[0], inOrder[2]}
-	slices.SortFunc(shuffled, RunRecord.CompareKnowledge)
+	slices.SortFunc(shuffled, RunRecord.CompareFreshness)
 	assert.DeepEqual(t, shuffled, inOrder)
 }
 
 // FuzzRuns checks that a run can be added to any document and read back, unless the document has a newer format.
 func FuzzRuns(f *testing.F) {
-	f.Add(runsOnDisk, "who")
+	f.Add(runHistoryV1JSON, "who")
 	f.Add(`{"format_version":"1.1","runs":[{"id":"c"},{}]}`, "\xff")
 	f.Fuzz(func(t *testing.T, document, text string) {
-		runs, err := Runs(document).With(RunRecord{ID: "c", Who: text, Reason: text})
+		runs, err := RunHistory(document).WithRun(RunRecord{ID: "c", Who: text, Reason: text})
 		if err != nil {
 			if string(runs) != document {
 				t.Fatalf("%q became %q beside %v", document, runs, err)
@@ -168,7 +169,7 @@ func FuzzRuns(f *testing.F) {
 			return
 		}
 		list, _ := runs.List()
-		if len(list) == 0 || list[0].ID != "c" || len(list[0].Who) > mostWord || slices.ContainsFunc(list[1:], func(r RunRecord) bool {
+		if len(list) == 0 || list[0].ID != "c" || len(list[0].Who) > maxFieldBytes || slices.ContainsFunc(list[1:], func(r RunRecord) bool {
 			return r.ID == "c"
 		}) {
 			t.Fatalf("%q gives %+v", document, list)

@@ -21,8 +21,8 @@ type ScaleInRecord struct {
 	ApprovedClusters []string    `json:"approved_clusters,omitempty"`
 }
 
-// scaleInVersion is the format version of a ScaleInRecord. Minor versions only add fields.
-const scaleInVersion = "1.0"
+// scaleInFormatVersion is the format version of a ScaleInRecord. Minor versions only add fields.
+const scaleInFormatVersion = "1.0"
 
 // IsZero reports whether there is nothing to store.
 func (r ScaleInRecord) IsZero() bool { return !r.Protected && !r.HasApprovals() }
@@ -47,10 +47,10 @@ type ScaleInUpdate struct {
 	Clusters []string    `json:"clusters,omitempty"`
 }
 
-// With returns the record after an update.
-func (r ScaleInRecord) With(u ScaleInUpdate) ScaleInRecord {
+// WithUpdate returns the record after an update.
+func (r ScaleInRecord) WithUpdate(u ScaleInUpdate) ScaleInRecord {
 	return ScaleInRecord{
-		FormatVersion: scaleInVersion, ApprovedReplicas: u.Replicas, ApprovedClusters: u.Clusters,
+		FormatVersion: scaleInFormatVersion, ApprovedReplicas: u.Replicas, ApprovedClusters: u.Clusters,
 		Protected: u.Protection == ScaleInProtectionEnabled || u.Protection == "" && r.Protected,
 	}
 }

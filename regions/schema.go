@@ -13,44 +13,44 @@ import (
 // schemaID only identifies the schema; the URL is never fetched.
 const schemaID = "https://quorate.dev/schema/v1alpha1/topology.schema.json"
 
-// schema is the subset of JSON Schema 2020-12 that a topology needs.
-type schema struct {
-	Schema          string             `json:"$schema,omitempty"`
-	ID              string             `json:"$id,omitempty"`
-	Title           string             `json:"title,omitempty"`
-	Description     string             `json:"description,omitempty"`
-	Type            any                `json:"type,omitempty"` // one type, or a list of them
-	Const           string             `json:"const,omitempty"`
-	Enum            []string           `json:"enum,omitempty"`
-	Default         any                `json:"default,omitempty"`
-	Examples        []string           `json:"examples,omitempty"`
-	Pattern         string             `json:"pattern,omitempty"`
-	MinLength       int                `json:"minLength,omitempty"`
-	MaxLength       int                `json:"maxLength,omitempty"`
-	Minimum         *int               `json:"minimum,omitempty"`
-	Maximum         *int               `json:"maximum,omitempty"`
-	MinItems        int                `json:"minItems,omitempty"`
-	UniqueItems     bool               `json:"uniqueItems,omitempty"`
-	MinProperties   int                `json:"minProperties,omitempty"`
-	MaxProperties   int                `json:"maxProperties,omitempty"`
-	Properties      map[string]*schema `json:"properties,omitempty"`
-	Required        []string           `json:"required,omitempty"`
-	Items           *schema            `json:"items,omitempty"`
-	PropertyNames   *schema            `json:"propertyNames,omitempty"`
-	AdditionalProps any                `json:"additionalProperties,omitempty"`
-	OneOf           []*schema          `json:"oneOf,omitempty"`
-	AllOf           []*schema          `json:"allOf,omitempty"`
-	Not             *schema            `json:"not,omitempty"`
-	If              *schema            `json:"if,omitempty"`
-	Then            *schema            `json:"then,omitempty"`
+// schemaNode is the subset of JSON Schema 2020-12 that a topology needs.
+type schemaNode struct {
+	Schema          string                 `json:"$schema,omitempty"`
+	ID              string                 `json:"$id,omitempty"`
+	Title           string                 `json:"title,omitempty"`
+	Description     string                 `json:"description,omitempty"`
+	Type            any                    `json:"type,omitempty"` // one type, or a list of them
+	Const           string                 `json:"const,omitempty"`
+	Enum            []string               `json:"enum,omitempty"`
+	Default         any                    `json:"default,omitempty"`
+	Examples        []string               `json:"examples,omitempty"`
+	Pattern         string                 `json:"pattern,omitempty"`
+	MinLength       int                    `json:"minLength,omitempty"`
+	MaxLength       int                    `json:"maxLength,omitempty"`
+	Minimum         *int                   `json:"minimum,omitempty"`
+	Maximum         *int                   `json:"maximum,omitempty"`
+	MinItems        int                    `json:"minItems,omitempty"`
+	UniqueItems     bool                   `json:"uniqueItems,omitempty"`
+	MinProperties   int                    `json:"minProperties,omitempty"`
+	MaxProperties   int                    `json:"maxProperties,omitempty"`
+	Properties      map[string]*schemaNode `json:"properties,omitempty"`
+	Required        []string               `json:"required,omitempty"`
+	Items           *schemaNode            `json:"items,omitempty"`
+	PropertyNames   *schemaNode            `json:"propertyNames,omitempty"`
+	AdditionalProps any                    `json:"additionalProperties,omitempty"`
+	OneOf           []*schemaNode          `json:"oneOf,omitempty"`
+	AllOf           []*schemaNode          `json:"allOf,omitempty"`
+	Not             *schemaNode            `json:"not,omitempty"`
+	If              *schemaNode            `json:"if,omitempty"`
+	Then            *schemaNode            `json:"then,omitempty"`
 }
 
-// Schema generates the topology's JSON Schema (draft 2020-12) from this package's types. describe returns the documentation of a field,
+// JSONSchema generates the topology's JSON Schema (draft 2020-12) from this package's types. describe returns the documentation of a field,
 // or of the type if fieldName is empty. The schema accepts every file that Parse does, except explicit nulls. It checks less than Parse,
 // because it does not compare values with each other.
-func Schema(describe func(typeName, fieldName string) string) ([]byte, error) {
+func JSONSchema(describe func(typeName, fieldName string) string) ([]byte, error) {
 	b := schemaBuilder{describe: describe, rules: schemaRules()}
-	root := b.of(reflect.TypeFor[Topology](), "")
+	root := b.schemaForType(reflect.TypeFor[Topology](), "")
 	if len(b.rules) > 0 {
 		return nil, fmt.Errorf("the schema has rules for paths that are not topology fields: %v", slices.Sorted(maps.Keys(b.rules)))
 	}
@@ -67,26 +67,26 @@ func Schema(describe func(typeName, fieldName string) string) ([]byte, error) {
 
 type schemaBuilder struct {
 	describe func(typeName, fieldName string) string
-	rules    map[string]func(*schema) // by path; a rule is removed once it is used
+	rules    map[string]func(*schemaNode) // by path; a rule is removed once it is used
 }
 
-// of returns the schema of a type at a path. In the path, [] stands for every item and * for every key.
-func (b *schemaBuilder) of(t reflect.Type, path string) *schema {
-	s := &schema{}
+// schemaForType returns the schema of a type at a path. In the path, [] stands for every item and * for every key.
+func (b *schemaBuilder) schemaForType(t reflect.Type, path string) *schemaNode {
+	s := &schemaNode{}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return b.of(t.Elem(), path)
+		return b.schemaForType(t.Elem(), path)
 	case reflect.Struct:
-		s = b.structure(t, path)
+		s = b.schemaForStruct(t, path)
 	case reflect.Slice:
-		s.Type, s.Items = "array", b.of(t.Elem(), path+"[]")
+		s.Type, s.Items = "array", b.schemaForType(t.Elem(), path+"[]")
 	case reflect.Map:
-		s.Type, s.AdditionalProps = "object", b.of(t.Elem(), path+".*")
+		s.Type, s.AdditionalProps = "object", b.schemaForType(t.Elem(), path+".*")
 	case reflect.Int:
 		s.Type = "integer"
 	case reflect.String:
 		s.Type = "string"
-		if number := numberAs(path); number != "" {
+		if number := unquotedNumberType(path); number != "" {
 			s.Type = []string{"string", number}
 		}
 	default:
@@ -99,11 +99,11 @@ func (b *schemaBuilder) of(t reflect.Type, path string) *schema {
 	return s
 }
 
-func (b *schemaBuilder) structure(t reflect.Type, path string) *schema {
-	s := &schema{Type: "object", Description: b.describe(t.Name(), ""), Properties: map[string]*schema{}, AdditionalProps: false}
-	for i, name := range fieldsOf(t) {
+func (b *schemaBuilder) schemaForStruct(t reflect.Type, path string) *schemaNode {
+	s := &schemaNode{Type: "object", Description: b.describe(t.Name(), ""), Properties: map[string]*schemaNode{}, AdditionalProps: false}
+	for i, name := range yamlFieldNames(t) {
 		at := strings.TrimPrefix(path+"."+name, ".")
-		property := b.of(t.Field(i).Type, at)
+		property := b.schemaForType(t.Field(i).Type, at)
 		if text := b.describe(t.Name(), t.Field(i).Name); text != "" {
 			property.Description = text
 		}

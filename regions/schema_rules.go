@@ -8,121 +8,123 @@ import (
 
 // Patterns of the schema, in the dialect of ECMA-262 that JSON Schema uses.
 const (
-	patternLabel    = `^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
-	patternLabel35  = `^[a-z]([-a-z0-9]*[a-z0-9])?$`
-	patternDNSName  = `^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`
-	patternValue    = `^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
-	patternDuration = `^(\+?(0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+|-(0|(0+(\.0*)?|\.0+)(ns|us|µs|μs|ms|s|m|h))+)$`
-	patternQuantity = `^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$`
-	patternHostPort = `:[0-9]+$`
-	patternCIDR     = `^[0-9A-Fa-f.:]+/[0-9]+$`
-	patternIP       = `^[0-9A-Fa-f.:]+$`
-	patternKeyName  = `^[A-Za-z0-9]([-A-Za-z0-9_]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9_]*[A-Za-z0-9])?)*\.?$`
-	patternVariable = `^[A-Za-z_][A-Za-z0-9_]*$`
-	patternReverse  = `^(((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])\.){1,4}in-addr|([0-9a-f]\.){1,32}ip6)\.arpa$`
-	patternClock    = `^([01]?[0-9]|2[0-3]):[0-5][0-9]$`
-	patternClockEnd = `^(([01]?[0-9]|2[0-3]):[0-5][0-9]|24:00)$`
-	patternHTTPS    = `^[hH][tT][tT][pP][sS]://`
+	patternRFC1123Label = `^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	patternRFC1035Label = `^[a-z]([-a-z0-9]*[a-z0-9])?$`
+	patternDNSName      = `^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`
+	patternLabelValue   = `^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
+	patternDuration     = `^(\+?(0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+|-(0|(0+(\.0*)?|\.0+)(ns|us|µs|μs|ms|s|m|h))+)$`
+	patternQuantity     = `^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$`
+	patternHostPort     = `:[0-9]+$`
+	patternCIDR         = `^[0-9A-Fa-f.:]+/[0-9]+$`
+	patternIP           = `^[0-9A-Fa-f.:]+$`
+	patternTSIGKeyName  = `^[A-Za-z0-9]([-A-Za-z0-9_]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9_]*[A-Za-z0-9])?)*\.?$`
+	patternEnvVar       = `^[A-Za-z_][A-Za-z0-9_]*$`
+	patternReverseZone  = `^(((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])\.){1,4}in-addr|([0-9a-f]\.){1,32}ip6)\.arpa$`
+	patternTimeOfDay    = `^([01]?[0-9]|2[0-3]):[0-5][0-9]$`
+	patternWindowEnd    = `^(([01]?[0-9]|2[0-3]):[0-5][0-9]|24:00)$`
+	patternHTTPS        = `^[hH][tT][tT][pP][sS]://`
 )
 
 // schemaRules returns the constraints that the Go types do not express, by path. Values, defaults and limits match those of Parse.
-func schemaRules() map[string]func(*schema) {
-	rules := map[string]func(*schema){
-		"":           func(s *schema) { s.Required = []string{"apiVersion", "kind", "metadata", "spec"} },
-		"apiVersion": func(s *schema) { s.Const, s.Default = APIVersion, APIVersion },
-		"kind":       func(s *schema) { s.Const, s.Default = Kind, Kind },
-		"metadata":   func(s *schema) { s.Required = []string{"name"} },
-		"metadata.name": func(s *schema) {
-			s.Pattern, s.MaxLength = patternLabel35, maxStatefulSetName
+func schemaRules() map[string]func(*schemaNode) {
+	rules := map[string]func(*schemaNode){
+		"":           func(s *schemaNode) { s.Required = []string{"apiVersion", "kind", "metadata", "spec"} },
+		"apiVersion": func(s *schemaNode) { s.Const, s.Default = APIVersion, APIVersion },
+		"kind":       func(s *schemaNode) { s.Const, s.Default = Kind, Kind },
+		"metadata":   func(s *schemaNode) { s.Required = []string{"name"} },
+		"metadata.name": func(s *schemaNode) {
+			s.Pattern, s.MaxLength = patternRFC1035Label, maxStatefulSetName
 		},
-		"spec": specRule,
+		"spec": requiredSpecFieldsRule,
 	}
-	for _, more := range []map[string]func(*schema){
-		workloadRules(), additionRules(), promiseRules(), dnsRules(), rolloutRules(), regionRules(),
+	for _, more := range []map[string]func(*schemaNode){
+		workloadRules(), customizationRules(), survivalRules(), dnsRules(), rolloutRules(), regionRules(),
 	} {
 		maps.Copy(rules, more)
 	}
 	return rules
 }
 
-// specRule requires the fields that the selected profile needs.
-func specRule(s *schema) {
+// requiredSpecFieldsRule requires the fields that the selected profile needs.
+func requiredSpecFieldsRule(s *schemaNode) {
 	s.Required = []string{"profile", "regions"}
-	profile := func(names ...string) *schema {
-		return &schema{Properties: map[string]*schema{"profile": {Enum: names}}, Required: []string{"profile"}}
+	profile := func(names ...string) *schemaNode {
+		return &schemaNode{Properties: map[string]*schemaNode{"profile": {Enum: names}}, Required: []string{"profile"}}
 	}
-	known := profilesWith(func(f profiles.Facts) bool { return f.BringsManifests })
+	known := profileNamesWhere(func(f profiles.Facts) bool { return f.BringsManifests })
 	ownManifests := profile(known...)
-	ownManifests.Not = &schema{Required: []string{"base"}}
+	ownManifests.Not = &schemaNode{Required: []string{"base"}}
 	ownBase := profile(known...)
 	ownBase.Required = append(ownBase.Required, "base")
-	s.AllOf = []*schema{
-		{If: profile(known...), Then: &schema{Required: []string{"dns"}}},
-		{If: ownBase, Then: &schema{Required: []string{"tls"}}},
-		{If: ownManifests, Then: &schema{Required: []string{"image", "storage"}}},
-		{If: profile(profileGeneric), Then: &schema{Required: []string{"base"}}},
+	s.AllOf = []*schemaNode{
+		{If: profile(known...), Then: &schemaNode{Required: []string{"dns"}}},
+		{If: ownBase, Then: &schemaNode{Required: []string{"tls"}}},
+		{If: ownManifests, Then: &schemaNode{Required: []string{"image", "storage"}}},
+		{If: profile(profileGeneric), Then: &schemaNode{Required: []string{"base"}}},
 	}
 }
 
-func workloadRules() map[string]func(*schema) {
-	return map[string]func(*schema){
+func workloadRules() map[string]func(*schemaNode) {
+	return map[string]func(*schemaNode){
 		"spec.profile":              enumRule("", ProfileNames()),
-		"spec.container":            label,
-		"spec.namespace":            label,
-		"spec.image":                example(exampleImage()),
-		"spec.base":                 example("./base"),
-		"spec.storage.size":         quantity,
-		"spec.dataQuota":            quantity,
-		"spec.storage.className":    func(s *schema) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
-		"spec.resources.requests.*": quantity,
-		"spec.resources.limits.*":   quantity,
-		"spec.network.mode":         enumRule(defaultNetwork, networkModes()),
+		"spec.container":            dnsLabelRule,
+		"spec.namespace":            dnsLabelRule,
+		"spec.image":                exampleRule(exampleImage()),
+		"spec.base":                 exampleRule("./base"),
+		"spec.storage.size":         quantityRule,
+		"spec.dataQuota":            quantityRule,
+		"spec.storage.className":    func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
+		"spec.resources.requests.*": quantityRule,
+		"spec.resources.limits.*":   quantityRule,
+		"spec.network.mode":         enumRule(defaultNetworkMode, networkModes()),
 		"spec.tls.mode":             enumRule("", tlsModes()),
-		"spec.tls.certificates":     enumRule("", certificateNeeds()),
-		"spec.tls.handOn":           enumRule(HandOnDisabled, handOnModes()),
-		"spec.tls.services[]":       label,
-		"spec.tls.files":            func(s *schema) { s.Required = []string{"ca", "cert", "key"} },
+		"spec.tls.certificates":     enumRule("", certificateRequirements()),
+		"spec.tls.handOn":           enumRule(CertDistributionDisabled, certDistributionModes()),
+		"spec.tls.services[]":       dnsLabelRule,
+		"spec.tls.files":            func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
 		"spec.locality.zone":        enumRule(defaultZoneSource, zoneSources()),
 		"spec.dataChecks":           enumRule(DataChecksDisabled, dataCheckModes()),
 		"spec.scaleInProtection":    enumRule("", scaleInProtectionModes()),
-		"spec.spread":               enumRule(SpreadDisabled, spreadModes()),
-		"spec.membership":           enumRule(MembershipStatic, memberships()),
+		"spec.spread":               enumRule(RegionExpansionDisabled, regionExpansionModes()),
+		"spec.membership":           enumRule(MembershipStatic, membershipModes()),
 		"spec.podSecurity":          enumRule("", podSecurityModes()),
 
-		"spec.networkPolicy.clients[]":              peerRule,
-		"spec.networkPolicy.clients[].namespace":    label,
-		"spec.networkPolicy.clients[].cidr":         pattern(patternCIDR, "10.8.0.0/16"),
-		"spec.networkPolicy.monitoring[]":           peerRule,
-		"spec.networkPolicy.monitoring[].namespace": label,
-		"spec.networkPolicy.monitoring[].cidr":      pattern(patternCIDR, "10.8.0.0/16"),
+		"spec.networkPolicy.clients[]":              networkPeerRule,
+		"spec.networkPolicy.clients[].namespace":    dnsLabelRule,
+		"spec.networkPolicy.clients[].cidr":         patternRule(patternCIDR, "10.8.0.0/16"),
+		"spec.networkPolicy.monitoring[]":           networkPeerRule,
+		"spec.networkPolicy.monitoring[].namespace": dnsLabelRule,
+		"spec.networkPolicy.monitoring[].cidr":      patternRule(patternCIDR, "10.8.0.0/16"),
 	}
 }
 
-// additionRules returns the rules for components, patches and per-cluster overrides.
-func additionRules() map[string]func(*schema) {
+// customizationRules returns the rules for components, patches and per-cluster overrides.
+func customizationRules() map[string]func(*schemaNode) {
 	const cluster = "spec.regions[].clusters[]"
-	rules := map[string]func(*schema){
-		cluster + ".image":                example(exampleImage()),
-		cluster + ".storage.size":         quantity,
-		cluster + ".storage.className":    func(s *schema) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
-		cluster + ".resources.requests.*": quantity,
-		cluster + ".resources.limits.*":   quantity,
+	rules := map[string]func(*schemaNode){
+		cluster + ".image":                exampleRule(exampleImage()),
+		cluster + ".storage.size":         quantityRule,
+		cluster + ".storage.className":    func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName },
+		cluster + ".resources.requests.*": quantityRule,
+		cluster + ".resources.limits.*":   quantityRule,
 	}
 	for _, owner := range []string{"spec", cluster} {
-		rules[owner+".components"] = func(s *schema) { s.UniqueItems = true }
-		rules[owner+".components[]"] = example("./components/spot")
-		rules[owner+".patches[]"] = func(s *schema) { s.OneOf = []*schema{{Required: []string{"patch"}}, {Required: []string{"path"}}} }
-		rules[owner+".patches[].path"] = example("./patches/spot.yaml")
-		rules[owner+".patches[].target"] = func(s *schema) { s.MinProperties = 1 }
-		rules[owner+".patches[].target.kind"] = example("StatefulSet")
+		rules[owner+".components"] = func(s *schemaNode) { s.UniqueItems = true }
+		rules[owner+".components[]"] = exampleRule("./components/spot")
+		rules[owner+".patches[]"] = func(s *schemaNode) {
+			s.OneOf = []*schemaNode{{Required: []string{"patch"}}, {Required: []string{"path"}}}
+		}
+		rules[owner+".patches[].path"] = exampleRule("./patches/spot.yaml")
+		rules[owner+".patches[].target"] = func(s *schemaNode) { s.MinProperties = 1 }
+		rules[owner+".patches[].target.kind"] = exampleRule("StatefulSet")
 	}
 	return rules
 }
 
-func peerRule(s *schema) { s.MinProperties = 1 }
+func networkPeerRule(s *schemaNode) { s.MinProperties = 1 }
 
-func promiseRules() map[string]func(*schema) {
-	return map[string]func(*schema){
+func survivalRules() map[string]func(*schemaNode) {
+	return map[string]func(*schemaNode){
 		"spec.survive.failure":       enumRule("", failureValues()),
 		"spec.survive.whileUpdating": enumRule("", failureValues()),
 		"spec.survive.model":         enumRule("", modelValues()),
@@ -130,45 +132,45 @@ func promiseRules() map[string]func(*schema) {
 	}
 }
 
-func dnsRules() map[string]func(*schema) {
+func dnsRules() map[string]func(*schemaNode) {
 	const serve, update = "spec.dns.publish[].serve", "spec.dns.publish[].rfc2136"
-	zone := func(s *schema) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName }
-	return map[string]func(*schema){
+	zone := func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName }
+	return map[string]func(*schemaNode){
 		"spec.dns.zone":                        zone,
 		"spec.dns.ttl":                         durationRule(defaultTTL),
-		"spec.dns.publish[]":                   func(s *schema) { s.MinProperties, s.MaxProperties = 1, 1 },
-		"spec.dns.authorities[]":               pattern(patternHostPort, "10.96.0.53:53"),
-		serve:                                  func(s *schema) { s.MinProperties = 1 },
-		serve + ".listen":                      pattern(patternHostPort, "0.0.0.0:53"),
-		serve + ".inCluster":                   func(s *schema) { s.Required = []string{"image", "forwarder"} },
+		"spec.dns.publish[]":                   func(s *schemaNode) { s.MinProperties, s.MaxProperties = 1, 1 },
+		"spec.dns.authorities[]":               patternRule(patternHostPort, "10.96.0.53:53"),
+		serve:                                  func(s *schemaNode) { s.MinProperties = 1 },
+		serve + ".listen":                      patternRule(patternHostPort, "0.0.0.0:53"),
+		serve + ".inCluster":                   func(s *schemaNode) { s.Required = []string{"image", "forwarder"} },
 		serve + ".inCluster.podDNS":            enumRule(podDNSConfig, podDNSModes()),
-		serve + ".inCluster.forwarderLimits":   enumRule(ForwarderLimitsDisabled, forwarderLimits()),
+		serve + ".inCluster.forwarderLimits":   enumRule(ForwarderLimitsDisabled, forwarderLimitModes()),
 		serve + ".inCluster.priorityClassName": zone,
-		update: func(s *schema) {
+		update: func(s *schemaNode) {
 			s.Required = []string{"server", "keyName"}
-			s.OneOf = []*schema{{Required: []string{"keyFile"}}, {Required: []string{"keyEnv"}}}
+			s.OneOf = []*schemaNode{{Required: []string{"keyFile"}}, {Required: []string{"keyEnv"}}}
 		},
-		update + ".server":          pattern(patternHostPort, "10.0.0.53:53"),
+		update + ".server":          patternRule(patternHostPort, "10.0.0.53:53"),
 		update + ".zone":            zone,
-		update + ".keyName":         pattern(patternKeyName, "quorate."),
-		update + ".keyFile":         example("./tsig.key"),
-		update + ".keyEnv":          pattern(patternVariable, "QUORATE_TSIG_KEY"),
-		update + ".algorithm":       enumRule("", keyAlgorithms()),
-		update + ".transferKeyName": pattern(patternKeyName, "quorate-transfer."),
-		update + ".transferKeyFile": example("./transfer.key"),
-		update + ".transferKeyEnv":  pattern(patternVariable, "QUORATE_TRANSFER_KEY"),
-		update + ".transfer":        enumRule(transferAXFR, transferModes()),
-		update + ".reverseZones":    func(s *schema) { s.UniqueItems = true },
-		update + ".reverseZones[]":  pattern(patternReverse, "1.10.in-addr.arpa"),
+		update + ".keyName":         patternRule(patternTSIGKeyName, "quorate."),
+		update + ".keyFile":         exampleRule("./tsig.key"),
+		update + ".keyEnv":          patternRule(patternEnvVar, "QUORATE_TSIG_KEY"),
+		update + ".algorithm":       enumRule("", tsigAlgorithms()),
+		update + ".transferKeyName": patternRule(patternTSIGKeyName, "quorate-transfer."),
+		update + ".transferKeyFile": exampleRule("./transfer.key"),
+		update + ".transferKeyEnv":  patternRule(patternEnvVar, "QUORATE_TRANSFER_KEY"),
+		update + ".transfer":        enumRule(transferAXFR, zoneTransferModes()),
+		update + ".reverseZones":    func(s *schemaNode) { s.UniqueItems = true },
+		update + ".reverseZones[]":  patternRule(patternReverseZone, "1.10.in-addr.arpa"),
 	}
 }
 
-func rolloutRules() map[string]func(*schema) {
-	return map[string]func(*schema){
-		"spec.rollout.order":          func(s *schema) { s.UniqueItems = true },
-		"spec.rollout.maxUnavailable": func(s *schema) { s.Minimum, s.Default = new(1), defaultMaxUnavailable },
-		"spec.rollout.canary.replicas": func(s *schema) {
-			s.Minimum, s.Default = new(0), defaultCanary
+func rolloutRules() map[string]func(*schemaNode) {
+	return map[string]func(*schemaNode){
+		"spec.rollout.order":          func(s *schemaNode) { s.UniqueItems = true },
+		"spec.rollout.maxUnavailable": func(s *schemaNode) { s.Minimum, s.Default = new(1), defaultMaxUnavailable },
+		"spec.rollout.canary.replicas": func(s *schemaNode) {
+			s.Minimum, s.Default = new(0), defaultCanaryReplicas
 		},
 		"spec.rollout.canary.soak":   durationRule(""),
 		"spec.rollout.soak":          durationRule(defaultSoak),
@@ -176,75 +178,75 @@ func rolloutRules() map[string]func(*schema) {
 		"spec.rollout.gateInterval":  durationRule(""),
 		"spec.rollout.finalizeAfter": durationRule(""),
 
-		"spec.rollout.onFailure":          enumRule(OnFailureStop, failureAnswers()),
+		"spec.rollout.onFailure":          enumRule(OnFailureStop, onFailureModes()),
 		"spec.rollout.requireBackup":      durationRule(""),
-		"spec.rollout.backupCommand":      func(s *schema) { s.MinItems = 1 },
-		"spec.rollout.backupCommand[]":    example("./last-backup.sh"),
-		"spec.rollout.windows[]":          func(s *schema) { s.Required = []string{"from", "to"} },
-		"spec.rollout.windows[].days[]":   enumRule("", weekdays()),
-		"spec.rollout.windows[].from":     pattern(patternClock, "22:00"),
-		"spec.rollout.windows[].to":       pattern(patternClockEnd, "04:00"),
-		"spec.rollout.windows[].timeZone": example("Europe/Berlin"),
+		"spec.rollout.backupCommand":      func(s *schemaNode) { s.MinItems = 1 },
+		"spec.rollout.backupCommand[]":    exampleRule("./last-backup.sh"),
+		"spec.rollout.windows[]":          func(s *schemaNode) { s.Required = []string{"from", "to"} },
+		"spec.rollout.windows[].days[]":   enumRule("", weekdayNames()),
+		"spec.rollout.windows[].from":     patternRule(patternTimeOfDay, "22:00"),
+		"spec.rollout.windows[].to":       patternRule(patternWindowEnd, "04:00"),
+		"spec.rollout.windows[].timeZone": exampleRule("Europe/Berlin"),
 	}
 }
 
-func regionRules() map[string]func(*schema) {
+func regionRules() map[string]func(*schemaNode) {
 	const cluster = "spec.regions[].clusters[]"
-	return map[string]func(*schema){
-		"spec.regions":            func(s *schema) { s.MinItems = 1 },
-		"spec.regions[]":          func(s *schema) { s.Required = []string{"name", "clusters"} },
-		"spec.regions[].name":     label,
-		"spec.regions[].clusters": func(s *schema) { s.MinItems = 1 },
-		cluster: func(s *schema) {
+	return map[string]func(*schemaNode){
+		"spec.regions":            func(s *schemaNode) { s.MinItems = 1 },
+		"spec.regions[]":          func(s *schemaNode) { s.Required = []string{"name", "clusters"} },
+		"spec.regions[].name":     dnsLabelRule,
+		"spec.regions[].clusters": func(s *schemaNode) { s.MinItems = 1 },
+		cluster: func(s *schemaNode) {
 			s.Required = []string{"name"}
-			s.OneOf = []*schema{{Required: []string{"replicas"}}, {Required: []string{"pools"}}}
+			s.OneOf = []*schemaNode{{Required: []string{"replicas"}}, {Required: []string{"pools"}}}
 		},
-		cluster + ".name":      label,
-		cluster + ".namespace": label,
+		cluster + ".name":      dnsLabelRule,
+		cluster + ".namespace": dnsLabelRule,
 		cluster + ".replicas":  integerRule(0, maxPoolReplicas),
-		cluster + ".pools": func(s *schema) {
-			s.MinProperties, s.PropertyNames = 1, &schema{Pattern: patternLabel, MaxLength: maxStatefulSetName}
+		cluster + ".pools": func(s *schemaNode) {
+			s.MinProperties, s.PropertyNames = 1, &schemaNode{Pattern: patternRFC1123Label, MaxLength: maxStatefulSetName}
 		},
 		cluster + ".pools.*":      integerRule(0, maxPoolReplicas),
-		cluster + ".zones":        func(s *schema) { s.UniqueItems = true },
-		cluster + ".zones[]":      func(s *schema) { s.Pattern, s.MaxLength = patternValue, 63 },
-		cluster + ".domain":       func(s *schema) { s.Pattern, s.MaxLength, s.Default = patternDNSName, maxDNSName, ClusterDomain },
-		cluster + ".dnsServers[]": pattern(patternIP, "10.96.0.53"),
-		cluster + ".podCIDRs[]":   pattern(patternCIDR, "10.1.0.0/16"),
-		cluster + ".apiServer":    pattern(patternHTTPS, "https://10.0.1.10:6443"),
+		cluster + ".zones":        func(s *schemaNode) { s.UniqueItems = true },
+		cluster + ".zones[]":      func(s *schemaNode) { s.Pattern, s.MaxLength = patternLabelValue, 63 },
+		cluster + ".domain":       func(s *schemaNode) { s.Pattern, s.MaxLength, s.Default = patternDNSName, maxDNSName, ClusterDomain },
+		cluster + ".dnsServers[]": patternRule(patternIP, "10.96.0.53"),
+		cluster + ".podCIDRs[]":   patternRule(patternCIDR, "10.1.0.0/16"),
+		cluster + ".apiServer":    patternRule(patternHTTPS, "https://10.0.1.10:6443"),
 	}
 }
 
-func label(s *schema) { s.Pattern, s.MaxLength = patternLabel, 63 }
+func dnsLabelRule(s *schemaNode) { s.Pattern, s.MaxLength = patternRFC1123Label, 63 }
 
-func quantity(s *schema) { s.Pattern = patternQuantity }
+func quantityRule(s *schemaNode) { s.Pattern = patternQuantity }
 
-func example(text string) func(*schema) {
-	return func(s *schema) { s.MinLength, s.Examples = 1, []string{text} }
+func exampleRule(text string) func(*schemaNode) {
+	return func(s *schemaNode) { s.MinLength, s.Examples = 1, []string{text} }
 }
 
-func pattern(expression, sample string) func(*schema) {
-	return func(s *schema) { s.Pattern, s.Examples = expression, []string{sample} }
+func patternRule(expression, sample string) func(*schemaNode) {
+	return func(s *schemaNode) { s.Pattern, s.Examples = expression, []string{sample} }
 }
 
-func enumRule(initial string, words []string) func(*schema) {
-	return func(s *schema) {
-		s.Enum = words
-		if initial != "" {
-			s.Default = initial
+func enumRule(defaultValue string, values []string) func(*schemaNode) {
+	return func(s *schemaNode) {
+		s.Enum = values
+		if defaultValue != "" {
+			s.Default = defaultValue
 		}
 	}
 }
 
-func durationRule(initial string) func(*schema) {
-	return func(s *schema) {
+func durationRule(defaultValue string) func(*schemaNode) {
+	return func(s *schemaNode) {
 		s.Pattern = patternDuration
-		if initial != "" {
-			s.Default = initial
+		if defaultValue != "" {
+			s.Default = defaultValue
 		}
 	}
 }
 
-func integerRule(least, most int) func(*schema) {
-	return func(s *schema) { s.Minimum, s.Maximum = new(least), new(most) }
+func integerRule(minimum, maximum int) func(*schemaNode) {
+	return func(s *schemaNode) { s.Minimum, s.Maximum = new(minimum), new(maximum) }
 }

@@ -13,10 +13,10 @@ import (
 
 const schemaFile = "../docs/schema/topology.schema.json"
 
-// compiled compiles the committed schema, which also checks it against the meta-schema.
-func compiled(t *testing.T) *jsonschema.Schema {
+// mustCompileSchema compiles the committed schema, which also checks it against the meta-schema.
+func mustCompileSchema(t *testing.T) *jsonschema.Schema {
 	t.Helper()
-	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(readFile(t, schemaFile)))
+	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(mustReadFile(t, schemaFile)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func compiled(t *testing.T) *jsonschema.Schema {
 	return s
 }
 
-func asJSON(t *testing.T, text []byte) any {
+func yamlToJSONValue(t *testing.T, text []byte) any {
 	t.Helper()
 	var value any
 	if err := yaml.Unmarshal(text, &value); err != nil {
@@ -48,25 +48,25 @@ func asJSON(t *testing.T, text []byte) any {
 	return doc
 }
 
-func TestSchemaTakesWhatParseTakes(t *testing.T) {
-	s, seen := compiled(t), 0
+func TestSchemaAcceptsValidTopologies(t *testing.T) {
+	s, seen := mustCompileSchema(t), 0
 	for _, pattern := range []string{"testdata/good/*.yaml", "../docs/examples/*/topology.yaml", "../kustomize/testdata/*.yaml"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no files %s: %v", pattern, err)
 		}
 		for _, file := range files {
-			topology, problems := Parse(readFile(t, file), file)
+			topology, problems := Parse(mustReadFile(t, file), file)
 			if len(problems.Errors()) > 0 {
 				t.Fatalf("%s: %v", file, problems)
 			}
 			seen++
-			canonical, err := Canonical(topology)
+			canonical, err := CanonicalYAML(topology)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, text := range [][]byte{readFile(t, file), canonical} {
-				if err := s.Validate(asJSON(t, text)); err != nil {
+			for _, text := range [][]byte{mustReadFile(t, file), canonical} {
+				if err := s.Validate(yamlToJSONValue(t, text)); err != nil {
 					t.Errorf("%s: %v", file, err)
 				}
 			}
@@ -77,8 +77,8 @@ func TestSchemaTakesWhatParseTakes(t *testing.T) {
 	}
 }
 
-func TestSchemaRefuses(t *testing.T) {
-	bank, s := string(readFile(t, "testdata/good/bank.yaml")), compiled(t)
+func TestSchemaRejectsCommonMistakes(t *testing.T) {
+	bank, s := string(mustReadFile(t, "testdata/good/bank.yaml")), mustCompileSchema(t)
 	for _, edit := range [][2]string{
 		{"apiVersion: quorate.dev/v1alpha1\n", ""},
 		{"apiVersion: quorate.dev/v1alpha1", "apiVersion: quorate.dev/v2"},
@@ -119,7 +119,7 @@ func TestSchemaRefuses(t *testing.T) {
 			t.Fatalf("the good topology has no %q", edit[0])
 		}
 		text := []byte(strings.Replace(bank, edit[0], edit[1], 1))
-		if s.Validate(asJSON(t, text)) == nil {
+		if s.Validate(yamlToJSONValue(t, text)) == nil {
 			t.Errorf("the schema accepts %q in place of %q", edit[1], edit[0])
 		}
 		if _, problems := Parse(text, ""); len(problems.Errors()) == 0 {
@@ -129,14 +129,14 @@ func TestSchemaRefuses(t *testing.T) {
 }
 
 // Every object and most fields must have a description.
-func TestSchemaDescribes(t *testing.T) {
-	var root schema
-	if err := json.Unmarshal(readFile(t, schemaFile), &root); err != nil {
+func TestSchemaHasDescriptions(t *testing.T) {
+	var root schemaNode
+	if err := json.Unmarshal(mustReadFile(t, schemaFile), &root); err != nil {
 		t.Fatal(err)
 	}
 	fields, described := 0, 0
-	var walk func(path string, s *schema)
-	walk = func(path string, s *schema) {
+	var walk func(path string, s *schemaNode)
+	walk = func(path string, s *schemaNode) {
 		fields++
 		if s.Description != "" {
 			described++
@@ -156,8 +156,8 @@ func TestSchemaDescribes(t *testing.T) {
 	}
 }
 
-func TestSchemaRulesMeetFields(t *testing.T) {
-	fresh, err := Schema(func(string, string) string { return "" })
+func TestSchemaRulesMatchExistingFields(t *testing.T) {
+	fresh, err := JSONSchema(func(string, string) string { return "" })
 	if err != nil || len(fresh) < 1000 {
 		t.Fatalf("%d bytes, %v", len(fresh), err)
 	}

@@ -11,9 +11,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// HiddenValue replaces each Secret value in a recorded topology. It is a constant, because even a digest would allow guessing a weak
+// RedactedValue replaces each Secret value in a recorded topology. It is a constant, because even a digest would allow guessing a weak
 // password.
-const HiddenValue = "(secret, not kept)"
+const RedactedValue = "(secret, not kept)"
 
 // secretValue is a value that a patch may write into a Secret.
 type secretValue struct {
@@ -21,46 +21,46 @@ type secretValue struct {
 	node *yaml.Node
 }
 
-// secretPatch is a patch's YAML documents and the Secret values in them.
-type secretPatch struct {
+// parsedPatch is a patch's YAML documents and the Secret values in them.
+type parsedPatch struct {
 	documents []*yaml.Node
 	values    []secretValue
 }
 
-// WithoutSecrets returns the patch with its Secret values redacted, and whether it had any. A patch that might target a Secret is treated
+// RedactSecrets returns the patch with its Secret values redacted, and whether it had any. A patch that might target a Secret is treated
 // as one that does; others are unchanged.
-func (p Patch) WithoutSecrets() (Patch, bool) {
-	read, err := p.secrets()
+func (p Patch) RedactSecrets() (Patch, bool) {
+	read, err := p.parseSecretValues()
 	switch {
 	case err != nil: // its content is unknown
-		p.Patch = HiddenValue
+		p.Patch = RedactedValue
 		return p, true
 	case len(read.values) == 0:
 		return p, false
 	}
 	for _, v := range read.values {
-		v.set(HiddenValue)
+		v.setValue(RedactedValue)
 	}
-	p.Patch = read.text()
+	p.Patch = read.encodeYAML()
 	return p, true
 }
 
-// incomplete reports whether the patch would write RedactedValue into a Secret.
-func (p Patch) incomplete() bool {
-	if !strings.Contains(p.Patch, HiddenValue) {
+// hasRedactedValues reports whether the patch would write RedactedValue into a Secret.
+func (p Patch) hasRedactedValues() bool {
+	if !strings.Contains(p.Patch, RedactedValue) {
 		return false
 	}
-	read, err := p.secrets()
-	return err == nil && slices.ContainsFunc(read.values, func(v secretValue) bool { return v.node.Value == HiddenValue })
+	read, err := p.parseSecretValues()
+	return err == nil && slices.ContainsFunc(read.values, func(v secretValue) bool { return v.node.Value == RedactedValue })
 }
 
-func (v secretValue) set(text string) {
+func (v secretValue) setValue(text string) {
 	*v.node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 }
 
-// secrets fails if the patch is not YAML, or if its aliases expand too far.
-func (p Patch) secrets() (secretPatch, error) {
-	var out secretPatch
+// parseSecretValues fails if the patch is not YAML, or if its aliases expand too far.
+func (p Patch) parseSecretValues() (parsedPatch, error) {
+	var out parsedPatch
 	decoder := yaml.NewDecoder(strings.NewReader(p.Patch))
 	for {
 		var doc yaml.Node
@@ -70,68 +70,68 @@ func (p Patch) secrets() (secretPatch, error) {
 		case err != nil:
 			return out, fmt.Errorf("the patch is not valid YAML: %w", err)
 		}
-		top, err := unaliased(root(&doc))
+		top, err := expandAliases(rootNode(&doc))
 		if err != nil {
 			return out, err
 		}
 		out.documents = append(out.documents, top)
 		if top.Kind == yaml.SequenceNode {
-			out.operations(p.Target, top)
+			out.scanJSONPatch(p.Target, top)
 			continue
 		}
-		out.manifest(p.Target, top)
+		out.scanStrategicMerge(p.Target, top)
 	}
 }
 
-// text re-encodes the patch without its comments, which may contain a previous secret.
-func (p secretPatch) text() string {
+// encodeYAML re-encodes the patch without its comments, which may contain a previous secret.
+func (p parsedPatch) encodeYAML() string {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2) //nolint:mnd // as people write it
 	for _, doc := range p.documents {
 		dropComments(doc)
-		inBlocks(doc)
+		forceBlockStyle(doc)
 		if encoder.Encode(doc) != nil {
-			return HiddenValue // unreachable: decoded nodes can be encoded
+			return RedactedValue // unreachable: decoded nodes can be encoded
 		}
 	}
 	if encoder.Close() != nil {
-		return HiddenValue
+		return RedactedValue
 	}
 	return out.String()
 }
 
-// inBlocks removes flow style, because kustomize parses a patch that starts with [ as JSON.
-func inBlocks(n *yaml.Node) {
+// forceBlockStyle removes flow style, because kustomize parses a patch that starts with [ as JSON.
+func forceBlockStyle(n *yaml.Node) {
 	n.Style &^= yaml.FlowStyle
 	for _, child := range n.Content {
-		inBlocks(child)
+		forceBlockStyle(child)
 	}
 }
 
 var errTooManyAliases = errors.New("the YAML aliases expand to too many values")
 
-// unaliased returns a copy of a node with all aliases expanded, up to maxAliasedNodes.
-func unaliased(n *yaml.Node) (*yaml.Node, error) {
-	left := maxAliased
-	return written(n, 0, &left)
+// expandAliases returns a copy of a node with all aliases expanded, up to maxAliasedNodes.
+func expandAliases(n *yaml.Node) (*yaml.Node, error) {
+	budget := maxAliasedNodes
+	return copyExpandingAliases(n, 0, &budget)
 }
 
-func written(n *yaml.Node, aliases int, left *int) (*yaml.Node, error) {
+func copyExpandingAliases(n *yaml.Node, aliases int, budget *int) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		aliases, n = aliases+1, n.Alias
 	}
 	if aliases > 0 {
-		*left--
+		*budget--
 	}
-	if *left < 0 {
+	if *budget < 0 {
 		return nil, errTooManyAliases
 	}
 	out := *n
 	out.Anchor, out.Content = "", make([]*yaml.Node, len(n.Content))
 	for i, child := range n.Content {
 		var err error
-		if out.Content[i], err = written(child, aliases, left); err != nil {
+		if out.Content[i], err = copyExpandingAliases(child, aliases, budget); err != nil {
 			return nil, err
 		}
 	}

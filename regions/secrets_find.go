@@ -9,19 +9,19 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// reach is whether a patch applies to Secrets.
-type reach int
+// secretMatch is whether a patch applies to Secrets.
+type secretMatch int
 
 const (
-	never reach = iota
-	perhaps
-	surely
+	secretMatchNever secretMatch = iota
+	secretMatchPossible
+	secretMatchCertain
 )
 
 const kindSecret = "Secret"
 
-// secrets applies kustomize's target rules. It assumes that label and name selectors match a Secret.
-func (t *PatchTarget) secrets() reach {
+// matchesSecrets applies kustomize's target rules. It assumes that label and name selectors match a Secret.
+func (t *PatchTarget) matchesSecrets() secretMatch {
 	matches := func(pattern, value string) bool {
 		if pattern == "" {
 			return true
@@ -31,72 +31,72 @@ func (t *PatchTarget) secrets() reach {
 	}
 	switch {
 	case t == nil, !matches(t.Group, ""), !matches(t.Version, "v1"), !matches(t.Kind, kindSecret):
-		return never
+		return secretMatchNever
 	case strings.EqualFold(t.Kind, kindSecret):
-		return surely
+		return secretMatchCertain
 	}
-	return perhaps
+	return secretMatchPossible
 }
 
-// manifest finds the Secret values in a partial manifest, which is merged into the object of its own kind and name, or into those that
-// the target selects.
-func (p *secretPatch) manifest(target *PatchTarget, top *yaml.Node) {
-	kind, metadata := merged(top, "kind").Value, merged(top, "metadata")
-	if items := merged(top, "items"); strings.HasSuffix(kind, "List") && items.Kind == yaml.SequenceNode {
+// scanStrategicMerge finds the Secret values in a partial manifest, which is merged into the object of its own kind and name, or into
+// those that the target selects.
+func (p *parsedPatch) scanStrategicMerge(target *PatchTarget, top *yaml.Node) {
+	kind, metadata := valueWithMergeKeys(top, "kind").Value, valueWithMergeKeys(top, "metadata")
+	if items := valueWithMergeKeys(top, "items"); strings.HasSuffix(kind, "List") && items.Kind == yaml.SequenceNode {
 		for _, item := range items.Content {
-			p.manifest(target, item)
+			p.scanStrategicMerge(target, item)
 		}
 		return
 	}
-	into := target.secrets()
+	match := target.matchesSecrets()
 	if kind == "" && target == nil || strings.EqualFold(kind, kindSecret) {
-		into = surely
+		match = secretMatchCertain
 	}
 	object := "" // with a target, the name does not matter
 	if target == nil {
-		object = merged(metadata, "namespace").Value + "/" + merged(metadata, "name").Value
+		object = valueWithMergeKeys(metadata, "namespace").Value + "/" + valueWithMergeKeys(metadata, "name").Value
 	}
-	p.find(into, object, nil, top)
+	p.collectSecretValues(match, object, nil, top)
 }
 
-// merged returns the value of a key, following merge keys (<<).
-func merged(n *yaml.Node, key string) *yaml.Node {
-	if value := valueOf(n, key); value.Kind != 0 || n.Kind != yaml.MappingNode {
+// valueWithMergeKeys returns the value of a key, following merge keys (<<).
+func valueWithMergeKeys(n *yaml.Node, key string) *yaml.Node {
+	if value := mappingValue(n, key); value.Kind != 0 || n.Kind != yaml.MappingNode {
 		return value
 	}
-	from := valueOf(n, "<<")
+	from := mappingValue(n, "<<")
 	for _, one := range append([]*yaml.Node{from}, from.Content...) {
-		if value := valueOf(one, key); value.Kind != 0 && one.Kind == yaml.MappingNode {
+		if value := mappingValue(one, key); value.Kind != 0 && one.Kind == yaml.MappingNode {
 			return value
 		}
 	}
 	return &yaml.Node{}
 }
 
-// operations finds the Secret values in a list of RFC 6902 operations.
-func (p *secretPatch) operations(target *PatchTarget, list *yaml.Node) {
-	into := target.secrets()
+// scanJSONPatch finds the Secret values in a list of RFC 6902 operations.
+func (p *parsedPatch) scanJSONPatch(target *PatchTarget, list *yaml.Node) {
+	match := target.matchesSecrets()
 	for _, operation := range list.Content {
-		at, value := pointer(valueOf(operation, "path").Value), valueOf(operation, "value")
+		at, value := splitJSONPointer(mappingValue(operation, "path").Value), mappingValue(operation, "value")
 		if len(at) == 0 {
-			at, value = []string{"kind"}, valueOf(value, "kind")
+			at, value = []string{"kind"}, mappingValue(value, "kind")
 		}
 		switch {
 		case target == nil, at[0] == "kind" && strings.EqualFold(value.Value, kindSecret):
-			into = surely
-		case into == perhaps && valueOf(operation, "from").Value != "": // it may copy a value from anywhere
-			into = surely
+			match = secretMatchCertain
+		case match == secretMatchPossible && mappingValue(operation, "from").Value != "": // it may copy a value from anywhere
+			match = secretMatchCertain
 		}
 	}
 	for _, operation := range list.Content {
-		if value := valueOf(operation, "value"); value.Kind != 0 {
-			p.find(into, "", pointer(valueOf(operation, "path").Value), value)
+		if value := mappingValue(operation, "value"); value.Kind != 0 {
+			p.collectSecretValues(match, "", splitJSONPointer(mappingValue(operation, "path").Value), value)
 		}
 	}
 }
 
-// pointer returns the keys of an RFC 6901 pointer.
-func pointer(text string) []string {
+// splitJSONPointer returns the keys of an RFC 6901 pointer.
+func splitJSONPointer(text string) []string {
 	if text == "" {
 		return nil
 	}
@@ -107,8 +107,8 @@ func pointer(text string) []string {
 	return keys
 }
 
-// find records all Secret values below a node. A null only deletes a field, so it is skipped.
-func (p *secretPatch) find(into reach, object string, at []string, n *yaml.Node) {
+// collectSecretValues records all Secret values below a node. A null only deletes a field, so it is skipped.
+func (p *parsedPatch) collectSecretValues(match secretMatch, object string, at []string, n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
@@ -116,19 +116,20 @@ func (p *secretPatch) find(into reach, object string, at []string, n *yaml.Node)
 			if key.ShortTag() != "!!merge" {
 				below = append(below, key.Value)
 			}
-			p.find(into, object, below, n.Content[i+1])
+			p.collectSecretValues(match, object, below, n.Content[i+1])
 		}
 	case n.Kind == yaml.SequenceNode:
 		for i, item := range n.Content {
-			p.find(into, object, append(slices.Clip(at), strconv.Itoa(i)), item)
+			p.collectSecretValues(match, object, append(slices.Clip(at), strconv.Itoa(i)), item)
 		}
-	case !isNull(n) && into.hides(at):
+	case !isNull(n) && match.shouldRedact(at):
 		p.values = append(p.values, secretValue{at: object + " " + strings.Join(at, "/"), node: n})
 	}
 }
 
-// hides reports whether a field may hold secret data. If the patch may also apply to other kinds, only data and stringData are redacted.
-func (r reach) hides(at []string) bool {
+// shouldRedact reports whether a field may hold secret data. If the patch may also apply to other kinds, only data and stringData are
+// redacted.
+func (r secretMatch) shouldRedact(at []string) bool {
 	first, second := "", ""
 	if len(at) > 0 {
 		first = strings.ToLower(at[0])
@@ -137,9 +138,9 @@ func (r reach) hides(at []string) bool {
 		second = at[1]
 	}
 	switch {
-	case r == never:
+	case r == secretMatchNever:
 		return false
-	case r == perhaps:
+	case r == secretMatchPossible:
 		return first == "" || first == "data" || first == "stringdata"
 	case first == "metadata": // an annotation may contain the whole object
 		return second != "name" && second != "namespace" && second != "labels"

@@ -16,40 +16,40 @@ const (
 	maxPoolReplicas  = 1000
 )
 
-// tooManyClusters runs before all other checks, whose output for so many clusters would flood the screen.
-func tooManyClusters(topology *yaml.Node, f *findings) bool {
-	spec, n := valueAt(topology, "spec"), 0
-	for _, region := range itemsOf(valueAt(spec, "regions")) {
-		n += len(itemsOf(valueAt(region, "clusters")))
+// rejectTooManyClusters runs before all other checks, whose output for so many clusters would flood the screen.
+func rejectTooManyClusters(topology *yaml.Node, f *problemCollector) bool {
+	spec, n := resolvedMappingValue(topology, "spec"), 0
+	for _, region := range sequenceItems(resolvedMappingValue(spec, "regions")) {
+		n += len(sequenceItems(resolvedMappingValue(region, "clusters")))
 	}
 	if n <= maxClusters {
 		return false
 	}
 	at := spec.Content[slices.IndexFunc(spec.Content, func(c *yaml.Node) bool { return c.Value == "regions" })]
-	f.errorAt(place{line: at.Line, column: at.Column}, "spec.regions", codeTooManyClusters,
+	f.errorAt(sourcePosition{line: at.Line, column: at.Column}, "spec.regions", codeTooManyClusters,
 		"split the clusters across several databases, each with its own topology file", "the topology has %d clusters; at most %d are "+
 			"allowed", n,
 		maxClusters)
 	return true
 }
 
-// valueAt is mappingValue, but follows aliases. It returns nil if n is not a mapping.
-func valueAt(n *yaml.Node, key string) *yaml.Node {
-	if n = behind(n); n == nil || n.Kind != yaml.MappingNode {
+// resolvedMappingValue is mappingValue, but follows aliases. It returns nil if n is not a mapping.
+func resolvedMappingValue(n *yaml.Node, key string) *yaml.Node {
+	if n = resolveAlias(n); n == nil || n.Kind != yaml.MappingNode {
 		return nil
 	}
-	return behind(valueOf(n, key))
+	return resolveAlias(mappingValue(n, key))
 }
 
-// itemsOf returns nil if n is not a sequence.
-func itemsOf(n *yaml.Node) []*yaml.Node {
-	if n = behind(n); n == nil || n.Kind != yaml.SequenceNode {
+// sequenceItems returns nil if n is not a sequence.
+func sequenceItems(n *yaml.Node) []*yaml.Node {
+	if n = resolveAlias(n); n == nil || n.Kind != yaml.SequenceNode {
 		return nil
 	}
 	return n.Content
 }
 
-func behind(n *yaml.Node) *yaml.Node {
+func resolveAlias(n *yaml.Node) *yaml.Node {
 	if n != nil && n.Kind == yaml.AliasNode {
 		return n.Alias
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// sized returns a topology with one cluster per region, each with the given replica count.
-func sized(clusters, replicas int) string {
+// topologyOfSize returns a topology with one cluster per region, each with the given replica count.
+func topologyOfSize(clusters, replicas int) string {
 	var b strings.Builder
 	b.WriteString(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -29,18 +29,18 @@ spec:
 }
 
 // Beyond a limit, exactly one problem is reported, whatever else is wrong.
-func TestSizes(t *testing.T) {
-	aliased := strings.Replace(sized(1, 1), "  - {name: r0", "  - &r {name: r0", 1) + strings.Repeat("  - *r\n", maxClusters)
-	wrong := strings.ReplaceAll(sized(maxClusters+1, 1), "replicas", "replcas")
+func TestTopologySizeLimits(t *testing.T) {
+	aliased := strings.Replace(topologyOfSize(1, 1), "  - {name: r0", "  - &r {name: r0", 1) + strings.Repeat("  - *r\n", maxClusters)
+	wrong := strings.ReplaceAll(topologyOfSize(maxClusters+1, 1), "replicas", "replcas")
 	for _, tt := range []struct{ name, text, code, path string }{
-		{"maximum clusters", sized(maxClusters, 1), "", ""},
-		{"maximum replicas", sized(maxTotalReplicas/maxPoolReplicas, maxPoolReplicas), "", ""},
-		{"one cluster more", sized(maxClusters+1, 1), codeTooManyClusters, "spec.regions"},
+		{"maximum clusters", topologyOfSize(maxClusters, 1), "", ""},
+		{"maximum replicas", topologyOfSize(maxTotalReplicas/maxPoolReplicas, maxPoolReplicas), "", ""},
+		{"one cluster more", topologyOfSize(maxClusters+1, 1), codeTooManyClusters, "spec.regions"},
 		{"a cluster written once", aliased, codeTooManyClusters, "spec.regions"},
 		{"many wrong clusters", wrong, codeTooManyClusters, "spec.regions"},
-		{"as many as fit into a file", sized(9000, 1), codeTooManyClusters, "spec.regions"},
-		{"too many replicas in all", sized(maxClusters, maxTotalReplicas/maxClusters+1), codeTooManyReplicas, "spec.regions"},
-		{"a billion replicas", sized(1, 1_000_000_000), codeInvalidReplicas, "spec.regions[0].clusters[0].replicas"},
+		{"as many as fit into a file", topologyOfSize(9000, 1), codeTooManyClusters, "spec.regions"},
+		{"too many replicas in all", topologyOfSize(maxClusters, maxTotalReplicas/maxClusters+1), codeTooManyReplicas, "spec.regions"},
+		{"a billion replicas", topologyOfSize(1, 1_000_000_000), codeInvalidReplicas, "spec.regions[0].clusters[0].replicas"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, problems := Parse([]byte(tt.text), "topology.yaml")
@@ -51,7 +51,7 @@ func TestSizes(t *testing.T) {
 			}
 		})
 	}
-	if !slices.ContainsFunc(Codes(), func(d CodeDoc) bool {
+	if !slices.ContainsFunc(ProblemCodes(), func(d CodeDoc) bool {
 		return d.Code == codeTooManyClusters && strings.Contains(d.Meaning, fmt.Sprint(maxClusters))
 	}) {
 		t.Error("the documentation of the code does not state the limit")

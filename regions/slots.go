@@ -2,30 +2,30 @@ package regions
 
 import "slices"
 
-// seedSlots is the number of seed DNS names, join-0 to join-4. It must never change: the list is an argument of every pod, so all would
+// seedCount is the number of seed DNS names, join-0 to join-4. It must never change: the list is an argument of every pod, so all would
 // restart.
-const seedSlots = 5
+const seedCount = 5
 
-// Slots assigns the five seed DNS names to replicas. It picks round-robin across regions and their clusters, lowest ordinal first, so
+// AssignSeeds assigns the five seed DNS names to replicas. It picks round-robin across regions and their clusters, lowest ordinal first, so
 // that seeds remain after any region outage. A recorded seed keeps its replica while the topology declares it, so seed 0 stays where the
 // database was initialised and resolved addresses stay valid. With fewer than five replicas, some have several seeds, one of which a new
 // replica takes.
 //
 // The result is empty if the topology declares no replicas.
-func Slots(t *Topology, recorded []ReplicaID) []ReplicaID {
+func AssignSeeds(t *Topology, recorded []ReplicaID) []ReplicaID {
 	candidates := t.seedCandidates()
 	if len(candidates) == 0 {
 		return nil
 	}
-	slots := make([]ReplicaID, seedSlots)
-	filled := make([]bool, seedSlots)
+	seeds := make([]ReplicaID, seedCount)
+	filled := make([]bool, seedCount)
 	var taken []ReplicaID
 	take := func(i int, id ReplicaID) {
-		slots[i], filled[i] = id, true
+		seeds[i], filled[i] = id, true
 		taken = append(taken, id)
 	}
 	keep := func(repeats bool) {
-		for i := range min(len(recorded), seedSlots) {
+		for i := range min(len(recorded), seedCount) {
 			id := recorded[i]
 			if !filled[i] && slices.Contains(candidates, id) && (repeats || !slices.Contains(taken, id)) {
 				take(i, id)
@@ -34,19 +34,19 @@ func Slots(t *Topology, recorded []ReplicaID) []ReplicaID {
 	}
 	keep(false)
 	unused := slices.DeleteFunc(slices.Clone(candidates), func(id ReplicaID) bool { return slices.Contains(taken, id) })
-	for i := range slots {
+	for i := range seeds {
 		if !filled[i] && len(unused) > 0 {
 			take(i, unused[0])
 			unused = unused[1:]
 		}
 	}
 	keep(true)
-	for i := range slots {
+	for i := range seeds {
 		if !filled[i] {
 			take(i, candidates[i%len(candidates)])
 		}
 	}
-	return slots
+	return seeds
 }
 
 // seedCandidates returns all replicas in the order in which they become seeds.
@@ -56,7 +56,7 @@ func (t *Topology) seedCandidates() []ReplicaID {
 		var byCluster [][]ReplicaID
 		for _, c := range region.Clusters {
 			var ids []ReplicaID
-			for _, r := range t.replicasOf(region.Name, c) {
+			for _, r := range t.declaredReplicasIn(region.Name, c) {
 				ids = append(ids, r.ID)
 			}
 			slices.SortStableFunc(ids, func(a, b ReplicaID) int { return a.Ordinal - b.Ordinal })

@@ -8,42 +8,45 @@ import (
 
 // The values of spec.spread.
 const (
-	SpreadEnabled  = "enabled"
-	SpreadDisabled = "disabled"
+	RegionExpansionEnabled  = "enabled"
+	RegionExpansionDisabled = "disabled"
 )
 
-func spreadModes() []string { return []string{SpreadEnabled, SpreadDisabled} }
+func regionExpansionModes() []string {
+	return []string{RegionExpansionEnabled, RegionExpansionDisabled}
+}
 
-// Spreads reports whether spec.spread is enabled: quorate then adds DNS names, seeds and locality to the user's own manifests, and places
-// the data to meet the survival goal.
-func Spreads(t *Topology) bool { return t.Spec.Spread == SpreadEnabled }
+// HasRegionExpansion reports whether spec.spread is enabled: quorate then adds DNS names, seeds and locality to the user's own manifests,
+// and places the data to meet the survival goal.
+func HasRegionExpansion(t *Topology) bool { return t.Spec.Spread == RegionExpansionEnabled }
 
-// spread checks spec.spread, and the fields that with spec.base require it or are unsupported.
-func (c profileCheck) spread() {
+// validateRegionExpansion checks spec.spread, and the fields that with spec.base require it or are unsupported.
+func (c profileValidator) validateRegionExpansion() {
 	const path = "spec.spread"
 	s := c.t.Spec
-	c.oneOf(path, s.Spread, spreadModes())
-	own := s.Base != "" && c.t.database().Topology.OwnBase
+	c.validateEnum(path, s.Spread, regionExpansionModes())
+	own := s.Base != "" && c.t.profileFacts().Topology.OwnBase
 	switch {
-	case !Spreads(c.t):
-		if own && c.t.RunsListMembers() {
-			c.errorf("spec.membership", codeNotForProfile, "also set spread: "+SpreadEnabled+", or remove spec.membership",
+	case !HasRegionExpansion(c.t):
+		if own && c.t.HasDynamicMembership() {
+			c.errorf("spec.membership", codeNotForProfile, "also set spread: "+RegionExpansionEnabled+", or remove spec.membership",
 				"with your own manifests (spec.base), `membership: dynamic` requires `spread: enabled`. Without it, your manifests "+
 					"define a fixed member list")
 		}
 	case !own:
 		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) is only supported for profile %s "+
-			"with your own manifests (spec.base)", strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }),
-			" or "))
+			"with your own manifests (spec.base)",
+			strings.Join(profileNamesWhere(func(f profiles.Facts) bool { return f.Topology.OwnBase }),
+				" or "))
 	case s.Advertised != "":
 		c.errorf("spec.advertised", codeNotForProfile, "remove spec.advertised", "spec.advertised cannot be combined with `spread: "+
 			"enabled`, which makes the replicas advertise DNS names in spec.dns.zone")
-	case c.t.DeclaresMembers():
+	case c.t.HasStaticMembership():
 		c.errorf(path, codeNotForProfile, "also set membership: "+MembershipDynamic, "`spread: enabled` requires `membership: dynamic`, "+
 			"so that members in other regions can join")
 	}
 	for _, field := range []string{"spec.dataChecks", dataQuotaPath} {
-		if own && c.t.ListsMembers() && c.written(field) {
+		if own && c.t.UsesMemberList() && c.isSet(field) {
 			c.errorf(field, codeNotForProfile, "set it in the manifests under spec.base instead",
 				"%s cannot be used with spec.base: your own manifests define this setting", field)
 		}

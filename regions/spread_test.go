@@ -6,7 +6,7 @@ import (
 )
 
 // With spec.base, a field that requires spec.spread or is unsupported is reported at its own path.
-func TestSpreadFields(t *testing.T) {
+func TestRegionExpansionFieldValidation(t *testing.T) {
 	t.Parallel()
 	const etcd, nodes = "profile: etcd, base: ./base", "profile: cockroachdb, base: ./base"
 	for spec, path := range map[string]string{

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// kv parses a static five-member topology across three regions, with the given spec fields.
-func kv(spec string) (*Topology, Problems) {
+// parseEtcdTopology parses a static five-member topology across three regions, with the given spec fields.
+func parseEtcdTopology(spec string) (*Topology, Problems) {
 	return Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: kv}
@@ -21,33 +21,33 @@ spec:
 `), "kv.yaml")
 }
 
-const kvSpec = `  image: example.com/etcd:v3.6.16
+const validEtcdSpec = `  image: example.com/etcd:v3.6.16
   storage: {size: 10Gi, className: fast}
   resources: {requests: {cpu: "1", memory: 2Gi}}
   tls: {mode: disabled}`
 
-func TestEtcdTopology(t *testing.T) {
-	top, problems := kv(kvSpec)
+func TestEtcdTopologyValidation(t *testing.T) {
+	top, problems := parseEtcdTopology(validEtcdSpec)
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
 	s := top.Spec.Survive
 	if s.Model != ModelQuorumGroup || s.Voters != 5 || s.Failure != FailureRegion || s.WhileUpdating != FailureZone ||
-		!top.DeclaresMembers() {
+		!top.HasStaticMembership() {
 		t.Errorf("survive is %+v", s)
 	}
 	for spec, want := range map[string]string{
-		"":                                      codeMissingImage,
-		"  image: example.com/etcd:v3.6.16":     codeMissingStorageSize,
-		kvSpec + "\n  base: ./base":             codeNotForProfile,
-		kvSpec + "\n  container: db":            codeNotForProfile,
-		kvSpec + "\n  survive: {model: ranges}": codeModelMismatch,
-		kvSpec + "\n  survive: {voters: 3}":     codeVotersMismatch,
-		kvSpec + "\n  survive: {failure: region, whileUpdating: region}":              codeUpdatePromiseNotKept,
-		kvSpec + "\n  survive: {failure: zone}\n  rollout: {maxUnavailable: 3}":       codeMaxUnavailableQuorum,
-		strings.Replace(kvSpec, "  image: example.com/etcd:v3.6.16", "  image: A", 1): codeInvalidImage,
+		"":                                  codeMissingImage,
+		"  image: example.com/etcd:v3.6.16": codeMissingStorageSize,
+		validEtcdSpec + "\n  base: ./base":  codeNotForProfile,
+		validEtcdSpec + "\n  container: db": codeNotForProfile,
+		validEtcdSpec + "\n  survive: {model: ranges}":                                       codeModelMismatch,
+		validEtcdSpec + "\n  survive: {voters: 3}":                                           codeVotersMismatch,
+		validEtcdSpec + "\n  survive: {failure: region, whileUpdating: region}":              codeUpdateGoalNotMet,
+		validEtcdSpec + "\n  survive: {failure: zone}\n  rollout: {maxUnavailable: 3}":       codeMaxUnavailableQuorum,
+		strings.Replace(validEtcdSpec, "  image: example.com/etcd:v3.6.16", "  image: A", 1): codeInvalidImage,
 	} {
-		_, problems := kv(spec)
+		_, problems := parseEtcdTopology(spec)
 		found := false
 		for _, p := range problems.Errors() {
 			found = found || p.Code == want && p.Hint != ""
@@ -59,8 +59,8 @@ func TestEtcdTopology(t *testing.T) {
 }
 
 // A member can be ready before there is a quorum.
-func TestStaticClusterHoldsData(t *testing.T) {
-	top, _ := kv(kvSpec)
+func TestStaticClusterHasDataOnceMajorityIsUp(t *testing.T) {
+	top, _ := parseEtcdTopology(validEtcdSpec)
 	up := func(cluster string, n int) ClusterState {
 		state := ClusterState{Cluster: cluster}
 		for i := range n {
@@ -77,22 +77,22 @@ func TestStaticClusterHoldsData(t *testing.T) {
 		"nothing":                 {nil, false},
 		"two of five":             {[]ClusterState{up("a", 2)}, false},
 		"three of five":           {[]ClusterState{up("a", 2), up("b", 1)}, true},
-		"no replica, ID recorded": {[]ClusterState{{Cluster: "a", Record: Record{Database: DatabaseRecord{ClusterID: "1"}}}}, true},
-		"no replica, installed":   {[]ClusterState{{Cluster: "a", Record: Record{Database: DatabaseRecord{Installed: "r"}}}}, true},
+		"no replica, ID recorded": {[]ClusterState{{Cluster: "a", Record: StateConfigMap{Database: DatabaseRecord{ClusterID: "1"}}}}, true},
+		"no replica, installed":   {[]ClusterState{{Cluster: "a", Record: StateConfigMap{Database: DatabaseRecord{Installed: "r"}}}}, true},
 	}
 	for name, test := range tests {
-		if got := HoldsData(top, test.states); got != test.want {
+		if got := DatabaseHasData(top, test.states); got != test.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
-	if !HoldsData(&Topology{}, []ClusterState{up("a", 1)}) {
+	if !DatabaseHasData(&Topology{}, []ClusterState{up("a", 1)}) {
 		t.Error("a replica that serves of any other database is not enough")
 	}
 }
 
 // Every declared replica of a static cluster is a member, created or not. In other databases only created replicas are.
 func TestLiveLayoutOfStaticCluster(t *testing.T) {
-	top, _ := kv(kvSpec)
+	top, _ := parseEtcdTopology(validEtcdSpec)
 	states := []ClusterState{
 		{Cluster: "a", StatefulSets: []StatefulSetState{{Name: "kv", Replicas: 2}}},
 		{Cluster: "b", StatefulSets: []StatefulSetState{{Name: "kv", Replicas: 1}}},
@@ -103,7 +103,7 @@ func TestLiveLayoutOfStaticCluster(t *testing.T) {
 		t.Errorf("%d members: %v", n, layout.Members)
 	}
 	down := map[ReplicaID]bool{{Cluster: "b", Pool: "kv", Ordinal: 1}: true, {Cluster: "c", Pool: "kv"}: true}
-	if e := layout.Exposure(down); e.Slack != 0 || !e.Available() {
+	if e := layout.FaultTolerance(down); e.Slack != 0 || !e.HasQuorum() {
 		t.Errorf("with two of five never created: %s", e)
 	}
 	top.Spec.Profile = profileGeneric

@@ -2,8 +2,8 @@ package regions
 
 import "quorate.dev/quorate/kustomize/profiles"
 
-// Suggest returns a hint for an unknown name: the most similar known name, or all of them.
-func Suggest(name string, known []string) string { return suggest(name, known) }
+// SuggestName returns a hint for an unknown name: the most similar known name, or all of them.
+func SuggestName(name string, known []string) string { return didYouMeanHint(name, known) }
 
 // ProfileNames returns the names of the built-in profiles.
 func ProfileNames() []string { return profiles.Names() }

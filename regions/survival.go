@@ -5,14 +5,14 @@ import "quorate.dev/quorate/internal/survival"
 // The fault tolerance calculation is implemented in internal/survival, which documents these types in full. Other modules use it
 // through the names in this file.
 type (
-	Member      = survival.Member
-	Layout      = survival.Layout
-	Failure     = survival.Failure
-	Model       = survival.Model
-	Exposure    = survival.Exposure
-	Replication = survival.Replication
-	Placing     = survival.Placing
-	ReplicaID   = survival.ReplicaID
+	Member          = survival.Member
+	Layout          = survival.Layout
+	Failure         = survival.Failure
+	Model           = survival.Model
+	FaultTolerance  = survival.FaultTolerance
+	ReplicationRule = survival.ReplicationRule
+	RangePlacement  = survival.RangePlacement
+	ReplicaID       = survival.ReplicaID
 )
 
 // The survival goals, weakest first.
@@ -23,8 +23,8 @@ const (
 	FailureRegion = survival.FailureRegion
 )
 
-// Failures returns all failures except FailureNone, smallest first.
-func Failures() []Failure { return survival.Failures() }
+// FailureKinds returns all failures except FailureNone, smallest first.
+func FailureKinds() []Failure { return survival.FailureKinds() }
 
 // The supported quorum models.
 const (
@@ -33,14 +33,18 @@ const (
 	ModelRanges      = survival.ModelRanges
 )
 
-// VotersOf returns the number of voters in the named rule, or 0 if there is none.
-func VotersOf(rules []Replication, name string) int { return survival.VotersOf(rules, name) }
+// VotersOfRule returns the number of voters in the named rule, or 0 if there is none.
+func VotersOfRule(rules []ReplicationRule, name string) int {
+	return survival.VotersOfRule(rules, name)
+}
 
-// Kinds returns one rule for each distinct fault tolerance, weakest first.
-func Kinds(rules []Replication) []Replication { return survival.Kinds(rules) }
+// DistinctRules returns one rule for each distinct fault tolerance, weakest first.
+func DistinctRules(rules []ReplicationRule) []ReplicationRule { return survival.DistinctRules(rules) }
 
-// Placed returns the rules that remain once all ranges are spread across regions.
-func Placed(rules []Replication) []Replication { return survival.Placed(rules) }
+// RulesAfterRebalancing returns the rules that remain once all ranges are spread across regions.
+func RulesAfterRebalancing(rules []ReplicationRule) []ReplicationRule {
+	return survival.RulesAfterRebalancing(rules)
+}
 
 // ParseReplicaID reads <cluster>/<pool>-<ordinal>, as String writes it.
 func ParseReplicaID(s string) (ReplicaID, error) { return survival.ParseReplicaID(s) }

@@ -1,7 +1,7 @@
 package regions
 
-// shape is the number of replicas by region and zone.
-type shape [][]int
+// layoutShape is the number of replicas by region and zone.
+type layoutShape [][]int
 
-// usual is three regions of three replicas, one in each of three zones.
-func usual() shape { return shape{{1, 1, 1}, {1, 1, 1}, {1, 1, 1}} }
+// threeByThreeShape is three regions of three replicas, one in each of three zones.
+func threeByThreeShape() layoutShape { return layoutShape{{1, 1, 1}, {1, 1, 1}, {1, 1, 1}} }

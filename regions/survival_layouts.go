@@ -22,11 +22,11 @@ func (t *Topology) emptyLayout() Layout {
 }
 
 func (t *Topology) declaredMember(r Replica) Member {
-	return Member{ID: r.ID, Region: r.Region, Zone: t.visibleZone(r.Zone)}
+	return Member{ID: r.ID, Region: r.Region, Zone: t.zoneVisibleToDatabase(r.Zone)}
 }
 
-// visibleZone returns "" if the database places its own voters but does not know its replicas' availability zones.
-func (t *Topology) visibleZone(zone string) string {
+// zoneVisibleToDatabase returns "" if the database places its own voters but does not know its replicas' availability zones.
+func (t *Topology) zoneVisibleToDatabase(zone string) string {
 	if t.Spec.Locality.Zone == zoneNone && t.Spec.Survive.Model == ModelRanges {
 		return ""
 	}
@@ -49,10 +49,10 @@ func LiveLayout(t *Topology, states []ClusterState) Layout {
 	for _, region := range t.Spec.Regions {
 		for _, c := range region.Clusters {
 			var members []Replica
-			if state, ok := seen[c.Name]; ok && !(state.Empty() && Emptied(t, c.Name, states)) {
-				members = t.membersIn(region.Name, c, state, pools)
+			if state, ok := seen[c.Name]; ok && !(state.IsEmpty() && IsClusterEmptied(t, c.Name, states)) {
+				members = t.observedMembersIn(region.Name, c, state, pools)
 			} else {
-				members = append(t.replicasOf(region.Name, c), lingering(region.Name, c, states)...)
+				members = append(t.declaredReplicasIn(region.Name, c), remainingVoters(region.Name, c, states)...)
 			}
 			l.Members = append(l.Members, t.locateMembers(members, seen[c.Name])...)
 			delete(seen, c.Name)
@@ -63,24 +63,24 @@ func LiveLayout(t *Topology, states []ClusterState) Layout {
 }
 
 // undeclaredClusterMembers returns the members in clusters that are no longer in the topology. They vote until they are removed.
-func (t *Topology) undeclaredClusterMembers(states []ClusterState, left map[string]ClusterState, pools []string) []Member {
+func (t *Topology) undeclaredClusterMembers(states []ClusterState, remaining map[string]ClusterState, pools []string) []Member {
 	var out []Member
 	for _, s := range states {
-		if _, ok := left[s.Cluster]; !ok {
+		if _, ok := remaining[s.Cluster]; !ok {
 			continue
 		}
-		out = append(out, t.locateMembers(t.created(s.Region, Cluster{Name: s.Cluster}, s, pools), s)...)
+		out = append(out, t.locateMembers(t.createdReplicas(s.Region, Cluster{Name: s.Cluster}, s, pools), s)...)
 	}
 	slices.SortFunc(out, func(a, b Member) int { return a.ID.Compare(b.ID) })
 	return out
 }
 
-func (t *Topology) membersIn(region string, c Cluster, state ClusterState, pools []string) []Replica {
-	members := t.created(region, c, state, pools)
-	if !t.DeclaresMembers() {
+func (t *Topology) observedMembersIn(region string, c Cluster, state ClusterState, pools []string) []Replica {
+	members := t.createdReplicas(region, c, state, pools)
+	if !t.HasStaticMembership() {
 		return members
 	}
-	for _, r := range t.replicasOf(region, c) {
+	for _, r := range t.declaredReplicasIn(region, c) {
 		if !slices.ContainsFunc(members, func(m Replica) bool { return m.ID == r.ID }) {
 			members = append(members, r)
 		}
@@ -89,9 +89,9 @@ func (t *Topology) membersIn(region string, c Cluster, state ClusterState, pools
 	return members
 }
 
-// created returns the replicas of a cluster that exist or have existed, sorted. It considers the PVCs of the given and the observed
+// createdReplicas returns the replicas of a cluster that exist or have existed, sorted. It considers the PVCs of the given and the observed
 // pools.
-func (t *Topology) created(region string, c Cluster, state ClusterState, pools []string) []Replica {
+func (t *Topology) createdReplicas(region string, c Cluster, state ClusterState, pools []string) []Replica {
 	ids := map[ReplicaID]bool{}
 	for _, set := range state.StatefulSets {
 		for ordinal := range set.Replicas {
@@ -101,17 +101,17 @@ func (t *Topology) created(region string, c Cluster, state ClusterState, pools [
 	for _, pod := range state.Pods {
 		ids[pod.ID] = true
 	}
-	for _, id := range slices.Concat(Claimed(state, pools), state.Listed()) {
+	for _, id := range slices.Concat(ReplicasWithPVCs(state, pools), state.ListedVoters()) {
 		ids[id] = true
 	}
 	for _, pool := range t.Pools(c) {
-		for ordinal := range state.Record.Returns(pool) {
+		for ordinal := range state.Record.ReplicasBeingRestored(pool) {
 			ids[ReplicaID{Cluster: c.Name, Pool: pool.Name, Ordinal: ordinal}] = true
 		}
 	}
 	var out []Replica
 	for id := range ids {
-		out = append(out, Replica{ID: id, Region: region, Zone: t.zoneOf(c, id)})
+		out = append(out, Replica{ID: id, Region: region, Zone: t.declaredZoneOf(c, id)})
 	}
 	slices.SortFunc(out, func(a, b Replica) int { return a.ID.Compare(b.ID) })
 	return out
@@ -120,52 +120,52 @@ func (t *Topology) created(region string, c Cluster, state ClusterState, pools [
 // locateMembers assigns nodes and availability zones to one cluster's members. An unscheduled member is expected in the zone with the
 // fewest members, because the scheduler spreads pods. An unknown zone would make the whole region count as one zone during a pod restart.
 func (t *Topology) locateMembers(replicas []Replica, state ClusterState) []Member {
-	taken := map[string]int{}
+	perZone := map[string]int{}
 	for _, n := range state.Nodes {
-		if zone := t.visibleZone(n.Zone); zone != "" && n.TakesPods() {
-			taken[zone] = 0
+		if zone := t.zoneVisibleToDatabase(n.Zone); zone != "" && n.IsSchedulable() {
+			perZone[zone] = 0
 		}
 	}
 	out := make([]Member, len(replicas))
 	for i, r := range replicas {
 		out[i] = t.locateMember(r, state)
 	}
-	if c, _ := t.ClusterByName(state.Cluster); !t.SetPerZone() {
-		giveWay(out, slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool {
-			_, hasNode := taken[zone]
+	if c, _ := t.ClusterByName(state.Cluster); !t.HasStatefulSetPerZone() {
+		balanceUnscheduledMembers(out, slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool {
+			_, hasNode := perZone[zone]
 			return !hasNode && len(state.Nodes) > 0
 		}))
 	}
 	for _, m := range out {
-		taken[m.Zone]++
+		perZone[m.Zone]++
 	}
-	delete(taken, "")
-	zones := slices.Sorted(maps.Keys(taken))
+	delete(perZone, "")
+	zones := slices.Sorted(maps.Keys(perZone))
 	for i := range out {
 		if m := &out[i]; m.Node == "" && m.Zone == "" && len(zones) > 0 {
-			m.Zone = slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(taken[a], taken[b]) })
-			taken[m.Zone]++
+			m.Zone = slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(perZone[a], perZone[b]) })
+			perZone[m.Zone]++
 		}
 	}
 	return out
 }
 
-// giveWay moves each unscheduled member from its declared zone to a less populated one, if any. The scheduler spreads pods across zones,
-// but not in ordinal order.
-func giveWay(members []Member, zones []string) {
-	taken := map[string]int{}
+// balanceUnscheduledMembers moves each unscheduled member from its declared zone to a less populated one, if any. The scheduler spreads
+// pods across zones, but not in ordinal order.
+func balanceUnscheduledMembers(members []Member, zones []string) {
+	perZone := map[string]int{}
 	for _, m := range members {
-		taken[m.Zone]++
+		perZone[m.Zone]++
 	}
 	for i := range members {
 		m := &members[i]
 		if m.Node != "" || m.Zone == "" || len(zones) == 0 {
 			continue
 		}
-		least := slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(taken[a], taken[b]) })
-		if taken[least] < taken[m.Zone]-1 {
-			taken[m.Zone]--
-			taken[least]++
+		least := slices.MinFunc(zones, func(a, b string) int { return cmp.Compare(perZone[a], perZone[b]) })
+		if perZone[least] < perZone[m.Zone]-1 {
+			perZone[m.Zone]--
+			perZone[least]++
 			m.Zone = least
 		}
 	}
@@ -174,7 +174,7 @@ func giveWay(members []Member, zones []string) {
 func (t *Topology) locateMember(r Replica, state ClusterState) Member {
 	m := t.declaredMember(r)
 	if pod := FindPod(state, r.ID); pod != nil && pod.Node != "" {
-		m.Node, m.Zone = pod.Node, t.visibleZone(cmp.Or(pod.Zone, zoneOfNode(state, pod.Node)))
+		m.Node, m.Zone = pod.Node, t.zoneVisibleToDatabase(cmp.Or(pod.Zone, zoneOfNode(state, pod.Node)))
 	}
 	return m
 }

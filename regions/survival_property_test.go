@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// smallLayout generates a layout small enough to enumerate: up to eight members in up to five regions of up to three zones, some on
+// drawSmallLayout generates a layout small enough to enumerate: up to eight members in up to five regions of up to three zones, some on
 // shared nodes.
-func smallLayout(t *rapid.T) Layout {
+func drawSmallLayout(t *rapid.T) Layout {
 	l := Layout{
 		Model:   rapid.SampledFrom([]Model{ModelRanges, ModelQuorumGroup}).Draw(t, "model"),
 		Promise: rapid.SampledFrom([]Failure{FailureNone, FailureNode, FailureZone, FailureRegion}).Draw(t, "promise"),
@@ -29,43 +29,43 @@ func smallLayout(t *rapid.T) Layout {
 	return l
 }
 
-// set is a bit set of member indexes.
-type set uint
+// memberSet is a bit set of member indexes.
+type memberSet uint
 
-func (s set) has(i int) bool { return s>>i&1 == 1 }
-func (s set) size() int      { return bits.OnesCount(uint(s)) }
+func (s memberSet) contains(i int) bool { return s>>i&1 == 1 }
+func (s memberSet) size() int           { return bits.OnesCount(uint(s)) }
 
-// brute enumerates every voter placement that the rules allow. It shares no code with the implementation.
-type brute struct {
+// bruteForceOracle enumerates every voter placement that the rules allow. It shares no code with the implementation.
+type bruteForceOracle struct {
 	l       Layout
 	voters  int
-	regions map[string]set
-	zones   map[string]map[string]set // region → zone → its members
-	groups  []set                     // every allowed set of members that one group may use
+	regions map[string]memberSet
+	zones   map[string]map[string]memberSet // region → zone → its members
+	groups  []memberSet                     // every allowed set of members that one group may use
 }
 
-func newBrute(l Layout) brute {
-	b := brute{l: l, voters: l.Voters, regions: map[string]set{}, zones: map[string]map[string]set{}}
+func newBruteForceOracle(l Layout) bruteForceOracle {
+	b := bruteForceOracle{l: l, voters: l.Voters, regions: map[string]memberSet{}, zones: map[string]map[string]memberSet{}}
 	if l.Model == ModelQuorumGroup {
 		b.voters = len(l.Members)
-		b.groups = []set{1<<len(l.Members) - 1}
+		b.groups = []memberSet{1<<len(l.Members) - 1}
 		return b
 	}
 	for i, m := range l.Members {
 		if b.zones[m.Region] == nil {
-			b.zones[m.Region] = map[string]set{}
+			b.zones[m.Region] = map[string]memberSet{}
 		}
 		b.regions[m.Region] |= 1 << i
 		b.zones[m.Region][m.Zone] |= 1 << i
 	}
-	home := b.voters
+	regionCap := b.voters
 	if l.Promise == FailureRegion {
-		home = b.voters - (b.voters/2 + 1)
+		regionCap = b.voters - (b.voters/2 + 1)
 	}
-	room := min(b.voters, len(l.Members)) // voters without a member are missing
-	for ; len(b.groups) == 0; home++ {
-		for s := range set(1) << len(l.Members) {
-			if s.size() == room && b.allowed(s, home) {
+	placeable := min(b.voters, len(l.Members)) // voters without a member are missing
+	for ; len(b.groups) == 0; regionCap++ {
+		for s := range memberSet(1) << len(l.Members) {
+			if s.size() == placeable && b.isPlacementAllowed(s, regionCap) {
 				b.groups = append(b.groups, s)
 			}
 		}
@@ -73,14 +73,14 @@ func newBrute(l Layout) brute {
 	return b
 }
 
-func (b brute) allowed(s set, home int) bool {
+func (b bruteForceOracle) isPlacementAllowed(s memberSet, regionCap int) bool {
 	for region, members := range b.regions {
-		if (s & members).size() > home {
+		if (s & members).size() > regionCap {
 			return false
 		}
 		zones := b.zones[region]
-		atMost := home / len(zones)
-		if home%len(zones) > 0 {
+		atMost := regionCap / len(zones)
+		if regionCap%len(zones) > 0 {
 			atMost++
 		}
 		for _, members := range zones {
@@ -92,8 +92,8 @@ func (b brute) allowed(s set, home int) bool {
 	return true
 }
 
-// slack returns the worst group's margin without the lost members.
-func (b brute) slack(lost set) int {
+// quorumMargin returns the worst group's margin without the lost members.
+func (b bruteForceOracle) quorumMargin(lost memberSet) int {
 	worst := len(b.l.Members)
 	for _, g := range b.groups {
 		worst = min(worst, (g&^lost).size()-(b.voters/2+1))
@@ -101,8 +101,8 @@ func (b brute) slack(lost set) int {
 	return worst
 }
 
-func (b brute) survives(f Failure, down set) bool {
-	domains := map[string]set{}
+func (b bruteForceOracle) toleratesFailure(f Failure, down memberSet) bool {
+	domains := map[string]memberSet{}
 	for i, m := range b.l.Members {
 		key := m.Region
 		switch {
@@ -119,55 +119,55 @@ func (b brute) survives(f Failure, down set) bool {
 		return false // no members
 	}
 	for _, d := range domains {
-		if b.slack(down|d) < 0 {
+		if b.quorumMargin(down|d) < 0 {
 			return false
 		}
 	}
 	return true
 }
 
-func TestExposureIsTheWorstPlacement(t *testing.T) {
+func TestFaultToleranceMatchesBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := smallLayout(t)
-		b := newBrute(l)
-		down := set(rapid.UintRange(0, 1<<len(l.Members)-1).Draw(t, "down"))
+		l := drawSmallLayout(t)
+		b := newBruteForceOracle(l)
+		down := memberSet(rapid.UintRange(0, 1<<len(l.Members)-1).Draw(t, "down"))
 		ids := map[ReplicaID]bool{}
 		for i, m := range l.Members {
-			ids[m.ID] = down.has(i)
+			ids[m.ID] = down.contains(i)
 		}
-		e := l.Exposure(ids)
-		if want := b.slack(down); e.Slack != want {
+		e := l.FaultTolerance(ids)
+		if want := b.quorumMargin(down); e.Slack != want {
 			t.Fatalf("quorum margin %d, but a placement has %d", e.Slack, want)
 		}
-		for _, f := range Failures() {
-			if want := b.survives(f, down); e.Survives[f] != want {
+		for _, f := range FailureKinds() {
+			if want := b.toleratesFailure(f, down); e.Survives[f] != want {
 				t.Fatalf("survives %s: %v, but enumeration says %v", f, e.Survives[f], want)
 			}
 		}
 	})
 }
 
-func TestWorstExposureIsTheWorstChoice(t *testing.T) {
+func TestWorstFaultToleranceMatchesBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := smallLayout(t)
-		b := newBrute(l)
+		l := drawSmallLayout(t)
+		b := newBruteForceOracle(l)
 		m := rapid.IntRange(0, len(l.Members)).Draw(t, "down")
-		slack := len(l.Members)
+		margin := len(l.Members)
 		survives := map[Failure]bool{FailureNode: true, FailureZone: true, FailureRegion: true}
-		for d := range set(1) << len(l.Members) {
+		for d := range memberSet(1) << len(l.Members) {
 			if d.size() != m {
 				continue
 			}
-			slack = min(slack, b.slack(d))
-			for _, f := range Failures() {
-				survives[f] = survives[f] && b.survives(f, d)
+			margin = min(margin, b.quorumMargin(d))
+			for _, f := range FailureKinds() {
+				survives[f] = survives[f] && b.toleratesFailure(f, d)
 			}
 		}
-		e := l.WorstExposure(m)
-		if e.Slack != slack {
-			t.Fatalf("quorum margin %d, but a choice of %d leaves %d", e.Slack, m, slack)
+		e := l.WorstFaultTolerance(m)
+		if e.Slack != margin {
+			t.Fatalf("quorum margin %d, but a choice of %d leaves %d", e.Slack, m, margin)
 		}
-		for _, f := range Failures() {
+		for _, f := range FailureKinds() {
 			if e.Survives[f] != survives[f] {
 				t.Fatalf("survives %s: %v, but enumeration says %v", f, e.Survives[f], survives[f])
 			}
@@ -176,18 +176,18 @@ func TestWorstExposureIsTheWorstChoice(t *testing.T) {
 }
 
 // Taking another replica down never helps, so a plan only needs to check the largest sets of replicas.
-func TestExposureIsMonotone(t *testing.T) {
+func TestFaultToleranceIsMonotonic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := smallLayout(t)
+		l := drawSmallLayout(t)
 		down := map[ReplicaID]bool{}
-		before := l.Exposure(down)
-		for _, i := range rapid.Permutation(indexes(len(l.Members))).Draw(t, "order") {
+		before := l.FaultTolerance(down)
+		for _, i := range rapid.Permutation(indexRange(len(l.Members))).Draw(t, "order") {
 			down[l.Members[i].ID] = true
-			after := l.Exposure(down)
+			after := l.FaultTolerance(down)
 			if after.Slack > before.Slack {
 				t.Fatalf("quorum margin rose from %d to %d", before.Slack, after.Slack)
 			}
-			for _, f := range Failures() {
+			for _, f := range FailureKinds() {
 				if after.Survives[f] && !before.Survives[f] {
 					t.Fatalf("%s is survived only with %s down", f, l.Members[i].ID)
 				}
@@ -197,7 +197,7 @@ func TestExposureIsMonotone(t *testing.T) {
 	})
 }
 
-func indexes(n int) []int {
+func indexRange(n int) []int {
 	out := make([]int, n)
 	for i := range out {
 		out[i] = i

@@ -19,13 +19,13 @@ type SyntaxError struct {
 	Hint    string // how to fix it
 }
 
-func (f *findings) syntax(err error, data []byte, file string) {
-	e := ExplainYAML(err, data)
-	f.errorAt(place{line: e.Line}, "", codeNotYAML, e.Hint, "%s is not valid YAML: %s", name(file), e.Message)
+func (f *problemCollector) reportSyntaxError(err error, data []byte, file string) {
+	e := ExplainYAMLError(err, data)
+	f.errorAt(sourcePosition{line: e.Line}, "", codeNotYAML, e.Hint, "%s is not valid YAML: %s", displayFileName(file), e.Message)
 }
 
-// ExplainYAML returns the line of a YAML parser's error, and how to fix it.
-func ExplainYAML(err error, data []byte) SyntaxError {
+// ExplainYAMLError returns the line of a YAML parser's error, and how to fix it.
+func ExplainYAMLError(err error, data []byte) SyntaxError {
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	line := 1
 	if m := regexp.MustCompile(`^line (\d+): (.*)$`).FindStringSubmatch(message); m != nil {
@@ -44,29 +44,29 @@ func ExplainYAML(err error, data []byte) SyntaxError {
 	if e, found := diagnoseSyntax(data, line); found {
 		return e
 	}
-	return SyntaxError{Line: line, Message: withoutAlias(message), Hint: syntaxHint(lines[line-1])}
+	return SyntaxError{Line: line, Message: redactAliasName(message), Hint: syntaxHint(lines[line-1])}
 }
 
 // diagnoseSyntax is DiagnoseText for a syntax error. It ignores invisible characters if the parser fails in the same way without them.
 func diagnoseSyntax(data []byte, line int) (SyntaxError, bool) {
-	if e, found := findUnreadable(data); found {
+	if e, found := findIllegalCharacter(data); found {
 		return e, true
 	}
-	if e, found := findFence(data, line); found {
+	if e, found := findMarkdownFence(data, line); found {
 		return e, true
 	}
-	all := findInvisible(data)
-	if len(all) == 0 || fmt.Sprint(CheckYAML(data)) == fmt.Sprint(CheckYAML(withoutInvisible(data))) {
+	all := findInvisibleCharacters(data)
+	if len(all) == 0 || fmt.Sprint(CheckYAMLSyntax(data)) == fmt.Sprint(CheckYAMLSyntax(stripInvisible(data))) {
 		return SyntaxError{}, false
 	}
-	if e, found := all.explain(line); found {
+	if e, found := all.explainFailure(line); found {
 		return e, true
 	}
-	return all.explain(0)
+	return all.explainFailure(0)
 }
 
-// CheckYAML returns the first syntax error in any document of the text, for ExplainYAMLError.
-func CheckYAML(text []byte) error {
+// CheckYAMLSyntax returns the first syntax error in any document of the text, for ExplainYAMLError.
+func CheckYAMLSyntax(text []byte) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	for {
 		switch err := decoder.Decode(new(yaml.Node)); {
@@ -78,8 +78,8 @@ func CheckYAML(text []byte) error {
 	}
 }
 
-// withoutAlias removes an unknown alias's name from a message: it may be an unquoted password that starts with *.
-func withoutAlias(message string) string {
+// redactAliasName removes an unknown alias's name from a message: it may be an unquoted password that starts with *.
+func redactAliasName(message string) string {
 	return regexp.MustCompile(`unknown anchor '.+' referenced`).ReplaceAllString(message,
 		"unknown alias: YAML reads a value that starts with * as an alias. Quote the value, or define the anchor (&)")
 }
@@ -90,9 +90,9 @@ func syntaxHint(line string) string {
 	switch {
 	case strings.Contains(indentation, "\t"):
 		return "this line is indented with a tab: YAML only allows spaces for indentation"
-	case !strings.HasPrefix(strings.TrimSpace(line), "#") && placeholder.MatchString(line):
+	case !strings.HasPrefix(strings.TrimSpace(line), "#") && placeholderPattern.MatchString(line):
 		return "check this line for an unclosed quote or bracket; it also contains the placeholder " +
-			shorten(placeholder.FindString(line)) + fillIn
+			shorten(placeholderPattern.FindString(line)) + preprocessHint
 	}
 	return "check this line and the lines around it for incorrect indentation, a missing colon, or an unclosed quote"
 }

@@ -11,8 +11,8 @@ import (
 
 const cronFields = "the fields are minute (0-59), hour (0-23), day (1-31), month (1-12) and weekday (0-6)"
 
-// CheckTimetable parses a CronJob schedule with the library that Kubernetes uses. @reboot is not supported, and Sunday is 0.
-func CheckTimetable(when string) error {
+// ValidateCronSchedule parses a CronJob schedule with the library that Kubernetes uses. @reboot is not supported, and Sunday is 0.
+func ValidateCronSchedule(when string) error {
 	fields := strings.Fields(when)
 	switch {
 	case len(fields) == 0:
@@ -38,5 +38,7 @@ func CheckTimetable(when string) error {
 	return nil
 }
 
-// IsLocalZone reports whether a name refers to the machine's own time zone.
-func IsLocalZone(name string) bool { return strings.EqualFold(name, "Local") || name == "localtime" }
+// IsLocalTimeZone reports whether a name refers to the machine's own time zone.
+func IsLocalTimeZone(name string) bool {
+	return strings.EqualFold(name, "Local") || name == "localtime"
+}

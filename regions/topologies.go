@@ -14,18 +14,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Topologies holds the topologies of a cluster's latest runs, newest first, for rollbacks. It is gzip-compressed JSON, because a large
+// TopologyHistory holds the topologies of a cluster's latest runs, newest first, for rollbacks. It is gzip-compressed JSON, because a large
 // topology is long and repetitive.
-type Topologies string
+type TopologyHistory string
 
 // The topology history is limited, because a ConfigMap holds at most 1 MiB and every observation reads it.
 const (
-	mostTopologies    = 10
-	mostTopologyBytes = 128 << 10 // compressed
-	mostTopologyText  = mostTopologies * 2 * maxFileSize
+	maxRecordedTopologies   = 10
+	maxTopologyHistoryBytes = 128 << 10 // compressed
+	maxDecompressedBytes    = maxRecordedTopologies * 2 * maxFileSize
 )
 
-type keptTopology struct {
+type topologyEntry struct {
 	ID   string `json:"id"`
 	Text string `json:"text"`
 	// Clean is the digest of the redacted text. Entries written up to commit 15f7125 lack it, and their ID is the digest of the
@@ -35,42 +35,42 @@ type keptTopology struct {
 
 // TopologyID returns a digest of the topology with its Secret values redacted, so that they cannot be guessed from the digest.
 func TopologyID(text string) string {
-	without, some, err := WithoutSecrets(text)
+	redacted, hadSecrets, err := RedactSecrets(text)
 	if err != nil {
-		return digestOf(text)
+		return sha256Digest(text)
 	}
-	return idOf(without, some)
+	return redactedTopologyID(redacted, hadSecrets)
 }
 
-func idOf(without string, some bool) string {
-	if some {
-		without = withoutSecrets + without
+func redactedTopologyID(redacted string, hadSecrets bool) string {
+	if hadSecrets {
+		redacted = redactedIDPrefix + redacted
 	}
-	return digestOf(without)
+	return sha256Digest(redacted)
 }
 
-// withoutSecrets is prepended to redacted text when its ID is computed. An older quorate then rejects the entry, instead of writing
+// redactedIDPrefix is prepended to redacted text when its ID is computed. An older quorate then rejects the entry, instead of writing
 // RedactedValue into a Secret.
-const withoutSecrets = "without secrets\n"
+const redactedIDPrefix = "without secrets\n"
 
-func digestOf(text string) string {
+func sha256Digest(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// named reports whether the ID is the text's digest, so that the text is as trustworthy as the ID.
-func (k keptTopology) named() bool {
-	return k.ID == digestOf(k.Text) || k.ID == digestOf(withoutSecrets+k.Text)
+// idMatchesText reports whether the ID is the text's digest, so that the text is as trustworthy as the ID.
+func (k topologyEntry) idMatchesText() bool {
+	return k.ID == sha256Digest(k.Text) || k.ID == sha256Digest(redactedIDPrefix+k.Text)
 }
 
-// Uncommented returns a topology file without its comments, which may contain things that should not be stored in a cluster.
-func Uncommented(data []byte) (string, error) {
-	node := document(data, "", newFindings())
+// StripComments returns a topology file without its comments, which may contain things that should not be stored in a cluster.
+func StripComments(data []byte) (string, error) {
+	node := readSingleDocument(data, "", newProblemCollector())
 	if node == nil {
 		return "", errors.New("the file does not contain a topology")
 	}
 	dropComments(node)
-	return encoded(node)
+	return encodeYAMLNode(node)
 }
 
 func dropComments(node *yaml.Node) {
@@ -80,127 +80,129 @@ func dropComments(node *yaml.Node) {
 	}
 }
 
-// With prepends a redacted topology, and redacts the existing entries. With empty text it does only the latter. It drops the oldest
+// WithTopology prepends a redacted topology, and redacts the existing entries. With empty text it does only the latter. It drops the oldest
 // entries beyond the limits, and does not store a topology that alone exceeds them. Unreadable documents are handled as in
 // RunHistory.WithRun.
-func (t Topologies) With(text string) (Topologies, error) {
-	known, err := t.open()
-	if _, later := errors.AsType[laterFormat](err); later {
+func (t TopologyHistory) WithTopology(text string) (TopologyHistory, error) {
+	known, err := t.decompress()
+	if _, later := errors.AsType[unsupportedFormatError](err); later {
 		return t, err
 	}
 	before := t
-	if known.clean() {
-		if before, err = compress(known); err != nil {
+	if known.redactTopologies() {
+		if before, err = compressTopologies(known); err != nil {
 			return t, err
 		}
 	}
-	if text == "" || len(known.entries) > 0 && readTopology(known.entries[0]).is(text) {
+	if text == "" || len(known.entries) > 0 && decodeTopologyEntry(known.entries[0]).isEntryFor(text) {
 		return before, nil
 	}
-	without, some, err := WithoutSecrets(text)
+	redacted, hadSecrets, err := RedactSecrets(text)
 	if err != nil {
 		return before, err
 	}
-	id := idOf(without, some)
-	entry, err := json.Marshal(keptTopology{id, without, digestOf(without)})
+	id := redactedTopologyID(redacted, hadSecrets)
+	entry, err := json.Marshal(topologyEntry{id, redacted, sha256Digest(redacted)})
 	if err != nil {
 		return before, fmt.Errorf("cannot encode topology %s: %w", id, err)
 	}
-	known.entries = slices.DeleteFunc(known.entries, func(e json.RawMessage) bool { return readTopology(e).ID == id })
+	known.entries = slices.DeleteFunc(known.entries, func(e json.RawMessage) bool { return decodeTopologyEntry(e).ID == id })
 	known.entries = slices.Insert(known.entries, 0, json.RawMessage(entry))
 	for known.entries = known.entries[:min(len(known.entries),
-		mostTopologies)]; len(known.entries) > 0; known.entries = known.entries[:len(known.entries)-1] {
-		compressed, err := compress(known)
-		if err != nil || len(compressed) <= mostTopologyBytes {
+		maxRecordedTopologies)]; len(known.entries) > 0; known.entries = known.entries[:len(known.entries)-1] {
+		compressed, err := compressTopologies(known)
+		if err != nil || len(compressed) <= maxTopologyHistoryBytes {
 			return compressed, err
 		}
 	}
 	return before, nil
 }
 
-// whole reports whether the text is unchanged since it was redacted.
-func (k keptTopology) whole() bool { return k.Clean == digestOf(k.Text) }
+// cleanDigestMatches reports whether the text is unchanged since it was redacted.
+func (k topologyEntry) cleanDigestMatches() bool { return k.Clean == sha256Digest(k.Text) }
 
-// is reports whether this is a valid entry with exactly this text.
-func (k keptTopology) is(text string) bool { return k.Text == text && k.named() }
+// isEntryFor reports whether this is a valid entry with exactly this text.
+func (k topologyEntry) isEntryFor(text string) bool { return k.Text == text && k.idMatchesText() }
 
-// clean redacts all entries, and reports whether any changed. The IDs stay, because runs refer to them.
-func (k *kept) clean() (changed bool) {
+// redactTopologies redacts all entries, and reports whether any changed. The IDs stay, because runs refer to them.
+func (k *versionedList) redactTopologies() (changed bool) {
 	for i, entry := range k.entries {
-		found := readTopology(entry)
-		if found.ID == "" || found.whole() {
+		found := decodeTopologyEntry(entry)
+		if found.ID == "" || found.cleanDigestMatches() {
 			continue
 		}
-		without, _, err := WithoutSecrets(found.Text)
+		redacted, _, err := RedactSecrets(found.Text)
 		if err != nil {
-			without = "" // unparsable text cannot be redacted or rolled back to
+			redacted = "" // unparsable text cannot be redacted or rolled back to
 		}
-		members := map[string]json.RawMessage{} // preserve fields from a newer quorate
-		if without == found.Text && !found.named() || json.Unmarshal(entry, &members) != nil {
+		fields := map[string]json.RawMessage{} // preserve fields from a newer quorate
+		if redacted == found.Text && !found.idMatchesText() || json.Unmarshal(entry, &fields) != nil {
 			continue
 		}
-		if members["text"] = jsonText(without); found.named() {
-			members["clean"] = jsonText(digestOf(without))
+		if fields["text"] = jsonString(redacted); found.idMatchesText() {
+			fields["clean"] = jsonString(sha256Digest(redacted))
 		}
-		if text, err := json.Marshal(members); err == nil {
+		if text, err := json.Marshal(fields); err == nil {
 			k.entries[i], changed = text, true
 		}
 	}
 	return changed
 }
 
-func jsonText(text string) json.RawMessage {
+func jsonString(text string) json.RawMessage {
 	out, _ := json.Marshal(text) // a string can always be encoded
 	return out
 }
 
-// Text returns a topology whose text matches the ID, or "" if it is no longer stored or is unreadable.
-func (t Topologies) Text(id string) string { return t.find(id, keptTopology.named) }
+// TextByID returns a topology whose text matches the ID, or "" if it is no longer stored or is unreadable.
+func (t TopologyHistory) TextByID(id string) string {
+	return t.findText(id, topologyEntry.idMatchesText)
+}
 
-// find returns the text of the first valid entry with the ID.
-func (t Topologies) find(id string, right func(keptTopology) bool) string {
-	known, _ := t.open()
+// findText returns the text of the first valid entry with the ID.
+func (t TopologyHistory) findText(id string, isValid func(topologyEntry) bool) string {
+	known, _ := t.decompress()
 	for _, entry := range known.entries {
-		if found := readTopology(entry); found.ID == id && right(found) {
+		if found := decodeTopologyEntry(entry); found.ID == id && isValid(found) {
 			return found.Text
 		}
 	}
 	return ""
 }
 
-// cleanedText returns a topology that was redacted after it got its ID. The ID cannot verify such text, so a majority of the clusters
-// with a topology history must agree on it.
-func cleanedText(states []ClusterState, id string) string {
-	var told []string
+// majorityRedactedText returns a topology that was redacted after it got its ID. The ID cannot verify such text, so a majority of the
+// clusters with a topology history must agree on it.
+func majorityRedactedText(states []ClusterState, id string) string {
+	var texts []string
 	for _, s := range states {
 		if s.Record.Topologies != "" {
-			told = append(told, s.Record.Topologies.find(id, keptTopology.whole))
+			texts = append(texts, s.Record.Topologies.findText(id, topologyEntry.cleanDigestMatches))
 		}
 	}
-	if text, times := commonest(told, func(a, b string) bool { return a == b }); 2*times > len(told) {
+	if text, times := mostCommon(texts, func(a, b string) bool { return a == b }); 2*times > len(texts) {
 		return text
 	}
 	return ""
 }
 
-func (t Topologies) open() (kept, error) {
+func (t TopologyHistory) decompress() (versionedList, error) {
 	if t == "" {
-		return openKept("", "topologies")
+		return parseVersionedList("", "topologies")
 	}
 	reader, err := gzip.NewReader(bytes.NewReader([]byte(t)))
 	var text []byte
 	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(reader, mostTopologyText))
+		text, err = io.ReadAll(io.LimitReader(reader, maxDecompressedBytes))
 	}
 	if err != nil {
-		empty, _ := openKept("", "topologies")
+		empty, _ := parseVersionedList("", "topologies")
 		return empty, fmt.Errorf("the topologies in the state ConfigMap are corrupt: %w", err)
 	}
-	return openKept(string(text), "topologies")
+	return parseVersionedList(string(text), "topologies")
 }
 
-func compress(document kept) (Topologies, error) {
-	text, err := document.encode()
+func compressTopologies(document versionedList) (TopologyHistory, error) {
+	text, err := document.encodeJSON()
 	if err != nil {
 		return "", err
 	}
@@ -212,14 +214,14 @@ func compress(document kept) (Topologies, error) {
 	if err := writer.Close(); err != nil {
 		return "", fmt.Errorf("cannot compress the topologies: %w", err)
 	}
-	return Topologies(out.String()), nil
+	return TopologyHistory(out.String()), nil
 }
 
-// readTopology returns the zero value for a corrupt entry.
-func readTopology(entry json.RawMessage) keptTopology {
-	var out keptTopology
+// decodeTopologyEntry returns the zero value for a corrupt entry.
+func decodeTopologyEntry(entry json.RawMessage) topologyEntry {
+	var out topologyEntry
 	if json.Unmarshal(entry, &out) != nil {
-		return keptTopology{}
+		return topologyEntry{}
 	}
 	return out
 }

@@ -12,8 +12,8 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// formerly returns an unredacted history in the format of commit 15f7125.
-func formerly(t *testing.T, texts ...string) Topologies {
+// legacyTopologyHistory returns an unredacted history in the format of commit 15f7125.
+func legacyTopologyHistory(t *testing.T, texts ...string) TopologyHistory {
 	t.Helper()
 	type entry struct {
 		ID   string `json:"id"`
@@ -22,7 +22,7 @@ func formerly(t *testing.T, texts ...string) Topologies {
 	}
 	var entries []entry
 	for _, text := range texts {
-		entries = append(entries, entry{digestOf(text), text, 7})
+		entries = append(entries, entry{sha256Digest(text), text, 7})
 	}
 	document, err := json.Marshal(map[string]any{"format_version": "1.0", "topologies": entries})
 	assert.NilError(t, err)
@@ -31,10 +31,10 @@ func formerly(t *testing.T, texts ...string) Topologies {
 	_, err = writer.Write(document)
 	assert.NilError(t, err)
 	assert.NilError(t, writer.Close())
-	return Topologies(out.String())
+	return TopologyHistory(out.String())
 }
 
-func stored(t *testing.T, kept Topologies) string {
+func mustDecompressHistory(t *testing.T, kept TopologyHistory) string {
 	t.Helper()
 	reader, err := gzip.NewReader(strings.NewReader(string(kept)))
 	assert.NilError(t, err)
@@ -44,95 +44,97 @@ func stored(t *testing.T, kept Topologies) string {
 }
 
 // Both new and legacy entries are redacted, and recorded runs still find their topologies.
-func TestTopologiesWithoutSecrets(t *testing.T) {
+func TestTopologyHistoryRedactsSecrets(t *testing.T) {
 	t.Parallel()
-	secret, plain := withPatches(t, secretWith("a", word), secretWith("b", word)), versions(t)(1)
+	secret, plain := topologyWithPatches(t, secretPatchYAML("a", testPassword), secretPatchYAML("b", testPassword)), topologyByVersion(t)(1)
 	for name, next := range map[string]string{
-		"one with secrets": withPatches(t, secretWith("c", word), secretWith("d", word)), "one without": versions(t)(2), "the same": secret,
+		"one with secrets": topologyWithPatches(t, secretPatchYAML("c", testPassword), secretPatchYAML("d", testPassword)),
+		"one without":      topologyByVersion(t)(2), "the same": secret,
 		"none": "",
 	} {
-		before := formerly(t, secret, plain)
-		assert.Assert(t, strings.Contains(stored(t, before), word))
-		after, err := before.With(next)
+		before := legacyTopologyHistory(t, secret, plain)
+		assert.Assert(t, strings.Contains(mustDecompressHistory(t, before), testPassword))
+		after, err := before.WithTopology(next)
 		assert.NilError(t, err)
-		document := stored(t, after)
-		assert.Assert(t, !strings.Contains(document, word), "%s: %s", name, document)
+		document := mustDecompressHistory(t, after)
+		assert.Assert(t, !strings.Contains(document, testPassword), "%s: %s", name, document)
 		assert.Equal(t, strings.Count(document, `"more": 7`), 2, "%s: fields added by a later version were dropped: %s", name, document)
-		assert.Equal(t, after.Text(digestOf(plain)), plain, name)
+		assert.Equal(t, after.TextByID(sha256Digest(plain)), plain, name)
 		assert.Equal(t, strings.Count(document, `"id"`), map[bool]int{true: 2, false: 3}[next == ""], name)
 		if next != "" {
-			without, _, err := WithoutSecrets(next)
+			redacted, _, err := RedactSecrets(next)
 			assert.NilError(t, err)
-			assert.Equal(t, after.Text(TopologyID(next)), without, name)
-			assert.Equal(t, TopologyID(next), TopologyID(without), name)
+			assert.Equal(t, after.TextByID(TopologyID(next)), redacted, name)
+			assert.Equal(t, TopologyID(next), TopologyID(redacted), name)
 		}
-		again, err := after.With(next)
+		again, err := after.WithTopology(next)
 		assert.NilError(t, err)
 		assert.Equal(t, again, after, "%s: the second pass made changes", name)
 
-		without, _, err := WithoutSecrets(secret)
+		redacted, _, err := RedactSecrets(secret)
 		assert.NilError(t, err)
-		assert.Equal(t, topologyText([]ClusterState{{Cluster: "one", Record: Record{Topologies: after}}}, digestOf(secret)), without, name)
+		assert.Equal(t, recordedTopologyText([]ClusterState{{Cluster: "one", Record: StateConfigMap{Topologies: after}}},
+			sha256Digest(secret)), redacted, name)
 	}
 }
 
 // An older quorate trusts only text whose digest is the ID, so it must never accept text with RedactedValue.
-func TestEarlierVersionsDoNotReadStandIns(t *testing.T) {
+func TestOlderVersionsRejectRedactedTopologies(t *testing.T) {
 	t.Parallel()
-	text := withPatches(t, secretWith("a", word), secretWith("b", word))
-	for name, kept := range map[string]Topologies{"new": "", "cleaned": formerly(t, text)} {
-		kept, err := kept.With(text)
+	text := topologyWithPatches(t, secretPatchYAML("a", testPassword), secretPatchYAML("b", testPassword))
+	for name, kept := range map[string]TopologyHistory{"new": "", "cleaned": legacyTopologyHistory(t, text)} {
+		kept, err := kept.WithTopology(text)
 		assert.NilError(t, err)
-		known, err := kept.open()
+		known, err := kept.decompress()
 		assert.NilError(t, err)
 		for _, entry := range known.entries {
-			found := readTopology(entry)
-			assert.Assert(t, strings.Contains(found.Text, HiddenValue), name)
-			assert.Assert(t, digestOf(found.Text) != found.ID, name)
+			found := decodeTopologyEntry(entry)
+			assert.Assert(t, strings.Contains(found.Text, RedactedValue), name)
+			assert.Assert(t, sha256Digest(found.Text) != found.ID, name)
 		}
 	}
 }
 
 // The ID cannot verify an entry that was redacted later, so the majority decides. Tampered text is ignored.
-func TestCleanedTextOfMostClusters(t *testing.T) {
+func TestRedactedLegacyTopologyNeedsMajority(t *testing.T) {
 	t.Parallel()
-	text := withPatches(t, secretWith("a", word), secretWith("b", word))
-	id := digestOf(text)
-	clean, err := formerly(t, text).With("")
+	text := topologyWithPatches(t, secretPatchYAML("a", testPassword), secretPatchYAML("b", testPassword))
+	id := sha256Digest(text)
+	clean, err := legacyTopologyHistory(t, text).WithTopology("")
 	assert.NilError(t, err)
-	without, _, err := WithoutSecrets(text)
+	redacted, _, err := RedactSecrets(text)
 	assert.NilError(t, err)
-	forged := func(edit func(*keptTopology)) Topologies {
-		entry := keptTopology{ID: id, Text: strings.ReplaceAll(without, "cockroachdb/cockroach", "evil/cockroach")}
+	forged := func(edit func(*topologyEntry)) TopologyHistory {
+		entry := topologyEntry{ID: id, Text: strings.ReplaceAll(redacted, "cockroachdb/cockroach", "evil/cockroach")}
 		edit(&entry)
 		data, err := json.Marshal(entry)
 		assert.NilError(t, err)
-		out, err := compress(kept{
-			what: "topologies", members: map[string]json.RawMessage{"format_version": json.RawMessage(`"1.0"`)},
+		out, err := compressTopologies(versionedList{
+			listKey: "topologies", fields: map[string]json.RawMessage{"format_version": json.RawMessage(`"1.0"`)},
 			entries: []json.RawMessage{data},
 		})
 		assert.NilError(t, err)
 		return out
 	}
-	sealed := forged(func(k *keptTopology) { k.Clean = digestOf(k.Text) })
-	damaged := forged(func(k *keptTopology) { k.Clean = digestOf(without) })
+	sealed := forged(func(k *topologyEntry) { k.Clean = sha256Digest(k.Text) })
+	damaged := forged(func(k *topologyEntry) { k.Clean = sha256Digest(redacted) })
 	for name, c := range map[string]struct {
-		kept []Topologies
+		kept []TopologyHistory
 		want string
 	}{
-		"one":                       {[]Topologies{clean}, without},
-		"one that is damaged":       {[]Topologies{damaged}, ""},
-		"one that is changed first": {[]Topologies{sealed, clean, clean}, without},
-		"as many changed as not":    {[]Topologies{sealed, clean}, ""},
-		"one that was added since":  {[]Topologies{"", "", clean}, without},
+		"one":                       {[]TopologyHistory{clean}, redacted},
+		"one that is damaged":       {[]TopologyHistory{damaged}, ""},
+		"one that is changed first": {[]TopologyHistory{sealed, clean, clean}, redacted},
+		"as many changed as not":    {[]TopologyHistory{sealed, clean}, ""},
+		"one that was added since":  {[]TopologyHistory{"", "", clean}, redacted},
 	} {
 		var states []ClusterState
 		for _, k := range c.kept {
-			states = append(states, ClusterState{Record: Record{Topologies: k}})
+			states = append(states, ClusterState{Record: StateConfigMap{Topologies: k}})
 		}
-		assert.Equal(t, topologyText(states, id), c.want, name)
+		assert.Equal(t, recordedTopologyText(states, id), c.want, name)
 	}
-	p := past{t: t}
-	run := p.run(text, OutcomeDone, "")
-	assert.Equal(t, TopologyOf(p.states(), run, time.Unix(100, 0)), without)
+	p := historyBuilder{t: t}
+	run := p.addRun(text, OutcomeDone, "")
+	assert.Equal(t, TopologyOfRun(p.clusterStates(), run, time.Unix(100, 0)), redacted)
 }

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	// leastBytes is less than any container or volume needs.
-	leastBytes = 1 << 20
-	// tooManyCPUs is more than the largest machines have.
-	tooManyCPUs = 2000
+	// minPlausibleBytes is less than any container or volume needs.
+	minPlausibleBytes = 1 << 20
+	// implausibleCPUCount is more than the largest machines have.
+	implausibleCPUCount = 2000
 )
 
-// WrongUnit describes a quantity that is valid but implausible, such as 512m of memory, and suggests a correction. Both results are empty
-// for any other value.
-func WrongUnit(name, value string) (problem, hint string) {
+// ExplainWrongUnit describes a quantity that is valid but implausible, such as 512m of memory, and suggests a correction. Both results
+// are empty for any other value.
+func ExplainWrongUnit(name, value string) (problem, hint string) {
 	q, err := resource.ParseQuantity(value)
 	if err != nil || q.Sign() <= 0 {
 		return "", ""
 	}
 	switch name {
 	case "cpu":
-		if q.CmpInt64(tooManyCPUs) >= 0 {
+		if q.CmpInt64(implausibleCPUCount) >= 0 {
 			return fmt.Sprintf("cpu %s means %d CPU cores", value, q.Value()),
 				"use " + strings.TrimRight(value, "kMGT") + "m, where m means millicores"
 		}
@@ -34,7 +34,7 @@ func WrongUnit(name, value string) (problem, hint string) {
 		switch {
 		case q.CmpInt64(1) < 0:
 			return fmt.Sprintf("%s %s is less than one byte, because the suffix m means thousandths", name, value), "use " + number + "Mi"
-		case q.CmpInt64(leastBytes) < 0:
+		case q.CmpInt64(minPlausibleBytes) < 0:
 			return fmt.Sprintf("%s %s is only %d bytes", name, value, q.Value()),
 				fmt.Sprintf("add a unit, such as %sMi or %sGi", number, number)
 		}
@@ -42,32 +42,32 @@ func WrongUnit(name, value string) (problem, hint string) {
 	return "", ""
 }
 
-func (c workloadCheck) units() {
-	c.unitsAt("spec", c.t.Spec.Storage, c.t.Spec.Resources)
-	c.eachCluster(func(cl Cluster, _ Region, path string) { c.unitsAt(path, cl.Storage, cl.Resources) })
+func (c workloadValidator) validateUnits() {
+	c.validateUnitsAt("spec", c.t.Spec.Storage, c.t.Spec.Resources)
+	c.forEachCluster(func(cl Cluster, _ Region, path string) { c.validateUnitsAt(path, cl.Storage, cl.Resources) })
 }
 
-func (c workloadCheck) unitsAt(owner string, storage Storage, r Resources) {
+func (c workloadValidator) validateUnitsAt(owner string, storage Storage, r Resources) {
 	check := func(path, name, value string) {
-		if problem, hint := WrongUnit(name, value); problem != "" {
+		if problem, hint := ExplainWrongUnit(name, value); problem != "" {
 			c.errorf(path, codeInvalidQuantity, hint, "%s", problem)
 		}
 	}
 	check(owner+".storage.size", "storage", storage.Size)
-	c.wholeBytes(owner+".storage.size", storage.Size)
+	c.warnFractionalSize(owner+".storage.size", storage.Size)
 	for _, list := range []struct {
 		path   string
 		values map[string]string
 	}{{owner + ".resources.limits", r.Limits}, {owner + ".resources.requests", r.Requests}} {
 		for _, name := range slices.Sorted(maps.Keys(list.values)) {
-			check(field(list.path, name), name, list.values[name])
+			check(fieldPath(list.path, name), name, list.values[name])
 		}
 	}
 }
 
-// wholeBytes only warns, because a deployment may already use such a size. Plans refuse to introduce one.
-func (c workloadCheck) wholeBytes(path, size string) {
-	if problem, hint := FractionalSize(size); problem != "" {
+// warnFractionalSize only warns, because a deployment may already use such a size. Plans refuse to introduce one.
+func (c workloadValidator) warnFractionalSize(path, size string) {
+	if problem, hint := ExplainFractionalSize(size); problem != "" {
 		c.warnf(path, CodeFractionalSize, hint, "%s", problem)
 	}
 }

@@ -2,7 +2,7 @@ package regions
 
 import "testing"
 
-func TestWrongUnit(t *testing.T) {
+func TestImplausibleUnitsAreReported(t *testing.T) {
 	tests := []struct {
 		name, value string
 		wrong       bool
@@ -23,7 +23,7 @@ func TestWrongUnit(t *testing.T) {
 		{"memory", "much", false}, // reported elsewhere
 	}
 	for _, test := range tests {
-		problem, hint := WrongUnit(test.name, test.value)
+		problem, hint := ExplainWrongUnit(test.name, test.value)
 		if (problem != "") != test.wrong || (hint != "") != test.wrong {
 			t.Errorf("%s %s: %q, %q", test.name, test.value, problem, hint)
 		}

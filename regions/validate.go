@@ -1,27 +1,27 @@
 package regions
 
-// checker checks a decoded topology with its defaults applied. It continues after a problem, so that one pass finds them all.
-type checker struct {
-	*findings
+// validator checks a decoded topology with its defaults applied. It continues after a problem, so that one pass finds them all.
+type validator struct {
+	*problemCollector
 	t *Topology
 }
 
-func (c checker) all() {
-	c.header()
-	profileCheck{c}.check()
-	workloadCheck{c}.check()
-	clusterWorkloadCheck{workloadCheck{c}}.check()
-	additionCheck{c}.check()
-	policyCheck{c}.check()
-	c.modes()
-	dnsCheck{c}.check()
-	layoutCheck{c}.check()
-	nameCheck{c}.check()
-	rolloutCheck{c}.check()
-	survivalCheck{c}.check()
+func (c validator) validateAll() {
+	c.validateTypeMeta()
+	profileValidator{c}.validate()
+	workloadValidator{c}.validate()
+	clusterOverrideValidator{workloadValidator{c}}.validate()
+	customizationValidator{c}.validate()
+	networkPolicyValidator{c}.validate()
+	c.validateModes()
+	dnsValidator{c}.validate()
+	layoutValidator{c}.validate()
+	nameValidator{c}.validate()
+	rolloutValidator{c}.validate()
+	survivalValidator{c}.validate()
 }
 
-func (c checker) header() {
+func (c validator) validateTypeMeta() {
 	switch {
 	case c.t.APIVersion == "":
 		c.errorf("apiVersion", codeMissingAPIVersion, "set apiVersion: "+APIVersion, "apiVersion is missing")
@@ -37,20 +37,20 @@ func (c checker) header() {
 	}
 }
 
-// modes checks the fields that have known but unsupported values.
-func (c checker) modes() {
+// validateModes checks the fields that have known but unsupported values.
+func (c validator) validateModes() {
 	s := c.t.Spec
-	c.supported("spec.network.mode", s.Network.Mode, networkModes(), networkFlat)
-	c.supported("spec.locality.zone", s.Locality.Zone, zoneSources(), zoneByPodLabel, zoneBySet, zoneNone)
-	zoneSetCheck{c}.check()
-	c.security()
+	c.validateSupported("spec.network.mode", s.Network.Mode, networkModes(), networkFlat)
+	c.validateSupported("spec.locality.zone", s.Locality.Zone, zoneSources(), zoneByPodLabel, zoneByStatefulSet, zoneNone)
+	perZoneValidator{c}.validate()
+	c.validateTLS()
 }
 
-// eachCluster visits each cluster and its path, in file order.
-func (c checker) eachCluster(visit func(cl Cluster, r Region, path string)) {
+// forEachCluster visits each cluster and its path, in file order.
+func (c validator) forEachCluster(visit func(cl Cluster, r Region, path string)) {
 	for i, r := range c.t.Spec.Regions {
 		for j, cl := range r.Clusters {
-			visit(cl, r, item(field(item("spec.regions", i), "clusters"), j))
+			visit(cl, r, indexPath(fieldPath(indexPath("spec.regions", i), "clusters"), j))
 		}
 	}
 }

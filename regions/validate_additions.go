@@ -10,30 +10,32 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// additionCheck checks components and patches, without reading their files.
-type additionCheck struct{ checker }
+// customizationValidator checks components and patches, without reading their files.
+type customizationValidator struct{ validator }
 
-func (c additionCheck) check() {
-	c.listed("spec", c.t.Spec.Components, c.t.Spec.Patches)
-	c.eachCluster(func(cl Cluster, _ Region, owner string) { c.listed(owner, cl.Components, cl.Patches) })
+func (c customizationValidator) validate() {
+	c.validateComponentsAndPatches("spec", c.t.Spec.Components, c.t.Spec.Patches)
+	c.forEachCluster(func(cl Cluster, _ Region, owner string) {
+		c.validateComponentsAndPatches(owner, cl.Components, cl.Patches)
+	})
 }
 
-func (c additionCheck) listed(owner string, components []string, patches []Patch) {
+func (c customizationValidator) validateComponentsAndPatches(owner string, components []string, patches []Patch) {
 	for i, dir := range components {
-		at := item(owner+".components", i)
-		c.beside(at, dir, codeInvalidComponent, "./components/spot")
+		at := indexPath(owner+".components", i)
+		c.validateLocalPath(at, dir, codeInvalidComponent, "./components/spot")
 		inAll := owner != "spec" && slices.Contains(c.t.Spec.Components, dir)
 		if dir != "" && (inAll || slices.Contains(components[:i], dir)) {
 			c.errorf(at, codeInvalidComponent, "remove one of the two", "component %q is already listed for this cluster", shorten(dir))
 		}
 	}
 	for i, p := range patches {
-		c.patch(item(owner+".patches", i), p)
+		c.validatePatch(indexPath(owner+".patches", i), p)
 	}
 }
 
-// beside requires a path under the topology file's directory; anything else could differ between machines.
-func (c additionCheck) beside(at, name, code, example string) {
+// validateLocalPath requires a path under the topology file's directory; anything else could differ between machines.
+func (c customizationValidator) validateLocalPath(at, name, code, example string) {
 	clean := path.Clean(name)
 	if name == "" || clean == "." || !fs.ValidPath(clean) || strings.ContainsAny(name, "\\\x00\n") || strings.Contains(name, "://") {
 		c.errorf(at, code, "use a relative path under the topology file's directory, such as "+example,
@@ -41,34 +43,34 @@ func (c additionCheck) beside(at, name, code, example string) {
 	}
 }
 
-func (c additionCheck) patch(at string, p Patch) {
-	if c.brokenUnder(at) {
+func (c customizationValidator) validatePatch(at string, p Patch) {
+	if c.hasUndecodableUnder(at) {
 		return
 	}
 	switch {
 	case p.Patch != "" && p.Path != "":
 		c.errorf(at+".path", codeInvalidPatch, "remove one of the two", "the entry sets both \"patch\" (inline) and \"path\" (a file); "+
 			"only one of these fields is allowed")
-	case p.Path != "" || c.written(at+".path"):
-		c.beside(at+".path", p.Path, codeInvalidPatch, "./patches/spot.yaml")
+	case p.Path != "" || c.isSet(at+".path"):
+		c.validateLocalPath(at+".path", p.Path, codeInvalidPatch, "./patches/spot.yaml")
 	case strings.TrimSpace(p.Patch) == "":
 		c.errorf(at, codeInvalidPatch, "for an inline patch, write `patch: |-` with the patch below it. For a patch file, set \"path\"",
 			"the patch entry has neither a \"patch\" nor a \"path\" field")
 	default:
-		if problem, hint := p.Problem(p.Patch); problem != "" {
+		if problem, hint := p.ValidateText(p.Patch); problem != "" {
 			c.errorf(at+".patch", codeInvalidPatch, hint, "%s", problem)
-		} else if p.incomplete() {
+		} else if p.hasRedactedValues() {
 			c.errorf(at+".patch", codeInvalidPatch, "replace the placeholder with the real value, or remove the patch",
-				"%q is a placeholder for a Secret value that was redacted when the topology was recorded", HiddenValue)
+				"%q is a placeholder for a Secret value that was redacted when the topology was recorded", RedactedValue)
 		}
 	}
 	if p.Target != nil {
-		c.target(at+".target", *p.Target)
+		c.validatePatchTarget(at+".target", *p.Target)
 	}
 }
 
-// target applies kustomize's rules for targets.
-func (c additionCheck) target(at string, target PatchTarget) {
+// validatePatchTarget applies kustomize's rules for targets.
+func (c customizationValidator) validatePatchTarget(at string, target PatchTarget) {
 	if target == (PatchTarget{}) {
 		c.errorf(at, codeInvalidPatch, "set at least the kind, such as target: {kind: StatefulSet}",
 			"the target is empty, so the patch would apply to every object")

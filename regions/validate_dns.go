@@ -12,60 +12,60 @@ import (
 // maxTTL limits how long a cache may return the old address of a replica.
 const maxTTL = time.Hour
 
-// dnsCheck checks the DNS zone, its publishers and its servers.
-type dnsCheck struct{ checker }
+// dnsValidator checks the DNS zone, its publishers and its servers.
+type dnsValidator struct{ validator }
 
-func (c dnsCheck) check() {
+func (c dnsValidator) validate() {
 	d := c.t.Spec.DNS
 	switch {
 	case d.Zone == "" && (c.t.Spec.Profile != profileGeneric || len(d.Publish)+len(d.Authorities) > 0):
 		c.errorf("spec.dns.zone", codeMissingDNSZone, "use a dedicated DNS zone, such as bank.db.example.com",
 			"spec.dns.zone is missing; every replica needs a DNS name in this zone")
-	case d.Zone != "" && (len(validation.IsDNS1123Subdomain(d.Zone)) > 0 || longLabel(d.Zone) || looksLikeIPv4(d.Zone)):
+	case d.Zone != "" && (len(validation.IsDNS1123Subdomain(d.Zone)) > 0 || hasOverlongLabel(d.Zone) || looksLikeIPv4(d.Zone)):
 		c.errorf("spec.dns.zone", codeInvalidDNSZone, "use lower-case labels of at most 63 characters, separated by dots, without a "+
 			"trailing dot",
 			"%q is not a valid DNS zone", shorten(d.Zone))
 	}
-	c.clusterDomains(d.Zone)
+	c.validateOutsideClusterDomains(d.Zone)
 	ttl, err := time.ParseDuration(d.TTL)
 	if err != nil || ttl < time.Second || ttl > maxTTL || ttl%time.Second != 0 {
 		c.errorf("spec.dns.ttl", codeInvalidTTL, "use whole seconds from 1s to 3600s, such as 10s", "%q is not a valid TTL", shorten(d.TTL))
 	}
 	for i, p := range d.Publish {
-		c.publisher(item("spec.dns.publish", i), p)
+		c.validatePublisher(indexPath("spec.dns.publish", i), p)
 	}
 	for i, address := range d.Authorities {
-		c.address(item("spec.dns.authorities", i), address)
+		c.validateHostPort(indexPath("spec.dns.authorities", i), address)
 	}
-	c.eachCluster(func(cl Cluster, _ Region, path string) { c.podResolvers(path+".dnsServers", cl.DNSServers) })
-	nameServerCheck(c).check()
+	c.forEachCluster(func(cl Cluster, _ Region, path string) { c.validateDNSServerIPs(path+".dnsServers", cl.DNSServers) })
+	dnsServerValidator(c).validate()
 }
 
-// clusterDomains reports a DNS zone inside a cluster domain. The cluster DNS is authoritative there, so only pods that query quorate's
-// DNS server first would resolve the replicas, and they could resolve nothing else in that zone.
-func (c dnsCheck) clusterDomains(zone string) {
+// validateOutsideClusterDomains reports a DNS zone inside a cluster domain. The cluster DNS is authoritative there, so only pods that
+// query quorate's DNS server first would resolve the replicas, and they could resolve nothing else in that zone.
+func (c dnsValidator) validateOutsideClusterDomains(zone string) {
 	const path, hint = "spec.dns.zone", "use a dedicated DNS zone, such as bank.db.example.com"
 	if zone == "" {
 		return
 	}
-	told := map[string]bool{}
-	c.eachCluster(func(cl Cluster, _ Region, _ string) {
+	seen := map[string]bool{}
+	c.forEachCluster(func(cl Cluster, _ Region, _ string) {
 		domain := cl.DNSDomain()
 		services := "svc." + domain
 		switch {
-		case told[domain]:
-		case c.t.NameServerInCluster() != nil && (zone == services || strings.HasSuffix(services, "."+zone)):
+		case seen[domain]:
+		case c.t.InClusterDNSServer() != nil && (zone == services || strings.HasSuffix(services, "."+zone)):
 			c.errorf(path, codeInvalidDNSZone, hint, "DNS zone %q would shadow the DNS names of all Services in cluster %s, so they "+
 				"would no longer resolve", shorten(zone), shorten(cl.Name))
 		case zone == domain, strings.HasSuffix(zone, "."+domain):
-			c.warnf(path, codeZoneInClusterNames, hint, "DNS zone %q is inside %s, which is served by the cluster DNS of %s",
+			c.warnf(path, codeZoneInClusterDomain, hint, "DNS zone %q is inside %s, which is served by the cluster DNS of %s",
 				shorten(zone), domain, shorten(cl.Name))
 		}
-		told[domain] = true
+		seen[domain] = true
 	})
 }
 
-func (c dnsCheck) publisher(path string, p Publisher) {
+func (c dnsValidator) validatePublisher(path string, p Publisher) {
 	switch {
 	case p.Serve != nil && p.RFC2136 != nil:
 		c.errorf(path, codeInvalidPublisher, "put \"serve\" and \"rfc2136\" in separate list entries",
@@ -73,35 +73,35 @@ func (c dnsCheck) publisher(path string, p Publisher) {
 	case p.Serve == nil && p.RFC2136 == nil:
 		c.errorf(path, codeInvalidPublisher, "add \"serve\" or \"rfc2136\", such as - serve: {listen: \"0.0.0.0:53\"}",
 			"%s does not specify how to publish the DNS records", path)
-	case p.Serve != nil && p.Serve.Listen == "" && p.Serve.InCluster == nil && !c.written(path+".serve.listen"):
+	case p.Serve != nil && p.Serve.Listen == "" && p.Serve.InCluster == nil && !c.isSet(path+".serve.listen"):
 		c.errorf(path+".serve", codeInvalidPublisher, "set `listen: host:port`, `inCluster: {image: …, forwarder: …}`, or both",
 			"%s.serve requires the field \"listen\" or \"inCluster\"", path)
 	case p.RFC2136 != nil:
-		updateCheck(c).check(path+".rfc2136", *p.RFC2136)
-	case p.Serve.Listen != "" || c.written(path+".serve.listen"):
-		c.address(path+".serve.listen", p.Serve.Listen)
+		rfc2136Validator(c).validate(path+".rfc2136", *p.RFC2136)
+	case p.Serve.Listen != "" || c.isSet(path+".serve.listen"):
+		c.validateHostPort(path+".serve.listen", p.Serve.Listen)
 	}
 }
 
-// podResolvers checks the nameservers for the pods' dnsConfig, which must be IP addresses.
-func (c dnsCheck) podResolvers(path string, servers []string) {
+// validateDNSServerIPs checks the nameservers for the pods' dnsConfig, which must be IP addresses.
+func (c dnsValidator) validateDNSServerIPs(path string, servers []string) {
 	seen := map[netip.Addr]bool{}
 	for i, server := range servers {
 		addr, err := netip.ParseAddr(server)
 		switch {
 		case err != nil || addr.Zone() != "" || addr.IsUnspecified():
-			c.errorf(item(path, i), codeInvalidIP, "use the fixed ClusterIP of the in-cluster DNS server, such as 10.96.0.53",
+			c.errorf(indexPath(path, i), codeInvalidIP, "use the fixed ClusterIP of the in-cluster DNS server, such as 10.96.0.53",
 				"%q is not an IP address", shorten(server))
 		case seen[addr]:
-			c.errorf(item(path, i), codeDuplicateDNSEntry, "remove the duplicate", "%s is listed twice", server)
+			c.errorf(indexPath(path, i), codeDuplicateDNSEntry, "remove the duplicate", "%s is listed twice", server)
 		}
 		seen[addr] = true
 	}
 }
 
-// longLabel reports whether a label of a DNS name is longer than 63 octets (RFC 1035 §2.3.4), which Kubernetes does not check
+// hasOverlongLabel reports whether a label of a DNS name is longer than 63 octets (RFC 1035 §2.3.4), which Kubernetes does not check
 // for a subdomain.
-func longLabel(name string) bool {
+func hasOverlongLabel(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return len(label) > validation.DNS1123LabelMaxLength })
 }
 

@@ -15,10 +15,10 @@ const (
 	suggestedRangeVoters = 5
 )
 
-// regionTolerantSizes returns the replicas per region of a layout that tolerates the loss of a region while one more replica is down. It
-// adds as few regions as possible, and then uses as few replicas as possible. It is nil if the model has no such layout.
-func regionTolerantSizes(model Model, present int) []int {
-	goal := repair{failure: FailureRegion, whileUpdating: FailureRegion}
+// regionTolerantReplicaCounts returns the replicas per region of a layout that tolerates the loss of a region while one more replica is
+// down. It adds as few regions as possible, and then uses as few replicas as possible. It is nil if the model has no such layout.
+func regionTolerantReplicaCounts(model Model, present int) []int {
+	goal := layoutSearch{failure: FailureRegion, whileUpdating: FailureRegion}
 	for regions := min(present, maxSuggestedSize); regions <= maxSuggestedSize; regions++ {
 		for total := regions; total <= maxSuggestedSize; total++ {
 			if model == ModelQuorumGroup && total%2 == 0 {
@@ -31,7 +31,7 @@ func regionTolerantSizes(model Model, present int) []int {
 				layout.Members = append(layout.Members, Member{ID: ReplicaID{Cluster: region, Ordinal: i / regions}, Region: region})
 				sizes[i%regions]++
 			}
-			if goal.isKept(layout, 1) {
+			if goal.meetsGoals(layout, 1) {
 				return sizes
 			}
 		}
@@ -40,12 +40,12 @@ func regionTolerantSizes(model Model, present int) []int {
 }
 
 // describeLayout describes a result of regionTolerantReplicaCounts, with the settings that must change with it.
-func (c promiseHint) describeLayout(sizes []int) string {
+func (c survivalHinter) describeLayout(sizes []int) string {
 	total, terms := 0, make([]string, len(sizes))
 	for i, size := range sizes {
 		total, terms[i] = total+size, strconv.Itoa(size)
 	}
-	parts := []string{fmt.Sprintf("use %s in %d regions (%s)", replicas(total), len(sizes), strings.Join(terms, "+"))}
+	parts := []string{fmt.Sprintf("use %s in %d regions (%s)", formatReplicas(total), len(sizes), strings.Join(terms, "+"))}
 	if slices.Max(sizes) == 1 {
 		parts[0] = fmt.Sprintf("use %d regions with exactly 1 replica each", len(sizes))
 	}
@@ -56,7 +56,7 @@ func (c promiseHint) describeLayout(sizes []int) string {
 	if s.Model == ModelRanges {
 		voters = suggestedRangeVoters
 	}
-	if s.Voters != voters && (s.Model == ModelRanges || c.written("spec.survive.voters")) {
+	if s.Voters != voters && (s.Model == ModelRanges || c.isSet("spec.survive.voters")) {
 		parts = append(parts, fmt.Sprintf("set survive.voters: %d", voters))
 	}
 	return strings.Join(parts, ", and ")

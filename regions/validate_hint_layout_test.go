@@ -7,7 +7,7 @@ import (
 )
 
 // Validation must accept each suggested layout with whileUpdating: region.
-func TestRegionTolerantSizes(t *testing.T) {
+func TestRegionTolerantReplicaCounts(t *testing.T) {
 	for _, tt := range []struct {
 		model   Model
 		present int
@@ -22,15 +22,15 @@ func TestRegionTolerantSizes(t *testing.T) {
 		{ModelRanges, 6, []int{1, 1, 1, 1, 1, 1}},
 		{ModelRanges, 40, []int{1, 1, 1, 1, 1, 1, 1, 1, 1}},
 	} {
-		sizes := regionTolerantSizes(tt.model, tt.present)
+		sizes := regionTolerantReplicaCounts(tt.model, tt.present)
 		if !slices.Equal(sizes, tt.want) {
 			t.Errorf("%s with %d regions: got %v, want %v", tt.model, tt.present, sizes, tt.want)
 		}
-		var layout shape
+		var layout layoutShape
 		for _, size := range sizes {
 			layout = append(layout, []int{size})
 		}
-		if _, problems := Parse(withModel(tt.model, "", layout), ""); len(problems.Errors())+len(problems.Warnings()) > 0 {
+		if _, problems := Parse(topologyForQuorumModel(tt.model, "", layout), ""); len(problems.Errors())+len(problems.Warnings()) > 0 {
 			t.Errorf("%s with %v:\n%v", tt.model, sizes, problems)
 		}
 	}
@@ -41,25 +41,25 @@ func TestHintNamesRegionTolerantLayout(t *testing.T) {
 	for _, tt := range []struct {
 		model  Model
 		voters string
-		layout shape
+		layout layoutShape
 		want   string
 	}{
-		{ModelRanges, "", usual(), "use 5 regions with exactly 1 replica each"},
-		{ModelRanges, ", voters: 7", shape{{5}, {5}, {5}}, "use 5 regions with exactly 1 replica each, and set survive.voters: 5"},
-		{ModelQuorumGroup, "", shape{{11}}, "use 9 replicas in 3 regions (3+3+3)"},
-		{ModelQuorumGroup, ", voters: 11", shape{{11}}, "use 9 replicas in 3 regions (3+3+3), and set survive.voters: 9"},
+		{ModelRanges, "", threeByThreeShape(), "use 5 regions with exactly 1 replica each"},
+		{ModelRanges, ", voters: 7", layoutShape{{5}, {5}, {5}}, "use 5 regions with exactly 1 replica each, and set survive.voters: 5"},
+		{ModelQuorumGroup, "", layoutShape{{11}}, "use 9 replicas in 3 regions (3+3+3)"},
+		{ModelQuorumGroup, ", voters: 11", layoutShape{{11}}, "use 9 replicas in 3 regions (3+3+3), and set survive.voters: 9"},
 	} {
-		_, problems := Parse(withModel(tt.model, tt.voters, tt.layout), "")
-		i := slices.IndexFunc(problems, func(p Problem) bool { return p.Code == codeUpdatePromiseNotKept })
+		_, problems := Parse(topologyForQuorumModel(tt.model, tt.voters, tt.layout), "")
+		i := slices.IndexFunc(problems, func(p Problem) bool { return p.Code == codeUpdateGoalNotMet })
 		if i < 0 || !strings.HasSuffix(problems[i].Hint, tt.want) {
 			t.Errorf("%s with %v: no hint ends in %q:\n%v", tt.model, tt.layout, tt.want, problems)
 		}
 	}
 }
 
-// withModel returns a CockroachDB or etcd topology that must tolerate the loss of a region during updates.
-func withModel(model Model, voters string, layout shape) []byte {
-	text := cockroach("{failure: region, whileUpdating: region"+voters+"}", layout)
+// topologyForQuorumModel returns a CockroachDB or etcd topology that must tolerate the loss of a region during updates.
+func topologyForQuorumModel(model Model, voters string, layout layoutShape) []byte {
+	text := cockroachTopologyYAML("{failure: region, whileUpdating: region"+voters+"}", layout)
 	if model == ModelQuorumGroup {
 		text = strings.NewReplacer("profile: cockroachdb", "profile: etcd", "cockroachdb/cockroach:v25.4.1", "etcd:v3.6.16").Replace(text)
 	}

@@ -6,26 +6,26 @@ import (
 	"slices"
 )
 
-// layoutCheck checks regions and clusters, with their replicas and zones.
-type layoutCheck struct{ checker }
+// layoutValidator checks regions and clusters, with their replicas and zones.
+type layoutValidator struct{ validator }
 
-func (c layoutCheck) check() {
+func (c layoutValidator) validate() {
 	regions := c.t.Spec.Regions
 	if len(regions) == 0 {
 		c.errorf("spec.regions", codeNoRegions, "add at least one region with a cluster", "the topology has no regions")
 		return
 	}
 	for i, r := range regions {
-		if path := item("spec.regions", i); len(r.Clusters) == 0 {
+		if path := indexPath("spec.regions", i); len(r.Clusters) == 0 {
 			c.errorf(path+".clusters", codeNoClusters, "add at least one cluster, or remove the region", "region %q has no clusters",
 				shorten(r.Name))
 		}
 	}
-	c.eachCluster(c.replicas)
-	c.totalReplicas()
-	c.kubernetesClusters()
-	zoneCheck(c).check()
-	if len(regions) == 2 && !c.has(codeNoClusters) {
+	c.forEachCluster(c.validateReplicaCounts)
+	c.validateTotalReplicas()
+	c.validateDistinctContexts()
+	zoneValidator(c).validate()
+	if len(regions) == 2 && !c.hasCode(codeNoClusters) {
 		c.notef("spec.regions", codeTwoRegions, "add a third region. With only two regions, you must pass `--exclude-region REGION` to "+
 			"`quorate apply` while a region is down",
 			"the topology has only two regions. If either region fails, quorate cannot acquire the deployment lock, which needs a "+
@@ -33,8 +33,8 @@ func (c layoutCheck) check() {
 	}
 }
 
-func (c layoutCheck) replicas(cl Cluster, _ Region, path string) {
-	hasReplicas, hasPools := c.written(path+".replicas"), c.written(path+".pools")
+func (c layoutValidator) validateReplicaCounts(cl Cluster, _ Region, path string) {
+	hasReplicas, hasPools := c.isSet(path+".replicas"), c.isSet(path+".pools")
 	switch {
 	case hasReplicas && hasPools:
 		c.errorf(path+".pools", codeReplicasAndPools, "if spec.base has several StatefulSets, remove \"replicas\". Otherwise, remove "+
@@ -45,26 +45,26 @@ func (c layoutCheck) replicas(cl Cluster, _ Region, path string) {
 			"cluster %q has no replica count", shorten(cl.Name))
 	}
 	if hasReplicas {
-		c.poolSize(path+".replicas", cl.Replicas)
+		c.validatePoolSize(path+".replicas", cl.Replicas)
 	}
 	for _, name := range slices.Sorted(maps.Keys(cl.Pools)) {
-		c.poolSize(field(path+".pools", name), cl.Pools[name])
+		c.validatePoolSize(fieldPath(path+".pools", name), cl.Pools[name])
 	}
 }
 
-func (c layoutCheck) poolSize(path string, replicas int) {
+func (c layoutValidator) validatePoolSize(path string, replicas int) {
 	if replicas < 0 || replicas > maxPoolReplicas {
 		c.errorf(path, codeInvalidReplicas, fmt.Sprintf("use an integer from 0 to %d", maxPoolReplicas),
 			"%d is not a valid replica count", replicas)
 	}
 }
 
-func (c layoutCheck) totalReplicas() {
-	if c.has(codeInvalidReplicas, codeMissingReplicas, codeNoClusters) || c.brokenUnder("spec.regions") {
+func (c layoutValidator) validateTotalReplicas() {
+	if c.hasCode(codeInvalidReplicas, codeMissingReplicas, codeNoClusters) || c.hasUndecodableUnder("spec.regions") {
 		return
 	}
 	total := 0
-	c.eachCluster(func(cl Cluster, _ Region, _ string) {
+	c.forEachCluster(func(cl Cluster, _ Region, _ string) {
 		for _, pool := range c.t.Pools(cl) {
 			total += pool.Replicas
 		}
@@ -78,15 +78,15 @@ func (c layoutCheck) totalReplicas() {
 	}
 }
 
-// kubernetesClusters rejects two clusters with the same context and namespace. It also reports two that share a context, because they
+// validateDistinctContexts rejects two clusters with the same context and namespace. It also reports two that share a context, because they
 // fail together although the survival goals count them separately.
-func (c layoutCheck) kubernetesClusters() {
+func (c layoutValidator) validateDistinctContexts() {
 	type target struct{ context, namespace string }
 	seen, first := map[target]string{}, map[string]string{}
 	regionOf := map[string]string{}
-	c.eachCluster(func(cl Cluster, r Region, path string) {
-		c.namespace(path+".namespace", cl.Namespace, cl.Namespace != c.t.Spec.Namespace)
-		if cl.Context == "" || c.isBroken(path) {
+	c.forEachCluster(func(cl Cluster, r Region, path string) {
+		c.validateNamespace(path+".namespace", cl.Namespace, cl.Namespace != c.t.Spec.Namespace)
+		if cl.Context == "" || c.isUndecodable(path) {
 			return
 		}
 		key := target{cl.Context, cl.Namespace}

@@ -9,62 +9,62 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// nameServerCheck checks the in-cluster DNS server's settings, and the network fields that also apply without it.
-type nameServerCheck struct{ checker }
+// dnsServerValidator checks the in-cluster DNS server's settings, and the network fields that also apply without it.
+type dnsServerValidator struct{ validator }
 
-func (c nameServerCheck) check() {
-	c.podCIDRs()
-	c.eachCluster(func(cl Cluster, _ Region, path string) {
-		if cl.APIServer != "" || c.written(path+".apiServer") {
-			c.apiServer(path+".apiServer", cl.APIServer)
+func (c dnsServerValidator) validate() {
+	c.validatePodCIDRs()
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
+		if cl.APIServer != "" || c.isSet(path+".apiServer") {
+			c.validateAPIServerURL(path+".apiServer", cl.APIServer)
 		}
 	})
 	first := ""
 	for i, p := range c.t.Spec.DNS.Publish {
-		path := item("spec.dns.publish", i) + ".serve.inCluster"
+		path := indexPath("spec.dns.publish", i) + ".serve.inCluster"
 		switch {
 		case p.Serve == nil || p.Serve.InCluster == nil:
 		case first != "":
 			c.errorf(path, codeInvalidPublisher, "remove one of the two", "%s already configures an in-cluster DNS server", first)
 		default:
 			first = path
-			c.images(path, *p.Serve.InCluster)
+			c.validateInClusterServer(path, *p.Serve.InCluster)
 		}
 	}
 }
 
-func (c nameServerCheck) images(path string, in InClusterServe) {
+func (c dnsServerValidator) validateInClusterServer(path string, in InClusterServe) {
 	for _, image := range []struct{ field, value, example string }{
 		{"image", in.Image, "the quorate image"},
 		{"forwarder", in.Forwarder, "a CoreDNS image, such as registry.example.com/coredns:v1.15.0"},
 	} {
 		at := path + "." + image.field
-		if image.value == "" && !c.written(at) {
+		if image.value == "" && !c.isSet(at) {
 			c.errorf(at, codeMissingImage, "set "+image.field+" to "+image.example, "%s is missing", at)
 			continue
 		}
-		c.image(at, image.value)
+		c.validateImage(at, image.value)
 	}
-	c.supported(path+".podDNS", in.PodDNS, podDNSModes(), podDNSModes()...)
-	if at := path + ".forwarderLimits"; in.ForwarderLimits != "" || c.written(at) {
-		c.supported(at, in.ForwarderLimits, forwarderLimits(), forwarderLimits()...)
+	c.validateSupported(path+".podDNS", in.PodDNS, podDNSModes(), podDNSModes()...)
+	if at := path + ".forwarderLimits"; in.ForwarderLimits != "" || c.isSet(at) {
+		c.validateSupported(at, in.ForwarderLimits, forwarderLimitModes(), forwarderLimitModes()...)
 	}
-	if at := path + ".priorityClassName"; (in.PriorityClassName != "" || c.written(at)) &&
+	if at := path + ".priorityClassName"; (in.PriorityClassName != "" || c.isSet(at)) &&
 		len(validation.IsDNS1123Subdomain(in.PriorityClassName)) > 0 {
 		c.errorf(at, codeInvalidPriorityClass, "use a name from kubectl get priorityclass",
 			"%q is not a valid PriorityClass name", shorten(in.PriorityClassName))
 	}
 	// A Service name is an RFC 1035 label, and the DNS server's is longer than the deployment's name.
-	if name := NameServerName(c.t.Metadata.Name); len(name) > validation.DNS1035LabelMaxLength {
+	if name := DNSServerName(c.t.Metadata.Name); len(name) > validation.DNS1035LabelMaxLength {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters",
-			validation.DNS1035LabelMaxLength-len(NameServerName(""))), "the DNS server's Service would be named %s, which has %d "+
+			validation.DNS1035LabelMaxLength-len(DNSServerName(""))), "the DNS server's Service would be named %s, which has %d "+
 			"characters; at most %d are allowed", shorten(name), len(name), validation.DNS1035LabelMaxLength)
 	}
-	c.eachCluster(func(cl Cluster, _ Region, path string) { c.addresses(path, cl) })
+	c.forEachCluster(func(cl Cluster, _ Region, path string) { c.validateClusterAddresses(path, cl) })
 }
 
-// addresses checks the dnsServers and podCIDRs that a cluster's DNS server requires.
-func (c nameServerCheck) addresses(path string, cl Cluster) {
+// validateClusterAddresses checks the dnsServers and podCIDRs that a cluster's DNS server requires.
+func (c dnsServerValidator) validateClusterAddresses(path string, cl Cluster) {
 	if len(cl.DNSServers) == 0 {
 		c.errorf(path+".dnsServers", codeMissingDNSServer, "set dnsServers to a free address at the low end of the cluster's Service "+
 			"CIDR, such as [10.96.0.53]",
@@ -82,7 +82,7 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 		}
 		four := addr.Unmap().Is4()
 		if other := families[four]; other != "" {
-			c.errorf(item(path+".dnsServers", i), codeSeveralDNSServers, "list at most one IPv4 and one IPv6 address, because they "+
+			c.errorf(indexPath(path+".dnsServers", i), codeSeveralDNSServers, "list at most one IPv4 and one IPv6 address, because they "+
 				"become the ClusterIPs of a single Service",
 				"%s and %s belong to the same IP family", other, server)
 		}
@@ -90,19 +90,19 @@ func (c nameServerCheck) addresses(path string, cl Cluster) {
 	}
 }
 
-// podCIDRs checks the pod CIDR ranges of all clusters, which must not overlap in a flat network.
-func (c nameServerCheck) podCIDRs() {
+// validatePodCIDRs checks the pod CIDR ranges of all clusters, which must not overlap in a flat network.
+func (c dnsServerValidator) validatePodCIDRs() {
 	type placed struct {
 		prefix  netip.Prefix
 		cluster string
 	}
 	var seen []placed
-	c.eachCluster(func(cl Cluster, _ Region, path string) {
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
 		for i, text := range cl.PodCIDRs {
-			at := item(path+".podCIDRs", i)
+			at := indexPath(path+".podCIDRs", i)
 			prefix, err := netip.ParsePrefix(text)
 			if err != nil || prefix.Masked() != prefix || prefix.Addr().Is4In6() {
-				c.errorf(at, codeInvalidCIDR, cidrHint(prefix), "%q is not a valid CIDR range", shorten(text))
+				c.errorf(at, codeInvalidCIDR, invalidCIDRHint(prefix), "%q is not a valid CIDR range", shorten(text))
 				continue
 			}
 			if prefix.Bits() == 0 {
@@ -118,25 +118,26 @@ func (c nameServerCheck) podCIDRs() {
 				}
 			}
 			seen = append(seen, placed{prefix, cl.Name})
-			c.resolversOutside(path, cl, prefix)
+			c.validateDNSOutsidePodCIDR(path, cl, prefix)
 		}
 	})
 }
 
-// resolversOutside rejects a dnsServers address in the pod CIDR range: it cannot be a ClusterIP, and a pod with that IP would receive the
-// queries.
-func (c nameServerCheck) resolversOutside(path string, cl Cluster, pods netip.Prefix) {
+// validateDNSOutsidePodCIDR rejects a dnsServers address in the pod CIDR range: it cannot be a ClusterIP, and a pod with that IP would
+// receive the queries.
+func (c dnsServerValidator) validateDNSOutsidePodCIDR(path string, cl Cluster, pods netip.Prefix) {
 	for i, server := range cl.DNSServers {
 		if addr, err := netip.ParseAddr(server); err == nil && pods.Contains(addr.Unmap()) {
-			c.errorf(item(path+".dnsServers", i), codeDNSServerInPodCIDR,
+			c.errorf(indexPath(path+".dnsServers", i), codeDNSServerInPodCIDR,
 				"use a free address at the low end of the cluster's Service CIDR",
 				"%s is in the pod CIDR range of cluster %q (%s)", server, shorten(cl.Name), pods)
 		}
 	}
 }
 
-// apiServer requires a bare https URL. Credentials belong in the kubeconfig, and other clusters need TLS to authenticate the server.
-func (c nameServerCheck) apiServer(path, value string) {
+// validateAPIServerURL requires a bare https URL. Credentials belong in the kubeconfig, and other clusters need TLS to authenticate the
+// server.
+func (c dnsServerValidator) validateAPIServerURL(path, value string) {
 	u, err := url.Parse(value)
 	bare := err == nil && u.Scheme == "https" && u.Hostname() != "" && u.User == nil &&
 		strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == "" && u.Opaque == ""
@@ -146,8 +147,8 @@ func (c nameServerCheck) apiServer(path, value string) {
 	}
 }
 
-// cidrHint suggests the range that was probably meant.
-func cidrHint(prefix netip.Prefix) string {
+// invalidCIDRHint suggests the range that was probably meant.
+func invalidCIDRHint(prefix netip.Prefix) string {
 	if prefix.IsValid() && !prefix.Addr().Is4In6() {
 		return "use " + prefix.Masked().String()
 	}

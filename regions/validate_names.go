@@ -14,21 +14,21 @@ const (
 	// (kubernetes/kubernetes#64023).
 	maxStatefulSetName = 52
 	maxDNSName         = 253 // RFC 1035 §3.1, as text without the trailing dot
-	// maxServicePrefix is the length of _<port>._tcp. in a region's SRV name (RFC 2782). A port name has at most 15 characters (RFC 6335
+	// maxSRVPrefixLength is the length of _<port>._tcp. in a region's SRV name (RFC 2782). A port name has at most 15 characters (RFC 6335
 	// §5.1).
-	maxServicePrefix = len("_._tcp.") + 15
+	maxSRVPrefixLength = len("_._tcp.") + 15
 )
 
-// nameCheck checks the names that Kubernetes and DNS derive from the topology.
-type nameCheck struct{ checker }
+// nameValidator checks the names that Kubernetes and DNS derive from the topology.
+type nameValidator struct{ validator }
 
-func (c nameCheck) check() {
-	c.deployment()
-	c.zone()
-	c.regions()
-	c.clusters()
-	c.eachCluster(c.pools)
-	c.eachCluster(func(cl Cluster, _ Region, path string) {
+func (c nameValidator) validate() {
+	c.validateDeploymentName()
+	c.validateDNSZoneLength()
+	c.validateRegionNames()
+	c.validateClusterNames()
+	c.forEachCluster(c.validatePoolNames)
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
 		if cl.Domain != "" && len(validation.IsDNS1123Subdomain(cl.Domain)) > 0 {
 			c.errorf(path+".domain", codeInvalidName, "use the clusterDomain from the kubelet configuration, such as "+ClusterDomain+
 				", or omit the field",
@@ -37,10 +37,10 @@ func (c nameCheck) check() {
 	})
 }
 
-func (c nameCheck) deployment() {
+func (c nameValidator) validateDeploymentName() {
 	name := c.t.Metadata.Name
 	switch {
-	case name == "" && !c.written("metadata.name"):
+	case name == "" && !c.isSet("metadata.name"):
 		c.errorf("metadata.name", codeMissingName, "set metadata: {name: NAME}", "metadata.name is missing")
 	case len(validation.IsDNS1035Label(name)) > 0:
 		c.errorf("metadata.name", codeInvalidName, "use lower-case letters, digits and hyphens, starting with a letter (RFC 1035): the "+
@@ -50,32 +50,33 @@ func (c nameCheck) deployment() {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
 			"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 	}
-	if !c.written("spec.namespace") && strings.HasPrefix(name, "kube-") {
+	if !c.isSet("spec.namespace") && strings.HasPrefix(name, "kube-") {
 		c.errorf("metadata.name", codeReservedNamespace, "choose a different metadata.name, or set spec.namespace",
 			"the namespace would default to %q, but the prefix kube- is reserved for Kubernetes system namespaces", shorten(name))
 	}
-	c.namespace("spec.namespace", c.t.Spec.Namespace, c.written("spec.namespace"))
+	c.validateNamespace("spec.namespace", c.t.Spec.Namespace, c.isSet("spec.namespace"))
 }
 
-// zone checks the SOA mailbox name, which is longer than the seed DNS names. Negative answers and zone transfers need the SOA record.
-func (c nameCheck) zone() {
+// validateDNSZoneLength checks the SOA mailbox name, which is longer than the seed DNS names. Negative answers and zone transfers need
+// the SOA record.
+func (c nameValidator) validateDNSZoneLength() {
 	if name := "hostmaster." + c.t.Spec.DNS.Zone; len(name) > maxDNSName {
 		c.errorf("spec.dns.zone", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxDNSName-len(name)+len(c.t.Spec.DNS.Zone)),
 			"the DNS name hostmaster.<zone> would have %d characters; DNS allows at most %d", len(name), maxDNSName)
 	}
 }
 
-func (c nameCheck) regions() {
+func (c nameValidator) validateRegionNames() {
 	seen := map[string]bool{}
 	for i, r := range c.t.Spec.Regions {
-		path := item("spec.regions", i) + ".name"
-		c.zoneLabel(path, r.Name, "region")
+		path := indexPath("spec.regions", i) + ".name"
+		c.validateLabelInDNSZone(path, r.Name, "region")
 		if seen[r.Name] && r.Name != "" {
 			c.errorf(path, codeDuplicateRegion, "put all clusters of this region into one entry", "region %q is defined twice",
 				shorten(r.Name))
 		}
 		seen[r.Name] = true
-		if size := maxServicePrefix + len(r.Name+"."+c.t.Spec.DNS.Zone); size > maxDNSName {
+		if size := maxSRVPrefixLength + len(r.Name+"."+c.t.Spec.DNS.Zone); size > maxDNSName {
 			c.errorf(path, codeNameTooLong, "shorten dns.zone or the region name",
 				"the SRV names _<port>._tcp.<region>.<zone> of region %q would have up to %d characters; DNS allows at most %d",
 				shorten(r.Name), size, maxDNSName)
@@ -83,15 +84,15 @@ func (c nameCheck) regions() {
 	}
 }
 
-func (c nameCheck) clusters() {
+func (c nameValidator) validateClusterNames() {
 	regions := map[string]bool{}
 	for _, r := range c.t.Spec.Regions {
 		regions[r.Name] = true
 	}
 	seen := map[string]string{}
-	c.eachCluster(func(cl Cluster, r Region, path string) {
+	c.forEachCluster(func(cl Cluster, r Region, path string) {
 		path += ".name"
-		c.zoneLabel(path, cl.Name, "cluster")
+		c.validateLabelInDNSZone(path, cl.Name, "cluster")
 		other, twice := seen[cl.Name]
 		switch {
 		case cl.Name == "":
@@ -108,9 +109,9 @@ func (c nameCheck) clusters() {
 	})
 }
 
-// zoneLabel checks a name that becomes a label directly under the DNS zone, next to quorate's own: join-0 for seeds, ns for DNS servers,
-// and _<port>._tcp for SRV records.
-func (c nameCheck) zoneLabel(path, value, kind string) {
+// validateLabelInDNSZone checks a name that becomes a label directly under the DNS zone, next to quorate's own: join-0 for seeds, ns for
+// DNS servers, and _<port>._tcp for SRV records.
+func (c nameValidator) validateLabelInDNSZone(path, value, kind string) {
 	if value == "" {
 		c.errorf(path, codeMissingName, "set the field \"name\"", "the %s has no name", kind)
 		return
@@ -122,14 +123,14 @@ func (c nameCheck) zoneLabel(path, value, kind string) {
 			return
 		}
 	}
-	c.label(path, value, codeInvalidName)
+	c.validateDNSLabel(path, value, codeInvalidName)
 }
 
-// pools checks a cluster's StatefulSet names and its longest replica DNS name.
-func (c nameCheck) pools(cl Cluster, _ Region, path string) {
+// validatePoolNames checks a cluster's StatefulSet names and its longest replica DNS name.
+func (c nameValidator) validatePoolNames(cl Cluster, _ Region, path string) {
 	for _, name := range slices.Sorted(maps.Keys(cl.Pools)) {
-		at := field(path+".pools", name)
-		if c.label(at, name, codeInvalidName) && len(name) > maxStatefulSetName {
+		at := fieldPath(path+".pools", name)
+		if c.validateDNSLabel(at, name, codeInvalidName) && len(name) > maxStatefulSetName {
 			c.errorf(at, codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
 				"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
 		}

@@ -8,9 +8,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-type policyCheck struct{ checker }
+type networkPolicyValidator struct{ validator }
 
-func (c policyCheck) check() {
+func (c networkPolicyValidator) validate() {
 	const path = "spec.networkPolicy"
 	p := c.t.Spec.NetworkPolicy
 	if p == nil {
@@ -21,12 +21,12 @@ func (c policyCheck) check() {
 			"%s cannot be used with spec.base: quorate does not know the labels of your pods", path)
 		return
 	}
-	c.peers(path+".clients", p.Clients)
-	c.peers(path+".monitoring", p.Monitoring)
+	c.validatePeers(path+".clients", p.Clients)
+	c.validatePeers(path+".monitoring", p.Monitoring)
 	if len(c.t.OrderedClusters()) < 2 {
 		return
 	}
-	c.eachCluster(func(cl Cluster, _ Region, at string) {
+	c.forEachCluster(func(cl Cluster, _ Region, at string) {
 		if len(cl.PodCIDRs) == 0 {
 			c.errorf(at+".podCIDRs", codeMissingPodCIDRs, "set podCIDRs to the cluster's pod CIDR ranges, such as [10.1.0.0/16]",
 				"cluster %q has no podCIDRs; the NetworkPolicies in the other clusters need them to allow traffic from its replicas",
@@ -35,9 +35,9 @@ func (c policyCheck) check() {
 	})
 }
 
-func (c policyCheck) peers(path string, peers []Peer) {
+func (c networkPolicyValidator) validatePeers(path string, peers []Peer) {
 	for i, p := range peers {
-		at := item(path, i)
+		at := indexPath(path, i)
 		switch {
 		case p.Namespace == "" && len(p.Labels) == 0 && p.CIDR == "":
 			c.errorf(at, codeInvalidPeer, "set \"namespace\", \"labels\" or \"cidr\"", "%s is empty", at)
@@ -46,10 +46,10 @@ func (c policyCheck) peers(path string, peers []Peer) {
 				"must select either IP addresses or pods", at)
 		}
 		if p.Namespace != "" {
-			c.label(at+".namespace", p.Namespace, codeInvalidNamespace)
+			c.validateDNSLabel(at+".namespace", p.Namespace, codeInvalidNamespace)
 		}
 		if prefix, err := netip.ParsePrefix(p.CIDR); p.CIDR != "" && (err != nil || prefix.Masked() != prefix || prefix.Addr().Is4In6()) {
-			c.errorf(at+".cidr", codeInvalidCIDR, cidrHint(prefix), "%q is not a valid CIDR range", shorten(p.CIDR))
+			c.errorf(at+".cidr", codeInvalidCIDR, invalidCIDRHint(prefix), "%q is not a valid CIDR range", shorten(p.CIDR))
 		}
 		for _, key := range slices.Sorted(maps.Keys(p.Labels)) {
 			value := p.Labels[key]

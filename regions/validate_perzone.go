@@ -6,14 +6,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// zoneSetCheck checks the requirements of locality.zone statefulSetPerZone.
-type zoneSetCheck struct{ checker }
+// perZoneValidator checks the requirements of locality.zone statefulSetPerZone.
+type perZoneValidator struct{ validator }
 
-func (c zoneSetCheck) check() {
-	if c.t.Spec.Locality.Zone != zoneBySet {
+func (c perZoneValidator) validate() {
+	if c.t.Spec.Locality.Zone != zoneByStatefulSet {
 		return
 	}
-	if s := c.t.Spec; s.Profile == profileGeneric || s.Base != "" && c.t.database().Topology.OwnBase {
+	if s := c.t.Spec; s.Profile == profileGeneric || s.Base != "" && c.t.profileFacts().Topology.OwnBase {
 		whose := "spec.base"
 		if s.Profile == profileGeneric {
 			whose = "profile \"" + profileGeneric + "\""
@@ -23,29 +23,29 @@ func (c zoneSetCheck) check() {
 			"%s uses your own StatefulSets, which quorate cannot split by availability zone", whose)
 		return
 	}
-	c.eachCluster(func(cl Cluster, _ Region, path string) {
-		if len(cl.Zones) == 0 && !c.isBroken(path+".zones") {
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
+		if len(cl.Zones) == 0 && !c.isUndecodable(path+".zones") {
 			c.errorf(path+".zones", codeZonesRequired, "set \"zones\" to the values of the node label topology.kubernetes.io/zone",
 				"cluster %q lists no availability zones. They are required with `locality.zone: %s`, which creates one StatefulSet per "+
-					"zone", shorten(cl.Name), zoneBySet)
+					"zone", shorten(cl.Name), zoneByStatefulSet)
 		}
 		for i, zone := range cl.Zones {
-			c.setName(item(path+".zones", i), zone)
+			c.validateZoneStatefulSetName(indexPath(path+".zones", i), zone)
 		}
 	})
 }
 
-func (c zoneSetCheck) setName(path, zone string) {
+func (c perZoneValidator) validateZoneStatefulSetName(path, zone string) {
 	if zone == "" || len(validation.IsValidLabelValue(zone)) > 0 {
 		return // already reported as an invalid zone
 	}
-	name := c.t.zonePool(zone)
+	name := c.t.zonePoolName(zone)
 	switch {
 	case len(validation.IsDNS1123Label(zone)) > 0:
 		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123). If you cannot rename the zone, set "+
 			"locality.zone to \"podLabel\" (Kubernetes 1.35 or newer) or \"none\"",
 			"availability zone %q cannot be used in a StatefulSet name. With `locality.zone: %s`, each StatefulSet is named after its "+
-				"zone", shorten(zone), zoneBySet)
+				"zone", shorten(zone), zoneByStatefulSet)
 	case len(name) > maxStatefulSetName:
 		c.errorf(path, codeNameTooLong, fmt.Sprintf("shorten metadata.name to at most %d characters", maxStatefulSetName-len(zone)-1),
 			"the StatefulSet for availability zone %q would be named %q, which has %d characters; at most %d are allowed", zone,

@@ -9,10 +9,10 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// profileCheck checks spec.profile, and the fields that only some profiles support.
-type profileCheck struct{ checker }
+// profileValidator checks spec.profile, and the fields that only some profiles support.
+type profileValidator struct{ validator }
 
-func (c profileCheck) check() {
+func (c profileValidator) validate() {
 	s := c.t.Spec
 	switch {
 	case s.Profile == "":
@@ -21,44 +21,44 @@ func (c profileCheck) check() {
 		c.errorf("spec.profile", codeNotSupportedYet, "set profile: generic, and set spec.base to your own kustomize directory",
 			"custom profiles (%s) are not supported yet", shorten(s.Profile))
 	case !slices.Contains(ProfileNames(), s.Profile):
-		c.errorf("spec.profile", codeUnknownProfile, suggest(s.Profile, ProfileNames()), "unknown profile %q", shorten(s.Profile))
+		c.errorf("spec.profile", codeUnknownProfile, didYouMeanHint(s.Profile, ProfileNames()), "unknown profile %q", shorten(s.Profile))
 	case s.Profile == profileGeneric:
-		c.userManifests()
-	case s.Base != "" && c.t.database().Topology.OwnBase:
-		c.profileOverBase()
+		c.validateGenericProfile()
+	case s.Base != "" && c.t.profileFacts().Topology.OwnBase:
+		c.validateProfileWithBase()
 	default:
-		c.builtInManifests()
+		c.validateBuiltinProfile()
 	}
-	c.advertisedNames()
-	c.oneOf("spec.dataChecks", s.DataChecks, dataCheckModes())
-	if s.DataChecks == DataChecksEnabled && !ChecksData(s.Profile) {
+	c.validateAdvertisedPattern()
+	c.validateEnum("spec.dataChecks", s.DataChecks, dataCheckModes())
+	if s.DataChecks == DataChecksEnabled && !SupportsDataChecks(s.Profile) {
 		c.errorf("spec.dataChecks", codeNotForProfile, "remove dataChecks", "profile \"%s\" does not support dataChecks", s.Profile)
 	}
-	c.oneOf("spec.scaleInProtection", s.ScaleInProtection, scaleInProtectionModes())
-	c.oneOf("spec.membership", s.Membership, memberships())
-	if s.Membership != "" && !c.t.ListsMembers() {
+	c.validateEnum("spec.scaleInProtection", s.ScaleInProtection, scaleInProtectionModes())
+	c.validateEnum("spec.membership", s.Membership, membershipModes())
+	if s.Membership != "" && !c.t.UsesMemberList() {
 		c.errorf("spec.membership", codeNotForProfile, "remove spec.membership", "profile \"%s\" does not support spec.membership, "+
 			"because its replicas start without a member list", s.Profile)
 	}
-	c.spread()
-	c.podSecurity()
+	c.validateRegionExpansion()
+	c.validatePodSecurity()
 }
 
-// podSecurity rejects the field with spec.base, whose manifests define the securityContext. The exception is OpenShift, where the DNS
-// server pods still need it.
-func (c profileCheck) podSecurity() {
+// validatePodSecurity rejects the field with spec.base, whose manifests define the securityContext. The exception is OpenShift, where the
+// DNS server pods still need it.
+func (c profileValidator) validatePodSecurity() {
 	const path = "spec.podSecurity"
 	s := c.t.Spec
-	c.oneOf(path, s.PodSecurity, podSecurityModes())
+	c.validateEnum(path, s.PodSecurity, podSecurityModes())
 	if s.Base != "" && (s.PodSecurity == PodSecurityRestricted || s.PodSecurity == PodSecurityOpenShift &&
-		c.t.NameServerInCluster() == nil) {
+		c.t.InClusterDNSServer() == nil) {
 		c.errorf(path, codeNotForProfile, "set the securityContext in the manifests under spec.base instead",
 			"%s cannot be used with spec.base: your own manifests define the pods' securityContext", path)
 	}
 }
 
-// builtInManifests checks a topology that uses the profile's manifests.
-func (c profileCheck) builtInManifests() {
+// validateBuiltinProfile checks a topology that uses the profile's manifests.
+func (c profileValidator) validateBuiltinProfile() {
 	s := c.t.Spec
 	if s.Base != "" {
 		c.errorf("spec.base", codeNotSupportedYet, "remove spec.base, or set profile: generic",
@@ -68,8 +68,8 @@ func (c profileCheck) builtInManifests() {
 		c.errorf("spec.container", codeNotForProfile, "remove spec.container; the field only applies to profile \"generic\"",
 			"spec.container cannot be set, because profile \"%s\" already defines the database container", s.Profile)
 	}
-	c.eachCluster(func(cl Cluster, _ Region, path string) {
-		if c.written(path + ".pools") {
+	c.forEachCluster(func(cl Cluster, _ Region, path string) {
+		if c.isSet(path + ".pools") {
 			c.errorf(path+".pools", codeNotForProfile, "set the cluster's \"replicas\" field instead",
 				"profile \"%s\" does not support the \"pools\" field. That field is only for your own manifests with several "+
 					"StatefulSets", s.Profile)
@@ -77,23 +77,23 @@ func (c profileCheck) builtInManifests() {
 	})
 }
 
-func (c profileCheck) userManifests() {
+func (c profileValidator) validateGenericProfile() {
 	s := c.t.Spec
 	if s.Base == "" {
 		c.errorf("spec.base", codeMissingBase, "set spec.base to the path of your kustomize directory",
 			"profile \"generic\" requires your own manifests (spec.base)")
 	}
-	c.basePath()
+	c.validateBasePath()
 	for _, path := range []string{"spec.storage", "spec.resources"} {
-		if c.written(path) {
+		if c.isSet(path) {
 			c.errorf(path, codeNotForProfile, "set it in the manifests under spec.base instead",
 				"%s cannot be used with profile \"generic\": your own manifests define this setting", path)
 		}
 	}
 }
 
-// basePath allows parent directories, which are common with kustomize, but nothing that depends on the machine or the network.
-func (c profileCheck) basePath() {
+// validateBasePath allows parent directories, which are common with kustomize, but nothing that depends on the machine or the network.
+func (c profileValidator) validateBasePath() {
 	base := c.t.Spec.Base
 	hint := "use a path relative to the topology file, such as ./base"
 	switch {
@@ -107,13 +107,13 @@ func (c profileCheck) basePath() {
 	}
 }
 
-// profileOverBase checks a database profile whose manifests are replaced by spec.base. The profile's commands still apply, and need to
-// know whether to use TLS.
-func (c profileCheck) profileOverBase() {
+// validateProfileWithBase checks a database profile whose manifests are replaced by spec.base. The profile's commands still apply, and
+// need to know whether to use TLS.
+func (c profileValidator) validateProfileWithBase() {
 	s := c.t.Spec
-	c.basePath()
+	c.validateBasePath()
 	for _, path := range []string{"spec.storage", "spec.resources"} {
-		if c.written(path) {
+		if c.isSet(path) {
 			c.errorf(path, codeNotForProfile, "set it in the manifests under spec.base instead",
 				"%s cannot be used with spec.base: your own manifests define this setting", path)
 		}
@@ -125,20 +125,20 @@ func (c profileCheck) profileOverBase() {
 	}
 }
 
-func (c profileCheck) advertisedNames() {
+func (c profileValidator) validateAdvertisedPattern() {
 	const path = "spec.advertised"
 	s := c.t.Spec
 	if s.Advertised == "" {
 		return
 	}
-	if s.Base == "" || !c.t.database().Topology.OwnBase {
+	if s.Base == "" || !c.t.profileFacts().Topology.OwnBase {
 		c.errorf(path, codeNotForProfile, "remove spec.advertised",
 			"spec.advertised is only supported for profile %s with your own manifests (spec.base). In all other cases, replicas "+
 				"advertise DNS names in spec.dns.zone",
-			strings.Join(profilesWith(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
+			strings.Join(profileNamesWhere(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
 		return
 	}
-	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(advertisedName(s.Advertised, "pod",
+	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(expandAdvertisedPattern(s.Advertised, "pod",
 		Cluster{Name: "cluster", Namespace: "namespace"}))) > 0 {
 		c.errorf(path, codeInvalidName, "include {pod}, as in {pod}."+s.Profile+".{namespace}.svc."+ClusterDomain,
 			"%q does not expand to a valid, unique DNS name for each replica", shorten(s.Advertised))

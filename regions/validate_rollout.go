@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-type rolloutCheck struct{ checker }
+type rolloutValidator struct{ validator }
 
-func (c rolloutCheck) check() {
+func (c rolloutValidator) validate() {
 	r := c.t.Spec.Rollout
-	c.order(r.Order)
+	c.validateRegionOrder(r.Order)
 	if r.MaxUnavailable < 1 {
 		c.errorf("spec.rollout.maxUnavailable", codeInvalidMaxUnavailable, "use an integer of 1 or more",
 			"maxUnavailable %d would not allow any replica to be updated", r.MaxUnavailable)
@@ -18,37 +18,37 @@ func (c rolloutCheck) check() {
 		c.errorf("spec.rollout.canary.replicas", codeInvalidCanary, "use 1, or 0 for no canary",
 			"%d is not a valid number of canary replicas", r.Canary.Replicas)
 	}
-	if total := len(c.replicas()); total > 0 && r.Canary.Replicas > total {
+	if total := len(c.replicasIfValid()); total > 0 && r.Canary.Replicas > total {
 		c.errorf("spec.rollout.canary.replicas", codeInvalidCanary, "use a smaller number, such as 1: canary replicas are updated "+
 			"before the rest",
 			"canary.replicas is %d, but the total number of replicas is only %d", r.Canary.Replicas, total)
 	}
-	c.duration("spec.rollout.soak", r.Soak, 0)
-	c.duration("spec.rollout.timeout", r.Timeout, time.Second)
-	if c.written("spec.rollout.canary.soak") {
-		c.duration("spec.rollout.canary.soak", r.Canary.Soak, 0)
+	c.validateDuration("spec.rollout.soak", r.Soak, 0)
+	c.validateDuration("spec.rollout.timeout", r.Timeout, time.Second)
+	if c.isSet("spec.rollout.canary.soak") {
+		c.validateDuration("spec.rollout.canary.soak", r.Canary.Soak, 0)
 	}
-	if c.written("spec.rollout.gateInterval") {
-		c.duration("spec.rollout.gateInterval", r.GateInterval, 0)
+	if c.isSet("spec.rollout.gateInterval") {
+		c.validateDuration("spec.rollout.gateInterval", r.GateInterval, 0)
 	}
-	c.approve(r.Approve)
-	if c.written("spec.rollout.finalizeAfter") {
-		c.finalizeAfter(r.FinalizeAfter)
+	c.validateApproveRegions(r.Approve)
+	if c.isSet("spec.rollout.finalizeAfter") {
+		c.validateFinalizeAfter(r.FinalizeAfter)
 	}
-	c.oneOf("spec.rollout.onFailure", r.OnFailure, failureAnswers())
+	c.validateEnum("spec.rollout.onFailure", r.OnFailure, onFailureModes())
 	for i, w := range r.Windows {
-		c.window(item("spec.rollout.windows", i), w)
+		c.validateMaintenanceWindow(indexPath("spec.rollout.windows", i), w)
 	}
-	c.backup(r)
+	c.validateBackupSettings(r)
 }
 
-func (c rolloutCheck) window(at string, w Window) {
+func (c rolloutValidator) validateMaintenanceWindow(at string, w Window) {
 	for i, day := range w.Days {
-		c.oneOf(item(at+".days", i), day, weekdays())
+		c.validateEnum(indexPath(at+".days", i), day, weekdayNames())
 	}
-	if _, err := time.Parse(clockForm, w.From); w.From == endOfDay {
+	if _, err := time.Parse(timeOfDayLayout, w.From); w.From == midnightWindowEnd {
 		c.errorf(at+".from", codeInvalidWindow, "set `from: \"00:00\"`, and list the following day in the \"days\" field",
-			"a maintenance window cannot start at %s", endOfDay)
+			"a maintenance window cannot start at %s", midnightWindowEnd)
 	} else if err != nil {
 		c.errorf(at+".from", codeInvalidWindow, "use HH:MM, such as 22:00", "%q is not a valid time of day", shorten(w.From))
 	}
@@ -60,23 +60,23 @@ func (c rolloutCheck) window(at string, w Window) {
 	switch _, err := time.LoadLocation(w.TimeZone); {
 	case err != nil:
 		c.errorf(at+".timeZone", codeInvalidWindow, hint, "unknown time zone %q", shorten(w.TimeZone))
-	case IsLocalZone(w.TimeZone):
+	case IsLocalTimeZone(w.TimeZone):
 		c.warnf(at+".timeZone", codeLocalTimeZone, hint, "time zone %s depends on the machine that runs quorate, so it can differ "+
 			"between a laptop and a CI pipeline", w.TimeZone)
 	}
 }
 
-func (c rolloutCheck) backup(r Rollout) {
+func (c rolloutValidator) validateBackupSettings(r Rollout) {
 	const command = "spec.rollout.backupCommand"
-	if c.written(command) && (len(r.BackupCommand) == 0 || r.BackupCommand[0] == "") {
+	if c.isSet(command) && (len(r.BackupCommand) == 0 || r.BackupCommand[0] == "") {
 		c.errorf(command, codeInvalidCommand, "list the program and its arguments, such as [./last-backup.sh]",
 			"backupCommand does not specify a program")
 	}
-	if !c.written("spec.rollout.requireBackup") {
+	if !c.isSet("spec.rollout.requireBackup") {
 		return
 	}
-	c.duration("spec.rollout.requireBackup", r.RequireBackup, time.Minute)
-	if len(r.BackupCommand) == 0 && c.t.database().Hooks.Backup == nil {
+	c.validateDuration("spec.rollout.requireBackup", r.RequireBackup, time.Minute)
+	if len(r.BackupCommand) == 0 && c.t.profileFacts().Hooks.Backup == nil {
 		c.errorf("spec.rollout.requireBackup", codeNotForProfile, "set rollout.backupCommand to a command that prints when the latest "+
 			"backup finished",
 			"rollout.backupCommand is required, because profile \"%s\" cannot query the database for its latest backup",
@@ -84,36 +84,36 @@ func (c rolloutCheck) backup(r Rollout) {
 	}
 }
 
-func (c rolloutCheck) finalizeAfter(after string) {
-	c.duration("spec.rollout.finalizeAfter", after, 0)
-	if c.t.database().Upgrade.Finalization == nil {
+func (c rolloutValidator) validateFinalizeAfter(after string) {
+	c.validateDuration("spec.rollout.finalizeAfter", after, 0)
+	if c.t.profileFacts().Upgrade.Finalization == nil {
 		c.errorf("spec.rollout.finalizeAfter", codeNotForProfile, "remove finalizeAfter",
 			"profile \"%s\" does not support deferring the finalization of an upgrade", shorten(c.t.Spec.Profile))
 	}
 }
 
-// replicas returns nil if a replica count is invalid, so that a typo cannot allocate millions of replicas.
-func (c rolloutCheck) replicas() []Replica {
-	if c.has(codeInvalidReplicas, codeTooManyReplicas) {
+// replicasIfValid returns nil if a replica count is invalid, so that a typo cannot allocate millions of replicas.
+func (c rolloutValidator) replicasIfValid() []Replica {
+	if c.hasCode(codeInvalidReplicas, codeTooManyReplicas) {
 		return nil
 	}
 	return c.t.Replicas()
 }
 
-// order checks that rollout.order lists each region exactly once.
-func (c rolloutCheck) order(order []string) {
+// validateRegionOrder checks that rollout.order lists each region exactly once.
+func (c rolloutValidator) validateRegionOrder(order []string) {
 	var known []string
 	for _, r := range c.t.Spec.Regions {
 		known = append(known, r.Name)
 	}
 	seen := map[string]bool{}
 	for i, name := range order {
-		at := item("spec.rollout.order", i)
+		at := indexPath("spec.rollout.order", i)
 		switch {
 		case !slices.Contains(known, name):
-			c.errorf(at, codeOrderUnknownRegion, suggest(name, known), "rollout.order lists region %q, which is not in the topology",
+			c.errorf(at, codeOrderUnknownRegion, didYouMeanHint(name, known), "rollout.order lists region %q, which is not in the topology",
 				shorten(name))
-		case seen[name] && c.written("spec.rollout.order"):
+		case seen[name] && c.isSet("spec.rollout.order"):
 			c.errorf(at, codeOrderRepeatsRegion, "list each region once", "rollout.order lists region %q twice", shorten(name))
 		}
 		seen[name] = true
@@ -128,14 +128,14 @@ func (c rolloutCheck) order(order []string) {
 	}
 }
 
-func (c rolloutCheck) approve(regions []string) {
+func (c rolloutValidator) validateApproveRegions(regions []string) {
 	var known []string
 	for _, r := range c.t.Spec.Regions {
 		known = append(known, r.Name)
 	}
 	for i, name := range regions {
 		if !slices.Contains(known, name) {
-			c.errorf(item("spec.rollout.approve", i), codeOrderUnknownRegion, suggest(name, known),
+			c.errorf(indexPath("spec.rollout.approve", i), codeOrderUnknownRegion, didYouMeanHint(name, known),
 				"rollout.approve lists region %q, which is not in the topology", shorten(name))
 		}
 	}

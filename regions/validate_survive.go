@@ -5,38 +5,38 @@ import (
 	"slices"
 )
 
-// survivalCheck checks the survival goals against the declared layout, and defaults those that are not set.
-type survivalCheck struct{ checker }
+// survivalValidator checks the survival goals against the declared layout, and defaults those that are not set.
+type survivalValidator struct{ validator }
 
-func (c survivalCheck) check() {
+func (c survivalValidator) validate() {
 	s := &c.t.Spec.Survive
-	c.oneOf("spec.survive.failure", string(s.Failure), failureValues())
-	c.oneOf("spec.survive.whileUpdating", string(s.WhileUpdating), failureValues())
-	c.oneOf("spec.survive.model", string(s.Model), modelValues())
-	c.model()
-	if c.written("spec.survive.voters") && s.Voters < 1 {
+	c.validateEnum("spec.survive.failure", string(s.Failure), failureValues())
+	c.validateEnum("spec.survive.whileUpdating", string(s.WhileUpdating), failureValues())
+	c.validateEnum("spec.survive.model", string(s.Model), modelValues())
+	c.resolveQuorumModel()
+	if c.isSet("spec.survive.voters") && s.Voters < 1 {
 		c.errorf("spec.survive.voters", codeInvalidVoters, "use the number of members in a quorum group, such as 3 or 5",
 			"%d is not a valid number of voters", s.Voters)
 	}
 	if s.Model == ModelNone {
-		c.noModel()
+		c.rejectGoalsWithoutModel()
 		return
 	}
-	if !c.layoutIsValid() {
+	if !c.isLayoutValid() {
 		return
 	}
 	total := len(c.t.Replicas())
-	c.computePromise(total)
-	if c.voters(total) {
-		c.atRest()
-		c.whileUpdating()
+	c.defaultGoalAndVoters(total)
+	if c.validateVoterCount(total) {
+		c.validateSteadyStateGoal()
+		c.validateUpdateGoal()
 	}
 }
 
-// model uses the profile's model, or the topology's for profile generic.
-func (c survivalCheck) model() {
+// resolveQuorumModel uses the profile's model, or the topology's for profile generic.
+func (c survivalValidator) resolveQuorumModel() {
 	s := &c.t.Spec.Survive
-	switch own := Model(c.t.database().Model); own {
+	switch own := Model(c.t.profileFacts().Model); own {
 	case "": // unknown profile
 	case ModelNone:
 		if s.Model == "" {
@@ -51,43 +51,44 @@ func (c survivalCheck) model() {
 	}
 }
 
-func (c survivalCheck) noModel() {
+func (c survivalValidator) rejectGoalsWithoutModel() {
 	s := &c.t.Spec.Survive
 	before := len(c.items)
 	for _, p := range []struct {
-		path    string
-		promise *Failure
+		path string
+		goal *Failure
 	}{{"spec.survive.failure", &s.Failure}, {"spec.survive.whileUpdating", &s.WhileUpdating}} {
-		if slices.Contains(Failures(), *p.promise) {
+		if slices.Contains(FailureKinds(), *p.goal) {
 			c.errorf(p.path, codeModelRequired, "if all replicas vote in one group, set survive.model: quorum-group. Otherwise, set "+
 				"this field to \"none\"",
-				"survive.model is missing. %s is \"%s\", and quorate needs a quorum model to check that survival goal", p.path, *p.promise)
+				"survive.model is missing. %s is \"%s\", and quorate needs a quorum model to check that survival goal", p.path, *p.goal)
 		}
-		if *p.promise == "" {
-			*p.promise = FailureNone
+		if *p.goal == "" {
+			*p.goal = FailureNone
 		}
 	}
-	if len(c.items) == before && !c.written("spec.survive.model") {
-		c.notef("spec.survive.model", codeNothingPromised, "set survive.model: quorum-group if all replicas vote in one group",
+	if len(c.items) == before && !c.isSet("spec.survive.model") {
+		c.notef("spec.survive.model", codeNoSurvivalGoal, "set survive.model: quorum-group if all replicas vote in one group",
 			"no survival goal is enforced: quorate does not know this database's quorum rules, so it only enforces maxUnavailable")
 	}
 }
 
-// layoutIsValid reports whether fault tolerance can be computed. Otherwise the cause is already reported, and a second problem would
+// isLayoutValid reports whether fault tolerance can be computed. Otherwise the cause is already reported, and a second problem would
 // mislead.
-func (c survivalCheck) layoutIsValid() bool {
-	return !c.has(codeNoRegions, codeNoClusters, codeNoReplicas, codeMissingReplicas, codeInvalidReplicas, codeReplicasAndPools,
+func (c survivalValidator) isLayoutValid() bool {
+	return !c.hasCode(codeNoRegions, codeNoClusters, codeNoReplicas, codeMissingReplicas, codeInvalidReplicas, codeReplicasAndPools,
 		codeZonesRequired, codeTooManyReplicas, codeDuplicateRegion, codeDuplicateCluster, codeZoneInTwoRegions, codeDuplicateZone,
 		codeInvalidZone, codeInvalidMaxUnavailable, codeInvalidVoters, codeModelMismatch, codeUnknownProfile, codeMissingProfile) &&
 		c.t.Spec.Survive.Model != "" &&
 		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.Failure)) &&
 		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.WhileUpdating)) &&
 		slices.Contains(modelValues(), string(c.t.Spec.Survive.Model)) &&
-		!c.brokenUnder("spec.regions") && !c.brokenUnder("spec.survive") && !c.brokenUnder("spec.rollout.maxUnavailable") &&
-		!c.brokenUnder("spec.locality") && !c.brokenUnder("metadata.name")
+		!c.hasUndecodableUnder("spec.regions") && !c.hasUndecodableUnder("spec.survive") &&
+		!c.hasUndecodableUnder("spec.rollout.maxUnavailable") &&
+		!c.hasUndecodableUnder("spec.locality") && !c.hasUndecodableUnder("metadata.name")
 }
 
-func (c survivalCheck) voters(total int) bool {
+func (c survivalValidator) validateVoterCount(total int) bool {
 	s := c.t.Spec.Survive
 	path := "spec.survive.voters"
 	switch {
@@ -110,27 +111,27 @@ func (c survivalCheck) voters(total int) bool {
 	return true
 }
 
-// atRest rejects a layout that does not meet survive.failure.
-func (c survivalCheck) atRest() {
+// validateSteadyStateGoal rejects a layout that does not meet survive.failure.
+func (c survivalValidator) validateSteadyStateGoal() {
 	s := c.t.Spec.Survive
 	layout := DeclaredLayout(c.t)
-	if s.Failure != FailureNone && !layout.Exposure(nil).Survives[s.Failure] {
-		c.errorf("spec.survive.failure", codePromiseNotKept, promiseHint(c).text(layout, s.Failure, 0),
-			"this layout does not tolerate the loss of one %s: %s", s.Failure, promiseHint(c).reason(layout, s.Failure))
+	if s.Failure != FailureNone && !layout.FaultTolerance(nil).Survives[s.Failure] {
+		c.errorf("spec.survive.failure", codeSurvivalGoalNotMet, survivalHinter(c).unmetGoalHint(layout, s.Failure, 0),
+			"this layout does not tolerate the loss of one %s: %s", s.Failure, survivalHinter(c).explainUnmetGoal(layout, s.Failure))
 	}
 	if c.t.Spec.Locality.Zone == zoneByPodLabel {
-		c.undeclaredZones()
+		c.warnUndeclaredZones()
 	}
 }
 
-// undeclaredZones warns about clusters without availability zones, because their whole region counts as one zone. A region with one
+// warnUndeclaredZones warns about clusters without availability zones, because their whole region counts as one zone. A region with one
 // replica is exempt.
-func (c survivalCheck) undeclaredZones() {
+func (c survivalValidator) warnUndeclaredZones() {
 	members := map[string]int{}
 	for _, r := range c.t.Replicas() {
 		members[r.Region]++
 	}
-	c.eachCluster(func(cl Cluster, r Region, path string) {
+	c.forEachCluster(func(cl Cluster, r Region, path string) {
 		if len(cl.Zones) == 0 && members[r.Name] > 1 {
 			c.warnf(path+".zones", codeZonesNotDeclared, "set \"zones\" to the availability zones of the cluster's nodes",
 				"cluster %q lists no availability zones, so quorate assumes that all replicas in region %s are in one zone",
@@ -139,36 +140,36 @@ func (c survivalCheck) undeclaredZones() {
 	})
 }
 
-// whileUpdating checks survive.whileUpdating with maxUnavailable replicas down, or defaults it if it is not set.
-func (c survivalCheck) whileUpdating() {
+// validateUpdateGoal checks survive.whileUpdating with maxUnavailable replicas down, or defaults it if it is not set.
+func (c survivalValidator) validateUpdateGoal() {
 	s := &c.t.Spec.Survive
 	down := c.t.Spec.Rollout.MaxUnavailable
 	layout := DeclaredLayout(c.t)
-	exposure := layout.WorstExposure(down)
-	if !exposure.Available() {
-		c.updatesStop(layout, down)
+	tolerance := layout.WorstFaultTolerance(down)
+	if !tolerance.HasQuorum() {
+		c.reportQuorumLossOnUpdate(layout, down)
 	}
 	if s.WhileUpdating == "" {
-		s.WhileUpdating = exposure.Strongest()
-		c.notef("spec.survive.whileUpdating", codePromiseComputed, "",
+		s.WhileUpdating = tolerance.LargestTolerated()
+		c.notef("spec.survive.whileUpdating", codeSurvivalGoalDefaulted, "",
 			"survive.whileUpdating is not set, so it defaults to \"%s\". While an update has %s down, the database %s", s.WhileUpdating,
-			replicas(down), exposure)
+			formatReplicas(down), tolerance)
 		return
 	}
-	if s.WhileUpdating != FailureNone && !exposure.Survives[s.WhileUpdating] {
-		c.errorf("spec.survive.whileUpdating", codeUpdatePromiseNotKept, promiseHint(c).text(layout, s.WhileUpdating, down),
+	if s.WhileUpdating != FailureNone && !tolerance.Survives[s.WhileUpdating] {
+		c.errorf("spec.survive.whileUpdating", codeUpdateGoalNotMet, survivalHinter(c).unmetGoalHint(layout, s.WhileUpdating, down),
 			"this layout does not tolerate the loss of one %s during an update. With %s down, the database %s", s.WhileUpdating,
-			replicas(down), exposure)
+			formatReplicas(down), tolerance)
 	}
 }
 
-// updatesStop reports that maxUnavailable alone breaks quorum. If no lower value would help, it only warns, because the deployment can
-// still be installed.
-func (c survivalCheck) updatesStop(l Layout, down int) {
+// reportQuorumLossOnUpdate reports that maxUnavailable alone breaks quorum. If no lower value would help, it only warns, because the
+// deployment can still be installed.
+func (c survivalValidator) reportQuorumLossOnUpdate(l Layout, down int) {
 	for fewer := down - 1; fewer >= 1; fewer-- {
-		if l.WorstExposure(fewer).Available() {
+		if l.WorstFaultTolerance(fewer).HasQuorum() {
 			c.errorf("spec.rollout.maxUnavailable", codeMaxUnavailableQuorum, fmt.Sprintf("set maxUnavailable to at most %d", fewer),
-				"the database loses quorum with %s down", replicas(down))
+				"the database loses quorum with %s down", formatReplicas(down))
 			return
 		}
 	}
@@ -176,14 +177,14 @@ func (c survivalCheck) updatesStop(l Layout, down int) {
 		"the database loses quorum when one replica is down, so every update will be refused")
 }
 
-// computePromise defaults survive.failure to the largest failure that the declared layout tolerates, and survive.voters to match.
-func (c survivalCheck) computePromise(total int) {
+// defaultGoalAndVoters defaults survive.failure to the largest failure that the declared layout tolerates, and survive.voters to match.
+func (c survivalValidator) defaultGoalAndVoters(total int) {
 	s := &c.t.Spec.Survive
 	voters := func(f Failure) int {
-		if c.written("spec.survive.voters") {
+		if c.isSet("spec.survive.voters") {
 			return s.Voters
 		}
-		return c.t.votersFor(f, total)
+		return c.t.defaultVoterCount(f, total)
 	}
 	if s.Failure != "" {
 		s.Voters = voters(s.Failure)
@@ -193,18 +194,21 @@ func (c survivalCheck) computePromise(total int) {
 	for _, f := range []Failure{FailureRegion, FailureZone, FailureNode} {
 		layout := DeclaredLayout(c.t)
 		layout.Promise, layout.Voters = f, voters(f)
-		if total >= layout.Voters && layout.Exposure(nil).Survives[f] {
+		if total >= layout.Voters && layout.FaultTolerance(nil).Survives[f] {
 			s.Failure = f
 			break
 		}
 	}
 	s.Voters = voters(s.Failure)
-	c.notef("spec.survive.failure", codePromiseComputed, "set the field explicitly, so that a later layout change cannot silently lower "+
+	c.notef("spec.survive.failure", codeSurvivalGoalDefaulted, "set the field explicitly, so that a later layout change cannot silently "+
+		"lower "+
 		"the survival goal",
-		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, counted(s.Voters, "voter"))
+		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, pluralize(s.Voters, "voter"))
 }
 
-// RepairFor returns the start of the hint that names the smallest change for a survival goal.
-func RepairFor(want Failure) string { return "to tolerate the loss of one " + string(want) + ", " }
+// SurvivalHintPrefix returns the start of the hint that names the smallest change for a survival goal.
+func SurvivalHintPrefix(want Failure) string {
+	return "to tolerate the loss of one " + string(want) + ", "
+}
 
-func replicas(n int) string { return counted(n, "replica") }
+func formatReplicas(n int) string { return pluralize(n, "replica") }

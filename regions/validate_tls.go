@@ -7,44 +7,44 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-func (c checker) security() {
+func (c validator) validateTLS() {
 	switch mode := c.t.Spec.TLS.Mode; {
-	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.database().Certificates.Optional && !Spreads(c.t):
+	case c.t.Spec.Base != "" && c.t.MountsCertificates() && c.t.profileFacts().Certificates.Optional && !HasRegionExpansion(c.t):
 		c.errorf("spec.tls.mode", codeNotSupportedYet, "first apply the topology with `tls.mode: "+tlsDisabled+"` and `spread: "+
-			SpreadEnabled+"`. Then enable TLS in a second apply",
+			RegionExpansionEnabled+"`. Then enable TLS in a second apply",
 			"with your own manifests (spec.base), `tls.mode: %s` requires `spread: enabled`. That setting gives the replicas the DNS "+
 				"names in spec.dns.zone that the certificates are issued for", mode)
 	case mode != "":
-		c.supported("spec.tls.mode", mode, tlsModes(), c.t.securityBuilt()...)
+		c.validateSupported("spec.tls.mode", mode, tlsModes(), c.t.supportedTLSModes()...)
 	}
-	c.certificatesNeeded()
-	c.certificatesDirectory()
-	c.issuer()
-	ownTLSCheck{c}.files()
-	ownTLSCheck{c}.services()
+	c.validateOptionalCertificates()
+	c.validateTLSDirectory()
+	c.validateIssuer()
+	baseTLSValidator{c}.validateTLSFiles()
+	baseTLSValidator{c}.validateTLSServices()
 }
 
-// certificatesNeeded allows optional certificates only if replicas with and without TLS can communicate.
-func (c checker) certificatesNeeded() {
+// validateOptionalCertificates allows optional certificates only if replicas with and without TLS can communicate.
+func (c validator) validateOptionalCertificates() {
 	const path = "spec.tls.certificates"
 	needed := c.t.Spec.TLS.Certificates
-	c.oneOf(path, needed, certificateNeeds())
+	c.validateEnum(path, needed, certificateRequirements())
 	switch {
 	case needed != CertificatesOptional:
 	case !c.t.Secure():
 		c.errorf(path, codeNotForProfile, "remove tls.certificates, or choose a tls.mode that uses certificates",
 			"`tls.certificates: optional` cannot be combined with `tls.mode: %s`, which uses no certificates", tlsDisabled)
-	case c.t.database().Certificates.Optional && c.t.Spec.Base != "" && !c.t.MountsCertificates():
+	case c.t.profileFacts().Certificates.Optional && c.t.Spec.Base != "" && !c.t.MountsCertificates():
 		c.errorf(path, codeNotForProfile, "remove tls.certificates, or set tls.mode to \""+TLSBuiltin+"\" or \""+TLSCertManager+"\"",
 			"`tls.certificates: optional` cannot be combined with `tls.mode: %s`, because your own manifests define whether "+
 				"certificates are required", TLSSecret)
-	case !c.t.database().Certificates.Optional:
+	case !c.t.profileFacts().Certificates.Optional:
 		c.errorf(path, codeNotForProfile, "remove tls.certificates", "`tls.certificates: optional` is not supported for this database, "+
 			"because replicas with TLS cannot communicate with replicas without TLS")
 	}
 }
 
-func (c checker) certificatesDirectory() {
+func (c validator) validateTLSDirectory() {
 	const path = "spec.tls.directory"
 	tls := c.t.Spec.TLS
 	switch {
@@ -52,22 +52,22 @@ func (c checker) certificatesDirectory() {
 	case tls.Mode != TLSSecret || c.t.Spec.Base == "":
 		c.errorf(path, codeNotForProfile, "remove tls.directory", "tls.directory only applies to `tls.mode: %s` with your own manifests "+
 			"(spec.base). In all other cases, quorate sets the mount path", TLSSecret)
-	case !directoryPattern.MatchString(tls.Directory):
+	case !containerPathPattern.MatchString(tls.Directory):
 		c.errorf(path, codeUnknownValue, "use the path where the container mounts the certificates, such as "+
-			c.t.database().Certificates.Directory,
+			c.t.profileFacts().Certificates.Directory,
 			"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores", shorten(tls.Directory))
 	}
 }
 
-// ownTLSCheck checks the TLS fields that apply only with spec.base.
-type ownTLSCheck struct{ checker }
+// baseTLSValidator checks the TLS fields that apply only with spec.base.
+type baseTLSValidator struct{ validator }
 
-func (c ownTLSCheck) files() {
+func (c baseTLSValidator) validateTLSFiles() {
 	const path = "spec.tls.files"
 	tls := c.t.Spec.TLS
 	switch {
 	case tls.Files == nil:
-	case tls.Mode != TLSSecret || c.t.Spec.Base == "" || len(c.t.database().Running.TLS.Client) == 0:
+	case tls.Mode != TLSSecret || c.t.Spec.Base == "" || len(c.t.profileFacts().Running.TLS.Client) == 0:
 		c.errorf(path, codeNotForProfile, "remove tls.files", "tls.files cannot be used here. It requires `tls.mode: %s`, your own "+
 			"manifests (spec.base), and a database with configurable certificate file names", TLSSecret)
 	case tls.Directory != "":
@@ -75,7 +75,7 @@ func (c ownTLSCheck) files() {
 			"contains absolute paths")
 	default:
 		for _, file := range [][2]string{{"ca", tls.Files.CA}, {"cert", tls.Files.Cert}, {"key", tls.Files.Key}} {
-			if !PlainPath(file[1]) {
+			if !IsSafeContainerPath(file[1]) {
 				c.errorf(path+"."+file[0], codeUnknownValue, "use the file's path in the container, such as /etc/tls/tls.crt",
 					"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores", shorten(file[1]))
 			}
@@ -83,7 +83,7 @@ func (c ownTLSCheck) files() {
 	}
 }
 
-func (c ownTLSCheck) services() {
+func (c baseTLSValidator) validateTLSServices() {
 	const path = "spec.tls.services"
 	names := c.t.Spec.TLS.Services
 	if len(names) > 0 && c.t.Spec.Base == "" {
@@ -98,15 +98,15 @@ func (c ownTLSCheck) services() {
 	}
 }
 
-// PlainPath reports whether a path is absolute and needs no quoting, as a topology requires of paths in a container.
-func PlainPath(path string) bool { return directoryPattern.MatchString(path) }
+// IsSafeContainerPath reports whether a path is absolute and needs no quoting, as a topology requires of paths in a container.
+func IsSafeContainerPath(path string) bool { return containerPathPattern.MatchString(path) }
 
-// issuer checks the fields that apply only with cert-manager.
-func (c checker) issuer() {
+// validateIssuer checks the fields that apply only with cert-manager.
+func (c validator) validateIssuer() {
 	const issuer, also = "spec.tls.issuer", "spec.tls.alsoTrust"
 	tls := c.t.Spec.TLS
-	if at := "spec.tls.handOn"; tls.HandOn != "" || c.written(at) {
-		c.supported(at, tls.HandOn, handOnModes(), handOnModes()...)
+	if at := "spec.tls.handOn"; tls.HandOn != "" || c.isSet(at) {
+		c.validateSupported(at, tls.HandOn, certDistributionModes(), certDistributionModes()...)
 	}
 	switch {
 	case tls.Mode != TLSCertManager && (tls.Issuer != nil || tls.AlsoTrust != "" || tls.HandOn != ""):
@@ -124,11 +124,11 @@ func (c checker) issuer() {
 		c.errorf(issuer, codeTLSRequired, "set issuer: {name: …, kind: ClusterIssuer} to an issuer that exists in every cluster",
 			"`tls.mode: %s` requires tls.issuer", TLSCertManager)
 	case tls.AlsoTrust != "":
-		c.authorities(also, tls.AlsoTrust)
+		c.validateCABundle(also, tls.AlsoTrust)
 	}
 }
 
-func (c checker) authorities(path, text string) {
+func (c validator) validateCABundle(path, text string) {
 	const hint = "provide PEM-encoded CA certificates"
 	switch trusted, err := ParseCertificates([]byte(text)); {
 	case err != nil:
@@ -138,5 +138,5 @@ func (c checker) authorities(path, text string) {
 	}
 }
 
-// directoryPattern matches a path that needs no quotes in a command line or in a URL.
-var directoryPattern = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+/?$`)
+// containerPathPattern matches a path that needs no quotes in a command line or in a URL.
+var containerPathPattern = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+/?$`)

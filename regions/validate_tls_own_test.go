@@ -2,7 +2,7 @@ package regions
 
 import "testing"
 
-func TestCertificatesOfOwnManifests(t *testing.T) {
+func TestTLSValidationWithCustomBase(t *testing.T) {
 	const (
 		etcd   = "profile: etcd, base: ./base"
 		spread = etcd + ", spread: enabled, membership: dynamic"

@@ -13,24 +13,24 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// supported rejects a value that is unknown, or known but not supported yet.
-func (c checker) supported(path, value string, known []string, built ...string) {
+// validateSupported rejects a value that is unknown, or known but not supported yet.
+func (c validator) validateSupported(path, value string, known []string, supported ...string) {
 	switch {
 	case !slices.Contains(known, value):
-		c.errorf(path, codeUnknownValue, suggest(value, known), "%s cannot be %q", path, shorten(value))
-	case !slices.Contains(built, value):
-		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(built, " or "), "quorate does not support `%s: %s` yet", path, value)
+		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, shorten(value))
+	case !slices.Contains(supported, value):
+		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(supported, " or "), "quorate does not support `%s: %s` yet", path, value)
 	}
 }
 
-// oneOf rejects an unknown value, and allows an empty one.
-func (c checker) oneOf(path, value string, known []string) {
+// validateEnum rejects an unknown value, and allows an empty one.
+func (c validator) validateEnum(path, value string, known []string) {
 	if value != "" && !slices.Contains(known, value) {
-		c.errorf(path, codeUnknownValue, suggest(value, known), "%s cannot be %q", path, shorten(value))
+		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, shorten(value))
 	}
 }
 
-func (c checker) label(path, value, code string) bool {
+func (c validator) validateDNSLabel(path, value, code string) bool {
 	if len(validation.IsDNS1123Label(value)) == 0 {
 		return true
 	}
@@ -39,18 +39,18 @@ func (c checker) label(path, value, code string) bool {
 	return false
 }
 
-func (c checker) duration(path, value string, least time.Duration) {
+func (c validator) validateDuration(path, value string, minimum time.Duration) {
 	d, err := time.ParseDuration(value)
 	switch {
 	case err != nil:
 		c.errorf(path, codeInvalidDuration, DurationHint(value), "%q is not a valid duration", shorten(value))
-	case d < least:
-		c.errorf(path, codeInvalidDuration, "use at least "+least.String(), "%s is too short", value)
+	case d < minimum:
+		c.errorf(path, codeInvalidDuration, "use at least "+minimum.String(), "%s is too short", value)
 	}
 }
 
-// image checks an image reference, and warns if it is not pinned to a version.
-func (c checker) image(path, image string) {
+// validateImage checks an image reference, and warns if it is not pinned to a version.
+func (c validator) validateImage(path, image string) {
 	ref, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
 		hint := "use the form registry/name:tag"
@@ -73,24 +73,24 @@ func (c checker) image(path, image string) {
 	}
 }
 
-// address accepts an IP address or a DNS name as the host.
-func (c checker) address(path, value string) {
+// validateHostPort accepts an IP address or a DNS name as the host.
+func (c validator) validateHostPort(path, value string) {
 	host, port, err := net.SplitHostPort(value)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	_, ipErr := netip.ParseAddr(host)
-	isName := len(validation.IsDNS1123Subdomain(host)) == 0 && !longLabel(host) && !looksLikeIPv4(host)
+	isName := len(validation.IsDNS1123Subdomain(host)) == 0 && !hasOverlongLabel(host) && !looksLikeIPv4(host)
 	if err != nil || portErr != nil || number == 0 || ipErr != nil && !isName {
 		c.errorf(path, codeInvalidAddress, "use host:port, such as 10.96.0.53:53 or [fd00::53]:53", "%q is not of the form host:port",
 			shorten(value))
 	}
 }
 
-// namespace skips an inherited namespace, which was checked at its source.
-func (c checker) namespace(path, value string, own bool) {
-	if !own {
+// validateNamespace skips an inherited namespace, which was checked at its source.
+func (c validator) validateNamespace(path, value string, explicit bool) {
+	if !explicit {
 		return
 	}
-	if c.label(path, value, codeInvalidNamespace) && strings.HasPrefix(value, "kube-") {
+	if c.validateDNSLabel(path, value, codeInvalidNamespace) && strings.HasPrefix(value, "kube-") {
 		c.errorf(path, codeReservedNamespace, "use a dedicated namespace for the database",
 			"namespace %q is reserved: the prefix kube- is for Kubernetes system namespaces", value)
 	}

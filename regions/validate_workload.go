@@ -9,57 +9,57 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// workloadCheck checks the image, container, storage and resources.
-type workloadCheck struct{ checker }
+// workloadValidator checks the image, container, storage and resources.
+type workloadValidator struct{ validator }
 
-func (c workloadCheck) check() {
+func (c workloadValidator) validate() {
 	s := c.t.Spec
-	profiled := c.t.bringsManifests()
-	if s.Image != "" || c.written("spec.image") {
-		c.image("spec.image", s.Image)
+	profiled := c.t.usesProfileManifests()
+	if s.Image != "" || c.isSet("spec.image") {
+		c.validateImage("spec.image", s.Image)
 	} else if profiled {
-		c.errorf("spec.image", codeMissingImage, imageHint(c.t.database()), "spec.image is missing")
+		c.errorf("spec.image", codeMissingImage, missingImageHint(c.t.profileFacts()), "spec.image is missing")
 	}
 	if s.Container != "" {
-		c.label("spec.container", s.Container, codeInvalidName)
+		c.validateDNSLabel("spec.container", s.Container, codeInvalidName)
 	}
 	if profiled {
-		c.storage()
-		c.requests()
+		c.validateStorage()
+		c.warnMissingRequests()
 	}
-	c.resources()
-	c.units()
-	c.dataQuota()
+	c.validateResources()
+	c.validateUnits()
+	c.validateDataQuota()
 }
 
-func (c workloadCheck) storage() {
+func (c workloadValidator) validateStorage() {
 	s := c.t.Spec.Storage
 	switch {
-	case s.Size == "" && !c.written("spec.storage.size"):
+	case s.Size == "" && !c.isSet("spec.storage.size"):
 		c.errorf("spec.storage.size", codeMissingStorageSize, "set the size of each replica's volume, such as 100Gi",
 			"spec.storage.size is missing")
 	default:
-		c.quantity("spec.storage.size", s.Size)
+		c.validatePositiveQuantity("spec.storage.size", s.Size)
 	}
 	switch {
-	case s.ClassName == "" && c.someClusterHasClass(): // clusterOverrideValidator reports the clusters without one
+	case s.ClassName == "" && c.anyClusterSetsStorageClass(): // clusterOverrideValidator reports the clusters without one
 	case s.ClassName == "":
 		c.errorf("spec.storage.className", codeMissingStorageClass, "use a StorageClass that exists in every cluster, or set storage: "+
 			"{className: …} for each cluster",
 			"spec.storage.className is missing; it is required because the default StorageClass can change or differ between clusters")
 	default:
-		c.storageClass("spec.storage.className", s.ClassName)
+		c.validateStorageClassName("spec.storage.className", s.ClassName)
 	}
 }
 
-func (c workloadCheck) storageClass(path, name string) {
+func (c workloadValidator) validateStorageClassName(path, name string) {
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
 		c.errorf(path, codeInvalidStorageClass, "use a name from kubectl get storageclass",
 			"%q is not a valid StorageClass name", shorten(name))
 	}
 }
 
-func (c workloadCheck) requests() {
+func (c workloadValidator) warnMissingRequests() {
 	for _, name := range []string{"cpu", "memory"} {
 		if _, ok := c.t.Spec.Resources.Requests[name]; !ok {
 			c.warnf("spec.resources.requests."+name, codeMissingRequests, "set resources: {requests: {cpu: …, memory: …}}",
@@ -68,22 +68,22 @@ func (c workloadCheck) requests() {
 	}
 }
 
-func (c workloadCheck) resources() {
-	c.resourcesAt("spec.resources", c.t.Spec.Resources)
+func (c workloadValidator) validateResources() {
+	c.validateResourcesAt("spec.resources", c.t.Spec.Resources)
 }
 
-func (c workloadCheck) resourcesAt(at string, r Resources) {
+func (c workloadValidator) validateResourcesAt(at string, r Resources) {
 	limits := map[string]resource.Quantity{}
-	c.resourceNames(at+".limits", r.Limits)
-	c.resourceNames(at+".requests", r.Requests)
+	c.validateResourceNames(at+".limits", r.Limits)
+	c.validateResourceNames(at+".requests", r.Requests)
 	for _, name := range slices.Sorted(maps.Keys(r.Limits)) {
-		if q, ok := c.quantity(field(at+".limits", name), r.Limits[name]); ok {
+		if q, ok := c.validatePositiveQuantity(fieldPath(at+".limits", name), r.Limits[name]); ok {
 			limits[name] = q
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Requests)) {
-		path := field(at+".requests", name)
-		request, ok := c.quantity(path, r.Requests[name])
+		path := fieldPath(at+".requests", name)
+		request, ok := c.validatePositiveQuantity(path, r.Requests[name])
 		limit, limited := limits[name]
 		if ok && limited && request.Cmp(limit) > 0 {
 			c.errorf(path, codeRequestsOverLimits, "raise the limit or lower the request",
@@ -92,19 +92,20 @@ func (c workloadCheck) resourcesAt(at string, r Resources) {
 	}
 }
 
-// resourceNames accepts Kubernetes' built-in resources and extended resources.
-func (c workloadCheck) resourceNames(path string, resources map[string]string) {
+// validateResourceNames accepts Kubernetes' built-in resources and extended resources.
+func (c workloadValidator) validateResourceNames(path string, resources map[string]string) {
 	own := []string{"cpu", "memory", "ephemeral-storage"}
 	for _, name := range slices.Sorted(maps.Keys(resources)) {
 		domain, _, extended := strings.Cut(name, "/")
 		huge := strings.HasPrefix(name, "hugepages-")
 		if !slices.Contains(own, name) && !huge && !(extended && domain != "" && len(validation.IsQualifiedName(name)) == 0) {
-			c.errorf(field(path, name), codeUnknownResource, suggest(name, own), "%q is not a Kubernetes resource name", shorten(name))
+			c.errorf(fieldPath(path, name), codeUnknownResource, didYouMeanHint(name, own), "%q is not a Kubernetes resource name",
+				shorten(name))
 		}
 	}
 }
 
-func (c workloadCheck) quantity(path, value string) (resource.Quantity, bool) {
+func (c workloadValidator) validatePositiveQuantity(path, value string) (resource.Quantity, bool) {
 	q, err := resource.ParseQuantity(value)
 	if err != nil || q.Sign() <= 0 {
 		c.errorf(path, codeInvalidQuantity, QuantityHint(path[strings.LastIndex(path, ".")+1:], value),

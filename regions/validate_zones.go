@@ -6,20 +6,20 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// zoneCheck checks each cluster's availability zones. Zone names are scoped to their region: some clouds have a zone 1 in every region.
-type zoneCheck struct{ checker }
+// zoneValidator checks each cluster's availability zones. Zone names are scoped to their region: some clouds have a zone 1 in every region.
+type zoneValidator struct{ validator }
 
-func (c zoneCheck) check() {
+func (c zoneValidator) validate() {
 	listedIn := map[string][]string{} // zone → regions
-	c.eachCluster(func(cl Cluster, r Region, _ string) {
+	c.forEachCluster(func(cl Cluster, r Region, _ string) {
 		for _, zone := range cl.Zones {
 			listedIn[zone] = append(listedIn[zone], r.Name)
 		}
 	})
-	c.eachCluster(func(cl Cluster, r Region, path string) {
+	c.forEachCluster(func(cl Cluster, r Region, path string) {
 		seen := map[string]bool{}
 		for i, zone := range cl.Zones {
-			at := item(path+".zones", i)
+			at := indexPath(path+".zones", i)
 			switch {
 			case zone == "" || len(validation.IsValidLabelValue(zone)) > 0:
 				c.errorf(at, codeInvalidZone, "use a value of the node label topology.kubernetes.io/zone",
@@ -28,16 +28,16 @@ func (c zoneCheck) check() {
 				c.errorf(at, codeDuplicateZone, "list each zone once", "availability zone %q is listed twice in cluster %q", zone,
 					shorten(cl.Name))
 			default:
-				c.ownRegion(at, zone, r.Name, listedIn[zone])
+				c.rejectZoneOfOtherRegion(at, zone, r.Name, listedIn[zone])
 			}
 			seen[zone] = true
 		}
 	})
 }
 
-// ownRegion rejects a zone that another region also lists and is named after, as in most clouds. The zone cannot exist in this region,
-// but the survival goals would rely on it.
-func (c zoneCheck) ownRegion(path, zone, region string, listedIn []string) {
+// rejectZoneOfOtherRegion rejects a zone that another region also lists and is named after, as in most clouds. The zone cannot exist in
+// this region, but the survival goals would rely on it.
+func (c zoneValidator) rejectZoneOfOtherRegion(path, zone, region string, listedIn []string) {
 	for _, other := range listedIn {
 		if other != region && other != "" && strings.HasPrefix(zone, other) && !strings.HasPrefix(zone, region) {
 			c.errorf(path, codeZoneInTwoRegions, "list only the availability zones of this region's nodes",

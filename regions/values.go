@@ -4,11 +4,11 @@ package regions
 const (
 	profileGeneric = "generic" // for any database, with the user's own manifests
 
-	networkFlat    = "flat"
-	tlsDisabled    = "disabled"
-	zoneByPodLabel = "podLabel"
-	zoneBySet      = "statefulSetPerZone"
-	zoneNone       = "none"
+	networkFlat       = "flat"
+	tlsDisabled       = "disabled"
+	zoneByPodLabel    = "podLabel"
+	zoneByStatefulSet = "statefulSetPerZone"
+	zoneNone          = "none"
 
 	podDNSConfig     = "dnsConfig"
 	podDNSStubDomain = "stubDomain"
@@ -32,11 +32,13 @@ func podSecurityModes() []string { return []string{PodSecurityRestricted, PodSec
 
 // The values of spec.tls.handOn.
 const (
-	HandOnEnabled  = "enabled"
-	HandOnDisabled = "disabled"
+	CertDistributionEnabled  = "enabled"
+	CertDistributionDisabled = "disabled"
 )
 
-func handOnModes() []string { return []string{HandOnEnabled, HandOnDisabled} }
+func certDistributionModes() []string {
+	return []string{CertDistributionEnabled, CertDistributionDisabled}
+}
 
 // The values of serve.inCluster.forwarderLimits.
 const (
@@ -44,17 +46,17 @@ const (
 	ForwarderLimitsDisabled = "disabled"
 )
 
-func forwarderLimits() []string { return []string{ForwarderLimitsEnabled, ForwarderLimitsDisabled} }
+func forwarderLimitModes() []string { return []string{ForwarderLimitsEnabled, ForwarderLimitsDisabled} }
 
 func networkModes() []string {
 	return []string{networkFlat, "hostNetwork", "loadBalancer", "mcs", "cilium", "istio"}
 }
 func tlsModes() []string { return []string{TLSBuiltin, "cert-manager", "secret", tlsDisabled} }
-func certificateNeeds() []string {
+func certificateRequirements() []string {
 	return []string{CertificatesRequired, CertificatesOptional}
 }
 func podDNSModes() []string { return []string{podDNSConfig, podDNSStubDomain} }
-func zoneSources() []string { return []string{zoneByPodLabel, zoneBySet, zoneNone} }
+func zoneSources() []string { return []string{zoneByPodLabel, zoneByStatefulSet, zoneNone} }
 
 func failureValues() []string {
 	return []string{string(FailureNone), string(FailureNode), string(FailureZone), string(FailureRegion)}

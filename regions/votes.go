@@ -6,42 +6,42 @@ import (
 	"strings"
 )
 
-// Votes is the set of clusters whose state ConfigMaps vote on the recorded state (decision 28). A value is accepted or rejected by
+// StateQuorum is the set of clusters whose state ConfigMaps vote on the recorded state (decision 28). A value is accepted or rejected by
 // majority. Without a majority either way it is uncertain: nothing acts on it, and the user must repeat the command.
-type Votes struct{ clusters []string }
+type StateQuorum struct{ clusters []string }
 
-// fewRegions is the number of regions from which each region has one vote. With fewer, each cluster has one.
-const fewRegions = 3
+// minRegionsForRegionVotes is the number of regions from which each region has one vote. With fewer, each cluster has one.
+const minRegionsForRegionVotes = 3
 
-// VotesOf returns the topology's voting clusters, without those that the user has temporarily excluded. With three or more regions they
-// are the lock's voters.
-func VotesOf(t *Topology, without []string) Votes {
-	t = Staying(t)
-	clusters := Voters(t)
-	if len(t.Spec.Regions) < fewRegions {
+// NewStateQuorum returns the topology's voting clusters, without those that the user has temporarily excluded. With three or more regions
+// they are the lock's voters.
+func NewStateQuorum(t *Topology, excluded []string) StateQuorum {
+	t = WithoutRemovedClusters(t)
+	clusters := DeclaredLockVoters(t)
+	if len(t.Spec.Regions) < minRegionsForRegionVotes {
 		clusters = nil
 		for _, c := range t.OrderedClusters() {
 			clusters = append(clusters, c.Name)
 		}
 		slices.Sort(clusters)
 	}
-	return Votes{slices.DeleteFunc(clusters, func(c string) bool { return slices.Contains(without, c) })}
+	return StateQuorum{slices.DeleteFunc(clusters, func(c string) bool { return slices.Contains(excluded, c) })}
 }
 
-// Most reports whether these clusters are a majority of the voters.
-func (v Votes) Most(clusters []string) bool {
-	return majority(v.clusters, func(cluster string) bool { return slices.Contains(clusters, cluster) })
+// IsMajority reports whether these clusters are a majority of the voters.
+func (v StateQuorum) IsMajority(clusters []string) bool {
+	return isMajority(v.clusters, func(cluster string) bool { return slices.Contains(clusters, cluster) })
 }
 
-// count is the result of one vote.
-type count struct {
-	by     map[string][]string // sorted
-	voters int                 // including unreachable ones
+// voteCount is the result of one vote.
+type voteCount struct {
+	clustersByValue map[string][]string // sorted
+	voters          int                 // including unreachable ones
 }
 
-// of groups the voters by the value that get returns. A reachable cluster without a state ConfigMap is not counted as a voter.
-func (v Votes) of(states []ClusterState, say func(*Record) string) count {
-	out := count{by: map[string][]string{}, voters: len(v.clusters)}
+// countVotes groups the voters by the value that get returns. A reachable cluster without a state ConfigMap is not counted as a voter.
+func (v StateQuorum) countVotes(states []ClusterState, get func(*StateConfigMap) string) voteCount {
+	out := voteCount{clustersByValue: map[string][]string{}, voters: len(v.clusters)}
 	for i := range states {
 		s := &states[i]
 		switch {
@@ -49,93 +49,93 @@ func (v Votes) of(states []ClusterState, say func(*Record) string) count {
 		case !s.Record.Exists:
 			out.voters--
 		default:
-			word := say(&s.Record)
-			out.by[word] = append(out.by[word], s.Cluster)
+			key := get(&s.Record)
+			out.clustersByValue[key] = append(out.clustersByValue[key], s.Cluster)
 		}
 	}
-	for _, clusters := range out.by {
+	for _, clusters := range out.clustersByValue {
 		slices.Sort(clusters)
 	}
 	return out
 }
 
-func (c count) most() (string, bool) {
-	for word, clusters := range c.by {
+func (c voteCount) majorityValue() (string, bool) {
+	for key, clusters := range c.clustersByValue {
 		if 2*len(clusters) > c.voters {
-			return word, true
+			return key, true
 		}
 	}
 	return "", false
 }
 
-// told describes which clusters recorded a value, and which did not.
-func (c count) told(word string) string {
+// describeSplit describes which clusters recorded a value, and which did not.
+func (c voteCount) describeSplit(key string) string {
 	var others []string
-	for other, clusters := range c.by {
-		if other != word {
+	for other, clusters := range c.clustersByValue {
+		if other != key {
 			others = append(others, clusters...)
 		}
 	}
 	slices.Sort(others)
-	text := "it is recorded in " + strings.Join(c.by[word], ", ")
+	text := "it is recorded in " + strings.Join(c.clustersByValue[key], ", ")
 	if len(others) > 0 {
 		text += ", but not in " + strings.Join(others, ", ")
 	}
 	return text
 }
 
-// Hear returns the states with the majority's approvals and evacuations, and the effective pause, in every state ConfigMap. One cluster
-// is enough for a pause.
-func (v Votes) Hear(states []ClusterState) []ClusterState {
+// MajorityView returns the states with the majority's approvals and evacuations, and the effective pause, in every state ConfigMap. One
+// cluster is enough for a pause.
+func (v StateQuorum) MajorityView(states []ClusterState) []ClusterState {
 	out := slices.Clone(states)
-	pause, approved, evacuations := v.pause(states), v.approved(states), v.evacuations(states)
+	pause, approved, evacuations := v.resolvePause(states), v.majorityApprovals(states), v.resolveEvacuations(states)
 	for i := range out {
-		out[i].Record.Control = Control{Pause: pause, Approved: approved}
+		out[i].Record.Control = RunControl{Pause: pause, Approved: approved}
 		out[i].Record.Evacuations = evacuations
 	}
 	return out
 }
 
-// pause returns the active pause, or the last resume. A resume needs a majority.
-func (v Votes) pause(states []ClusterState) *Pause {
+// resolvePause returns the active pause, or the last resume. A resume needs a majority.
+func (v StateQuorum) resolvePause(states []ClusterState) *Pause {
 	ends := map[string]*Pause{}
-	resumes := v.of(states, func(r *Record) string {
+	resumes := v.countVotes(states, func(r *StateConfigMap) string {
 		p := r.Control.Pause
 		if p == nil || p.On {
 			return ""
 		}
-		ends[p.word()] = p
-		return p.word()
+		ends[p.voteKey()] = p
+		return p.voteKey()
 	})
-	word, heard := resumes.most()
-	end := ends[word]
+	key, hasMajority := resumes.majorityValue()
+	end := ends[key]
 	var on *Pause
 	for _, s := range states {
 		p := s.Record.Control.Pause
-		if p != nil && p.On && (!heard || end == nil || p.At.After(end.At)) && (on == nil || p.At.After(on.At)) {
+		if p != nil && p.On && (!hasMajority || end == nil || p.At.After(end.At)) && (on == nil || p.At.After(on.At)) {
 			on = p
 		}
 	}
 	if on == nil {
 		return end
 	}
-	for _, word := range slices.Sorted(maps.Keys(ends)) {
-		if later := ends[word]; later.At.After(on.At) && on.Over == "" {
+	for _, key := range slices.Sorted(maps.Keys(ends)) {
+		if later := ends[key]; later.At.After(on.At) && on.Over == "" {
 			still := *on
-			still.Over = strings.Join(resumes.by[word], ", ")
+			still.Over = strings.Join(resumes.clustersByValue[key], ", ")
 			return &still
 		}
 	}
 	return on
 }
 
-// approved returns the run that a majority has approved, by region.
-func (v Votes) approved(states []ClusterState) map[string]string {
+// majorityApprovals returns the run that a majority has approved, by region.
+func (v StateQuorum) majorityApprovals(states []ClusterState) map[string]string {
 	var out map[string]string
 	for _, s := range states {
 		for region := range s.Record.Control.Approved {
-			run, heard := v.of(states, func(r *Record) string { return r.Control.Approved[region] }).most()
-			if !heard || run == "" {
+			run, hasMajority := v.countVotes(states, func(r *StateConfigMap) string { return r.Control.Approved[region] }).majorityValue()
+			if !hasMajority || run == "" {
 				continue
 			}
 			if out == nil {
@@ -147,9 +147,9 @@ func (v Votes) approved(states []ClusterState) map[string]string {
 	return out
 }
 
-// evacuations returns each cluster's evacuation by majority. An uncertain one has Doubt set and counts as active, so that nothing is
+// resolveEvacuations returns each cluster's evacuation by majority. An uncertain one has Doubt set and counts as active, so that nothing is
 // changed in that cluster.
-func (v Votes) evacuations(states []ClusterState) map[string]Evacuation {
+func (v StateQuorum) resolveEvacuations(states []ClusterState) map[string]Evacuation {
 	var out map[string]Evacuation
 	for _, s := range states {
 		for cluster := range s.Record.Evacuations {
@@ -159,42 +159,42 @@ func (v Votes) evacuations(states []ClusterState) map[string]Evacuation {
 			if out == nil {
 				out = map[string]Evacuation{}
 			}
-			out[cluster] = v.evacuation(cluster, states)
+			out[cluster] = v.resolveEvacuation(cluster, states)
 		}
 	}
 	return out
 }
 
-func (v Votes) evacuation(cluster string, states []ClusterState) Evacuation {
-	words := map[string]Evacuation{}
-	said := v.of(states, func(r *Record) string {
+func (v StateQuorum) resolveEvacuation(cluster string, states []ClusterState) Evacuation {
+	byKey := map[string]Evacuation{}
+	votes := v.countVotes(states, func(r *StateConfigMap) string {
 		e := r.Evacuations[cluster]
-		words[e.word()] = e
-		return e.word()
+		byKey[e.voteKey()] = e
+		return e.voteKey()
 	})
-	if word, heard := said.most(); heard && word != "" {
-		return words[word]
-	} else if heard {
-		return doubted(said, words, false)
+	if key, hasMajority := votes.majorityValue(); hasMajority && key != "" {
+		return byKey[key]
+	} else if hasMajority {
+		return disputedEvacuation(votes, byKey, false)
 	}
-	return doubted(said, words, true)
+	return disputedEvacuation(votes, byKey, true)
 }
 
-// doubted returns the newest evacuation that lacks a majority, with Doubt set.
-func doubted(said count, words map[string]Evacuation, on bool) Evacuation {
+// disputedEvacuation returns the newest evacuation that lacks a majority, with Doubt set.
+func disputedEvacuation(votes voteCount, byKey map[string]Evacuation, on bool) Evacuation {
 	var newest Evacuation
-	word := ""
-	for _, other := range slices.Sorted(maps.Keys(said.by)) {
-		if other != "" && (word == "" || words[other].At.After(newest.At)) {
-			word, newest = other, words[other]
+	key := ""
+	for _, other := range slices.Sorted(maps.Keys(votes.clustersByValue)) {
+		if other != "" && (key == "" || byKey[other].At.After(newest.At)) {
+			key, newest = other, byKey[other]
 		}
 	}
-	if word == "" {
-		return words[""]
+	if key == "" {
+		return byKey[""]
 	}
 	newest.On = on
 	if newest.Doubt == "" {
-		newest.Doubt = said.told(word)
+		newest.Doubt = votes.describeSplit(key)
 	}
 	return newest
 }

@@ -8,9 +8,9 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// voters returns one voting cluster for each state ConfigMap.
-func voters(records ...Record) (Votes, []ClusterState) {
-	var v Votes
+// newQuorumWithStates returns one voting cluster for each state ConfigMap.
+func newQuorumWithStates(records ...StateConfigMap) (StateQuorum, []ClusterState) {
+	var v StateQuorum
 	var states []ClusterState
 	for i, r := range records {
 		name := string(rune('a' + i))
@@ -20,88 +20,91 @@ func voters(records ...Record) (Votes, []ClusterState) {
 	return v, states
 }
 
-func TestHearPauses(t *testing.T) {
+func TestPauseNeedsOneClusterResumeNeedsMajority(t *testing.T) {
 	t.Parallel()
-	said := func(on bool, minute int) Record {
-		return Record{
-			Exists: true, Control: Control{Pause: &Pause{On: on, By: "ada", At: time.Date(2026, 3, 1, 12, minute, 0, 0, time.UTC)}},
+	recorded := func(on bool, minute int) StateConfigMap {
+		return StateConfigMap{
+			Exists: true, Control: RunControl{Pause: &Pause{On: on, By: "ada", At: time.Date(2026, 3, 1, 12, minute, 0, 0, time.UTC)}},
 		}
 	}
-	nothing := Record{Exists: true}
-	far := said(false, 0)
+	nothing := StateConfigMap{Exists: true}
+	far := recorded(false, 0)
 	far.Control.Pause.At = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, test := range map[string]struct {
-		records []Record
+		records []StateConfigMap
 		paused  bool
 	}{
-		"nothing recorded":                  {[]Record{nothing, nothing, nothing}, false},
-		"one records a pause":               {[]Record{nothing, said(true, 1), nothing}, true},
-		"one records the end":               {[]Record{said(true, 1), said(false, 2), said(true, 1)}, true},
-		"one records it with a future time": {[]Record{said(true, 1), far, said(true, 1)}, true},
-		"a majority records the end":        {[]Record{said(true, 1), said(false, 2), said(false, 2)}, false},
-		"paused again":                      {[]Record{said(true, 3), said(false, 2), said(false, 2)}, true},
-		"one of two records the end":        {[]Record{said(true, 1), said(false, 2)}, true},
-		"only one records it":               {[]Record{said(false, 2)}, false},
-		"one is back without its state":     {[]Record{said(false, 2), said(false, 2), {}}, false},
+		"nothing recorded":                  {[]StateConfigMap{nothing, nothing, nothing}, false},
+		"one records a pause":               {[]StateConfigMap{nothing, recorded(true, 1), nothing}, true},
+		"one records the end":               {[]StateConfigMap{recorded(true, 1), recorded(false, 2), recorded(true, 1)}, true},
+		"one records it with a future time": {[]StateConfigMap{recorded(true, 1), far, recorded(true, 1)}, true},
+		"a majority records the end":        {[]StateConfigMap{recorded(true, 1), recorded(false, 2), recorded(false, 2)}, false},
+		"paused again":                      {[]StateConfigMap{recorded(true, 3), recorded(false, 2), recorded(false, 2)}, true},
+		"one of two records the end":        {[]StateConfigMap{recorded(true, 1), recorded(false, 2)}, true},
+		"only one records it":               {[]StateConfigMap{recorded(false, 2)}, false},
+		"one is back without its state":     {[]StateConfigMap{recorded(false, 2), recorded(false, 2), {}}, false},
 	} {
-		v, states := voters(test.records...)
-		heard := v.Hear(states)
-		assert.Equal(t, Paused(heard) != nil, test.paused, name)
-		assert.Assert(t, reflect.DeepEqual(v.Hear(heard), heard), name) // idempotent
+		v, states := newQuorumWithStates(test.records...)
+		view := v.MajorityView(states)
+		assert.Equal(t, ActivePause(view) != nil, test.paused, name)
+		assert.Assert(t, reflect.DeepEqual(v.MajorityView(view), view), name) // idempotent
 	}
 }
 
-func TestHearApprovals(t *testing.T) {
+func TestApprovalNeedsMajority(t *testing.T) {
 	t.Parallel()
-	said := func(run string) Record {
-		return Record{Exists: true, Control: Control{Approved: map[string]string{"eu": run}}}
+	recorded := func(run string) StateConfigMap {
+		return StateConfigMap{Exists: true, Control: RunControl{Approved: map[string]string{"eu": run}}}
 	}
 	for name, test := range map[string]struct {
-		records  []Record
+		records  []StateConfigMap
 		approved bool
 	}{
-		"a majority records it": {[]Record{said("run"), said("run"), said("")}, true},
-		"one records it":        {[]Record{said("run"), {Exists: true}, {Exists: true}}, false},
-		"of another run":        {[]Record{said("run"), said("other"), said("other")}, false},
-		"one of two does":       {[]Record{said("run"), {Exists: true}}, false},
+		"a majority records it": {[]StateConfigMap{recorded("run"), recorded("run"), recorded("")}, true},
+		"one records it":        {[]StateConfigMap{recorded("run"), {Exists: true}, {Exists: true}}, false},
+		"of another run":        {[]StateConfigMap{recorded("run"), recorded("other"), recorded("other")}, false},
+		"one of two does":       {[]StateConfigMap{recorded("run"), {Exists: true}}, false},
 	} {
-		v, states := voters(test.records...)
-		assert.Equal(t, Approved(v.Hear(states), "eu", "run"), test.approved, name)
+		v, states := newQuorumWithStates(test.records...)
+		assert.Equal(t, IsRegionApproved(v.MajorityView(states), "eu", "run"), test.approved, name)
 	}
 }
 
-func TestHearEvacuations(t *testing.T) {
+func TestEvacuationFollowsMajority(t *testing.T) {
 	t.Parallel()
-	said := func(on bool, run string, minute int) Record {
+	recorded := func(on bool, run string, minute int) StateConfigMap {
 		at := time.Date(2026, 3, 1, 12, minute, 0, 0, time.UTC)
-		return Record{Exists: true, Evacuations: map[string]Evacuation{"a": {On: on, By: run, At: at}}}
+		return StateConfigMap{Exists: true, Evacuations: map[string]Evacuation{"a": {On: on, By: run, At: at}}}
 	}
-	nothing := Record{Exists: true}
-	silent := Record{Exists: true, Drills: []DrillRecord{{}}} // a marker: this cluster is dropped below
+	nothing := StateConfigMap{Exists: true}
+	unreachable := StateConfigMap{Exists: true, Drills: []DrillRecord{{}}} // a marker: this cluster is dropped below
 	for name, test := range map[string]struct {
-		records []Record
-		away    bool
-		doubt   bool
+		records   []StateConfigMap
+		evacuated bool
+		doubt     bool
 	}{
-		"a majority records it":         {[]Record{said(true, "one", 1), said(true, "one", 1), nothing}, true, false},
-		"one records it":                {[]Record{nothing, said(true, "one", 9), nothing}, false, true},
-		"one records the end":           {[]Record{said(true, "one", 1), said(false, "two", 9), said(true, "one", 1)}, true, false},
-		"one of two records it":         {[]Record{said(true, "one", 1), nothing}, true, true},
-		"one of three, one unreachable": {[]Record{said(true, "one", 1), nothing, silent}, true, true},
-		"a majority records the end":    {[]Record{said(true, "one", 1), said(false, "two", 2), said(false, "two", 2)}, false, true},
-		"all record the end":            {[]Record{said(false, "two", 2), said(false, "two", 2), said(false, "two", 2)}, false, false},
-		"one alone, another rebuilt":    {[]Record{said(true, "one", 1), {}}, true, false},
+		"a majority records it": {[]StateConfigMap{recorded(true, "one", 1), recorded(true, "one", 1), nothing}, true, false},
+		"one records it":        {[]StateConfigMap{nothing, recorded(true, "one", 9), nothing}, false, true},
+		"one records the end": {[]StateConfigMap{recorded(true, "one", 1), recorded(false, "two", 9), recorded(true, "one",
+			1)}, true, false},
+		"one of two records it":         {[]StateConfigMap{recorded(true, "one", 1), nothing}, true, true},
+		"one of three, one unreachable": {[]StateConfigMap{recorded(true, "one", 1), nothing, unreachable}, true, true},
+		"a majority records the end": {[]StateConfigMap{recorded(true, "one", 1), recorded(false, "two", 2), recorded(false, "two",
+			2)}, false, true},
+		"all record the end": {[]StateConfigMap{recorded(false, "two", 2), recorded(false, "two", 2), recorded(false, "two",
+			2)}, false, false},
+		"one alone, another rebuilt": {[]StateConfigMap{recorded(true, "one", 1), {}}, true, false},
 	} {
-		v, states := voters(test.records...)
+		v, states := newQuorumWithStates(test.records...)
 		if len(states) == 3 && len(states[2].Record.Drills) > 0 {
 			states = states[:2]
 		}
-		heard := v.Hear(states)
+		view := v.MajorityView(states)
 		for range 2 { // idempotent
-			e := heard[1].Record.Evacuations["a"]
-			assert.Equal(t, e.On, test.away, name)
+			e := view[1].Record.Evacuations["a"]
+			assert.Equal(t, e.On, test.evacuated, name)
 			assert.Equal(t, e.Doubt != "", test.doubt, "%s: %s", name, e.Doubt)
-			heard = v.Hear(heard)
+			view = v.MajorityView(view)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// WayBack is the run and topology that a rollback restores.
-type WayBack struct {
+// RollbackTarget is the run and topology that a rollback restores.
+type RollbackTarget struct {
 	To   KnownRun // an earlier successful run, or the latest run if that is a rollback
 	Text string   // the run's topology
 	// Leaves is the digest of the StatefulSets that the rollback reverts. They must not be re-applied automatically.
@@ -22,134 +22,135 @@ type WayBack struct {
 	Worked bool
 }
 
-var errNoWayBack = errors.New("there is nothing to roll back to: no earlier successful run in the history used different StatefulSets " +
+var errNoRollbackTarget = errors.New("there is nothing to roll back to: no earlier successful run in the history used different " +
+	"StatefulSets " +
 	"or replica counts. To undo another kind of change, revert it in the topology file")
 
-// FindWayBack returns the named run, or else the latest successful run whose StatefulSets or replica counts differ from the last run's.
-// After a rollback, finished or not, it returns the same target, so re-running the command does not roll back twice.
-func FindWayBack(states []ClusterState, run string, now time.Time) (WayBack, error) {
-	return everybody(states).WayBack(states, run, now)
+// FindRollbackTarget returns the named run, or else the latest successful run whose StatefulSets or replica counts differ from the last
+// run's. After a rollback, finished or not, it returns the same target, so re-running the command does not roll back twice.
+func FindRollbackTarget(states []ClusterState, run string, now time.Time) (RollbackTarget, error) {
+	return quorumOfAllHistories(states).FindRollbackTarget(states, run, now)
 }
 
-// WayBack is like the function of the same name, but uses only runs that a majority recorded, apart from a named run.
-func (v Votes) WayBack(states []ClusterState, run string, now time.Time) (WayBack, error) {
-	runs, _ := v.Runs(states, now) // corrupt entries are skipped
-	resized := sizesOnRecord(states, map[string]map[string]int{})
-	if unsure := unsureOf(runs); run == "" && unsure != nil {
-		way, same := eitherWay(runs, resized)
+// FindRollbackTarget is like the function of the same name, but uses only runs that a majority recorded, apart from a named run.
+func (v StateQuorum) FindRollbackTarget(states []ClusterState, run string, now time.Time) (RollbackTarget, error) {
+	runs, _ := v.RecordedRuns(states, now) // corrupt entries are skipped
+	countsDiffer := compareRecordedCounts(states, map[string]map[string]int{})
+	if unsure := checkLatestRunConfirmed(runs); run == "" && unsure != nil {
+		target, same := targetDespiteUnconfirmedRun(runs, countsDiffer)
 		if !same {
-			return WayBack{}, unsure
+			return RollbackTarget{}, unsure
 		}
-		return way.found(runs, states)
+		return target.withRecordedTopology(runs, states)
 	}
 	certain := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.ID != run && (r.Topology == "" || r.Doubt != "") })
 	if len(certain) == 0 {
-		return WayBack{}, errNoWayBack
+		return RollbackTarget{}, errNoRollbackTarget
 	}
-	way, err := wayTo(certain, run, resized)
+	target, err := selectRollbackTarget(certain, run, countsDiffer)
 	switch {
-	case errors.Is(err, errNoWayBack):
-		return WayBack{}, onlyInDoubt(runs, certain[0])
+	case errors.Is(err, errNoRollbackTarget):
+		return RollbackTarget{}, unconfirmedTargetError(runs, certain[0])
 	case err != nil:
-		return WayBack{}, err
+		return RollbackTarget{}, err
 	}
-	return way.found(certain, states)
+	return target.withRecordedTopology(certain, states)
 }
 
-// onlyInDoubt names a run that would be the target if a majority had recorded it, as when the last run added most of the clusters.
-// Otherwise it returns errNoRollbackTarget.
-func onlyInDoubt(runs []KnownRun, last KnownRun) error {
+// unconfirmedTargetError names a run that would be the target if a majority had recorded it, as when the last run added most of the
+// clusters. Otherwise it returns errNoRollbackTarget.
+func unconfirmedTargetError(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
-		if r.Doubt != "" && r.Topology != "" && r.worked() && r.Sets != last.Sets {
+		if r.Doubt != "" && r.Topology != "" && r.succeeded() && r.Sets != last.Sets {
 			return fmt.Errorf("cannot confirm the rollback target: run %s is the candidate, but %s. Review that run with `quorate "+
-				"history RUN --topology` before you select it with `quorate rollback --to RUN`", InLine(r.ID), r.Doubt)
+				"history RUN --topology` before you select it with `quorate rollback --to RUN`", SafeValue(r.ID), r.Doubt)
 		}
 	}
-	return errNoWayBack
+	return errNoRollbackTarget
 }
 
-// found fills in Worked and Text.
-func (w WayBack) found(runs []KnownRun, states []ClusterState) (WayBack, error) {
-	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Worked() && r.Sets == w.Leaves })
-	if w.Text = topologyText(states, w.To.Topology); w.Text == "" {
+// withRecordedTopology fills in Worked and Text.
+func (w RollbackTarget) withRecordedTopology(runs []KnownRun, states []ClusterState) (RollbackTarget, error) {
+	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Succeeded() && r.Sets == w.Leaves })
+	if w.Text = recordedTopologyText(states, w.To.Topology); w.Text == "" {
 		return w, fmt.Errorf("the topology of run %s is no longer stored in the state ConfigMap. Choose a more recent run, or restore "+
 			"that version of the topology file from version control", w.To.ID)
 	}
 	return w, nil
 }
 
-// wayTo selects the named run, or the last known good one.
-func wayTo(runs []KnownRun, run string, resized resizing) (way WayBack, err error) {
+// selectRollbackTarget selects the named run, or the last known good one.
+func selectRollbackTarget(runs []KnownRun, run string, countsDiffer replicaCountsDiffer) (target RollbackTarget, err error) {
 	last := runs[0]
 	if last.Doubt != "" && len(runs) > 1 {
 		last = runs[1]
 	}
-	way.Leaves = last.Sets
+	target.Leaves = last.Sets
 	if run == "" {
-		way.Leaves = cmp.Or(last.TakesBack, last.Sets)
-		way.To, err = latestWell(runs, resized)
-		return way, err
+		target.Leaves = cmp.Or(last.TakesBack, last.Sets)
+		target.To, err = lastKnownGoodRun(runs, countsDiffer)
+		return target, err
 	}
-	way.To, err = named(runs, run)
-	if way.Doubt = way.To.Doubt; way.Doubt == "" && way.To.Unheard {
-		way.Doubt = "its outcome is not recorded in the state ConfigMaps of a majority of clusters"
+	target.To, err = findSuccessfulRun(runs, run)
+	if target.Doubt = target.To.Doubt; target.Doubt == "" && target.To.Unheard {
+		target.Doubt = "its outcome is not recorded in the state ConfigMaps of a majority of clusters"
 	}
-	return way, err
+	return target, err
 }
 
-// unsureOf returns an error if the latest run is uncertain. The user must then name the target.
-func unsureOf(runs []KnownRun) error {
+// checkLatestRunConfirmed returns an error if the latest run is uncertain. The user must then name the target.
+func checkLatestRunConfirmed(runs []KnownRun) error {
 	known := slices.IndexFunc(runs, func(r KnownRun) bool { return r.Doubt == "" && r.Topology != "" })
 	for i, r := range runs {
 		if r.Doubt != "" && !r.Denied && r.Topology != "" && (known < 0 || i < known) {
 			return fmt.Errorf("cannot confirm that %s is the latest run: %s. Select the rollback target yourself with `quorate rollback "+
-				"--to RUN`", InLine(r.ID), r.Doubt)
+				"--to RUN`", SafeValue(r.ID), r.Doubt)
 		}
 	}
 	return nil
 }
 
-// eitherWay handles a single run without a majority, such as a rollback that was killed as it started. It reports whether the target is
-// the same with and without that run.
-func eitherWay(runs []KnownRun, resized resizing) (way WayBack, same bool) {
-	believed := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.Topology == "" || r.Denied })
-	certain := slices.DeleteFunc(slices.Clone(believed), func(r KnownRun) bool { return r.Doubt != "" })
-	if len(certain) == 0 || len(believed) != len(certain)+1 {
-		return way, false
+// targetDespiteUnconfirmedRun handles a single run without a majority, such as a rollback that was killed as it started. It reports
+// whether the target is the same with and without that run.
+func targetDespiteUnconfirmedRun(runs []KnownRun, countsDiffer replicaCountsDiffer) (target RollbackTarget, same bool) {
+	possible := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.Topology == "" || r.Denied })
+	certain := slices.DeleteFunc(slices.Clone(possible), func(r KnownRun) bool { return r.Doubt != "" })
+	if len(certain) == 0 || len(possible) != len(certain)+1 {
+		return target, false
 	}
-	for i := range believed {
-		believed[i].Doubt = ""
+	for i := range possible {
+		possible[i].Doubt = ""
 	}
-	was, errWas := wayTo(believed, "", resized)
-	way, err := wayTo(certain, "", resized)
-	return way, err == nil && errWas == nil && was.Leaves == way.Leaves && was.To.Topology == way.To.Topology
+	was, errWas := selectRollbackTarget(possible, "", countsDiffer)
+	target, err := selectRollbackTarget(certain, "", countsDiffer)
+	return target, err == nil && errWas == nil && was.Leaves == target.Leaves && was.To.Topology == target.To.Topology
 }
 
-// WayFrom returns the automatic rollback target of a run that applies the StatefulSets with this digest: the latest successful run with
-// different ones, or the target that an interrupted run with the same digest recorded.
-func (v Votes) WayFrom(states []ClusterState, sets string, now time.Time) (WayBack, error) {
-	runs := v.believed(states, now)
-	way, err := WayBack{Leaves: sets}, errNoWayBack
+// AutoRollbackTarget returns the automatic rollback target of a run that applies the StatefulSets with this digest: the latest successful
+// run with different ones, or the target that an interrupted run with the same digest recorded.
+func (v StateQuorum) AutoRollbackTarget(states []ClusterState, stsDigest string, now time.Time) (RollbackTarget, error) {
+	runs := v.confirmedRuns(states, now)
+	target, err := RollbackTarget{Leaves: stsDigest}, errNoRollbackTarget
 	for _, r := range runs {
-		if r.Sets != sets {
+		if r.Sets != stsDigest {
 			break
 		}
 		if r.Before != "" && r.Outcome != OutcomeDone {
-			way.To, err = named(runs, r.Before)
-			way.Begun = err == nil
+			target.To, err = findSuccessfulRun(runs, r.Before)
+			target.Begun = err == nil
 			break
 		}
 	}
-	if !way.Begun {
-		way.To, err = latestWell(append([]KnownRun{{RunRecord: RunRecord{Sets: sets}}}, runs...), sameSizes)
+	if !target.Begun {
+		target.To, err = lastKnownGoodRun(append([]KnownRun{{RunRecord: RunRecord{Sets: stsDigest}}}, runs...), ignoreReplicaCounts)
 	}
 	if err != nil {
-		return way, err
+		return target, err
 	}
-	return way.found(runs, states)
+	return target.withRecordedTopology(runs, states)
 }
 
-func named(runs []KnownRun, id string) (KnownRun, error) {
+func findSuccessfulRun(runs []KnownRun, id string) (KnownRun, error) {
 	at := slices.IndexFunc(runs, func(r KnownRun) bool { return r.ID == id })
 	switch {
 	case at < 0:
@@ -163,80 +164,81 @@ func named(runs []KnownRun, id string) (KnownRun, error) {
 	return runs[at], nil
 }
 
-// latestWell returns the latest successful run that differs from runs[0] and has not been rolled back since.
-func latestWell(runs []KnownRun, resized resizing) (KnownRun, error) {
+// lastKnownGoodRun returns the latest successful run that differs from runs[0] and has not been rolled back since.
+func lastKnownGoodRun(runs []KnownRun, countsDiffer replicaCountsDiffer) (KnownRun, error) {
 	last := runs[0]
 	if last.TakesBack != "" {
 		return last, nil
 	}
-	left := map[string]bool{}
-	var back *KnownRun // set while skipping the runs that a scale-only rollback reverted
+	reverted := map[string]bool{}
+	var scaleRollback *KnownRun // set while skipping the runs that a scale-only rollback reverted
 	for _, r := range runs {
-		if back != nil && r.Sets == back.Sets && resized(r, *back) {
+		if scaleRollback != nil && r.Sets == scaleRollback.Sets && countsDiffer(r, *scaleRollback) {
 			continue
 		}
-		if r.Worked() && !left[r.Sets] && (r.Sets != last.Sets || resized(r, last)) {
+		if r.Succeeded() && !reverted[r.Sets] && (r.Sets != last.Sets || countsDiffer(r, last)) {
 			return r, nil
 		}
-		if back = nil; r.OnlyResizesBack() {
-			back = &r
+		if scaleRollback = nil; r.IsScaleOnlyRollback() {
+			scaleRollback = &r
 			continue
 		}
-		left[r.TakesBack] = true
+		reverted[r.TakesBack] = true
 	}
-	return KnownRun{}, errNoWayBack
+	return KnownRun{}, errNoRollbackTarget
 }
 
 // LatestTopology returns the stored topology of the latest run that succeeded and updated all replicas, or else of the latest run.
-func LatestTopology(states []ClusterState, now time.Time) (WayBack, bool) {
-	return everybody(states).LatestTopology(states, now)
+func LatestTopology(states []ClusterState, now time.Time) (RollbackTarget, bool) {
+	return quorumOfAllHistories(states).LatestTopology(states, now)
 }
 
 // LatestTopology is like the function of the same name, but uses only runs that a majority recorded.
-func (v Votes) LatestTopology(states []ClusterState, now time.Time) (WayBack, bool) {
-	var latest WayBack
-	for _, r := range v.believed(states, now) {
-		text := topologyText(states, r.Topology)
-		if text != "" && (latest.Text == "" || r.Worked()) {
-			latest = WayBack{To: r, Text: text}
+func (v StateQuorum) LatestTopology(states []ClusterState, now time.Time) (RollbackTarget, bool) {
+	var latest RollbackTarget
+	for _, r := range v.confirmedRuns(states, now) {
+		text := recordedTopologyText(states, r.Topology)
+		if text != "" && (latest.Text == "" || r.Succeeded()) {
+			latest = RollbackTarget{To: r, Text: text}
 		}
-		if latest.To.Worked() {
+		if latest.To.Succeeded() {
 			break
 		}
 	}
 	return latest, latest.Text != ""
 }
 
-// TopologyOf returns the text of a run's topology, or "" if it is not stored.
-func TopologyOf(states []ClusterState, run string, now time.Time) string {
+// TopologyOfRun returns the text of a run's topology, or "" if it is not stored.
+func TopologyOfRun(states []ClusterState, run string, now time.Time) string {
 	runs, _ := KnownRuns(states, now) // corrupt entries are skipped
 	if at := slices.IndexFunc(runs, func(r KnownRun) bool { return r.ID == run }); at >= 0 {
-		return topologyText(states, runs[at].Topology)
+		return recordedTopologyText(states, runs[at].Topology)
 	}
 	return ""
 }
 
-func topologyText(states []ClusterState, id string) string {
+func recordedTopologyText(states []ClusterState, id string) string {
 	for _, s := range states {
-		if text := s.Record.Topologies.Text(id); text != "" {
+		if text := s.Record.Topologies.TextByID(id); text != "" {
 			return text
 		}
 	}
-	return cleanedText(states, id)
+	return majorityRedactedText(states, id)
 }
 
-// TakenBack returns the rollback that reverted the StatefulSets with this digest, or nil if there is none or they were re-applied since.
-func TakenBack(states []ClusterState, sets string, now time.Time) *KnownRun {
-	return everybody(states).TakenBack(states, sets, now)
+// FindRollbackOf returns the rollback that reverted the StatefulSets with this digest, or nil if there is none or they were re-applied
+// since.
+func FindRollbackOf(states []ClusterState, stsDigest string, now time.Time) *KnownRun {
+	return quorumOfAllHistories(states).FindRollbackOf(states, stsDigest, now)
 }
 
-// TakenBack is like the function of the same name, but decides by majority. Without a majority either way, it returns the latest rollback
-// that any cluster recorded, with Doubt set.
-func (v Votes) TakenBack(states []ClusterState, sets string, now time.Time) *KnownRun {
-	said := v.of(states, func(r *Record) string {
+// FindRollbackOf is like the function of the same name, but decides by majority. Without a majority either way, it returns the latest
+// rollback that any cluster recorded, with Doubt set.
+func (v StateQuorum) FindRollbackOf(states []ClusterState, stsDigest string, now time.Time) *KnownRun {
+	votes := v.countVotes(states, func(r *StateConfigMap) string {
 		runs, _ := r.Runs.List()
 		for _, run := range runs {
-			switch sets {
+			switch stsDigest {
 			case run.Sets:
 				return ""
 			case run.TakesBack:
@@ -245,17 +247,17 @@ func (v Votes) TakenBack(states []ClusterState, sets string, now time.Time) *Kno
 		}
 		return ""
 	})
-	id, heard := said.most()
-	if heard && id == "" {
+	id, hasMajority := votes.majorityValue()
+	if hasMajority && id == "" {
 		return nil
 	}
-	runs, _ := v.Runs(states, now) // corrupt entries are skipped
+	runs, _ := v.RecordedRuns(states, now) // corrupt entries are skipped
 	for _, run := range runs {
-		if _, told := said.by[run.ID]; !told || heard && run.ID != id {
+		if _, recorded := votes.clustersByValue[run.ID]; !recorded || hasMajority && run.ID != id {
 			continue
 		}
-		if run.Doubt = ""; !heard {
-			run.Doubt = said.told(run.ID)
+		if run.Doubt = ""; !hasMajority {
+			run.Doubt = votes.describeSplit(run.ID)
 		}
 		return &run
 	}

@@ -9,14 +9,14 @@ import (
 )
 
 // A rollback reverts a change of replica counts without reverting the upgrade before it.
-func TestWayBackOfNumbers(t *testing.T) {
+func TestRollbackRevertsScalingSeparately(t *testing.T) {
 	t.Parallel()
-	v, now := versions(t), time.Unix(100, 0)
+	v, now := topologyByVersion(t), time.Unix(100, 0)
 	more := func(n int) string { return strings.Replace(v(n), "replicas: 3", "replicas: 4", 1) }
 	type run struct {
-		text      string
-		outcome   Outcome
-		takesBack string
+		text    string
+		outcome Outcome
+		reverts string
 	}
 	for name, c := range map[string]struct {
 		runs []run // after runs with the first and the second image
@@ -30,27 +30,27 @@ func TestWayBackOfNumbers(t *testing.T) {
 		"what was left is left": {[]run{{more(2), OutcomeDone, ""}, {v(2), OutcomeDone, more(2)}, {v(2), OutcomeDone, ""}}, v(1)},
 		"its image is not left": {[]run{{more(2), OutcomeDone, ""}, {v(2), OutcomeFailed, more(2)}, {v(3), OutcomeFailed, ""}}, v(2)},
 	} {
-		p := &past{t: t}
+		p := &historyBuilder{t: t}
 		for _, r := range append([]run{{v(1), OutcomeDone, ""}, {v(2), OutcomeDone, ""}}, c.runs...) {
-			p.run(r.text, r.outcome, r.takesBack)
+			p.addRun(r.text, r.outcome, r.reverts)
 		}
-		way, err := FindWayBack(p.states(), "", now)
-		assert.Check(t, err == nil && way.Text == c.want, "%s: run %s, %v", name, way.To.ID, err)
-		assert.Check(t, TakenBack(p.states(), "of "+image(v(2)), now) == nil, "%s: the image is refused", name)
+		target, err := FindRollbackTarget(p.clusterStates(), "", now)
+		assert.Check(t, err == nil && target.Text == c.want, "%s: run %s, %v", name, target.To.ID, err)
+		assert.Check(t, FindRollbackOf(p.clusterStates(), "of "+imageOfTopology(v(2)), now) == nil, "%s: the image is refused", name)
 	}
 }
 
-func TestNumbersGoBackOnlyWhenAsked(t *testing.T) {
+func TestAutoRollbackIgnoresReplicaCounts(t *testing.T) {
 	t.Parallel()
-	v, now := versions(t), time.Unix(100, 0)
-	p := &past{t: t}
-	p.run(v(1), OutcomeDone, "")
-	votes, sets := everybody(p.states()), "of "+image(v(1))
+	v, now := topologyByVersion(t), time.Unix(100, 0)
+	p := &historyBuilder{t: t}
+	p.addRun(v(1), OutcomeDone, "")
+	votes, sets := quorumOfAllHistories(p.clusterStates()), "of "+imageOfTopology(v(1))
 	topology, _ := Parse([]byte(v(1)), "")
-	assert.Assert(t, !votes.HasWayBack(p.states(), topology, sets, now))
+	assert.Assert(t, !votes.HasRollbackTarget(p.clusterStates(), topology, sets, now))
 	topology.Spec.Regions[0].Clusters[0].Replicas++
-	assert.Assert(t, votes.HasWayBack(p.states(), topology, sets, now))
-	p.run(strings.Replace(v(1), "replicas: 3", "replicas: 4", 1), OutcomeFailed, "")
-	_, err := votes.WayFrom(p.states(), sets, now)
-	assert.ErrorIs(t, err, errNoWayBack)
+	assert.Assert(t, votes.HasRollbackTarget(p.clusterStates(), topology, sets, now))
+	p.addRun(strings.Replace(v(1), "replicas: 3", "replicas: 4", 1), OutcomeFailed, "")
+	_, err := votes.AutoRollbackTarget(p.clusterStates(), sets, now)
+	assert.ErrorIs(t, err, errNoRollbackTarget)
 }

@@ -10,57 +10,58 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// past builds one cluster's run history, oldest run first.
-type past struct {
+// historyBuilder builds one cluster's run history, oldest run first.
+type historyBuilder struct {
 	t      *testing.T
-	record Record
+	record StateConfigMap
 	runs   int
 }
 
-// untried adds a run that finished without updating any replica, because a cluster was unreachable.
-func (p *past) untried(text string) string {
+// addIncompleteRun adds a run that finished without updating any replica, because a cluster was unreachable.
+func (p *historyBuilder) addIncompleteRun(text string) string {
 	p.t.Helper()
-	id := p.run(text, OutcomeDone, "")
+	id := p.addRun(text, OutcomeDone, "")
 	runs, err := p.record.Runs.List()
 	assert.NilError(p.t, err)
 	runs[0].Untried = true
-	p.record.Runs, err = p.record.Runs.With(runs[0])
+	p.record.Runs, err = p.record.Runs.WithRun(runs[0])
 	assert.NilError(p.t, err)
 	return id
 }
 
-// run adds a run with a topology and an outcome. For a rollback, reverts is the reverted topology.
-func (p *past) run(text string, outcome Outcome, takesBack string) string {
+// addRun adds a run with a topology and an outcome. For a rollback, reverts is the reverted topology.
+func (p *historyBuilder) addRun(text string, outcome Outcome, reverts string) string {
 	p.t.Helper()
 	p.runs++
 	r := RunRecord{
-		ID: fmt.Sprint("run-", p.runs), Started: time.Unix(int64(p.runs), 0), Topology: TopologyID(text), Sets: "of " + image(text),
+		ID: fmt.Sprint("run-", p.runs), Started: time.Unix(int64(p.runs), 0), Topology: TopologyID(text),
+		Sets:    "of " + imageOfTopology(text),
 		Outcome: outcome,
 	}
-	if takesBack != "" {
-		r.TakesBack = "of " + image(takesBack)
+	if reverts != "" {
+		r.TakesBack = "of " + imageOfTopology(reverts)
 	}
 	var err error
-	p.record.Runs, err = p.record.Runs.With(r)
+	p.record.Runs, err = p.record.Runs.WithRun(r)
 	assert.NilError(p.t, err)
-	p.record.Topologies, err = p.record.Topologies.With(text)
+	p.record.Topologies, err = p.record.Topologies.WithTopology(text)
 	assert.NilError(p.t, err)
 	return r.ID
 }
 
-func image(text string) string {
+func imageOfTopology(text string) string {
 	_, image, _ := strings.Cut(text, "image: ")
 	image, _, _ = strings.Cut(image, "\n")
 	return image
 }
 
-func (p *past) states() []ClusterState {
+func (p *historyBuilder) clusterStates() []ClusterState {
 	p.record.Exists = true
 	return []ClusterState{{Cluster: "silent"}, {Cluster: "one", Record: p.record}}
 }
 
-// versions returns a function that gives the topology with the n-th image version.
-func versions(t *testing.T) func(n int) string {
+// topologyByVersion returns a function that gives the topology with the n-th image version.
+func topologyByVersion(t *testing.T) func(n int) string {
 	t.Helper()
 	data, err := os.ReadFile("testdata/good/bank.yaml")
 	assert.NilError(t, err)
@@ -69,90 +70,93 @@ func versions(t *testing.T) func(n int) string {
 	}
 }
 
-func TestFindWayBack(t *testing.T) {
+func TestFindRollbackTarget(t *testing.T) {
 	t.Parallel()
-	v := versions(t)
+	v := topologyByVersion(t)
 	slower := strings.Replace(v(2), "soak: 30s", "soak: 60s", 1)
 	for name, c := range map[string]struct {
-		runs   func(*past)
-		to     string
-		want   int // the image version; 0 if there is no target
-		leaves int
+		runs    func(*historyBuilder)
+		to      string
+		want    int // the image version; 0 if there is no target
+		reverts int
 	}{
-		"no run recorded": {runs: func(*past) {}},
-		"an upgrade that failed": {runs: func(p *past) {
-			p.run(v(1), OutcomeDone, "")
-			p.run(v(2), OutcomeFailed, "")
-		}, want: 1, leaves: 2},
-		"an upgrade that died": {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), "", "") }, want: 1, leaves: 2},
-		"a successful upgrade": {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, want: 1, leaves: 2},
-		"no successful run":    {runs: func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeFailed, "") }},
-		"only rollout settings differ": {runs: func(p *past) {
-			p.run(v(1), OutcomeDone, "")
-			p.run(v(2), OutcomeDone, "")
-			p.run(slower, OutcomeDone, "")
+		"no run recorded": {runs: func(*historyBuilder) {}},
+		"an upgrade that failed": {runs: func(p *historyBuilder) {
+			p.addRun(v(1), OutcomeDone, "")
+			p.addRun(v(2), OutcomeFailed, "")
+		}, want: 1, reverts: 2},
+		"an upgrade that died": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), "", "") }, want: 1,
+			reverts: 2},
+		"a successful upgrade": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeDone, "") },
+			want: 1, reverts: 2},
+		"no successful run": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, ""); p.addRun(v(2), OutcomeFailed, "") }},
+		"only rollout settings differ": {runs: func(p *historyBuilder) {
+			p.addRun(v(1), OutcomeDone, "")
+			p.addRun(v(2), OutcomeDone, "")
+			p.addRun(slower, OutcomeDone, "")
 		}, want: 1},
 		"the same command once more": {
-			runs: func(p *past) {
-				p.run(v(1), OutcomeDone, "")
-				p.run(v(2), OutcomeDone, "")
-				p.run(v(1), OutcomeDone, v(2))
-			}, want: 1, leaves: 2,
+			runs: func(p *historyBuilder) {
+				p.addRun(v(1), OutcomeDone, "")
+				p.addRun(v(2), OutcomeDone, "")
+				p.addRun(v(1), OutcomeDone, v(2))
+			}, want: 1, reverts: 2,
 		},
 		"a rolled-back topology is not a rollback target": {
-			runs: func(p *past) {
-				p.run(v(1), OutcomeDone, "")
-				p.run(v(2), OutcomeDone, "")
-				p.run(v(1), OutcomeDone, v(2))
-				p.run(v(3), OutcomeFailed, "")
-			}, want: 1, leaves: 3,
+			runs: func(p *historyBuilder) {
+				p.addRun(v(1), OutcomeDone, "")
+				p.addRun(v(2), OutcomeDone, "")
+				p.addRun(v(1), OutcomeDone, v(2))
+				p.addRun(v(3), OutcomeFailed, "")
+			}, want: 1, reverts: 3,
 		},
 		"further back": {
-			runs: func(p *past) {
-				p.run(v(1), OutcomeDone, "")
-				p.run(v(2), OutcomeDone, "")
-				p.run(v(3), OutcomeDone, "")
-				p.run(v(2), OutcomeDone, v(3))
-			}, to: "run-1", want: 1, leaves: 2,
+			runs: func(p *historyBuilder) {
+				p.addRun(v(1), OutcomeDone, "")
+				p.addRun(v(2), OutcomeDone, "")
+				p.addRun(v(3), OutcomeDone, "")
+				p.addRun(v(2), OutcomeDone, v(3))
+			}, to: "run-1", want: 1, reverts: 2,
 		},
 		"an interrupted rollback resumes": {
-			runs: func(p *past) {
-				p.run(v(1), OutcomeDone, "")
-				p.run(v(2), OutcomeDone, "")
-				p.run(v(3), OutcomeFailed, "")
-				p.run(v(2), "", v(3))
-			}, want: 2, leaves: 3,
+			runs: func(p *historyBuilder) {
+				p.addRun(v(1), OutcomeDone, "")
+				p.addRun(v(2), OutcomeDone, "")
+				p.addRun(v(3), OutcomeFailed, "")
+				p.addRun(v(2), "", v(3))
+			}, want: 2, reverts: 3,
 		},
 		"a topology that no replica ran is not a rollback target": {
-			runs: func(p *past) {
-				p.run(v(1), OutcomeDone, "")
-				p.untried(v(2))
-				p.run(v(2), OutcomeFailed, "")
-				p.run(v(3), OutcomeFailed, "")
-			}, want: 1, leaves: 3,
+			runs: func(p *historyBuilder) {
+				p.addRun(v(1), OutcomeDone, "")
+				p.addIncompleteRun(v(2))
+				p.addRun(v(2), OutcomeFailed, "")
+				p.addRun(v(3), OutcomeFailed, "")
+			}, want: 1, reverts: 3,
 		},
-		"nor by name": {runs: func(p *past) { p.run(v(1), OutcomeDone, ""); p.untried(v(2)) }, to: "run-2"},
-		"a run by name": {runs: func(p *past) {
-			p.run(v(1), OutcomeDone, "")
-			p.run(v(2), OutcomeDone, "")
-			p.run(v(3), OutcomeDone, "")
-		}, to: "run-1", want: 1, leaves: 3},
-		"a run that failed": {runs: func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeDone, "") }, to: "run-1"},
-		"an unknown run":    {runs: func(p *past) { p.run(v(1), OutcomeDone, "") }, to: "run-9"},
+		"nor by name": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addIncompleteRun(v(2)) }, to: "run-2"},
+		"a run by name": {runs: func(p *historyBuilder) {
+			p.addRun(v(1), OutcomeDone, "")
+			p.addRun(v(2), OutcomeDone, "")
+			p.addRun(v(3), OutcomeDone, "")
+		}, to: "run-1", want: 1, reverts: 3},
+		"a run that failed": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, ""); p.addRun(v(2), OutcomeDone, "") },
+			to: "run-1"},
+		"an unknown run": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, "") }, to: "run-9"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := &past{t: t}
+			p := &historyBuilder{t: t}
 			c.runs(p)
-			way, err := FindWayBack(p.states(), c.to, time.Unix(100, 0))
+			target, err := FindRollbackTarget(p.clusterStates(), c.to, time.Unix(100, 0))
 			if c.want == 0 {
-				assert.Assert(t, err != nil, "%+v", way.To)
+				assert.Assert(t, err != nil, "%+v", target.To)
 				return
 			}
 			assert.NilError(t, err)
-			assert.Equal(t, way.Text, v(c.want))
-			if c.leaves > 0 {
-				assert.Equal(t, way.Leaves, "of "+image(v(c.leaves)))
+			assert.Equal(t, target.Text, v(c.want))
+			if c.reverts > 0 {
+				assert.Equal(t, target.Leaves, "of "+imageOfTopology(v(c.reverts)))
 			}
 		})
 	}
@@ -160,147 +164,152 @@ func TestFindWayBack(t *testing.T) {
 
 // If the pod templates have worked before, a failure is no reason for an automatic rollback: a repair or a certificate change may have
 // failed.
-func TestWorkedBefore(t *testing.T) {
+func TestRollbackTargetFlagsTemplatesThatWorked(t *testing.T) {
 	t.Parallel()
-	v := versions(t)
-	p := &past{t: t}
+	v := topologyByVersion(t)
+	p := &historyBuilder{t: t}
 	worked := func() bool {
-		way, err := FindWayBack(p.states(), "", time.Unix(100, 0))
+		target, err := FindRollbackTarget(p.clusterStates(), "", time.Unix(100, 0))
 		assert.NilError(t, err)
-		return way.Worked
+		return target.Worked
 	}
-	p.run(v(1), OutcomeDone, "")
-	upgrade := p.run(v(2), OutcomeFailed, "")
+	p.addRun(v(1), OutcomeDone, "")
+	upgrade := p.addRun(v(2), OutcomeFailed, "")
 	assert.Assert(t, !worked())
-	p.untried(v(2))
+	p.addIncompleteRun(v(2))
 	assert.Assert(t, !worked())
-	assert.Equal(t, TopologyOf(p.states(), upgrade, time.Unix(100, 0)), v(2))
-	p.run(v(2), OutcomeDone, "")
-	p.run(v(2), OutcomeFailed, "")
+	assert.Equal(t, TopologyOfRun(p.clusterStates(), upgrade, time.Unix(100, 0)), v(2))
+	p.addRun(v(2), OutcomeDone, "")
+	p.addRun(v(2), OutcomeFailed, "")
 	assert.Assert(t, worked())
 }
 
 // Deleted StatefulSets are assumed to come from the last successful run, not from one that skipped replicas in an unreachable cluster.
-func TestLatestTopology(t *testing.T) {
+func TestLatestTopologyPrefersSuccessfulRun(t *testing.T) {
 	t.Parallel()
-	v := versions(t)
+	v := topologyByVersion(t)
 	for name, c := range map[string]struct {
-		runs func(*past)
+		runs func(*historyBuilder)
 		want int
 	}{
-		"all succeeded":         {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2},
-		"the last failed":       {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeFailed, "") }, 1},
-		"the last is not tried": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.untried(v(2)) }, 1},
-		"none succeeded":        {func(p *past) { p.run(v(1), OutcomeFailed, ""); p.run(v(2), OutcomeFailed, "") }, 2},
+		"all succeeded":         {func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeDone, "") }, 2},
+		"the last failed":       {func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeFailed, "") }, 1},
+		"the last is not tried": {func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addIncompleteRun(v(2)) }, 1},
+		"none succeeded":        {func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, ""); p.addRun(v(2), OutcomeFailed, "") }, 2},
 	} {
-		p := &past{t: t}
+		p := &historyBuilder{t: t}
 		c.runs(p)
-		way, found := LatestTopology(p.states(), time.Unix(100, 0))
+		target, found := LatestTopology(p.clusterStates(), time.Unix(100, 0))
 		assert.Assert(t, found, name)
-		assert.Equal(t, image(way.Text), image(v(c.want)), name)
+		assert.Equal(t, imageOfTopology(target.Text), imageOfTopology(v(c.want)), name)
 	}
 }
 
-func TestTakenBack(t *testing.T) {
+func TestRevertedTemplatesStayMarkedUntilReapplied(t *testing.T) {
 	t.Parallel()
-	v := versions(t)
-	p := &past{t: t}
-	taken := func(text string) bool { return TakenBack(p.states(), "of "+image(text), time.Unix(100, 0)) != nil }
-	p.run(v(1), OutcomeDone, "")
-	p.run(v(2), OutcomeFailed, "")
+	v := topologyByVersion(t)
+	p := &historyBuilder{t: t}
+	taken := func(text string) bool {
+		return FindRollbackOf(p.clusterStates(), "of "+imageOfTopology(text), time.Unix(100, 0)) != nil
+	}
+	p.addRun(v(1), OutcomeDone, "")
+	p.addRun(v(2), OutcomeFailed, "")
 	assert.Assert(t, !taken(v(2)))
-	p.run(v(1), "", v(2))
+	p.addRun(v(1), "", v(2))
 	assert.Assert(t, taken(v(2)))
 	assert.Assert(t, !taken(v(1)))
 	assert.Assert(t, !taken(v(3)))
-	p.run(v(2), OutcomeDone, "") // re-applied explicitly
+	p.addRun(v(2), OutcomeDone, "") // re-applied explicitly
 	assert.Assert(t, !taken(v(2)))
 }
 
 // Neither a forged run nor a forged outcome in a single cluster has any effect.
-func TestWayBackByMost(t *testing.T) {
+func TestRollbackTargetIgnoresMinorityHistory(t *testing.T) {
 	t.Parallel()
-	v := versions(t)
-	honest := func() *past {
-		p := &past{t: t}
-		p.run(v(1), OutcomeDone, "")
-		p.run(v(2), OutcomeFailed, "")
+	v := topologyByVersion(t)
+	honest := func() *historyBuilder {
+		p := &historyBuilder{t: t}
+		p.addRun(v(1), OutcomeDone, "")
+		p.addRun(v(2), OutcomeFailed, "")
 		return p
 	}
 	for name, c := range map[string]struct {
-		lie    func(*past)
+		tamper func(*historyBuilder)
 		voters []string
 		to     string
 		want   int // the image version; 0 if there is no target
 		doubt  bool
 	}{
-		"all clusters agree": {func(*past) {}, []string{"a", "b", "c"}, "", 1, false},
-		"one cluster forges a run": {func(p *past) {
-			p.run(v(9), OutcomeDone, "")
-			p.run(v(8), OutcomeFailed, "")
+		"all clusters agree": {func(*historyBuilder) {}, []string{"a", "b", "c"}, "", 1, false},
+		"one cluster forges a run": {func(p *historyBuilder) {
+			p.addRun(v(9), OutcomeDone, "")
+			p.addRun(v(8), OutcomeFailed, "")
 		}, []string{"a", "b", "c"}, "", 1, false},
-		"one cluster forges a run, selected by name": {func(p *past) { p.run(v(9), OutcomeDone, "") }, []string{"a", "b", "c"}, "run-3",
+		"one cluster forges a run, selected by name": {func(p *historyBuilder) { p.addRun(v(9), OutcomeDone, "") }, []string{"a", "b",
+			"c"}, "run-3",
 			9, true},
-		"one cluster forges a success": {func(p *past) {
-			p.ends("run-2", OutcomeDone)
-			p.run(v(3), OutcomeFailed, "")
+		"one cluster forges a success": {func(p *historyBuilder) {
+			p.setOutcome("run-2", OutcomeDone)
+			p.addRun(v(3), OutcomeFailed, "")
 		}, []string{"a", "b", "c"}, "", 1, false},
-		"it alone has a vote": {func(p *past) {
-			p.run(v(9), OutcomeDone, "")
-			p.run(v(8), OutcomeFailed, "")
+		"it alone has a vote": {func(p *historyBuilder) {
+			p.addRun(v(9), OutcomeDone, "")
+			p.addRun(v(8), OutcomeFailed, "")
 		}, []string{"a"}, "", 9, false},
-		"two clusters must both agree": {func(p *past) {
-			p.run(v(9), OutcomeDone, "")
-			p.run(v(8), OutcomeFailed, "")
+		"two clusters must both agree": {func(p *historyBuilder) {
+			p.addRun(v(9), OutcomeDone, "")
+			p.addRun(v(8), OutcomeFailed, "")
 		}, []string{"a", "b"}, "", 0, false},
-		"and then the run is named":         {func(p *past) { p.run(v(9), OutcomeDone, "") }, []string{"a", "b"}, "run-1", 1, false},
-		"one of two has lost a run":         {func(p *past) { p.forgets("run-2") }, []string{"a", "b"}, "", 0, false},
-		"one of two records a rollback":     {func(p *past) { p.run(v(1), "", v(2)) }, []string{"a", "b"}, "", 1, false},
-		"the others are unreachable":        {func(*past) {}, []string{"a", "x", "y"}, "", 0, false},
-		"and the run is named":              {func(*past) {}, []string{"a", "x", "y"}, "run-1", 1, true},
-		"one cluster disagrees about a run": {func(p *past) { p.changes("run-1", v(9)) }, []string{"a", "b", "c"}, "", 1, false},
+		"and then the run is named": {func(p *historyBuilder) { p.addRun(v(9), OutcomeDone, "") }, []string{"a", "b"}, "run-1",
+			1, false},
+		"one of two has lost a run":     {func(p *historyBuilder) { p.removeRun("run-2") }, []string{"a", "b"}, "", 0, false},
+		"one of two records a rollback": {func(p *historyBuilder) { p.addRun(v(1), "", v(2)) }, []string{"a", "b"}, "", 1, false},
+		"the others are unreachable":    {func(*historyBuilder) {}, []string{"a", "x", "y"}, "", 0, false},
+		"and the run is named":          {func(*historyBuilder) {}, []string{"a", "x", "y"}, "run-1", 1, true},
+		"one cluster disagrees about a run": {func(p *historyBuilder) { p.setTopology("run-1", v(9)) }, []string{"a", "b", "c"}, "", 1,
+			false},
 	} {
-		liar := honest()
-		c.lie(liar)
-		liar.record.Exists = true
+		tampered := honest()
+		c.tamper(tampered)
+		tampered.record.Exists = true
 		others := honest()
 		others.record.Exists = true
-		states := []ClusterState{{Cluster: "a", Record: liar.record}}
+		states := []ClusterState{{Cluster: "a", Record: tampered.record}}
 		for _, other := range []string{"b", "c"} {
 			if len(c.voters) < 2 || c.voters[1] != "x" {
 				states = append(states, ClusterState{Cluster: other, Record: others.record})
 			}
 		}
-		way, err := Votes{c.voters}.WayBack(states, c.to, time.Unix(100, 0))
+		target, err := StateQuorum{c.voters}.FindRollbackTarget(states, c.to, time.Unix(100, 0))
 		if c.want == 0 {
-			assert.Assert(t, err != nil, "%s: %+v", name, way.To)
+			assert.Assert(t, err != nil, "%s: %+v", name, target.To)
 			continue
 		}
 		assert.NilError(t, err, name)
-		assert.Equal(t, way.Text, v(c.want), name)
-		assert.Equal(t, way.Doubt != "", c.doubt, "%s: %s", name, way.Doubt)
+		assert.Equal(t, target.Text, v(c.want), name)
+		assert.Equal(t, target.Doubt != "", c.doubt, "%s: %s", name, target.Doubt)
 	}
 }
 
-func (p *past) ends(id string, outcome Outcome) {
+func (p *historyBuilder) setOutcome(id string, outcome Outcome) {
 	p.t.Helper()
-	p.rewrite(id, func(r *RunRecord) { r.Outcome = outcome })
+	p.editRun(id, func(r *RunRecord) { r.Outcome = outcome })
 }
 
-func (p *past) forgets(id string) {
+func (p *historyBuilder) removeRun(id string) {
 	p.t.Helper()
-	p.rewrite(id, func(r *RunRecord) { r.ID, r.Topology = "none", "" })
+	p.editRun(id, func(r *RunRecord) { r.ID, r.Topology = "none", "" })
 }
 
-func (p *past) changes(id, text string) {
+func (p *historyBuilder) setTopology(id, text string) {
 	p.t.Helper()
-	p.rewrite(id, func(r *RunRecord) { r.Topology, r.Sets = TopologyID(text), "of "+image(text) })
+	p.editRun(id, func(r *RunRecord) { r.Topology, r.Sets = TopologyID(text), "of "+imageOfTopology(text) })
 	var err error
-	p.record.Topologies, err = p.record.Topologies.With(text)
+	p.record.Topologies, err = p.record.Topologies.WithTopology(text)
 	assert.NilError(p.t, err)
 }
 
-func (p *past) rewrite(id string, change func(*RunRecord)) {
+func (p *historyBuilder) editRun(id string, change func(*RunRecord)) {
 	p.t.Helper()
 	runs, err := p.record.Runs.List()
 	assert.NilError(p.t, err)
@@ -310,46 +319,47 @@ func (p *past) rewrite(id string, change func(*RunRecord)) {
 		if run.ID == id {
 			change(&run)
 		}
-		p.record.Runs, err = p.record.Runs.With(run)
+		p.record.Runs, err = p.record.Runs.WithRun(run)
 		assert.NilError(p.t, err)
 	}
 }
 
 // The target is the latest successful run with different StatefulSets, or the one that an interrupted run with the same StatefulSets
 // recorded.
-func TestWayFrom(t *testing.T) {
+func TestAutoRollbackTarget(t *testing.T) {
 	t.Parallel()
-	v := versions(t)
+	v := topologyByVersion(t)
 	for name, c := range map[string]struct {
-		runs  func(*past)
+		runs  func(*historyBuilder)
 		want  int // the image version; 0 if there is no target
 		begun bool
 	}{
-		"an upgrade begins": {func(p *past) { p.run(v(1), OutcomeDone, ""); p.run(v(2), OutcomeDone, "") }, 2, false},
-		"no successful run": {func(p *past) { p.run(v(1), OutcomeFailed, "") }, 0, false},
-		"interrupted": {func(p *past) {
-			p.run(v(1), OutcomeDone, "")
-			p.run(v(2), OutcomeDone, "")
-			p.from(p.run(v(3), "", ""), "run-1")
+		"an upgrade begins": {func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeDone, "") }, 2, false},
+		"no successful run": {func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, "") }, 0, false},
+		"interrupted": {func(p *historyBuilder) {
+			p.addRun(v(1), OutcomeDone, "")
+			p.addRun(v(2), OutcomeDone, "")
+			p.setRollbackTarget(p.addRun(v(3), "", ""), "run-1")
 		}, 1, true},
-		"and another one came since": {func(p *past) {
-			p.run(v(1), OutcomeDone, "")
-			p.from(p.run(v(3), "", ""), "run-1")
-			p.run(v(2), OutcomeDone, "")
+		"and another one came since": {func(p *historyBuilder) {
+			p.addRun(v(1), OutcomeDone, "")
+			p.setRollbackTarget(p.addRun(v(3), "", ""), "run-1")
+			p.addRun(v(2), OutcomeDone, "")
 		}, 2, false},
 	} {
-		p := &past{t: t}
+		p := &historyBuilder{t: t}
 		c.runs(p)
-		way, err := everybody(p.states()).WayFrom(p.states(), "of "+image(v(3)), time.Unix(100, 0))
+		target, err := quorumOfAllHistories(p.clusterStates()).AutoRollbackTarget(p.clusterStates(), "of "+imageOfTopology(v(3)),
+			time.Unix(100, 0))
 		assert.Equal(t, err != nil, c.want == 0, "%s: %v", name, err)
 		if c.want > 0 {
-			assert.Equal(t, way.Text, v(c.want), name)
-			assert.Equal(t, way.Begun, c.begun, name)
+			assert.Equal(t, target.Text, v(c.want), name)
+			assert.Equal(t, target.Begun, c.begun, name)
 		}
 	}
 }
 
-func (p *past) from(id, before string) {
+func (p *historyBuilder) setRollbackTarget(id, before string) {
 	p.t.Helper()
-	p.rewrite(id, func(r *RunRecord) { r.Before = before })
+	p.editRun(id, func(r *RunRecord) { r.Before = before })
 }

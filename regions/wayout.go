@@ -2,25 +2,25 @@ package regions
 
 import "time"
 
-// WayOut proposes a rollback after a failed run.
-type WayOut struct {
+// RollbackSuggestion proposes a rollback after a failed run.
+type RollbackSuggestion struct {
 	Failed string `json:"failed"` // the failed run
 	To     string `json:"to"`     // the run that `quorate rollback` would restore
 }
 
-// WayOut returns a suggestion, given the digest of the desired StatefulSets. It is nil if the latest run did not fail, if there is no
-// target, if the target is already desired, or if the failed pod templates have worked before.
-func (v Votes) WayOut(states []ClusterState, sets string, now time.Time) (*WayOut, WayBack) {
-	for _, last := range v.believed(states, now) {
+// SuggestRollback returns a suggestion, given the digest of the desired StatefulSets. It is nil if the latest run did not fail, if there
+// is no target, if the target is already desired, or if the failed pod templates have worked before.
+func (v StateQuorum) SuggestRollback(states []ClusterState, stsDigest string, now time.Time) (*RollbackSuggestion, RollbackTarget) {
+	for _, last := range v.confirmedRuns(states, now) {
 		if last.Topology == "" {
 			continue // the run applied no topology
 		}
-		way, err := v.WayBack(states, "", now)
-		if last.Outcome != OutcomeFailed || last.Silence || last.TakesBack != "" || err != nil || way.Doubt != "" || way.Worked ||
-			way.To.Sets == sets {
-			return nil, way
+		target, err := v.FindRollbackTarget(states, "", now)
+		if last.Outcome != OutcomeFailed || last.Silence || last.TakesBack != "" || err != nil || target.Doubt != "" || target.Worked ||
+			target.To.Sets == stsDigest {
+			return nil, target
 		}
-		return &WayOut{Failed: last.ID, To: way.To.ID}, way
+		return &RollbackSuggestion{Failed: last.ID, To: target.To.ID}, target
 	}
-	return nil, WayBack{}
+	return nil, RollbackTarget{}
 }

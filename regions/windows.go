@@ -12,19 +12,19 @@ const (
 	OnFailureRollback = "rollback"
 )
 
-func failureAnswers() []string { return []string{OnFailureStop, OnFailureRollback} }
+func onFailureModes() []string { return []string{OnFailureStop, OnFailureRollback} }
 
-// weekdays is indexed by time.Weekday.
-func weekdays() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
+// weekdayNames is indexed by time.Weekday.
+func weekdayNames() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
 
 // RequireBackupDuration returns the maximum age of the latest backup, or 0 if backups are not checked. Valid after Parse.
-func (r Rollout) RequireBackupDuration() time.Duration { return duration(r.RequireBackup) }
+func (r Rollout) RequireBackupDuration() time.Duration { return parseDurationOrZero(r.RequireBackup) }
 
-// Opens returns when the next maintenance window opens, or the zero time if replicas may be taken down now. Valid after Parse.
-func (r Rollout) Opens(now time.Time) time.Time {
+// NextWindowStart returns when the next maintenance window opens, or the zero time if replicas may be taken down now. Valid after Parse.
+func (r Rollout) NextWindowStart(now time.Time) time.Time {
 	var next time.Time
 	for _, w := range r.Windows {
-		opens := w.opens(now)
+		opens := w.nextStart(now)
 		if opens.IsZero() {
 			return opens
 		}
@@ -35,8 +35,8 @@ func (r Rollout) Opens(now time.Time) time.Time {
 	return next
 }
 
-// opens returns when the window next opens, or the zero time if it is open.
-func (w Window) opens(now time.Time) time.Time {
+// nextStart returns when the window next opens, or the zero time if it is open.
+func (w Window) nextStart(now time.Time) time.Time {
 	zone, err := time.LoadLocation(w.TimeZone)
 	if err != nil {
 		return time.Time{} // rejected by Parse
@@ -44,9 +44,9 @@ func (w Window) opens(now time.Time) time.Time {
 	const week = 7
 	local := noonOf(now.In(zone))
 	for day := -1; day <= week; day++ {
-		from, to := w.on(local.AddDate(0, 0, day))
+		from, to := w.boundsOnDay(local.AddDate(0, 0, day))
 		over := !now.Before(to) || !from.Before(to) // the window is in the hour that daylight saving time skips
-		if over || !slices.Contains(w.days(), weekdays()[from.Weekday()]) {
+		if over || !slices.Contains(w.effectiveDays(), weekdayNames()[from.Weekday()]) {
 			continue
 		}
 		if now.Before(from) {
@@ -57,13 +57,13 @@ func (w Window) opens(now time.Time) time.Time {
 	return now.AddDate(0, 0, week) // unreachable: every weekday occurs within a week
 }
 
-// Closes returns when the open maintenance windows close, or the zero time if they never do. Valid after Parse.
-func (r Rollout) Closes(now time.Time) time.Time {
+// CurrentWindowEnd returns when the open maintenance windows close, or the zero time if they never do. Valid after Parse.
+func (r Rollout) CurrentWindowEnd(now time.Time) time.Time {
 	const week = 7 * 24 * time.Hour
 	for end := now; len(r.Windows) > 0 && end.Sub(now) <= week; {
 		later := end
 		for _, w := range r.Windows {
-			if closes := w.closes(end); closes.After(later) {
+			if closes := w.currentEnd(end); closes.After(later) {
 				later = closes
 			}
 		}
@@ -75,39 +75,39 @@ func (r Rollout) Closes(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// closes returns when the window closes, or the zero time if it is not open.
-func (w Window) closes(now time.Time) time.Time {
+// currentEnd returns when the window closes, or the zero time if it is not open.
+func (w Window) currentEnd(now time.Time) time.Time {
 	zone, err := time.LoadLocation(w.TimeZone)
 	if err != nil {
 		return time.Time{} // rejected by Parse
 	}
 	var last time.Time
 	for day := -1; day <= 0; day++ {
-		if from, to := w.on(noonOf(now.In(zone)).AddDate(0, 0, day)); !now.Before(from) && now.Before(to) &&
-			slices.Contains(w.days(), weekdays()[from.Weekday()]) {
+		if from, to := w.boundsOnDay(noonOf(now.In(zone)).AddDate(0, 0, day)); !now.Before(from) && now.Before(to) &&
+			slices.Contains(w.effectiveDays(), weekdayNames()[from.Weekday()]) {
 			last = to
 		}
 	}
 	return last
 }
 
-// on returns the start and end of the window that opens on the given day.
-func (w Window) on(day time.Time) (from, to time.Time) {
-	opens, _ := time.Parse(clockForm, w.From) // validated by Parse
+// boundsOnDay returns the start and end of the window that opens on the given day.
+func (w Window) boundsOnDay(day time.Time) (from, to time.Time) {
+	opens, _ := time.Parse(timeOfDayLayout, w.From) // validated by Parse
 	closes, _ := parseWindowEnd(w.To)
 	if !closes.After(opens) {
 		closes = closes.AddDate(0, 0, 1)
 	}
 	at := func(clock time.Time) time.Time {
 		wall := time.Date(day.Year(), day.Month(), day.Day()+clock.YearDay()-1, clock.Hour(), clock.Minute(), 0, 0, time.UTC)
-		return inLocation(wall, day.Location())
+		return wallClockToInstant(wall, day.Location())
 	}
 	return at(opens), at(closes)
 }
 
-// inLocation returns the instant at which clocks in a location show wall, which is given in UTC. A time that daylight saving time
+// wallClockToInstant returns the instant at which clocks in a location show wall, which is given in UTC. A time that daylight saving time
 // skips moves forward. time.Date may move it backward instead, which turns midnight into the previous day.
-func inLocation(wall time.Time, location *time.Location) time.Time {
+func wallClockToInstant(wall time.Time, location *time.Location) time.Time {
 	t := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, location)
 	_, offset := t.Zone()
 	return t.Add(max(0, wall.Sub(t)-time.Duration(offset)*time.Second))
@@ -120,19 +120,19 @@ func noonOf(t time.Time) time.Time {
 
 // parseWindowEnd parses the end of a window. 24:00 is the same as 00:00: an end that is not after the start is on the next day.
 func parseWindowEnd(clock string) (time.Time, error) {
-	if clock == endOfDay {
+	if clock == midnightWindowEnd {
 		clock = "00:00"
 	}
-	return time.Parse(clockForm, clock)
+	return time.Parse(timeOfDayLayout, clock)
 }
 
-const endOfDay = "24:00"
+const midnightWindowEnd = "24:00"
 
-func (w Window) days() []string {
+func (w Window) effectiveDays() []string {
 	if len(w.Days) == 0 {
-		return weekdays()
+		return weekdayNames()
 	}
 	return w.Days
 }
 
-const clockForm = "15:04"
+const timeOfDayLayout = "15:04"

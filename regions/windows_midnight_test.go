@@ -8,8 +8,8 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestWindowTimesValidate(t *testing.T) {
-	schema := compiled(t)
+func TestMaintenanceWindowTimeValidation(t *testing.T) {
+	schema := mustCompileSchema(t)
 	for _, test := range []struct{ times, invalid string }{
 		{`from: "20:00", to: "24:00"`, ""},
 		{`from: 00:00, to: 24:00`, ""},
@@ -17,10 +17,10 @@ func TestWindowTimesValidate(t *testing.T) {
 		{`from: "20:00", to: "25:00"`, "to"},
 		{`from: "24:00", to: "04:00"`, "from"},
 	} {
-		text := []byte(strings.Replace(pastedTopology, "  regions:", "  rollout: {windows: [{"+test.times+"}]}\n  regions:", 1))
+		text := []byte(strings.Replace(minimalGenericTopology, "  regions:", "  rollout: {windows: [{"+test.times+"}]}\n  regions:", 1))
 		_, problems := Parse(text, "")
 		errs := problems.Errors()
-		assert.Equal(t, schema.Validate(asJSON(t, text)) == nil, test.invalid == "", test.times)
+		assert.Equal(t, schema.Validate(yamlToJSONValue(t, text)) == nil, test.invalid == "", test.times)
 		if test.invalid == "" {
 			assert.Equal(t, len(errs), 0, errs)
 			continue
@@ -31,7 +31,7 @@ func TestWindowTimesValidate(t *testing.T) {
 	}
 }
 
-func TestWindowsUntilMidnight(t *testing.T) {
+func TestMaintenanceWindowsEndingAtMidnight(t *testing.T) {
 	window := func(zone, from string, days ...string) Window {
 		return Window{Days: days, From: from, To: "24:00", TimeZone: zone}
 	}
@@ -65,9 +65,9 @@ func TestWindowsUntilMidnight(t *testing.T) {
 				return at.UTC().Format("01-02 15:04")
 			}
 			rollout := Rollout{Windows: []Window{test.window}}
-			assert.Equal(t, format(rollout.Opens(now)), test.opens)
+			assert.Equal(t, format(rollout.NextWindowStart(now)), test.opens)
 			if test.opens == "" {
-				assert.Equal(t, format(rollout.Closes(now)), test.closes)
+				assert.Equal(t, format(rollout.CurrentWindowEnd(now)), test.closes)
 			}
 		})
 	}

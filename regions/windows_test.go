@@ -7,7 +7,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestWindows(t *testing.T) {
+func TestNextMaintenanceWindowStart(t *testing.T) {
 	t.Parallel()
 	nights := Window{Days: []string{"mon", "tue", "wed", "thu"}, From: "22:00", To: "04:00", TimeZone: "Europe/Berlin"}
 	noon := Window{From: "12:00", To: "13:00"}
@@ -40,7 +40,7 @@ func TestWindows(t *testing.T) {
 			t.Parallel()
 			now, err := time.Parse(time.RFC3339, c.now)
 			assert.NilError(t, err)
-			got := Rollout{Windows: c.windows}.Opens(now)
+			got := Rollout{Windows: c.windows}.NextWindowStart(now)
 			if c.opens == "" {
 				assert.Assert(t, got.IsZero(), got)
 				return
@@ -51,7 +51,7 @@ func TestWindows(t *testing.T) {
 }
 
 // Overlapping windows extend each other, and one that is always open never closes.
-func TestWindowsClose(t *testing.T) {
+func TestCurrentMaintenanceWindowEnd(t *testing.T) {
 	t.Parallel()
 	nights := Window{Days: []string{"mon", "tue"}, From: "22:00", To: "04:00", TimeZone: "Europe/Berlin"}
 	morning := Window{From: "03:00", To: "05:00"}
@@ -69,7 +69,7 @@ func TestWindowsClose(t *testing.T) {
 		now, err := time.Parse(time.RFC3339, c.now)
 		assert.NilError(t, err)
 		got := ""
-		if closes := (Rollout{Windows: c.windows}).Closes(now); !closes.IsZero() {
+		if closes := (Rollout{Windows: c.windows}).CurrentWindowEnd(now); !closes.IsZero() {
 			got = closes.UTC().Format(time.RFC3339)
 		}
 		assert.Equal(t, got, c.closes, name)

@@ -9,18 +9,18 @@ import (
 
 // Hints for common notations that Go durations and Kubernetes quantities do not accept.
 
-// writtenPart matches a number and the unit after it, as in "1 day 12h".
-var writtenPart = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]*)`)
+// durationPartPattern matches a number and the unit after it, as in "1 day 12h".
+var durationPartPattern = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]*)`)
 
 // DurationHint suggests a correction for an invalid duration.
 func DurationHint(value string) string {
 	const general = "use a number and a unit, such as 30s or 15m"
-	if left := Unfilled(value); left != "" {
-		return left + fillIn
+	if unresolved := DescribePlaceholder(value); unresolved != "" {
+		return unresolved + preprocessHint
 	}
 	var total time.Duration
 	for rest := value; strings.TrimSpace(rest) != ""; {
-		m := writtenPart.FindStringSubmatch(rest)
+		m := durationPartPattern.FindStringSubmatch(rest)
 		if m == nil {
 			return general
 		}
@@ -31,7 +31,7 @@ func DurationHint(value string) string {
 			return "add a unit, such as " + m[1] + "s or " + m[1] + "m"
 		}
 		number, err := strconv.ParseFloat(m[1], 64)
-		unit := unitOf(m[2])
+		unit := parseTimeUnit(m[2])
 		if part := number * float64(unit); err == nil && unit > 0 && part < float64(time.Duration(1<<62)-total) {
 			total += time.Duration(part)
 		} else {
@@ -42,15 +42,15 @@ func DurationHint(value string) string {
 	if total == 0 {
 		return general
 	}
-	hint := "use " + shortDuration(total)
+	hint := "use " + formatCompactDuration(total)
 	if strings.ContainsAny(strings.ToLower(value), "dw") {
 		hint += ": hours are the largest unit"
 	}
 	return hint
 }
 
-// unitOf accepts a unit's name or abbreviation, and returns 0 for anything else.
-func unitOf(name string) time.Duration {
+// parseTimeUnit accepts a unit's name or abbreviation, and returns 0 for anything else.
+func parseTimeUnit(name string) time.Duration {
 	name = strings.ToLower(name)
 	const day = 24 * time.Hour
 	for _, unit := range []struct {
@@ -72,8 +72,8 @@ func unitOf(name string) time.Duration {
 	return 0
 }
 
-// shortDuration omits trailing zero units.
-func shortDuration(d time.Duration) string {
+// formatCompactDuration omits trailing zero units.
+func formatCompactDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")
@@ -84,16 +84,16 @@ func shortDuration(d time.Duration) string {
 	return text
 }
 
-// writtenQuantity matches amounts such as "100GB" or "4 cores".
-var writtenQuantity = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([mMgGtTpP]?)(i?)([bB]?|[Cc]ores?|CPUs?|cpus?)\s*$`)
+// informalQuantityPattern matches amounts such as "100GB" or "4 cores".
+var informalQuantityPattern = regexp.MustCompile(`^\s*([0-9]+(?:\.[0-9]+)?)\s*([mMgGtTpP]?)(i?)([bB]?|[Cc]ores?|CPUs?|cpus?)\s*$`)
 
 // QuantityHint suggests a correction for an invalid Kubernetes quantity. name is the resource, such as memory.
 func QuantityHint(name, value string) string {
 	const general = "use a positive number with a unit, such as 100Gi or 500m"
-	if left := Unfilled(value); left != "" {
-		return left + fillIn
+	if unresolved := DescribePlaceholder(value); unresolved != "" {
+		return unresolved + preprocessHint
 	}
-	m := writtenQuantity.FindStringSubmatch(value)
+	m := informalQuantityPattern.FindStringSubmatch(value)
 	processors := name == "cpu"
 	switch {
 	case m == nil || strings.Trim(m[1], "0.") == "":

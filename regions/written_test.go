@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-func TestHintsAreAccepted(t *testing.T) {
+func TestDurationAndQuantityHintsAreValid(t *testing.T) {
 	for value, want := range map[string]time.Duration{
 		"1d": 24 * time.Hour, "2 weeks": 336 * time.Hour, "90 min": 90 * time.Minute, "3 Hours": 3 * time.Hour, "45 secs": 45 * time.Second,
 		"1.5d": 36 * time.Hour, "1d12h": 36 * time.Hour, "1h 30m": 90 * time.Minute, "1 ms": time.Millisecond, "2 hrs": 2 * time.Hour,
@@ -33,7 +33,7 @@ func TestHintsAreAccepted(t *testing.T) {
 	} {
 		_, err := resource.ParseQuantity(test.want)
 		assert.NilError(t, err, test.value)
-		problem, _ := WrongUnit(test.name, test.want)
+		problem, _ := ExplainWrongUnit(test.name, test.want)
 		assert.Equal(t, problem, "")
 		assert.Equal(t, QuantityHint(test.name, test.value), "use "+test.want, test.value)
 	}

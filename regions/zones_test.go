@@ -7,10 +7,10 @@ import (
 )
 
 // Three regions that each have zones 1, 2 and 3 tolerate the same failures as with unique zone names.
-func TestZonesAreThoseOfTheirRegion(t *testing.T) {
-	topology, problems := Parse([]byte(numbered), "")
+func TestZoneNamesAreScopedToRegion(t *testing.T) {
+	topology, problems := Parse([]byte(unquotedNumbersTopology), "")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
-	renamed, _ := Parse([]byte(numbered), "")
+	renamed, _ := Parse([]byte(unquotedNumbersTopology), "")
 	for i, region := range renamed.Spec.Regions {
 		for j, zone := range region.Clusters[0].Zones {
 			renamed.Spec.Regions[i].Clusters[0].Zones[j] = region.Name + zone
@@ -19,12 +19,12 @@ func TestZonesAreThoseOfTheirRegion(t *testing.T) {
 	assert.Equal(t, topology.Spec.Survive.Failure, FailureRegion)
 	same, other := DeclaredLayout(topology), DeclaredLayout(renamed)
 	for down := range 4 {
-		assert.DeepEqual(t, same.WorstExposure(down), other.WorstExposure(down))
+		assert.DeepEqual(t, same.WorstFaultTolerance(down), other.WorstFaultTolerance(down))
 	}
-	assert.Equal(t, signature(topology), signature(reordered(topology)))
+	assert.Equal(t, layoutSignature(topology), layoutSignature(withRegionsReversed(topology)))
 }
 
-func reordered(t *Topology) *Topology {
+func withRegionsReversed(t *Topology) *Topology {
 	out := *t
 	out.Spec.Regions = nil
 	for _, region := range t.Spec.Regions {

@@ -18,8 +18,8 @@ import (
 // envContainers enables the test that starts real nodes. It takes about two minutes, excluding the build.
 const envContainers = "QUORATE_CONTAINERS"
 
-// realManifest deploys a single-member etcd with a PVC of the default StorageClass.
-const realManifest = `
+// etcdManifest deploys a single-member etcd with a PVC of the default StorageClass.
+const etcdManifest = `
 apiVersion: v1
 kind: Service
 metadata: {name: store}
@@ -52,244 +52,244 @@ spec:
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 `
 
-// TestContainers runs a sandbox with real nodes from up to down, and verifies that the machine is unchanged afterwards.
-func TestContainers(t *testing.T) {
-	b := newBench(t, envContainers, "--containers")
-	tags := []string{b.tag("it"), b.tag("other")}
-	before := lookAt(t, tags...)
-	b.sandbox("up", "--runtime", "containers", "--nodes", "2", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster",
+// TestContainersLifecycle runs a sandbox with real nodes from up to down, and verifies that the machine is unchanged afterwards.
+func TestContainersLifecycle(t *testing.T) {
+	b := newSandboxTestbed(t, envContainers, "--containers")
+	tags := []string{b.sandboxTag("it"), b.sandboxTag("other")}
+	before := snapshotMachine(t, tags...)
+	b.runSandbox("up", "--runtime", "containers", "--nodes", "2", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster",
 		"euw1=europe-west1:europe-west1-b")
 	for _, step := range []struct {
 		name string
-		run  func(*testing.T, *bench)
+		run  func(*testing.T, *sandboxTestbed)
 	}{
-		{"real pods run, keep data and find each other", podsRun},
-		{"a partition drops traffic and heals", partitions},
-		{"a one-way partition", oneWay},
-		{"a client runs in its own namespace", clientLives},
-		{"a single-binary image is on every node", imageLoads},
-		{"a broken network is repaired", networkMends},
-		{"a killed node recovers with its pods", nodeReturns},
-		{"a stopped region is unreachable and recovers with its data", regionReturns},
-		{"the host is unchanged while the sandbox runs", func(t *testing.T, _ *bench) {
-			compare(t, before, lookAt(t), "/proc/sys")
-			compare(t, before, lookAt(t), "mounts")
-			compare(t, before, lookAt(t), "nft")
-			compare(t, before, lookAt(t), "file")
+		{"real pods run, keep data and find each other", testPodsRunAndConnect},
+		{"a partition drops traffic and heals", testPartitionAndHeal},
+		{"a one-way partition", testOneWayPartition},
+		{"a client runs in its own namespace", testClientHost},
+		{"a single-binary image is on every node", testLoadImage},
+		{"a broken network is repaired", testUpRecreatesBridge},
+		{"a killed node recovers with its pods", testKilledNodeRestarts},
+		{"a stopped region is unreachable and recovers with its data", testStoppedClusterRestarts},
+		{"the host is unchanged while the sandbox runs", func(t *testing.T, _ *sandboxTestbed) {
+			assertMachineUnchanged(t, before, snapshotMachine(t), "/proc/sys")
+			assertMachineUnchanged(t, before, snapshotMachine(t), "mounts")
+			assertMachineUnchanged(t, before, snapshotMachine(t), "nft")
+			assertMachineUnchanged(t, before, snapshotMachine(t), "file")
 		}},
-		{"up recovers after kill -9 of all processes", everythingIsKilled},
-		{"an up that is killed midway leaves nothing after down", upIsKilled},
+		{"up recovers after kill -9 of all processes", testUpRecoversFromSIGKILL},
+		{"an up that is killed midway leaves nothing after down", testDownCleansUpInterruptedUp},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { b.t = t; step.run(t, b) }) {
 			t.Fatal("the remaining results would be misleading")
 		}
 	}
 	b.t = t
-	b.sandbox("down")
-	b.sandbox("down")
-	nothingIsLeft(t, b)
-	compare(t, before, lookAt(t, tags...), "")
-	noCgroupIsLeft(t, tags)
+	b.runSandbox("down")
+	b.runSandbox("down")
+	assertNoFilesOrProcessesRemain(t, b)
+	assertMachineUnchanged(t, before, snapshotMachine(t, tags...), "")
+	assertNoCgroupsRemain(t, tags)
 }
 
-// tag returns the tag in the names of a sandbox's network links.
-func (b *bench) tag(name string) string {
+// sandboxTag returns the tag in the names of a sandbox's network links.
+func (b *sandboxTestbed) sandboxTag(name string) string {
 	b.t.Helper()
-	dir, err := state.Paths{Cache: b.root, Sandboxes: filepath.Join(b.root, "sandboxes")}.Sandbox(name)
+	dir, err := state.Paths{Cache: b.root, Sandboxes: filepath.Join(b.root, "sandboxes")}.SandboxDir(name)
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	return dir.Tag()
+	return dir.UniqueTag()
 }
 
 // etcdImage returns an etcd image that is loaded on every node.
-func (b *bench) etcdImage() string {
+func (b *sandboxTestbed) etcdImage() string {
 	b.t.Helper()
-	files, err := filepath.Glob(filepath.Join(b.tools, "images", "etcd-*.tar"))
+	files, err := filepath.Glob(filepath.Join(b.toolsDir, "images", "etcd-*.tar"))
 	if err != nil || len(files) == 0 {
-		b.t.Fatalf("no etcd image in %s: %v", b.tools, err)
+		b.t.Fatalf("no etcd image in %s: %v", b.toolsDir, err)
 	}
 	return "quorate.test/etcd:" + strings.TrimSuffix(strings.TrimPrefix(filepath.Base(files[0]), "etcd-"), ".tar")
 }
 
-func (b *bench) address(cluster string) string {
+func (b *sandboxTestbed) etcdPodIP(cluster string) string {
 	b.t.Helper()
-	return b.pod(cluster, "store-0", "{.status.podIP}")
+	return b.getPodField(cluster, "store-0", "{.status.podIP}")
 }
 
-// etcdctl queries the member at address from the cluster's etcd pod, and reports whether the command succeeded.
-func (b *bench) etcdctl(cluster, address string, args ...string) (out string, ok bool) {
+// runEtcdctl queries the member at address from the cluster's etcd pod, and reports whether the command succeeded.
+func (b *sandboxTestbed) runEtcdctl(cluster, address string, args ...string) (out string, ok bool) {
 	b.t.Helper()
 	command := []string{
 		"exec", "store-0", "--", "etcdctl", "--dial-timeout=2s", "--command-timeout=2s", "--endpoints=http://" + address + ":2379",
 	}
-	out, _, code := b.try(filepath.Join(b.tools, "kubectl"), b.kubectlArgs(cluster, append(command, args...))...)
+	out, _, code := b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs(cluster, append(command, args...))...)
 	return out, code == 0
 }
 
-func (b *bench) reaches(from, to string, want bool) {
+func (b *sandboxTestbed) assertConnectivity(from, to string, want bool) {
 	b.t.Helper()
-	if _, ok := b.etcdctl(from, b.address(to), "get", "key"); ok != want {
+	if _, ok := b.runEtcdctl(from, b.etcdPodIP(to), "get", "key"); ok != want {
 		b.t.Errorf("%s reaches %s: %t, want %t", from, to, ok, want)
 	}
 }
 
-func podsRun(t *testing.T, b *bench) {
+func testPodsRunAndConnect(t *testing.T, b *sandboxTestbed) {
 	manifest := filepath.Join(b.root, "store.yaml")
-	if err := os.WriteFile(manifest, fmt.Appendf(nil, realManifest, b.etcdImage()), 0o600); err != nil {
+	if err := os.WriteFile(manifest, fmt.Appendf(nil, etcdManifest, b.etcdImage()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, cluster := range []string{"use1", "euw1"} {
-		b.kubectl(cluster, "apply", "-f", manifest)
+		b.runKubectl(cluster, "apply", "-f", manifest)
 	}
 	for _, cluster := range []string{"use1", "euw1"} {
-		b.waitReady(cluster, "store-0")
-		if _, ok := b.etcdctl(cluster, "127.0.0.1", "put", "key", cluster); !ok {
+		b.waitForPodsReady(cluster, "store-0")
+		if _, ok := b.runEtcdctl(cluster, "127.0.0.1", "put", "key", cluster); !ok {
 			t.Errorf("%s rejects writes", cluster)
 		}
 	}
-	if zone := b.pod("use1", "store-0", `{.metadata.labels.topology\.kubernetes\.io/zone}`); !strings.HasPrefix(zone, "us-east1-") {
+	if zone := b.getPodField("use1", "store-0", `{.metadata.labels.topology\.kubernetes\.io/zone}`); !strings.HasPrefix(zone, "us-east1-") {
 		t.Errorf("the pod has zone %q", zone)
 	}
-	if zones := b.kubectl("use1", "get", "nodes", "-o",
+	if zones := b.runKubectl("use1", "get", "nodes", "-o",
 		`jsonpath={.items[*].metadata.labels.topology\.kubernetes\.io/zone} {.items[*].spec.podCIDR}`); zones != "us-east1-b us-east1-c "+
 		"198.18.8.0/24 198.18.9.0/24" &&
 		!strings.HasPrefix(zones, "us-east1-b us-east1-c 198.1") {
 		t.Errorf("the zones were assigned as %q", zones)
 	}
-	if out, ok := b.etcdctl("use1", "front.default.svc.cluster.local", "get", "key"); !ok || !strings.Contains(out, "use1") {
+	if out, ok := b.runEtcdctl("use1", "front.default.svc.cluster.local", "get", "key"); !ok || !strings.Contains(out, "use1") {
 		t.Errorf("by Service name: %q", out)
 	}
-	b.reaches("use1", "euw1", true)
-	b.reaches("euw1", "use1", true)
-	if logs := b.kubectl("use1", "logs", "store-0"); !strings.Contains(logs, "etcd") {
+	b.assertConnectivity("use1", "euw1", true)
+	b.assertConnectivity("euw1", "use1", true)
+	if logs := b.runKubectl("use1", "logs", "store-0"); !strings.Contains(logs, "etcd") {
 		t.Errorf("logs: %q", logs)
 	}
-	if token := b.kubectl("use1", "create", "token", "default"); strings.Count(token, ".") != 2 {
+	if token := b.runKubectl("use1", "create", "token", "default"); strings.Count(token, ".") != 2 {
 		t.Error("no token of a service account is issued")
 	}
 }
 
-func partitions(t *testing.T, b *bench) {
-	b.sandbox("partition", "use1", "euw1")
-	b.reaches("use1", "euw1", false)
-	b.reaches("euw1", "use1", false)
-	if _, ok := b.etcdctl("euw1", "127.0.0.1", "get", "key"); !ok {
+func testPartitionAndHeal(t *testing.T, b *sandboxTestbed) {
+	b.runSandbox("partition", "use1", "euw1")
+	b.assertConnectivity("use1", "euw1", false)
+	b.assertConnectivity("euw1", "use1", false)
+	if _, ok := b.runEtcdctl("euw1", "127.0.0.1", "get", "key"); !ok {
 		t.Error("the API server of a partitioned cluster is unreachable from the host")
 	}
-	if out := b.sandbox("status"); !strings.Contains(out, "partition: use1 and euw1") {
+	if out := b.runSandbox("status"); !strings.Contains(out, "partition: use1 and euw1") {
 		t.Errorf("status does not report the partition:\n%s", out)
 	}
-	b.sandbox("heal", "euw1", "use1")
-	b.reaches("use1", "euw1", true)
-	b.reaches("euw1", "use1", true)
-	if _, stderr, code := b.try(b.binary, "partition", "use1", "nowhere", "--name", "it"); code == 0 ||
+	b.runSandbox("heal", "euw1", "use1")
+	b.assertConnectivity("use1", "euw1", true)
+	b.assertConnectivity("euw1", "use1", true)
+	if _, stderr, code := b.runCommand(b.binary, "partition", "use1", "nowhere", "--name", "it"); code == 0 ||
 		!strings.Contains(stderr, "nowhere") {
 		t.Errorf("partition from an unknown side: %d, %q", code, stderr)
 	}
 }
 
-func oneWay(t *testing.T, b *bench) {
-	b.sandbox("partition", "use1", "euw1", "--one-way")
-	b.reaches("use1", "euw1", false)
-	b.reaches("euw1", "use1", true)
-	b.sandbox("heal")
-	b.reaches("use1", "euw1", true)
+func testOneWayPartition(t *testing.T, b *sandboxTestbed) {
+	b.runSandbox("partition", "use1", "euw1", "--one-way")
+	b.assertConnectivity("use1", "euw1", false)
+	b.assertConnectivity("euw1", "use1", true)
+	b.runSandbox("heal")
+	b.assertConnectivity("use1", "euw1", true)
 }
 
-func clientLives(t *testing.T, b *bench) {
+func testClientHost(t *testing.T, b *sandboxTestbed) {
 	run := func(args ...string) (string, string, int) {
-		return b.try(b.binary, append([]string{"run", "--name", "it", "--at", "client", "--"}, args...)...)
+		return b.runCommand(b.binary, append([]string{"run", "--name", "it", "--at", "client", "--"}, args...)...)
 	}
-	version := func(cluster string) (string, string, int) {
-		return run(filepath.Join(b.tools, "etcd-"+strings.TrimPrefix(b.etcdImage(), "quorate.test/etcd:"), "etcdctl"),
-			"--dial-timeout=2s", "--command-timeout=2s", "--endpoints=http://"+b.address(cluster)+":2379", "get", "key",
+	readKey := func(cluster string) (string, string, int) {
+		return run(filepath.Join(b.toolsDir, "etcd-"+strings.TrimPrefix(b.etcdImage(), "quorate.test/etcd:"), "etcdctl"),
+			"--dial-timeout=2s", "--command-timeout=2s", "--endpoints=http://"+b.etcdPodIP(cluster)+":2379", "get", "key",
 			"--print-value-only")
 	}
-	if out, stderr, code := version("use1"); code != 0 || strings.TrimSpace(out) != "use1" {
+	if out, stderr, code := readKey("use1"); code != 0 || strings.TrimSpace(out) != "use1" {
 		t.Errorf("a client reads: %d, %q, %q", code, out, stderr)
 	}
 	if _, _, code := run("sh", "-c", "exit 7"); code != 7 {
 		t.Errorf("the exit code is %d, want 7", code)
 	}
-	if out, _, code := run(filepath.Join(b.tools, "kubectl"), "--kubeconfig", filepath.Join(b.root, "sandboxes", "it", "kubeconfig"),
+	if out, _, code := run(filepath.Join(b.toolsDir, "kubectl"), "--kubeconfig", filepath.Join(b.root, "sandboxes", "it", "kubeconfig"),
 		"--context", "euw1", "get", "--raw", "/readyz"); code != 0 || out != "ok" {
 		t.Errorf("a client at the API server: %d, %q", code, out)
 	}
-	b.sandbox("partition", "client", "use1")
-	if _, _, code := version("use1"); code == 0 {
+	b.runSandbox("partition", "client", "use1")
+	if _, _, code := readKey("use1"); code == 0 {
 		t.Error("a partitioned client can read")
 	}
-	if _, _, code := version("euw1"); code != 0 {
+	if _, _, code := readKey("euw1"); code != 0 {
 		t.Error("a client partitioned from one cluster cannot read from the other")
 	}
-	b.sandbox("heal")
-	if _, _, code := version("use1"); code != 0 {
+	b.runSandbox("heal")
+	if _, _, code := readKey("use1"); code != 0 {
 		t.Error("a client cannot read after the partition healed")
 	}
 }
 
-func imageLoads(t *testing.T, b *bench) {
-	b.sandbox("load-image", "quorate.test/mine:v1", filepath.Join(b.tools, "pause"))
+func testLoadImage(t *testing.T, b *sandboxTestbed) {
+	b.runSandbox("load-image", "quorate.test/mine:v1", filepath.Join(b.toolsDir, "pause"))
 	for _, node := range []string{"euw1-n0", "euw1-n1"} {
-		b.kubectl("euw1", "run", "mine-"+node, "--image=quorate.test/mine:v1", "--image-pull-policy=Never", "--overrides",
+		b.runKubectl("euw1", "run", "mine-"+node, "--image=quorate.test/mine:v1", "--image-pull-policy=Never", "--overrides",
 			`{"spec":{"nodeName":"`+node+`","terminationGracePeriodSeconds":1}}`)
-		b.waitReady("euw1", "mine-"+node)
-		b.kubectl("euw1", "delete", "pod", "mine-"+node)
+		b.waitForPodsReady("euw1", "mine-"+node)
+		b.runKubectl("euw1", "delete", "pod", "mine-"+node)
 	}
-	if _, stderr, code := b.try(b.binary, "load-image", "quorate.test/dynamic:v1", "/bin/sh", "--name", "it"); code == 0 ||
+	if _, stderr, code := b.runCommand(b.binary, "load-image", "quorate.test/dynamic:v1", "/bin/sh", "--name", "it"); code == 0 ||
 		!strings.Contains(stderr, "CGO_ENABLED=0") {
 		t.Errorf("a dynamic binary: %d, %q", code, stderr)
 	}
 }
 
-// keeps waits until the cluster's etcd pod has a new IP address and serves its previous data.
-func (b *bench) keeps(cluster, before string) {
+// assertRestartedWithData waits until the cluster's etcd pod has a new IP address and serves its previous data.
+func (b *sandboxTestbed) assertRestartedWithData(cluster, previousIP string) {
 	b.t.Helper()
-	b.waitFor(cluster+"/store-0 at another address than "+before, func() bool {
-		address := b.address(cluster)
-		return address != "" && address != before
+	b.waitFor(cluster+"/store-0 at another address than "+previousIP, func() bool {
+		address := b.etcdPodIP(cluster)
+		return address != "" && address != previousIP
 	})
-	b.waitReady(cluster, "store-0")
+	b.waitForPodsReady(cluster, "store-0")
 	b.waitFor("the data of "+cluster, func() bool {
-		out, ok := b.etcdctl(cluster, "127.0.0.1", "get", "key", "--print-value-only")
+		out, ok := b.runEtcdctl(cluster, "127.0.0.1", "get", "key", "--print-value-only")
 		return ok && strings.TrimSpace(out) == cluster
 	})
 }
 
-func networkMends(t *testing.T, b *bench) {
-	bridge, err := netlink.LinkByName("qb" + b.tag("it"))
+func testUpRecreatesBridge(t *testing.T, b *sandboxTestbed) {
+	bridge, err := netlink.LinkByName("qb" + b.sandboxTag("it"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := netlink.LinkDel(bridge); err != nil {
 		t.Fatal(err)
 	}
-	b.sandbox("up")
-	b.reaches("use1", "euw1", true)
-	b.reaches("euw1", "use1", true)
+	b.runSandbox("up")
+	b.assertConnectivity("use1", "euw1", true)
+	b.assertConnectivity("euw1", "use1", true)
 }
 
-func nodeReturns(t *testing.T, b *bench) {
-	before, node := b.address("use1"), b.pod("use1", "store-0", "{.spec.nodeName}")
-	b.sandbox("kill", node)
-	if out := b.sandbox("status", "--output", "json"); !slices.Contains(stopped(t, out), node) {
+func testKilledNodeRestarts(t *testing.T, b *sandboxTestbed) {
+	before, node := b.etcdPodIP("use1"), b.getPodField("use1", "store-0", "{.spec.nodeName}")
+	b.runSandbox("kill", node)
+	if out := b.runSandbox("status", "--output", "json"); !slices.Contains(stoppedHosts(t, out), node) {
 		t.Errorf("status does not report node %s as down:\n%s", node, out)
 	}
-	b.sandbox("start", "use1")
-	b.keeps("use1", before)
+	b.runSandbox("start", "use1")
+	b.assertRestartedWithData("use1", before)
 }
 
-func regionReturns(t *testing.T, b *bench) {
-	before := b.address("euw1")
-	b.sandbox("partition", "use1", "euw1")
-	b.sandbox("stop", "euw1")
-	if out := b.sandbox("status", "--output", "json"); !slices.Equal(stopped(t, out), []string{"euw1", "euw1-n0", "euw1-n1"}) {
+func testStoppedClusterRestarts(t *testing.T, b *sandboxTestbed) {
+	before := b.etcdPodIP("euw1")
+	b.runSandbox("partition", "use1", "euw1")
+	b.runSandbox("stop", "euw1")
+	if out := b.runSandbox("status", "--output", "json"); !slices.Equal(stoppedHosts(t, out), []string{"euw1", "euw1-n0", "euw1-n1"}) {
 		t.Errorf("after stop:\n%s", out)
 	}
-	b.sandbox("start", "euw1")
-	b.keeps("euw1", before)
-	b.reaches("euw1", "use1", false) // The partition survives the restart.
-	b.sandbox("heal")
-	b.reaches("euw1", "use1", true)
+	b.runSandbox("start", "euw1")
+	b.assertRestartedWithData("euw1", before)
+	b.assertConnectivity("euw1", "use1", false) // The partition survives the restart.
+	b.runSandbox("heal")
+	b.assertConnectivity("euw1", "use1", true)
 }

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// processesOf returns the processes whose command line contains a path under dir.
-func processesOf(t *testing.T, dir string) []int {
+// pidsUnderDir returns the processes whose command line contains a path under dir.
+func pidsUnderDir(t *testing.T, dir string) []int {
 	t.Helper()
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -38,9 +38,9 @@ func processesOf(t *testing.T, dir string) []int {
 	return pids
 }
 
-func everythingIsKilled(t *testing.T, b *bench) {
-	before := b.address("use1")
-	pids := processesOf(t, filepath.Join(b.root, "sandboxes", "it"))
+func testUpRecoversFromSIGKILL(t *testing.T, b *sandboxTestbed) {
+	before := b.etcdPodIP("use1")
+	pids := pidsUnderDir(t, filepath.Join(b.root, "sandboxes", "it"))
 	if len(pids) < 6 {
 		t.Fatalf("only %d processes are running", len(pids))
 	}
@@ -49,49 +49,49 @@ func everythingIsKilled(t *testing.T, b *bench) {
 			t.Fatal(err)
 		}
 	}
-	b.sandbox("up")
-	b.keeps("use1", before)
-	b.sandbox("up")
-	if left := stopped(t, b.sandbox("status", "--output", "json")); len(left) != 0 {
-		t.Errorf("after up, %v are not running", left)
+	b.runSandbox("up")
+	b.assertRestartedWithData("use1", before)
+	b.runSandbox("up")
+	if stoppedNames := stoppedHosts(t, b.runSandbox("status", "--output", "json")); len(stoppedNames) != 0 {
+		t.Errorf("after up, %v are not running", stoppedNames)
 	}
 }
 
-// upIsKilled kills `up` at several stages, each identified by a file that it creates.
-func upIsKilled(t *testing.T, b *bench) {
+// testDownCleansUpInterruptedUp kills `up` at several stages, each identified by a file that it creates.
+func testDownCleansUpInterruptedUp(t *testing.T, b *sandboxTestbed) {
 	dir := filepath.Join(b.root, "sandboxes", "other")
-	for _, sign := range []string{"sandbox.json", "places/use1/place.json", "places/use1-n0/started", "places/use1-n0/images-imported"} {
+	for _, marker := range []string{"sandbox.json", "places/use1/place.json", "places/use1-n0/started", "places/use1-n0/images-imported"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		cmd := exec.CommandContext(ctx, b.binary, "up", "--name", "other", "--runtime", "containers", "--cluster", "use1=us-east1")
 		cmd.Env = b.env
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		b.waitFor(sign, func() bool { _, err := os.Stat(filepath.Join(dir, sign)); return err == nil })
+		b.waitFor(marker, func() bool { _, err := os.Stat(filepath.Join(dir, marker)); return err == nil })
 		cancel()
 		_ = cmd.Wait() // It was killed.
-		b.ok(b.binary, "down", "--name", "other")
+		b.mustRun(b.binary, "down", "--name", "other")
 		if _, err := os.Stat(dir); !os.IsNotExist(err) {
-			t.Errorf("killed after %s: %s is left (%v)", sign, dir, err)
+			t.Errorf("killed after %s: %s is left (%v)", marker, dir, err)
 		}
-		if pids := processesOf(t, dir); len(pids) > 0 {
-			t.Errorf("killed after %s: processes %v are left", sign, pids)
+		if pids := pidsUnderDir(t, dir); len(pids) > 0 {
+			t.Errorf("killed after %s: processes %v are left", marker, pids)
 		}
 	}
 }
 
-func noCgroupIsLeft(t *testing.T, tags []string) {
+func assertNoCgroupsRemain(t *testing.T, tags []string) {
 	t.Helper()
 	for _, tag := range tags {
-		left, err := filepath.Glob("/sys/fs/cgroup/*/quorate-sandbox/*-" + tag)
-		if err != nil || len(left) > 0 {
-			t.Errorf("cgroups are left: %v, %v", left, err)
+		remaining, err := filepath.Glob("/sys/fs/cgroup/*/quorate-sandbox/*-" + tag)
+		if err != nil || len(remaining) > 0 {
+			t.Errorf("cgroups are left: %v, %v", remaining, err)
 		}
 	}
 }
 
-// stopped parses the JSON output of `sandbox status` and returns the emulated hosts that are not running.
-func stopped(t *testing.T, status string) []string {
+// stoppedHosts parses the JSON output of `sandbox status` and returns the emulated hosts that are not running.
+func stoppedHosts(t *testing.T, status string) []string {
 	t.Helper()
 	var document struct {
 		Clusters []struct {
@@ -106,9 +106,9 @@ func stopped(t *testing.T, status string) []string {
 	}
 	var names []string
 	for _, cluster := range document.Clusters {
-		for _, place := range cluster.Places {
-			if !place.Runs {
-				names = append(names, place.Name)
+		for _, host := range cluster.Places {
+			if !host.Runs {
+				names = append(names, host.Name)
 			}
 		}
 	}

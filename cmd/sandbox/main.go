@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/command"
 )
 
-// sources are the files from which `sandbox build` compiles the control plane. Embedding them lets the binary run from any directory, and
-// keeps the digest in the cache key consistent with what was built.
+// embeddedSources are the files from which `sandbox build` compiles the control plane. Embedding them lets the binary run from any
+// directory, and keeps the digest in the cache key consistent with what was built.
 //
 //go:embed go.mod go.sum controlplane pause/main.go components
-var sources embed.FS
+var embeddedSources embed.FS
 
 func main() {
-	os.Exit(command.Run(os.Args[1:], sources, os.Stdout, os.Stderr))
+	os.Exit(command.Run(os.Args[1:], embeddedSources, os.Stdout, os.Stderr))
 }

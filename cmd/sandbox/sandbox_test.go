@@ -19,23 +19,23 @@ import (
 // envIntegration enables the test that starts real control planes. It takes about two minutes, plus ten for the first build.
 const envIntegration = "QUORATE_SANDBOX_IT"
 
-// bench runs sandbox and kubectl commands against sandboxes in a temporary directory.
-type bench struct {
-	t      *testing.T
-	binary string // the sandbox executable built for the test
-	env    []string
-	root   string
-	tools  string
+// sandboxTestbed runs sandbox and kubectl commands against sandboxes in a temporary directory.
+type sandboxTestbed struct {
+	t        *testing.T
+	binary   string // the sandbox executable built for the test
+	env      []string
+	root     string
+	toolsDir string
 }
 
-// newBench builds the sandbox executable and runs `sandbox build` with buildArgs. It skips the test unless the environment variable
-// enableVar is set.
-func newBench(t *testing.T, env string, build ...string) *bench {
+// newSandboxTestbed builds the sandbox executable and runs `sandbox build` with buildArgs. It skips the test unless the environment
+// variable enableVar is set.
+func newSandboxTestbed(t *testing.T, enableVar string, buildArgs ...string) *sandboxTestbed {
 	t.Helper()
-	if os.Getenv(env) == "" {
-		t.Skipf("starts real control planes: set %s=1", env)
+	if os.Getenv(enableVar) == "" {
+		t.Skipf("starts real control planes: set %s=1", enableVar)
 	}
-	b := &bench{t: t, root: t.TempDir()}
+	b := &sandboxTestbed{t: t, root: t.TempDir()}
 	b.binary = filepath.Join(b.root, "sandbox")
 	compile := exec.Command("go", "build", "-o", b.binary, ".")
 	compile.Env = append(os.Environ(), "CGO_ENABLED=0") // Same as `make build`, to reuse its build cache.
@@ -44,16 +44,16 @@ func newBench(t *testing.T, env string, build ...string) *bench {
 	}
 	b.env = append(os.Environ(), "QUORATE_SANDBOX_DIR="+filepath.Join(b.root, "sandboxes"),
 		"KUBECACHEDIR="+filepath.Join(b.root, "kubectl"))
-	b.tools = strings.TrimSpace(b.ok(b.binary, append([]string{"build", "--print-path"}, build...)...))
+	b.toolsDir = strings.TrimSpace(b.mustRun(b.binary, append([]string{"build", "--print-path"}, buildArgs...)...))
 	t.Cleanup(func() {
 		for _, name := range []string{"it", "other"} {
-			b.ok(b.binary, "down", "--name", name)
+			b.mustRun(b.binary, "down", "--name", name)
 		}
 	})
 	return b
 }
 
-func (b *bench) try(name string, args ...string) (stdout, stderr string, code int) {
+func (b *sandboxTestbed) runCommand(name string, args ...string) (stdout, stderr string, code int) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
 	defer cancel()
@@ -68,36 +68,36 @@ func (b *bench) try(name string, args ...string) (stdout, stderr string, code in
 	return out.String(), errOut.String(), cmd.ProcessState.ExitCode()
 }
 
-func (b *bench) ok(name string, args ...string) string {
+func (b *sandboxTestbed) mustRun(name string, args ...string) string {
 	b.t.Helper()
-	out, stderr, code := b.try(name, args...)
+	out, stderr, code := b.runCommand(name, args...)
 	if code != 0 {
 		b.t.Fatalf("%s %v: exit %d\n%s%s", name, args, code, out, stderr)
 	}
 	return out
 }
 
-// sandbox runs a sandbox subcommand on the sandbox named "it".
-func (b *bench) sandbox(args ...string) string {
+// runSandbox runs a sandbox subcommand on the sandbox named "it".
+func (b *sandboxTestbed) runSandbox(args ...string) string {
 	b.t.Helper()
-	return b.ok(b.binary, append(args, "--name", "it")...)
+	return b.mustRun(b.binary, append(args, "--name", "it")...)
 }
 
-func (b *bench) kubectl(cluster string, args ...string) string {
+func (b *sandboxTestbed) runKubectl(cluster string, args ...string) string {
 	b.t.Helper()
-	return b.ok(filepath.Join(b.tools, "kubectl"), b.kubectlArgs(cluster, args)...)
+	return b.mustRun(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs(cluster, args)...)
 }
 
-func (b *bench) kubectlArgs(cluster string, args []string) []string {
+func (b *sandboxTestbed) kubectlArgs(cluster string, args []string) []string {
 	config := filepath.Join(b.root, "sandboxes", "it", "kubeconfig")
 	return append([]string{"--kubeconfig", config, "--context", cluster, "--request-timeout=20s"}, args...)
 }
 
 // waitFor polls condition, and fails the test after one minute.
-func (b *bench) waitFor(what string, there func() bool) {
+func (b *sandboxTestbed) waitFor(what string, condition func() bool) {
 	b.t.Helper()
 	deadline := time.Now().Add(time.Minute)
-	for !there() {
+	for !condition() {
 		if time.Now().After(deadline) {
 			b.t.Fatalf("waited a minute for %s", what)
 		}
@@ -136,86 +136,89 @@ spec:
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 `
 
-func (b *bench) deploy(cluster string) {
+func (b *sandboxTestbed) deployDatabase(cluster string) {
 	b.t.Helper()
 	file := filepath.Join(b.root, cluster+".yaml")
 	if err := os.WriteFile(file, fmt.Appendf(nil, databaseManifest, cluster), 0o600); err != nil {
 		b.t.Fatal(err)
 	}
-	b.kubectl(cluster, "apply", "-f", file)
+	b.runKubectl(cluster, "apply", "-f", file)
 }
 
-func (b *bench) pod(cluster, name, path string) string {
+func (b *sandboxTestbed) getPodField(cluster, name, path string) string {
 	b.t.Helper()
-	out, _, _ := b.try(filepath.Join(b.tools, "kubectl"), b.kubectlArgs(cluster, []string{"get", "pod", name, "-o", "jsonpath=" + path})...)
+	out, _, _ := b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs(cluster, []string{"get", "pod", name, "-o",
+		"jsonpath=" + path})...)
 	return out
 }
 
-const readyPath = `{.status.conditions[?(@.type=="Ready")].status}`
+const podReadyJSONPath = `{.status.conditions[?(@.type=="Ready")].status}`
 
-func (b *bench) waitReady(cluster string, pods ...string) {
+func (b *sandboxTestbed) waitForPodsReady(cluster string, pods ...string) {
 	b.t.Helper()
 	for _, pod := range pods {
-		b.waitFor(cluster+"/"+pod+" to be Ready", func() bool { return b.pod(cluster, pod, readyPath) == "True" })
+		b.waitFor(cluster+"/"+pod+" to be Ready", func() bool { return b.getPodField(cluster, pod, podReadyJSONPath) == "True" })
 	}
 }
 
-// TestSandbox runs a sandbox with real control planes from up to down.
-func TestSandbox(t *testing.T) {
-	b := newBench(t, envIntegration)
-	b.sandbox("up", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster", "euw1=europe-west1", "--nodes-per-zone", "1",
+// TestSandboxLifecycle runs a sandbox with real control planes from up to down.
+func TestSandboxLifecycle(t *testing.T) {
+	b := newSandboxTestbed(t, envIntegration)
+	b.runSandbox("up", "--cluster", "use1=us-east1:us-east1-b,us-east1-c", "--cluster", "euw1=europe-west1", "--nodes-per-zone", "1",
 		"--feature-gates", "MaxUnavailableStatefulSet=false")
 	for _, step := range []struct {
 		name string
-		run  func(*testing.T, *bench)
+		run  func(*testing.T, *sandboxTestbed)
 	}{
-		{"the database starts and waits for its init", databaseStarts},
-		{"exec carries output and exit codes", execAnswers},
-		{"a restarted pod keeps its node and gets a fresh address", podRestarts},
-		{"a broken image never pulls", imageBreaks},
-		{"stopping a cluster affects only its API", clusterStops},
-		{"the simulator and a control plane recover", everythingHeals},
-		{"a rebuilt cluster is empty and keeps its name", clusterIsRebuilt},
-		{"another sandbox runs alongside", anotherRuns},
+		{"the database starts and waits for its init", testDatabaseWaitsForInit},
+		{"exec carries output and exit codes", testExecOutputAndExitCodes},
+		{"a restarted pod keeps its node and gets a fresh address", testRestartedPodKeepsNodeID},
+		{"a broken image never pulls", testBrokenImageNeverPulls},
+		{"stopping a cluster affects only its API", testStopAndStartCluster},
+		{"the simulator and a control plane recover", testUpRestartsKilledProcesses},
+		{"a rebuilt cluster is empty and keeps its name", testRebuildCluster},
+		{"another sandbox runs alongside", testSecondSandboxIsIndependent},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { b.t = t; step.run(t, b) }) {
 			t.Fatal("the remaining results would be misleading")
 		}
 	}
 	b.t = t
-	b.sandbox("down")
-	b.sandbox("down")
-	nothingIsLeft(t, b)
+	b.runSandbox("down")
+	b.runSandbox("down")
+	assertNoFilesOrProcessesRemain(t, b)
 }
 
-func databaseStarts(t *testing.T, b *bench) {
+func testDatabaseWaitsForInit(t *testing.T, b *sandboxTestbed) {
 	for _, cluster := range []string{"use1", "euw1"} {
-		b.deploy(cluster)
+		b.deployDatabase(cluster)
 		b.waitFor("pods of "+cluster+" to run", func() bool {
-			return b.pod(cluster, "bank-1", "{.status.phase}") == "Running" && b.pod(cluster, "bank-0", "{.status.phase}") == "Running"
+			return b.getPodField(cluster, "bank-1", "{.status.phase}") == "Running" && b.getPodField(cluster, "bank-0",
+				"{.status.phase}") == "Running"
 		})
-		if zone := b.pod(cluster, "bank-0", `{.metadata.labels.topology\.kubernetes\.io/zone}`); !strings.HasPrefix(zone, "us-east1-") &&
+		if zone := b.getPodField(cluster, "bank-0", `{.metadata.labels.topology\.kubernetes\.io/zone}`); !strings.HasPrefix(zone,
+			"us-east1-") &&
 			!strings.HasPrefix(zone, "europe-west1-") {
 			t.Errorf("the pod in %s has zone %q", cluster, zone)
 		}
-		if b.pod(cluster, "bank-0", readyPath) == "True" {
+		if b.getPodField(cluster, "bank-0", podReadyJSONPath) == "True" {
 			t.Errorf("bank-0 in %s is Ready before init", cluster)
 		}
 	}
-	if mark := b.kubectl("use1", "-n", "kube-system", "get", "configmap", "quorate-sandbox", "-o",
+	if mark := b.runKubectl("use1", "-n", "kube-system", "get", "configmap", "quorate-sandbox", "-o",
 		"jsonpath={.data.sandbox}/{.data.cluster}"); mark != "it/use1" {
 		t.Errorf("the marker is %q", mark)
 	}
 	b.waitFor("endpoints with host names", func() bool {
-		slices := b.kubectl("use1", "get", "endpointslices", "-l", "kubernetes.io/service-name=bank", "-o",
+		slices := b.runKubectl("use1", "get", "endpointslices", "-l", "kubernetes.io/service-name=bank", "-o",
 			"jsonpath={.items[*].endpoints[*].hostname} {.items[*].endpoints[*].addresses[0]}")
 		return strings.Contains(slices, "bank-0") && strings.Contains(slices, "bank-1") && strings.Contains(slices, "10.64.0.")
 	})
 }
 
-func execAnswers(t *testing.T, b *bench) {
+func testExecOutputAndExitCodes(t *testing.T, b *sandboxTestbed) {
 	run := func(args ...string) (string, string, int) {
-		return b.try(filepath.Join(b.tools, "kubectl"), b.kubectlArgs("use1",
+		return b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs("use1",
 			append([]string{"exec", "bank-0", "--", "cockroach"}, args...))...)
 	}
 	id := []string{"sql", "--insecure", "--host=bank-0.use1.bank", "--format=csv", "--execute=SELECT crdb_internal.cluster_id()"}
@@ -230,8 +233,8 @@ func execAnswers(t *testing.T, b *bench) {
 		!strings.Contains(stderr, "already been initialized") {
 		t.Errorf("a second init: %d, %q", code, stderr)
 	}
-	b.waitReady("use1", "bank-0", "bank-1")
-	b.waitReady("euw1", "bank-0", "bank-1")
+	b.waitForPodsReady("use1", "bank-0", "bank-1")
+	b.waitForPodsReady("euw1", "bank-0", "bank-1")
 	if out, _, code := run(id...); code != 0 || len(strings.Fields(out)) != 2 {
 		t.Errorf("the cluster's id: %d, %q", code, out)
 	}
@@ -241,8 +244,8 @@ func execAnswers(t *testing.T, b *bench) {
 	}
 }
 
-// databases is the subset of the output of `sandbox db state` that the test reads.
-type databases struct {
+// dbStateOutput is the subset of the output of `sandbox db state` that the test reads.
+type dbStateOutput struct {
 	Databases []struct {
 		InitsAccepted int `json:"inits_accepted"`
 		Nodes         []struct {
@@ -254,11 +257,11 @@ type databases struct {
 	} `json:"databases"`
 }
 
-// liveNodes maps cluster/pod to the node ID of every live node. It also asserts that the database was initialized exactly once.
-func (b *bench) liveNodes() map[string]int {
+// liveNodeIDs maps cluster/pod to the node ID of every live node. It also asserts that the database was initialized exactly once.
+func (b *sandboxTestbed) liveNodeIDs() map[string]int {
 	b.t.Helper()
-	var state databases
-	if err := json.Unmarshal([]byte(b.sandbox("db", "state", "--output", "json")), &state); err != nil {
+	var state dbStateOutput
+	if err := json.Unmarshal([]byte(b.runSandbox("db", "state", "--output", "json")), &state); err != nil {
 		b.t.Fatal(err)
 	}
 	if len(state.Databases) != 1 || state.Databases[0].InitsAccepted != 1 {
@@ -273,114 +276,115 @@ func (b *bench) liveNodes() map[string]int {
 	return live
 }
 
-func podRestarts(t *testing.T, b *bench) {
-	before, address, uid := b.liveNodes(), b.pod("euw1", "bank-1", "{.status.podIP}"), b.pod("euw1", "bank-1", "{.metadata.uid}")
-	b.sandbox("db", "set", "--under-replicated-for", "1h")
-	b.kubectl("euw1", "delete", "pod", "bank-1")
-	b.waitFor("another pod", func() bool { return b.pod("euw1", "bank-1", "{.metadata.uid}") != uid })
-	b.waitReady("euw1", "bank-1")
-	if again := b.pod("euw1", "bank-1", "{.status.podIP}"); again == address {
-		t.Errorf("the new pod has the old address %s", again)
+func testRestartedPodKeepsNodeID(t *testing.T, b *sandboxTestbed) {
+	before, address, uid := b.liveNodeIDs(), b.getPodField("euw1", "bank-1", "{.status.podIP}"), b.getPodField("euw1", "bank-1",
+		"{.metadata.uid}")
+	b.runSandbox("db", "set", "--under-replicated-for", "1h")
+	b.runKubectl("euw1", "delete", "pod", "bank-1")
+	b.waitFor("another pod", func() bool { return b.getPodField("euw1", "bank-1", "{.metadata.uid}") != uid })
+	b.waitForPodsReady("euw1", "bank-1")
+	if newAddress := b.getPodField("euw1", "bank-1", "{.status.podIP}"); newAddress == address {
+		t.Errorf("the new pod has the old address %s", newAddress)
 	}
-	if after := b.liveNodes(); after["euw1/bank-1"] != before["euw1/bank-1"] {
+	if after := b.liveNodeIDs(); after["euw1/bank-1"] != before["euw1/bank-1"] {
 		t.Errorf("node %d came back as %d", before["euw1/bank-1"], after["euw1/bank-1"])
 	}
 	status := func() string {
-		return b.kubectl("use1", "exec", "bank-0", "--", "cockroach", "node", "status", "--ranges", "--format=csv", "--insecure")
+		return b.runKubectl("use1", "exec", "bank-0", "--", "cockroach", "node", "status", "--ranges", "--format=csv", "--insecure")
 	}
 	if out := status(); strings.Count(out, ",0,3\n") != 4 {
 		t.Errorf("nothing is under-replicated after a restart: %s", out)
 	}
-	b.sandbox("db", "set", "--under-replicated-for", "0s")
+	b.runSandbox("db", "set", "--under-replicated-for", "0s")
 	if out := status(); strings.Count(out, ",0,0\n") != 4 {
 		t.Errorf("something stays under-replicated: %s", out)
 	}
 }
 
-func imageBreaks(t *testing.T, b *bench) {
-	b.kubectl("use1", "run", "stuck", "--image=cockroachdb/cockroach:broken")
+func testBrokenImageNeverPulls(t *testing.T, b *sandboxTestbed) {
+	b.runKubectl("use1", "run", "stuck", "--image=cockroachdb/cockroach:broken")
 	b.waitFor("ImagePullBackOff", func() bool {
-		return b.pod("use1", "stuck", "{.status.containerStatuses[0].state.waiting.reason}") == "ImagePullBackOff"
+		return b.getPodField("use1", "stuck", "{.status.containerStatuses[0].state.waiting.reason}") == "ImagePullBackOff"
 	})
-	if phase := b.pod("use1", "stuck", "{.status.phase}"); phase != "Pending" {
+	if phase := b.getPodField("use1", "stuck", "{.status.phase}"); phase != "Pending" {
 		t.Errorf("its phase is %s", phase)
 	}
-	b.kubectl("use1", "delete", "pod", "stuck")
+	b.runKubectl("use1", "delete", "pod", "stuck")
 }
 
-func clusterStops(t *testing.T, b *bench) {
-	b.sandbox("stop", "euw1")
-	if _, _, code := b.try(filepath.Join(b.tools, "kubectl"), b.kubectlArgs("euw1", []string{"get", "nodes"})...); code == 0 {
+func testStopAndStartCluster(t *testing.T, b *sandboxTestbed) {
+	b.runSandbox("stop", "euw1")
+	if _, _, code := b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs("euw1", []string{"get", "nodes"})...); code == 0 {
 		t.Error("a stopped cluster responds")
 	}
-	if live := b.liveNodes(); len(live) != 4 {
+	if live := b.liveNodeIDs(); len(live) != 4 {
 		t.Errorf("with a control plane stopped, %v live", live)
 	}
-	b.sandbox("start", "euw1")
-	b.kubectl("euw1", "delete", "pod", "bank-0")
-	b.waitFor("a new pod to be simulated", func() bool { return len(b.liveNodes()) == 4 })
-	b.waitReady("euw1", "bank-0")
+	b.runSandbox("start", "euw1")
+	b.runKubectl("euw1", "delete", "pod", "bank-0")
+	b.waitFor("a new pod to be simulated", func() bool { return len(b.liveNodeIDs()) == 4 })
+	b.waitForPodsReady("euw1", "bank-0")
 }
 
-func clusterIsRebuilt(t *testing.T, b *bench) {
+func testRebuildCluster(t *testing.T, b *sandboxTestbed) {
 	identity := []string{"get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"}
-	before := b.kubectl("euw1", identity...)
-	b.sandbox("db", "set", "--dead-after", "1s") // Half of the nodes are lost, so there is no quorum until they are declared dead.
-	b.sandbox("rebuild", "euw1")
-	if b.kubectl("euw1", identity...) == before {
+	before := b.runKubectl("euw1", identity...)
+	b.runSandbox("db", "set", "--dead-after", "1s") // Half of the nodes are lost, so there is no quorum until they are declared dead.
+	b.runSandbox("rebuild", "euw1")
+	if b.runKubectl("euw1", identity...) == before {
 		t.Error("the rebuilt cluster is the same cluster")
 	}
-	if pods := b.kubectl("euw1", "get", "pods,persistentvolumeclaims", "-A", "-o", "name"); pods != "" {
+	if pods := b.runKubectl("euw1", "get", "pods,persistentvolumeclaims", "-A", "-o", "name"); pods != "" {
 		t.Errorf("the rebuilt cluster is not empty: %s", pods)
 	}
-	b.waitReady("use1", "bank-0", "bank-1")
-	b.deploy("euw1")
-	b.waitReady("euw1", "bank-0", "bank-1")
-	b.sandbox("db", "set", "--dead-after", "5m")
-	if out := b.kubectl("euw1", "exec", "bank-0", "--", "hostname"); out != "bank-0\n" { // The new API server trusts the kubelets.
+	b.waitForPodsReady("use1", "bank-0", "bank-1")
+	b.deployDatabase("euw1")
+	b.waitForPodsReady("euw1", "bank-0", "bank-1")
+	b.runSandbox("db", "set", "--dead-after", "5m")
+	if out := b.runKubectl("euw1", "exec", "bank-0", "--", "hostname"); out != "bank-0\n" { // The new API server trusts the kubelets.
 		t.Errorf("a command in a pod printed %q", out)
 	}
 }
 
-func everythingHeals(t *testing.T, b *bench) {
-	nodes := b.liveNodes()
-	player, err := os.ReadFile(filepath.Join(b.root, "sandboxes", "it", "player", "pid"))
+func testUpRestartsKilledProcesses(t *testing.T, b *sandboxTestbed) {
+	nodes := b.liveNodeIDs()
+	simulatorPID, err := os.ReadFile(filepath.Join(b.root, "sandboxes", "it", "player", "pid"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.ok("kill", "-9", strings.TrimSpace(string(player)))
-	killed := b.components("it/places/use1", "etcd", "kube-apiserver")
+	b.mustRun("kill", "-9", strings.TrimSpace(string(simulatorPID)))
+	killed := b.findProcesses("it/places/use1", "etcd", "kube-apiserver")
 	if len(killed) != 2 {
 		t.Fatalf("processes of use1: %v", killed)
 	}
 	for _, process := range killed {
-		b.ok("kill", "-9", strconv.Itoa(process.PID))
+		b.mustRun("kill", "-9", strconv.Itoa(process.PID))
 	}
-	if _, _, code := b.try(b.binary, "db", "state", "--name", "it"); code == 0 {
+	if _, _, code := b.runCommand(b.binary, "db", "state", "--name", "it"); code == 0 {
 		t.Error("a killed simulator responds")
 	}
-	if out := b.sandbox("status"); !strings.Contains(out, "broken") {
+	if out := b.runSandbox("status"); !strings.Contains(out, "broken") {
 		t.Errorf("with two components killed: %s", out)
 	}
-	b.sandbox("up")
-	b.sandbox("up")
-	if after := b.liveNodes(); len(after) != 4 || after["use1/bank-0"] != nodes["use1/bank-0"] {
+	b.runSandbox("up")
+	b.runSandbox("up")
+	if after := b.liveNodeIDs(); len(after) != 4 || after["use1/bank-0"] != nodes["use1/bank-0"] {
 		t.Errorf("nodes %v became %v", nodes, after)
 	}
-	b.waitReady("use1", "bank-0", "bank-1")
+	b.waitForPodsReady("use1", "bank-0", "bank-1")
 }
 
-// components returns the processes with the given names that use dir, relative to the sandboxes directory.
-func (b *bench) components(dir string, names ...string) []processes.Process {
+// findProcesses returns the processes with the given names that use dir, relative to the sandboxes directory.
+func (b *sandboxTestbed) findProcesses(dir string, names ...string) []processes.Process {
 	b.t.Helper()
-	found, err := processes.Under(filepath.Join(b.root, "sandboxes", dir), names...)
+	found, err := processes.FindByArgsUnderDir(filepath.Join(b.root, "sandboxes", dir), names...)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	return found
 }
 
-func anotherRuns(t *testing.T, b *bench) {
+func testSecondSandboxIsIndependent(t *testing.T, b *sandboxTestbed) {
 	// Kill `up` at several stages, as closing the terminal would. The next `up` and `down` must recover.
 	for _, component := range []string{"etcd", "kube-apiserver", "kube-scheduler"} {
 		cmd := exec.Command(b.binary, "up", "--name", "other", "--regions", "us-east1", "--zones-per-region", "1", "--nodes-per-zone", "1")
@@ -388,32 +392,32 @@ func anotherRuns(t *testing.T, b *bench) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		b.waitFor("the other sandbox to start", func() bool { return len(b.components("other", component)) > 0 })
+		b.waitFor("the other sandbox to start", func() bool { return len(b.findProcesses("other", component)) > 0 })
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
 		_ = cmd.Wait() // It was killed.
 		if component == "etcd" {
-			b.ok(b.binary, "down", "--name", "other")
+			b.mustRun(b.binary, "down", "--name", "other")
 		}
-		if left := b.components("other", component); component == "etcd" && len(left) > 0 {
-			t.Errorf("processes of an interrupted up still run after down: %v", left)
+		if remaining := b.findProcesses("other", component); component == "etcd" && len(remaining) > 0 {
+			t.Errorf("processes of an interrupted up still run after down: %v", remaining)
 		}
 	}
-	b.ok(b.binary, "up", "--name", "other")
-	if out := b.ok(b.binary, "status", "--name", "other"); !strings.Contains(out, "running") {
+	b.mustRun(b.binary, "up", "--name", "other")
+	if out := b.mustRun(b.binary, "status", "--name", "other"); !strings.Contains(out, "running") {
 		t.Errorf("the other sandbox: %s", out)
 	}
-	if all := b.components("other", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"); len(all) != 4 {
+	if all := b.findProcesses("other", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"); len(all) != 4 {
 		t.Errorf("the other sandbox runs %v", all)
 	}
-	if live := b.liveNodes(); len(live) != 4 {
+	if live := b.liveNodeIDs(); len(live) != 4 {
 		t.Errorf("the first sandbox was disturbed: %v", live)
 	}
-	b.ok(b.binary, "down", "--name", "other")
+	b.mustRun(b.binary, "down", "--name", "other")
 }
 
-func nothingIsLeft(t *testing.T, b *bench) {
+func assertNoFilesOrProcessesRemain(t *testing.T, b *sandboxTestbed) {
 	if entries, err := os.ReadDir(filepath.Join(b.root, "sandboxes")); err != nil || len(entries) != 0 {
 		t.Errorf("directories are left: %v, %v", entries, err)
 	}

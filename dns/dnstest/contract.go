@@ -18,34 +18,34 @@ const Origin = "contract.example.com."
 func Contract(t *testing.T, open func(t *testing.T) dns.Provider) {
 	t.Helper()
 	tests := map[string]func(*testing.T, dns.Provider){
-		"converges in one pass":            converges,
-		"letter case makes no difference":  foldsCase,
-		"refuses what moved":               refusesWhatMoved,
-		"a name changes whole or not":      atomicName,
-		"a conflict stops nothing else":    conflictsAreAlone,
-		"other zones are errors":           otherZones,
-		"an ended context changes nothing": endedContext,
-		"the serial moves with changes":    serialMoves,
-		"services and pointers":            otherTypes,
-		"ownership goes with its name":     ownershipGoesAlong,
-		"a name that is taken stays":       freshIsRefused,
-		"what was reconciled is true":      reconciles,
+		"converges in one pass":            testConvergesInOnePass,
+		"letter case makes no difference":  testNamesAreCaseInsensitive,
+		"refuses what moved":               testRejectsStaleChanges,
+		"a name changes whole or not":      testChangeSetIsAtomic,
+		"a conflict stops nothing else":    testConflictDoesNotBlockOtherNames,
+		"other zones are errors":           testRejectsOtherZones,
+		"an ended context changes nothing": testCancelledContextChangesNothing,
+		"the serial moves with changes":    testSerialIncreasesOnChange,
+		"services and pointers":            testSRVAndPTRRoundTrip,
+		"ownership goes with its name":     testOwnershipChangesAtomically,
+		"a name that is taken stays":       testFreshNameMustBeUnused,
+		"what was reconciled is true":      testReconcileConverges,
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
 	}
 }
 
-func a(name string, values ...string) dns.RecordSet {
+func aRecordSet(name string, values ...string) dns.RecordSet {
 	return dns.RecordSet{Name: name + "." + Origin, Type: dns.TypeA, TTL: 10, Values: values}
 }
 
-func create(name string, values ...string) dns.Change {
+func createARecord(name string, values ...string) dns.Change {
 	return dns.Change{Action: dns.Create, Name: name + "." + Origin, Type: dns.TypeA, After: values, TTL: 10}
 }
 
-// names returns the names that the tests write, for providers that cannot read a whole zone.
-func names() []string {
+// contractNames returns the names that the tests write, for providers that cannot read a whole zone.
+func contractNames() []string {
 	out := []string{Origin}
 	for _, label := range []string{"a", "b", "c", "_sql._tcp", "4.1.10"} {
 		out = append(out, label+"."+Origin)
@@ -53,10 +53,10 @@ func names() []string {
 	return out
 }
 
-// read returns a snapshot with only the A and AAAA sets.
-func read(t *testing.T, p dns.Provider) dns.Snapshot {
+// readAddressSets returns a snapshot with only the A and AAAA sets.
+func readAddressSets(t *testing.T, p dns.Provider) dns.Snapshot {
 	t.Helper()
-	snapshot := all(t, p)
+	snapshot := mustReadZone(t, p)
 	var sets []dns.RecordSet
 	for _, s := range snapshot.Sets {
 		if s.Type == dns.TypeA || s.Type == dns.TypeAAAA {
@@ -68,7 +68,7 @@ func read(t *testing.T, p dns.Provider) dns.Snapshot {
 	return snapshot
 }
 
-func apply(t *testing.T, p dns.Provider, changes ...dns.Change) []dns.Result {
+func applyChanges(t *testing.T, p dns.Provider, changes ...dns.Change) []dns.Result {
 	t.Helper()
 	sets := dns.ChangeSets(changes)
 	results, err := p.Apply(t.Context(), Origin, sets)
@@ -88,16 +88,16 @@ func apply(t *testing.T, p dns.Provider, changes ...dns.Change) []dns.Result {
 
 func mustApply(t *testing.T, p dns.Provider, changes ...dns.Change) {
 	t.Helper()
-	for _, r := range apply(t, p, changes...) {
+	for _, r := range applyChanges(t, p, changes...) {
 		if r.Err != nil {
 			t.Fatalf("%s: %v", r.Name, r.Err)
 		}
 	}
 }
 
-func expect(t *testing.T, p dns.Provider, want ...dns.RecordSet) {
+func assertAddressSets(t *testing.T, p dns.Provider, want ...dns.RecordSet) {
 	t.Helper()
-	got := read(t, p).Sets
+	got := readAddressSets(t, p).Sets
 	if changes := dns.Diff(want, got); len(changes) > 0 {
 		t.Errorf("the zone holds %v, want %v: it differs by %v", got, want, changes)
 	}
@@ -108,36 +108,36 @@ func isConflict(err error) bool {
 	return conflict
 }
 
-func converges(t *testing.T, p dns.Provider) {
-	six := dns.RecordSet{Name: "b." + Origin, Type: dns.TypeAAAA, TTL: 10, Values: []string{"fd00::1"}}
+func testConvergesInOnePass(t *testing.T, p dns.Provider) {
+	ipv6 := dns.RecordSet{Name: "b." + Origin, Type: dns.TypeAAAA, TTL: 10, Values: []string{"fd00::1"}}
 	for _, desired := range [][]dns.RecordSet{
-		{a("a", "10.0.0.1", "10.0.0.2"), a("b", "10.0.0.3"), six},
-		{a("a", "10.0.0.2"), six, a("c", "10.0.0.4")},
+		{aRecordSet("a", "10.0.0.1", "10.0.0.2"), aRecordSet("b", "10.0.0.3"), ipv6},
+		{aRecordSet("a", "10.0.0.2"), ipv6, aRecordSet("c", "10.0.0.4")},
 		{},
 	} {
-		mustApply(t, p, dns.Diff(desired, read(t, p).Sets)...)
-		expect(t, p, desired...)
+		mustApply(t, p, dns.Diff(desired, readAddressSets(t, p).Sets)...)
+		assertAddressSets(t, p, desired...)
 	}
 }
 
-// foldsCase checks RFC 4343.
-func foldsCase(t *testing.T, p dns.Provider) {
-	c := create("a", "10.0.0.1")
+// testNamesAreCaseInsensitive checks RFC 4343.
+func testNamesAreCaseInsensitive(t *testing.T, p dns.Provider) {
+	c := createARecord("a", "10.0.0.1")
 	c.Name = "A." + strings.ToUpper(Origin)
 	mustApply(t, p, c)
-	expect(t, p, a("a", "10.0.0.1"))
-	for _, s := range read(t, p).Sets {
+	assertAddressSets(t, p, aRecordSet("a", "10.0.0.1"))
+	for _, s := range readAddressSets(t, p).Sets {
 		if s.Name != dns.Canonical(s.Name) {
 			t.Errorf("%s is not in lower case with a final dot", s.Name)
 		}
 	}
 }
 
-func refusesWhatMoved(t *testing.T, p dns.Provider) {
+func testRejectsStaleChanges(t *testing.T, p dns.Provider) {
 	if !p.Caps().Prerequisites {
 		return
 	}
-	mustApply(t, p, create("a", "10.0.0.1"))
+	mustApply(t, p, createARecord("a", "10.0.0.1"))
 	stale := dns.Change{Name: "a." + Origin, Type: dns.TypeA, Before: []string{"10.0.0.9"}, After: []string{"10.0.0.2"}, TTL: 10}
 	for _, action := range []dns.Action{dns.Create, dns.Update, dns.Delete} {
 		c := stale
@@ -148,38 +148,38 @@ func refusesWhatMoved(t *testing.T, p dns.Provider) {
 		if action == dns.Delete {
 			c.After, c.TTL = nil, 0
 		}
-		if r := apply(t, p, c); !isConflict(r[0].Err) {
+		if r := applyChanges(t, p, c); !isConflict(r[0].Err) {
 			t.Errorf("%s of a set that moved: got %v, want a ConflictError", action, r[0].Err)
 		}
 	}
-	expect(t, p, a("a", "10.0.0.1"))
+	assertAddressSets(t, p, aRecordSet("a", "10.0.0.1"))
 }
 
-func atomicName(t *testing.T, p dns.Provider) {
+func testChangeSetIsAtomic(t *testing.T, p dns.Provider) {
 	if caps := p.Caps(); !caps.Atomic || !caps.Prerequisites {
 		return
 	}
-	mustApply(t, p, create("a", "10.0.0.1"))
-	six := dns.Change{Action: dns.Create, Name: "a." + Origin, Type: dns.TypeAAAA, After: []string{"fd00::1"}, TTL: 10}
-	if r := apply(t, p, create("a", "10.0.0.2"), six); !isConflict(r[0].Err) {
+	mustApply(t, p, createARecord("a", "10.0.0.1"))
+	ipv6 := dns.Change{Action: dns.Create, Name: "a." + Origin, Type: dns.TypeAAAA, After: []string{"fd00::1"}, TTL: 10}
+	if r := applyChanges(t, p, createARecord("a", "10.0.0.2"), ipv6); !isConflict(r[0].Err) {
 		t.Errorf("got %v, want a ConflictError", r[0].Err)
 	}
-	expect(t, p, a("a", "10.0.0.1"))
+	assertAddressSets(t, p, aRecordSet("a", "10.0.0.1"))
 }
 
-func conflictsAreAlone(t *testing.T, p dns.Provider) {
+func testConflictDoesNotBlockOtherNames(t *testing.T, p dns.Provider) {
 	if !p.Caps().Prerequisites {
 		return
 	}
-	mustApply(t, p, create("b", "10.0.0.1"))
-	results := apply(t, p, create("a", "10.0.0.2"), create("b", "10.0.0.3"), create("c", "10.0.0.4"))
+	mustApply(t, p, createARecord("b", "10.0.0.1"))
+	results := applyChanges(t, p, createARecord("a", "10.0.0.2"), createARecord("b", "10.0.0.3"), createARecord("c", "10.0.0.4"))
 	if results[0].Err != nil || !isConflict(results[1].Err) || results[2].Err != nil {
 		t.Errorf("results are %v, want a conflict of b alone", results)
 	}
-	expect(t, p, a("a", "10.0.0.2"), a("b", "10.0.0.1"), a("c", "10.0.0.4"))
+	assertAddressSets(t, p, aRecordSet("a", "10.0.0.2"), aRecordSet("b", "10.0.0.1"), aRecordSet("c", "10.0.0.4"))
 }
 
-func otherZones(t *testing.T, p dns.Provider) {
+func testRejectsOtherZones(t *testing.T, p dns.Provider) {
 	const other = "other.example.net."
 	if _, err := p.Read(t.Context(), other, nil); err == nil {
 		t.Error("a zone that is not there was read")
@@ -192,29 +192,29 @@ func otherZones(t *testing.T, p dns.Provider) {
 	if err == nil && results[0].Err == nil {
 		t.Error("a name outside the zone was accepted")
 	}
-	expect(t, p)
+	assertAddressSets(t, p)
 }
 
-func endedContext(t *testing.T, p dns.Provider) {
+func testCancelledContextChangesNothing(t *testing.T, p dns.Provider) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := p.Read(ctx, Origin, names()); !errors.Is(err, context.Canceled) {
+	if _, err := p.Read(ctx, Origin, contractNames()); !errors.Is(err, context.Canceled) {
 		t.Errorf("Read: got %v, want context.Canceled", err)
 	}
-	if _, err := p.Apply(ctx, Origin, dns.ChangeSets([]dns.Change{create("a", "10.0.0.1")})); !errors.Is(err, context.Canceled) {
+	if _, err := p.Apply(ctx, Origin, dns.ChangeSets([]dns.Change{createARecord("a", "10.0.0.1")})); !errors.Is(err, context.Canceled) {
 		t.Errorf("Apply: got %v, want context.Canceled", err)
 	}
-	expect(t, p)
+	assertAddressSets(t, p)
 }
 
-func serialMoves(t *testing.T, p dns.Provider) {
-	before := read(t, p)
-	if again := read(t, p); !reflect.DeepEqual(before, again) {
+func testSerialIncreasesOnChange(t *testing.T, p dns.Provider) {
+	before := readAddressSets(t, p)
+	if again := readAddressSets(t, p); !reflect.DeepEqual(before, again) {
 		t.Errorf("two readings without a change differ: %v, %v", before, again)
 	}
-	mustApply(t, p, create("a", "10.0.0.1"))
+	mustApply(t, p, createARecord("a", "10.0.0.1"))
 	// Serial number arithmetic (RFC 1982); the server chooses the increment.
-	if moved := read(t, p).Serial - before.Serial; moved == 0 || moved >= 1<<31 {
+	if moved := readAddressSets(t, p).Serial - before.Serial; moved == 0 || moved >= 1<<31 {
 		t.Errorf("the serial moved by %d from %d", moved, before.Serial)
 	}
 }

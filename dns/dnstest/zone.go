@@ -41,7 +41,7 @@ func (z *Zone) Caps() dns.Caps {
 
 // Read returns the whole zone.
 func (z *Zone) Read(ctx context.Context, zone string, _ []string) (dns.Snapshot, error) {
-	if err := z.check(ctx, "read", zone); err != nil {
+	if err := z.checkRequest(ctx, "read", zone); err != nil {
 		return dns.Snapshot{}, err
 	}
 	z.mu.Lock()
@@ -51,25 +51,25 @@ func (z *Zone) Read(ctx context.Context, zone string, _ []string) (dns.Snapshot,
 
 // Apply applies each change set atomically.
 func (z *Zone) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
-	if err := z.check(ctx, "change", zone); err != nil {
+	if err := z.checkRequest(ctx, "change", zone); err != nil {
 		return nil, err
 	}
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	results := make([]dns.Result, len(sets))
 	for i, set := range sets {
-		results[i] = dns.Result{Name: set.Name, Err: z.applyOne(set)}
+		results[i] = dns.Result{Name: set.Name, Err: z.applyChangeSet(set)}
 	}
 	return results, nil
 }
 
-func (z *Zone) applyOne(set dns.ChangeSet) error {
+func (z *Zone) applyChangeSet(set dns.ChangeSet) error {
 	for _, c := range set.Changes {
-		if !set.Belongs(c.Name) {
+		if !set.CoversName(c.Name) {
 			return fmt.Errorf("change set of %s holds a change of %s", set.Name, c.Name)
 		}
 	}
-	if found := z.at(set.Name); set.Fresh && len(found) > 0 {
+	if found := z.valuesAt(set.Name); set.Fresh && len(found) > 0 {
 		return &dns.ConflictError{Change: set.Changes[0], Found: found}
 	}
 	if err := dns.CheckNameIn(set.Name, z.origin); err != nil {
@@ -85,8 +85,8 @@ func (z *Zone) applyOne(set dns.ChangeSet) error {
 	return nil
 }
 
-// at returns the values of all types at a name.
-func (z *Zone) at(name string) []string {
+// valuesAt returns the values of all types at a name.
+func (z *Zone) valuesAt(name string) []string {
 	var values []string
 	for _, s := range z.sets {
 		if s.Name == dns.Canonical(name) {
@@ -96,7 +96,7 @@ func (z *Zone) at(name string) []string {
 	return values
 }
 
-func (z *Zone) check(ctx context.Context, verb, zone string) error {
+func (z *Zone) checkRequest(ctx context.Context, verb, zone string) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("cannot %s zone %s: %w", verb, zone, err)
 	}

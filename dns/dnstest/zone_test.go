@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/dns/dnstest"
 )
 
-func TestZoneKeepsTheContract(t *testing.T) {
+func TestZonePassesProviderContract(t *testing.T) {
 	dnstest.Contract(t, func(t *testing.T) dns.Provider {
 		zone, err := dnstest.NewZone(dnstest.Origin)
 		if err != nil {
@@ -30,7 +30,7 @@ func TestNewZone(t *testing.T) {
 	}
 	set.Name = "a.xexample.com."
 	_, err = dnstest.NewZone("example.com", set)
-	if _, outside := errors.AsType[*dns.OutsideError](err); !outside {
+	if _, outside := errors.AsType[*dns.OutsideZoneError](err); !outside {
 		t.Errorf("a name of another zone: %v", err)
 	}
 }

@@ -25,7 +25,7 @@ type Document struct {
 	// groups of names: clusters, regions, seeds, and SRV and PTR if present
 	Columns []string          `json:"columns"`
 	Rows    []Row             `json:"rows"`
-	Holes   []Hole            `json:"holes"`
+	Holes   []FailedLookup    `json:"holes"`
 	Away    []string          `json:"away,omitempty"`   // names skipped because they have no pod
 	Unread  map[string]string `json:"unread,omitempty"` // unreachable cluster → reason; its names are skipped
 }
@@ -44,8 +44,8 @@ type Cell struct {
 	Asked int `json:"asked"`
 }
 
-// Hole is a lookup that returned a wrong answer or none.
-type Hole struct {
+// FailedLookup is a lookup that returned a wrong answer or none.
+type FailedLookup struct {
 	From   string   `json:"from"`
 	Name   string   `json:"name"`
 	Type   string   `json:"type"` // address (A and AAAA), SRV or PTR
@@ -55,132 +55,132 @@ type Hole struct {
 	Dead   bool     `json:"-"`             // no response was received
 }
 
-// Wrong reports whether any lookup failed or any vantage point was unreachable.
-func (d Document) Wrong() bool {
+// HasFailures reports whether any lookup failed or any vantage point was unreachable.
+func (d Document) HasFailures() bool {
 	return len(d.Holes) > 0 || slices.ContainsFunc(d.Rows, func(r Row) bool { return r.Problem != "" })
 }
 
-// Asked reports whether any name was looked up.
-func (d Document) Asked() bool {
+// HasResults reports whether any name was looked up.
+func (d Document) HasResults() bool {
 	return slices.ContainsFunc(d.Rows, func(r Row) bool { return len(r.Cells) > 0 })
 }
 
 // Matrix tracks the lookup of every name from every vantage point.
 type Matrix struct {
-	doc   Document
-	asked []Vantage
-	Names []Question
-	// wants returns the current questions, and the names that have no pod.
-	wants     func() (ask []Question, away []string)
-	addresses bool
+	doc           Document
+	vantagePoints []VantagePoint
+	Names         []Question
+	// desiredQuestions returns the current questions, and the names that have no pod.
+	desiredQuestions func() (ask []Question, podless []string)
+	addressesOnly    bool
 
-	mu     gosync.Mutex
-	holes  map[[2]int]Hole // by index of vantage point and name
-	voices []voice         // by vantage point
+	mu           gosync.Mutex
+	failures     map[[2]int]FailedLookup // by index of vantage point and name
+	reachability []vantageReachability   // by vantage point
 }
 
-// voice tracks whether a vantage point responds at all.
-type voice struct {
-	ever   bool   // in any round
-	silent int    // consecutive queries without a response in this round
-	first  int    // the lowest name index among them
-	why    string // the error of that query
+// vantageReachability tracks whether a vantage point responds at all.
+type vantageReachability struct {
+	everResponded   bool   // in any round
+	unanswered      int    // consecutive queries without a response in this round
+	firstUnanswered int    // the lowest name index among them
+	reason          string // the error of that query
 }
 
 // New returns a Matrix that checks the desired records from the given vantage points.
-func New(t *regions.Topology, wanted func() dns.Wanted, reverseZones []string, asked []Vantage) *Matrix {
+func New(t *regions.Topology, wanted func() dns.DesiredZone, reverseZones []string, points []VantagePoint) *Matrix {
 	m := &Matrix{
-		asked: asked, voices: make([]voice, len(asked)),
-		doc:   Document{Deployment: t.Metadata.Name, Zone: t.Spec.DNS.Zone},
-		wants: func() ([]Question, []string) { return questions(t, wanted(), reverseZones) },
+		vantagePoints: points, reachability: make([]vantageReachability, len(points)),
+		doc:              Document{Deployment: t.Metadata.Name, Zone: t.Spec.DNS.Zone},
+		desiredQuestions: func() ([]Question, []string) { return buildQuestions(t, wanted(), reverseZones) },
 	}
 	for _, c := range t.OrderedClusters() {
 		m.doc.Columns = append(m.doc.Columns, c.Name)
 	}
 	m.doc.Columns = append(m.doc.Columns, columnRegions, columnSeeds)
-	m.renew()
+	m.refreshQuestions()
 	return m
 }
 
-// renew recomputes the questions. If they changed, it discards all results and returns true.
-func (m *Matrix) renew() bool {
-	names, away := m.wants()
-	if m.addresses {
-		names = slices.DeleteFunc(names, func(q Question) bool { return q.Kind != ForAddresses })
+// refreshQuestions recomputes the questions. If they changed, it discards all results and returns true.
+func (m *Matrix) refreshQuestions() bool {
+	names, podless := m.desiredQuestions()
+	if m.addressesOnly {
+		names = slices.DeleteFunc(names, func(q Question) bool { return q.Kind != KindAddress })
 	}
-	if m.holes != nil && reflect.DeepEqual(names, m.Names) {
+	if m.failures != nil && reflect.DeepEqual(names, m.Names) {
 		return false
 	}
-	m.Names, m.doc.Away, m.holes = names, away, map[[2]int]Hole{}
+	m.Names, m.doc.Away, m.failures = names, podless, map[[2]int]FailedLookup{}
 	return true
 }
 
-// Unread records the clusters whose names are skipped, with the reason for each.
-func (m *Matrix) Unread(clusters map[string]string) { m.doc.Unread = clusters }
+// SetUnreachableClusters records the clusters whose names are skipped, with the reason for each.
+func (m *Matrix) SetUnreachableClusters(clusters map[string]string) { m.doc.Unread = clusters }
 
-// AddressesAlone drops all questions except those for A and AAAA records.
-func (m *Matrix) AddressesAlone() {
-	m.addresses = true
-	m.renew()
+// RestrictToAddresses drops all questions except those for A and AAAA records.
+func (m *Matrix) RestrictToAddresses() {
+	m.addressesOnly = true
+	m.refreshQuestions()
 }
 
-const askAgain = time.Second
+const retryInterval = time.Second
 
-// Ask runs all lookups and retries the failed ones until the timeout expires. If the desired records change meanwhile, it repeats all
-// lookups; it does so once even with a zero timeout.
-func (m *Matrix) Ask(ctx context.Context, now func() time.Time, patience time.Duration) error {
-	until := now().Add(patience)
-	pending := m.everything()
-	for again := true; ; {
-		m.round(ctx, pending)
+// RunLookups runs all lookups and retries the failed ones until the timeout expires. If the desired records change meanwhile, it repeats
+// all lookups; it does so once even with a zero timeout.
+func (m *Matrix) RunLookups(ctx context.Context, now func() time.Time, timeout time.Duration) error {
+	deadline := now().Add(timeout)
+	pending := m.allLookups()
+	for mayRetry := true; ; {
+		m.runLookupRound(ctx, pending)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		waiting := now().Before(until)
-		if len(m.holes) == 0 || !waiting && !again {
+		waiting := now().Before(deadline)
+		if len(m.failures) == 0 || !waiting && !mayRetry {
 			return nil
 		}
-		if again = waiting; waiting {
+		if mayRetry = waiting; waiting {
 			select {
-			case <-time.After(askAgain):
+			case <-time.After(retryInterval):
 			case <-ctx.Done():
 			}
 		}
 		pending = map[[2]int]bool{}
-		for at := range m.holes {
-			pending[at] = true
+		for key := range m.failures {
+			pending[key] = true
 		}
-		if m.renew() {
-			pending = m.everything()
+		if m.refreshQuestions() {
+			pending = m.allLookups()
 		} else if !waiting {
 			return nil
 		}
 	}
 }
 
-// everything maps each pair of vantage point and name to whether the lookup applies.
-func (m *Matrix) everything() map[[2]int]bool {
+// allLookups maps each pair of vantage point and name to whether the lookup applies.
+func (m *Matrix) allLookups() map[[2]int]bool {
 	out := map[[2]int]bool{}
-	for v := range m.asked {
+	for v := range m.vantagePoints {
 		for n, q := range m.Names {
-			out[[2]int{v, n}] = m.asked[v].answersFor(q)
+			out[[2]int{v, n}] = m.vantagePoints[v].supportsQuestion(q)
 		}
 	}
 	return out
 }
 
-func (m *Matrix) round(ctx context.Context, pending map[[2]int]bool) {
-	for v := range m.voices {
-		m.voices[v] = voice{ever: m.voices[v].ever}
+func (m *Matrix) runLookupRound(ctx context.Context, pending map[[2]int]bool) {
+	for v := range m.reachability {
+		m.reachability[v] = vantageReachability{everResponded: m.reachability[v].everResponded}
 	}
 	var vantages gosync.WaitGroup
-	for v := range m.asked {
+	for v := range m.vantagePoints {
 		vantages.Go(func() {
 			var group errgroup.Group
-			group.SetLimit(max(1, m.asked[v].Parallel))
+			group.SetLimit(max(1, m.vantagePoints[v].Parallel))
 			for n := range m.Names {
 				if pending[[2]int{v, n}] {
-					group.Go(func() error { m.askOne(ctx, v, n); return nil })
+					group.Go(func() error { m.runLookup(ctx, v, n); return nil })
 				}
 			}
 			_ = group.Wait() // runLookup records the errors
@@ -189,80 +189,82 @@ func (m *Matrix) round(ctx context.Context, pending map[[2]int]bool) {
 	vantages.Wait()
 }
 
-// askOne looks up name n from vantage point v and records the result. It skips the query if v is unreachable.
-func (m *Matrix) askOne(ctx context.Context, v, n int) {
+// runLookup looks up name n from vantage point v and records the result. It skips the query if v is unreachable.
+func (m *Matrix) runLookup(ctx context.Context, v, n int) {
 	q := m.Names[n]
-	hole := Hole{From: m.asked[v].Label, Name: q.Name, Type: q.Kind, Wanted: q.want}
+	failure := FailedLookup{From: m.vantagePoints[v].Label, Name: q.Name, Type: q.Kind, Wanted: q.want}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.gone(v) {
-		hole.Dead, hole.Why = true, m.voices[v].why
-		m.holes[[2]int{v, n}] = hole
+	if m.isUnreachable(v) {
+		failure.Dead, failure.Why = true, m.reachability[v].reason
+		m.failures[[2]int{v, n}] = failure
 		return
 	}
 	m.mu.Unlock()
-	got, err := m.asked[v].Ask(ctx, q)
+	got, err := m.vantagePoints[v].Ask(ctx, q)
 	m.mu.Lock()
-	if hole.Dead = errors.Is(err, ErrCannotAsk); hole.Dead {
-		m.voices[v].miss(n, inLine(err))
+	if failure.Dead = errors.Is(err, ErrQueryFailed); failure.Dead {
+		m.reachability[v].recordNoResponse(n, singleLineError(err))
 	} else {
-		m.voices[v].ever, m.voices[v].silent = true, 0
+		m.reachability[v].everResponded, m.reachability[v].unanswered = true, 0
 	}
 	switch {
 	case err != nil:
-		hole.Why = inLine(err)
-	case dns.AnsweredRightly(got, q.want):
-		delete(m.holes, [2]int{v, n})
+		failure.Why = singleLineError(err)
+	case dns.AnswerMatches(got, q.want):
+		delete(m.failures, [2]int{v, n})
 		return
 	default:
-		hole.Got = got
+		failure.Got = got
 	}
-	m.holes[[2]int{v, n}] = hole
+	m.failures[[2]int{v, n}] = failure
 }
 
-// miss counts a query without a response, and keeps the reason of the lowest name index.
-func (o *voice) miss(n int, why string) {
-	if o.silent == 0 || n < o.first {
-		o.first, o.why = n, why
+// recordNoResponse counts a query without a response, and keeps the reason of the lowest name index.
+func (o *vantageReachability) recordNoResponse(n int, reason string) {
+	if o.unanswered == 0 || n < o.firstUnanswered {
+		o.firstUnanswered, o.reason = n, reason
 	}
-	o.silent++
+	o.unanswered++
 }
 
-// gone reports whether the last Parallel queries of this round all got no response. The caller holds mu.
-func (m *Matrix) gone(v int) bool { return m.voices[v].silent >= max(1, m.asked[v].Parallel) }
+// isUnreachable reports whether the last Parallel queries of this round all got no response. The caller holds mu.
+func (m *Matrix) isUnreachable(v int) bool {
+	return m.reachability[v].unanswered >= max(1, m.vantagePoints[v].Parallel)
+}
 
-// cannot returns why a vantage point cannot be queried, or "" if it responds.
-func (m *Matrix) cannot(v int) string {
-	if m.gone(v) || !m.voices[v].ever && m.voices[v].silent > 0 {
-		return m.voices[v].why
+// unreachableReason returns why a vantage point cannot be queried, or "" if it responds.
+func (m *Matrix) unreachableReason(v int) string {
+	if m.isUnreachable(v) || !m.reachability[v].everResponded && m.reachability[v].unanswered > 0 {
+		return m.reachability[v].reason
 	}
 	return ""
 }
 
-func inLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
+func singleLineError(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
 // Document returns the results.
 func (m *Matrix) Document() Document {
 	doc := m.doc
-	for _, more := range []string{columnServices, columnReverse} {
-		if slices.ContainsFunc(m.Names, func(q Question) bool { return q.column == more }) {
-			doc.Columns = append(slices.Clip(doc.Columns), more)
+	for _, column := range []string{columnSRV, columnPTR} {
+		if slices.ContainsFunc(m.Names, func(q Question) bool { return q.column == column }) {
+			doc.Columns = append(slices.Clip(doc.Columns), column)
 		}
 	}
-	for v, vantage := range m.asked {
-		row := Row{From: vantage.Label, Kind: vantage.Kind, Problem: m.cannot(v), Cells: map[string]Cell{}}
+	for v, point := range m.vantagePoints {
+		row := Row{From: point.Label, Kind: point.Kind, Problem: m.unreachableReason(v), Cells: map[string]Cell{}}
 		for n, q := range m.Names {
-			if !vantage.answersFor(q) {
+			if !point.supportsQuestion(q) {
 				continue
 			}
 			cell := row.Cells[q.column]
 			cell.Asked++
-			hole, wrong := m.holes[[2]int{v, n}]
+			failure, failed := m.failures[[2]int{v, n}]
 			switch {
-			case !wrong:
+			case !failed:
 				cell.Right++
-			case !hole.Dead || row.Problem == "": // an unreachable vantage point is reported once, in its row
-				doc.Holes = append(doc.Holes, hole)
+			case !failure.Dead || row.Problem == "": // an unreachable vantage point is reported once, in its row
+				doc.Holes = append(doc.Holes, failure)
 			}
 			row.Cells[q.column] = cell
 		}
@@ -271,15 +273,15 @@ func (m *Matrix) Document() Document {
 	return doc
 }
 
-// Awaits returns a progress message for RunLookups.
-func (m *Matrix) Awaits(patience time.Duration) string {
-	labels := make([]string, len(m.asked))
-	for i, v := range m.asked {
+// DescribeWait returns a progress message for RunLookups.
+func (m *Matrix) DescribeWait(timeout time.Duration) string {
+	labels := make([]string, len(m.vantagePoints))
+	for i, v := range m.vantagePoints {
 		labels[i] = v.Label
 	}
 	text := fmt.Sprintf("waiting for lookups of %d DNS names via %s", len(m.Names), strings.Join(labels, ", "))
-	if patience > 0 {
-		text += fmt.Sprintf("; incorrect results are retried for up to %s", patience)
+	if timeout > 0 {
+		text += fmt.Sprintf("; incorrect results are retried for up to %s", timeout)
 	}
 	return text
 }

@@ -15,17 +15,17 @@ import (
 
 // Values of Question.Kind. All except KindAddress are DNS record types.
 const (
-	ForAddresses = "address" // A and AAAA together
-	ForServices  = string(dns.TypeSRV)
-	forReverse   = string(dns.TypePTR)
+	KindAddress = "address" // A and AAAA together
+	KindSRV     = string(dns.TypeSRV)
+	kindPTR     = string(dns.TypePTR)
 )
 
 // Columns for names that do not belong to a single cluster.
 const (
-	columnRegions  = "regions"
-	columnSeeds    = "seeds"
-	columnServices = "SRV"
-	columnReverse  = "PTR"
+	columnRegions = "regions"
+	columnSeeds   = "seeds"
+	columnSRV     = "SRV"
+	columnPTR     = "PTR"
 )
 
 // Question is a name to look up, with its expected answer.
@@ -35,39 +35,39 @@ type Question struct {
 	want               []string // sorted
 }
 
-// SeenBy adds to got the expected addresses that a lookup inside a pod cannot return: getaddrinfo(3) with AI_ADDRCONFIG omits address
-// families that the pod does not have. An empty answer stays empty, and therefore fails.
-func (q Question) SeenBy(pod, got []string) []string {
-	if len(got) == 0 || len(pod) == 0 {
+// AddFilteredAddresses adds to got the expected addresses that a lookup inside a pod cannot return: getaddrinfo(3) with AI_ADDRCONFIG
+// omits address families that the pod does not have. An empty answer stays empty, and therefore fails.
+func (q Question) AddFilteredAddresses(podIPs, got []string) []string {
+	if len(got) == 0 || len(podIPs) == 0 {
 		return got
 	}
 	for _, wanted := range q.want {
-		six := strings.Contains(wanted, ":")
-		of := func(text string) bool { return strings.Contains(text, ":") == six }
-		if !slices.ContainsFunc(pod, of) && !slices.Contains(got, wanted) {
+		isIPv6 := strings.Contains(wanted, ":")
+		sameFamily := func(text string) bool { return strings.Contains(text, ":") == isIPv6 }
+		if !slices.ContainsFunc(podIPs, sameFamily) && !slices.Contains(got, wanted) {
 			got = append(slices.Clone(got), wanted)
 		}
 	}
 	return slices.Sorted(slices.Values(got))
 }
 
-// questions returns a question for each desired name whose records are known, addresses first. It also returns the declared names that
+// buildQuestions returns a question for each desired name whose records are known, addresses first. It also returns the declared names that
 // currently have no address.
-func questions(t *regions.Topology, wanted dns.Wanted, reverseZones []string) (ask []Question, away []string) {
+func buildQuestions(t *regions.Topology, wanted dns.DesiredZone, reverseZones []string) (questions []Question, podless []string) {
 	address := map[string]*Question{}
-	skip := unknownNames(t, wanted)
-	column := columnsOf(t)
+	skip := namesInUnreadClusters(t, wanted)
+	column := newColumnClassifier(t)
 	for _, s := range wanted.Sets {
 		switch s.Type {
 		case dns.TypeA, dns.TypeAAAA:
 			if address[s.Name] == nil {
-				address[s.Name] = &Question{Name: s.Name, Kind: ForAddresses, column: column(s)}
+				address[s.Name] = &Question{Name: s.Name, Kind: KindAddress, column: column(s)}
 			}
 			address[s.Name].want = append(address[s.Name].want, s.Values...)
 		case dns.TypeSRV:
 			if !skip[s.Name] {
-				ask = append(ask, Question{
-					Name: s.Name, Kind: ForServices, column: columnServices, want: slices.Sorted(slices.Values(s.Values)),
+				questions = append(questions, Question{
+					Name: s.Name, Kind: KindSRV, column: columnSRV, want: slices.Sorted(slices.Values(s.Values)),
 				})
 			}
 		default: // no other type is desired in a forward zone
@@ -75,31 +75,31 @@ func questions(t *regions.Topology, wanted dns.Wanted, reverseZones []string) (a
 	}
 	for _, n := range wanted.Names {
 		if address[n.Name] == nil && len(n.Replicas) > 0 && !skip[n.Name] {
-			away = append(away, n.Name)
+			podless = append(podless, n.Name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(address)) {
 		if q := address[name]; !skip[name] {
 			slices.Sort(q.want)
-			ask = append(ask, *q)
+			questions = append(questions, *q)
 		}
 	}
-	for zone, in := range wanted.InReverse(reverseZones) {
+	for zone, in := range wanted.ForReverseZones(reverseZones) {
 		for _, s := range in.Sets {
-			ask = append(ask, Question{
-				Name: s.Name, Kind: forReverse, column: columnReverse, Zone: zone, want: slices.Sorted(slices.Values(s.Values)),
+			questions = append(questions, Question{
+				Name: s.Name, Kind: kindPTR, column: columnPTR, Zone: zone, want: slices.Sorted(slices.Values(s.Values)),
 			})
 		}
 	}
-	kinds := []string{ForAddresses, ForServices, forReverse}
-	slices.SortFunc(ask, func(a, b Question) int {
+	kinds := []string{KindAddress, KindSRV, kindPTR}
+	slices.SortFunc(questions, func(a, b Question) int {
 		return cmp.Or(slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind), strings.Compare(a.Name, b.Name))
 	})
-	return ask, away
+	return questions, podless
 }
 
-// unknownNames returns the names whose expected answer is unknown because it depends on a cluster that was not read.
-func unknownNames(t *regions.Topology, wanted dns.Wanted) map[string]bool {
+// namesInUnreadClusters returns the names whose expected answer is unknown because it depends on a cluster that was not read.
+func namesInUnreadClusters(t *regions.Topology, wanted dns.DesiredZone) map[string]bool {
 	unread := func(c string) bool { return slices.Contains(wanted.Unread, c) }
 	out := map[string]bool{}
 	for _, n := range wanted.Names {
@@ -111,30 +111,30 @@ func unknownNames(t *regions.Topology, wanted dns.Wanted) map[string]bool {
 		if s.Type != dns.TypeSRV {
 			continue
 		}
-		below := t.OrderedClusters() // for the zone-wide SRV record
+		clusters := t.OrderedClusters() // for the zone-wide SRV record
 		for _, r := range t.Spec.Regions {
 			if strings.HasSuffix(s.Name, "._tcp."+dns.RegionName(t.Spec.DNS.Zone, r.Name)) {
-				below = r.Clusters
+				clusters = r.Clusters
 			}
 		}
-		if slices.ContainsFunc(below, func(c regions.Cluster) bool { return unread(c.Name) }) {
+		if slices.ContainsFunc(clusters, func(c regions.Cluster) bool { return unread(c.Name) }) {
 			out[s.Name] = true
 		}
 	}
 	return out
 }
 
-// columnsOf returns a function that maps an address record set to its column: its cluster, regions or seeds.
-func columnsOf(t *regions.Topology) func(dns.RecordSet) string {
-	below := "." + dns.Canonical(t.Spec.DNS.Zone)
-	areas := map[string]bool{}
+// newColumnClassifier returns a function that maps an address record set to its column: its cluster, regions or seeds.
+func newColumnClassifier(t *regions.Topology) func(dns.RecordSet) string {
+	suffix := "." + dns.Canonical(t.Spec.DNS.Zone)
+	regionNames := map[string]bool{}
 	for _, r := range t.Spec.Regions {
-		areas[dns.RegionName(t.Spec.DNS.Zone, r.Name)] = true
+		regionNames[dns.RegionName(t.Spec.DNS.Zone, r.Name)] = true
 	}
 	return func(s dns.RecordSet) string {
-		label := strings.TrimSuffix(s.Name, below)
+		label := strings.TrimSuffix(s.Name, suffix)
 		switch {
-		case areas[s.Name]:
+		case regionNames[s.Name]:
 			return columnRegions
 		case strings.HasPrefix(label, "join-") && !strings.Contains(label, "."):
 			return columnSeeds
@@ -150,8 +150,8 @@ const (
 	FromReplica   = "replica"   // a database pod, using its own resolver configuration
 )
 
-// Vantage is a server or pod from which names are resolved.
-type Vantage struct {
+// VantagePoint is a server or pod from which names are resolved.
+type VantagePoint struct {
 	Kind, Label string
 	Parallel    int // maximum number of concurrent queries; values below 1 mean 1
 	// Ask returns the sorted answer to q. Its error wraps ErrQueryFailed if no response was received.
@@ -160,15 +160,15 @@ type Vantage struct {
 	Asks func(q Question) bool
 }
 
-func (v Vantage) answersFor(q Question) bool { return v.Asks == nil || v.Asks(q) }
+func (v VantagePoint) supportsQuestion(q Question) bool { return v.Asks == nil || v.Asks(q) }
 
-// ErrCannotAsk marks a query that received no response.
-var ErrCannotAsk = errors.New("query failed")
+// ErrQueryFailed marks a query that received no response.
+var ErrQueryFailed = errors.New("query failed")
 
-// CannotAsk wraps err in ErrQueryFailed. It returns nil if err is nil.
-func CannotAsk(err error) error {
+// WrapQueryFailed wraps err in ErrQueryFailed. It returns nil if err is nil.
+func WrapQueryFailed(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", ErrCannotAsk, err)
+	return fmt.Errorf("%w: %w", ErrQueryFailed, err)
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // A pod only resolves addresses of the IP families that it has itself.
-func TestSeenBy(t *testing.T) {
+func TestAddFilteredAddresses(t *testing.T) {
 	both := Question{want: []string{"10.1.0.4", "fd00::4"}}
 	for _, tt := range []struct {
 		name           string
@@ -20,7 +20,7 @@ func TestSeenBy(t *testing.T) {
 		{"nothing is left", Question{want: []string{"fd00::4"}}, []string{"10.2.0.1"}, nil, nil},
 		{"it is told all the same", both, []string{"10.2.0.1"}, both.want, both.want},
 	} {
-		if got := tt.q.SeenBy(tt.pod, tt.got); !slices.Equal(got, tt.want) {
+		if got := tt.q.AddFilteredAddresses(tt.pod, tt.got); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
 		}
 	}

@@ -21,12 +21,12 @@ import (
 const (
 	// DefaultTimeout bounds a lookup whose context has no deadline.
 	DefaultTimeout = 5 * time.Second
-	// DefaultAttempt is how long to wait for a response before resending a query.
-	DefaultAttempt = time.Second
+	// DefaultAttemptTimeout is how long to wait for a response before resending a query.
+	DefaultAttemptTimeout = time.Second
 )
 
-// udpSize is the UDP payload size advertised to servers (DNS Flag Day 2020).
-const udpSize = 1232
+// ednsUDPSize is the UDP payload size advertised to servers (DNS Flag Day 2020).
+const ednsUDPSize = 1232
 
 // Client queries DNS servers. The zero value is ready to use.
 type Client struct {
@@ -44,9 +44,9 @@ type Answer struct {
 	TTL           time.Duration // the lowest TTL; 0 if there are no records
 }
 
-// Prove returns an error unless the answer is authoritative and contains exactly the wanted addresses. At least one address must be
-// given.
-func (a Answer) Prove(wanted ...netip.Addr) error {
+// VerifyAddresses returns an error unless the answer is authoritative and contains exactly the wanted addresses. At least one address
+// must be given.
+func (a Answer) VerifyAddresses(wanted ...netip.Addr) error {
 	want := make([]netip.Addr, len(wanted))
 	for i, ip := range wanted {
 		want[i] = ip.Unmap()
@@ -58,16 +58,17 @@ func (a Answer) Prove(wanted ...netip.Addr) error {
 		return errors.New("internal error: cannot verify the DNS record, because no expected IP address was given. Report this bug in " +
 			"quorate")
 	case a.Rcode != "NOERROR":
-		return fmt.Errorf("the DNS server returned %s, expected %s", a.Rcode, list(want))
+		return fmt.Errorf("the DNS server returned %s, expected %s", a.Rcode, formatAddresses(want))
 	case !a.Authoritative:
-		return fmt.Errorf("the response (%s) is not authoritative: query an authoritative DNS server for the zone", list(a.Addresses))
-	case !dns.AnsweredRightly(a.Addresses, want):
-		return fmt.Errorf("the DNS server returned %s, expected %s", list(a.Addresses), list(want))
+		return fmt.Errorf("the response (%s) is not authoritative: query an authoritative DNS server for the zone",
+			formatAddresses(a.Addresses))
+	case !dns.AnswerMatches(a.Addresses, want):
+		return fmt.Errorf("the DNS server returned %s, expected %s", formatAddresses(a.Addresses), formatAddresses(want))
 	}
 	return nil
 }
 
-func list(ips []netip.Addr) string {
+func formatAddresses(ips []netip.Addr) string {
 	if len(ips) == 0 {
 		return "no address"
 	}
@@ -82,16 +83,16 @@ func list(ips []netip.Addr) string {
 // truncation (RFC 7766), and retries on timeouts until ctx is done. An rcode other than NOERROR is not an error. Errors name the server
 // and the question.
 func (c Client) LookupAddresses(ctx context.Context, server, name string) (Answer, error) {
-	return addresses(ctx, name, c.asking(server))
+	return resolveAddresses(ctx, name, c.serverQueryFunc(server))
 }
 
-// asking sends one question and returns the response.
-type asking func(ctx context.Context, q mdns.Question) (*mdns.Msg, error)
+// queryFunc sends one question and returns the response.
+type queryFunc func(ctx context.Context, q mdns.Question) (*mdns.Msg, error)
 
-// asking returns a queryFunc that opens a new connection to server for each query.
-func (c Client) asking(server string) asking {
+// serverQueryFunc returns a queryFunc that opens a new connection to server for each query.
+func (c Client) serverQueryFunc(server string) queryFunc {
 	return func(ctx context.Context, q mdns.Question) (*mdns.Msg, error) {
-		reply, err := c.ask(ctx, server, q)
+		reply, err := c.queryWithRetries(ctx, server, q)
 		if err != nil {
 			return nil, fmt.Errorf("querying DNS server %s for %s %s: %w", server, q.Name, mdns.TypeToString[q.Qtype], err)
 		}
@@ -99,17 +100,17 @@ func (c Client) asking(server string) asking {
 	}
 }
 
-// addresses queries the A and AAAA records of a name.
-func addresses(ctx context.Context, name string, ask asking) (Answer, error) {
-	ctx, cancel := limited(ctx)
+// resolveAddresses queries the A and AAAA records of a name.
+func resolveAddresses(ctx context.Context, name string, send queryFunc) (Answer, error) {
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	answer := Answer{Authoritative: true}
 	for _, qtype := range []uint16{mdns.TypeA, mdns.TypeAAAA} {
-		reply, err := ask(ctx, mdns.Question{Name: mdns.Fqdn(name), Qtype: qtype, Qclass: mdns.ClassINET})
+		reply, err := send(ctx, mdns.Question{Name: mdns.Fqdn(name), Qtype: qtype, Qclass: mdns.ClassINET})
 		if err != nil {
 			return Answer{}, err
 		}
-		answer.add(reply)
+		answer.mergeResponse(reply)
 		if reply.Rcode != mdns.RcodeSuccess {
 			return answer, nil // the rcode applies to the name, not to one address family
 		}
@@ -119,11 +120,11 @@ func addresses(ctx context.Context, name string, ask asking) (Answer, error) {
 	return answer, nil
 }
 
-func (a *Answer) add(reply *mdns.Msg) {
-	a.Rcode = rcode(reply)
+func (a *Answer) mergeResponse(reply *mdns.Msg) {
+	a.Rcode = rcodeName(reply)
 	a.Authoritative = a.Authoritative && reply.Authoritative
-	for _, rr := range own(reply) {
-		ip, err := netip.ParseAddr(text(rr))
+	for _, rr := range matchingRecords(reply) {
+		ip, err := netip.ParseAddr(rdataString(rr))
 		if err != nil {
 			continue
 		}
@@ -134,26 +135,26 @@ func (a *Answer) add(reply *mdns.Msg) {
 	}
 }
 
-// own returns the answer records with the question's name, type and class. It ignores the targets of CNAMEs.
-func own(reply *mdns.Msg) []mdns.RR {
+// matchingRecords returns the answer records with the question's name, type and class. It ignores the targets of CNAMEs.
+func matchingRecords(reply *mdns.Msg) []mdns.RR {
 	q := reply.Question[0]
 	return slices.DeleteFunc(slices.Clone(reply.Answer), func(rr mdns.RR) bool {
 		return rr.Header().Rrtype != q.Qtype || rr.Header().Class != q.Qclass || !strings.EqualFold(rr.Header().Name, q.Name)
 	})
 }
 
-// text returns a record's RDATA in presentation format.
-func text(rr mdns.RR) string { return strings.TrimPrefix(rr.String(), rr.Header().String()) }
+// rdataString returns a record's RDATA in presentation format.
+func rdataString(rr mdns.RR) string { return strings.TrimPrefix(rr.String(), rr.Header().String()) }
 
-// ask resends a query after each timeout, until it is answered or ctx is done.
-func (c Client) ask(ctx context.Context, server string, q mdns.Question) (*mdns.Msg, error) {
+// queryWithRetries resends a query after each timeout, until it is answered or ctx is done.
+func (c Client) queryWithRetries(ctx context.Context, server string, q mdns.Question) (*mdns.Msg, error) {
 	if _, _, err := net.SplitHostPort(server); err != nil {
 		return nil, fmt.Errorf("expected host:port: %w", err)
 	}
 	for {
-		reply, err := c.exchange(ctx, "udp", server, q)
+		reply, err := c.dialAndExchange(ctx, "udp", server, q)
 		if err == nil && reply.Truncated {
-			reply, err = c.exchange(ctx, "tcp", server, q)
+			reply, err = c.dialAndExchange(ctx, "tcp", server, q)
 		}
 		if err == nil {
 			return reply, nil
@@ -168,20 +169,20 @@ func (c Client) ask(ctx context.Context, server string, q mdns.Question) (*mdns.
 	}
 }
 
-func (c Client) exchange(ctx context.Context, network, server string, q mdns.Question) (*mdns.Msg, error) {
-	attempt := c.Attempt
-	if attempt <= 0 {
-		attempt = DefaultAttempt
+func (c Client) dialAndExchange(ctx context.Context, network, server string, q mdns.Question) (*mdns.Msg, error) {
+	timeout := c.Attempt
+	if timeout <= 0 {
+		timeout = DefaultAttemptTimeout
 	}
-	client := mdns.Client{Net: network, Timeout: attempt}
+	client := mdns.Client{Net: network, Timeout: timeout}
 	conn, err := client.DialContext(ctx, server)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close() //nolint:errcheck // nothing is left to be written
-	return converse(ctx, client, conn, q, c.Recursive)
+	return exchangeOnConn(ctx, client, conn, q, c.Recursive)
 }
 
-func same(a, b mdns.Question) bool {
+func sameQuestion(a, b mdns.Question) bool {
 	return strings.EqualFold(a.Name, b.Name) && a.Qtype == b.Qtype && a.Qclass == b.Qclass
 }

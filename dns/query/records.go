@@ -20,28 +20,28 @@ type Records struct {
 // LookupRecords is like LookupAddresses for a single record type, such as SRV or PTR. Values are lowercased because names are
 // case-insensitive (RFC 4343), so types with case-sensitive data, such as TXT, are rejected.
 func (c Client) LookupRecords(ctx context.Context, server, name, kind string) (Records, error) {
-	return records(ctx, name, kind, c.asking(server))
+	return resolveRecords(ctx, name, kind, c.serverQueryFunc(server))
 }
 
 // LookupRecordsOver is like LookupRecords, but uses an open stream as LookupAddressesOver does.
 func LookupRecordsOver(ctx context.Context, stream net.Conn, name, kind string) (Records, error) {
-	return records(ctx, name, kind, over(stream))
+	return resolveRecords(ctx, name, kind, streamQueryFunc(stream))
 }
 
-func records(ctx context.Context, name, kind string, ask asking) (Records, error) {
-	ctx, cancel := limited(ctx)
+func resolveRecords(ctx context.Context, name, kind string, send queryFunc) (Records, error) {
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	q := mdns.Question{Name: mdns.Fqdn(name), Qtype: mdns.StringToType[kind], Qclass: mdns.ClassINET}
 	if !slices.Contains([]uint16{mdns.TypeSRV, mdns.TypePTR, mdns.TypeNS, mdns.TypeCNAME, mdns.TypeA, mdns.TypeAAAA}, q.Qtype) {
 		return Records{}, fmt.Errorf("records of type %q at %s cannot be compared", kind, name)
 	}
-	reply, err := ask(ctx, q)
+	reply, err := send(ctx, q)
 	if err != nil {
 		return Records{}, err
 	}
-	out := Records{Rcode: rcode(reply), Authoritative: reply.Authoritative}
-	for _, rr := range own(reply) {
-		out.Values = append(out.Values, strings.ToLower(text(rr)))
+	out := Records{Rcode: rcodeName(reply), Authoritative: reply.Authoritative}
+	for _, rr := range matchingRecords(reply) {
+		out.Values = append(out.Values, strings.ToLower(rdataString(rr)))
 	}
 	slices.Sort(out.Values)
 	out.Values = slices.Compact(out.Values)

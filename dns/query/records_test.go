@@ -12,7 +12,7 @@ import (
 
 func TestLookupRecords(t *testing.T) {
 	t.Parallel()
-	server := answering(t, true, mdns.RcodeSuccess,
+	server := startStaticDNSServer(t, true, mdns.RcodeSuccess,
 		"_sql._tcp.example.com. 30 IN SRV 0 100 26257 Bank-1.use1.example.com.",
 		"_SQL._tcp.example.com. 30 IN SRV 0 100 26257 bank-0.use1.example.com.",
 		"other.example.com. 30 IN SRV 0 100 1 x.example.com.",
@@ -35,9 +35,9 @@ func TestLookupRecords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		over, err := query.LookupRecordsOver(t.Context(), stream, tt.name, tt.kind)
-		if err != nil || !slices.Equal(over.Values, tt.want) {
-			t.Errorf("over a stream, %s %s: %+v %v", tt.name, tt.kind, over, err)
+		overStream, err := query.LookupRecordsOver(t.Context(), stream, tt.name, tt.kind)
+		if err != nil || !slices.Equal(overStream.Values, tt.want) {
+			t.Errorf("over a stream, %s %s: %+v %v", tt.name, tt.kind, overStream, err)
 		}
 		if err := stream.Close(); err != nil {
 			t.Error(err)

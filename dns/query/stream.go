@@ -14,21 +14,21 @@ import (
 // stream can be reused for one query at a time, and is closed if ctx is done before the response arrives. Errors name the question but
 // not the server.
 func LookupAddressesOver(ctx context.Context, stream net.Conn, name string) (Answer, error) {
-	return addresses(ctx, name, over(stream))
+	return resolveAddresses(ctx, name, streamQueryFunc(stream))
 }
 
-// SpeaksForOver returns an error unless the server returns the zone's SOA record with the AA bit (RFC 1035 §3.3.13, §4.1.1). It uses the
-// stream as LookupAddressesOver does.
-func SpeaksForOver(ctx context.Context, stream net.Conn, zone string) error {
-	ctx, cancel := limited(ctx)
+// VerifyAuthoritativeOver returns an error unless the server returns the zone's SOA record with the AA bit (RFC 1035 §3.3.13, §4.1.1). It
+// uses the stream as LookupAddressesOver does.
+func VerifyAuthoritativeOver(ctx context.Context, stream net.Conn, zone string) error {
+	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	q := mdns.Question{Name: mdns.Fqdn(zone), Qtype: mdns.TypeSOA, Qclass: mdns.ClassINET}
-	reply, err := over(stream)(ctx, q)
+	reply, err := streamQueryFunc(stream)(ctx, q)
 	switch {
 	case err != nil:
 		return err
 	case reply.Rcode != mdns.RcodeSuccess:
-		return fmt.Errorf("the SOA query for %s returned %s", zone, rcode(reply))
+		return fmt.Errorf("the SOA query for %s returned %s", zone, rcodeName(reply))
 	case !reply.Authoritative:
 		return fmt.Errorf("the server is not authoritative for DNS zone %s (its SOA response lacks the AA flag)", zone)
 	}
@@ -40,18 +40,18 @@ func SpeaksForOver(ctx context.Context, stream net.Conn, zone string) error {
 	return fmt.Errorf("the server returned no SOA record for DNS zone %s", zone)
 }
 
-// limited applies DefaultTimeout if ctx has no deadline.
-func limited(ctx context.Context) (context.Context, context.CancelFunc) {
+// withDefaultTimeout applies DefaultTimeout if ctx has no deadline.
+func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, DefaultTimeout)
 }
 
-func over(stream net.Conn) asking {
+func streamQueryFunc(stream net.Conn) queryFunc {
 	return func(ctx context.Context, q mdns.Question) (*mdns.Msg, error) {
 		deadline, _ := ctx.Deadline() // always set, by withDefaultTimeout
-		reply, err := converse(ctx, mdns.Client{Net: "tcp", Timeout: time.Until(deadline)}, &mdns.Conn{Conn: stream}, q, false)
+		reply, err := exchangeOnConn(ctx, mdns.Client{Net: "tcp", Timeout: time.Until(deadline)}, &mdns.Conn{Conn: stream}, q, false)
 		if err != nil {
 			return nil, fmt.Errorf("querying %s %s: %w", q.Name, mdns.TypeToString[q.Qtype], err)
 		}
@@ -59,22 +59,22 @@ func over(stream net.Conn) asking {
 	}
 }
 
-// converse sends one query and reads its response, closing conn if ctx is done first. recursive sets the RD bit (RFC 1035 §4.1.1).
-func converse(ctx context.Context, client mdns.Client, conn *mdns.Conn, q mdns.Question, recursive bool) (*mdns.Msg, error) {
+// exchangeOnConn sends one query and reads its response, closing conn if ctx is done first. recursive sets the RD bit (RFC 1035 §4.1.1).
+func exchangeOnConn(ctx context.Context, client mdns.Client, conn *mdns.Conn, q mdns.Question, recursive bool) (*mdns.Msg, error) {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // mdns.Client ignores cancellation
 	query := &mdns.Msg{MsgHdr: mdns.MsgHdr{Id: mdns.Id(), RecursionDesired: recursive}, Question: []mdns.Question{q}}
-	query.SetEdns0(udpSize, false)
+	query.SetEdns0(ednsUDPSize, false)
 	reply, _, err := client.ExchangeWithConnContext(ctx, query, conn)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", client.Net, err)
 	}
-	if !reply.Response || len(reply.Question) != 1 || !same(reply.Question[0], q) {
+	if !reply.Response || len(reply.Question) != 1 || !sameQuestion(reply.Question[0], q) {
 		return nil, fmt.Errorf("%s: the response is for a different query: %v", client.Net, reply.Question)
 	}
 	return reply, nil
 }
 
-func rcode(reply *mdns.Msg) string {
+func rcodeName(reply *mdns.Msg) string {
 	if name := mdns.RcodeToString[reply.Rcode]; name != "" {
 		return name
 	}

@@ -18,46 +18,46 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// pipes is an in-memory net.Listener.
-type pipes struct {
-	dialled chan net.Conn
-	once    sync.Once
-	closed  chan struct{}
+// pipeListener is an in-memory net.Listener.
+type pipeListener struct {
+	conns  chan net.Conn
+	once   sync.Once
+	closed chan struct{}
 }
 
-func (p *pipes) Accept() (net.Conn, error) {
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
-	case conn := <-p.dialled:
+	case conn := <-p.conns:
 		return conn, nil
 	case <-p.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-func (p *pipes) Close() error   { p.once.Do(func() { close(p.closed) }); return nil }
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p *pipeListener) Close() error   { p.once.Do(func() { close(p.closed) }); return nil }
+func (p *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// streamTo runs handler until the test ends, and returns a connection to it.
-func streamTo(t *testing.T, handler mdns.HandlerFunc) net.Conn {
+// dialInMemoryServer runs handler until the test ends, and returns a connection to it.
+func dialInMemoryServer(t *testing.T, handler mdns.HandlerFunc) net.Conn {
 	t.Helper()
-	listener := &pipes{dialled: make(chan net.Conn), closed: make(chan struct{})}
+	listener := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	started := make(chan struct{})
 	server := &mdns.Server{Listener: listener, Handler: handler, NotifyStartedFunc: func() { close(started) }}
 	done := make(chan error, 1)
 	go func() { done <- server.ActivateAndServe() }()
 	<-started
-	near, far := net.Pipe()
-	listener.dialled <- far
+	clientConn, serverConn := net.Pipe()
+	listener.conns <- serverConn
 	t.Cleanup(func() {
-		if err := errors.Join(near.Close(), server.Shutdown(), <-done); err != nil {
+		if err := errors.Join(clientConn.Close(), server.Shutdown(), <-done); err != nil {
 			t.Error(err)
 		}
 	})
-	return near
+	return clientConn
 }
 
-// zone answers from zone file lines, with records of the queried type, CNAMEs, and all records of other names.
-func zone(t *testing.T, authoritative bool, rcode int, records ...string) mdns.HandlerFunc {
+// staticZoneHandler answers from zone file lines, with records of the queried type, CNAMEs, and all records of other names.
+func staticZoneHandler(t *testing.T, authoritative bool, rcode int, records ...string) mdns.HandlerFunc {
 	return func(w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)
 		reply.Authoritative, reply.Rcode = authoritative, rcode
@@ -75,9 +75,10 @@ func zone(t *testing.T, authoritative bool, rcode int, records ...string) mdns.H
 }
 
 func TestLookupAddressesOver(t *testing.T) {
-	stream := streamTo(t, zone(t, true, mdns.RcodeSuccess, name+" 30 A 10.1.0.4", name+" 10 AAAA fd00::4"))
+	stream := dialInMemoryServer(t, staticZoneHandler(t, true, mdns.RcodeSuccess, replicaName+" 30 A 10.1.0.4",
+		replicaName+" 10 AAAA fd00::4"))
 	for range 3 { // the stream is reusable
-		answer, err := query.LookupAddressesOver(t.Context(), stream, name)
+		answer, err := query.LookupAddressesOver(t.Context(), stream, replicaName)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,65 +87,67 @@ func TestLookupAddressesOver(t *testing.T) {
 			t.Errorf("answer %+v", answer)
 		}
 	}
-	missing := streamTo(t, zone(t, true, mdns.RcodeNameError))
-	if answer, err := query.LookupAddressesOver(t.Context(), missing, name); err != nil || answer.Rcode != "NXDOMAIN" {
+	missing := dialInMemoryServer(t, staticZoneHandler(t, true, mdns.RcodeNameError))
+	if answer, err := query.LookupAddressesOver(t.Context(), missing, replicaName); err != nil || answer.Rcode != "NXDOMAIN" {
 		t.Errorf("answer %+v, %v", answer, err)
 	}
-	failing := streamTo(t, zone(t, false, mdns.RcodeServerFailure))
-	if answer, err := query.LookupAddressesOver(t.Context(), failing, name); err != nil || answer.Rcode != "SERVFAIL" ||
+	failing := dialInMemoryServer(t, staticZoneHandler(t, false, mdns.RcodeServerFailure))
+	if answer, err := query.LookupAddressesOver(t.Context(), failing, replicaName); err != nil || answer.Rcode != "SERVFAIL" ||
 		answer.Authoritative {
 		t.Errorf("answer %+v, %v", answer, err)
 	}
 }
 
-func TestLookupAddressesOverEnds(t *testing.T) {
-	silent := streamTo(t, func(mdns.ResponseWriter, *mdns.Msg) {})
+func TestLookupAddressesOverErrors(t *testing.T) {
+	unresponsive := dialInMemoryServer(t, func(mdns.ResponseWriter, *mdns.Msg) {})
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	begun := time.Now()
-	_, err := query.LookupAddressesOver(ctx, silent, name)
-	if err == nil || !strings.Contains(err.Error(), name+" A") {
+	start := time.Now()
+	_, err := query.LookupAddressesOver(ctx, unresponsive, replicaName)
+	if err == nil || !strings.Contains(err.Error(), replicaName+" A") {
 		t.Errorf("error %v", err)
 	}
-	if took := time.Since(begun); took > time.Second {
+	if took := time.Since(start); took > time.Second {
 		t.Errorf("it took %s", took)
 	}
-	near, far := net.Pipe()
-	_ = far.Close()
-	if _, err := query.LookupAddressesOver(t.Context(), near, name); err == nil {
+	clientConn, serverConn := net.Pipe()
+	_ = serverConn.Close()
+	if _, err := query.LookupAddressesOver(t.Context(), clientConn, replicaName); err == nil {
 		t.Error("a closed stream returned an answer")
 	}
-	other := streamTo(t, func(w mdns.ResponseWriter, q *mdns.Msg) {
+	other := dialInMemoryServer(t, func(w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)
 		reply.Question[0].Name = "other.example.com."
 		_ = w.WriteMsg(reply)
 	})
-	if _, err := query.LookupAddressesOver(t.Context(), other, name); err == nil || !strings.Contains(err.Error(), "other.example.com.") {
+	if _, err := query.LookupAddressesOver(t.Context(), other, replicaName); err == nil || !strings.Contains(err.Error(),
+		"other.example.com.") {
 		t.Errorf("an answer to another question: %v", err)
 	}
 }
 
-func TestSpeaksForOver(t *testing.T) {
+func TestVerifyAuthoritativeOver(t *testing.T) {
 	const apex = "bank.db.example.com."
 	soa := apex + " 5 SOA ns1." + apex + " hostmaster." + apex + " 1 2 3 4 5"
-	if err := query.SpeaksForOver(t.Context(), streamTo(t, zone(t, true, mdns.RcodeSuccess, soa)), apex); err != nil {
+	if err := query.VerifyAuthoritativeOver(t.Context(), dialInMemoryServer(t, staticZoneHandler(t, true, mdns.RcodeSuccess, soa)),
+		apex); err != nil {
 		t.Error(err)
 	}
-	var said strings.Builder
+	var messages strings.Builder
 	for _, test := range []struct {
 		name    string
 		handler mdns.HandlerFunc
 	}{
-		{"from a cache", zone(t, false, mdns.RcodeSuccess, soa)},
-		{"it refuses", zone(t, false, mdns.RcodeRefused)},
-		{"without one", zone(t, true, mdns.RcodeSuccess)},
-		{"of another zone", zone(t, true, mdns.RcodeSuccess, "example.com. 5 SOA ns1.example.com. h.example.com. 1 2 3 4 5")},
+		{"from a cache", staticZoneHandler(t, false, mdns.RcodeSuccess, soa)},
+		{"it refuses", staticZoneHandler(t, false, mdns.RcodeRefused)},
+		{"without one", staticZoneHandler(t, true, mdns.RcodeSuccess)},
+		{"of another zone", staticZoneHandler(t, true, mdns.RcodeSuccess, "example.com. 5 SOA ns1.example.com. h.example.com. 1 2 3 4 5")},
 	} {
-		err := query.SpeaksForOver(t.Context(), streamTo(t, test.handler), apex)
+		err := query.VerifyAuthoritativeOver(t.Context(), dialInMemoryServer(t, test.handler), apex)
 		if err == nil {
 			t.Errorf("%s: no error", test.name)
 		}
-		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+		fmt.Fprintf(&messages, "%s: %v\n", test.name, err)
 	}
-	golden.Assert(t, said.String(), "errors-speaks-for.golden")
+	golden.Assert(t, messages.String(), "errors-speaks-for.golden")
 }

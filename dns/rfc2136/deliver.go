@@ -8,66 +8,66 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// delivery tracks the change sets of one message until each has a result.
+// retryingBatch tracks the change sets of one message until each has a result.
 //
 // SERVFAIL can mean one bad change set or a busy server. A message that fails repeatedly is bisected: immediately if the server accepts
 // other messages, otherwise after a backoff and into few parts.
-type delivery struct {
-	*writer
-	attempt int       // starts at 1
-	parts   [][]*item // messages to send now
-	waiting [][]*item // messages to send after the backoff
-	why     answer
+type retryingBatch struct {
+	*updater
+	attempt     int                   // starts at 1
+	parts       [][]*encodedChangeSet // messages to send now
+	retryLater  [][]*encodedChangeSet // messages to send after the backoff
+	lastFailure sendResult
 }
 
-// answer is a reply's rcode, or an error.
-type answer struct {
+// sendResult is a reply's rcode, or an error.
+type sendResult struct {
 	rcode int
 	err   error
 }
 
-const wholeAttempts = 2
+const attemptsBeforeSplit = 2
 
-// carryOut sends change sets until each has a result. An error affects all change sets.
-func (w *writer) carryOut(ctx context.Context, items []*item) error {
-	d := &delivery{writer: w, parts: [][]*item{items}}
+// sendWithRetries sends change sets until each has a result. An error affects all change sets.
+func (w *updater) sendWithRetries(ctx context.Context, items []*encodedChangeSet) error {
+	d := &retryingBatch{updater: w, parts: [][]*encodedChangeSet{items}}
 	for d.attempt = 1; len(d.parts) > 0; d.attempt++ {
 		for len(d.parts) > 0 {
-			if err := d.round(ctx); err != nil {
+			if err := d.sendRound(ctx); err != nil {
 				return err
 			}
 		}
-		if len(d.waiting) == 0 {
+		if len(d.retryLater) == 0 {
 			return nil
 		}
-		if err := d.rest(ctx); err != nil {
+		if err := d.backOffAndRequeue(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// round sends each part once.
-func (d *delivery) round(ctx context.Context) error {
+// sendRound sends each part once.
+func (d *retryingBatch) sendRound(ctx context.Context) error {
 	parts := d.parts
 	d.parts = nil
-	var failed [][]*item
+	var failed [][]*encodedChangeSet
 	var fatal error
-	works := false
-	for i, a := range d.sendAll(ctx, parts) {
+	serverWorks := false
+	for i, a := range d.sendConcurrently(ctx, parts) {
 		switch {
-		case a.err != nil && (!passing(a.err) || ctx.Err() != nil):
+		case a.err != nil && (!isTransientError(a.err) || ctx.Err() != nil):
 			fatal = a.err // continue, because accepted parts must still be verified
 		case a.err != nil:
-			d.unanswered(parts[i], a)
+			d.handleNoResponse(parts[i], a)
 		case a.rcode == mdns.RcodeServerFailure:
-			failed, d.why = append(failed, parts[i]), a
+			failed, d.lastFailure = append(failed, parts[i]), a
 		case a.rcode == mdns.RcodeSuccess:
-			works = true
-			d.accept(parts[i])
+			serverWorks = true
+			d.markAccepted(parts[i])
 		default:
-			works = true
-			more, err := d.explain(ctx, parts[i], a.rcode)
+			serverWorks = true
+			more, err := d.isolateRejected(ctx, parts[i], a.rcode)
 			if err != nil {
 				fatal = err
 			}
@@ -75,18 +75,18 @@ func (d *delivery) round(ctx context.Context) error {
 		}
 	}
 	for _, part := range failed {
-		d.divide(part, works, len(failed) < underWay)
+		d.handleServerFailure(part, serverWorks, len(failed) < maxInFlightMessages)
 	}
 	return fatal
 }
 
-func (d *delivery) sendAll(ctx context.Context, parts [][]*item) []answer {
-	answers := make([]answer, len(parts))
+func (d *retryingBatch) sendConcurrently(ctx context.Context, parts [][]*encodedChangeSet) []sendResult {
+	answers := make([]sendResult, len(parts))
 	var group errgroup.Group
-	group.SetLimit(underWay)
+	group.SetLimit(maxInFlightMessages)
 	for i, part := range parts {
 		group.Go(func() error {
-			answers[i].rcode, answers[i].err = d.update(ctx, part)
+			answers[i].rcode, answers[i].err = d.sendUpdate(ctx, part)
 			return nil
 		})
 	}
@@ -94,61 +94,61 @@ func (d *delivery) sendAll(ctx context.Context, parts [][]*item) []answer {
 	return answers
 }
 
-func (d *delivery) isLast() bool { return d.attempt >= d.p.cfg.Attempts }
+func (d *retryingBatch) isLastAttempt() bool { return d.attempt >= d.publisher.cfg.Attempts }
 
-// unanswered schedules a retry, or fails the part after the last attempt.
-func (d *delivery) unanswered(part []*item, a answer) {
-	if !d.isLast() {
-		d.waiting, d.why = append(d.waiting, part), a
+// handleNoResponse schedules a retry, or fails the part after the last attempt.
+func (d *retryingBatch) handleNoResponse(part []*encodedChangeSet, a sendResult) {
+	if !d.isLastAttempt() {
+		d.retryLater, d.lastFailure = append(d.retryLater, part), a
 		return
 	}
 	for _, it := range part {
 		err := a.err
-		if it.unknown {
-			err = &OutcomeError{Err: err}
+		if it.outcomeUnknown {
+			err = &UnknownOutcomeError{Err: err}
 		}
-		d.settle(it.at, err)
+		d.setResult(it.index, err)
 	}
 }
 
-// divide decides how to retry a part after SERVFAIL. On the last attempt, each change set is sent alone.
-func (d *delivery) divide(part []*item, works, few bool) {
+// handleServerFailure decides how to retry a part after SERVFAIL. On the last attempt, each change set is sent alone.
+func (d *retryingBatch) handleServerFailure(part []*encodedChangeSet, serverWorks, fewFailures bool) {
 	switch {
-	case d.isLast() && len(part) == 1:
-		d.settle(part[0].at, d.rcodeError("update", mdns.RcodeServerFailure, false))
-	case d.isLast():
+	case d.isLastAttempt() && len(part) == 1:
+		d.setResult(part[0].index, d.newRcodeError("update", mdns.RcodeServerFailure, false))
+	case d.isLastAttempt():
 		d.parts = slices.AppendSeq(d.parts, slices.Chunk(part, 1))
-	case len(part) == 1 || d.attempt < wholeAttempts || !works && !few:
-		d.waiting = append(d.waiting, part)
-	case works:
-		d.parts = append(d.parts, halves(part)...)
+	case len(part) == 1 || d.attempt < attemptsBeforeSplit || !serverWorks && !fewFailures:
+		d.retryLater = append(d.retryLater, part)
+	case serverWorks:
+		d.parts = append(d.parts, splitInHalf(part)...)
 	default:
-		d.waiting = append(d.waiting, halves(part)...)
+		d.retryLater = append(d.retryLater, splitInHalf(part)...)
 	}
 }
 
-func halves(items []*item) [][]*item {
+func splitInHalf(items []*encodedChangeSet) [][]*encodedChangeSet {
 	return slices.Collect(slices.Chunk(items, (len(items)+1)/2))
 }
 
-// rest waits, then requeues the change sets, except those that an unanswered attempt has already applied.
-func (d *delivery) rest(ctx context.Context) error {
-	items := slices.Concat(d.waiting...)
-	d.p.cfg.Log.WarnContext(ctx, "retrying DNS update", "server", d.p.cfg.Server, "zone", d.zone,
-		"names", len(items), "attempt", d.attempt, "rcode", rcodeName(d.why.rcode), "err", d.why.err)
-	if err := d.p.pause(ctx, d.attempt); err != nil {
+// backOffAndRequeue waits, then requeues the change sets, except those that an unanswered attempt has already applied.
+func (d *retryingBatch) backOffAndRequeue(ctx context.Context) error {
+	items := slices.Concat(d.retryLater...)
+	d.publisher.cfg.Log.WarnContext(ctx, "retrying DNS update", "server", d.publisher.cfg.Server, "zone", d.zone,
+		"names", len(items), "attempt", d.attempt, "rcode", rcodeName(d.lastFailure.rcode), "err", d.lastFailure.err)
+	if err := d.publisher.waitForBackoff(ctx, d.attempt); err != nil {
 		return err
 	}
-	left, err := d.notYetTrue(ctx, items)
+	remaining, err := d.filterUnapplied(ctx, items)
 	if err != nil {
 		return err
 	}
-	for _, part := range d.waiting {
-		part = slices.DeleteFunc(part, func(it *item) bool { return !slices.Contains(left, it) })
+	for _, part := range d.retryLater {
+		part = slices.DeleteFunc(part, func(it *encodedChangeSet) bool { return !slices.Contains(remaining, it) })
 		if len(part) > 0 {
 			d.parts = append(d.parts, part)
 		}
 	}
-	d.waiting = nil
+	d.retryLater = nil
 	return nil
 }

@@ -21,20 +21,21 @@ type RcodeError struct {
 // Error returns the operation, the rcode and a hint.
 func (e *RcodeError) Error() string {
 	return fmt.Sprintf("DNS server %s rejected the %s of zone %s (signed with %s) with %s: %s", e.Server, e.Verb, e.Zone, e.Key,
-		rcodeName(e.Rcode), e.advice())
+		rcodeName(e.Rcode), e.hint())
 }
 
-func (e *RcodeError) advice() string {
+func (e *RcodeError) hint() string {
 	if e.Unsigned && (e.Rcode == mdns.RcodeNotAuth || e.Rcode == mdns.RcodeRefused) {
 		return fmt.Sprintf("the server rejected the TSIG signature without giving a reason (usual for PowerDNS). Check that the key's "+
-			"name, algorithm and secret match the server's. Check that the local clock is within %d seconds of the server's clock", fudge)
+			"name, algorithm and secret match the server's. Check that the local clock is within %d seconds of the server's clock",
+			tsigFudgeSeconds)
 	}
-	if e.Verb == "transfer" && refusesTransfer(e.Rcode) {
+	if e.Verb == "transfer" && isTransferRefusalRcode(e.Rcode) {
 		return "the server does not allow this transfer, or does not host the zone. Check its transfer permissions (BIND: " +
 			"allow-transfer; Knot DNS: acl with action transfer; PowerDNS: TSIG-ALLOW-AXFR)"
 	}
 	if e.Verb != "update" {
-		return e.mendQuery()
+		return e.queryHint()
 	}
 	switch e.Rcode {
 	case mdns.RcodeRefused:
@@ -59,7 +60,7 @@ func (e *RcodeError) advice() string {
 	return "check the server's log"
 }
 
-func (e *RcodeError) mendQuery() string {
+func (e *RcodeError) queryHint() string {
 	switch e.Rcode {
 	case mdns.RcodeRefused:
 		return "the server does not host the zone, or does not allow queries with this key or from this address. Check the zone name in " +
@@ -95,10 +96,10 @@ type TSIGError struct {
 
 // Error returns the TSIG error and a hint.
 func (e *TSIGError) Error() string {
-	return fmt.Sprintf("TSIG authentication to DNS server %s with key %s failed: %s", e.Server, e.Key, e.advice())
+	return fmt.Sprintf("TSIG authentication to DNS server %s with key %s failed: %s", e.Server, e.Key, e.hint())
 }
 
-func (e *TSIGError) advice() string {
+func (e *TSIGError) hint() string {
 	switch e.Code {
 	case mdns.RcodeBadSig:
 		return "BADSIG: the server has a different secret for this key. Copy the secret from the server again"
@@ -110,43 +111,46 @@ func (e *TSIGError) advice() string {
 		return "BADKEY: the server has no key with this name and algorithm, or does not authorise the key for this zone. Check that the " +
 			"key name and algorithm match the server's configuration"
 	case mdns.RcodeBadTime:
-		return "BADTIME: " + e.skew() + ". Synchronise the clocks (NTP)"
+		return "BADTIME: " + e.describeClockSkew() + ". Synchronise the clocks (NTP)"
 	case mdns.RcodeBadTrunc:
 		return "BADTRUNC: a truncated TSIG signature was rejected as too short. Configure the server to use full-length signatures"
 	}
 	return fmt.Sprintf("TSIG error %d: check the server's log", e.Code)
 }
 
-func (e *TSIGError) skew() string {
+func (e *TSIGError) describeClockSkew() string {
 	seconds := int64(e.Skew / time.Second)
 	switch {
 	case seconds > 0:
-		return fmt.Sprintf("the server's clock is %d seconds ahead of the local clock (maximum skew: %d seconds)", seconds, fudge)
+		return fmt.Sprintf("the server's clock is %d seconds ahead of the local clock (maximum skew: %d seconds)", seconds,
+			tsigFudgeSeconds)
 	case seconds < 0:
-		return fmt.Sprintf("the local clock is %d seconds ahead of the server's clock (maximum skew: %d seconds)", -seconds, fudge)
+		return fmt.Sprintf("the local clock is %d seconds ahead of the server's clock (maximum skew: %d seconds)", -seconds,
+			tsigFudgeSeconds)
 	}
-	return fmt.Sprintf("the local clock and the server's clock differ by more than %d seconds", fudge)
+	return fmt.Sprintf("the local clock and the server's clock differ by more than %d seconds", tsigFudgeSeconds)
 }
 
-// OutcomeError reports that an update got no reply and may have been applied. Read the zone again.
-type OutcomeError struct{ Err error }
+// UnknownOutcomeError reports that an update got no reply and may have been applied. Read the zone again.
+type UnknownOutcomeError struct{ Err error }
 
 // Error implements error.
-func (e *OutcomeError) Error() string {
+func (e *UnknownOutcomeError) Error() string {
 	return fmt.Sprintf("the DNS update may or may not have been applied: %v. Check the DNS records on the server", e.Err)
 }
 
 // Unwrap returns why there was no reply.
-func (e *OutcomeError) Unwrap() error { return e.Err }
+func (e *UnknownOutcomeError) Unwrap() error { return e.Err }
 
-// NotHeldError reports that the server accepted a change but does not serve it.
-type NotHeldError struct {
+// NotStoredError reports that the server accepted a change but does not serve it.
+type NotStoredError struct {
 	Name, Type  string
 	Want, Found []string // in presentation form; found values of another type are prefixed with it
 }
 
 // Error returns the record set with its actual and expected values.
-func (e *NotHeldError) Error() string {
+func (e *NotStoredError) Error() string {
 	return fmt.Sprintf("%s %s: the server accepted the update (NOERROR), but returns %s instead of %s. Check for a conflicting DNS "+
-		"record such as a CNAME, or for a concurrent update by another client", e.Name, e.Type, listed(e.Found), listed(e.Want))
+		"record such as a CNAME, or for a concurrent update by another client", e.Name, e.Type, summarizeValues(e.Found),
+		summarizeValues(e.Want))
 }

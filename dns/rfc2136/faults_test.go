@@ -15,12 +15,12 @@ import (
 )
 
 // Knot DNS rejects a whole message with BADKEY if its ACL denies one name. Only that name must fail.
-func TestKeyNotAllowedForAName(t *testing.T) {
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+func TestKeyDeniedForOneName(t *testing.T) {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		denied := func(rr mdns.RR) bool { return strings.HasPrefix(rr.Header().Name, "bank-3.") }
-		return fault{denied: m.Opcode == mdns.OpcodeUpdate && slices.ContainsFunc(m.Ns, denied)}
+		return injectedFault{badKey: m.Opcode == mdns.OpcodeUpdate && slices.ContainsFunc(m.Ns, denied)}
 	})
-	for i, err := range applyAll(t, server.publisher(), many(10)...) {
+	for i, err := range applyAndCollectErrors(t, server.newPublisher(), createOwnedNames(10)...) {
 		var sig *rfc2136.TSIGError
 		if (err != nil) != (i == 3) || i == 3 && (!errors.As(err, &sig) || !sig.Known) {
 			t.Errorf("%d: got %v", i, err)
@@ -28,42 +28,42 @@ func TestKeyNotAllowedForAName(t *testing.T) {
 	}
 }
 
-func TestServerFaults(t *testing.T) {
-	first := func(f fault) func(int, *mdns.Msg) fault {
-		return func(n int, m *mdns.Msg) fault {
+func TestApplyRecoversFromTransientFaults(t *testing.T) {
+	first := func(f injectedFault) func(int, *mdns.Msg) injectedFault {
+		return func(n int, m *mdns.Msg) injectedFault {
 			if m.Opcode == mdns.OpcodeUpdate && n == 1 {
 				return f
 			}
-			return fault{}
+			return injectedFault{}
 		}
 	}
-	large := func(_ int, m *mdns.Msg) fault { // like Knot DNS when one update in a batch fails
+	large := func(_ int, m *mdns.Msg) injectedFault { // like Knot DNS when one update in a batch fails
 		if m.Opcode == mdns.OpcodeUpdate && len(m.Ns) > 2 {
-			return fault{rcode: mdns.RcodeServerFailure}
+			return injectedFault{rcode: mdns.RcodeServerFailure}
 		}
-		return fault{}
+		return injectedFault{}
 	}
-	for name, script := range map[string]func(int, *mdns.Msg) fault{
-		"reply lost after the update":     first(fault{swallow: true}),
-		"connection lost before":          first(fault{cut: true}),
-		"SERVFAIL once":                   first(fault{rcode: mdns.RcodeServerFailure}),
-		"SERVFAIL although applied":       first(fault{rcode: mdns.RcodeServerFailure, after: true}),
+	for name, script := range map[string]func(int, *mdns.Msg) injectedFault{
+		"reply lost after the update":     first(injectedFault{dropReply: true}),
+		"connection lost before":          first(injectedFault{dropRequest: true}),
+		"SERVFAIL once":                   first(injectedFault{rcode: mdns.RcodeServerFailure}),
+		"SERVFAIL although applied":       first(injectedFault{rcode: mdns.RcodeServerFailure, stillApply: true}),
 		"SERVFAIL for more than one name": large,
-		"a query lost": func(n int, m *mdns.Msg) fault {
-			return fault{cut: m.Opcode == mdns.OpcodeQuery && n == 1}
+		"a query lost": func(n int, m *mdns.Msg) injectedFault {
+			return injectedFault{dropRequest: m.Opcode == mdns.OpcodeQuery && n == 1}
 		},
-		"a query fails": func(n int, m *mdns.Msg) fault {
+		"a query fails": func(n int, m *mdns.Msg) injectedFault {
 			if m.Opcode == mdns.OpcodeQuery && n == 1 {
-				return fault{rcode: mdns.RcodeServerFailure}
+				return injectedFault{rcode: mdns.RcodeServerFailure}
 			}
-			return fault{}
+			return injectedFault{}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := startPrimary(t, script)
-			mustApply(t, server.publisher(), many(5)...)
-			for _, set := range many(5) {
-				if got := server.holds(set.Name); len(got) != 1 {
+			server := startFakePrimary(t, script)
+			mustApply(t, server.newPublisher(), createOwnedNames(5)...)
+			for _, set := range createOwnedNames(5) {
+				if got := server.zoneLinesAt(set.Name); len(got) != 1 {
 					t.Errorf("%s holds %v", set.Name, got)
 				}
 			}
@@ -72,119 +72,122 @@ func TestServerFaults(t *testing.T) {
 }
 
 // If the unanswered attempt is applied just before the retry, the retry succeeds. The same records from another writer are a conflict.
-func TestRetryMeetsOwnSuccess(t *testing.T) {
-	var server *primary
-	late := []string{"_owner.a.contract.example.com. 10 IN TXT " + ownership, "a.contract.example.com. 10 IN A 10.0.0.1"}
-	server = startPrimary(t, func(n int, m *mdns.Msg) fault {
+func TestRetryRecognisesOwnEarlierWrite(t *testing.T) {
+	var server *fakePrimary
+	late := []string{"_owner.a.contract.example.com. 10 IN TXT " + ownershipTXTValue, "a.contract.example.com. 10 IN A 10.0.0.1"}
+	server = startFakePrimary(t, func(n int, m *mdns.Msg) injectedFault {
 		switch {
 		case m.Opcode == mdns.OpcodeUpdate && n == 1:
-			return fault{cut: true}
+			return injectedFault{dropRequest: true}
 		case m.Opcode == mdns.OpcodeUpdate && n == 2: // the first update is applied only now
 			for _, line := range late {
 				rr, _ := mdns.NewRR(line)
-				server.put(rr)
+				server.storeRecord(rr)
 			}
 		}
-		return fault{}
+		return injectedFault{}
 	})
-	mustApply(t, server.publisher(), owned("a", "10.0.0.1"))
+	mustApply(t, server.newPublisher(), createOwnedName("a", "10.0.0.1"))
 	var conflict *dns.ConflictError
-	if errs := applyAll(t, server.publisher(), owned("a", "10.0.0.1")); !errors.As(errs[0], &conflict) {
+	if errs := applyAndCollectErrors(t, server.newPublisher(), createOwnedName("a", "10.0.0.1")); !errors.As(errs[0], &conflict) {
 		t.Errorf("got %v, want a conflict", errs[0])
 	}
 }
 
-func TestOutcomeUnknown(t *testing.T) {
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault { return fault{cut: m.Opcode == mdns.OpcodeUpdate} })
-	var outcome *rfc2136.OutcomeError
-	if errs := applyAll(t, server.publisher(), owned("a", "10.0.0.1")); !errors.As(errs[0], &outcome) {
+func TestLostRepliesGiveUnknownOutcome(t *testing.T) {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
+		return injectedFault{dropRequest: m.Opcode == mdns.OpcodeUpdate}
+	})
+	var outcome *rfc2136.UnknownOutcomeError
+	if errs := applyAndCollectErrors(t, server.newPublisher(), createOwnedName("a", "10.0.0.1")); !errors.As(errs[0], &outcome) {
 		t.Errorf("got %v, want an OutcomeError", errs[0])
 	}
-	if n := server.count(mdns.OpcodeUpdate); n != 3 {
+	if n := server.messageCount(mdns.OpcodeUpdate); n != 3 {
 		t.Errorf("%d attempts, want 3", n)
 	}
 }
 
-func TestAcceptedButNotHeld(t *testing.T) {
-	var said strings.Builder
+func TestAcceptedButNotStored(t *testing.T) {
+	var output strings.Builder
 	for _, test := range []struct {
 		name   string
-		change func(server *primary, m *mdns.Msg)
+		change func(server *fakePrimary, m *mdns.Msg)
 	}{
-		{"nothing is held", func(_ *primary, m *mdns.Msg) { m.Ns = nil }},
-		{"an alias is held", func(server *primary, m *mdns.Msg) {
+		{"nothing is held", func(_ *fakePrimary, m *mdns.Msg) { m.Ns = nil }},
+		{"an alias is held", func(server *fakePrimary, m *mdns.Msg) {
 			m.Answer = nil
 			rr, _ := mdns.NewRR("a.contract.example.com. 10 IN CNAME b.example.net.")
-			server.put(rr)
+			server.storeRecord(rr)
 		}},
-		{"another TTL", func(_ *primary, m *mdns.Msg) {
+		{"another TTL", func(_ *fakePrimary, m *mdns.Msg) {
 			for _, rr := range m.Ns {
 				rr.Header().Ttl = 60
 			}
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			var server *primary
-			server = startPrimary(t, func(_ int, m *mdns.Msg) fault {
+			var server *fakePrimary
+			server = startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 				if m.Opcode == mdns.OpcodeUpdate {
 					test.change(server, m)
 				}
-				return fault{}
+				return injectedFault{}
 			})
-			errs := applyAll(t, server.publisher(), dns.ChangeSet{Name: "a." + origin, Changes: owned("a", "10.0.0.1").Changes[1:]})
+			errs := applyAndCollectErrors(t, server.newPublisher(), dns.ChangeSet{Name: "a." + testZone, Changes: createOwnedName("a",
+				"10.0.0.1").Changes[1:]})
 			if errs[0] == nil {
 				t.Error("no error")
 			}
-			fmt.Fprintf(&said, "%s: %v\n", test.name, errs[0])
+			fmt.Fprintf(&output, "%s: %v\n", test.name, errs[0])
 		})
 	}
-	golden.Assert(t, said.String(), "errors-not-held.golden")
+	golden.Assert(t, output.String(), "errors-not-held.golden")
 }
 
 // A wildcard answer for a deleted name does not mean that the deletion failed.
-func TestDeleteBelowAWildcard(t *testing.T) {
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+func TestDeleteBelowWildcard(t *testing.T) {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		if m.Opcode == mdns.OpcodeUpdate { // b is not deleted
-			m.Ns = slices.DeleteFunc(m.Ns, func(rr mdns.RR) bool { return rr.Header().Name == "b.usw1."+origin })
+			m.Ns = slices.DeleteFunc(m.Ns, func(rr mdns.RR) bool { return rr.Header().Name == "b.usw1."+testZone })
 		}
-		return fault{}
+		return injectedFault{}
 	})
-	p := server.publisher()
-	mustApply(t, p, owned("a.usw1", "10.0.0.1"))
-	server.hold("*.usw1.contract.example.com. 10 IN A 10.9.9.9", "b.usw1.contract.example.com. 10 IN A 10.0.0.2",
-		"_owner.b.usw1.contract.example.com. 10 IN TXT "+ownership)
-	errs := applyAll(t, p, removed("a.usw1", "10.0.0.1"), removed("b.usw1", "10.0.0.2"))
-	var missing *rfc2136.NotHeldError
+	p := server.newPublisher()
+	mustApply(t, p, createOwnedName("a.usw1", "10.0.0.1"))
+	server.addZoneLines("*.usw1.contract.example.com. 10 IN A 10.9.9.9", "b.usw1.contract.example.com. 10 IN A 10.0.0.2",
+		"_owner.b.usw1.contract.example.com. 10 IN TXT "+ownershipTXTValue)
+	errs := applyAndCollectErrors(t, p, deleteOwnedName("a.usw1", "10.0.0.1"), deleteOwnedName("b.usw1", "10.0.0.2"))
+	var missing *rfc2136.NotStoredError
 	if errs[0] != nil || !errors.As(errs[1], &missing) {
 		t.Errorf("got %v", errs)
 	}
 }
 
-func TestLostDeleteBelowAWildcard(t *testing.T) {
+func TestDeleteBelowWildcardWithLostReply(t *testing.T) {
 	for _, ip := range []string{"10.9.9.9", "10.0.0.1"} {
 		lose := false
-		server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+		server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 			lost := lose && m.Opcode == mdns.OpcodeUpdate
 			lose = lose && !lost
-			return fault{swallow: lost}
+			return injectedFault{dropReply: lost}
 		})
-		p := server.publisher()
-		mustApply(t, p, owned("a.usw1", "10.0.0.1"))
-		server.hold("*.usw1.contract.example.com. 10 IN A " + ip)
+		p := server.newPublisher()
+		mustApply(t, p, createOwnedName("a.usw1", "10.0.0.1"))
+		server.addZoneLines("*.usw1.contract.example.com. 10 IN A " + ip)
 		lose = true
-		mustApply(t, p, removed("a.usw1", "10.0.0.1"))
-		if got := server.holds("a.usw1." + origin); got != nil {
+		mustApply(t, p, deleteOwnedName("a.usw1", "10.0.0.1"))
+		if got := server.zoneLinesAt("a.usw1." + testZone); got != nil {
 			t.Errorf("the zone still holds %v", got)
 		}
 	}
 }
 
 // This is neither a server fault nor a conflict, because our change was applied.
-func TestOvertakenBeforeTheProof(t *testing.T) {
-	var server *primary
-	server = startPrimary(t, func(_ int, m *mdns.Msg) fault {
+func TestConcurrentUpdateBeforeVerification(t *testing.T) {
+	var server *fakePrimary
+	server = startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		if m.Opcode != mdns.OpcodeQuery {
-			return fault{}
+			return injectedFault{}
 		}
 		for _, line := range []string{
 			"a.contract.example.com. 10 IN A 10.0.0.3", `_owner.a.contract.example.com. 10 IN TXT "another state"`,
@@ -193,29 +196,30 @@ func TestOvertakenBeforeTheProof(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			server.change(&mdns.ANY{Hdr: mdns.RR_Header{Name: rr.Header().Name, Rrtype: rr.Header().Rrtype, Class: mdns.ClassANY}})
-			server.put(rr)
+			server.applyUpdateRecord(&mdns.ANY{Hdr: mdns.RR_Header{Name: rr.Header().Name, Rrtype: rr.Header().Rrtype,
+				Class: mdns.ClassANY}})
+			server.storeRecord(rr)
 		}
-		return fault{}
+		return injectedFault{}
 	})
-	var overtaken *dns.OvertakenError
-	if errs := applyAll(t, server.publisher(), owned("a", "10.0.0.1")); !errors.As(errs[0], &overtaken) {
+	var concurrent *dns.ConcurrentUpdateError
+	if errs := applyAndCollectErrors(t, server.newPublisher(), createOwnedName("a", "10.0.0.1")); !errors.As(errs[0], &concurrent) {
 		t.Errorf("got %v, want an error about a concurrent change", errs[0])
 	}
 }
 
-func TestDelegatedAway(t *testing.T) {
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
-		if m.Opcode != mdns.OpcodeQuery || !strings.HasSuffix(m.Question[0].Name, "bank-1.use1."+origin) {
-			return fault{}
+func TestDelegatedNameIsConflict(t *testing.T) {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
+		if m.Opcode != mdns.OpcodeQuery || !strings.HasSuffix(m.Question[0].Name, "bank-1.use1."+testZone) {
+			return injectedFault{}
 		}
-		return fault{change: func(reply *mdns.Msg) {
+		return injectedFault{mutateReply: func(reply *mdns.Msg) {
 			rr, _ := mdns.NewRR("bank-1.use1.contract.example.com. 300 IN NS ns.elsewhere.example.net.")
 			reply.Authoritative, reply.Rcode, reply.Ns = false, mdns.RcodeSuccess, []mdns.RR{rr}
 		}}
 	})
-	server.hold("bank-1.use1.contract.example.com. 300 IN NS ns.elsewhere.example.net.")
-	for i, err := range applyAll(t, server.publisher(), many(3)...) {
+	server.addZoneLines("bank-1.use1.contract.example.com. 300 IN NS ns.elsewhere.example.net.")
+	for i, err := range applyAndCollectErrors(t, server.newPublisher(), createOwnedNames(3)...) {
 		var conflict *dns.ConflictError
 		if (i == 1) != (errors.As(err, &conflict) && strings.Contains(conflict.Found[0], "ns.elsewhere.example.net.")) ||
 			(i != 1 && err != nil) {
@@ -225,7 +229,7 @@ func TestDelegatedAway(t *testing.T) {
 }
 
 // Verification with prerequisites needs few queries, and still detects dropped or altered records.
-func TestProofOfMany(t *testing.T) {
+func TestBulkVerification(t *testing.T) {
 	for name, test := range map[string]struct {
 		change  func(m *mdns.Msg)
 		wrong   func(i int) bool
@@ -233,7 +237,7 @@ func TestProofOfMany(t *testing.T) {
 	}{
 		"all is held": {func(*mdns.Msg) {}, func(int) bool { return false }, 2},
 		"one record is left out": {func(m *mdns.Msg) {
-			m.Ns = slices.DeleteFunc(m.Ns, func(rr mdns.RR) bool { return rr.Header().Name == "bank-242.use1."+origin })
+			m.Ns = slices.DeleteFunc(m.Ns, func(rr mdns.RR) bool { return rr.Header().Name == "bank-242.use1."+testZone })
 		}, func(i int) bool { return i == 242 }, 300},
 		"TTLs are limited": {func(m *mdns.Msg) {
 			for _, rr := range m.Ns {
@@ -243,13 +247,13 @@ func TestProofOfMany(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			queries := 0
-			server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+			server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 				if test.change(m); m.Opcode == mdns.OpcodeQuery {
 					queries++
 				}
-				return fault{}
+				return injectedFault{}
 			})
-			for i, err := range applyAll(t, server.publisher(), many(300)...) {
+			for i, err := range applyAndCollectErrors(t, server.newPublisher(), createOwnedNames(300)...) {
 				if (err != nil) != test.wrong(i) {
 					t.Errorf("%d: got %v", i, err)
 				}

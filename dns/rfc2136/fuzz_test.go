@@ -29,14 +29,14 @@ func FuzzKeyFile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		files := fstest.MapFS{"a": {Data: []byte(text), Mode: 0o600}}
 		key, warnings, err := ReadKeyFile(files, "a", "")
-		said := strings.Join(warnings, "\n")
+		output := strings.Join(warnings, "\n")
 		if err != nil {
-			said += err.Error()
+			output += err.Error()
 		} else if key.IsZero() || len(key.newMAC().Sum(nil)) < 20 {
 			t.Errorf("key %v cannot sign", key)
 		}
-		if strings.Contains(said, fuzzSecret[:16]) && !strings.Contains(strings.ToLower(key.Name), strings.ToLower(fuzzSecret[:16])) {
-			t.Errorf("the secret leaks: %s", said)
+		if strings.Contains(output, fuzzSecret[:16]) && !strings.Contains(strings.ToLower(key.Name), strings.ToLower(fuzzSecret[:16])) {
+			t.Errorf("the secret leaks: %s", output)
 		}
 		if _, err := ParseKeyValue(text, "", ""); err != nil && strings.Contains(err.Error(), fuzzSecret[:16]) {
 			t.Errorf("the secret leaks: %v", err)
@@ -71,7 +71,7 @@ func fuzzMessages(t testing.TB) [][]byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	signed, _, err := sign(m, fuzzKey(t), func() time.Time { return time.Unix(1e9, 0) })
+	signed, _, err := packAndSign(m, fuzzKey(t), func() time.Time { return time.Unix(1e9, 0) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,13 +86,13 @@ func FuzzReply(f *testing.F) {
 		f.Add(wire)
 	}
 	f.Fuzz(func(t *testing.T, wire []byte) {
-		c := chain{key: fuzzKey(t), now: func() time.Time { return time.Unix(1e9, 0) }, mac: "010203"}
+		c := tsigVerifier{key: fuzzKey(t), now: func() time.Time { return time.Unix(1e9, 0) }, mac: "010203"}
 		before := hex.EncodeToString(wire)
 		m := new(mdns.Msg)
 		if m.Unpack(wire) != nil || m.Rcode == mdns.RcodeNotAuth { // NOTAUTH is also accepted unsigned
 			return
 		}
-		if signed, err := c.verify(wire, m); err == nil || signed {
+		if signed, err := c.verifyMessage(wire, m); err == nil || signed {
 			t.Error("a reply to another request was accepted")
 		}
 		if hex.EncodeToString(wire) != before {
@@ -105,21 +105,21 @@ func FuzzReply(f *testing.F) {
 func FuzzTransfer(f *testing.F) {
 	var whole []byte
 	for _, wire := range fuzzMessages(f) {
-		whole = frame(whole, wire)
+		whole = appendTCPFrame(whole, wire)
 		f.Add(whole)
-		f.Add(frame(nil, wire))
+		f.Add(appendTCPFrame(nil, wire))
 	}
 	f.Fuzz(func(t *testing.T, stream []byte) {
-		r := &transferReader{zone: "example.com.", id: 1, sets: sets{}, chain: &chain{}}
-		if err := r.read(bytes.NewReader(stream)); err != nil {
+		r := &transferReader{zone: "example.com.", id: 1, sets: recordSetMap{}, verifier: &tsigVerifier{}}
+		if err := r.readAllMessages(bytes.NewReader(stream)); err != nil {
 			return
 		}
-		list := r.sets.list()
-		if r.first == nil || len(list) == 0 {
+		list := r.sets.sortedSets()
+		if r.firstSOA == nil || len(list) == 0 {
 			t.Error("a zone without SOA was read")
 		}
 		for _, s := range list {
-			if s.Name != dns.Canonical(s.Name) || len(s.Values) == 0 || !within("example.com.", s.Name) {
+			if s.Name != dns.Canonical(s.Name) || len(s.Values) == 0 || !zoneContains("example.com.", s.Name) {
 				t.Errorf("read %v", s)
 			}
 		}

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	guide     = "../../docs/reference/dns-servers.md"
-	guideZone = "db.example.com."
-	guideRev  = "1.10.in-addr.arpa."
+	guidePath        = "../../docs/reference/dns-servers.md"
+	guideZone        = "db.example.com."
+	guideReverseZone = "1.10.in-addr.arpa."
 )
 
-// block returns the nth indented block, unindented, of the section whose heading starts with heading.
-func block(t *testing.T, heading string, n int) string {
+// guideCodeBlock returns the nth indented block, unindented, of the section whose heading starts with heading.
+func guideCodeBlock(t *testing.T, heading string, n int) string {
 	t.Helper()
-	text, err := os.ReadFile(guide)
+	text, err := os.ReadFile(guidePath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func block(t *testing.T, heading string, n int) string {
 		inside = code
 	}
 	if !found || len(blocks) <= n {
-		t.Fatalf("%s has no block %d of %q", guide, n, heading)
+		t.Fatalf("%s has no block %d of %q", guidePath, n, heading)
 	}
 	var out strings.Builder
 	for line := range strings.Lines(blocks[n]) {
@@ -50,10 +50,10 @@ func block(t *testing.T, heading string, n int) string {
 	return out.String()
 }
 
-// guided returns the guide's configuration verbatim, except for paths and the secret.
-func guided(t *testing.T, kind servers.Kind) servers.Config {
+// configFromGuide returns the guide's configuration verbatim, except for paths and the secret.
+func configFromGuide(t *testing.T, kind servers.Kind) servers.Config {
 	cfg := servers.Config{
-		Zone: guideZone, Reverse: []string{guideRev}, Key: servers.NewKey("quorate-bank.", "hmac-sha256"),
+		Zone: guideZone, Reverse: []string{guideReverseZone}, Key: servers.NewKey("quorate-bank.", "hmac-sha256"),
 		Records: []string{"www 60 A 192.0.2.1"}, Serial: 1,
 	}
 	cfg.Statements = func(dir string) string {
@@ -70,71 +70,76 @@ func guided(t *testing.T, kind servers.Kind) servers.Config {
 		switch kind {
 		case servers.BIND:
 			return strings.NewReplacer("/etc/bind/quorate-bank.key", filepath.Join(dir, "tsig.key"), "/var/lib/bind/",
-				dir+"/").Replace(block(t, "BIND 9", 0))
+				dir+"/").Replace(guideCodeBlock(t, "BIND 9", 0))
 		case servers.Knot:
-			return strings.ReplaceAll(block(t, "Knot DNS", 0), "…", cfg.Key.Secret)
+			return strings.ReplaceAll(guideCodeBlock(t, "Knot DNS", 0), "…", cfg.Key.Secret)
 		}
-		write("policy.lua", block(t, "PowerDNS", 2))
-		return fromLoopback(block(t, "PowerDNS", 0)) + "lua-dnsupdate-policy-script=" + filepath.Join(dir, "policy.lua") + "\n"
+		write("policy.lua", guideCodeBlock(t, "PowerDNS", 2))
+		return allowLoopbackUpdates(guideCodeBlock(t, "PowerDNS", 0)) + "lua-dnsupdate-policy-script=" + filepath.Join(dir,
+			"policy.lua") + "\n"
 	}
 	return cfg
 }
 
-func fromLoopback(text string) string { return strings.ReplaceAll(text, "10.0.0.0/8", "127.0.0.0/8") }
+func allowLoopbackUpdates(text string) string {
+	return strings.ReplaceAll(text, "10.0.0.0/8", "127.0.0.0/8")
+}
 
-func TestGuideGivesTheRightsThatAreNeeded(t *testing.T) {
-	servers.Needed(t)
-	for _, kind := range servers.Updatable() {
+func TestGuideGrantsExactlyRequiredPermissions(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	for _, kind := range servers.UpdatableKinds() {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			p := servers.Start(t, kind, guided(t, kind))
+			p := servers.Start(t, kind, configFromGuide(t, kind))
 			if kind == servers.PowerDNS {
-				metadata(t, p)
+				runGuidePowerDNSCommands(t, p)
 			}
-			rights(t, &cell{T: t, Primary: p})
+			assertKeyPermissions(t, &compatTest{T: t, Primary: p})
 		})
 	}
 }
 
 // PowerDNS accepts unsigned updates from the configured addresses for any zone without its own key.
-func TestGuideOpensNoOtherZone(t *testing.T) {
-	servers.Needed(t)
-	cfg := guided(t, servers.PowerDNS)
+func TestGuideKeepsOtherPowerDNSZonesClosed(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	cfg := configFromGuide(t, servers.PowerDNS)
 	cfg.Statements = func(string) string {
-		return fromLoopback(block(t, "PowerDNS", 0)) + "zone-cache-refresh-interval=0\n" // the zone is created while the server runs
+		// the zone is created while the server runs
+		return allowLoopbackUpdates(guideCodeBlock(t, "PowerDNS", 0)) + "zone-cache-refresh-interval=0\n"
 	}
-	c := &cell{T: t, Primary: servers.Start(t, servers.PowerDNS, cfg)}
-	metadata(t, c.Primary)
-	if out, err := c.command("", "pdnsutil", "--config-dir="+c.Dir, "create-zone", "other.example.net", "ns1.example.net"); err != nil {
+	c := &compatTest{T: t, Primary: servers.Start(t, servers.PowerDNS, cfg)}
+	runGuidePowerDNSCommands(t, c.Primary)
+	if out, err := c.runCommand("", "pdnsutil", "--config-dir="+c.Dir, "create-zone", "other.example.net", "ns1.example.net"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	host, port := c.hostPort()
 	update := fmt.Sprintf("server %s %s\nzone other.example.net\nupdate add www.other.example.net 60 A 192.0.2.66\nsend\n", host, port)
-	if out, err := c.command(update, "nsupdate"); err == nil || !strings.Contains(out, "REFUSED") {
+	if out, err := c.runCommand(update, "nsupdate"); err == nil || !strings.Contains(out, "REFUSED") {
 		t.Errorf("an unsigned update of another zone: %v %s", err, out)
 	}
 }
 
-func metadata(t *testing.T, p *servers.Primary) {
+func runGuidePowerDNSCommands(t *testing.T, p *servers.Primary) {
 	t.Helper()
-	c := &cell{T: t, Primary: p}
-	for _, zone := range []string{guideZone, guideRev} {
-		text := strings.NewReplacer("SECRET", p.Key.Secret, "db.example.com", strings.TrimSuffix(zone, ".")).Replace(fromLoopback(block(t,
+	c := &compatTest{T: t, Primary: p}
+	for _, zone := range []string{guideZone, guideReverseZone} {
+		text := strings.NewReplacer("SECRET", p.Key.Secret, "db.example.com", strings.TrimSuffix(zone,
+			".")).Replace(allowLoopbackUpdates(guideCodeBlock(t,
 			"PowerDNS", 1)))
 		for line := range strings.Lines(text) {
 			words := strings.Fields(line)
 			if len(words) == 0 {
 				continue
 			}
-			if out, err := c.command("", words[0], append([]string{"--config-dir=" + p.Dir}, words[1:]...)...); err != nil {
+			if out, err := c.runCommand("", words[0], append([]string{"--config-dir=" + p.Dir}, words[1:]...)...); err != nil {
 				t.Fatalf("%s: %v: %s", line, err, out)
 			}
 		}
 	}
 }
 
-func rights(t *testing.T, c *cell) {
-	p := c.publisher()
+func assertKeyPermissions(t *testing.T, c *compatTest) {
+	p := c.newPublisher()
 	for _, r := range []struct {
 		zone, name string
 		rtype      dns.Type
@@ -143,53 +148,53 @@ func rights(t *testing.T, c *cell) {
 	}{
 		{guideZone, "bank-0.use1.bank." + guideZone, dns.TypeA, "10.0.0.1", true},
 		{guideZone, "bank-0.use1.bank." + guideZone, dns.TypeAAAA, "fd00::1", true},
-		{guideZone, dns.OwnerName("bank-0.use1.bank." + guideZone), "TXT", `"v1;tool=quorate"`, true},
+		{guideZone, dns.OwnershipRecordName("bank-0.use1.bank." + guideZone), "TXT", `"v1;tool=quorate"`, true},
 		{guideZone, "_sql._tcp.bank." + guideZone, "SRV", "0 100 26257 bank-0.use1.bank." + guideZone, true},
-		{guideRev, "1.0." + guideRev, "PTR", "bank-0.use1.bank." + guideZone, true},
-		{guideRev, dns.OwnerName("1.0." + guideRev), "TXT", `"v1;tool=quorate"`, true},
+		{guideReverseZone, "1.0." + guideReverseZone, "PTR", "bank-0.use1.bank." + guideZone, true},
+		{guideReverseZone, dns.OwnershipRecordName("1.0." + guideReverseZone), "TXT", `"v1;tool=quorate"`, true},
 		{guideZone, "other." + guideZone, dns.TypeA, "10.0.0.2", false},
 		{guideZone, "bank-1.use1.bank." + guideZone, "MX", "10 mail.example.com.", false},
-		{guideRev, "2.0." + guideRev, dns.TypeA, "10.0.0.2", false},
+		{guideReverseZone, "2.0." + guideReverseZone, dns.TypeA, "10.0.0.2", false},
 	} {
 		change := dns.Change{Action: dns.Create, Name: dns.Canonical(r.name), Type: r.rtype, After: []string{r.value}, TTL: 10}
-		err := oneResult(p.Apply(t.Context(), r.zone, []dns.ChangeSet{{
+		err := firstResultError(p.Apply(t.Context(), r.zone, []dns.ChangeSet{{
 			Name: strings.TrimPrefix(change.Name, "_owner."), Changes: []dns.Change{change},
 		}}))
 		if (err == nil) != r.allowed {
 			t.Errorf("%s %s: allowed is %v, and the publisher says %v", r.name, r.rtype, r.allowed, err)
 		}
-		if there := c.dig("+short", r.name, string(r.rtype)) != ""; there != r.allowed {
-			t.Errorf("%s %s: allowed is %v, and dig finds it: %v", r.name, r.rtype, r.allowed, there)
+		if exists := c.runDig("+short", r.name, string(r.rtype)) != ""; exists != r.allowed {
+			t.Errorf("%s %s: allowed is %v, and dig finds it: %v", r.name, r.rtype, r.allowed, exists)
 		}
 	}
-	for _, zone := range []string{guideZone, guideRev} {
+	for _, zone := range []string{guideZone, guideReverseZone} {
 		if snapshot, err := p.Read(t.Context(), zone, nil); err != nil || snapshot.Blind != "" {
 			t.Errorf("reading %s: %v %s", zone, err, snapshot.Blind)
 		}
 	}
-	if got := c.dig("+short", "www."+guideZone); got != "192.0.2.1" {
+	if got := c.runDig("+short", "www."+guideZone); got != "192.0.2.1" {
 		t.Errorf("a foreign name is %q", got)
 	}
 }
 
-func oneResult(results []dns.Result, err error) error {
+func firstResultError(results []dns.Result, err error) error {
 	if err != nil {
 		return err
 	}
 	return results[0].Err
 }
 
-func TestKeysAsServersMakeThem(t *testing.T) {
-	servers.Needed(t)
-	var c cell
+func TestGuideKeyCommandsProduceReadableKeys(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	var c compatTest
 	c.T = t
-	lines := strings.Split(strings.TrimSpace(block(t, "Create a TSIG key", 0)), "\n")
+	lines := strings.Split(strings.TrimSpace(guideCodeBlock(t, "Create a TSIG key", 0)), "\n")
 	mode := lines[len(lines)-1]
 	for _, line := range lines[:len(lines)-1] {
 		dir := t.TempDir()
 		_, file, _ := strings.Cut(line, " > ")
 		file, _, _ = strings.Cut(file, " ")
-		if text, err := c.command(line+"\n"+mode+"\n", "bash", "-euc", `cd "$1"; source /dev/stdin`, "bash", dir); err != nil {
+		if text, err := c.runCommand(line+"\n"+mode+"\n", "bash", "-euc", `cd "$1"; source /dev/stdin`, "bash", dir); err != nil {
 			t.Fatalf("%s: %v: %s", line, err, text)
 		}
 		key, warnings, err := rfc2136.ReadKeyFile(os.DirFS(dir), file, "")

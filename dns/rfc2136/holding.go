@@ -10,105 +10,105 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func (w *writer) holds(ctx context.Context, questions []mdns.Question) (holding, error) {
-	replies, err := w.ask(ctx, questions)
-	held := holding{sets{}, map[string]string{}}
+func (w *updater) queryRecords(ctx context.Context, questions []mdns.Question) (queryResults, error) {
+	replies, err := w.queryAll(ctx, questions)
+	stored := queryResults{recordSetMap{}, map[string]string{}}
 	for i, reply := range replies {
-		if !isRefusedAny(reply, questions[i]) {
-			held.add(questions[i].Name, reply)
+		if !isRefusedANYQuery(reply, questions[i]) {
+			stored.addReply(questions[i].Name, reply)
 		}
 	}
-	return held, err
+	return stored, err
 }
 
-// holding holds the records that a server returned.
-type holding struct {
-	sets sets
-	away map[string]string // name → description of the referral or non-authoritative response
+// queryResults holds the records that a server returned.
+type queryResults struct {
+	sets             recordSetMap
+	nonAuthoritative map[string]string // name → description of the referral or non-authoritative response
 }
 
-// add records a reply. A non-authoritative one is a referral (RFC 1034 §4.3.2) or proves nothing.
-func (h holding) add(name string, reply *mdns.Msg) {
+// addReply records a reply. A non-authoritative one is a referral (RFC 1034 §4.3.2) or proves nothing.
+func (h queryResults) addReply(name string, reply *mdns.Msg) {
 	if !reply.Authoritative {
-		h.away[dns.Canonical(name)] = "a non-authoritative response"
+		h.nonAuthoritative[dns.Canonical(name)] = "a non-authoritative response"
 		for _, rr := range reply.Ns {
 			if rr.Header().Rrtype == mdns.TypeNS {
-				h.away[dns.Canonical(name)] = fmt.Sprintf("a delegation of %s to %s", rr.Header().Name, valueOf(rr))
+				h.nonAuthoritative[dns.Canonical(name)] = fmt.Sprintf("a delegation of %s to %s", rr.Header().Name, canonicalRData(rr))
 			}
 		}
 		return
 	}
-	h.sets.addOwn(name, reply)
+	h.sets.addAnswersForName(name, reply)
 }
 
-// values returns a set's sorted values.
-func (h holding) values(name string, rtype dns.Type) []string {
-	if set := h.sets[setKey{name, rtype}]; set != nil {
+// valuesAt returns a set's sorted values.
+func (h queryResults) valuesAt(name string, rtype dns.Type) []string {
+	if set := h.sets[recordSetKey{name, rtype}]; set != nil {
 		return set.Values
 	}
 	return nil
 }
 
-// instead returns a set's values, or the delegation or CNAME in its place.
-func (h holding) instead(c dns.Change) []string {
-	if away := h.away[c.Name]; away != "" {
-		return []string{away}
+// effectiveValues returns a set's values, or the delegation or CNAME in its place.
+func (h queryResults) effectiveValues(c dns.Change) []string {
+	if referral := h.nonAuthoritative[c.Name]; referral != "" {
+		return []string{referral}
 	}
-	if alias := h.values(c.Name, dns.TypeCNAME); len(alias) > 0 && c.Type != dns.TypeCNAME {
-		return typed(dns.TypeCNAME, alias)
+	if alias := h.valuesAt(c.Name, dns.TypeCNAME); len(alias) > 0 && c.Type != dns.TypeCNAME {
+		return prefixWithType(dns.TypeCNAME, alias)
 	}
-	return h.values(c.Name, c.Type)
+	return h.valuesAt(c.Name, c.Type)
 }
 
-// missing returns an error unless the results match the change's values and TTL.
-func (h holding) missing(c dns.Change) error {
-	found := h.instead(c)
-	if len(c.After) == 0 && h.away[c.Name] == "" {
-		found = h.values(c.Name, c.Type)
+// checkApplied returns an error unless the results match the change's values and TTL.
+func (h queryResults) checkApplied(c dns.Change) error {
+	found := h.effectiveValues(c)
+	if len(c.After) == 0 && h.nonAuthoritative[c.Name] == "" {
+		found = h.valuesAt(c.Name, c.Type)
 	}
 	if !slices.Equal(found, c.After) {
-		return &NotHeldError{Name: c.Name, Type: string(c.Type), Want: c.After, Found: found}
+		return &NotStoredError{Name: c.Name, Type: string(c.Type), Want: c.After, Found: found}
 	}
 	if len(found) == 0 {
 		return nil
 	}
-	if ttl := h.sets[setKey{c.Name, c.Type}].TTL; ttl != c.TTL {
+	if ttl := h.sets[recordSetKey{c.Name, c.Type}].TTL; ttl != c.TTL {
 		return fmt.Errorf("%s %s: the server accepted the update (NOERROR), but stored TTL %ds instead of %ds. Check whether the server "+
 			"limits TTLs", c.Name, c.Type, ttl, c.TTL)
 	}
 	return nil
 }
 
-// overtaken detects a write between our update and its verification: the ownership record has neither its old nor its new value. Other
-// records could also differ because of a wildcard or a server policy.
-func (it *item) overtaken(held holding) *dns.OvertakenError {
+// findConcurrentUpdate detects a write between our update and its verification: the ownership record has neither its old nor its new
+// value. Other records could also differ because of a wildcard or a server policy.
+func (it *encodedChangeSet) findConcurrentUpdate(stored queryResults) *dns.ConcurrentUpdateError {
 	for _, c := range it.changes {
-		found := held.values(c.Name, c.Type)
+		found := stored.valuesAt(c.Name, c.Type)
 		if c.Type == dns.TypeTXT && len(found) > 0 && !slices.Equal(found, c.Before) && !slices.Equal(found, c.After) {
-			return &dns.OvertakenError{Change: c, Found: found}
+			return &dns.ConcurrentUpdateError{Change: c, Found: found}
 		}
 	}
 	return nil
 }
 
-// conflict returns the first change whose prerequisite does not match the results.
-func (it *item) conflict(held holding) *dns.ConflictError {
+// findConflict returns the first change whose prerequisite does not match the results.
+func (it *encodedChangeSet) findConflict(stored queryResults) *dns.ConflictError {
 	for _, c := range it.changes {
-		if found := held.instead(c); !slices.Equal(found, c.Before) {
+		if found := stored.effectiveValues(c); !slices.Equal(found, c.Before) {
 			return &dns.ConflictError{Change: c, Found: found}
 		}
 	}
 	if it.fresh {
-		for _, set := range held.sets.list() {
+		for _, set := range stored.sets.sortedSets() {
 			if set.Name == it.name {
-				return &dns.ConflictError{Change: it.changes[0], Found: typed(set.Type, set.Values)}
+				return &dns.ConflictError{Change: it.changes[0], Found: prefixWithType(set.Type, set.Values)}
 			}
 		}
 	}
 	return nil
 }
 
-func typed(rtype dns.Type, values []string) []string {
+func prefixWithType(rtype dns.Type, values []string) []string {
 	texts := make([]string, len(values))
 	for i, v := range values {
 		texts[i] = string(rtype) + " " + v
@@ -116,29 +116,29 @@ func typed(rtype dns.Type, values []string) []string {
 	return texts
 }
 
-// synthesized finds the sets that are synthesised from a wildcard (RFC 4592 §2.2.1), which would make unused names look taken. It probes
-// x.*.<name>: a wildcard that matches a missing name also matches everything below it, but nothing below an existing name or its own
-// wildcard (§2.2.2, §3.3.1).
-func (s *session) synthesized(ctx context.Context, found []dns.RecordSet) (map[setKey]bool, error) {
-	var asked []dns.RecordSet
+// findWildcardSynthesized finds the sets that are synthesised from a wildcard (RFC 4592 §2.2.1), which would make unused names look
+// taken. It probes x.*.<name>: a wildcard that matches a missing name also matches everything below it, but nothing below an existing
+// name or its own wildcard (§2.2.2, §3.3.1).
+func (s *serverSession) findWildcardSynthesized(ctx context.Context, found []dns.RecordSet) (map[recordSetKey]bool, error) {
+	var probed []dns.RecordSet
 	var questions []mdns.Question
 	for _, set := range found {
-		code, ok := typeCode(set.Type)
+		code, ok := recordTypeCode(set.Type)
 		below := "x.*." + set.Name
 		_, fits := mdns.IsDomainName(below)
 		// NS, DNAME and SOA records always belong to their own name.
 		if ok && fits && !slices.Contains([]uint16{mdns.TypeNS, mdns.TypeDNAME, mdns.TypeSOA}, code) {
-			asked = append(asked, set)
+			probed = append(probed, set)
 			questions = append(questions, mdns.Question{Name: below, Qtype: code, Qclass: mdns.ClassINET})
 		}
 	}
-	replies, err := s.ask(ctx, questions)
-	made := map[setKey]bool{}
+	replies, err := s.queryAll(ctx, questions)
+	synthesized := map[recordSetKey]bool{}
 	for i, reply := range replies {
-		below := sets{}
-		below.addOwn(questions[i].Name, reply)
-		set := below[setKey{questions[i].Name, asked[i].Type}]
-		made[setKey{asked[i].Name, asked[i].Type}] = set != nil && slices.Equal(set.Values, asked[i].Values)
+		below := recordSetMap{}
+		below.addAnswersForName(questions[i].Name, reply)
+		set := below[recordSetKey{questions[i].Name, probed[i].Type}]
+		synthesized[recordSetKey{probed[i].Name, probed[i].Type}] = set != nil && slices.Equal(set.Values, probed[i].Values)
 	}
-	return made, err
+	return synthesized, err
 }

@@ -21,16 +21,16 @@ import (
 // DefaultAlgorithm is used for keys that specify no algorithm.
 const DefaultAlgorithm = "hmac-sha256"
 
-// minSecret is half the output size of SHA-256. Shorter secrets cause a warning.
-const minSecret = 16
+// minSecretBytes is half the output size of SHA-256. Shorter secrets cause a warning.
+const minSecretBytes = 16
 
 // Key is a TSIG key (RFC 8945). The zero Key signs nothing. Only a closure holds the secret, so printing a Key cannot reveal it.
 type Key struct {
 	Name      string // canonical
 	Algorithm string // such as "hmac-sha256"
 
-	newMAC func() hash.Hash
-	octets int
+	newMAC      func() hash.Hash
+	secretBytes int
 }
 
 // NewKey returns a key with a base64 secret. An empty algorithm means DefaultAlgorithm. Errors never include an argument, because a
@@ -46,7 +46,7 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 		algorithm = DefaultAlgorithm
 	}
 	algorithm = strings.TrimSuffix(strings.ToLower(algorithm), ".")
-	newHash, err := hashOf(algorithm)
+	newHash, err := hashForAlgorithm(algorithm)
 	if err != nil {
 		return Key{}, err
 	}
@@ -59,13 +59,13 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 			"name and the secret are not swapped")
 	}
 	return Key{
-		Name: dns.Canonical(name), Algorithm: algorithm, octets: len(raw),
+		Name: dns.Canonical(name), Algorithm: algorithm, secretBytes: len(raw),
 		newMAC: func() hash.Hash { return hmac.New(newHash, raw) },
 	}, nil
 }
 
-// hashOf supports the algorithms of RFC 8945 §6, except MD5 and the truncated ones.
-func hashOf(algorithm string) (func() hash.Hash, error) {
+// hashForAlgorithm supports the algorithms of RFC 8945 §6, except MD5 and the truncated ones.
+func hashForAlgorithm(algorithm string) (func() hash.Hash, error) {
 	switch algorithm {
 	case "hmac-sha256":
 		return sha256.New, nil
@@ -103,9 +103,9 @@ func (k Key) Warnings() []string {
 		warnings = append(warnings, fmt.Sprintf("TSIG key %s uses hmac-sha1, which is no longer recommended (RFC 8945 §6): create an "+
 			"hmac-sha256 key", k.Name))
 	}
-	if !k.IsZero() && k.octets < minSecret {
+	if !k.IsZero() && k.secretBytes < minSecretBytes {
 		warnings = append(warnings, fmt.Sprintf("the secret of TSIG key %s has only %d bytes: generate at least %d bytes with "+
-			"tsig-keygen or keymgr -t", k.Name, k.octets, 2*minSecret))
+			"tsig-keygen or keymgr -t", k.Name, k.secretBytes, 2*minSecretBytes))
 	}
 	return warnings
 }

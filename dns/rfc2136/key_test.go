@@ -15,37 +15,38 @@ import (
 )
 
 const (
-	bindKey = `key "quorate" {
+	bindKeyFile = `key "quorate" {
 	algorithm hmac-sha256;
-	secret "` + secret + `";
+	secret "` + testSecret + `";
 };
 `
-	knotKey = `# hmac-sha512:Quorate.example:` + secret + `
+	knotKeyFile = `# hmac-sha512:Quorate.example:` + testSecret + `
 key:
   - id: Quorate.example
     algorithm: hmac-sha512
-    secret: ` + secret + `
+    secret: ` + testSecret + `
 `
 )
 
 func TestReadKeyFile(t *testing.T) {
 	files := fstest.MapFS{}
 	put := func(name, text string) { files[name] = &fstest.MapFile{Data: []byte(text), Mode: 0o600} }
-	put("bind.key", bindKey)
-	put("knot.key", knotKey)
+	put("bind.key", bindKeyFile)
+	put("knot.key", knotKeyFile)
 	put("named.conf", `
 // the server's
 options { directory "/var/lib/bind"; listen-on { any; }; }; /* and its
 keys */ include "keys/two.conf"; # both
 include "/bind.key";
 zone "example.com" { type primary; update-policy { grant quorate zonesub ANY; }; };`)
-	put("keys/two.conf", `key one. { secret `+secret+`; algorithm HMAC-SHA384; }; key "Two" { algorithm "hmac-sha224."; secret "`+secret+
+	put("keys/two.conf", `key one. { secret `+testSecret+`; algorithm HMAC-SHA384; }; key "Two" { algorithm "hmac-sha224."; secret "`+
+		testSecret+
 		`"; };`)
 	put("knot.conf", "server:\n  listen: 127.0.0.1@53\ninclude: keys/more.conf\nacl:\n  - id: a\n    key: [k, l]\n    action: update\n")
-	put("keys/more.conf", "key:\n- id: k\n  secret: "+secret+"\n- id: l\n  algorithm: hmac-sha256\n  secret: \""+secret+"\"\n")
-	put("line", "hmac-sha384:quorate:"+secret+"\n")
-	put("line2", "# of the update\n\nquorate "+secret)
-	put("line3", "hmac-sha224:quorate "+secret)
+	put("keys/more.conf", "key:\n- id: k\n  secret: "+testSecret+"\n- id: l\n  algorithm: hmac-sha256\n  secret: \""+testSecret+"\"\n")
+	put("line", "hmac-sha384:quorate:"+testSecret+"\n")
+	put("line2", "# of the update\n\nquorate "+testSecret)
+	put("line3", "hmac-sha224:quorate "+testSecret)
 	for _, test := range []struct{ file, name, want string }{
 		{"bind.key", "", "quorate. (hmac-sha256)"},
 		{"bind.key", "QUORATE.", "quorate. (hmac-sha256)"},
@@ -67,34 +68,34 @@ zone "example.com" { type primary; update-policy { grant quorate zonesub ANY; };
 	}
 }
 
-func TestBadKeyFiles(t *testing.T) {
+func TestInvalidKeyFiles(t *testing.T) {
 	files := fstest.MapFS{}
-	var said strings.Builder
+	var output strings.Builder
 	for i, test := range []struct{ text, name string }{
 		{"", ""},
-		{bindKey, "other"},
-		{bindKey + strings.Replace(bindKey, "quorate", "two", 1), ""},
-		{bindKey + bindKey, ""},
-		{"\n\nkey \"q\" { algorithm hmac-md5; secret \"" + secret + "\"; };", ""},
-		{"key \"q\" { algorithm hmac-sha3; secret \"" + secret + "\"; };", ""},
-		{"key \"q\" { secret \"" + secret + "!\"; };", ""},
-		{"key \"q\" { secret \"" + secret + "; };", ""},
-		{"key \"q\" { secret \"" + secret + "\" };", ""},
-		{"key \"q\" { secret \"" + secret + "\"; }", ""},
-		{"key \"q\" { secrets \"" + secret + "\"; };", ""},
-		{"key { " + secret + "; };", ""},
+		{bindKeyFile, "other"},
+		{bindKeyFile + strings.Replace(bindKeyFile, "quorate", "two", 1), ""},
+		{bindKeyFile + bindKeyFile, ""},
+		{"\n\nkey \"q\" { algorithm hmac-md5; secret \"" + testSecret + "\"; };", ""},
+		{"key \"q\" { algorithm hmac-sha3; secret \"" + testSecret + "\"; };", ""},
+		{"key \"q\" { secret \"" + testSecret + "!\"; };", ""},
+		{"key \"q\" { secret \"" + testSecret + "; };", ""},
+		{"key \"q\" { secret \"" + testSecret + "\" };", ""},
+		{"key \"q\" { secret \"" + testSecret + "\"; }", ""},
+		{"key \"q\" { secrets \"" + testSecret + "\"; };", ""},
+		{"key { " + testSecret + "; };", ""},
 		{"options { a b;", ""},
 		{"/* {", ""},
 		{"include \"f5\";\n{};", ""},
 		{"include \"f16\"; {};", ""},
 		{"include \"nowhere\"; {};", ""},
 		{"key:\n  - id: q\n    secret: '!!'\n", ""},
-		{"key:\n  - id: q\n    secret: [" + secret + "\n", ""},
-		{"key:\n  - " + secret + "\n", ""},
-		{secret, ""},
-		{secret + ":q", ""},
-		{"q:hmac-sha256:" + secret, ""},
-		{"Private-key-format: v1.3\nAlgorithm: 163 (HMAC_SHA256)\nKey: " + secret + "\n", ""},
+		{"key:\n  - id: q\n    secret: [" + testSecret + "\n", ""},
+		{"key:\n  - " + testSecret + "\n", ""},
+		{testSecret, ""},
+		{testSecret + ":q", ""},
+		{"q:hmac-sha256:" + testSecret, ""},
+		{"Private-key-format: v1.3\nAlgorithm: 163 (HMAC_SHA256)\nKey: " + testSecret + "\n", ""},
 		{strings.Repeat("#", 2<<20), ""},
 	} {
 		file := fmt.Sprintf("f%d", i+1)
@@ -103,17 +104,17 @@ func TestBadKeyFiles(t *testing.T) {
 		if err == nil {
 			t.Errorf("%s is read", file)
 		}
-		fmt.Fprintln(&said, err)
+		fmt.Fprintln(&output, err)
 	}
-	if strings.Contains(said.String(), secret[:10]) {
-		t.Errorf("the secret leaks in\n%s", said.String())
+	if strings.Contains(output.String(), testSecret[:10]) {
+		t.Errorf("the secret leaks in\n%s", output.String())
 	}
-	golden.Assert(t, said.String(), "errors-key-files.golden")
+	golden.Assert(t, output.String(), "errors-key-files.golden")
 }
 
 func TestKeyWarnings(t *testing.T) {
 	files := fstest.MapFS{
-		"open": {Data: []byte(bindKey), Mode: 0o644},
+		"open": {Data: []byte(bindKeyFile), Mode: 0o644},
 		"sha1": {Data: []byte("hmac-sha1:q:c2hvcnQ="), Mode: 0o640},
 	}
 	_, open, err := rfc2136.ReadKeyFile(files, "open", "")
@@ -128,34 +129,34 @@ func TestKeyWarnings(t *testing.T) {
 }
 
 func TestParseKeyValue(t *testing.T) {
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct{ value, name, algorithm, want string }{ // want is empty for an invalid value
-		{secret, "q", "", "q. (hmac-sha256)"},
-		{" " + secret + "\n", "q", "hmac-sha512", "q. (hmac-sha512)"},
-		{"q:" + secret, "", "", "q. (hmac-sha256)"},
-		{"hmac-sha384:q:" + secret, "Q.", "hmac-sha256", "q. (hmac-sha384)"},
-		{secret, "", "", ""},
-		{"r:" + secret, "q", "", ""},
-		{"a:b:c:" + secret, "", "", ""},
-		{secret + ":q", "", "", ""},
-		{secret + ":q:r", "", "", ""},
+		{testSecret, "q", "", "q. (hmac-sha256)"},
+		{" " + testSecret + "\n", "q", "hmac-sha512", "q. (hmac-sha512)"},
+		{"q:" + testSecret, "", "", "q. (hmac-sha256)"},
+		{"hmac-sha384:q:" + testSecret, "Q.", "hmac-sha256", "q. (hmac-sha384)"},
+		{testSecret, "", "", ""},
+		{"r:" + testSecret, "q", "", ""},
+		{"a:b:c:" + testSecret, "", "", ""},
+		{testSecret + ":q", "", "", ""},
+		{testSecret + ":q:r", "", "", ""},
 	} {
 		key, err := rfc2136.ParseKeyValue(test.value, test.name, test.algorithm)
 		if (err != nil) != (test.want == "") || err == nil && key.String() != test.want {
 			t.Errorf("%q, %q: got %v, %v; want %s", test.name, test.algorithm, key, err, test.want)
 		}
 		if err != nil {
-			fmt.Fprintln(&said, err)
+			fmt.Fprintln(&output, err)
 		}
 	}
-	if strings.Contains(said.String(), secret[:10]) {
-		t.Errorf("the secret leaks in\n%s", said.String())
+	if strings.Contains(output.String(), testSecret[:10]) {
+		t.Errorf("the secret leaks in\n%s", output.String())
 	}
-	golden.Assert(t, said.String(), "errors-key-value.golden")
+	golden.Assert(t, output.String(), "errors-key-value.golden")
 }
 
-func TestSecretsDoNotShow(t *testing.T) {
-	key, err := rfc2136.NewKey("q", "", secret)
+func TestPrintingKeyHidesSecret(t *testing.T) {
+	key, err := rfc2136.NewKey("q", "", testSecret)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +175,8 @@ func TestSecretsDoNotShow(t *testing.T) {
 		slog.New(slog.NewJSONHandler(&out, nil)).Info("a", "v", v)
 	}
 	raw := "\x35\x66\x24\x0d" // the secret's first bytes
-	for _, shown := range []string{secret, secret[:12], raw, fmt.Sprintf("%x", raw), fmt.Sprintf("%v", []byte(raw))[1:12], `"0x35, 0x66`} {
+	for _, shown := range []string{testSecret, testSecret[:12], raw, fmt.Sprintf("%x", raw), fmt.Sprintf("%v", []byte(raw))[1:12],
+		`"0x35, 0x66`} {
 		if strings.Contains(out.String(), shown) {
 			t.Errorf("%q shows in\n%s", shown, out.String())
 		}

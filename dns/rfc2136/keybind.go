@@ -13,32 +13,32 @@ type bindToken struct {
 	quoted bool
 }
 
-func (t bindToken) is(text string) bool { return !t.quoted && t.text == text }
+func (t bindToken) isUnquoted(text string) bool { return !t.quoted && t.text == text }
 
 // parseBIND reads the key and include statements of a named.conf file (BIND 9 Administrator Reference Manual, "Configuration File") and
 // skips the rest.
-func (r *keyReader) parseBIND(file, text string) error {
-	tokens, line, err := bindTokens(text)
+func (r *keyFileReader) parseBIND(file, text string) error {
+	tokens, line, err := tokenizeBIND(text)
 	if err != nil {
 		return fmt.Errorf("%s:%d: %w", file, line, err)
 	}
 	p := bindParser{file: file, tokens: tokens}
-	for !p.done() {
-		first := p.next()
+	for !p.atEOF() {
+		first := p.nextToken()
 		switch {
-		case first.is("key"):
-			err = p.key(r, first.line)
-		case first.is("include"):
-			other := p.next()
-			if err = p.end(first.line); err == nil {
-				err = r.include(file, first.line, other.text)
+		case first.isUnquoted("key"):
+			err = p.parseKeyStatement(r, first.line)
+		case first.isUnquoted("include"):
+			other := p.nextToken()
+			if err = p.expectSemicolon(first.line); err == nil {
+				err = r.readInclude(file, first.line, other.text)
 			}
-		case first.is("nsupdate"): // the output of ddns-confgen ends with a sample command, which is not a statement
-			for !p.done() && p.tokens[0].line == first.line {
-				p.next()
+		case first.isUnquoted("nsupdate"): // the output of ddns-confgen ends with a sample command, which is not a statement
+			for !p.atEOF() && p.tokens[0].line == first.line {
+				p.nextToken()
 			}
 		default:
-			err = p.skip(first)
+			err = p.skipStatement(first)
 		}
 		if err != nil {
 			return err
@@ -52,11 +52,11 @@ type bindParser struct {
 	tokens []bindToken
 }
 
-func (p *bindParser) done() bool { return len(p.tokens) == 0 }
+func (p *bindParser) atEOF() bool { return len(p.tokens) == 0 }
 
-// next returns the zero token at the end of the input.
-func (p *bindParser) next() bindToken {
-	if p.done() {
+// nextToken returns the zero token at the end of the input.
+func (p *bindParser) nextToken() bindToken {
+	if p.atEOF() {
 		return bindToken{}
 	}
 	t := p.tokens[0]
@@ -64,67 +64,67 @@ func (p *bindParser) next() bindToken {
 	return t
 }
 
-func (p *bindParser) fail(line int, why string) error {
+func (p *bindParser) errorAt(line int, why string) error {
 	return fmt.Errorf("%s:%d: %s", p.file, line, why)
 }
 
-func (p *bindParser) end(line int) error {
-	if t := p.next(); !t.is(";") {
-		return p.fail(line, "the statement does not end with a semicolon")
+func (p *bindParser) expectSemicolon(line int) error {
+	if t := p.nextToken(); !t.isUnquoted(";") {
+		return p.errorAt(line, "the statement does not end with a semicolon")
 	}
 	return nil
 }
 
-// key parses the name and block after the keyword.
-func (p *bindParser) key(r *keyReader, line int) error {
-	name := p.next().text
-	if !p.next().is("{") {
-		return p.fail(line, "invalid key statement: expected key \"name\" { algorithm …; secret \"…\"; };")
+// parseKeyStatement parses the name and block after the keyword.
+func (p *bindParser) parseKeyStatement(r *keyFileReader, line int) error {
+	name := p.nextToken().text
+	if !p.nextToken().isUnquoted("{") {
+		return p.errorAt(line, "invalid key statement: expected key \"name\" { algorithm …; secret \"…\"; };")
 	}
 	values := map[string]string{}
 	for {
-		option := p.next()
-		if option.is("}") {
+		option := p.nextToken()
+		if option.isUnquoted("}") {
 			break
 		}
-		if !option.is("algorithm") && !option.is("secret") {
-			return p.fail(line, "a key statement must contain only an algorithm and a secret, each followed by a semicolon")
+		if !option.isUnquoted("algorithm") && !option.isUnquoted("secret") {
+			return p.errorAt(line, "a key statement must contain only an algorithm and a secret, each followed by a semicolon")
 		}
-		values[option.text] = p.next().text
-		if err := p.end(option.line); err != nil {
+		values[option.text] = p.nextToken().text
+		if err := p.expectSemicolon(option.line); err != nil {
 			return err
 		}
 	}
-	if err := p.end(line); err != nil {
+	if err := p.expectSemicolon(line); err != nil {
 		return err
 	}
-	return r.add(p.file, line, name, values["algorithm"], values["secret"])
+	return r.addKey(p.file, line, name, values["algorithm"], values["secret"])
 }
 
-func (p *bindParser) skip(t bindToken) error {
+func (p *bindParser) skipStatement(t bindToken) error {
 	line, depth := t.line, 0
 	for {
 		switch {
-		case t.is("{"):
+		case t.isUnquoted("{"):
 			depth++
-		case t.is("}"):
+		case t.isUnquoted("}"):
 			depth--
-		case t.is(";") && depth <= 0:
+		case t.isUnquoted(";") && depth <= 0:
 			return nil
 		}
-		if p.done() {
-			return p.fail(line, "unterminated statement")
+		if p.atEOF() {
+			return p.errorAt(line, "unterminated statement")
 		}
-		t = p.next()
+		t = p.nextToken()
 	}
 }
 
-// bindTokens drops #, // and /* */ comments. On error, it also returns the line number.
-func bindTokens(text string) ([]bindToken, int, error) {
+// tokenizeBIND drops #, // and /* */ comments. On error, it also returns the line number.
+func tokenizeBIND(text string) ([]bindToken, int, error) {
 	var tokens []bindToken
 	line := 1
 	for text != "" {
-		n, token, err := firstBINDToken(text)
+		n, token, err := scanBINDToken(text)
 		if err != nil {
 			return nil, line, err
 		}
@@ -138,8 +138,8 @@ func bindTokens(text string) ([]bindToken, int, error) {
 	return tokens, line, nil
 }
 
-// firstBINDToken returns the length of the first lexeme and its token, which is nil for white space and comments.
-func firstBINDToken(text string) (int, *bindToken, error) {
+// scanBINDToken returns the length of the first lexeme and its token, which is nil for white space and comments.
+func scanBINDToken(text string) (int, *bindToken, error) {
 	switch {
 	case strings.HasPrefix(text, "#"), strings.HasPrefix(text, "//"):
 		comment, _, _ := strings.Cut(text, "\n")
@@ -161,12 +161,12 @@ func firstBINDToken(text string) (int, *bindToken, error) {
 		}
 		return end + 2, &bindToken{text: text[1 : 1+end], quoted: true}, nil
 	}
-	end := wordEnd(text)
+	end := unquotedWordEnd(text)
 	return end, &bindToken{text: text[:end]}, nil
 }
 
-// wordEnd does not treat // inside a word as a comment, because it can occur in base64.
-func wordEnd(text string) int {
+// unquotedWordEnd does not treat // inside a word as a comment, because it can occur in base64.
+func unquotedWordEnd(text string) int {
 	for i := 1; i < len(text); i++ {
 		if strings.ContainsRune(" \t\r\n{};\"#", rune(text[i])) || strings.HasPrefix(text[i:], "/*") {
 			return i

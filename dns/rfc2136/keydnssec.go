@@ -10,26 +10,26 @@ import (
 // Before BIND 9.13, `dnssec-keygen -a HMAC-SHA256 -n HOST NAME` wrote a TSIG key as two files, KNAME.+163+ID.key and .private.
 // Each contains the secret.
 var (
-	// keyRecord matches the content of a .key file: name, optional TTL and class, type, flags, protocol, algorithm and key.
-	keyRecord = regexp.MustCompile(`(?i)^(\S+)\s+(?:(?:\d+|IN)\s+){0,2}(?:DNS)?KEY\s+\d+\s+\d+\s+(\d+)\s+(.*)$`)
-	// privateField matches the fields of a .private file that make up a key.
-	privateField = regexp.MustCompile(`(?m)^[ \t]*(Algorithm|Key):[ \t]*(.*)$`)
-	// privateFileName matches the name of a .private file, the only place where it has the key's name.
-	privateFileName = regexp.MustCompile(`^K(.+)\+\d{3}\+\d{5}\.private$`)
+	// keyRecordPattern matches the content of a .key file: name, optional TTL and class, type, flags, protocol, algorithm and key.
+	keyRecordPattern = regexp.MustCompile(`(?i)^(\S+)\s+(?:(?:\d+|IN)\s+){0,2}(?:DNS)?KEY\s+\d+\s+\d+\s+(\d+)\s+(.*)$`)
+	// privateFieldPattern matches the fields of a .private file that make up a key.
+	privateFieldPattern = regexp.MustCompile(`(?m)^[ \t]*(Algorithm|Key):[ \t]*(.*)$`)
+	// privateFileNamePattern matches the name of a .private file, the only place where it has the key's name.
+	privateFileNamePattern = regexp.MustCompile(`^K(.+)\+\d{3}\+\d{5}\.private$`)
 )
 
-// parsePrivate reads a .private file. If the file was renamed, the key gets the name that the caller asked for.
-func (r *keyReader) parsePrivate(file, text string) error {
+// parsePrivateFile reads a .private file. If the file was renamed, the key gets the name that the caller asked for.
+func (r *keyFileReader) parsePrivateFile(file, text string) error {
 	fields := map[string]string{}
-	for _, m := range privateField.FindAllStringSubmatch(text, -1) {
+	for _, m := range privateFieldPattern.FindAllStringSubmatch(text, -1) {
 		if _, twice := fields[m[1]]; twice {
 			return fmt.Errorf("%s:1: a dnssec-keygen .private file must contain only one key, but this file has several. Use one file "+
 				"per key", file)
 		}
 		fields[m[1]] = strings.TrimSpace(m[2])
 	}
-	name := r.wanted
-	if m := privateFileName.FindStringSubmatch(path.Base(file)); m != nil {
+	name := r.requestedName
+	if m := privateFileNamePattern.FindStringSubmatch(path.Base(file)); m != nil {
 		name = m[1]
 	}
 	if name == "" {
@@ -37,11 +37,11 @@ func (r *keyReader) parsePrivate(file, text string) error {
 			"the .key file, or restore the original file name (KNAME.+ALGORITHM+ID.private)", file)
 	}
 	number, _, _ := strings.Cut(fields["Algorithm"], " ")
-	return r.addNumbered(file, 1, name, number, fields["Key"])
+	return r.addKeyByAlgorithmNumber(file, 1, name, number, fields["Key"])
 }
 
-// addNumbered adds a key whose algorithm is given as one of BIND's numbers (DST_ALG_HMAC* in dst/dst.h).
-func (r *keyReader) addNumbered(file string, line int, name, number, secret string) error {
+// addKeyByAlgorithmNumber adds a key whose algorithm is given as one of BIND's numbers (DST_ALG_HMAC* in dst/dst.h).
+func (r *keyFileReader) addKeyByAlgorithmNumber(file string, line int, name, number, secret string) error {
 	algorithm, isHMAC := map[string]string{
 		"157": "hmac-md5", "161": "hmac-sha1", "162": "hmac-sha224", "163": "hmac-sha256", "164": "hmac-sha384", "165": "hmac-sha512",
 	}[number]
@@ -49,5 +49,5 @@ func (r *keyReader) addNumbered(file string, line int, name, number, secret stri
 		return fmt.Errorf("%s:%d: this dnssec-keygen file has no HMAC algorithm, so it is a DNSSEC or SIG(0) key, not a TSIG key. "+
 			"Create a TSIG key with tsig-keygen", file, line)
 	}
-	return r.add(file, line, name, algorithm, secret)
+	return r.addKey(file, line, name, algorithm, secret)
 }

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const maxKeyFile = 1 << 20
+const maxKeyFileBytes = 1 << 20
 
 const maxIncludes = 16
 
@@ -24,12 +24,12 @@ const maxIncludes = 16
 //
 // The warnings concern weak keys and file permissions. Errors include the file and line, never a secret.
 func ReadKeyFile(fsys fs.FS, file, name string) (Key, []string, error) {
-	r := keyReader{fsys: fsys, wanted: name}
-	if err := r.read(file); err != nil {
-		return Key{}, nil, r.explain(err)
+	r := keyFileReader{fsys: fsys, requestedName: name}
+	if err := r.readAndParse(file); err != nil {
+		return Key{}, nil, r.withEncodingDiagnosis(err)
 	}
-	key, err := choose(r.keys, file, name)
-	return key, append(r.warnings, key.Warnings()...), r.explain(err)
+	key, err := selectKey(r.keys, file, name)
+	return key, append(r.warnings, key.Warnings()...), r.withEncodingDiagnosis(err)
 }
 
 // ParseKeyValue parses [[algorithm:]name:]secret. The name and algorithm arguments supply missing parts; if both give a name, they must
@@ -54,7 +54,7 @@ func ParseKeyValue(value, name, algorithm string) (Key, error) {
 	return NewKey(name, algorithm, secret)
 }
 
-func choose(keys []Key, file, name string) (Key, error) {
+func selectKey(keys []Key, file, name string) (Key, error) {
 	if name == "" && len(keys) == 1 {
 		return keys[0], nil
 	}
@@ -75,23 +75,23 @@ func choose(keys []Key, file, name string) (Key, error) {
 	return Key{}, fmt.Errorf("%s does not contain TSIG key %s; available: %s", file, name, strings.Join(names, ", "))
 }
 
-type keyReader struct {
-	fsys     fs.FS
-	seen     []string
-	keys     []Key
-	warnings []string
-	wanted   string // may be empty
-	suspect  string // for the last file with a wrong encoding, a Markdown code fence or an invisible character
+type keyFileReader struct {
+	fsys              fs.FS
+	seen              []string
+	keys              []Key
+	warnings          []string
+	requestedName     string // may be empty
+	encodingDiagnosis string // for the last file with a wrong encoding, a Markdown code fence or an invisible character
 }
 
-func (r *keyReader) explain(err error) error {
-	if err == nil || r.suspect == "" {
+func (r *keyFileReader) withEncodingDiagnosis(err error) error {
+	if err == nil || r.encodingDiagnosis == "" {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, r.suspect)
+	return fmt.Errorf("%w; %s", err, r.encodingDiagnosis)
 }
 
-func (r *keyReader) read(file string) error {
+func (r *keyFileReader) readAndParse(file string) error {
 	file = path.Clean(file)
 	if slices.Contains(r.seen, file) {
 		return fmt.Errorf("key file %s includes itself", file)
@@ -100,20 +100,20 @@ func (r *keyReader) read(file string) error {
 		return fmt.Errorf("key file %s: too many included files (limit: %d)", r.seen[0], maxIncludes)
 	}
 	r.seen = append(r.seen, file)
-	text, err := r.load(file)
+	text, err := r.readText(file)
 	if err != nil {
 		return err
 	}
 	if found, ok := regions.DiagnoseText([]byte(text), 0); ok {
-		r.suspect = fmt.Sprintf("%s: %v", file, found)
+		r.encodingDiagnosis = fmt.Sprintf("%s: %v", file, found)
 	}
-	return r.parse(file, text)
+	return r.parseAnyFormat(file, text)
 }
 
-func (r *keyReader) load(file string) (string, error) {
+func (r *keyFileReader) readText(file string) (string, error) {
 	f, err := r.fsys.Open(strings.TrimPrefix(file, "/")) // fs.FS paths have no leading slash
-	if inside, ok := errors.AsType[*fs.PathError](err); ok {
-		err = inside.Err // avoid repeating the file name
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathErr.Err // avoid repeating the file name
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
@@ -126,27 +126,27 @@ func (r *keyReader) load(file string) (string, error) {
 	if info.Mode().Perm()&0o004 != 0 {
 		r.warnings = append(r.warnings, fmt.Sprintf("key file %s is world-readable: run chmod o-r %s", file, file))
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
+	text, err := io.ReadAll(io.LimitReader(f, maxKeyFileBytes+1))
 	if err != nil {
 		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
 	}
-	if len(text) > maxKeyFile {
-		return "", fmt.Errorf("key file %s is larger than %d bytes", file, maxKeyFile)
+	if len(text) > maxKeyFileBytes {
+		return "", fmt.Errorf("key file %s is larger than %d bytes", file, maxKeyFileBytes)
 	}
-	return string(regions.InUTF8(text)), nil
+	return string(regions.ToUTF8(text)), nil
 }
 
-func (r *keyReader) include(file string, line int, other string) error {
+func (r *keyFileReader) readInclude(file string, line int, other string) error {
 	if !path.IsAbs(other) {
 		other = path.Join(path.Dir(file), other)
 	}
-	if err := r.read(other); err != nil {
+	if err := r.readAndParse(other); err != nil {
 		return fmt.Errorf("%s:%d: %w", file, line, err)
 	}
 	return nil
 }
 
-func (r *keyReader) add(file string, line int, name, algorithm, secret string) error {
+func (r *keyFileReader) addKey(file string, line int, name, algorithm, secret string) error {
 	key, err := NewKey(name, algorithm, secret)
 	if err != nil {
 		return fmt.Errorf("%s:%d: %w", file, line, err)
@@ -160,14 +160,14 @@ func (r *keyReader) add(file string, line int, name, algorithm, secret string) e
 	return nil
 }
 
-func (r *keyReader) parse(file, text string) error {
+func (r *keyFileReader) parseAnyFormat(file, text string) error {
 	if strings.Contains(text, "\x00") {
 		return fmt.Errorf("%s:1: the file is not plain text: save it as UTF-8", file)
 	}
 	bare := regexp.MustCompile(`(?m)^\s*(#|;|//).*$`).ReplaceAllString(text, "")
 	switch {
 	case strings.Contains(bare, "Private-key-format:"):
-		return r.parsePrivate(file, text)
+		return r.parsePrivateFile(file, text)
 	case regexp.MustCompile(`(?m)^[A-Za-z][\w-]*:(\s|$)`).MatchString(bare):
 		return r.parseKnot(file, text)
 	case strings.Contains(bare, "{") || regexp.MustCompile(`(?m)^\s*include\s+".*;`).MatchString(bare):
@@ -177,7 +177,7 @@ func (r *keyReader) parse(file, text string) error {
 }
 
 // parseLines parses one key per line: [algorithm:]name:secret, [algorithm:]name secret, or a dnssec-keygen KEY record.
-func (r *keyReader) parseLines(file, text string) error {
+func (r *keyFileReader) parseLines(file, text string) error {
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
@@ -192,10 +192,10 @@ func (r *keyReader) parseLines(file, text string) error {
 	return nil
 }
 
-func (r *keyReader) parseLine(file string, number int, line string) error {
-	if m := keyRecord.FindStringSubmatch(line); m != nil {
+func (r *keyFileReader) parseLine(file string, number int, line string) error {
+	if m := keyRecordPattern.FindStringSubmatch(line); m != nil {
 		secret, _, _ := strings.Cut(m[3], ";") // a comment may follow
-		return r.addNumbered(file, number, m[1], m[2], secret)
+		return r.addKeyByAlgorithmNumber(file, number, m[1], m[2], secret)
 	}
 	name, secret, blank := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
 	parts := strings.Split(name, ":")
@@ -204,9 +204,9 @@ func (r *keyReader) parseLine(file string, number int, line string) error {
 	}
 	switch len(parts) {
 	case 2:
-		return r.add(file, number, parts[0], "", parts[1])
+		return r.addKey(file, number, parts[0], "", parts[1])
 	case 3:
-		return r.add(file, number, parts[1], parts[0], parts[2])
+		return r.addKey(file, number, parts[1], parts[0], parts[2])
 	}
 	return fmt.Errorf("%s:%d: invalid TSIG key: expected [algorithm:]name:secret, or a key in BIND or Knot DNS format", file, number)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // parseKnot reads the key and include sections of a knot.conf file (Knot DNS, "Configuration Reference") and skips the rest.
-func (r *keyReader) parseKnot(file, text string) error {
+func (r *keyFileReader) parseKnot(file, text string) error {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
 		// The parser's error could quote part of a secret.
@@ -27,9 +27,9 @@ func (r *keyReader) parseKnot(file, text string) error {
 		var err error
 		switch name.Value {
 		case "key":
-			err = r.knotKeys(file, body)
+			err = r.parseKnotKeySection(file, body)
 		case "include":
-			err = r.include(file, name.Line, body.Value)
+			err = r.readInclude(file, name.Line, body.Value)
 		}
 		if err != nil {
 			return err
@@ -38,8 +38,8 @@ func (r *keyReader) parseKnot(file, text string) error {
 	return nil
 }
 
-// knotKeys also accepts a single item without a dash.
-func (r *keyReader) knotKeys(file string, body *yaml.Node) error {
+// parseKnotKeySection also accepts a single item without a dash.
+func (r *keyFileReader) parseKnotKeySection(file string, body *yaml.Node) error {
 	items := []*yaml.Node{body}
 	if body.Kind == yaml.SequenceNode {
 		items = body.Content
@@ -54,7 +54,7 @@ func (r *keyReader) knotKeys(file string, body *yaml.Node) error {
 				values[item.Content[i].Value] = item.Content[i+1].Value
 			}
 		}
-		if err := r.add(file, item.Line, values["id"], values["algorithm"], values["secret"]); err != nil {
+		if err := r.addKey(file, item.Line, values["id"], values["algorithm"], values["secret"]); err != nil {
 			return err
 		}
 	}

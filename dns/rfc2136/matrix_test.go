@@ -16,62 +16,62 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-const zone = servers.DefaultZone
+const compatZone = servers.DefaultZone
 
-// cell runs one case against one DNS server. Assertions about the zone use dig, not the publisher.
-type cell struct {
+// compatTest runs one case against one DNS server. Assertions about the zone use dig, not the publisher.
+type compatTest struct {
 	*testing.T
 	*servers.Primary
 	note func(format string, args ...any) // records server-specific behaviour
 }
 
-// row is one row of the compatibility matrix.
-type row struct {
+// compatCase is one row of the compatibility matrix.
+type compatCase struct {
 	name  string
 	cfg   servers.Config
 	kinds []servers.Kind // defaults to all servers that support DNS UPDATE
-	test  func(*cell)
+	test  func(*compatTest)
 }
 
-func rows() []row {
-	return slices.Concat(changingRows(), refusingRows(), wideRows(), oddRows(), awayRows())
+func allCompatCases() []compatCase {
+	return slices.Concat(updateCases(), refusalCases(), scaleCases(), edgeCases(), outageCases())
 }
 
-// TestMatrix tests the publisher against every server, and prints a table of results and server-specific behaviour.
-func TestMatrix(t *testing.T) {
-	servers.Needed(t)
-	table := &results{cells: map[string]string{}}
+// TestServerCompatibilityMatrix tests the publisher against every server, and prints a table of results and server-specific behaviour.
+func TestServerCompatibilityMatrix(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	table := &compatResults{cells: map[string]string{}}
 	t.Run("cells", func(t *testing.T) {
-		for _, r := range rows() {
+		for _, r := range allCompatCases() {
 			kinds := r.kinds
 			if len(kinds) == 0 {
-				kinds = servers.Updatable()
+				kinds = servers.UpdatableKinds()
 			}
 			for _, kind := range kinds {
 				t.Run(r.name+"/"+string(kind), func(t *testing.T) {
 					t.Parallel()
-					table.run(t, r, kind)
+					table.runCase(t, r, kind)
 				})
 			}
 		}
 	})
 	t.Logf("the publisher against real servers:\n%s", table)
-	if path := os.Getenv(tableVariable); path != "" {
+	if path := os.Getenv(matrixFileEnvVar); path != "" {
 		if err := os.WriteFile(path, []byte(table.String()), 0o600); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-// tableVariable names a file for the table, because test runners hide the logs of passing tests.
-const tableVariable = "QUORATE_MATRIX"
+// matrixFileEnvVar names a file for the table, because test runners hide the logs of passing tests.
+const matrixFileEnvVar = "QUORATE_MATRIX"
 
-type results struct {
+type compatResults struct {
 	mu    sync.Mutex
 	cells map[string]string
 }
 
-func (m *results) run(t *testing.T, r row, kind servers.Kind) {
+func (m *compatResults) runCase(t *testing.T, r compatCase, kind servers.Kind) {
 	var notes []string
 	t.Cleanup(func() {
 		m.mu.Lock()
@@ -82,19 +82,19 @@ func (m *results) run(t *testing.T, r row, kind servers.Kind) {
 		}
 		m.cells[r.name+string(kind)] = strings.Join(append([]string{outcome}, notes...), ": ")
 	})
-	r.test(&cell{T: t, Primary: servers.Start(t, kind, r.cfg), note: func(format string, args ...any) {
+	r.test(&compatTest{T: t, Primary: servers.Start(t, kind, r.cfg), note: func(format string, args ...any) {
 		notes = append(notes, fmt.Sprintf(format, args...))
 	}})
 }
 
 // String formats the table.
-func (m *results) String() string {
+func (m *compatResults) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	lines := [][]string{{"case", "BIND", "Knot", "PowerDNS"}}
-	for _, r := range rows() {
+	for _, r := range allCompatCases() {
 		line := []string{r.name}
-		for _, kind := range servers.Updatable() {
+		for _, kind := range servers.UpdatableKinds() {
 			text, ok := m.cells[r.name+string(kind)]
 			if !ok {
 				text = "-"
@@ -120,12 +120,12 @@ func (m *results) String() string {
 	return out.String()
 }
 
-func (c *cell) publisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
+func (c *compatTest) newPublisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	c.Helper()
-	return publisher(c.T, c.Primary, change...)
+	return newPublisherForServer(c.T, c.Primary, change...)
 }
 
-func publisher(t *testing.T, p *servers.Primary, change ...func(*rfc2136.Config)) *rfc2136.Publisher {
+func newPublisherForServer(t *testing.T, p *servers.Primary, change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	t.Helper()
 	key, _, err := rfc2136.ReadKeyFile(os.DirFS(p.Dir), filepath.Base(p.KeyFile), "")
 	if err != nil {
@@ -142,10 +142,10 @@ func publisher(t *testing.T, p *servers.Primary, change ...func(*rfc2136.Config)
 	return opened
 }
 
-// apply returns the errors by name.
-func (c *cell) apply(p *rfc2136.Publisher, sets ...dns.ChangeSet) map[string]error {
+// applyAndCollectErrors returns the errors by name.
+func (c *compatTest) applyAndCollectErrors(p *rfc2136.Publisher, sets ...dns.ChangeSet) map[string]error {
 	c.Helper()
-	results, err := p.Apply(c.Context(), zone, sets)
+	results, err := p.Apply(c.Context(), compatZone, sets)
 	if err != nil {
 		c.Fatalf("Apply: %v", err)
 	}
@@ -164,16 +164,16 @@ func (c *cell) apply(p *rfc2136.Publisher, sets ...dns.ChangeSet) map[string]err
 	return failed
 }
 
-func (c *cell) mustApply(p *rfc2136.Publisher, sets ...dns.ChangeSet) {
+func (c *compatTest) mustApply(p *rfc2136.Publisher, sets ...dns.ChangeSet) {
 	c.Helper()
-	for name, err := range c.apply(p, sets...) {
+	for name, err := range c.applyAndCollectErrors(p, sets...) {
 		c.Fatalf("%s: %v", name, err)
 	}
 }
 
-func (c *cell) read(p *rfc2136.Publisher) dns.Snapshot {
+func (c *compatTest) mustReadZone(p *rfc2136.Publisher) dns.Snapshot {
 	c.Helper()
-	snapshot, err := p.Read(c.Context(), zone, nil)
+	snapshot, err := p.Read(c.Context(), compatZone, nil)
 	if err != nil {
 		c.Fatalf("Read: %v", err)
 	}
@@ -183,25 +183,28 @@ func (c *cell) read(p *rfc2136.Publisher) dns.Snapshot {
 	return snapshot
 }
 
-func set(name string, rtype dns.Type, ttl int, values ...string) dns.RecordSet {
-	return dns.RecordSet{Name: dns.Canonical(name + "." + zone), Type: rtype, TTL: ttl, Values: values}
+func recordSet(name string, rtype dns.Type, ttl int, values ...string) dns.RecordSet {
+	return dns.RecordSet{Name: dns.Canonical(name + "." + compatZone), Type: rtype, TTL: ttl, Values: values}
 }
 
-func made(name string, sets ...dns.RecordSet) dns.ChangeSet {
-	owner := dns.OwnerName(name + "." + zone)
-	made := dns.ChangeSet{Name: dns.Canonical(name + "." + zone), Fresh: true}
+func createWithOwnership(name string, sets ...dns.RecordSet) dns.ChangeSet {
+	owner := dns.OwnershipRecordName(name + "." + compatZone)
+	changeSet := dns.ChangeSet{Name: dns.Canonical(name + "." + compatZone), Fresh: true}
 	for _, s := range append(sets, dns.RecordSet{
 		Name: owner, Type: "TXT", TTL: 60, Values: []string{`"v1;tool=quorate;deployment=bank;zone=70a8c851;cluster=use1"`},
 	}) {
-		made.Changes = append(made.Changes, dns.Change{Action: dns.Create, Name: s.Name, Type: s.Type, After: s.Values, TTL: s.TTL})
+		changeSet.Changes = append(changeSet.Changes, dns.Change{Action: dns.Create, Name: s.Name, Type: s.Type, After: s.Values,
+			TTL: s.TTL})
 	}
-	return made
+	return changeSet
 }
 
-func address(name, ip string) dns.ChangeSet { return made(name, set(name, dns.TypeA, 10, ip)) }
+func createAddress(name, ip string) dns.ChangeSet {
+	return createWithOwnership(name, recordSet(name, dns.TypeA, 10, ip))
+}
 
-// changed returns a change set that replaces a set's values, or deletes the set if there are none.
-func changed(before dns.RecordSet, after ...string) dns.ChangeSet {
+// updateRecordSet returns a change set that replaces a set's values, or deletes the set if there are none.
+func updateRecordSet(before dns.RecordSet, after ...string) dns.ChangeSet {
 	c := dns.Change{Action: dns.Update, Name: before.Name, Type: before.Type, Before: before.Values, After: after, TTL: before.TTL}
 	if len(after) == 0 {
 		c.Action, c.TTL = dns.Delete, 0
@@ -209,13 +212,13 @@ func changed(before dns.RecordSet, after ...string) dns.ChangeSet {
 	return dns.ChangeSet{Name: before.Name, Changes: []dns.Change{c}}
 }
 
-func TestContractOnRealServers(t *testing.T) {
-	servers.Needed(t)
-	for _, kind := range servers.Updatable() {
+func TestProviderContractOnRealServers(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	for _, kind := range servers.UpdatableKinds() {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			dnstest.Contract(t, func(t *testing.T) dns.Provider {
-				return publisher(t, servers.Start(t, kind, servers.Config{Zone: dnstest.Origin}))
+				return newPublisherForServer(t, servers.Start(t, kind, servers.Config{Zone: dnstest.Origin}))
 			})
 		})
 	}

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func (c *cell) command(input, name string, args ...string) (string, error) {
+func (c *compatTest) runCommand(input, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), 30*time.Second)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
@@ -24,43 +24,43 @@ func (c *cell) command(input, name string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-func (c *cell) hostPort() (host, port string) {
+func (c *compatTest) hostPort() (host, port string) {
 	host, port, _ = net.SplitHostPort(c.Address)
 	return host, port
 }
 
-// nsupdate simulates an administrator's edit.
-func (c *cell) nsupdate(lines ...string) {
+// runNsupdate simulates an administrator's edit.
+func (c *compatTest) runNsupdate(lines ...string) {
 	c.Helper()
 	host, port := c.hostPort()
-	input := fmt.Sprintf("server %s %s\nzone %s\n%s\nsend\n", host, port, zone, strings.Join(lines, "\n"))
-	if out, err := c.command(input, "nsupdate", "-k", c.KeyFile); err != nil {
+	input := fmt.Sprintf("server %s %s\nzone %s\n%s\nsend\n", host, port, compatZone, strings.Join(lines, "\n"))
+	if out, err := c.runCommand(input, "nsupdate", "-k", c.KeyFile); err != nil {
 		c.Fatalf("nsupdate %v: %v: %s", lines, err, out)
 	}
 }
 
-// dig signs the query with the server's key.
-func (c *cell) dig(args ...string) string {
+// runDig signs the query with the server's key.
+func (c *compatTest) runDig(args ...string) string {
 	c.Helper()
 	host, port := c.hostPort()
-	out, err := c.command("", "dig", append([]string{"@" + host, "-p", port, "-k", c.KeyFile, "+nocookie"}, args...)...)
+	out, err := c.runCommand("", "dig", append([]string{"@" + host, "-p", port, "-k", c.KeyFile, "+nocookie"}, args...)...)
 	if err != nil {
 		c.Fatalf("dig %v: %v: %s", args, err, out)
 	}
 	return out
 }
 
-// held returns the zone as "NAME TYPE" → sorted "TTL VALUE", without SOA, NS and DNSSEC records.
-func (c *cell) held() map[string][]string {
+// transferWithDig returns the zone as "NAME TYPE" → sorted "TTL VALUE", without SOA, NS and DNSSEC records.
+func (c *compatTest) transferWithDig() map[string][]string {
 	c.Helper()
-	out := c.dig(zone, "AXFR")
+	out := c.runDig(compatZone, "AXFR")
 	if !strings.Contains(out, "XFR size") {
 		c.Fatalf("dig does not transfer the zone: %s", out)
 	}
-	return digested(c, out)
+	return parseDigTransfer(c, out)
 }
 
-func digested(c *cell, out string) map[string][]string {
+func parseDigTransfer(c *compatTest, out string) map[string][]string {
 	c.Helper()
 	sets := map[string][]string{}
 	for line := range strings.Lines(out) {
@@ -88,8 +88,8 @@ func digested(c *cell, out string) map[string][]string {
 	return sets
 }
 
-// flat converts record sets to the format of transferWithDig.
-func flat(sets []dns.RecordSet) map[string][]string {
+// flattenRecordSets converts record sets to the format of transferWithDig.
+func flattenRecordSets(sets []dns.RecordSet) map[string][]string {
 	out := map[string][]string{}
 	for _, s := range sets {
 		if s.Type == "SOA" || s.Type == "NS" {
@@ -106,13 +106,13 @@ func flat(sets []dns.RecordSet) map[string][]string {
 	return out
 }
 
-// expect checks that dig sees exactly these sets.
-func (c *cell) expect(want ...dns.RecordSet) {
+// assertZoneRecords checks that dig sees exactly these sets.
+func (c *compatTest) assertZoneRecords(want ...dns.RecordSet) {
 	c.Helper()
-	c.compare("dig sees", c.held(), flat(want))
+	c.assertSameRecords("dig sees", c.transferWithDig(), flattenRecordSets(want))
 }
 
-func (c *cell) compare(what string, got, want map[string][]string) {
+func (c *compatTest) assertSameRecords(what string, got, want map[string][]string) {
 	c.Helper()
 	if maps.EqualFunc(got, want, slices.Equal) {
 		return
@@ -132,8 +132,8 @@ func (c *cell) compare(what string, got, want map[string][]string) {
 	c.Errorf("%s %d sets, want %d; %d differ:\n%s", what, len(got), len(want), len(lines), strings.Join(lines[:min(len(lines), 20)], "\n"))
 }
 
-// after returns the sets that the change sets create in an empty zone.
-func after(sets ...dns.ChangeSet) []dns.RecordSet {
+// recordSetsAfter returns the sets that the change sets create in an empty zone.
+func recordSetsAfter(sets ...dns.ChangeSet) []dns.RecordSet {
 	var all []dns.RecordSet
 	for _, s := range sets {
 		for _, change := range s.Changes {

@@ -14,57 +14,58 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 )
 
-func wideRows() []row {
+func scaleCases() []compatCase {
 	records := make([]string, 3000)
 	for i := range records {
 		records[i] = fmt.Sprintf(`bank-%d.use1 10 A 10.1.%d.%d`, i, i/250, i%250)
 	}
-	return []row{
-		{name: "2,000 names", test: thousands},
-		{name: "AXFR of more than 64 KiB with TSIG", cfg: servers.Config{Records: records}, test: largeTransfer},
-		{name: "AXFR of a signed zone, more than 64 KiB", cfg: servers.Config{Records: records[:400], Signed: true}, test: largeTransfer},
-		{name: "100-record SRV", test: func(c *cell) { services(c, 100) }},
-		{name: "101-record SRV", test: func(c *cell) { services(c, 101) }},
+	return []compatCase{
+		{name: "2,000 names", test: testThousandsOfNames},
+		{name: "AXFR of more than 64 KiB with TSIG", cfg: servers.Config{Records: records}, test: testLargeTransfer},
+		{name: "AXFR of a signed zone, more than 64 KiB", cfg: servers.Config{Records: records[:400], Signed: true},
+			test: testLargeTransfer},
+		{name: "100-record SRV", test: func(c *compatTest) { testLargeSRVSet(c, 100) }},
+		{name: "101-record SRV", test: func(c *compatTest) { testLargeSRVSet(c, 101) }},
 		{
 			name: "50 messages a connection", kinds: []servers.Kind{servers.PowerDNS},
-			cfg: servers.Config{Extra: []string{"max-tcp-transactions-per-conn=50"}}, test: rationed,
+			cfg: servers.Config{Extra: []string{"max-tcp-transactions-per-conn=50"}}, test: testPerConnectionQueryLimit,
 		},
 	}
 }
 
-func thousands(c *cell) {
+func testThousandsOfNames(c *compatTest) {
 	var sets []dns.ChangeSet
 	for i := range 2000 {
-		sets = append(sets, address(fmt.Sprintf("bank-%d.use1", i), fmt.Sprintf("10.1.%d.%d", i/250, i%250)))
+		sets = append(sets, createAddress(fmt.Sprintf("bank-%d.use1", i), fmt.Sprintf("10.1.%d.%d", i/250, i%250)))
 	}
-	p := c.publisher()
-	began := time.Now()
+	p := c.newPublisher()
+	start := time.Now()
 	c.mustApply(p, sets...)
-	c.note("%.1f s", time.Since(began).Seconds())
-	held := c.held()
-	c.compare("dig sees", held, flat(after(sets...)))
-	c.compare("the publisher reads", flat(c.read(p).Sets), held)
+	c.note("%.1f s", time.Since(start).Seconds())
+	stored := c.transferWithDig()
+	c.assertSameRecords("dig sees", stored, flattenRecordSets(recordSetsAfter(sets...)))
+	c.assertSameRecords("the publisher reads", flattenRecordSets(c.mustReadZone(p).Sets), stored)
 }
 
-// rationed checks writing, verifying and reading against a server that closes connections.
-func rationed(c *cell) {
+// testPerConnectionQueryLimit checks writing, verifying and reading against a server that closes connections.
+func testPerConnectionQueryLimit(c *compatTest) {
 	var sets []dns.ChangeSet
 	var names []string
 	for i := range 60 {
-		sets = append(sets, address(fmt.Sprintf("bank-%d.use1", i), fmt.Sprintf("10.1.0.%d", i)))
+		sets = append(sets, createAddress(fmt.Sprintf("bank-%d.use1", i), fmt.Sprintf("10.1.0.%d", i)))
 		names = append(names, sets[i].Name)
 	}
-	p := c.publisher(blind)
+	p := c.newPublisher(withoutTransfer)
 	c.mustApply(p, sets...)
-	snapshot, err := p.Read(c.Context(), zone, names)
+	snapshot, err := p.Read(c.Context(), compatZone, names)
 	if err != nil {
 		c.Fatalf("Read: %v", err)
 	}
-	c.compare("the publisher reads", flat(snapshot.Sets), c.held())
+	c.assertSameRecords("the publisher reads", flattenRecordSets(snapshot.Sets), c.transferWithDig())
 }
 
-func largeTransfer(c *cell) {
-	out := c.dig(zone, "AXFR")
+func testLargeTransfer(c *compatTest) {
+	out := c.runDig(compatZone, "AXFR")
 	size := regexp.MustCompile(`XFR size: (\d+) records \(messages (\d+), bytes (\d+)\)`).FindStringSubmatch(out)
 	if size == nil {
 		c.Fatalf("dig does not transfer the zone: %s", out)
@@ -73,18 +74,18 @@ func largeTransfer(c *cell) {
 		c.Fatalf("the transfer has %d bytes only", bytes)
 	}
 	c.note("%s messages, %s bytes", size[2], size[3])
-	c.compare("the publisher reads", flat(c.read(c.publisher()).Sets), digested(c, out))
+	c.assertSameRecords("the publisher reads", flattenRecordSets(c.mustReadZone(c.newPublisher()).Sets), parseDigTransfer(c, out))
 }
 
-// services checks that a set above the server's limit fails without a partial write.
-func services(c *cell, n int) {
+// testLargeSRVSet checks that a set above the server's limit fails without a partial write.
+func testLargeSRVSet(c *compatTest, n int) {
 	values := make([]string, n)
 	for i := range values {
-		values[i] = fmt.Sprintf("0 100 26257 bank-%d.use1.%s", i, zone)
+		values[i] = fmt.Sprintf("0 100 26257 bank-%d.use1.%s", i, compatZone)
 	}
 	slices.Sort(values)
-	srv, other := made("_sql._tcp", set("_sql._tcp", "SRV", 30, values...)), address("bank-0.use1", "10.0.0.1")
-	failed := c.apply(c.publisher(), srv, other)
+	srv, other := createWithOwnership("_sql._tcp", recordSet("_sql._tcp", "SRV", 30, values...)), createAddress("bank-0.use1", "10.0.0.1")
+	failed := c.applyAndCollectErrors(c.newPublisher(), srv, other)
 	if failed[other.Name] != nil {
 		c.Errorf("another name was not applied: %v", failed[other.Name])
 	}
@@ -94,34 +95,35 @@ func services(c *cell, n int) {
 		}
 		c.note("refused, nothing made")
 		c.Logf("%v", err)
-		c.expect(after(other)...)
+		c.assertZoneRecords(recordSetsAfter(other)...)
 		return
 	}
-	c.expect(after(srv, other)...)
+	c.assertZoneRecords(recordSetsAfter(srv, other)...)
 }
 
-// signed checks that the server signs our records, and that the publisher ignores its DNSSEC records.
-func signed(c *cell) {
-	p := c.publisher()
-	c.mustApply(p, bank0(), ports())
-	c.expect(after(bank0(), ports())...)
-	c.compare("the publisher reads", flat(c.read(p).Sets), c.held())
-	moved := set("bank-0.use1", dns.TypeA, 10, "10.0.0.7")
-	c.mustApply(p, changed(bank0set(dns.TypeA), moved.Values...), gone(ports()))
-	c.expect(replaced(after(bank0()), moved)...)
-	c.compare("the publisher reads", flat(c.read(p).Sets), c.held())
-	c.verified(moved.Name, mdns.TypeA)
-	if out := c.dig("+dnssec", ports().Name, "SRV"); !strings.Contains(out, "NXDOMAIN") || !strings.Contains(out, "RRSIG\tNSEC") {
+// testDNSSECSignedZone checks that the server signs our records, and that the publisher ignores its DNSSEC records.
+func testDNSSECSignedZone(c *compatTest) {
+	p := c.newPublisher()
+	c.mustApply(p, createBank0Records(), createSRVRecords())
+	c.assertZoneRecords(recordSetsAfter(createBank0Records(), createSRVRecords())...)
+	c.assertSameRecords("the publisher reads", flattenRecordSets(c.mustReadZone(p).Sets), c.transferWithDig())
+	moved := recordSet("bank-0.use1", dns.TypeA, 10, "10.0.0.7")
+	c.mustApply(p, updateRecordSet(bank0RecordSet(dns.TypeA), moved.Values...), undoCreate(createSRVRecords()))
+	c.assertZoneRecords(withReplacedSet(recordSetsAfter(createBank0Records()), moved)...)
+	c.assertSameRecords("the publisher reads", flattenRecordSets(c.mustReadZone(p).Sets), c.transferWithDig())
+	c.assertValidRRSIG(moved.Name, mdns.TypeA)
+	if out := c.runDig("+dnssec", createSRVRecords().Name, "SRV"); !strings.Contains(out, "NXDOMAIN") || !strings.Contains(out,
+		"RRSIG\tNSEC") {
 		c.Errorf("a deleted name is not denied with signatures: %s", out)
 	}
 }
 
-// verified verifies a set's signature with the zone's DNSKEY.
-func (c *cell) verified(name string, rtype uint16) {
+// assertValidRRSIG verifies a set's signature with the zone's DNSKEY.
+func (c *compatTest) assertValidRRSIG(name string, rtype uint16) {
 	c.Helper()
 	var set []mdns.RR
 	var sig *mdns.RRSIG
-	for _, rr := range c.records("+dnssec", name, mdns.TypeToString[rtype]) {
+	for _, rr := range c.digAnswerRecords("+dnssec", name, mdns.TypeToString[rtype]) {
 		switch rr := rr.(type) {
 		case *mdns.RRSIG:
 			sig = rr
@@ -132,7 +134,7 @@ func (c *cell) verified(name string, rtype uint16) {
 	if sig == nil || len(set) == 0 {
 		c.Fatalf("%s is not signed: %v", name, set)
 	}
-	for _, rr := range c.records(zone, "DNSKEY") {
+	for _, rr := range c.digAnswerRecords(compatZone, "DNSKEY") {
 		if key, ok := rr.(*mdns.DNSKEY); ok && key.KeyTag() == sig.KeyTag {
 			if err := sig.Verify(key, set); err != nil || !sig.ValidityPeriod(time.Now()) {
 				c.Errorf("the signature of %s is wrong: %v", name, err)
@@ -143,10 +145,10 @@ func (c *cell) verified(name string, rtype uint16) {
 	c.Errorf("no key of the zone made the signature of %s", name)
 }
 
-func (c *cell) records(args ...string) []mdns.RR {
+func (c *compatTest) digAnswerRecords(args ...string) []mdns.RR {
 	c.Helper()
 	var all []mdns.RR
-	for line := range strings.Lines(c.dig(append([]string{"+noall", "+answer"}, args...)...)) {
+	for line := range strings.Lines(c.runDig(append([]string{"+noall", "+answer"}, args...)...)) {
 		if rr, err := mdns.NewRR(line); err == nil && rr != nil {
 			all = append(all, rr)
 		}

@@ -19,57 +19,58 @@ import (
 )
 
 const (
-	keyName = "quorate-key."
-	secret  = "NWYkDX+E8dIEeaRxccdGV9kVM7YuCgatLDSlTFjCPOg="
-	origin  = dnstest.Origin
+	testKeyName = "quorate-key."
+	testSecret  = "NWYkDX+E8dIEeaRxccdGV9kVM7YuCgatLDSlTFjCPOg="
+	testZone    = dnstest.Origin
 )
 
-// primary is an in-process DNS server that handles updates (RFC 2136 §3), queries and transfers over TCP with TSIG. A script injects
+// fakePrimary is an in-process DNS server that handles updates (RFC 2136 §3), queries and transfers over TCP with TSIG. A script injects
 // faults.
-type primary struct {
-	t       *testing.T
-	address string
-	before  func() // optional hook
+type fakePrimary struct {
+	t             *testing.T
+	address       string
+	beforeMessage func() // optional hook
 
 	mu      sync.Mutex
-	script  func(n int, m *mdns.Msg) fault // n counts the messages with that opcode, from 1
+	script  func(n int, m *mdns.Msg) injectedFault // n counts the messages with that opcode, from 1
 	counts  map[int]int
 	updates []*mdns.Msg
 	rrs     map[string]map[string]mdns.RR // by name and recordIdentity
 	serial  uint32
 }
 
-// fault is how a fakePrimary misbehaves for one message.
-type fault struct {
-	rcode     int                      // reply with this rcode without applying the message
-	after     bool                     // with rcode: apply it anyway
-	swallow   bool                     // apply the message, then close the connection
-	cut       bool                     // close the connection without applying the message
-	denied    bool                     // reply BADKEY without applying the message
-	silent    bool                     // never reply
-	unsigned  bool                     // do not sign the reply
-	secret    string                   // sign with this secret
-	signer    string                   // sign with this key name
-	change    func(reply *mdns.Msg)    // before signing
-	wire      func(wire []byte) []byte // after signing
-	transfers func(q *mdns.Msg, mac string) [][]byte
+// injectedFault is how a fakePrimary misbehaves for one message.
+type injectedFault struct {
+	rcode            int                            // reply with this rcode without applying the message
+	stillApply       bool                           // with rcode: apply it anyway
+	dropReply        bool                           // apply the message, then close the connection
+	dropRequest      bool                           // close the connection without applying the message
+	badKey           bool                           // reply BADKEY without applying the message
+	hang             bool                           // never reply
+	unsigned         bool                           // do not sign the reply
+	secret           string                         // sign with this secret
+	signer           string                         // sign with this key name
+	mutateReply      func(reply *mdns.Msg)          // before signing
+	mutateWire       func(mutateWire []byte) []byte // after signing
+	transferMessages func(q *mdns.Msg, mac string) [][]byte
 }
 
-// newPrimary returns a server without a listener, for in-memory connections.
-func newPrimary(t *testing.T, script func(n int, m *mdns.Msg) fault) *primary {
+// newFakePrimary returns a server without a listener, for in-memory connections.
+func newFakePrimary(t *testing.T, script func(n int, m *mdns.Msg) injectedFault) *fakePrimary {
 	t.Helper()
-	p := &primary{t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[string]mdns.RR{}, serial: 1}
-	p.hold("contract.example.com. 300 IN NS ns.example.net.")
+	p := &fakePrimary{t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[string]mdns.RR{},
+		serial: 1}
+	p.addZoneLines("contract.example.com. 300 IN NS ns.example.net.")
 	return p
 }
 
-func startPrimary(t *testing.T, script func(n int, m *mdns.Msg) fault) *primary {
+func startFakePrimary(t *testing.T, script func(n int, m *mdns.Msg) injectedFault) *fakePrimary {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newPrimary(t, script)
+	p := newFakePrimary(t, script)
 	p.address = listener.Addr().String()
 	var conns sync.WaitGroup
 	var mu sync.Mutex
@@ -83,7 +84,7 @@ func startPrimary(t *testing.T, script func(n int, m *mdns.Msg) fault) *primary 
 			mu.Lock()
 			open[conn] = true
 			mu.Unlock()
-			conns.Go(func() { p.serve(conn, func() ([]byte, error) { return readFrame(conn) }) })
+			conns.Go(func() { p.serveConn(conn, func() ([]byte, error) { return readFrame(conn) }) })
 		}
 	})
 	t.Cleanup(func() {
@@ -98,15 +99,15 @@ func startPrimary(t *testing.T, script func(n int, m *mdns.Msg) fault) *primary 
 	return p
 }
 
-// publisher returns a publisher with short backoffs.
-func (p *primary) publisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
+// newPublisher returns a publisher with short backoffs.
+func (p *fakePrimary) newPublisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	p.t.Helper()
-	key, err := rfc2136.NewKey(keyName, "", secret)
+	key, err := rfc2136.NewKey(testKeyName, "", testSecret)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	cfg := rfc2136.Config{
-		Server: p.address, Zone: origin, Key: key, Timeout: 5 * time.Second,
+		Server: p.address, Zone: testZone, Key: key, Timeout: 5 * time.Second,
 		Attempts: 3, Backoff: func(int) time.Duration { return time.Millisecond },
 	}
 	for _, c := range change {
@@ -119,30 +120,30 @@ func (p *primary) publisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher 
 	return publisher
 }
 
-// taken returns the processed updates, including those with failed prerequisites, but not prerequisite-only ones.
-func (p *primary) taken() []*mdns.Msg {
+// receivedUpdates returns the processed updates, including those with failed prerequisites, but not prerequisite-only ones.
+func (p *fakePrimary) receivedUpdates() []*mdns.Msg {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.updates)
 }
 
-func (p *primary) count(opcode int) int {
+func (p *fakePrimary) messageCount(opcode int) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.counts[opcode]
 }
 
-func (p *primary) serve(conn net.Conn, next func() ([]byte, error)) {
+func (p *fakePrimary) serveConn(conn net.Conn, next func() ([]byte, error)) {
 	defer conn.Close() //nolint:errcheck // a test's end
 	for {
 		wire, err := next()
 		if err != nil {
 			return
 		}
-		if p.before != nil {
-			p.before()
+		if p.beforeMessage != nil {
+			p.beforeMessage()
 		}
-		replies, closes := p.handle(wire)
+		replies, closes := p.handleMessage(wire)
 		for _, reply := range replies {
 			if _, err := conn.Write(binary.BigEndian.AppendUint16(nil, uint16(len(reply)))); err != nil {
 				return
@@ -167,8 +168,8 @@ func readFrame(r io.Reader) ([]byte, error) {
 	return wire, err
 }
 
-// handle returns the replies and whether to close the connection.
-func (p *primary) handle(wire []byte) (replies [][]byte, closes bool) {
+// handleMessage returns the replies and whether to close the connection.
+func (p *fakePrimary) handleMessage(wire []byte) (replies [][]byte, closes bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m := new(mdns.Msg)
@@ -182,58 +183,58 @@ func (p *primary) handle(wire []byte) (replies [][]byte, closes bool) {
 	mac := ""
 	if sig := m.IsTsig(); sig != nil {
 		mac = sig.MAC
-		err := mdns.TsigVerify(slices.Clone(wire), secret, "", false)
-		if err == nil && !strings.EqualFold(sig.Hdr.Name, keyName) {
+		err := mdns.TsigVerify(slices.Clone(wire), testSecret, "", false)
+		if err == nil && !strings.EqualFold(sig.Hdr.Name, testKeyName) {
 			err = mdns.ErrKey
 		}
 		if err != nil {
-			return [][]byte{p.refuseSignature(reply, sig, err)}, false
+			return [][]byte{p.tsigErrorReply(reply, sig, err)}, false
 		}
 	}
 	p.counts[m.Opcode]++
-	var f fault
+	var f injectedFault
 	if p.script != nil {
 		f = p.script(p.counts[m.Opcode], m)
 	}
-	if f.transfers != nil {
-		return f.transfers(m, mac), true
+	if f.transferMessages != nil {
+		return f.transferMessages(m, mac), true
 	}
-	if f.denied {
-		return [][]byte{p.refuseSignature(reply, m.IsTsig(), mdns.ErrKey)}, false
+	if f.badKey {
+		return [][]byte{p.tsigErrorReply(reply, m.IsTsig(), mdns.ErrKey)}, false
 	}
-	if f.cut || f.silent {
-		return nil, f.cut
+	if f.dropRequest || f.hang {
+		return nil, f.dropRequest
 	}
-	if reply.Rcode = f.rcode; f.rcode == 0 || f.after {
-		p.answer(m, reply)
+	if reply.Rcode = f.rcode; f.rcode == 0 || f.stillApply {
+		p.buildReply(m, reply)
 	}
 	if f.rcode != 0 {
 		reply.Rcode = f.rcode
 	}
-	if f.swallow {
+	if f.dropReply {
 		return nil, true
 	}
-	if f.change != nil {
-		f.change(reply)
+	if f.mutateReply != nil {
+		f.mutateReply(reply)
 	}
-	out := p.sign(reply, mac, f)
-	if f.wire != nil {
-		out = f.wire(out)
+	out := p.signReply(reply, mac, f)
+	if f.mutateWire != nil {
+		out = f.mutateWire(out)
 	}
 	return [][]byte{out}, false
 }
 
-func (p *primary) sign(reply *mdns.Msg, mac string, f fault) []byte {
+func (p *fakePrimary) signReply(reply *mdns.Msg, mac string, f injectedFault) []byte {
 	var out []byte
 	var err error
 	if mac == "" || f.unsigned {
 		out, err = reply.Pack()
 	} else {
-		with := secret
+		with := testSecret
 		if f.secret != "" {
 			with = f.secret
 		}
-		reply.SetTsig(cmp.Or(f.signer, keyName), mdns.HmacSHA256, 300, time.Now().Unix())
+		reply.SetTsig(cmp.Or(f.signer, testKeyName), mdns.HmacSHA256, 300, time.Now().Unix())
 		out, _, err = mdns.TsigGenerate(reply, with, mac, false)
 	}
 	if err != nil {
@@ -242,8 +243,8 @@ func (p *primary) sign(reply *mdns.Msg, mac string, f fault) []byte {
 	return out
 }
 
-// refuseSignature follows RFC 8945 §5.2.
-func (p *primary) refuseSignature(reply *mdns.Msg, sig *mdns.TSIG, why error) []byte {
+// tsigErrorReply follows RFC 8945 §5.2.
+func (p *fakePrimary) tsigErrorReply(reply *mdns.Msg, sig *mdns.TSIG, why error) []byte {
 	reply.Rcode = mdns.RcodeNotAuth
 	reply.SetTsig(sig.Hdr.Name, sig.Algorithm, 300, int64(sig.TimeSigned))
 	out := reply.IsTsig()
@@ -253,11 +254,11 @@ func (p *primary) refuseSignature(reply *mdns.Msg, sig *mdns.TSIG, why error) []
 	case errors.Is(why, mdns.ErrTime):
 		out.Error = mdns.RcodeBadTime
 		out.OtherLen = 6
-		out.OtherData = hexTime(time.Now())
+		out.OtherData = hexTSIGTime(time.Now())
 	default:
 		out.Error = mdns.RcodeBadSig
 	}
-	wire, _, err := mdns.TsigGenerate(reply, secret, sig.MAC, false)
+	wire, _, err := mdns.TsigGenerate(reply, testSecret, sig.MAC, false)
 	if err != nil {
 		p.t.Error(err)
 	}

@@ -7,5 +7,5 @@ import (
 	"net"
 )
 
-// promptly returns conn unchanged, because TCP_QUICKACK is specific to Linux.
-func promptly(conn net.Conn) io.Reader { return conn }
+// withQuickAck returns conn unchanged, because TCP_QUICKACK is specific to Linux.
+func withQuickAck(conn net.Conn) io.Reader { return conn }

@@ -12,66 +12,67 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// accept queues change sets for verifyAccepted.
-func (w *writer) accept(items []*item) {
+// markAccepted queues change sets for verifyAccepted.
+func (w *updater) markAccepted(items []*encodedChangeSet) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.accepted = append(w.accepted, items...)
 }
 
-// checkedFrom is the number of change sets from which verification uses prerequisites.
-const checkedFrom = 64
+// bulkVerifyThreshold is the number of change sets from which verification uses prerequisites.
+const bulkVerifyThreshold = 64
 
-// prove verifies the accepted change sets, because NOERROR is not proof. For many change sets it uses prerequisites, and queries only a
-// sample and those that fail.
-func (w *writer) prove(ctx context.Context) {
+// verifyAccepted verifies the accepted change sets, because NOERROR is not proof. For many change sets it uses prerequisites, and queries
+// only a sample and those that fail.
+func (w *updater) verifyAccepted(ctx context.Context) {
 	items := w.accepted
 	w.accepted = nil
-	if len(items) >= checkedFrom {
-		samples, others := sampled(items)
-		if items = others; w.look(ctx, samples) {
-			items = w.unconfirmed(ctx, others)
+	if len(items) >= bulkVerifyThreshold {
+		samples, others := samplePerTypeAndTTL(items)
+		if items = others; w.verifyByQueries(ctx, samples) {
+			items = w.verifyByPrerequisites(ctx, others)
 		}
 	}
-	w.look(ctx, items)
+	w.verifyByQueries(ctx, items)
 }
 
-// look sets the result of each change set, and reports whether all were applied.
-func (w *writer) look(ctx context.Context, items []*item) bool {
-	held, err := w.holds(ctx, questionsOf(items))
-	right := err == nil
+// verifyByQueries sets the result of each change set, and reports whether all were applied.
+func (w *updater) verifyByQueries(ctx context.Context, items []*encodedChangeSet) bool {
+	stored, err := w.queryRecords(ctx, questionsForChanges(items))
+	allApplied := err == nil
 	for _, it := range items {
 		if err != nil {
-			w.settle(it.at, fmt.Errorf("the server accepted the update (NOERROR), but the verification query failed: %w", err))
+			w.setResult(it.index, fmt.Errorf("the server accepted the update (NOERROR), but the verification query failed: %w", err))
 			continue
 		}
-		missing := w.missing(ctx, it, held)
-		if overtaken := it.overtaken(held); missing != nil && overtaken != nil {
-			missing = overtaken
+		missing := w.checkChangeSetApplied(ctx, it, stored)
+		if concurrent := it.findConcurrentUpdate(stored); missing != nil && concurrent != nil {
+			missing = concurrent
 		}
-		right = right && missing == nil
-		w.settle(it.at, missing)
+		allApplied = allApplied && missing == nil
+		w.setResult(it.index, missing)
 	}
-	return right
+	return allApplied
 }
 
-// missing returns an error for the first unapplied change. A deleted name counts as applied even if a wildcard now matches it.
-func (w *writer) missing(ctx context.Context, it *item, held holding) error {
+// checkChangeSetApplied returns an error for the first unapplied change. A deleted name counts as applied even if a wildcard now matches
+// it.
+func (w *updater) checkChangeSetApplied(ctx context.Context, it *encodedChangeSet, stored queryResults) error {
 	for _, c := range it.changes {
-		if err := held.missing(c); err != nil && !w.isGone(ctx, c, held) {
+		if err := stored.checkApplied(c); err != nil && !w.isDeletedUnderWildcard(ctx, c, stored) {
 			return err
 		}
 	}
 	return nil
 }
 
-// sampled selects one change set per type and TTL, and one more for TTL-only changes, because prerequisites do not compare TTLs (RFC 2136
-// §2.4.2). The samples also show that the server serves what it stores.
-func sampled(items []*item) (samples, others []*item) {
+// samplePerTypeAndTTL selects one change set per type and TTL, and one more for TTL-only changes, because prerequisites do not compare
+// TTLs (RFC 2136 §2.4.2). The samples also show that the server serves what it stores.
+func samplePerTypeAndTTL(items []*encodedChangeSet) (samples, others []*encodedChangeSet) {
 	type kind struct {
-		rtype dns.Type
-		ttl   int
-		alone bool
+		rtype   dns.Type
+		ttl     int
+		ttlOnly bool
 	}
 	seen := map[kind]bool{}
 	for _, it := range items {
@@ -88,24 +89,24 @@ func sampled(items []*item) (samples, others []*item) {
 	return samples, others
 }
 
-// unconfirmed returns the change sets that the server did not confirm. Prerequisite-only updates cost the server a tenth as much as
-// queries, and no more than transferring those names.
-func (w *writer) unconfirmed(ctx context.Context, items []*item) []*item {
+// verifyByPrerequisites returns the change sets that the server did not confirm. Prerequisite-only updates cost the server a tenth as
+// much as queries, and no more than transferring those names.
+func (w *updater) verifyByPrerequisites(ctx context.Context, items []*encodedChangeSet) []*encodedChangeSet {
 	var mu sync.Mutex
-	var left []*item
+	var remaining []*encodedChangeSet
 	var group errgroup.Group
-	group.SetLimit(underWay)
-	p := w.packer(func(batch []*item) {
+	group.SetLimit(maxInFlightMessages)
+	p := w.newBatcher(func(batch []*encodedChangeSet) {
 		group.Go(func() error {
-			reply, err := w.exchange(ctx, expectation(w.zone, batch))
+			reply, err := w.exchange(ctx, newVerificationMessage(w.zone, batch))
 			if err != nil || reply.Rcode != mdns.RcodeSuccess { // queries will find the cause
 				mu.Lock()
 				defer mu.Unlock()
-				left = append(left, batch...)
+				remaining = append(remaining, batch...)
 				return nil
 			}
 			for _, it := range batch {
-				w.settle(it.at, nil)
+				w.setResult(it.index, nil)
 			}
 			return nil
 		})
@@ -115,15 +116,15 @@ func (w *writer) unconfirmed(ctx context.Context, items []*item) []*item {
 	}
 	p.flush()
 	_ = group.Wait() // never fails
-	return left
+	return remaining
 }
 
-// isGone reports whether a change is a deletion and the remaining answer comes from a wildcard.
-func (w *writer) isGone(ctx context.Context, c dns.Change, held holding) bool {
-	found := dns.RecordSet{Name: c.Name, Type: c.Type, Values: held.values(c.Name, c.Type)}
+// isDeletedUnderWildcard reports whether a change is a deletion and the remaining answer comes from a wildcard.
+func (w *updater) isDeletedUnderWildcard(ctx context.Context, c dns.Change, stored queryResults) bool {
+	found := dns.RecordSet{Name: c.Name, Type: c.Type, Values: stored.valuesAt(c.Name, c.Type)}
 	if len(c.After) > 0 || len(found.Values) == 0 {
 		return false
 	}
-	made, err := w.synthesized(ctx, []dns.RecordSet{found})
-	return err == nil && made[setKey{c.Name, c.Type}]
+	synthesized, err := w.findWildcardSynthesized(ctx, []dns.RecordSet{found})
+	return err == nil && synthesized[recordSetKey{c.Name, c.Type}]
 }

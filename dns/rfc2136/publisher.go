@@ -18,13 +18,13 @@ import (
 const (
 	DefaultTimeout  = 10 * time.Second
 	DefaultAttempts = 7
-	// MaxMessage limits the size of a message that combines change sets, so that compression pointers can reach every name (RFC 1035
+	// MaxBatchBytes limits the size of a message that combines change sets, so that compression pointers can reach every name (RFC 1035
 	// §4.1.4: 14 bits).
-	MaxMessage = 16 << 10
+	MaxBatchBytes = 16 << 10
 )
 
-// maxWire follows from RFC 1035 §4.2.2.
-const maxWire = 1<<16 - 1
+// maxTCPMessageBytes follows from RFC 1035 §4.2.2.
+const maxTCPMessageBytes = 1<<16 - 1
 
 // Config configures a Publisher.
 type Config struct {
@@ -73,7 +73,7 @@ func Open(cfg Config) (*Publisher, error) {
 		cfg.Attempts = DefaultAttempts
 	}
 	if cfg.Backoff == nil {
-		cfg.Backoff = backoff
+		cfg.Backoff = defaultBackoff
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -87,14 +87,14 @@ func Open(cfg Config) (*Publisher, error) {
 	return &Publisher{cfg: cfg}, nil
 }
 
-func backoff(n int) time.Duration {
+func defaultBackoff(n int) time.Duration {
 	wait := min(50*time.Millisecond<<min(n, 10), 2*time.Second)
 	return wait/2 + rand.N(wait/2)
 }
 
 // Caps returns the capabilities of DNS UPDATE.
 func (p *Publisher) Caps() dns.Caps {
-	return dns.Caps{Atomic: true, Prerequisites: true, SRV: true, PTR: true, MaxBytes: maxWire}
+	return dns.Caps{Atomic: true, Prerequisites: true, SRV: true, PTR: true, MaxBytes: maxTCPMessageBytes}
 }
 
 // String describes the server and zone.
@@ -105,8 +105,8 @@ func (p *Publisher) String() string {
 	return "zone " + p.cfg.Zone + " on server " + p.cfg.Server
 }
 
-// zone returns the canonical zone of a call, which defaults to Config.Zone.
-func (p *Publisher) zone(verb, zone string) (string, error) {
+// validateZone returns the canonical zone of a call, which defaults to Config.Zone.
+func (p *Publisher) validateZone(verb, zone string) (string, error) {
 	if zone == "" {
 		zone = p.cfg.Zone
 	}
@@ -146,7 +146,7 @@ func (e *dialError) Error() string {
 
 func (e *dialError) Unwrap() error { return e.err }
 
-func (p *Publisher) pause(ctx context.Context, attempt int) error {
+func (p *Publisher) waitForBackoff(ctx context.Context, attempt int) error {
 	select {
 	case <-time.After(p.cfg.Backoff(attempt)):
 		return nil
@@ -155,7 +155,7 @@ func (p *Publisher) pause(ctx context.Context, attempt int) error {
 	}
 }
 
-func (p *Publisher) placed(err error) error {
+func (p *Publisher) withServerAddress(err error) error {
 	if sig, ok := errors.AsType[*TSIGError](err); ok {
 		sig.Server = p.cfg.Server
 		return err
@@ -163,7 +163,7 @@ func (p *Publisher) placed(err error) error {
 	return fmt.Errorf("DNS server %s: %w", p.cfg.Server, err)
 }
 
-func listed(values []string) string {
+func summarizeValues(values []string) string {
 	switch len(values) {
 	case 0:
 		return "nothing"

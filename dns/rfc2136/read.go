@@ -17,7 +17,7 @@ import (
 // Read transfers the whole zone. If the server refuses, Read queries the names, their ownership records, and any CNAMEs, wildcards and
 // delegations that affect them, and explains the limits in Snapshot.Blind. Answers synthesised from wildcards are omitted.
 func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
-	zone, err := p.zone("read", zone)
+	zone, err := p.validateZone("read", zone)
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
@@ -27,23 +27,23 @@ func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.
 	var refused error
 	if !p.cfg.Blind {
 		var snapshot dns.Snapshot
-		if snapshot, err = p.transfer(ctx, zone); err == nil || !isRefusal(err) {
+		if snapshot, err = p.transferZone(ctx, zone); err == nil || !isTransferRefused(err) {
 			return snapshot, err
 		}
 		refused = err
 	}
-	snapshot, err := p.query(ctx, zone, names)
+	snapshot, err := p.readByQueries(ctx, zone, names)
 	if err != nil {
 		return dns.Snapshot{}, err // this also explains the refused transfer: a wrong zone or key
 	}
 	if refused != nil {
-		snapshot.Blind += "; " + p.refusal(refused).Error()
+		snapshot.Blind += "; " + p.refineTransferRefusal(refused).Error()
 	}
 	return snapshot, nil
 }
 
-// refusal stops blaming the key for a refused transfer once queries with that key have succeeded.
-func (p *Publisher) refusal(err error) error {
+// refineTransferRefusal stops blaming the key for a refused transfer once queries with that key have succeeded.
+func (p *Publisher) refineTransferRefusal(err error) error {
 	if p.cfg.Transfer.Name != p.cfg.Key.Name {
 		return err
 	}
@@ -56,53 +56,53 @@ func (p *Publisher) refusal(err error) error {
 	return err
 }
 
-// isRefusal includes BADKEY, which Knot DNS returns if an ACL denies a known key.
-func isRefusal(err error) bool {
+// isTransferRefused includes BADKEY, which Knot DNS returns if an ACL denies a known key.
+func isTransferRefused(err error) bool {
 	if rcode, ok := errors.AsType[*RcodeError](err); ok {
-		return refusesTransfer(rcode.Rcode)
+		return isTransferRefusalRcode(rcode.Rcode)
 	}
 	sig, ok := errors.AsType[*TSIGError](err)
 	return ok && sig.Code == mdns.RcodeBadKey
 }
 
-func refusesTransfer(rcode int) bool {
+func isTransferRefusalRcode(rcode int) bool {
 	return rcode == mdns.RcodeRefused || rcode == mdns.RcodeNotAuth || rcode == mdns.RcodeNotImplemented
 }
 
-// rereadings limits how often a zone is read if its serial keeps changing.
-const rereadings = 3
+// maxReadAttempts limits how often a zone is read if its serial keeps changing.
+const maxReadAttempts = 3
 
-func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
+func (p *Publisher) readByQueries(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	key := p.cfg.Key // selects the same view as updates
 	if key.IsZero() {
 		key = p.cfg.Transfer
 	}
-	r := &asker{session: p.session(zone, key)}
+	r := &queryZoneReader{serverSession: p.newSession(zone, key)}
 	defer r.close()
-	before, err := r.soa(ctx)
+	before, err := r.querySOA(ctx)
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
-	blind := "quorate cannot find or delete obsolete DNS records, because it had to read DNS zone " + zone + " with individual queries " +
+	caveat := "quorate cannot find or delete obsolete DNS records, because it had to read DNS zone " + zone + " with individual queries " +
 		"instead of a zone transfer"
 	for try := 1; ; try++ {
-		found, err := r.read(ctx, names)
+		found, err := r.readNames(ctx, names)
 		if err != nil {
 			return dns.Snapshot{}, err
 		}
-		after, err := r.soa(ctx)
+		after, err := r.querySOA(ctx)
 		if err != nil {
 			return dns.Snapshot{}, err
 		}
-		found.add(before) // the planner needs the apex to distinguish the zone's NS records from delegations
-		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.list(), Blind: blind}
-		if r.noAny {
+		found.addRecord(before) // the planner needs the apex to distinguish the zone's NS records from delegations
+		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.sortedSets(), Blind: caveat}
+		if r.anyRefused {
 			snapshot.Blind += ". The server does not support ANY queries, so quorate cannot detect conflicting records of other types"
 		}
 		switch {
 		case before.Serial == after.Serial:
 			return snapshot, nil
-		case try == rereadings:
+		case try == maxReadAttempts:
 			snapshot.Blind += ". The zone changed while it was being read"
 			return snapshot, nil
 		}
@@ -110,14 +110,14 @@ func (p *Publisher) query(ctx context.Context, zone string, names []string) (dns
 	}
 }
 
-// asker reads a zone with individual queries.
-type asker struct {
-	*session
-	noAny bool // the server refuses ANY queries
+// queryZoneReader reads a zone with individual queries.
+type queryZoneReader struct {
+	*serverSession
+	anyRefused bool // the server refuses ANY queries
 }
 
-func (r *asker) soa(ctx context.Context) (*mdns.SOA, error) {
-	replies, err := r.ask(ctx, []mdns.Question{{Name: r.zone, Qtype: mdns.TypeSOA, Qclass: mdns.ClassINET}})
+func (r *queryZoneReader) querySOA(ctx context.Context) (*mdns.SOA, error) {
+	replies, err := r.queryAll(ctx, []mdns.Question{{Name: r.zone, Qtype: mdns.TypeSOA, Qclass: mdns.ClassINET}})
 	if err != nil {
 		return nil, err
 	}
@@ -127,65 +127,65 @@ func (r *asker) soa(ctx context.Context) (*mdns.SOA, error) {
 		}
 	}
 	return nil, fmt.Errorf("DNS server %s is not authoritative for zone %s. Specify the zone's primary server, and check that the zone "+
-		"name matches that server's configuration", r.p.cfg.Server, r.zone)
+		"name matches that server's configuration", r.publisher.cfg.Server, r.zone)
 }
 
-func (r *asker) read(ctx context.Context, names []string) (sets, error) {
-	questions := r.questions(names)
-	replies, err := r.ask(ctx, questions)
+func (r *queryZoneReader) readNames(ctx context.Context, names []string) (recordSetMap, error) {
+	questions := r.questionsForNames(names)
+	replies, err := r.queryAll(ctx, questions)
 	if err != nil {
 		return nil, err
 	}
-	all := sets{}
+	all := recordSetMap{}
 	for i, reply := range replies {
-		if isRefusedAny(reply, questions[i]) {
-			r.noAny = true
+		if isRefusedANYQuery(reply, questions[i]) {
+			r.anyRefused = true
 			continue
 		}
-		if err := r.add(all, questions[i].Name, reply); err != nil {
+		if err := r.addReply(all, questions[i].Name, reply); err != nil {
 			return nil, err
 		}
 	}
-	if list := all.list(); slices.ContainsFunc(list, func(s dns.RecordSet) bool { return strings.HasPrefix(s.Name, "*.") }) {
-		var made map[setKey]bool
-		made, err = r.synthesized(ctx, list)
-		maps.DeleteFunc(all, func(key setKey, _ *dns.RecordSet) bool { return made[key] })
+	if list := all.sortedSets(); slices.ContainsFunc(list, func(s dns.RecordSet) bool { return strings.HasPrefix(s.Name, "*.") }) {
+		var synthesized map[recordSetKey]bool
+		synthesized, err = r.findWildcardSynthesized(ctx, list)
+		maps.DeleteFunc(all, func(key recordSetKey, _ *dns.RecordSet) bool { return synthesized[key] })
 	}
 	return all, err
 }
 
-// add collects the name's own records, or a DNAME or delegation above it (RFC 1034 §4.3.2).
-func (r *asker) add(found sets, name string, reply *mdns.Msg) error {
+// addReply collects the name's own records, or a DNAME or delegation above it (RFC 1034 §4.3.2).
+func (r *queryZoneReader) addReply(found recordSetMap, name string, reply *mdns.Msg) error {
 	if !reply.Authoritative {
-		cut := false
+		delegated := false
 		for _, rr := range reply.Ns {
-			if rr.Header().Rrtype == mdns.TypeNS && within(r.zone, rr.Header().Name) {
-				found.add(rr)
-				cut = true
+			if rr.Header().Rrtype == mdns.TypeNS && zoneContains(r.zone, rr.Header().Name) {
+				found.addRecord(rr)
+				delegated = true
 			}
 		}
-		if !cut {
+		if !delegated {
 			return fmt.Errorf("DNS server %s returned a non-authoritative response for %s: specify the zone's primary server",
-				r.p.cfg.Server, name)
+				r.publisher.cfg.Server, name)
 		}
 		return nil
 	}
 	redirected := false
 	for _, rr := range reply.Answer {
 		if rr.Header().Rrtype == mdns.TypeDNAME && !sameName(rr.Header().Name, name) {
-			found.add(rr)
+			found.addRecord(rr)
 			redirected = true
 		}
 	}
 	if !redirected {
-		found.addOwn(name, reply)
+		found.addAnswersForName(name, reply)
 	}
 	return nil
 }
 
-// questions returns sorted, unique questions for the names' records, their ownership records, and the wildcards, delegations and DNAMEs
-// above them.
-func (r *asker) questions(names []string) []mdns.Question {
+// questionsForNames returns sorted, unique questions for the names' records, their ownership records, and the wildcards, delegations and
+// DNAMEs above them.
+func (r *queryZoneReader) questionsForNames(names []string) []mdns.Question {
 	seen := map[mdns.Question]bool{}
 	add := func(name string, types ...uint16) {
 		for _, t := range types {
@@ -194,12 +194,12 @@ func (r *asker) questions(names []string) []mdns.Question {
 	}
 	for _, name := range names {
 		name = dns.Canonical(name)
-		if !within(r.zone, name) {
+		if !zoneContains(r.zone, name) {
 			continue
 		}
 		add(name, mdns.TypeA, mdns.TypeAAAA, mdns.TypeSRV, mdns.TypePTR, mdns.TypeTXT, mdns.TypeNS, mdns.TypeANY)
-		add(dns.Canonical(dns.OwnerName(name)), mdns.TypeTXT)
-		for above := parent(name); name != r.zone && within(r.zone, above); above = parent(above) {
+		add(dns.Canonical(dns.OwnershipRecordName(name)), mdns.TypeTXT)
+		for above := parentDomain(name); name != r.zone && zoneContains(r.zone, above); above = parentDomain(above) {
 			add("*."+above, mdns.TypeA, mdns.TypeAAAA, mdns.TypeTXT, mdns.TypeANY)
 			if above == r.zone {
 				break
@@ -212,7 +212,7 @@ func (r *asker) questions(names []string) []mdns.Question {
 	})
 }
 
-func parent(name string) string {
+func parentDomain(name string) string {
 	next, end := mdns.NextLabel(name, 0)
 	if end {
 		return "."

@@ -14,21 +14,21 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-func TestReadByQueries(t *testing.T) {
-	var said strings.Builder
+func TestReadFallsBackToQueries(t *testing.T) {
+	var output strings.Builder
 	for _, test := range []struct {
 		name    string
-		refusal fault
+		refusal injectedFault
 	}{
-		{"REFUSED", fault{rcode: mdns.RcodeRefused}},
-		{"NOTAUTH", fault{rcode: mdns.RcodeNotAuth}},
-		{"NOTIMP", fault{rcode: mdns.RcodeNotImplemented}},
-		{"REFUSED, unsigned", fault{rcode: mdns.RcodeRefused, unsigned: true}},
-		{"as configured", fault{}},
+		{"REFUSED", injectedFault{rcode: mdns.RcodeRefused}},
+		{"NOTAUTH", injectedFault{rcode: mdns.RcodeNotAuth}},
+		{"NOTIMP", injectedFault{rcode: mdns.RcodeNotImplemented}},
+		{"REFUSED, unsigned", injectedFault{rcode: mdns.RcodeRefused, unsigned: true}},
+		{"as configured", injectedFault{}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			refusal := test.refusal
-			server := newPrimary(t, func(_ int, m *mdns.Msg) fault {
+			server := newFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 				switch {
 				case m.Question[0].Qtype != mdns.TypeAXFR:
 				case refusal.rcode == 0:
@@ -36,11 +36,11 @@ func TestReadByQueries(t *testing.T) {
 				default:
 					return refusal
 				}
-				return fault{}
+				return injectedFault{}
 			})
-			server.hold(
+			server.addZoneLines(
 				"bank-0.use1.contract.example.com. 10 IN A 10.0.0.1",
-				"_owner.bank-0.use1.contract.example.com. 10 IN TXT "+ownership,
+				"_owner.bank-0.use1.contract.example.com. 10 IN TXT "+ownershipTXTValue,
 				"bank-1.use1.contract.example.com. 10 IN CNAME else.example.net.",
 				"bank-2.use1.contract.example.com. 10 IN MX 10 mail.example.net.",
 				"*.usw1.contract.example.com. 10 IN A 10.9.9.9",
@@ -50,10 +50,10 @@ func TestReadByQueries(t *testing.T) {
 			)
 			var names []string
 			for _, label := range []string{"bank-0.use1", "bank-1.use1", "bank-2.use1", "bank-0.usw1", "bank-0.euw1"} {
-				names = append(names, label+"."+origin)
+				names = append(names, label+"."+testZone)
 			}
-			p := server.publisher(server.inMemory, func(c *rfc2136.Config) { c.Blind = refusal.rcode == 0 })
-			snapshot, err := p.Read(t.Context(), origin, names)
+			p := server.newPublisher(server.useInMemoryConn, func(c *rfc2136.Config) { c.Blind = refusal.rcode == 0 })
+			snapshot, err := p.Read(t.Context(), testZone, names)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -72,19 +72,19 @@ func TestReadByQueries(t *testing.T) {
 			if !slices.Equal(got, want) || snapshot.Serial != 1 {
 				t.Errorf("got serial %d and\n%s", snapshot.Serial, strings.Join(got, "\n"))
 			}
-			fmt.Fprintf(&said, "%s: %s\n", test.name, snapshot.Blind)
+			fmt.Fprintf(&output, "%s: %s\n", test.name, snapshot.Blind)
 		})
 	}
-	golden.Assert(t, said.String(), "blind-transfer.golden")
+	golden.Assert(t, output.String(), "blind-transfer.golden")
 }
 
 // Otherwise unused names would appear to belong to another owner.
-func TestReadByQueriesBesideWildcards(t *testing.T) {
-	names := []string{"bank-0.use1.bank." + origin, "bank-1.use1.bank." + origin, "bank-0.usw1.bank." + origin}
+func TestReadByQueriesOmitsWildcardAnswers(t *testing.T) {
+	names := []string{"bank-0.use1.bank." + testZone, "bank-1.use1.bank." + testZone, "bank-0.usw1.bank." + testZone}
 	for _, test := range []struct {
-		name string
-		held []string
-		want string
+		name   string
+		stored []string
+		want   string
 	}{
 		{"nothing there yet", []string{"*.contract.example.com. 10 IN A 10.9.9.9", "*.contract.example.com. 10 IN TXT plain"}, "* A,* TXT"},
 		{"an alias", []string{"*.contract.example.com. 10 IN CNAME web.example.net."}, "* CNAME"},
@@ -99,16 +99,16 @@ func TestReadByQueriesBesideWildcards(t *testing.T) {
 			}, "* A,*.use1.bank A",
 		},
 	} {
-		server := newPrimary(t, nil)
-		server.hold(test.held...)
-		snapshot, err := server.publisher(server.inMemory, blind).Read(t.Context(), origin, names)
+		server := newFakePrimary(t, nil)
+		server.addZoneLines(test.stored...)
+		snapshot, err := server.newPublisher(server.useInMemoryConn, withoutTransfer).Read(t.Context(), testZone, names)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []string
 		for _, s := range snapshot.Sets {
 			if s.Type != dns.TypeSOA {
-				got = append(got, strings.TrimSuffix(s.Name, "."+origin)+" "+string(s.Type))
+				got = append(got, strings.TrimSuffix(s.Name, "."+testZone)+" "+string(s.Type))
 			}
 		}
 		if strings.Join(got, ",") != test.want {
@@ -118,27 +118,27 @@ func TestReadByQueriesBesideWildcards(t *testing.T) {
 }
 
 // The error must not suggest allowing transfers.
-func TestReadOfAnUnknownZone(t *testing.T) {
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+func TestReadUnknownZoneReportsRefusedQuery(t *testing.T) {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		if m.Question[0].Qtype == mdns.TypeAXFR {
-			return fault{rcode: mdns.RcodeNotAuth}
+			return injectedFault{rcode: mdns.RcodeNotAuth}
 		}
-		return fault{rcode: mdns.RcodeRefused}
+		return injectedFault{rcode: mdns.RcodeRefused}
 	})
-	_, err := server.publisher(func(*rfc2136.Config) {}).Read(t.Context(), origin, []string{"bank-0.use1." + origin})
+	_, err := server.newPublisher(func(*rfc2136.Config) {}).Read(t.Context(), testZone, []string{"bank-0.use1." + testZone})
 	if refused, ok := errors.AsType[*rfc2136.RcodeError](err); !ok || refused.Rcode != mdns.RcodeRefused || refused.Verb != "query" {
 		t.Errorf("got %v, want that the query is refused", err)
 	}
 }
 
 // A referral reveals a delegation. Any other non-authoritative reply is an error.
-func TestQueriesWithoutAuthority(t *testing.T) {
+func TestReadHandlesNonAuthoritativeReplies(t *testing.T) {
 	referral := ""
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		if !strings.HasPrefix(m.Question[0].Name, "bank-0.") {
-			return fault{}
+			return injectedFault{}
 		}
-		return fault{change: func(reply *mdns.Msg) {
+		return injectedFault{mutateReply: func(reply *mdns.Msg) {
 			reply.Authoritative, reply.Rcode = false, mdns.RcodeSuccess
 			if referral != "" {
 				rr, _ := mdns.NewRR(referral)
@@ -146,70 +146,70 @@ func TestQueriesWithoutAuthority(t *testing.T) {
 			}
 		}}
 	})
-	p := server.publisher(blind)
-	names := []string{"bank-0.use1." + origin}
-	if _, err := p.Read(t.Context(), origin, names); err == nil || !strings.Contains(err.Error(), names[0]) {
+	p := server.newPublisher(withoutTransfer)
+	names := []string{"bank-0.use1." + testZone}
+	if _, err := p.Read(t.Context(), testZone, names); err == nil || !strings.Contains(err.Error(), names[0]) {
 		t.Errorf("got %v", err)
 	}
 	referral = "use1.contract.example.com. 300 IN NS ns.elsewhere.example.net."
-	snapshot, err := p.Read(t.Context(), origin, names)
-	if err != nil || len(snapshot.Sets) != 2 || snapshot.Sets[1].Type != dns.TypeNS || snapshot.Sets[1].Name != "use1."+origin {
+	snapshot, err := p.Read(t.Context(), testZone, names)
+	if err != nil || len(snapshot.Sets) != 2 || snapshot.Sets[1].Type != dns.TypeNS || snapshot.Sets[1].Name != "use1."+testZone {
 		t.Errorf("got %v, %v", snapshot.Sets, err)
 	}
 }
 
 // If the zone keeps changing, the snapshot reports it.
-func TestQueriesOfAChangingZone(t *testing.T) {
-	var said strings.Builder
+func TestReadRetriesWhenZoneChanges(t *testing.T) {
+	var output strings.Builder
 	for _, changes := range []int{1, 100} {
-		left := changes
-		var server *primary
-		server = startPrimary(t, func(_ int, m *mdns.Msg) fault {
-			if m.Question[0].Qtype == mdns.TypeSOA && left > 0 {
-				left--
+		remaining := changes
+		var server *fakePrimary
+		server = startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
+			if m.Question[0].Qtype == mdns.TypeSOA && remaining > 0 {
+				remaining--
 				server.serial++
 			}
-			return fault{}
+			return injectedFault{}
 		})
-		server.hold("a.contract.example.com. 10 IN A 10.0.0.1")
-		p := server.publisher(blind)
-		snapshot, err := p.Read(t.Context(), origin, []string{"a." + origin})
+		server.addZoneLines("a.contract.example.com. 10 IN A 10.0.0.1")
+		p := server.newPublisher(withoutTransfer)
+		snapshot, err := p.Read(t.Context(), testZone, []string{"a." + testZone})
 		if err != nil || len(snapshot.Sets) != 2 {
 			t.Errorf("%d changes: got %v, %v", changes, snapshot, err)
 		}
-		fmt.Fprintf(&said, "%d changes: %s\n", changes, snapshot.Blind)
+		fmt.Fprintf(&output, "%d changes: %s\n", changes, snapshot.Blind)
 	}
-	golden.Assert(t, said.String(), "blind-changing.golden")
+	golden.Assert(t, output.String(), "blind-changing.golden")
 }
 
-func TestWithoutAKey(t *testing.T) {
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+func TestMessagesAreUnsignedWithoutKey(t *testing.T) {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		if m.IsTsig() != nil {
 			t.Error("a message is signed")
 		}
-		return fault{}
+		return injectedFault{}
 	})
-	p := server.publisher(func(c *rfc2136.Config) { c.Key = rfc2136.Key{} })
-	mustApply(t, p, many(3)...)
-	if snapshot, err := p.Read(t.Context(), origin, nil); err != nil || len(snapshot.Sets) != 2+2*3 {
+	p := server.newPublisher(func(c *rfc2136.Config) { c.Key = rfc2136.Key{} })
+	mustApply(t, p, createOwnedNames(3)...)
+	if snapshot, err := p.Read(t.Context(), testZone, nil); err != nil || len(snapshot.Sets) != 2+2*3 {
 		t.Errorf("got %v, %v", snapshot, err)
 	}
 }
 
-func TestTransferWithAKeyOfItsOwn(t *testing.T) {
+func TestSeparateTransferKey(t *testing.T) {
 	var signers []string
-	server := startPrimary(t, func(_ int, m *mdns.Msg) fault {
+	server := startFakePrimary(t, func(_ int, m *mdns.Msg) injectedFault {
 		signers = append(signers, m.IsTsig().Hdr.Name)
-		return fault{}
+		return injectedFault{}
 	})
-	p := server.publisher(func(c *rfc2136.Config) {
+	p := server.newPublisher(func(c *rfc2136.Config) {
 		c.Transfer, c.Key = c.Key, rfc2136.Key{}
 	})
-	if _, err := p.Read(t.Context(), origin, nil); err != nil || !slices.Equal(signers, []string{keyName}) {
+	if _, err := p.Read(t.Context(), testZone, nil); err != nil || !slices.Equal(signers, []string{testKeyName}) {
 		t.Errorf("signed by %v: %v", signers, err)
 	}
-	p = server.publisher(func(c *rfc2136.Config) { c.Transfer, _ = rfc2136.NewKey("other.", "", secret) })
-	snapshot, err := p.Read(t.Context(), origin, nil) // Knot DNS replies BADKEY if its ACL denies a key
+	p = server.newPublisher(func(c *rfc2136.Config) { c.Transfer, _ = rfc2136.NewKey("other.", "", testSecret) })
+	snapshot, err := p.Read(t.Context(), testZone, nil) // Knot DNS replies BADKEY if its ACL denies a key
 	if err != nil || !strings.Contains(snapshot.Blind, "BADKEY") {
 		t.Errorf("got %v, %v", snapshot, err)
 	}

@@ -11,22 +11,22 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// setKey identifies a record set by canonical name and type.
-type setKey struct {
+// recordSetKey identifies a record set by canonical name and type.
+type recordSetKey struct {
 	name  string
 	rtype dns.Type
 }
 
-// recordsOf returns a set's records and their canonical values, sorted and deduplicated.
-func recordsOf(name string, rtype dns.Type, ttl int, values []string) ([]mdns.RR, []string, error) {
+// parseRecords returns a set's records and their canonical values, sorted and deduplicated.
+func parseRecords(name string, rtype dns.Type, ttl int, values []string) ([]mdns.RR, []string, error) {
 	rrs := make(map[string]mdns.RR, len(values))
 	texts := make([]string, 0, len(values))
 	for _, v := range values {
-		rr, err := recordOf(name, rtype, ttl, v)
+		rr, err := parseRecord(name, rtype, ttl, v)
 		if err != nil {
 			return nil, nil, err
 		}
-		text := valueOf(rr)
+		text := canonicalRData(rr)
 		if rrs[text] == nil {
 			rrs[text], texts = rr, append(texts, text)
 		}
@@ -39,13 +39,13 @@ func recordsOf(name string, rtype dns.Type, ttl int, values []string) ([]mdns.RR
 	return sorted, texts, nil
 }
 
-func recordOf(name string, rtype dns.Type, ttl int, value string) (mdns.RR, error) {
-	code, ok := typeCode(rtype)
+func parseRecord(name string, rtype dns.Type, ttl int, value string) (mdns.RR, error) {
+	code, ok := recordTypeCode(rtype)
 	if !ok {
 		return nil, fmt.Errorf("internal error: the DNS change for %s has unknown record type \"%s\". Report this bug in quorate", name,
 			rtype)
 	}
-	if rr := plainRecord(name, code, ttl, value); rr != nil {
+	if rr := parseSimpleRecord(name, code, ttl, value); rr != nil {
 		return rr, nil
 	}
 	if strings.ContainsAny(value, "\r\n") {
@@ -61,12 +61,12 @@ func recordOf(name string, rtype dns.Type, ttl int, value string) (mdns.RR, erro
 	return rr, nil
 }
 
-// plainRecord is a fast path for addresses and unescaped TXT values, because the library's zone file parser is slow. It returns nil for
-// anything else.
-func plainRecord(name string, code uint16, ttl int, value string) mdns.RR {
+// parseSimpleRecord is a fast path for addresses and unescaped TXT values, because the library's zone file parser is slow. It returns nil
+// for anything else.
+func parseSimpleRecord(name string, code uint16, ttl int, value string) mdns.RR {
 	header := mdns.RR_Header{Name: name, Rrtype: code, Class: mdns.ClassINET, Ttl: uint32(ttl)}
 	if code == mdns.TypeTXT {
-		if n := len(value); n >= 2 && n <= 257 && value[0] == '"' && value[n-1] == '"' && isPlain(value[1:n-1]) {
+		if n := len(value); n >= 2 && n <= 257 && value[0] == '"' && value[n-1] == '"' && needsNoEscaping(value[1:n-1]) {
 			return &mdns.TXT{Hdr: header, Txt: []string{value[1 : n-1]}}
 		}
 		return nil
@@ -83,8 +83,8 @@ func plainRecord(name string, code uint16, ttl int, value string) mdns.RR {
 	return nil
 }
 
-// isPlain follows RFC 1035 §5.1.
-func isPlain(text string) bool {
+// needsNoEscaping follows RFC 1035 §5.1.
+func needsNoEscaping(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
 			return false
@@ -93,8 +93,8 @@ func isPlain(text string) bool {
 	return true
 }
 
-// typeCode also accepts the form TYPE123 (RFC 3597 §5).
-func typeCode(t dns.Type) (uint16, bool) {
+// recordTypeCode also accepts the form TYPE123 (RFC 3597 §5).
+func recordTypeCode(t dns.Type) (uint16, bool) {
 	if code, ok := mdns.StringToType[strings.ToUpper(string(t))]; ok {
 		return code, true
 	}
@@ -103,15 +103,15 @@ func typeCode(t dns.Type) (uint16, bool) {
 	return code, err == nil
 }
 
-func typeOf(rr mdns.RR) dns.Type { return dns.Type(mdns.Type(rr.Header().Rrtype).String()) }
+func recordType(rr mdns.RR) dns.Type { return dns.Type(mdns.Type(rr.Header().Rrtype).String()) }
 
-// valueOf returns a record's value for dns.RecordSet, with names in lower case. It may modify rr.
-func valueOf(rr mdns.RR) string {
+// canonicalRData returns a record's value for dns.RecordSet, with names in lower case. It may modify rr.
+func canonicalRData(rr mdns.RR) string {
 	switch rr := rr.(type) {
 	case *mdns.A:
 		return rr.A.String()
 	case *mdns.TXT:
-		if len(rr.Txt) == 1 && isPlain(rr.Txt[0]) {
+		if len(rr.Txt) == 1 && needsNoEscaping(rr.Txt[0]) {
 			return `"` + rr.Txt[0] + `"`
 		}
 	case *mdns.SRV:
@@ -134,40 +134,40 @@ func valueOf(rr mdns.RR) string {
 	return strings.TrimPrefix(rr.String(), rr.Header().String())
 }
 
-// sets groups records into sets with sorted, unique values.
-type sets map[setKey]*dns.RecordSet
+// recordSetMap groups records into sets with sorted, unique values.
+type recordSetMap map[recordSetKey]*dns.RecordSet
 
-// add ignores server-generated DNSSEC records.
-func (s sets) add(rr mdns.RR) {
-	if rr.Header().Class != mdns.ClassINET || madeBySigner(rr.Header().Rrtype) {
+// addRecord ignores server-generated DNSSEC records.
+func (s recordSetMap) addRecord(rr mdns.RR) {
+	if rr.Header().Class != mdns.ClassINET || isDNSSECType(rr.Header().Rrtype) {
 		return
 	}
 	if h, ok := rr.(*mdns.HINFO); ok && h.Cpu == "RFC8482" { // a placeholder answer to ANY (RFC 8482 §4.2)
 		return
 	}
-	key := setKey{dns.Canonical(rr.Header().Name), typeOf(rr)}
+	key := recordSetKey{dns.Canonical(rr.Header().Name), recordType(rr)}
 	set := s[key]
 	if set == nil {
 		set = &dns.RecordSet{Name: key.name, Type: key.rtype, TTL: int(rr.Header().Ttl)}
 		s[key] = set
 	}
 	set.TTL = min(set.TTL, int(rr.Header().Ttl)) // one TTL per set (RFC 2181 §5.2)
-	value := valueOf(rr)
+	value := canonicalRData(rr)
 	if i, known := slices.BinarySearch(set.Values, value); !known {
 		set.Values = slices.Insert(set.Values, i, value)
 	}
 }
 
-// addOwn ignores the records of CNAME targets.
-func (s sets) addOwn(name string, reply *mdns.Msg) {
+// addAnswersForName ignores the records of CNAME targets.
+func (s recordSetMap) addAnswersForName(name string, reply *mdns.Msg) {
 	for _, rr := range reply.Answer {
 		if sameName(rr.Header().Name, name) {
-			s.add(rr)
+			s.addRecord(rr)
 		}
 	}
 }
 
-func (s sets) list() []dns.RecordSet {
+func (s recordSetMap) sortedSets() []dns.RecordSet {
 	list := make([]dns.RecordSet, 0, len(s))
 	for _, set := range s {
 		list = append(list, *set)
@@ -176,12 +176,13 @@ func (s sets) list() []dns.RecordSet {
 	return list
 }
 
-// typePrivate is BIND's default sig-signing-type, in the private-use range (RFC 6895 §3.1).
-const typePrivate = 65534
+// typeBINDSigningState is BIND's default sig-signing-type, in the private-use range (RFC 6895 §3.1).
+const typeBINDSigningState = 65534
 
-func madeBySigner(rtype uint16) bool {
+func isDNSSECType(rtype uint16) bool {
 	switch rtype {
-	case mdns.TypeRRSIG, mdns.TypeNSEC, mdns.TypeNSEC3, mdns.TypeNSEC3PARAM, mdns.TypeDNSKEY, mdns.TypeCDS, mdns.TypeCDNSKEY, typePrivate:
+	case mdns.TypeRRSIG, mdns.TypeNSEC, mdns.TypeNSEC3, mdns.TypeNSEC3PARAM, mdns.TypeDNSKEY, mdns.TypeCDS, mdns.TypeCDNSKEY,
+		typeBINDSigningState:
 		return true
 	}
 	return false
@@ -190,5 +191,5 @@ func madeBySigner(rtype uint16) bool {
 // sameName compares names case-insensitively (RFC 4343).
 func sameName(a, b string) bool { return dns.Canonical(a) == dns.Canonical(b) }
 
-// within compares whole labels: xexample.com is not in example.com.
-func within(zone, name string) bool { return mdns.IsSubDomain(zone, name) }
+// zoneContains compares whole labels: xexample.com is not in example.com.
+func zoneContains(zone, name string) bool { return mdns.IsSubDomain(zone, name) }

@@ -14,59 +14,59 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// transfer reads a whole zone (AXFR, RFC 5936). It never returns a partial result.
-func (p *Publisher) transfer(ctx context.Context, zone string) (dns.Snapshot, error) {
+// transferZone reads a whole zone (AXFR, RFC 5936). It never returns a partial result.
+func (p *Publisher) transferZone(ctx context.Context, zone string) (dns.Snapshot, error) {
 	conn, err := p.dial(ctx)
 	if err != nil {
 		return dns.Snapshot{}, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // unblocks reads
 	defer conn.Close()                                          //nolint:errcheck // it was only read
-	r, err := p.transferOver(&pacedConn{conn: conn, timeout: p.cfg.Timeout}, zone)
+	r, err := p.transferOverStream(&idleTimeoutConn{conn: conn, timeout: p.cfg.Timeout}, zone)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = errors.Join(context.Cause(ctx), err)
 		}
-		return dns.Snapshot{}, p.transferError(zone, err)
+		return dns.Snapshot{}, p.wrapTransferError(zone, err)
 	}
-	return dns.Snapshot{Serial: r.first.Serial, Sets: r.sets.list()}, nil
+	return dns.Snapshot{Serial: r.firstSOA.Serial, Sets: r.sets.sortedSets()}, nil
 }
 
-func (p *Publisher) transferOver(stream io.ReadWriter, zone string) (*transferReader, error) {
+func (p *Publisher) transferOverStream(stream io.ReadWriter, zone string) (*transferReader, error) {
 	query := new(mdns.Msg).SetAxfr(zone)
-	wire, chain, err := sign(query, p.cfg.Transfer, p.cfg.Now)
+	wire, verifier, err := packAndSign(query, p.cfg.Transfer, p.cfg.Now)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode a DNS message: %w", err)
 	}
-	if _, err := stream.Write(frame(nil, wire)); err != nil {
+	if _, err := stream.Write(appendTCPFrame(nil, wire)); err != nil {
 		return nil, err
 	}
-	r := &transferReader{zone: zone, id: query.Id, sets: sets{}, chain: chain}
-	return r, r.read(bufio.NewReaderSize(stream, 1<<16))
+	r := &transferReader{zone: zone, id: query.Id, sets: recordSetMap{}, verifier: verifier}
+	return r, r.readAllMessages(bufio.NewReaderSize(stream, 1<<16))
 }
 
-func (p *Publisher) transferError(zone string, err error) error {
+func (p *Publisher) wrapTransferError(zone string, err error) error {
 	if rcode, ok := errors.AsType[*RcodeError](err); ok {
-		rcode.Server, rcode.Key = p.cfg.Server, keyText(p.cfg.Transfer)
+		rcode.Server, rcode.Key = p.cfg.Server, describeKey(p.cfg.Transfer)
 		return err
 	}
-	return fmt.Errorf("cannot transfer DNS zone %s: %w", zone, p.placed(err))
+	return fmt.Errorf("cannot transfer DNS zone %s: %w", zone, p.withServerAddress(err))
 }
 
-// pacedConn renews the deadline before every read and write.
-type pacedConn struct {
+// idleTimeoutConn renews the deadline before every read and write.
+type idleTimeoutConn struct {
 	conn    net.Conn
 	timeout time.Duration
 }
 
-func (c *pacedConn) Read(b []byte) (int, error) {
+func (c *idleTimeoutConn) Read(b []byte) (int, error) {
 	if err := c.conn.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 		return 0, err
 	}
 	return c.conn.Read(b)
 }
 
-func (c *pacedConn) Write(b []byte) (int, error) {
+func (c *idleTimeoutConn) Write(b []byte) (int, error) {
 	if err := c.conn.SetWriteDeadline(time.Now().Add(c.timeout)); err != nil {
 		return 0, err
 	}
@@ -75,31 +75,31 @@ func (c *pacedConn) Write(b []byte) (int, error) {
 
 // transferReader collects the records of a zone transfer.
 type transferReader struct {
-	zone  string
-	id    uint16
-	chain *chain
-	sets  sets
+	zone     string
+	id       uint16
+	verifier *tsigVerifier
+	sets     recordSetMap
 
 	messages int
-	first    *mdns.SOA // starts and ends the transfer (RFC 5936 §2.2)
+	firstSOA *mdns.SOA // starts and ends the transfer (RFC 5936 §2.2)
 	done     bool
 }
 
-// read reads until the transfer ends with a signed message.
-func (r *transferReader) read(stream io.Reader) error {
+// readAllMessages reads until the transfer ends with a signed message.
+func (r *transferReader) readAllMessages(stream io.Reader) error {
 	for !r.done {
-		wire, err := readMessage(stream)
+		wire, err := readTCPFrame(stream)
 		if err != nil {
 			return fmt.Errorf("the zone transfer was interrupted after %d messages: %w", r.messages, err)
 		}
-		if err := r.message(wire); err != nil {
+		if err := r.handleMessage(wire); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *transferReader) message(wire []byte) error {
+func (r *transferReader) handleMessage(wire []byte) error {
 	var m mdns.Msg
 	if err := m.Unpack(wire); err != nil {
 		return fmt.Errorf("message %d of the transfer is malformed: %w", r.messages+1, err)
@@ -107,16 +107,16 @@ func (r *transferReader) message(wire []byte) error {
 	if err := r.checkHeader(&m); err != nil {
 		return err
 	}
-	signed, err := r.chain.verify(wire, &m)
-	if err != nil && (!errors.Is(err, errUnsigned) || r.messages > 0 || !believedUnsigned(m.Rcode)) {
+	signed, err := r.verifier.verifyMessage(wire, &m)
+	if err != nil && (!errors.Is(err, errUnsigned) || r.messages > 0 || !isAllowedUnsignedRcode(m.Rcode)) {
 		return err
 	}
 	if m.Rcode != mdns.RcodeSuccess {
-		return &RcodeError{Zone: r.zone, Verb: "transfer", Rcode: m.Rcode, Unsigned: !signed && !r.chain.key.IsZero()}
+		return &RcodeError{Zone: r.zone, Verb: "transfer", Rcode: m.Rcode, Unsigned: !signed && !r.verifier.key.IsZero()}
 	}
 	r.messages++
 	for _, rr := range m.Answer {
-		if err := r.record(rr); err != nil {
+		if err := r.handleRecord(rr); err != nil {
 			return err
 		}
 	}
@@ -140,7 +140,7 @@ func (r *transferReader) checkHeader(m *mdns.Msg) error {
 	return nil
 }
 
-func (r *transferReader) record(rr mdns.RR) error {
+func (r *transferReader) handleRecord(rr mdns.RR) error {
 	soa, isSOA := rr.(*mdns.SOA)
 	isSOA = isSOA && sameName(soa.Hdr.Name, r.zone)
 	switch {
@@ -148,20 +148,20 @@ func (r *transferReader) record(rr mdns.RR) error {
 		return errors.New("the transfer contains records after the final SOA record")
 	case rr.Header().Class != mdns.ClassINET: // a zone has a single class (RFC 1034 §4.2)
 		return fmt.Errorf("the transfer contains %s with class %s, expected IN", rr.Header().Name, mdns.Class(rr.Header().Class))
-	case r.first == nil && !isSOA:
+	case r.firstSOA == nil && !isSOA:
 		return errors.New("the transfer does not begin with the zone's SOA record")
-	case r.first == nil:
-		r.first = soa
+	case r.firstSOA == nil:
+		r.firstSOA = soa
 	case isSOA:
-		if soa.Serial != r.first.Serial {
-			return fmt.Errorf("the zone changed during the transfer (serial %d at the start, %d at the end); try again", r.first.Serial,
+		if soa.Serial != r.firstSOA.Serial {
+			return fmt.Errorf("the zone changed during the transfer (serial %d at the start, %d at the end); try again", r.firstSOA.Serial,
 				soa.Serial)
 		}
 		r.done = true
 		return nil
-	case !within(r.zone, rr.Header().Name):
+	case !zoneContains(r.zone, rr.Header().Name):
 		return fmt.Errorf("the transfer contains %s, which is outside the zone", rr.Header().Name)
 	}
-	r.sets.add(rr)
+	r.sets.addRecord(rr)
 	return nil
 }

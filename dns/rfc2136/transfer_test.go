@@ -20,28 +20,28 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// stream builds the messages of a transfer, with an independent implementation of RFC 8945 §5.3.1.
-type stream struct {
-	t        *testing.T
-	id       uint16
-	mac      []byte
-	later    bool
-	unsigned []byte
-	out      [][]byte
+// transferStream builds the messages of a transfer, with an independent implementation of RFC 8945 §5.3.1.
+type transferStream struct {
+	t           *testing.T
+	id          uint16
+	mac         []byte
+	signedFirst bool
+	unsigned    []byte
+	out         [][]byte
 }
 
-func newStream(t *testing.T, q *mdns.Msg, mac string) *stream {
+func newTransferStream(t *testing.T, q *mdns.Msg, mac string) *transferStream {
 	raw, err := hex.DecodeString(mac)
 	if err != nil {
 		t.Error(err)
 	}
-	return &stream{t: t, id: q.Id, mac: raw}
+	return &transferStream{t: t, id: q.Id, mac: raw}
 }
 
-func (s *stream) message(rrs []string, change ...func(*mdns.Msg)) []byte {
+func (s *transferStream) packMessage(rrs []string, change ...func(*mdns.Msg)) []byte {
 	m := &mdns.Msg{MsgHdr: mdns.MsgHdr{Id: s.id, Response: true, Authoritative: true}, Compress: true}
 	for _, line := range rrs {
-		m.Answer = append(m.Answer, s.record(line))
+		m.Answer = append(m.Answer, s.parseRecord(line))
 	}
 	for _, c := range change {
 		c(m)
@@ -53,8 +53,8 @@ func (s *stream) message(rrs []string, change ...func(*mdns.Msg)) []byte {
 	return wire
 }
 
-// record has a fast path for A records, because the library's parser is slow.
-func (s *stream) record(line string) mdns.RR {
+// parseRecord has a fast path for A records, because the library's parser is slow.
+func (s *transferStream) parseRecord(line string) mdns.RR {
 	if name, ip, ok := strings.Cut(line, " 10 IN A "); ok {
 		header := mdns.RR_Header{Name: name, Rrtype: mdns.TypeA, Class: mdns.ClassINET, Ttl: 10}
 		return &mdns.A{Hdr: header, A: netip.MustParseAddr(ip).AsSlice()}
@@ -66,20 +66,20 @@ func (s *stream) record(line string) mdns.RR {
 	return rr
 }
 
-func (s *stream) plain(rrs []string, change ...func(*mdns.Msg)) *stream {
-	wire := s.message(rrs, change...)
+func (s *transferStream) addUnsigned(rrs []string, change ...func(*mdns.Msg)) *transferStream {
+	wire := s.packMessage(rrs, change...)
 	s.unsigned = append(s.unsigned, wire...)
 	s.out = append(s.out, wire)
 	return s
 }
 
-func (s *stream) signed(rrs []string, change ...func(*mdns.Msg)) *stream {
-	return s.signedAt(time.Now(), rrs, change...)
+func (s *transferStream) addSigned(rrs []string, change ...func(*mdns.Msg)) *transferStream {
+	return s.addSignedAt(time.Now(), rrs, change...)
 }
 
-func (s *stream) signedAt(at time.Time, rrs []string, change ...func(*mdns.Msg)) *stream {
-	wire := s.message(rrs, change...)
-	raw, _ := base64.StdEncoding.DecodeString(secret)
+func (s *transferStream) addSignedAt(at time.Time, rrs []string, change ...func(*mdns.Msg)) *transferStream {
+	wire := s.packMessage(rrs, change...)
+	raw, _ := base64.StdEncoding.DecodeString(testSecret)
 	h := hmac.New(sha256.New, raw)
 	h.Write(binary.BigEndian.AppendUint16(nil, uint16(len(s.mac))))
 	h.Write(s.mac)
@@ -88,15 +88,15 @@ func (s *stream) signedAt(at time.Time, rrs []string, change ...func(*mdns.Msg))
 	now := binary.BigEndian.AppendUint64(nil, uint64(at.Unix()))[2:]
 	times := append(slices.Clone(now), 300>>8, 300&255)
 	name := make([]byte, 64)
-	n, _ := mdns.PackDomainName(keyName, name, 0, nil, false)
+	n, _ := mdns.PackDomainName(testKeyName, name, 0, nil, false)
 	algorithm := make([]byte, 64)
 	a, _ := mdns.PackDomainName(mdns.HmacSHA256, algorithm, 0, nil, false)
-	if !s.later {
+	if !s.signedFirst {
 		h.Write(slices.Concat(name[:n], []byte{0, 255, 0, 0, 0, 0}, algorithm[:a], times, []byte{0, 0, 0, 0}))
 	} else {
 		h.Write(times)
 	}
-	s.mac, s.later, s.unsigned = h.Sum(nil), true, nil
+	s.mac, s.signedFirst, s.unsigned = h.Sum(nil), true, nil
 	data := slices.Concat(algorithm[:a], times, []byte{0, 32}, s.mac, binary.BigEndian.AppendUint16(nil, s.id), []byte{0, 0, 0, 0})
 	record := slices.Concat(name[:n], []byte{0, 250, 0, 255, 0, 0, 0, 0}, binary.BigEndian.AppendUint16(nil, uint16(len(data))), data)
 	wire = append(wire, record...)
@@ -105,9 +105,9 @@ func (s *stream) signedAt(at time.Time, rrs []string, change ...func(*mdns.Msg))
 	return s
 }
 
-const soa = "contract.example.com. 300 IN SOA ns.example.net. h.example.net. 7 1 1 1 5"
+const soaLine = "contract.example.com. 300 IN SOA ns.example.net. h.example.net. 7 1 1 1 5"
 
-func addresses(from, n int) []string {
+func aRecordLines(from, n int) []string {
 	lines := make([]string, n)
 	for i := range lines {
 		lines[i] = fmt.Sprintf("bank-%d.use1.contract.example.com. 10 IN A 10.%d.%d.%d", from+i, (from+i)>>16, (from+i)>>8&255,
@@ -116,30 +116,30 @@ func addresses(from, n int) []string {
 	return lines
 }
 
-func transferring(t *testing.T, make func(s *stream) *stream) *primary {
+func startTransferServer(t *testing.T, build func(s *transferStream) *transferStream) *fakePrimary {
 	t.Helper()
-	return startPrimary(t, answering(t, make))
+	return startFakePrimary(t, transferScript(t, build))
 }
 
-func answering(t *testing.T, make func(s *stream) *stream) func(int, *mdns.Msg) fault {
-	return func(int, *mdns.Msg) fault {
-		return fault{transfers: func(q *mdns.Msg, mac string) [][]byte { return make(newStream(t, q, mac)).out }}
+func transferScript(t *testing.T, build func(s *transferStream) *transferStream) func(int, *mdns.Msg) injectedFault {
+	return func(int, *mdns.Msg) injectedFault {
+		return injectedFault{transferMessages: func(q *mdns.Msg, mac string) [][]byte { return build(newTransferStream(t, q, mac)).out }}
 	}
 }
 
-func TestTransferOfSparselySignedMessages(t *testing.T) {
+func TestTransferWithUnsignedIntermediateMessages(t *testing.T) {
 	for _, gap := range []int{0, 1, 99} {
-		server := transferring(t, func(s *stream) *stream {
-			s.signed([]string{soa})
+		server := startTransferServer(t, func(s *transferStream) *transferStream {
+			s.addSigned([]string{soaLine})
 			for i := range 3 {
 				for j := range gap {
-					s.plain(addresses(1000*i+10*j, 10))
+					s.addUnsigned(aRecordLines(1000*i+10*j, 10))
 				}
-				s.signed(addresses(1000*i+990, 10))
+				s.addSigned(aRecordLines(1000*i+990, 10))
 			}
-			return s.signed([]string{soa})
+			return s.addSigned([]string{soaLine})
 		})
-		snapshot, err := server.publisher().Read(t.Context(), origin, nil)
+		snapshot, err := server.newPublisher().Read(t.Context(), testZone, nil)
 		if want := 1 + 30 + 30*gap; err != nil || len(snapshot.Sets) != want || snapshot.Serial != 7 || snapshot.Blind != "" {
 			t.Errorf("%d unsigned messages in a row: %d sets, serial %d, %q, %v; want %d sets", gap, len(snapshot.Sets), snapshot.Serial,
 				snapshot.Blind, err, want)
@@ -147,105 +147,107 @@ func TestTransferOfSparselySignedMessages(t *testing.T) {
 	}
 }
 
-func TestBadTransfers(t *testing.T) {
-	end := []string{soa}
-	var said strings.Builder
+func TestInvalidTransfersAreDiscarded(t *testing.T) {
+	end := []string{soaLine}
+	var output strings.Builder
 	for _, test := range []struct {
-		name string
-		make func(s *stream) *stream
+		name  string
+		build func(s *transferStream) *transferStream
 	}{
-		{"the connection ends early", func(s *stream) *stream { return s.signed(end).signed(addresses(0, 10)) }},
-		{"the last message is not signed", func(s *stream) *stream {
-			return s.signed(end).plain(append(addresses(0, 10), soa))
+		{"the connection ends early", func(s *transferStream) *transferStream { return s.addSigned(end).addSigned(aRecordLines(0, 10)) }},
+		{"the last message is not signed", func(s *transferStream) *transferStream {
+			return s.addSigned(end).addUnsigned(append(aRecordLines(0, 10), soaLine))
 		}},
-		{"the first message is not signed", func(s *stream) *stream { return s.plain(end).signed(end) }},
-		{"a hundred messages in a row are not signed", func(s *stream) *stream {
-			s.signed(end)
+		{"the first message is not signed", func(s *transferStream) *transferStream { return s.addUnsigned(end).addSigned(end) }},
+		{"a hundred messages in a row are not signed", func(s *transferStream) *transferStream {
+			s.addSigned(end)
 			for i := range 100 {
-				s.plain(addresses(i, 1))
+				s.addUnsigned(aRecordLines(i, 1))
 			}
-			return s.signed(end)
+			return s.addSigned(end)
 		}},
-		{"an unsigned message was changed", func(s *stream) *stream {
-			s.signed(end).plain(addresses(0, 10)).signed(end)
+		{"an unsigned message was changed", func(s *transferStream) *transferStream {
+			s.addSigned(end).addUnsigned(aRecordLines(0, 10)).addSigned(end)
 			s.out[1][len(s.out[1])-1]++ // corrupt an address in the unsigned message
 			return s
 		}},
-		{"a message is missing", func(s *stream) *stream {
-			s.signed(end).plain(addresses(0, 10)).plain(addresses(10, 10)).signed(end)
+		{"a message is missing", func(s *transferStream) *transferStream {
+			s.addSigned(end).addUnsigned(aRecordLines(0, 10)).addUnsigned(aRecordLines(10, 10)).addSigned(end)
 			s.out = slices.Delete(s.out, 1, 2)
 			return s
 		}},
-		{"SERVFAIL amid it", func(s *stream) *stream {
-			return s.signed(end).signed(nil, func(m *mdns.Msg) { m.Rcode = mdns.RcodeServerFailure })
+		{"SERVFAIL amid it", func(s *transferStream) *transferStream {
+			return s.addSigned(end).addSigned(nil, func(m *mdns.Msg) { m.Rcode = mdns.RcodeServerFailure })
 		}},
-		{"a message with another ID", func(s *stream) *stream {
-			return s.signed(end).signed(end, func(m *mdns.Msg) { m.Id++ })
+		{"a message with another ID", func(s *transferStream) *transferStream {
+			return s.addSigned(end).addSigned(end, func(m *mdns.Msg) { m.Id++ })
 		}},
-		{"a truncated message", func(s *stream) *stream {
-			return s.signed(end, func(m *mdns.Msg) { m.Truncated = true })
+		{"a truncated message", func(s *transferStream) *transferStream {
+			return s.addSigned(end, func(m *mdns.Msg) { m.Truncated = true })
 		}},
-		{"the zone changes meanwhile", func(s *stream) *stream {
-			return s.signed(end).signed([]string{strings.Replace(soa, " 7 ", " 8 ", 1)})
+		{"the zone changes meanwhile", func(s *transferStream) *transferStream {
+			return s.addSigned(end).addSigned([]string{strings.Replace(soaLine, " 7 ", " 8 ", 1)})
 		}},
-		{"no SOA", func(s *stream) *stream { return s.signed(addresses(0, 1)) }},
-		{"more after the end", func(s *stream) *stream { return s.signed(append([]string{soa, soa}, addresses(0, 1)...)) }},
-		{"a name of another zone", func(s *stream) *stream {
-			return s.signed([]string{soa, "a.xcontract.example.com. 10 IN A 10.0.0.1", soa})
+		{"no SOA", func(s *transferStream) *transferStream { return s.addSigned(aRecordLines(0, 1)) }},
+		{"more after the end", func(s *transferStream) *transferStream {
+			return s.addSigned(append([]string{soaLine, soaLine}, aRecordLines(0, 1)...))
 		}},
-		{"another class", func(s *stream) *stream {
-			return s.signed([]string{soa, "a.contract.example.com. 10 CH TXT a", soa})
+		{"a name of another zone", func(s *transferStream) *transferStream {
+			return s.addSigned([]string{soaLine, "a.xcontract.example.com. 10 IN A 10.0.0.1", soaLine})
 		}},
-		{"another zone", func(s *stream) *stream {
-			return s.signed(end, func(m *mdns.Msg) { m.SetQuestion("example.net.", mdns.TypeAXFR); m.Id, m.Response = s.id, true })
+		{"another class", func(s *transferStream) *transferStream {
+			return s.addSigned([]string{soaLine, "a.contract.example.com. 10 CH TXT a", soaLine})
 		}},
-		{"a message that is cut off", func(s *stream) *stream {
-			s.signed(end)
+		{"another zone", func(s *transferStream) *transferStream {
+			return s.addSigned(end, func(m *mdns.Msg) { m.SetQuestion("example.net.", mdns.TypeAXFR); m.Id, m.Response = s.id, true })
+		}},
+		{"a message that is cut off", func(s *transferStream) *transferStream {
+			s.addSigned(end)
 			s.out[0] = s.out[0][:30]
 			return s
 		}},
-		{"clocks differ", func(s *stream) *stream {
-			return s.signed(end).signedAt(time.Now().Add(400*time.Second), end)
+		{"clocks differ", func(s *transferStream) *transferStream {
+			return s.addSigned(end).addSignedAt(time.Now().Add(400*time.Second), end)
 		}},
-		{"no message", func(s *stream) *stream { return s }},
+		{"no message", func(s *transferStream) *transferStream { return s }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // virtual time makes the clock skew exact
-				server := newPrimary(t, answering(t, test.make))
-				snapshot, err := server.publisher(server.inMemory).Read(t.Context(), origin, []string{"a." + origin})
+				server := newFakePrimary(t, transferScript(t, test.build))
+				snapshot, err := server.newPublisher(server.useInMemoryConn).Read(t.Context(), testZone, []string{"a." + testZone})
 				if err == nil || len(snapshot.Sets) != 0 {
 					t.Errorf("%d sets of a bad transfer are used: %v", len(snapshot.Sets), err)
 				}
-				fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+				fmt.Fprintf(&output, "%s: %v\n", test.name, err)
 			})
 		})
 	}
-	golden.Assert(t, said.String(), "errors-transfer.golden")
+	golden.Assert(t, output.String(), "errors-transfer.golden")
 }
 
-func TestTransferOfALargeZone(t *testing.T) {
+func TestTransferLargeZone(t *testing.T) {
 	const messages, each = 50, 2000
-	server := transferring(t, func(s *stream) *stream {
-		s.signed([]string{soa})
+	server := startTransferServer(t, func(s *transferStream) *transferStream {
+		s.addSigned([]string{soaLine})
 		for i := range messages {
-			s.plain(addresses(i*each, each))
+			s.addUnsigned(aRecordLines(i*each, each))
 			if i%20 == 19 {
-				s.signed(nil)
+				s.addSigned(nil)
 			}
 		}
-		return s.signed([]string{soa})
+		return s.addSigned([]string{soaLine})
 	})
-	snapshot, err := server.publisher(func(c *rfc2136.Config) { c.Timeout = time.Minute }).Read(t.Context(), origin, nil)
+	snapshot, err := server.newPublisher(func(c *rfc2136.Config) { c.Timeout = time.Minute }).Read(t.Context(), testZone, nil)
 	if err != nil || len(snapshot.Sets) != messages*each+1 {
 		t.Errorf("%d sets, %v; want %d", len(snapshot.Sets), err, messages*each+1)
 	}
 }
 
 // DNSSEC records are dropped, names are lower-cased, and unknown types are kept.
-func TestWhatATransferHolds(t *testing.T) {
-	server := transferring(t, func(s *stream) *stream {
-		return s.signed([]string{
-			soa,
+func TestTransferNormalisesRecords(t *testing.T) {
+	server := startTransferServer(t, func(s *transferStream) *transferStream {
+		return s.addSigned([]string{
+			soaLine,
 			"contract.example.com. 300 IN NS NS.example.net.",
 			"contract.example.com. 300 IN DNSKEY 257 3 13 " +
 				"mdsswUyr3DPW132mOi8V9xESWE8jTo0dxCjjnopKl+GqJxpVXckHAeF+KkxLbxILfDLUT0rAK9iUzy1L53eKGQ==",
@@ -257,10 +259,10 @@ func TestWhatATransferHolds(t *testing.T) {
 			"_sql._tcp.contract.example.com. 30 IN SRV 0 100 26257 A.Contract.Example.com.",
 			"x.contract.example.com. 10 IN TYPE4711 \\# 2 abcd",
 			`_owner.a.contract.example.com. 10 IN TXT "v1;A=B" "two"`,
-			soa,
+			soaLine,
 		})
 	})
-	snapshot, err := server.publisher().Read(t.Context(), origin, nil)
+	snapshot, err := server.newPublisher().Read(t.Context(), testZone, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,11 +13,11 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// fudge is the allowed clock skew (RFC 8945 §10 recommends 300).
-const fudge = 300
+// tsigFudgeSeconds is the allowed clock skew (RFC 8945 §10 recommends 300).
+const tsigFudgeSeconds = 300
 
-// maxUnsigned limits consecutive unsigned messages in a transfer (RFC 8945 §5.3.1).
-const maxUnsigned = 99
+// maxUnsignedMessages limits consecutive unsigned messages in a transfer (RFC 8945 §5.3.1).
+const maxUnsignedMessages = 99
 
 // Errors for replies that cannot be authenticated.
 var (
@@ -26,74 +26,74 @@ var (
 		"traffic was tampered with")
 )
 
-// sign packs a request, signs it if there is a key, and returns the verifier for its reply.
-func sign(m *mdns.Msg, key Key, now func() time.Time) ([]byte, *chain, error) {
+// packAndSign packs a request, signs it if there is a key, and returns the verifier for its reply.
+func packAndSign(m *mdns.Msg, key Key, now func() time.Time) ([]byte, *tsigVerifier, error) {
 	m.Compress = true
-	c := &chain{key: key, now: now}
+	c := &tsigVerifier{key: key, now: now}
 	if key.IsZero() {
 		wire, err := m.Pack()
 		return wire, c, err
 	}
-	m.SetTsig(key.Name, key.Algorithm+".", fudge, now().Unix())
+	m.SetTsig(key.Name, key.Algorithm+".", tsigFudgeSeconds, now().Unix())
 	wire, mac, err := mdns.TsigGenerateWithProvider(m, c, "", false)
 	c.mac = mac
 	return wire, c, err
 }
 
-func tsigRoom(key Key) int {
+func maxTSIGSize(key Key) int {
 	if key.IsZero() {
 		return 0
 	}
 	return len(key.Name) + 1 + 10 + len(key.Algorithm) + 2 + 16 + key.newMAC().Size()
 }
 
-// chain verifies the messages of one reply in order (RFC 8945 §5.3, §5.3.1). The library alone rejects unsigned messages within a
+// tsigVerifier verifies the messages of one reply in order (RFC 8945 §5.3, §5.3.1). The library alone rejects unsigned messages within a
 // transfer and cannot use our clock.
-type chain struct {
-	key      Key
-	now      func() time.Time
-	mac      string // hex MAC of the request, then of the last signed message
-	later    bool
-	unsigned [][]byte
+type tsigVerifier struct {
+	key           Key
+	now           func() time.Time
+	mac           string // hex MAC of the request, then of the last signed message
+	verifiedFirst bool
+	unsigned      [][]byte
 }
 
-var _ mdns.TsigProvider = (*chain)(nil)
+var _ mdns.TsigProvider = (*tsigVerifier)(nil)
 
 // Generate computes a message's MAC.
-func (c *chain) Generate(msg []byte, _ *mdns.TSIG) ([]byte, error) {
+func (c *tsigVerifier) Generate(msg []byte, _ *mdns.TSIG) ([]byte, error) {
 	mac := c.key.newMAC()
 	mac.Write(msg)
 	return mac.Sum(nil), nil
 }
 
-// verify verifies the next message without modifying it, and reports whether it was signed. An unsigned message cannot be trusted until a
-// signed one follows. The error is a *TSIGError, errUnsigned or errBadMAC.
-func (c *chain) verify(wire []byte, m *mdns.Msg) (bool, error) {
+// verifyMessage verifies the next message without modifying it, and reports whether it was signed. An unsigned message cannot be trusted
+// until a signed one follows. The error is a *TSIGError, errUnsigned or errBadMAC.
+func (c *tsigVerifier) verifyMessage(wire []byte, m *mdns.Msg) (bool, error) {
 	sig := m.IsTsig()
 	switch {
 	case c.key.IsZero():
 		return true, nil
-	case sig == nil && (!c.later || len(c.unsigned) >= maxUnsigned):
+	case sig == nil && (!c.verifiedFirst || len(c.unsigned) >= maxUnsignedMessages):
 		return false, errUnsigned
 	case sig == nil:
 		c.unsigned = append(c.unsigned, wire)
 		return false, nil
 	case sig.Error != mdns.RcodeSuccess:
-		return false, c.refused(sig)
+		return false, c.rejectionError(sig)
 	case m.Rcode == mdns.RcodeNotAuth:
 		return true, nil // the library cannot verify NOTAUTH, which is also accepted unsigned
 	}
-	err := mdns.TsigVerifyWithProvider(bytes.Clone(wire), c, c.mac, c.later)
+	err := mdns.TsigVerifyWithProvider(bytes.Clone(wire), c, c.mac, c.verifiedFirst)
 	if err != nil && !errors.Is(err, mdns.ErrTime) { // ErrTime uses the system clock; Verify has checked ours
 		return false, err
 	}
-	c.later, c.unsigned = true, nil
+	c.verifiedFirst, c.unsigned = true, nil
 	return true, nil
 }
 
 // Verify checks a message's MAC. The library passes the previous MAC with its length, the message and the TSIG variables. Unsigned
 // messages since that MAC are inserted after it.
-func (c *chain) Verify(signed []byte, sig *mdns.TSIG) error {
+func (c *tsigVerifier) Verify(signed []byte, sig *mdns.TSIG) error {
 	if !sameName(sig.Hdr.Name, c.key.Name) || !sameName(sig.Algorithm, c.key.Algorithm) {
 		return fmt.Errorf("the response is signed with key %s (%s), expected %s", sig.Hdr.Name, sig.Algorithm, c.key)
 	}
@@ -116,8 +116,8 @@ func (c *chain) Verify(signed []byte, sig *mdns.TSIG) error {
 	return nil
 }
 
-// refused returns why the server rejected our signature.
-func (c *chain) refused(sig *mdns.TSIG) error {
+// rejectionError returns why the server rejected our signature.
+func (c *tsigVerifier) rejectionError(sig *mdns.TSIG) error {
 	e := &TSIGError{Key: c.key.Name, Code: int(sig.Error)}
 	// RFC 8945 §5.2.3: the server's time in seconds, as 48 bits.
 	if other, err := hex.DecodeString(sig.OtherData); err == nil && e.Code == mdns.RcodeBadTime && len(other) == 6 {

@@ -11,18 +11,18 @@ import (
 )
 
 // By default the kernel picks the source address by route, and clients ignore replies from another address.
-func TestRepliesComeFromTheAddressAsked(t *testing.T) {
-	for listen, asked := range map[string][]string{
+func TestWildcardListenerRepliesFromQueriedAddress(t *testing.T) {
+	for listen, hosts := range map[string][]string{
 		"0.0.0.0:0": {"127.0.0.1", "127.0.0.2"},
 		"[::]:0":    {"127.0.0.1", "127.0.0.2", "::1"},
 	} {
 		t.Run(listen, func(t *testing.T) {
-			_, address := startAt(t, listen, serve.Config{Topology: bank()})
+			_, address := startServerAt(t, listen, serve.Config{Topology: bankTopology()})
 			_, port, _ := net.SplitHostPort(address)
-			for _, host := range asked {
+			for _, host := range hosts {
 				for _, network := range []string{"udp", "tcp"} {
 					client := mdns.Client{Net: network, Timeout: 5 * time.Second} // a connected socket ignores other senders
-					reply, _, err := client.Exchange(question(origin, mdns.TypeSOA), net.JoinHostPort(host, port))
+					reply, _, err := client.Exchange(newQuery(zoneOrigin, mdns.TypeSOA), net.JoinHostPort(host, port))
 					if err != nil || len(reply.Answer) != 1 {
 						t.Errorf("%s over %s: %v, %v", host, network, reply, err)
 					}

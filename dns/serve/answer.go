@@ -2,8 +2,8 @@ package serve
 
 import mdns "github.com/miekg/dns"
 
-// udpSize is the largest UDP response, and the advertised EDNS size. It avoids IP fragmentation (DNS Flag Day 2020).
-const udpSize = 1232
+// maxUDPSize is the largest UDP response, and the advertised EDNS size. It avoids IP fragmentation (DNS Flag Day 2020).
+const maxUDPSize = 1232
 
 // Transport is the protocol of a query, which limits the size of its response.
 type Transport int
@@ -18,34 +18,34 @@ const (
 func (z *Zone) Answer(query *mdns.Msg, transport Transport) *mdns.Msg {
 	reply := new(mdns.Msg).SetReply(query)
 	if acceptEDNS(query, reply) && acceptQuestion(query, reply) {
-		z.current.Load().resolve(reply, reply.Question[0], sizeLimit(query, transport))
+		z.current.Load().resolveQuestion(reply, reply.Question[0], maxReplySize(query, transport))
 	}
-	limit(query, reply, transport)
+	truncateReply(query, reply, transport)
 	return reply
 }
 
 // acceptEDNS adds an OPT record to the reply if the query has one (RFC 6891 §6.1.1). It sets an error rcode and returns false for
 // multiple OPT records or an unsupported EDNS version.
 func acceptEDNS(query, reply *mdns.Msg) bool {
-	var asked []*mdns.OPT
+	var opts []*mdns.OPT
 	for _, rr := range query.Extra {
 		if opt, ok := rr.(*mdns.OPT); ok {
-			asked = append(asked, opt)
+			opts = append(opts, opt)
 		}
 	}
-	if len(asked) == 0 {
+	if len(opts) == 0 {
 		return true
 	}
 	opt := &mdns.OPT{Hdr: mdns.RR_Header{Name: ".", Rrtype: mdns.TypeOPT}}
-	opt.SetUDPSize(udpSize)
-	if asked[0].Do() {
+	opt.SetUDPSize(maxUDPSize)
+	if opts[0].Do() {
 		opt.SetDo() // RFC 3225 §3: echo DO, although the zone is unsigned
 	}
 	reply.Extra = append(reply.Extra, opt)
 	switch {
-	case len(asked) > 1:
+	case len(opts) > 1:
 		reply.Rcode = mdns.RcodeFormatError
-	case asked[0].Version() != 0:
+	case opts[0].Version() != 0:
 		reply.Rcode = mdns.RcodeBadVers
 	}
 	return reply.Rcode == mdns.RcodeSuccess
@@ -62,12 +62,12 @@ func acceptQuestion(query, reply *mdns.Msg) bool {
 	case query.Question[0].Qclass != mdns.ClassINET:
 		reply.Rcode = mdns.RcodeRefused
 	default:
-		reply.Rcode = typeRcode(query.Question[0].Qtype)
+		reply.Rcode = rcodeForQueryType(query.Question[0].Qtype)
 	}
 	return reply.Rcode == mdns.RcodeSuccess
 }
 
-func typeRcode(qtype uint16) int {
+func rcodeForQueryType(qtype uint16) int {
 	switch {
 	case qtype == mdns.TypeAXFR || qtype == mdns.TypeIXFR:
 		return mdns.RcodeRefused
@@ -78,15 +78,15 @@ func typeRcode(qtype uint16) int {
 	}
 }
 
-// resolve fills in the reply to q. It unpacks an RRset only far enough to exceed maxSize, which triggers truncation.
-func (s *snapshot) resolve(reply *mdns.Msg, q mdns.Question, most int) {
-	name, ok := appendName(nil, q.Name)
-	if !ok || !isBelow(lower(name), s.apex) {
+// resolveQuestion fills in the reply to q. It unpacks an RRset only far enough to exceed maxSize, which triggers truncation.
+func (s *zoneSnapshot) resolveQuestion(reply *mdns.Msg, q mdns.Question, maxSize int) {
+	name, ok := appendWireName(nil, q.Name)
+	if !ok || !isEqualOrSubdomain(lowercaseWireName(name), s.apex) {
 		reply.Rcode = mdns.RcodeRefused
 		return
 	}
-	found, exists := s.find(name)
-	if found.unknown() || !exists && s.isUnreadName(name) {
+	found, exists := s.findNode(name)
+	if found.isUnknown() || !exists && s.isInUnknownSubtree(name) {
 		reply.Rcode = mdns.RcodeServerFailure
 		return
 	}
@@ -94,48 +94,48 @@ func (s *snapshot) resolve(reply *mdns.Msg, q mdns.Question, most int) {
 	if !exists {
 		reply.Rcode = mdns.RcodeNameError
 	}
-	asked, ok := found.lookup(q.Qtype)
+	rrset, ok := found.rrsetForQueryType(q.Qtype)
 	if !ok {
-		reply.Ns = append(reply.Ns, s.soa(NegativeTTL))
+		reply.Ns = append(reply.Ns, s.soaRecord(NegativeTTL))
 		return
 	}
 	// Echo the question's letter case, which resolvers check to detect spoofing (DNS 0x20).
-	reply.Answer = asked.rrs(q.Name, most)
+	reply.Answer = rrset.unpackRecords(q.Name, maxSize)
 	if q.Qtype == mdns.TypeNS {
-		reply.Extra = append(s.glue(), reply.Extra...)
+		reply.Extra = append(s.glueRecords(), reply.Extra...)
 	}
 }
 
-// lookup returns the RRset of a type, or the first RRset for ANY (RFC 8482 §4.1).
-func (e entry) lookup(qtype uint16) (set, bool) {
+// rrsetForQueryType returns the RRset of a type, or the first RRset for ANY (RFC 8482 §4.1).
+func (e tableNode) rrsetForQueryType(qtype uint16) (packedRRSet, bool) {
 	if qtype == mdns.TypeANY {
-		for s := range e.each() {
+		for s := range e.allRRSets() {
 			return s, true
 		}
 	}
-	return e.of(qtype)
+	return e.rrsetOfType(qtype)
 }
 
-// glue returns the address records of the zone's DNS server.
-func (s *snapshot) glue() []mdns.RR {
-	name, _ := appendName(nil, s.server())
-	server, _ := s.find(name)
+// glueRecords returns the address records of the zone's DNS server.
+func (s *zoneSnapshot) glueRecords() []mdns.RR {
+	name, _ := appendWireName(nil, s.nameServerName())
+	server, _ := s.findNode(name)
 	var out []mdns.RR
 	for _, family := range []uint16{mdns.TypeA, mdns.TypeAAAA} {
-		if addresses, ok := server.of(family); ok {
-			out = append(out, addresses.rrs(s.server(), mdns.MaxMsgSize)...)
+		if addresses, ok := server.rrsetOfType(family); ok {
+			out = append(out, addresses.unpackRecords(s.nameServerName(), mdns.MaxMsgSize)...)
 		}
 	}
 	return out
 }
 
-// limit cuts a reply to the client's size limit, and sets TC if it dropped records (RFC 2181 §9, RFC 6891 §6.2.5).
-func limit(query, reply *mdns.Msg, transport Transport) {
-	reply.Truncate(sizeLimit(query, transport))
+// truncateReply cuts a reply to the client's size limit, and sets TC if it dropped records (RFC 2181 §9, RFC 6891 §6.2.5).
+func truncateReply(query, reply *mdns.Msg, transport Transport) {
+	reply.Truncate(maxReplySize(query, transport))
 	reply.Compress = true
 }
 
-func sizeLimit(query *mdns.Msg, transport Transport) int {
+func maxReplySize(query *mdns.Msg, transport Transport) int {
 	if transport == TCP {
 		return mdns.MaxMsgSize
 	}
@@ -143,5 +143,5 @@ func sizeLimit(query *mdns.Msg, transport Transport) int {
 	if opt == nil {
 		return mdns.MinMsgSize
 	}
-	return min(udpSize, max(mdns.MinMsgSize, int(opt.UDPSize())))
+	return min(maxUDPSize, max(mdns.MinMsgSize, int(opt.UDPSize())))
 }

@@ -13,21 +13,21 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 )
 
-const behindPause = 10 * time.Millisecond
+const catchUpInitialBackoff = 10 * time.Millisecond
 
-// Behind lists the EndpointSlices of every cluster whose watch appears healthy, and waits for the watch to catch up with the list. It
-// returns the sorted names of those that are unreachable or have not caught up when ctx is done. For the others, View is afterwards at
-// least as recent as this call.
-func (s *Server) Behind(ctx context.Context) []string {
+// FindStaleClusters lists the EndpointSlices of every cluster whose watch appears healthy, and waits for the watch to catch up with the
+// list. It returns the sorted names of those that are unreachable or have not caught up when ctx is done. For the others, View is
+// afterwards at least as recent as this call.
+func (s *Server) FindStaleClusters(ctx context.Context) []string {
 	errs := make([]error, len(s.watchers))
 	var group sync.WaitGroup
 	for i, w := range s.watchers {
 		if w.status().Err == nil { // otherwise it is already known to be stale
-			group.Go(func() { errs[i] = w.catchUp(ctx) })
+			group.Go(func() { errs[i] = w.waitUntilCaughtUp(ctx) })
 		}
 	}
 	group.Wait()
-	s.rebuild() // rebuildLoop may not have run yet
+	s.rebuildZone() // rebuildLoop may not have run yet
 	var out []string
 	for i, err := range errs {
 		if err != nil {
@@ -40,48 +40,48 @@ func (s *Server) Behind(ctx context.Context) []string {
 	return out
 }
 
-func (w *watcher) catchUp(ctx context.Context) error {
-	client, _, err := w.source.connector().Client()
+func (w *clusterWatcher) waitUntilCaughtUp(ctx context.Context) error {
+	client, _, err := w.source.effectiveConnector().Client()
 	if err != nil {
 		return err
 	}
-	for pause := behindPause; ; pause *= 2 {
-		list, err := client.DiscoveryV1().EndpointSlices(w.source.Namespace).List(ctx, metav1.ListOptions{LabelSelector: w.selector()})
+	for backoff := catchUpInitialBackoff; ; backoff *= 2 {
+		list, err := client.DiscoveryV1().EndpointSlices(w.source.Namespace).List(ctx, metav1.ListOptions{LabelSelector: w.labelSelector()})
 		if err != nil {
 			return err
 		}
-		if w.knows(list) {
+		if w.hasCaughtUpWith(list) {
 			return nil
 		}
-		if sleep(ctx, pause); ctx.Err() != nil {
+		if sleepContext(ctx, backoff); ctx.Err() != nil {
 			return fmt.Errorf("the API server is reachable, but the EndpointSlice watch has not delivered the latest changes, so DNS "+
 				"records may be stale: %w", context.Cause(ctx))
 		}
 	}
 }
 
-// knows reports whether the watch cache is at least as recent as list.
-func (w *watcher) knows(list *discoveryv1.EndpointSliceList) bool {
+// hasCaughtUpWith reports whether the watch cache is at least as recent as list.
+func (w *clusterWatcher) hasCaughtUpWith(list *discoveryv1.EndpointSliceList) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	listed := map[types.NamespacedName]bool{}
 	for _, slice := range list.Items {
-		held := w.slices.slices[key(&slice)]
-		if held == nil || !asNew(held.ResourceVersion, slice.ResourceVersion) {
+		cached := w.sliceCache.slices[sliceKey(&slice)]
+		if cached == nil || !isResourceVersionAtLeast(cached.ResourceVersion, slice.ResourceVersion) {
 			return false
 		}
-		listed[key(&slice)] = true
+		listed[sliceKey(&slice)] = true
 	}
-	for name, held := range w.slices.slices {
-		if !listed[name] && !asNew(held.ResourceVersion, list.ResourceVersion) {
+	for name, cached := range w.sliceCache.slices {
+		if !listed[name] && !isResourceVersionAtLeast(cached.ResourceVersion, list.ResourceVersion) {
 			return false // the watch has not seen the deletion
 		}
 	}
 	return true
 }
 
-// asNew compares two resource versions (KEP-5504).
-func asNew(one, other string) bool {
-	order, err := resourceversion.CompareResourceVersion(one, other)
-	return one == other || err == nil && order > 0
+// isResourceVersionAtLeast compares two resource versions (KEP-5504).
+func isResourceVersionAtLeast(version, minimum string) bool {
+	order, err := resourceversion.CompareResourceVersion(version, minimum)
+	return version == minimum || err == nil && order > 0
 }

@@ -22,8 +22,8 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// exchange is a Connector whose client the test can replace.
-type exchange struct {
+// fakeConnector is a Connector whose client the test can replace.
+type fakeConnector struct {
 	mu       sync.Mutex
 	client   kubernetes.Interface
 	replaced chan struct{}
@@ -31,9 +31,9 @@ type exchange struct {
 
 var errNoCredentials = errors.New("no credentials yet")
 
-func newExchange() *exchange { return &exchange{replaced: make(chan struct{})} }
+func newFakeConnector() *fakeConnector { return &fakeConnector{replaced: make(chan struct{})} }
 
-func (e *exchange) Client() (kubernetes.Interface, <-chan struct{}, error) {
+func (e *fakeConnector) Client() (kubernetes.Interface, <-chan struct{}, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.client == nil {
@@ -42,7 +42,7 @@ func (e *exchange) Client() (kubernetes.Interface, <-chan struct{}, error) {
 	return e.client, e.replaced, nil
 }
 
-func (e *exchange) set(client kubernetes.Interface) {
+func (e *fakeConnector) setClient(client kubernetes.Interface) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	close(e.replaced)
@@ -50,100 +50,102 @@ func (e *exchange) set(client kubernetes.Interface) {
 }
 
 // Without a client, names return SERVFAIL. A new client is used immediately, and the old records remain until it has synced.
-func TestClientComesLaterAndChanges(t *testing.T) {
-	use1, euw1, moved := newCluster(t, "use1"), newCluster(t, "euw1"), newCluster(t, "euw1")
-	use1.put(t, "s", slicePod("bank-0", "a", "10.1.0.4"))
-	euw1.put(t, "s", slicePod("bank-0", "b", "10.2.0.4"))
-	moved.put(t, "s", slicePod("bank-0", "c", "10.3.0.4"))
-	later := newExchange()
-	source := euw1.source()
-	source.Client, source.Connector = nil, later
-	server, address := start(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source(), source}})
-	eventually(t, address, "bank-0.use1."+origin, "NOERROR[10.1.0.4]")
-	eventually(t, address, "bank-0.euw1."+origin, "SERVFAIL[]")
+func TestConnectorClientIsAddedAndReplaced(t *testing.T) {
+	use1, euw1, moved := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	euw1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "b", "10.2.0.4"))
+	moved.addEndpoints(t, "s", newSliceEndpoint("bank-0", "c", "10.3.0.4"))
+	connector := newFakeConnector()
+	source := euw1.asSource()
+	source.Client, source.Connector = nil, connector
+	server, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), source}})
+	assertEventuallyResolves(t, address, "bank-0.use1."+zoneOrigin, "NOERROR[10.1.0.4]")
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "SERVFAIL[]")
 	if !server.Synced("use1") || server.Synced("euw1") || server.Synced("mars") {
 		t.Errorf("synced: use1 %t, euw1 %t, mars %t", server.Synced("use1"), server.Synced("euw1"), server.Synced("mars"))
 	}
-	waitFor(t, "the reason", func() bool { return errors.Is(server.Status()[0].Err, errNoCredentials) })
-	later.set(euw1.client)
-	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
+	waitForCondition(t, "the reason", func() bool { return errors.Is(server.Status()[0].Err, errNoCredentials) })
+	connector.setClient(euw1.client)
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "NOERROR[10.2.0.4]")
 	moved.down.Store(true)
-	later.set(moved.client)
-	waitFor(t, "the new client's failure", func() bool { return errors.Is(server.Status()[0].Err, errDown) })
-	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
+	connector.setClient(moved.client)
+	waitForCondition(t, "the new client's failure", func() bool { return errors.Is(server.Status()[0].Err, errClusterDown) })
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "NOERROR[10.2.0.4]")
 	moved.down.Store(false)
-	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.3.0.4]")
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "NOERROR[10.3.0.4]")
 }
 
 // An earlier "no credentials" error must not suppress the new client's error. An ongoing failure is logged again after ten minutes.
-func TestLogTellsOfTheNextFailure(t *testing.T) {
-	log := &sharedLog{}
-	var passed atomic.Int64 // minutes
-	euw1, later := newCluster(t, "euw1"), newExchange()
+func TestWatchFailureIsLoggedForEachNewClient(t *testing.T) {
+	log := &capturedLog{}
+	var elapsed atomic.Int64 // minutes
+	euw1, connector := newFakeCluster(t, "euw1"), newFakeConnector()
 	euw1.down.Store(true)
-	start(t, serve.Config{
-		Topology: bank(), Log: log.logger(),
-		Now:     func() time.Time { return time.Unix(1_700_000_000+60*passed.Load(), 0) },
-		Sources: []serve.Source{{Cluster: "euw1", Namespace: namespace, Connector: later, Services: euw1.source().Services}},
+	startServer(t, serve.Config{
+		Topology: bankTopology(), Log: log.logger(),
+		Now:     func() time.Time { return time.Unix(1_700_000_000+60*elapsed.Load(), 0) },
+		Sources: []serve.Source{{Cluster: "euw1", Namespace: testNamespace, Connector: connector, Services: euw1.asSource().Services}},
 	})
-	waitFor(t, "a log entry for the missing credentials", func() bool { return log.count(errNoCredentials.Error()) == 1 })
-	later.set(euw1.client)
-	waitFor(t, "a log entry for the failure with credentials", func() bool { return log.count(errDown.Error()) == 1 })
-	passed.Store(10)
-	waitFor(t, "a log entry for the ongoing failure", func() bool { return log.count(" for=10m0s") == 1 })
+	waitForCondition(t, "a log entry for the missing credentials",
+		func() bool { return log.countOccurrences(errNoCredentials.Error()) == 1 })
+	connector.setClient(euw1.client)
+	waitForCondition(t, "a log entry for the failure with credentials",
+		func() bool { return log.countOccurrences(errClusterDown.Error()) == 1 })
+	elapsed.Store(10)
+	waitForCondition(t, "a log entry for the ongoing failure", func() bool { return log.countOccurrences(" for=10m0s") == 1 })
 	euw1.down.Store(false)
-	waitFor(t, "a log entry for the recovery", func() bool { return log.count("level=WARN") == 4 })
-	golden.Assert(t, log.lines("WARN"), "log-never-read.golden")
+	waitForCondition(t, "a log entry for the recovery", func() bool { return log.countOccurrences("level=WARN") == 4 })
+	golden.Assert(t, log.uniqueLinesAtLevel("WARN"), "log-never-read.golden")
 }
 
 // If listing is allowed and watching is forbidden, the repeated lists must not count as recoveries in the log or the status.
-func TestListIsNoWatch(t *testing.T) {
-	euw1 := newCluster(t, "euw1")
-	euw1.put(t, "s", slicePod("bank-0", "b", "10.2.0.4"))
+func TestSuccessfulListDoesNotClearWatchError(t *testing.T) {
+	euw1 := newFakeCluster(t, "euw1")
+	euw1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "b", "10.2.0.4"))
 	var watches atomic.Int32
 	forbidden := apierrors.NewForbidden(discoveryv1.Resource("endpointslices"), "", errors.New("no"))
 	euw1.client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {
 		watches.Add(1)
 		return true, nil, forbidden
 	})
-	log := &sharedLog{}
-	server, address := start(t, serve.Config{
-		Topology: bank(), Sources: []serve.Source{euw1.source()}, Now: fixed(1_700_000_000), Log: log.logger(),
+	log := &capturedLog{}
+	server, address := startServer(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{euw1.asSource()}, Now: fixedClock(1_700_000_000), Log: log.logger(),
 	})
-	waitFor(t, "a few attempts", func() bool { return watches.Load() > 4 })
-	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
-	if log.count("level=WARN") != 1 || server.Status()[0].Err == nil {
-		t.Errorf("status is %v, log:\n%s", server.Status()[0].Err, log.lines("WARN"))
+	waitForCondition(t, "a few attempts", func() bool { return watches.Load() > 4 })
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "NOERROR[10.2.0.4]")
+	if log.countOccurrences("level=WARN") != 1 || server.Status()[0].Err == nil {
+		t.Errorf("status is %v, log:\n%s", server.Status()[0].Err, log.uniqueLinesAtLevel("WARN"))
 	}
 }
 
-func waitFor(t *testing.T, what string, ok func() bool) {
+func waitForCondition(t *testing.T, description string, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
+			t.Fatalf("timed out waiting for %s", description)
 		}
 	}
 }
 
-func TestHealth(t *testing.T) {
-	var why error
-	ask := func(path string) string {
+func TestHealthHandler(t *testing.T) {
+	var readyErr error
+	get := func(path string) string {
 		t.Helper()
 		recorder := httptest.NewRecorder()
 		serve.Health(func() error {
-			return why
+			return readyErr
 		}, nil).ServeHTTP(recorder, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 		return http.StatusText(recorder.Code) + ": " + strings.TrimSpace(recorder.Body.String())
 	}
 	expect := func(path, want string) {
 		t.Helper()
-		if got := ask(path); got != want {
+		if got := get(path); got != want {
 			t.Errorf("%s answers %q, want %q", path, got, want)
 		}
 	}
 	expect("/readyz", "OK: ok")
-	why = errors.New("cluster use1 was not read yet")
+	readyErr = errors.New("cluster use1 was not read yet")
 	expect("/readyz", "Service Unavailable: not ready: cluster use1 was not read yet")
 	expect("/livez", "OK: ok")
 	expect("/", "Not Found: 404 page not found")

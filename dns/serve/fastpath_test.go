@@ -17,8 +17,8 @@ import (
 
 const testZone = "Bank.DB.example.com"
 
-// fleet returns two regions of n dual-stack replicas each. The last replica of each has no address yet.
-func fleet(n int, unread ...string) Contents {
+// dualStackContents returns two regions of n dual-stack replicas each. The last replica of each has no address yet.
+func dualStackContents(n int, unread ...string) Contents {
 	c := Contents{
 		Topology: &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 			DNS: regions.DNS{Zone: testZone, TTL: "10s"},
@@ -45,13 +45,13 @@ func fleet(n int, unread ...string) Contents {
 	return c
 }
 
-func unknownSeeds(c Contents) Contents {
+func withUnknownSeeds(c Contents) Contents {
 	c.Slots, c.UnknownSeeds = nil, len(c.Slots)
 	return c
 }
 
-// partlyKnown moves all clusters into one region and drops the pods' IPv6 addresses.
-func partlyKnown(c Contents) Contents {
+// withSingleIPv4Region moves all clusters into one region and drops the pods' IPv6 addresses.
+func withSingleIPv4Region(c Contents) Contents {
 	first, second := c.Topology.Spec.Regions[0], c.Topology.Spec.Regions[1]
 	first.Clusters = append(first.Clusters, second.Clusters...)
 	c.Topology.Spec.Regions = []regions.Region{first}
@@ -61,21 +61,21 @@ func partlyKnown(c Contents) Contents {
 	return c
 }
 
-func clockAt(seconds int64) func() time.Time {
+func fixedClock(seconds int64) func() time.Time {
 	return func() time.Time { return time.Unix(seconds, 0) }
 }
 
-// drawName draws a name in random letter case, which may or may not exist in the zone.
-func drawName(t *rapid.T) string {
+// randomQueryName draws a name in random letter case, which may or may not exist in the zone.
+func randomQueryName(t *rapid.T) string {
 	zone := rapid.SampledFrom([]string{
 		testZone, testZone, testZone, testZone, testZone, testZone, "example.com", "bank.db.example.org", ".",
 	}).Draw(t, "zone")
-	below := rapid.SampledFrom([]string{
+	prefix := rapid.SampledFrom([]string{
 		"", "ns1.", "us-east1.", "europe-west1.", "use1.", "euw1.", "bank-0.use1.", "bank-2.euw1.", "bank-7.use1.", "bank-99.use1.",
 		"x.bank-0.use1.", "bank-99.euw1.", "x.bank-0.euw1.", "join-0.", "join-3.", "join-9.", "_tcp.", "_sql._tcp.", "nothing.", "*.",
 		`a\.b.`, `\000.`, strings.Repeat("l", 63) + ".",
 	}).Draw(t, "below")
-	name := mdns.Fqdn(below + strings.TrimPrefix(zone, "."))
+	name := mdns.Fqdn(prefix + strings.TrimPrefix(zone, "."))
 	letters := []byte(name)
 	for i, mask := range rapid.SliceOfN(rapid.Bool(), len(letters), len(letters)).Draw(t, "case") {
 		if c := letters[i]; mask && ('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z') {
@@ -85,7 +85,7 @@ func drawName(t *rapid.T) string {
 	return string(letters)
 }
 
-func drawQuery(t *rapid.T) *mdns.Msg {
+func randomQuery(t *rapid.T) *mdns.Msg {
 	m := new(mdns.Msg)
 	m.Id = rapid.Uint16().Draw(t, "id")
 	qtype := rapid.OneOf(rapid.SampledFrom([]uint16{
@@ -93,7 +93,7 @@ func drawQuery(t *rapid.T) *mdns.Msg {
 		mdns.TypeDS,
 	}), rapid.SampledFrom([]uint16{0, 41, 64, 99, 128, 249, 250, 251, 252, 256, 65535})).Draw(t, "type")
 	m.Question = []mdns.Question{{
-		Name: drawName(t), Qtype: qtype, Qclass: rapid.SampledFrom([]uint16{1, 1, 1, 1, 1, 1, 1, 1, 3, 255}).Draw(t, "class"),
+		Name: randomQueryName(t), Qtype: qtype, Qclass: rapid.SampledFrom([]uint16{1, 1, 1, 1, 1, 1, 1, 1, 3, 255}).Draw(t, "class"),
 	}}
 	m.RecursionDesired, m.CheckingDisabled = rapid.Bool().Draw(t, "rd"), rapid.Bool().Draw(t, "cd")
 	m.AuthenticatedData, m.Zero = rapid.Bool().Draw(t, "ad"), rapid.IntRange(0, 9).Draw(t, "z") == 9
@@ -115,19 +115,19 @@ func drawQuery(t *rapid.T) *mdns.Msg {
 }
 
 // The comparison ignores the letter case of names inside records.
-func TestBothPathsSayTheSame(t *testing.T) {
+func TestFastPathMatchesSlowPath(t *testing.T) {
 	zones := map[string]*Zone{
-		"whole":  NewZone(fleet(9), clockAt(1_700_000_000)),
-		"large":  NewZone(fleet(90), clockAt(1_700_000_000)),
-		"unread": NewZone(fleet(9, "euw1"), clockAt(1_700_000_000)),
-		"seeds":  NewZone(unknownSeeds(fleet(9)), clockAt(1_700_000_000)),
-		"partly": NewZone(partlyKnown(fleet(9, "euw1")), clockAt(1_700_000_000)),
+		"whole":  NewZone(dualStackContents(9), fixedClock(1_700_000_000)),
+		"large":  NewZone(dualStackContents(90), fixedClock(1_700_000_000)),
+		"unread": NewZone(dualStackContents(9, "euw1"), fixedClock(1_700_000_000)),
+		"seeds":  NewZone(withUnknownSeeds(dualStackContents(9)), fixedClock(1_700_000_000)),
+		"partly": NewZone(withSingleIPv4Region(dualStackContents(9, "euw1")), fixedClock(1_700_000_000)),
 	}
 	fast, all := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		zone := zones[rapid.SampledFrom([]string{"whole", "large", "unread", "seeds", "partly"}).Draw(t, "contents")]
 		transport := rapid.SampledFrom([]Transport{UDP, TCP}).Draw(t, "transport")
-		query := drawQuery(t)
+		query := randomQuery(t)
 		wire, err := query.Pack()
 		if err != nil {
 			t.Skip("it cannot be packed")
@@ -137,7 +137,7 @@ func TestBothPathsSayTheSame(t *testing.T) {
 		if !q.parse(wire, transport) {
 			return
 		}
-		reply, rcode, ok := zone.current.Load().answerFast(nil, wire, &q)
+		reply, rcode, ok := zone.current.Load().appendFastPathReply(nil, wire, &q)
 		if !ok {
 			return
 		}
@@ -165,8 +165,8 @@ func TestBothPathsSayTheSame(t *testing.T) {
 	}
 }
 
-func TestFastPathTakesTheUsual(t *testing.T) {
-	zone := NewZone(fleet(9), clockAt(1))
+func TestCommonQueriesUseFastPathWithoutAllocating(t *testing.T) {
+	zone := NewZone(dualStackContents(9), fixedClock(1))
 	for _, name := range []string{"bank-0.use1.", "us-east1.", "JOIN-0.", "nothing.", "bank-8.use1.", ""} {
 		for _, qtype := range []uint16{mdns.TypeA, mdns.TypeAAAA, mdns.TypeSOA, mdns.TypeHTTPS} {
 			for _, edns := range []bool{false, true} {
@@ -179,12 +179,12 @@ func TestFastPathTakesTheUsual(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				a := answerer{zone: zone, counters: new(counters)}
+				a := responder{zone: zone, counters: new(queryCounters)}
 				buffer := make([]byte, 0, 4096)
 				ok := false
 				allocations := testing.AllocsPerRun(10, func() {
 					ok = a.q.parse(wire, UDP)
-					_ = a.reply(buffer, wire, UDP)
+					_ = a.appendReply(buffer, wire, UDP)
 				})
 				if !ok || allocations != 0 {
 					t.Errorf("%s%s %d: fast %t, %v allocations", name, testZone, qtype, ok, allocations)
@@ -195,24 +195,24 @@ func TestFastPathTakesTheUsual(t *testing.T) {
 }
 
 func BenchmarkReply(b *testing.B) {
-	zone := NewZone(fleet(1000), clockAt(1))
+	zone := NewZone(dualStackContents(1000), fixedClock(1))
 	wire, err := new(mdns.Msg).SetQuestion("bank-17.use1."+testZone+".", mdns.TypeA).Pack()
 	if err != nil {
 		b.Fatal(err)
 	}
-	a := answerer{zone: zone, counters: new(counters)}
+	a := responder{zone: zone, counters: new(queryCounters)}
 	buffer := make([]byte, 0, 4096)
 	b.ReportAllocs()
 	for b.Loop() {
-		buffer = a.reply(buffer[:0], wire, UDP)
+		buffer = a.appendReply(buffer[:0], wire, UDP)
 	}
 }
 
-func BenchmarkBuild100k(b *testing.B) {
-	c := fleet(50_000)
+func BenchmarkBuildZoneWith100kReplicas(b *testing.B) {
+	c := dualStackContents(50_000)
 	b.ReportAllocs()
 	for b.Loop() {
-		s := newSnapshot(c)
-		s.seal(maphash.MakeSeed())
+		s := newZoneSnapshot(c)
+		s.buildTable(maphash.MakeSeed())
 	}
 }

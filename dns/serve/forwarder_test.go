@@ -24,12 +24,12 @@ import (
 
 // The test runs a real CoreDNS in front of the server. The zone's answers, including errors, pass through uncached. Other names go to the
 // cluster DNS, and clients outside the pod CIDRs are refused.
-func TestForwarder(t *testing.T) {
+func TestCoreDNSForwarderWithRenderedCorefile(t *testing.T) {
 	binary := os.Getenv("QUORATE_COREDNS")
 	if binary == "" {
 		t.Skip("QUORATE_COREDNS names no CoreDNS to run")
 	}
-	elsewhere := clusterDNS(t)
+	clusterDNSAddress := startFakeClusterDNS(t)
 	upstream, front, health, ready := freePort(t), freePort(t), freePort(t), freePort(t)
 	corefile := renderedCorefile(t)
 	for from, to := range map[string]string{
@@ -42,47 +42,47 @@ func TestForwarder(t *testing.T) {
 	}
 	dir := t.TempDir()
 	// resolv.conf cannot specify a port, so substitute the cluster DNS address for the file.
-	corefile = bytes.ReplaceAll(corefile, []byte("/etc/resolv.conf {"), []byte(elsewhere+" {"))
+	corefile = bytes.ReplaceAll(corefile, []byte("/etc/resolv.conf {"), []byte(clusterDNSAddress+" {"))
 	file := filepath.Join(dir, "Corefile")
 	if err := os.WriteFile(file, corefile, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	run(t, binary, "-conf", file)
-	probe(t, "http://127.0.0.1:"+ready+"/ready")
-	probe(t, "http://127.0.0.1:"+health+"/health")
+	startProcess(t, binary, "-conf", file)
+	waitForHTTPOK(t, "http://127.0.0.1:"+ready+"/ready")
+	waitForHTTPOK(t, "http://127.0.0.1:"+health+"/health")
 
 	address := "127.0.0.1:" + front
-	listening(t, address)
-	const replica = "bank-0.use1." + origin
+	waitForDNSListening(t, address)
+	const replica = "bank-0.use1." + zoneOrigin
 	expect := func(network, name, want string) {
 		t.Helper()
-		if got := asked(t, network, address, name); got != want {
+		if got := queryAndSummarize(t, network, address, name); got != want {
 			t.Errorf("%s %s: got %s, want %s", network, name, got, want)
 		}
 	}
 	expect("udp", replica, "SERVFAIL") // the authoritative server is not running yet
-	use1, stop := authorityAt(t, "127.0.0.1:"+upstream)
+	use1, stop := startAuthoritativeServer(t, "127.0.0.1:"+upstream)
 	for _, network := range []string{"udp", "tcp"} {
 		expect(network, replica, "NOERROR aa 10.1.0.4")
-		expect(network, "bank-9.use1."+origin, "NXDOMAIN aa")
-		expect(network, "bank-0.euw1."+origin, "SERVFAIL") // never synced
+		expect(network, "bank-9.use1."+zoneOrigin, "NXDOMAIN aa")
+		expect(network, "bank-0.euw1."+zoneOrigin, "SERVFAIL") // never synced
 		expect(network, "backup.example.org.", "NOERROR 192.0.2.7")
 	}
 	// A new address is returned immediately, without caching.
 	for i := range 20 {
 		ip := fmt.Sprintf("10.1.1.%d", i)
-		use1.set(t, newSlice("s", "bank-headless", slicePod("bank-0", fmt.Sprint("uid", i), ip)))
-		eventually(t, "127.0.0.1:"+upstream, replica, "NOERROR["+ip+"]")
+		use1.updateSlice(t, newEndpointSlice("s", "bank-headless", newSliceEndpoint("bank-0", fmt.Sprint("uid", i), ip)))
+		assertEventuallyResolves(t, "127.0.0.1:"+upstream, replica, "NOERROR["+ip+"]")
 		expect("udp", replica, "NOERROR aa "+ip)
 	}
 	stop()
 	expect("udp", replica, "SERVFAIL")
-	_, stop = authorityAt(t, "127.0.0.1:"+upstream)
+	_, stop = startAuthoritativeServer(t, "127.0.0.1:"+upstream)
 	defer stop()
 	expect("udp", replica, "NOERROR aa 10.1.0.4") // recovers on the first query
-	if host := otherAddress(t); host != "" {
+	if host := nonLoopbackAddress(t); host != "" {
 		for _, name := range []string{replica, "backup.example.org."} {
-			if got := asked(t, "udp", net.JoinHostPort(host, front), name); got != "REFUSED" {
+			if got := queryAndSummarize(t, "udp", net.JoinHostPort(host, front), name); got != "REFUSED" {
 				t.Errorf("%s, which is no pod, is answered %s for %s", host, got, name)
 			}
 		}
@@ -102,7 +102,7 @@ spec:
   tls: {mode: disabled}
   survive: {failure: none}
   dns:
-    zone: `+strings.TrimSuffix(origin, ".")+`
+    zone: `+strings.TrimSuffix(zoneOrigin, ".")+`
     publish: [{serve: {inCluster: {image: "quorate:1", forwarder: "coredns:1"}}}]
   regions:
     - {name: us-east1, clusters: [{name: use1, replicas: 2, dnsServers: [10.96.0.53], podCIDRs: [203.0.113.0/24, "2001:db8::/64"]}]}
@@ -122,27 +122,27 @@ spec:
 	return r.Files[r.Overlays[0].NameServerDir()+"/Corefile"]
 }
 
-// authorityAt runs a server that has never synced euw1, until the returned function is called.
-func authorityAt(t *testing.T, address string) (*cluster, func()) {
+// startAuthoritativeServer runs a server that has never synced euw1, until the returned function is called.
+func startAuthoritativeServer(t *testing.T, address string) (*fakeCluster, func()) {
 	t.Helper()
-	use1 := newCluster(t, "use1")
-	use1.put(t, "s", slicePod("bank-0", "a", "10.1.0.4"))
-	server, err := serve.New(t.Context(), serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}, Now: time.Now})
+	use1 := newFakeCluster(t, "use1")
+	use1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	server, err := serve.New(t.Context(), serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource()}, Now: time.Now})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := server.Listen(t.Context(), address); err != nil {
 		t.Fatal(err)
 	}
-	end := running(t, server)
+	end := runInBackground(t, server)
 	if err := server.WaitSynced(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return use1, end
 }
 
-// clusterDNS answers every query with the same non-authoritative address.
-func clusterDNS(t *testing.T) string {
+// startFakeClusterDNS answers every query with the same non-authoritative address.
+func startFakeClusterDNS(t *testing.T) string {
 	t.Helper()
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -168,15 +168,15 @@ func clusterDNS(t *testing.T) string {
 	return packets.LocalAddr().String()
 }
 
-// listening waits for answers over UDP and TCP, because CoreDNS reports ready before it listens.
-func listening(t *testing.T, address string) {
+// waitForDNSListening waits for answers over UDP and TCP, because CoreDNS reports ready before it listens.
+func waitForDNSListening(t *testing.T, address string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for _, network := range []string{"udp", "tcp"} {
 		client := &mdns.Client{Net: network, Timeout: time.Second}
 		for {
-			_, _, err := client.ExchangeContext(ctx, question("listening.example.org.", mdns.TypeA), address)
+			_, _, err := client.ExchangeContext(ctx, newQuery("listening.example.org.", mdns.TypeA), address)
 			if err == nil {
 				break
 			}
@@ -188,10 +188,10 @@ func listening(t *testing.T, address string) {
 	}
 }
 
-// asked returns the rcode, AA flag and addresses of an A query.
-func asked(t *testing.T, network, address, name string) string {
+// queryAndSummarize returns the rcode, AA flag and addresses of an A query.
+func queryAndSummarize(t *testing.T, network, address, name string) string {
 	t.Helper()
-	reply, _, err := (&mdns.Client{Net: network, Timeout: 10 * time.Second}).ExchangeContext(t.Context(), question(name, mdns.TypeA),
+	reply, _, err := (&mdns.Client{Net: network, Timeout: 10 * time.Second}).ExchangeContext(t.Context(), newQuery(name, mdns.TypeA),
 		address)
 	if err != nil {
 		t.Fatalf("%s %s: %v", network, name, err)
@@ -217,8 +217,8 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// otherAddress returns an address of this machine, or "" if it only has loopback.
-func otherAddress(t *testing.T) string {
+// nonLoopbackAddress returns an address of this machine, or "" if it only has loopback.
+func nonLoopbackAddress(t *testing.T) string {
 	t.Helper()
 	addresses, err := net.InterfaceAddrs()
 	if err != nil {
@@ -232,7 +232,7 @@ func otherAddress(t *testing.T) string {
 	return ""
 }
 
-func run(t *testing.T, binary string, args ...string) {
+func startProcess(t *testing.T, binary string, args ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
@@ -243,9 +243,9 @@ func run(t *testing.T, binary string, args ...string) {
 	t.Cleanup(func() { _ = cmd.Wait() })
 }
 
-func probe(t *testing.T, url string) {
+func waitForHTTPOK(t *testing.T, url string) {
 	t.Helper()
-	waitFor(t, url, func() bool {
+	waitForCondition(t, url, func() bool {
 		response, err := http.Get(url)
 		if err != nil {
 			return false

@@ -15,13 +15,13 @@ import (
 
 const (
 	// healthTimeout bounds reading a request and writing its response.
-	healthTimeout = 5 * time.Second
-	healthIdle    = 30 * time.Second
-	// healthConnections limits open connections; further ones wait.
-	healthConnections = 1000
-	// healthPerClient limits each client except loopback; further connections are closed. Otherwise one pod could block the kubelet's
-	// probes and get the DNS server restarted.
-	healthPerClient = 20
+	healthTimeout     = 5 * time.Second
+	healthIdleTimeout = 30 * time.Second
+	// maxHealthConnections limits open connections; further ones wait.
+	maxHealthConnections = 1000
+	// maxHealthConnectionsPerClient limits each client except loopback; further connections are closed. Otherwise one pod could block the
+	// kubelet's probes and get the DNS server restarted.
+	maxHealthConnectionsPerClient = 20
 )
 
 // Health returns a handler for /livez, /readyz and, if metrics is not nil, /metrics. /readyz returns 503 with the reason while ready
@@ -55,55 +55,56 @@ func ListenHealth(ctx context.Context, address string) (net.Listener, error) {
 // ServeHealth serves the Health handler until ctx is done, then closes the listener and returns nil.
 func ServeHealth(ctx context.Context, listener net.Listener, ready func() error, metrics http.Handler) error {
 	server := &http.Server{
-		Handler: Health(ready, metrics), ReadTimeout: healthTimeout, WriteTimeout: healthTimeout, IdleTimeout: healthIdle,
+		Handler: Health(ready, metrics), ReadTimeout: healthTimeout, WriteTimeout: healthTimeout, IdleTimeout: healthIdleTimeout,
 	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
-	if err := server.Serve(netutil.LimitListener(&fairListener{Listener: listener, clients: clients{}}, healthConnections)); !errors.Is(err,
+	if err := server.Serve(netutil.LimitListener(&perClientLimitListener{Listener: listener, clients: connectionsByClient{}},
+		maxHealthConnections)); !errors.Is(err,
 		http.ErrServerClosed) {
 		return fmt.Errorf("DNS server: the health endpoint on %s stopped: %w", listener.Addr(), err)
 	}
 	return nil
 }
 
-// fairListener enforces maxHealthConnectionsPerClient.
-type fairListener struct {
+// perClientLimitListener enforces maxHealthConnectionsPerClient.
+type perClientLimitListener struct {
 	net.Listener
 	mu      sync.Mutex
-	clients clients
+	clients connectionsByClient
 }
 
 // Accept returns the next connection whose client is within its limit.
-func (l *fairListener) Accept() (net.Conn, error) {
+func (l *perClientLimitListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		from := addressOf(conn.RemoteAddr())
+		from := ipFromNetAddr(conn.RemoteAddr())
 		l.mu.Lock()
-		may := l.clients.enter(from, healthPerClient)
+		allowed := l.clients.tryAcquire(from, maxHealthConnectionsPerClient)
 		l.mu.Unlock()
-		if may {
-			return &countedConn{Conn: conn, closed: sync.OnceFunc(func() { l.leave(from) })}, nil
+		if allowed {
+			return &countedConn{Conn: conn, onClose: sync.OnceFunc(func() { l.releaseConnection(from) })}, nil
 		}
 		_ = conn.Close()
 	}
 }
 
-func (l *fairListener) leave(from netip.Addr) {
+func (l *perClientLimitListener) releaseConnection(from netip.Addr) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.clients.leave(from)
+	l.clients.release(from)
 }
 
 // countedConn counts against its client's limit until it is closed.
 type countedConn struct {
 	net.Conn
-	closed func()
+	onClose func()
 }
 
 // Close closes the connection and removes it from the count.
 func (c *countedConn) Close() error {
-	defer c.closed()
+	defer c.onClose()
 	return c.Conn.Close()
 }

@@ -12,7 +12,7 @@ import (
 
 type transferCounters struct{ full, incremental, refused atomic.Uint64 }
 
-func (c *transferCounters) sent(incremental bool) {
+func (c *transferCounters) countTransfer(incremental bool) {
 	if incremental {
 		c.incremental.Add(1)
 	} else {
@@ -21,62 +21,62 @@ func (c *transferCounters) sent(incremental bool) {
 }
 
 const (
-	// keptDiffs is how many changes are kept for IXFR.
-	keptDiffs = 100
-	// keptRecords limits the records in those changes. For a larger zone, the limit is the zone's size.
-	keptRecords = 4096
+	// maxHistoryDiffs is how many changes are kept for IXFR.
+	maxHistoryDiffs = 100
+	// maxHistoryRecords limits the records in those changes. For a larger zone, the limit is the zone's size.
+	maxHistoryRecords = 4096
 )
 
-// diff is the change between two serials. A partly changed RRset lists only the changed values.
-type diff struct {
+// zoneDiff is the change between two serials. A partly changed RRset lists only the changed values.
+type zoneDiff struct {
 	from, to uint32
-	gone     []dns.RecordSet
+	removed  []dns.RecordSet
 	added    []dns.RecordSet
 }
 
-func (d diff) records() (n int) {
-	for _, s := range slices.Concat(d.gone, d.added) {
+func (d zoneDiff) recordCount() (n int) {
+	for _, s := range slices.Concat(d.removed, d.added) {
 		n += len(s.Values)
 	}
 	return n
 }
 
-func difference(old, next *snapshot) diff {
-	d := diff{from: old.serial, to: next.serial}
+func diffSnapshots(old, next *zoneSnapshot) zoneDiff {
+	d := zoneDiff{from: old.serial, to: next.serial}
 	a, b := old.sets, next.sets
 	for len(a) > 0 || len(b) > 0 {
 		switch {
 		case len(b) == 0 || len(a) > 0 && dns.CompareSets(a[0], b[0]) < 0:
-			d.gone, a = append(d.gone, a[0]), a[1:]
+			d.removed, a = append(d.removed, a[0]), a[1:]
 		case len(a) == 0 || dns.CompareSets(a[0], b[0]) > 0:
 			d.added, b = append(d.added, b[0]), b[1:]
 		default:
-			d.compare(a[0], b[0])
+			d.addRecordSetChanges(a[0], b[0])
 			a, b = a[1:], b[1:]
 		}
 	}
 	return d
 }
 
-// compare adds the differences between two versions of an RRset. A TTL change replaces the whole set.
-func (d *diff) compare(old, next dns.RecordSet) {
-	if sameSet(old, next) {
+// addRecordSetChanges adds the differences between two versions of an RRset. A TTL change replaces the whole set.
+func (d *zoneDiff) addRecordSetChanges(old, next dns.RecordSet) {
+	if sameRecordSet(old, next) {
 		return
 	}
-	gone, added := old, next
+	removed, added := old, next
 	if old.TTL == next.TTL {
-		gone.Values, added.Values = without(old.Values, next.Values), without(next.Values, old.Values)
+		removed.Values, added.Values = subtractSorted(old.Values, next.Values), subtractSorted(next.Values, old.Values)
 	}
-	if len(gone.Values) > 0 {
-		d.gone = append(d.gone, gone)
+	if len(removed.Values) > 0 {
+		d.removed = append(d.removed, removed)
 	}
 	if len(added.Values) > 0 {
 		d.added = append(d.added, added)
 	}
 }
 
-// without returns the values that are not in other. Both lists must be sorted.
-func without(values, other []string) []string {
+// subtractSorted returns the values that are not in other. Both lists must be sorted.
+func subtractSorted(values, other []string) []string {
 	var out []string
 	for _, v := range values {
 		if _, found := slices.BinarySearch(other, v); !found {
@@ -86,75 +86,76 @@ func without(values, other []string) []string {
 	return out
 }
 
-// withDifference returns a copy of history with the change from old to next, or nil if either snapshot is incomplete. It drops the oldest
-// diffs once a full transfer would be smaller.
-func withDifference(history []diff, old, next *snapshot) []diff {
-	if !old.complete() || !next.complete() {
+// appendDiffToHistory returns a copy of history with the change from old to next, or nil if either snapshot is incomplete. It drops the
+// oldest diffs once a full transfer would be smaller.
+func appendDiffToHistory(history []zoneDiff, old, next *zoneSnapshot) []zoneDiff {
+	if !old.isComplete() || !next.isComplete() {
 		return nil
 	}
-	history = append(slices.Clip(history), difference(old, next))
-	if len(history) > keptDiffs {
-		history = history[len(history)-keptDiffs:]
+	history = append(slices.Clip(history), diffSnapshots(old, next))
+	if len(history) > maxHistoryDiffs {
+		history = history[len(history)-maxHistoryDiffs:]
 	}
-	most, count := max(keptRecords, next.recordCount()), 0
+	limit, count := max(maxHistoryRecords, next.recordCount()), 0
 	for i, step := range slices.Backward(history) {
-		if count += step.records(); count > most {
+		if count += step.recordCount(); count > limit {
 			return slices.Clone(history[i+1:])
 		}
 	}
 	return slices.Clone(history)
 }
 
-func (s *snapshot) recordCount() (n int) {
+func (s *zoneSnapshot) recordCount() (n int) {
 	for _, set := range s.sets {
 		n += len(set.Values)
 	}
 	return n
 }
 
-// fullTransfer returns the records of a full transfer, with the SOA first and last.
-func (s *snapshot) fullTransfer() iter.Seq[mdns.RR] {
+// axfrRecords returns the records of a full transfer, with the SOA first and last.
+func (s *zoneSnapshot) axfrRecords() iter.Seq[mdns.RR] {
 	return func(yield func(mdns.RR) bool) {
-		_ = yield(s.soa(apexTTL)) && yieldSets(s.sets, yield) && yield(s.soa(apexTTL))
+		_ = yield(s.soaRecord(apexTTL)) && yieldRecords(s.sets, yield) && yield(s.soaRecord(apexTTL))
 	}
 }
 
-// incrementalTransfer returns the changes since serial (RFC 1995 §4). If serial is not in the history, it returns a full transfer and
+// ixfrRecords returns the changes since serial (RFC 1995 §4). If serial is not in the history, it returns a full transfer and
 // false.
-func (s *snapshot) incrementalTransfer(serial uint32) (iter.Seq[mdns.RR], bool) {
-	from := slices.IndexFunc(s.history, func(d diff) bool { return d.from == serial })
+func (s *zoneSnapshot) ixfrRecords(serial uint32) (iter.Seq[mdns.RR], bool) {
+	from := slices.IndexFunc(s.history, func(d zoneDiff) bool { return d.from == serial })
 	if from < 0 {
-		return s.fullTransfer(), false
+		return s.axfrRecords(), false
 	}
 	return func(yield func(mdns.RR) bool) {
-		if !yield(s.soa(apexTTL)) {
+		if !yield(s.soaRecord(apexTTL)) {
 			return
 		}
 		for _, d := range s.history[from:] {
-			if !yield(s.soaAt(d.from)) || !yieldSets(d.gone, yield) || !yield(s.soaAt(d.to)) || !yieldSets(d.added, yield) {
+			if !yield(s.soaWithSerial(d.from)) || !yieldRecords(d.removed, yield) || !yield(s.soaWithSerial(d.to)) ||
+				!yieldRecords(d.added, yield) {
 				return
 			}
 		}
-		yield(s.soa(apexTTL))
+		yield(s.soaRecord(apexTTL))
 	}, true
 }
 
-func (s *snapshot) soaAt(serial uint32) mdns.RR {
-	soa := s.soa(apexTTL)
+func (s *zoneSnapshot) soaWithSerial(serial uint32) mdns.RR {
+	soa := s.soaRecord(apexTTL)
 	soa.Serial = serial
 	return soa
 }
 
-// yieldSets yields each record of the sets, and returns false if yield does.
-func yieldSets(sets []dns.RecordSet, yield func(mdns.RR) bool) bool {
+// yieldRecords yields each record of the sets, and returns false if yield does.
+func yieldRecords(sets []dns.RecordSet, yield func(mdns.RR) bool) bool {
 	for _, s := range sets {
-		rrtype, ok := typeOf(s.Type)
+		rrtype, ok := rrTypeCode(s.Type)
 		if !ok {
 			continue
 		}
-		var space [64]byte
+		var buffer [64]byte
 		for _, value := range s.Values {
-			data, ok := appendData(space[:0], rrtype, value)
+			data, ok := appendRData(buffer[:0], rrtype, value)
 			if !ok {
 				continue
 			}

@@ -6,7 +6,7 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-func TestOddQueries(t *testing.T) {
+func TestRcodesForUnusualQueries(t *testing.T) {
 	const name = "bank-0.use1." + testZone + "."
 	query := func(change func(*mdns.Msg)) []byte {
 		m := new(mdns.Msg).SetQuestion(name, mdns.TypeA)
@@ -21,15 +21,15 @@ func TestOddQueries(t *testing.T) {
 	option := func(o mdns.EDNS0) func(*mdns.Msg) {
 		return func(m *mdns.Msg) { m.IsEdns0().Option = append(m.IsEdns0().Option, o) }
 	}
-	const silence = -1
+	const noReply = -1
 	tests := map[string]struct {
 		query []byte
 		want  int
 	}{
 		"as usual":              {query(func(*mdns.Msg) {}), mdns.RcodeSuccess},
-		"a reply":               {query(func(m *mdns.Msg) { m.Response = true }), silence},
-		"a reply that is cut":   {query(func(m *mdns.Msg) { m.Response = true })[:20], silence},
-		"a header cut off":      {make([]byte, headerSize-1), silence},
+		"a reply":               {query(func(m *mdns.Msg) { m.Response = true }), noReply},
+		"a reply that is cut":   {query(func(m *mdns.Msg) { m.Response = true })[:20], noReply},
+		"a header cut off":      {make([]byte, messageHeaderSize-1), noReply},
 		"a question cut off":    {query(func(*mdns.Msg) {})[:20], mdns.RcodeFormatError},
 		"a future EDNS version": {query(func(m *mdns.Msg) { m.IsEdns0().SetVersion(7) }), mdns.RcodeBadVers},
 		"an unknown option":     {query(option(&mdns.EDNS0_LOCAL{Code: 65001, Data: []byte("x")})), mdns.RcodeSuccess},
@@ -44,15 +44,15 @@ func TestOddQueries(t *testing.T) {
 			m.Question[0] = mdns.Question{Name: "version.bind.", Qtype: mdns.TypeTXT, Qclass: mdns.ClassCHAOS}
 		}), mdns.RcodeRefused},
 		"a compression pointer loop": {
-			append(query(func(*mdns.Msg) {})[:headerSize], 0xc0, headerSize, 0, 1, 0, 1), mdns.RcodeFormatError,
+			append(query(func(*mdns.Msg) {})[:messageHeaderSize], 0xc0, messageHeaderSize, 0, 1, 0, 1), mdns.RcodeFormatError,
 		},
 	}
-	a := testAnswerer()
-	for what, test := range tests {
-		t.Run(what, func(t *testing.T) {
+	a := newTestResponder()
+	for description, test := range tests {
+		t.Run(description, func(t *testing.T) {
 			for _, transport := range []Transport{UDP, TCP} {
-				out := a.reply(nil, test.query, transport)
-				if test.want == silence {
+				out := a.appendReply(nil, test.query, transport)
+				if test.want == noReply {
 					if len(out) > 0 {
 						t.Errorf("got % x", out)
 					}

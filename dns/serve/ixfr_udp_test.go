@@ -16,43 +16,44 @@ import (
 
 // An authorized client gets only the current SOA (RFC 1995 §2). Others are refused as over TCP.
 func TestIXFROverUDP(t *testing.T) {
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"))
-	sources := []serve.Source{use1.source(), euw1.source()}
-	other := ixfr(1)
-	other.Question[0].Name = "use1." + origin
-	chaos := ixfr(1)
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	sources := []serve.Source{use1.asSource(), euw1.asSource()}
+	other := newIXFRQuery(1)
+	other.Question[0].Name = "use1." + zoneOrigin
+	chaos := newIXFRQuery(1)
 	chaos.Question[0].Qclass = mdns.ClassCHAOS
-	edns, late := ixfr(1), ixfr(1)
+	edns, futureEDNS := newIXFRQuery(1), newIXFRQuery(1)
 	edns.SetEdns0(4096, true)
-	late.SetEdns0(4096, false)
-	late.IsEdns0().SetVersion(1)
-	byAddress := serve.Transfers{AllowPrefixes: loopback}
+	futureEDNS.SetEdns0(4096, false)
+	futureEDNS.IsEdns0().SetVersion(1)
+	byAddress := serve.Transfers{AllowPrefixes: loopbackPrefixes}
 	tests := map[string]struct {
 		transfers serve.Transfers
 		query     *mdns.Msg
 		signed    bool
 		want      int
 	}{
-		"by default":        {serve.Transfers{}, ixfr(1), false, mdns.RcodeRefused},
-		"by address":        {byAddress, ixfr(1), false, mdns.RcodeSuccess},
+		"by default":        {serve.Transfers{}, newIXFRQuery(1), false, mdns.RcodeRefused},
+		"by address":        {byAddress, newIXFRQuery(1), false, mdns.RcodeSuccess},
 		"with EDNS":         {byAddress, edns, false, mdns.RcodeSuccess},
-		"with a later EDNS": {byAddress, late, false, mdns.RcodeBadVers},
+		"with a later EDNS": {byAddress, futureEDNS, false, mdns.RcodeBadVers},
 		"from another address": {
-			serve.Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, ixfr(1), false, mdns.RcodeRefused,
+			serve.Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, newIXFRQuery(1), false,
+			mdns.RcodeRefused,
 		},
-		"without the key":         {serve.Transfers{Keys: []serve.Key{testKey}}, ixfr(1), false, mdns.RcodeRefused},
-		"with the key":            {serve.Transfers{Keys: []serve.Key{testKey}}, ixfr(1), true, mdns.RcodeSuccess},
-		"signed, no key is known": {byAddress, ixfr(1), true, mdns.RcodeNotAuth},
+		"without the key":         {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, newIXFRQuery(1), false, mdns.RcodeRefused},
+		"with the key":            {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, newIXFRQuery(1), true, mdns.RcodeSuccess},
+		"signed, no key is known": {byAddress, newIXFRQuery(1), true, mdns.RcodeNotAuth},
 		"a zone that is not here": {byAddress, other, false, mdns.RcodeNotAuth},
 		"another class":           {byAddress, chaos, false, mdns.RcodeRefused},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			server, address := startSynced(t, serve.Config{Topology: bank(), Sources: sources, Transfers: test.transfers})
+			server, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: sources, Transfers: test.transfers})
 			client := mdns.Client{}
 			if test.signed {
-				client.TsigSecret = map[string]string{"transfer.": base64.StdEncoding.EncodeToString(secret)}
+				client.TsigSecret = map[string]string{"transfer.": base64.StdEncoding.EncodeToString(testTSIGSecret)}
 				test.query.SetTsig("transfer.", mdns.HmacSHA512, 300, time.Now().Unix())
 			}
 			reply, _, err := client.Exchange(test.query, address)
@@ -81,18 +82,19 @@ func TestIXFROverUDP(t *testing.T) {
 		})
 	}
 	euw1.down.Store(true)
-	_, address := start(t, serve.Config{Topology: bank(), Sources: sources, Transfers: byAddress})
-	if reply, _, err := new(mdns.Client).Exchange(ixfr(1), address); err != nil || reply.Rcode != mdns.RcodeServerFailure ||
+	_, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: sources, Transfers: byAddress})
+	if reply, _, err := new(mdns.Client).Exchange(newIXFRQuery(1), address); err != nil || reply.Rcode != mdns.RcodeServerFailure ||
 		len(reply.Answer) > 0 {
 		t.Errorf("a cluster was never read: %v, %v", reply, err)
 	}
 }
 
 // The test uses raw bytes from RFC 1995 §7 and RFC 1035 §4.1, independent of the DNS library.
-func TestIXFROverUDPOnTheWire(t *testing.T) {
-	sources := []serve.Source{newCluster(t, "use1").source(), newCluster(t, "euw1").source()}
-	server, address := startSynced(t, serve.Config{
-		Topology: bank(), Sources: sources, Transfers: serve.Transfers{AllowPrefixes: loopback}, Now: fixed(0x01020304),
+func TestIXFROverUDPWireFormat(t *testing.T) {
+	sources := []serve.Source{newFakeCluster(t, "use1").asSource(), newFakeCluster(t, "euw1").asSource()}
+	server, address := startSyncedServer(t, serve.Config{
+		Topology: bankTopology(), Sources: sources, Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes},
+		Now: fixedClock(0x01020304),
 	})
 	apex := []byte("\x04bank\x02db\x07example\x03com\x00")
 	query := []byte{0xbe, 0xef, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0}

@@ -14,16 +14,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// hookedState is a State that calls hook during each Save, with the number of that call.
-type hookedState struct {
+// stateWithSaveHook is a State that calls hook during each Save, with the number of that call.
+type stateWithSaveHook struct {
 	data  []byte
 	saves int
 	hook  func(save int)
 }
 
-func (h *hookedState) Load(context.Context) ([]byte, error) { return h.data, nil }
+func (h *stateWithSaveHook) Load(context.Context) ([]byte, error) { return h.data, nil }
 
-func (h *hookedState) Save(_ context.Context, data []byte) error {
+func (h *stateWithSaveHook) Save(_ context.Context, data []byte) error {
 	h.saves++
 	h.data = data
 	if h.hook != nil {
@@ -32,17 +32,17 @@ func (h *hookedState) Save(_ context.Context, data []byte) error {
 	return nil
 }
 
-func (h *hookedState) seeds(t *testing.T) []knownSeed {
+func (h *stateWithSaveHook) savedSeeds(t *testing.T) []savedSeed {
 	t.Helper()
-	known, err := unsealState(h.data)
+	known, err := decodeSavedState(h.data)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return known.Seeds
 }
 
-// restoredServer returns a server, not yet running, with one cluster restored from state.
-func restoredServer(t *testing.T, state *hookedState) (*Server, *regions.Topology) {
+// newRestoredServer returns a server, not yet running, with one cluster restored from state.
+func newRestoredServer(t *testing.T, state *stateWithSaveHook) (*Server, *regions.Topology) {
 	t.Helper()
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}}
 	topology.Spec.DNS.Zone = testZone
@@ -50,23 +50,23 @@ func restoredServer(t *testing.T, state *hookedState) (*Server, *regions.Topolog
 		Name: "us-east1", Clusters: []regions.Cluster{{Name: "use1", Namespace: "bank", Replicas: 3}},
 	}}
 	services := map[string]string{"bank": "bank"}
-	data, err := knownState{
-		Deployment: "bank", Zone: dns.Canonical(testZone), Clusters: []knownCluster{{
+	data, err := savedState{
+		Deployment: "bank", Zone: dns.Canonical(testZone), Clusters: []savedCluster{{
 			Name: "use1", Region: "us-east1", Namespace: "bank", Services: services, Known: time.Now(),
 		}},
-	}.seal()
+	}.encodeWithChecksum()
 	if err != nil {
 		t.Fatal(err)
 	}
 	state.data = data
-	return serverWith(t, state, topology), topology
+	return newServerFromState(t, state, topology), topology
 }
 
-func serverWith(t *testing.T, state State, topology *regions.Topology) *Server {
+func newServerFromState(t *testing.T, state State, topology *regions.Topology) *Server {
 	t.Helper()
 	services := map[string]string{"bank": "bank"}
 	server, err := New(t.Context(), Config{
-		Topology: topology, Now: time.Now, State: state, Log: slog.New(slog.NewTextHandler(NewTestLog(t), nil)),
+		Topology: topology, Now: time.Now, State: state, Log: slog.New(slog.NewTextHandler(NewTestLogWriter(t), nil)),
 		Sources: []Source{{Cluster: "use1", Namespace: "bank", Services: services, Client: new(kubernetes.Clientset)}},
 	})
 	if err != nil {
@@ -77,14 +77,14 @@ func serverWith(t *testing.T, state State, topology *regions.Topology) *Server {
 
 // If the state is lost, secondaries ignore changes for as long as the serial was ahead of the clock. Only a crash loop may increase that
 // lead.
-func TestRestartsAddNothingToSerials(t *testing.T) {
+func TestRestartsDoNotPushSerialAheadOfClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		state := &hookedState{}
-		server, topology := restoredServer(t, state)
+		state := &stateWithSaveHook{}
+		server, topology := newRestoredServer(t, state)
 		for range 50 {
-			server.save(t.Context())
+			server.saveState(t.Context())
 			time.Sleep(5*time.Minute + time.Second)
-			server = serverWith(t, state, topology)
+			server = newServerFromState(t, state, topology)
 		}
 		if ahead := int64(server.zone.Serial()) - time.Now().Unix(); ahead > 0 {
 			t.Errorf("after 50 restarts the serial is %s ahead of the clock", time.Duration(ahead)*time.Second)
@@ -93,29 +93,29 @@ func TestRestartsAddNothingToSerials(t *testing.T) {
 }
 
 // The state is saved even if ctx is done before the loop starts.
-func TestKeptAtTheEnd(t *testing.T) {
-	state := &hookedState{}
-	server, _ := restoredServer(t, state)
-	ctx, end := context.WithCancel(t.Context())
-	end()
-	if server.keep(ctx); state.saves != 1 {
+func TestStateIsSavedOnShutdown(t *testing.T) {
+	state := &stateWithSaveHook{}
+	server, _ := newRestoredServer(t, state)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if server.saveStateLoop(ctx); state.saves != 1 {
 		t.Errorf("saved %d times, want once", state.saves)
 	}
 }
 
-func TestNoChangeIsKeptLate(t *testing.T) {
-	slot := func(ordinal int) []regions.ReplicaID {
+func TestChangesBeforeOrDuringSaveAreSavedPromptly(t *testing.T) {
+	seedAt := func(ordinal int) []regions.ReplicaID {
 		return []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: ordinal}}
 	}
-	for what, test := range map[string]struct{ before, during bool }{
+	for description, test := range map[string]struct{ before, during bool }{
 		"before the first look": {before: true}, "while it is written": {during: true}, "both": {true, true},
 	} {
-		t.Run(what, func(t *testing.T) {
+		t.Run(description, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				state := &hookedState{}
-				server, _ := restoredServer(t, state)
+				state := &stateWithSaveHook{}
+				server, _ := newRestoredServer(t, state)
 				set := func(ordinal int) {
-					if err := server.SetSlots(slot(ordinal)); err != nil {
+					if err := server.SetSeeds(seedAt(ordinal)); err != nil {
 						t.Error(err)
 					}
 				}
@@ -133,15 +133,15 @@ func TestNoChangeIsKeptLate(t *testing.T) {
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
-				go func() { defer close(done); server.keep(ctx) }()
+				go func() { defer close(done); server.saveStateLoop(ctx) }()
 				synctest.Wait()
 				if !test.before {
 					set(1)
 				}
-				time.Sleep(5 * saveAfter)
+				time.Sleep(5 * saveDebounce)
 				synctest.Wait()
-				if got := state.seeds(t); !slices.Equal(got, []knownSeed{{"use1", "bank", want}}) {
-					t.Errorf("after %s the saved seeds are %v, want those of ordinal %d; %d saves", 5*saveAfter, got, want, state.saves)
+				if got := state.savedSeeds(t); !slices.Equal(got, []savedSeed{{"use1", "bank", want}}) {
+					t.Errorf("after %s the saved seeds are %v, want those of ordinal %d; %d saves", 5*saveDebounce, got, want, state.saves)
 				}
 				if state.saves > 2 {
 					t.Errorf("the state was saved %d times", state.saves)
@@ -154,11 +154,11 @@ func TestNoChangeIsKeptLate(t *testing.T) {
 }
 
 // The state ConfigMap is re-read often and rarely changes, and rebuilding a large zone takes a second.
-func TestSeedsThatStayCostNothing(t *testing.T) {
-	server, _ := restoredServer(t, &hookedState{})
+func TestSettingUnchangedSeedsDoesNotAllocate(t *testing.T) {
+	server, _ := newRestoredServer(t, &stateWithSaveHook{})
 	seeds := []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 1}}
 	if allocations := testing.AllocsPerRun(10, func() { // the warm-up run sets the seeds and is not counted
-		if err := server.SetSlots(seeds); err != nil {
+		if err := server.SetSeeds(seeds); err != nil {
 			t.Error(err)
 		}
 	}); allocations > 0 {

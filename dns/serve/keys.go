@@ -31,24 +31,24 @@ func (k Key) String() string { return dns.Canonical(k.Name) }
 // GoString omits the secret too, so that it cannot leak into logs.
 func (k Key) GoString() string { return "serve.Key{" + k.String() + "}" }
 
-// fudge is the allowed clock skew (RFC 8945 §10).
-const fudge = 300
+// tsigFudgeSeconds is the allowed clock skew (RFC 8945 §10).
+const tsigFudgeSeconds = 300
 
-// keyring holds keys by canonical name.
-type keyring map[string]keyEntry
+// tsigKeyring holds keys by canonical name.
+type tsigKeyring map[string]tsigKey
 
-type keyEntry struct {
+type tsigKey struct {
 	name, algorithm string
-	provider        provider // nil if there is no key
+	provider        hmacProvider // nil if there is no key
 }
 
-// provider implements mdns.TsigProvider with an HMAC constructor.
-type provider func() hash.Hash
+// hmacProvider implements mdns.TsigProvider with an HMAC constructor.
+type hmacProvider func() hash.Hash
 
-var _ mdns.TsigProvider = provider(nil)
+var _ mdns.TsigProvider = hmacProvider(nil)
 
 // Generate returns the MAC of a message.
-func (p provider) Generate(message []byte, _ *mdns.TSIG) ([]byte, error) {
+func (p hmacProvider) Generate(message []byte, _ *mdns.TSIG) ([]byte, error) {
 	mac := p()
 	if _, err := mac.Write(message); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (p provider) Generate(message []byte, _ *mdns.TSIG) ([]byte, error) {
 }
 
 // Verify checks the MAC of a message in constant time.
-func (p provider) Verify(message []byte, t *mdns.TSIG) error {
+func (p hmacProvider) Verify(message []byte, t *mdns.TSIG) error {
 	want, err := p.Generate(message, t)
 	if err != nil {
 		return err
@@ -68,8 +68,8 @@ func (p provider) Verify(message []byte, t *mdns.TSIG) error {
 	return nil
 }
 
-// digests returns nil if the TSIG algorithm is not supported.
-func digests(algorithm string) func() hash.Hash {
+// hashForAlgorithm returns nil if the TSIG algorithm is not supported.
+func hashForAlgorithm(algorithm string) func() hash.Hash {
 	switch algorithm {
 	case mdns.HmacSHA224:
 		return sha256.New224
@@ -83,92 +83,92 @@ func digests(algorithm string) func() hash.Hash {
 	return nil
 }
 
-func newKeyring(keys []Key) (keyring, error) {
-	ring := keyring{}
+func newTSIGKeyring(keys []Key) (tsigKeyring, error) {
+	ring := tsigKeyring{}
 	for _, k := range keys {
 		algorithm := dns.Canonical(cmp.Or(k.Algorithm, mdns.HmacSHA256))
-		digest, from := digests(algorithm), provider(k.NewMAC)
+		digest, newMAC := hashForAlgorithm(algorithm), hmacProvider(k.NewMAC)
 		if digest == nil {
 			return nil, fmt.Errorf("DNS server: TSIG key %s: unsupported algorithm %q; use hmac-sha256, -sha224, -sha384 or -sha512", k,
 				k.Algorithm)
 		}
-		if from == nil && len(k.Secret) > 0 {
-			from = func() hash.Hash { return hmac.New(digest, k.Secret) }
+		if newMAC == nil && len(k.Secret) > 0 {
+			newMAC = func() hash.Hash { return hmac.New(digest, k.Secret) }
 		}
-		if from == nil || k.String() == "." {
+		if newMAC == nil || k.String() == "." {
 			return nil, fmt.Errorf("DNS server: TSIG key %s has no name or no secret", k)
 		}
-		if _, twice := ring[k.String()]; twice {
+		if _, duplicate := ring[k.String()]; duplicate {
 			return nil, fmt.Errorf("DNS server: duplicate TSIG key %s", k)
 		}
-		ring[k.String()] = keyEntry{k.String(), algorithm, from}
+		ring[k.String()] = tsigKey{k.String(), algorithm, newMAC}
 	}
 	return ring, nil
 }
 
-// signature is the result of verifying a query's TSIG record.
-type signature struct {
-	tsig  *mdns.TSIG // nil if the query is unsigned
-	key   keyEntry
-	fault uint16 // 0, or the TSIG error
+// tsigVerification is the result of verifying a query's TSIG record.
+type tsigVerification struct {
+	tsig      *mdns.TSIG // nil if the query is unsigned
+	key       tsigKey
+	errorCode uint16 // 0, or the TSIG error
 }
 
-// valid reports whether the query was correctly signed with a known key.
-func (s signature) valid() bool { return s.tsig != nil && s.fault == 0 }
+// isValid reports whether the query was correctly signed with a known key.
+func (s tsigVerification) isValid() bool { return s.tsig != nil && s.errorCode == 0 }
 
-// check verifies the TSIG record of m, which was unpacked from wire (RFC 8945 §5.2).
-func (r keyring) check(wire []byte, m *mdns.Msg) signature {
+// verifySignature verifies the TSIG record of m, which was unpacked from wire (RFC 8945 §5.2).
+func (r tsigKeyring) verifySignature(wire []byte, m *mdns.Msg) tsigVerification {
 	tsig := m.IsTsig()
 	if tsig == nil {
-		return signature{}
+		return tsigVerification{}
 	}
-	s := signature{tsig: tsig}
+	s := tsigVerification{tsig: tsig}
 	key, known := r[dns.Canonical(tsig.Hdr.Name)]
 	if !known || dns.Canonical(tsig.Algorithm) != key.algorithm {
-		s.fault = mdns.RcodeBadKey
+		s.errorCode = mdns.RcodeBadKey
 		return s
 	}
 	s.key = key
 	switch err := mdns.TsigVerifyWithProvider(wire, key.provider, "", false); {
 	case err == nil:
 	case errors.Is(err, mdns.ErrTime):
-		s.fault = mdns.RcodeBadTime
+		s.errorCode = mdns.RcodeBadTime
 	default:
-		s.fault = mdns.RcodeBadSig
+		s.errorCode = mdns.RcodeBadSig
 	}
 	return s
 }
 
-// refusal returns NOTAUTH if verification failed, or nil if the query is valid or unsigned.
-func (s signature) refusal(query *mdns.Msg) *mdns.Msg {
-	if s.fault == 0 {
+// notAuthReply returns NOTAUTH if verification failed, or nil if the query is valid or unsigned.
+func (s tsigVerification) notAuthReply(query *mdns.Msg) *mdns.Msg {
+	if s.errorCode == 0 {
 		return nil
 	}
 	return new(mdns.Msg).SetRcode(query, mdns.RcodeNotAuth)
 }
 
-// pack packs a reply, and signs it if the query was signed.
-func (s signature) pack(reply *mdns.Msg) ([]byte, error) {
-	wire, _, err := s.packNext(reply, "", false)
+// packReply packs a reply, and signs it if the query was signed.
+func (s tsigVerification) packReply(reply *mdns.Msg) ([]byte, error) {
+	wire, _, err := s.packChainedReply(reply, "", false)
 	return wire, err
 }
 
-// packNext packs one message of a multi-message reply. The first MAC covers the query's MAC; later ones cover the previous MAC and only
-// the TSIG timers (RFC 8945 §5.3.1).
-func (s signature) packNext(reply *mdns.Msg, before string, later bool) (wire []byte, mac string, err error) {
+// packChainedReply packs one message of a multi-message reply. The first MAC covers the query's MAC; later ones cover the previous MAC
+// and only the TSIG timers (RFC 8945 §5.3.1).
+func (s tsigVerification) packChainedReply(reply *mdns.Msg, previousMAC string, timersOnly bool) (wire []byte, mac string, err error) {
 	if s.tsig == nil {
 		wire, err = reply.Pack()
 		return wire, "", err
 	}
-	if !later {
-		before = s.tsig.MAC
+	if !timersOnly {
+		previousMAC = s.tsig.MAC
 	}
-	reply.SetTsig(s.tsig.Hdr.Name, dns.Canonical(s.tsig.Algorithm), fudge, time.Now().Unix())
+	reply.SetTsig(s.tsig.Hdr.Name, dns.Canonical(s.tsig.Algorithm), tsigFudgeSeconds, time.Now().Unix())
 	record := reply.IsTsig()
-	record.Error = s.fault
-	if s.fault == mdns.RcodeBadTime {
+	record.Error = s.errorCode
+	if s.errorCode == mdns.RcodeBadTime {
 		record.TimeSigned = s.tsig.TimeSigned
 		record.OtherData, record.OtherLen = fmt.Sprintf("%012x", time.Now().Unix()), 6
 	}
-	return mdns.TsigGenerateWithProvider(reply, s.key.provider, before, later)
+	return mdns.TsigGenerateWithProvider(reply, s.key.provider, previousMAC, timersOnly)
 }

@@ -16,59 +16,61 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// restore imports a saved state and returns the serial that the zone must exceed. The error describes what could not be imported.
-func (s *Server) restore(ctx context.Context, load func(context.Context) ([]byte, error)) (after *uint32, err error) {
+// loadAndImportState imports a saved state and returns the serial that the zone must exceed. The error describes what could not be
+// imported.
+func (s *Server) loadAndImportState(ctx context.Context, load func(context.Context) ([]byte, error)) (minSerial *uint32, err error) {
 	data, err := load(ctx)
 	if err != nil || len(data) == 0 {
 		return nil, err
 	}
-	known, err := unsealState(data)
+	saved, err := decodeSavedState(data)
 	if err == nil {
-		err = s.isOurs(known)
+		err = s.checkStateOwner(saved)
 	}
 	if err != nil {
 		return nil, err
 	}
-	reached := known.Serial + serialReserve
-	return &reached, s.learn(known)
+	reserved := saved.Serial + serialRestartMargin
+	return &reserved, s.importState(saved)
 }
 
-// isOurs returns an error if the state belongs to another deployment or DNS zone.
-func (s *Server) isOurs(known knownState) error {
+// checkStateOwner returns an error if the state belongs to another deployment or DNS zone.
+func (s *Server) checkStateOwner(saved savedState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if name, zone := s.topology.Metadata.Name, dns.Canonical(s.topology.Spec.DNS.Zone); known.Deployment != name || known.Zone != zone {
-		return foreignState{fmt.Errorf("the saved state belongs to deployment %q (DNS zone %s), but this server is for deployment %q "+
-			"(DNS zone %s)", known.Deployment, known.Zone, name, zone)}
+	if name, zone := s.topology.Metadata.Name, dns.Canonical(s.topology.Spec.DNS.Zone); saved.Deployment != name || saved.Zone != zone {
+		return foreignStateError{fmt.Errorf("the saved state belongs to deployment %q (DNS zone %s), but this server is for deployment %q "+
+			"(DNS zone %s)", saved.Deployment, saved.Zone, name, zone)}
 	}
 	return nil
 }
 
-// learn imports whatever is newer than the server's own data. The error lists the clusters that were skipped.
-func (s *Server) learn(known knownState) error {
+// importState imports whatever is newer than the server's own data. The error lists the clusters that were skipped.
+func (s *Server) importState(saved savedState) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var problems *multierror.Error
-	for _, c := range known.Clusters {
-		if err := s.learnCluster(c, known.Kept); err != nil {
+	for _, c := range saved.Clusters {
+		if err := s.importClusterState(c, saved.Kept); err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("ignoring the saved DNS records of cluster %s: %w", c.Name, err))
 		}
 	}
-	s.learnSeeds(known.Seeds)
+	s.importSeeds(saved.Seeds)
 	if problems != nil {
-		problems.ErrorFormat = dns.OneLine
+		problems.ErrorFormat = dns.JoinErrorsOnOneLine
 	}
 	return problems.ErrorOrNil()
 }
 
-// learnCluster passes a cluster's saved pods to its watcher, if its region, namespace and Services are unchanged. The caller holds mu.
-func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
-	i := slices.IndexFunc(s.watchers, func(w *watcher) bool { return w.source.Cluster == c.Name })
+// importClusterState passes a cluster's saved pods to its watcher, if its region, namespace and Services are unchanged. The caller holds
+// mu.
+func (s *Server) importClusterState(c savedCluster, savedAt time.Time) error {
+	i := slices.IndexFunc(s.watchers, func(w *clusterWatcher) bool { return w.source.Cluster == c.Name })
 	if _, declared := s.topology.ClusterByName(c.Name); i < 0 || !declared {
 		return errors.New("the cluster is not in the topology, or this DNS server does not watch it")
 	}
 	w := s.watchers[i]
-	if !w.learns(c.Known) {
+	if !w.shouldImportPods(c.Known) {
 		return nil
 	}
 	if region := s.topology.RegionOf(c.Name); region != c.Region || w.source.Namespace != c.Namespace ||
@@ -78,21 +80,21 @@ func (s *Server) learnCluster(c knownCluster, kept time.Time) error {
 			w.source.Namespace, region,
 			formatServices(w.source.Services))
 	}
-	if err := s.checkAge(kept, c.Known); err != nil {
+	if err := s.checkStateAge(savedAt, c.Known); err != nil {
 		return err
 	}
-	pods, err := c.endpoints()
+	pods, err := c.toEndpoints()
 	if err != nil {
 		return err
 	}
-	w.learn(pods, c.Known)
+	w.importPods(pods, c.Known)
 	s.log.Info("serving last known DNS records until the cluster is synced", "cluster", c.Name, "known", c.Known, "pods", countPods(pods))
 	return nil
 }
 
-func (c knownCluster) endpoints() (pods []dns.Endpoint, err error) {
+func (c savedCluster) toEndpoints() (pods []dns.Endpoint, err error) {
 	for _, p := range c.Pods {
-		if _, ok := c.Services[p.Pool]; !ok || p.Ordinal < 0 || slices.ContainsFunc(p.IPs, isNoAddress) {
+		if _, ok := c.Services[p.Pool]; !ok || p.Ordinal < 0 || slices.ContainsFunc(p.IPs, isInvalidIP) {
 			return nil, fmt.Errorf("pod %s-%d (address %s) has an unknown StatefulSet, an invalid ordinal or an invalid IP address",
 				p.Pool, p.Ordinal, strings.Join(p.IPs, ", "))
 		}
@@ -104,42 +106,42 @@ func (c knownCluster) endpoints() (pods []dns.Endpoint, err error) {
 	return pods, nil
 }
 
-// clockStep is how far the clock may have moved back since the state was saved. A booting machine may treat local time as UTC until NTP
-// has synced.
-const clockStep = 24 * time.Hour
+// maxClockRollback is how far the clock may have moved back since the state was saved. A booting machine may treat local time as UTC
+// until NTP has synced.
+const maxClockRollback = 24 * time.Hour
 
-// checkAge returns an error if saved records are too old or dated in the future. Age is measured from savedAt, not from the last contact,
-// because a running server also serves an unreachable cluster's records indefinitely.
-func (s *Server) checkAge(kept, known time.Time) error {
+// checkStateAge returns an error if saved records are too old or dated in the future. Age is measured from savedAt, not from the last
+// contact, because a running server also serves an unreachable cluster's records indefinitely.
+func (s *Server) checkStateAge(savedAt, lastContact time.Time) error {
 	now := s.now()
-	if age := now.Sub(kept); age > expire*time.Second {
+	if age := now.Sub(savedAt); age > soaExpire*time.Second {
 		return fmt.Errorf("the records were saved %.0f hours ago, and expire after %.0f hours", age.Hours(),
-			(expire * time.Second).Hours())
+			(soaExpire * time.Second).Hours())
 	}
-	if last := latest(kept, known); last.Sub(now) > clockStep {
+	if last := laterTime(savedAt, lastContact); last.Sub(now) > maxClockRollback {
 		return fmt.Errorf("the records' timestamp %s is in the future, so their age is unknown; check the system clock",
 			last.Format(time.RFC3339))
 	}
 	return nil
 }
 
-func latest(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
+func laterTime(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// learnSeeds uses the saved seeds if the current ones are a guess. As in a run, a seed whose replica is no longer in the topology is
+// importSeeds uses the saved seeds if the current ones are a guess. As in a run, a seed whose replica is no longer in the topology is
 // reassigned. The caller holds mu.
-func (s *Server) learnSeeds(known []knownSeed) {
-	if !s.guessed || len(known) == 0 {
+func (s *Server) importSeeds(saved []savedSeed) {
+	if !s.seedsGuessed || len(saved) == 0 {
 		return
 	}
 	var seeds []regions.ReplicaID
-	for _, seed := range known {
+	for _, seed := range saved {
 		seeds = append(seeds, regions.ReplicaID(seed))
 	}
-	s.slots, s.guessed = regions.Slots(s.topology, seeds), false
-	s.notify()
+	s.seeds, s.seedsGuessed = regions.AssignSeeds(s.topology, seeds), false
+	s.requestRebuild()
 }
 
-func isNoAddress(text string) bool {
+func isInvalidIP(text string) bool {
 	_, err := netip.ParseAddr(text)
 	return err != nil
 }

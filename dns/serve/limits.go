@@ -23,74 +23,74 @@ type Limits struct {
 }
 
 const (
-	defaultQueries     = 5000
-	defaultConnections = 1000
-	defaultPerClient   = 100
-	defaultIdle        = 10 * time.Second
-	defaultTransfers   = 16
-	unlimited          = 1 << 30
+	defaultQueriesPerSecond        = 5000
+	defaultMaxConnections          = 1000
+	defaultMaxConnectionsPerClient = 100
+	defaultIdleTimeout             = 10 * time.Second
+	defaultMaxTransfers            = 16
+	unlimited                      = 1 << 30
 )
 
-func (l Limits) filled() Limits {
-	l.QueriesPerSecond = orDefault(l.QueriesPerSecond, defaultQueries)
-	l.Burst = orDefault(l.Burst, 2*l.QueriesPerSecond)
-	l.Connections = orDefault(l.Connections, defaultConnections)
-	l.ConnectionsPerClient = orDefault(l.ConnectionsPerClient, defaultPerClient)
-	l.Transfers = orDefault(l.Transfers, defaultTransfers)
+func (l Limits) withDefaults() Limits {
+	l.QueriesPerSecond = limitOrDefault(l.QueriesPerSecond, defaultQueriesPerSecond)
+	l.Burst = limitOrDefault(l.Burst, 2*l.QueriesPerSecond)
+	l.Connections = limitOrDefault(l.Connections, defaultMaxConnections)
+	l.ConnectionsPerClient = limitOrDefault(l.ConnectionsPerClient, defaultMaxConnectionsPerClient)
+	l.Transfers = limitOrDefault(l.Transfers, defaultMaxTransfers)
 	if l.Idle <= 0 {
-		l.Idle = defaultIdle
+		l.Idle = defaultIdleTimeout
 	}
 	return l
 }
 
-func orDefault(value, standard int) int {
+func limitOrDefault(value, fallback int) int {
 	switch {
 	case value < 0:
 		return unlimited
 	case value == 0:
-		return standard
+		return fallback
 	}
 	return value
 }
 
-// clientBits is the typical IPv6 assignment to one end site (RFC 6177).
-const clientBits = 56
+// ipv6ClientPrefixBits is the typical IPv6 assignment to one end site (RFC 6177).
+const ipv6ClientPrefixBits = 56
 
-// client identifies a client by its IPv4 address or IPv6 prefix.
-func client(address netip.Addr) netip.Addr {
+// clientKey identifies a client by its IPv4 address or IPv6 prefix.
+func clientKey(address netip.Addr) netip.Addr {
 	address = canonicalAddr(address)
 	if address.Is4() {
 		return address
 	}
-	prefix, err := address.Prefix(clientBits)
+	prefix, err := address.Prefix(ipv6ClientPrefixBits)
 	if err != nil {
 		return address
 	}
 	return prefix.Addr()
 }
 
-// clients counts open connections. It is not safe for concurrent use.
-type clients map[netip.Addr]int
+// connectionsByClient counts open connections. It is not safe for concurrent use.
+type connectionsByClient map[netip.Addr]int
 
-// enter counts a new connection, or returns false if the client has reached the limit. Loopback is exempt.
-func (c clients) enter(from netip.Addr, most int) bool {
-	of := client(from)
-	if c[of] >= most && !from.IsLoopback() {
+// tryAcquire counts a new connection, or returns false if the client has reached the limit. Loopback is exempt.
+func (c connectionsByClient) tryAcquire(from netip.Addr, limit int) bool {
+	key := clientKey(from)
+	if c[key] >= limit && !from.IsLoopback() {
 		return false
 	}
-	c[of]++
+	c[key]++
 	return true
 }
 
-func (c clients) leave(from netip.Addr) {
-	of := client(from)
-	if c[of]--; c[of] == 0 {
-		delete(c, of)
+func (c connectionsByClient) release(from netip.Addr) {
+	key := clientKey(from)
+	if c[key]--; c[key] == 0 {
+		delete(c, key)
 	}
 }
 
-// limiter is a lock-free, fixed-size table of token buckets. Clients that collide under a randomly seeded hash share a bucket.
-type limiter struct {
+// rateLimiter is a lock-free, fixed-size table of token buckets. Clients that collide under a randomly seeded hash share a bucket.
+type rateLimiter struct {
 	seed    maphash.Seed
 	rate    uint64 // milli-tokens per millisecond, which equals tokens per second
 	burst   uint64 // milli-tokens
@@ -98,46 +98,47 @@ type limiter struct {
 }
 
 const (
-	buckets    = 1 << 16 // 8 bytes each, 512 KiB in total
-	milli      = 1000
-	tokenBits  = 32 // low bits: milli-tokens spent; high bits: timestamp in milliseconds
-	maxSeconds = 1 << tokenBits / milli
-	// clockSkew is how far one listener's clock may lag another's. A larger step back means a long-idle or unused bucket, because
+	rateLimitBuckets    = 1 << 16 // 8 bytes each, 512 KiB in total
+	milliTokensPerToken = 1000
+	bucketTokenBits     = 32 // low bits: milli-tokens spent; high bits: timestamp in milliseconds
+	maxBurstTokens      = 1 << bucketTokenBits / milliTokensPerToken
+	// maxClockSkewMillis is how far one listener's clock may lag another's. A larger step back means a long-idle or unused bucket, because
 	// timestamps wrap every 49 days.
-	clockSkew = 1000
+	maxClockSkewMillis = 1000
 )
 
-// newLimiter returns nil, which allows all queries, if there is no limit.
-func newLimiter(l Limits) *limiter {
-	if l.QueriesPerSecond >= unlimited || l.Burst >= maxSeconds {
+// newRateLimiter returns nil, which allows all queries, if there is no limit.
+func newRateLimiter(l Limits) *rateLimiter {
+	if l.QueriesPerSecond >= unlimited || l.Burst >= maxBurstTokens {
 		return nil
 	}
-	return &limiter{
-		seed: maphash.MakeSeed(), rate: uint64(l.QueriesPerSecond), burst: uint64(l.Burst) * milli, //nolint:gosec // both are positive
-		buckets: make([]atomic.Uint64, buckets),
+	return &rateLimiter{
+		seed: maphash.MakeSeed(), rate: uint64(l.QueriesPerSecond),
+		burst:   uint64(l.Burst) * milliTokensPerToken, //nolint:gosec // both are positive
+		buckets: make([]atomic.Uint64, rateLimitBuckets),
 	}
 }
 
-// take takes a token from the client's bucket, or returns false if it is empty. now is in milliseconds since any epoch.
-func (l *limiter) take(address netip.Addr, now uint32) bool {
+// allowQuery takes a token from the client's bucket, or returns false if it is empty. now is in milliseconds since any epoch.
+func (l *rateLimiter) allowQuery(address netip.Addr, now uint32) bool {
 	if l == nil || address.IsLoopback() {
 		return true
 	}
-	bytes := client(address).As16()
-	bucket := &l.buckets[maphash.Bytes(l.seed, bytes[:])%buckets]
+	bytes := clientKey(address).As16()
+	bucket := &l.buckets[maphash.Bytes(l.seed, bytes[:])%rateLimitBuckets]
 	for {
 		old := bucket.Load()
-		spent, read, elapsed := old&(1<<tokenBits-1), now, now-uint32(old>>tokenBits) //nolint:gosec // halves of a word
+		spent, timestamp, elapsed := old&(1<<bucketTokenBits-1), now, now-uint32(old>>bucketTokenBits) //nolint:gosec // halves of a word
 		// Another listener's clock is ahead. Do not refill for the same interval twice.
-		if behind := -elapsed; behind != 0 && behind <= clockSkew {
-			read, elapsed = uint32(old>>tokenBits), 0 //nolint:gosec // half of a word
+		if behind := -elapsed; behind != 0 && behind <= maxClockSkewMillis {
+			timestamp, elapsed = uint32(old>>bucketTokenBits), 0 //nolint:gosec // half of a word
 		}
 		spent -= min(spent, uint64(elapsed)*l.rate)
-		allowed := spent+milli <= l.burst
+		allowed := spent+milliTokensPerToken <= l.burst
 		if allowed {
-			spent += milli
+			spent += milliTokensPerToken
 		}
-		if bucket.CompareAndSwap(old, uint64(read)<<tokenBits|spent) {
+		if bucket.CompareAndSwap(old, uint64(timestamp)<<bucketTokenBits|spent) {
 			return allowed
 		}
 	}

@@ -19,10 +19,10 @@ import (
 )
 
 // The test also checks that loopback is exempt, and how addresses are grouped into clients.
-func TestLimiter(t *testing.T) {
+func TestRateLimiterEnforcesRateAndBurst(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate, burst := rapid.IntRange(1, 5000).Draw(t, "rate"), rapid.IntRange(1, 5000).Draw(t, "burst")
-		l := newLimiter(Limits{QueriesPerSecond: rate, Burst: burst})
+		l := newRateLimiter(Limits{QueriesPerSecond: rate, Burst: burst})
 		now := rapid.Uint32().Draw(t, "clock") // may wrap
 		taken, elapsed := 0, 0
 		for range rapid.IntRange(1, 50).Draw(t, "steps") {
@@ -30,65 +30,65 @@ func TestLimiter(t *testing.T) {
 			now, elapsed = now+uint32(step), elapsed+step                //nolint:gosec // small
 			late := rapid.SampledFrom([]uint32{0, 1, 3}).Draw(t, "late") // each listener reads its own clock
 			for i := range rapid.Uint32Range(0, 200).Draw(t, "queries") {
-				if l.take(netip.MustParseAddr("192.0.2.1"), now-late*(i%2)) {
+				if l.allowQuery(netip.MustParseAddr("192.0.2.1"), now-late*(i%2)) {
 					taken++
 				}
 			}
 		}
-		if most := burst + rate*elapsed/1000 + 1; taken > most {
-			t.Fatalf("%d queries passed in %d ms, at most %d may", taken, elapsed, most)
+		if limit := burst + rate*elapsed/1000 + 1; taken > limit {
+			t.Fatalf("%d queries passed in %d ms, at most %d may", taken, elapsed, limit)
 		}
 		for range burst + 2 {
-			if !l.take(netip.MustParseAddr("127.0.0.1"), now) || !l.take(netip.MustParseAddr("::1"), now) {
+			if !l.allowQuery(netip.MustParseAddr("127.0.0.1"), now) || !l.allowQuery(netip.MustParseAddr("::1"), now) {
 				t.Fatal("loopback is limited")
 			}
 		}
 	})
 	for a, b := range map[string]string{"192.0.2.1": "192.0.2.2", "2001:db8:0:100::1": "2001:db8:0:200::1"} {
-		if client(netip.MustParseAddr(a)) == client(netip.MustParseAddr(b)) {
+		if clientKey(netip.MustParseAddr(a)) == clientKey(netip.MustParseAddr(b)) {
 			t.Errorf("%s and %s are one client", a, b)
 		}
 	}
-	if client(netip.MustParseAddr("2001:db8:0:101::1")) != client(netip.MustParseAddr("2001:db8:0:1ff::2%eth0")) ||
-		client(netip.MustParseAddr("::ffff:192.0.2.1")) != netip.MustParseAddr("192.0.2.1") {
+	if clientKey(netip.MustParseAddr("2001:db8:0:101::1")) != clientKey(netip.MustParseAddr("2001:db8:0:1ff::2%eth0")) ||
+		clientKey(netip.MustParseAddr("::ffff:192.0.2.1")) != netip.MustParseAddr("192.0.2.1") {
 		t.Error("one client is counted as two")
 	}
-	if newLimiter(Limits{QueriesPerSecond: -1}.filled()) != nil {
+	if newRateLimiter(Limits{QueriesPerSecond: -1}.withDefaults()) != nil {
 		t.Error("the limit applies after it was removed")
 	}
 }
 
 // The bucket refills for any clock value and any length of idle time.
-func TestLimiterRefills(t *testing.T) {
+func TestRateLimiterRefillsAfterIdle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate, burst := rapid.IntRange(1, 5000).Draw(t, "rate"), rapid.IntRange(1, 100).Draw(t, "burst")
-		l := newLimiter(Limits{QueriesPerSecond: rate, Burst: burst})
+		l := newRateLimiter(Limits{QueriesPerSecond: rate, Burst: burst})
 		now := rapid.OneOf(rapid.Uint32(), rapid.SampledFrom([]uint32{0, 1, 1 << 31, 1<<31 + 1, 1<<32 - 1})).Draw(t, "clock")
 		refill := uint32(1000*burst/rate + 1) //nolint:gosec // small
 		for range 3 {
-			silence := rapid.OneOf(rapid.Uint32Range(0, 5000), rapid.Uint32Range(0, 1<<32-2*clockSkew-refill)).Draw(t, "silence")
-			now += max(silence, refill+clockSkew)
+			idle := rapid.OneOf(rapid.Uint32Range(0, 5000), rapid.Uint32Range(0, 1<<32-2*maxClockSkewMillis-refill)).Draw(t, "silence")
+			now += max(idle, refill+maxClockSkewMillis)
 			for i := range burst {
-				if !l.take(netip.MustParseAddr("192.0.2.1"), now) {
-					t.Fatalf("query %d of %d did not pass after %d ms at %d", i+1, burst, max(silence, refill+clockSkew), now)
+				if !l.allowQuery(netip.MustParseAddr("192.0.2.1"), now) {
+					t.Fatalf("query %d of %d did not pass after %d ms at %d", i+1, burst, max(idle, refill+maxClockSkewMillis), now)
 				}
 			}
 		}
 	})
 }
 
-// framed frames a message for TCP (RFC 1035 §4.2.2).
-func framed(message []byte) []byte {
+// withLengthPrefix frames a message for TCP (RFC 1035 §4.2.2).
+func withLengthPrefix(message []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(message))), message...)
 }
 
-func testAnswerer() answerer {
-	return answerer{zone: NewZone(fleet(9), clockAt(1)), counters: new(counters), log: slog.New(slog.DiscardHandler)}
+func newTestResponder() responder {
+	return responder{zone: NewZone(dualStackContents(9), fixedClock(1)), counters: new(queryCounters), log: slog.New(slog.DiscardHandler)}
 }
 
 // Truncated replies must be no larger than the query.
-func TestOverTheLimit(t *testing.T) {
-	r := &packetReader{answerer: testAnswerer(), limiter: newLimiter(Limits{QueriesPerSecond: 1, Burst: 1})}
+func TestRateLimitedQueriesAreTruncatedOrDropped(t *testing.T) {
+	r := &udpListener{responder: newTestResponder(), limiter: newRateLimiter(Limits{QueriesPerSecond: 1, Burst: 1})}
 	query := new(mdns.Msg).SetQuestion("us-east1."+testZone+".", mdns.TypeA)
 	query.SetEdns0(4096, true)
 	wire, err := query.Pack()
@@ -98,7 +98,7 @@ func TestOverTheLimit(t *testing.T) {
 	from := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}
 	var sizes []int
 	for range 5 {
-		out := r.answerOne(nil, wire, from, 1)
+		out := r.answerDatagram(nil, wire, from, 1)
 		sizes = append(sizes, len(out))
 		if reply := new(mdns.Msg); len(sizes) > 1 && len(out) > 0 && (reply.Unpack(out) != nil || !reply.Truncated ||
 			len(reply.Answer) > 0 || len(out) > len(wire)) {
@@ -108,18 +108,18 @@ func TestOverTheLimit(t *testing.T) {
 	if sizes[0] <= len(wire) || sizes[1] == 0 || sizes[2] != 0 || sizes[3] == 0 || sizes[4] != 0 {
 		t.Errorf("answers of %v octets", sizes)
 	}
-	if r.counters.drops[truncatedOverLimit].Load() != 2 || r.counters.drops[droppedOverLimit].Load() != 2 {
+	if r.counters.drops[truncatedRateLimit].Load() != 2 || r.counters.drops[droppedRateLimit].Load() != 2 {
 		t.Error("rate-limited queries are not counted")
 	}
-	if out := r.answerOne(nil, []byte("garbage of some length"), from, 1); len(out) > 0 {
+	if out := r.answerDatagram(nil, []byte("garbage of some length"), from, 1); len(out) > 0 {
 		t.Errorf("garbage over the limit got %q", out)
 	}
 }
 
-// testServer runs a server without sources until the test ends.
-func testServer(t *testing.T, l Limits) (*Server, string) {
+// startServerWithLimits runs a server without sources until the test ends.
+func startServerWithLimits(t *testing.T, l Limits) (*Server, string) {
 	t.Helper()
-	s, err := New(t.Context(), Config{Topology: fleet(3).Topology, Now: time.Now, Limits: l})
+	s, err := New(t.Context(), Config{Topology: dualStackContents(3).Topology, Now: time.Now, Limits: l})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,8 +140,8 @@ func testServer(t *testing.T, l Limits) (*Server, string) {
 }
 
 // Pipelined queries are answered in order. Idle connections and those with invalid messages are closed.
-func TestStreams(t *testing.T) {
-	s, address := testServer(t, Limits{Idle: 200 * time.Millisecond})
+func TestTCPPipeliningAndIdleTimeout(t *testing.T) {
+	s, address := startServerWithLimits(t, Limits{Idle: 200 * time.Millisecond})
 	dial := func() net.Conn {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
@@ -158,7 +158,7 @@ func TestStreams(t *testing.T) {
 		query := new(mdns.Msg).SetQuestion(testZone+".", mdns.TypeSOA)
 		query.Id = uint16(i)
 		wire, _ := query.Pack()
-		out = append(out, framed(wire)...)
+		out = append(out, withLengthPrefix(wire)...)
 	}
 	go func() { _, _ = conn.Write(out) }()
 	reader := bufio.NewReader(conn)
@@ -175,9 +175,9 @@ func TestStreams(t *testing.T) {
 	if _, err := reader.ReadByte(); err != io.EOF {
 		t.Errorf("a silent connection: %v", err)
 	}
-	nonsense := dial()
-	_, _ = nonsense.Write([]byte{0, 1, 0})
-	if _, err := nonsense.Read(make([]byte, 1)); err == nil {
+	invalid := dial()
+	_, _ = invalid.Write([]byte{0, 1, 0})
+	if _, err := invalid.Read(make([]byte, 1)); err == nil {
 		t.Error("a malformed query was answered")
 	}
 	metrics := func() string {
@@ -214,27 +214,27 @@ func FuzzReply(f *testing.F) {
 			f.Add(wire)
 		}
 	}
-	a := testAnswerer()
-	everybody := newTransfers(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}}, 1)
+	a := newTestResponder()
+	allowAll := newTransferHandler(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}}, 1)
 	f.Fuzz(func(t *testing.T, wire []byte) {
-		if query, ok := a.read(wire); ok && questionType(wire) == mdns.TypeIXFR {
-			out := everybody.single(nil, &a, query, netip.MustParseAddr("192.0.2.1"))
-			if reply := new(mdns.Msg); len(out) > udpSize || reply.Unpack(out) != nil || !reply.Response {
+		if query, ok := a.parseQuery(wire); ok && peekQueryType(wire) == mdns.TypeIXFR {
+			out := allowAll.appendUDPIXFRReply(nil, &a, query, netip.MustParseAddr("192.0.2.1"))
+			if reply := new(mdns.Msg); len(out) > maxUDPSize || reply.Unpack(out) != nil || !reply.Response {
 				t.Fatalf("%q got %q", wire, out)
 			}
 		}
-		for transport, most := range map[Transport]int{UDP: udpSize, TCP: mdns.MaxMsgSize} {
-			isTransfer(wire)
-			out := a.reply(nil, wire, transport)
+		for transport, limit := range map[Transport]int{UDP: maxUDPSize, TCP: mdns.MaxMsgSize} {
+			isTransferQuery(wire)
+			out := a.appendReply(nil, wire, transport)
 			if len(out) == 0 {
 				continue
 			}
-			if reply := new(mdns.Msg); len(out) > most || reply.Unpack(out) != nil || !reply.Response || out[0] != wire[0] ||
+			if reply := new(mdns.Msg); len(out) > limit || reply.Unpack(out) != nil || !reply.Response || out[0] != wire[0] ||
 				out[1] != wire[1] {
 				t.Fatalf("%q got %q", wire, out)
 			}
 		}
-		if out := a.truncated(nil, wire); len(out) > len(wire)+ednsSize {
+		if out := a.appendTruncatedReply(nil, wire); len(out) > len(wire)+optRecordSize {
 			t.Fatalf("%q got %q over the limit", wire, out)
 		}
 	})
@@ -243,27 +243,28 @@ func FuzzReply(f *testing.F) {
 // FuzzStream checks that a connection terminates and leaks no goroutines, for any input.
 func FuzzStream(f *testing.F) {
 	query, _ := new(mdns.Msg).SetQuestion(testZone+".", mdns.TypeSOA).Pack()
-	message := framed(query)
+	message := withLengthPrefix(query)
 	f.Add(message)
 	f.Add(append(message, message[:9]...))
 	f.Add([]byte{0xff, 0xff, 0})
-	a := testAnswerer()
-	limits := Limits{Idle: time.Second}.filled()
-	streams := newStreams(a, limits, newTransfers(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}},
+	a := newTestResponder()
+	limits := Limits{Idle: time.Second}.withDefaults()
+	streams := newTCPListener(a, limits, newTransferHandler(a.zone,
+		Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}},
 		1), nil)
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		before := runtime.NumGoroutine()
-		near, far := net.Pipe()
+		clientConn, serverConn := net.Pipe()
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			c := &stream{streams: streams, answerer: a, conn: far, from: netip.MustParseAddr("192.0.2.1")}
+			c := &tcpConnection{tcpListener: streams, responder: a, conn: serverConn, from: netip.MustParseAddr("192.0.2.1")}
 			_ = c.serve()
-			_ = far.Close()
+			_ = serverConn.Close()
 		}()
-		go func() { _, _ = io.Copy(io.Discard, near) }()
-		_, _ = near.Write(sent)
-		_ = near.Close()
+		go func() { _, _ = io.Copy(io.Discard, clientConn) }()
+		_, _ = clientConn.Write(sent)
+		_ = clientConn.Close()
 		select {
 		case <-done:
 		case <-time.After(10 * time.Second):

@@ -14,14 +14,14 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// portAttempts bounds the search for a port that is free for both UDP and TCP.
-const portAttempts = 32
+// freePortAttempts bounds the search for a port that is free for both UDP and TCP.
+const freePortAttempts = 32
 
-// stopGrace is how long in-flight replies may take during shutdown.
-const stopGrace = 2 * time.Second
+// shutdownGracePeriod is how long in-flight replies may take during shutdown.
+const shutdownGracePeriod = 2 * time.Second
 
-// listener serves queries on one socket.
-type listener interface {
+// dnsListener serves queries on one socket.
+type dnsListener interface {
 	// serve answers queries until stop is called or the socket fails.
 	serve() error
 	// stop makes serve return. In-flight replies may take until ctx is done.
@@ -37,36 +37,36 @@ func (s *Server) Listen(ctx context.Context, address string) (string, error) {
 	if s.running {
 		return "", fmt.Errorf("DNS server: cannot listen on %s: the server is already running", address)
 	}
-	packets, stream, err := bind(ctx, address)
+	packets, stream, err := bindListenAddress(ctx, address)
 	if err != nil {
 		return "", err
 	}
 	for _, conn := range packets {
-		s.listeners = append(s.listeners, newPacketReader(s.answerer(), s.limiter, s.transfers, s.now, conn))
+		s.listeners = append(s.listeners, newUDPListener(s.newResponder(), s.limiter, s.transfers, s.now, conn))
 	}
-	s.listeners = append(s.listeners, newStreams(s.answerer(), s.limits, s.transfers, stream))
-	s.bound = append(s.bound, addressOf(stream.Addr()))
+	s.listeners = append(s.listeners, newTCPListener(s.newResponder(), s.limits, s.transfers, stream))
+	s.boundAddresses = append(s.boundAddresses, ipFromNetAddr(stream.Addr()))
 	return stream.Addr().String(), nil
 }
 
-// answerer returns a responder with its own counters. The caller holds mu.
-func (s *Server) answerer() answerer {
-	c := new(counters)
+// newResponder returns a responder with its own counters. The caller holds mu.
+func (s *Server) newResponder() responder {
+	c := new(queryCounters)
 	s.counters = append(s.counters, c)
-	return answerer{zone: s.zone, keys: s.keys, counters: c, log: s.log}
+	return responder{zone: s.zone, keys: s.keys, counters: c, log: s.log}
 }
 
-func bind(ctx context.Context, address string) ([]*net.UDPConn, net.Listener, error) {
+func bindListenAddress(ctx context.Context, address string) ([]*net.UDPConn, net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, nil, fmt.Errorf("DNS server: invalid listen address %q; use host:port, such as 127.0.0.1:5353: %w", address, err)
 	}
 	attempts := 1
 	if port == "0" {
-		attempts = portAttempts
+		attempts = freePortAttempts
 	}
 	for range attempts {
-		packets, stream, bindErr := bindBoth(ctx, host, port)
+		packets, stream, bindErr := bindTCPAndUDP(ctx, host, port)
 		if bindErr == nil {
 			return packets, stream, nil
 		}
@@ -75,7 +75,7 @@ func bind(ctx context.Context, address string) ([]*net.UDPConn, net.Listener, er
 	return nil, nil, fmt.Errorf("DNS server: cannot listen on %s: %w", address, err)
 }
 
-func bindBoth(ctx context.Context, host, port string) ([]*net.UDPConn, net.Listener, error) {
+func bindTCPAndUDP(ctx context.Context, host, port string) ([]*net.UDPConn, net.Listener, error) {
 	var config net.ListenConfig
 	stream, err := config.Listen(ctx, "tcp", net.JoinHostPort(host, port))
 	if err != nil {
@@ -84,18 +84,18 @@ func bindBoth(ctx context.Context, host, port string) ([]*net.UDPConn, net.Liste
 	if tcp, ok := stream.Addr().(*net.TCPAddr); ok {
 		port = strconv.Itoa(tcp.Port)
 	}
-	packets, err := bindPackets(ctx, net.JoinHostPort(host, port))
+	packets, err := bindUDPSockets(ctx, net.JoinHostPort(host, port))
 	if err != nil {
 		return nil, nil, errors.Join(err, stream.Close())
 	}
 	return packets, stream, nil
 }
 
-// bindPackets binds one socket per CPU if SO_REUSEPORT is supported, and otherwise a single socket.
-func bindPackets(ctx context.Context, address string) ([]*net.UDPConn, error) {
-	config := net.ListenConfig{Control: shared}
+// bindUDPSockets binds one socket per CPU if SO_REUSEPORT is supported, and otherwise a single socket.
+func bindUDPSockets(ctx context.Context, address string) ([]*net.UDPConn, error) {
+	config := net.ListenConfig{Control: setReusePort}
 	count := 1
-	if sharesPorts {
+	if supportsReusePort {
 		count = runtime.GOMAXPROCS(0)
 	}
 	var out []*net.UDPConn
@@ -115,52 +115,52 @@ func bindPackets(ctx context.Context, address string) ([]*net.UDPConn, error) {
 // Run watches the clusters and answers queries until ctx is done, then returns nil. It returns an error as soon as a listener fails. It
 // can only be called once.
 func (s *Server) Run(ctx context.Context) error {
-	listeners, err := s.start()
+	listeners, err := s.markRunning()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if s.state != nil {
-		s.save(context.WithoutCancel(ctx)) // persist the initial serial, so that a restart cannot reuse it
+		s.saveState(context.WithoutCancel(ctx)) // persist the initial serial, so that a restart cannot reuse it
 	}
-	var watching sync.WaitGroup
-	watching.Go(func() { s.follow(ctx) })
+	var background sync.WaitGroup
+	background.Go(func() { s.rebuildLoop(ctx) })
 	for _, w := range s.watchers {
-		watching.Go(func() { w.run(ctx) })
+		background.Go(func() { w.run(ctx) })
 	}
-	s.settle(ctx)
+	s.waitForRestoredClusters(ctx)
 	for _, n := range s.notifiers {
-		watching.Go(func() { n.run(ctx) })
+		background.Go(func() { n.run(ctx) })
 	}
 	if s.state != nil {
-		watching.Go(func() { s.keep(ctx) })
+		background.Go(func() { s.saveStateLoop(ctx) })
 	}
 	if s.shared != nil {
-		watching.Go(func() { s.share(ctx) })
+		background.Go(func() { s.shareStateLoop(ctx) })
 	}
 	failed := make(chan error, len(listeners))
 	for _, l := range listeners {
 		go func() { failed <- l.serve() }()
 	}
-	ended := 0
+	exited := 0
 	select {
 	case <-ctx.Done():
 		err = nil
 	case err = <-failed:
-		ended++
+		exited++
 	}
 	cancel()
-	release, stopErr := stop(ctx, listeners)
+	release, stopErr := stopListeners(ctx, listeners)
 	defer release()
-	for ; ended < len(listeners); ended++ {
+	for ; exited < len(listeners); exited++ {
 		err = cmp.Or(err, <-failed)
 	}
-	watching.Wait()
+	background.Wait()
 	return cmp.Or(err, stopErr)
 }
 
-func (s *Server) start() ([]listener, error) {
+func (s *Server) markRunning() ([]dnsListener, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running {
@@ -170,9 +170,9 @@ func (s *Server) start() ([]listener, error) {
 	return s.listeners, nil
 }
 
-// stop stops the listeners within shutdownGracePeriod. It ignores the cancellation of ctx.
-func stop(ctx context.Context, listeners []listener) (context.CancelFunc, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
+// stopListeners stops the listeners within shutdownGracePeriod. It ignores the cancellation of ctx.
+func stopListeners(ctx context.Context, listeners []dnsListener) (context.CancelFunc, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownGracePeriod)
 	var problems *multierror.Error
 	for _, l := range listeners {
 		if err := l.stop(ctx); err != nil {

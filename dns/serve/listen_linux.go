@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharesPorts is true because Linux balances datagrams across sockets bound to the same port.
-const sharesPorts = true
+// supportsReusePort is true because Linux balances datagrams across sockets bound to the same port.
+const supportsReusePort = true
 
-// shared sets SO_REUSEPORT. A second server cannot join the port by accident, because the TCP socket is bound first and exclusively.
-func shared(_, _ string, conn syscall.RawConn) error {
+// setReusePort sets SO_REUSEPORT. A second server cannot join the port by accident, because the TCP socket is bound first and exclusively.
+func setReusePort(_, _ string, conn syscall.RawConn) error {
 	var err error
 	outer := conn.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)

@@ -4,7 +4,7 @@ package serve
 
 import "syscall"
 
-// sharesPorts is false, so a single socket receives all queries.
-const sharesPorts = false
+// supportsReusePort is false, so a single socket receives all queries.
+const supportsReusePort = false
 
-func shared(string, string, syscall.RawConn) error { return nil }
+func setReusePort(string, string, syscall.RawConn) error { return nil }

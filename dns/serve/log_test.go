@@ -6,15 +6,15 @@ import (
 	"testing"
 )
 
-// testLog writes to the test's output until the test ends. A cancelled request may still log after that.
-type testLog struct {
+// testLogWriter writes to the test's output until the test ends. A cancelled request may still log after that.
+type testLogWriter struct {
 	mu  sync.Mutex
 	out io.Writer // nil after the test has ended
 }
 
-func NewTestLog(t *testing.T) *testLog {
+func NewTestLogWriter(t *testing.T) *testLogWriter {
 	t.Helper()
-	l := &testLog{out: t.Output()}
+	l := &testLogWriter{out: t.Output()}
 	t.Cleanup(func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -23,7 +23,7 @@ func NewTestLog(t *testing.T) *testLog {
 	return l
 }
 
-func (l *testLog) Write(text []byte) (int, error) {
+func (l *testLogWriter) Write(text []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.out == nil {

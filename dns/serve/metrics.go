@@ -20,7 +20,7 @@ func (s *Server) SetDrift(sets int) { s.drift.Store(int64(sets)) }
 func (s *Server) Metrics() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", string(expfmt.NewFormat(expfmt.TypeTextPlain)))
-		for _, family := range s.families() {
+		for _, family := range s.metricFamilies() {
 			if _, err := expfmt.MetricFamilyToText(w, family); err != nil {
 				s.log.Debug("failed to send metrics", "error", err)
 				return
@@ -29,20 +29,21 @@ func (s *Server) Metrics() http.Handler {
 	})
 }
 
-// families returns all metrics, sorted by name.
-func (s *Server) families() []*dto.MetricFamily {
+// metricFamilies returns all metrics, sorted by name.
+func (s *Server) metricFamilies() []*dto.MetricFamily {
 	view, _ := s.View()
-	out := slices.Concat(s.queryFamilies(), s.clusterFamilies(), s.transferFamilies(), []*dto.MetricFamily{
-		gauge("quorate_dns_zone_serial", "SOA serial number of the DNS zone.", sample(float64(view.Serial))),
-		gauge("quorate_dns_zone_record_sets", "Number of record sets served for the deployment.", sample(float64(len(view.Records)))),
-		gauge("quorate_dns_zone_names", "Number of DNS names defined by the topology.", sample(float64(len(view.Names)))),
-		gauge("quorate_dns_drift_record_sets", "Number of record sets in an external DNS zone that differ from the desired state.",
-			sample(float64(s.drift.Load()))), gauge("quorate_dns_tcp_connections", "Number of open TCP connections.",
-			sample(float64(s.connections()))),
+	out := slices.Concat(s.queryMetrics(), s.clusterMetrics(), s.transferMetrics(), []*dto.MetricFamily{
+		newGaugeFamily("quorate_dns_zone_serial", "SOA serial number of the DNS zone.", newSample(float64(view.Serial))),
+		newGaugeFamily("quorate_dns_zone_record_sets", "Number of record sets served for the deployment.",
+			newSample(float64(len(view.Records)))),
+		newGaugeFamily("quorate_dns_zone_names", "Number of DNS names defined by the topology.", newSample(float64(len(view.Names)))),
+		newGaugeFamily("quorate_dns_drift_record_sets", "Number of record sets in an external DNS zone that differ from the desired state.",
+			newSample(float64(s.drift.Load()))), newGaugeFamily("quorate_dns_tcp_connections", "Number of open TCP connections.",
+			newSample(float64(s.tcpConnectionCount()))),
 	})
-	if saved := s.saved.Load(); saved != 0 {
-		out = append(out, gauge("quorate_dns_state_saved_timestamp_seconds", "Unix time at which the server last saved its state.",
-			sample(float64(saved))))
+	if saved := s.lastSavedUnix.Load(); saved != 0 {
+		out = append(out, newGaugeFamily("quorate_dns_state_saved_timestamp_seconds", "Unix time at which the server last saved its state.",
+			newSample(float64(saved))))
 	}
 	// Omit empty families, such as NOTIFY counts without secondaries.
 	out = slices.DeleteFunc(out, func(f *dto.MetricFamily) bool { return len(f.Metric) == 0 })
@@ -50,57 +51,59 @@ func (s *Server) families() []*dto.MetricFamily {
 	return out
 }
 
-// queryFamilies returns the answered and dropped queries of all listeners.
-func (s *Server) queryFamilies() []*dto.MetricFamily {
+// queryMetrics returns the answered and dropped queries of all listeners.
+func (s *Server) queryMetrics() []*dto.MetricFamily {
 	s.mu.Lock()
-	readers := slices.Clone(s.counters)
+	perListener := slices.Clone(s.counters)
 	s.mu.Unlock()
-	total := new(counters)
-	for _, c := range readers {
-		total.add(c)
+	total := new(queryCounters)
+	for _, c := range perListener {
+		total.addCounters(c)
 	}
-	queries := counter("quorate_dns_queries_total", "Total number of DNS queries answered.")
-	for transport, types := range [...]string{UDP: "udp", TCP: "tcp"} {
+	queries := newCounterFamily("quorate_dns_queries_total", "Total number of DNS queries answered.")
+	for transport, protocol := range [...]string{UDP: "udp", TCP: "tcp"} {
 		for t := range total.queries[transport] {
 			for r := range total.queries[transport][t] {
 				if n := total.queries[transport][t][r].Load(); n > 0 {
-					queries.Metric = append(queries.Metric, sample(float64(n), "transport", types, "type",
-						label(mdns.TypeToString, countedTypes[:], t), "rcode", label(mdns.RcodeToString, countedRcodes[:], r)))
+					queries.Metric = append(queries.Metric, newSample(float64(n), "transport", protocol, "type",
+						labelValue(mdns.TypeToString, countedTypes[:], t), "rcode", labelValue(mdns.RcodeToString, countedRcodes[:], r)))
 				}
 			}
 		}
 	}
-	drops := counter("quorate_dns_dropped_total", "Total number of queries and connections not served normally because they exceeded a "+
+	drops := newCounterFamily("quorate_dns_dropped_total", "Total number of queries and connections not served normally because they "+
+		"exceeded a "+
 		"limit or were not valid queries.")
-	for why := range dropReasons {
-		drops.Metric = append(drops.Metric, sample(float64(total.drops[why].Load()), "reason", dropReason(why).String()))
+	for reason := range dropReasonCount {
+		drops.Metric = append(drops.Metric, newSample(float64(total.drops[reason].Load()), "reason", dropReason(reason).String()))
 	}
 	return []*dto.MetricFamily{queries, drops}
 }
 
-// label returns the name of counted[i], or "other" for the overflow index.
-func label[K comparable](names map[K]string, counted []K, i int) string {
+// labelValue returns the name of counted[i], or "other" for the overflow index.
+func labelValue[K comparable](names map[K]string, counted []K, i int) string {
 	if i == len(counted) {
 		return "other"
 	}
 	return names[counted[i]]
 }
 
-// clusterFamilies returns the sync status of each cluster.
-func (s *Server) clusterFamilies() []*dto.MetricFamily {
-	synced := gauge("quorate_dns_cluster_synced", "1 if this process has synced the cluster's EndpointSlices, 0 if its DNS records come "+
+// clusterMetrics returns the sync status of each cluster.
+func (s *Server) clusterMetrics() []*dto.MetricFamily {
+	synced := newGaugeFamily("quorate_dns_cluster_synced", "1 if this process has synced the cluster's EndpointSlices, 0 if its DNS "+
+		"records come "+
 		"from saved state or are unknown.")
-	watched := gauge("quorate_dns_cluster_watched", "1 if the cluster is currently being watched, 0 if it is unreachable.")
-	contact := gauge("quorate_dns_cluster_last_contact_timestamp_seconds",
+	watched := newGaugeFamily("quorate_dns_cluster_watched", "1 if the cluster is currently being watched, 0 if it is unreachable.")
+	contact := newGaugeFamily("quorate_dns_cluster_last_contact_timestamp_seconds",
 		"Unix time of the last contact with the cluster's API server. Taken from saved state until the first sync.")
-	age := gauge("quorate_dns_cluster_last_contact_age_seconds", "Seconds since the last contact with the cluster's API server.")
-	pods := gauge("quorate_dns_cluster_pods", "Last known number of pods in the cluster that have an IP address.")
+	age := newGaugeFamily("quorate_dns_cluster_last_contact_age_seconds", "Seconds since the last contact with the cluster's API server.")
+	pods := newGaugeFamily("quorate_dns_cluster_pods", "Last known number of pods in the cluster that have an IP address.")
 	for _, c := range s.Status() {
-		add := func(f *dto.MetricFamily, v float64) { f.Metric = append(f.Metric, sample(v, "cluster", c.Cluster)) }
-		add(synced, truth(c.Synced))
-		add(watched, truth(c.Synced && c.Err == nil))
+		add := func(f *dto.MetricFamily, v float64) { f.Metric = append(f.Metric, newSample(v, "cluster", c.Cluster)) }
+		add(synced, boolToFloat(c.Synced))
+		add(watched, boolToFloat(c.Synced && c.Err == nil))
 		add(pods, float64(c.Pods))
-		if at := c.lastKnown(); !at.IsZero() {
+		if at := c.lastContactOrRestored(); !at.IsZero() {
 			add(contact, float64(at.UnixMilli())/float64(time.Second/time.Millisecond))
 			add(age, max(0, s.now().Sub(at).Seconds()))
 		}
@@ -108,55 +111,55 @@ func (s *Server) clusterFamilies() []*dto.MetricFamily {
 	return []*dto.MetricFamily{synced, watched, contact, age, pods}
 }
 
-func truth(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// transferFamilies returns the counts of zone transfers and NOTIFY messages.
-func (s *Server) transferFamilies() []*dto.MetricFamily {
+// transferMetrics returns the counts of zone transfers and NOTIFY messages.
+func (s *Server) transferMetrics() []*dto.MetricFamily {
 	c := s.transfers.counters
-	transfers := counter("quorate_dns_transfers_total", "Total number of zone transfers to secondary DNS servers.",
-		sample(float64(c.full.Load()), "kind", "full"), sample(float64(c.incremental.Load()), "kind", "incremental"),
-		sample(float64(c.refused.Load()), "kind", "refused"))
-	notifies := counter("quorate_dns_notifies_total", "Total number of NOTIFY messages sent to secondary DNS servers.")
+	transfers := newCounterFamily("quorate_dns_transfers_total", "Total number of zone transfers to secondary DNS servers.",
+		newSample(float64(c.full.Load()), "kind", "full"), newSample(float64(c.incremental.Load()), "kind", "incremental"),
+		newSample(float64(c.refused.Load()), "kind", "refused"))
+	notifies := newCounterFamily("quorate_dns_notifies_total", "Total number of NOTIFY messages sent to secondary DNS servers.")
 	for _, n := range s.notifiers {
 		notifies.Metric = append(notifies.Metric,
-			sample(float64(n.acknowledged.Load()), "secondary", n.target.Address, "result", "acknowledged"),
-			sample(float64(n.failed.Load()), "secondary", n.target.Address, "result", "failed"))
+			newSample(float64(n.acknowledged.Load()), "secondary", n.target.Address, "result", "acknowledged"),
+			newSample(float64(n.failed.Load()), "secondary", n.target.Address, "result", "failed"))
 	}
 	return []*dto.MetricFamily{transfers, notifies}
 }
 
-func (s *Server) connections() (n int) {
+func (s *Server) tcpConnectionCount() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.listeners {
-		if tcp, ok := l.(*streams); ok {
-			n += tcp.count()
+		if tcp, ok := l.(*tcpListener); ok {
+			n += tcp.connectionCount()
 		}
 	}
 	return n
 }
 
-func (s *streams) count() int {
+func (s *tcpListener) connectionCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.open)
 }
 
-func counter(name, help string, samples ...*dto.Metric) *dto.MetricFamily {
+func newCounterFamily(name, help string, samples ...*dto.Metric) *dto.MetricFamily {
 	return &dto.MetricFamily{Name: &name, Help: &help, Type: dto.MetricType_COUNTER.Enum(), Metric: samples}
 }
 
-func gauge(name, help string, samples ...*dto.Metric) *dto.MetricFamily {
+func newGaugeFamily(name, help string, samples ...*dto.Metric) *dto.MetricFamily {
 	return &dto.MetricFamily{Name: &name, Help: &help, Type: dto.MetricType_GAUGE.Enum(), Metric: samples}
 }
 
-// sample returns a sample. labels alternates names and values.
-func sample(value float64, labels ...string) *dto.Metric {
+// newSample returns a sample. labels alternates names and values.
+func newSample(value float64, labels ...string) *dto.Metric {
 	m := &dto.Metric{Counter: &dto.Counter{Value: &value}, Gauge: &dto.Gauge{Value: &value}}
 	for pair := range slices.Chunk(labels, 2) {
 		m.Label = append(m.Label, &dto.LabelPair{Name: &pair[0], Value: &pair[1]})
@@ -164,10 +167,10 @@ func sample(value float64, labels ...string) *dto.Metric {
 	return m
 }
 
-// counters counts the queries of one listener.
-type counters struct {
+// queryCounters counts the queries of one listener.
+type queryCounters struct {
 	queries [2][len(countedTypes) + 1][len(countedRcodes) + 1]atomic.Uint64
-	drops   [dropReasons]atomic.Uint64
+	drops   [dropReasonCount]atomic.Uint64
 	_       [64]byte // padding against false sharing
 }
 
@@ -186,18 +189,18 @@ var countedRcodes = [...]int{ //nolint:gochecknoglobals // constant
 type dropReason int
 
 const (
-	droppedOverLimit   dropReason = iota // not answered
-	truncatedOverLimit                   // empty reply with TC
-	droppedMalformed                     // not a valid query
-	refusedConnections                   // TCP connection closed
-	dropReasons        = iota
+	droppedRateLimit       dropReason = iota // not answered
+	truncatedRateLimit                       // empty reply with TC
+	droppedMalformed                         // not a valid query
+	droppedConnectionLimit                   // TCP connection closed
+	dropReasonCount        = iota
 )
 
 func (r dropReason) String() string {
 	return [...]string{"limit", "limit_truncated", "malformed", "connections"}[r]
 }
 
-func (c *counters) answered(transport Transport, qtype uint16, rcode int) {
+func (c *queryCounters) countAnswer(transport Transport, qtype uint16, rcode int) {
 	t, r := slices.Index(countedTypes[:], qtype), slices.Index(countedRcodes[:], rcode)
 	if t < 0 {
 		t = len(countedTypes)
@@ -208,9 +211,9 @@ func (c *counters) answered(transport Transport, qtype uint16, rcode int) {
 	c.queries[transport][t][r].Add(1)
 }
 
-func (c *counters) dropped(why dropReason) { c.drops[why].Add(1) }
+func (c *queryCounters) countDrop(reason dropReason) { c.drops[reason].Add(1) }
 
-func (c *counters) add(other *counters) {
+func (c *queryCounters) addCounters(other *queryCounters) {
 	for transport := range other.queries {
 		for t := range other.queries[transport] {
 			for r := range other.queries[transport][t] {
@@ -218,7 +221,7 @@ func (c *counters) add(other *counters) {
 			}
 		}
 	}
-	for why := range other.drops {
-		c.drops[why].Add(other.drops[why].Load())
+	for reason := range other.drops {
+		c.drops[reason].Add(other.drops[reason].Load())
 	}
 }

@@ -16,42 +16,43 @@ import (
 )
 
 const (
-	// notifyAfter is how long changes are batched before a NOTIFY.
-	notifyAfter = 200 * time.Millisecond
+	// notifyDebounce is how long changes are batched before a NOTIFY.
+	notifyDebounce = 200 * time.Millisecond
 	// notifyTimeout bounds the wait for an acknowledgement.
 	notifyTimeout = 2 * time.Second
-	// notifyRetry doubles up to notifyMaxBackoff. A secondary that misses the NOTIFY waits for its refresh interval, which some servers
-	// raise to five minutes.
-	notifyRetry     = time.Second
-	notifyRetryMost = time.Minute
-	// notifyUnseen bounds the NOTIFYs to a secondary that acknowledges but does not transfer the zone. BIND forgets a NOTIFY that arrives
-	// during a failing refresh. Transfers from a different or shared address cannot be attributed to the secondary.
-	notifyUnseen = 5
+	// notifyInitialBackoff doubles up to notifyMaxBackoff. A secondary that misses the NOTIFY waits for its refresh interval, which some
+	// servers raise to five minutes.
+	notifyInitialBackoff = time.Second
+	notifyMaxBackoff     = time.Minute
+	// maxNotifyAcksWithoutTransfer bounds the NOTIFYs to a secondary that acknowledges but does not transfer the zone. BIND forgets a
+	// NOTIFY that arrives during a failing refresh. Transfers from a different or shared address cannot be attributed to the secondary.
+	maxNotifyAcksWithoutTransfer = 5
 )
 
-// notifier sends NOTIFY messages to one secondary (RFC 1996).
-type notifier struct {
-	server *Server
-	target NotifyTarget
-	key    keyEntry
-	log    *slog.Logger
-	silent bool // the last NOTIFY failed; only accessed from run
+// secondaryNotifier sends NOTIFY messages to one secondary (RFC 1996).
+type secondaryNotifier struct {
+	server         *Server
+	target         NotifyTarget
+	key            tsigKey
+	log            *slog.Logger
+	unacknowledged bool // the last NOTIFY failed; only accessed from run
 
 	acknowledged, failed atomic.Uint64
 }
 
-func newNotifier(s *Server, target NotifyTarget) *notifier {
-	return &notifier{server: s, target: target, key: s.keys[dns.Canonical(target.Key)], log: s.log.With("secondary", target.Address)}
+func newSecondaryNotifier(s *Server, target NotifyTarget) *secondaryNotifier {
+	return &secondaryNotifier{server: s, target: target, key: s.keys[dns.Canonical(target.Key)], log: s.log.With("secondary",
+		target.Address)}
 }
 
 // run notifies the secondary of the initial serial and of every change, until ctx is done.
-func (n *notifier) run(ctx context.Context) {
-	var told *uint32 // the serial that the secondary is believed to have
+func (n *secondaryNotifier) run(ctx context.Context) {
+	var syncedSerial *uint32 // the serial that the secondary is believed to have
 	first := true
 	for ctx.Err() == nil {
 		_, replaced := n.server.View()
 		s := n.server.zone.current.Load()
-		if !s.complete() || told != nil && *told == s.serial {
+		if !s.isComplete() || syncedSerial != nil && *syncedSerial == s.serial {
 			select {
 			case <-replaced:
 			case <-ctx.Done():
@@ -59,65 +60,65 @@ func (n *notifier) run(ctx context.Context) {
 			continue
 		}
 		if !first {
-			sleep(ctx, notifyAfter)
-			if s = n.server.zone.current.Load(); !s.complete() {
+			sleepContext(ctx, notifyDebounce)
+			if s = n.server.zone.current.Load(); !s.isComplete() {
 				continue
 			}
 		}
 		first = false
-		if n.tell(ctx, s) {
-			told = new(s.serial)
+		if n.notifyUntilTransferred(ctx, s) {
+			syncedSerial = new(s.serial)
 		}
 	}
 }
 
-// tell resends a NOTIFY with backoff until the secondary has acknowledged it and transferred the zone. It returns false as soon as there
-// is a newer snapshot, so that the backoff never delays the next change.
-func (n *notifier) tell(ctx context.Context, s *snapshot) bool {
+// notifyUntilTransferred resends a NOTIFY with backoff until the secondary has acknowledged it and transferred the zone. It returns false
+// as soon as there is a newer snapshot, so that the backoff never delays the next change.
+func (n *secondaryNotifier) notifyUntilTransferred(ctx context.Context, s *zoneSnapshot) bool {
 	acknowledged := 0
-	for pause := notifyRetry; ; pause = min(2*pause, notifyRetryMost) {
-		err := n.send(ctx, s)
+	for backoff := notifyInitialBackoff; ; backoff = min(2*backoff, notifyMaxBackoff) {
+		err := n.sendNotify(ctx, s)
 		if ctx.Err() != nil {
 			return false
 		}
-		n.note(s, err)
+		n.recordNotifyResult(s, err)
 		if err == nil {
 			acknowledged++
 		}
 		switch {
-		case n.superseded(ctx, s, pause):
+		case n.waitForNewerSnapshot(ctx, s, backoff):
 			return false
-		case acknowledged > 0 && n.server.transfers.followers.has(n.target, s.serial):
+		case acknowledged > 0 && n.server.transfers.secondaries.hasSerial(n.target, s.serial):
 			return true
-		case acknowledged == notifyUnseen:
-			n.compare(ctx, s)
+		case acknowledged == maxNotifyAcksWithoutTransfer:
+			n.checkSecondarySerial(ctx, s)
 			return true
 		}
 	}
 }
 
-// note counts the result, and logs changes between success and failure.
-func (n *notifier) note(s *snapshot, err error) {
+// recordNotifyResult counts the result, and logs changes between success and failure.
+func (n *secondaryNotifier) recordNotifyResult(s *zoneSnapshot, err error) {
 	switch {
 	case err == nil:
 		n.acknowledged.Add(1)
 		n.log.Debug("secondary DNS server acknowledged NOTIFY", "serial", s.serial)
-		if n.silent {
+		if n.unacknowledged {
 			n.log.Info("secondary DNS server acknowledges NOTIFY again", "serial", s.serial)
 		}
 	default:
 		n.failed.Add(1)
-		if !n.silent {
+		if !n.unacknowledged {
 			n.log.Warn("secondary DNS server did not acknowledge NOTIFY; retrying until it does", "serial", s.serial,
 				"error", err)
 		}
 	}
-	n.silent = err != nil
+	n.unacknowledged = err != nil
 }
 
-// superseded reports whether s is replaced within the backoff.
-func (n *notifier) superseded(ctx context.Context, s *snapshot, pause time.Duration) bool {
-	timer := time.NewTimer(pause)
+// waitForNewerSnapshot reports whether s is replaced within the backoff.
+func (n *secondaryNotifier) waitForNewerSnapshot(ctx context.Context, s *zoneSnapshot, backoff time.Duration) bool {
+	timer := time.NewTimer(backoff)
 	defer timer.Stop()
 	for {
 		_, replaced := n.server.View() // subscribe before the check, so that no change is missed
@@ -134,14 +135,14 @@ func (n *notifier) superseded(ctx context.Context, s *snapshot, pause time.Durat
 	}
 }
 
-func (n *notifier) send(ctx context.Context, s *snapshot) error {
+func (n *secondaryNotifier) sendNotify(ctx context.Context, s *zoneSnapshot) error {
 	m := new(mdns.Msg).SetNotify(s.origin)
-	m.Answer = []mdns.RR{s.soa(apexTTL)}
-	reply, err := n.exchange(ctx, m)
-	fault := n.signatureFault(reply)
+	m.Answer = []mdns.RR{s.soaRecord(apexTTL)}
+	reply, err := n.exchangeSigned(ctx, m)
+	tsigError := n.describeTSIGError(reply)
 	switch {
-	case fault != "":
-		return fmt.Errorf("NOTIFY to %s failed: %s", n.target.Address, fault)
+	case tsigError != "":
+		return fmt.Errorf("NOTIFY to %s failed: %s", n.target.Address, tsigError)
 	case err != nil:
 		return fmt.Errorf("NOTIFY to %s failed: %w", n.target.Address, err)
 	case n.key.provider != nil && reply.IsTsig() == nil:
@@ -155,31 +156,32 @@ func (n *notifier) send(ctx context.Context, s *snapshot) error {
 	return nil
 }
 
-// exchange sends a message, signed if the secondary has a key, and returns the reply.
-func (n *notifier) exchange(ctx context.Context, m *mdns.Msg) (*mdns.Msg, error) {
-	c := mdns.Client{Timeout: notifyTimeout, Dialer: &net.Dialer{Timeout: notifyTimeout, LocalAddr: n.source()}}
+// exchangeSigned sends a message, signed if the secondary has a key, and returns the reply.
+func (n *secondaryNotifier) exchangeSigned(ctx context.Context, m *mdns.Msg) (*mdns.Msg, error) {
+	c := mdns.Client{Timeout: notifyTimeout, Dialer: &net.Dialer{Timeout: notifyTimeout, LocalAddr: n.sourceAddress()}}
 	if n.key.provider != nil {
 		c.TsigProvider = n.key.provider
-		m.SetTsig(n.key.name, n.key.algorithm, fudge, time.Now().Unix())
+		m.SetTsig(n.key.name, n.key.algorithm, tsigFudgeSeconds, time.Now().Unix())
 	}
 	reply, _, err := c.ExchangeContext(ctx, m, n.target.Address)
 	return reply, err
 }
 
-// compare queries the secondary's SOA and warns if its serial is ahead, in which case BIND and Knot do not transfer. Query errors are
-// ignored.
-func (n *notifier) compare(ctx context.Context, s *snapshot) {
-	reply, err := n.exchange(ctx, new(mdns.Msg).SetQuestion(s.origin, mdns.TypeSOA))
+// checkSecondarySerial queries the secondary's SOA and warns if its serial is ahead, in which case BIND and Knot do not transfer. Query
+// errors are ignored.
+func (n *secondaryNotifier) checkSecondarySerial(ctx context.Context, s *zoneSnapshot) {
+	reply, err := n.exchangeSigned(ctx, new(mdns.Msg).SetQuestion(s.origin, mdns.TypeSOA))
 	if err != nil || !reply.Authoritative || len(reply.Answer) == 0 {
 		return
 	}
 	if soa, ok := reply.Answer[0].(*mdns.SOA); ok {
-		n.server.transfers.compare(n.server.log, n.target.addr(), soa.Serial)
+		n.server.transfers.warnIfSerialAhead(n.server.log, n.target.ipAddress(), soa.Serial)
 	}
 }
 
-// signatureFault explains the TSIG error in a reply, or returns "". Such a reply may be unsigned (RFC 8945 §5.3.2), so it is only a hint.
-func (n *notifier) signatureFault(reply *mdns.Msg) string {
+// describeTSIGError explains the TSIG error in a reply, or returns "". Such a reply may be unsigned (RFC 8945 §5.3.2), so it is only a
+// hint.
+func (n *secondaryNotifier) describeTSIGError(reply *mdns.Msg) string {
 	if reply == nil || reply.IsTsig() == nil {
 		return ""
 	}
@@ -195,14 +197,14 @@ func (n *notifier) signatureFault(reply *mdns.Msg) string {
 	return ""
 }
 
-// source returns a listen address that can reach the secondary, or nil to let the kernel choose. Some secondaries only accept NOTIFY from
-// their primary's address.
-func (n *notifier) source() net.Addr {
+// sourceAddress returns a listen address that can reach the secondary, or nil to let the kernel choose. Some secondaries only accept
+// NOTIFY from their primary's address.
+func (n *secondaryNotifier) sourceAddress() net.Addr {
 	target, err := netip.ParseAddrPort(n.target.Address)
 	if err != nil {
 		return nil
 	}
-	for _, from := range n.server.addresses() {
+	for _, from := range n.server.listenAddresses() {
 		if !from.IsUnspecified() && from.Is4() == target.Addr().Unmap().Is4() && from.IsLoopback() == target.Addr().IsLoopback() {
 			return net.UDPAddrFromAddrPort(netip.AddrPortFrom(from, 0))
 		}
@@ -210,8 +212,8 @@ func (n *notifier) source() net.Addr {
 	return nil
 }
 
-func (s *Server) addresses() []netip.Addr {
+func (s *Server) listenAddresses() []netip.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.bound
+	return s.boundAddresses
 }

@@ -11,16 +11,16 @@ import (
 )
 
 // A TSIG error needs a different fix from a refused source address, so the message must name it.
-func TestRefusedNotifiesAreExplained(t *testing.T) {
+func TestNotifyExplainsTSIGErrors(t *testing.T) {
 	key := Key{Name: "transfer.", Secret: []byte("a secret of thirty-two octets ..")}
-	keys, err := newKeyring([]Key{key})
+	keys, err := newTSIGKeyring([]Key{key})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var said strings.Builder
-	for _, fault := range []uint16{mdns.RcodeBadTime, mdns.RcodeBadKey, mdns.RcodeBadSig} {
-		t.Run(mdns.RcodeToString[int(fault)], func(t *testing.T) {
-			a := testAnswerer()
+	var logged strings.Builder
+	for _, errorCode := range []uint16{mdns.RcodeBadTime, mdns.RcodeBadKey, mdns.RcodeBadSig} {
+		t.Run(mdns.RcodeToString[int(errorCode)], func(t *testing.T) {
+			a := newTestResponder()
 			a.keys = keys
 			conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 			if err != nil {
@@ -33,19 +33,19 @@ func TestRefusedNotifiesAreExplained(t *testing.T) {
 				if err != nil {
 					return
 				}
-				query, _ := a.read(wire[:n])
-				query.signed.fault = fault
-				_, _ = conn.WriteTo(a.answerSlowly(nil, query, UDP), from)
+				query, _ := a.parseQuery(wire[:n])
+				query.signature.errorCode = errorCode
+				_, _ = conn.WriteTo(a.appendSlowPathReply(nil, query, UDP), from)
 			}()
-			n := &notifier{
+			n := &secondaryNotifier{
 				server: new(Server), target: NotifyTarget{Address: conn.LocalAddr().String()}, key: keys["transfer."],
 				log: slog.New(slog.DiscardHandler),
 			}
-			if err = n.send(t.Context(), a.zone.current.Load()); err == nil {
+			if err = n.sendNotify(t.Context(), a.zone.current.Load()); err == nil {
 				t.Fatal("no error")
 			}
-			said.WriteString(strings.ReplaceAll(err.Error(), n.target.Address, "ADDRESS") + "\n")
+			logged.WriteString(strings.ReplaceAll(err.Error(), n.target.Address, "ADDRESS") + "\n")
 		})
 	}
-	golden.Assert(t, said.String(), "errors-notify.golden")
+	golden.Assert(t, logged.String(), "errors-notify.golden")
 }

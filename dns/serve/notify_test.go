@@ -13,26 +13,26 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// secondary records the NOTIFY messages that it receives.
-type secondary struct {
-	address string
-	told    chan uint32
+// fakeSecondary records the NOTIFY messages that it receives.
+type fakeSecondary struct {
+	address         string
+	notifiedSerials chan uint32
 }
 
 // Values that startFakeSecondary accepts in place of an rcode.
 const (
-	silent   = -1
-	unsigned = -2 // like a sender without the key
+	actionNoReply       = -1
+	actionUnsignedReply = -2 // like a sender without the key
 )
 
-// newSecondary replies with each rcode in turn, and then repeats the last one.
-func newSecondary(t *testing.T, key *serve.Key, rcodes ...int) secondary {
+// startFakeSecondary replies with each rcode in turn, and then repeats the last one.
+func startFakeSecondary(t *testing.T, key *serve.Key, rcodes ...int) fakeSecondary {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := secondary{conn.LocalAddr().String(), make(chan uint32, 1000)}
+	s := fakeSecondary{conn.LocalAddr().String(), make(chan uint32, 1000)}
 	server := &mdns.Server{PacketConn: conn, MsgAcceptFunc: func(mdns.Header) mdns.MsgAcceptAction { return mdns.MsgAccept }}
 	if key != nil {
 		server.TsigSecret = map[string]string{"transfer.": base64.StdEncoding.EncodeToString(key.Secret)}
@@ -41,16 +41,16 @@ func newSecondary(t *testing.T, key *serve.Key, rcodes ...int) secondary {
 	server.Handler = mdns.HandlerFunc(func(w mdns.ResponseWriter, m *mdns.Msg) {
 		rcode := rcodes[min(count, len(rcodes)-1)]
 		count++
-		if m.Opcode != mdns.OpcodeNotify || !m.Authoritative || m.Question[0].Name != origin ||
+		if m.Opcode != mdns.OpcodeNotify || !m.Authoritative || m.Question[0].Name != zoneOrigin ||
 			(key != nil) != (m.IsTsig() != nil && w.TsigStatus() == nil) {
 			t.Errorf("got %v, signature %v", m, w.TsigStatus())
 		}
-		s.told <- m.Answer[0].(*mdns.SOA).Serial
-		if rcode == silent {
+		s.notifiedSerials <- m.Answer[0].(*mdns.SOA).Serial
+		if rcode == actionNoReply {
 			return
 		}
 		reply := new(mdns.Msg).SetRcode(m, max(rcode, mdns.RcodeSuccess))
-		if key != nil && rcode != unsigned {
+		if key != nil && rcode != actionUnsignedReply {
 			reply.SetTsig("transfer.", mdns.HmacSHA512, 300, time.Now().Unix())
 		}
 		_ = w.WriteMsg(reply)
@@ -65,10 +65,10 @@ func newSecondary(t *testing.T, key *serve.Key, rcodes ...int) secondary {
 	return s
 }
 
-func (s secondary) next(t *testing.T) uint32 {
+func (s fakeSecondary) nextNotifiedSerial(t *testing.T) uint32 {
 	t.Helper()
 	select {
-	case serial := <-s.told:
+	case serial := <-s.notifiedSerials:
 		return serial
 	case <-time.After(20 * time.Second):
 		t.Fatal("the secondary was not notified")
@@ -76,20 +76,22 @@ func (s secondary) next(t *testing.T) uint32 {
 	}
 }
 
-func TestNotify(t *testing.T) {
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
+func TestNotifyWaitsForSyncDebouncesAndRetries(t *testing.T) {
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
 	euw1.down.Store(true)
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"))
-	signed, slow := newSecondary(t, &testKey, mdns.RcodeSuccess), newSecondary(t, nil, silent, mdns.RcodeRefused, mdns.RcodeSuccess)
-	server, _ := start(t, serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()},
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	signed, slow := startFakeSecondary(t, &testTSIGKey, mdns.RcodeSuccess), startFakeSecondary(t, nil, actionNoReply, mdns.RcodeRefused,
+		mdns.RcodeSuccess)
+	server, _ := startServer(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
 		Transfers: serve.Transfers{
-			Keys: []serve.Key{testKey}, NotifyTo: []serve.NotifyTarget{{Address: signed.address, Key: "transfer"}, {Address: slow.address}},
+			Keys: []serve.Key{testTSIGKey}, NotifyTo: []serve.NotifyTarget{{Address: signed.address, Key: "transfer"},
+				{Address: slow.address}},
 		},
 	})
-	waitFor(t, "the first cluster", func() bool { return server.Synced("use1") })
+	waitForCondition(t, "the first cluster", func() bool { return server.Synced("use1") })
 	select {
-	case <-signed.told:
+	case <-signed.notifiedSerials:
 		t.Error("the secondary was notified before every cluster was read")
 	case <-time.After(300 * time.Millisecond):
 	}
@@ -97,37 +99,39 @@ func TestNotify(t *testing.T) {
 	if err := server.WaitSynced(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if serial := signed.next(t); serial != server.Zone().Serial() {
+	if serial := signed.nextNotifiedSerial(t); serial != server.Zone().Serial() {
 		t.Errorf("notified of serial %d at %d", serial, server.Zone().Serial())
 	}
-	began := time.Now()
+	start := time.Now()
 	for i := range 50 {
-		use1.set(t, newSlice("slice", "bank-headless", slicePod("bank-0", fmt.Sprint(i), fmt.Sprintf("10.1.1.%d", i))))
+		use1.updateSlice(t, newEndpointSlice("slice", "bank-headless", newSliceEndpoint("bank-0", fmt.Sprint(i),
+			fmt.Sprintf("10.1.1.%d", i))))
 	}
 	last, times := uint32(0), 0
 	for last != server.Zone().Serial() || times == 0 {
-		last = signed.next(t)
+		last = signed.nextNotifiedSerial(t)
 		times++
 	}
-	took := time.Since(began)
-	if most := int(took/(200*time.Millisecond)) + 1; times > most {
-		t.Errorf("%d notifications for 50 changes within %s, want at most %d", times, took, most)
+	took := time.Since(start)
+	if limit := int(took/(200*time.Millisecond)) + 1; times > limit {
+		t.Errorf("%d notifications for 50 changes within %s, want at most %d", times, took, limit)
 	}
-	for told := 0; told < 3 || last != server.Zone().Serial(); told++ { // retried until acknowledged, ending with the latest serial
-		last = slow.next(t)
+	// retried until acknowledged, ending with the latest serial
+	for received := 0; received < 3 || last != server.Zone().Serial(); received++ {
+		last = slow.nextNotifiedSerial(t)
 	}
 }
 
-func TestNotifyIsAcknowledgedByTheKey(t *testing.T) {
-	told := newSecondary(t, &testKey, unsigned, mdns.RcodeSuccess)
-	empty := bank()
+func TestUnsignedNotifyAckIsIgnored(t *testing.T) {
+	target := startFakeSecondary(t, &testTSIGKey, actionUnsignedReply, mdns.RcodeSuccess)
+	empty := bankTopology()
 	empty.Spec.Regions = nil
-	start(t, serve.Config{
+	startServer(t, serve.Config{
 		Topology: empty, Transfers: serve.Transfers{
-			Keys: []serve.Key{testKey}, NotifyTo: []serve.NotifyTarget{{Address: told.address, Key: "transfer"}},
+			Keys: []serve.Key{testTSIGKey}, NotifyTo: []serve.NotifyTarget{{Address: target.address, Key: "transfer"}},
 		},
 	})
-	if first, second := told.next(t), told.next(t); first != second {
+	if first, second := target.nextNotifiedSerial(t), target.nextNotifiedSerial(t); first != second {
 		t.Errorf("notified of %d, then of %d", first, second)
 	}
 }

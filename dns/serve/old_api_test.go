@@ -16,11 +16,11 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// withoutWatchList returns a client for a fake API server that rejects streaming lists, as Kubernetes 1.31 and 1.33 do. Lists block until
-// releaseList is closed, and return stale data for resourceVersion=0.
-func withoutWatchList(t *testing.T, read <-chan struct{}, slice *discoveryv1.EndpointSlice) kubernetes.Interface {
+// newClientWithoutWatchList returns a client for a fake API server that rejects streaming lists, as Kubernetes 1.31 and 1.33 do. Lists
+// block until releaseList is closed, and return stale data for resourceVersion=0.
+func newClientWithoutWatchList(t *testing.T, releaseList <-chan struct{}, slice *discoveryv1.EndpointSlice) kubernetes.Interface {
 	t.Helper()
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch {
@@ -36,10 +36,10 @@ func withoutWatchList(t *testing.T, read <-chan struct{}, slice *discoveryv1.End
 			w.(http.Flusher).Flush()
 			select {
 			case <-r.Context().Done():
-			case <-ended:
+			case <-done:
 			}
 		default:
-			<-read
+			<-releaseList
 			items := []discoveryv1.EndpointSlice{*slice}
 			if r.URL.Query().Get("resourceVersion") == "0" {
 				items = nil
@@ -51,7 +51,7 @@ func withoutWatchList(t *testing.T, read <-chan struct{}, slice *discoveryv1.End
 		}
 	}))
 	t.Cleanup(server.Close)
-	t.Cleanup(func() { close(ended) })
+	t.Cleanup(func() { close(done) })
 	client, err := kubernetes.NewForConfig(&rest.Config{Host: server.URL})
 	if err != nil {
 		t.Fatal(err)
@@ -60,19 +60,21 @@ func withoutWatchList(t *testing.T, read <-chan struct{}, slice *discoveryv1.End
 }
 
 // The fallback must not count as a watch failure, in the log or during startup, and the first answer must be current.
-func TestClusterWithoutWatchList(t *testing.T) {
-	_, data := keptState(t) // bank-0.use1 at 10.1.0.4
-	read := make(chan struct{})
-	use1 := newCluster(t, "use1").source()
-	use1.Client = withoutWatchList(t, read, newSlice("slice", "bank-headless", slicePod("bank-0", "c", "10.1.0.9")))
-	log := &sharedLog{}
-	_, address := start(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1}, State: &memory{data: data}, Log: log.logger()})
-	time.AfterFunc(100*time.Millisecond, func() { close(read) }) // a server that did not wait would have answered by then
-	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "bank-0.use1."+origin)
+func TestFallsBackToListWithoutWatchList(t *testing.T) {
+	_, data := stateFileWithBothClusters(t) // bank-0.use1 at 10.1.0.4
+	releaseList := make(chan struct{})
+	use1 := newFakeCluster(t, "use1").asSource()
+	use1.Client = newClientWithoutWatchList(t, releaseList, newEndpointSlice("slice", "bank-headless", newSliceEndpoint("bank-0", "c",
+		"10.1.0.9")))
+	log := &capturedLog{}
+	_, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1}, State: &memoryState{data: data},
+		Log: log.logger()})
+	time.AfterFunc(100*time.Millisecond, func() { close(releaseList) }) // a server that did not wait would have answered by then
+	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "bank-0.use1."+zoneOrigin)
 	if err != nil || len(answer.Addresses) != 1 || answer.Addresses[0].String() != "10.1.0.9" {
 		t.Errorf("the first answer is %v, %v", answer, err)
 	}
-	if said := log.lines("WARN"); said != "" {
-		t.Errorf("said\n%s", said)
+	if logged := log.uniqueLinesAtLevel("WARN"); logged != "" {
+		t.Errorf("said\n%s", logged)
 	}
 }

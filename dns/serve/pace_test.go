@@ -14,41 +14,41 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// transferAtPace transfers a large zone, sleeping before each message. It returns the transfer's duration, the bytes read and the
+// transferWithReadDelay transfers a large zone, sleeping before each message. It returns the transfer's duration, the bytes read and the
 // server's error.
-func transferAtPace(t *testing.T, pause time.Duration) (held time.Duration, octets int, err error) {
+func transferWithReadDelay(t *testing.T, delay time.Duration) (elapsed time.Duration, size int, err error) {
 	t.Helper()
-	a := testAnswerer()
-	a.zone = NewZone(fleet(20_000), time.Now)
-	group := newStreams(a, Limits{}.filled(),
-		newTransfers(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}, 1), nil)
-	near, far := net.Pipe() // unbuffered, so everything sent has been read
+	a := newTestResponder()
+	a.zone = NewZone(dualStackContents(20_000), time.Now)
+	tcp := newTCPListener(a, Limits{}.withDefaults(),
+		newTransferHandler(a.zone, Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}, 1), nil)
+	clientConn, serverConn := net.Pipe() // unbuffered, so everything sent has been read
 	done := make(chan error, 1)
-	began := time.Now()
+	start := time.Now()
 	go func() {
-		c := &stream{streams: group, answerer: a, conn: far, from: netip.MustParseAddr("192.0.2.1")}
+		c := &tcpConnection{tcpListener: tcp, responder: a, conn: serverConn, from: netip.MustParseAddr("192.0.2.1")}
 		done <- c.serve()
-		held = time.Since(began)
-		_ = far.Close()
+		elapsed = time.Since(start)
+		_ = serverConn.Close()
 	}()
 	query, err := new(mdns.Msg).SetAxfr(testZone + ".").Pack()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := near.Write(framed(query)); err != nil {
+	if _, err := clientConn.Write(withLengthPrefix(query)); err != nil {
 		t.Fatal(err)
 	}
 	for soas := 0; soas < 2; {
-		time.Sleep(pause)
+		time.Sleep(delay)
 		var length [2]byte
-		if _, err := io.ReadFull(near, length[:]); err != nil {
+		if _, err := io.ReadFull(clientConn, length[:]); err != nil {
 			break
 		}
 		wire := make([]byte, binary.BigEndian.Uint16(length[:]))
-		if _, err := io.ReadFull(near, wire); err != nil {
+		if _, err := io.ReadFull(clientConn, wire); err != nil {
 			break
 		}
-		octets += len(wire)
+		size += len(wire)
 		reply := new(mdns.Msg)
 		if err := reply.Unpack(wire); err != nil {
 			t.Fatal(err)
@@ -60,26 +60,27 @@ func transferAtPace(t *testing.T, pause time.Duration) (held time.Duration, octe
 		}
 	}
 	synctest.Wait() // until the server waits for the next query or has returned
-	_ = near.Close()
+	_ = clientConn.Close()
 	err = <-done
 	synctest.Wait()
-	if len(group.transfers.running) != 0 {
+	if len(tcp.transfers.inFlight) != 0 {
 		t.Error("the transfer slot was not released")
 	}
-	return held, octets, err
+	return elapsed, size, err
 }
 
 // A reader that only just meets the idle timeout is disconnected. A reader on a slow link gets the whole zone.
-func TestTransferPace(t *testing.T) {
+func TestTransferEnforcesMinimumThroughput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		idle := Limits{}.filled().Idle
-		held, octets, err := transferAtPace(t, idle-time.Second)
-		if most := 2*idle + time.Duration(octets/transferFloor)*time.Second; !errors.Is(err, os.ErrDeadlineExceeded) || held > most {
-			t.Errorf("a slow reader held its slot for %s and %d octets, want at most %s: %v", held, octets, most, err)
+		idle := Limits{}.withDefaults().Idle
+		elapsed, size, err := transferWithReadDelay(t, idle-time.Second)
+		if limit := 2*idle + time.Duration(size/minTransferBytesPerSecond)*time.Second; !errors.Is(err, os.ErrDeadlineExceeded) ||
+			elapsed > limit {
+			t.Errorf("a slow reader held its slot for %s and %d octets, want at most %s: %v", elapsed, size, limit, err)
 		}
-		_, octets, err = transferAtPace(t, 200*time.Millisecond)
+		_, size, err = transferWithReadDelay(t, 200*time.Millisecond)
 		if err != nil {
-			t.Errorf("a reader on a slow link was disconnected after %d octets: %v", octets, err)
+			t.Errorf("a reader on a slow link was disconnected after %d octets: %v", size, err)
 		}
 	})
 }

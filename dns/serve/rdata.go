@@ -11,26 +11,26 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func typeOf(t dns.Type) (uint16, bool) {
+func rrTypeCode(t dns.Type) (uint16, bool) {
 	number, ok := mdns.StringToType[string(t)]
 	return number, ok
 }
 
-// appendData converts RDATA from presentation format to uncompressed wire format. It returns false if text is invalid for the type.
-func appendData(b []byte, rrtype uint16, text string) ([]byte, bool) {
+// appendRData converts RDATA from presentation format to uncompressed wire format. It returns false if text is invalid for the type.
+func appendRData(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	switch rrtype {
 	case mdns.TypeA, mdns.TypeAAAA:
-		return appendAddress(b, rrtype, text)
+		return appendAddressRData(b, rrtype, text)
 	case mdns.TypeSRV:
-		return appendSRV(b, text)
+		return appendSRVRData(b, text)
 	case mdns.TypeNS, mdns.TypePTR, mdns.TypeCNAME:
-		return appendName(b, text)
+		return appendWireName(b, text)
 	default:
-		return appendOther(b, rrtype, text)
+		return appendGenericRData(b, rrtype, text)
 	}
 }
 
-func appendAddress(b []byte, rrtype uint16, text string) ([]byte, bool) {
+func appendAddressRData(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	ip, err := netip.ParseAddr(text)
 	if err != nil {
 		return b, false
@@ -42,8 +42,8 @@ func appendAddress(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	return b, err == nil
 }
 
-// appendSRV appends priority, weight, port and target. The target must not be compressed (RFC 2782).
-func appendSRV(b []byte, text string) ([]byte, bool) {
+// appendSRVRData appends priority, weight, port and target. The target must not be compressed (RFC 2782).
+func appendSRVRData(b []byte, text string) ([]byte, bool) {
 	for range 3 {
 		number, rest, ok := strings.Cut(text, " ")
 		n, err := strconv.ParseUint(number, 10, 16)
@@ -52,10 +52,10 @@ func appendSRV(b []byte, text string) ([]byte, bool) {
 		}
 		b, text = binary.BigEndian.AppendUint16(b, uint16(n)), rest
 	}
-	return appendName(b, text)
+	return appendWireName(b, text)
 }
 
-func appendOther(b []byte, rrtype uint16, text string) ([]byte, bool) {
+func appendGenericRData(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	rr, err := mdns.NewRR(". 0 IN " + mdns.TypeToString[rrtype] + " " + text)
 	if err != nil || rr == nil {
 		return b, false
@@ -69,8 +69,8 @@ func appendOther(b []byte, rrtype uint16, text string) ([]byte, bool) {
 	return append(b, wire[header:n]...), true
 }
 
-// appendName appends a fully qualified name in wire format, preserving case.
-func appendName(b []byte, name string) ([]byte, bool) {
+// appendWireName appends a fully qualified name in wire format, preserving case.
+func appendWireName(b []byte, name string) ([]byte, bool) {
 	var wire [256]byte
 	n, err := mdns.PackDomainName(mdns.Fqdn(name), wire[:], 0, nil, false)
 	if err != nil {
@@ -79,8 +79,8 @@ func appendName(b []byte, name string) ([]byte, bool) {
 	return append(b, wire[:n]...), true
 }
 
-// lower lowercases ASCII letters in place (RFC 4343). Length bytes are unaffected, because they are less than 'A'.
-func lower(name []byte) []byte {
+// lowercaseWireName lowercases ASCII letters in place (RFC 4343). Length bytes are unaffected, because they are less than 'A'.
+func lowercaseWireName(name []byte) []byte {
 	for i, c := range name {
 		if 'A' <= c && c <= 'Z' {
 			name[i] = c + 'a' - 'A'
@@ -89,8 +89,8 @@ func lower(name []byte) []byte {
 	return name
 }
 
-// isBelow requires both names in lowercase wire format.
-func isBelow(name, parent []byte) bool {
+// isEqualOrSubdomain requires both names in lowercase wire format.
+func isEqualOrSubdomain(name, parent []byte) bool {
 	for i := 0; len(name)-i >= len(parent); i += 1 + int(name[i]) {
 		if len(name)-i == len(parent) {
 			return string(name[i:]) == string(parent)

@@ -14,55 +14,55 @@ import (
 )
 
 // Until the state ConfigMaps are read, guessed seeds are neither served nor saved. Other names are answered.
-func TestSeedsUnknown(t *testing.T) {
-	use1, euw1 := bothClusters(t)
-	guess := regions.Slots(bank(), nil)
-	state := &memory{}
+func TestUnknownSeedsReturnServfail(t *testing.T) {
+	use1, euw1 := newFakeClusterPair(t)
+	guess := regions.AssignSeeds(bankTopology(), nil)
+	state := &memoryState{}
 	config := serve.Config{
-		Topology: bank(), Slots: guess, SeedsUnknown: true, Sources: []serve.Source{use1.source(), euw1.source()}, State: state,
+		Topology: bankTopology(), Slots: guess, SeedsUnknown: true, Sources: []serve.Source{use1.asSource(), euw1.asSource()}, State: state,
 	}
-	server := runFor(t, config, complete)
+	server := runServerUntil(t, config, allClustersSynced)
 	for name, want := range map[string]string{
 		"join-0.": "SERVFAIL", "join-4.": "SERVFAIL", "join-5.": "NXDOMAIN", "bank-0.use1.": "NOERROR; aa; answer bank-0.use1",
 		"use1.": "NOERROR; aa; answer use1",
 	} {
-		if got := answerTo(server, name); !strings.HasPrefix(got, want) {
+		if got := summarizeAnswer(server, name); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
 	if strings.Contains(string(state.data), "seeds") {
 		t.Errorf("guessed seeds were saved: %s", state.data)
 	}
-	told := []regions.ReplicaID{guess[1], guess[0], guess[2], guess[3], guess[4]}
-	if err := server.SetSlots(told); err != nil {
+	recorded := []regions.ReplicaID{guess[1], guess[0], guess[2], guess[3], guess[4]}
+	if err := server.SetSeeds(recorded); err != nil {
 		t.Fatal(err)
 	}
-	if got := answerTo(server, "join-0."); !strings.Contains(got, "10.2.0.4") && !strings.Contains(got, "10.1.0.4") ||
-		got == answerTo(server, "join-1.") {
+	if got := summarizeAnswer(server, "join-0."); !strings.Contains(got, "10.2.0.4") && !strings.Contains(got, "10.1.0.4") ||
+		got == summarizeAnswer(server, "join-1.") {
 		t.Errorf("once it is known: %s", got)
 	}
 }
 
 // After a restart, the saved seeds are served until a state ConfigMap is read.
-func TestColdStartKnowsTheSeeds(t *testing.T) {
-	use1, euw1 := bothClusters(t)
-	guess := regions.Slots(bank(), nil)
-	told := []regions.ReplicaID{guess[1], guess[0], guess[2], guess[3], guess[4]}
-	state := &memory{}
-	sources := []serve.Source{use1.source(), euw1.source()}
-	runFor(t, serve.Config{Topology: bank(), Slots: told, Sources: sources, State: state}, complete)
+func TestColdStartRestoresSeeds(t *testing.T) {
+	use1, euw1 := newFakeClusterPair(t)
+	guess := regions.AssignSeeds(bankTopology(), nil)
+	recorded := []regions.ReplicaID{guess[1], guess[0], guess[2], guess[3], guess[4]}
+	state := &memoryState{}
+	sources := []serve.Source{use1.asSource(), euw1.asSource()}
+	runServerUntil(t, serve.Config{Topology: bankTopology(), Slots: recorded, Sources: sources, State: state}, allClustersSynced)
 	start := func(unknown bool) string {
 		server, err := serve.New(t.Context(), serve.Config{
-			Topology: bank(), Slots: guess, SeedsUnknown: unknown, Sources: sources, State: state, Now: time.Now,
+			Topology: bankTopology(), Slots: guess, SeedsUnknown: unknown, Sources: sources, State: state, Now: time.Now,
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return answerTo(server, "join-0.")
+		return summarizeAnswer(server, "join-0.")
 	}
 	address := map[string]string{"use1": "10.1.0.4", "euw1": "10.2.0.4"}
-	if got := start(true); !strings.Contains(got, address[told[0].Cluster]) {
-		t.Errorf("while no record was read: %s, want %s", got, told[0])
+	if got := start(true); !strings.Contains(got, address[recorded[0].Cluster]) {
+		t.Errorf("while no record was read: %s, want %s", got, recorded[0])
 	}
 	if got := start(false); !strings.Contains(got, address[guess[0].Cluster]) {
 		t.Errorf("recorded seeds must override saved seeds: got %s, want %s", got, guess[0])
@@ -70,11 +70,11 @@ func TestColdStartKnowsTheSeeds(t *testing.T) {
 }
 
 // With more replicas than fit in one RRset, the zone-wide SRV records list only the seeds.
-func TestServicesOfUnknownSeeds(t *testing.T) {
-	topology := bank()
-	topology.Spec.Regions[0].Clusters[0].Replicas = dns.MaxSet + 1
+func TestSeedBackedSRVReturnsServfailWhileSeedsUnknown(t *testing.T) {
+	topology := bankTopology()
+	topology.Spec.Regions[0].Clusters[0].Replicas = dns.MaxRecordsPerSet + 1
 	var pods []dns.Endpoint
-	for i := range dns.MaxSet + 1 {
+	for i := range dns.MaxRecordsPerSet + 1 {
 		pods = append(pods, dns.Endpoint{
 			Replica: regions.ReplicaID{Cluster: topology.Spec.Regions[0].Clusters[0].Name, Pool: "bank", Ordinal: i},
 			PodUID:  fmt.Sprint(i), IPs: []string{fmt.Sprintf("10.1.0.%d", i)},
@@ -82,7 +82,7 @@ func TestServicesOfUnknownSeeds(t *testing.T) {
 	}
 	contents := serve.Contents{Topology: topology, UnknownSeeds: 5, Ports: []dns.Port{{Name: "grpc", Number: 26257}}, Endpoints: pods}
 	ask := func(name string) string {
-		return brief(serve.NewZone(contents, time.Now).Answer(question(name+origin, mdns.TypeSRV), serve.TCP))
+		return summarizeReply(serve.NewZone(contents, time.Now).Answer(newQuery(name+zoneOrigin, mdns.TypeSRV), serve.TCP))
 	}
 	if got := ask("_grpc._tcp."); !strings.HasPrefix(got, "SERVFAIL") {
 		t.Errorf("the seeds are not known: %.200s", got)
@@ -90,7 +90,7 @@ func TestServicesOfUnknownSeeds(t *testing.T) {
 	if got := ask("_grpc._tcp.us-east1."); !strings.HasPrefix(got, "NOERROR; aa; answer") {
 		t.Errorf("a region: %.200s", got)
 	}
-	contents.Slots, contents.UnknownSeeds = regions.Slots(topology, nil), 0
+	contents.Slots, contents.UnknownSeeds = regions.AssignSeeds(topology, nil), 0
 	if got := ask("_grpc._tcp."); !strings.HasPrefix(got, "NOERROR; aa; answer") {
 		t.Errorf("the seeds are known: %.200s", got)
 	}

@@ -37,84 +37,85 @@ type Config struct {
 	// State optionally persists the records across restarts.
 	State State
 	// Shared optionally shares the records with the zone's other servers, which may start without a State.
-	Shared Shared
+	Shared SharedState
 	Now    func() time.Time
 	Log    *slog.Logger // nil disables logging
 }
 
 // Server watches clusters and serves their DNS zone. Call New, then Listen, then Run.
 type Server struct {
-	log      *slog.Logger
-	zone     *Zone
-	watchers []*watcher
-	dirty    chan struct{} // holds an item while a rebuild is pending
-	address  []netip.Addr
-	now      func() time.Time
+	log           *slog.Logger
+	zone          *Zone
+	watchers      []*clusterWatcher
+	dirty         chan struct{} // holds an item while a rebuild is pending
+	nameServerIPs []netip.Addr
+	now           func() time.Time
 
-	keys      keyring
-	limits    Limits
-	limiter   *limiter
-	transfers *transfers
-	notifiers []*notifier
-	state     State           // may be nil
-	shared    Shared          // may be nil
-	saved     atomic.Int64    // 0 if never saved
-	begun     <-chan struct{} // closed when the first view is replaced
-	settled   chan struct{}   // closed when queries are being answered
-	drift     atomic.Int64
+	keys               tsigKeyring
+	limits             Limits
+	limiter            *rateLimiter
+	transfers          *transferHandler
+	notifiers          []*secondaryNotifier
+	state              State           // may be nil
+	shared             SharedState     // may be nil
+	lastSavedUnix      atomic.Int64    // 0 if never saved
+	initialViewChanged <-chan struct{} // closed when the first view is replaced
+	serving            chan struct{}   // closed when queries are being answered
+	drift              atomic.Int64
 
-	mu        sync.Mutex // guards the fields below, and serializes zone updates
-	topology  *regions.Topology
-	ports     []dns.Port
-	slots     []regions.ReplicaID
-	guessed   bool
-	listeners []listener
-	bound     []netip.Addr
-	counters  []*counters // one per listener
-	running   bool
-	view      View
-	replaced  chan struct{} // closed when view is replaced
+	mu             sync.Mutex // guards the fields below, and serializes zone updates
+	topology       *regions.Topology
+	ports          []dns.Port
+	seeds          []regions.ReplicaID
+	seedsGuessed   bool
+	listeners      []dnsListener
+	boundAddresses []netip.Addr
+	counters       []*queryCounters // one per listener
+	running        bool
+	view           View
+	viewChanged    chan struct{} // closed when view is replaced
 }
 
 // New validates the configuration and restores the saved state. The server does not watch or listen yet.
 func New(ctx context.Context, c Config) (*Server, error) {
-	if err := c.check(); err != nil {
+	if err := c.validate(); err != nil {
 		return nil, err
 	}
 	s := &Server{
-		log: c.Log, now: c.Now, topology: c.Topology, ports: slices.Clone(c.Ports), slots: slices.Clone(c.Slots), guessed: c.SeedsUnknown,
-		address: slices.Clone(c.Addresses),
-		dirty:   make(chan struct{}, 1), settled: make(chan struct{}), limits: c.Limits.filled(),
+		log: c.Log, now: c.Now, topology: c.Topology, ports: slices.Clone(c.Ports), seeds: slices.Clone(c.Slots),
+		seedsGuessed:  c.SeedsUnknown,
+		nameServerIPs: slices.Clone(c.Addresses),
+		dirty:         make(chan struct{}, 1), serving: make(chan struct{}), limits: c.Limits.withDefaults(),
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	for _, source := range c.Sources {
-		s.watchers = append(s.watchers, newWatcher(source, c.Now, s.log, s.notify))
+		s.watchers = append(s.watchers, newClusterWatcher(source, c.Now, s.log, s.requestRebuild))
 	}
-	after := cmp.Or(s.restoreState(ctx, c.State), s.restoreShared(ctx, c.Shared))
-	contents := s.contents()
-	s.zone = newZone(contents, c.Now, after)
-	s.show(contents)
-	s.begun = s.replaced
-	s.keys, _ = newKeyring(c.Transfers.Keys) // already validated
-	s.limiter = newLimiter(s.limits)
-	s.transfers = newTransfers(s.zone, c.Transfers, s.limits.Transfers)
+	minSerial := cmp.Or(s.restoreLocalState(ctx, c.State), s.restoreSharedState(ctx, c.Shared))
+	contents := s.currentContents()
+	s.zone = newZoneAfterSerial(contents, c.Now, minSerial)
+	s.publishView(contents)
+	s.initialViewChanged = s.viewChanged
+	s.keys, _ = newTSIGKeyring(c.Transfers.Keys) // already validated
+	s.limiter = newRateLimiter(s.limits)
+	s.transfers = newTransferHandler(s.zone, c.Transfers, s.limits.Transfers)
 	for _, target := range c.Transfers.NotifyTo {
-		s.notifiers = append(s.notifiers, newNotifier(s, target))
+		s.notifiers = append(s.notifiers, newSecondaryNotifier(s, target))
 	}
 	return s, nil
 }
 
-func (c Config) check() error {
+func (c Config) validate() error {
 	var problems *multierror.Error
 	if c.Now == nil {
 		problems = multierror.Append(problems, errors.New("DNS server: a clock is required"))
 	}
-	problems = multierror.Append(problems, checkTopology(c.Topology, c.Slots), c.Transfers.check())
+	problems = multierror.Append(problems, validateTopology(c.Topology, c.Slots), c.Transfers.validate())
 	seen := map[string]bool{}
 	for _, s := range c.Sources {
-		if s.connector() == nil || len(s.Services) == 0 || seen[s.Cluster] {
+		if s.effectiveConnector() == nil || len(s.Services) == 0 || seen[s.Cluster] {
 			problems = multierror.Append(problems, fmt.Errorf("DNS server: watched cluster %q needs a Kubernetes client, at least one "+
 				"Service, and a unique name", s.Cluster))
 		}
@@ -123,11 +124,11 @@ func (c Config) check() error {
 	return problems.ErrorOrNil()
 }
 
-func checkTopology(t *regions.Topology, slots []regions.ReplicaID) error {
+func validateTopology(t *regions.Topology, seeds []regions.ReplicaID) error {
 	if t == nil || strings.Trim(t.Spec.DNS.Zone, ".") == "" {
 		return errors.New("DNS server: the topology has no DNS zone: set spec.dns.zone")
 	}
-	if err := dns.CheckNames(dns.Names(t, slots)); err != nil {
+	if err := dns.CheckNames(dns.Names(t, seeds)); err != nil {
 		return fmt.Errorf("DNS server: zone %s: %w", t.Spec.DNS.Zone, err)
 	}
 	return nil
@@ -140,76 +141,76 @@ func (s *Server) Zone() *Zone { return s.zone }
 func (s *Server) SetTopology(t *regions.Topology) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := checkTopology(t, s.slots); err != nil {
+	if err := validateTopology(t, s.seeds); err != nil {
 		return err
 	}
 	s.topology = t
-	s.update()
+	s.updateZoneLocked()
 	return nil
 }
 
-// SetSlots sets the replica of each seed name, in order. Subsequent queries see the change.
-func (s *Server) SetSlots(slots []regions.ReplicaID) error {
+// SetSeeds sets the replica of each seed name, in order. Subsequent queries see the change.
+func (s *Server) SetSeeds(seeds []regions.ReplicaID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.guessed && slices.Equal(s.slots, slots) {
+	if !s.seedsGuessed && slices.Equal(s.seeds, seeds) {
 		return nil // the common case; rebuilding a large zone takes a second
 	}
-	if err := checkTopology(s.topology, slots); err != nil {
+	if err := validateTopology(s.topology, seeds); err != nil {
 		return err
 	}
-	s.slots, s.guessed = slices.Clone(slots), false
-	s.update()
+	s.seeds, s.seedsGuessed = slices.Clone(seeds), false
+	s.updateZoneLocked()
 	return nil
 }
 
-// notify does not block. Concurrent requests are coalesced.
-func (s *Server) notify() {
+// requestRebuild does not block. Concurrent requests are coalesced.
+func (s *Server) requestRebuild() {
 	select {
 	case s.dirty <- struct{}{}:
 	default:
 	}
 }
 
-// follow rebuilds the zone after every change until ctx is done. There is no debounce; changes during a rebuild go into the next one.
-func (s *Server) follow(ctx context.Context) {
+// rebuildLoop rebuilds the zone after every change until ctx is done. There is no debounce; changes during a rebuild go into the next one.
+func (s *Server) rebuildLoop(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.dirty:
-			s.rebuild()
+			s.rebuildZone()
 		}
 	}
 }
 
-func (s *Server) rebuild() {
+func (s *Server) rebuildZone() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.update() {
+	if s.updateZoneLocked() {
 		s.log.Debug("DNS zone updated", "serial", s.zone.Serial(), "records", len(s.zone.Records()))
 	}
 }
 
-// update updates the zone and the view, and reports whether the records changed. The caller holds mu.
-func (s *Server) update() bool {
-	c := s.contents()
+// updateZoneLocked updates the zone and the view, and reports whether the records changed. The caller holds mu.
+func (s *Server) updateZoneLocked() bool {
+	c := s.currentContents()
 	changed := s.zone.Update(c)
-	s.show(c)
+	s.publishView(c)
 	return changed
 }
 
-// contents collects the endpoints of all watchers. The caller holds mu, or is New.
-func (s *Server) contents() Contents {
-	c := Contents{Topology: s.topology, Slots: s.slots, Ports: s.ports, Server: s.address}
-	if s.guessed {
-		c.Slots, c.UnknownSeeds = nil, len(s.slots)
+// currentContents collects the endpoints of all watchers. The caller holds mu, or is New.
+func (s *Server) currentContents() Contents {
+	c := Contents{Topology: s.topology, Slots: s.seeds, Ports: s.ports, Server: s.nameServerIPs}
+	if s.seedsGuessed {
+		c.Slots, c.UnknownSeeds = nil, len(s.seeds)
 	}
-	read := map[string]map[string]string{} // cluster → pool → Service
+	knownClusters := map[string]map[string]string{} // cluster → pool → Service
 	for _, w := range s.watchers {
-		pods, at, synced := w.lastKnown()
+		pods, at, synced := w.lastKnownPods()
 		if !at.IsZero() {
-			read[w.source.Cluster] = w.source.Services
+			knownClusters[w.source.Cluster] = w.source.Services
 		}
 		if !at.IsZero() && !synced {
 			if c.Restored == nil {
@@ -221,8 +222,8 @@ func (s *Server) contents() Contents {
 	}
 	for _, r := range s.topology.Spec.Regions {
 		for _, cluster := range r.Clusters {
-			if services, known := read[cluster.Name]; known {
-				c.leaveOut(cluster, services)
+			if services, known := knownClusters[cluster.Name]; known {
+				c.markUnwatchedPools(cluster, services)
 			} else {
 				c.Unread = append(c.Unread, cluster.Name)
 			}
@@ -233,7 +234,7 @@ func (s *Server) contents() Contents {
 
 // Synced reports whether the cluster has completed its initial sync.
 func (s *Server) Synced(cluster string) bool {
-	return slices.ContainsFunc(s.watchers, func(w *watcher) bool { return w.source.Cluster == cluster && w.isSynced() })
+	return slices.ContainsFunc(s.watchers, func(w *clusterWatcher) bool { return w.source.Cluster == cluster && w.isSynced() })
 }
 
 // Status returns the status of every source, sorted by cluster.
@@ -256,14 +257,14 @@ func (s *Server) WaitSynced(ctx context.Context) error {
 		select {
 		case <-w.synced:
 		case <-ctx.Done():
-			return s.unsynced(context.Cause(ctx))
+			return s.notSyncedError(context.Cause(ctx))
 		}
 	}
-	s.rebuild() // rebuildLoop may not have run yet
+	s.rebuildZone() // rebuildLoop may not have run yet
 	return nil
 }
 
-func (s *Server) unsynced(cause error) error {
+func (s *Server) notSyncedError(cause error) error {
 	var problems *multierror.Error
 	for _, w := range s.watchers {
 		if w.isSynced() {
@@ -272,7 +273,7 @@ func (s *Server) unsynced(cause error) error {
 		err := w.status().Err
 		if err == nil {
 			err = fmt.Errorf("cluster %s: EndpointSlices of %s in namespace %s are not synced yet", w.source.Cluster,
-				strings.Join(w.services(), ", "), w.source.Namespace)
+				strings.Join(w.serviceNames(), ", "), w.source.Namespace)
 		}
 		problems = multierror.Append(problems, err)
 	}

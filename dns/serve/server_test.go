@@ -22,28 +22,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// start runs a server on a free loopback port until the test ends, and returns it with its address.
-func start(t *testing.T, c serve.Config) (*serve.Server, string) {
+// startServer runs a server on a free loopback port until the test ends, and returns it with its address.
+func startServer(t *testing.T, c serve.Config) (*serve.Server, string) {
 	t.Helper()
-	return startAt(t, "127.0.0.1:0", c)
+	return startServerAt(t, "127.0.0.1:0", c)
 }
 
-func startSynced(t *testing.T, c serve.Config) (*serve.Server, string) {
+func startSyncedServer(t *testing.T, c serve.Config) (*serve.Server, string) {
 	t.Helper()
-	server, address := start(t, c)
+	server, address := startServer(t, c)
 	if err := server.WaitSynced(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return server, address
 }
 
-func startAt(t *testing.T, listen string, c serve.Config) (*serve.Server, string) {
+func startServerAt(t *testing.T, listen string, c serve.Config) (*serve.Server, string) {
 	t.Helper()
 	if c.Now == nil {
 		c.Now = time.Now
 	}
 	if c.Log == nil {
-		c.Log = slog.New(slog.NewTextHandler(serve.NewTestLog(t), &slog.HandlerOptions{Level: slog.LevelDebug}))
+		c.Log = slog.New(slog.NewTextHandler(serve.NewTestLogWriter(t), &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	server, err := serve.New(t.Context(), c)
 	if err != nil {
@@ -53,12 +53,12 @@ func startAt(t *testing.T, listen string, c serve.Config) (*serve.Server, string
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(running(t, server))
+	t.Cleanup(runInBackground(t, server))
 	return server, address
 }
 
-// running runs a server until the returned function is called.
-func running(t *testing.T, server *serve.Server) (end func()) {
+// runInBackground runs a server until the returned function is called.
+func runInBackground(t *testing.T, server *serve.Server) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -71,8 +71,8 @@ func running(t *testing.T, server *serve.Server) (end func()) {
 	}
 }
 
-// eventually polls for up to 30 seconds until the rcode and addresses match want.
-func eventually(t *testing.T, address, name, want string) {
+// assertEventuallyResolves polls for up to 30 seconds until the rcode and addresses match want.
+func assertEventuallyResolves(t *testing.T, address, name, want string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -94,20 +94,20 @@ func eventually(t *testing.T, address, name, want string) {
 }
 
 // The test covers both protocols on one port, truncation and invalid datagrams.
-func TestServerOnTheWire(t *testing.T) {
+func TestServerOverUDPAndTCP(t *testing.T) {
 	const n = 200
-	cluster := newCluster(t, "use1")
+	cluster := newFakeCluster(t, "use1")
 	var pods []discoveryv1.Endpoint
 	for i := range n {
-		pods = append(pods, slicePod(fmt.Sprintf("bank-%d", i), fmt.Sprintf("uid-%d", i), fmt.Sprintf("10.1.0.%d", i+1)))
+		pods = append(pods, newSliceEndpoint(fmt.Sprintf("bank-%d", i), fmt.Sprintf("uid-%d", i), fmt.Sprintf("10.1.0.%d", i+1)))
 	}
-	cluster.put(t, "slice-0", pods[:100]...) // an EndpointSlice holds 100 endpoints
-	cluster.put(t, "slice-1", pods[100:]...)
-	topology := bank()
+	cluster.addEndpoints(t, "slice-0", pods[:100]...) // an EndpointSlice holds 100 endpoints
+	cluster.addEndpoints(t, "slice-1", pods[100:]...)
+	topology := bankTopology()
 	topology.Spec.Regions = topology.Spec.Regions[:1]
 	topology.Spec.Regions[0].Clusters[0].Replicas = n
-	_, address := startSynced(t, serve.Config{
-		Topology: topology, Sources: []serve.Source{cluster.source()}, Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
+	_, address := startSyncedServer(t, serve.Config{
+		Topology: topology, Sources: []serve.Source{cluster.asSource()}, Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
 	})
 
 	conn, err := net.Dial("udp", address)
@@ -129,25 +129,25 @@ func TestServerOnTheWire(t *testing.T) {
 		}
 		return reply
 	}
-	region := question("us-EAST1."+origin, mdns.TypeA)
-	if reply := exchange("udp", region); !reply.Truncated || reply.Question[0].Name != "us-EAST1."+origin {
-		t.Errorf("UDP: %v", brief(reply))
+	region := newQuery("us-EAST1."+zoneOrigin, mdns.TypeA)
+	if reply := exchange("udp", region); !reply.Truncated || reply.Question[0].Name != "us-EAST1."+zoneOrigin {
+		t.Errorf("UDP: %v", summarizeReply(reply))
 	}
-	if reply := exchange("tcp", region); reply.Truncated || len(reply.Answer) != dns.MaxSet || !reply.Authoritative {
+	if reply := exchange("tcp", region); reply.Truncated || len(reply.Answer) != dns.MaxRecordsPerSet || !reply.Authoritative {
 		t.Errorf("TCP: %d records, tc=%t, aa=%t", len(reply.Answer), reply.Truncated, reply.Authoritative)
 	}
-	update := new(mdns.Msg).SetUpdate(origin)
+	update := new(mdns.Msg).SetUpdate(zoneOrigin)
 	if reply := exchange("udp", update); reply.Rcode != mdns.RcodeNotImplemented || reply.Opcode != mdns.OpcodeUpdate {
 		t.Errorf("update: %v", reply)
 	}
-	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "us-east1."+origin)
-	if err != nil || len(answer.Addresses) != dns.MaxSet || !answer.Authoritative || answer.TTL != 10*time.Second {
+	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "us-east1."+zoneOrigin)
+	if err != nil || len(answer.Addresses) != dns.MaxRecordsPerSet || !answer.Authoritative || answer.TTL != 10*time.Second {
 		t.Errorf("lookup with its fallback to TCP: %d addresses, %+v, %v", len(answer.Addresses), answer.TTL, err)
 	}
 }
 
 func TestListen(t *testing.T) {
-	server, err := serve.New(t.Context(), serve.Config{Topology: bank(), Now: time.Now})
+	server, err := serve.New(t.Context(), serve.Config{Topology: bankTopology(), Now: time.Now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,9 +171,9 @@ func TestListen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	end := running(t, server)
+	stop := runInBackground(t, server)
 	for _, address := range []string{first, second} {
-		eventually(t, address, "bank-0.use1."+origin, "SERVFAIL[]")
+		assertEventuallyResolves(t, address, "bank-0.use1."+zoneOrigin, "SERVFAIL[]")
 	}
 	if err := server.Run(t.Context()); err == nil {
 		t.Error("a server ran twice")
@@ -181,23 +181,23 @@ func TestListen(t *testing.T) {
 	if _, err := server.Listen(t.Context(), "127.0.0.1:0"); err == nil {
 		t.Error("Listen succeeded on a running server")
 	}
-	end()
+	stop()
 	for _, network := range []string{"udp", "tcp"} {
 		client := mdns.Client{Net: network, Timeout: 100 * time.Millisecond}
-		if _, _, err := client.Exchange(question(origin, mdns.TypeSOA), first); err == nil {
+		if _, _, err := client.Exchange(newQuery(zoneOrigin, mdns.TypeSOA), first); err == nil {
 			t.Errorf("%s is answered after the server stopped", network)
 		}
 	}
 }
 
-func TestNewRefuses(t *testing.T) {
-	nameless, long := bank(), bank()
+func TestNewRejectsInvalidConfig(t *testing.T) {
+	nameless, long := bankTopology(), bankTopology()
 	nameless.Spec.DNS.Zone = ""
 	long.Spec.Regions[0].Clusters[0].Name = strings.Repeat("c", 64)
-	source := newCluster(t, "use1").source()
+	source := newFakeCluster(t, "use1").asSource()
 	unserved := source
 	unserved.Cluster, unserved.Services = "euw1", nil
-	var said strings.Builder
+	var logged strings.Builder
 	for _, test := range []struct {
 		name   string
 		config serve.Config
@@ -211,42 +211,42 @@ func TestNewRefuses(t *testing.T) {
 		if err == nil {
 			t.Fatalf("%s: no error", test.name)
 		}
-		fmt.Fprintf(&said, "%s: %s\n", test.name, strings.TrimSpace(err.Error()))
+		fmt.Fprintf(&logged, "%s: %s\n", test.name, strings.TrimSpace(err.Error()))
 	}
-	golden.Assert(t, said.String(), "errors-config.golden")
+	golden.Assert(t, logged.String(), "errors-config.golden")
 }
 
 // Valid changes take effect immediately, and invalid ones change nothing.
-func TestSetTopologyAndSlots(t *testing.T) {
-	use1 := newCluster(t, "use1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"), slicePod("bank-1", "b", "10.1.0.5"))
-	server, _ := startSynced(t, serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source()}, Slots: []regions.ReplicaID{id("use1", 0)},
+func TestSetTopologyAndSeeds(t *testing.T) {
+	use1 := newFakeCluster(t, "use1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4"), newSliceEndpoint("bank-1", "b", "10.1.0.5"))
+	server, _ := startSyncedServer(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource()}, Slots: []regions.ReplicaID{replicaID("use1", 0)},
 	})
 	expect := func(name, want string) {
 		t.Helper()
-		if got := brief(server.Zone().Answer(question(name+origin, mdns.TypeA), serve.UDP)); !strings.HasPrefix(got, want) {
+		if got := summarizeReply(server.Zone().Answer(newQuery(name+zoneOrigin, mdns.TypeA), serve.UDP)); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}
 	expect("join-0.", "NOERROR; aa; answer join-0.bank.db.example.com. 10 IN A 10.1.0.4")
-	if err := server.SetSlots([]regions.ReplicaID{id("use1", 1)}); err != nil {
+	if err := server.SetSeeds([]regions.ReplicaID{replicaID("use1", 1)}); err != nil {
 		t.Fatal(err)
 	}
 	expect("join-0.", "NOERROR; aa; answer join-0.bank.db.example.com. 10 IN A 10.1.0.5")
 	expect("bank-2.use1.", "NXDOMAIN")
-	more := bank()
+	more := bankTopology()
 	more.Spec.Regions[0].Clusters[0].Replicas = 3
 	if err := server.SetTopology(more); err != nil {
 		t.Fatal(err)
 	}
 	expect("bank-2.use1.", "NOERROR; aa; authority")
-	nameless := bank()
+	nameless := bankTopology()
 	nameless.Spec.DNS.Zone = ""
 	if err := server.SetTopology(nameless); err == nil {
 		t.Error("a topology without a zone was accepted")
 	}
-	if err := server.SetSlots([]regions.ReplicaID{id(strings.Repeat("x", 64), 0)}); err != nil {
+	if err := server.SetSeeds([]regions.ReplicaID{replicaID(strings.Repeat("x", 64), 0)}); err != nil {
 		t.Errorf("a seed name does not resolve to its replica: %v", err)
 	}
 	expect("bank-2.use1.", "NOERROR; aa; authority")

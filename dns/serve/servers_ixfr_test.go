@@ -13,25 +13,25 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-func TestSecondaryThatBeginsOverUDP(t *testing.T) {
-	servers.Needed(t)
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.1"))
-	following := servers.Following{Address: servers.FreeAddress(t), OverUDP: true}
-	p := &primary{address: servers.FreeAddress(t), config: serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, Now: time.Now,
+func TestNSDFallsBackFromUDPIXFRToTCP(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.1"))
+	following := servers.DownstreamConfig{Address: servers.FreeAddress(t), OverUDP: true}
+	p := &restartablePrimary{address: servers.FreeAddress(t), config: serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, Now: time.Now,
 		Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
-		Transfers: serve.Transfers{AllowPrefixes: loopback, NotifyTo: []serve.NotifyTarget{{Address: following.Address}}},
+		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes, NotifyTo: []serve.NotifyTarget{{Address: following.Address}}},
 	}}
 	p.start(t)
-	t.Cleanup(func() { p.end() })
-	secondary := servers.Secondary(t, servers.NSD, p.address, origin, following)
-	follows(t, p, secondary.Address, "10.1.0.1", 20*time.Second)
+	t.Cleanup(func() { p.stop() })
+	secondary := servers.StartSecondary(t, servers.NSD, p.address, zoneOrigin, following)
+	waitForSecondarySync(t, p, secondary.Address, "10.1.0.1", 20*time.Second)
 	for _, address := range []string{"10.1.1.1", "10.1.1.2"} {
 		before := p.server.Zone().Serial()
-		use1.set(t, newSlice("slice", "bank-headless", slicePod("bank-0", address, address)))
-		served(t, p, before)
-		follows(t, p, secondary.Address, address, 20*time.Second)
+		use1.updateSlice(t, newEndpointSlice("slice", "bank-headless", newSliceEndpoint("bank-0", address, address)))
+		waitForSerialChange(t, p, before)
+		waitForSecondarySync(t, p, secondary.Address, address, 20*time.Second)
 	}
 	metrics := httptest.NewRecorder()
 	p.server.Metrics().ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "/metrics", nil))

@@ -19,21 +19,22 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// processVariable makes the test binary act as the DNS server of TestKill9. It holds the listen address, the state file and the notify
+// serverProcessEnvVar makes the test binary act as the DNS server of TestKill9. It holds the listen address, the state file and the notify
 // targets.
-const processVariable = "QUORATE_TEST_SERVE_PROCESS"
+const serverProcessEnvVar = "QUORATE_TEST_SERVE_PROCESS"
 
-// serveProcess runs that server. Each line on stdin is either "up", which makes the clusters reachable, or a new address for use1/bank-0.
-func serveProcess(t *testing.T, settings []string) {
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
+// runServerProcess runs that server. Each line on stdin is either "up", which makes the clusters reachable, or a new address for
+// use1/bank-0.
+func runServerProcess(t *testing.T, settings []string) {
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
 	use1.down.Store(true)
 	euw1.down.Store(true)
-	transfers := serve.Transfers{AllowPrefixes: loopback}
+	transfers := serve.Transfers{AllowPrefixes: loopbackPrefixes}
 	for _, address := range settings[2:] {
 		transfers.NotifyTo = append(transfers.NotifyTo, serve.NotifyTarget{Address: address})
 	}
 	server, err := serve.New(t.Context(), serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, Now: time.Now,
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, Now: time.Now,
 		Ports:     []dns.Port{{Name: "sql", Number: 26257}},
 		Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, Transfers: transfers, State: serve.StateFile(settings[1]),
 	})
@@ -43,7 +44,7 @@ func serveProcess(t *testing.T, settings []string) {
 	if _, err := server.Listen(t.Context(), settings[0]); err != nil {
 		t.Fatal(err)
 	}
-	use1.put(t, "slice")
+	use1.addEndpoints(t, "slice")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go func() {
@@ -54,7 +55,7 @@ func serveProcess(t *testing.T, settings []string) {
 				euw1.down.Store(false)
 				continue
 			}
-			use1.set(t, newSlice("slice", "bank-headless", slicePod("bank-0", lines.Text(), lines.Text())))
+			use1.updateSlice(t, newEndpointSlice("slice", "bank-headless", newSliceEndpoint("bank-0", lines.Text(), lines.Text())))
 		}
 	}()
 	if err := server.Run(ctx); err != nil {
@@ -62,20 +63,20 @@ func serveProcess(t *testing.T, settings []string) {
 	}
 }
 
-// killable is a DNS server in a child process.
-type killable struct {
+// serverProcess is a DNS server in a child process.
+type serverProcess struct {
 	address, state string
 	notify         []string
 	cmd            *exec.Cmd
-	in             io.WriteCloser
+	stdin          io.WriteCloser
 }
 
-func (k *killable) start(t *testing.T) {
+func (k *serverProcess) start(t *testing.T) {
 	t.Helper()
 	k.cmd = exec.Command(os.Args[0], "-test.run=^TestKill9$")
-	k.cmd.Env = append(os.Environ(), processVariable+"="+strings.Join(append([]string{k.address, k.state}, k.notify...), " "))
+	k.cmd.Env = append(os.Environ(), serverProcessEnvVar+"="+strings.Join(append([]string{k.address, k.state}, k.notify...), " "))
 	var err error
-	if k.in, err = k.cmd.StdinPipe(); err != nil {
+	if k.stdin, err = k.cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
 	if err := k.cmd.Start(); err != nil {
@@ -83,7 +84,7 @@ func (k *killable) start(t *testing.T) {
 	}
 }
 
-func (k *killable) kill9(t *testing.T) {
+func (k *serverProcess) sigkill(t *testing.T) {
 	t.Helper()
 	if k.cmd == nil {
 		return
@@ -95,20 +96,20 @@ func (k *killable) kill9(t *testing.T) {
 	k.cmd = nil
 }
 
-func (k *killable) say(t *testing.T, line string) {
+func (k *serverProcess) sendCommand(t *testing.T, line string) {
 	t.Helper()
-	if _, err := fmt.Fprintln(k.in, line); err != nil {
+	if _, err := fmt.Fprintln(k.stdin, line); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// serialAt waits until server resolves use1/bank-0 to address, and returns its SOA serial.
-func serialAt(t *testing.T, server, address string) (serial uint32) {
+// waitForAddressAndGetSerial waits until server resolves use1/bank-0 to address, and returns its SOA serial.
+func waitForAddressAndGetSerial(t *testing.T, server, address string) (serial uint32) {
 	t.Helper()
 	client := mdns.Client{Timeout: time.Second}
-	waitFor(t, server+" answers "+address, func() bool {
-		a, _, err := client.Exchange(question("bank-0.use1."+origin, mdns.TypeA), server)
-		soa, _, err2 := client.Exchange(question(origin, mdns.TypeSOA), server)
+	waitForCondition(t, server+" answers "+address, func() bool {
+		a, _, err := client.Exchange(newQuery("bank-0.use1."+zoneOrigin, mdns.TypeA), server)
+		soa, _, err2 := client.Exchange(newQuery(zoneOrigin, mdns.TypeSOA), server)
 		if err != nil || err2 != nil || len(a.Answer) != 1 || len(soa.Answer) != 1 {
 			return false
 		}
@@ -121,48 +122,52 @@ func serialAt(t *testing.T, server, address string) (serial uint32) {
 // TestKill9 kills a server with unsaved changes and restarts it while all clusters are unreachable. It must serve the saved records with
 // a higher serial, and the secondaries must follow. The name is repeated in serverProcess.start.
 func TestKill9(t *testing.T) {
-	if settings := strings.Fields(os.Getenv(processVariable)); len(settings) > 0 {
-		serveProcess(t, settings)
+	if settings := strings.Fields(os.Getenv(serverProcessEnvVar)); len(settings) > 0 {
+		runServerProcess(t, settings)
 		return
 	}
-	servers.Needed(t)
+	servers.SkipUnlessEnabled(t)
 	kinds := []servers.Kind{servers.BIND, servers.Knot, servers.NSD}
-	if os.Getenv(servers.CoreDNSVariable) != "" {
+	if os.Getenv(servers.CoreDNSEnvVar) != "" {
 		kinds = append(kinds, servers.CoreDNS)
 	}
-	k := &killable{address: servers.FreeAddress(t), state: t.TempDir() + "/state.json"}
+	k := &serverProcess{address: servers.FreeAddress(t), state: t.TempDir() + "/state.json"}
 	for range kinds {
 		k.notify = append(k.notify, servers.FreeAddress(t))
 	}
 	k.start(t)
-	t.Cleanup(func() { k.kill9(t) })
-	k.say(t, "10.1.0.1")
-	k.say(t, "up")
-	serialAt(t, k.address, "10.1.0.1")
+	t.Cleanup(func() { k.sigkill(t) })
+	k.sendCommand(t, "10.1.0.1")
+	k.sendCommand(t, "up")
+	waitForAddressAndGetSerial(t, k.address, "10.1.0.1")
 	for i, kind := range kinds {
-		servers.Secondary(t, kind, k.address, origin, servers.Following{Address: k.notify[i], Extra: quickRefresh[kind]})
+		servers.StartSecondary(t, kind, k.address, zoneOrigin, servers.DownstreamConfig{Address: k.notify[i],
+			Extra: fastRefreshOptions[kind]})
 	}
-	follow := func(address string) {
+	waitForSecondaries := func(address string) {
 		t.Helper()
-		serial := serialAt(t, k.address, address)
+		serial := waitForAddressAndGetSerial(t, k.address, address)
 		for i, kind := range kinds {
-			waitFor(t, fmt.Sprintf("%s has serial %d", kind, serial), func() bool { return serialAt(t, k.notify[i], address) == serial })
+			waitForCondition(t, fmt.Sprintf("%s has serial %d", kind, serial), func() bool {
+				return waitForAddressAndGetSerial(t,
+					k.notify[i], address) == serial
+			})
 		}
 	}
-	follow("10.1.0.1")
-	k.say(t, "10.1.1.1")
-	follow("10.1.1.1")
-	waitFor(t, "the state is kept", func() bool {
+	waitForSecondaries("10.1.0.1")
+	k.sendCommand(t, "10.1.1.1")
+	waitForSecondaries("10.1.1.1")
+	waitForCondition(t, "the state is kept", func() bool {
 		data, err := os.ReadFile(k.state)
 		return err == nil && strings.Contains(string(data), "10.1.1.1")
 	})
 	for i := range 60 { // serials outrun the clock, and few changes are saved
-		k.say(t, fmt.Sprintf("10.1.2.%d", i))
-		serialAt(t, k.address, fmt.Sprintf("10.1.2.%d", i))
+		k.sendCommand(t, fmt.Sprintf("10.1.2.%d", i))
+		waitForAddressAndGetSerial(t, k.address, fmt.Sprintf("10.1.2.%d", i))
 	}
-	before := serialAt(t, k.notify[0], "10.1.2.59") // this secondary must never see a lower serial
-	k.kill9(t)
-	serialAt(t, k.notify[0], "10.1.2.59") // it keeps serving
+	before := waitForAddressAndGetSerial(t, k.notify[0], "10.1.2.59") // this secondary must never see a lower serial
+	k.sigkill(t)
+	waitForAddressAndGetSerial(t, k.notify[0], "10.1.2.59") // it keeps serving
 	data, err := os.ReadFile(k.state)
 	if err != nil {
 		t.Fatal(err)
@@ -173,11 +178,11 @@ func TestKill9(t *testing.T) {
 		known = "10.1.2." + last
 	}
 	k.start(t)
-	if after := serialAt(t, k.address, known); int32(after-before) <= 0 { //nolint:gosec // serial arithmetic
+	if after := waitForAddressAndGetSerial(t, k.address, known); int32(after-before) <= 0 { //nolint:gosec // serial arithmetic
 		t.Errorf("serial %d follows %d", after, before)
 	}
-	follow(known)
-	k.say(t, "10.1.3.1")
-	k.say(t, "up")
-	follow("10.1.3.1")
+	waitForSecondaries(known)
+	k.sendCommand(t, "10.1.3.1")
+	k.sendCommand(t, "up")
+	waitForSecondaries("10.1.3.1")
 }

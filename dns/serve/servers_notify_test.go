@@ -13,57 +13,59 @@ import (
 
 // BIND acknowledges and then forgets a NOTIFY that arrives during a failing transfer. Its own retry takes a minute or more for a new
 // zone, so the NOTIFY is resent until it transfers.
-func TestNotifyDuringARefreshThatFails(t *testing.T) {
-	servers.Needed(t)
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.1"))
+func TestNotifyIsResentAfterFailedBINDRefresh(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.1"))
 	euw1.down.Store(true)
-	secondary, told := servers.FreeAddress(t), make(chan struct{}, 1000)
-	notified := relayPackets(t, servers.FreeAddress(t), secondary, func() { told <- struct{}{} })
-	p := &primary{address: servers.FreeAddress(t), partly: true, config: serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, Now: time.Now,
-		Transfers: serve.Transfers{AllowPrefixes: loopback, NotifyTo: []serve.NotifyTarget{{Address: notified}}},
+	secondary, acknowledged := servers.FreeAddress(t), make(chan struct{}, 1000)
+	notified := startUDPProxy(t, servers.FreeAddress(t), secondary, func() { acknowledged <- struct{}{} })
+	p := &restartablePrimary{address: servers.FreeAddress(t), skipWaitForSync: true, config: serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, Now: time.Now,
+		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes, NotifyTo: []serve.NotifyTarget{{Address: notified}}},
 	}}
 	p.start(t)
-	t.Cleanup(func() { p.end() })
-	waitFor(t, "a cluster is read", func() bool { return p.server.Synced("use1") })
+	t.Cleanup(func() { p.stop() })
+	waitForCondition(t, "a cluster is read", func() bool { return p.server.Synced("use1") })
 
 	var once sync.Once
-	between := servers.FreeAddress(t)
+	proxy := servers.FreeAddress(t)
 	// The transfer fails because a cluster is unsynced. Delay that reply until after the NOTIFY that follows the sync.
-	relayStreams(t, between, p.address, func() {
+	startTCPProxy(t, proxy, p.address, func() {
 		once.Do(func() {
 			euw1.down.Store(false)
-			<-told
+			<-acknowledged
 		})
 	})
-	relayPackets(t, between, p.address, func() {})
-	servers.Secondary(t, servers.BIND, between, origin, servers.Following{Address: secondary, Extra: quickRefresh[servers.BIND]})
-	follows(t, p, secondary, "10.1.0.1", 10*time.Second)
+	startUDPProxy(t, proxy, p.address, func() {})
+	servers.StartSecondary(t, servers.BIND, proxy, zoneOrigin, servers.DownstreamConfig{Address: secondary,
+		Extra: fastRefreshOptions[servers.BIND]})
+	waitForSecondarySync(t, p, secondary, "10.1.0.1", 10*time.Second)
 }
 
 // The state is lost after serials ran ahead of the clock, so the secondaries ignore changes.
-func TestSecondaryIsAhead(t *testing.T) {
-	servers.Needed(t)
+func TestWarnsWhenRealSecondarySerialIsAhead(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
 	for _, kind := range []servers.Kind{servers.BIND, servers.Knot, servers.NSD} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			use1, log := newCluster(t, "use1"), &sharedLog{}
-			use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.1"))
-			topology, secondary := bank(), servers.FreeAddress(t)
+			use1, log := newFakeCluster(t, "use1"), &capturedLog{}
+			use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.1"))
+			topology, secondary := bankTopology(), servers.FreeAddress(t)
 			topology.Spec.Regions = topology.Spec.Regions[:1]
-			p := &primary{address: servers.FreeAddress(t), config: serve.Config{
-				Topology: topology, Sources: []serve.Source{use1.source()}, Now: func() time.Time { return time.Now().Add(time.Hour) },
-				Transfers: serve.Transfers{AllowPrefixes: loopback, NotifyTo: []serve.NotifyTarget{{Address: secondary}}},
+			p := &restartablePrimary{address: servers.FreeAddress(t), config: serve.Config{
+				Topology: topology, Sources: []serve.Source{use1.asSource()}, Now: func() time.Time { return time.Now().Add(time.Hour) },
+				Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes, NotifyTo: []serve.NotifyTarget{{Address: secondary}}},
 			}}
 			p.start(t)
-			t.Cleanup(func() { p.end() })
-			servers.Secondary(t, kind, p.address, origin, servers.Following{Address: secondary, Extra: quickRefresh[kind]})
-			follows(t, p, secondary, "10.1.0.1", 20*time.Second)
-			p.end()
+			t.Cleanup(func() { p.stop() })
+			servers.StartSecondary(t, kind, p.address, zoneOrigin, servers.DownstreamConfig{Address: secondary,
+				Extra: fastRefreshOptions[kind]})
+			waitForSecondarySync(t, p, secondary, "10.1.0.1", 20*time.Second)
+			p.stop()
 			p.config.Now, p.config.Log = time.Now, log.logger()
 			p.start(t)
-			for deadline := time.Now().Add(time.Minute); !log.says(" passed="); time.Sleep(10 * time.Millisecond) {
+			for deadline := time.Now().Add(time.Minute); !log.contains(" passed="); time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("missing from the log:\n%s", log)
 				}
@@ -72,8 +74,8 @@ func TestSecondaryIsAhead(t *testing.T) {
 	}
 }
 
-// relayPackets forwards datagrams and calls replied after each reply. It returns its listen address.
-func relayPackets(t *testing.T, listen, to string, replied func()) string {
+// startUDPProxy forwards datagrams and calls replied after each reply. It returns its listen address.
+func startUDPProxy(t *testing.T, listen, to string, replied func()) string {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", listen)
 	if err != nil {
@@ -87,7 +89,7 @@ func relayPackets(t *testing.T, listen, to string, replied func()) string {
 			if err != nil {
 				return // the test has ended
 			}
-			if n = exchangePacket(to, buffer, n); n > 0 {
+			if n = exchangeUDP(to, buffer, n); n > 0 {
 				_, _ = conn.WriteTo(buffer[:n], from)
 				replied()
 			}
@@ -96,8 +98,8 @@ func relayPackets(t *testing.T, listen, to string, replied func()) string {
 	return conn.LocalAddr().String()
 }
 
-// exchangePacket sends a datagram and reads the reply into the same buffer. It returns 0 if there is no reply.
-func exchangePacket(to string, buffer []byte, n int) int {
+// exchangeUDP sends a datagram and reads the reply into the same buffer. It returns 0 if there is no reply.
+func exchangeUDP(to string, buffer []byte, n int) int {
 	conn, err := net.Dial("udp", to)
 	if err != nil {
 		return 0
@@ -111,8 +113,8 @@ func exchangePacket(to string, buffer []byte, n int) int {
 	return n
 }
 
-// relayStreams forwards connections, and delays the first reply on each until beforeReply returns.
-func relayStreams(t *testing.T, listen, to string, before func()) {
+// startTCPProxy forwards connections, and delays the first reply on each until beforeReply returns.
+func startTCPProxy(t *testing.T, listen, to string, beforeReply func()) {
 	t.Helper()
 	listener, err := net.Listen("tcp", listen)
 	if err != nil {
@@ -125,26 +127,26 @@ func relayStreams(t *testing.T, listen, to string, before func()) {
 			if err != nil {
 				return // the test has ended
 			}
-			go relayStream(conn, to, before)
+			go proxyTCPConnection(conn, to, beforeReply)
 		}
 	}()
 }
 
-func relayStream(conn net.Conn, to string, before func()) {
+func proxyTCPConnection(conn net.Conn, to string, beforeReply func()) {
 	defer func() { _ = conn.Close() }()
-	beyond, err := net.Dial("tcp", to)
+	upstream, err := net.Dial("tcp", to)
 	if err != nil {
 		return
 	}
-	defer func() { _ = beyond.Close() }()
-	go func() { _, _ = io.Copy(beyond, conn) }()
+	defer func() { _ = upstream.Close() }()
+	go func() { _, _ = io.Copy(upstream, conn) }()
 	first := make([]byte, 64<<10)
-	n, err := beyond.Read(first)
+	n, err := upstream.Read(first)
 	if err != nil {
 		return
 	}
-	before()
+	beforeReply()
 	if _, err := conn.Write(first[:n]); err == nil {
-		_, _ = io.Copy(conn, beyond)
+		_, _ = io.Copy(conn, upstream)
 	}
 }

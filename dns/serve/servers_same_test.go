@@ -17,71 +17,72 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-const comparedQueries = 2400
+const differentialQueryCount = 2400
 
 // BIND and Knot transfer the zone, and must return the same rcode, flags and sections for random queries, apart from allowedDifferences.
-func TestAnswersAreThoseOfOthers(t *testing.T) {
-	servers.Needed(t)
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.1"), slicePod("bank-1", "b", "10.1.0.2"))
-	use1.put(t, "slice-6", slicePod("bank-0", "a", "fd00::1"))
-	euw1.put(t, "slice", slicePod("bank-0", "c", "10.2.0.1"))
-	p := &primary{address: servers.FreeAddress(t), config: serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()},
+func TestAnswersMatchBINDAndKnot(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.1"), newSliceEndpoint("bank-1", "b", "10.1.0.2"))
+	use1.addEndpoints(t, "slice-6", newSliceEndpoint("bank-0", "a", "fd00::1"))
+	euw1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "c", "10.2.0.1"))
+	p := &restartablePrimary{address: servers.FreeAddress(t), config: serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
 		Ports:     []dns.Port{{Name: "sql", Number: 26257}, {Name: "http", Number: 8080}},
-		Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, Now: time.Now, Transfers: serve.Transfers{AllowPrefixes: loopback},
+		Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, Now: time.Now,
+		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes},
 	}}
 	p.start(t)
-	t.Cleanup(func() { p.end() })
+	t.Cleanup(func() { p.stop() })
 	for kind, extra := range map[servers.Kind][]string{servers.BIND: {"minimal-responses yes;", "zero-no-soa-ttl no;"}, servers.Knot: nil} {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			other := servers.Secondary(t, kind, p.address, origin, servers.Following{Extra: extra})
-			follows(t, p, other.Address, "10.1.0.1", 20*time.Second)
-			compare(t, kind, p.address, other.Address)
+			other := servers.StartSecondary(t, kind, p.address, zoneOrigin, servers.DownstreamConfig{Extra: extra})
+			waitForSecondarySync(t, p, other.Address, "10.1.0.1", 20*time.Second)
+			assertSameAnswers(t, kind, p.address, other.Address)
 		})
 	}
 }
 
-func compare(t *testing.T, kind servers.Kind, ours, theirs string) {
+func assertSameAnswers(t *testing.T, kind servers.Kind, ours, reference string) {
 	random := rand.New(rand.NewPCG(5, 2136))
-	excused, same := map[string][]string{}, 0
-	for i := range comparedQueries {
-		network, query := "udp", someQuery(random)
+	allowed, same := map[string][]string{}, 0
+	for i := range differentialQueryCount {
+		network, query := "udp", randomQuery(random)
 		if i%4 == 0 || query.Question[0].Qclass != mdns.ClassINET { // BIND rate-limits CHAOS queries over UDP
 			network = "tcp"
 		}
-		got, want := ask(t, network, ours, query), ask(t, network, theirs, query)
+		got, want := queryAndNormalize(t, network, ours, query), queryAndNormalize(t, network, reference, query)
 		if got == want {
 			same++
 			continue
 		}
-		what := fmt.Sprintf("%s opcode %d\n   served %s\n   %s %s", strings.Trim(query.Question[0].String(), ";"), query.Opcode, got,
+		description := fmt.Sprintf("%s opcode %d\n   served %s\n   %s %s", strings.Trim(query.Question[0].String(), ";"), query.Opcode, got,
 			kind, want)
-		why := excuse(kind, query, got, want)
-		if why == "" {
-			t.Errorf("%s", what)
+		reason := explainDifference(kind, query, got, want)
+		if reason == "" {
+			t.Errorf("%s", description)
 		}
-		excused[why] = append(excused[why], what)
+		allowed[reason] = append(allowed[reason], description)
 	}
-	t.Logf("%s: %d of %d answers are the same", kind, same, comparedQueries)
-	for why, all := range excused {
-		t.Logf("%d differ: %s; such as %s", len(all), why, all[0])
+	t.Logf("%s: %d of %d answers are the same", kind, same, differentialQueryCount)
+	for reason, all := range allowed {
+		t.Logf("%d differ: %s; such as %s", len(all), reason, all[0])
 	}
-	if same*10 < comparedQueries*8 {
-		t.Errorf("only %d of %d answers are the same", same, comparedQueries)
+	if same*10 < differentialQueryCount*8 {
+		t.Errorf("only %d of %d answers are the same", same, differentialQueryCount)
 	}
 }
 
-// someQuery returns a random query, biased towards common ones.
-func someQuery(random *rand.Rand) *mdns.Msg {
+// randomQuery returns a random query, biased towards common ones.
+func randomQuery(random *rand.Rand) *mdns.Msg {
 	pick := func(of ...string) string { return of[random.IntN(len(of))] }
-	below := pick("", "ns1.", "us-east1.", "europe-west1.", "use1.", "euw1.", "bank-0.use1.", "bank-1.use1.", "bank-0.euw1.",
+	prefix := pick("", "ns1.", "us-east1.", "europe-west1.", "use1.", "euw1.", "bank-0.use1.", "bank-1.use1.", "bank-0.euw1.",
 		"bank-9.use1.", "x.bank-0.use1.", "_tcp.", "_sql._tcp.", "_http._tcp.us-east1.", "_smtp._tcp.", "nothing.", "*.",
 		strings.Repeat("l", 63)+".")
-	name := []byte(below + origin)
+	name := []byte(prefix + zoneOrigin)
 	if random.IntN(20) == 0 {
-		name = []byte(pick("example.com.", "com.", ".", "x"+origin))
+		name = []byte(pick("example.com.", "com.", ".", "x"+zoneOrigin))
 	}
 	for i, c := range name {
 		if 'a' <= c && c <= 'z' && random.IntN(3) == 0 {
@@ -113,8 +114,8 @@ func someQuery(random *rand.Rand) *mdns.Msg {
 	return m
 }
 
-// ask returns the reply on one line: rcode, flags, and each section sorted and lowercased.
-func ask(t *testing.T, network, address string, query *mdns.Msg) string {
+// queryAndNormalize returns the reply on one line: rcode, flags, and each section sorted and lowercased.
+func queryAndNormalize(t *testing.T, network, address string, query *mdns.Msg) string {
 	t.Helper()
 	client := mdns.Client{Net: network, Timeout: 5 * time.Second, UDPSize: 4096}
 	reply, _, err := client.Exchange(query.Copy(), address)
@@ -160,19 +161,19 @@ func ask(t *testing.T, network, address string, query *mdns.Msg) string {
 	return strings.Join(out, "; ")
 }
 
-// difference is a known deviation. For queries to which it applies, the answers must match after normalize.
-type difference struct {
-	why     string
-	applies func(servers.Kind, *mdns.Msg) bool
-	without func(string) string
+// allowedDifference is a known deviation. For queries to which it applies, the answers must match after normalize.
+type allowedDifference struct {
+	reason    string
+	applies   func(servers.Kind, *mdns.Msg) bool
+	normalize func(string) string
 }
 
-func without(pattern, instead string) func(string) string {
+func regexpReplacer(pattern, replacement string) func(string) string {
 	expression := regexp.MustCompile(pattern)
-	return func(answer string) string { return expression.ReplaceAllString(answer, instead) }
+	return func(answer string) string { return expression.ReplaceAllString(answer, replacement) }
 }
 
-func bare(answer string) string {
+func stripAdditionalAddresses(answer string) string {
 	head, additional, _ := strings.Cut(answer, "; additional: ")
 	if i := strings.Index(additional, "opt v"); i >= 0 {
 		head += "; additional: " + additional[i:]
@@ -180,24 +181,26 @@ func bare(answer string) string {
 	return head
 }
 
-func differences() []difference {
-	return []difference{
+func allowedDifferences() []allowedDifference {
+	return []allowedDifference{
 		{
 			"Knot clears CD, which RFC 4035 §3.1.6 has copied",
 			func(k servers.Kind, m *mdns.Msg) bool { return k == servers.Knot && m.CheckingDisabled },
-			without(`; cd\b`, ""),
+			regexpReplacer(`; cd\b`, ""),
 		},
 		{
 			"an operation that is not there: BIND leaves out the question, Knot copies RD, which belongs to queries",
 			func(_ servers.Kind, m *mdns.Msg) bool { return m.Opcode != mdns.OpcodeQuery },
 			func(answer string) string {
-				return without(`; [^; ]*\.(;|$)`, "$1")(without(`; (rd|cd)\b`, "")(answer))
+				return regexpReplacer(`; [^; ]*\.(;|$)`, "$1")(regexpReplacer(`; (rd|cd)\b`, "")(answer))
 			},
 		},
 		{
 			"ANY is answered with one set (RFC 8482 §4.1), BIND gives all of them, Knot another one",
 			func(_ servers.Kind, m *mdns.Msg) bool { return m.Question[0].Qtype == mdns.TypeANY },
-			func(answer string) string { return without(`; answer: [^;]*`, "")(bare(answer)) },
+			func(answer string) string {
+				return regexpReplacer(`; answer: [^;]*`, "")(stripAdditionalAddresses(answer))
+			},
 		},
 		{
 			"addresses beside SRV and NS are optional: Knot gives them with SRV, BIND's minimal responses leave them out with NS",
@@ -205,7 +208,7 @@ func differences() []difference {
 				t := m.Question[0].Qtype
 				return t == mdns.TypeSRV && k == servers.Knot || t == mdns.TypeNS
 			},
-			bare,
+			stripAdditionalAddresses,
 		},
 		{
 			"another class is refused here; BIND has a zone of its own in CHAOS, Knot answers for its version",
@@ -215,16 +218,16 @@ func differences() []difference {
 	}
 }
 
-// excuse returns why two answers may differ, or "" if they must not.
-func excuse(kind servers.Kind, query *mdns.Msg, got, want string) string {
-	var why []string
-	for _, d := range differences() {
+// explainDifference returns why two answers may differ, or "" if they must not.
+func explainDifference(kind servers.Kind, query *mdns.Msg, got, want string) string {
+	var reason []string
+	for _, d := range allowedDifferences() {
 		if d.applies(kind, query) {
-			why, got, want = append(why, d.why), d.without(got), d.without(want)
+			reason, got, want = append(reason, d.reason), d.normalize(got), d.normalize(want)
 		}
 	}
 	if got != want {
 		return ""
 	}
-	return strings.Join(why, "; and ")
+	return strings.Join(reason, "; and ")
 }

@@ -8,9 +8,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ofSeeds returns, in wire format, the zone-wide SRV names that list only the seeds because the replicas exceed [dns.MaxSet]. While the
-// seeds are unknown, such a name has no records but its regional names do.
-func (s *snapshot) ofSeeds(c Contents) [][]byte {
+// seedBackedSRVNames returns, in wire format, the zone-wide SRV names that list only the seeds because the replicas exceed
+// [dns.MaxRecordsPerSet]. While the seeds are unknown, such a name has no records but its regional names do.
+func (s *zoneSnapshot) seedBackedSRVNames(c Contents) [][]byte {
 	var out [][]byte
 	for _, p := range c.Ports {
 		name, inRegions := dns.ServiceName(p.Name, s.origin), false
@@ -18,19 +18,19 @@ func (s *snapshot) ofSeeds(c Contents) [][]byte {
 			continue
 		}
 		for _, r := range c.Topology.Spec.Regions {
-			below := dns.ServiceName(p.Name, dns.RegionName(s.origin, r.Name))
-			inRegions = inRegions || slices.ContainsFunc(s.records, func(r dns.RecordSet) bool { return r.Name == below })
+			regionalName := dns.ServiceName(p.Name, dns.RegionName(s.origin, r.Name))
+			inRegions = inRegions || slices.ContainsFunc(s.records, func(r dns.RecordSet) bool { return r.Name == regionalName })
 		}
 		if inRegions {
-			wire, _ := appendName(nil, name)
+			wire, _ := appendWireName(nil, name)
 			out = append(out, wire)
 		}
 	}
 	return out
 }
 
-// leaveOut adds the cluster's pools that have no watched Service to Unwatched.
-func (c *Contents) leaveOut(cluster regions.Cluster, services map[string]string) {
+// markUnwatchedPools adds the cluster's pools that have no watched Service to Unwatched.
+func (c *Contents) markUnwatchedPools(cluster regions.Cluster, services map[string]string) {
 	for _, pool := range c.Topology.Pools(cluster) {
 		if services[pool.Name] != "" {
 			continue
@@ -42,11 +42,11 @@ func (c *Contents) leaveOut(cluster regions.Cluster, services map[string]string)
 	}
 }
 
-// serviceNames returns the regional and zone-wide SRV names of each port, with their replicas.
-func serviceNames(c Contents, declared []dns.Name) []dns.Name {
-	behind := map[string][]regions.ReplicaID{}
+// declaredSRVNames returns the regional and zone-wide SRV names of each port, with their replicas.
+func declaredSRVNames(c Contents, declared []dns.Name) []dns.Name {
+	replicasByName := map[string][]regions.ReplicaID{}
 	for _, n := range declared {
-		behind[n.Name] = n.Replicas
+		replicasByName[n.Name] = n.Replicas
 	}
 	zone := c.Topology.Spec.DNS.Zone
 	var out []dns.Name
@@ -54,8 +54,8 @@ func serviceNames(c Contents, declared []dns.Name) []dns.Name {
 		var all []regions.ReplicaID
 		for _, r := range c.Topology.Spec.Regions {
 			name := dns.RegionName(zone, r.Name)
-			all = append(all, behind[name]...)
-			out = append(out, dns.Name{Name: dns.ServiceName(p.Name, name), Replicas: behind[name]})
+			all = append(all, replicasByName[name]...)
+			out = append(out, dns.Name{Name: dns.ServiceName(p.Name, name), Replicas: replicasByName[name]})
 		}
 		out = append(out, dns.Name{Name: dns.ServiceName(p.Name, zone), Replicas: all})
 	}

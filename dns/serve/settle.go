@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-const settleMost = 2 * time.Second
+const startupSyncTimeout = 2 * time.Second
 
-// settle waits up to startupSyncTimeout for each cluster restored from saved state to sync or fail. Until then the server sends no
-// answers or NOTIFYs, so that nothing caches addresses that are about to change. Queries queue in the open sockets.
-func (s *Server) settle(ctx context.Context) {
-	defer close(s.settled)
-	ctx, cancel := context.WithTimeout(ctx, settleMost)
+// waitForRestoredClusters waits up to startupSyncTimeout for each cluster restored from saved state to sync or fail. Until then the
+// server sends no answers or NOTIFYs, so that nothing caches addresses that are about to change. Queries queue in the open sockets.
+func (s *Server) waitForRestoredClusters(ctx context.Context) {
+	defer close(s.serving)
+	ctx, cancel := context.WithTimeout(ctx, startupSyncTimeout)
 	defer cancel()
 	for _, w := range s.watchers {
 		if w.status().Restored.IsZero() {
@@ -23,8 +23,8 @@ func (s *Server) settle(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	s.rebuild() // rebuildLoop may not have run yet
+	s.rebuildZone() // rebuildLoop may not have run yet
 }
 
-// Settled reports whether Run has finished waiting for restored clusters and answers queries.
-func (s *Server) Settled() bool { return isClosed(s.settled) }
+// IsServing reports whether Run has finished waiting for restored clusters and answers queries.
+func (s *Server) IsServing() bool { return isClosed(s.serving) }

@@ -14,80 +14,81 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestSettleEnds(t *testing.T) {
+func TestStartupWaitTimesOutOnUnresponsiveCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, _ := restoredServer(t, &hookedState{})
-		began := time.Now()
-		server.settle(t.Context())
-		if took := time.Since(began); took != settleMost || !server.Settled() {
-			t.Errorf("settled: %t, after %s", server.Settled(), took)
+		server, _ := newRestoredServer(t, &stateWithSaveHook{})
+		start := time.Now()
+		server.waitForRestoredClusters(t.Context())
+		if took := time.Since(start); took != startupSyncTimeout || !server.IsServing() {
+			t.Errorf("settled: %t, after %s", server.IsServing(), took)
 		}
 	})
 }
 
-func TestPauseEndsWithAChange(t *testing.T) {
+func TestZoneChangeInterruptsNotifyBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, _ := restoredServer(t, &hookedState{})
-		n := newNotifier(server, NotifyTarget{Address: "192.0.2.1:53"})
+		server, _ := newRestoredServer(t, &stateWithSaveHook{})
+		n := newSecondaryNotifier(server, NotifyTarget{Address: "192.0.2.1:53"})
 		served := server.zone.current.Load()
-		began := time.Now()
-		time.AfterFunc(time.Second, server.rebuild) // the records do not change
-		if n.superseded(t.Context(), served, notifyRetryMost) || time.Since(began) != notifyRetryMost {
-			t.Errorf("without a change it waited %s", time.Since(began))
+		start := time.Now()
+		time.AfterFunc(time.Second, server.rebuildZone) // the records do not change
+		if n.waitForNewerSnapshot(t.Context(), served, notifyMaxBackoff) || time.Since(start) != notifyMaxBackoff {
+			t.Errorf("without a change it waited %s", time.Since(start))
 		}
-		began = time.Now()
+		start = time.Now()
 		time.AfterFunc(time.Second, func() {
-			if err := server.SetSlots([]regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 1}}); err != nil {
+			if err := server.SetSeeds([]regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 1}}); err != nil {
 				t.Error(err)
 			}
 		})
-		if !n.superseded(t.Context(), served, notifyRetryMost) || time.Since(began) != time.Second {
-			t.Errorf("with a change it waited %s", time.Since(began))
+		if !n.waitForNewerSnapshot(t.Context(), served, notifyMaxBackoff) || time.Since(start) != time.Second {
+			t.Errorf("with a change it waited %s", time.Since(start))
 		}
 	})
 }
 
-// pipes is an in-memory net.Listener.
-type pipes struct {
-	conns chan net.Conn
-	ended chan struct{}
+// pipeListener is an in-memory net.Listener.
+type pipeListener struct {
+	conns  chan net.Conn
+	closed chan struct{}
 }
 
-func (p pipes) Accept() (net.Conn, error) {
+func (p pipeListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-p.conns:
 		return conn, nil
-	case <-p.ended:
+	case <-p.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-func (p pipes) Close() error   { close(p.ended); return nil }
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p pipeListener) Close() error   { close(p.closed); return nil }
+func (p pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-func TestHealthLeavesTheIdle(t *testing.T) {
-	for what, request := range map[string]string{"idle": "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n", "half a request": "GET /livez HT"} {
-		t.Run(what, func(t *testing.T) {
+func TestHealthEndpointClosesIdleConnections(t *testing.T) {
+	for description, request := range map[string]string{"idle": "GET /livez HTTP/1.1\r\nHost: a\r\n" +
+		"\r\n", "half a request": "GET /livez HT"} {
+		t.Run(description, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
-				listener := pipes{make(chan net.Conn), make(chan struct{})}
+				listener := pipeListener{make(chan net.Conn), make(chan struct{})}
 				done := make(chan error, 1)
 				go func() { done <- ServeHealth(ctx, listener, func() error { return nil }, nil) }()
-				ours, theirs := net.Pipe()
-				listener.conns <- theirs
-				go func() { _, _ = io.WriteString(ours, request) }()
-				reader := bufio.NewReader(ours)
-				began := time.Now()
-				if what == "idle" {
+				clientConn, serverConn := net.Pipe()
+				listener.conns <- serverConn
+				go func() { _, _ = io.WriteString(clientConn, request) }()
+				reader := bufio.NewReader(clientConn)
+				start := time.Now()
+				if description == "idle" {
 					reply, err := http.ReadResponse(reader, nil)
 					if err != nil || reply.StatusCode != http.StatusOK {
 						t.Fatal(reply, err)
 					}
 					_, _ = io.Copy(io.Discard, reply.Body)
 				}
-				_ = ours.SetReadDeadline(time.Now().Add(time.Hour))
-				if _, err := io.Copy(io.Discard, reader); err != nil || time.Since(began) > healthIdle+healthTimeout {
-					t.Errorf("disconnected after %s: %v", time.Since(began), err)
+				_ = clientConn.SetReadDeadline(time.Now().Add(time.Hour))
+				if _, err := io.Copy(io.Discard, reader); err != nil || time.Since(start) > healthIdleTimeout+healthTimeout {
+					t.Errorf("disconnected after %s: %v", time.Since(start), err)
 				}
 				cancel()
 				if err := <-done; err != nil {

@@ -14,19 +14,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type shelf struct {
+type fakeSharedState struct {
 	mu     sync.Mutex
 	data   []byte
 	writes int
 }
 
-func (s *shelf) Load(context.Context) ([]byte, error) {
+func (s *fakeSharedState) Load(context.Context) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.data, nil
 }
 
-func (s *shelf) Update(_ context.Context, edit func([]byte) ([]byte, error)) error {
+func (s *fakeSharedState) Update(_ context.Context, edit func([]byte) ([]byte, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	data, err := edit(s.data)
@@ -37,17 +37,17 @@ func (s *shelf) Update(_ context.Context, edit func([]byte) ([]byte, error)) err
 	return err
 }
 
-// beside returns the configuration of a server without a local State.
-func beside(shared serve.Shared, clusters ...*cluster) serve.Config {
-	config := serve.Config{Topology: bank(), Shared: shared}
+// configWithSharedState returns the configuration of a server without a local State.
+func configWithSharedState(shared serve.SharedState, clusters ...*fakeCluster) serve.Config {
+	config := serve.Config{Topology: bankTopology(), Shared: shared}
 	for _, c := range clusters {
-		config.Sources = append(config.Sources, c.source())
+		config.Sources = append(config.Sources, c.asSource())
 	}
 	return config
 }
 
-// reads returns a condition that holds once the server is serving and count clusters have synced.
-func reads(count int) func(*serve.Server) bool {
+// isServingWithSyncedClusters returns a condition that holds once the server is serving and count clusters have synced.
+func isServingWithSyncedClusters(count int) func(*serve.Server) bool {
 	return func(s *serve.Server) bool {
 		synced := 0
 		for _, status := range s.Status() {
@@ -55,15 +55,15 @@ func reads(count int) func(*serve.Server) bool {
 				synced++
 			}
 		}
-		return synced == count && s.Settled()
+		return synced == count && s.IsServing()
 	}
 }
 
-func sharedByTwo(t *testing.T) *shelf {
+func sharedStateWithBothClusters(t *testing.T) *fakeSharedState {
 	t.Helper()
-	shared := &shelf{}
-	use1, euw1 := bothClusters(t)
-	runFor(t, beside(shared, use1, euw1), complete)
+	shared := &fakeSharedState{}
+	use1, euw1 := newFakeClusterPair(t)
+	runServerUntil(t, configWithSharedState(shared, use1, euw1), allClustersSynced)
 	if shared.writes != 1 {
 		t.Fatalf("a stopped server wrote %d times", shared.writes)
 	}
@@ -71,15 +71,15 @@ func sharedByTwo(t *testing.T) *shelf {
 }
 
 // A server without local state serves an unreachable cluster from the shared state, and preserves those records when it writes its own.
-func TestColdStartInANewPlace(t *testing.T) {
-	shared := sharedByTwo(t)
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
+func TestColdStartFromSharedState(t *testing.T) {
+	shared := sharedStateWithBothClusters(t)
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
 	euw1.down.Store(true)
-	use1.put(t, "slice", slicePod("bank-0", "c", "10.1.0.9"))
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "c", "10.1.0.9"))
 	for range 2 {
-		server := runFor(t, beside(shared, use1, euw1), reads(1))
+		server := runServerUntil(t, configWithSharedState(shared, use1, euw1), isServingWithSyncedClusters(1))
 		for name, want := range map[string]string{"bank-0.euw1.": "IN A 10.2.0.4", "bank-0.use1.": "IN A 10.1.0.9"} {
-			if got := answerTo(server, name); !strings.Contains(got, want) {
+			if got := summarizeAnswer(server, name); !strings.Contains(got, want) {
 				t.Errorf("%s: got %s, want %s", name, got, want)
 			}
 		}
@@ -90,88 +90,88 @@ func TestColdStartInANewPlace(t *testing.T) {
 }
 
 // The server starts before anything is shared, and must not erase what another server shares later.
-func TestSharedByWhoKnowsLess(t *testing.T) {
-	knows, shared := sharedByTwo(t), &shelf{}
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
+func TestSharingPreservesUnreachableClusterRecords(t *testing.T) {
+	full, shared := sharedStateWithBothClusters(t), &fakeSharedState{}
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
 	euw1.down.Store(true)
-	runFor(t, beside(shared, use1, euw1), func(s *serve.Server) bool {
-		if !reads(1)(s) {
+	runServerUntil(t, configWithSharedState(shared, use1, euw1), func(s *serve.Server) bool {
+		if !isServingWithSyncedClusters(1)(s) {
 			return false
 		}
 		shared.mu.Lock()
 		defer shared.mu.Unlock()
-		shared.data = knows.data // written concurrently by another server
+		shared.data = full.data // written concurrently by another server
 		return true
 	})
-	server := runFor(t, beside(shared, euw1), reads(0))
-	if got := answerTo(server, "bank-0.euw1."); !strings.Contains(got, "10.2.0.4") {
+	server := runServerUntil(t, configWithSharedState(shared, euw1), isServingWithSyncedClusters(0))
+	if got := summarizeAnswer(server, "bank-0.euw1."); !strings.Contains(got, "10.2.0.4") {
 		t.Errorf("got %s", got)
 	}
 }
 
-func TestNewerStateCounts(t *testing.T) {
-	older, newer := sharedByTwo(t), &shelf{}
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	euw1.put(t, "slice", slicePod("bank-0", "d", "10.2.0.9"))
-	runFor(t, beside(newer, use1, euw1), complete)
+func TestNewerOfLocalAndSharedStateWins(t *testing.T) {
+	older, newer := sharedStateWithBothClusters(t), &fakeSharedState{}
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	euw1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "d", "10.2.0.9"))
+	runServerUntil(t, configWithSharedState(newer, use1, euw1), allClustersSynced)
 	euw1.down.Store(true)
 	for name, states := range map[string][2][]byte{"its own": {newer.data, older.data}, "the shared one": {older.data, newer.data}} {
-		config := beside(&shelf{data: states[1]}, euw1)
-		config.State = &memory{data: states[0]}
-		server := runFor(t, config, reads(0))
-		if got := answerTo(server, "bank-0.euw1."); !strings.Contains(got, "10.2.0.9") {
+		config := configWithSharedState(&fakeSharedState{data: states[1]}, euw1)
+		config.State = &memoryState{data: states[0]}
+		server := runServerUntil(t, config, isServingWithSyncedClusters(0))
+		if got := summarizeAnswer(server, "bank-0.euw1."); !strings.Contains(got, "10.2.0.9") {
 			t.Errorf("%s is newer: got %s", name, got)
 		}
 	}
 }
 
 // A corrupt state, or that of a renamed zone, is logged and replaced. A newer format is left untouched.
-func TestSharedThatIsNotTaken(t *testing.T) {
-	good := sharedByTwo(t).data
-	renamed := bank()
+func TestUnusableSharedStateIsIgnored(t *testing.T) {
+	good := sharedStateWithBothClusters(t).data
+	renamed := bankTopology()
 	renamed.Spec.DNS.Zone = "other.example"
-	var said strings.Builder
+	var logged strings.Builder
 	for _, test := range []struct {
-		name     string
-		data     []byte
-		topology *regions.Topology
-		stays    bool
+		name      string
+		data      []byte
+		topology  *regions.Topology
+		preserved bool
 	}{
-		{"a flipped bit", bytes.Replace(good, []byte("10.2.0.4"), []byte("10.2.0.5"), 1), bank(), false},
+		{"a flipped bit", bytes.Replace(good, []byte("10.2.0.4"), []byte("10.2.0.5"), 1), bankTopology(), false},
 		{"another zone", good, renamed, false},
-		{"a later format", bytes.Replace(good, []byte(`"1.2"`), []byte(`"2.0"`), 1), bank(), true},
+		{"a later format", bytes.Replace(good, []byte(`"1.2"`), []byte(`"2.0"`), 1), bankTopology(), true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			log, shared := &sharedLog{}, &shelf{data: test.data}
-			config := beside(shared, newCluster(t, "use1"))
-			config.Topology, config.Log, config.State = test.topology, log.logger(), &memory{}
-			runFor(t, config, reads(1))
-			if !log.says("level=WARN") || log.says("level=ERROR") {
+			log, shared := &capturedLog{}, &fakeSharedState{data: test.data}
+			config := configWithSharedState(shared, newFakeCluster(t, "use1"))
+			config.Topology, config.Log, config.State = test.topology, log.logger(), &memoryState{}
+			runServerUntil(t, config, isServingWithSyncedClusters(1))
+			if !log.contains("level=WARN") || log.contains("level=ERROR") {
 				t.Errorf("log: %s", log)
 			}
-			said.WriteString(test.name + ":\n" + log.lines("WARN"))
-			if (shared.writes == 0) != test.stays {
+			logged.WriteString(test.name + ":\n" + log.uniqueLinesAtLevel("WARN"))
+			if (shared.writes == 0) != test.preserved {
 				t.Errorf("%d writes", shared.writes)
 			}
-			if config.State.(*memory).data == nil {
+			if config.State.(*memoryState).data == nil {
 				t.Error("the local state was not saved")
 			}
 		})
 	}
-	golden.Assert(t, said.String(), "log-shared-not-taken.golden")
+	golden.Assert(t, logged.String(), "log-shared-not-taken.golden")
 }
 
 // An unchanged state is still rewritten occasionally, because old records expire.
-func TestSharedGrowsNoOlder(t *testing.T) {
-	shared := sharedByTwo(t)
-	use1, euw1 := bothClusters(t)
+func TestSharedStateTimestampsAreRefreshed(t *testing.T) {
+	shared := sharedStateWithBothClusters(t)
+	use1, euw1 := newFakeClusterPair(t)
 	for _, test := range []struct {
 		later  time.Duration
 		writes int
 	}{{0, 1}, {time.Minute, 1}, {2 * time.Hour, 2}, {2*time.Hour + time.Minute, 2}} {
-		config := beside(shared, use1, euw1)
+		config := configWithSharedState(shared, use1, euw1)
 		config.Now = func() time.Time { return time.Now().Add(test.later) }
-		if runFor(t, config, complete); shared.writes != test.writes {
+		if runServerUntil(t, config, allClustersSynced); shared.writes != test.writes {
 			t.Errorf("%s later: %d writes, want %d", test.later, shared.writes, test.writes)
 		}
 	}

@@ -35,38 +35,40 @@ type Connector interface {
 	Client() (kubernetes.Interface, <-chan struct{}, error)
 }
 
-type fixed struct{ client kubernetes.Interface }
+type staticConnector struct{ client kubernetes.Interface }
 
-var _ Connector = fixed{}
+var _ Connector = staticConnector{}
 
 // Client always returns the same client.
-func (f fixed) Client() (kubernetes.Interface, <-chan struct{}, error) { return f.client, nil, nil }
+func (f staticConnector) Client() (kubernetes.Interface, <-chan struct{}, error) {
+	return f.client, nil, nil
+}
 
-func (s Source) connector() Connector {
+func (s Source) effectiveConnector() Connector {
 	if s.Client != nil {
-		return fixed{s.Client}
+		return staticConnector{s.Client}
 	}
 	return s.Connector
 }
 
-// watcher tracks the pods of one Source. It is the store of a client-go reflector, which lists, watches and retries.
-type watcher struct {
-	source  Source
-	now     func() time.Time
-	log     *slog.Logger
-	changed func() // called without the lock
+// clusterWatcher tracks the pods of one Source. It is the store of a client-go reflector, which lists, watches and retries.
+type clusterWatcher struct {
+	source   Source
+	now      func() time.Time
+	log      *slog.Logger
+	onChange func() // called without the lock
 
 	mu          sync.Mutex
-	slices      *sliceSet
+	sliceCache  *endpointSliceCache
 	pods        []dns.Endpoint
-	toldAt      time.Time // when the cluster last confirmed pods; zero if never
+	podsAsOf    time.Time // when the cluster last confirmed pods; zero if never
 	lastContact time.Time
 	err         error
-	failing     string        // the verb that caused err
-	told        Told          // for err, with the current client
-	synced      chan struct{} // closed after the initial sync
-	reading     bool          // a streaming list (KEP-3157) is in progress, so pods may be stale
-	failed      chan struct{} // closed on the first failed request
+	failingVerb string             // the verb that caused err
+	logThrottle FailureLogThrottle // for err, with the current client
+	synced      chan struct{}      // closed after the initial sync
+	resyncing   bool               // a streaming list (KEP-3157) is in progress, so pods may be stale
+	failed      chan struct{}      // closed on the first failed request
 
 	// restored holds newer pods from the saved or shared state. They are served until the next event from the cluster.
 	restored   []dns.Endpoint
@@ -74,29 +76,29 @@ type watcher struct {
 }
 
 var (
-	_ cache.ReflectorStore         = (*watcher)(nil)
-	_ cache.ReflectorBookmarkStore = (*watcher)(nil)
+	_ cache.ReflectorStore         = (*clusterWatcher)(nil)
+	_ cache.ReflectorBookmarkStore = (*clusterWatcher)(nil)
 )
 
-func newWatcher(s Source, now func() time.Time, log *slog.Logger, changed func()) *watcher {
-	return &watcher{
-		source: s, now: now, changed: changed,
-		log:    log.With("cluster", s.Cluster, "namespace", s.Namespace),
-		slices: newSliceSet(s.Cluster, s.Services),
-		synced: make(chan struct{}), failed: make(chan struct{}),
+func newClusterWatcher(s Source, now func() time.Time, log *slog.Logger, onChange func()) *clusterWatcher {
+	return &clusterWatcher{
+		source: s, now: now, onChange: onChange,
+		log:        log.With("cluster", s.Cluster, "namespace", s.Namespace),
+		sliceCache: newEndpointSliceCache(s.Cluster, s.Services),
+		synced:     make(chan struct{}), failed: make(chan struct{}),
 	}
 }
 
 // run watches until ctx is done, and restarts the watch whenever the client is replaced.
-func (w *watcher) run(ctx context.Context) {
+func (w *clusterWatcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		client, replaced, err := w.source.connector().Client()
+		client, replaced, err := w.source.effectiveConnector().Client()
 		if err == nil {
-			w.forgetTold()
-			w.runWith(ctx, client, replaced)
+			w.resetLogThrottle()
+			w.runReflector(ctx, client, replaced)
 			continue
 		}
-		w.attempted(ctx, "watch", err)
+		w.recordRequestResult(ctx, "watch", err)
 		select {
 		case <-replaced:
 		case <-ctx.Done():
@@ -104,36 +106,36 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// runWith watches until the client is replaced. The cached pods remain until the new client has synced.
-func (w *watcher) runWith(ctx context.Context, client kubernetes.Interface, replaced <-chan struct{}) {
-	ctx, end := context.WithCancel(ctx)
+// runReflector watches until the client is replaced. The cached pods remain until the new client has synced.
+func (w *clusterWatcher) runReflector(ctx context.Context, client kubernetes.Interface, replaced <-chan struct{}) {
+	ctx, cancel := context.WithCancel(ctx)
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
 		select {
 		case <-replaced:
-			end()
+			cancel()
 		case <-ctx.Done():
 		}
 	})
 	defer waiting.Wait()
-	defer end()
+	defer cancel()
 	// The reflector would log every retry. recordRequestResult logs what matters.
-	silent := logr.Discard()
-	reflector := cache.NewReflectorWithOptions(w.listWatch(client), &discoveryv1.EndpointSlice{}, w, cache.ReflectorOptions{
-		Logger: &silent, Name: "dns/" + w.source.Cluster, Backoff: retries(),
+	discard := logr.Discard()
+	reflector := cache.NewReflectorWithOptions(w.newListWatch(client), &discoveryv1.EndpointSlice{}, w, cache.ReflectorOptions{
+		Logger: &discard, Name: "dns/" + w.source.Cluster, Backoff: watchBackoff(),
 	})
-	reflector.RunWithContext(klog.NewContext(ctx, silent))
+	reflector.RunWithContext(klog.NewContext(ctx, discard))
 }
 
-// forgetTold ensures that the first failure of a new client is logged.
-func (w *watcher) forgetTold() {
+// resetLogThrottle ensures that the first failure of a new client is logged.
+func (w *clusterWatcher) resetLogThrottle() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.told = Told{}
+	w.logThrottle = FailureLogThrottle{}
 }
 
-// attempted updates the watcher's status. It logs failures, throttled, and the first success after a failure.
-func (w *watcher) attempted(ctx context.Context, verb string, err error) {
+// recordRequestResult updates the watcher's status. It logs failures, throttled, and the first success after a failure.
+func (w *clusterWatcher) recordRequestResult(ctx context.Context, verb string, err error) {
 	if ctx.Err() != nil {
 		return // cancelled by the server
 	}
@@ -142,70 +144,76 @@ func (w *watcher) attempted(ctx context.Context, verb string, err error) {
 	now := w.now()
 	if err == nil {
 		w.lastContact = now
-		if w.err == nil || w.failing != verb && verb != "watch" {
+		if w.err == nil || w.failingVerb != verb && verb != "watch" {
 			return // a successful list does not clear a failing watch
 		}
 		w.log.Warn("cluster watch restored") // same level as the failure, so that both are visible
-		w.err, w.told = nil, Told{}
+		w.err, w.logThrottle = nil, FailureLogThrottle{}
 		return
 	}
 	if !isClosed(w.failed) {
 		close(w.failed)
 	}
-	w.failing = verb
+	w.failingVerb = verb
 	w.err = fmt.Errorf("cluster %s: cannot %s EndpointSlices in namespace %s: %w", w.source.Cluster, verb, w.source.Namespace, err)
-	meanwhile := "serving its last known DNS records"
+	impact := "serving its last known DNS records"
 	if !w.isSynced() && w.restoredAt.IsZero() {
-		meanwhile = "its DNS records are not known yet"
+		impact = "its DNS records are not known yet"
 	}
-	switch full, brief, lasts := w.told.Next(string(apierrors.ReasonForError(err)), now); {
+	switch full, brief, duration := w.logThrottle.Next(string(apierrors.ReasonForError(err)), now); {
 	case full:
-		w.log.Warn("cannot watch cluster; "+meanwhile, "error", err)
+		w.log.Warn("cannot watch cluster; "+impact, "error", err)
 	case brief:
-		w.log.Warn("still cannot watch cluster; "+meanwhile, "for", lasts)
+		w.log.Warn("still cannot watch cluster; "+impact, "for", duration)
 	}
 }
 
-// change changes the cache under the lock, and then calls onChange.
-func (w *watcher) change(alter func(*sliceSet)) error {
+// mutateCache changes the cache under the lock, and then calls onChange.
+func (w *clusterWatcher) mutateCache(mutate func(*endpointSliceCache)) error {
 	w.mu.Lock()
-	alter(w.slices)
-	w.pods = w.slices.endpoints()
-	for _, manager := range w.slices.strangers() {
+	mutate(w.sliceCache)
+	w.pods = w.sliceCache.collectEndpoints()
+	for _, manager := range w.sliceCache.takeUnloggedForeignManagers() {
 		w.log.Info("ignoring EndpointSlices that are not managed by Kubernetes", "manager", manager)
 	}
-	w.current()
+	w.markUpToDate()
 	w.mu.Unlock()
-	w.changed()
+	w.onChange()
 	return nil
 }
 
-// current records that pods is current, and discards restored pods. The caller holds mu.
-func (w *watcher) current() {
+// markUpToDate records that pods is current, and discards restored pods. The caller holds mu.
+func (w *clusterWatcher) markUpToDate() {
 	w.lastContact = w.now()
-	w.toldAt, w.restored, w.restoredAt = w.lastContact, nil, time.Time{}
+	w.podsAsOf, w.restored, w.restoredAt = w.lastContact, nil, time.Time{}
 }
 
-func (w *watcher) changeOne(obj any, alter func(*sliceSet, *discoveryv1.EndpointSlice)) error {
+func (w *clusterWatcher) applySliceEvent(obj any, mutate func(*endpointSliceCache, *discoveryv1.EndpointSlice)) error {
 	slice, ok := obj.(*discoveryv1.EndpointSlice)
 	if !ok {
 		return fmt.Errorf("cluster %s: internal error: the EndpointSlice watch returned unexpected type %T. Report this bug in quorate",
 			w.source.Cluster, obj)
 	}
-	return w.change(func(s *sliceSet) { alter(s, slice) })
+	return w.mutateCache(func(s *endpointSliceCache) { mutate(s, slice) })
 }
 
 // Add stores a new slice.
-func (w *watcher) Add(obj any) error { return w.changeOne(obj, (*sliceSet).put) }
+func (w *clusterWatcher) Add(obj any) error {
+	return w.applySliceEvent(obj, (*endpointSliceCache).putSlice)
+}
 
 // Update stores a changed slice.
-func (w *watcher) Update(obj any) error { return w.changeOne(obj, (*sliceSet).put) }
+func (w *clusterWatcher) Update(obj any) error {
+	return w.applySliceEvent(obj, (*endpointSliceCache).putSlice)
+}
 
 // Delete drops a slice.
-func (w *watcher) Delete(obj any) error { return w.changeOne(obj, (*sliceSet).remove) }
+func (w *clusterWatcher) Delete(obj any) error {
+	return w.applySliceEvent(obj, (*endpointSliceCache).removeSlice)
+}
 
 // Replace replaces all slices and marks the cluster as synced.
-func (w *watcher) Replace(objects []any, _ string) error {
+func (w *clusterWatcher) Replace(objects []any, _ string) error {
 	all := make([]*discoveryv1.EndpointSlice, 0, len(objects))
 	for _, obj := range objects {
 		slice, ok := obj.(*discoveryv1.EndpointSlice)
@@ -215,12 +223,12 @@ func (w *watcher) Replace(objects []any, _ string) error {
 		}
 		all = append(all, slice)
 	}
-	return w.change(func(s *sliceSet) {
+	return w.mutateCache(func(s *endpointSliceCache) {
 		clear(s.slices)
 		for _, slice := range all {
-			s.put(slice)
+			s.putSlice(slice)
 		}
-		w.reading = false
+		w.resyncing = false
 		if !w.isSynced() {
 			close(w.synced)
 			w.log.Info("cluster synced", "slices", len(all))
@@ -229,21 +237,21 @@ func (w *watcher) Replace(objects []any, _ string) error {
 }
 
 // Resync is a no-op.
-func (w *watcher) Resync() error { return nil }
+func (w *clusterWatcher) Resync() error { return nil }
 
 // Bookmark records that the cache is still current.
-func (w *watcher) Bookmark(string) error {
+func (w *clusterWatcher) Bookmark(string) error {
 	w.mu.Lock()
-	others := !w.restoredAt.IsZero()
-	w.current()
+	wasRestored := !w.restoredAt.IsZero()
+	w.markUpToDate()
 	w.mu.Unlock()
-	if others {
-		w.changed()
+	if wasRestored {
+		w.onChange()
 	}
 	return nil
 }
 
-func (w *watcher) isSynced() bool { return isClosed(w.synced) }
+func (w *clusterWatcher) isSynced() bool { return isClosed(w.synced) }
 
 func isClosed(c <-chan struct{}) bool {
 	select {

@@ -14,7 +14,7 @@ import (
 )
 
 // Opening a streaming list (KEP-3157) is not enough: until it completes, the cache predates the outage.
-func TestWatchedOnceRead(t *testing.T) {
+func TestWatchIsHealthyOnlyAfterResync(t *testing.T) {
 	client, down := fake.NewClientset(), true
 	client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {
 		if down {
@@ -22,11 +22,11 @@ func TestWatchedOnceRead(t *testing.T) {
 		}
 		return true, watch.NewRaceFreeFake(), nil
 	})
-	w := newWatcher(Source{
+	w := newClusterWatcher(Source{
 		Cluster: "use1", Namespace: "bank", Client: client, Services: map[string]string{"bank": "bank"},
 	}, time.Now, slog.New(slog.DiscardHandler), func() {})
-	opens := func() {
-		source, initial := cache.ToListerWatcherWithContext(w.listWatch(client)), true
+	openWatch := func() {
+		source, initial := cache.ToListerWatcherWithContext(w.newListWatch(client)), true
 		_, err := source.WatchWithContext(t.Context(), metav1.ListOptions{SendInitialEvents: &initial})
 		if (err != nil) != down {
 			t.Fatal(err)
@@ -35,9 +35,9 @@ func TestWatchedOnceRead(t *testing.T) {
 	if err := w.Replace(nil, "1"); err != nil {
 		t.Fatal(err)
 	}
-	opens()
+	openWatch()
 	down = false
-	opens()
+	openWatch()
 	if w.status().Err == nil {
 		t.Error("the cluster counts as watched before the re-read")
 	}

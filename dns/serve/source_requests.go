@@ -16,53 +16,53 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// retries retries faster than client-go's default of up to 30 seconds, which would delay the records of a recovered cluster.
-func retries() *wait.Backoff {
+// watchBackoff retries faster than client-go's default of up to 30 seconds, which would delay the records of a recovered cluster.
+func watchBackoff() *wait.Backoff {
 	return &wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 6, Cap: 2 * time.Second}
 }
 
-// anyVersion is the reflector's default for its first list. It allows a stale response from an API server that is partitioned from etcd,
-// so it is replaced with a consistent read.
-const anyVersion = "0"
+// anyResourceVersion is the reflector's default for its first list. It allows a stale response from an API server that is partitioned
+// from etcd, so it is replaced with a consistent read.
+const anyResourceVersion = "0"
 
-func (w *watcher) listWatch(client kubernetes.Interface) cache.ListerWatcher {
+func (w *clusterWatcher) newListWatch(client kubernetes.Interface) cache.ListerWatcher {
 	api := client.DiscoveryV1().EndpointSlices(w.source.Namespace)
-	selector := w.selector()
+	selector := w.labelSelector()
 	return cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
 			options.LabelSelector = selector
-			if options.ResourceVersion == anyVersion {
+			if options.ResourceVersion == anyResourceVersion {
 				options.ResourceVersion = ""
 			}
 			list, err := api.List(ctx, options)
-			w.attempted(ctx, "list", err)
+			w.recordRequestResult(ctx, "list", err)
 			return list, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
 			options.LabelSelector = selector
-			w.reads(options.SendInitialEvents != nil)
+			w.setResyncing(options.SendInitialEvents != nil)
 			stream, err := api.Watch(ctx, options)
 			if options.SendInitialEvents != nil && apierrors.IsInvalid(err) {
 				return stream, err // WatchList is unsupported; the reflector falls back to list and watch
 			}
-			w.attempted(ctx, "watch", err)
+			w.recordRequestResult(ctx, "watch", err)
 			return stream, err
 		},
 	}, client)
 }
 
-func (w *watcher) reads(all bool) {
+func (w *clusterWatcher) setResyncing(resyncing bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.reading = all
+	w.resyncing = resyncing
 }
 
-// selector selects the EndpointSlices of the governing Services.
-func (w *watcher) selector() string {
-	return discoveryv1.LabelServiceName + " in (" + strings.Join(w.services(), ",") + ")"
+// labelSelector selects the EndpointSlices of the governing Services.
+func (w *clusterWatcher) labelSelector() string {
+	return discoveryv1.LabelServiceName + " in (" + strings.Join(w.serviceNames(), ",") + ")"
 }
 
-func (w *watcher) services() []string {
+func (w *clusterWatcher) serviceNames() []string {
 	var services []string
 	for _, s := range w.source.Services {
 		services = append(services, s)

@@ -21,49 +21,49 @@ type SourceStatus struct {
 	Pods int // last known number of pods with an IP address
 }
 
-func (s SourceStatus) lastKnown() time.Time {
+func (s SourceStatus) lastContactOrRestored() time.Time {
 	if s.Synced {
 		return s.LastContact
 	}
 	return s.Restored
 }
 
-// lastKnown returns the newer of the watched and restored pods, their timestamp (zero if there are neither), and whether the cluster has
-// synced.
-func (w *watcher) lastKnown() (pods []dns.Endpoint, at time.Time, synced bool) {
+// lastKnownPods returns the newer of the watched and restored pods, their timestamp (zero if there are neither), and whether the cluster
+// has synced.
+func (w *clusterWatcher) lastKnownPods() (pods []dns.Endpoint, at time.Time, synced bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.restoredAt.After(w.toldAt) {
+	if w.restoredAt.After(w.podsAsOf) {
 		return w.restored, w.restoredAt, w.isSynced()
 	}
-	return w.pods, w.toldAt, w.isSynced()
+	return w.pods, w.podsAsOf, w.isSynced()
 }
 
-// learns reports whether the watch is down and the given time is newer than the watcher's data.
-func (w *watcher) learns(at time.Time) bool {
+// shouldImportPods reports whether the watch is down and the given time is newer than the watcher's data.
+func (w *clusterWatcher) shouldImportPods(at time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	watched := w.isSynced() && w.err == nil && !w.reading
-	return !watched && at.After(w.toldAt) && at.After(w.restoredAt)
+	watched := w.isSynced() && w.err == nil && !w.resyncing
+	return !watched && at.After(w.podsAsOf) && at.After(w.restoredAt)
 }
 
-// learn serves saved pods until the next event from the cluster.
-func (w *watcher) learn(pods []dns.Endpoint, at time.Time) {
+// importPods serves saved pods until the next event from the cluster.
+func (w *clusterWatcher) importPods(pods []dns.Endpoint, at time.Time) {
 	w.mu.Lock()
 	w.restored, w.restoredAt = pods, at
 	w.mu.Unlock()
-	w.changed()
+	w.onChange()
 }
 
-func (w *watcher) status() SourceStatus {
-	pods, _, _ := w.lastKnown()
+func (w *clusterWatcher) status() SourceStatus {
+	pods, _, _ := w.lastKnownPods()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	out := SourceStatus{Cluster: w.source.Cluster, Synced: w.isSynced(), LastContact: w.lastContact, Err: w.err, Pods: countPods(pods)}
 	switch {
 	case !out.Synced:
 		out.Restored = w.restoredAt
-	case w.reading && w.err == nil:
+	case w.resyncing && w.err == nil:
 		out.Err = fmt.Errorf("cluster %s: resync in progress", w.source.Cluster)
 	}
 	return out

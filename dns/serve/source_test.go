@@ -23,10 +23,10 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-const namespace = "bank"
+const testNamespace = "bank"
 
-// cluster is an in-memory API server that can be made unreachable.
-type cluster struct {
+// fakeCluster is an in-memory API server that can be made unreachable.
+type fakeCluster struct {
 	name   string
 	client *fake.Clientset
 	down   atomic.Bool
@@ -34,40 +34,40 @@ type cluster struct {
 	streams chan *watch.RaceFreeFakeWatcher
 }
 
-var errDown = errors.New("connection refused by the test")
+var errClusterDown = errors.New("connection refused by the test")
 
-func newCluster(t *testing.T, name string) *cluster {
+func newFakeCluster(t *testing.T, name string) *fakeCluster {
 	t.Helper()
-	c := &cluster{name: name, client: fake.NewClientset(), streams: make(chan *watch.RaceFreeFakeWatcher, 100)}
+	c := &fakeCluster{name: name, client: fake.NewClientset(), streams: make(chan *watch.RaceFreeFakeWatcher, 100)}
 	c.client.PrependReactor("list", "endpointslices", func(clienttesting.Action) (bool, runtime.Object, error) {
 		if c.down.Load() {
-			return true, nil, errDown
+			return true, nil, errClusterDown
 		}
 		return false, nil, nil
 	})
 	c.client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {
 		if c.down.Load() {
-			return true, nil, errDown
+			return true, nil, errClusterDown
 		}
 		return false, nil, nil
 	})
 	return c
 }
 
-// bothClusters returns the clusters of bankTopology, with one pod each.
-func bothClusters(t *testing.T) (use1, euw1 *cluster) {
+// newFakeClusterPair returns the clusters of bankTopology, with one pod each.
+func newFakeClusterPair(t *testing.T) (use1, euw1 *fakeCluster) {
 	t.Helper()
-	use1, euw1 = newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"))
-	euw1.put(t, "slice", slicePod("bank-0", "b", "10.2.0.4"))
+	use1, euw1 = newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	euw1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "b", "10.2.0.4"))
 	return use1, euw1
 }
 
-// cuttable lets the test send watch events and stop watches itself.
-func (c *cluster) cuttable() {
+// useManualWatchEvents lets the test send watch events and stop watches itself.
+func (c *fakeCluster) useManualWatchEvents() {
 	c.client.PrependWatchReactor("endpointslices", func(clienttesting.Action) (bool, watch.Interface, error) {
 		if c.down.Load() {
-			return true, nil, errDown
+			return true, nil, errClusterDown
 		}
 		stream := watch.NewRaceFreeFake()
 		c.streams <- stream
@@ -75,24 +75,24 @@ func (c *cluster) cuttable() {
 	})
 }
 
-func (c *cluster) source() serve.Source {
-	return serve.Source{Cluster: c.name, Namespace: namespace, Client: c.client, Services: map[string]string{"bank": "bank-headless"}}
+func (c *fakeCluster) asSource() serve.Source {
+	return serve.Source{Cluster: c.name, Namespace: testNamespace, Client: c.client, Services: map[string]string{"bank": "bank-headless"}}
 }
 
-func slicePod(pod, uid string, ips ...string) discoveryv1.Endpoint {
+func newSliceEndpoint(pod, uid string, ips ...string) discoveryv1.Endpoint {
 	return discoveryv1.Endpoint{
 		Addresses: ips, Hostname: &pod,
 		TargetRef: &corev1.ObjectReference{Kind: "Pod", Name: pod, UID: types.UID(uid)},
 	}
 }
 
-func terminating(e discoveryv1.Endpoint) discoveryv1.Endpoint {
+func asTerminating(e discoveryv1.Endpoint) discoveryv1.Endpoint {
 	yes := true
 	e.Conditions.Terminating = &yes
 	return e
 }
 
-func newSlice(name, service string, endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
+func newEndpointSlice(name, service string, endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
 	family := discoveryv1.AddressTypeIPv4
 	for _, e := range endpoints {
 		if strings.Contains(e.Addresses[0], ":") {
@@ -100,18 +100,19 @@ func newSlice(name, service string, endpoints ...discoveryv1.Endpoint) *discover
 		}
 	}
 	return &discoveryv1.EndpointSlice{
-		ObjectMeta:  metav1.ObjectMeta{Namespace: namespace, Name: name, Labels: map[string]string{discoveryv1.LabelServiceName: service}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: name,
+			Labels: map[string]string{discoveryv1.LabelServiceName: service}},
 		AddressType: family, Endpoints: endpoints,
 	}
 }
 
-// put adds endpoints to a slice of the governing Service, creating the slice if necessary.
-func (c *cluster) put(t *testing.T, name string, endpoints ...discoveryv1.Endpoint) {
+// addEndpoints adds endpoints to a slice of the governing Service, creating the slice if necessary.
+func (c *fakeCluster) addEndpoints(t *testing.T, name string, endpoints ...discoveryv1.Endpoint) {
 	t.Helper()
-	api := c.client.DiscoveryV1().EndpointSlices(namespace)
+	api := c.client.DiscoveryV1().EndpointSlices(testNamespace)
 	slice, err := api.Get(t.Context(), name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		_, err = api.Create(t.Context(), newSlice(name, "bank-headless", endpoints...), metav1.CreateOptions{})
+		_, err = api.Create(t.Context(), newEndpointSlice(name, "bank-headless", endpoints...), metav1.CreateOptions{})
 	} else if err == nil {
 		slice.Endpoints = append(slice.Endpoints, endpoints...)
 		_, err = api.Update(t.Context(), slice, metav1.UpdateOptions{})
@@ -121,71 +122,71 @@ func (c *cluster) put(t *testing.T, name string, endpoints ...discoveryv1.Endpoi
 	}
 }
 
-func (c *cluster) set(t *testing.T, slice *discoveryv1.EndpointSlice) {
+func (c *fakeCluster) updateSlice(t *testing.T, slice *discoveryv1.EndpointSlice) {
 	t.Helper()
-	if _, err := c.client.DiscoveryV1().EndpointSlices(namespace).Update(t.Context(), slice, metav1.UpdateOptions{}); err != nil {
+	if _, err := c.client.DiscoveryV1().EndpointSlices(testNamespace).Update(t.Context(), slice, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestSourceFollows(t *testing.T) {
-	use1 := newCluster(t, "use1")
-	use1.put(t, "four", slicePod("bank-0", "a", "10.1.0.4"))
-	_, address := startSynced(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}})
-	const replica = "bank-0.use1." + origin
-	eventually(t, address, replica, "NOERROR[10.1.0.4]")
-	use1.put(t, "six", slicePod("bank-0", "a", "fd00::4"))
-	eventually(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
-	use1.set(t, newSlice("four", "bank-headless", terminating(slicePod("bank-0", "a", "10.1.0.4"))))
-	eventually(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
-	use1.put(t, "later", slicePod("bank-0", "new", "10.1.0.9"), slicePod("bank-1", "b", "10.1.0.5"))
-	eventually(t, address, replica, "NOERROR[10.1.0.9]")
-	eventually(t, address, "us-east1."+origin, "NOERROR[10.1.0.5 10.1.0.9]")
-	if err := use1.client.DiscoveryV1().EndpointSlices(namespace).Delete(t.Context(), "later", metav1.DeleteOptions{}); err != nil {
+func TestRecordsFollowPodLifecycle(t *testing.T) {
+	use1 := newFakeCluster(t, "use1")
+	use1.addEndpoints(t, "four", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	_, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource()}})
+	const replica = "bank-0.use1." + zoneOrigin
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.4]")
+	use1.addEndpoints(t, "six", newSliceEndpoint("bank-0", "a", "fd00::4"))
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
+	use1.updateSlice(t, newEndpointSlice("four", "bank-headless", asTerminating(newSliceEndpoint("bank-0", "a", "10.1.0.4"))))
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
+	use1.addEndpoints(t, "later", newSliceEndpoint("bank-0", "new", "10.1.0.9"), newSliceEndpoint("bank-1", "b", "10.1.0.5"))
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.9]")
+	assertEventuallyResolves(t, address, "us-east1."+zoneOrigin, "NOERROR[10.1.0.5 10.1.0.9]")
+	if err := use1.client.DiscoveryV1().EndpointSlices(testNamespace).Delete(t.Context(), "later", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, address, "bank-1.use1."+origin, "NOERROR[]")
-	eventually(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
+	assertEventuallyResolves(t, address, "bank-1.use1."+zoneOrigin, "NOERROR[]")
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.4 fd00::4]")
 }
 
-func TestSourceIgnores(t *testing.T) {
-	use1 := newCluster(t, "use1")
-	nameless := slicePod("bank-1", "b", "10.1.0.5")
+func TestIgnoresEndpointsOfNonReplicas(t *testing.T) {
+	use1 := newFakeCluster(t, "use1")
+	nameless := newSliceEndpoint("bank-1", "b", "10.1.0.5")
 	nameless.Hostname = nil // falls back to the pod name
-	other := slicePod("bank-0", "x", "10.9.0.1")
-	web := slicePod("web-0", "w", "10.9.0.2")
-	padded := slicePod("bank-00", "z", "10.9.0.3")
-	external := slicePod("bank-0", "e", "bank.example.org")
-	use1.put(t, "ours", slicePod("bank-0", "a", "10.1.0.4"), nameless, web, padded)
-	foreign := newSlice("other", "other-service", other)
-	names := newSlice("names", "bank-headless", external)
+	other := newSliceEndpoint("bank-0", "x", "10.9.0.1")
+	web := newSliceEndpoint("web-0", "w", "10.9.0.2")
+	padded := newSliceEndpoint("bank-00", "z", "10.9.0.3")
+	external := newSliceEndpoint("bank-0", "e", "bank.example.org")
+	use1.addEndpoints(t, "ours", newSliceEndpoint("bank-0", "a", "10.1.0.4"), nameless, web, padded)
+	foreign := newEndpointSlice("other", "other-service", other)
+	names := newEndpointSlice("names", "bank-headless", external)
 	names.AddressType = discoveryv1.AddressTypeFQDN
 	for _, s := range []*discoveryv1.EndpointSlice{foreign, names} {
-		if _, err := use1.client.DiscoveryV1().EndpointSlices(namespace).Create(t.Context(), s, metav1.CreateOptions{}); err != nil {
+		if _, err := use1.client.DiscoveryV1().EndpointSlices(testNamespace).Create(t.Context(), s, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	_, address := startSynced(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}})
+	_, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource()}})
 	// The fake watch ignores label selectors, so the server receives this event.
 	foreign.Endpoints[0].Addresses = []string{"10.9.0.9"}
-	use1.set(t, foreign)
-	use1.put(t, "last", slicePod("bank-2", "c", "10.1.0.6"))
-	eventually(t, address, "us-east1."+origin, "NOERROR[10.1.0.4 10.1.0.5 10.1.0.6]")
+	use1.updateSlice(t, foreign)
+	use1.addEndpoints(t, "last", newSliceEndpoint("bank-2", "c", "10.1.0.6"))
+	assertEventuallyResolves(t, address, "us-east1."+zoneOrigin, "NOERROR[10.1.0.4 10.1.0.5 10.1.0.6]")
 }
 
 // Other clusters are still served, WaitSynced names the unsynced cluster, and it is served once it recovers.
-func TestNeverReadIsServfail(t *testing.T) {
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "s", slicePod("bank-0", "a", "10.1.0.4"))
-	euw1.put(t, "s", slicePod("bank-0", "c", "10.2.0.4"))
+func TestUnsyncedClusterReturnsServfail(t *testing.T) {
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	euw1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "c", "10.2.0.4"))
 	euw1.down.Store(true)
-	server, address := start(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}})
-	eventually(t, address, "bank-0.use1."+origin, "NOERROR[10.1.0.4]")
-	eventually(t, address, "bank-0.euw1."+origin, "SERVFAIL[]")
+	server, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}})
+	assertEventuallyResolves(t, address, "bank-0.use1."+zoneOrigin, "NOERROR[10.1.0.4]")
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "SERVFAIL[]")
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	err := server.WaitSynced(ctx)
-	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, errDown) {
+	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, errClusterDown) {
 		t.Fatalf("WaitSynced: got %v, want the deadline and its reason", err)
 	}
 	for _, want := range []string{"bank.db.example.com", "cluster euw1", "namespace bank"} {
@@ -200,47 +201,53 @@ func TestNeverReadIsServfail(t *testing.T) {
 	if err := server.WaitSynced(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, address, "bank-0.euw1."+origin, "NOERROR[10.2.0.4]")
+	assertEventuallyResolves(t, address, "bank-0.euw1."+zoneOrigin, "NOERROR[10.2.0.4]")
 }
 
 // The status reports the outage, and a change made during it is picked up afterwards.
-func TestUnreachableKeepsItsNames(t *testing.T) {
-	use1 := newCluster(t, "use1")
-	use1.cuttable()
-	use1.put(t, "s", slicePod("bank-0", "a", "10.1.0.4"))
-	server, address := startSynced(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}})
-	const replica = "bank-0.use1." + origin
-	eventually(t, address, replica, "NOERROR[10.1.0.4]")
+func TestUnreachableClusterKeepsItsRecords(t *testing.T) {
+	use1 := newFakeCluster(t, "use1")
+	use1.useManualWatchEvents()
+	use1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+	server, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource()}})
+	const replica = "bank-0.use1." + zoneOrigin
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.4]")
 	stream := <-use1.streams // wait for the watch, which starts after the list
 	use1.down.Store(true)
-	cut := time.Now()
+	outageStart := time.Now()
 	stream.Stop()
-	waitStatus(t, server, "unreachable", func(s serve.SourceStatus) bool { return errors.Is(s.Err, errDown) && s.Synced && s.Pods == 1 })
-	eventually(t, address, replica, "NOERROR[10.1.0.4]")
-	use1.set(t, newSlice("s", "bank-headless", slicePod("bank-0", "b", "10.1.0.9")))
+	waitForSourceStatus(t, server, "unreachable", func(s serve.SourceStatus) bool {
+		return errors.Is(s.Err, errClusterDown) &&
+			s.Synced && s.Pods == 1
+	})
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.4]")
+	use1.updateSlice(t, newEndpointSlice("s", "bank-headless", newSliceEndpoint("bank-0", "b", "10.1.0.9")))
 	use1.down.Store(false)
-	eventually(t, address, replica, "NOERROR[10.1.0.9]")
-	waitStatus(t, server, "watched again", func(s serve.SourceStatus) bool { return s.Err == nil && s.LastContact.After(cut) })
+	assertEventuallyResolves(t, address, replica, "NOERROR[10.1.0.9]")
+	waitForSourceStatus(t, server, "watched again", func(s serve.SourceStatus) bool {
+		return s.Err == nil &&
+			s.LastContact.After(outageStart)
+	})
 }
 
-func waitStatus(t *testing.T, server *serve.Server, what string, ok func(serve.SourceStatus) bool) {
+func waitForSourceStatus(t *testing.T, server *serve.Server, description string, ok func(serve.SourceStatus) bool) {
 	t.Helper()
-	waitFor(t, "the status "+what, func() bool {
+	waitForCondition(t, "the status "+description, func() bool {
 		status := server.Status()
 		return len(status) == 1 && ok(status[0])
 	})
 }
 
-func TestLatency(t *testing.T) {
-	use1 := newCluster(t, "use1")
-	use1.put(t, "s", slicePod("bank-0", "uid", "10.1.0.1"))
-	_, address := startSynced(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source()}})
+func TestEndpointChangeToAnswerLatency(t *testing.T) {
+	use1 := newFakeCluster(t, "use1")
+	use1.addEndpoints(t, "s", newSliceEndpoint("bank-0", "uid", "10.1.0.1"))
+	_, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource()}})
 	var took []time.Duration
 	for i := 2; i < 30; i++ {
 		ip := fmt.Sprintf("10.1.0.%d", i)
 		changed := time.Now()
-		use1.set(t, newSlice("s", "bank-headless", slicePod("bank-0", fmt.Sprint("uid", i), ip)))
-		eventually(t, address, "bank-0.use1."+origin, "NOERROR["+ip+"]")
+		use1.updateSlice(t, newEndpointSlice("s", "bank-headless", newSliceEndpoint("bank-0", fmt.Sprint("uid", i), ip)))
+		assertEventuallyResolves(t, address, "bank-0.use1."+zoneOrigin, "NOERROR["+ip+"]")
 		took = append(took, time.Since(changed))
 	}
 	slices.Sort(took)

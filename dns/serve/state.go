@@ -26,42 +26,42 @@ type State interface {
 	Save(ctx context.Context, data []byte) error
 }
 
-// stateVersion is the version that is written. Other major versions are rejected on read.
-const stateVersion = "1.2"
+// stateFormatVersion is the version that is written. Other major versions are rejected on read.
+const stateFormatVersion = "1.2"
 
-// sealedState stores the state with a checksum, because a flipped bit in an address would be served as a wrong answer.
-type sealedState struct {
+// stateEnvelope stores the state with a checksum, because a flipped bit in an address would be served as a wrong answer.
+type stateEnvelope struct {
 	FormatVersion string          `json:"format_version"`
 	SHA256        string          `json:"sha256"` // hex digest of the raw State
 	State         json.RawMessage `json:"state"`
 }
 
-// knownState holds the last known pods of one deployment.
-type knownState struct {
+// savedState holds the last known pods of one deployment.
+type savedState struct {
 	Deployment string         `json:"deployment"`
 	Zone       string         `json:"zone"`
 	Kept       time.Time      `json:"kept"`   // when the state was saved
 	Serial     uint32         `json:"serial"` // the served serial; see serialRestartMargin
-	Clusters   []knownCluster `json:"clusters"`
-	Seeds      []knownSeed    `json:"seeds,omitempty"` // in order; empty if unknown
+	Clusters   []savedCluster `json:"clusters"`
+	Seeds      []savedSeed    `json:"seeds,omitempty"` // in order; empty if unknown
 }
 
-type knownSeed struct {
+type savedSeed struct {
 	Cluster string `json:"cluster"`
 	Pool    string `json:"pool"`
 	Ordinal int    `json:"ordinal"`
 }
 
-type knownCluster struct {
+type savedCluster struct {
 	Name      string            `json:"name"`
 	Region    string            `json:"region"`
 	Namespace string            `json:"namespace"`
 	Services  map[string]string `json:"services"` // pool → governing Service
 	Known     time.Time         `json:"known"`    // last contact with its API server
-	Pods      []knownPod        `json:"pods"`
+	Pods      []savedPod        `json:"pods"`
 }
 
-type knownPod struct {
+type savedPod struct {
 	Pool        string   `json:"pool"`
 	Ordinal     int      `json:"ordinal"`
 	UID         string   `json:"uid"`
@@ -70,122 +70,124 @@ type knownPod struct {
 	Sequence    uint64   `json:"sequence"`
 }
 
-// serialReserve is added to the saved serial at startup, because a killed server may have published serials that it had not saved yet. It
-// is kept small: if the state is lost while serials are ahead of the clock, secondaries ignore changes until the clock catches up.
-// Restarts at least five minutes apart add no lead.
-const serialReserve = 300
+// serialRestartMargin is added to the saved serial at startup, because a killed server may have published serials that it had not saved
+// yet. It is kept small: if the state is lost while serials are ahead of the clock, secondaries ignore changes until the clock catches
+// up. Restarts at least five minutes apart add no lead.
+const serialRestartMargin = 300
 
-// foreignState marks a state of another deployment, zone or format version, which this server cannot use.
-type foreignState struct{ error }
+// foreignStateError marks a state of another deployment, zone or format version, which this server cannot use.
+type foreignStateError struct{ error }
 
 // Unwrap returns the underlying error.
-func (f foreignState) Unwrap() error { return f.error }
+func (f foreignStateError) Unwrap() error { return f.error }
 
-func (k knownState) seal() ([]byte, error) {
+func (k savedState) encodeWithChecksum() ([]byte, error) {
 	state, err := json.Marshal(k)
 	if err != nil {
 		return nil, err
 	}
 	sum := sha256.Sum256(state)
-	return json.Marshal(sealedState{stateVersion, hex.EncodeToString(sum[:]), state})
+	return json.Marshal(stateEnvelope{stateFormatVersion, hex.EncodeToString(sum[:]), state})
 }
 
-// unsealState decodes a state, and checks its version and checksum.
-func unsealState(data []byte) (knownState, error) {
-	var sealed sealedState
-	if err := json.Unmarshal(data, &sealed); err != nil {
-		return knownState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
+// decodeSavedState decodes a state, and checks its version and checksum.
+func decodeSavedState(data []byte) (savedState, error) {
+	var envelope stateEnvelope
+	if err := json.Unmarshal(data, &envelope); err != nil {
+		return savedState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
 	}
-	if major, _, _ := strings.Cut(sealed.FormatVersion, "."); major != "1" {
-		return knownState{}, foreignState{fmt.Errorf("the state has unsupported format version %q; this version of quorate uses %s",
-			sealed.FormatVersion, stateVersion)}
+	if major, _, _ := strings.Cut(envelope.FormatVersion, "."); major != "1" {
+		return savedState{}, foreignStateError{fmt.Errorf("the state has unsupported format version %q; this version of quorate uses %s",
+			envelope.FormatVersion, stateFormatVersion)}
 	}
-	if sum := sha256.Sum256(sealed.State); hex.EncodeToString(sum[:]) != sealed.SHA256 {
-		return knownState{}, errors.New("the saved state is corrupt: checksum mismatch")
+	if sum := sha256.Sum256(envelope.State); hex.EncodeToString(sum[:]) != envelope.SHA256 {
+		return savedState{}, errors.New("the saved state is corrupt: checksum mismatch")
 	}
-	var known knownState
-	if err := json.Unmarshal(sealed.State, &known); err != nil {
-		return knownState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
+	var saved savedState
+	if err := json.Unmarshal(envelope.State, &saved); err != nil {
+		return savedState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
 	}
-	if known.Kept.IsZero() { // formats before 1.2 lack the field; use the latest contact
-		for _, c := range known.Clusters {
-			known.Kept = latest(known.Kept, c.Known)
+	if saved.Kept.IsZero() { // formats before 1.2 lack the field; use the latest contact
+		for _, c := range saved.Clusters {
+			saved.Kept = laterTime(saved.Kept, c.Known)
 		}
 	}
-	return known, nil
+	return saved, nil
 }
 
-// known returns the state to save, or false if no cluster is known yet.
-func (s *Server) known() (knownState, bool) {
+// exportState returns the state to save, or false if no cluster is known yet.
+func (s *Server) exportState() (savedState, bool) {
 	s.mu.Lock()
-	topology, slots := s.topology, s.slots
-	if s.guessed {
-		slots = nil
+	topology, seeds := s.topology, s.seeds
+	if s.seedsGuessed {
+		seeds = nil
 	}
 	s.mu.Unlock()
-	out := knownState{
+	out := savedState{
 		Deployment: topology.Metadata.Name, Zone: dns.Canonical(topology.Spec.DNS.Zone), Kept: s.now().UTC(), Serial: s.zone.Serial(),
 	}
-	for _, seed := range slots {
-		out.Seeds = append(out.Seeds, knownSeed(seed))
+	for _, seed := range seeds {
+		out.Seeds = append(out.Seeds, savedSeed(seed))
 	}
 	for _, w := range s.watchers {
-		pods, at, _ := w.lastKnown()
+		pods, at, _ := w.lastKnownPods()
 		if at.IsZero() {
 			continue
 		}
-		c := knownCluster{
+		c := savedCluster{
 			Name: w.source.Cluster, Region: topology.RegionOf(w.source.Cluster), Namespace: w.source.Namespace,
-			Services: w.source.Services, Known: at.UTC(), Pods: []knownPod{},
+			Services: w.source.Services, Known: at.UTC(), Pods: []savedPod{},
 		}
 		for _, p := range pods {
-			c.Pods = append(c.Pods, knownPod{p.Replica.Pool, p.Replica.Ordinal, p.PodUID, p.IPs, p.Terminating, p.Sequence})
+			c.Pods = append(c.Pods, savedPod{p.Replica.Pool, p.Replica.Ordinal, p.PodUID, p.IPs, p.Terminating, p.Sequence})
 		}
 		out.Clusters = append(out.Clusters, c)
 	}
-	slices.SortFunc(out.Clusters, func(a, b knownCluster) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out.Clusters, func(a, b savedCluster) int { return strings.Compare(a.Name, b.Name) })
 	return out, len(out.Clusters) > 0
 }
 
 const (
-	// saveAfter is how long changes are batched before saving.
-	saveAfter = time.Second
-	// saveEvery is how often an unchanged state is saved, to refresh its timestamps.
-	saveEvery = 5 * time.Minute
+	// saveDebounce is how long changes are batched before saving.
+	saveDebounce = time.Second
+	// saveInterval is how often an unchanged state is saved, to refresh its timestamps.
+	saveInterval = 5 * time.Minute
 )
 
-func (s *Server) keep(ctx context.Context) { s.afterChanges(ctx, saveAfter, saveEvery, s.save) }
+func (s *Server) saveStateLoop(ctx context.Context) {
+	s.runOnViewChanges(ctx, saveDebounce, saveInterval, s.saveState)
+}
 
-// afterChanges calls action after changes (debounced), after each idle interval, and once more when ctx is done. It subscribes before
+// runOnViewChanges calls action after changes (debounced), after each idle interval, and once more when ctx is done. It subscribes before
 // each call, starting with the view from New, so that no change is missed.
-func (s *Server) afterChanges(ctx context.Context, within, every time.Duration, do func(context.Context)) {
-	replaced := s.begun
-	for ended := false; !ended; {
+func (s *Server) runOnViewChanges(ctx context.Context, debounce, interval time.Duration, action func(context.Context)) {
+	replaced := s.initialViewChanged
+	for done := false; !done; {
 		select {
 		case <-replaced:
-			sleep(ctx, within)
-		case <-time.After(every):
+			sleepContext(ctx, debounce)
+		case <-time.After(interval):
 		case <-ctx.Done():
 		}
-		ended, replaced = ctx.Err() != nil, s.Changed()
-		do(context.WithoutCancel(ctx))
+		done, replaced = ctx.Err() != nil, s.Changed()
+		action(context.WithoutCancel(ctx))
 	}
 }
 
-func sleep(ctx context.Context, d time.Duration) {
+func sleepContext(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }
 
-// save logs a failure; the next change retries.
-func (s *Server) save(ctx context.Context) {
-	known, ok := s.known()
+// saveState logs a failure; the next change retries.
+func (s *Server) saveState(ctx context.Context) {
+	saved, ok := s.exportState()
 	if !ok {
 		return // do not overwrite a previous state with an empty one
 	}
-	data, err := known.seal()
+	data, err := saved.encodeWithChecksum()
 	if err == nil {
 		err = s.state.Save(ctx, data)
 	}
@@ -195,7 +197,7 @@ func (s *Server) save(ctx context.Context) {
 			"error", err)
 		return
 	}
-	s.saved.Store(s.now().Unix())
+	s.lastSavedUnix.Store(s.now().Unix())
 }
 
 // StateFile is a State stored at this path with mode 0600, and replaced atomically.
@@ -215,7 +217,7 @@ func (f StateFile) Load(context.Context) ([]byte, error) {
 // Save writes a temporary file and renames it. The temporary name is fixed, so that repeated crashes cannot fill the disk.
 func (f StateFile) Save(_ context.Context, data []byte) error {
 	dir, name := filepath.Split(string(f))
-	pending, err := atomicfile.PrepareAs(atomicfile.Machine{}, filepath.Join(dir, "."+name+".new"), data, 0o600)
+	pending, err := atomicfile.PrepareAs(atomicfile.OSFiles{}, filepath.Join(dir, "."+name+".new"), data, 0o600)
 	if err == nil {
 		err = pending.Replace(string(f))
 	}

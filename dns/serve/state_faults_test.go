@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-func TestStateFileAfterAKill(t *testing.T) {
-	file, good := keptState(t)
+func TestStateFileOverwritesLeftoverTempFile(t *testing.T) {
+	file, good := stateFileWithBothClusters(t)
 	dir := filepath.Dir(file)
 	for range 3 {
 		if err := os.WriteFile(filepath.Join(dir, ".state.json.new"), good[:len(good)/2], 0o600); err != nil {
@@ -36,7 +36,7 @@ func TestStateFileAfterAKill(t *testing.T) {
 	}
 }
 
-func TestStateFileIsNoWayElsewhere(t *testing.T) {
+func TestStateFileDoesNotFollowTempFileSymlink(t *testing.T) {
 	dir := t.TempDir()
 	other := filepath.Join(dir, "other")
 	if err := os.WriteFile(other, []byte("theirs"), 0o600); err != nil {
@@ -53,53 +53,53 @@ func TestStateFileIsNoWayElsewhere(t *testing.T) {
 	}
 }
 
-// sharedLog collects log output, and is safe for concurrent use.
-type sharedLog struct{ dnstest.Log }
+// capturedLog collects log output, and is safe for concurrent use.
+type capturedLog struct{ dnstest.Log }
 
-func (l *sharedLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+func (l *capturedLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-func (l *sharedLog) says(what string) bool { return l.count(what) > 0 }
+func (l *capturedLog) contains(text string) bool { return l.countOccurrences(text) > 0 }
 
-func (l *sharedLog) count(what string) int { return strings.Count(l.String(), what) }
+func (l *capturedLog) countOccurrences(text string) int { return strings.Count(l.String(), text) }
 
-// lines returns the distinct messages of a level, without timestamps.
-func (l *sharedLog) lines(level string) string {
+// uniqueLinesAtLevel returns the distinct messages of a level, without timestamps.
+func (l *capturedLog) uniqueLinesAtLevel(level string) string {
 	var out []string
 	for line := range strings.Lines(l.String()) {
-		if _, said, ok := strings.Cut(line, "level="+level+" "); ok && !slices.Contains(out, said) {
-			out = append(out, said)
+		if _, logged, ok := strings.Cut(line, "level="+level+" "); ok && !slices.Contains(out, logged) {
+			out = append(out, logged)
 		}
 	}
 	return strings.Join(out, "")
 }
 
-func TestStateThatCannotBeKept(t *testing.T) {
+func TestSaveFailureIsLoggedAndServingContinues(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var said strings.Builder
+	var logged strings.Builder
 	for _, test := range []struct {
 		name  string
 		state serve.State
 	}{
-		{"a full disk", &memory{err: syscall.ENOSPC}},
+		{"a full disk", &memoryState{err: syscall.ENOSPC}},
 		{"a directory that is none", serve.StateFile(filepath.Join(file, "state.json"))},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			log := &sharedLog{}
-			use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-			use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"))
-			server := runFor(t, serve.Config{
-				Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, State: test.state, Log: log.logger(),
+			log := &capturedLog{}
+			use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+			use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4"))
+			server := runServerUntil(t, serve.Config{
+				Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, State: test.state, Log: log.logger(),
 			}, func(s *serve.Server) bool {
-				return complete(s) && log.count("level=ERROR") > 1 // loading fails too
+				return allClustersSynced(s) && log.countOccurrences("level=ERROR") > 1 // loading fails too
 			})
-			said.WriteString(test.name + ":\n" + strings.ReplaceAll(log.lines("ERROR"), filepath.Dir(file), "DIRECTORY"))
-			if got := answerTo(server, "bank-0.use1."); !strings.Contains(got, "10.1.0.4") {
+			logged.WriteString(test.name + ":\n" + strings.ReplaceAll(log.uniqueLinesAtLevel("ERROR"), filepath.Dir(file), "DIRECTORY"))
+			if got := summarizeAnswer(server, "bank-0.use1."); !strings.Contains(got, "10.1.0.4") {
 				t.Errorf("got %s", got)
 			}
 		})
 	}
-	golden.Assert(t, said.String(), "log-state-not-kept.golden")
+	golden.Assert(t, logged.String(), "log-state-not-kept.golden")
 }

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func runFor(t *testing.T, c serve.Config, until func(*serve.Server) bool) *serve.Server {
+func runServerUntil(t *testing.T, c serve.Config, until func(*serve.Server) bool) *serve.Server {
 	t.Helper()
 	if c.Now == nil {
 		c.Now = time.Now
@@ -27,21 +27,22 @@ func runFor(t *testing.T, c serve.Config, until func(*serve.Server) bool) *serve
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer running(t, server)()
-	waitFor(t, "what the server is run for", func() bool { return until(server) })
+	defer runInBackground(t, server)()
+	waitForCondition(t, "what the server is run for", func() bool { return until(server) })
 	return server
 }
 
-func complete(s *serve.Server) bool {
+func allClustersSynced(s *serve.Server) bool {
 	view, _ := s.View()
 	return view.Complete()
 }
 
-func keptState(t *testing.T) (file string, data []byte) {
+func stateFileWithBothClusters(t *testing.T) (file string, data []byte) {
 	t.Helper()
-	use1, euw1 := bothClusters(t)
+	use1, euw1 := newFakeClusterPair(t)
 	file = filepath.Join(t.TempDir(), "state.json")
-	runFor(t, serve.Config{Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, State: serve.StateFile(file)}, complete)
+	runServerUntil(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
+		State: serve.StateFile(file)}, allClustersSynced)
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -55,24 +56,25 @@ func keptState(t *testing.T) (file string, data []byte) {
 	return file, data
 }
 
-func answerTo(s *serve.Server, name string) string {
-	return brief(s.Zone().Answer(question(name+origin, mdns.TypeA), serve.UDP))
+func summarizeAnswer(s *serve.Server, name string) string {
+	return summarizeReply(s.Zone().Answer(newQuery(name+zoneOrigin, mdns.TypeA), serve.UDP))
 }
 
 // An unreachable cluster's saved records are served across several restarts, until it syncs.
-func TestColdStart(t *testing.T) {
-	file, _ := keptState(t)
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
+func TestColdStartServesSavedRecords(t *testing.T) {
+	file, _ := stateFileWithBothClusters(t)
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
 	euw1.down.Store(true)
-	use1.put(t, "slice", slicePod("bank-0", "c", "10.1.0.9"))
-	config := serve.Config{Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, State: serve.StateFile(file)}
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "c", "10.1.0.9"))
+	config := serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
+		State: serve.StateFile(file)}
 	serial := uint32(0)
 	for range 2 {
-		server := runFor(t, config, func(s *serve.Server) bool {
+		server := runServerUntil(t, config, func(s *serve.Server) bool {
 			view, _ := s.View()
-			return len(view.Unread) == 1 && s.Status()[0].Err != nil && strings.Contains(answerTo(s, "bank-0.use1."), "10.1.0.9")
+			return len(view.Unread) == 1 && s.Status()[0].Err != nil && strings.Contains(summarizeAnswer(s, "bank-0.use1."), "10.1.0.9")
 		})
-		if got := answerTo(server, "bank-0.euw1."); !strings.Contains(got,
+		if got := summarizeAnswer(server, "bank-0.euw1."); !strings.Contains(got,
 			"NOERROR; aa; answer bank-0.euw1.bank.db.example.com. 10 IN A 10.2.0.4") {
 			t.Errorf("unreachable cluster: %s", got)
 		}
@@ -90,8 +92,8 @@ func TestColdStart(t *testing.T) {
 		serial = server.Zone().Serial()
 	}
 	euw1.down.Store(false)
-	server := runFor(t, config, complete)
-	if got := answerTo(server, "bank-0.euw1."); !strings.HasPrefix(got, "NOERROR; aa; authority") {
+	server := runServerUntil(t, config, allClustersSynced)
+	if got := summarizeAnswer(server, "bank-0.euw1."); !strings.HasPrefix(got, "NOERROR; aa; authority") {
 		t.Errorf("the cluster was read and has no pod: %s", got)
 	}
 	if view, _ := server.View(); len(view.Restored) != 0 {
@@ -99,40 +101,40 @@ func TestColdStart(t *testing.T) {
 	}
 }
 
-type memory struct {
+type memoryState struct {
 	mu   sync.Mutex
 	data []byte
 	err  error
 }
 
-func (m *memory) Load(context.Context) ([]byte, error) { return m.left(), m.err }
+func (m *memoryState) Load(context.Context) ([]byte, error) { return m.savedData(), m.err }
 
-func (m *memory) Save(_ context.Context, data []byte) error {
+func (m *memoryState) Save(_ context.Context, data []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.data = data
 	return m.err
 }
 
-// left returns the state that a crash would leave now.
-func (m *memory) left() []byte {
+// savedData returns the state that a crash would leave now.
+func (m *memoryState) savedData() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.data
 }
 
-func TestStateThatIsNotTaken(t *testing.T) {
-	_, good := keptState(t)
+func TestCorruptOrForeignStateIsIgnored(t *testing.T) {
+	_, good := stateFileWithBothClusters(t)
 	edited := func(edit func(*regions.Topology)) *regions.Topology {
-		topology := bank()
+		topology := bankTopology()
 		edit(topology)
 		return topology
 	}
-	moved := newCluster(t, "euw1").source()
+	moved := newFakeCluster(t, "euw1").asSource()
 	moved.Namespace = "elsewhere"
-	served := newCluster(t, "euw1").source()
+	served := newFakeCluster(t, "euw1").asSource()
 	served.Services = map[string]string{"bank": "another-service"}
-	var said strings.Builder
+	var logged strings.Builder
 	for _, test := range []struct {
 		name     string
 		data     []byte
@@ -162,14 +164,14 @@ func TestStateThatIsNotTaken(t *testing.T) {
 		{name: "known too long ago", data: good, now: 8 * 24 * time.Hour, errors: 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			log := &sharedLog{}
-			state := &memory{data: test.data, err: test.err}
-			source := newCluster(t, "euw1").source()
+			log := &capturedLog{}
+			state := &memoryState{data: test.data, err: test.err}
+			source := newFakeCluster(t, "euw1").asSource()
 			if test.source != nil {
 				source = *test.source
 			}
 			config := serve.Config{
-				Topology: bank(), Sources: []serve.Source{newCluster(t, "use1").source(), source}, State: state,
+				Topology: bankTopology(), Sources: []serve.Source{newFakeCluster(t, "use1").asSource(), source}, State: state,
 				Now: func() time.Time { return time.Now().Add(test.now) }, Log: log.logger(),
 			}
 			if test.topology != nil {
@@ -179,20 +181,20 @@ func TestStateThatIsNotTaken(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := answerTo(server, "bank-0.euw1."); !strings.HasPrefix(got, "SERVFAIL") && !strings.HasPrefix(got, "REFUSED") &&
+			if got := summarizeAnswer(server, "bank-0.euw1."); !strings.HasPrefix(got, "SERVFAIL") && !strings.HasPrefix(got, "REFUSED") &&
 				!strings.HasPrefix(got, "NXDOMAIN") || strings.Contains(got, "10.2.0") {
 				t.Errorf("got %s", got)
 			}
-			if got := log.count("level=ERROR"); got != test.errors {
+			if got := log.countOccurrences("level=ERROR"); got != test.errors {
 				t.Errorf("%d errors logged, want %d:\n%s", got, test.errors, log)
 			}
-			said.WriteString(test.name + ":\n" + log.lines("ERROR"))
+			logged.WriteString(test.name + ":\n" + log.uniqueLinesAtLevel("ERROR"))
 		})
 	}
-	golden.Assert(t, said.String(), "log-state-not-taken.golden")
+	golden.Assert(t, logged.String(), "log-state-not-taken.golden")
 }
 
-func TestStateFile(t *testing.T) {
+func TestStateFileSaveAndLoad(t *testing.T) {
 	dir := t.TempDir()
 	file := serve.StateFile(filepath.Join(dir, "state"))
 	if data, err := file.Load(t.Context()); data != nil || err != nil {
@@ -226,11 +228,11 @@ func FuzzState(f *testing.F) {
 	f.Add([]byte(`{"format_version":"1.0","sha256":"","state":{}}`))
 	f.Add([]byte(`{"format_version":"1.0","state":null}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		server, err := serve.New(t.Context(), serve.Config{Topology: bank(), Now: time.Now, State: &memory{data: data}})
+		server, err := serve.New(t.Context(), serve.Config{Topology: bankTopology(), Now: time.Now, State: &memoryState{data: data}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := answerTo(server, "bank-0.use1."); got != "SERVFAIL" {
+		if got := summarizeAnswer(server, "bank-0.use1."); got != "SERVFAIL" {
 			t.Errorf("got %s", got)
 		}
 	})

@@ -7,13 +7,13 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-func TestTold(t *testing.T) {
+func TestFailureLogThrottle(t *testing.T) {
 	begin := time.Unix(1_700_000_000, 0)
-	var told serve.Told
+	var throttle serve.FailureLogThrottle
 	for _, step := range []struct {
-		at           time.Duration
-		cause        string
-		whole, brief bool
+		at          time.Duration
+		cause       string
+		full, brief bool
 	}{
 		{0, "silent", true, false},
 		{2 * time.Second, "silent", false, false},
@@ -25,9 +25,9 @@ func TestTold(t *testing.T) {
 		{13 * time.Minute, "silent", true, false},
 		{23 * time.Minute, "silent", false, true},
 	} {
-		whole, brief, lasts := told.Next(step.cause, begin.Add(step.at))
-		if whole != step.whole || brief != step.brief || lasts != step.at.Round(time.Minute) {
-			t.Errorf("after %s: whole %t, brief %t, it lasts %s", step.at, whole, brief, lasts)
+		full, brief, duration := throttle.Next(step.cause, begin.Add(step.at))
+		if full != step.full || brief != step.brief || duration != step.at.Round(time.Minute) {
+			t.Errorf("after %s: whole %t, brief %t, it lasts %s", step.at, full, brief, duration)
 		}
 	}
 }

@@ -30,35 +30,35 @@ type NotifyTarget struct {
 	Key     string // name of one of Transfers.Keys; empty for unsigned
 }
 
-// transfers serves AXFR (RFC 5936) and IXFR (RFC 1995).
-type transfers struct {
-	zone      *Zone
-	allow     []netip.Prefix
-	running   chan struct{} // semaphore for concurrent transfers
-	counters  *transferCounters
-	followers followers
-	ahead     ahead
+// transferHandler serves AXFR (RFC 5936) and IXFR (RFC 1995).
+type transferHandler struct {
+	zone            *Zone
+	allowedPrefixes []netip.Prefix
+	inFlight        chan struct{} // semaphore for concurrent transfers
+	counters        *transferCounters
+	secondaries     secondarySerials
+	aheadWarnings   serialAheadWarnings
 }
 
-func newTransfers(zone *Zone, t Transfers, most int) *transfers {
-	return &transfers{
-		zone: zone, allow: t.AllowPrefixes, running: make(chan struct{}, most), counters: &transferCounters{},
-		followers: newFollowers(t.NotifyTo),
+func newTransferHandler(zone *Zone, t Transfers, limit int) *transferHandler {
+	return &transferHandler{
+		zone: zone, allowedPrefixes: t.AllowPrefixes, inFlight: make(chan struct{}, limit), counters: &transferCounters{},
+		secondaries: newSecondarySerials(t.NotifyTo),
 	}
 }
 
-// isTransfer reports whether a message is an AXFR or IXFR query, without unpacking it.
-func isTransfer(wire []byte) bool {
-	qtype := questionType(wire)
+// isTransferQuery reports whether a message is an AXFR or IXFR query, without unpacking it.
+func isTransferQuery(wire []byte) bool {
+	qtype := peekQueryType(wire)
 	return qtype == mdns.TypeAXFR || qtype == mdns.TypeIXFR
 }
 
-// questionType returns the query type without unpacking the message, or 0 if it cannot be determined.
-func questionType(wire []byte) uint16 {
-	if len(wire) < headerSize || wire[2]&^bitRecursionDesired != 0 {
+// peekQueryType returns the query type without unpacking the message, or 0 if it cannot be determined.
+func peekQueryType(wire []byte) uint16 {
+	if len(wire) < messageHeaderSize || wire[2]&^bitRecursionDesired != 0 {
 		return 0
 	}
-	i := headerSize
+	i := messageHeaderSize
 	for i < len(wire) && wire[i] != 0 {
 		if wire[i] > 63 {
 			return 0
@@ -71,88 +71,89 @@ func questionType(wire []byte) uint16 {
 	return binary.BigEndian.Uint16(wire[i+1:])
 }
 
-// allowed accepts a valid signature, or an unsigned query from an allowed address.
-func (t *transfers) allowed(query asked, from netip.Addr) bool {
-	return query.signed.valid() ||
-		query.signed.tsig == nil && slices.ContainsFunc(t.allow, func(p netip.Prefix) bool { return p.Contains(canonicalAddr(from)) })
+// isAuthorized accepts a valid signature, or an unsigned query from an allowed address.
+func (t *transferHandler) isAuthorized(query parsedQuery, from netip.Addr) bool {
+	return query.signature.isValid() ||
+		query.signature.tsig == nil && slices.ContainsFunc(t.allowedPrefixes,
+			func(p netip.Prefix) bool { return p.Contains(canonicalAddr(from)) })
 }
 
-// single answers IXFR over UDP with only the current SOA, so that an outdated secondary retries over TCP (RFC 1995 §2). The same access
-// rules apply as over TCP.
-func (t *transfers) single(dst []byte, a *answerer, query asked, from netip.Addr) []byte {
+// appendUDPIXFRReply answers IXFR over UDP with only the current SOA, so that an outdated secondary retries over TCP (RFC 1995 §2). The
+// same access rules apply as over TCP.
+func (t *transferHandler) appendUDPIXFRReply(dst []byte, a *responder, query parsedQuery, from netip.Addr) []byte {
 	s := t.zone.current.Load()
-	reply := t.refusal(s, query, from)
+	reply := t.rejectionReply(s, query, from)
 	if reply != nil {
 		t.counters.refused.Add(1)
 	} else {
-		reply = s.serialAlone(query.Msg)
-		has, _ := serialOf(query) // rejectionReply checked that it is present
-		t.compare(a.log, from, has)
+		reply = s.soaOnlyReply(query.Msg)
+		secondarySerial, _ := ixfrClientSerial(query) // rejectionReply checked that it is present
+		t.warnIfSerialAhead(a.log, from, secondarySerial)
 	}
-	return a.send(dst, query, reply, UDP)
+	return a.appendPackedReply(dst, query, reply, UDP)
 }
 
-func (s *snapshot) serialAlone(query *mdns.Msg) *mdns.Msg {
+func (s *zoneSnapshot) soaOnlyReply(query *mdns.Msg) *mdns.Msg {
 	reply := new(mdns.Msg).SetReply(query)
-	reply.Authoritative, reply.Compress, reply.Answer = true, true, []mdns.RR{s.soa(apexTTL)}
+	reply.Authoritative, reply.Compress, reply.Answer = true, true, []mdns.RR{s.soaRecord(apexTTL)}
 	return reply
 }
 
-// answer sends the zone or an error reply. If it returns an error, the connection is unusable.
-func (t *transfers) answer(a *answerer, query asked, from netip.Addr, write func([]byte) error) error {
+// serveTransfer sends the zone or an error reply. If it returns an error, the connection is unusable.
+func (t *transferHandler) serveTransfer(a *responder, query parsedQuery, from netip.Addr, write func([]byte) error) error {
 	s := t.zone.current.Load()
-	if reply := t.refusal(s, query, from); reply != nil {
+	if reply := t.rejectionReply(s, query, from); reply != nil {
 		t.counters.refused.Add(1)
-		return write(a.send(nil, query, reply, TCP))
+		return write(a.appendPackedReply(nil, query, reply, TCP))
 	}
-	has, changes := serialOf(query)
-	if changes && !serialLess(has, s.serial) { // up to date; some secondaries refresh with IXFR
-		t.saw(a, from, has)
-		return write(a.send(nil, query, s.serialAlone(query.Msg), TCP))
+	secondarySerial, isIXFR := ixfrClientSerial(query)
+	if isIXFR && !serialLess(secondarySerial, s.serial) { // up to date; some secondaries refresh with IXFR
+		t.recordSecondarySerial(a, from, secondarySerial)
+		return write(a.appendPackedReply(nil, query, s.soaOnlyReply(query.Msg), TCP))
 	}
 	select {
-	case t.running <- struct{}{}:
-		defer func() { <-t.running }()
+	case t.inFlight <- struct{}{}:
+		defer func() { <-t.inFlight }()
 	default:
 		t.counters.refused.Add(1)
-		return write(a.send(nil, query, new(mdns.Msg).SetRcode(query.Msg, mdns.RcodeServerFailure), TCP))
+		return write(a.appendPackedReply(nil, query, new(mdns.Msg).SetRcode(query.Msg, mdns.RcodeServerFailure), TCP))
 	}
-	sequence, incremental := s.fullTransfer(), false
-	if changes {
-		sequence, incremental = s.incrementalTransfer(has)
+	records, incremental := s.axfrRecords(), false
+	if isIXFR {
+		records, incremental = s.ixfrRecords(secondarySerial)
 	}
-	err := sendAll(query, sequence, write)
+	err := sendTransferRecords(query, records, write)
 	if err == nil {
-		a.counters.answered(TCP, query.qtype(), mdns.RcodeSuccess)
-		t.counters.sent(incremental)
-		t.saw(a, from, s.serial)
+		a.counters.countAnswer(TCP, query.qtype(), mdns.RcodeSuccess)
+		t.counters.countTransfer(incremental)
+		t.recordSecondarySerial(a, from, s.serial)
 		a.log.Info("zone transferred", "to", from, "serial", s.serial, "incremental", incremental)
 	}
 	return err
 }
 
-// saw records a secondary's serial, and warns if it is ahead.
-func (t *transfers) saw(a *answerer, from netip.Addr, serial uint32) {
-	t.followers.sent(from, serial)
-	t.compare(a.log, from, serial)
+// recordSecondarySerial records a secondary's serial, and warns if it is ahead.
+func (t *transferHandler) recordSecondarySerial(a *responder, from netip.Addr, serial uint32) {
+	t.secondaries.recordSerial(from, serial)
+	t.warnIfSerialAhead(a.log, from, serial)
 }
 
-// refusal returns the error reply to a transfer query, or nil if the transfer may proceed. An incomplete zone is never sent, because the
-// secondary would return NXDOMAIN for the unknown names.
-func (t *transfers) refusal(s *snapshot, query asked, from netip.Addr) *mdns.Msg {
-	if reply := query.signed.refusal(query.Msg); reply != nil {
+// rejectionReply returns the error reply to a transfer query, or nil if the transfer may proceed. An incomplete zone is never sent,
+// because the secondary would return NXDOMAIN for the unknown names.
+func (t *transferHandler) rejectionReply(s *zoneSnapshot, query parsedQuery, from netip.Addr) *mdns.Msg {
+	if reply := query.signature.notAuthReply(query.Msg); reply != nil {
 		return reply
 	}
 	reply := new(mdns.Msg).SetReply(query.Msg)
 	switch {
 	case !acceptEDNS(query.Msg, reply): // acceptEDNS sets the rcode
-	case len(query.Question) != 1, !query.saysWhatItHas():
+	case len(query.Question) != 1, !query.hasSOAIfIXFR():
 		reply.Rcode = mdns.RcodeFormatError
-	case query.Question[0].Qclass != mdns.ClassINET || !t.allowed(query, from):
+	case query.Question[0].Qclass != mdns.ClassINET || !t.isAuthorized(query, from):
 		reply.Rcode = mdns.RcodeRefused
 	case !s.isApex(query.Question[0].Name):
 		reply.Rcode = mdns.RcodeNotAuth
-	case !s.complete():
+	case !s.isComplete():
 		reply.Rcode = mdns.RcodeServerFailure
 	default:
 		return nil
@@ -161,19 +162,19 @@ func (t *transfers) refusal(s *snapshot, query asked, from netip.Addr) *mdns.Msg
 }
 
 // isApex takes a name in presentation format.
-func (s *snapshot) isApex(name string) bool {
-	wire, ok := appendName(nil, name)
-	return ok && string(lower(wire)) == string(s.apex)
+func (s *zoneSnapshot) isApex(name string) bool {
+	wire, ok := appendWireName(nil, name)
+	return ok && string(lowercaseWireName(wire)) == string(s.apex)
 }
 
-// saysWhatItHas returns false for an IXFR query that lacks the client's SOA (RFC 1995 §3).
-func (q asked) saysWhatItHas() bool {
-	_, ok := serialOf(q)
+// hasSOAIfIXFR returns false for an IXFR query that lacks the client's SOA (RFC 1995 §3).
+func (q parsedQuery) hasSOAIfIXFR() bool {
+	_, ok := ixfrClientSerial(q)
 	return ok || q.qtype() != mdns.TypeIXFR
 }
 
-// serialOf returns the secondary's serial from an IXFR query (RFC 1995 §3).
-func serialOf(query asked) (uint32, bool) {
+// ixfrClientSerial returns the secondary's serial from an IXFR query (RFC 1995 §3).
+func ixfrClientSerial(query parsedQuery) (uint32, bool) {
 	if query.qtype() != mdns.TypeIXFR || len(query.Ns) == 0 {
 		return 0, false
 	}
@@ -184,41 +185,41 @@ func serialOf(query asked) (uint32, bool) {
 	return soa.Serial, true
 }
 
-// messageSize is the uncompressed size of one message. It leaves room for a TSIG record within 64 KiB, and keeps most names within reach
-// of compression pointers.
-const messageSize = 32 << 10
+// maxTransferMessageSize is the uncompressed size of one message. It leaves room for a TSIG record within 64 KiB, and keeps most names
+// within reach of compression pointers.
+const maxTransferMessageSize = 32 << 10
 
-// errTooLarge cannot occur with valid record values.
-var errTooLarge = errors.New("a record exceeds the maximum DNS message size")
+// errRecordTooLarge cannot occur with valid record values.
+var errRecordTooLarge = errors.New("a record exceeds the maximum DNS message size")
 
-// sendAll splits records into messages, and signs each if the query was signed.
-func sendAll(query asked, records func(yield func(mdns.RR) bool), write func([]byte) error) error {
-	m := transferMessage{query: query, write: write}
+// sendTransferRecords splits records into messages, and signs each if the query was signed.
+func sendTransferRecords(query parsedQuery, records func(yield func(mdns.RR) bool), write func([]byte) error) error {
+	m := transferWriter{query: query, write: write}
 	for rr := range records {
-		if m.err = m.add(rr); m.err != nil {
+		if m.err = m.addRecord(rr); m.err != nil {
 			return m.err
 		}
 	}
 	return m.flush()
 }
 
-// transferMessage batches the records of a transfer into messages.
-type transferMessage struct {
-	query  asked
-	write  func([]byte) error
-	rrs    []mdns.RR
-	size   int
-	before string
-	later  bool
-	err    error
+// transferWriter batches the records of a transfer into messages.
+type transferWriter struct {
+	query       parsedQuery
+	write       func([]byte) error
+	rrs         []mdns.RR
+	size        int
+	previousMAC string
+	sentFirst   bool
+	err         error
 }
 
-func (m *transferMessage) add(rr mdns.RR) error {
+func (m *transferWriter) addRecord(rr mdns.RR) error {
 	size := mdns.Len(rr)
-	if size > messageSize {
-		return errTooLarge
+	if size > maxTransferMessageSize {
+		return errRecordTooLarge
 	}
-	if m.size+size > messageSize {
+	if m.size+size > maxTransferMessageSize {
 		if err := m.flush(); err != nil {
 			return err
 		}
@@ -228,27 +229,27 @@ func (m *transferMessage) add(rr mdns.RR) error {
 }
 
 // flush sends the pending records. Only the first message includes the question (RFC 5936 §2.2.1).
-func (m *transferMessage) flush() error {
+func (m *transferWriter) flush() error {
 	if len(m.rrs) == 0 {
 		return nil
 	}
 	reply := new(mdns.Msg).SetReply(m.query.Msg)
 	reply.Authoritative, reply.Compress, reply.Answer = true, true, m.rrs
-	if m.later {
+	if m.sentFirst {
 		reply.Question = nil
 	} else if m.query.IsEdns0() != nil {
-		reply.SetEdns0(udpSize, false)
+		reply.SetEdns0(maxUDPSize, false)
 	}
-	wire, mac, err := m.query.signed.packNext(reply, m.before, m.later)
+	wire, mac, err := m.query.signature.packChainedReply(reply, m.previousMAC, m.sentFirst)
 	if err != nil {
 		return err
 	}
-	m.rrs, m.size, m.before, m.later = m.rrs[:0], 0, mac, true
+	m.rrs, m.size, m.previousMAC, m.sentFirst = m.rrs[:0], 0, mac, true
 	return m.write(wire)
 }
 
-func (t Transfers) check() error {
-	ring, err := newKeyring(t.Keys)
+func (t Transfers) validate() error {
+	ring, err := newTSIGKeyring(t.Keys)
 	problems := multierror.Append(nil, err)
 	for _, target := range t.NotifyTo {
 		if _, err := netip.ParseAddrPort(target.Address); err != nil {
@@ -263,20 +264,21 @@ func (t Transfers) check() error {
 	return problems.ErrorOrNil()
 }
 
-// transferFloor is the minimum average throughput, that of a poor link. Slower transfers are aborted to free capacity for others.
-const transferFloor = 64 << 10
+// minTransferBytesPerSecond is the minimum average throughput, that of a poor link. Slower transfers are aborted to free capacity for
+// others.
+const minTransferBytesPerSecond = 64 << 10
 
-// pace allows each message the idle timeout, and the whole transfer the idle timeout plus its size at the minimum throughput. With only a
-// per-message limit, a slow reader of a large zone could occupy a transfer for an hour.
-type pace struct {
-	began time.Time
-	idle  time.Duration
-	sent  int // including the next message
+// transferDeadline allows each message the idle timeout, and the whole transfer the idle timeout plus its size at the minimum throughput.
+// With only a per-message limit, a slow reader of a large zone could occupy a transfer for an hour.
+type transferDeadline struct {
+	start     time.Time
+	idle      time.Duration
+	bytesSent int // including the next message
 }
 
-// until counts a message of the given size, and returns its write deadline.
-func (p *pace) until(now time.Time, octets int) time.Time {
-	p.sent += octets
-	all := p.began.Add(p.idle + time.Duration(p.sent)*time.Second/transferFloor)
-	return slices.MinFunc([]time.Time{now.Add(p.idle), all}, time.Time.Compare)
+// nextWriteDeadline counts a message of the given size, and returns its write deadline.
+func (p *transferDeadline) nextWriteDeadline(now time.Time, size int) time.Time {
+	p.bytesSent += size
+	overall := p.start.Add(p.idle + time.Duration(p.bytesSent)*time.Second/minTransferBytesPerSecond)
+	return slices.MinFunc([]time.Time{now.Add(p.idle), overall}, time.Time.Compare)
 }

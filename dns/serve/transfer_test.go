@@ -18,13 +18,13 @@ import (
 )
 
 var (
-	loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	secret   = []byte("0123456789abcdef0123456789abcdef")
-	testKey  = serve.Key{Name: "Transfer.", Algorithm: "hmac-sha512", Secret: secret}
+	loopbackPrefixes = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	testTSIGSecret   = []byte("0123456789abcdef0123456789abcdef")
+	testTSIGKey      = serve.Key{Name: "Transfer.", Algorithm: "hmac-sha512", Secret: testTSIGSecret}
 )
 
-// transferOf returns the transferred records, the number of messages and the rcode.
-func transferOf(t *testing.T, address string, query *mdns.Msg, key *serve.Key) (rrs []mdns.RR, messages, rcode int) {
+// requestTransfer returns the transferred records, the number of messages and the rcode.
+func requestTransfer(t *testing.T, address string, query *mdns.Msg, key *serve.Key) (rrs []mdns.RR, messages, rcode int) {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", address, 5*time.Second)
 	if err != nil {
@@ -78,13 +78,13 @@ func transferOf(t *testing.T, address string, query *mdns.Msg, key *serve.Key) (
 	return nil, 0, 0
 }
 
-func axfr() *mdns.Msg { return new(mdns.Msg).SetAxfr(origin) }
+func newAXFRQuery() *mdns.Msg { return new(mdns.Msg).SetAxfr(zoneOrigin) }
 
-func ixfr(serial uint32) *mdns.Msg {
-	return new(mdns.Msg).SetIxfr(origin, serial, "ns1."+origin, "h."+origin)
+func newIXFRQuery(serial uint32) *mdns.Msg {
+	return new(mdns.Msg).SetIxfr(zoneOrigin, serial, "ns1."+zoneOrigin, "h."+zoneOrigin)
 }
 
-func lines(rrs []mdns.RR) []string {
+func formatRecords(rrs []mdns.RR) []string {
 	var out []string
 	for _, rr := range rrs {
 		out = append(out, strings.Join(strings.Fields(rr.String()), " "))
@@ -93,11 +93,11 @@ func lines(rrs []mdns.RR) []string {
 }
 
 // Only allowed addresses and keys can transfer the zone, and only once every cluster has synced.
-func TestTransferAccess(t *testing.T) {
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4", "10.1.0.5"))
-	sources := []serve.Source{use1.source(), euw1.source()}
-	wrongKey, wrongName := testKey, testKey
+func TestTransferAccessControl(t *testing.T) {
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4", "10.1.0.5"))
+	sources := []serve.Source{use1.asSource(), euw1.asSource()}
+	wrongKey, wrongName := testTSIGKey, testTSIGKey
 	wrongKey.Secret, wrongName.Name = []byte("another secret of some length..."), "other."
 	tests := map[string]struct {
 		transfers serve.Transfers
@@ -105,69 +105,73 @@ func TestTransferAccess(t *testing.T) {
 		want      int
 	}{
 		"by default": {serve.Transfers{}, nil, mdns.RcodeRefused},
-		"by address": {serve.Transfers{AllowPrefixes: loopback}, nil, mdns.RcodeSuccess},
+		"by address": {serve.Transfers{AllowPrefixes: loopbackPrefixes}, nil, mdns.RcodeSuccess},
 		"from another address": {
 			serve.Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, nil, mdns.RcodeRefused,
 		},
-		"without the key":         {serve.Transfers{Keys: []serve.Key{testKey}}, nil, mdns.RcodeRefused},
-		"with the key":            {serve.Transfers{Keys: []serve.Key{testKey}}, &testKey, mdns.RcodeSuccess},
-		"with a wrong secret":     {serve.Transfers{Keys: []serve.Key{testKey}, AllowPrefixes: loopback}, &wrongKey, mdns.RcodeNotAuth},
-		"with a key not known":    {serve.Transfers{Keys: []serve.Key{testKey}, AllowPrefixes: loopback}, &wrongName, mdns.RcodeNotAuth},
-		"signed, no key is known": {serve.Transfers{AllowPrefixes: loopback}, &testKey, mdns.RcodeNotAuth},
+		"without the key": {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, nil, mdns.RcodeRefused},
+		"with the key":    {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, &testTSIGKey, mdns.RcodeSuccess},
+		"with a wrong secret": {serve.Transfers{Keys: []serve.Key{testTSIGKey}, AllowPrefixes: loopbackPrefixes}, &wrongKey,
+			mdns.RcodeNotAuth},
+		"with a key not known": {serve.Transfers{Keys: []serve.Key{testTSIGKey}, AllowPrefixes: loopbackPrefixes}, &wrongName,
+			mdns.RcodeNotAuth},
+		"signed, no key is known": {serve.Transfers{AllowPrefixes: loopbackPrefixes}, &testTSIGKey, mdns.RcodeNotAuth},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, address := startSynced(t, serve.Config{Topology: bank(), Sources: sources, Transfers: test.transfers})
-			rrs, _, rcode := transferOf(t, address, axfr(), test.key)
+			_, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: sources, Transfers: test.transfers})
+			rrs, _, rcode := requestTransfer(t, address, newAXFRQuery(), test.key)
 			if rcode != test.want {
 				t.Errorf("got %s, want %s", mdns.RcodeToString[rcode], mdns.RcodeToString[test.want])
 			}
 			if rcode == mdns.RcodeSuccess && (len(rrs) != 2+1+2*3 || rrs[0].String() != rrs[len(rrs)-1].String()) {
-				t.Errorf("got\n%s", strings.Join(lines(rrs), "\n"))
+				t.Errorf("got\n%s", strings.Join(formatRecords(rrs), "\n"))
 			}
-			over := axfr()
+			over := newAXFRQuery()
 			if reply, _, err := new(mdns.Client).Exchange(over, address); err != nil || reply.Rcode != mdns.RcodeRefused {
 				t.Errorf("over UDP: %v, %v", reply, err)
 			}
 		})
 	}
 	euw1.down.Store(true)
-	_, address := start(t, serve.Config{Topology: bank(), Sources: sources, Transfers: serve.Transfers{AllowPrefixes: loopback}})
-	for _, query := range []*mdns.Msg{axfr(), ixfr(1)} {
-		if rrs, _, rcode := transferOf(t, address, query, nil); rcode != mdns.RcodeServerFailure || len(rrs) > 0 {
+	_, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: sources,
+		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes}})
+	for _, query := range []*mdns.Msg{newAXFRQuery(), newIXFRQuery(1)} {
+		if rrs, _, rcode := requestTransfer(t, address, query, nil); rcode != mdns.RcodeServerFailure || len(rrs) > 0 {
 			t.Errorf("a cluster was never read: got %s with %d records", mdns.RcodeToString[rcode], len(rrs))
 		}
 	}
-	nothing := ixfr(1)
+	nothing := newIXFRQuery(1)
 	nothing.Ns = nil
-	if _, _, rcode := transferOf(t, address, nothing, nil); rcode != mdns.RcodeFormatError {
+	if _, _, rcode := requestTransfer(t, address, nothing, nil); rcode != mdns.RcodeFormatError {
 		t.Errorf("IXFR without a serial: %s", mdns.RcodeToString[rcode])
 	}
-	other := axfr()
-	other.Question[0].Name = "use1." + origin
-	if _, _, rcode := transferOf(t, address, other, nil); rcode != mdns.RcodeNotAuth {
+	other := newAXFRQuery()
+	other.Question[0].Name = "use1." + zoneOrigin
+	if _, _, rcode := requestTransfer(t, address, other, nil); rcode != mdns.RcodeNotAuth {
 		t.Errorf("a zone that is not here: %s", mdns.RcodeToString[rcode])
 	}
 }
 
-func TestTransferOfALargeZone(t *testing.T) {
+func TestLargeTransferSpansSignedMessages(t *testing.T) {
 	const n = 2000
-	cluster := newCluster(t, "use1")
+	cluster := newFakeCluster(t, "use1")
 	for i := 0; i < n; i += 100 {
 		var pods []discoveryv1.Endpoint
 		for k := i; k < i+100; k++ {
-			pods = append(pods, slicePod(fmt.Sprintf("bank-%d", k), fmt.Sprintf("uid-%d", k), fmt.Sprintf("10.1.%d.%d", k/200, k%200+1)))
+			pods = append(pods, newSliceEndpoint(fmt.Sprintf("bank-%d", k), fmt.Sprintf("uid-%d", k), fmt.Sprintf("10.1.%d.%d", k/200,
+				k%200+1)))
 		}
-		cluster.put(t, fmt.Sprintf("slice-%d", i), pods...)
+		cluster.addEndpoints(t, fmt.Sprintf("slice-%d", i), pods...)
 	}
-	topology := bank()
+	topology := bankTopology()
 	topology.Spec.Regions = topology.Spec.Regions[:1]
 	topology.Spec.Regions[0].Clusters[0].Replicas = n
-	server, address := startSynced(t, serve.Config{
-		Topology: topology, Sources: []serve.Source{cluster.source()}, Ports: []dns.Port{{Name: "sql", Number: 26257}},
-		Transfers: serve.Transfers{Keys: []serve.Key{testKey}}, Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
+	server, address := startSyncedServer(t, serve.Config{
+		Topology: topology, Sources: []serve.Source{cluster.asSource()}, Ports: []dns.Port{{Name: "sql", Number: 26257}},
+		Transfers: serve.Transfers{Keys: []serve.Key{testTSIGKey}}, Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")},
 	})
-	rrs, messages, _ := transferOf(t, address, axfr(), &testKey)
+	rrs, messages, _ := requestTransfer(t, address, newAXFRQuery(), &testTSIGKey)
 	got := map[string]bool{}
 	for _, rr := range rrs {
 		got[strings.Join(strings.Fields(rr.String()), " ")] = true
@@ -189,95 +193,97 @@ func TestTransferOfALargeZone(t *testing.T) {
 // Applying the diffs must reproduce the served zone, also across a serial wrap.
 func TestIncrementalTransfers(t *testing.T) {
 	const first = 1<<32 - 3
-	use1, euw1 := newCluster(t, "use1"), newCluster(t, "euw1")
-	use1.put(t, "slice", slicePod("bank-0", "a", "10.1.0.4"), slicePod("bank-1", "b", "10.1.0.5"))
-	server, address := startSynced(t, serve.Config{
-		Topology: bank(), Sources: []serve.Source{use1.source(), euw1.source()}, Now: fixed(first),
-		Transfers: serve.Transfers{AllowPrefixes: loopback},
+	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
+	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "a", "10.1.0.4"), newSliceEndpoint("bank-1", "b", "10.1.0.5"))
+	server, address := startSyncedServer(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, Now: fixedClock(first),
+		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes},
 	})
-	whole := func() []string {
-		rrs, _, _ := transferOf(t, address, axfr(), nil)
-		out := lines(rrs[1 : len(rrs)-1])
+	fullZone := func() []string {
+		rrs, _, _ := requestTransfer(t, address, newAXFRQuery(), nil)
+		out := formatRecords(rrs[1 : len(rrs)-1])
 		slices.Sort(out)
 		return out
 	}
-	held, serial := whole(), server.Zone().Serial()
+	records, serial := fullZone(), server.Zone().Serial()
 	begin := serial
 	wrapped := false
-	follow := func() {
+	refreshSecondary := func() {
 		t.Helper()
-		rrs, _, _ := transferOf(t, address, ixfr(serial), nil)
+		rrs, _, _ := requestTransfer(t, address, newIXFRQuery(serial), nil)
 		if _, is := rrs[1].(*mdns.SOA); !is {
-			t.Fatalf("a full transfer came for serial %d at %d:\n%s", serial, server.Zone().Serial(), strings.Join(lines(rrs), "\n"))
+			t.Fatalf("a full transfer came for serial %d at %d:\n%s", serial, server.Zone().Serial(), strings.Join(formatRecords(rrs),
+				"\n"))
 		}
-		held, serial = apply(t, held, rrs), server.Zone().Serial()
-		slices.Sort(held)
-		if got := whole(); !slices.Equal(held, got) {
-			t.Errorf("held\n%s\nserved\n%s", strings.Join(held, "\n"), strings.Join(got, "\n"))
+		records, serial = applyIXFR(t, records, rrs), server.Zone().Serial()
+		slices.Sort(records)
+		if got := fullZone(); !slices.Equal(records, got) {
+			t.Errorf("held\n%s\nserved\n%s", strings.Join(records, "\n"), strings.Join(got, "\n"))
 		}
 	}
 	for i := range 8 {
 		before := server.Zone().Serial()
-		use1.set(t, newSlice("slice", "bank-headless", slicePod("bank-0", fmt.Sprint(i), fmt.Sprintf("10.1.1.%d", i)),
-			slicePod("bank-1", "b", "10.1.0.5")))
-		waitFor(t, "the change", func() bool { return server.Zone().Serial() != before })
+		use1.updateSlice(t, newEndpointSlice("slice", "bank-headless", newSliceEndpoint("bank-0", fmt.Sprint(i),
+			fmt.Sprintf("10.1.1.%d", i)),
+			newSliceEndpoint("bank-1", "b", "10.1.0.5")))
+		waitForCondition(t, "the change", func() bool { return server.Zone().Serial() != before })
 		wrapped = wrapped || server.Zone().Serial() < before
 		if i%3 == 2 {
-			follow()
+			refreshSecondary()
 		}
 	}
 	if !wrapped {
 		t.Errorf("the serial went from %d to %d without a wrap", begin, server.Zone().Serial())
 	}
-	longer := bank()
+	longer := bankTopology()
 	longer.Spec.DNS.TTL = "20s"
 	if err := server.SetTopology(longer); err != nil {
 		t.Fatal(err)
 	}
-	follow() // a TTL change replaces the whole RRset
+	refreshSecondary() // a TTL change replaces the whole RRset
 	for _, ahead := range []uint32{0, 1, 1 << 20} {
-		if rrs, _, _ := transferOf(t, address, ixfr(server.Zone().Serial()+ahead), nil); len(rrs) != 1 {
+		if rrs, _, _ := requestTransfer(t, address, newIXFRQuery(server.Zone().Serial()+ahead), nil); len(rrs) != 1 {
 			t.Errorf("an up-to-date secondary that is %d ahead got %d records", ahead, len(rrs))
 		}
 	}
-	rrs, _, _ := transferOf(t, address, ixfr(server.Zone().Serial()-1000), nil)
+	rrs, _, _ := requestTransfer(t, address, newIXFRQuery(server.Zone().Serial()-1000), nil)
 	if _, is := rrs[1].(*mdns.SOA); is || len(rrs) < 5 {
-		t.Errorf("a serial long past got\n%s", strings.Join(lines(rrs), "\n"))
+		t.Errorf("a serial long past got\n%s", strings.Join(formatRecords(rrs), "\n"))
 	}
 }
 
-// apply applies an incremental transfer to records (RFC 1995 §4).
-func apply(t *testing.T, held []string, rrs []mdns.RR) []string {
+// applyIXFR applies an incremental transfer to records (RFC 1995 §4).
+func applyIXFR(t *testing.T, records []string, rrs []mdns.RR) []string {
 	t.Helper()
 	adding := true
 	for _, rr := range rrs[1 : len(rrs)-1] {
-		line := lines([]mdns.RR{rr})[0]
+		line := formatRecords([]mdns.RR{rr})[0]
 		switch {
 		case rr.Header().Rrtype == mdns.TypeSOA:
 			adding = !adding
 		case adding:
-			held = append(held, line)
+			records = append(records, line)
 		default:
-			i := slices.Index(held, line)
+			i := slices.Index(records, line)
 			if i < 0 {
 				t.Fatalf("the deleted record did not exist: %s", line)
 			}
-			held = slices.Delete(held, i, i+1)
+			records = slices.Delete(records, i, i+1)
 		}
 	}
-	slices.Sort(held)
-	return held
+	slices.Sort(records)
+	return records
 }
 
 // Secondaries sign their SOA queries as well as their transfers.
-func TestSignedQueries(t *testing.T) {
-	_, address := start(t, serve.Config{Topology: bank(), Transfers: serve.Transfers{Keys: []serve.Key{testKey}}})
-	name, shared := "transfer.", base64.StdEncoding.EncodeToString(secret)
+func TestTSIGSignedQueries(t *testing.T) {
+	_, address := startServer(t, serve.Config{Topology: bankTopology(), Transfers: serve.Transfers{Keys: []serve.Key{testTSIGKey}}})
+	name, shared := "transfer.", base64.StdEncoding.EncodeToString(testTSIGSecret)
 	for _, network := range []string{"udp", "tcp"} {
 		for skew, want := range map[time.Duration]int{
 			0: mdns.RcodeSuccess, -301 * time.Second: mdns.RcodeNotAuth, 301 * time.Second: mdns.RcodeNotAuth,
 		} {
-			query := question(origin, mdns.TypeSOA)
+			query := newQuery(zoneOrigin, mdns.TypeSOA)
 			query.SetTsig(name, mdns.HmacSHA512, 300, time.Now().Add(skew).Unix())
 			client := mdns.Client{Net: network, TsigSecret: map[string]string{name: shared}}
 			reply, _, err := client.Exchange(query, address)
@@ -287,7 +293,7 @@ func TestSignedQueries(t *testing.T) {
 			if reply == nil || reply.Rcode != want || reply.IsTsig() == nil {
 				t.Fatalf("%s, %s: got %v, %v", network, skew, reply, err)
 			}
-			other := question(origin, mdns.TypeSOA)
+			other := newQuery(zoneOrigin, mdns.TypeSOA)
 			other.SetTsig(name, mdns.HmacSHA256, 300, time.Now().Unix())
 			if reply, _, _ := client.Exchange(other, address); reply == nil || reply.IsTsig() == nil ||
 				reply.IsTsig().Error != mdns.RcodeBadKey {

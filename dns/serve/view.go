@@ -31,7 +31,7 @@ func (v View) Complete() bool { return len(v.Unread) == 0 }
 func (s *Server) View() (View, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.view, s.replaced
+	return s.view, s.viewChanged
 }
 
 // Changed returns a channel that is closed at the next change of the view. To miss no change, use the channel that View returns.
@@ -40,25 +40,25 @@ func (s *Server) Changed() <-chan struct{} {
 	return replaced
 }
 
-// show replaces the view and wakes its subscribers, if it has changed. The caller holds mu, or is New.
-func (s *Server) show(c Contents) {
-	next := s.zone.view(c)
-	if s.replaced != nil && next.same(s.view) {
+// publishView replaces the view and wakes its subscribers, if it has changed. The caller holds mu, or is New.
+func (s *Server) publishView(c Contents) {
+	next := s.zone.buildView(c)
+	if s.viewChanged != nil && next.isEquivalentTo(s.view) {
 		return
 	}
 	s.view = next
-	if s.replaced != nil {
-		close(s.replaced)
+	if s.viewChanged != nil {
+		close(s.viewChanged)
 	}
-	s.replaced = make(chan struct{})
+	s.viewChanged = make(chan struct{})
 }
 
-// view requires that the zone was just updated with c.
-func (z *Zone) view(c Contents) View {
+// buildView requires that the zone was just updated with c.
+func (z *Zone) buildView(c Contents) View {
 	current := z.current.Load()
 	v := View{
 		Topology: c.Topology, Slots: c.Slots, Ports: c.Ports, Endpoints: c.Endpoints,
-		Names: current.declared, Records: current.records, Serial: current.serial,
+		Names: current.declaredNames, Records: current.records, Serial: current.serial,
 		Unread: slices.Clone(c.Unread), Restored: c.Restored,
 	}
 	for cluster := range c.Restored {
@@ -68,8 +68,8 @@ func (z *Zone) view(c Contents) View {
 	return v
 }
 
-// same reports whether subscribers can ignore the difference between two views.
-func (v View) same(other View) bool {
+// isEquivalentTo reports whether subscribers can ignore the difference between two views.
+func (v View) isEquivalentTo(other View) bool {
 	return v.Serial == other.Serial && v.Topology == other.Topology && slices.Equal(v.Slots, other.Slots) &&
 		slices.Equal(v.Unread, other.Unread) && len(v.Restored) == len(other.Restored)
 }

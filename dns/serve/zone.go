@@ -11,32 +11,32 @@ import (
 
 // Zone answers queries for one deployment. Queries read a snapshot without locking, and Update replaces it atomically.
 type Zone struct {
-	now     func() time.Time
-	seed    maphash.Seed
-	writing sync.Mutex
-	current atomic.Pointer[snapshot]
+	now      func() time.Time
+	seed     maphash.Seed
+	updateMu sync.Mutex
+	current  atomic.Pointer[zoneSnapshot]
 }
 
 // NewZone returns a zone whose serial starts at the current Unix time, which keeps it monotonic across restarts.
-func NewZone(c Contents, now func() time.Time) *Zone { return newZone(c, now, nil) }
+func NewZone(c Contents, now func() time.Time) *Zone { return newZoneAfterSerial(c, now, nil) }
 
-// newZone starts with a serial greater than minSerial, if that is not nil.
-func newZone(c Contents, now func() time.Time, after *uint32) *Zone {
+// newZoneAfterSerial starts with a serial greater than minSerial, if that is not nil.
+func newZoneAfterSerial(c Contents, now func() time.Time, minSerial *uint32) *Zone {
 	z := &Zone{now: now, seed: maphash.MakeSeed()}
-	first := newSnapshot(c)
+	first := newZoneSnapshot(c)
 	first.serial = uint32(now().Unix()) //nolint:gosec // seconds modulo 2^32 are what serial arithmetic wants
-	if after != nil {
-		first.serial = nextSerial(*after, now())
+	if minSerial != nil {
+		first.serial = nextSerial(*minSerial, now())
 	}
-	z.current.Store(first.seal(z.seed))
+	z.current.Store(first.buildTable(z.seed))
 	return z
 }
 
 // Update replaces the contents for subsequent queries. It reports whether the records changed; only then does the serial increase.
 func (z *Zone) Update(c Contents) bool {
-	z.writing.Lock()
-	defer z.writing.Unlock()
-	old, next := z.current.Load(), newSnapshot(c)
+	z.updateMu.Lock()
+	defer z.updateMu.Unlock()
+	old, next := z.current.Load(), newZoneSnapshot(c)
 	if next.sameAnswers(old) {
 		return false
 	}
@@ -44,9 +44,9 @@ func (z *Zone) Update(c Contents) bool {
 	next.serial, next.history = old.serial, old.history
 	if changed {
 		next.serial = nextSerial(old.serial, z.now())
-		next.history = withDifference(old.history, old, next)
+		next.history = appendDiffToHistory(old.history, old, next)
 	}
-	z.current.Store(next.seal(z.seed))
+	z.current.Store(next.buildTable(z.seed))
 	return changed
 }
 

@@ -45,14 +45,14 @@ func TestSerialIsMonotonic(t *testing.T) {
 	})
 }
 
-func TestSerialMovesWithRecords(t *testing.T) {
+func TestSerialIncreasesOnlyWhenRecordsChange(t *testing.T) {
 	now := time.Unix(100, 0)
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		DNS:     regions.DNS{Zone: "example.com"},
 		Regions: []regions.Region{{Name: "r", Clusters: []regions.Cluster{{Name: "c", Replicas: 1}}}},
 	}}
 	c := Contents{Topology: topology, Unread: []string{"c"}}
-	at := func(ip string) Contents {
+	withPodIP := func(ip string) Contents {
 		pod := dns.Endpoint{Replica: regions.ReplicaID{Cluster: "c", Pool: "bank"}, PodUID: "u", IPs: []string{ip}}
 		return Contents{Topology: topology, Endpoints: []dns.Endpoint{pod}}
 	}
@@ -65,11 +65,11 @@ func TestSerialMovesWithRecords(t *testing.T) {
 	}{
 		{"seeded by the clock", 100, c, 100},
 		{"nothing new", 200, c, 100},
-		{"read, an address", 200, at("10.0.0.1"), 200},
-		{"the same address", 300, at("10.0.0.1"), 200},
-		{"another within the same second", 200, at("10.0.0.2"), 201},
-		{"the clock went back", 50, at("10.0.0.3"), 202},
-		{"the clock is ahead again", 400, at("10.0.0.4"), 400},
+		{"read, an address", 200, withPodIP("10.0.0.1"), 200},
+		{"the same address", 300, withPodIP("10.0.0.1"), 200},
+		{"another within the same second", 200, withPodIP("10.0.0.2"), 201},
+		{"the clock went back", 50, withPodIP("10.0.0.3"), 202},
+		{"the clock is ahead again", 400, withPodIP("10.0.0.4"), 400},
 	}
 	for _, step := range steps {
 		now = time.Unix(step.clock, 0)

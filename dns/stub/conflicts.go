@@ -20,34 +20,35 @@ type ConflictError struct {
 // Error returns the location and the reason.
 func (e *ConflictError) Error() string { return fmt.Sprintf("%s, line %d: %s", e.Where, e.Line, e.Why) }
 
-// answers maps each plugin that serves its own records to the index of its first zone argument (CoreDNS 1.15, plugin/*/README.md).
-func answers() map[string]int {
+// authoritativePlugins maps each plugin that serves its own records to the index of its first zone argument (CoreDNS 1.15,
+// plugin/*/README.md).
+func authoritativePlugins() map[string]int {
 	return map[string]int{
 		"kubernetes": 0, "multicluster": 0, "k8s_external": 0, "etcd": 0, "secondary": 0, "auto": 0,
 		"file": 1, "hosts": 1, "template": 2, "route53": 0, "azure": 0, "clouddns": 0,
 	}
 }
 
-// claim is a server block, plugin or stub domain that handles a zone.
-type claim struct {
-	zone string
-	line int
-	by   string
-	// holds is set if it serves its own records instead of forwarding.
-	holds bool
+// zoneHandler is a server block, plugin or stub domain that handles a zone.
+type zoneHandler struct {
+	zone        string
+	line        int
+	description string
+	// authoritative is set if it serves its own records instead of forwarding.
+	authoritative bool
 }
 
-// conflicts checks the entry against every server block outside its own fragment. Notes are non-fatal warnings.
-func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) (notes []string, err error) {
-	for _, b := range c.servers() {
-		if own != nil && own.at <= b.at && b.to <= own.to {
+// findConflicts checks the entry against every server block outside its own fragment. Notes are non-fatal warnings.
+func (c *corefile) findConflicts(where string, e Entry, own *managedFragment, port string) (notes []string, err error) {
+	for _, b := range c.serverBlocks() {
+		if own != nil && own.start <= b.start && b.end <= own.end {
 			continue
 		}
-		more, problems := e.judge(where, c.claims(b, port))
+		more, problems := e.checkZoneHandlers(where, c.zoneHandlers(b, port))
 		notes, err = append(notes, more...), errors.Join(err, errors.Join(problems...))
-		if i := slices.IndexFunc(b.keys, func(k token) bool { return zoneOf(k.text).unknown }); i >= 0 {
+		if i := slices.IndexFunc(b.zoneKeys, func(k corefileToken) bool { return parseServerBlockKey(k.text).hasEnvVar }); i >= 0 {
 			notes = append(notes, fmt.Sprintf("%s, line %d: cannot determine which DNS zone %s expands to. Check manually that this "+
-				"server block does not conflict with the stub entry", where, b.keys[i].line, b.keys[i].text))
+				"server block does not conflict with the stub entry", where, b.zoneKeys[i].line, b.zoneKeys[i].text))
 		}
 	}
 	for _, d := range c.imports {
@@ -57,9 +58,9 @@ func (c *corefile) conflicts(where string, e Entry, own *fragment, port string) 
 	return notes, err
 }
 
-func (e Entry) judge(where string, claims []claim) (notes []string, problems []error) {
-	for _, k := range claims {
-		if why, note := e.against(k); why != "" {
+func (e Entry) checkZoneHandlers(where string, handlers []zoneHandler) (notes []string, problems []error) {
+	for _, k := range handlers {
+		if why, note := e.describeConflict(k); why != "" {
 			problems = append(problems, &ConflictError{Where: where, Line: k.line, Why: why})
 		} else if note != "" {
 			notes = append(notes, fmt.Sprintf("%s, line %d: %s", where, k.line, note))
@@ -68,21 +69,21 @@ func (e Entry) judge(where string, claims []claim) (notes []string, problems []e
 	return notes, problems
 }
 
-// claims returns the zones of a server block and its plugins. It ignores blocks on other ports.
-func (c *corefile) claims(b block, port string) []claim {
+// zoneHandlers returns the zones of a server block and its plugins. It ignores blocks on other ports.
+func (c *corefile) zoneHandlers(b serverBlock, port string) []zoneHandler {
 	var zones []string
-	var out []claim
-	directives := c.expanded(b)
-	for _, key := range b.keys {
-		z := zoneOf(key.text)
-		if z.name == "" || z.unknown || portOf(z.port) != portOf(port) {
+	var out []zoneHandler
+	directives := c.expandedDirectives(b)
+	for _, key := range b.zoneKeys {
+		z := parseServerBlockKey(key.text)
+		if z.name == "" || z.hasEnvVar || portOrDefault(z.port) != portOrDefault(port) {
 			continue
 		}
 		zones = append(zones, z.name)
-		k := claim{zone: z.name, line: key.line, by: "the server block \"" + key.text + "\""}
-		k.holds = z.name != "." && slices.ContainsFunc(directives, func(d directive) bool {
-			first, holds := answers()[d.name]
-			return holds && len(d.args) <= first // without zone arguments, it serves the block's zones
+		k := zoneHandler{zone: z.name, line: key.line, description: "the server block \"" + key.text + "\""}
+		k.authoritative = z.name != "." && slices.ContainsFunc(directives, func(d pluginDirective) bool {
+			first, authoritative := authoritativePlugins()[d.name]
+			return authoritative && len(d.args) <= first // without zone arguments, it serves the block's zones
 		})
 		out = append(out, k)
 	}
@@ -90,15 +91,15 @@ func (c *corefile) claims(b block, port string) []claim {
 		return nil
 	}
 	for _, d := range directives {
-		first, holds := answers()[d.name]
+		first, authoritative := authoritativePlugins()[d.name]
 		switch {
 		case d.name == "forward" && len(d.args) > 0 && d.args[0] != ".":
-			out = append(out, claim{zone: dns.Canonical(d.args[0]), line: d.line, by: "the forward plugin"})
-		case holds && len(d.args) > first:
+			out = append(out, zoneHandler{zone: dns.Canonical(d.args[0]), line: d.line, description: "the forward plugin"})
+		case authoritative && len(d.args) > first:
 			for _, arg := range d.args[first:] {
-				out = append(out, claim{
-					zone: dns.Canonical(zoneIn(d.name, arg)), line: d.line, by: "the " + d.name + " plugin",
-					holds: true,
+				out = append(out, zoneHandler{
+					zone: dns.Canonical(zoneFromPluginArg(d.name, arg)), line: d.line, description: "the " + d.name + " plugin",
+					authoritative: true,
 				})
 			}
 		}
@@ -106,8 +107,8 @@ func (c *corefile) claims(b block, port string) []claim {
 	return out
 }
 
-// zoneIn parses the arguments of the cloud DNS plugins: ZONE:ID, RESOURCE_GROUP:ZONE and ZONE:PROJECT:NAME.
-func zoneIn(plugin, arg string) string {
+// zoneFromPluginArg parses the arguments of the cloud DNS plugins: ZONE:ID, RESOURCE_GROUP:ZONE and ZONE:PROJECT:NAME.
+func zoneFromPluginArg(plugin, arg string) string {
 	switch plugin {
 	case "route53", "clouddns":
 		arg, _, _ = strings.Cut(arg, ":")
@@ -118,10 +119,10 @@ func zoneIn(plugin, arg string) string {
 	return arg
 }
 
-func portOf(port string) string { return cmp.Or(port, "53") }
+func portOrDefault(port string) string { return cmp.Or(port, "53") }
 
-// against returns why a handler conflicts with the entry, or else an optional note.
-func (e Entry) against(k claim) (why, note string) {
+// describeConflict returns why a handler conflicts with the entry, or else an optional note.
+func (e Entry) describeConflict(k zoneHandler) (why, note string) {
 	names := []string{e.Zone}
 	for _, d := range e.Domains {
 		names = append(names, d.Names...)
@@ -130,24 +131,25 @@ func (e Entry) against(k claim) (why, note string) {
 		switch {
 		case k.zone == name:
 			return fmt.Sprintf("cannot add the stub entry, because %s already handles queries for %s. Remove that configuration first",
-				k.by, bare(name)), ""
-		case dns.Within(k.zone, name):
+				k.description, trimTrailingDot(name)), ""
+		case dns.IsInZone(k.zone, name):
 			return fmt.Sprintf("cannot add the stub entry for %s, because %s would still handle queries for the subdomain %s. Remove "+
-				"that configuration first", bare(name), k.by, bare(k.zone)), ""
+				"that configuration first", trimTrailingDot(name), k.description, trimTrailingDot(k.zone)), ""
 		}
 	}
 	switch {
-	case k.zone == "." || !dns.Within(e.Zone, k.zone):
+	case k.zone == "." || !dns.IsInZone(e.Zone, k.zone):
 		return "", ""
-	case k.holds && e.hides:
+	case k.authoritative && e.allowShadowing:
 		return "", fmt.Sprintf("%s serves its own records for %s. Any of those records under %s are hidden by quorate's stub entry, "+
-			"which forwards that zone", k.by, bare(k.zone), bare(e.Zone))
-	case k.holds:
+			"which forwards that zone", k.description, trimTrailingDot(k.zone), trimTrailingDot(e.Zone))
+	case k.authoritative:
 		return fmt.Sprintf("%s serves its own records for %s. quorate's stub entry would hide any of those records under %s. If you "+
-			"have no DNS records under that name, re-run with --force", k.by, bare(k.zone), bare(e.Zone)), ""
+			"have no DNS records under that name, re-run with --force", k.description, trimTrailingDot(k.zone), trimTrailingDot(e.Zone)), ""
 	}
-	return "", fmt.Sprintf("%s forwards queries for %s. This is not a conflict, because the stub entry takes precedence for %s", k.by,
-		bare(k.zone), bare(e.Zone))
+	return "", fmt.Sprintf("%s forwards queries for %s. This is not a conflict, because the stub entry takes precedence for %s",
+		k.description,
+		trimTrailingDot(k.zone), trimTrailingDot(e.Zone))
 }
 
-func bare(name string) string { return strings.TrimSuffix(name, ".") }
+func trimTrailingDot(name string) string { return strings.TrimSuffix(name, ".") }

@@ -9,23 +9,23 @@ import (
 // corefile is a Corefile, parsed as far as needed to edit a stub entry.
 type corefile struct {
 	data     string
-	tokens   []token
-	blocks   []block
-	imports  []directive // top-level imports
-	comments []comment
-	snippets map[string][]directive
+	tokens   []corefileToken
+	blocks   []serverBlock
+	imports  []pluginDirective // top-level imports
+	comments []lineComment
+	snippets map[string][]pluginDirective
 }
 
-// block is a server block or a snippet.
-type block struct {
-	keys       []token // as written
-	directives []directive
+// serverBlock is a server block or a snippet.
+type serverBlock struct {
+	zoneKeys   []corefileToken // as written
+	directives []pluginDirective
 	line       int
-	at, to     int  // byte offsets, from the first key to after the closing brace
-	braces     bool // without braces, a block extends to the end of the file
+	start, end int  // byte offsets, from the first key to after the closing brace
+	hasBraces  bool // without braces, a block extends to the end of the file
 }
 
-type directive struct {
+type pluginDirective struct {
 	name string
 	args []string // only those before any opening brace
 	line int
@@ -33,51 +33,51 @@ type directive struct {
 	nested bool
 }
 
-// parser follows coredns/caddy, caddyfile/parse.go.
-type parser struct {
+// corefileParser follows coredns/caddy, caddyfile/parse.go.
+type corefileParser struct {
 	*corefile
-	at int
+	pos int
 }
 
 // parseCorefile expands neither file imports nor environment variables.
 func parseCorefile(data string) (*corefile, error) {
-	l, err := lex(data)
+	l, err := lexCorefile(data)
 	if err != nil {
 		return nil, err
 	}
-	p := &parser{corefile: &corefile{data: data, tokens: l.tokens, comments: l.comments, snippets: map[string][]directive{}}}
-	for p.at < len(p.tokens) {
-		if err := p.block(); err != nil {
+	p := &corefileParser{corefile: &corefile{data: data, tokens: l.tokens, comments: l.comments, snippets: map[string][]pluginDirective{}}}
+	for p.pos < len(p.tokens) {
+		if err := p.parseBlock(); err != nil {
 			return nil, err
 		}
 	}
 	return p.corefile, nil
 }
 
-func (p *parser) more() bool { return p.at < len(p.tokens) }
+func (p *corefileParser) hasMoreTokens() bool { return p.pos < len(p.tokens) }
 
-func (p *parser) text() string { return p.tokens[p.at].text }
+func (p *corefileParser) tokenText() string { return p.tokens[p.pos].text }
 
-func (p *parser) newLine() bool {
-	return p.at == 0 || p.tokens[p.at-1].ends < p.tokens[p.at].line
+func (p *corefileParser) atLineStart() bool {
+	return p.pos == 0 || p.tokens[p.pos-1].endLine < p.tokens[p.pos].line
 }
 
-func (p *parser) block() error {
-	b := block{line: p.tokens[p.at].line, at: p.tokens[p.at].at}
-	if err := p.keys(&b); err != nil {
+func (p *corefileParser) parseBlock() error {
+	b := serverBlock{line: p.tokens[p.pos].line, start: p.tokens[p.pos].start}
+	if err := p.parseZoneKeys(&b); err != nil {
 		return err
 	}
-	if len(b.keys) == 0 && !p.more() {
+	if len(b.zoneKeys) == 0 && !p.hasMoreTokens() {
 		return nil // the file ends with an import
 	}
-	if p.more() && p.text() == "{" {
-		if len(b.keys) == 0 {
-			return &SyntaxError{Line: p.tokens[p.at].line, Why: "the server block has no zone"}
+	if p.hasMoreTokens() && p.tokenText() == "{" {
+		if len(b.zoneKeys) == 0 {
+			return &SyntaxError{Line: p.tokens[p.pos].line, Why: "the server block has no zone"}
 		}
-		b.braces = true
-		p.at++
+		b.hasBraces = true
+		p.pos++
 	}
-	if err := p.directives(&b); err != nil {
+	if err := p.parseDirectives(&b); err != nil {
 		return err
 	}
 	if name, ok := snippetName(b); ok {
@@ -88,44 +88,44 @@ func (p *parser) block() error {
 }
 
 // snippetName returns the name of a block of the form (name).
-func snippetName(b block) (string, bool) {
-	if len(b.keys) != 1 {
+func snippetName(b serverBlock) (string, bool) {
+	if len(b.zoneKeys) != 1 {
 		return "", false
 	}
-	name, ok := strings.CutPrefix(b.keys[0].text, "(")
+	name, ok := strings.CutPrefix(b.zoneKeys[0].text, "(")
 	if !ok {
 		return "", false
 	}
 	return strings.CutSuffix(name, ")")
 }
 
-// keys reads up to an opening brace, or a line that does not end with a comma.
-func (p *parser) keys(b *block) error {
+// parseZoneKeys reads up to an opening brace, or a line that does not end with a comma.
+func (p *corefileParser) parseZoneKeys(b *serverBlock) error {
 	expecting := false
-	for p.more() {
+	for p.hasMoreTokens() {
 		switch {
-		case p.text() == "import" && p.newLine():
-			p.imports = append(p.imports, p.line())
-			if len(b.keys) == 0 && p.more() {
-				b.line, b.at = p.tokens[p.at].line, p.tokens[p.at].at
+		case p.tokenText() == "import" && p.atLineStart():
+			p.imports = append(p.imports, p.parseLineAsDirective())
+			if len(b.zoneKeys) == 0 && p.hasMoreTokens() {
+				b.line, b.start = p.tokens[p.pos].line, p.tokens[p.pos].start
 			}
 			continue
-		case p.text() == "{":
+		case p.tokenText() == "{":
 			if expecting {
-				return &SyntaxError{Line: p.tokens[p.at].line, Why: "a zone is missing after the comma"}
+				return &SyntaxError{Line: p.tokens[p.pos].line, Why: "a zone is missing after the comma"}
 			}
 			return nil
 		}
-		key := p.tokens[p.at]
+		key := p.tokens[p.pos]
 		if key.text == "}" {
 			return &SyntaxError{Line: key.line, Why: "unmatched closing brace"}
 		}
 		if key.text != "" {
 			key.text, expecting = strings.CutSuffix(key.text, ",")
-			b.keys = append(b.keys, key)
+			b.zoneKeys = append(b.zoneKeys, key)
 		}
-		p.at++
-		if !expecting && p.more() && p.newLine() {
+		p.pos++
+		if !expecting && p.hasMoreTokens() && p.atLineStart() {
 			return nil
 		}
 	}
@@ -135,49 +135,49 @@ func (p *parser) keys(b *block) error {
 	return nil
 }
 
-func (p *parser) line() directive {
-	d := directive{name: p.text(), line: p.tokens[p.at].line}
-	for p.at++; p.more() && !p.newLine(); p.at++ {
-		d.args = append(d.args, p.text())
+func (p *corefileParser) parseLineAsDirective() pluginDirective {
+	d := pluginDirective{name: p.tokenText(), line: p.tokens[p.pos].line}
+	for p.pos++; p.hasMoreTokens() && !p.atLineStart(); p.pos++ {
+		d.args = append(d.args, p.tokenText())
 	}
 	return d
 }
 
-func (p *parser) directives(b *block) error {
-	for p.more() {
-		if p.text() == "}" {
-			if !b.braces {
-				return &SyntaxError{Line: p.tokens[p.at].line, Why: "unmatched closing brace"}
+func (p *corefileParser) parseDirectives(b *serverBlock) error {
+	for p.hasMoreTokens() {
+		if p.tokenText() == "}" {
+			if !b.hasBraces {
+				return &SyntaxError{Line: p.tokens[p.pos].line, Why: "unmatched closing brace"}
 			}
-			b.to = p.tokens[p.at].to
-			p.at++
+			b.end = p.tokens[p.pos].end
+			p.pos++
 			return nil
 		}
-		d, err := p.directive()
+		d, err := p.parseDirective()
 		if err != nil {
 			return err
 		}
 		b.directives = append(b.directives, d)
 	}
-	if b.braces {
+	if b.hasBraces {
 		return &SyntaxError{Line: b.line, Why: "the block that starts here has no closing brace"}
 	}
-	b.to = len(p.data)
+	b.end = len(p.data)
 	return nil
 }
 
-// directive reads a plugin's line and its nested block.
-func (p *parser) directive() (directive, error) {
-	d := directive{name: p.text(), line: p.tokens[p.at].line}
+// parseDirective reads a plugin's line and its nested block.
+func (p *corefileParser) parseDirective() (pluginDirective, error) {
+	d := pluginDirective{name: p.tokenText(), line: p.tokens[p.pos].line}
 	depth := 0
-	for p.at++; p.more(); p.at++ {
-		switch text := p.text(); {
+	for p.pos++; p.hasMoreTokens(); p.pos++ {
+		switch text := p.tokenText(); {
 		case text == "{":
 			depth, d.nested = depth+1, true
-		case depth == 0 && p.newLine():
+		case depth == 0 && p.atLineStart():
 			return d, nil
 		case text == "}" && depth == 0:
-			return d, &SyntaxError{Line: p.tokens[p.at].line, Why: "a closing brace must be on its own line"}
+			return d, &SyntaxError{Line: p.tokens[p.pos].line, Why: "a closing brace must be on its own line"}
 		case text == "}":
 			depth--
 		case !d.nested:
@@ -190,23 +190,25 @@ func (p *parser) directive() (directive, error) {
 	return d, nil
 }
 
-// servers excludes snippets.
-func (c *corefile) servers() []block {
-	return slices.DeleteFunc(slices.Clone(c.blocks), func(b block) bool { _, snippet := snippetName(b); return snippet })
+// serverBlocks excludes snippets.
+func (c *corefile) serverBlocks() []serverBlock {
+	return slices.DeleteFunc(slices.Clone(c.blocks), func(b serverBlock) bool { _, snippet := snippetName(b); return snippet })
 }
 
-// expanded returns a block's directives with imported snippets inlined.
-func (c *corefile) expanded(b block) []directive { return c.expand(b.directives, 0) }
+// expandedDirectives returns a block's directives with imported snippets inlined.
+func (c *corefile) expandedDirectives(b serverBlock) []pluginDirective {
+	return c.expandSnippets(b.directives, 0)
+}
 
-// maxImports stops import cycles, which CoreDNS would reject.
-const maxImports = 8
+// maxImportDepth stops import cycles, which CoreDNS would reject.
+const maxImportDepth = 8
 
-func (c *corefile) expand(directives []directive, depth int) []directive {
-	var out []directive
+func (c *corefile) expandSnippets(directives []pluginDirective, depth int) []pluginDirective {
+	var out []pluginDirective
 	for _, d := range directives {
-		if d.name == "import" && len(d.args) > 0 && depth < maxImports {
+		if d.name == "import" && len(d.args) > 0 && depth < maxImportDepth {
 			if snippet, ok := c.snippets[d.args[0]]; ok {
-				for _, inner := range c.expand(snippet, depth+1) {
+				for _, inner := range c.expandSnippets(snippet, depth+1) {
 					inner.line = d.line
 					out = append(out, inner)
 				}
@@ -218,10 +220,10 @@ func (c *corefile) expand(directives []directive, depth int) []directive {
 	return out
 }
 
-// openEnded returns an error if a block without braces would absorb appended text.
-func (c *corefile) openEnded(where string) error {
+// checkAppendable returns an error if a block without braces would absorb appended text.
+func (c *corefile) checkAppendable(where string) error {
 	for _, b := range c.blocks {
-		if !b.braces {
+		if !b.hasBraces {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
 				Line: b.line, Why: "this server block has no braces, so it extends to the end of the file and the stub entry cannot " +
 					"follow it. Add braces to the block",
@@ -229,7 +231,8 @@ func (c *corefile) openEnded(where string) error {
 		}
 	}
 	for _, d := range c.imports {
-		if brought := c.expand([]directive{d}, 0); len(brought) > 0 && brought[0].name != "import" && !brought[len(brought)-1].nested {
+		if imported := c.expandSnippets([]pluginDirective{d}, 0); len(imported) > 0 && imported[0].name != "import" &&
+			!imported[len(imported)-1].nested {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
 				Line: d.line, Why: "cannot add the stub entry after this import: the imported server block has no braces, so CoreDNS " +
 					"would read the entry as part of it. Move the import inside a server block that has braces",

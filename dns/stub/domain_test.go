@@ -7,10 +7,10 @@ import (
 
 func TestClusterDomain(t *testing.T) {
 	for name, test := range map[string][2]string{
-		"usual":                {kubeadm, "cluster.local"},
-		"another":              {strings.ReplaceAll(kubeadm, "cluster.local", "k8s.corp.example"), "k8s.corp.example"},
-		"reverse zones first":  {strings.ReplaceAll(kubeadm, "cluster.local in-addr.arpa", "in-addr.arpa corp"), "corp"},
-		"from the environment": {strings.ReplaceAll(kubeadm, "cluster.local", "{$DOMAIN}"), ""},
+		"usual":                {kubeadmCorefile, "cluster.local"},
+		"another":              {strings.ReplaceAll(kubeadmCorefile, "cluster.local", "k8s.corp.example"), "k8s.corp.example"},
+		"reverse zones first":  {strings.ReplaceAll(kubeadmCorefile, "cluster.local in-addr.arpa", "in-addr.arpa corp"), "corp"},
+		"from the environment": {strings.ReplaceAll(kubeadmCorefile, "cluster.local", "{$DOMAIN}"), ""},
 		"no Corefile":          {"", ""},
 		"broken":               {".:53 {", ""},
 	} {

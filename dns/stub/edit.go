@@ -25,21 +25,21 @@ type Edit struct {
 // Annotation is a change to the ConfigMap annotation that marks an entry in a format without comments.
 type Annotation struct{ Key, Before, After string } // an empty value means absent
 
-// Changes reports whether the edit is allowed and changes anything.
-func (e Edit) Changes() bool {
+// HasChanges reports whether the edit is allowed and changes anything.
+func (e Edit) HasChanges() bool {
 	return e.Refusal == nil && (e.Existed != e.Exists || e.Before != e.After || e.Annotation.Before != e.Annotation.After)
 }
 
-// EditedError reports an entry that was modified outside quorate.
-type EditedError struct{ Where, Why string }
+// ExternalEditError reports an entry that was modified outside quorate.
+type ExternalEditError struct{ Where, Why string }
 
 // Error returns the modification and how to override it.
-func (e *EditedError) Error() string {
+func (e *ExternalEditError) Error() string {
 	return fmt.Sprintf("%s: %s; pass --force to overwrite it", e.Where, e.Why)
 }
 
-// refuse collects refusals and keeps the state of the first.
-func (e *Edit) refuse(state State, err error) {
+// addRefusal collects refusals and keeps the state of the first.
+func (e *Edit) addRefusal(state State, err error) {
 	if e.Refusal == nil {
 		e.State, e.Why = state, err.Error()
 		e.Refusal = err
@@ -48,67 +48,67 @@ func (e *Edit) refuse(state State, err error) {
 	e.Refusal = errors.Join(e.Refusal, err)
 }
 
-// without removes the entry unless that is refused. If there is no entry, conflicts become notes, because they may be an entry that lost
-// its markers.
-func (e *Edit) without(c *corefile, own *fragment, others error) string {
-	e.anyway()
-	if own == nil && others != nil {
-		e.Notes = append(e.Notes, strings.Split(others.Error(), "\n")...)
+// textWithoutEntry removes the entry unless that is refused. If there is no entry, conflicts become notes, because they may be an entry
+// that lost its markers.
+func (e *Edit) textWithoutEntry(c *corefile, own *managedFragment, conflicts error) string {
+	e.treatOutdatedAsPresent()
+	if own == nil && conflicts != nil {
+		e.Notes = append(e.Notes, strings.Split(conflicts.Error(), "\n")...)
 	}
 	if own == nil || e.Refusal != nil {
 		return c.data
 	}
-	return c.remove(own)
+	return c.removeFragment(own)
 }
 
-// anyway is used for removal, where the entry's content does not matter.
-func (e *Edit) anyway() {
+// treatOutdatedAsPresent is used for removal, where the entry's content does not matter.
+func (e *Edit) treatOutdatedAsPresent() {
 	if e.State == Outdated {
 		e.State, e.Why = Present, ""
 	}
 }
 
-// Part is the planned edit for one cluster.
-type Part struct {
+// ClusterEdit is the planned edit for one cluster.
+type ClusterEdit struct {
 	Cluster string
 	Flavour Flavour
 	Edit    Edit
 	Silent  error // set if the cluster is unreachable, in which case Edit is unknown
 }
 
-// Changes reports whether anything would be written.
-func (p Part) Changes() bool { return p.Silent == nil && p.Edit.Changes() }
+// HasChanges reports whether anything would be written.
+func (p ClusterEdit) HasChanges() bool { return p.Silent == nil && p.Edit.HasChanges() }
 
-// ByAddOn reports whether there is a change that quorate cannot write, because an add-on or operator would revert it or the configuration
-// is outside the cluster.
-func (p Part) ByAddOn() bool { return p.Flavour.IsPrinted() && p.Changes() }
+// NeedsManualChange reports whether there is a change that quorate cannot write, because an add-on or operator would revert it or the
+// configuration is outside the cluster.
+func (p ClusterEdit) NeedsManualChange() bool { return p.Flavour.IsAppliedManually() && p.HasChanges() }
 
-// Refused reports whether the edit is refused.
-func (p Part) Refused() bool { return p.Silent == nil && p.Edit.Refusal != nil }
+// IsRefused reports whether the edit is refused.
+func (p ClusterEdit) IsRefused() bool { return p.Silent == nil && p.Edit.Refusal != nil }
 
-// Unsettled reports whether the cluster is reachable and its entry's state is not Present.
-func (p Part) Unsettled() bool { return p.Silent == nil && p.Edit.State != Present }
+// IsOutOfSync reports whether the cluster is reachable and its entry's state is not Present.
+func (p ClusterEdit) IsOutOfSync() bool { return p.Silent == nil && p.Edit.State != Present }
 
 // Verdict says whether the edits of several clusters can be written together.
 type Verdict string
 
 // The verdicts, in order of precedence.
 const (
-	AddOnWrites Verdict = "add-on writes" // an edit must be applied manually
-	Refused     Verdict = "refused"       // an edit is refused
-	Writable    Verdict = "writable"
-	Settled     Verdict = "settled" // there is nothing to write
+	VerdictManualChange Verdict = "add-on writes" // an edit must be applied manually
+	VerdictRefused      Verdict = "refused"       // an edit is refused
+	VerdictWritable     Verdict = "writable"
+	VerdictUpToDate     Verdict = "settled" // there is nothing to write
 )
 
-// Judge returns the verdict for the edits of all clusters.
-func Judge(parts []Part) Verdict {
+// CombinedVerdict returns the verdict for the edits of all clusters.
+func CombinedVerdict(edits []ClusterEdit) Verdict {
 	switch {
-	case slices.ContainsFunc(parts, Part.ByAddOn):
-		return AddOnWrites
-	case slices.ContainsFunc(parts, Part.Refused):
-		return Refused
-	case slices.ContainsFunc(parts, Part.Changes):
-		return Writable
+	case slices.ContainsFunc(edits, ClusterEdit.NeedsManualChange):
+		return VerdictManualChange
+	case slices.ContainsFunc(edits, ClusterEdit.IsRefused):
+		return VerdictRefused
+	case slices.ContainsFunc(edits, ClusterEdit.HasChanges):
+		return VerdictWritable
 	}
-	return Settled
+	return VerdictUpToDate
 }

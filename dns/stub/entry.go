@@ -16,10 +16,10 @@ import (
 
 // Entry is the stub configuration for one deployment in one cluster's DNS.
 type Entry struct {
-	Deployment string
-	Zone       string // canonical
-	Domains    []Domain
-	hides      bool // Zone may shadow records that are served for a parent zone
+	Deployment     string
+	Zone           string // canonical
+	Domains        []Domain
+	allowShadowing bool // Zone may shadow records that are served for a parent zone
 }
 
 // Domain is a group of names that are forwarded or rewritten in the same way.
@@ -71,11 +71,11 @@ func Chain(in ChainInput, cluster string) (Entry, error) {
 	entry := Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}
 	var problems error
 	for _, c := range t.OrderedClusters() {
-		d := Domain{Comment: "The replicas of " + c.Name + ".", Names: in.names(c)}
+		d := Domain{Comment: "The replicas of " + c.Name + ".", Names: in.clusterExclusiveNames(c)}
 		if c.Name == cluster {
 			var err error
 			d.Comment = "The replicas of this cluster."
-			d.Rewrites, err = in.rewrites(c)
+			d.Rewrites, err = in.serviceRewrites(c)
 			problems = errors.Join(problems, err)
 		} else if d.To = in.Servers[c.Name]; len(d.To) == 0 {
 			problems = errors.Join(problems, fmt.Errorf("cluster %s: no address is configured at which other clusters can reach its DNS "+
@@ -83,27 +83,27 @@ func Chain(in ChainInput, cluster string) (Entry, error) {
 		}
 		entry.Domains = append(entry.Domains, d)
 	}
-	return entry, cmp.Or(problems, in.distinct())
+	return entry, cmp.Or(problems, in.checkDistinctServers())
 }
 
-// distinct rejects a DNS server address that two clusters share, which would cause a forwarding loop.
-func (in ChainInput) distinct() error {
-	of := map[netip.AddrPort]string{}
+// checkDistinctServers rejects a DNS server address that two clusters share, which would cause a forwarding loop.
+func (in ChainInput) checkDistinctServers() error {
+	clusterByServer := map[netip.AddrPort]string{}
 	var problems error
 	for _, cluster := range slices.Sorted(maps.Keys(in.Servers)) {
 		for _, server := range in.Servers[cluster] {
-			if other, twice := of[server]; twice && other != cluster {
+			if other, twice := clusterByServer[server]; twice && other != cluster {
 				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("%s is configured as the DNS server of both %s and %s. "+
 					"Each cluster needs its own DNS server address", server, other, cluster)})
 			}
-			of[server] = cluster
+			clusterByServer[server] = cluster
 		}
 	}
 	return problems
 }
 
-// names returns the names that resolve only to this cluster's replicas.
-func (in ChainInput) names(c regions.Cluster) []string {
+// clusterExclusiveNames returns the names that resolve only to this cluster's replicas.
+func (in ChainInput) clusterExclusiveNames(c regions.Cluster) []string {
 	zone := in.Topology.Spec.DNS.Zone
 	out := []string{dns.ClusterName(zone, c.Name)}
 	for _, r := range in.Topology.Spec.Regions {
@@ -113,13 +113,13 @@ func (in ChainInput) names(c regions.Cluster) []string {
 	}
 	for i, id := range in.Slots {
 		if id.Cluster == c.Name {
-			out = append(out, dns.SlotName(zone, i))
+			out = append(out, dns.SeedName(zone, i))
 		}
 	}
 	return out
 }
 
-func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
+func (in ChainInput) serviceRewrites(c regions.Cluster) ([]Rewrite, error) {
 	t, zone := in.Topology, in.Topology.Spec.DNS.Zone
 	own := dns.ClusterName(zone, c.Name)
 	var out []Rewrite
@@ -139,7 +139,7 @@ func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
 	for i, id := range in.Slots {
 		if id.Cluster == c.Name {
 			out = append(out, Rewrite{
-				Exact: true, From: dns.SlotName(zone, i), To: strings.Join([]string{
+				Exact: true, From: dns.SeedName(zone, i), To: strings.Join([]string{
 					id.Pod(), in.Services[id.Pool], c.Namespace,
 					"svc",
 				}, "."),
@@ -150,7 +150,7 @@ func (in ChainInput) rewrites(c regions.Cluster) ([]Rewrite, error) {
 		return out, nil // no single Service covers all replicas, so the cluster name has no rewrite
 	}
 	for service := range services {
-		for _, name := range in.names(c) {
+		for _, name := range in.clusterExclusiveNames(c) {
 			if !slices.ContainsFunc(out, func(r Rewrite) bool { return r.Exact && r.From == name }) {
 				out = append(out, Rewrite{Exact: true, From: name, To: service + "." + c.Namespace + ".svc"})
 			}

@@ -11,9 +11,9 @@ import (
 )
 
 // Each conflict causes a refusal or a note, with its line number.
-func TestForeign(t *testing.T) {
+func TestConflictingServerBlocks(t *testing.T) {
 	t.Parallel()
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		text    string
 		refused bool
@@ -39,24 +39,24 @@ func TestForeign(t *testing.T) {
 		{"(s) {\n  a.org {\n    log\n  }\n}\nimport s\n", false},
 		{". {\n  template ANY ANY bank.db.example.com {\n    rcode REFUSED\n  }\n}\n", true},
 	} {
-		edit := planned(t, corefileInput(test.text, delegation(t, "10.96.0.53")))
+		edit := mustPlan(t, corefileInput(test.text, mustDelegationEntry(t, "10.96.0.53")))
 		if (edit.Refusal != nil) != test.refused || test.refused != (edit.State == Foreign) {
 			t.Errorf("%s\n%s %v", test.text, edit.State, edit.Refusal)
 		}
-		fmt.Fprintf(&said, "%q\n", test.text)
+		fmt.Fprintf(&output, "%q\n", test.text)
 		if edit.Refusal != nil {
-			fmt.Fprintln(&said, "refused:", edit.Refusal)
+			fmt.Fprintln(&output, "refused:", edit.Refusal)
 		}
 		for _, note := range edit.Notes {
-			fmt.Fprintln(&said, "note:", note)
+			fmt.Fprintln(&output, "note:", note)
 		}
 	}
-	golden.Assert(t, said.String(), "foreign.golden")
+	golden.Assert(t, output.String(), "foreign.golden")
 }
 
-func TestUnreadable(t *testing.T) {
+func TestCorefileSyntaxErrors(t *testing.T) {
 	t.Parallel()
-	var said strings.Builder
+	var output strings.Builder
 	for _, text := range []string{
 		". {\n  log\n",
 		". {\n  log\n}\n}\n",
@@ -69,35 +69,36 @@ func TestUnreadable(t *testing.T) {
 		". {\n# quorate:begin bank 0\nerrors\n}",
 		"# quorate:begin bank 0\n. {\n# quorate:end bank\nerrors\n}\n",
 	} {
-		_, err := Plan(corefileInput(text, delegation(t, "10.96.0.53")))
+		_, err := Plan(corefileInput(text, mustDelegationEntry(t, "10.96.0.53")))
 		if _, ok := errors.AsType[*SyntaxError](err); !ok {
 			t.Errorf("%q: %v", text, err)
 		}
-		fmt.Fprintf(&said, "%q: %v\n", text, err)
+		fmt.Fprintf(&output, "%q: %v\n", text, err)
 	}
-	golden.Assert(t, said.String(), "errors-corefile.golden")
+	golden.Assert(t, output.String(), "errors-corefile.golden")
 }
 
-func TestLoops(t *testing.T) {
+func TestForwardingToSelfIsRefused(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		text, to string
 		own      []netip.AddrPort
 		loop     bool
 	}{
-		"its own Service":  {kubeadm, "10.96.0.10", []netip.AddrPort{addr("10.96.0.10")}, true},
-		"its loopback":     {kubeadm, "127.0.0.1", nil, true},
+		"its own Service":  {kubeadmCorefile, "10.96.0.10", []netip.AddrPort{mustParseServer("10.96.0.10")}, true},
+		"its loopback":     {kubeadmCorefile, "127.0.0.1", nil, true},
 		"where it listens": {".:53 {\n  bind 169.254.20.10\n  forward . 10.96.0.10\n}\n", "169.254.20.10", nil, true},
-		"another port":     {kubeadm, "127.0.0.1:1053", nil, false},
+		"another port":     {kubeadmCorefile, "127.0.0.1:1053", nil, false},
 	} {
-		in := corefileInput(test.text, delegation(t, test.to))
+		in := corefileInput(test.text, mustDelegationEntry(t, test.to))
 		in.Own = test.own
-		edit := planned(t, in)
+		edit := mustPlan(t, in)
 		loop, ok := errors.AsType[*LoopError](edit.Refusal)
-		if ok != test.loop || (edit.Refusal != nil) != test.loop || ok && !strings.Contains(loop.Error(), addr(test.to).String()) {
+		if ok != test.loop || (edit.Refusal != nil) != test.loop || ok && !strings.Contains(loop.Error(),
+			mustParseServer(test.to).String()) {
 			t.Errorf("%s: %v", name, edit.Refusal)
 		}
-		if beside := name == "another port"; beside != strings.Contains(strings.Join(edit.Notes, "\n"), "127.0.0.1:1053") {
+		if wantNote := name == "another port"; wantNote != strings.Contains(strings.Join(edit.Notes, "\n"), "127.0.0.1:1053") {
 			t.Errorf("%s: notes %q", name, edit.Notes)
 		}
 	}

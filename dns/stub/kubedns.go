@@ -13,62 +13,62 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// stubAnnotation marks a deployment's stubDomains entry on the ConfigMap, because JSON has no comments.
-const stubAnnotation = "quorate.dev/stub-domain."
+// stubAnnotationPrefix marks a deployment's stubDomains entry on the ConfigMap, because JSON has no comments.
+const stubAnnotationPrefix = "quorate.dev/stub-domain."
 
-type stubNote struct {
+type stubAnnotationValue struct {
 	Zone string `json:"zone"`
 	Hash string `json:"hash"`
 	// Made is set if quorate created the stubDomains key.
 	Made bool `json:"made,omitempty"`
 }
 
-type pair struct {
-	key             string
-	value           json.RawMessage
-	at, valueAt, to int // byte offsets
+type jsonMember struct {
+	key                       string
+	value                     json.RawMessage
+	keyStart, valueStart, end int // byte offsets
 }
 
-// object edits the members of a JSON object and preserves its formatting.
-type object struct {
-	text  string
-	open  int // offset after the opening brace
-	close int // offset of the closing brace
-	pairs []pair
+// editableJSONObject edits the members of a JSON object and preserves its formatting.
+type editableJSONObject struct {
+	text    string
+	open    int // offset after the opening brace
+	close   int // offset of the closing brace
+	members []jsonMember
 }
 
-// parseObject rejects duplicate keys and trailing data.
-func parseObject(text string) (*object, error) {
+// parseJSONObject rejects duplicate keys and trailing data.
+func parseJSONObject(text string) (*editableJSONObject, error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	first, err := d.Token()
 	if err != nil {
-		return nil, jsonError(text, d, err)
+		return nil, jsonSyntaxError(text, d, err)
 	}
 	if first != json.Delim('{') {
 		return nil, errors.New("the value is not a JSON object")
 	}
-	o := &object{text: text, open: int(d.InputOffset())}
+	o := &editableJSONObject{text: text, open: int(d.InputOffset())}
 	for d.More() {
 		key, err := d.Token()
 		if err != nil {
-			return nil, jsonError(text, d, err)
+			return nil, jsonSyntaxError(text, d, err)
 		}
-		p := pair{to: int(d.InputOffset())}
+		p := jsonMember{end: int(d.InputOffset())}
 		p.key, _ = key.(string) // the decoder rejects non-string keys
-		p.at = o.end()
-		p.at += strings.IndexByte(text[p.at:], '"')
+		p.keyStart = o.lastMemberEnd()
+		p.keyStart += strings.IndexByte(text[p.keyStart:], '"')
 		if err := d.Decode(&p.value); err != nil {
-			return nil, jsonError(text, d, err)
+			return nil, jsonSyntaxError(text, d, err)
 		}
-		p.to = int(d.InputOffset())
-		p.valueAt = p.to - len(p.value)
-		if slices.ContainsFunc(o.pairs, func(other pair) bool { return other.key == p.key }) {
+		p.end = int(d.InputOffset())
+		p.valueStart = p.end - len(p.value)
+		if slices.ContainsFunc(o.members, func(other jsonMember) bool { return other.key == p.key }) {
 			return nil, fmt.Errorf("duplicate key %q", p.key)
 		}
-		o.pairs = append(o.pairs, p)
+		o.members = append(o.members, p)
 	}
 	if _, err := d.Token(); err != nil {
-		return nil, jsonError(text, d, err)
+		return nil, jsonSyntaxError(text, d, err)
 	}
 	o.close = int(d.InputOffset()) - 1
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
@@ -77,55 +77,55 @@ func parseObject(text string) (*object, error) {
 	return o, nil
 }
 
-func jsonError(text string, d *json.Decoder, err error) error {
+func jsonSyntaxError(text string, d *json.Decoder, err error) error {
 	line := 1 + strings.Count(text[:min(int(d.InputOffset()), len(text))], "\n")
 	return &SyntaxError{Line: line, Why: "invalid JSON: " + err.Error()}
 }
 
-// end returns the offset after the last member, or after the opening brace.
-func (o *object) end() int {
-	if n := len(o.pairs); n > 0 {
-		return o.pairs[n-1].to
+// lastMemberEnd returns the offset after the last member, or after the opening brace.
+func (o *editableJSONObject) lastMemberEnd() int {
+	if n := len(o.members); n > 0 {
+		return o.members[n-1].end
 	}
 	return o.open
 }
 
-// index returns -1 if the key is missing or empty.
-func (o *object) index(key string) int {
+// memberIndex returns -1 if the key is missing or empty.
+func (o *editableJSONObject) memberIndex(key string) int {
 	if key == "" {
 		return -1
 	}
-	return slices.IndexFunc(o.pairs, func(p pair) bool { return p.key == key })
+	return slices.IndexFunc(o.members, func(p jsonMember) bool { return p.key == key })
 }
 
-// set replaces a member's value, or appends a member with the indentation of the first.
-func (o *object) set(key, value string) string {
-	if i := o.index(key); i >= 0 {
-		p := o.pairs[i]
-		return o.text[:p.valueAt] + value + o.text[p.to:]
+// setMember replaces a member's value, or appends a member with the indentation of the first.
+func (o *editableJSONObject) setMember(key, value string) string {
+	if i := o.memberIndex(key); i >= 0 {
+		p := o.members[i]
+		return o.text[:p.valueStart] + value + o.text[p.end:]
 	}
-	member := quoted(key) + ": " + value
-	if len(o.pairs) > 0 {
-		member = "," + o.text[o.open:o.pairs[0].at] + member
+	member := quoteJSON(key) + ": " + value
+	if len(o.members) > 0 {
+		member = "," + o.text[o.open:o.members[0].keyStart] + member
 	}
-	return o.text[:o.end()] + member + o.text[o.end():]
+	return o.text[:o.lastMemberEnd()] + member + o.text[o.lastMemberEnd():]
 }
 
-// remove also removes the separating comma and white space.
-func (o *object) remove(key string) string {
-	i := o.index(key)
+// removeMember also removes the separating comma and white space.
+func (o *editableJSONObject) removeMember(key string) string {
+	i := o.memberIndex(key)
 	switch {
 	case i < 0:
 		return o.text
 	case i > 0:
-		return o.text[:o.pairs[i-1].to] + o.text[o.pairs[i].to:]
-	case len(o.pairs) > 1:
-		return o.text[:o.pairs[0].at] + o.text[o.pairs[1].at:]
+		return o.text[:o.members[i-1].end] + o.text[o.members[i].end:]
+	case len(o.members) > 1:
+		return o.text[:o.members[0].keyStart] + o.text[o.members[1].keyStart:]
 	}
-	return o.text[:o.pairs[0].at] + o.text[o.pairs[0].to:]
+	return o.text[:o.members[0].keyStart] + o.text[o.members[0].end:]
 }
 
-func quoted(s string) string {
+func quoteJSON(s string) string {
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
@@ -140,34 +140,34 @@ func (in Input) planStubDomains() (Edit, error) {
 	text, existed := in.Main.Data[StubDomainsKey]
 	edit := Edit{
 		Object: in.Main.Object, Key: StubDomainsKey, Before: text, After: text, Existed: existed, Exists: existed,
-		Annotation: Annotation{Key: stubAnnotation + in.Entry.Deployment},
+		Annotation: Annotation{Key: stubAnnotationPrefix + in.Entry.Deployment},
 	}
 	edit.Annotation.Before = in.Main.Annotations[edit.Annotation.Key]
 	edit.Annotation.After = edit.Annotation.Before
-	o := &object{text: "{}", open: 1, close: 1}
+	o := &editableJSONObject{text: "{}", open: 1, close: 1}
 	if strings.TrimSpace(text) != "" {
 		var err error
-		if o, err = parseObject(text); err != nil {
+		if o, err = parseJSONObject(text); err != nil {
 			return edit, fmt.Errorf("%s %s: %w", in.Main.Object, StubDomainsKey, err)
 		}
 	}
-	var note stubNote
-	if edit.Annotation.Before != "" && json.Unmarshal([]byte(edit.Annotation.Before), &note) != nil {
-		note = stubNote{Zone: "?"} // the annotation was modified
+	var annotation stubAnnotationValue
+	if edit.Annotation.Before != "" && json.Unmarshal([]byte(edit.Annotation.Before), &annotation) != nil {
+		annotation = stubAnnotationValue{Zone: "?"} // the annotation was modified
 	}
-	in.stubState(&edit, o, note)
+	in.checkStubDomainState(&edit, o, annotation)
 	if edit.Refusal != nil {
 		return edit, nil
 	}
 	if in.Remove {
-		return edit, in.removeStub(&edit, o, note)
+		return edit, in.removeStubDomain(&edit, o, annotation)
 	}
-	return edit, in.addStub(&edit, o, note)
+	return edit, in.addStubDomain(&edit, o, annotation)
 }
 
-// stubValue returns the JSON list of upstream servers. Only IPv4 addresses can have a port, because dnsmasq does not accept bracketed
+// stubDomainValue returns the JSON list of upstream servers. Only IPv4 addresses can have a port, because dnsmasq does not accept bracketed
 // IPv6 addresses (kubernetes/dns, pkg/dns/config/config.go and pkg/dnsmasq/nanny.go).
-func (in Input) stubValue() (string, error) {
+func (in Input) stubDomainValue() (string, error) {
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
 		return "", errors.New("--chain does not work here, because kube-dns cannot rewrite names. Omit --chain to forward the zone to " +
 			"an authoritative DNS server")
@@ -178,90 +178,90 @@ func (in Input) stubValue() (string, error) {
 			return "", fmt.Errorf("cannot forward to %s: kube-dns stubDomains support IPv6 addresses only on port %d. Use an IPv4 "+
 				"address", to, dnsPort)
 		}
-		addresses = append(addresses, quoted(servers([]netip.AddrPort{to})))
+		addresses = append(addresses, quoteJSON(formatUpstreams([]netip.AddrPort{to})))
 	}
 	return "[" + strings.Join(addresses, ", ") + "]", nil
 }
 
-// stubState sets the edit's state and refusals.
-func (in Input) stubState(edit *Edit, o *object, note stubNote) {
+// checkStubDomainState sets the edit's state and refusals.
+func (in Input) checkStubDomainState(edit *Edit, o *editableJSONObject, annotation stubAnnotationValue) {
 	where := in.Main.Object + " " + StubDomainsKey
-	zone := bare(in.Entry.Zone)
-	want, err := in.stubValue()
-	i := o.index(note.Zone)
+	zone := trimTrailingDot(in.Entry.Zone)
+	want, err := in.stubDomainValue()
+	i := o.memberIndex(annotation.Zone)
 	switch {
 	case i < 0:
 		edit.State = Absent
-	case digest(string(o.pairs[i].value)) != note.Hash:
+	case bodyDigest(string(o.members[i].value)) != annotation.Hash:
 		edit.State, edit.Why = Edited, "the stub entry was modified outside quorate"
-	case note.Zone != zone || string(o.pairs[i].value) != want:
+	case annotation.Zone != zone || string(o.members[i].value) != want:
 		edit.State, edit.Why = Outdated, "the stub entry was generated from an earlier version of the topology"
 	default:
 		edit.State = Present
 	}
 	if edit.State == Edited && !in.Force {
-		edit.refuse(Edited, &EditedError{Where: where, Why: edit.Why})
+		edit.addRefusal(Edited, &ExternalEditError{Where: where, Why: edit.Why})
 	}
 	if in.Remove {
-		edit.anyway()
+		edit.treatOutdatedAsPresent()
 		return
 	}
 	if err != nil {
-		edit.refuse(edit.State, err)
+		edit.addRefusal(edit.State, err)
 	}
-	var others []claim
-	for j, p := range o.pairs {
+	var others []zoneHandler
+	for j, p := range o.members {
 		if j != i {
-			others = append(others, claim{
-				zone: dns.Canonical(p.key), line: 1 + strings.Count(o.text[:p.at], "\n"),
-				by: "an existing stub domain",
+			others = append(others, zoneHandler{
+				zone: dns.Canonical(p.key), line: 1 + strings.Count(o.text[:p.keyStart], "\n"),
+				description: "an existing stub domain",
 			})
 		}
 	}
-	notes, problems := in.Entry.judge(where, others)
-	edit.Notes = slices.Concat(edit.Notes, notes, in.Entry.within())
-	if err := in.Entry.itself(Host{}, in.Own); err != nil {
+	notes, problems := in.Entry.checkZoneHandlers(where, others)
+	edit.Notes = slices.Concat(edit.Notes, notes, in.Entry.loopbackWarnings())
+	if err := in.Entry.checkNotForwardingToSelf(CoreDNSSettings{}, in.Own); err != nil {
 		problems = append(problems, err)
 	}
 	for _, err := range problems {
-		edit.refuse(Foreign, err)
+		edit.addRefusal(Foreign, err)
 	}
 }
 
-func (in Input) removeStub(edit *Edit, o *object, note stubNote) error {
+func (in Input) removeStubDomain(edit *Edit, o *editableJSONObject, annotation stubAnnotationValue) error {
 	edit.Annotation.After = ""
-	if o.index(note.Zone) < 0 {
+	if o.memberIndex(annotation.Zone) < 0 {
 		return nil
 	}
-	edit.After = o.remove(note.Zone)
-	rest, err := parseObject(edit.After)
+	edit.After = o.removeMember(annotation.Zone)
+	rest, err := parseJSONObject(edit.After)
 	if err != nil {
 		return err
 	}
-	if note.Made && len(rest.pairs) == 0 {
+	if annotation.Made && len(rest.members) == 0 {
 		edit.After, edit.Exists = "", false
 	}
 	return nil
 }
 
-func (in Input) addStub(edit *Edit, o *object, note stubNote) error {
-	zone := bare(in.Entry.Zone)
-	value, err := in.stubValue()
+func (in Input) addStubDomain(edit *Edit, o *editableJSONObject, annotation stubAnnotationValue) error {
+	zone := trimTrailingDot(in.Entry.Zone)
+	value, err := in.stubDomainValue()
 	if err != nil {
 		return err
 	}
-	if note.Zone != zone && o.index(note.Zone) >= 0 { // the zone was renamed
-		if o, err = parseObject(o.remove(note.Zone)); err != nil {
+	if annotation.Zone != zone && o.memberIndex(annotation.Zone) >= 0 { // the zone was renamed
+		if o, err = parseJSONObject(o.removeMember(annotation.Zone)); err != nil {
 			return err
 		}
 	}
-	if i := o.index(zone); i < 0 || string(o.pairs[i].value) != value {
-		edit.After = o.set(zone, value)
+	if i := o.memberIndex(zone); i < 0 || string(o.members[i].value) != value {
+		edit.After = o.setMember(zone, value)
 	}
-	made := note.Made || note.Zone == "" && strings.TrimSpace(edit.Before) == ""
-	encoded, err := json.Marshal(stubNote{Zone: zone, Hash: digest(value), Made: made})
+	created := annotation.Made || annotation.Zone == "" && strings.TrimSpace(edit.Before) == ""
+	encoded, err := json.Marshal(stubAnnotationValue{Zone: zone, Hash: bodyDigest(value), Made: created})
 	edit.Exists, edit.Annotation.After = true, string(encoded)
-	if _, bad := parseObject(edit.After); bad != nil {
+	if _, bad := parseJSONObject(edit.After); bad != nil {
 		return fmt.Errorf("internal error: the generated configuration cannot be parsed: %w. Report this bug in quorate", bad)
 	}
 	return err

@@ -21,90 +21,90 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Why)
 }
 
-type token struct {
-	text string
-	line int // 1-based
-	ends int
-	at   int // byte offset, including any opening quote
-	to   int // exclusive
+type corefileToken struct {
+	text    string
+	line    int // 1-based
+	endLine int
+	start   int // byte offset, including any opening quote
+	end     int // exclusive
 }
 
-// comment is a comment on its own line.
-type comment struct {
-	text   string // without the line ending
-	line   int
-	at, to int // byte offsets of the whole line, including its ending
+// lineComment is a comment on its own line.
+type lineComment struct {
+	text       string // without the line ending
+	line       int
+	start, end int // byte offsets of the whole line, including its ending
 }
 
-// lexer tokenises like CoreDNS (coredns/caddy, caddyfile/lexer.go). White space separates words. A double-quoted string can span lines
-// and contain \". Outside quotes, # starts a comment that runs to the end of the line or, within a word, to the next white space.
-type lexer struct {
-	data     string
-	at, line int
-	tokens   []token
-	comments []comment
+// corefileLexer tokenises like CoreDNS (coredns/caddy, caddyfile/lexer.go). White space separates words. A double-quoted string can span
+// lines and contain \". Outside quotes, # starts a comment that runs to the end of the line or, within a word, to the next white space.
+type corefileLexer struct {
+	data      string
+	pos, line int
+	tokens    []corefileToken
+	comments  []lineComment
 }
 
 const byteOrderMark = "\ufeff"
 
-func lex(data string) (*lexer, error) {
-	l := &lexer{data: data, line: 1}
+func lexCorefile(data string) (*corefileLexer, error) {
+	l := &corefileLexer{data: data, line: 1}
 	if strings.HasPrefix(data, byteOrderMark) {
-		l.at = len(byteOrderMark)
+		l.pos = len(byteOrderMark)
 	}
-	for l.at < len(l.data) {
-		r, size := utf8.DecodeRuneInString(l.data[l.at:])
+	for l.pos < len(l.data) {
+		r, size := utf8.DecodeRuneInString(l.data[l.pos:])
 		switch {
 		case unicode.IsSpace(r):
 			if r == '\n' {
 				l.line++
 			}
-			l.at += size
+			l.pos += size
 		case r == '#':
-			l.comment()
+			l.scanComment()
 		case r == '"':
-			if err := l.quoted(); err != nil {
+			if err := l.scanQuotedString(); err != nil {
 				return nil, err
 			}
 		default:
-			l.word()
+			l.scanWord()
 		}
 	}
 	return l, nil
 }
 
-// comment skips to the end of the line, and records the comment if it is alone on the line.
-func (l *lexer) comment() {
-	start := strings.LastIndexByte(l.data[:l.at], '\n') + 1
+// scanComment skips to the end of the line, and records the comment if it is alone on the line.
+func (l *corefileLexer) scanComment() {
+	start := strings.LastIndexByte(l.data[:l.pos], '\n') + 1
 	alone := true
-	for _, r := range l.data[start:l.at] {
+	for _, r := range l.data[start:l.pos] {
 		alone = alone && (unicode.IsSpace(r) || start == 0 && string(r) == byteOrderMark)
 	}
 	end := len(l.data)
-	if i := strings.IndexByte(l.data[l.at:], '\n'); i >= 0 {
-		end = l.at + i
+	if i := strings.IndexByte(l.data[l.pos:], '\n'); i >= 0 {
+		end = l.pos + i
 	}
 	if alone {
 		to := min(end+1, len(l.data))
-		l.comments = append(l.comments, comment{text: strings.TrimSuffix(l.data[start:end], "\r"), line: l.line, at: start, to: to})
+		l.comments = append(l.comments, lineComment{text: strings.TrimSuffix(l.data[start:end], "\r"), line: l.line, start: start, end: to})
 	}
-	l.at = end
+	l.pos = end
 }
 
-func (l *lexer) quoted() error {
-	t := token{line: l.line, at: l.at}
+func (l *corefileLexer) scanQuotedString() error {
+	t := corefileToken{line: l.line, start: l.pos}
 	var text []byte
 	escaped := false
-	for i := l.at + 1; i < len(l.data); i++ {
+	for i := l.pos + 1; i < len(l.data); i++ {
 		c := l.data[i]
 		switch {
 		case !escaped && c == '\\':
 			escaped = true
 			continue
 		case !escaped && c == '"':
-			t.text, t.ends, t.to = string(text), l.line, i+1
+			t.text, t.endLine, t.end = string(text), l.line, i+1
 			l.tokens = append(l.tokens, t)
-			l.at = i + 1
+			l.pos = i + 1
 			return nil
 		case c == '\n':
 			l.line++
@@ -118,22 +118,22 @@ func (l *lexer) quoted() error {
 	return &SyntaxError{Line: t.line, Why: "unterminated quoted string"}
 }
 
-// word reads up to the next white space, dropping carriage returns.
-func (l *lexer) word() {
-	t := token{line: l.line, ends: l.line, at: l.at}
+// scanWord reads up to the next white space, dropping carriage returns.
+func (l *corefileLexer) scanWord() {
+	t := corefileToken{line: l.line, endLine: l.line, start: l.pos}
 	var text []byte
 	commented := false
-	for l.at < len(l.data) {
-		r, size := utf8.DecodeRuneInString(l.data[l.at:])
+	for l.pos < len(l.data) {
+		r, size := utf8.DecodeRuneInString(l.data[l.pos:])
 		if unicode.IsSpace(r) && r != '\r' {
 			break
 		}
 		commented = commented || r == '#'
 		if !commented && r != '\r' {
-			text = append(text, l.data[l.at:l.at+size]...)
+			text = append(text, l.data[l.pos:l.pos+size]...)
 		}
-		l.at += size
+		l.pos += size
 	}
-	t.text, t.to = string(text), l.at
+	t.text, t.end = string(text), l.pos
 	l.tokens = append(l.tokens, t)
 }

@@ -13,23 +13,23 @@ type LoopError struct{ Why string }
 // Error describes the loop.
 func (e *LoopError) Error() string { return e.Why }
 
-// itself rejects forwarding to the cluster's own DNS server. own lists its addresses, including its Service's.
-func (e Entry) itself(h Host, own []netip.AddrPort) error {
+// checkNotForwardingToSelf rejects forwarding to the cluster's own DNS server. own lists its addresses, including its Service's.
+func (e Entry) checkNotForwardingToSelf(h CoreDNSSettings, own []netip.AddrPort) error {
 	var problems error
 	for _, d := range e.Domains {
 		for _, to := range d.To {
-			local := to.Port() == h.port() && (to.Addr().IsLoopback() || slices.Contains(h.Bind, to.Addr().String()))
+			local := to.Port() == h.portNumber() && (to.Addr().IsLoopback() || slices.Contains(h.Bind, to.Addr().String()))
 			if local || slices.Contains(own, to) {
 				problems = errors.Join(problems, &LoopError{Why: fmt.Sprintf("forwarding %s to %s would create a loop, because that "+
-					"address is this cluster's own DNS server", bare(d.Names[0]), to)})
+					"address is this cluster's own DNS server", trimTrailingDot(d.Names[0]), to)})
 			}
 		}
 	}
 	return problems
 }
 
-// within warns about loopback upstreams, which are reachable only inside the DNS pod.
-func (e Entry) within() []string {
+// loopbackWarnings warns about loopback upstreams, which are reachable only inside the DNS pod.
+func (e Entry) loopbackWarnings() []string {
 	var out []string
 	for _, d := range e.Domains {
 		for _, to := range d.To {

@@ -20,14 +20,14 @@ type File struct {
 	value    *yaml.Node // the Corefile key's value; nil if text is a plain Corefile
 }
 
-// manifestField distinguishes a manifest from a Corefile.
-var manifestField = regexp.MustCompile(`(?m)^[^#\n]*\bapiVersion["']?[ \t]*:`)
+// apiVersionPattern distinguishes a manifest from a Corefile.
+var apiVersionPattern = regexp.MustCompile(`(?m)^[^#\n]*\bapiVersion["']?[ \t]*:`)
 
 // ReadFile finds the Corefile in text. The optional configMap selects among several ConfigMaps. An empty Corefile is rejected as a failed
 // export: with only the stub entry, the cluster would resolve no other names.
 func ReadFile(text, configMap string) (File, error) {
 	file := File{Corefile: text, text: text}
-	if manifestField.MatchString(text) {
+	if apiVersionPattern.MatchString(text) {
 		var err error
 		if file, err = readManifest(text, configMap); err != nil {
 			return file, err
@@ -40,18 +40,18 @@ func ReadFile(text, configMap string) (File, error) {
 }
 
 func readManifest(text, configMap string) (File, error) {
-	documents, err := documentsOf(text)
+	documents, err := parseYAMLDocuments(text)
 	if err != nil {
-		return File{}, fmt.Errorf("cannot parse the manifest: %w; fix it, or pass only the Corefile", explainYAML(err, text))
+		return File{}, fmt.Errorf("cannot parse the manifest: %w; fix it, or pass only the Corefile", explainYAMLError(err, text))
 	}
 	var names, others []string
 	var found *yaml.Node
-	for _, object := range objectsOf(documents) {
-		name := textAt(object, "metadata", "name")
-		value := nodeAt(object, "data", CorefileKey)
+	for _, object := range flattenObjects(documents) {
+		name := scalarAtPath(object, "metadata", "name")
+		value := nodeAtPath(object, "data", CorefileKey)
 		switch {
-		case textAt(object, "kind") != "ConfigMap" || value == nil || value.Kind != yaml.ScalarNode:
-			others = append(others, strings.TrimSpace(textAt(object, "kind")+" "+name))
+		case scalarAtPath(object, "kind") != "ConfigMap" || value == nil || value.Kind != yaml.ScalarNode:
+			others = append(others, strings.TrimSpace(scalarAtPath(object, "kind")+" "+name))
 		case configMap == "" || configMap == name:
 			found, names = value, append(names, name)
 		default:
@@ -69,26 +69,26 @@ func readManifest(text, configMap string) (File, error) {
 	return File{Corefile: found.Value, text: text, value: found}, nil
 }
 
-// explainYAML replaces a parser error with its cause, if that is the encoding, a Markdown code fence or an invisible character.
-func explainYAML(err error, text string) error {
-	data := regions.InUTF8([]byte(text))
+// explainYAMLError replaces a parser error with its cause, if that is the encoding, a Markdown code fence or an invisible character.
+func explainYAMLError(err error, text string) error {
+	data := regions.ToUTF8([]byte(text))
 	if _, found := regions.DiagnoseText(data, 0); found {
-		return regions.ExplainYAML(err, data)
+		return regions.ExplainYAMLError(err, data)
 	}
 	return err
 }
 
-// With returns the file's text with the Corefile replaced and all other bytes preserved.
-func (f File) With(corefile string) (string, error) {
+// WithCorefile returns the file's text with the Corefile replaced and all other bytes preserved.
+func (f File) WithCorefile(corefile string) (string, error) {
 	switch {
 	case f.value == nil:
 		return corefile, nil
 	case corefile == f.Corefile:
 		return f.text, nil
 	}
-	out, ok := setScalar(f.text, f.value, corefile)
+	out, ok := replaceScalar(f.text, f.value, corefile)
 	if ok {
-		ok = differsOnlyAt(f.text, out, f.value, corefile)
+		ok = differsOnlyAtNode(f.text, out, f.value, corefile)
 	}
 	if !ok {
 		return "", &SyntaxError{
@@ -99,8 +99,8 @@ func (f File) With(corefile string) (string, error) {
 	return out, nil
 }
 
-// documentsOf also accepts JSON. Node positions are relative to the whole text.
-func documentsOf(text string) ([]*yaml.Node, error) {
+// parseYAMLDocuments also accepts JSON. Node positions are relative to the whole text.
+func parseYAMLDocuments(text string) ([]*yaml.Node, error) {
 	var out []*yaml.Node
 	d := yaml.NewDecoder(strings.NewReader(text))
 	for {
@@ -115,16 +115,16 @@ func documentsOf(text string) ([]*yaml.Node, error) {
 	}
 }
 
-// objectsOf returns the objects in the documents, expanding Lists.
-func objectsOf(nodes []*yaml.Node) []*yaml.Node {
+// flattenObjects returns the objects in the documents, expanding Lists.
+func flattenObjects(nodes []*yaml.Node) []*yaml.Node {
 	var out []*yaml.Node
 	for _, n := range nodes {
 		if n.Kind == yaml.DocumentNode {
-			out = append(out, objectsOf(n.Content)...)
+			out = append(out, flattenObjects(n.Content)...)
 			continue
 		}
-		if items := nodeAt(n, "items"); items != nil && strings.HasSuffix(textAt(n, "kind"), "List") {
-			out = append(out, objectsOf(items.Content)...)
+		if items := nodeAtPath(n, "items"); items != nil && strings.HasSuffix(scalarAtPath(n, "kind"), "List") {
+			out = append(out, flattenObjects(items.Content)...)
 			continue
 		}
 		if n.Kind == yaml.MappingNode {
@@ -134,18 +134,18 @@ func objectsOf(nodes []*yaml.Node) []*yaml.Node {
 	return out
 }
 
-// nodeAt returns nil if the path does not exist.
-func nodeAt(n *yaml.Node, path ...string) *yaml.Node {
+// nodeAtPath returns nil if the path does not exist.
+func nodeAtPath(n *yaml.Node, path ...string) *yaml.Node {
 	for _, key := range path {
-		if _, n = member(n, key); n == nil {
+		if _, n = mappingEntry(n, key); n == nil {
 			return nil
 		}
 	}
 	return n
 }
 
-// member returns nil if the key does not exist.
-func member(n *yaml.Node, name string) (key, value *yaml.Node) {
+// mappingEntry returns nil if the key does not exist.
+func mappingEntry(n *yaml.Node, name string) (key, value *yaml.Node) {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == name {
 			return n.Content[i], n.Content[i+1]
@@ -154,17 +154,17 @@ func member(n *yaml.Node, name string) (key, value *yaml.Node) {
 	return nil, nil
 }
 
-func textAt(n *yaml.Node, path ...string) string {
-	if n = nodeAt(n, path...); n != nil {
+func scalarAtPath(n *yaml.Node, path ...string) string {
+	if n = nodeAtPath(n, path...); n != nil {
 		return n.Value
 	}
 	return ""
 }
 
-// differsOnlyAt parses both texts and reports whether the given node's new value is the only difference.
-func differsOnlyAt(before, after string, at *yaml.Node, value string) bool {
-	old, err := documentsOf(before)
-	edited, failed := documentsOf(after)
+// differsOnlyAtNode parses both texts and reports whether the given node's new value is the only difference.
+func differsOnlyAtNode(before, after string, at *yaml.Node, value string) bool {
+	old, err := parseYAMLDocuments(before)
+	edited, failed := parseYAMLDocuments(after)
 	if err != nil || failed != nil {
 		return false
 	}
@@ -174,52 +174,52 @@ func differsOnlyAt(before, after string, at *yaml.Node, value string) bool {
 		}
 		return a.Value == b.Value
 	}
-	return slices.EqualFunc(nodesOf(old), nodesOf(edited), func(a, b *yaml.Node) bool {
+	return slices.EqualFunc(flattenNodes(old), flattenNodes(edited), func(a, b *yaml.Node) bool {
 		return a.Kind == b.Kind && a.Tag == b.Tag && a.HeadComment == b.HeadComment && a.LineComment == b.LineComment &&
 			a.FootComment == b.FootComment && same(a, b)
 	})
 }
 
-// nodesOf returns the nodes and their descendants in document order.
-func nodesOf(nodes []*yaml.Node) []*yaml.Node {
+// flattenNodes returns the nodes and their descendants in document order.
+func flattenNodes(nodes []*yaml.Node) []*yaml.Node {
 	var out []*yaml.Node
 	for _, n := range nodes {
-		out = append(append(out, n), nodesOf(n.Content)...)
+		out = append(append(out, n), flattenNodes(n.Content)...)
 	}
 	return out
 }
 
-// setScalar replaces a YAML value in place, or returns false if its style does not allow that. A literal block keeps its header and
+// replaceScalar replaces a YAML value in place, or returns false if its style does not allow that. A literal block keeps its header and
 // indentation.
-func setScalar(text string, value *yaml.Node, to string) (string, bool) {
+func replaceScalar(text string, value *yaml.Node, to string) (string, bool) {
 	lines := strings.SplitAfter(text, "\n")
 	switch {
 	case value.Style == yaml.LiteralStyle && strings.TrimSpace(value.Value) != "":
-		return setBlock(lines, value, to), true
+		return replaceBlockScalar(lines, value, to), true
 	case value.Style == yaml.DoubleQuotedStyle || value.Style == yaml.SingleQuotedStyle:
-		return setQuoted(text, lines, value, to)
+		return replaceQuotedScalar(text, lines, value, to)
 	}
 	return "", false
 }
 
-func setBlock(lines []string, value *yaml.Node, to string) string {
-	old := linesOf(value.Value)
+func replaceBlockScalar(lines []string, value *yaml.Node, to string) string {
+	old := splitLines(value.Value)
 	first := slices.IndexFunc(old, func(line string) bool { return line != "" })
-	margin := strings.TrimSuffix(strings.TrimRight(lines[value.Line+first], "\r\n"), old[first])
+	indent := strings.TrimSuffix(strings.TrimRight(lines[value.Line+first], "\r\n"), old[first])
 	end := value.Line + len(old)
-	newline := newlineOf(lines[value.Line-1])
-	block := linesOf(to)
+	newline := lastLineEnding(lines[value.Line-1])
+	block := splitLines(to)
 	for i, line := range block {
 		if line != "" {
-			block[i] = margin + line
+			block[i] = indent + line
 		}
 	}
 	last := lines[end-1][len(strings.TrimRight(lines[end-1], "\r\n")):] // the file may have no final newline
 	return strings.Join(lines[:value.Line], "") + strings.Join(block, newline) + last + strings.Join(lines[end:], "")
 }
 
-// setQuoted writes the value as a JSON string, which is also valid YAML.
-func setQuoted(text string, lines []string, value *yaml.Node, to string) (string, bool) {
+// replaceQuotedScalar writes the value as a JSON string, which is also valid YAML.
+func replaceQuotedScalar(text string, lines []string, value *yaml.Node, to string) (string, bool) {
 	line := []rune(strings.TrimPrefix(lines[value.Line-1], byteOrderMark))
 	at := len(strings.Join(lines[:value.Line], "")) - len(string(line[min(value.Column-1, len(line)):]))
 	if at >= len(text) || text[at] != '"' && text[at] != '\'' {
@@ -231,10 +231,10 @@ func setQuoted(text string, lines []string, value *yaml.Node, to string) (string
 		case quote == '"' && text[i] == '\\', quote == '\'' && strings.HasPrefix(text[i:], "''"):
 			i++
 		case text[i] == quote:
-			return text[:at] + quoted(to) + text[i+1:], true
+			return text[:at] + quoteJSON(to) + text[i+1:], true
 		}
 	}
 	return "", false
 }
 
-func linesOf(text string) []string { return strings.Split(strings.TrimSuffix(text, "\n"), "\n") }
+func splitLines(text string) []string { return strings.Split(strings.TrimSuffix(text, "\n"), "\n") }

@@ -6,36 +6,39 @@ import (
 	"testing"
 )
 
-func TestJudge(t *testing.T) {
+func TestCombinedVerdict(t *testing.T) {
 	t.Parallel()
-	present := Part{Cluster: "a", Flavour: Corefile, Edit: Edit{State: Present, Existed: true, Exists: true, Before: "x", After: "x"}}
-	absent := Part{Cluster: "b", Flavour: Corefile, Edit: Edit{State: Absent, Exists: true, After: "x"}}
-	foreign := Part{Cluster: "c", Flavour: Corefile, Edit: Edit{State: Foreign, Refusal: errors.New("taken")}}
-	addOn := Part{Cluster: "d", Flavour: EKS, Edit: Edit{State: Absent, Exists: true, After: "x"}}
-	silent := Part{Cluster: "e", Silent: errors.New("refused")}
+	present := ClusterEdit{Cluster: "a", Flavour: Corefile, Edit: Edit{State: Present, Existed: true, Exists: true, Before: "x",
+		After: "x"}}
+	absent := ClusterEdit{Cluster: "b", Flavour: Corefile, Edit: Edit{State: Absent, Exists: true, After: "x"}}
+	foreign := ClusterEdit{Cluster: "c", Flavour: Corefile, Edit: Edit{State: Foreign, Refusal: errors.New("taken")}}
+	addOn := ClusterEdit{Cluster: "d", Flavour: EKS, Edit: Edit{State: Absent, Exists: true, After: "x"}}
+	unreachable := ClusterEdit{Cluster: "e", Silent: errors.New("refused")}
 	for _, tt := range []struct {
 		name               string
-		parts              []Part
+		parts              []ClusterEdit
 		want               Verdict
-		refused, unsettled string // cluster names
+		refused, outOfSync string // cluster names
 	}{
-		{"all present", []Part{present, silent}, Settled, "", ""},
-		{"one is to be written", []Part{present, absent}, Writable, "", "b"},
-		{"one is taken", []Part{absent, foreign}, Refused, "c", "b c"},
-		{"an add-on", []Part{addOn}, AddOnWrites, "", "d"},
-		{"an add-on among others", []Part{absent, foreign, addOn}, AddOnWrites, "c", "b c d"},
+		{"all present", []ClusterEdit{present, unreachable}, VerdictUpToDate, "", ""},
+		{"one is to be written", []ClusterEdit{present, absent}, VerdictWritable, "", "b"},
+		{"one is taken", []ClusterEdit{absent, foreign}, VerdictRefused, "c", "b c"},
+		{"an add-on", []ClusterEdit{addOn}, VerdictManualChange, "", "d"},
+		{"an add-on among others", []ClusterEdit{absent, foreign, addOn}, VerdictManualChange, "c", "b c d"},
 	} {
-		named := func(are func(Part) bool) string {
+		clustersWhere := func(matches func(ClusterEdit) bool) string {
 			var names []string
 			for _, p := range tt.parts {
-				if are(p) {
+				if matches(p) {
 					names = append(names, p.Cluster)
 				}
 			}
 			return strings.Join(names, " ")
 		}
-		if got := Judge(tt.parts); got != tt.want || named(Part.Refused) != tt.refused || named(Part.Unsettled) != tt.unsettled {
-			t.Errorf("%s: %s, refused in %q, unsettled in %q", tt.name, got, named(Part.Refused), named(Part.Unsettled))
+		if got := CombinedVerdict(tt.parts); got != tt.want || clustersWhere(ClusterEdit.IsRefused) != tt.refused ||
+			clustersWhere(ClusterEdit.IsOutOfSync) != tt.outOfSync {
+			t.Errorf("%s: %s, refused in %q, unsettled in %q", tt.name, got, clustersWhere(ClusterEdit.IsRefused),
+				clustersWhere(ClusterEdit.IsOutOfSync))
 		}
 	}
 }

@@ -33,8 +33,9 @@ func Flavours() []Flavour {
 	return []Flavour{Corefile, AKS, EKS, KubeDNS, DNSOperator, CloudDNS, Route53}
 }
 
-// IsPrinted reports whether quorate only prints the configuration, because another controller manages it or it is outside the cluster.
-func (f Flavour) IsPrinted() bool {
+// IsAppliedManually reports whether quorate only prints the configuration, because another controller manages it or it is outside the
+// cluster.
+func (f Flavour) IsAppliedManually() bool {
 	return f == EKS || f == DNSOperator || f == CloudDNS || f == Route53
 }
 
@@ -56,8 +57,8 @@ const (
 	Outdated State = "outdated" // unmodified, but different from the desired entry
 	Edited   State = "edited"   // modified outside quorate
 	Foreign  State = "foreign"  // conflicts with other configuration
-	// Unseen means that the configuration is outside the cluster.
-	Unseen State = "unseen"
+	// Unobservable means that the configuration is outside the cluster.
+	Unobservable State = "unseen"
 	// Unreadable means that the configuration cannot be parsed, so it cannot be edited.
 	Unreadable State = "unreadable"
 )
@@ -79,7 +80,7 @@ type Input struct {
 	// Custom is AKS's coredns-custom.
 	Custom Config
 	// Around describes the cluster's other DNS components.
-	Around Surroundings
+	Around Platform
 	// Own lists the addresses of the cluster's own DNS.
 	Own []netip.AddrPort
 	// Remove removes the entry instead of adding it.
@@ -90,45 +91,45 @@ type Input struct {
 
 // Plan returns the edit that adds or removes the entry. An error means that the configuration is missing or cannot be parsed.
 func Plan(in Input) (Edit, error) {
-	in.Entry.hides = in.Force
-	edit, err := in.plan()
+	in.Entry.allowShadowing = in.Force
+	edit, err := in.planForFlavour()
 	if err == nil && edit.Refusal == nil && !in.Remove {
-		edit.Notes = append(edit.Notes, in.Around.notes(in.Flavour, in.Entry)...)
+		edit.Notes = append(edit.Notes, in.Around.setupNotes(in.Flavour, in.Entry)...)
 	}
 	return edit, err
 }
 
-func (in Input) plan() (Edit, error) {
+func (in Input) planForFlavour() (Edit, error) {
 	switch in.Flavour {
 	case Corefile:
-		return in.planKey(in.Main, CorefileKey, in.Main)
+		return in.planConfigMapKey(in.Main, CorefileKey, in.Main)
 	case AKS:
-		return in.planKey(in.Custom, "quorate-"+in.Entry.Deployment+".server", in.Main)
+		return in.planConfigMapKey(in.Custom, "quorate-"+in.Entry.Deployment+".server", in.Main)
 	case EKS:
-		return in.planValues()
+		return in.planEKSValues()
 	case KubeDNS:
 		edit, err := in.planStubDomains()
-		if err == nil && !in.Remove && in.Around.CloudDNS() {
-			if _, why := forwardingTargets(in.Entry); why != nil {
-				edit.refuse(edit.State, why)
+		if err == nil && !in.Remove && in.Around.UsesCloudDNS() {
+			if _, why := cloudDNSForwardingTargets(in.Entry); why != nil {
+				edit.addRefusal(edit.State, why)
 			}
 		}
 		return edit, err
 	case DNSOperator:
-		return in.planOperator()
+		return in.planOpenShiftOperator()
 	case CloudDNS:
-		return in.planForwardingZone()
+		return in.planCloudDNSForwardingZone()
 	case Route53:
-		return in.planResolverRule(), nil
+		return in.planRoute53ResolverRule(), nil
 	}
 	return Edit{}, fmt.Errorf("unknown cluster DNS flavour %q", in.Flavour)
 }
 
-// Detect detects the flavour from ConfigMap coredns, its labels, and whether ConfigMap kube-dns exists.
-func Detect(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, error) {
+// DetectFlavour detects the flavour from ConfigMap coredns, its labels, and whether ConfigMap kube-dns exists.
+func DetectFlavour(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, error) {
 	text, exists := coredns.Data[CorefileKey]
 	switch {
-	case exists && importsCustom(text):
+	case exists && importsCustomServers(text):
 		return AKS, nil
 	case exists && (labels["eks.amazonaws.com/component"] != ""):
 		return EKS, nil
@@ -141,36 +142,36 @@ func Detect(coredns Config, labels map[string]string, kubeDNS bool) (Flavour, er
 		"Specify the ConfigMap with --config-map, or the type of cluster DNS with --flavour")
 }
 
-// customServers is the top-level import in the Corefiles of AKS, k3s and Gardener.
-const customServers = "custom/*.server"
+// customServerImport is the top-level import in the Corefiles of AKS, k3s and Gardener.
+const customServerImport = "custom/*.server"
 
-// importsCustom reports whether a valid Corefile imports the server keys of coredns-custom.
-func importsCustom(text string) bool {
+// importsCustomServers reports whether a valid Corefile imports the server keys of coredns-custom.
+func importsCustomServers(text string) bool {
 	c, err := parseCorefile(text)
-	return err == nil && slices.ContainsFunc(c.imports, func(d directive) bool {
-		return len(d.args) == 1 && strings.HasSuffix(d.args[0], customServers)
+	return err == nil && slices.ContainsFunc(c.imports, func(d pluginDirective) bool {
+		return len(d.args) == 1 && strings.HasSuffix(d.args[0], customServerImport)
 	})
 }
 
-// planKey edits one key of config. main holds the Corefile that CoreDNS loads.
-func (in Input) planKey(config Config, key string, main Config) (Edit, error) {
+// planConfigMapKey edits one key of config. main holds the Corefile that CoreDNS loads.
+func (in Input) planConfigMapKey(config Config, key string, main Config) (Edit, error) {
 	text, existed := config.Data[key]
 	edit := Edit{Object: config.Object, Key: key, Before: text, Existed: existed}
 	corefile, ok := main.Data[CorefileKey]
 	if !ok {
 		return edit, fmt.Errorf("%s contains no %s", main.Object, CorefileKey)
 	}
-	c, host, err := in.host(main.Object+" "+CorefileKey, corefile)
+	c, settings, err := in.parseMainCorefile(main.Object+" "+CorefileKey, corefile)
 	if err != nil {
 		return edit, err
 	}
-	edit.Restart = !c.reloads()
+	edit.Restart = !c.hasReloadEnabled()
 	if !in.Remove {
-		if err := in.others(&edit, c, host); err != nil {
+		if err := in.checkRelatedConfigs(&edit, c, settings); err != nil {
 			return edit, err
 		}
 	}
-	after, err := in.planText(&edit, config.Object+" "+key, text, host)
+	after, err := in.planCorefileText(&edit, config.Object+" "+key, text, settings)
 	edit.After, edit.Exists = after, existed
 	if in.Flavour == AKS { // the key contains only the entry
 		edit.Exists = after != ""
@@ -178,39 +179,39 @@ func (in Input) planKey(config Config, key string, main Config) (Edit, error) {
 	return edit, err
 }
 
-// others checks for conflicts in the other texts that CoreDNS loads together with the edited one.
-func (in Input) others(edit *Edit, main *corefile, h Host) error {
-	imported := importsCustom(main.data)
+// checkRelatedConfigs checks for conflicts in the other texts that CoreDNS loads together with the edited one.
+func (in Input) checkRelatedConfigs(edit *Edit, main *corefile, h CoreDNSSettings) error {
+	imported := importsCustomServers(main.data)
 	var problems error
 	if in.Flavour == AKS {
 		where := in.Main.Object + " " + CorefileKey
 		if !imported {
 			return fmt.Errorf("%s does not import %s, so CoreDNS would ignore a stub entry in ConfigMap coredns-custom. Re-run without "+
-				"--flavour to detect the cluster's DNS setup automatically", where, customServers)
+				"--flavour to detect the cluster's DNS setup automatically", where, customServerImport)
 		}
-		_, err := main.conflicts(where, in.Entry, nil, h.Port)
-		problems = errors.Join(err, main.openEnded(where))
+		_, err := main.findConflicts(where, in.Entry, nil, h.Port)
+		problems = errors.Join(err, main.checkAppendable(where))
 	}
 	for _, key := range slices.Sorted(maps.Keys(in.Custom.Data)) {
 		if !imported || in.Flavour == AKS && key == edit.Key || !strings.HasSuffix(key, ".server") {
 			continue
 		}
 		where := in.Custom.Object + " " + key
-		c, err := parseIn(where, in.Custom.Data[key])
+		c, err := parseCorefileAt(where, in.Custom.Data[key])
 		if err != nil {
 			return err
 		}
-		notes, err := c.conflicts(where, in.Entry, nil, h.Port)
+		notes, err := c.findConflicts(where, in.Entry, nil, h.Port)
 		edit.Notes = append(edit.Notes, notes...)
-		problems = errors.Join(problems, err, c.openEnded(where))
+		problems = errors.Join(problems, err, c.checkAppendable(where))
 	}
 	if problems != nil {
-		edit.refuse(Foreign, problems)
+		edit.addRefusal(Foreign, problems)
 	}
 	return nil
 }
 
-func parseIn(where, text string) (*corefile, error) {
+func parseCorefileAt(where, text string) (*corefile, error) {
 	c, err := parseCorefile(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", where, err)
@@ -218,61 +219,61 @@ func parseIn(where, text string) (*corefile, error) {
 	return c, nil
 }
 
-// host ignores errors in the listen settings when the entry is being removed.
-func (in Input) host(where, text string) (*corefile, Host, error) {
-	c, err := parseIn(where, text)
+// parseMainCorefile ignores errors in the listen settings when the entry is being removed.
+func (in Input) parseMainCorefile(where, text string) (*corefile, CoreDNSSettings, error) {
+	c, err := parseCorefileAt(where, text)
 	if err != nil {
-		return nil, Host{}, err
+		return nil, CoreDNSSettings{}, err
 	}
-	h, err := c.host()
+	h, err := c.serverSettings()
 	if err != nil && !in.Remove {
 		return nil, h, fmt.Errorf("%s: %w", where, err)
 	}
 	return c, h, nil
 }
 
-// planText edits a Corefile or an imported part of one, and sets the edit's state.
-func (in Input) planText(edit *Edit, where, text string, h Host) (string, error) {
-	c, err := parseIn(where, text)
+// planCorefileText edits a Corefile or an imported part of one, and sets the edit's state.
+func (in Input) planCorefileText(edit *Edit, where, text string, h CoreDNSSettings) (string, error) {
+	c, err := parseCorefileAt(where, text)
 	if err != nil {
 		return text, err
 	}
-	body := in.Entry.body(h)
-	own, err := c.own(in.Entry.Deployment, body)
+	body := in.Entry.renderServerBlocks(h)
+	own, err := c.findFragment(in.Entry.Deployment, body)
 	if err != nil {
 		return text, fmt.Errorf("%s: %w", where, err)
 	}
 	if edit.Refusal == nil {
-		edit.State, edit.Why = stateOf(own, body)
+		edit.State, edit.Why = fragmentState(own, body)
 	}
-	if own != nil && own.edited != "" && !in.Force {
-		edit.refuse(Edited, &EditedError{Where: fmt.Sprintf("%s, line %d", where, own.line), Why: own.edited})
+	if own != nil && own.editReason != "" && !in.Force {
+		edit.addRefusal(Edited, &ExternalEditError{Where: fmt.Sprintf("%s, line %d", where, own.line), Why: own.editReason})
 	}
-	notes, err := c.conflicts(where, in.Entry, own, h.Port)
+	notes, err := c.findConflicts(where, in.Entry, own, h.Port)
 	if in.Remove {
-		return edit.without(c, own, err), nil
+		return edit.textWithoutEntry(c, own, err), nil
 	}
-	edit.Notes = slices.Concat(edit.Notes, notes, in.Entry.within())
+	edit.Notes = slices.Concat(edit.Notes, notes, in.Entry.loopbackWarnings())
 	if err != nil {
-		edit.refuse(Foreign, err)
+		edit.addRefusal(Foreign, err)
 	}
-	if err := errors.Join(c.openEnded(where), in.Entry.itself(h, in.Own)); err != nil {
-		edit.refuse(Foreign, err)
+	if err := errors.Join(c.checkAppendable(where), in.Entry.checkNotForwardingToSelf(h, in.Own)); err != nil {
+		edit.addRefusal(Foreign, err)
 	}
 	if edit.Refusal != nil {
 		return text, nil
 	}
-	after := c.insert(in.Entry.Deployment, body, own)
-	return after, in.check(where, after, body)
+	after := c.upsertFragment(in.Entry.Deployment, body, own)
+	return after, in.verifyGeneratedCorefile(where, after, body)
 }
 
-func stateOf(own *fragment, body string) (State, string) {
+func fragmentState(own *managedFragment, body string) (State, string) {
 	switch {
 	case own == nil:
 		return Absent, ""
-	case own.edited != "":
-		return Edited, own.edited
-	case own.bare:
+	case own.editReason != "":
+		return Edited, own.editReason
+	case own.markersMissing:
 		return Outdated, "the comments that mark quorate's stub entry are missing. `kubeadm upgrade` removes such comments when it " +
 			"migrates the Corefile"
 	case strings.ReplaceAll(own.body, "\r\n", "\n") != body:
@@ -281,18 +282,18 @@ func stateOf(own *fragment, body string) (State, string) {
 	return Present, ""
 }
 
-// check parses the result and checks that it contains the intended fragment.
-func (in Input) check(where, after, body string) error {
-	c, err := parseIn(where, after)
+// verifyGeneratedCorefile parses the result and checks that it contains the intended fragment.
+func (in Input) verifyGeneratedCorefile(where, after, body string) error {
+	c, err := parseCorefileAt(where, after)
 	if err != nil {
 		return fmt.Errorf("internal error: the generated configuration cannot be parsed: %w. Report this bug in quorate", err)
 	}
-	own, err := c.find(in.Entry.Deployment)
+	own, err := c.findMarkedFragment(in.Entry.Deployment)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: internal error: the stub entry is missing from the generated configuration (%w). Report this bug", where,
 			err)
-	case own == nil, own.edited != "", strings.ReplaceAll(own.body, "\r\n", "\n") != body:
+	case own == nil, own.editReason != "", strings.ReplaceAll(own.body, "\r\n", "\n") != body:
 		return fmt.Errorf("%s: internal error: the stub entry is missing or incorrect in the generated configuration. Report this bug",
 			where)
 	}

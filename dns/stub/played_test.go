@@ -20,7 +20,7 @@ import (
 	nameservers "quorate.dev/quorate/dns/dnstest/servers"
 )
 
-func coreDNS(t *testing.T) string {
+func coreDNSPathOrSkip(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("QUORATE_COREDNS")
 	if path == "" {
@@ -29,17 +29,17 @@ func coreDNS(t *testing.T) string {
 	return path
 }
 
-// played is a real CoreDNS that simulates the DNS of a cluster with the domain cluster.local.
-type played struct {
+// testCoreDNS is a real CoreDNS that simulates the DNS of a cluster with the domain cluster.local.
+type testCoreDNS struct {
 	t       *testing.T
 	name    string
 	address string // 127.0.0.1:port
 	file    string // path of the Corefile
-	said    *dnstest.Log
+	log     *dnstest.Log
 }
 
-// clusterZone has the records that the kubernetes plugin would serve for two replicas.
-const clusterZone = `$ORIGIN cluster.local.
+// clusterZoneFile has the records that the kubernetes plugin would serve for two replicas.
+const clusterZoneFile = `$ORIGIN cluster.local.
 @ 5 IN SOA ns.dns hostmaster 1 7200 1800 86400 5
 @ 5 IN NS ns.dns
 ns.dns 5 IN A 10.0.0.1
@@ -59,14 +59,14 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// play writes a Corefile with kubeadm's plugins. A zone file replaces the kubernetes plugin, which needs an API server. Other queries go
-// to upstream.
-func play(t *testing.T, name string, number int, upstream string) *played {
+// newTestCoreDNS writes a Corefile with kubeadm's plugins. A zone file replaces the kubernetes plugin, which needs an API server. Other
+// queries go to upstream.
+func newTestCoreDNS(t *testing.T, name string, number int, upstream string) *testCoreDNS {
 	t.Helper()
 	dir := t.TempDir()
-	p := &played{t: t, name: name, address: "127.0.0.1:" + freePort(t), file: filepath.Join(dir, "Corefile"), said: &dnstest.Log{}}
+	p := &testCoreDNS{t: t, name: name, address: "127.0.0.1:" + freePort(t), file: filepath.Join(dir, "Corefile"), log: &dnstest.Log{}}
 	zone := filepath.Join(dir, "cluster.local")
-	if err := os.WriteFile(zone, fmt.Appendf(nil, clusterZone, number), 0o600); err != nil {
+	if err := os.WriteFile(zone, fmt.Appendf(nil, clusterZoneFile, number), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	text := strings.NewReplacer(
@@ -74,20 +74,20 @@ func play(t *testing.T, name string, number int, upstream string) *played {
 		"health {", "health 127.0.0.1:"+freePort(t)+" {", "    ready\n", "    ready 127.0.0.1:"+freePort(t)+"\n",
 		"prometheus :9153", "prometheus 127.0.0.1:"+freePort(t),
 		"lameduck 5s", "lameduck 0s", "forward . /etc/resolv.conf", "forward . "+upstream, "    reload\n", "    reload 2s 1s\n",
-	).Replace(kubeadm)
+	).Replace(kubeadmCorefile)
 	text = regexp.MustCompile(`(?s)kubernetes cluster.local .*?\n    }`).ReplaceAllString(text, "file "+zone+" cluster.local")
-	p.write(text)
+	p.writeCorefile(text)
 	return p
 }
 
-func (p *played) write(text string) {
+func (p *testCoreDNS) writeCorefile(text string) {
 	p.t.Helper()
 	if err := os.WriteFile(p.file, []byte(text), 0o600); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
-func (p *played) read() string {
+func (p *testCoreDNS) readCorefile() string {
 	p.t.Helper()
 	data, err := os.ReadFile(p.file)
 	if err != nil {
@@ -96,12 +96,12 @@ func (p *played) read() string {
 	return string(data)
 }
 
-// start runs CoreDNS until the test ends.
-func (p *played) start() {
+// startProcess runs CoreDNS until the test ends.
+func (p *testCoreDNS) startProcess() {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, coreDNS(p.t), "-conf", p.file)
-	cmd.Stdout, cmd.Stderr = p.said, p.said
+	cmd := exec.CommandContext(ctx, coreDNSPathOrSkip(p.t), "-conf", p.file)
+	cmd.Stdout, cmd.Stderr = p.log, p.log
 	if err := cmd.Start(); err != nil {
 		p.t.Fatal(err)
 	}
@@ -109,15 +109,15 @@ func (p *played) start() {
 		cancel()
 		_ = cmd.Wait() // it was killed
 		if p.t.Failed() {
-			p.t.Logf("%s:\n%s\n%s", p.name, p.read(), p.said)
+			p.t.Logf("%s:\n%s\n%s", p.name, p.readCorefile(), p.log)
 		}
 	})
-	if p.answers("bank-0.bank.db.svc.cluster.local.", mdns.TypeA, "NOERROR"); p.t.Failed() {
+	if p.awaitAnswer("bank-0.bank.db.svc.cluster.local.", mdns.TypeA, "NOERROR"); p.t.Failed() {
 		p.t.FailNow()
 	}
 }
 
-func (p *played) ask(name string, kind uint16) (*mdns.Msg, string) {
+func (p *testCoreDNS) query(name string, kind uint16) (*mdns.Msg, string) {
 	m := new(mdns.Msg)
 	m.SetQuestion(mdns.Fqdn(name), kind)
 	client := &mdns.Client{Timeout: 2 * time.Second}
@@ -137,13 +137,13 @@ func (p *played) ask(name string, kind uint16) (*mdns.Msg, string) {
 	return in, strings.Join(out, " ")
 }
 
-// answers polls, because CoreDNS starts and reloads asynchronously.
-func (p *played) answers(name string, kind uint16, want string) *mdns.Msg {
+// awaitAnswer polls, because CoreDNS starts and reloads asynchronously.
+func (p *testCoreDNS) awaitAnswer(name string, kind uint16, want string) *mdns.Msg {
 	p.t.Helper()
 	var got string
 	var m *mdns.Msg
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if m, got = p.ask(name, kind); got == want || want == "NOERROR" && strings.HasPrefix(got, "NOERROR ") {
+		if m, got = p.query(name, kind); got == want || want == "NOERROR" && strings.HasPrefix(got, "NOERROR ") {
 			return m
 		}
 	}
@@ -151,23 +151,23 @@ func (p *played) answers(name string, kind uint16, want string) *mdns.Msg {
 	return nil
 }
 
-func (p *played) server() netip.AddrPort { return netip.MustParseAddrPort(p.address) }
+func (p *testCoreDNS) addrPort() netip.AddrPort { return netip.MustParseAddrPort(p.address) }
 
-// edit adds or removes the entry in the Corefile.
-func (p *played) edit(e Entry, remove bool) Edit {
+// applyEntry adds or removes the entry in the Corefile.
+func (p *testCoreDNS) applyEntry(e Entry, remove bool) Edit {
 	p.t.Helper()
-	in := corefileInput(p.read(), e)
-	in.Remove, in.Own = remove, []netip.AddrPort{p.server()}
-	edit := planned(p.t, in)
-	if edit.Refusal != nil || !edit.Changes() {
+	in := corefileInput(p.readCorefile(), e)
+	in.Remove, in.Own = remove, []netip.AddrPort{p.addrPort()}
+	edit := mustPlan(p.t, in)
+	if edit.Refusal != nil || !edit.HasChanges() {
 		p.t.Fatalf("%s: %v %+v", p.name, edit.Refusal, edit)
 	}
-	p.write(edit.After)
+	p.writeCorefile(edit.After)
 	return edit
 }
 
-// authority serves one zone and refuses other queries.
-func authority(t *testing.T, zone string) netip.AddrPort {
+// startAuthoritativeServer serves one zone and refuses other queries.
+func startAuthoritativeServer(t *testing.T, zone string) netip.AddrPort {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -191,11 +191,11 @@ func authority(t *testing.T, zone string) netip.AddrPort {
 		}
 		_ = w.WriteMsg(m) // a lost answer fails the test
 	})}
-	ended := make(chan error, 1)
-	go func() { ended <- server.ActivateAndServe() }()
+	done := make(chan error, 1)
+	go func() { done <- server.ActivateAndServe() }()
 	t.Cleanup(func() {
 		_ = server.Shutdown() // it may already have failed
-		if err := <-ended; err != nil {
+		if err := <-done; err != nil {
 			t.Error(err)
 		}
 	})

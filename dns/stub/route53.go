@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// planResolverRule prints the commands that make Route 53 Resolver forward the zone to its DNS servers (docs.aws.amazon.com, Route 53
-// API Reference, "CreateResolverRule"). The cluster does not show whether the rule exists.
-func (in Input) planResolverRule() Edit {
+// planRoute53ResolverRule prints the commands that make Route 53 Resolver forward the zone to its DNS servers (docs.aws.amazon.com, Route
+// 53 API Reference, "CreateResolverRule"). The cluster does not show whether the rule exists.
+func (in Input) planRoute53ResolverRule() Edit {
 	rule := "quorate-" + in.Entry.Deployment
-	edit := Edit{Object: "Route 53 Resolver", Key: "rule " + rule, State: Unseen}
+	edit := Edit{Object: "Route 53 Resolver", Key: "rule " + rule, State: Unobservable}
 	if _, hasAddOn := in.Main.Data[CorefileKey]; hasAddOn && in.Around.EKSAutoMode {
 		edit.Notes = append(edit.Notes, "EKS Auto Mode nodes do not read "+in.Main.Object+". Any other nodes in the cluster need a "+
 			"separate stub entry. To print it, run `quorate dns stub --flavour eks` (or `--flavour corefile` if CoreDNS is self-managed)")
@@ -22,7 +22,7 @@ func (in Input) planResolverRule() Edit {
 		return edit
 	}
 	if len(in.Entry.Domains) != 1 || len(in.Entry.Domains[0].To) == 0 {
-		edit.refuse(Unseen, errors.New("--chain is not supported with Route 53 Resolver, which cannot rewrite names. Use "+
+		edit.addRefusal(Unobservable, errors.New("--chain is not supported with Route 53 Resolver, which cannot rewrite names. Use "+
 			"`quorate dns stub --to ADDRESS` to forward the zone to a DNS server"))
 		return edit
 	}
@@ -41,6 +41,6 @@ func (in Input) planResolverRule() Edit {
 		"    --rule-type FORWARD --domain-name %[2]s --resolver-endpoint-id OUTBOUND_ENDPOINT_ID \\\n"+
 		"    --target-ips %[3]s\n"+
 		"aws route53resolver associate-resolver-rule --resolver-rule-id RULE_ID --vpc-id VPC_ID\n",
-		rule, bare(in.Entry.Zone), strings.Join(targets, " "))
+		rule, trimTrailingDot(in.Entry.Zone), strings.Join(targets, " "))
 	return edit
 }

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// kubeadm is the default of kubeadm 1.34.
-const kubeadm = `.:53 {
+// kubeadmCorefile is the default of kubeadm 1.34.
+const kubeadmCorefile = `.:53 {
     errors
     health {
        lameduck 5s
@@ -38,10 +38,10 @@ const kubeadm = `.:53 {
 }
 `
 
-var custom = strings.Replace(kubeadm, "    loadbalance\n}\n", "    loadbalance\n    import "+
+var aksCorefile = strings.Replace(kubeadmCorefile, "    loadbalance\n}\n", "    loadbalance\n    import "+
 	"custom/*.override\n}\nimport custom/*.server\n", 1)
 
-func addr(text string) netip.AddrPort {
+func mustParseServer(text string) netip.AddrPort {
 	server, err := ParseServer(text)
 	if err != nil {
 		panic(err)
@@ -49,8 +49,8 @@ func addr(text string) netip.AddrPort {
 	return server
 }
 
-// bank has two regions with one cluster each, and one with two.
-func bank() *regions.Topology {
+// bankTopology has two regions with one cluster each, and one with two.
+func bankTopology() *regions.Topology {
 	cluster := func(name string) regions.Cluster {
 		return regions.Cluster{Name: name, Namespace: "db", Replicas: 2}
 	}
@@ -64,22 +64,22 @@ func bank() *regions.Topology {
 	}}
 }
 
-func delegation(t testing.TB, servers ...string) Entry {
+func mustDelegationEntry(t testing.TB, servers ...string) Entry {
 	t.Helper()
 	var to []netip.AddrPort
 	for _, s := range servers {
-		to = append(to, addr(s))
+		to = append(to, mustParseServer(s))
 	}
-	e, err := Delegation(bank(), to)
+	e, err := Delegation(bankTopology(), to)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return e
 }
 
-func chainInput() ChainInput {
+func bankChainInput() ChainInput {
 	return ChainInput{
-		Topology: bank(), Services: map[string]string{"bank": "bank"},
+		Topology: bankTopology(), Services: map[string]string{"bank": "bank"},
 		Slots: []regions.ReplicaID{
 			{Cluster: "use1", Pool: "bank"},
 			{Cluster: "usw1", Pool: "bank"},
@@ -87,8 +87,9 @@ func chainInput() ChainInput {
 			{Cluster: "use1", Pool: "bank", Ordinal: 1},
 		},
 		Servers: map[string][]netip.AddrPort{
-			"use1": {addr("10.1.0.10")}, "usw1": {addr("10.2.0.10"), addr("10.2.0.11:5353")}, "euw1": {addr("10.3.0.10")},
-			"euw4": {addr("10.4.0.10")},
+			"use1": {mustParseServer("10.1.0.10")}, "usw1": {mustParseServer("10.2.0.10"), mustParseServer("10.2.0.11:5353")},
+			"euw1": {mustParseServer("10.3.0.10")},
+			"euw4": {mustParseServer("10.4.0.10")},
 		},
 	}
 }
@@ -97,7 +98,7 @@ func corefileInput(text string, e Entry) Input {
 	return Input{Flavour: Corefile, Entry: e, Main: Config{Object: "ConfigMap coredns", Data: map[string]string{CorefileKey: text}}}
 }
 
-func planned(t testing.TB, in Input) Edit {
+func mustPlan(t testing.TB, in Input) Edit {
 	t.Helper()
 	edit, err := Plan(in)
 	if err != nil {
@@ -106,55 +107,56 @@ func planned(t testing.TB, in Input) Edit {
 	return edit
 }
 
-func TestTheWholeCorefile(t *testing.T) {
+func TestGoldenCorefiles(t *testing.T) {
 	t.Parallel()
-	golden.Assert(t, planned(t, corefileInput(kubeadm, delegation(t, "10.96.0.53", "[fd00::53]:5353"))).After, "delegation.Corefile")
-	chain, err := Chain(chainInput(), "use1")
+	golden.Assert(t, mustPlan(t, corefileInput(kubeadmCorefile, mustDelegationEntry(t, "10.96.0.53", "[fd00::53]:5353"))).After,
+		"delegation.Corefile")
+	chain, err := Chain(bankChainInput(), "use1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden.Assert(t, planned(t, corefileInput(kubeadm, chain)).After, "chain.Corefile")
+	golden.Assert(t, mustPlan(t, corefileInput(kubeadmCorefile, chain)).After, "chain.Corefile")
 }
 
-func TestChainRefuses(t *testing.T) {
+func TestChainRejectsInvalidInput(t *testing.T) {
 	t.Parallel()
-	in := chainInput()
+	in := bankChainInput()
 	delete(in.Servers, "euw4")
 	if _, err := Chain(in, "use1"); err == nil || !strings.Contains(err.Error(), "cluster euw4") {
 		t.Errorf("no address of euw4: %v", err)
 	}
-	in = chainInput()
+	in = bankChainInput()
 	in.Servers["euw4"] = in.Servers["euw1"]
 	var loop *LoopError
 	if _, err := Chain(in, "use1"); !errors.As(err, &loop) || !strings.Contains(err.Error(), "10.3.0.10:53") {
 		t.Errorf("one address of two clusters: %v", err)
 	}
-	in = chainInput()
+	in = bankChainInput()
 	in.Services = nil
 	if _, err := Chain(in, "use1"); err == nil || !strings.Contains(err.Error(), "StatefulSet bank") {
 		t.Errorf("no Service: %v", err)
 	}
-	if _, err := Delegation(bank(), nil); err == nil {
+	if _, err := Delegation(bankTopology(), nil); err == nil {
 		t.Error("a delegation without servers was accepted")
 	}
 }
 
-func TestStates(t *testing.T) {
+func TestEntryStates(t *testing.T) {
 	t.Parallel()
-	e := delegation(t, "10.96.0.53")
-	present := planned(t, corefileInput(kubeadm, e)).After
+	e := mustDelegationEntry(t, "10.96.0.53")
+	present := mustPlan(t, corefileInput(kubeadmCorefile, e)).After
 	edited := strings.Replace(present, "cache 5", "cache 300", 1)
 	for name, test := range map[string]struct {
 		text    string
 		state   State
 		refused bool
 	}{
-		"absent":      {kubeadm, Absent, false},
+		"absent":      {kubeadmCorefile, Absent, false},
 		"present":     {present, Present, false},
-		"outdated":    {planned(t, corefileInput(kubeadm, delegation(t, "10.96.0.54"))).After, Outdated, false},
+		"outdated":    {mustPlan(t, corefileInput(kubeadmCorefile, mustDelegationEntry(t, "10.96.0.54"))).After, Outdated, false},
 		"edited":      {edited, Edited, true},
 		"edited mark": {strings.Replace(present, "# quorate:end bank", "#  quorate:end bank", 1), Edited, true},
-		"upgraded":    {strings.Replace(kubeadm, "ttl 30", "ttl 5", 1), Absent, false},
+		"upgraded":    {strings.Replace(kubeadmCorefile, "ttl 30", "ttl 5", 1), Absent, false},
 		"beside another deployment": {
 			strings.ReplaceAll(strings.ReplaceAll(present, "bank.db", "shop.db"), "# quorate:begin bank", "# quorate:begin shop"),
 			Absent, true,
@@ -171,30 +173,31 @@ func TestStates(t *testing.T) {
 		if err != nil || edit.State != test.state || (edit.Refusal != nil) != test.refused {
 			t.Errorf("%s: %v %s %v", name, err, edit.State, edit.Refusal)
 		}
-		if edit.Changes() != (test.state == Absent || test.state == Outdated) {
-			t.Errorf("%s: changes: %t", name, edit.Changes())
+		if edit.HasChanges() != (test.state == Absent || test.state == Outdated) {
+			t.Errorf("%s: changes: %t", name, edit.HasChanges())
 		}
 		in.Force = true
-		if forced := planned(t, in); name != "upgraded" && forced.After != present || forced.State != test.state {
+		if forced := mustPlan(t, in); name != "upgraded" && forced.After != present || forced.State != test.state {
 			t.Errorf("%s, forced: %s\n%s", name, forced.State, forced.After)
 		}
 	}
 	// Conflicts after the entry are also detected.
-	if edit := planned(t, corefileInput(present+"bank.db.example.com:53 {\n    whoami\n}\n", e)); edit.State != Foreign || edit.Changes() {
+	if edit := mustPlan(t, corefileInput(present+"bank.db.example.com:53 {\n    whoami\n}\n", e)); edit.State != Foreign ||
+		edit.HasChanges() {
 		t.Errorf("a block behind the entry: %+v", edit)
 	}
 	in := corefileInput(edited, e)
 	in.Remove = true
-	if edit := planned(t, in); edit.Refusal == nil || edit.Changes() {
+	if edit := mustPlan(t, in); edit.Refusal == nil || edit.HasChanges() {
 		t.Error("an edited entry is removed")
 	}
 	in.Force = true
-	if edit := planned(t, in); edit.After != kubeadm {
+	if edit := mustPlan(t, in); edit.After != kubeadmCorefile {
 		t.Errorf("removed by force:\n%s", edit.After)
 	}
 }
 
-func TestDetect(t *testing.T) {
+func TestDetectFlavour(t *testing.T) {
 	t.Parallel()
 	of := func(text string) Config { return Config{Data: map[string]string{CorefileKey: text}} }
 	for want, test := range map[Flavour]struct {
@@ -202,18 +205,19 @@ func TestDetect(t *testing.T) {
 		labels  map[string]string
 		kubeDNS bool
 	}{
-		Corefile: {of(kubeadm), nil, true}, AKS: {of(custom), nil, false},
-		EKS: {of(kubeadm), map[string]string{"eks.amazonaws.com/component": "coredns"}, false}, KubeDNS: {Config{}, nil, true}, "": {},
+		Corefile: {of(kubeadmCorefile), nil, true}, AKS: {of(aksCorefile), nil, false},
+		EKS: {of(kubeadmCorefile), map[string]string{"eks.amazonaws.com/component": "coredns"}, false}, KubeDNS: {Config{}, nil, true},
+		"": {},
 	} {
-		if got, err := Detect(test.config, test.labels, test.kubeDNS); got != want || (err != nil) != (want == "") {
+		if got, err := DetectFlavour(test.config, test.labels, test.kubeDNS); got != want || (err != nil) != (want == "") {
 			t.Errorf("%s: %s %v", want, got, err)
 		}
 	}
 }
 
-func TestHost(t *testing.T) {
+func TestCoreDNSSettingsFromCorefile(t *testing.T) {
 	t.Parallel()
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct{ text, want string }{ // want is empty if an error is expected
 		{".:5353 {\n bind 169.254.20.10\n kubernetes Corp.Local\n}\n", "5353 [169.254.20.10] corp.local."},
 		{".:53 {\n bind 10.0.0.1\n bind 10.0.0.2 10.0.0.3\n}\n", "53 [10.0.0.1 10.0.0.2 10.0.0.3] cluster.local."},
@@ -230,13 +234,13 @@ func TestHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h, err := c.host()
+		h, err := c.serverSettings()
 		if got := fmt.Sprint(h.Port, " ", h.Bind, " ", h.Domain); (err != nil) != (test.want == "") || err == nil && got != test.want {
 			t.Errorf("%q: %s %v", test.text, got, err)
 		}
 		if err != nil {
-			fmt.Fprintf(&said, "%q: %v\n", test.text, err)
+			fmt.Fprintf(&output, "%q: %v\n", test.text, err)
 		}
 	}
-	golden.Assert(t, said.String(), "errors-host.golden")
+	golden.Assert(t, output.String(), "errors-host.golden")
 }

@@ -12,13 +12,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-const corefileValue = "corefile"
+const eksCorefileKey = "corefile"
 
-// planValues edits the Corefile in the add-on's configuration values and preserves everything else.
-func (in Input) planValues() (Edit, error) {
+// planEKSValues edits the Corefile in the add-on's configuration values and preserves everything else.
+func (in Input) planEKSValues() (Edit, error) {
 	text, existed := in.Main.Data[ValuesKey]
 	edit := Edit{Object: in.Main.Object, Key: ValuesKey, Before: text, After: text, Existed: existed, Exists: existed}
-	corefile, given, err := corefileOf(text)
+	corefile, given, err := corefileFromValues(text)
 	if err != nil {
 		return edit, fmt.Errorf("%s: %w", in.Main.Object, err)
 	}
@@ -26,42 +26,42 @@ func (in Input) planValues() (Edit, error) {
 		live, known := in.Main.Data[CorefileKey]
 		if !known {
 			return edit, fmt.Errorf("there is no \"%s\" key in %s. Pass the cluster's current Corefile with `quorate dns stub "+
-				"--corefile FILE`", corefileValue, in.Main.Object)
+				"--corefile FILE`", eksCorefileKey, in.Main.Object)
 		}
 		corefile = live
 	}
-	where := in.Main.Object + " " + corefileValue
-	_, host, err := in.host(where, corefile)
+	where := in.Main.Object + " " + eksCorefileKey
+	_, settings, err := in.parseMainCorefile(where, corefile)
 	if err != nil {
 		return edit, err
 	}
-	after, err := in.planText(&edit, where, corefile, host)
+	after, err := in.planCorefileText(&edit, where, corefile, settings)
 	if in.Remove && given && after != corefile {
 		edit.Notes = append(edit.Notes, fmt.Sprintf("the add-on's configuration values still contain the key \"%s\", which overrides "+
-			"the add-on's default Corefile. If you added that key only for quorate's stub entry, remove the key", corefileValue))
+			"the add-on's default Corefile. If you added that key only for quorate's stub entry, remove the key", eksCorefileKey))
 	}
 	if err != nil || after == corefile && (given || in.Remove || !existed) || edit.Refusal != nil {
 		return edit, err
 	}
 	edit.Exists = true
-	edit.After, err = withCorefile(text, after)
+	edit.After, err = setCorefileInValues(text, after)
 	return edit, err
 }
 
-func corefileOf(text string) (corefile string, given bool, err error) {
-	values, err := valuesOf(text)
+func corefileFromValues(text string) (corefile string, given bool, err error) {
+	values, err := parseEKSValues(text)
 	if err != nil {
 		return "", false, err
 	}
-	value, given := values[corefileValue]
+	value, given := values[eksCorefileKey]
 	corefile, isText := value.(string)
 	if given && !isText {
-		return "", false, fmt.Errorf("the key \"%s\" must be a string", corefileValue)
+		return "", false, fmt.Errorf("the key \"%s\" must be a string", eksCorefileKey)
 	}
 	return corefile, given, nil
 }
 
-func valuesOf(text string) (map[string]any, error) {
+func parseEKSValues(text string) (map[string]any, error) {
 	var values map[string]any
 	err := yaml.Unmarshal([]byte(text), &values) // JSON is YAML
 	if err == nil {
@@ -74,63 +74,63 @@ func valuesOf(text string) (map[string]any, error) {
 	if invalid, ok := errors.AsType[*yaml.TypeError](err); ok { // such as a duplicate key
 		err = errors.New(strings.Join(invalid.Errors, "; "))
 	}
-	return nil, fmt.Errorf("the configuration values are not valid JSON or YAML: %w", explainYAML(err, text))
+	return nil, fmt.Errorf("the configuration values are not valid JSON or YAML: %w", explainYAMLError(err, text))
 }
 
-// withCorefile edits JSON or YAML values in place, then parses the result to verify that nothing else changed.
-func withCorefile(text, corefile string) (string, error) {
-	before, err := valuesOf(text)
+// setCorefileInValues edits JSON or YAML values in place, then parses the result to verify that nothing else changed.
+func setCorefileInValues(text, corefile string) (string, error) {
+	before, err := parseEKSValues(text)
 	if err != nil {
 		return "", err
 	}
 	var out string
 	switch trimmed := strings.TrimSpace(text); {
 	case trimmed == "":
-		out = "{" + quoted(corefileValue) + ": " + quoted(corefile) + "}\n"
+		out = "{" + quoteJSON(eksCorefileKey) + ": " + quoteJSON(corefile) + "}\n"
 	case strings.HasPrefix(trimmed, "{"):
-		o, err := parseObject(text)
+		o, err := parseJSONObject(text)
 		if err != nil {
 			return "", err
 		}
-		out = o.set(corefileValue, quoted(corefile))
+		out = o.setMember(eksCorefileKey, quoteJSON(corefile))
 	default:
-		if out, err = withLines(text, corefile); err != nil {
+		if out, err = setCorefileInYAML(text, corefile); err != nil {
 			return "", err
 		}
 	}
-	after, err := valuesOf(out)
+	after, err := parseEKSValues(out)
 	if err != nil {
 		return "", fmt.Errorf("internal error: the generated configuration cannot be parsed: %w. Report this bug in quorate", err)
 	}
-	got := after[corefileValue]
-	delete(before, corefileValue)
-	delete(after, corefileValue)
+	got := after[eksCorefileKey]
+	delete(before, eksCorefileKey)
+	delete(after, eksCorefileKey)
 	if got != corefile || len(before)+len(after) > 0 && !reflect.DeepEqual(before, after) ||
-		!slices.Equal(commentsOf(text), commentsOf(out)) {
+		!slices.Equal(yamlCommentWords(text), yamlCommentWords(out)) {
 		return "", errors.New("cannot set the key \"corefile\" without changing other parts of the add-on values. Convert the values " +
 			"file to JSON")
 	}
 	return out, nil
 }
 
-// withLines replaces or appends the top-level corefile key. A literal block keeps its header and indentation.
-func withLines(text, corefile string) (string, error) {
-	documents, err := documentsOf(text)
+// setCorefileInYAML replaces or appends the top-level corefile key. A literal block keeps its header and indentation.
+func setCorefileInYAML(text, corefile string) (string, error) {
+	documents, err := parseYAMLDocuments(text)
 	if err != nil {
 		return "", err // unreachable: the text was already parsed
 	}
 	var key, value *yaml.Node
 	for _, n := range documents {
-		key, value = member(n.Content[0], corefileValue)
+		key, value = mappingEntry(n.Content[0], eksCorefileKey)
 	}
 	if value == nil {
 		if !strings.HasSuffix(text, "\n") {
 			text += "\n"
 		}
-		return text + scalarBlock(corefile), nil
+		return text + formatCorefileYAML(corefile), nil
 	}
 	if value.Style == yaml.LiteralStyle {
-		if out, ok := setScalar(text, value, corefile); ok {
+		if out, ok := replaceScalar(text, value, corefile); ok {
 			return out, nil
 		}
 	}
@@ -141,38 +141,39 @@ func withLines(text, corefile string) (string, error) {
 			end = i + 1
 		}
 	}
-	return strings.Join(lines[:key.Line-1], "") + scalarBlock(corefile) + strings.Join(lines[end:], ""), nil
+	return strings.Join(lines[:key.Line-1], "") + formatCorefileYAML(corefile) + strings.Join(lines[end:], ""), nil
 }
 
-// commentsOf sorts the words, because an edit can attach a comment to another node.
-func commentsOf(text string) []string {
+// yamlCommentWords sorts the words, because an edit can attach a comment to another node.
+func yamlCommentWords(text string) []string {
 	var out []string
-	documents, _ := documentsOf(text) // invalid YAML is rejected elsewhere
-	for _, n := range nodesOf(documents) {
+	documents, _ := parseYAMLDocuments(text) // invalid YAML is rejected elsewhere
+	for _, n := range flattenNodes(documents) {
 		out = append(out, strings.Fields(n.HeadComment+" "+n.LineComment+" "+n.FootComment)...)
 	}
 	slices.Sort(out)
 	return out
 }
 
-// scalarBlock formats the key with a literal block scalar (YAML 1.2.2 §8.1.2), or a quoted string if a block cannot represent the text.
-func scalarBlock(corefile string) string {
+// formatCorefileYAML formats the key with a literal block scalar (YAML 1.2.2 §8.1.2), or a quoted string if a block cannot represent the
+// text.
+func formatCorefileYAML(corefile string) string {
 	plain := func(r rune) bool { return r == '\n' || r == '\t' || unicode.IsPrint(r) }
 	if corefile == "" || strings.ContainsFunc(corefile, func(r rune) bool { return !plain(r) }) || strings.TrimSpace(corefile) == "" {
 		encoded, err := json.Marshal(corefile)
 		if err != nil {
 			return ""
 		}
-		return corefileValue + ": " + string(encoded) + "\n"
+		return eksCorefileKey + ": " + string(encoded) + "\n"
 	}
 	var out strings.Builder
 	trimmed := strings.TrimRight(corefile, "\n")
 	chomp := map[int]string{0: "-", 1: ""}
-	keep, few := chomp[len(corefile)-len(trimmed)]
-	if !few {
-		keep = "+"
+	indicator, known := chomp[len(corefile)-len(trimmed)]
+	if !known {
+		indicator = "+"
 	}
-	out.WriteString(corefileValue + ": |2" + keep + "\n")
+	out.WriteString(eksCorefileKey + ": |2" + indicator + "\n")
 	for line := range strings.SplitSeq(trimmed, "\n") {
 		if line != "" {
 			line = "  " + line

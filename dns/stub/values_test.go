@@ -11,7 +11,8 @@ func TestInvalidValuesAreDescribedWithoutGoTypes(t *testing.T) {
 		"text":         "must be a JSON object or a YAML mapping",
 		"a: 1\na: 2\n": `line 2: mapping key "a" already defined`,
 	} {
-		if _, err := valuesOf(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "unmarshal") {
+		if _, err := parseEKSValues(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(),
+			"unmarshal") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}

@@ -9,34 +9,34 @@ import (
 )
 
 // logOnce calls log unless the condition was already logged and has not cleared since.
-func (k *worker) logOnce(zone, what string, log func()) {
-	if !k.logged[zone][what] {
-		k.logged[zone][what] = true
+func (k *serverWorker) logOnce(zone, key string, log func()) {
+	if !k.logged[zone][key] {
+		k.logged[zone][key] = true
 		log()
 	}
 }
 
-// note updates a zone's status, and logs new obstacles and external edits. fresh means that the zone was just read.
-func (k *worker) note(p ZonePlan, fresh bool, withheld int) {
-	holds := map[string]bool{"withheld": withheld > 0}
+// recordPlan updates a zone's status, and logs new obstacles and external edits. fresh means that the zone was just read.
+func (k *serverWorker) recordPlan(p ZonePlan, fresh bool, withheld int) {
+	active := map[string]bool{"withheld": withheld > 0}
 	log := k.w.c.Log.With("zone", p.Zone, "server", p.Server)
 	for _, o := range p.Obstacles {
 		key := "obstacle " + o.Name + " " + o.Why
-		holds[key] = true
+		active[key] = true
 		k.logOnce(p.Zone, key, func() { log.Warn("cannot publish DNS name", "name", o.Name, "why", o.Why) })
 	}
 	var drift uint64
 	if fresh {
-		drift = k.noteEdits(log, p)
+		drift = k.recordExternalEdits(log, p)
 		if p.Blind != "" {
 			k.logOnce(p.Zone, "blind", func() { log.Warn("cannot read the full DNS zone", "why", p.Blind) })
 		}
-		holds["blind"] = p.Blind != ""
+		active["blind"] = p.Blind != ""
 	} else {
-		holds["blind"] = k.logged[p.Zone]["blind"]
+		active["blind"] = k.logged[p.Zone]["blind"]
 	}
 	for key := range k.logged[p.Zone] {
-		if !holds[key] {
+		if !active[key] {
 			delete(k.logged[p.Zone], key)
 		}
 	}
@@ -50,31 +50,31 @@ func (k *worker) note(p ZonePlan, fresh bool, withheld int) {
 	}
 }
 
-// noteEdits logs names that were modified outside quorate, and returns the number of new edits. An edit that persists counts once; one
-// that is repeated after a revert counts again.
-func (k *worker) noteEdits(log *slog.Logger, p ZonePlan) (fresh uint64) {
-	edits := map[string]dns.Edit{}
+// recordExternalEdits logs names that were modified outside quorate, and returns the number of new edits. An edit that persists counts
+// once; one that is repeated after a revert counts again.
+func (k *serverWorker) recordExternalEdits(log *slog.Logger, p ZonePlan) (newEdits uint64) {
+	edits := map[string]dns.ExternalEdit{}
 	for _, e := range p.Edited {
 		edits[e.Name] = e
-		before, known := k.edits[p.Zone][e.Name]
-		known = known && slices.Equal(values(before.Found), values(e.Found))
+		before, known := k.externalEdits[p.Zone][e.Name]
+		known = known && slices.Equal(formatRecordValues(before.Found), formatRecordValues(e.Found))
 		if !known {
-			fresh++
+			newEdits++
 		}
 		if known && before.Stays == e.Stays {
 			continue
 		}
-		end := "reverting the change"
+		action := "reverting the change"
 		if e.Stays {
-			end = "leaving it unchanged for now"
+			action = "leaving it unchanged for now"
 		}
-		log.Warn("DNS record was modified outside quorate; "+end, "name", e.Name, "found", values(e.Found))
+		log.Warn("DNS record was modified outside quorate; "+action, "name", e.Name, "found", formatRecordValues(e.Found))
 	}
-	k.edits[p.Zone] = edits
-	return fresh
+	k.externalEdits[p.Zone] = edits
+	return newEdits
 }
 
-func values(sets []dns.RecordSet) []string {
+func formatRecordValues(sets []dns.RecordSet) []string {
 	var out []string
 	for _, s := range sets {
 		for _, v := range s.Values {
@@ -85,8 +85,8 @@ func values(sets []dns.RecordSet) []string {
 	return out
 }
 
-// count updates each zone's status after a pass, and returns the joined errors.
-func (k *worker) count(plans []ZonePlan, results map[string]*zoneResult) error {
+// recordZoneResults updates each zone's status after a pass, and returns the joined errors.
+func (k *serverWorker) recordZoneResults(plans []ZonePlan, results map[string]*zoneResult) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.w.c.Now()
@@ -99,7 +99,7 @@ func (k *worker) count(plans []ZonePlan, results map[string]*zoneResult) error {
 			s.LastWritten = now
 			k.w.c.Log.Info("DNS zone updated", "zone", p.Zone, "server", p.Server, "sets", len(r.written))
 		}
-		if err := r.err(); err != nil {
+		if err := r.summaryError(); err != nil {
 			errs = append(errs, err)
 			s.Err = err
 			s.Failures++
@@ -110,22 +110,22 @@ func (k *worker) count(plans []ZonePlan, results map[string]*zoneResult) error {
 	return errors.Join(errs...)
 }
 
-func (k *worker) failed(why map[string]error) {
+func (k *serverWorker) recordReadFailures(errs map[string]error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for zone, err := range why {
+	for zone, err := range errs {
 		k.zones[zone].Err = err
 		k.zones[zone].Failures++
 	}
 }
 
-// logOutcome logs when a failure starts, changes or ends.
-func (k *worker) logOutcome(err error) {
+// logFailureOrRecovery logs when a failure starts, changes or ends.
+func (k *serverWorker) logFailureOrRecovery(err error) {
 	text := ""
 	if err != nil {
 		text = err.Error()
 	}
-	if text == k.failure {
+	if text == k.lastLoggedFailure {
 		return
 	}
 	if err != nil {
@@ -134,28 +134,28 @@ func (k *worker) logOutcome(err error) {
 		// Same level as the failure, so that both are visible.
 		k.w.c.Log.Warn("zones on DNS server are in sync again", "server", k.target.Server)
 	}
-	k.failure = text
+	k.lastLoggedFailure = text
 }
 
-// settle marks the zones as in sync until changed is closed. nil marks them as out of sync.
-func (k *worker) settle(changed <-chan struct{}) {
+// markInSyncUntil marks the zones as in sync until changed is closed. nil marks them as out of sync.
+func (k *serverWorker) markInSyncUntil(changed <-chan struct{}) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.settled = changed
+	k.inSyncUntil = changed
 }
 
-func (k *worker) isSettled() bool {
+func (k *serverWorker) isInSync() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	select {
-	case <-k.settled:
+	case <-k.inSyncUntil:
 		return false
 	default:
-		return k.settled != nil
+		return k.inSyncUntil != nil
 	}
 }
 
-func (k *worker) status() []ZoneStatus {
+func (k *serverWorker) zoneStatuses() []ZoneStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var out []ZoneStatus

@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func publisher(t *testing.T, p *servers.Primary) dns.Provider {
+func newRFC2136Provider(t *testing.T, p *servers.Primary) dns.Provider {
 	t.Helper()
 	key, _, err := rfc2136.ReadKeyFile(os.DirFS(filepath.Dir(p.KeyFile)), filepath.Base(p.KeyFile), p.Key.Name)
 	if err != nil {
@@ -34,11 +34,11 @@ func publisher(t *testing.T, p *servers.Primary) dns.Provider {
 	return opened
 }
 
-// keeping runs a writer for the server's zone until the test ends.
-func keeping(t *testing.T, view *clusters, p *servers.Primary) *sync.Writer {
+// startWriterForPrimary runs a writer for the server's zone until the test ends.
+func startWriterForPrimary(t *testing.T, source *fakeSource, p *servers.Primary) *sync.Writer {
 	t.Helper()
 	writer, err := sync.New(sync.Config{
-		Source: view, Targets: []sync.Target{{Server: p.Address, Zone: p.Zone, Provider: publisher(t, p)}},
+		Source: source, Targets: []sync.Target{{Server: p.Address, Zone: p.Zone, Provider: newRFC2136Provider(t, p)}},
 		Now: time.Now, Random: func() float64 {
 			return 0.5
 		}, Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
@@ -46,19 +46,19 @@ func keeping(t *testing.T, view *clusters, p *servers.Primary) *sync.Writer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(running(t, writer))
+	t.Cleanup(runInBackground(t, writer))
 	return writer
 }
 
-// becomes waits until the server resolves name to exactly ip.
-func becomes(t *testing.T, p *servers.Primary, name, ip string) {
+// waitForAddress waits until the server resolves name to exactly ip.
+func waitForAddress(t *testing.T, p *servers.Primary, name, ip string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	for {
 		answer, err := query.Client{}.LookupAddresses(ctx, p.Address, name)
 		if err == nil {
-			err = answer.Prove(netip.MustParseAddr(ip))
+			err = answer.VerifyAddresses(netip.MustParseAddr(ip))
 		}
 		if err == nil {
 			return
@@ -71,28 +71,28 @@ func becomes(t *testing.T, p *servers.Primary, name, ip string) {
 	}
 }
 
-func inZone(t *testing.T, p *servers.Primary) *clusters {
-	return newClusters(topology(t, "bank.example.com", strings.TrimSuffix(p.Zone, "."), "bank: 20", "bank: 3"))
+func newSourceForZone(t *testing.T, p *servers.Primary) *fakeSource {
+	return newFakeSource(mustParseTopology(t, "bank.example.com", strings.TrimSuffix(p.Zone, "."), "bank: 20", "bank: 3"))
 }
 
 // The test measures 300 changes until a real BIND serves each. The bound is loose because other tests run in parallel.
-func TestWriterIntoBINDIsQuick(t *testing.T) {
-	servers.Needed(t)
+func TestWriterLatencyWithBIND(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
 	t.Parallel()
 	p := servers.Start(t, servers.BIND, servers.Config{})
-	view := inZone(t, p)
-	writer := keeping(t, view, p)
-	replicas := view.topology.Replicas()
+	source := newSourceForZone(t, p)
+	writer := startWriterForPrimary(t, source, p)
+	replicas := source.topology.Replicas()
 	for _, r := range replicas {
-		becomes(t, p, dns.ReplicaName(view.topology, r.ID), view.pods[r.ID])
+		waitForAddress(t, p, dns.ReplicaName(source.topology, r.ID), source.pods[r.ID])
 	}
 	var took []time.Duration
 	for i := range 300 {
 		replica, ip := replicas[i%len(replicas)].ID, fmt.Sprintf("10.1.%d.%d", i/250, i%250+1)
-		began := time.Now()
-		view.alter(func() { view.pods[replica] = ip })
-		becomes(t, p, dns.ReplicaName(view.topology, replica), ip)
-		took = append(took, time.Since(began))
+		start := time.Now()
+		source.mutateAndNotify(func() { source.pods[replica] = ip })
+		waitForAddress(t, p, dns.ReplicaName(source.topology, replica), ip)
+		took = append(took, time.Since(start))
 	}
 	slices.Sort(took)
 	p50, p99 := took[len(took)/2], took[len(took)*99/100]
@@ -108,24 +108,24 @@ func TestWriterIntoBINDIsQuick(t *testing.T) {
 
 // Two leaders alternate in seeing changes first, and BIND restarts midway. The zone must converge, never revert to an old address, and
 // keep foreign records.
-func TestTwoWritersIntoBIND(t *testing.T) {
-	servers.Needed(t)
+func TestConcurrentWritersWithBIND(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
 	t.Parallel()
 	p := servers.Start(t, servers.BIND, servers.Config{Records: []string{"www 60 A 192.0.2.80"}})
-	views := []*clusters{inZone(t, p), inZone(t, p)}
+	sources := []*fakeSource{newSourceForZone(t, p), newSourceForZone(t, p)}
 	var writers []*sync.Writer
-	for _, view := range views {
-		writers = append(writers, keeping(t, view, p))
+	for _, source := range sources {
+		writers = append(writers, startWriterForPrimary(t, source, p))
 	}
-	replicas := views[0].topology.Replicas()
+	replicas := sources[0].topology.Replicas()
 	for i := range 150 {
 		replica, ip := replicas[i%len(replicas)].ID, fmt.Sprintf("10.2.%d.%d", i/250, i%250+1)
-		for _, view := range views {
-			view.alter(func() { view.truth = map[regions.ReplicaID]string{replica: ip} })
+		for _, source := range sources {
+			source.mutateAndNotify(func() { source.livePods = map[regions.ReplicaID]string{replica: ip} })
 		}
-		for n := range views {
-			view := views[(i+n)%2]
-			view.alter(func() { view.pods[replica] = ip })
+		for n := range sources {
+			source := sources[(i+n)%2]
+			source.mutateAndNotify(func() { source.pods[replica] = ip })
 			time.Sleep(time.Duration(i%4) * 30 * time.Millisecond)
 		}
 		if i == 75 {
@@ -133,31 +133,31 @@ func TestTwoWritersIntoBIND(t *testing.T) {
 		}
 	}
 	for _, r := range replicas {
-		becomes(t, p, dns.ReplicaName(views[0].topology, r.ID), views[0].pods[r.ID])
+		waitForAddress(t, p, dns.ReplicaName(sources[0].topology, r.ID), sources[0].pods[r.ID])
 	}
-	becomes(t, p, "www."+p.Zone, "192.0.2.80")
-	settled(t, p, views[0])
-	noneCameBack(t, p)
+	waitForAddress(t, p, "www."+p.Zone, "192.0.2.80")
+	waitForStableZone(t, p, sources[0])
+	assertNoAddressWrittenTwice(t, p)
 	for i, w := range writers {
 		z := w.Status().Zones[0]
 		t.Logf("writer %d: %d sets written, %d conflicts, %d failures", i, z.Changed, z.Conflicts, z.Failures)
 	}
 }
 
-// settled waits until the zone has the desired records and its serial stops changing.
-func settled(t *testing.T, p *servers.Primary, view *clusters) {
+// waitForStableZone waits until the zone has the desired records and its serial stops changing.
+func waitForStableZone(t *testing.T, p *servers.Primary, source *fakeSource) {
 	t.Helper()
-	provider := publisher(t, p)
+	provider := newRFC2136Provider(t, p)
 	target := sync.Target{Server: p.Address, Zone: p.Zone, Provider: provider}
-	wanted, _, _ := view.Wanted(nil)
+	wanted, _, _ := source.Wanted(nil)
 	var before uint32
 	deadline := time.Now().Add(20 * time.Second)
-	for quiet := 0; quiet < 3; {
+	for stableReads := 0; stableReads < 3; {
 		plan := sync.Read(t.Context(), target, wanted).Plan(wanted, dns.Options{})[0]
 		if plan.Err == nil && len(plan.Sets) == 0 && len(plan.Edited) == 0 && plan.Serial == before {
-			quiet++
+			stableReads++
 		} else {
-			quiet = 0
+			stableReads = 0
 		}
 		before = plan.Serial
 		if time.Now().After(deadline) {
@@ -167,8 +167,8 @@ func settled(t *testing.T, p *servers.Primary, view *clusters) {
 	}
 }
 
-// noneCameBack checks BIND's journal for a replica that got the same address twice.
-func noneCameBack(t *testing.T, p *servers.Primary) {
+// assertNoAddressWrittenTwice checks BIND's journal for a replica that got the same address twice.
+func assertNoAddressWrittenTwice(t *testing.T, p *servers.Primary) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "named-journalprint", "zone0.jnl")
 	cmd.Dir = p.Dir

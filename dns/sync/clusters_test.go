@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const topologyText = `apiVersion: quorate.dev/v1alpha1
+const topologyYAML = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:
@@ -27,49 +27,50 @@ spec:
     - {name: north, clusters: [{name: n1, pools: {bank: 3}}]}
 `
 
-func topology(t testing.TB, edit ...string) *regions.Topology {
+func mustParseTopology(t testing.TB, replacements ...string) *regions.Topology {
 	t.Helper()
-	parsed, problems := regions.Parse([]byte(strings.NewReplacer(edit...).Replace(topologyText)), "topology.yaml")
+	parsed, problems := regions.Parse([]byte(strings.NewReplacer(replacements...).Replace(topologyYAML)), "topology.yaml")
 	if len(problems.Errors()) > 0 {
 		t.Fatal(problems)
 	}
 	return parsed
 }
 
-const silence = 3 * time.Second
+const unreachableProbeDelay = 3 * time.Second
 
-// clusters is a Source that the test controls.
-type clusters struct {
-	mu       gosync.Mutex
-	topology *regions.Topology
-	pods     map[regions.ReplicaID]string // replica → IP address
-	unread   []string
-	silent   []string
-	missing  error
-	changed  chan struct{}
-	asked    int                          // number of calls to Silent
-	truth    map[regions.ReplicaID]string // copied into pods by each probe
+// fakeSource is a Source that the test controls.
+type fakeSource struct {
+	mu          gosync.Mutex
+	topology    *regions.Topology
+	pods        map[regions.ReplicaID]string // replica → IP address
+	unread      []string
+	unreachable []string
+	notReadyErr error
+	changed     chan struct{}
+	probes      int                          // number of calls to Silent
+	livePods    map[regions.ReplicaID]string // copied into pods by each probe
 }
 
-func newClusters(t *regions.Topology) *clusters {
-	c := &clusters{topology: t, pods: map[regions.ReplicaID]string{}, changed: make(chan struct{})}
+func newFakeSource(t *regions.Topology) *fakeSource {
+	c := &fakeSource{topology: t, pods: map[regions.ReplicaID]string{}, changed: make(chan struct{})}
 	for i, r := range t.Replicas() {
 		c.pods[r.ID] = fmt.Sprintf("10.0.%d.%d", i/250, i%250+1)
 	}
 	return c
 }
 
-func (c *clusters) Wanted(silent []string) (dns.Wanted, <-chan struct{}, error) {
+func (c *fakeSource) Wanted(unreachable []string) (dns.DesiredZone, <-chan struct{}, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.missing != nil {
-		return dns.Wanted{}, c.changed, c.missing
+	if c.notReadyErr != nil {
+		return dns.DesiredZone{}, c.changed, c.notReadyErr
 	}
-	return dns.WantedOf(c.topology, nil, c.endpoints(), slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.unread, silent))))),
+	return dns.NewDesiredZone(c.topology, nil, c.endpoints(), slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.unread,
+			unreachable))))),
 		c.changed, nil
 }
 
-func (c *clusters) endpoints() []dns.Endpoint {
+func (c *fakeSource) endpoints() []dns.Endpoint {
 	var out []dns.Endpoint
 	for id, ip := range c.pods {
 		out = append(out, dns.Endpoint{Replica: id, PodUID: ip, IPs: []string{ip}})
@@ -78,22 +79,22 @@ func (c *clusters) endpoints() []dns.Endpoint {
 }
 
 // Silent catches up with livePods, and takes unreachableProbeDelay if a cluster is unreachable.
-func (c *clusters) Silent(ctx context.Context) []string {
+func (c *fakeSource) Silent(ctx context.Context) []string {
 	c.mu.Lock()
-	c.asked++
-	silent := slices.Clone(c.silent)
-	maps.Copy(c.pods, c.truth)
+	c.probes++
+	unreachable := slices.Clone(c.unreachable)
+	maps.Copy(c.pods, c.livePods)
 	c.mu.Unlock()
-	if len(silent) > 0 {
+	if len(unreachable) > 0 {
 		select {
-		case <-time.After(silence):
+		case <-time.After(unreachableProbeDelay):
 		case <-ctx.Done():
 		}
 	}
-	return silent
+	return unreachable
 }
 
-func (c *clusters) alter(change func()) {
+func (c *fakeSource) mutateAndNotify(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()
@@ -101,6 +102,6 @@ func (c *clusters) alter(change func()) {
 	c.changed = make(chan struct{})
 }
 
-func id(cluster string, ordinal int) regions.ReplicaID {
+func replicaID(cluster string, ordinal int) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}
 }

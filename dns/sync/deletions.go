@@ -10,38 +10,38 @@ import (
 // DeleteWindow is how long a deleted name counts against [dns.DeleteCapPercent], so that many small passes cannot bypass the cap.
 const DeleteWindow = 24 * time.Hour
 
-// deletions holds the names that this process deleted from a zone.
-type deletions map[string]deletion
+// recentDeletions holds the names that this process deleted from a zone.
+type recentDeletions map[string]deletedName
 
-type deletion struct {
+type deletedName struct {
 	at   time.Time
 	sets []dns.RecordSet
 }
 
-// note adds deleted names, and removes those whose recreation is confirmed. A failed deletion is added too, because it may have been
-// applied.
-func (d deletions) note(changes []dns.Change, sure bool, now time.Time) {
+// recordChanges adds deleted names, and removes those whose recreation is confirmed. A failed deletion is added too, because it may have
+// been applied.
+func (d recentDeletions) recordChanges(changes []dns.Change, confirmed bool, now time.Time) {
 	for _, c := range changes {
 		switch {
 		case c.Type == dns.TypeTXT || c.Type == dns.TypePTR: // the cap ignores these types
 		case c.Action == dns.Delete:
 			sets := slices.DeleteFunc(slices.Clone(d[c.Name].sets), func(s dns.RecordSet) bool { return s.Type == c.Type })
-			d[c.Name] = deletion{now, append(sets, dns.RecordSet{Name: c.Name, Type: c.Type, Values: c.Before, Cluster: c.Cluster})}
-		case sure:
+			d[c.Name] = deletedName{now, append(sets, dns.RecordSet{Name: c.Name, Type: c.Type, Values: c.Before, Cluster: c.Cluster})}
+		case confirmed:
 			delete(d, c.Name)
 		}
 	}
 }
 
-// lately returns the record sets deleted within DeleteWindow, and prunes older ones.
-func (d deletions) lately(now time.Time) []dns.RecordSet {
+// setsWithinWindow returns the record sets deleted within DeleteWindow, and prunes older ones.
+func (d recentDeletions) setsWithinWindow(now time.Time) []dns.RecordSet {
 	var out []dns.RecordSet
-	for name, one := range d {
-		if now.Sub(one.at) >= DeleteWindow {
+	for name, entry := range d {
+		if now.Sub(entry.at) >= DeleteWindow {
 			delete(d, name)
 			continue
 		}
-		out = append(out, one.sets...)
+		out = append(out, entry.sets...)
 	}
 	return out
 }

@@ -6,100 +6,100 @@ import (
 	"time"
 )
 
-// Home is the cluster that holds the Lease for leader election.
-type Home interface {
+// HomeCluster is the cluster that holds the Lease for leader election.
+type HomeCluster interface {
 	// Answers reports whether the cluster is reachable.
 	Answers(ctx context.Context) bool
 	// Elect calls lead whenever this process holds the Lease, and onNewLeader whenever another does, until ctx is done.
-	Elect(ctx context.Context, lead func(context.Context), heard func(leader string)) error
+	Elect(ctx context.Context, lead func(context.Context), onNewLeader func(leader string)) error
 }
 
-// Turn is a transition in the leader election.
-type Turn string
+// ElectionEvent is a transition in the leader election.
+type ElectionEvent string
 
 // The election events.
 const (
-	Runs     Turn = "runs"      // this process starts competing for the Lease
-	Leads    Turn = "leads"     // it acquired the Lease
-	Ends     Turn = "ends"      // it lost the Lease
-	StandsBy Turn = "stands by" // another process holds the Lease
-	HomeLost Turn = "home lost" // the home cluster is unreachable; this process writes without the Lease
-	HomeBack Turn = "home back" // the Lease applies again
+	EventCampaigning     ElectionEvent = "runs"      // this process starts competing for the Lease
+	EventStartedLeading  ElectionEvent = "leads"     // it acquired the Lease
+	EventStoppedLeading  ElectionEvent = "ends"      // it lost the Lease
+	EventStandby         ElectionEvent = "stands by" // another process holds the Lease
+	EventHomeUnreachable ElectionEvent = "home lost" // the home cluster is unreachable; this process writes without the Lease
+	EventHomeRecovered   ElectionEvent = "home back" // the Lease applies again
 )
 
-// Elected elects one writer with a Lease in the home cluster. While that cluster is unreachable, every process writes.
-type Elected struct {
-	Home Home
-	Tell func(turn Turn, leader string) // receives each event; leader is set for EventStandby
+// LeaseElector elects one writer with a Lease in the home cluster. While that cluster is unreachable, every process writes.
+type LeaseElector struct {
+	Home HomeCluster
+	Tell func(event ElectionEvent, leader string) // receives each event; leader is set for EventStandby
 }
 
-var _ Elector = Elected{}
+var _ Elector = LeaseElector{}
 
 // Lead calls lead whenever this process holds the Lease or the home cluster is unreachable.
-func (e Elected) Lead(ctx context.Context, lead func(context.Context)) error {
-	lead = inTurn(lead)
+func (e LeaseElector) Lead(ctx context.Context, lead func(context.Context)) error {
+	lead = serializeCalls(lead)
 	ctx, cancel := context.WithCancel(ctx)
-	var alone gosync.WaitGroup
-	defer alone.Wait()
+	var fallback gosync.WaitGroup
+	defer fallback.Wait()
 	defer cancel()
-	alone.Go(func() {
-		withoutHome(ctx, e.Home.Answers, func(lost context.Context) {
-			e.Tell(HomeLost, "")
-			lead(lost)
+	fallback.Go(func() {
+		leadWhileHomeUnreachable(ctx, e.Home.Answers, func(outageCtx context.Context) {
+			e.Tell(EventHomeUnreachable, "")
+			lead(outageCtx)
 			if ctx.Err() == nil {
-				e.Tell(HomeBack, "")
+				e.Tell(EventHomeRecovered, "")
 			}
 		})
 	})
-	e.Tell(Runs, "")
+	e.Tell(EventCampaigning, "")
 	return e.Home.Elect(ctx, func(ctx context.Context) {
-		e.Tell(Leads, "")
+		e.Tell(EventStartedLeading, "")
 		lead(ctx)
 		if ctx.Err() != nil {
-			e.Tell(Ends, "")
+			e.Tell(EventStoppedLeading, "")
 		}
-	}, func(leader string) { e.Tell(StandsBy, leader) })
+	}, func(leader string) { e.Tell(EventStandby, leader) })
 }
 
 const (
-	homeAsked = 5 * time.Second
-	// homeMissed is how many consecutive probes must fail before writing without the Lease. By then, a leader that cannot renew it has
-	// stepped down.
-	homeMissed = 4
+	homeProbeInterval = 5 * time.Second
+	// homeProbeFailureThreshold is how many consecutive probes must fail before writing without the Lease. By then, a leader that cannot
+	// renew it has stepped down.
+	homeProbeFailureThreshold = 4
 )
 
-// withoutHome runs lead during each outage of the home cluster, until ctx is done. Such an outage also moves pods, and two writers are
-// harmless, whereas none would leave stale records.
-func withoutHome(ctx context.Context, answers func(context.Context) bool, lead func(context.Context)) {
+// leadWhileHomeUnreachable runs lead during each outage of the home cluster, until ctx is done. Such an outage also moves pods, and two
+// writers are harmless, whereas none would leave stale records.
+func leadWhileHomeUnreachable(ctx context.Context, isReachable func(context.Context) bool, lead func(context.Context)) {
 	for {
-		for missed := 0; missed < homeMissed; missed++ {
-			if answers(ctx) {
-				missed = -1
+		for failures := 0; failures < homeProbeFailureThreshold; failures++ {
+			if isReachable(ctx) {
+				failures = -1
 			}
-			if wait(ctx, nil, homeAsked); ctx.Err() != nil {
+			if waitForSignal(ctx, nil, homeProbeInterval); ctx.Err() != nil {
 				return
 			}
 		}
-		leading, end := context.WithCancel(ctx)
+		leading, stop := context.WithCancel(ctx)
 		var led gosync.WaitGroup
 		led.Go(func() { lead(leading) })
-		for there := false; !there && ctx.Err() == nil; {
-			if wait(ctx, nil, homeAsked); ctx.Err() == nil {
-				there = answers(ctx)
+		for reachable := false; !reachable && ctx.Err() == nil; {
+			if waitForSignal(ctx, nil, homeProbeInterval); ctx.Err() == nil {
+				reachable = isReachable(ctx)
 			}
 		}
-		end()
+		stop()
 		led.Wait()
 	}
 }
 
-// inTurn wraps lead so that its calls never overlap.
-func inTurn(lead func(context.Context)) func(context.Context) {
-	turn := make(chan struct{}, 1)
+// serializeCalls wraps lead so that its calls never overlap.
+func serializeCalls(lead func(context.Context)) func(context.Context) {
+	semaphore := make(chan struct{}, 1)
 	return func(ctx context.Context) {
 		select {
-		case turn <- struct{}{}:
-			defer func() { <-turn }()
+		case semaphore <- struct{}{}:
+			defer func() { <-semaphore }()
 			lead(ctx)
 		case <-ctx.Done():
 		}

@@ -11,51 +11,51 @@ import (
 
 // Undeclared replicas lose their pods one at a time. Recreated names do not count, and after a day the cap is based on the remaining
 // names.
-func TestWriterDeleteCapOverPasses(t *testing.T) {
-	started(t, 1, nil, func(r *rig, w *sync.Writer) {
+func TestDeleteCapAppliesAcrossPasses(t *testing.T) {
+	withRunningWriter(t, 1, nil, func(r *writerFixture, w *sync.Writer) {
 		s := r.servers[0]
-		standing := func() (n int) {
+		remaining := func() (n int) {
 			for i := range 20 {
-				if s.a(t, id("e1", i).Pod()+".e1.bank.example.com") != "" {
+				if s.addressesOf(t, replicaID("e1", i).Pod()+".e1.bank.example.com") != "" {
 					n++
 				}
 			}
 			return n
 		}
-		fewer := topology(t, "bank: 20", "bank: 2")
-		r.clusters.alter(func() { r.clusters.topology = fewer })
-		after(time.Second)
+		fewer := mustParseTopology(t, "bank: 20", "bank: 2")
+		r.source.mutateAndNotify(func() { r.source.topology = fewer })
+		advanceTime(time.Second)
 		for range 8 { // a pod that is recreated repeatedly
-			was := r.clusters.pods[id("e1", 19)]
-			r.clusters.alter(func() { delete(r.clusters.pods, id("e1", 19)) })
-			after(time.Minute)
-			r.clusters.alter(func() { r.clusters.pods[id("e1", 19)] = was })
-			after(time.Minute)
+			previous := r.source.pods[replicaID("e1", 19)]
+			r.source.mutateAndNotify(func() { delete(r.source.pods, replicaID("e1", 19)) })
+			advanceTime(time.Minute)
+			r.source.mutateAndNotify(func() { r.source.pods[replicaID("e1", 19)] = previous })
+			advanceTime(time.Minute)
 		}
-		if n := standing(); n != 20 || w.Status().Zones[0].Withheld != 0 {
+		if n := remaining(); n != 20 || w.Status().Zones[0].Withheld != 0 {
 			t.Fatalf("%d names exist and %d are withheld before any permanent removal", n, w.Status().Zones[0].Withheld)
 		}
 		for i := 2; i < 20; i++ {
-			r.clusters.alter(func() { delete(r.clusters.pods, id("e1", i)) })
-			after(time.Minute)
+			r.source.mutateAndNotify(func() { delete(r.source.pods, replicaID("e1", i)) })
+			advanceTime(time.Minute)
 		}
-		after(2 * sync.DefaultRecheck)
-		if n := standing(); n != 14 {
+		advanceTime(2 * sync.DefaultRecheck)
+		if n := remaining(); n != 14 {
 			t.Errorf("%d of twenty names remain, want 14", n)
 		}
 		if z := w.Status().Zones[0]; z.Withheld != 12 || z.Err != nil {
 			t.Errorf("status %+v", z)
 		}
-		golden.Assert(t, r.warnings(), "log-delete-cap-over-passes.golden")
-		r.clusters.alter(func() { r.clusters.topology = topology(t) })
-		after(time.Second)
+		golden.Assert(t, r.loggedWarnings(), "log-delete-cap-over-passes.golden")
+		r.source.mutateAndNotify(func() { r.source.topology = mustParseTopology(t) })
+		advanceTime(time.Second)
 		if z := w.Status().Zones[0]; z.Withheld != 0 {
 			t.Errorf("they are declared again: %+v", z)
 		}
-		after(sync.DeleteWindow)
-		r.clusters.alter(func() { r.clusters.topology = topology(t, "bank: 20", "bank: 17") })
-		after(sync.DefaultRecheck)
-		if n := standing(); n != 11 {
+		advanceTime(sync.DeleteWindow)
+		r.source.mutateAndNotify(func() { r.source.topology = mustParseTopology(t, "bank: 20", "bank: 17") })
+		advanceTime(sync.DefaultRecheck)
+		if n := remaining(); n != 11 {
 			t.Errorf("a day later %d of 14 names remain, want 11", n)
 		}
 	})

@@ -19,73 +19,73 @@ import (
 
 // Changes within the debounce interval are sent in one request.
 func TestWriterDebounces(t *testing.T) {
-	started(t, 1, nil, func(r *rig, _ *sync.Writer) {
-		_, before := r.servers[0].asked()
+	withRunningWriter(t, 1, nil, func(r *writerFixture, _ *sync.Writer) {
+		_, before := r.servers[0].requestCounts()
 		for i := range 4 {
-			r.clusters.alter(func() { r.clusters.pods[id("w1", i%3)] = fmt.Sprintf("10.9.0.%d", i) })
-			after(10 * time.Millisecond)
+			r.source.mutateAndNotify(func() { r.source.pods[replicaID("w1", i%3)] = fmt.Sprintf("10.9.0.%d", i) })
+			advanceTime(10 * time.Millisecond)
 		}
-		after(time.Second)
-		if _, n := r.servers[0].asked(); n != before+1 {
+		advanceTime(time.Second)
+		if _, n := r.servers[0].requestCounts(); n != before+1 {
 			t.Errorf("four changes in 40 ms became %d requests", n-before)
 		}
 	})
 }
 
 // The conflict may come from a writer with newer data.
-func TestWriterSettles(t *testing.T) {
-	started(t, 1, nil, func(r *rig, _ *sync.Writer) {
+func TestWriterDelaysRereadAfterConflict(t *testing.T) {
+	withRunningWriter(t, 1, nil, func(r *writerFixture, _ *sync.Writer) {
 		s := r.servers[0]
-		var met time.Time
-		s.before = func([]dns.ChangeSet) {
-			if met.IsZero() {
-				met = time.Now()
-				other := newClusters(r.clusters.topology)
-				other.pods[id("n1", 0)] = "10.7.7.7"
-				s.before = nil
-				writeOnce(t, other, s)
+		var conflictAt time.Time
+		s.beforeApply = func([]dns.ChangeSet) {
+			if conflictAt.IsZero() {
+				conflictAt = time.Now()
+				other := newFakeSource(r.source.topology)
+				other.pods[replicaID("n1", 0)] = "10.7.7.7"
+				s.beforeApply = nil
+				syncZoneOnce(t, other, s)
 			}
 		}
-		r.clusters.alter(func() { r.clusters.pods[id("n1", 0)] = "10.9.9.9" })
-		after(time.Second)
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("n1", 0)] = "10.9.9.9" })
+		advanceTime(time.Second)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if again := s.reads[len(s.reads)-1].Sub(met); again != sync.DefaultSettle {
-			t.Errorf("the zone was read again %v after a conflict, want %v", again, sync.DefaultSettle)
+		if delay := s.reads[len(s.reads)-1].Sub(conflictAt); delay != sync.DefaultConflictDelay {
+			t.Errorf("the zone was read again %v after a conflict, want %v", delay, sync.DefaultConflictDelay)
 		}
 	})
 }
 
-func TestWriterBeginsAnewAfterFailures(t *testing.T) {
-	started(t, 1, nil, func(r *rig, w *sync.Writer) {
+func TestWriterResetsBackoffAndRereadsAfterLostReply(t *testing.T) {
+	withRunningWriter(t, 1, nil, func(r *writerFixture, w *sync.Writer) {
 		s := r.servers[0]
 		for i := range 2 {
-			s.set(errors.New("connection refused"))
-			r.clusters.alter(func() { r.clusters.pods[id("n1", 0)] = fmt.Sprintf("10.4.5.%d", i) })
-			_, before := s.asked()
-			after(4 * time.Second)
-			if _, n := s.asked(); n-before < 4 {
+			s.setFailure(errors.New("connection refused"))
+			r.source.mutateAndNotify(func() { r.source.pods[replicaID("n1", 0)] = fmt.Sprintf("10.4.5.%d", i) })
+			_, before := s.requestCounts()
+			advanceTime(4 * time.Second)
+			if _, n := s.requestCounts(); n-before < 4 {
 				t.Errorf("within four seconds of an outage it was tried %d times", n-before)
 			}
-			after(5 * time.Minute)
-			s.set(nil)
-			after(2 * sync.DefaultBackoffCap)
+			advanceTime(5 * time.Minute)
+			s.setFailure(nil)
+			advanceTime(2 * sync.DefaultBackoffCap)
 		}
 		s.mu.Lock()
-		s.lost = errors.New("no reply came")
+		s.lostReplyErr = errors.New("no reply came")
 		s.mu.Unlock()
-		r.clusters.alter(func() { r.clusters.pods[id("n1", 0)] = "10.9.9.9" })
-		after(time.Minute)
-		if z := w.Status().Zones[0]; z.Err != nil || z.Conflicts != 0 || s.a(t, "bank-0.n1.bank.example.com") != "10.9.9.9" {
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("n1", 0)] = "10.9.9.9" })
+		advanceTime(time.Minute)
+		if z := w.Status().Zones[0]; z.Err != nil || z.Conflicts != 0 || s.addressesOf(t, "bank-0.n1.bank.example.com") != "10.9.9.9" {
 			t.Errorf("after a lost reply: %+v", z)
 		}
 	})
 }
 
-// lease grants leadership for the lifetime of each context that it receives.
-type lease chan context.Context
+// fakeElector grants leadership for the lifetime of each context that it receives.
+type fakeElector chan context.Context
 
-func (l lease) Lead(ctx context.Context, lead func(context.Context)) error {
+func (l fakeElector) Lead(ctx context.Context, lead func(context.Context)) error {
 	for {
 		select {
 		case term := <-l:
@@ -97,55 +97,57 @@ func (l lease) Lead(ctx context.Context, lead func(context.Context)) error {
 }
 
 // Losing the Lease aborts the current pass. After regaining it, the writer reads before it writes.
-func TestWriterStopsWithItsLease(t *testing.T) {
+func TestWriterStopsWhenLeaseIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{T: t, clusters: newClusters(topology(t)), log: &strings.Builder{}, servers: []*server{newServer(t, "bank.example.com.")}}
-		s, leads := r.servers[0], make(lease)
-		w := r.writer(leads, dns.Options{})
+		r := &writerFixture{T: t, source: newFakeSource(mustParseTopology(t)), log: &strings.Builder{},
+			servers: []*fakeDNSServer{newFakeDNSServer(t, "bank.example.com.")}}
+		s, elector := r.servers[0], make(fakeElector)
+		w := r.newWriter(elector, dns.Options{})
 		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan error, 1)
-		go func() { ended <- w.Run(ctx) }()
+		done := make(chan error, 1)
+		go func() { done <- w.Run(ctx) }()
 		term, lose := context.WithCancel(ctx)
-		leads <- term
-		after(time.Second)
-		was := s.a(t, "bank-0.n1.bank.example.com")
+		elector <- term
+		advanceTime(time.Second)
+		previous := s.addressesOf(t, "bank-0.n1.bank.example.com")
 		s.mu.Lock()
-		s.before = func([]dns.ChangeSet) { lose() }
+		s.beforeApply = func([]dns.ChangeSet) { lose() }
 		s.mu.Unlock()
-		r.clusters.alter(func() { r.clusters.pods[id("n1", 0)] = "10.9.9.9" })
-		after(time.Second)
-		reads, n := s.asked()
-		r.clusters.alter(func() { r.clusters.pods[id("n1", 1)] = "10.9.9.8" })
-		after(time.Minute)
-		if _, now := s.asked(); now != n || s.a(t, "bank-0.n1.bank.example.com") != was || w.Status().Leading {
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("n1", 0)] = "10.9.9.9" })
+		advanceTime(time.Second)
+		reads, n := s.requestCounts()
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("n1", 1)] = "10.9.9.8" })
+		advanceTime(time.Minute)
+		if _, now := s.requestCounts(); now != n || s.addressesOf(t, "bank-0.n1.bank.example.com") != previous || w.Status().Leading {
 			t.Errorf("without the Lease: %d requests, leading: %v, the name holds %s", now-n, w.Status().Leading,
-				s.a(t, "bank-0.n1.bank.example.com"))
+				s.addressesOf(t, "bank-0.n1.bank.example.com"))
 		}
 		s.mu.Lock()
-		s.before = nil
+		s.beforeApply = nil
 		s.mu.Unlock()
-		other := newClusters(r.clusters.topology) // the interim leader
-		other.pods[id("n1", 0)] = "10.9.9.9"
-		writeOnce(t, other, s)
-		leads <- ctx
-		after(time.Second)
-		if now, _ := s.asked(); now != reads+2 || w.Status().Zones[0].Conflicts != 0 || s.a(t, "bank-1.n1.bank.example.com") != "10.9.9.8" {
+		other := newFakeSource(r.source.topology) // the interim leader
+		other.pods[replicaID("n1", 0)] = "10.9.9.9"
+		syncZoneOnce(t, other, s)
+		elector <- ctx
+		advanceTime(time.Second)
+		if now, _ := s.requestCounts(); now != reads+2 || w.Status().Zones[0].Conflicts != 0 || s.addressesOf(t,
+			"bank-1.n1.bank.example.com") != "10.9.9.8" {
 			t.Errorf("leading again: %d readings, status %+v", now-reads, w.Status().Zones[0])
 		}
 		cancel()
-		if err := <-ended; err != nil {
+		if err := <-done; err != nil {
 			t.Error(err)
 		}
 	})
 }
 
 // A PTR record must never point to a name that does not resolve back.
-func TestApplyOrdersReverseNames(t *testing.T) {
+func TestApplyDeletesPTRFirstAndAddsItLast(t *testing.T) {
 	const host = "bank-0.w1.bank.example.com."
-	ns := newPartial(t)
+	ns := newFaultyProvider(t)
 	target := sync.Target{Server: "ns:53", Zone: forwardZone, Reverse: []string{"10.in-addr.arpa"}, Provider: ns}
-	c := newClusters(topology(t))
-	c.pods = map[regions.ReplicaID]string{id("w1", 0): "10.0.0.1"}
+	c := newFakeSource(mustParseTopology(t))
+	c.pods = map[regions.ReplicaID]string{replicaID("w1", 0): "10.0.0.1"}
 	change := func() []sync.Outcome {
 		w, _, err := c.Wanted(nil)
 		if err != nil {
@@ -155,7 +157,7 @@ func TestApplyOrdersReverseNames(t *testing.T) {
 	}
 	change()
 	ns.order = nil
-	c.pods[id("w1", 0)] = "10.0.0.2"
+	c.pods[replicaID("w1", 0)] = "10.0.0.2"
 	for _, o := range change() {
 		if o.Err != nil {
 			t.Error(o.Err)
@@ -166,7 +168,7 @@ func TestApplyOrdersReverseNames(t *testing.T) {
 	if first != 0 || name < 0 || last != len(ns.order)-1 {
 		t.Errorf("changed in the order %v", ns.order)
 	}
-	c.pods[id("w1", 0)], ns.short = "10.0.0.3", true
+	c.pods[replicaID("w1", 0)], ns.dropFirstResult = "10.0.0.3", true
 	for _, o := range change() {
 		if o.Err == nil || !strings.Contains(o.Err.Error(), o.Zone) {
 			t.Errorf("provider with incomplete results: %v", o.Err)
@@ -175,40 +177,40 @@ func TestApplyOrdersReverseNames(t *testing.T) {
 }
 
 // An existing PTR record is deleted when its target gets another owner.
-func TestNoReverseNamesOfObstacles(t *testing.T) {
+func TestUnpublishableNamesGetNoPTR(t *testing.T) {
 	const host = "bank-0.w1.bank.example.com."
-	keepingBoth(t, func(*partial) {}, func(r *rig, p *partial, w *sync.Writer) {
-		addresses := []string{r.clusters.pods[id("w1", 0)], "10.9.9.9"}
-		pointers := func() (out []string) {
+	withForwardAndReverseWriter(t, func(*faultyProvider) {}, func(r *writerFixture, p *faultyProvider, w *sync.Writer) {
+		addresses := []string{r.source.pods[replicaID("w1", 0)], "10.9.9.9"}
+		ptrTargets := func() (out []string) {
 			for _, ip := range addresses {
-				out = append(out, p.values(t, reverseZone, dns.ReverseName(netip.MustParseAddr(ip))))
+				out = append(out, p.recordValues(t, reverseZone, dns.ReverseName(netip.MustParseAddr(ip))))
 			}
 			return out
 		}
-		if got := pointers(); !slices.Equal(got, []string{host, ""}) {
+		if got := ptrTargets(); !slices.Equal(got, []string{host, ""}) {
 			t.Fatalf("the PTR records are %q", got)
 		}
-		p.set(func() { // an administrator takes over the name
-			snapshot, err := p.of[forwardZone].Read(t.Context(), forwardZone, nil)
+		p.withLock(func() { // an administrator takes over the name
+			snapshot, err := p.zones[forwardZone].Read(t.Context(), forwardZone, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			theirs := slices.DeleteFunc(snapshot.Sets, func(s dns.RecordSet) bool {
-				return s.Name == host || s.Name == dns.OwnerName(host)
+			foreign := slices.DeleteFunc(snapshot.Sets, func(s dns.RecordSet) bool {
+				return s.Name == host || s.Name == dns.OwnershipRecordName(host)
 			})
-			p.of[forwardZone], err = dnstest.NewZone(forwardZone, append(theirs,
+			p.zones[forwardZone], err = dnstest.NewZone(forwardZone, append(foreign,
 				dns.RecordSet{Name: host, Type: dns.TypeA, TTL: 60, Values: []string{"192.0.2.7"}})...)
 			if err != nil {
 				t.Fatal(err)
 			}
 		})
-		after(2 * sync.DefaultRecheck)
-		r.clusters.alter(func() { r.clusters.pods[id("w1", 0)] = addresses[1] })
-		after(2 * sync.DefaultRecheck)
-		if got := pointers(); !slices.Equal(got, []string{"", ""}) || w.Status().Zones[0].Obstacles != 1 {
+		advanceTime(2 * sync.DefaultRecheck)
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("w1", 0)] = addresses[1] })
+		advanceTime(2 * sync.DefaultRecheck)
+		if got := ptrTargets(); !slices.Equal(got, []string{"", ""}) || w.Status().Zones[0].Obstacles != 1 {
 			t.Errorf("the PTR records are %q, status %+v", got, w.Status().Zones)
 		}
-		if got := p.values(t, forwardZone, host); got != "192.0.2.7" {
+		if got := p.recordValues(t, forwardZone, host); got != "192.0.2.7" {
 			t.Errorf("the name is %q", got)
 		}
 	})

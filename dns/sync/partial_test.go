@@ -20,82 +20,83 @@ const (
 	reverseZone = "10.in-addr.arpa."
 )
 
-// partial serves a forward and a reverse zone, with injectable failures.
-type partial struct {
-	of map[string]*dnstest.Zone
+// faultyProvider serves a forward and a reverse zone, with injectable failures.
+type faultyProvider struct {
+	zones map[string]*dnstest.Zone
 
-	mu         gosync.Mutex
-	unreadable map[string]bool // by zone
-	refused    map[string]error
-	shut       map[string]error // returned by Apply
-	unproved   bool             // deletions are applied but return an error
-	reads      int
-	order      []string // names passed to Apply
-	short      bool
+	mu                 gosync.Mutex
+	unreadable         map[string]bool // by zone
+	nameErrors         map[string]error
+	zoneErrors         map[string]error // returned by Apply
+	unconfirmedDeletes bool             // deletions are applied but return an error
+	reads              int
+	order              []string // names passed to Apply
+	dropFirstResult    bool
 }
 
-func newPartial(t *testing.T) *partial {
+func newFaultyProvider(t *testing.T) *faultyProvider {
 	t.Helper()
-	p := &partial{of: map[string]*dnstest.Zone{}, unreadable: map[string]bool{}, refused: map[string]error{}, shut: map[string]error{}}
+	p := &faultyProvider{zones: map[string]*dnstest.Zone{}, unreadable: map[string]bool{}, nameErrors: map[string]error{},
+		zoneErrors: map[string]error{}}
 	for _, origin := range []string{forwardZone, reverseZone} {
 		zone, err := dnstest.NewZone(origin)
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.of[origin] = zone
+		p.zones[origin] = zone
 	}
 	return p
 }
 
-func (p *partial) set(change func()) {
+func (p *faultyProvider) withLock(change func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	change()
 }
 
-func (p *partial) Caps() dns.Caps { return dns.Caps{} }
+func (p *faultyProvider) Caps() dns.Caps { return dns.Caps{} }
 
-func (p *partial) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
+func (p *faultyProvider) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.reads++
 	if p.unreadable[zone] {
 		return dns.Snapshot{}, errors.New("the server answers SERVFAIL")
 	}
-	return p.of[zone].Read(ctx, zone, names)
+	return p.zones[zone].Read(ctx, zone, names)
 }
 
-func (p *partial) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
+func (p *faultyProvider) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.shut[zone]; err != nil {
+	if err := p.zoneErrors[zone]; err != nil {
 		return nil, err
 	}
 	var out []dns.Result
 	for _, s := range sets {
 		p.order = append(p.order, s.Name)
-		if err := p.refused[s.Name]; err != nil {
+		if err := p.nameErrors[s.Name]; err != nil {
 			out = append(out, dns.Result{Name: s.Name, Err: err})
 			continue
 		}
-		results, err := p.of[zone].Apply(ctx, zone, []dns.ChangeSet{s})
+		results, err := p.zones[zone].Apply(ctx, zone, []dns.ChangeSet{s})
 		if err != nil {
 			return nil, err
 		}
-		if p.unproved && s.Changes[0].Action == dns.Delete {
+		if p.unconfirmedDeletes && s.Changes[0].Action == dns.Delete {
 			results[0].Err = errors.New("it could not be asked afterwards")
 		}
 		out = append(out, results...)
 	}
-	if p.short {
+	if p.dropFirstResult {
 		out = out[1:]
 	}
 	return out, nil
 }
 
-func (p *partial) values(t *testing.T, zone, name string) string {
+func (p *faultyProvider) recordValues(t *testing.T, zone, name string) string {
 	t.Helper()
-	snapshot, err := p.of[zone].Read(t.Context(), zone, nil)
+	snapshot, err := p.zones[zone].Read(t.Context(), zone, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,49 +108,53 @@ func (p *partial) values(t *testing.T, zone, name string) string {
 	return ""
 }
 
-// keepingBoth runs body while a writer syncs both zones.
-func keepingBoth(t *testing.T, edit func(*partial), body func(r *rig, p *partial, w *sync.Writer)) {
+// withForwardAndReverseWriter runs body while a writer syncs both zones.
+func withForwardAndReverseWriter(t *testing.T, edit func(*faultyProvider), body func(r *writerFixture, p *faultyProvider, w *sync.Writer)) {
 	t.Helper()
-	p := newPartial(t)
+	p := newFaultyProvider(t)
 	edit(p)
 	target := sync.Target{Server: "ns:53", Zone: forwardZone, Reverse: []string{reverseZone}, Provider: p}
-	started(t, 0, func(r *rig) { r.targets = []sync.Target{target} }, func(r *rig, w *sync.Writer) { body(r, p, w) })
+	withRunningWriter(t, 0, func(r *writerFixture) { r.targets = []sync.Target{target} }, func(r *writerFixture,
+		w *sync.Writer) {
+		body(r, p, w)
+	})
 }
 
-// quickly is well below every backoff except the first.
-const quickly = sync.DefaultBackoff / 2
+// shorterThanBackoff is well below every backoff except the first.
+const shorterThanBackoff = sync.DefaultBackoff / 2
 
 // Only the reverse zone's status reports the failure, and the zone is written once it is readable.
-func TestWriterUnreadableZone(t *testing.T) {
-	const host, pointer = "bank-0.w1.bank.example.com.", "9.9.9.10.in-addr.arpa."
-	keepingBoth(t, func(p *partial) { p.unreadable[reverseZone] = true }, func(r *rig, p *partial, w *sync.Writer) {
-		if p.values(t, forwardZone, host) == "" {
+func TestUnreadableReverseZoneDoesNotBlockForwardZone(t *testing.T) {
+	const host, ptrName = "bank-0.w1.bank.example.com.", "9.9.9.10.in-addr.arpa."
+	withForwardAndReverseWriter(t, func(p *faultyProvider) { p.unreadable[reverseZone] = true }, func(r *writerFixture,
+		p *faultyProvider, w *sync.Writer) {
+		if p.recordValues(t, forwardZone, host) == "" {
 			t.Fatal("the names are not written")
 		}
-		after(10 * time.Minute)
-		r.clusters.alter(func() { r.clusters.pods[id("w1", 0)] = "10.9.9.9" })
-		after(quickly)
-		if got := p.values(t, forwardZone, host); got != "10.9.9.9" {
+		advanceTime(10 * time.Minute)
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("w1", 0)] = "10.9.9.9" })
+		advanceTime(shorterThanBackoff)
+		if got := p.recordValues(t, forwardZone, host); got != "10.9.9.9" {
 			t.Errorf("the name holds %q", got)
 		}
 		if z := w.Status().Zones; z[0].Err != nil || z[0].Failures != 0 || z[1].Err == nil || !z[1].LastRead.IsZero() {
 			t.Errorf("status: %+v", z)
 		}
-		p.set(func() {
+		p.withLock(func() {
 			if p.reads > 100 {
 				t.Errorf("zones were read %d times in ten minutes", p.reads)
 			}
 			p.unreadable = map[string]bool{}
 		})
-		after(sync.DefaultBackoffCap)
-		if got := p.values(t, reverseZone, pointer); got != host {
+		advanceTime(sync.DefaultBackoffCap)
+		if got := p.recordValues(t, reverseZone, ptrName); got != host {
 			t.Errorf("the PTR record is %q", got)
 		}
 		if z := w.Status().Zones; z[1].Err != nil {
 			t.Errorf("status: %+v", z)
 		}
-		p.set(func() { p.unreadable = map[string]bool{forwardZone: true, reverseZone: true} })
-		after(2 * sync.DefaultRecheck)
+		p.withLock(func() { p.unreadable = map[string]bool{forwardZone: true, reverseZone: true} })
+		advanceTime(2 * sync.DefaultRecheck)
 		if z := w.Status().Zones; z[0].Err == nil || z[1].Err == nil {
 			t.Errorf("nothing can be read: %+v", z)
 		}
@@ -157,16 +162,17 @@ func TestWriterUnreadableZone(t *testing.T) {
 }
 
 // A name that is refused or always conflicts gets no PTR record, and is retried until the server accepts it.
-func TestWriterRefusedName(t *testing.T) {
+func TestRejectedNameDoesNotBlockOthers(t *testing.T) {
 	const bad, host = "bank-0.e1.bank.example.com.", "bank-0.w1.bank.example.com."
-	for what, why := range map[string]error{
+	for label, nameErr := range map[string]error{
 		"refused": errors.New("the server answers REFUSED"), "someone else": &dns.ConflictError{Change: dns.Change{Name: bad}},
 	} {
-		t.Run(what, func(t *testing.T) {
-			keepingBoth(t, func(p *partial) { p.refused[bad] = why }, func(r *rig, p *partial, w *sync.Writer) {
-				after(10 * time.Minute)
-				r.follows(p, host)
-				snapshot, err := p.of[reverseZone].Read(t.Context(), reverseZone, nil)
+		t.Run(label, func(t *testing.T) {
+			withForwardAndReverseWriter(t, func(p *faultyProvider) { p.nameErrors[bad] = nameErr }, func(r *writerFixture,
+				p *faultyProvider, w *sync.Writer) {
+				advanceTime(10 * time.Minute)
+				r.assertRecordFollowsPod(p, host)
+				snapshot, err := p.zones[reverseZone].Read(t.Context(), reverseZone, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -175,12 +181,12 @@ func TestWriterRefusedName(t *testing.T) {
 						t.Errorf("%s points to a name that is not there", s.Name)
 					}
 				}
-				if z := w.Status().Zones; z[0].Err == nil || z[1].Err != nil || p.values(t, forwardZone, bad) != "" {
+				if z := w.Status().Zones; z[0].Err == nil || z[1].Err != nil || p.recordValues(t, forwardZone, bad) != "" {
 					t.Errorf("status: %+v", z)
 				}
-				p.set(func() { p.refused = map[string]error{} })
-				after(sync.DefaultBackoffCap)
-				if z := w.Status().Zones; z[0].Err != nil || p.values(t, forwardZone, bad) == "" {
+				p.withLock(func() { p.nameErrors = map[string]error{} })
+				advanceTime(sync.DefaultBackoffCap)
+				if z := w.Status().Zones; z[0].Err != nil || p.recordValues(t, forwardZone, bad) == "" {
 					t.Errorf("after the server accepts the name: %+v", z)
 				}
 			})
@@ -188,72 +194,73 @@ func TestWriterRefusedName(t *testing.T) {
 	}
 }
 
-// follows changes a pod's address several times, and checks that its record follows without backoff.
-func (r *rig) follows(p *partial, host string) {
+// assertRecordFollowsPod changes a pod's address several times, and checks that its record follows without backoff.
+func (r *writerFixture) assertRecordFollowsPod(p *faultyProvider, host string) {
 	r.Helper()
 	for i, ip := range []string{"10.9.9.1", "10.9.9.2", "10.9.9.3"} {
-		r.clusters.alter(func() { r.clusters.pods[id("w1", 0)] = ip })
-		after(quickly)
-		if got := p.values(r.T, forwardZone, host); got != ip {
+		r.source.mutateAndNotify(func() { r.source.pods[replicaID("w1", 0)] = ip })
+		advanceTime(shorterThanBackoff)
+		if got := p.recordValues(r.T, forwardZone, host); got != ip {
 			r.Errorf("change %d: the name holds %q", i, got)
 		}
-		after(time.Second)
+		advanceTime(time.Second)
 	}
 }
 
 // Errors of many names take a few lines, and a zone-wide error is logged once.
-func TestWriterSaysLittle(t *testing.T) {
-	refuse := func(p *partial) {
-		for _, name := range dns.Names(topology(t), nil) {
-			p.refused[name.Name] = errors.New("the server answers REFUSED")
+func TestWriterSummarizesErrorsInLog(t *testing.T) {
+	refuse := func(p *faultyProvider) {
+		for _, name := range dns.Names(mustParseTopology(t), nil) {
+			p.nameErrors[name.Name] = errors.New("the server answers REFUSED")
 		}
 	}
-	keepingBoth(t, refuse, func(r *rig, p *partial, _ *sync.Writer) {
-		after(time.Minute)
-		p.set(func() {
-			p.refused, p.shut = nil, map[string]error{forwardZone: errors.New("the server answers NOTAUTH")}
+	withForwardAndReverseWriter(t, refuse, func(r *writerFixture, p *faultyProvider, _ *sync.Writer) {
+		advanceTime(time.Minute)
+		p.withLock(func() {
+			p.nameErrors, p.zoneErrors = nil, map[string]error{forwardZone: errors.New("the server answers NOTAUTH")}
 		})
-		after(time.Minute)
-		golden.Assert(t, r.warnings(), "log-refused.golden")
+		advanceTime(time.Minute)
+		golden.Assert(t, r.loggedWarnings(), "log-refused.golden")
 	})
 }
 
-func TestWriterShutZone(t *testing.T) {
-	const host, pointer = "bank-0.w1.bank.example.com.", "3.9.9.10.in-addr.arpa."
-	keepingBoth(t, func(p *partial) {
-		p.shut[reverseZone] = errors.New("the server answers NOTAUTH")
-	}, func(r *rig, p *partial, w *sync.Writer) {
-		after(10 * time.Minute)
-		r.follows(p, host)
+func TestReadOnlyReverseZoneDoesNotBlockForwardZone(t *testing.T) {
+	const host, ptrName = "bank-0.w1.bank.example.com.", "3.9.9.10.in-addr.arpa."
+	withForwardAndReverseWriter(t, func(p *faultyProvider) {
+		p.zoneErrors[reverseZone] = errors.New("the server answers NOTAUTH")
+	}, func(r *writerFixture, p *faultyProvider, w *sync.Writer) {
+		advanceTime(10 * time.Minute)
+		r.assertRecordFollowsPod(p, host)
 		if z := w.Status().Zones; z[0].Err != nil || z[1].Err == nil {
 			t.Errorf("status: %+v", z)
 		}
-		p.set(func() { p.shut = map[string]error{} })
-		after(sync.DefaultBackoffCap)
-		if got := p.values(t, reverseZone, pointer); got != host {
+		p.withLock(func() { p.zoneErrors = map[string]error{} })
+		advanceTime(sync.DefaultBackoffCap)
+		if got := p.recordValues(t, reverseZone, ptrName); got != host {
 			t.Errorf("the PTR record is %q", got)
 		}
 	})
 }
 
-func TestWriterDeleteCapOverUnprovedPasses(t *testing.T) {
-	keepingBoth(t, func(p *partial) { p.unproved = true }, func(r *rig, p *partial, _ *sync.Writer) {
-		fewer := topology(t, "bank: 20", "bank: 2")
-		r.clusters.alter(func() { r.clusters.topology = fewer })
-		after(time.Second)
+func TestDeleteCapCountsUnconfirmedDeletions(t *testing.T) {
+	withForwardAndReverseWriter(t, func(p *faultyProvider) { p.unconfirmedDeletes = true }, func(r *writerFixture, p *faultyProvider,
+		_ *sync.Writer) {
+		fewer := mustParseTopology(t, "bank: 20", "bank: 2")
+		r.source.mutateAndNotify(func() { r.source.topology = fewer })
+		advanceTime(time.Second)
 		for i := 2; i < 20; i++ {
-			r.clusters.alter(func() { delete(r.clusters.pods, id("e1", i)) })
-			after(time.Minute)
+			r.source.mutateAndNotify(func() { delete(r.source.pods, replicaID("e1", i)) })
+			advanceTime(time.Minute)
 		}
-		after(2 * sync.DefaultRecheck)
-		standing := 0
+		advanceTime(2 * sync.DefaultRecheck)
+		remaining := 0
 		for i := range 20 {
-			if p.values(t, forwardZone, id("e1", i).Pod()+".e1.bank.example.com.") != "" {
-				standing++
+			if p.recordValues(t, forwardZone, replicaID("e1", i).Pod()+".e1.bank.example.com.") != "" {
+				remaining++
 			}
 		}
-		if standing != 14 {
-			t.Errorf("%d of twenty names remain, want 14", standing)
+		if remaining != 14 {
+			t.Errorf("%d of twenty names remain, want 14", remaining)
 		}
 	})
 }

@@ -16,30 +16,30 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// server is an in-memory zone that records requests and can be made to fail.
-type server struct {
+// fakeDNSServer is an in-memory zone that records requests and can be made to fail.
+type fakeDNSServer struct {
 	*dnstest.Zone
-	mu        gosync.Mutex
-	down      error
-	reads     []time.Time
-	applied   []string // names, in order
-	before    func(sets []dns.ChangeSet)
-	history   map[string][]string // values of A sets, by name
-	attempts  int
-	lost      error // returned once, after the changes are applied
-	overtaken bool  // the next change is overwritten before it is verified
+	mu           gosync.Mutex
+	down         error
+	reads        []time.Time
+	applied      []string // names, in order
+	beforeApply  func(sets []dns.ChangeSet)
+	history      map[string][]string // values of A sets, by name
+	attempts     int
+	lostReplyErr error // returned once, after the changes are applied
+	overtaken    bool  // the next change is overwritten before it is verified
 }
 
-func newServer(t testing.TB, origin string, sets ...dns.RecordSet) *server {
+func newFakeDNSServer(t testing.TB, origin string, sets ...dns.RecordSet) *fakeDNSServer {
 	t.Helper()
 	zone, err := dnstest.NewZone(origin, sets...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &server{Zone: zone, history: map[string][]string{}}
+	return &fakeDNSServer{Zone: zone, history: map[string][]string{}}
 }
 
-func (s *server) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
+func (s *fakeDNSServer) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	s.mu.Lock()
 	s.reads, s.attempts = append(s.reads, time.Now()), s.attempts+1
 	down := s.down
@@ -50,9 +50,9 @@ func (s *server) Read(ctx context.Context, zone string, names []string) (dns.Sna
 	return s.Zone.Read(ctx, zone, names)
 }
 
-func (s *server) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
+func (s *fakeDNSServer) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
 	s.mu.Lock()
-	down, before := s.down, s.before
+	down, before := s.down, s.beforeApply
 	s.attempts++
 	s.mu.Unlock()
 	if down != nil {
@@ -77,37 +77,37 @@ func (s *server) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) (
 	}
 	if s.overtaken {
 		s.overtaken = false
-		results[0].Err = &dns.OvertakenError{Change: sets[0].Changes[0]}
+		results[0].Err = &dns.ConcurrentUpdateError{Change: sets[0].Changes[0]}
 	}
-	if s.lost != nil {
-		err, s.lost = s.lost, nil
+	if s.lostReplyErr != nil {
+		err, s.lostReplyErr = s.lostReplyErr, nil
 		return nil, err
 	}
 	return results, err
 }
 
-// asked returns the number of reads, and of all requests.
-func (s *server) asked() (reads, attempts int) {
+// requestCounts returns the number of reads, and of all requests.
+func (s *fakeDNSServer) requestCounts() (reads, attempts int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.reads), s.attempts
 }
 
-func (s *server) set(down error) {
+func (s *fakeDNSServer) setFailure(down error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.down = down
 }
 
-// failing is implemented by both testing and rapid tests.
-type failing interface {
+// testingT is implemented by both testing and rapid tests.
+type testingT interface {
 	Context() context.Context
 	Fatal(args ...any)
 }
 
-// a returns the values of a name's A records, separated by spaces.
-func (s *server) a(t failing, name string) string {
-	snapshot, err := s.Zone.Read(t.Context(), zoneOf(s), nil)
+// addressesOf returns the values of a name's A records, separated by spaces.
+func (s *fakeDNSServer) addressesOf(t testingT, name string) string {
+	snapshot, err := s.Zone.Read(t.Context(), zoneNameOf(s), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,38 +119,38 @@ func (s *server) a(t failing, name string) string {
 	return ""
 }
 
-func zoneOf(*server) string { return "bank.example.com." }
+func zoneNameOf(*fakeDNSServer) string { return "bank.example.com." }
 
-// rig holds the fakes for a writer that runs in virtual time.
-type rig struct {
+// writerFixture holds the fakes for a writer that runs in virtual time.
+type writerFixture struct {
 	*testing.T
-	clusters *clusters
-	servers  []*server
-	targets  []sync.Target // in addition to servers
-	log      *strings.Builder
+	source  *fakeSource
+	servers []*fakeDNSServer
+	targets []sync.Target // in addition to servers
+	log     *strings.Builder
 }
 
-// warnings returns the warnings without timestamps.
-func (r *rig) warnings() string {
+// loggedWarnings returns the warnings without timestamps.
+func (r *writerFixture) loggedWarnings() string {
 	var out strings.Builder
 	for line := range strings.Lines(r.log.String()) {
-		if _, said, ok := strings.Cut(line, "level=WARN "); ok {
-			out.WriteString(said)
+		if _, message, ok := strings.Cut(line, "level=WARN "); ok {
+			out.WriteString(message)
 		}
 	}
 	return out.String()
 }
 
-func (r *rig) writer(elector sync.Elector, options dns.Options) *sync.Writer {
+func (r *writerFixture) newWriter(elector sync.Elector, options dns.Options) *sync.Writer {
 	r.Helper()
 	c := sync.Config{
-		Source: r.clusters, Elector: elector, Options: options, Now: time.Now, Random: func() float64 {
+		Source: r.source, Elector: elector, Options: options, Now: time.Now, Random: func() float64 {
 			return 0.5
 		}, Targets: slices.Clone(r.targets),
-		Log: slog.New(slog.NewTextHandler(&locked{to: r.log}, nil)),
+		Log: slog.New(slog.NewTextHandler(&lockedWriter{to: r.log}, nil)),
 	}
 	for i, s := range r.servers {
-		c.Targets = append(c.Targets, sync.Target{Server: fmt.Sprintf("ns%d:53", i), Zone: zoneOf(s), Provider: s})
+		c.Targets = append(c.Targets, sync.Target{Server: fmt.Sprintf("ns%d:53", i), Zone: zoneNameOf(s), Provider: s})
 	}
 	w, err := sync.New(c)
 	if err != nil {
@@ -159,36 +159,36 @@ func (r *rig) writer(elector sync.Elector, options dns.Options) *sync.Writer {
 	return w
 }
 
-type locked struct {
+type lockedWriter struct {
 	mu gosync.Mutex
 	to *strings.Builder
 }
 
-func (l *locked) Write(p []byte) (int, error) {
+func (l *lockedWriter) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.to.Write(p)
 }
 
-func started(t *testing.T, servers int, edit func(*rig), body func(r *rig, w *sync.Writer)) {
+func withRunningWriter(t *testing.T, servers int, edit func(*writerFixture), body func(r *writerFixture, w *sync.Writer)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{T: t, clusters: newClusters(topology(t)), log: &strings.Builder{}}
+		r := &writerFixture{T: t, source: newFakeSource(mustParseTopology(t)), log: &strings.Builder{}}
 		for range servers {
-			r.servers = append(r.servers, newServer(t, "bank.example.com."))
+			r.servers = append(r.servers, newFakeDNSServer(t, "bank.example.com."))
 		}
 		if edit != nil {
 			edit(r)
 		}
-		w := r.writer(nil, dns.Options{})
-		defer running(t, w)()
+		w := r.newWriter(nil, dns.Options{})
+		defer runInBackground(t, w)()
 		synctest.Wait()
 		body(r, w)
 	})
 }
 
-// running runs a writer until the returned function is called.
-func running(t *testing.T, w *sync.Writer) (end func()) {
+// runInBackground runs a writer until the returned function is called.
+func runInBackground(t *testing.T, w *sync.Writer) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -201,8 +201,8 @@ func running(t *testing.T, w *sync.Writer) (end func()) {
 	}
 }
 
-// after advances virtual time, and waits for all goroutines to block.
-func after(d time.Duration) {
+// advanceTime advances virtual time, and waits for all goroutines to block.
+func advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }

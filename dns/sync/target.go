@@ -27,8 +27,8 @@ func (t Target) Zones() []string {
 	return out
 }
 
-func (t Target) wanted(w dns.Wanted) map[string]dns.Wanted {
-	out := w.InReverse(t.Reverse)
+func (t Target) desiredByZone(w dns.DesiredZone) map[string]dns.DesiredZone {
+	out := w.ForReverseZones(t.Reverse)
 	out[dns.Canonical(t.Zone)] = w
 	return out
 }
@@ -44,50 +44,50 @@ type ZonePlan struct {
 	Err error
 }
 
-// Refused reports whether the deletion limit blocks all changes to the zone.
-func (p ZonePlan) Refused() bool {
+// ExceedsDeleteCap reports whether the deletion limit blocks all changes to the zone.
+func (p ZonePlan) ExceedsDeleteCap() bool {
 	_, capped := errors.AsType[*dns.DeleteCapError](p.Err)
 	return capped
 }
 
-// Reading holds the records that were read from a target's zones.
-type Reading struct {
-	target  Target
-	held    map[string]dns.Snapshot
-	blocked map[string]error // why a zone could not be read or updated
+// ObservedZones holds the records that were read from a target's zones.
+type ObservedZones struct {
+	target     Target
+	snapshots  map[string]dns.Snapshot
+	zoneErrors map[string]error // why a zone could not be read or updated
 }
 
 // Read reads the desired names from all zones of the target. Zones fail independently, and are read in parallel so that an unreachable
 // server costs one timeout.
-func Read(ctx context.Context, t Target, w dns.Wanted) Reading {
-	r := Reading{t, map[string]dns.Snapshot{}, map[string]error{}}
-	wanted := t.wanted(w)
+func Read(ctx context.Context, t Target, w dns.DesiredZone) ObservedZones {
+	r := ObservedZones{t, map[string]dns.Snapshot{}, map[string]error{}}
+	wanted := t.desiredByZone(w)
 	var mu gosync.Mutex
 	var group gosync.WaitGroup
 	for _, zone := range t.Zones() {
 		group.Go(func() {
-			actual, err := t.read(ctx, zone, wanted[zone])
+			actual, err := t.readZone(ctx, zone, wanted[zone])
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				r.blocked[zone] = fmt.Errorf("cannot read zone %s from DNS server %s: %w", zone, t.Server, err)
+				r.zoneErrors[zone] = fmt.Errorf("cannot read zone %s from DNS server %s: %w", zone, t.Server, err)
 				return
 			}
-			r.held[zone] = actual
+			r.snapshots[zone] = actual
 		})
 	}
 	group.Wait()
 	return r
 }
 
-// read reads a zone. If the provider can only query individual names, it also reads the names discovered in the first result.
-func (t Target) read(ctx context.Context, zone string, w dns.Wanted) (dns.Snapshot, error) {
+// readZone reads a zone. If the provider can only query individual names, it also reads the names discovered in the first result.
+func (t Target) readZone(ctx context.Context, zone string, w dns.DesiredZone) (dns.Snapshot, error) {
 	names := w.OwnerNames()
 	actual, err := t.Provider.Read(ctx, zone, names)
 	if err != nil || actual.Blind == "" {
 		return actual, err
 	}
-	more := w.Discovered(actual)
+	more := w.UnknownSRVTargets(actual)
 	if len(more) == 0 {
 		return actual, nil
 	}
@@ -96,26 +96,26 @@ func (t Target) read(ctx context.Context, zone string, w dns.Wanted) (dns.Snapsh
 
 // Plan returns the changes for each zone, in the order of Zones. w must be computed after Read; otherwise the plan could revert newer
 // changes of a concurrent writer.
-func (r Reading) Plan(w dns.Wanted, o dns.Options) []ZonePlan {
-	return r.planEach(w, func(zone string, wanted dns.Wanted) ZonePlan { return r.planZone(zone, wanted, o) })
+func (r ObservedZones) Plan(w dns.DesiredZone, o dns.Options) []ZonePlan {
+	return r.planEachZone(w, func(zone string, wanted dns.DesiredZone) ZonePlan { return r.planZone(zone, wanted, o) })
 }
 
-// planEach plans the zones in order, because unpublishable names in the forward zone must not get PTR records.
-func (r Reading) planEach(w dns.Wanted, plan func(zone string, wanted dns.Wanted) ZonePlan) []ZonePlan {
-	wanted := r.target.wanted(w)
+// planEachZone plans the zones in order, because unpublishable names in the forward zone must not get PTR records.
+func (r ObservedZones) planEachZone(w dns.DesiredZone, plan func(zone string, wanted dns.DesiredZone) ZonePlan) []ZonePlan {
+	wanted := r.target.desiredByZone(w)
 	plans := make([]ZonePlan, 0, len(wanted))
 	for _, zone := range r.target.Zones() {
-		if err := r.blocked[zone]; err != nil {
+		if err := r.zoneErrors[zone]; err != nil {
 			plans = append(plans, ZonePlan{Server: r.target.Server, Zone: zone, Err: err})
 			continue
 		}
-		plans = append(plans, plan(zone, unobstructed(wanted[zone], plans)))
+		plans = append(plans, plan(zone, withoutPTRsToUnpublishableNames(wanted[zone], plans)))
 	}
 	return plans
 }
 
-// unobstructed drops PTR records whose target is an obstacle in one of the plans, since it would not resolve back.
-func unobstructed(w dns.Wanted, plans []ZonePlan) dns.Wanted {
+// withoutPTRsToUnpublishableNames drops PTR records whose target is an obstacle in one of the plans, since it would not resolve back.
+func withoutPTRsToUnpublishableNames(w dns.DesiredZone, plans []ZonePlan) dns.DesiredZone {
 	if w.Forward == "" {
 		return w
 	}
@@ -131,8 +131,8 @@ func unobstructed(w dns.Wanted, plans []ZonePlan) dns.Wanted {
 	return w
 }
 
-func (r Reading) planZone(zone string, w dns.Wanted, o dns.Options) ZonePlan {
-	actual := r.held[zone]
+func (r ObservedZones) planZone(zone string, w dns.DesiredZone, o dns.Options) ZonePlan {
+	actual := r.snapshots[zone]
 	p := ZonePlan{Server: r.target.Server, Zone: zone, Serial: actual.Serial, Blind: actual.Blind}
 	if p.Reconciliation, p.Err = dns.Reconcile(w, actual, o); p.Err != nil {
 		p.Err = fmt.Errorf("zone %s on DNS server %s: %w", zone, r.target.Server, p.Err)
@@ -146,7 +146,7 @@ type Outcome struct {
 	Changes            []dns.Change // including its ownership record
 	Err                error        // nil on success; a *[dns.ConflictError] after a concurrent change
 
-	ofZone bool // Err concerns the server or zone, not this name
+	zoneWide bool // Err concerns the server or zone, not this name
 }
 
 // Apply applies a target's plans, skipping those with an error. It deletes PTR records first and adds them last, so that a PTR record
@@ -154,17 +154,17 @@ type Outcome struct {
 func Apply(ctx context.Context, t Target, plans []ZonePlan) []Outcome {
 	forward := dns.Canonical(t.Zone)
 	var out []Outcome
-	pass := func(chosen func(p ZonePlan, s dns.ChangeSet) bool) {
+	applyMatching := func(matches func(p ZonePlan, s dns.ChangeSet) bool) {
 		for _, p := range plans {
 			if p.Err != nil {
 				continue
 			}
-			sets := slices.DeleteFunc(slices.Clone(p.Sets), func(s dns.ChangeSet) bool { return !chosen(p, s) })
-			out = append(out, applyZone(ctx, t, p.Zone, sets)...)
+			sets := slices.DeleteFunc(slices.Clone(p.Sets), func(s dns.ChangeSet) bool { return !matches(p, s) })
+			out = append(out, applyZoneChanges(ctx, t, p.Zone, sets)...)
 		}
 	}
-	pass(func(p ZonePlan, s dns.ChangeSet) bool { return p.Zone != forward && deletes(s) })
-	pass(func(p ZonePlan, _ dns.ChangeSet) bool { return p.Zone == forward })
+	applyMatching(func(p ZonePlan, s dns.ChangeSet) bool { return p.Zone != forward && isDeleteOnly(s) })
+	applyMatching(func(p ZonePlan, _ dns.ChangeSet) bool { return p.Zone == forward })
 	if slices.ContainsFunc(plans, func(p ZonePlan) bool { return p.Zone == forward && p.Err != nil }) {
 		return out // the forward names are unknown
 	}
@@ -172,19 +172,19 @@ func Apply(ctx context.Context, t Target, plans []ZonePlan) []Outcome {
 	for _, o := range out {
 		missing[o.Name] = missing[o.Name] || o.Zone == forward && o.Err != nil
 	}
-	pass(func(p ZonePlan, s dns.ChangeSet) bool {
-		return p.Zone != forward && !deletes(s) && !pointsTo(s, missing)
+	applyMatching(func(p ZonePlan, s dns.ChangeSet) bool {
+		return p.Zone != forward && !isDeleteOnly(s) && !hasPTRToAny(s, missing)
 	})
 	return out
 }
 
-func pointsTo(s dns.ChangeSet, names map[string]bool) bool {
+func hasPTRToAny(s dns.ChangeSet, names map[string]bool) bool {
 	return slices.ContainsFunc(s.Changes, func(c dns.Change) bool {
 		return c.Type == dns.TypePTR && slices.ContainsFunc(c.After, func(v string) bool { return names[dns.Canonical(v)] })
 	})
 }
 
-func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet) []Outcome {
+func applyZoneChanges(ctx context.Context, t Target, zone string, sets []dns.ChangeSet) []Outcome {
 	out := make([]Outcome, len(sets))
 	for i, s := range sets {
 		out[i] = Outcome{Server: t.Server, Zone: zone, Name: s.Name, Changes: s.Changes}
@@ -200,7 +200,7 @@ func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet)
 	for i := range out {
 		switch {
 		case err != nil:
-			out[i].Err, out[i].ofZone = fmt.Errorf("cannot update zone %s on DNS server %s: %w", zone, t.Server, err), true
+			out[i].Err, out[i].zoneWide = fmt.Errorf("cannot update zone %s on DNS server %s: %w", zone, t.Server, err), true
 		default:
 			out[i].Err = results[i].Err
 		}
@@ -208,6 +208,6 @@ func applyZone(ctx context.Context, t Target, zone string, sets []dns.ChangeSet)
 	return out
 }
 
-func deletes(s dns.ChangeSet) bool {
+func isDeleteOnly(s dns.ChangeSet) bool {
 	return !slices.ContainsFunc(s.Changes, func(c dns.Change) bool { return c.Action != dns.Delete })
 }

@@ -10,30 +10,30 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// byNames only returns the requested names, like a server that denies zone transfers.
-type byNames struct{ *dnstest.Zone }
+// queryOnlyProvider only returns the requested names, like a server that denies zone transfers.
+type queryOnlyProvider struct{ *dnstest.Zone }
 
-func (b byNames) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
+func (b queryOnlyProvider) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	all, err := b.Zone.Read(ctx, zone, names)
 	all.Blind = "other names"
 	all.Sets = slices.DeleteFunc(slices.Clone(all.Sets), func(s dns.RecordSet) bool {
-		return !slices.ContainsFunc(names, func(n string) bool { return s.Name == n || s.Name == dns.OwnerName(n) })
+		return !slices.ContainsFunc(names, func(n string) bool { return s.Name == n || s.Name == dns.OwnershipRecordName(n) })
 	})
 	return all, err
 }
 
 // A writer whose topology lacks a cluster must leave that cluster's addresses in the region's record, even without zone transfers.
-func TestBlindWriterKeepsClustersOfANewerTopology(t *testing.T) {
+func TestOutdatedWriterPreservesRecordsOfNewClusters(t *testing.T) {
 	const region = "{name: west, clusters: [{name: w1, pools: {bank: 3}}"
-	newer := newClusters(topology(t, region, region+", {name: w2, pools: {bank: 2}}"))
-	older := topology(t)
+	newer := newFakeSource(mustParseTopology(t, region, region+", {name: w2, pools: {bank: 2}}"))
+	older := mustParseTopology(t)
 	sql := dns.Port{Name: "sql", Number: 26257}
 	zone, err := dnstest.NewZone("bank.example.com")
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := sync.Target{Server: "memory", Zone: "bank.example.com", Provider: byNames{zone}}
-	publish := func(w dns.Wanted) []sync.Outcome {
+	target := sync.Target{Server: "memory", Zone: "bank.example.com", Provider: queryOnlyProvider{zone}}
+	publish := func(w dns.DesiredZone) []sync.Outcome {
 		plans := sync.Read(t.Context(), target, w).Plan(w, dns.Options{})
 		for _, p := range plans {
 			if p.Err != nil {
@@ -42,8 +42,8 @@ func TestBlindWriterKeepsClustersOfANewerTopology(t *testing.T) {
 		}
 		return sync.Apply(t.Context(), target, plans)
 	}
-	publish(dns.WantedOf(newer.topology, nil, newer.endpoints(), nil, sql))
-	if made := publish(dns.WantedOf(older, nil, newer.endpoints(), nil, sql)); len(made) > 0 {
+	publish(dns.NewDesiredZone(newer.topology, nil, newer.endpoints(), nil, sql))
+	if made := publish(dns.NewDesiredZone(older, nil, newer.endpoints(), nil, sql)); len(made) > 0 {
 		t.Errorf("the older writer changes %+v", made)
 	}
 }

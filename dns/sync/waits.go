@@ -8,57 +8,57 @@ import (
 
 // waitForWork returns when the desired records change, a re-read is due, or the set of unread clusters changes, which may not affect any
 // record.
-func (k *worker) waitForWork(ctx context.Context, changed <-chan struct{}) {
-	for ctx.Err() == nil && k.untilReading() > 0 {
-		k.askSilent(ctx)
-		limit := k.untilReading()
+func (k *serverWorker) waitForWork(ctx context.Context, changed <-chan struct{}) {
+	for ctx.Err() == nil && k.timeUntilReread() > 0 {
+		k.pollUnreachableClusters(ctx)
+		limit := k.timeUntilReread()
 		if len(k.unread) > 0 {
 			limit = min(limit, k.w.c.Patience)
 		}
 		switch {
-		case wait(ctx, changed, limit):
-			wait(ctx, nil, k.w.c.Debounce)
+		case waitForSignal(ctx, changed, limit):
+			waitForSignal(ctx, nil, k.w.c.Debounce)
 			return
-		case len(k.unread) > 0 && k.knowsMore():
+		case len(k.unread) > 0 && k.unreadClustersChanged():
 			return
 		}
 	}
 }
 
-// askSilent collects the result of the last probe, and starts another if clusters are still unreachable. It does not block, so that
-// timeouts do not delay other clusters' records.
-func (k *worker) askSilent(ctx context.Context) {
+// pollUnreachableClusters collects the result of the last probe, and starts another if clusters are still unreachable. It does not block,
+// so that timeouts do not delay other clusters' records.
+func (k *serverWorker) pollUnreachableClusters(ctx context.Context) {
 	select {
-	case k.silent = <-k.answer:
-		k.answer = nil
+	case k.unreachable = <-k.probeResult:
+		k.probeResult = nil
 	default:
 	}
-	if len(k.silent) == 0 || k.answer != nil {
+	if len(k.unreachable) == 0 || k.probeResult != nil {
 		return
 	}
-	answer := make(chan []string, 1)
-	k.answer = answer
-	go func() { answer <- k.w.c.Source.Silent(ctx) }()
+	result := make(chan []string, 1)
+	k.probeResult = result
+	go func() { result <- k.w.c.Source.Silent(ctx) }()
 }
 
-// knowsMore reports whether the set of unread clusters differs from the last pass.
-func (k *worker) knowsMore() bool {
-	w, _, err := k.w.c.Source.Wanted(k.silent)
+// unreadClustersChanged reports whether the set of unread clusters differs from the last pass.
+func (k *serverWorker) unreadClustersChanged() bool {
+	w, _, err := k.w.c.Source.Wanted(k.unreachable)
 	return err != nil || !slices.Equal(w.Unread, k.unread)
 }
 
-// backoff doubles the backoff, and returns a random duration between half and all of it.
-func (k *worker) backoff() time.Duration {
-	k.pause = min(max(2*k.pause, k.w.c.Backoff), k.w.c.BackoffCap)
-	return k.pause/2 + time.Duration(k.w.c.Random()*float64(k.pause/2))
+// nextBackoff doubles the backoff, and returns a random duration between half and all of it.
+func (k *serverWorker) nextBackoff() time.Duration {
+	k.backoff = min(max(2*k.backoff, k.w.c.Backoff), k.w.c.BackoffCap)
+	return k.backoff/2 + time.Duration(k.w.c.Random()*float64(k.backoff/2))
 }
 
-// wait returns true when signal is closed, or false on timeout or when ctx is done.
-func wait(ctx context.Context, news <-chan struct{}, limit time.Duration) bool {
+// waitForSignal returns true when signal is closed, or false on timeout or when ctx is done.
+func waitForSignal(ctx context.Context, signal <-chan struct{}, timeout time.Duration) bool {
 	select {
-	case <-news:
+	case <-signal:
 		return true
-	case <-time.After(limit):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 	return false

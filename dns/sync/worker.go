@@ -11,184 +11,184 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-// conflictsInARow is how many consecutive conflicts are allowed before backing off.
-const conflictsInARow = 3
+// maxConflictAttempts is how many consecutive conflicts are allowed before backing off.
+const maxConflictAttempts = 3
 
-// worker keeps the zones of one DNS server in sync.
-type worker struct {
-	w       *Writer
-	target  Target
-	pause   time.Duration              // 0 if the last pass succeeded
-	again   time.Time                  // when to re-read and retry; zero if nothing failed
-	readAt  time.Time                  // when the zones were last read
-	reading Reading                    // as last read, plus this writer's changes; zero if invalid
-	logged  map[string]map[string]bool // by zone: conditions that were logged and have not cleared
-	mu      gosync.Mutex               // guards zones and inSyncUntil
-	zones   map[string]*ZoneStatus
-	settled <-chan struct{}                // closed when new changes are pending; nil if out of sync
-	deleted map[string]deletions           // by zone
-	edits   map[string]map[string]dns.Edit // by zone and name; not reverted yet
-	failure string
-	silent  []string        // clusters that failed the last probe
-	answer  <-chan []string // nil if no probe is in flight
-	unread  []string        // clusters not fully known in the last pass, including unreachable ones
+// serverWorker keeps the zones of one DNS server in sync.
+type serverWorker struct {
+	w                 *Writer
+	target            Target
+	backoff           time.Duration              // 0 if the last pass succeeded
+	retryAt           time.Time                  // when to re-read and retry; zero if nothing failed
+	readAt            time.Time                  // when the zones were last read
+	observed          ObservedZones              // as last read, plus this writer's changes; zero if invalid
+	logged            map[string]map[string]bool // by zone: conditions that were logged and have not cleared
+	mu                gosync.Mutex               // guards zones and inSyncUntil
+	zones             map[string]*ZoneStatus
+	inSyncUntil       <-chan struct{}                        // closed when new changes are pending; nil if out of sync
+	deleted           map[string]recentDeletions             // by zone
+	externalEdits     map[string]map[string]dns.ExternalEdit // by zone and name; not reverted yet
+	lastLoggedFailure string
+	unreachable       []string        // clusters that failed the last probe
+	probeResult       <-chan []string // nil if no probe is in flight
+	unread            []string        // clusters not fully known in the last pass, including unreachable ones
 }
 
-func newWorker(w *Writer, t Target) *worker {
-	k := &worker{
-		w: w, target: t, zones: map[string]*ZoneStatus{}, logged: map[string]map[string]bool{}, deleted: map[string]deletions{},
-		edits: map[string]map[string]dns.Edit{},
+func newServerWorker(w *Writer, t Target) *serverWorker {
+	k := &serverWorker{
+		w: w, target: t, zones: map[string]*ZoneStatus{}, logged: map[string]map[string]bool{}, deleted: map[string]recentDeletions{},
+		externalEdits: map[string]map[string]dns.ExternalEdit{},
 	}
 	for _, zone := range t.Zones() {
 		k.zones[zone] = &ZoneStatus{Server: t.Server, Zone: zone}
 		k.logged[zone] = map[string]bool{}
-		k.deleted[zone] = deletions{}
+		k.deleted[zone] = recentDeletions{}
 	}
 	return k
 }
 
 // run keeps the zones in sync until ctx is done. It reads them first, since another leader may have changed them.
-func (k *worker) run(ctx context.Context) {
-	k.forget()
+func (k *serverWorker) run(ctx context.Context) {
+	k.invalidateObservedZones()
 	for ctx.Err() == nil {
 		_, changed, err := k.w.c.Source.Wanted(nil)
-		k.w.awaits(err)
+		k.w.setSourceError(err)
 		if err != nil {
-			if !wait(ctx, changed, k.w.c.Patience) && ctx.Err() == nil {
-				k.w.unready(err) // only warn if it persists
+			if !waitForSignal(ctx, changed, k.w.c.Patience) && ctx.Err() == nil {
+				k.w.warnSourceNotReady(err) // only warn if it persists
 			}
 			continue
 		}
-		err = k.passes(ctx)
+		err = k.reconcileWithRetries(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		k.logOutcome(err)
+		k.logFailureOrRecovery(err)
 		switch {
 		case err == nil:
-			k.pause, k.again = 0, time.Time{}
-		case k.reading.held == nil:
-			wait(ctx, nil, k.backoff()) // ignore changes while the server is failing
+			k.backoff, k.retryAt = 0, time.Time{}
+		case k.observed.snapshots == nil:
+			waitForSignal(ctx, nil, k.nextBackoff()) // ignore changes while the server is failing
 			continue
-		case !k.again.After(k.w.c.Now()):
-			k.again = k.w.c.Now().Add(k.backoff())
+		case !k.retryAt.After(k.w.c.Now()):
+			k.retryAt = k.w.c.Now().Add(k.nextBackoff())
 		}
 		if err == nil && len(k.unread) == 0 {
-			k.settle(changed)
+			k.markInSyncUntil(changed)
 		}
 		k.waitForWork(ctx, changed)
-		k.settle(nil)
+		k.markInSyncUntil(nil)
 	}
 }
 
-// forget forces a re-read before the next change.
-func (k *worker) forget() { k.reading, k.readAt = Reading{}, time.Time{} }
+// invalidateObservedZones forces a re-read before the next change.
+func (k *serverWorker) invalidateObservedZones() { k.observed, k.readAt = ObservedZones{}, time.Time{} }
 
-func (k *worker) untilReading() time.Duration {
+func (k *serverWorker) timeUntilReread() time.Duration {
 	next := k.readAt.Add(k.w.c.Recheck)
-	if !k.again.IsZero() && k.again.Before(next) {
-		next = k.again
+	if !k.retryAt.IsZero() && k.retryAt.Before(next) {
+		next = k.retryAt
 	}
 	return max(0, next.Sub(k.w.c.Now()))
 }
 
-// passes re-reads and retries after a conflict. A name that conflicts on every attempt is treated like any other failed name, and the
-// observed records of the others stay valid.
-func (k *worker) passes(ctx context.Context) error {
+// reconcileWithRetries re-reads and retries after a conflict. A name that conflicts on every attempt is treated like any other failed
+// name, and the observed records of the others stay valid.
+func (k *serverWorker) reconcileWithRetries(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
-		conflict, err := k.pass(ctx)
-		if !conflict || attempt == conflictsInARow {
+		conflict, err := k.reconcileOnce(ctx)
+		if !conflict || attempt == maxConflictAttempts {
 			return err
 		}
-		k.forget()
-		wait(ctx, nil, k.w.c.Settle)
+		k.invalidateObservedZones()
+		waitForSignal(ctx, nil, k.w.c.Settle)
 	}
 }
 
-// pass plans and applies once, and reports whether another writer interfered.
-func (k *worker) pass(ctx context.Context) (conflict bool, err error) {
+// reconcileOnce plans and applies once, and reports whether another writer interfered.
+func (k *serverWorker) reconcileOnce(ctx context.Context) (conflict bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, k.w.c.Attempt)
 	defer cancel()
-	plans, err := k.plan(ctx)
+	plans, err := k.planChanges(ctx)
 	if err != nil {
-		k.forget()
+		k.invalidateObservedZones()
 		return false, err
 	}
 	outcomes := Apply(ctx, k.target, plans)
-	return k.learn(plans, outcomes)
+	return k.recordOutcomes(plans, outcomes)
 }
 
-// plan plans against the observed zones, re-reading them if due. After a read it checks that the watches are current, because an
+// planChanges plans against the observed zones, re-reading them if due. After a read it checks that the watches are current, because an
 // unexplained difference may come from a writer with newer data.
-func (k *worker) plan(ctx context.Context) ([]ZonePlan, error) {
-	fresh := k.reading.held == nil || k.untilReading() == 0
+func (k *serverWorker) planChanges(ctx context.Context) ([]ZonePlan, error) {
+	fresh := k.observed.snapshots == nil || k.timeUntilReread() == 0
 	if fresh {
-		if err := k.readAll(ctx); err != nil {
+		if err := k.readAllZones(ctx); err != nil {
 			return nil, err
 		}
-		k.silent, k.answer = k.w.c.Source.Silent(ctx), nil
+		k.unreachable, k.probeResult = k.w.c.Source.Silent(ctx), nil
 	}
-	w, _, err := k.w.c.Source.Wanted(k.silent) // as late as possible
+	w, _, err := k.w.c.Source.Wanted(k.unreachable) // as late as possible
 	if err != nil {
 		return nil, err
 	}
 	k.unread = w.Unread
-	return k.reading.planEach(w, func(zone string, wanted dns.Wanted) ZonePlan {
+	return k.observed.planEachZone(w, func(zone string, wanted dns.DesiredZone) ZonePlan {
 		o := k.w.c.Options
-		o.Gone = k.deleted[zone].lately(k.w.c.Now())
-		p := k.reading.planZone(zone, wanted, o)
+		o.Gone = k.deleted[zone].setsWithinWindow(k.w.c.Now())
+		p := k.observed.planZone(zone, wanted, o)
 		withheld := 0
-		if p.Refused() {
-			p, withheld = k.withhold(zone, wanted, p.Err)
+		if p.ExceedsDeleteCap() {
+			p, withheld = k.planWithoutDeletions(zone, wanted, p.Err)
 		}
-		k.note(p, fresh, withheld)
+		k.recordPlan(p, fresh, withheld)
 		return p
 	}), nil
 }
 
-// readAll returns an error only if no zone can be read.
-func (k *worker) readAll(ctx context.Context) error {
+// readAllZones returns an error only if no zone can be read.
+func (k *serverWorker) readAllZones(ctx context.Context) error {
 	w, _, err := k.w.c.Source.Wanted(nil) // only the names are used
 	if err != nil {
 		return err
 	}
-	began := k.w.c.Now()
+	start := k.w.c.Now()
 	r := Read(ctx, k.target, w)
-	if len(r.held) == 0 {
-		k.failed(r.blocked)
+	if len(r.snapshots) == 0 {
+		k.recordReadFailures(r.zoneErrors)
 		var errs []error
 		for _, zone := range k.target.Zones() {
-			errs = append(errs, r.blocked[zone])
+			errs = append(errs, r.zoneErrors[zone])
 		}
 		return errors.Join(errs...)
 	}
-	wanted := k.target.wanted(w)
-	for zone, snapshot := range r.held {
-		r.held[zone] = snapshot.Near(wanted[zone])
+	wanted := k.target.desiredByZone(w)
+	for zone, snapshot := range r.snapshots {
+		r.snapshots[zone] = snapshot.RelevantTo(wanted[zone])
 	}
-	k.reading, k.readAt = r, began
+	k.observed, k.readAt = r, start
 	return nil
 }
 
-// withhold plans a zone that exceeds the deletion limit, and returns the number of withheld names. A mass deletion is probably a mistake,
-// but must not block other changes.
-func (k *worker) withhold(zone string, w dns.Wanted, refused error) (ZonePlan, int) {
+// planWithoutDeletions plans a zone that exceeds the deletion limit, and returns the number of withheld names. A mass deletion is
+// probably a mistake, but must not block other changes.
+func (k *serverWorker) planWithoutDeletions(zone string, w dns.DesiredZone, capErr error) (ZonePlan, int) {
 	o := k.w.c.Options
 	o.LiftDeleteCap = true
-	p := k.reading.planZone(zone, w, o)
+	p := k.observed.planZone(zone, w, o)
 	planned := len(p.Sets)
-	p.Sets = slices.DeleteFunc(p.Sets, deletes)
+	p.Sets = slices.DeleteFunc(p.Sets, isDeleteOnly)
 	withheld := planned - len(p.Sets)
 	k.logOnce(zone, "withheld", func() {
 		k.w.c.Log.Warn("skipping deletion of DNS names: the deletion limit is exceeded", "zone", zone, "server", k.target.Server,
 			"names", withheld, "error",
-			refused)
+			capErr)
 	})
 	return p, withheld
 }
 
-// learn updates the observed zones and the status from the results of Apply.
-func (k *worker) learn(plans []ZonePlan, outcomes []Outcome) (conflict bool, err error) {
+// recordOutcomes updates the observed zones and the status from the results of Apply.
+func (k *serverWorker) recordOutcomes(plans []ZonePlan, outcomes []Outcome) (conflict bool, err error) {
 	results := map[string]*zoneResult{}
 	for _, p := range plans {
 		results[p.Zone] = &zoneResult{}
@@ -198,38 +198,38 @@ func (k *worker) learn(plans []ZonePlan, outcomes []Outcome) (conflict bool, err
 	}
 	for _, o := range outcomes {
 		r := results[o.Zone]
-		if anotherHand(o.Err) {
+		if isConcurrentWriteError(o.Err) {
 			r.conflicts++
 			conflict = true
 		}
 		if o.Err == nil {
 			r.written = append(r.written, o.Changes...)
-			delete(k.edits[o.Zone], o.Name)
+			delete(k.externalEdits[o.Zone], o.Name)
 		}
-		k.deleted[o.Zone].note(o.Changes, o.Err == nil, k.w.c.Now())
+		k.deleted[o.Zone].recordChanges(o.Changes, o.Err == nil, k.w.c.Now())
 		switch {
-		case o.ofZone && k.reading.blocked[o.Zone] == nil:
-			k.reading.blocked[o.Zone] = o.Err // the zone's contents are now unknown
+		case o.zoneWide && k.observed.zoneErrors[o.Zone] == nil:
+			k.observed.zoneErrors[o.Zone] = o.Err // the zone's contents are now unknown
 			r.errs = append(r.errs, o.Err)
-		case o.Err != nil && !o.ofZone:
+		case o.Err != nil && !o.zoneWide:
 			r.errs = append(r.errs, fmt.Errorf("%s: %w", o.Name, o.Err))
 		}
 	}
 	for zone, r := range results {
-		if err := k.hold(zone, r.written); err != nil {
+		if err := k.applyToObservedZone(zone, r.written); err != nil {
 			r.errs = append(r.errs, err)
 		}
 	}
-	if k.reading.blocked[dns.Canonical(k.target.Zone)] != nil {
-		k.forget()
+	if k.observed.zoneErrors[dns.Canonical(k.target.Zone)] != nil {
+		k.invalidateObservedZones()
 	}
-	return conflict, k.count(plans, results)
+	return conflict, k.recordZoneResults(plans, results)
 }
 
-// anotherHand reports whether another writer changed a name just before or after this one.
-func anotherHand(err error) bool {
+// isConcurrentWriteError reports whether another writer changed a name just before or after this one.
+func isConcurrentWriteError(err error) bool {
 	_, before := errors.AsType[*dns.ConflictError](err)
-	_, after := errors.AsType[*dns.OvertakenError](err)
+	_, after := errors.AsType[*dns.ConcurrentUpdateError](err)
 	return before || after
 }
 
@@ -240,28 +240,28 @@ type zoneResult struct {
 	errs      []error
 }
 
-// errorsShown is how many errors are listed; the rest are only counted.
-const errorsShown = 3
+// maxErrorsPerZone is how many errors are listed; the rest are only counted.
+const maxErrorsPerZone = 3
 
-func (r *zoneResult) err() error {
+func (r *zoneResult) summaryError() error {
 	shown := r.errs
-	if more := len(shown) - errorsShown; more > 0 {
-		shown = append(slices.Clone(shown[:errorsShown]), fmt.Errorf("and %d more", more))
+	if more := len(shown) - maxErrorsPerZone; more > 0 {
+		shown = append(slices.Clone(shown[:maxErrorsPerZone]), fmt.Errorf("and %d more", more))
 	}
 	return errors.Join(shown...)
 }
 
-// hold applies written changes to the cached snapshot in one batch, because the zone may be large.
-func (k *worker) hold(zone string, changes []dns.Change) error {
+// applyToObservedZone applies written changes to the cached snapshot in one batch, because the zone may be large.
+func (k *serverWorker) applyToObservedZone(zone string, changes []dns.Change) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	snapshot := k.reading.held[zone]
+	snapshot := k.observed.snapshots[zone]
 	sets, err := dns.Apply(snapshot.Sets, changes)
 	if err != nil {
 		return err
 	}
 	snapshot.Sets = sets
-	k.reading.held[zone] = snapshot
+	k.observed.snapshots[zone] = snapshot
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 type Source interface {
 	// Wanted returns the desired records, treating the given clusters as unread, and a channel that is closed when they change. An error
 	// means that required data has not been read yet, and nothing may be written.
-	Wanted(silent []string) (dns.Wanted, <-chan struct{}, error)
+	Wanted(unreachable []string) (dns.DesiredZone, <-chan struct{}, error)
 	// Silent probes every cluster, and returns those that are unreachable or whose watch is stale, since a watch can hang without an
 	// error. For all other clusters, Wanted is current afterwards.
 	Silent(ctx context.Context) []string
@@ -38,12 +38,12 @@ const (
 	// DefaultBackoff and DefaultBackoffCap bound the exponential backoff after a failure.
 	DefaultBackoff    = 500 * time.Millisecond
 	DefaultBackoffCap = 30 * time.Second
-	// DefaultSettle is the wait after a conflict, which may come from a writer with newer data.
-	DefaultSettle = 250 * time.Millisecond
-	// DefaultPatience is how often unread clusters are checked again.
-	DefaultPatience = 2 * time.Second
-	// DefaultAttempt bounds one pass of reading and writing a server's zones.
-	DefaultAttempt = time.Minute
+	// DefaultConflictDelay is the wait after a conflict, which may come from a writer with newer data.
+	DefaultConflictDelay = 250 * time.Millisecond
+	// DefaultClusterPollInterval is how often unread clusters are checked again.
+	DefaultClusterPollInterval = 2 * time.Second
+	// DefaultAttemptTimeout bounds one pass of reading and writing a server's zones.
+	DefaultAttemptTimeout = time.Minute
 )
 
 // Config configures a Writer. The defaults of Settle, Patience and Attempt are DefaultConflictDelay, DefaultClusterPollInterval and
@@ -63,12 +63,12 @@ type Config struct {
 // Writer keeps DNS zones in sync with the desired records. Call New, then Run.
 type Writer struct {
 	c       Config
-	workers []*worker
+	workers []*serverWorker
 
-	mu      gosync.Mutex
-	leading bool
-	waiting error // why Source is not ready, or nil
-	told    string
+	mu                  gosync.Mutex
+	leading             bool
+	sourceErr           error // why Source is not ready, or nil
+	lastLoggedSourceErr string
 }
 
 // New validates the configuration and returns a Writer. It does no I/O.
@@ -79,12 +79,13 @@ func New(c Config) (*Writer, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	for value, otherwise := range map[*time.Duration]time.Duration{
+	for value, fallback := range map[*time.Duration]time.Duration{
 		&c.Debounce: DefaultDebounce, &c.Recheck: DefaultRecheck, &c.Backoff: DefaultBackoff,
-		&c.BackoffCap: DefaultBackoffCap, &c.Settle: DefaultSettle, &c.Patience: DefaultPatience, &c.Attempt: DefaultAttempt,
+		&c.BackoffCap: DefaultBackoffCap, &c.Settle: DefaultConflictDelay, &c.Patience: DefaultClusterPollInterval,
+		&c.Attempt: DefaultAttemptTimeout,
 	} {
 		if *value <= 0 {
-			*value = otherwise
+			*value = fallback
 		}
 	}
 	w := &Writer{c: c}
@@ -92,7 +93,7 @@ func New(c Config) (*Writer, error) {
 		if t.Provider == nil || t.Server == "" || strings.Trim(t.Zone, ".") == "" {
 			return nil, fmt.Errorf("DNS server %q, zone %q: a target requires a server, a zone and a provider", t.Server, t.Zone)
 		}
-		w.workers = append(w.workers, newWorker(w, t))
+		w.workers = append(w.workers, newServerWorker(w, t))
 	}
 	return w, nil
 }
@@ -101,13 +102,13 @@ func New(c Config) (*Writer, error) {
 // other.
 func (w *Writer) Run(ctx context.Context) error {
 	if w.c.Elector == nil {
-		w.lead(ctx)
+		w.runWorkers(ctx)
 		return nil
 	}
-	return w.c.Elector.Lead(ctx, w.lead)
+	return w.c.Elector.Lead(ctx, w.runWorkers)
 }
 
-func (w *Writer) lead(ctx context.Context) {
+func (w *Writer) runWorkers(ctx context.Context) {
 	w.setLeading(true)
 	defer w.setLeading(false)
 	var group gosync.WaitGroup
@@ -117,30 +118,30 @@ func (w *Writer) lead(ctx context.Context) {
 	group.Wait()
 }
 
-func (w *Writer) setLeading(leads bool) {
+func (w *Writer) setLeading(leading bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.c.Elector != nil && w.leading != leads {
+	if w.c.Elector != nil && w.leading != leading {
 		w.c.Log.Info(map[bool]string{true: "this process is now the active DNS writer", false: "this process is no longer the active " +
-			"DNS writer"}[leads])
+			"DNS writer"}[leading])
 	}
-	w.leading = leads
+	w.leading = leading
 }
 
-func (w *Writer) awaits(err error) {
+func (w *Writer) setSourceError(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.waiting = err; err == nil {
-		w.told = ""
+	if w.sourceErr = err; err == nil {
+		w.lastLoggedSourceErr = ""
 	}
 }
 
-// unready logs, once per distinct error, that nothing can be written yet.
-func (w *Writer) unready(err error) {
+// warnSourceNotReady logs, once per distinct error, that nothing can be written yet.
+func (w *Writer) warnSourceNotReady(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.told != err.Error() {
-		w.told = err.Error()
+	if w.lastLoggedSourceErr != err.Error() {
+		w.lastLoggedSourceErr = err.Error()
 		w.c.Log.Warn("no DNS records have been published yet", "error", err)
 	}
 }
@@ -172,19 +173,19 @@ type Status struct {
 // Status returns the current status, with zones in the order of the targets.
 func (w *Writer) Status() Status {
 	w.mu.Lock()
-	out := Status{Leading: w.leading, Waiting: w.waiting}
+	out := Status{Leading: w.leading, Waiting: w.sourceErr}
 	w.mu.Unlock()
 	for _, k := range w.workers {
-		out.Zones = append(out.Zones, k.status()...)
+		out.Zones = append(out.Zones, k.zoneStatuses()...)
 	}
 	return out
 }
 
-// Unsettled returns the servers whose zones do not have the desired records yet, in the order of the targets.
-func (w *Writer) Unsettled() []string {
+// OutOfSyncServers returns the servers whose zones do not have the desired records yet, in the order of the targets.
+func (w *Writer) OutOfSyncServers() []string {
 	var out []string
 	for _, k := range w.workers {
-		if !k.isSettled() {
+		if !k.isInSync() {
 			out = append(out, k.target.Server)
 		}
 	}

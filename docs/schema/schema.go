@@ -7,10 +7,10 @@ import _ "embed" // for go:embed
 //go:generate schemagen topology.schema.json ../../regions/topology.go ../../regions/rollout.go ../../regions/tls.go
 //go:generate go run quorate.dev/quorate/cmd/internal/fieldsgen ../reference/topology.md
 
-// topology is the generated schema.
+// topologySchemaJSON is the generated schema.
 //
 //go:embed topology.schema.json
-var topology string
+var topologySchemaJSON string
 
 // Topology returns the JSON Schema (draft 2020-12) of a topology file.
-func Topology() string { return topology }
+func Topology() string { return topologySchemaJSON }

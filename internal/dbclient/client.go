@@ -44,7 +44,7 @@ type Pod struct {
 
 // PodOf returns a replica with the host name that its running pod advertises.
 func (c Client) PodOf(state regions.ClusterState, id regions.ReplicaID) Pod {
-	return Pod{id, planner.HostNow(c.Topology, state, id)}
+	return Pod{id, planner.CurrentHostname(c.Topology, state, id)}
 }
 
 // ReadyPod returns the cluster's first pod that is up.
@@ -74,7 +74,7 @@ func (c Client) RunHook(ctx context.Context, pod Pod, hook kustomize.Hook) (answ
 
 // HealthTables queries all tables of the health check at once, so that they describe the same moment. It returns an output and an error
 // for each table.
-func (c Client) HealthTables(ctx context.Context, pod Pod, tables []kustomize.Table) ([]answers.Output, []error) {
+func (c Client) HealthTables(ctx context.Context, pod Pod, tables []kustomize.HealthTable) ([]answers.Output, []error) {
 	outputs, errs := make([]answers.Output, len(tables)), make([]error, len(tables))
 	c.each(len(tables), 0, func(i int) {
 		outputs[i], errs[i] = c.Run(ctx, pod.ID, tables[i].Command(pod.Host, c.Port), cmp.Or(c.Timeout, tables[i].TimeoutDuration()))
@@ -82,15 +82,15 @@ func (c Client) HealthTables(ctx context.Context, pod Pod, tables []kustomize.Ta
 	return outputs, errs
 }
 
-// Quorum checks in each replica whether the database has a quorum, for at most answers.QuorumPatience in total. run runs a read-only
+// Quorum checks in each replica whether the database has a quorum, for at most answers.QuorumQueryTimeout in total. run runs a read-only
 // command, and puts the reason for a failure into the output.
 func (c Client) Quorum(ctx context.Context, hooks kustomize.Hooks, ids []regions.ReplicaID,
 	run func(context.Context, regions.ReplicaID, kustomize.Hook) answers.Output,
-) []answers.QuorumAnswer {
-	ctx, cancel := c.Clock.WithTimeout(ctx, answers.QuorumPatience)
+) []answers.QuorumStatus {
+	ctx, cancel := c.Clock.WithTimeout(ctx, answers.QuorumQueryTimeout)
 	defer cancel()
-	results, checks := make([]answers.QuorumAnswer, len(ids)), []*kustomize.Hook{hooks.Serves, hooks.NoQuorum}
-	c.each(len(ids), answers.QuorumAtOnce, func(i int) {
+	results, checks := make([]answers.QuorumStatus, len(ids)), []*kustomize.Hook{hooks.Serves, hooks.NoQuorum}
+	c.each(len(ids), answers.QuorumQueryConcurrency, func(i int) {
 		var outputs [2]answers.Output
 		c.each(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
 		results[i] = answers.ReadQuorum(hooks, ids[i], outputs[0], outputs[1])

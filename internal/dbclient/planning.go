@@ -24,8 +24,8 @@ var errNoReadyPod = errors.New("no ready replica is available to query")
 type ParseError struct{ error }
 
 // QueryForPlan returns the input with the results of the queries that its plan depends on. The input must already have the member list,
-// if the plan needs it. quorum runs Client.Quorum for planner.AsksQuorum.
-func (c Client) QueryForPlan(ctx context.Context, in planner.Input, quorum func(planner.Input) []answers.QuorumAnswer) planner.Input {
+// if the plan needs it. quorum runs Client.Quorum for planner.ReplicasToQueryForQuorum.
+func (c Client) QueryForPlan(ctx context.Context, in planner.Input, quorum func(planner.Input) []answers.QuorumStatus) planner.Input {
 	in.RemovalCheck = c.CheckRemoval(ctx, in)
 	in.Quorum = nil // each result is cleared first, so that a previous one cannot affect whether the query is needed
 	in.Quorum = quorum(in)
@@ -33,7 +33,7 @@ func (c Client) QueryForPlan(ctx context.Context, in planner.Input, quorum func(
 	in.Obstacles = c.upgradeObstacles(ctx, in)
 	in = c.QueryVersionAndSpace(ctx, in)
 	in.Placing = nil
-	if hook := planner.PlacementAsks(in); hook != nil && !in.ReadOnly {
+	if hook := planner.PlacementQuery(in); hook != nil && !in.ReadOnly {
 		if placing, permitted := c.Placement(ctx, in, *hook); permitted {
 			in.Placing = &placing
 		}
@@ -44,21 +44,21 @@ func (c Client) QueryForPlan(ctx context.Context, in planner.Input, quorum func(
 // QueryVersionAndSpace returns the input with the data's version and the members' sizes, if its plan depends on them.
 func (c Client) QueryVersionAndSpace(ctx context.Context, in planner.Input) planner.Input {
 	in.DataVersion = ""
-	if hook := planner.DowngradeAsks(in); hook != nil && !in.ReadOnly {
+	if hook := planner.DataVersionQuery(in); hook != nil && !in.ReadOnly {
 		in.DataVersion = c.DataVersion(ctx, in, *hook)
 	}
 	in.Space = nil
-	if how := planner.SpaceAsks(in); how != nil && !in.ReadOnly {
-		states := planner.States(in.Observed)
-		sizes := make([][]answers.Space, len(states))
+	if how := planner.DataSizeQuery(in); how != nil && !in.ReadOnly {
+		states := planner.ReachableStates(in.Observed)
+		sizes := make([][]answers.QuotaUsage, len(states))
 		c.each(len(states), 0, func(i int) {
 			err := c.StorageUsage(ctx, states[i], how.Show, func(stdout string) (err error) {
-				sizes[i], err = answers.ReadSpace(*how, stdout)
+				sizes[i], err = answers.ReadQuotaUsage(*how, stdout)
 				return err
 			})
 			c.report(ctx, "size", states[i].Cluster, err)
 		})
-		in.Space = answers.AgreedSpace(sizes)
+		in.Space = answers.MajorityQuotaUsage(sizes)
 	}
 	return in
 }
@@ -78,7 +78,7 @@ func (c Client) QueryAny(ctx context.Context, in planner.Input, hook kustomize.H
 	ctx, cancel := c.Clock.WithTimeout(ctx, 3*PlanningTimeout)
 	defer cancel()
 	err := errNoReadyPod
-	for _, state := range planner.States(in.Observed) {
+	for _, state := range planner.ReachableStates(in.Observed) {
 		if pod, found := c.ReadyPod(state); found {
 			var stdout string
 			if stdout, err = c.query(ctx, pod, hook); err == nil {
@@ -105,13 +105,13 @@ func parseError(err error) error {
 
 // Members returns the observations with the database's member list, if a majority of the clusters that respond report the same list.
 func (c Client) Members(ctx context.Context, in planner.Input) []planner.Observation {
-	how, states := in.Commands().Members, planner.States(in.Observed)
+	how, states := in.EffectiveProfile().Members, planner.ReachableStates(in.Observed)
 	if how.List == nil || in.ReadOnly {
 		return in.Observed
 	}
 	lists := make([]regions.DatabaseMembers, len(states))
 	c.each(len(states), 0, func(i int) {
-		for _, id := range planner.MemberSources(how, states[i], states) {
+		for _, id := range planner.MemberQueryReplicas(how, states[i], states) {
 			var err, queryErr error
 			lists[i], err = planner.QueryMembers(c.Topology, how, func(hook kustomize.Hook) (stdout string, _ error) {
 				stdout, queryErr = c.query(ctx, c.PodOf(states[i], id), hook)
@@ -138,10 +138,10 @@ func (c Client) CheckRemoval(ctx context.Context, in planner.Input, replaced ...
 }
 
 // ReplicationRules returns the database's rules for the number of voters, or nil if the query fails. The profile must have such a query.
-func (c Client) ReplicationRules(ctx context.Context, pod Pod, hooks kustomize.Hooks) (rules []regions.Replication) {
-	stdout, err := c.query(ctx, pod, *answers.AsksVoters(hooks))
+func (c Client) ReplicationRules(ctx context.Context, pod Pod, hooks kustomize.Hooks) (rules []regions.ReplicationRule) {
+	stdout, err := c.query(ctx, pod, *answers.VoterCountHook(hooks))
 	if err == nil {
-		rules, err = answers.ReadRules(hooks, stdout)
+		rules, err = answers.ReadVoterCounts(hooks, stdout)
 		err = parseError(err)
 	}
 	c.report(ctx, "replication factor", pod.ID.Cluster, err)
@@ -149,8 +149,8 @@ func (c Client) ReplicationRules(ctx context.Context, pod Pod, hooks kustomize.H
 }
 
 // DiskUsage returns in.Room, updated with the usage of the database's disks if the profile can query that.
-func (c Client) DiskUsage(ctx context.Context, in planner.Input) planner.Room {
-	room, how := in.Room, in.Commands().Hooks.Stores
+func (c Client) DiskUsage(ctx context.Context, in planner.Input) planner.Headroom {
+	room, how := in.Room, in.EffectiveProfile().Hooks.Stores
 	if how == nil {
 		return room
 	}
@@ -203,13 +203,13 @@ func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, ho
 // Placement counts the ranges that still depend on one region, trying one cluster after another. The query takes longer with more ranges,
 // so it gets the hook's own timeout, unless the replication query has already failed. permitted is false if no pod could be tried, or if
 // every attempt was forbidden.
-func (c Client) Placement(ctx context.Context, in planner.Input, hook kustomize.Hook) (placing regions.Placing, permitted bool) {
+func (c Client) Placement(ctx context.Context, in planner.Input, hook kustomize.Hook) (placing regions.RangePlacement, permitted bool) {
 	if c.Timeout = hook.TimeoutDuration(); len(in.Replication) == 0 {
 		c.Timeout = PlanningTimeout
 	}
 	ctx, cancel := c.Clock.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	for _, state := range planner.States(in.Observed) {
+	for _, state := range planner.ReachableStates(in.Observed) {
 		pod, found := c.ReadyPod(state)
 		if !found {
 			continue
@@ -217,29 +217,29 @@ func (c Client) Placement(ctx context.Context, in planner.Input, hook kustomize.
 		out, err := c.RunHook(ctx, pod, hook)
 		permitted = permitted || !c.Forbidden(err)
 		if err == nil && out.ExitCode == 0 {
-			if placing, err = answers.ReadPlacing(hook, out.Stdout); err == nil {
+			if placing, err = answers.ReadPlacement(hook, out.Stdout); err == nil {
 				return placing, true
 			}
 			err = ParseError{err}
 		}
 		c.report(ctx, "voter placement", state.Cluster, cmp.Or(err, fmt.Errorf("exit code %d", out.ExitCode)))
 	}
-	return regions.Placing{Unknown: true}, permitted
+	return regions.RangePlacement{Unknown: true}, permitted
 }
 
 // upgradeObstacles lists what would block the finalization of a planned upgrade, including the checks that failed. It leaves out a check
 // for which Exec returns errors.ErrUnsupported.
 func (c Client) upgradeObstacles(ctx context.Context, in planner.Input) []string {
-	checks, states := planner.UpgradeAsks(in), planner.States(in.Observed)
+	checks, states := planner.UpgradeBlockerQueries(in), planner.ReachableStates(in.Observed)
 	if len(checks) == 0 || in.ReadOnly {
 		return nil
 	}
 	for _, state := range states {
 		if pod, found := c.ReadyPod(state); found {
-			obstacles, away := make([][]string, len(checks)), planner.Away(c.Topology, states)
+			obstacles, away := make([][]string, len(checks)), planner.UnavailableHostnames(c.Topology, states)
 			c.each(len(checks), 0, func(i int) {
 				if stdout, err := c.query(ctx, pod, checks[i].Hook); !errors.Is(err, errors.ErrUnsupported) {
-					obstacles[i] = checks[i].Answer(stdout, err, away...)
+					obstacles[i] = checks[i].WarningsForResult(stdout, err, away...)
 				}
 			})
 			return slices.Concat(obstacles...)

@@ -9,15 +9,15 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// connection is the plain or the secure entry of a profile's connections field.
-type connection struct {
+// connectionTemplate is the plain or the secure entry of a profile's connections field.
+type connectionTemplate struct {
 	Scheme     string   `yaml:"scheme"`     // {scheme} in any value
 	Parameters string   `yaml:"parameters"` // replaces {parameters}
 	Arguments  []string `yaml:"arguments"`  // replaces the list element {arguments}
 }
 
-// argumentsItem may have a prefix that replaces the leading dashes: --dest-{arguments} turns --cert into --dest-cert.
-const argumentsItem = "{arguments}"
+// argumentsPlaceholder may have a prefix that replaces the leading dashes: --dest-{arguments} turns --cert into --dest-cert.
+const argumentsPlaceholder = "{arguments}"
 
 // ConnectionOptions are the topology's settings that determine how commands connect to the replicas.
 type ConnectionOptions struct {
@@ -29,9 +29,9 @@ type ConnectionOptions struct {
 	UserBase bool
 }
 
-// connect removes the connections field from a profile document and substitutes one of its entries for the placeholders: the secure entry
-// if certDir is set, otherwise the plain one.
-func connect(document []byte, opts ConnectionOptions) ([]byte, error) {
+// expandConnection removes the connections field from a profile document and substitutes one of its entries for the placeholders: the
+// secure entry if certDir is set, otherwise the plain one.
+func expandConnection(document []byte, opts ConnectionOptions) ([]byte, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(document, &root); err != nil || len(root.Content) == 0 {
 		return document, err
@@ -41,7 +41,7 @@ func connect(document []byte, opts ConnectionOptions) ([]byte, error) {
 		if profile.Content[i].Value != "connections" {
 			continue
 		}
-		var both struct{ Plain, Secure connection }
+		var both struct{ Plain, Secure connectionTemplate }
 		if err := profile.Content[i+1].Decode(&both); err != nil {
 			return nil, fmt.Errorf("connections: %w", err)
 		}
@@ -50,33 +50,34 @@ func connect(document []byte, opts ConnectionOptions) ([]byte, error) {
 		if opts.CertDir != "" {
 			chosen = both.Secure
 		}
-		chosen = chosen.within(opts)
-		chosen.write(profile, strings.NewReplacer("{scheme}", chosen.Scheme, "{advertised}", opts.AdvertisedScheme, "{parameters}",
+		chosen = chosen.withCertPaths(opts)
+		chosen.substitutePlaceholders(profile, strings.NewReplacer("{scheme}", chosen.Scheme, "{advertised}", opts.AdvertisedScheme,
+			"{parameters}",
 			chosen.Parameters))
 		return yaml.Marshal(profile)
 	}
 	return document, nil
 }
 
-// within expands {certificates}.
-func (c connection) within(opts ConnectionOptions) connection {
+// withCertPaths expands {certificates}.
+func (c connectionTemplate) withCertPaths(opts ConnectionOptions) connectionTemplate {
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(opts.CertFiles)) {
 		pairs = append(pairs, "{certificates}/"+name, opts.CertFiles[name])
 	}
-	at := strings.NewReplacer(append(pairs, "{certificates}", opts.CertDir)...)
-	c.Parameters, c.Arguments = at.Replace(c.Parameters), slices.Clone(c.Arguments)
+	replacer := strings.NewReplacer(append(pairs, "{certificates}", opts.CertDir)...)
+	c.Parameters, c.Arguments = replacer.Replace(c.Parameters), slices.Clone(c.Arguments)
 	for i, argument := range c.Arguments {
-		c.Arguments[i] = at.Replace(argument)
+		c.Arguments[i] = replacer.Replace(argument)
 	}
 	return c
 }
 
-// write expands the placeholders in a node, recursively.
-func (c connection) write(node *yaml.Node, in *strings.Replacer) {
+// substitutePlaceholders expands the placeholders in a node, recursively.
+func (c connectionTemplate) substitutePlaceholders(node *yaml.Node, replacer *strings.Replacer) {
 	var content []*yaml.Node
 	for _, child := range node.Content {
-		if prefix, found := strings.CutSuffix(child.Value, argumentsItem); found && node.Kind == yaml.SequenceNode {
+		if prefix, found := strings.CutSuffix(child.Value, argumentsPlaceholder); found && node.Kind == yaml.SequenceNode {
 			for _, argument := range c.Arguments {
 				if prefix != "" {
 					argument = prefix + strings.TrimLeft(argument, "-")
@@ -85,8 +86,8 @@ func (c connection) write(node *yaml.Node, in *strings.Replacer) {
 			}
 			continue
 		}
-		child.Value = in.Replace(child.Value)
-		c.write(child, in)
+		child.Value = replacer.Replace(child.Value)
+		c.substitutePlaceholders(child, replacer)
 		content = append(content, child)
 	}
 	node.Content = content

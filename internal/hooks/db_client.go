@@ -15,7 +15,7 @@ type Client struct {
 
 // Command returns the argv for the replica whose stable DNS name is host, with more appended.
 func (c Client) Command(host string, port int, more ...string) []string {
-	return slices.Concat(expandAll(c.Argv, host, port), more)
+	return slices.Concat(expandArgv(c.Argv, host, port), more)
 }
 
 // Usage returns a sample quorate command that runs the client.

@@ -2,8 +2,8 @@ package hooks
 
 import "fmt"
 
-// Stores reads disk and CPU usage, for databases that move the data and load of a lost replica to the others.
-type Stores struct {
+// DiskUsageQuery reads disk and CPU usage, for databases that move the data and load of a lost replica to the others.
+type DiskUsageQuery struct {
 	// Show prints a row for each disk, as CSV (RFC 4180).
 	Show Hook `yaml:"show"`
 	// Address is the column that starts with the replica's DNS name. Capacity, Available and Used are columns in bytes.
@@ -18,13 +18,14 @@ type Stores struct {
 	Busiest float64 `yaml:"busiest"`
 }
 
-func (s Stores) check(place string, port int) []error {
-	errs := s.Show.check(place+".show", port)
-	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.Busy == "" || !part(s.Full) || !part(s.Busiest) {
+func (s DiskUsageQuery) validate(fieldPath string, port int) []error {
+	errs := s.Show.validate(fieldPath+".show", port)
+	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.Busy == "" || !isFraction(s.Full) ||
+		!isFraction(s.Busiest) {
 		errs = append(errs, fmt.Errorf("%s: the fields \"address\", \"capacity\", \"available\", \"used\" and \"busy\" are required. "+
-			"The fields \"full\" and \"busiest\" must be between 0 and 1", place))
+			"The fields \"full\" and \"busiest\" must be between 0 and 1", fieldPath))
 	}
 	return errs
 }
 
-func part(n float64) bool { return n > 0 && n <= 1 }
+func isFraction(n float64) bool { return n > 0 && n <= 1 }

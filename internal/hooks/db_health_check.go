@@ -9,16 +9,16 @@ import (
 // Gate is the database health check: commands that print tables of the members in all clusters, and the rules that the rows must meet.
 // One replica per cluster is queried. It passes if two checks, Interval apart, find no problem.
 type Gate struct {
-	Tables []Table `yaml:"tables"`
+	Tables []HealthTable `yaml:"tables"`
 	// Interval is the minimum time between the two checks, as a Go duration. It must exceed the refresh period of the tables.
 	Interval string `yaml:"interval"`
 }
 
 // IntervalDuration returns the parsed Interval, which LoadProfile has validated.
-func (g Gate) IntervalDuration() time.Duration { return mustDuration(g.Interval) }
+func (g Gate) IntervalDuration() time.Duration { return parseDurationOrZero(g.Interval) }
 
-// WhileFull returns a copy that also passes if the only problem is that the database has exceeded its quota.
-func (g Gate) WhileFull() Gate {
+// AllowingQuotaAlarm returns a copy that also passes if the only problem is that the database has exceeded its quota.
+func (g Gate) AllowingQuotaAlarm() Gate {
 	g.Tables = slices.Clone(g.Tables)
 	for i := range g.Tables {
 		g.Tables[i].MayBeFull = g.Tables[i].WhileFull != nil
@@ -26,13 +26,13 @@ func (g Gate) WhileFull() Gate {
 	return g
 }
 
-func (g Gate) check(place string, port int) []error {
-	errs := checkDuration(place+".interval", g.Interval)
+func (g Gate) validate(fieldPath string, port int) []error {
+	errs := validateDuration(fieldPath+".interval", g.Interval)
 	if len(g.Tables) == 0 {
-		errs = append(errs, fmt.Errorf("%s.tables is empty: the health check needs at least one table", place))
+		errs = append(errs, fmt.Errorf("%s.tables is empty: the health check needs at least one table", fieldPath))
 	}
 	for i, t := range g.Tables {
-		errs = append(errs, t.check(fmt.Sprintf("%s.tables[%d]", place, i), port)...)
+		errs = append(errs, t.validate(fmt.Sprintf("%s.tables[%d]", fieldPath, i), port)...)
 	}
 	return errs
 }

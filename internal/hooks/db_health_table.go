@@ -13,9 +13,9 @@ const (
 	FormatJSON = "json" // one JSON document with a list of objects (RFC 8259)
 )
 
-// Table is a command that prints one row per database member, and the rules that the rows must meet. JSON columns are field paths, such
-// as Status.header.member_id. Numbers are kept as text, so that 64-bit IDs lose no precision.
-type Table struct {
+// HealthTable is a command that prints one row per database member, and the rules that the rows must meet. JSON columns are field paths,
+// such as Status.header.member_id. Numbers are kept as text, so that 64-bit IDs lose no precision.
+type HealthTable struct {
 	// Name describes the rows in messages, such as "members".
 	Name    string   `yaml:"name"`
 	Argv    []string `yaml:"argv"`    // as in Hook
@@ -55,13 +55,13 @@ type Table struct {
 	// Because is the column that may give the reason for a failure in the same row.
 	Because string `yaml:"because"`
 	// How the table shows a quota alarm, if it does.
-	WhileFull *WhileFull `yaml:"whileFull" json:",omitempty"`
+	WhileFull *QuotaAlarmRule `yaml:"whileFull" json:",omitempty"`
 	// MayBeFull tolerates a quota alarm. Gate.AllowingQuotaAlarm sets it.
 	MayBeFull bool `yaml:"-" json:"-"`
 }
 
-// WhileFull describes a health table whose only problem is an exceeded storage quota.
-type WhileFull struct {
+// QuotaAlarmRule describes a health table whose only problem is an exceeded storage quota.
+type QuotaAlarmRule struct {
 	// Column must match the regular expression Says. If it is a list, every entry must.
 	Column string `yaml:"column"`
 	Says   string `yaml:"says"`
@@ -71,33 +71,33 @@ type WhileFull struct {
 	ExitCode int `yaml:"exitCode"`
 }
 
-func (w *WhileFull) check(place string, t Table) []error {
+func (w *QuotaAlarmRule) validate(fieldPath string, t HealthTable) []error {
 	if w == nil {
 		return nil
 	}
 	if _, err := regexp.Compile(w.Says); err != nil {
-		return []error{fmt.Errorf("%s.says: %w", place, err)}
+		return []error{fmt.Errorf("%s.says: %w", fieldPath, err)}
 	}
 	if w.Column == "" || w.Says == "" || !slices.Contains(slices.Concat(t.True, t.Empty), w.Excuses) {
 		return []error{fmt.Errorf("%s: the fields \"column\" and \"says\" are required. The field \"excuses\" must name a column listed "+
-			"in \"mustBeTrue\" or \"mustBeEmpty\"", place)}
+			"in \"mustBeTrue\" or \"mustBeEmpty\"", fieldPath)}
 	}
 	return nil
 }
 
 // Command returns the argv that queries one replica about all members.
-func (t Table) Command(host string, port int) []string { return expandAll(t.Argv, host, port) }
+func (t HealthTable) Command(host string, port int) []string { return expandArgv(t.Argv, host, port) }
 
-// Expected returns the value of the Key column for the replica whose stable DNS name is host.
-func (t Table) Expected(host string, port int) string {
+// ExpectedKey returns the value of the Key column for the replica whose stable DNS name is host.
+func (t HealthTable) ExpectedKey(host string, port int) string {
 	return ExpandPlaceholders(t.KeyValue, host, port)
 }
 
 // TimeoutDuration returns the parsed Timeout, which LoadProfile has validated.
-func (t Table) TimeoutDuration() time.Duration { return mustDuration(t.Timeout) }
+func (t HealthTable) TimeoutDuration() time.Duration { return parseDurationOrZero(t.Timeout) }
 
 // Columns returns the columns that CSV output must have.
-func (t Table) Columns() []string {
+func (t HealthTable) Columns() []string {
 	columns := slices.Concat([]string{t.Key}, t.True, t.Zero, t.Empty, t.Agree, t.Same)
 	if t.Because != "" {
 		columns = append(columns, t.Because)
@@ -105,26 +105,26 @@ func (t Table) Columns() []string {
 	return columns
 }
 
-func (t Table) check(place string, port int) []error {
-	errs := checkCommand(place, t.Argv, t.Timeout, port)
-	errs = append(errs, checkPlaceholders(place+".keyValue", t.KeyValue, port)...)
-	errs = append(errs, t.WhileFull.check(place+".whileFull", t)...)
+func (t HealthTable) validate(fieldPath string, port int) []error {
+	errs := validateCommand(fieldPath, t.Argv, t.Timeout, port)
+	errs = append(errs, validatePlaceholders(fieldPath+".keyValue", t.KeyValue, port)...)
+	errs = append(errs, t.WhileFull.validate(fieldPath+".whileFull", t)...)
 	if t.Format != FormatCSV && t.Format != FormatJSON {
-		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", place, t.Format, FormatCSV, FormatJSON))
+		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", fieldPath, t.Format, FormatCSV, FormatJSON))
 	}
 	if t.Format == FormatCSV && t.Rows != "" {
-		errs = append(errs, fmt.Errorf("%s.rows is not allowed with format \"%s\"", place, FormatCSV))
+		errs = append(errs, fmt.Errorf("%s.rows is not allowed with format \"%s\"", fieldPath, FormatCSV))
 	}
 	if t.Name == "" || t.Key == "" || t.KeyValue == "" {
-		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"key\" and \"keyValue\" are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"key\" and \"keyValue\" are required", fieldPath))
 	}
 	if len(t.True)+len(t.Zero)+len(t.Empty)+len(t.Agree)+len(t.Same) == 0 && !t.Exact {
 		errs = append(errs, fmt.Errorf("%s: at least one rule is required (exact, mustBeTrue, mustBeZero, mustBeEmpty, mustAgree, "+
-			"sameEverywhere)", place))
+			"sameEverywhere)", fieldPath))
 	}
 	for column := range t.Words {
 		if !slices.Contains(t.Columns(), column) {
-			errs = append(errs, fmt.Errorf("%s.words: no rule uses column %q", place, column))
+			errs = append(errs, fmt.Errorf("%s.words: no rule uses column %q", fieldPath, column))
 		}
 	}
 	return errs

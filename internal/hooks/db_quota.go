@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Space read each member's data size, for a database that rejects writes once it exceeds its storage quota.
-type Space struct {
+// QuotaHooks read each member's data size, for a database that rejects writes once it exceeds its storage quota.
+type QuotaHooks struct {
 	// Show prints a JSON list with a row per member. It may fail and still print the rows of reachable members.
 	Show Hook `yaml:"show"`
 	// Address is the column with the replica's URL. Size, InUse and Quota are the columns with its total size, used size and quota in
@@ -24,11 +24,11 @@ type Space struct {
 	// Disarm re-enables writes. It prints a line for each cleared alarm, including those that do not match Alarm.
 	Disarm Hook `yaml:"disarm"`
 	// The advice is only displayed, so it is not part of the profile's digest.
-	WayOut WayOut `yaml:"wayOut" json:"-"`
+	WayOut QuotaRecoveryAdvice `yaml:"wayOut" json:"-"`
 }
 
-// WayOut has the manual steps for a database that exceeded its quota. All commands are arguments of the profile's Client.
-type WayOut struct {
+// QuotaRecoveryAdvice has the manual steps for a database that exceeded its quota. All commands are arguments of the profile's Client.
+type QuotaRecoveryAdvice struct {
 	// Alarm is the name of the quota alarm, and Field is the topology field that sets the quota.
 	Alarm string `yaml:"alarm"`
 	Field string `yaml:"field"`
@@ -43,17 +43,17 @@ type WayOut struct {
 	Disarm string `yaml:"disarm"`
 }
 
-func (s Space) check(place string, port int) []error {
-	errs := append(s.Show.check(place+".show", port), s.Disarm.check(place+".disarm", port)...)
+func (s QuotaHooks) validate(fieldPath string, port int) []error {
+	errs := append(s.Show.validate(fieldPath+".show", port), s.Disarm.validate(fieldPath+".disarm", port)...)
 	if _, err := regexp.Compile(s.Alarm); err != nil {
-		errs = append(errs, fmt.Errorf("%s.alarm: %w", place, err))
+		errs = append(errs, fmt.Errorf("%s.alarm: %w", fieldPath, err))
 	}
 	w := s.WayOut
 	if slices.Contains([]string{
 		s.Address, s.Size, s.InUse, s.Quota, s.Errors, s.Alarm, s.Revision, w.Alarm, w.Field, w.Delete, w.Compact, w.Defragment, w.Disarm,
 	}, "") {
 		return append(errs, fmt.Errorf("%s: the fields \"address\", \"size\", \"inUse\", \"quota\", \"errors\", \"alarm\", \"revision\" "+
-			"and all fields of \"wayOut\" are required", place))
+			"and all fields of \"wayOut\" are required", fieldPath))
 	}
 	return errs
 }

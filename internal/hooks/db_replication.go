@@ -31,20 +31,20 @@ type Replication struct {
 	Set Hook `yaml:"set"`
 }
 
-func (r Replication) check(place string, port int) []error {
-	errs := slices.Concat(r.Show.check(place+".show", port), r.Set.checkAbout(place+".set", port))
+func (r Replication) validate(fieldPath string, port int) []error {
+	errs := slices.Concat(r.Show.validate(fieldPath+".show", port), r.Set.validateWithTarget(fieldPath+".set", port))
 	for _, expression := range append([]string{r.OneRegion, r.Internal}, r.Voters...) {
 		if _, err := regexp.Compile(expression); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", place, err))
+			errs = append(errs, fmt.Errorf("%s: %w", fieldPath, err))
 		}
 	}
 	for _, expression := range r.Voters {
 		if re, err := regexp.Compile(expression); err == nil && re.NumSubexp() != 1 {
-			errs = append(errs, fmt.Errorf("%s.voters: %s must have exactly one capture group", place, expression))
+			errs = append(errs, fmt.Errorf("%s.voters: %s must have exactly one capture group", fieldPath, expression))
 		}
 	}
 	if r.Name == "" || r.Rule == "" || r.Default == "" || len(r.Voters) == 0 || r.Fresh < 1 {
-		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"rule\", \"voters\", \"default\" and \"fresh\" are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"name\", \"rule\", \"voters\", \"default\" and \"fresh\" are required", fieldPath))
 	}
 	return errs
 }
@@ -56,11 +56,11 @@ type Placement struct {
 	Internal int `yaml:"internal"`
 }
 
-func (h Hooks) checkPlacement(port int) []error {
+func (h Hooks) validatePlacement(port int) []error {
 	if h.Placement == nil {
 		return nil
 	}
-	errs := h.Placement.check("hooks.placement", port)
+	errs := h.Placement.validate("hooks.placement", port)
 	if h.Placement.Value == "" || h.Placement.Internal < 1 || h.Replication == nil {
 		errs = append(errs, errors.New("hooks.placement requires the fields \"value\" and \"internal\", and hooks.replication must also "+
 			"be set"))
@@ -78,10 +78,10 @@ type Voters struct {
 	Of string `yaml:"of"`
 }
 
-func (v Voters) check(place string, port int) []error {
-	errs := v.Hook.check(place, port)
+func (v Voters) validate(fieldPath string, port int) []error {
+	errs := v.Hook.validate(fieldPath, port)
 	if v.Rows == "" || v.Of == "" {
-		errs = append(errs, fmt.Errorf("%s: the fields \"rows\" and \"of\" are required", place))
+		errs = append(errs, fmt.Errorf("%s: the fields \"rows\" and \"of\" are required", fieldPath))
 	}
 	return errs
 }

@@ -32,7 +32,7 @@ type Definition[C, T, R any] struct {
 	Hooks          Hooks                    `yaml:"hooks"`
 	Settings       []Setting                `yaml:"settings"`
 	Client         *Client                  `yaml:"client"`
-	Shadowing      *Shadowing               `yaml:"shadowing"`
+	Shadowing      *EnvFlagConflict         `yaml:"shadowing"`
 	Certificates   C                        `yaml:"certificates"`
 	Topology       T                        `yaml:"topology"`
 	Running        R                        `yaml:"running"`
@@ -42,7 +42,7 @@ type Definition[C, T, R any] struct {
 // fields. Call Validate on the result before using its commands.
 func Decode[C, T, R any](data []byte, opts ConnectionOptions) (Definition[C, T, R], error) {
 	var d Definition[C, T, R]
-	data, err := connect(data, opts)
+	data, err := expandConnection(data, opts)
 	if err != nil {
 		return d, err
 	}
@@ -73,44 +73,46 @@ func (d Definition[C, T, R]) Validate() []error {
 	if d.Model == "" {
 		errs = append(errs, errors.New("the field \"model\" is missing"))
 	}
-	for place, h := range map[string]*Hook{"hooks.init": d.Hooks.Init, "hooks.serves": d.Hooks.Serves, "hooks.noQuorum": d.Hooks.NoQuorum} {
+	for fieldPath, h := range map[string]*Hook{"hooks.init": d.Hooks.Init, "hooks.serves": d.Hooks.Serves,
+		"hooks.noQuorum": d.Hooks.NoQuorum} {
 		if h != nil {
-			errs = append(errs, h.check(place, d.SeedPort)...)
+			errs = append(errs, h.validate(fieldPath, d.SeedPort)...)
 		}
 	}
-	for place, h := range map[string]*Hook{"hooks.clusterID": d.Hooks.ClusterID, "hooks.backup": d.Hooks.Backup, "hooks.who": d.Hooks.Who} {
+	for fieldPath, h := range map[string]*Hook{"hooks.clusterID": d.Hooks.ClusterID, "hooks.backup": d.Hooks.Backup,
+		"hooks.who": d.Hooks.Who} {
 		if h == nil {
 			continue
 		}
-		errs = append(errs, h.check(place, d.SeedPort)...)
+		errs = append(errs, h.validate(fieldPath, d.SeedPort)...)
 		if h.Value == "" {
-			errs = append(errs, errors.New(place+": the field \"value\" is missing"))
+			errs = append(errs, errors.New(fieldPath+": the field \"value\" is missing"))
 		}
 	}
-	errs = append(errs, d.Shadowing.check("shadowing", d.SeedPort)...)
+	errs = append(errs, d.Shadowing.validate("shadowing", d.SeedPort)...)
 	if g := d.Hooks.Gate; g != nil {
-		errs = append(errs, g.check("hooks.gate", d.SeedPort)...)
+		errs = append(errs, g.validate("hooks.gate", d.SeedPort)...)
 	}
 	if h := d.Hooks.Handover; h != nil {
-		errs = append(errs, h.check("hooks.handover", d.SeedPort)...)
+		errs = append(errs, h.validate("hooks.handover", d.SeedPort)...)
 	}
 	if r := d.Hooks.Replication; r != nil {
-		errs = append(errs, r.check("hooks.replication", d.SeedPort)...)
+		errs = append(errs, r.validate("hooks.replication", d.SeedPort)...)
 	}
 	if v := d.Hooks.Voters; v != nil {
-		errs = append(errs, v.check("hooks.voters", d.SeedPort)...)
+		errs = append(errs, v.validate("hooks.voters", d.SeedPort)...)
 	}
-	errs = append(errs, d.Hooks.checkDrills(d.SeedPort)...)
-	errs = append(errs, d.Hooks.checkPlacement(d.SeedPort)...)
+	errs = append(errs, d.Hooks.validateDrillAndCapacityHooks(d.SeedPort)...)
+	errs = append(errs, d.Hooks.validatePlacement(d.SeedPort)...)
 	if d.Client != nil && len(d.Client.Argv) == 0 {
 		errs = append(errs, errors.New("client.argv is empty"))
 	}
 	for i, setting := range d.Settings {
-		place := fmt.Sprintf("settings[%d]", i)
-		errs = append(errs, setting.Show.check(place+".show", d.SeedPort)...)
-		errs = append(errs, setting.Set.check(place+".set", d.SeedPort)...)
+		fieldPath := fmt.Sprintf("settings[%d]", i)
+		errs = append(errs, setting.Show.validate(fieldPath+".show", d.SeedPort)...)
+		errs = append(errs, setting.Set.validate(fieldPath+".set", d.SeedPort)...)
 	}
-	errs = append(errs, d.Members.check("members", d.SeedPort)...)
-	errs = append(errs, d.Upgrade.check("upgrade", d.SeedPort)...)
+	errs = append(errs, d.Members.validate("members", d.SeedPort)...)
+	errs = append(errs, d.Upgrade.validate("upgrade", d.SeedPort)...)
 	return errs
 }

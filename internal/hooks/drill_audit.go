@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Audit writes numbers to a database and reads them back, so that a drill can detect lost acknowledged writes.
-type Audit struct {
+// WriteLossAudit writes numbers to a database and reads them back, so that a drill can detect lost acknowledged writes.
+type WriteLossAudit struct {
 	// Prepare is optional and runs before the first write.
 	Prepare *Hook `yaml:"prepare"`
 	// Write writes one number, which is {target} in its Argv.
@@ -18,15 +18,15 @@ type Audit struct {
 	Remove Hook `yaml:"remove"`
 }
 
-func (a Audit) check(place string, port int) []error {
-	errs := slices.Concat(a.Write.checkAbout(place+".write", port), a.Read.check(place+".read", port),
-		a.Remove.check(place+".remove", port))
+func (a WriteLossAudit) validate(fieldPath string, port int) []error {
+	errs := slices.Concat(a.Write.validateWithTarget(fieldPath+".write", port), a.Read.validate(fieldPath+".read", port),
+		a.Remove.validate(fieldPath+".remove", port))
 	if a.Prepare != nil {
-		errs = append(errs, a.Prepare.check(place+".prepare", port)...)
+		errs = append(errs, a.Prepare.validate(fieldPath+".prepare", port)...)
 	}
-	if a.Read.Value == "" || !strings.Contains(strings.Join(a.Write.Argv, " "), targetDecimal) {
-		errs = append(errs, fmt.Errorf("%s: the field \"write\" must contain %s, and the field \"read.value\" is required", place,
-			targetDecimal))
+	if a.Read.Value == "" || !strings.Contains(strings.Join(a.Write.Argv, " "), placeholderTarget) {
+		errs = append(errs, fmt.Errorf("%s: the field \"write\" must contain %s, and the field \"read.value\" is required", fieldPath,
+			placeholderTarget))
 	}
 	return errs
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Shadowing describes a client that exits if a flag and its environment variable are both set. Third-party manifests set such variables
-// for interactive use, and an image without a shell cannot unset them.
-type Shadowing struct {
+// EnvFlagConflict describes a client that exits if a flag and its environment variable are both set. Third-party manifests set such
+// variables for interactive use, and an image without a shell cannot unset them.
+type EnvFlagConflict struct {
 	// Says is a regular expression for the client's error. Its group captures the flag in variable form, such as DIAL_TIMEOUT.
 	Says string `yaml:"says"`
 	// Address is the client's endpoint flag. It is only dropped in favour of the variable if its value contains Own.
@@ -19,8 +19,8 @@ type Shadowing struct {
 	Answers Hook `yaml:"answers"`
 }
 
-// Flag returns the flag named in the client's conflict error, or "".
-func (s *Shadowing) Flag(stderr string) string {
+// ConflictingFlag returns the flag named in the client's conflict error, or "".
+func (s *EnvFlagConflict) ConflictingFlag(stderr string) string {
 	if s == nil {
 		return ""
 	}
@@ -31,9 +31,9 @@ func (s *Shadowing) Flag(stderr string) string {
 	return "--" + strings.ReplaceAll(strings.ToLower(match[1]), "_", "-")
 }
 
-// Without returns argv without a flag, so that the environment variable applies. It returns false if the flag is absent or if the command
-// would then query a different member.
-func (s *Shadowing) Without(argv []string, flag string) ([]string, bool) {
+// RemoveFlag returns argv without a flag, so that the environment variable applies. It returns false if the flag is absent or if the
+// command would then query a different member.
+func (s *EnvFlagConflict) RemoveFlag(argv []string, flag string) ([]string, bool) {
 	at := slices.IndexFunc(argv, func(arg string) bool { return arg == flag || strings.HasPrefix(arg, flag+"=") })
 	if flag == "" || at < 0 || flag == s.Address && !strings.Contains(argv[at], s.Own) {
 		return argv, false
@@ -41,13 +41,13 @@ func (s *Shadowing) Without(argv []string, flag string) ([]string, bool) {
 	return slices.Delete(slices.Clone(argv), at, at+1), true
 }
 
-func (s *Shadowing) check(place string, port int) []error {
+func (s *EnvFlagConflict) validate(fieldPath string, port int) []error {
 	if s == nil {
 		return nil
 	}
-	errs := s.Answers.check(place+".answers", port)
+	errs := s.Answers.validate(fieldPath+".answers", port)
 	if re, err := regexp.Compile(s.Says); err != nil || re.NumSubexp() != 1 {
-		errs = append(errs, errors.New(place+".says must be a regular expression with exactly one capture group"))
+		errs = append(errs, errors.New(fieldPath+".says must be a regular expression with exactly one capture group"))
 	}
 	return errs
 }

@@ -22,57 +22,57 @@ type Hook struct {
 }
 
 // Command returns the argv for the replica whose stable DNS name is host. A trailing dot is ignored.
-func (h Hook) Command(host string, port int) []string { return expandAll(h.Argv, host, port) }
+func (h Hook) Command(host string, port int) []string { return expandArgv(h.Argv, host, port) }
 
 // TimeoutDuration returns the parsed Timeout, which LoadProfile has validated.
-func (h Hook) TimeoutDuration() time.Duration { return mustDuration(h.Timeout) }
+func (h Hook) TimeoutDuration() time.Duration { return parseDurationOrZero(h.Timeout) }
 
-func (h Hook) check(place string, port int) []error {
-	errs := checkCommand(place, h.Argv, h.Timeout, port)
+func (h Hook) validate(fieldPath string, port int) []error {
+	errs := validateCommand(fieldPath, h.Argv, h.Timeout, port)
 	if _, err := regexp.Compile(h.AlreadyDone); err != nil {
-		errs = append(errs, fmt.Errorf("%s.alreadyDone: %w", place, err))
+		errs = append(errs, fmt.Errorf("%s.alreadyDone: %w", fieldPath, err))
 	}
 	re, err := regexp.Compile(h.Value)
 	switch {
 	case err != nil:
-		errs = append(errs, fmt.Errorf("%s.value: %w", place, err))
+		errs = append(errs, fmt.Errorf("%s.value: %w", fieldPath, err))
 	case h.Value != "" && re.NumSubexp() != 1:
-		errs = append(errs, fmt.Errorf("%s.value: %s must have exactly one capture group", place, h.Value))
+		errs = append(errs, fmt.Errorf("%s.value: %s must have exactly one capture group", fieldPath, h.Value))
 	}
 	return errs
 }
 
-// checkCommand validates the fields that hooks and health tables share.
-func checkCommand(place string, argv []string, timeout string, port int) []error {
+// validateCommand validates the fields that hooks and health tables share.
+func validateCommand(fieldPath string, argv []string, timeout string, port int) []error {
 	var errs []error
 	if len(argv) == 0 {
-		errs = append(errs, fmt.Errorf("%s.argv is empty", place))
+		errs = append(errs, fmt.Errorf("%s.argv is empty", fieldPath))
 	}
 	for i, arg := range argv {
-		errs = append(errs, checkPlaceholders(fmt.Sprintf("%s.argv[%d]", place, i), arg, port)...)
+		errs = append(errs, validatePlaceholders(fmt.Sprintf("%s.argv[%d]", fieldPath, i), arg, port)...)
 	}
-	return append(errs, checkDuration(place+".timeout", timeout)...)
+	return append(errs, validateDuration(fieldPath+".timeout", timeout)...)
 }
 
-func checkDuration(place, value string) []error {
+func validateDuration(fieldPath, value string) []error {
 	if d, err := time.ParseDuration(value); err != nil || d <= 0 {
-		return []error{fmt.Errorf("%s: %q is not a positive duration such as 30s", place, value)}
+		return []error{fmt.Errorf("%s: %q is not a positive duration such as 30s", fieldPath, value)}
 	}
 	return nil
 }
 
-func checkPlaceholders(place, s string, port int) []error {
+func validatePlaceholders(fieldPath, s string, port int) []error {
 	rest := ExpandPlaceholders(s, "", 0)
 	if strings.ContainsAny(rest, "{}") {
-		return []error{fmt.Errorf("%s: %q has a placeholder other than {host}, {pod}, {cluster} and {port}", place, s)}
+		return []error{fmt.Errorf("%s: %q has a placeholder other than {host}, {pod}, {cluster} and {port}", fieldPath, s)}
 	}
 	if strings.Contains(s, "{port}") && port == 0 {
-		return []error{errors.New(place + ": {port} is used but seedPort is not set")}
+		return []error{errors.New(fieldPath + ": {port} is used but seedPort is not set")}
 	}
 	return nil
 }
 
-func expandAll(argv []string, host string, port int) []string {
+func expandArgv(argv []string, host string, port int) []string {
 	out := make([]string, len(argv))
 	for i, arg := range argv {
 		out[i] = ExpandPlaceholders(arg, host, port)
@@ -94,7 +94,7 @@ func ExpandPlaceholders(s, host string, port int) string {
 	return s
 }
 
-func mustDuration(s string) time.Duration {
+func parseDurationOrZero(s string) time.Duration {
 	d, err := time.ParseDuration(s)
 	if err != nil {
 		return 0

@@ -10,8 +10,8 @@ import (
 
 // This file matches a hook's regular expressions against its output. Package kustomize/answers parses structured output.
 
-// Done reports whether the output matches AlreadyDone.
-func (h Hook) Done(output string) bool {
+// IsAlreadyDone reports whether the output matches AlreadyDone.
+func (h Hook) IsAlreadyDone(output string) bool {
 	if h.AlreadyDone == "" {
 		return false
 	}
@@ -32,19 +32,19 @@ func (h Hook) Extract(output string) (string, error) {
 	return m[1], nil
 }
 
-// Found returns a message for each match in the output, except for unavailable hosts, which are expected to return.
-func (o Obstacle) Found(stdout string, away ...string) []string {
+// ParseWarnings returns a message for each match in the output, except for unavailable hosts, which are expected to return.
+func (o FinalizationBlocker) ParseWarnings(stdout string, away ...string) []string {
 	var out []string
 	for _, m := range regexp.MustCompile(o.Value).FindAllStringSubmatch(stdout, -1) {
-		if host := o.hostOf(m[1], stdout); host == "" || !slices.Contains(away, host) {
+		if host := o.hostForValue(m[1], stdout); host == "" || !slices.Contains(away, host) {
 			out = append(out, strings.ReplaceAll(o.Says, "{value}", m[1]))
 		}
 	}
 	return out
 }
 
-// hostOf returns the host that a value belongs to, or "" if the output does not show it.
-func (o Obstacle) hostOf(value, stdout string) string {
+// hostForValue returns the host that a value belongs to, or "" if the output does not show it.
+func (o FinalizationBlocker) hostForValue(value, stdout string) string {
 	if o.Host == "" {
 		return ""
 	}
@@ -55,21 +55,21 @@ func (o Obstacle) hostOf(value, stdout string) string {
 	return m[1]
 }
 
-// Answer returns the result of ParseWarnings or, if the query failed, a warning that the check could not run.
-func (o Obstacle) Answer(stdout string, err error, away ...string) []string {
+// WarningsForResult returns the result of ParseWarnings or, if the query failed, a warning that the check could not run.
+func (o FinalizationBlocker) WarningsForResult(stdout string, err error, away ...string) []string {
 	switch {
 	case err == nil:
-		return o.Found(stdout, away...)
-	case o.Done(err.Error()) || o.Asks == "":
+		return o.ParseWarnings(stdout, away...)
+	case o.IsAlreadyDone(err.Error()) || o.Asks == "":
 		return nil
 	}
-	why, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
+	reason, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
 	return []string{fmt.Sprintf("could not check %s: %s. The rolling update is not affected, but finalizing the upgrade (its last step) "+
-		"may be blocked. Do this check manually", o.Asks, why)}
+		"may be blocked. Do this check manually", o.Asks, reason)}
 }
 
-// Numbers returns the numbers in the output of Read.
-func (a Audit) Numbers(output string) (map[int]bool, error) {
+// ParseWrittenNumbers returns the numbers in the output of Read.
+func (a WriteLossAudit) ParseWrittenNumbers(output string) (map[int]bool, error) {
 	re, err := regexp.Compile(a.Read.Value)
 	if err != nil {
 		return nil, fmt.Errorf("cannot compile the output pattern for %q: %w", strings.Join(a.Read.Argv, " "), err)

@@ -12,7 +12,7 @@ type Hooks struct {
 	// Gate is the health check that must pass before the next replica is disrupted.
 	Gate *Gate `yaml:"gate"`
 	// Handover transfers leadership away from a replica before it restarts.
-	Handover *Handover `yaml:"handover"`
+	Handover *LeadershipTransfer `yaml:"handover"`
 	// Replication reads and sets the replication factor.
 	Replication *Replication `yaml:"replication"`
 	// Placement counts the ranges that depend on one region. Like Who, it is not part of the digest.
@@ -26,13 +26,13 @@ type Hooks struct {
 	// NoQuorum is a read-only command that succeeds if the replica itself reports that it has no quorum.
 	NoQuorum *Hook `yaml:"noQuorum"`
 	// Stores reads disk usage, for a database that re-replicates lost data.
-	Stores *Stores `yaml:"stores"`
+	Stores *DiskUsageQuery `yaml:"stores"`
 	// Space reads each member's data size, for a database with a storage quota.
-	Space *Space `yaml:"space" json:",omitempty"`
+	Space *QuotaHooks `yaml:"space" json:",omitempty"`
 	// Connects tests a connection to {port} of the host {target}.
 	Connects *Hook `yaml:"connects"`
 	// Audit writes data and reads it back, for drills that are allowed to write.
-	Audit *Audit `yaml:"audit"`
+	Audit *WriteLossAudit `yaml:"audit"`
 }
 
 // Setting is a database setting whose default is unsuitable on Kubernetes.
@@ -47,20 +47,20 @@ type Setting struct {
 	Set  Hook `yaml:"set"`
 }
 
-func (h Hooks) checkDrills(port int) []error {
+func (h Hooks) validateDrillAndCapacityHooks(port int) []error {
 	const anyPort = 1 // the profile may have no seed port
 	var errs []error
 	if h.Stores != nil {
-		errs = append(errs, h.Stores.check("hooks.stores", port)...)
+		errs = append(errs, h.Stores.validate("hooks.stores", port)...)
 	}
 	if h.Space != nil {
-		errs = append(errs, h.Space.check("hooks.space", port)...)
+		errs = append(errs, h.Space.validate("hooks.space", port)...)
 	}
 	if h.Connects != nil {
-		errs = append(errs, h.Connects.checkAbout("hooks.connects", anyPort)...)
+		errs = append(errs, h.Connects.validateWithTarget("hooks.connects", anyPort)...)
 	}
 	if h.Audit != nil {
-		errs = append(errs, h.Audit.check("hooks.audit", port)...)
+		errs = append(errs, h.Audit.validate("hooks.audit", port)...)
 	}
 	return errs
 }

@@ -59,24 +59,27 @@ type Address struct {
 	Change   Hook   `yaml:"change"`
 }
 
-// Name returns the database's name for the replica whose stable DNS name is host.
-func (a Address) Name(host string, port int) string {
+// MemberName returns the database's name for the replica whose stable DNS name is host.
+func (a Address) MemberName(host string, port int) string {
 	return ExpandPlaceholders(a.KeyValue, host, port)
 }
 
-// Wanted returns the peer address that the replica host should have.
-func (a Address) Wanted(host string, port int) string { return ExpandPlaceholders(a.Value, host, port) }
+// DesiredAddress returns the peer address that the replica host should have.
+func (a Address) DesiredAddress(host string, port int) string {
+	return ExpandPlaceholders(a.Value, host, port)
+}
 
-func (a Address) check(place string, port int) []error {
-	errs := append(a.Ask.check(place+".ask", port), a.Change.checkAbout(place+".change", port)...)
+func (a Address) validate(fieldPath string, port int) []error {
+	errs := append(a.Ask.validate(fieldPath+".ask", port), a.Change.validateWithTarget(fieldPath+".change", port)...)
 	if a.Key == "" || a.KeyValue == "" || a.Member == "" || a.Column == "" || a.Value == "" {
-		errs = append(errs, errors.New(place+": the fields \"key\", \"keyValue\", \"member\", \"column\" and \"value\" are required"))
+		errs = append(errs, errors.New(fieldPath+": the fields \"key\", \"keyValue\", \"member\", \"column\" and \"value\" are required"))
 	}
 	return errs
 }
 
-// Listed returns the sorted member list in a pod template. found is false if no container has the argument or the database needs none.
-func (m Members) Listed(podTemplate map[string]any) (members []string, found bool) {
+// InitialMembers returns the sorted member list in a pod template. found is false if no container has the argument or the database needs
+// none.
+func (m Members) InitialMembers(podTemplate map[string]any) (members []string, found bool) {
 	if m.ListedIn == "" {
 		return nil, false
 	}
@@ -97,33 +100,33 @@ func (m Members) Listed(podTemplate map[string]any) (members []string, found boo
 	return nil, false
 }
 
-func (m Members) check(place string, port int) []error {
+func (m Members) validate(fieldPath string, port int) []error {
 	var errs []error
 	for _, named := range []struct {
 		name string
 		hook *Hook
 	}{{"preAdd", m.PreAdd}, {"postAdd", m.PostAdd}, {"preRemove", m.PreRemove}, {"takeBack", m.TakeBack}, {"draining", m.Draining}} {
 		if named.hook != nil {
-			errs = append(errs, named.hook.checkAbout(place+"."+named.name, port)...)
+			errs = append(errs, named.hook.validateWithTarget(fieldPath+"."+named.name, port)...)
 		}
 	}
 	if m.List != nil {
-		errs = append(errs, m.List.check(place+".list", port)...)
+		errs = append(errs, m.List.validate(fieldPath+".list", port)...)
 	}
 	if _, err := regexp.Compile(m.NotYet); err != nil {
-		errs = append(errs, fmt.Errorf("%s.notYet: %w", place, err))
+		errs = append(errs, fmt.Errorf("%s.notYet: %w", fieldPath, err))
 	}
 	if re, err := regexp.Compile(m.Remaining); m.Remaining != "" && (err != nil || re.NumSubexp() != 1) {
-		errs = append(errs, fmt.Errorf("%s.remaining: %q is not a regular expression with one capture group", place, m.Remaining))
+		errs = append(errs, fmt.Errorf("%s.remaining: %q is not a regular expression with one capture group", fieldPath, m.Remaining))
 	}
-	errs = append(errs, checkPlaceholders(place+".listedAs", m.ListedAs, port)...)
-	errs = slices.Concat(errs, m.Recovery.check(place+".recovery", port), m.Checks.check(place+".checks"),
-		m.ClusterName.check(place+".clusterName"))
+	errs = append(errs, validatePlaceholders(fieldPath+".listedAs", m.ListedAs, port)...)
+	errs = slices.Concat(errs, m.Recovery.validate(fieldPath+".recovery", port), m.Checks.validate(fieldPath+".checks"),
+		m.ClusterName.validate(fieldPath+".clusterName"))
 	if m.Address != nil {
-		errs = append(errs, m.Address.check(place+".address", port)...)
+		errs = append(errs, m.Address.validate(fieldPath+".address", port)...)
 	}
 	if strings.ContainsAny(m.ListedIn, ",\n") {
-		errs = append(errs, errors.New(place+".listedIn: the argument prefix must not contain a comma or a line break"))
+		errs = append(errs, errors.New(fieldPath+".listedIn: the argument prefix must not contain a comma or a line break"))
 	}
 	return errs
 }

@@ -32,14 +32,14 @@ func (c *RemovalChecks) IsUnsupported(output string) bool {
 	return c != nil && regexp.MustCompile(c.Unsupported).MatchString(output)
 }
 
-func (c *RemovalChecks) check(place string) []error {
+func (c *RemovalChecks) validate(fieldPath string) []error {
 	if c == nil {
 		return nil
 	}
-	errs := slices.Concat(checkDuration(place+".timeout", c.Timeout), checkPattern(place+".blocked", c.Blocked),
-		checkPattern(place+".unsupported", c.Unsupported))
+	errs := slices.Concat(validateDuration(fieldPath+".timeout", c.Timeout), validateRegexp(fieldPath+".blocked", c.Blocked),
+		validateRegexp(fieldPath+".unsupported", c.Unsupported))
 	if c.DryRun == "" || c.Skip == "" || c.Hint == "" {
-		errs = append(errs, errors.New(place+": the fields \"dryRun\", \"skip\" and \"hint\" are required"))
+		errs = append(errs, errors.New(fieldPath+": the fields \"dryRun\", \"skip\" and \"hint\" are required"))
 	}
 	return errs
 }
@@ -59,20 +59,20 @@ func (c *ClusterName) RequiredBy(argv []string) bool {
 	return c != nil && regexp.MustCompile(c.Commands).MatchString(strings.Join(argv, " "))
 }
 
-func (c *ClusterName) check(place string) []error {
+func (c *ClusterName) validate(fieldPath string) []error {
 	if c == nil {
 		return nil
 	}
-	errs := checkPattern(place+".commands", c.Commands)
+	errs := validateRegexp(fieldPath+".commands", c.Commands)
 	if c.Flag == "" {
-		errs = append(errs, errors.New(place+".flag is empty"))
+		errs = append(errs, errors.New(fieldPath+".flag is empty"))
 	}
 	return errs
 }
 
-func checkPattern(place, pattern string) []error {
+func validateRegexp(fieldPath, pattern string) []error {
 	if _, err := regexp.Compile(pattern); err != nil || pattern == "" {
-		return []error{fmt.Errorf("%s: %q is not a valid regular expression", place, pattern)}
+		return []error{fmt.Errorf("%s: %q is not a valid regular expression", fieldPath, pattern)}
 	}
 	return nil
 }

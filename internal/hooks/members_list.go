@@ -31,13 +31,13 @@ type MemberTable struct {
 	Holds string `yaml:"holds"`
 }
 
-func (t MemberTable) check(place string, port int) []error {
-	errs := t.Hook.check(place, port)
+func (t MemberTable) validate(fieldPath string, port int) []error {
+	errs := t.Hook.validate(fieldPath, port)
 	if t.Format != FormatCSV && t.Format != FormatJSON {
-		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", place, t.Format, FormatCSV, FormatJSON))
+		errs = append(errs, fmt.Errorf("%s.format: %q is neither %q nor %q", fieldPath, t.Format, FormatCSV, FormatJSON))
 	}
 	if t.Member == "" || t.Address == "" {
-		errs = append(errs, errors.New(place+": the fields \"member\" and \"address\" are required"))
+		errs = append(errs, errors.New(fieldPath+": the fields \"member\" and \"address\" are required"))
 	}
 	return errs
 }
@@ -45,40 +45,40 @@ func (t MemberTable) check(place string, port int) []error {
 // CanRemove reports whether the profile supports removing members.
 func (m Members) CanRemove() bool { return m.List != nil && m.PreRemove != nil }
 
-// Entry returns the member list entry for the replica whose stable DNS name is host.
-func (m Members) Entry(host string, port int) string {
+// ListEntry returns the member list entry for the replica whose stable DNS name is host.
+func (m Members) ListEntry(host string, port int) string {
 	return ExpandPlaceholders(m.ListedAs, host, port)
 }
 
-// Later reports whether the output of a membership command matches NotYet.
-func (m Members) Later(output string) bool {
+// IsRetryable reports whether the output of a membership command matches NotYet.
+func (m Members) IsRetryable(output string) bool {
 	matches, err := regexp.MatchString(m.NotYet, output)
 	return m.NotYet != "" && err == nil && matches
 }
 
-// CopiesLeft sums the data copies still on the members, from the output of PreRemove. found is false if the output has no count.
-func (m Members) CopiesLeft(stdout string) (copies int, told bool) {
+// ParseRemainingCopies sums the data copies still on the members, from the output of PreRemove. found is false if the output has no count.
+func (m Members) ParseRemainingCopies(stdout string) (copies int, found bool) {
 	re, err := regexp.Compile(m.Remaining)
 	if err != nil || re.NumSubexp() != 1 {
 		return 0, false
 	}
 	for _, match := range re.FindAllStringSubmatch(stdout, -1) {
 		if n, err := strconv.ParseInt(match[1], 10, 32); err == nil {
-			copies, told = copies+int(n), true
+			copies, found = copies+int(n), true
 		}
 	}
-	return copies, told
+	return copies, found
 }
 
 // CommandForAll is CommandFor with several members: each argument that contains {target} is repeated for every member.
 func (h Hook) CommandForAll(host string, port int, members []string) ([]string, error) {
 	var out []string
 	for _, arg := range h.Argv {
-		about := members
+		targets := members
 		if !strings.Contains(arg, "{target") {
-			about = []string{""}
+			targets = []string{""}
 		}
-		for _, member := range about {
+		for _, member := range targets {
 			one, err := Hook{Argv: []string{arg}}.CommandFor(host, port, member)
 			if err != nil {
 				return nil, err

@@ -36,9 +36,9 @@ type RecoveryAdvice struct {
 	Compare string `yaml:"compare"`
 }
 
-// AddFixedIn returns the release that version must be upgraded to before it can add a member while a voter is down, or "" if it already
-// can. known is false if version is empty or lacks a patch number that matters.
-func (r Recovery) AddFixedIn(version string) (fixedIn string, known bool) {
+// MinVersionForDegradedAdd returns the release that version must be upgraded to before it can add a member while a voter is down, or ""
+// if it already can. known is false if version is empty or lacks a patch number that matters.
+func (r Recovery) MinVersionForDegradedAdd(version string) (fixedIn string, known bool) {
 	minor := semver.MajorMinor(version)
 	at := slices.IndexFunc(r.AddWithQuorumSince, func(first string) bool { return semver.Compare(semver.MajorMinor(first), minor) >= 0 })
 	switch {
@@ -72,20 +72,20 @@ func (r Recovery) CorruptMembers(stdout string) (ids []string, unidentified bool
 	return slices.Compact(ids), unidentified
 }
 
-func (r *Recovery) check(place string, port int) []error {
+func (r *Recovery) validate(fieldPath string, port int) []error {
 	if r == nil {
 		return nil
 	}
-	errs := append(r.Alarms.check(place+".alarms", port), r.Disarm.check(place+".disarm", port)...)
+	errs := append(r.Alarms.validate(fieldPath+".alarms", port), r.Disarm.validate(fieldPath+".disarm", port)...)
 	if pattern, err := regexp.Compile(r.Corrupt); err != nil || pattern.NumSubexp() != 1 {
-		errs = append(errs, fmt.Errorf("%s.corrupt: %q is not a regular expression with one capture group", place, r.Corrupt))
+		errs = append(errs, fmt.Errorf("%s.corrupt: %q is not a regular expression with one capture group", fieldPath, r.Corrupt))
 	}
 	invalid := slices.ContainsFunc(r.AddWithQuorumSince, func(version string) bool { return !semver.IsValid(version) })
 	if invalid || !slices.IsSortedFunc(r.AddWithQuorumSince, semver.Compare) {
-		errs = append(errs, errors.New(place+".addWithQuorumSince: must be a list of versions in ascending order"))
+		errs = append(errs, errors.New(fieldPath+".addWithQuorumSince: must be a list of versions in ascending order"))
 	}
 	if a := r.Advice; slices.Contains([]string{a.Alarm, a.Remove, a.Disarm, a.Compare}, "") {
-		errs = append(errs, errors.New(place+".advice: the fields \"alarm\", \"remove\", \"disarm\" and \"compare\" are required"))
+		errs = append(errs, errors.New(fieldPath+".advice: the fields \"alarm\", \"remove\", \"disarm\" and \"compare\" are required"))
 	}
 	return errs
 }

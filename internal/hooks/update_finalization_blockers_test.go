@@ -12,7 +12,7 @@ import (
 )
 
 // The fixtures follow CockroachDB's CLI columns (pkg/cli/node.go) and licence metric (pkg/server/license).
-func TestObstacles(t *testing.T) {
+func TestFinalizationBlockersAreDetected(t *testing.T) {
 	t.Parallel()
 	p, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
@@ -31,14 +31,14 @@ func TestObstacles(t *testing.T) {
 	} {
 		var found []string
 		for _, o := range p.Upgrade.Finalization.Obstacles {
-			found = slices.Concat(found, o.Found(test.answer))
+			found = slices.Concat(found, o.ParseWarnings(test.answer))
 		}
 		assert.Equal(t, len(found), test.found, "%s: %q", name, found)
 	}
 }
 
 // Users must not be told to decommission a temporarily unavailable node, because it could then never rejoin.
-func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
+func TestUnavailableReplicaIsNotABlocker(t *testing.T) {
 	t.Parallel()
 	p, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
@@ -48,14 +48,14 @@ func TestNodeThatIsAwayIsNoObstacle(t *testing.T) {
 12,bank-9.use1.bank.example.com:26257,c:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=us,zone=b",false,false
 `
 	dead := p.Upgrade.Finalization.Obstacles[0]
-	assert.Equal(t, len(dead.Found(nodes)), 2)
-	left := dead.Answer(nodes, nil, "bank-1.use1.bank.example.com")
-	assert.Equal(t, len(left), 1)
-	assert.Assert(t, strings.HasPrefix(left[0], "CockroachDB node 12 "), left[0])
+	assert.Equal(t, len(dead.ParseWarnings(nodes)), 2)
+	warnings := dead.WarningsForResult(nodes, nil, "bank-1.use1.bank.example.com")
+	assert.Equal(t, len(warnings), 1)
+	assert.Assert(t, strings.HasPrefix(warnings[0], "CockroachDB node 12 "), warnings[0])
 }
 
 // A missing table or column causes one warning per query. A setting that the version does not have yet causes none.
-func TestObstaclesThatCannotBeAskedFor(t *testing.T) {
+func TestFailedBlockerQueriesWarnOnce(t *testing.T) {
 	t.Parallel()
 	p, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
@@ -64,10 +64,10 @@ func TestObstaclesThatCannotBeAskedFor(t *testing.T) {
 		"exit 1: ERROR: Access to crdb_internal and system is restricted.":                  4,
 		"exit 1: ERROR: unknown cluster setting 'cluster.auto_upgrade.enabled'\nmore of it": 3,
 	} {
-		var said []string
+		var warnings []string
 		for _, o := range p.Upgrade.Finalization.Obstacles {
-			said = slices.Concat(said, o.Answer("", errors.New(text)))
+			warnings = slices.Concat(warnings, o.WarningsForResult("", errors.New(text)))
 		}
-		assert.Equal(t, len(said), want, "%s: %q", text, said)
+		assert.Equal(t, len(warnings), want, "%s: %q", text, warnings)
 	}
 }

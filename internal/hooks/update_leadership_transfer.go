@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// Handover moves leadership away from a replica before it restarts, so that clients need not wait for an election.
-type Handover struct {
+// LeadershipTransfer moves leadership away from a replica before it restarts, so that clients need not wait for an election.
+type LeadershipTransfer struct {
 	// Ask queries a replica, in its own container, for its member ID and the leader.
-	Ask Ask `yaml:"ask"`
+	Ask LeaderQuery `yaml:"ask"`
 	// Move makes another member the leader, and runs in the leader's container. In its Argv, {target} is the member ID that Ask returns,
 	// and {target:hex} is that ID in hexadecimal.
 	Move Hook `yaml:"move"`
 }
 
-// Ask is a command that prints one JSON row, as in HealthTable, about the replica in which it runs.
-type Ask struct {
+// LeaderQuery is a command that prints one JSON row, as in HealthTable, about the replica in which it runs.
+type LeaderQuery struct {
 	Hook `yaml:",inline"`
 	Rows string `yaml:"rows"`
 	// Member and Leader are the columns with the replica's member ID and its leader's. Leader is missing, zero or empty if there is no
@@ -27,15 +27,15 @@ type Ask struct {
 
 // Placeholders for the target member in an argv.
 const (
-	targetDecimal = "{target}"
-	targetHex     = "{target:hex}"
+	placeholderTarget    = "{target}"
+	placeholderTargetHex = "{target:hex}"
 )
 
 // CommandFor returns the argv of a command that targets a member and runs on the replica host. It fails if the command uses {target:hex}
 // and member is not a 64-bit number.
 func (h Hook) CommandFor(host string, port int, member string) ([]string, error) {
 	hex := ""
-	if strings.Contains(strings.Join(h.Argv, "\x00"), targetHex) {
+	if strings.Contains(strings.Join(h.Argv, "\x00"), placeholderTargetHex) {
 		n, err := strconv.ParseUint(member, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("cannot convert member ID %q to hexadecimal for %q: %w", member, strings.Join(h.Argv, " "), err)
@@ -44,29 +44,30 @@ func (h Hook) CommandFor(host string, port int, member string) ([]string, error)
 	}
 	argv := h.Command(host, port)
 	for i := range argv {
-		argv[i] = strings.NewReplacer(targetHex, hex, targetDecimal, member).Replace(argv[i])
+		argv[i] = strings.NewReplacer(placeholderTargetHex, hex, placeholderTarget, member).Replace(argv[i])
 	}
 	return argv, nil
 }
 
-func (h Handover) check(place string, port int) []error {
-	errs := h.Ask.Hook.check(place+".ask", port)
+func (h LeadershipTransfer) validate(fieldPath string, port int) []error {
+	errs := h.Ask.Hook.validate(fieldPath+".ask", port)
 	if h.Ask.Member == "" || h.Ask.Leader == "" {
-		errs = append(errs, fmt.Errorf("%s.ask: the fields \"member\" and \"leader\" are required", place))
+		errs = append(errs, fmt.Errorf("%s.ask: the fields \"member\" and \"leader\" are required", fieldPath))
 	}
-	errs = append(errs, h.Move.checkAbout(place+".move", port)...)
+	errs = append(errs, h.Move.validateWithTarget(fieldPath+".move", port)...)
 	if !strings.Contains(strings.Join(h.Move.Argv, " "), "{target") {
-		errs = append(errs, fmt.Errorf("%s.move.argv must contain %s, the member that leadership is transferred to", place, targetDecimal))
+		errs = append(errs, fmt.Errorf("%s.move.argv must contain %s, the member that leadership is transferred to", fieldPath,
+			placeholderTarget))
 	}
 	return errs
 }
 
-// checkAbout validates a hook that may use the {target} placeholders.
-func (h Hook) checkAbout(place string, port int) []error {
+// validateWithTarget validates a hook that may use the {target} placeholders.
+func (h Hook) validateWithTarget(fieldPath string, port int) []error {
 	plain := h
 	plain.Argv = make([]string, len(h.Argv))
 	for i, arg := range h.Argv {
-		plain.Argv[i] = strings.NewReplacer(targetHex, "", targetDecimal, "").Replace(arg)
+		plain.Argv[i] = strings.NewReplacer(placeholderTargetHex, "", placeholderTarget, "").Replace(arg)
 	}
-	return plain.check(place, port)
+	return plain.validate(fieldPath, port)
 }

@@ -48,33 +48,33 @@ type Finalization struct {
 	// Release unpins the data version.
 	Release Hook `yaml:"release"`
 	// ByHand is nil if the database always finalizes automatically.
-	ByHand *FinalizationByHand `yaml:"byHand"`
+	ByHand *ManualFinalization `yaml:"byHand"`
 	// Lasts is the longest expected finalization time, as a Go duration. If empty, the step timeout applies.
 	Lasts string `yaml:"lasts"`
 	// Blocked is a message that explains what can block finalization.
 	Blocked string `yaml:"blocked"`
 	// Obstacles are checked before the upgrade starts.
-	Obstacles []Obstacle `yaml:"obstacles"`
+	Obstacles []FinalizationBlocker `yaml:"obstacles"`
 }
 
-// FinalizationByHand has the commands for a database whose automatic finalization is disabled.
-type FinalizationByHand struct {
+// ManualFinalization has the commands for a database whose automatic finalization is disabled.
+type ManualFinalization struct {
 	// Show yields a value if automatic finalization is disabled.
 	Show Hook `yaml:"show"`
 	// Finalize migrates the data to the version {target}. It may block until its timeout.
 	Finalize Hook `yaml:"finalize"`
 }
 
-// LastsDuration returns the parsed Lasts, or 0 if it is unset.
-func (f Finalization) LastsDuration() time.Duration {
+// MaxDuration returns the parsed Lasts, or 0 if it is unset.
+func (f Finalization) MaxDuration() time.Duration {
 	if f.Lasts == "" {
 		return 0
 	}
-	return mustDuration(f.Lasts)
+	return parseDurationOrZero(f.Lasts)
 }
 
-// Obstacle is a query for a condition that would block the finalization of an upgrade.
-type Obstacle struct {
+// FinalizationBlocker is a query for a condition that would block the finalization of an upgrade.
+type FinalizationBlocker struct {
 	Hook `yaml:",inline"`
 	// Says is the message for each match, which replaces {value}.
 	Says string `yaml:"says"`
@@ -86,19 +86,19 @@ type Obstacle struct {
 	Stops bool `yaml:"stops"`
 }
 
-func (f Finalization) check(place string, port int) []error {
-	errs := slices.Concat(f.Version.check(place+".version", port), f.Held.check(place+".held", port),
-		f.Hold.checkAbout(place+".hold", port), f.Release.check(place+".release", port))
+func (f Finalization) validate(fieldPath string, port int) []error {
+	errs := slices.Concat(f.Version.validate(fieldPath+".version", port), f.Held.validate(fieldPath+".held", port),
+		f.Hold.validateWithTarget(fieldPath+".hold", port), f.Release.validate(fieldPath+".release", port))
 	if f.ByHand != nil {
-		errs = slices.Concat(errs, f.ByHand.Show.check(place+".byHand.show", port),
-			f.ByHand.Finalize.checkAbout(place+".byHand.finalize", port))
+		errs = slices.Concat(errs, f.ByHand.Show.validate(fieldPath+".byHand.show", port),
+			f.ByHand.Finalize.validateWithTarget(fieldPath+".byHand.finalize", port))
 	}
 	if f.Lasts != "" {
-		errs = append(errs, checkDuration(place+".lasts", f.Lasts)...)
+		errs = append(errs, validateDuration(fieldPath+".lasts", f.Lasts)...)
 	}
 	for i, o := range f.Obstacles {
-		at := fmt.Sprintf("%s.obstacles[%d]", place, i)
-		errs = append(errs, o.check(at, port)...)
+		at := fmt.Sprintf("%s.obstacles[%d]", fieldPath, i)
+		errs = append(errs, o.validate(at, port)...)
 		if o.Value == "" || o.Says == "" {
 			errs = append(errs, errors.New(at+": the fields \"value\" and \"says\" are required"))
 		}
@@ -109,34 +109,34 @@ func (f Finalization) check(place string, port int) []error {
 	return errs
 }
 
-func (u Upgrade) check(place string, port int) []error {
+func (u Upgrade) validate(fieldPath string, port int) []error {
 	var errs []error
 	if u.Finalization != nil {
-		errs = u.Finalization.check(place+".finalization", port)
+		errs = u.Finalization.validate(fieldPath+".finalization", port)
 	}
 	if u.Version != nil {
-		errs = append(errs, u.Version.check(place+".version", port)...)
+		errs = append(errs, u.Version.validate(fieldPath+".version", port)...)
 	}
 	if u.Path != nil {
-		errs = append(errs, u.Path.check(place+".path")...)
+		errs = append(errs, u.Path.validate(fieldPath+".path")...)
 	}
 	return errs
 }
 
-func (p UpgradePath) check(place string) []error {
+func (p UpgradePath) validate(fieldPath string) []error {
 	if len(p.Stops) == 0 {
-		return []error{errors.New(place + ".stops is empty")}
+		return []error{errors.New(fieldPath + ".stops is empty")}
 	}
 	var errs []error
 	for i, stop := range p.Stops {
 		if !semver.IsValid(stop) || i > 0 && semver.Compare(p.Stops[i-1], stop) >= 0 {
 			errs = append(errs, fmt.Errorf("%s.stops[%d]: %q must be a version such as v3.6 or v3.6.11, and newer than the previous "+
-				"entry", place, i, stop))
+				"entry", fieldPath, i, stop))
 		}
 	}
 	if semver.MajorMinor(p.KnownTo) != p.KnownTo || semver.Compare(p.Stops[len(p.Stops)-1], p.KnownTo) > 0 {
 		errs = append(errs, fmt.Errorf("%s.knownTo: %q must be a minor version such as v3.7, and not older than the last entry in "+
-			"\"stops\"", place, p.KnownTo))
+			"\"stops\"", fieldPath, p.KnownTo))
 	}
 	return errs
 }

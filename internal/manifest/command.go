@@ -17,11 +17,11 @@ import (
 
 // commandLine holds the flags and environment variables with which a container starts its database.
 type commandLine struct {
-	rules profiles.Running // zero for an unknown database
+	rules profiles.CommandLine // zero for an unknown database
 	// recognised is false if the container runs a wrapper that is assumed to pass its arguments and environment on.
 	recognised bool
-	// calls are the database's command lines. A script may have several, in different branches.
-	calls []startup.Command
+	// invocations are the database's command lines. A script may have several, in different branches.
+	invocations []startup.Command
 	// env is the environment of the database process.
 	env map[string]string
 	// configFile is the path of a file that overrides all flags and variables. If it is readable, its settings are in invocations.
@@ -31,24 +31,24 @@ type commandLine struct {
 	script   string // the container's command and arguments, joined
 }
 
-func (w *Workload) readCommand() commandLine {
-	alone := w.pods
-	alone.Spec.Containers = []corev1.Container{w.database}
+func (w *Workload) parseCommandLine() commandLine {
+	databaseOnly := w.pods
+	databaseOnly.Spec.Containers = []corev1.Container{w.database}
 	words := slices.Concat(w.database.Command, w.database.Args)
 	line := commandLine{rules: w.profile.Running, script: strings.Join(words, " "), env: map[string]string{}}
-	start, recognised := alone.Start()
+	start, recognised := databaseOnly.FindInvocation()
 	if line.recognised = recognised; recognised {
-		line.rules, line.calls = start.Known.Running, start.Calls()
+		line.rules, line.invocations = start.Known.Running, start.Calls()
 	} else {
-		line.calls = []startup.Command{w.pods.Expand(w.database, words...)}
+		line.invocations = []startup.Command{w.pods.ExpandEnvReferences(w.database, words...)}
 	}
-	line.complete = recognised && !slices.ContainsFunc(line.calls, hasUnknownArguments)
+	line.complete = recognised && !slices.ContainsFunc(line.invocations, hasUnknownArguments)
 	if prefix := line.rules.VariablePrefix; prefix != "" {
 		line.complete = line.complete && !w.missingEnv
 	}
 	line.readEnv(w, start)
 	line.readInlineEnv()
-	if file := line.last(line.rules.ConfigFile); file.found {
+	if file := line.effectiveSetting(line.rules.ConfigFile); file.found {
 		w.readConfigFile(&line, file.value)
 	}
 	return line
@@ -66,25 +66,25 @@ func hasUnknownArguments(call startup.Command) bool {
 }
 
 var (
-	exportedVariable = regexp.MustCompile(`\bexport +(\w+)=`)
-	unsetVariables   = regexp.MustCompile(`\bunset +([-\w ]+)|(?:\s-u|--unset)[\s=](\w+)`)
+	exportedVariablePattern = regexp.MustCompile(`\bexport +(\w+)=`)
+	unsetVariablesPattern   = regexp.MustCompile(`\bunset +([-\w ]+)|(?:\s-u|--unset)[\s=](\w+)`)
 )
 
 // readEnv collects the container's variables, and those that its script exports or unsets.
-func (l *commandLine) readEnv(w *Workload, start startup.Start) {
+func (l *commandLine) readEnv(w *Workload, start startup.Invocation) {
 	var names, references []string
 	for _, e := range w.database.Env {
 		names, references = append(names, e.Name), append(references, "$("+e.Name+")")
 	}
-	for i, value := range w.pods.Expand(w.database, references...) {
+	for i, value := range w.pods.ExpandEnvReferences(w.database, references...) {
 		l.env[names[i]] = value
 	}
-	for _, match := range exportedVariable.FindAllStringSubmatch(l.script, -1) {
+	for _, match := range exportedVariablePattern.FindAllStringSubmatch(l.script, -1) {
 		if l.recognised {
-			l.env[match[1]] = start.Variable(match[1])
+			l.env[match[1]] = start.EnvValue(match[1])
 		}
 	}
-	for _, match := range unsetVariables.FindAllStringSubmatch(l.script, -1) {
+	for _, match := range unsetVariablesPattern.FindAllStringSubmatch(l.script, -1) {
 		for name := range strings.FieldsSeq(match[1] + match[2]) {
 			delete(l.env, name)
 		}
@@ -92,8 +92,8 @@ func (l *commandLine) readEnv(w *Workload, start startup.Start) {
 }
 
 var (
-	commandSeparator = regexp.MustCompile(`[;&|\n]`)
-	assignment       = regexp.MustCompile(`^([A-Za-z_]\w*)=(.*)$`)
+	commandSeparatorPattern = regexp.MustCompile(`[;&|\n]`)
+	envAssignmentPattern    = regexp.MustCompile(`^([A-Za-z_]\w*)=(.*)$`)
 )
 
 // readInlineEnv adds the variables in front of the database's program, as in `A=b exec program` or `env A=b program`.
@@ -102,16 +102,16 @@ func (l *commandLine) readInlineEnv() {
 		return
 	}
 	starts := regexp.MustCompile(l.rules.Start)
-	for _, command := range commandSeparator.Split(strings.ReplaceAll(l.script, "\\\n", " "), -1) {
+	for _, command := range commandSeparatorPattern.Split(strings.ReplaceAll(l.script, "\\\n", " "), -1) {
 		words, inline := strings.Fields(command), map[string]string{}
 		for i, word := range words {
-			switch match := assignment.FindStringSubmatch(word); {
+			switch match := envAssignmentPattern.FindStringSubmatch(word); {
 			case match != nil:
 				inline[match[1]] = strings.Trim(match[2], `"'`)
 			case len(inline) == 0, word == "exec":
 			case starts.MatchString(strings.Join(words[i:min(i+2, len(words))], " ")):
 				if maps.Copy(l.env, inline); !l.recognised {
-					l.calls = []startup.Command{words[i:]}
+					l.invocations = []startup.Command{words[i:]}
 				}
 			default:
 				clear(inline) // they belong to another program
@@ -123,7 +123,7 @@ func (l *commandLine) readInlineEnv() {
 // readConfigFile replaces flags and variables by the settings of a YAML file whose keys are the names of flags.
 func (w *Workload) readConfigFile(line *commandLine, file string) {
 	name, key := w.configMapFile(file)
-	text, found := mapAt(FindObject(w.objects, "ConfigMap", name), "data")[key].(string)
+	text, found := nestedMap(FindObject(w.objects, "ConfigMap", name), "data")[key].(string)
 	var settings map[string]any
 	line.complete = found && yaml.Unmarshal([]byte(text), &settings) == nil
 	var call startup.Command
@@ -132,12 +132,12 @@ func (w *Workload) readConfigFile(line *commandLine, file string) {
 			call = append(call, fmt.Sprintf("--%s=%v", flag, value))
 		}
 	}
-	line.configFile, line.calls, line.env = file, []startup.Command{call}, nil
+	line.configFile, line.invocations, line.env = file, []startup.Command{call}, nil
 }
 
 // configMapFile returns the ConfigMap and the key behind a file of the database's container. Both are empty for any other file.
 func (w *Workload) configMapFile(file string) (name, key string) {
-	mount, key, found := w.mountOf(w.database, file)
+	mount, key, found := w.findMount(w.database, file)
 	source := w.podVolume(mount.Name).ConfigMap
 	if !found || source == nil {
 		return "", ""
@@ -148,8 +148,8 @@ func (w *Workload) configMapFile(file string) (name, key string) {
 	return source.Name, key
 }
 
-// setting is one occurrence of a flag, or of its environment variable.
-type setting struct {
+// flagSetting is one occurrence of a flag, or of its environment variable.
+type flagSetting struct {
 	found bool
 	value string
 	// bare is true if the flag has no "=". value is then the next word, which does not belong to a Boolean flag.
@@ -158,12 +158,12 @@ type setting struct {
 	source string
 }
 
-// unresolved reports whether the value is only known at run time.
-func (s setting) unresolved() bool { return strings.Contains(s.value, "$") }
+// isUnresolved reports whether the value is only known at run time.
+func (s flagSetting) isUnresolved() bool { return strings.Contains(s.value, "$") }
 
-// flagsIn finds a flag in one invocation. As in Go programs, one dash is accepted for two.
-func (l commandLine) flagsIn(call startup.Command, flag string) []setting {
-	var out []setting
+// flagOccurrences finds a flag in one invocation. As in Go programs, one dash is accepted for two.
+func (l commandLine) flagOccurrences(call startup.Command, flag string) []flagSetting {
+	var out []flagSetting
 	for i, word := range call {
 		name, value, joined := strings.Cut(word, "=")
 		if short := len(flag) == 2; short && len(name) > 2 && strings.HasPrefix(word, flag) { // as in -s/mnt/data
@@ -179,32 +179,32 @@ func (l commandLine) flagsIn(call startup.Command, flag string) []setting {
 		if l.configFile != "" {
 			source = strings.TrimLeft(flag, "-") + " in " + l.configFile
 		}
-		out = append(out, setting{found: true, value: value, bare: !joined, source: source})
+		out = append(out, flagSetting{found: true, value: value, bare: !joined, source: source})
 	}
 	return out
 }
 
-// settingsIn returns the occurrences of a flag in an invocation, falling back to its environment variable.
-func (l commandLine) settingsIn(call startup.Command, flag string) []setting {
-	if flags := l.flagsIn(call, flag); len(flags) > 0 || flag == "" {
+// flagOrEnvSettings returns the occurrences of a flag in an invocation, falling back to its environment variable.
+func (l commandLine) flagOrEnvSettings(call startup.Command, flag string) []flagSetting {
+	if flags := l.flagOccurrences(call, flag); len(flags) > 0 || flag == "" {
 		return flags
 	}
-	return l.variable(l.rules.VariableFor(flag))
+	return l.envSetting(l.rules.VariableFor(flag))
 }
 
-func (l commandLine) variable(name string) []setting {
+func (l commandLine) envSetting(name string) []flagSetting {
 	if value := l.env[name]; value != "" {
-		return []setting{{found: true, value: value, source: "variable " + name}}
+		return []flagSetting{{found: true, value: value, source: "variable " + name}}
 	}
 	return nil
 }
 
-// last returns the last value of a flag in the first invocation that sets it.
-func (l commandLine) last(flag string) setting {
-	for _, call := range l.calls {
-		if all := l.settingsIn(call, flag); len(all) > 0 {
+// effectiveSetting returns the last value of a flag in the first invocation that sets it.
+func (l commandLine) effectiveSetting(flag string) flagSetting {
+	for _, call := range l.invocations {
+		if all := l.flagOrEnvSettings(call, flag); len(all) > 0 {
 			return all[len(all)-1]
 		}
 	}
-	return setting{}
+	return flagSetting{}
 }

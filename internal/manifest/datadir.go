@@ -15,11 +15,11 @@ import (
 // SkipDataChecksFlag overrides the findings of CheckDataOnPVC and DescribeDataMoves.
 const SkipDataChecksFlag = "--skip-data-volume-checks"
 
-// inMemory is the placeholder path of an in-memory store.
-const inMemory = "(memory)"
+// inMemoryPath is the placeholder path of an in-memory store.
+const inMemoryPath = "(memory)"
 
-// directories holds the paths configured by one setting of the database.
-type directories struct {
+// dataDirectory holds the paths configured by one setting of the database.
+type dataDirectory struct {
 	profiles.Directory
 	paths []string // absolute, if resolved
 	// resolved is false if there may be other paths, or if a path is only known at run time.
@@ -29,48 +29,48 @@ type directories struct {
 }
 
 // dataDirectories returns an entry for every directory that the topology's profile declares.
-func (w *Workload) dataDirectories() []directories {
-	var out []directories
+func (w *Workload) dataDirectories() []dataDirectory {
+	var out []dataDirectory
 	for _, rule := range w.profile.Running.Checks.Directories {
-		d := directories{Directory: rule, paths: w.command.pathsOf(rule), resolved: true}
+		d := dataDirectory{Directory: rule, paths: w.command.configuredPaths(rule), resolved: true}
 		if len(d.paths) == 0 {
 			d.resolved = w.command.complete
 			if d.isDefault = true; w.command.recognised && rule.Default != "" {
-				d.paths = []string{w.command.withFlagValues(rule.Default)}
+				d.paths = []string{w.command.expandFlagReferences(rule.Default)}
 			}
 		}
 		for i, p := range d.paths {
-			if workingDir := w.workingDir(); p != inMemory && !path.IsAbs(p) && !strings.HasPrefix(p, "$") {
+			if workingDir := w.workingDir(); p != inMemoryPath && !path.IsAbs(p) && !strings.HasPrefix(p, "$") {
 				p = path.Join(workingDir, p)
 			}
 			d.paths[i] = path.Clean(p)
-			d.resolved = d.resolved && isResolved(p)
+			d.resolved = d.resolved && isResolvedPath(p)
 		}
 		out = append(out, d)
 	}
 	return out
 }
 
-func isResolved(dir string) bool {
-	return dir == inMemory || path.IsAbs(dir) && !strings.Contains(dir, "$")
+func isResolvedPath(dir string) bool {
+	return dir == inMemoryPath || path.IsAbs(dir) && !strings.Contains(dir, "$")
 }
 
-var flagReference = regexp.MustCompile(`\{(--[-\w]+)=([^}]*)\}`)
+var flagReferencePattern = regexp.MustCompile(`\{(--[-\w]+)=([^}]*)\}`)
 
-// withFlagValues replaces each {--flag=default} by the flag's value.
-func (l commandLine) withFlagValues(text string) string {
-	return flagReference.ReplaceAllStringFunc(text, func(reference string) string {
-		match := flagReference.FindStringSubmatch(reference)
-		return cmp.Or(l.last(match[1]).value, match[2])
+// expandFlagReferences replaces each {--flag=default} by the flag's value.
+func (l commandLine) expandFlagReferences(text string) string {
+	return flagReferencePattern.ReplaceAllStringFunc(text, func(reference string) string {
+		match := flagReferencePattern.FindStringSubmatch(reference)
+		return cmp.Or(l.effectiveSetting(match[1]).value, match[2])
 	})
 }
 
-var changesDirectory = regexp.MustCompile(`(?:^|[\s;&(])cd\s+"?([^\s;&|)"]*)`)
+var cdCommandPattern = regexp.MustCompile(`(?:^|[\s;&(])cd\s+"?([^\s;&|)"]*)`)
 
 // workingDir returns the directory in which the database starts, or "" if it is unknown.
 func (w *Workload) workingDir() string {
 	dir := cmp.Or(w.database.WorkingDir, w.profile.Running.Checks.WorkingDir)
-	for _, match := range changesDirectory.FindAllStringSubmatch(w.command.script, -1) {
+	for _, match := range cdCommandPattern.FindAllStringSubmatch(w.command.script, -1) {
 		if path.IsAbs(match[1]) || strings.HasPrefix(match[1], "$") {
 			dir = ""
 		}
@@ -79,16 +79,16 @@ func (w *Workload) workingDir() string {
 	return dir
 }
 
-// pathsOf returns the unresolved paths that flags or variables specify for a directory.
-func (l commandLine) pathsOf(rule profiles.Directory) []string {
+// configuredPaths returns the unresolved paths that flags or variables specify for a directory.
+func (l commandLine) configuredPaths(rule profiles.Directory) []string {
 	var paths []string
-	for _, call := range l.calls {
-		var settings []setting
+	for _, call := range l.invocations {
+		var settings []flagSetting
 		for _, flag := range rule.Flags {
-			settings = append(settings, l.settingsIn(call, flag)...)
+			settings = append(settings, l.flagOrEnvSettings(call, flag)...)
 		}
 		if len(settings) == 0 {
-			settings = l.variable(rule.Variable)
+			settings = l.envSetting(rule.Variable)
 		}
 		if !rule.Additive && len(settings) > 1 {
 			settings = settings[len(settings)-1:]
@@ -106,7 +106,7 @@ func pathsInValue(rule profiles.Directory, value string) []string {
 	case value == "":
 		return nil
 	case rule.InMemory != "" && regexp.MustCompile(rule.InMemory).MatchString(value):
-		return []string{inMemory}
+		return []string{inMemoryPath}
 	case rule.Path == "":
 		return []string{value}
 	}
@@ -117,86 +117,86 @@ func pathsInValue(rule profiles.Directory, value string) []string {
 	return paths
 }
 
-// locations returns the storage behind a directory, and behind each of its subdirectories that another mount could cover.
-func (w *Workload) locations(d directories, dir string) []location {
-	if dir == inMemory {
-		return []location{{volume: "memory"}}
+// storageLocations returns the storage behind a directory, and behind each of its subdirectories that another mount could cover.
+func (w *Workload) storageLocations(d dataDirectory, dir string) []storageLocation {
+	if dir == inMemoryPath {
+		return []storageLocation{{volume: "memory"}}
 	}
-	out := []location{w.locate(w.database, dir)}
+	out := []storageLocation{w.locateStorage(w.database, dir)}
 	for _, sub := range d.Contains {
-		out = append(out, w.locate(w.database, path.Join(dir, sub)))
+		out = append(out, w.locateStorage(w.database, path.Join(dir, sub)))
 	}
 	return out
 }
 
-// DataNotOnPVC reports database directories that are not on a PVC. It reports nothing if the profile declares no directories.
-func (w *Workload) DataNotOnPVC() []Finding {
+// CheckDataOnPVC reports database directories that are not on a PVC. It reports nothing if the profile declares no directories.
+func (w *Workload) CheckDataOnPVC() []Finding {
 	hint := "mount a PVC at that path or at a parent directory. In a JSON patch, append to \"volumeMounts/-\", because adding " +
 		"\"volumeMounts\" replaces the whole list"
 	var out []Finding
 	for _, d := range w.dataDirectories() {
-		for _, dir := range slices.DeleteFunc(slices.Clone(d.paths), func(dir string) bool { return !isResolved(dir) }) {
-			all := w.locations(d, dir)
-			at := slices.IndexFunc(all, func(l location) bool { return !l.onPVC })
-			mount, _, _ := w.mountOf(w.database, dir)
+		for _, dir := range slices.DeleteFunc(slices.Clone(d.paths), func(dir string) bool { return !isResolvedPath(dir) }) {
+			all := w.storageLocations(d, dir)
+			at := slices.IndexFunc(all, func(l storageLocation) bool { return !l.onPVC })
+			mount, _, _ := w.findMount(w.database, dir)
 			switch {
-			case dir == inMemory:
-				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "set it to a path on a PVC",
+			case dir == inMemoryPath:
+				out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "set it to a path on a PVC",
 					"a %s (%s) is in memory, so a restart loses its data", d.Name, d.Flags[0]))
 			case at < 0 && mount.ReadOnly:
-				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove \"readOnly\" from the volume mount",
+				out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name+" "+dir, "remove \"readOnly\" from the volume mount",
 					"the %s %s of container %s is mounted read-only", d.Name, dir, w.database.Name))
 			case at >= 0:
 				shown := path.Join(dir, slices.Concat([]string{""}, d.Contains)[at])
-				out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name+" "+dir, hint,
+				out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name+" "+dir, hint,
 					"the %s %s of container %s is not on a PVC, but on %s", d.Name, shown, w.database.Name, all[at].volume))
 			}
 		}
 		mountsPVC := slices.ContainsFunc(w.pvcMounts(), func(m pvcMount) bool { return m.container == w.database.Name })
-		if d.Required && !slices.ContainsFunc(d.paths, isResolved) && !mountsPVC && w.database.Name != "" {
-			out = append(out, w.finding(regions.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
+		if d.Required && !slices.ContainsFunc(d.paths, isResolvedPath) && !mountsPVC && w.database.Name != "" {
+			out = append(out, w.newFinding(regions.CodeDataNotOnPVC, d.Name, "mount a PVC where the database writes",
 				"container %s mounts no PVC, so its %s is not on persistent storage", w.database.Name, d.Name))
 		}
 	}
 	return out
 }
 
-// DataMoves lists the reasons why a pod of the running workload would not find its data after an update to next. If the profile declares
-// no directories, or a path cannot be resolved, it compares all PVC mounts.
-func DataMoves(running, next *Workload) []string {
+// DescribeDataMoves lists the reasons why a pod of the running workload would not find its data after an update to next. If the profile
+// declares no directories, or a path cannot be resolved, it compares all PVC mounts.
+func DescribeDataMoves(running, next *Workload) []string {
 	before, after := running.dataDirectories(), next.dataDirectories()
 	compareMounts := len(before) == 0
 	var out []string
 	for i, old := range before {
 		updated := after[i]
 		compareMounts = compareMounts || (old.Required || len(old.paths) > 0) && !(old.resolved && updated.resolved)
-		unresolved := func(dir string) bool { return !isResolved(dir) }
+		unresolved := func(dir string) bool { return !isResolvedPath(dir) }
 		dropped := func(dir string) bool { return !slices.Contains(updated.paths, dir) }
 		switch {
 		case old.isDefault && len(running.MissingConfigMaps()) > 0: // the running path may be in a ConfigMap that cannot be read
 		case !slices.ContainsFunc(slices.Concat(old.paths, updated.paths), unresolved):
-			out = append(out, directoryMoves(running, next, old, updated)...)
+			out = append(out, describeDirectoryMoves(running, next, old, updated)...)
 		case slices.ContainsFunc(old.paths, dropped), !old.Additive && len(old.paths) != len(updated.paths):
 			out = append(out, fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated))
 		}
 	}
 	if compareMounts && len(out) == 0 {
-		return mountChanges(running, next)
+		return describeMountChanges(running, next)
 	}
 	return out
 }
 
-func (d directories) String() string { return cmp.Or(strings.Join(d.paths, ", "), "the default") }
+func (d dataDirectory) String() string { return cmp.Or(strings.Join(d.paths, ", "), "the default") }
 
-func directoryMoves(running, next *Workload, old, updated directories) []string {
+func describeDirectoryMoves(running, next *Workload, old, updated dataDirectory) []string {
 	if len(old.paths) != len(updated.paths) && !old.Additive || len(old.paths) > 0 && len(updated.paths) == 0 {
 		return []string{fmt.Sprintf("the %s would change from %s to %s", old.Name, old, updated)}
 	}
 	var out []string
 	for _, dir := range old.paths {
-		before := running.locations(old, dir)
+		before := running.storageLocations(old, dir)
 		if slices.ContainsFunc(updated.paths, func(other string) bool {
-			return slices.EqualFunc(before, next.locations(updated, other), location.sameData)
+			return slices.EqualFunc(before, next.storageLocations(updated, other), storageLocation.holdsSameData)
 		}) {
 			continue
 		}
@@ -204,8 +204,8 @@ func directoryMoves(running, next *Workload, old, updated directories) []string 
 		if !slices.Contains(updated.paths, dir) {
 			successor = updated.paths[0]
 		}
-		after, at := next.locations(updated, successor), 0
-		for at < min(len(before), len(after))-1 && before[at].sameData(after[at]) {
+		after, at := next.storageLocations(updated, successor), 0
+		for at < min(len(before), len(after))-1 && before[at].holdsSameData(after[at]) {
 			at++
 		}
 		out = append(out, fmt.Sprintf("the %s %s would move from %s to %s", old.Name, dir, before[at], after[at]))

@@ -12,7 +12,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func goList(t *testing.T, args ...string) string {
+func runGoList(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...).Output()
 	assert.NilError(t, err)
@@ -24,7 +24,7 @@ func TestEnumValuesMatchTheAPIModule(t *testing.T) {
 	sources := map[string]string{}
 	for typ, values := range enumValues() {
 		if sources[typ.PkgPath()] == "" {
-			text, err := os.ReadFile(filepath.Join(goList(t, "-f", "{{.Dir}}", typ.PkgPath()), "types.go"))
+			text, err := os.ReadFile(filepath.Join(runGoList(t, "-f", "{{.Dir}}", typ.PkgPath()), "types.go"))
 			assert.NilError(t, err)
 			sources[typ.PkgPath()] = string(text)
 		}
@@ -39,6 +39,6 @@ func TestEnumValuesMatchTheAPIModule(t *testing.T) {
 }
 
 func TestSchemaVersionMatchesTheAPIModule(t *testing.T) {
-	version := goList(t, "-m", "-f", "{{.Version}}", "k8s.io/api") // v0.N.x belongs to Kubernetes v1.N
+	version := runGoList(t, "-m", "-f", "{{.Version}}", "k8s.io/api") // v0.N.x belongs to Kubernetes v1.N
 	assert.Assert(t, strings.HasPrefix(version, strings.Replace(SchemaVersion, "v1.", "v0.", 1)+"."), version)
 }

@@ -28,8 +28,8 @@ func (w *Workload) resolveEnv(c corev1.Container) (resolved corev1.Container, mi
 			source = FindObject(w.objects, "Secret", from.SecretRef.Name)
 		}
 		missing = missing || source == nil
-		data := mapAt(source, "data")
-		for _, key := range slices.Concat(slices.Sorted(maps.Keys(data)), slices.Sorted(maps.Keys(mapAt(source, "stringData")))) {
+		data := nestedMap(source, "data")
+		for _, key := range slices.Concat(slices.Sorted(maps.Keys(data)), slices.Sorted(maps.Keys(nestedMap(source, "stringData")))) {
 			if from.ConfigMapRef != nil {
 				env = append(env, literal(from.Prefix+key, data[key]))
 			} else {
@@ -40,7 +40,7 @@ func (w *Workload) resolveEnv(c corev1.Container) (resolved corev1.Container, mi
 	for _, e := range c.Env {
 		if e.ValueFrom != nil && e.ValueFrom.ConfigMapKeyRef != nil {
 			ref := e.ValueFrom.ConfigMapKeyRef
-			if value, found := mapAt(FindObject(w.objects, "ConfigMap", ref.Name), "data")[ref.Key]; found {
+			if value, found := nestedMap(FindObject(w.objects, "ConfigMap", ref.Name), "data")[ref.Key]; found {
 				e = literal(e.Name, value)
 			}
 		}
@@ -84,21 +84,21 @@ func configMapsInEnv(c corev1.Container) []string {
 }
 
 var (
-	// variableReference matches $(NAME), and $$, which escapes it.
-	variableReference = regexp.MustCompile(`\$\$|\$\(([-._A-Za-z][-._A-Za-z0-9]*)\)`)
-	// variableName excludes the names of commands, as in $(hostname), which a shell may run later.
-	variableName = regexp.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
-	// serviceLink matches the variables that the kubelet adds for Services.
-	serviceLink = regexp.MustCompile(`_(SERVICE_HOST|PORT)(_|$)`)
+	// variableReferencePattern matches $(NAME), and $$, which escapes it.
+	variableReferencePattern = regexp.MustCompile(`\$\$|\$\(([-._A-Za-z][-._A-Za-z0-9]*)\)`)
+	// variableNamePattern excludes the names of commands, as in $(hostname), which a shell may run later.
+	variableNamePattern = regexp.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
+	// serviceLinkPattern matches the variables that the kubelet adds for Services.
+	serviceLinkPattern = regexp.MustCompile(`_(SERVICE_HOST|PORT)(_|$)`)
 )
 
-// undefinedVariables reports references that the kubelet leaves unexpanded: it expands env in order, and then command and args.
-func (w *Workload) undefinedVariables() []Finding {
+// checkUndefinedVariables reports references that the kubelet leaves unexpanded: it expands env in order, and then command and args.
+func (w *Workload) checkUndefinedVariables() []Finding {
 	var out []Finding
 	for _, original := range w.allContainers() {
 		c, missing := w.resolveEnv(original)
-		check := func(place, text string, defined int) {
-			for _, match := range variableReference.FindAllStringSubmatch(text, -1) {
+		check := func(source, text string, defined int) {
+			for _, match := range variableReferencePattern.FindAllStringSubmatch(text, -1) {
 				name := match[1]
 				at := slices.IndexFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == name })
 				var reason, hint string
@@ -107,14 +107,14 @@ func (w *Workload) undefinedVariables() []Finding {
 					reason = "is defined later in env"
 					hint = "define " + name + " before the variable that uses it. To add a variable at the end of env, use a JSON patch " +
 						"on \"env/-\". A strategic merge patch adds new variables at the start"
-				case at < 0 && !missing && variableName.MatchString(name) && !serviceLink.MatchString(name):
+				case at < 0 && !missing && variableNamePattern.MatchString(name) && !serviceLinkPattern.MatchString(name):
 					reason, hint = "is not defined", "define "+name+" in the container's env, or correct the name"
 				default:
 					continue
 				}
-				f := w.finding(regions.CodeUndefinedVariable, c.Name+"/"+place+"/"+name, hint,
-					"%s of container %s uses $(%s), which %s, so Kubernetes does not expand it", place, c.Name, name, reason)
-				if !f.In(out) {
+				f := w.newFinding(regions.CodeUndefinedVariable, c.Name+"/"+source+"/"+name, hint,
+					"%s of container %s uses $(%s), which %s, so Kubernetes does not expand it", source, c.Name, name, reason)
+				if !f.IsListedIn(out) {
 					out = append(out, f)
 				}
 			}

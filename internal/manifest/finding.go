@@ -22,14 +22,14 @@ type Finding struct {
 	Message, Hint string
 }
 
-// SameFault reports whether two findings describe the same problem, possibly in objects with different names.
-func (f Finding) SameFault(other Finding) bool {
+// IsSameProblem reports whether two findings describe the same problem, possibly in objects with different names.
+func (f Finding) IsSameProblem(other Finding) bool {
 	return f.Code == other.Code && f.Kind == other.Kind && f.Subject == other.Subject
 }
 
-// In reports whether findings contains the same problem for the same object.
-func (f Finding) In(findings []Finding) bool {
-	return slices.ContainsFunc(findings, func(other Finding) bool { return f.SameFault(other) && f.Name == other.Name })
+// IsListedIn reports whether findings contains the same problem for the same object.
+func (f Finding) IsListedIn(findings []Finding) bool {
+	return slices.ContainsFunc(findings, func(other Finding) bool { return f.IsSameProblem(other) && f.Name == other.Name })
 }
 
 // Key identifies the finding among those of all clusters.
@@ -38,7 +38,7 @@ func (f Finding) Key(cluster string) string {
 }
 
 // String returns the object and the message.
-func (f Finding) String() string { return f.Kind + " " + regions.InLine(f.Name) + ": " + f.Message }
+func (f Finding) String() string { return f.Kind + " " + regions.SafeValue(f.Name) + ": " + f.Message }
 
 // Check returns the problems in the built objects of a cluster.
 func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []Finding {
@@ -53,12 +53,12 @@ func Check(t *regions.Topology, c regions.Cluster, objects []map[string]any) []F
 }
 
 func objectName(object map[string]any) string {
-	name, _ := mapAt(object, "metadata")["name"].(string)
+	name, _ := nestedMap(object, "metadata")["name"].(string)
 	return name
 }
 
-// mapAt returns the map at a path, or nil.
-func mapAt(object map[string]any, path ...string) map[string]any {
+// nestedMap returns the map at a path, or nil.
+func nestedMap(object map[string]any, path ...string) map[string]any {
 	for _, key := range path {
 		object, _ = object[key].(map[string]any)
 	}

@@ -12,33 +12,33 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scheduling holds the scheduling constraints of a pod template.
-type scheduling struct {
+// schedulingRules holds the scheduling constraints of a pod template.
+type schedulingRules struct {
 	corev1.PodTemplateSpec
 	namespace string
 }
 
-func schedulingOf(set map[string]any) scheduling {
-	var s scheduling
-	s.namespace, _ = mapAt(set, "metadata")["namespace"].(string)
-	template := mapAt(set, "spec", "template")
+func schedulingRulesOf(sts map[string]any) schedulingRules {
+	var s schedulingRules
+	s.namespace, _ = nestedMap(sts, "metadata")["namespace"].(string)
+	template := nestedMap(sts, "spec", "template")
 	// Convert only the relevant fields, because planning calls this often. A value of the wrong type already fails the build.
 	spec := map[string]any{}
 	for _, key := range []string{"affinity", "topologySpreadConstraints", "nodeSelector"} {
-		spec[key] = mapAt(template, "spec")[key]
+		spec[key] = nestedMap(template, "spec")[key]
 	}
 	reduced := map[string]any{"metadata": template["metadata"], "spec": spec}
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(reduced, &s.PodTemplateSpec)
 	return s
 }
 
-func (s scheduling) selectsOwnPods(selector *metav1.LabelSelector) bool {
+func (s schedulingRules) selectsOwnPods(selector *metav1.LabelSelector) bool {
 	parsed, err := metav1.LabelSelectorAsSelector(selector)
 	return err == nil && parsed.Matches(labels.Set(s.Labels))
 }
 
-// repels reports whether required anti-affinity allows at most one pod for each value of a node label.
-func (s scheduling) repels(key string) bool {
+// hasRequiredAntiAffinity reports whether required anti-affinity allows at most one pod for each value of a node label.
+func (s schedulingRules) hasRequiredAntiAffinity(key string) bool {
 	a := s.Spec.Affinity
 	return a != nil && a.PodAntiAffinity != nil && slices.ContainsFunc(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
 		func(term corev1.PodAffinityTerm) bool {
@@ -47,21 +47,23 @@ func (s scheduling) repels(key string) bool {
 		})
 }
 
-// spreads reports whether the pods are spread evenly over the values of a node label. With bestEffort, ScheduleAnyway counts too.
-func (s scheduling) spreads(key string, bestEffort bool) bool {
-	return s.repels(key) || slices.ContainsFunc(s.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
-		enforced := bestEffort || c.WhenUnsatisfiable == corev1.DoNotSchedule
-		return c.TopologyKey == key && c.MaxSkew == 1 && enforced && s.selectsOwnPods(c.LabelSelector)
-	})
+// isSpreadOver reports whether the pods are spread evenly over the values of a node label. With bestEffort, ScheduleAnyway counts too.
+func (s schedulingRules) isSpreadOver(key string, bestEffort bool) bool {
+	return s.hasRequiredAntiAffinity(key) || slices.ContainsFunc(s.Spec.TopologySpreadConstraints,
+		func(c corev1.TopologySpreadConstraint) bool {
+			enforced := bestEffort || c.WhenUnsatisfiable == corev1.DoNotSchedule
+			return c.TopologyKey == key && c.MaxSkew == 1 && enforced && s.selectsOwnPods(c.LabelSelector)
+		})
 }
 
-// SeparatesNodes reports whether a StatefulSet keeps its pods on different nodes: by anti-affinity, a spread constraint or a host port.
-func SeparatesNodes(set map[string]any) bool {
-	if s := schedulingOf(set); s.spreads(corev1.LabelHostname, false) || s.repels(corev1.LabelTopologyZone) {
+// KeepsPodsOnSeparateNodes reports whether a StatefulSet keeps its pods on different nodes: by anti-affinity, a spread constraint or a
+// host port.
+func KeepsPodsOnSeparateNodes(sts map[string]any) bool {
+	if s := schedulingRulesOf(sts); s.isSpreadOver(corev1.LabelHostname, false) || s.hasRequiredAntiAffinity(corev1.LabelTopologyZone) {
 		return true
 	}
 	var pod corev1.PodSpec
-	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(mapAt(set, "spec", "template", "spec"), &pod) // as in schedulingRulesOf
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(nestedMap(sts, "spec", "template", "spec"), &pod) // as in schedulingRulesOf
 	return slices.ContainsFunc(pod.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
 			return p.HostPort != 0 || pod.HostNetwork && p.ContainerPort != 0
@@ -70,7 +72,7 @@ func SeparatesNodes(set map[string]any) bool {
 }
 
 // allowsZone reports whether nodeSelector and required node affinity admit nodes of an availability zone.
-func (s scheduling) allowsZone(zone string) bool {
+func (s schedulingRules) allowsZone(zone string) bool {
 	isZoneLabel := func(key string) bool {
 		return key == corev1.LabelTopologyZone || key == corev1.LabelFailureDomainBetaZone
 	}
@@ -92,55 +94,55 @@ func (s scheduling) allowsZone(zone string) bool {
 		func(term corev1.NodeSelectorTerm) bool { return !slices.ContainsFunc(term.MatchExpressions, excludes) })
 }
 
-// placement is what the scheduling rules of a StatefulSet guarantee.
-type placement struct {
+// placementGuarantee is what the scheduling rules of a StatefulSet guarantee.
+type placementGuarantee struct {
 	separatesNodes, spreadsZones bool
 	zones                        []string // the cluster's zones in which the pods may run
 }
 
-func placementOf(t *regions.Topology, c regions.Cluster, set map[string]any) placement {
-	if t.SetPerZone() { // each StatefulSet is pinned to its zone, which [kustomize.CheckKept] enforces
-		return placement{separatesNodes: SeparatesNodes(set), spreadsZones: true, zones: c.Zones}
+func placementGuaranteeOf(t *regions.Topology, c regions.Cluster, sts map[string]any) placementGuarantee {
+	if t.HasStatefulSetPerZone() { // each StatefulSet is pinned to its zone, which [kustomize.CheckProtectedFields] enforces
+		return placementGuarantee{separatesNodes: KeepsPodsOnSeparateNodes(sts), spreadsZones: true, zones: c.Zones}
 	}
-	s := schedulingOf(set)
-	return placement{
-		separatesNodes: SeparatesNodes(set),
-		spreadsZones:   s.spreads(corev1.LabelTopologyZone, t.Spec.Locality.Zone == "none"), // with "none", nodes may lack the label
+	s := schedulingRulesOf(sts)
+	return placementGuarantee{
+		separatesNodes: KeepsPodsOnSeparateNodes(sts),
+		spreadsZones:   s.isSpreadOver(corev1.LabelTopologyZone, t.Spec.Locality.Zone == "none"), // with "none", nodes may lack the label
 		zones:          slices.DeleteFunc(slices.Clone(c.Zones), func(zone string) bool { return !s.allowsZone(zone) }),
 	}
 }
 
-func (w *Workload) placementFindings() []Finding {
-	p := placementOf(w.topology, w.cluster, w.set)
+func (w *Workload) checkPlacement() []Finding {
+	p := placementGuaranteeOf(w.topology, w.cluster, w.statefulSet)
 	var out []Finding
 	if !p.separatesNodes {
-		out = append(out, w.finding(regions.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+
+		out = append(out, w.newFinding(regions.CodePlacementWeakened, "nodes", "keep the required podAntiAffinity on "+
 			corev1.LabelHostname+". In a JSON patch, add \"affinity/nodeAffinity\", because adding \"affinity\" replaces all affinity "+
 			"rules",
 			"it has no required pod anti-affinity, so replicas may share a node"))
 	}
 	if !p.spreadsZones {
-		out = append(out, w.finding(regions.CodePlacementWeakened, "spread", "keep the constraint on "+corev1.LabelTopologyZone+
+		out = append(out, w.newFinding(regions.CodePlacementWeakened, "spread", "keep the constraint on "+corev1.LabelTopologyZone+
 			" with maxSkew 1. To add a constraint, append to \"topologySpreadConstraints/-\" in a JSON patch",
 			"it has no enforced zone spread constraint, so replicas may share an availability zone"))
 	}
 	if len(p.zones) < len(w.cluster.Zones) {
 		excluded := slices.DeleteFunc(slices.Clone(w.cluster.Zones), func(zone string) bool { return slices.Contains(p.zones, zone) })
-		out = append(out, w.finding(regions.CodePlacementWeakened, "zones", "allow all zones in the pod template, or remove the "+
+		out = append(out, w.newFinding(regions.CodePlacementWeakened, "zones", "allow all zones in the pod template, or remove the "+
 			"excluded zones from the cluster's zones in the topology", "its nodeSelector or node affinity excludes %s, which the "+
 			"topology lists under \"zones\"", strings.Join(excluded, ", ")))
 	}
 	return out
 }
 
-// WorstLayout returns the declared layout with the replicas as concentrated as the scheduling rules of the built manifests allow.
-func WorstLayout(t *regions.Topology, built map[string][]map[string]any) regions.Layout {
+// WorstCaseLayout returns the declared layout with the replicas as concentrated as the scheduling rules of the built manifests allow.
+func WorstCaseLayout(t *regions.Topology, built map[string][]map[string]any) regions.Layout {
 	layout := regions.DeclaredLayout(t)
-	placements := map[regions.ReplicaID]*placement{} // by the pool's first replica
+	placements := map[regions.ReplicaID]*placementGuarantee{} // by the pool's first replica
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {
-			if set := FindObject(built[c.Name], "StatefulSet", pool.Name); set != nil && pool.Replicas > 1 {
-				p := placementOf(t, c, set)
+			if sts := FindObject(built[c.Name], "StatefulSet", pool.Name); sts != nil && pool.Replicas > 1 {
+				p := placementGuaranteeOf(t, c, sts)
 				if len(p.zones) == len(c.Zones) && p.spreadsZones {
 					p.zones = nil // as declared
 				}
@@ -167,15 +169,15 @@ func WorstLayout(t *regions.Topology, built map[string][]map[string]any) regions
 	return layout
 }
 
-// Guarantee returns the survival goal, lowered to what a layout tolerates in steady state and during an update.
-func Guarantee(t *regions.Topology, layout regions.Layout) (steadyState, whileUpdating regions.Failure) {
+// GuaranteedSurvival returns the survival goal, lowered to what a layout tolerates in steady state and during an update.
+func GuaranteedSurvival(t *regions.Topology, layout regions.Layout) (steadyState, whileUpdating regions.Failure) {
 	lower := func(goal regions.Failure, down int) regions.Failure {
 		if goal == regions.FailureNone || goal == "" {
 			return goal
 		}
-		failures, exposure := regions.Failures(), layout.WorstExposure(down)
+		failures, tolerance := regions.FailureKinds(), layout.WorstFaultTolerance(down)
 		for _, f := range slices.Backward(failures[:slices.Index(failures, goal)+1]) {
-			if exposure.Survives[f] {
+			if tolerance.Survives[f] {
 				return f
 			}
 		}

@@ -26,7 +26,7 @@ import (
 const SchemaVersion = "v1.37"
 
 //nolint:gochecknoglobals // built once, never changed
-var knownKinds = sync.OnceValue(func() *runtime.Scheme {
+var builtinKindsScheme = sync.OnceValue(func() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	builder := runtime.NewSchemeBuilder(corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, policyv1.AddToScheme,
 		networkingv1.AddToScheme, rbacv1.AddToScheme)
@@ -41,98 +41,99 @@ var knownKinds = sync.OnceValue(func() *runtime.Scheme {
 func CheckSchema(object map[string]any) []Finding {
 	version, _ := object["apiVersion"].(string)
 	kind, _ := object["kind"].(string)
-	typ, known := knownKinds().AllKnownTypes()[schema.FromAPIVersionAndKind(version, kind)]
+	typ, known := builtinKindsScheme().AllKnownTypes()[schema.FromAPIVersionAndKind(version, kind)]
 	if !known {
 		return nil
 	}
-	walk := schemaWalk{kind: kind, name: objectName(object)}
-	walk.value(object, typ)
-	slices.SortFunc(walk.findings, func(a, b Finding) int { return cmp.Compare(a.Subject, b.Subject) })
-	return walk.findings
+	validator := schemaValidator{kind: kind, name: objectName(object)}
+	validator.validateValue(object, typ)
+	slices.SortFunc(validator.findings, func(a, b Finding) int { return cmp.Compare(a.Subject, b.Subject) })
+	return validator.findings
 }
 
-// schemaWalk compares an object with its Go type.
-type schemaWalk struct {
+// schemaValidator compares an object with its Go type.
+type schemaValidator struct {
 	kind, name string
 	path       []string // to the current value
 	findings   []Finding
 }
 
-func (s *schemaWalk) report(code, hint, format string, args ...any) {
+func (s *schemaValidator) addFinding(code, hint, format string, args ...any) {
 	path := strings.ReplaceAll(strings.Join(s.path, "."), ".[", "[")
 	s.findings = append(s.findings, Finding{
 		Code: code, Kind: s.kind, Name: s.name, Subject: path, Hint: hint,
-		Message: regions.OneLine(path + " " + fmt.Sprintf(format, args...)),
+		Message: regions.SafeLine(path + " " + fmt.Sprintf(format, args...)),
 	})
 }
 
-func (s *schemaWalk) enter(segment string) { s.path = append(s.path, segment) }
-func (s *schemaWalk) leave()               { s.path = s.path[:len(s.path)-1] }
+func (s *schemaValidator) pushPath(segment string) { s.path = append(s.path, segment) }
+func (s *schemaValidator) popPath()                { s.path = s.path[:len(s.path)-1] }
 
-func (s *schemaWalk) value(value any, typ reflect.Type) {
+func (s *schemaValidator) validateValue(value any, typ reflect.Type) {
 	if typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()
 	}
 	switch v := value.(type) {
 	case map[string]any:
 		if typ.Kind() == reflect.Struct && !reflect.PointerTo(typ).Implements(reflect.TypeFor[json.Unmarshaler]()) {
-			s.object(v, typ)
+			s.validateObject(v, typ)
 		}
 	case string:
 		if allowed := enumValues()[typ]; v != "" && allowed != nil && !slices.Contains(allowed, v) {
-			s.report(regions.CodeInvalidEnum, "write one of "+strings.Join(allowed, ", "), "has the invalid value %q", v)
+			s.addFinding(regions.CodeInvalidEnum, "write one of "+strings.Join(allowed, ", "), "has the invalid value %q", v)
 		}
 	}
 }
 
-func (s *schemaWalk) object(object map[string]any, typ reflect.Type) {
+func (s *schemaValidator) validateObject(object map[string]any, typ reflect.Type) {
 	fields := jsonFields(typ)
 	for key, value := range object {
-		s.enter(key)
+		s.pushPath(key)
 		field, known := fields[key]
 		switch items, isList := value.([]any); {
 		case !known:
-			s.report(regions.CodeUnknownManifestField, unknownFieldHint(key, fields), "is not a field of %s in Kubernetes %s", typ.Name(),
+			s.addFinding(regions.CodeUnknownManifestField, unknownFieldHint(key, fields), "is not a field of %s in Kubernetes %s",
+				typ.Name(),
 				SchemaVersion)
 		case isList && field.Type.Kind() == reflect.Slice:
-			s.list(items, field)
+			s.validateList(items, field)
 		default:
-			s.value(value, field.Type)
+			s.validateValue(value, field.Type)
 		}
-		s.leave()
+		s.popPath()
 	}
 }
 
-// list checks the items of a list. An item is addressed by its merge key if it has one, so its path survives reordering.
-func (s *schemaWalk) list(items []any, field reflect.StructField) {
+// validateList checks the items of a list. An item is addressed by its merge key if it has one, so its path survives reordering.
+func (s *schemaValidator) validateList(items []any, field reflect.StructField) {
 	mergeKey := field.Tag.Get("patchMergeKey")
 	var seen [][3]string
 	for i, item := range items {
 		entry, _ := item.(map[string]any)
 		if entry[mergeKey] == nil {
-			s.enter(fmt.Sprintf("[%d]", i))
+			s.pushPath(fmt.Sprintf("[%d]", i))
 		} else {
 			// Ports and spread constraints have a second key (+listMapKey), which is not in the struct tags.
 			protocol, _ := entry["protocol"].(string)
 			unsatisfiable, _ := entry["whenUnsatisfiable"].(string)
 			key := [3]string{fmt.Sprint(entry[mergeKey]), cmp.Or(protocol, string(corev1.ProtocolTCP)), unsatisfiable}
-			s.enter("[" + mergeKey + "=" + key[0] + "]")
+			s.pushPath("[" + mergeKey + "=" + key[0] + "]")
 			if slices.Contains(seen, key) {
-				s.report(regions.CodeDuplicateEntry, "remove the duplicate. To change an existing entry, use a strategic merge patch",
+				s.addFinding(regions.CodeDuplicateEntry, "remove the duplicate. To change an existing entry, use a strategic merge patch",
 					"is listed twice, which server-side apply rejects")
 			}
 			seen = append(seen, key)
 		}
-		s.value(item, field.Type.Elem())
-		s.leave()
+		s.validateValue(item, field.Type.Elem())
+		s.popPath()
 	}
 }
 
-var fieldCache sync.Map //nolint:gochecknoglobals // reflect.Type → the result of jsonFields, which never changes
+var jsonFieldsCache sync.Map //nolint:gochecknoglobals // reflect.Type → the result of jsonFields, which never changes
 
 // jsonFields returns the fields of a struct by their JSON names, including those of inlined structs.
 func jsonFields(typ reflect.Type) map[string]reflect.StructField {
-	if cached, found := fieldCache.Load(typ); found {
+	if cached, found := jsonFieldsCache.Load(typ); found {
 		fields, _ := cached.(map[string]reflect.StructField)
 		return fields
 	}
@@ -144,7 +145,7 @@ func jsonFields(typ reflect.Type) map[string]reflect.StructField {
 			maps.Copy(fields, jsonFields(field.Type))
 		}
 	}
-	fieldCache.Store(typ, fields)
+	jsonFieldsCache.Store(typ, fields)
 	return fields
 }
 
@@ -169,5 +170,5 @@ func unknownFieldHint(key string, siblings map[string]reflect.StructField) strin
 	if len(places) > 0 {
 		return "check the indentation: field \"" + key + "\" belongs in " + strings.Join(places, " or ")
 	}
-	return regions.Suggest(key, slices.Sorted(maps.Keys(siblings)))
+	return regions.SuggestName(key, slices.Sorted(maps.Keys(siblings)))
 }

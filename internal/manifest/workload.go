@@ -14,12 +14,12 @@ import (
 
 // Workload is a StatefulSet together with the ConfigMaps and Secrets that its pods read.
 type Workload struct {
-	topology *regions.Topology
-	cluster  regions.Cluster
-	profile  profiles.Facts
-	set      map[string]any
-	objects  []map[string]any
-	pods     startup.Pods
+	topology    *regions.Topology
+	cluster     regions.Cluster
+	profile     profiles.Facts
+	statefulSet map[string]any
+	objects     []map[string]any
+	pods        startup.PodTemplate
 	// database is the database container, with imported variables inlined by resolveEnv. Its name is empty if it was not found.
 	database corev1.Container
 	// missingEnv is true if that container imports variables from an object that is not in objects.
@@ -28,37 +28,37 @@ type Workload struct {
 }
 
 // NewWorkload parses a StatefulSet. objects are the other known objects in its namespace.
-func NewWorkload(t *regions.Topology, c regions.Cluster, set map[string]any, objects []map[string]any) *Workload {
-	w := &Workload{topology: t, cluster: c, set: set, objects: objects}
+func NewWorkload(t *regions.Topology, c regions.Cluster, sts map[string]any, objects []map[string]any) *Workload {
+	w := &Workload{topology: t, cluster: c, statefulSet: sts, objects: objects}
 	w.profile, _ = profiles.Of(t.Spec.Profile)
 	// A template with a value of the wrong type fails the build. Here it has no containers, and so no findings.
-	w.pods, _ = startup.Of(mapAt(set, "spec", "template"), "", c.Namespace, c.DNSDomain())
-	if container, found := w.findDatabase(); found {
+	w.pods, _ = startup.ParsePodTemplate(nestedMap(sts, "spec", "template"), "", c.Namespace, c.DNSDomain())
+	if container, found := w.findDatabaseContainer(); found {
 		w.database, w.missingEnv = w.resolveEnv(container)
-		w.command = w.readCommand()
+		w.command = w.parseCommandLine()
 	}
 	return w
 }
 
-// Under returns the same StatefulSet, to be checked against another topology.
-func (w *Workload) Under(t *regions.Topology, c regions.Cluster) *Workload {
-	return NewWorkload(t, c, w.set, w.objects)
+// WithTopology returns the same StatefulSet, to be checked against another topology.
+func (w *Workload) WithTopology(t *regions.Topology, c regions.Cluster) *Workload {
+	return NewWorkload(t, c, w.statefulSet, w.objects)
 }
 
-// findDatabase returns the container that the topology or the profile names, or else the one that starts a known database.
-func (w *Workload) findDatabase() (corev1.Container, bool) {
+// findDatabaseContainer returns the container that the topology or the profile names, or else the one that starts a known database.
+func (w *Workload) findDatabaseContainer() (corev1.Container, bool) {
 	containers := w.pods.Spec.Containers
-	if c, found := containerNamed(containers, cmp.Or(w.topology.Spec.Container, w.profile.Container)); found {
+	if c, found := findContainer(containers, cmp.Or(w.topology.Spec.Container, w.profile.Container)); found {
 		return c, true
 	}
 	if len(containers) == 1 {
 		return containers[0], true
 	}
-	start, _ := w.pods.Start()
-	return containerNamed(containers, start.Container)
+	start, _ := w.pods.FindInvocation()
+	return findContainer(containers, start.Container)
 }
 
-func containerNamed(containers []corev1.Container, name string) (corev1.Container, bool) {
+func findContainer(containers []corev1.Container, name string) (corev1.Container, bool) {
 	if at := slices.IndexFunc(containers, func(c corev1.Container) bool { return c.Name == name }); at >= 0 {
 		return containers[at], true
 	}
@@ -74,24 +74,25 @@ func (w *Workload) Findings() []Finding {
 	if len(w.pods.Spec.Containers) == 0 {
 		return nil
 	}
-	return slices.Concat(w.DataNotOnPVC(), w.DestructiveFlags(), w.unsafeFlags(), w.conflictingSettings(), w.invalidArguments(),
-		w.storageOverrides(), w.fractionalSizes(), w.placementFindings(), w.undefinedVariables())
+	return slices.Concat(w.CheckDataOnPVC(), w.CheckDestructiveFlags(), w.checkUnsafeFlags(), w.checkConflictingSettings(),
+		w.checkArguments(),
+		w.checkStorageOverrides(), w.checkFractionalSizes(), w.checkPlacement(), w.checkUndefinedVariables())
 }
 
-func (w *Workload) finding(code, subject, hint, format string, args ...any) Finding {
+func (w *Workload) newFinding(code, subject, hint, format string, args ...any) Finding {
 	return Finding{
-		Code: code, Kind: "StatefulSet", Name: objectName(w.set), Subject: subject,
-		Message: regions.OneLine(fmt.Sprintf(format, args...)), Hint: regions.OneLine(hint),
+		Code: code, Kind: "StatefulSet", Name: objectName(w.statefulSet), Subject: subject,
+		Message: regions.SafeLine(fmt.Sprintf(format, args...)), Hint: regions.SafeLine(hint),
 	}
 }
 
 // usesOwnBase reports whether the manifests are the user's rather than the profile's.
 func (w *Workload) usesOwnBase() bool { return w.topology.Spec.Base != "" }
 
-// storageOverrides reports a volume claim template whose size or class differs from spec.storage, which then has no effect.
-func (w *Workload) storageOverrides() []Finding {
+// checkStorageOverrides reports a volume claim template whose size or class differs from spec.storage, which then has no effect.
+func (w *Workload) checkStorageOverrides() []Finding {
 	name, want := w.profile.Running.Checks.DataVolume, w.topology.StorageOf(w.cluster)
-	volumes := regions.VolumesOf(w.set)
+	volumes := regions.VolumeTemplatesOf(w.statefulSet)
 	at := slices.IndexFunc(volumes, func(v regions.VolumeTemplate) bool { return v.Name == name })
 	if w.usesOwnBase() || at < 0 {
 		return nil
@@ -100,28 +101,28 @@ func (w *Workload) storageOverrides() []Finding {
 		hint := fmt.Sprintf("set storage.%s in the topology instead (under spec, or for one cluster). To change other fields of the "+
 			"volume claim template, use a JSON patch on /spec/volumeClaimTemplates/0/. A strategic merge patch would replace the whole "+
 			"list", field)
-		return w.finding(regions.CodeStorageOverridden, field, hint, "volume claim template \"%s\" has %s, which overrides the "+
+		return w.newFinding(regions.CodeStorageOverridden, field, hint, "volume claim template \"%s\" has %s, which overrides the "+
 			"topology's setting `storage.%s: %s`", name, built, field, wanted)
 	}
 	var out []Finding
-	if size := volumes[at].Size; regions.Bytes(size) != regions.Bytes(want.Size) {
+	if size := volumes[at].Size; regions.QuantityBytes(size) != regions.QuantityBytes(want.Size) {
 		out = append(out, override("size", "size "+cmp.Or(size, "(unset)"), want.Size))
 	}
 	annotation := fmt.Sprintf("spec/volumeClaimTemplates/%d/metadata/annotations/volume.beta.kubernetes.io~1storage-class", at)
-	annotated, _ := valueAt(w.set, annotation).(string) // it takes precedence over storageClassName
+	annotated, _ := valueAtPointer(w.statefulSet, annotation).(string) // it takes precedence over storageClassName
 	if class := cmp.Or(annotated, volumes[at].Class); class != want.ClassName {
 		out = append(out, override("className", "StorageClass "+cmp.Or(class, "(cluster default)"), want.ClassName))
 	}
 	return out
 }
 
-// fractionalSizes reports sizes that are not a whole number of bytes. The topology's own sizes are left to regions.Parse.
-func (w *Workload) fractionalSizes() []Finding {
+// checkFractionalSizes reports sizes that are not a whole number of bytes. The topology's own sizes are left to regions.Parse.
+func (w *Workload) checkFractionalSizes() []Finding {
 	var out []Finding
-	for _, v := range regions.VolumesOf(w.set) {
-		problem, hint := regions.FractionalSize(v.Size)
+	for _, v := range regions.VolumeTemplatesOf(w.statefulSet) {
+		problem, hint := regions.ExplainFractionalSize(v.Size)
 		if problem != "" && !regions.SameQuantity(v.Size, w.topology.StorageOf(w.cluster).Size) {
-			out = append(out, w.finding(regions.CodeFractionalSize, v.Name+" "+v.Size, hint, "claim template %s: %s", v.Name, problem))
+			out = append(out, w.newFinding(regions.CodeFractionalSize, v.Name+" "+v.Size, hint, "claim template %s: %s", v.Name, problem))
 		}
 	}
 	return out

@@ -11,7 +11,7 @@ import (
 // current revision. A pod that is only starting is not stuck, because it may be serving by the time it is deleted. Either argument
 // may be nil.
 func IsStuck(set *regions.StatefulSetState, pod *regions.PodState) bool {
-	if set == nil || pod == nil || pod.Up() || pod.Terminating {
+	if set == nil || pod == nil || pod.IsUp() || pod.Terminating {
 		return false
 	}
 	return pod.Waiting != "" || pod.Revision != set.CurrentRevision
@@ -20,7 +20,7 @@ func IsStuck(set *regions.StatefulSetState, pod *regions.PodState) bool {
 // FirstUp returns the first of the candidates whose pod is up.
 func FirstUp(state regions.ClusterState, candidates []regions.ReplicaID) (regions.ReplicaID, bool) {
 	for _, id := range candidates {
-		if pod := regions.FindPod(state, id); pod != nil && pod.Up() {
+		if pod := regions.FindPod(state, id); pod != nil && pod.IsUp() {
 			return id, true
 		}
 	}

@@ -11,8 +11,8 @@ const (
 	FailureRegion Failure = "region"
 )
 
-// Failures returns all failures except FailureNone, smallest first.
-func Failures() []Failure { return []Failure{FailureNode, FailureZone, FailureRegion} }
+// FailureKinds returns all failures except FailureNone, smallest first.
+func FailureKinds() []Failure { return []Failure{FailureNode, FailureZone, FailureRegion} }
 
 // Model is a database's quorum model.
 type Model string
@@ -24,18 +24,18 @@ const (
 	ModelRanges      Model = "ranges"       // many groups of N voters placed by rules: CockroachDB
 )
 
-// Exposure describes which further failures the database tolerates.
-type Exposure struct {
+// FaultTolerance describes which further failures the database tolerates.
+type FaultTolerance struct {
 	// Survives reports, for each of FailureKinds, whether any single such failure is tolerated without an outage.
 	Survives map[Failure]bool `json:"survives"`
 	// Slack is the quorum margin: how many more voters can be lost in the worst case. It is negative if quorum is lost.
 	Slack int `json:"slack"`
 }
 
-// Strongest returns the largest failure that is tolerated, or FailureNone.
-func (e Exposure) Strongest() Failure {
+// LargestTolerated returns the largest failure that is tolerated, or FailureNone.
+func (e FaultTolerance) LargestTolerated() Failure {
 	strongest := FailureNone
-	for _, f := range Failures() {
+	for _, f := range FailureKinds() {
 		if e.Survives[f] {
 			strongest = f
 		}
@@ -43,5 +43,5 @@ func (e Exposure) Strongest() Failure {
 	return strongest
 }
 
-// Available reports whether the database still has quorum.
-func (e Exposure) Available() bool { return e.Slack >= 0 }
+// HasQuorum reports whether the database still has quorum.
+func (e FaultTolerance) HasQuorum() bool { return e.Slack >= 0 }

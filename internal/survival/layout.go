@@ -45,51 +45,53 @@ type Layout struct {
 	Promise Failure
 	// Replication is what the database itself reports, and overrides Voters and the member count: for model ranges its rules, all of
 	// which must tolerate a failure, and for model quorum-group its one group.
-	Replication []Replication
-	told        bool // Voters comes from the database
-	Members     []Member
+	Replication    []ReplicationRule
+	votersReported bool // Voters comes from the database
+	Members        []Member
 }
 
-// Exposure returns the fault tolerance while the given replicas are down. Its quorum margin assumes no further failure. IDs of
+// FaultTolerance returns the fault tolerance while the given replicas are down. Its quorum margin assumes no further failure. IDs of
 // non-members are ignored.
-func (l Layout) Exposure(down map[ReplicaID]bool) Exposure {
-	return l.exposure(down, 0)
+func (l Layout) FaultTolerance(down map[ReplicaID]bool) FaultTolerance {
+	return l.computeFaultTolerance(down, 0)
 }
 
-// WorstExposure returns the fault tolerance in the worst case of any n replicas being down.
-func (l Layout) WorstExposure(n int) Exposure { return l.exposure(nil, n) }
+// WorstFaultTolerance returns the fault tolerance in the worst case of any n replicas being down.
+func (l Layout) WorstFaultTolerance(n int) FaultTolerance { return l.computeFaultTolerance(nil, n) }
 
-// Strongest returns the largest failure that is tolerated while any maxDown other replicas are down, or FailureNone.
-func (l Layout) Strongest(maxDown int) Failure { return l.WorstExposure(maxDown).Strongest() }
+// LargestTolerated returns the largest failure that is tolerated while any maxDown other replicas are down, or FailureNone.
+func (l Layout) LargestTolerated(maxDown int) Failure {
+	return l.WorstFaultTolerance(maxDown).LargestTolerated()
+}
 
-func (l Layout) exposure(down map[ReplicaID]bool, anyDown int) Exposure {
+func (l Layout) computeFaultTolerance(down map[ReplicaID]bool, anyDown int) FaultTolerance {
 	if len(l.Replication) > 0 && (l.Model == ModelRanges || l.Model == ModelQuorumGroup) {
-		worst := l.under(l.Replication[0]).exposure(down, anyDown)
+		worst := l.withRule(l.Replication[0]).computeFaultTolerance(down, anyDown)
 		for _, rule := range l.Replication[1:] {
-			worst = worst.both(l.under(rule).exposure(down, anyDown))
+			worst = worst.intersect(l.withRule(rule).computeFaultTolerance(down, anyDown))
 		}
-		if len(Placed(l.Replication)) < len(l.Replication) {
+		if len(RulesAfterRebalancing(l.Replication)) < len(l.Replication) {
 			worst.Survives[FailureRegion] = false // unbalanced ranges may also have fewer voters than their rule specifies
 		}
 		return worst
 	}
-	e := Exposure{Survives: map[Failure]bool{}}
-	for _, f := range Failures() {
+	e := FaultTolerance{Survives: map[Failure]bool{}}
+	for _, f := range FailureKinds() {
 		e.Survives[f] = false
 	}
 	if l.Model != ModelRanges && l.Model != ModelQuorumGroup {
 		return e
 	}
-	p := newPlacement(l)
+	p := newVoterPlacement(l)
 	lost := make([]bool, len(l.Members))
 	for i, m := range l.Members {
 		lost[i] = down[m.ID]
 	}
-	gone := p.tally(p.count(func(i int) bool { return lost[i] }))
-	e.Slack = p.slack(lost, gone, nil, anyDown)
-	for _, f := range Failures() {
-		e.Survives[f] = len(l.Members) > 0 && !slices.ContainsFunc(p.domains(f), func(domain []int) bool {
-			return p.slack(lost, gone, domain, anyDown) < 0
+	gone := p.newTally(p.countByZone(func(i int) bool { return lost[i] }))
+	e.Slack = p.quorumMargin(lost, gone, nil, anyDown)
+	for _, f := range FailureKinds() {
+		e.Survives[f] = len(l.Members) > 0 && !slices.ContainsFunc(p.failureDomains(f), func(domain []int) bool {
+			return p.quorumMargin(lost, gone, domain, anyDown) < 0
 		})
 	}
 	return e
@@ -97,18 +99,18 @@ func (l Layout) exposure(down map[ReplicaID]bool, anyDown int) Exposure {
 
 // String describes the fault tolerance as a predicate whose subject is the database, such as "tolerates the loss of one zone, but not a
 // region (quorum margin 1)".
-func (e Exposure) String() string {
-	strongest := e.Strongest()
+func (e FaultTolerance) String() string {
+	strongest := e.LargestTolerated()
 	var what string
 	switch {
-	case !e.Available():
+	case !e.HasQuorum():
 		what = "has no quorum"
 	case strongest == FailureNone:
 		what = "tolerates no further failure"
 	case strongest == FailureRegion:
 		what = "tolerates the loss of one region"
 	default:
-		next := Failures()[slices.Index(Failures(), strongest)+1]
+		next := FailureKinds()[slices.Index(FailureKinds(), strongest)+1]
 		what = fmt.Sprintf("tolerates the loss of one %s, but not a %s", strongest, next)
 	}
 	return fmt.Sprintf("%s (quorum margin %d)", what, e.Slack)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Placing is the progress of a database that rebalances its voters across regions by itself.
-type Placing struct {
+// RangePlacement is the progress of a database that rebalances its voters across regions by itself.
+type RangePlacement struct {
 	// Left is the number of ranges that would lose quorum if one region failed.
 	Left int `json:"left"`
 	// Unknown is true if the database did not report the number.
@@ -14,9 +14,9 @@ type Placing struct {
 }
 
 // Done reports whether the database has confirmed that no range depends on a single region.
-func (p Placing) Done() bool { return p.Left == 0 && !p.Unknown }
+func (p RangePlacement) Done() bool { return p.Left == 0 && !p.Unknown }
 
-func (p Placing) String() string {
+func (p RangePlacement) String() string {
 	switch {
 	case p.Unknown:
 		return "an unknown number of ranges that may lose quorum if one region fails"
@@ -26,27 +26,27 @@ func (p Placing) String() string {
 	return fmt.Sprintf("%d ranges that would lose quorum if one region failed", p.Left)
 }
 
-// Rule returns the rule that models these ranges: all their voters may be in one region.
-func (p Placing) Rule(voters int) Replication {
-	return Replication{Of: p.String(), Voters: voters, OneRegion: true, Placing: &p}
+// AsReplicationRule returns the rule that models these ranges: all their voters may be in one region.
+func (p RangePlacement) AsReplicationRule(voters int) ReplicationRule {
+	return ReplicationRule{Of: p.String(), Voters: voters, OneRegion: true, Placing: &p}
 }
 
-// Placed returns the rules that remain once all ranges are spread across regions.
-func Placed(rules []Replication) []Replication {
-	return slices.DeleteFunc(slices.Clone(rules), func(r Replication) bool { return r.Placing != nil })
+// RulesAfterRebalancing returns the rules that remain once all ranges are spread across regions.
+func RulesAfterRebalancing(rules []ReplicationRule) []ReplicationRule {
+	return slices.DeleteFunc(slices.Clone(rules), func(r ReplicationRule) bool { return r.Placing != nil })
 }
 
-// HasPlacesFor reports whether a range's voters can be placed so that its quorum depends on no single region. With too few members, a
+// CanSpreadVoters reports whether a range's voters can be placed so that its quorum depends on no single region. With too few members, a
 // range has a smaller, odd number of voters (cockroach, pkg/kv/kvserver/allocator/allocatorimpl, GetNeededVoters).
-func (l Layout) HasPlacesFor(voters int) bool {
+func (l Layout) CanSpreadVoters(voters int) bool {
 	if n := len(l.Members); n < voters {
 		voters = n - (n+1)%2
 	}
-	in, places := map[string]int{}, 0
+	perRegion, usable := map[string]int{}, 0
 	for _, m := range l.Members {
-		if in[m.Region]++; in[m.Region] <= (voters-1)/2 {
-			places++
+		if perRegion[m.Region]++; perRegion[m.Region] <= (voters-1)/2 {
+			usable++
 		}
 	}
-	return voters > 0 && places >= voters
+	return voters > 0 && usable >= voters
 }

@@ -61,5 +61,5 @@ func (id ReplicaID) Compare(other ReplicaID) int {
 // MaxTotalReplicas is the largest number of replicas in a deployment.
 const MaxTotalReplicas = 10000
 
-// Possible reports whether a topology could have this ordinal. Untrusted input may contain any.
-func (id ReplicaID) Possible() bool { return id.Ordinal < MaxTotalReplicas }
+// HasPlausibleOrdinal reports whether a topology could have this ordinal. Untrusted input may contain any.
+func (id ReplicaID) HasPlausibleOrdinal() bool { return id.Ordinal < MaxTotalReplicas }

@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// threeByThree has three replicas per region, each in its own zone.
-func threeByThree() Layout {
+// threeRegionLayout has three replicas per region, each in its own zone.
+func threeRegionLayout() Layout {
 	l := Layout{Model: ModelRanges, Voters: 5, Promise: FailureRegion}
 	for _, region := range []string{"a", "b", "c"} {
 		for i, zone := range []string{"1", "2", "3"} {
@@ -19,24 +19,24 @@ func threeByThree() Layout {
 }
 
 // A new database has three voters, regardless of the topology.
-func TestCountedByTheDatabasesRules(t *testing.T) {
+func TestReplicationRulesOverrideDeclaredVoters(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		rules   []Replication
+		rules   []ReplicationRule
 		atRest  Failure
 		oneDown Failure
 		weakest string
 	}{
 		"as declared":               {nil, FailureRegion, FailureZone, ""},
-		"a new database":            {[]Replication{{Of: "RANGE default", Voters: 3}}, FailureRegion, FailureNone, "RANGE default"},
-		"matches the survival goal": {[]Replication{{Of: "RANGE default", Voters: 5}}, FailureRegion, FailureZone, ""},
+		"a new database":            {[]ReplicationRule{{Of: "RANGE default", Voters: 3}}, FailureRegion, FailureNone, "RANGE default"},
+		"matches the survival goal": {[]ReplicationRule{{Of: "RANGE default", Voters: 5}}, FailureRegion, FailureZone, ""},
 		"one table has fewer replicas": {
-			[]Replication{
+			[]ReplicationRule{
 				{Of: "RANGE default", Voters: 5}, {Of: "TABLE bank.public.log", Voters: 1},
 			}, FailureNone, FailureNone, "TABLE bank.public.log",
 		},
 		"all in one region": {
-			[]Replication{
+			[]ReplicationRule{
 				{Of: "RANGE default", Voters: 5}, {Of: "DATABASE bank", Voters: 3, OneRegion: true},
 			}, FailureZone, FailureNone, "DATABASE bank",
 		},
@@ -44,11 +44,11 @@ func TestCountedByTheDatabasesRules(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := threeByThree()
+			l := threeRegionLayout()
 			l.Replication = test.rules
-			assert.Equal(t, l.Exposure(nil).Strongest(), test.atRest)
-			assert.Equal(t, l.WorstExposure(1).Strongest(), test.oneDown)
-			weakest, found := l.Weakest()
+			assert.Equal(t, l.FaultTolerance(nil).LargestTolerated(), test.atRest)
+			assert.Equal(t, l.WorstFaultTolerance(1).LargestTolerated(), test.oneDown)
+			weakest, found := l.WeakestRule()
 			assert.Equal(t, found, test.weakest != "")
 			assert.Equal(t, weakest.Of, test.weakest)
 		})
@@ -56,31 +56,31 @@ func TestCountedByTheDatabasesRules(t *testing.T) {
 }
 
 // Removing equivalent rules must not change the result.
-func TestEveryRuleCounts(t *testing.T) {
+func TestFailureMustBeToleratedByEveryRule(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
-		rules := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) Replication {
-			return Replication{
+		rules := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) ReplicationRule {
+			return ReplicationRule{
 				Of: rapid.StringMatching(`[a-z]{1,3}`).Draw(r, "of"), Voters: rapid.IntRange(1, 7).Draw(r, "voters"),
 				OneRegion: rapid.Bool().Draw(r, "one region"),
 			}
 		}), 1, 6).Draw(r, "rules")
-		all, down := threeByThree(), rapid.IntRange(0, 3).Draw(r, "down")
+		all, down := threeRegionLayout(), rapid.IntRange(0, 3).Draw(r, "down")
 		all.Replication = rules
-		together := all.WorstExposure(down)
-		want := Exposure{Slack: 99, Survives: map[Failure]bool{FailureNode: true, FailureZone: true, FailureRegion: true}}
+		together := all.WorstFaultTolerance(down)
+		want := FaultTolerance{Slack: 99, Survives: map[Failure]bool{FailureNode: true, FailureZone: true, FailureRegion: true}}
 		for _, rule := range rules {
-			alone := threeByThree()
-			alone.Replication = []Replication{rule}
-			want = want.both(alone.WorstExposure(down))
+			alone := threeRegionLayout()
+			alone.Replication = []ReplicationRule{rule}
+			want = want.intersect(alone.WorstFaultTolerance(down))
 		}
 		assert.DeepEqual(r, together, want)
-		all.Replication = Kinds(rules)
-		assert.DeepEqual(r, all.WorstExposure(down), want)
+		all.Replication = DistinctRules(rules)
+		assert.DeepEqual(r, all.WorstFaultTolerance(down), want)
 	})
 }
 
-func TestVotersOfAGroup(t *testing.T) {
+func TestQuorumMarginUsesReportedVoters(t *testing.T) {
 	t.Parallel()
 	group := Layout{Model: ModelQuorumGroup}
 	for _, region := range []string{"a", "b", "c"} {
@@ -89,8 +89,8 @@ func TestVotersOfAGroup(t *testing.T) {
 	for voters, slack := range map[int]int{0: 1, 2: 0, 3: 1, 4: 0, 5: 0} { // with four or five voters, the unknown ones may be down
 		l := group
 		if voters > 0 {
-			l.Replication = []Replication{{Of: "the member list", Voters: voters}}
+			l.Replication = []ReplicationRule{{Of: "the member list", Voters: voters}}
 		}
-		assert.Equal(t, l.Exposure(nil).Slack, slack, "%d voters", voters)
+		assert.Equal(t, l.FaultTolerance(nil).Slack, slack, "%d voters", voters)
 	}
 }

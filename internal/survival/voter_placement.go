@@ -5,11 +5,11 @@ import (
 	"strconv"
 )
 
-// placement is a Layout with its members, zones and regions indexed, and the quorum model's bounds. See Layout for the notation.
-type placement struct {
+// voterPlacement is a Layout with its members, zones and regions indexed, and the quorum model's bounds. See Layout for the notation.
+type voterPlacement struct {
 	members   []Member
 	voters    int     // N
-	room      int     // v(all): how many of the N voters can be placed
+	placeable int     // v(all): how many of the N voters can be placed
 	zone      []int   // member → zone
 	zones     [][]int // region → its zones
 	regionOf  []int   // zone → region
@@ -17,27 +17,27 @@ type placement struct {
 	zoneCap   []int   // region → c_z
 }
 
-func newPlacement(l Layout) *placement {
-	p := &placement{members: l.Members, zone: make([]int, len(l.Members))}
+func newVoterPlacement(l Layout) *voterPlacement {
+	p := &voterPlacement{members: l.Members, zone: make([]int, len(l.Members))}
 	p.indexZones()
 	if l.Model == ModelQuorumGroup {
 		p.voters = len(l.Members)
-		if l.told { // a learner has no vote, and a voter that is unknown here may be down
+		if l.votersReported { // a learner has no vote, and a voter that is unknown here may be down
 			p.voters = max(1, l.Voters)
 		}
-		p.bound(len(l.Members), false)
+		p.computeCaps(len(l.Members), false)
 	} else {
 		p.voters = max(1, l.Voters)
-		p.bound(homeVoters(p.voters, l.Promise), true)
+		p.computeCaps(maxVotersPerRegion(p.voters, l.Promise), true)
 	}
 	return p
 }
 
 // GroupSize returns N, the number of voters in each quorum group of the layout.
-func GroupSize(l Layout) int { return newPlacement(l).voters }
+func GroupSize(l Layout) int { return newVoterPlacement(l).voters }
 
-func homeVoters(n int, promise Failure) int {
-	if promise == FailureRegion {
+func maxVotersPerRegion(n int, goal Failure) int {
+	if goal == FailureRegion {
 		return (n - 1) / 2
 	}
 	return n
@@ -45,7 +45,7 @@ func homeVoters(n int, promise Failure) int {
 
 // indexZones numbers the regions and their zones in order of appearance. A region counts as one zone if any member's zone is unknown,
 // because it could be any of the others.
-func (p *placement) indexZones() {
+func (p *voterPlacement) indexZones() {
 	unknown := map[string]bool{}
 	for _, m := range p.members {
 		unknown[m.Region] = unknown[m.Region] || m.Zone == ""
@@ -74,9 +74,9 @@ func (p *placement) indexZones() {
 	}
 }
 
-// bound sets c_r and c_z. It raises c_r until N voters fit, or every member has one.
-func (p *placement) bound(regionCap int, spread bool) {
-	everything := p.count(func(int) bool { return true })
+// computeCaps sets c_r and c_z. It raises c_r until N voters fit, or every member has one.
+func (p *voterPlacement) computeCaps(regionCap int, spread bool) {
+	everything := p.countByZone(func(int) bool { return true })
 	p.zoneCap = make([]int, len(p.zones))
 	for p.regionCap = regionCap; ; p.regionCap++ {
 		for r, zones := range p.zones {
@@ -85,14 +85,14 @@ func (p *placement) bound(regionCap int, spread bool) {
 				p.zoneCap[r] = (p.regionCap + len(zones) - 1) / len(zones)
 			}
 		}
-		p.room = p.rank(everything)
-		if p.room >= min(p.voters, len(p.members)) {
+		p.placeable = p.maxVotersIn(everything)
+		if p.placeable >= min(p.voters, len(p.members)) {
 			return
 		}
 	}
 }
 
-func (p *placement) count(chosen func(member int) bool) []int {
+func (p *voterPlacement) countByZone(chosen func(member int) bool) []int {
 	counts := make([]int, len(p.regionOf))
 	for i, z := range p.zone {
 		if chosen(i) {
@@ -102,18 +102,18 @@ func (p *placement) count(chosen func(member int) bool) []int {
 	return counts
 }
 
-// rank is v(S) for a set of members, given as counts by zone.
-func (p *placement) rank(counts []int) int { return min(p.voters, p.tally(counts).sum) }
+// maxVotersIn is v(S) for a set of members, given as counts by zone.
+func (p *voterPlacement) maxVotersIn(counts []int) int { return min(p.voters, p.newTally(counts).sum) }
 
-// tally is a set of members: their count per zone, and the most voters that they can have per region and in total.
-type tally struct {
+// voterTally is a set of members: their count per zone, and the most voters that they can have per region and in total.
+type voterTally struct {
 	byZone   []int
 	byRegion []int // before the region's cap is applied
 	sum      int
 }
 
-func (p *placement) tally(counts []int) *tally {
-	t := &tally{byZone: counts, byRegion: make([]int, len(p.zones))}
+func (p *voterPlacement) newTally(counts []int) *voterTally {
+	t := &voterTally{byZone: counts, byRegion: make([]int, len(p.zones))}
 	for r, zones := range p.zones {
 		for _, z := range zones {
 			t.byRegion[r] += min(p.zoneCap[r], counts[z])
@@ -123,8 +123,8 @@ func (p *placement) tally(counts []int) *tally {
 	return t
 }
 
-// add adds a member of a zone to the set (by is 1), or removes one (by is -1).
-func (p *placement) add(t *tally, zone, by int) {
+// adjustTally adds a member of a zone to the set (by is 1), or removes one (by is -1).
+func (p *voterPlacement) adjustTally(t *voterTally, zone, by int) {
 	r := p.regionOf[zone]
 	t.sum -= min(p.regionCap, t.byRegion[r])
 	t.byRegion[r] -= min(p.zoneCap[r], t.byZone[zone])
@@ -133,29 +133,29 @@ func (p *placement) add(t *tally, zone, by int) {
 	t.sum += min(p.regionCap, t.byRegion[r])
 }
 
-// slack returns the worst group's margin without the lost members (down is their tally), the domain's members, and any anyDown more.
+// quorumMargin returns the worst group's margin without the lost members (down is their tally), the domain's members, and any anyDown more.
 // Voters that cannot be placed count as missing.
-func (p *placement) slack(lost []bool, down *tally, domain []int, anyDown int) int {
+func (p *voterPlacement) quorumMargin(lost []bool, down *voterTally, domain []int, anyDown int) int {
 	for _, i := range domain {
 		if !lost[i] {
-			p.add(down, p.zone[i], 1)
+			p.adjustTally(down, p.zone[i], 1)
 		}
 	}
-	gone := min(p.room, min(p.voters, down.sum)+anyDown)
+	gone := min(p.placeable, min(p.voters, down.sum)+anyDown)
 	for _, i := range domain {
 		if !lost[i] {
-			p.add(down, p.zone[i], -1)
+			p.adjustTally(down, p.zone[i], -1)
 		}
 	}
-	return p.room - gone - (p.voters/2 + 1)
+	return p.placeable - gone - (p.voters/2 + 1)
 }
 
-// domains returns the member indexes of each failure domain of one kind.
-func (p *placement) domains(f Failure) [][]int {
+// failureDomains returns the member indexes of each failure domain of one kind.
+func (p *voterPlacement) failureDomains(f Failure) [][]int {
 	var out [][]int
 	index := map[[2]string]int{}
 	for i, m := range p.members {
-		key := p.domainKey(f, i, m)
+		key := p.failureDomainKey(f, i, m)
 		d, ok := index[key]
 		if !ok {
 			d = len(out)
@@ -167,7 +167,7 @@ func (p *placement) domains(f Failure) [][]int {
 	return slices.Clip(out)
 }
 
-func (p *placement) domainKey(f Failure, i int, m Member) [2]string {
+func (p *voterPlacement) failureDomainKey(f Failure, i int, m Member) [2]string {
 	switch {
 	case f == FailureRegion:
 		return [2]string{m.Region}

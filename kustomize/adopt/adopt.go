@@ -66,11 +66,11 @@ type Result struct {
 	ScaledDown []string
 }
 
-// Ambiguous means that several StatefulSets, or none, could be the database.
-type Ambiguous struct{ Sets []string }
+// AmbiguousStatefulSetError means that several StatefulSets, or none, could be the database.
+type AmbiguousStatefulSetError struct{ Sets []string }
 
 // Error lists the candidates.
-func (a *Ambiguous) Error() string {
+func (a *AmbiguousStatefulSetError) Error() string {
 	if len(a.Sets) == 0 {
 		return "no StatefulSet found in these namespaces: select the database's namespaces with --namespace"
 	}
@@ -78,81 +78,81 @@ func (a *Ambiguous) Error() string {
 		strings.Join(a.Sets, ", ")
 }
 
-// Unfit lists the problems to fix before adoption, each with advice.
-type Unfit struct{ Problems *multierror.Error }
+// NotAdoptableError lists the problems to fix before adoption, each with advice.
+type NotAdoptableError struct{ Problems *multierror.Error }
 
 // Error lists the problems.
-func (u *Unfit) Error() string { return regions.FormatErrors(u.Problems.WrappedErrors()) }
+func (u *NotAdoptableError) Error() string { return regions.FormatErrors(u.Problems.WrappedErrors()) }
 
 // Unwrap returns the problems.
-func (u *Unfit) Unwrap() error { return u.Problems }
+func (u *NotAdoptableError) Unwrap() error { return u.Problems }
 
-// Files returns the topology and the base. The output does not depend on the order of the objects, and omits the fields that quorate
-// sets, so it is the same after adoption. The error is an AmbiguousStatefulSetError or a NotAdoptableError.
-func Files(clusters []Cluster, o Options) (Result, error) {
-	sets, err := chooseSets(clusters, o.Sets)
+// GenerateFiles returns the topology and the base. The output does not depend on the order of the objects, and omits the fields that
+// quorate sets, so it is the same after adoption. The error is an AmbiguousStatefulSetError or a NotAdoptableError.
+func GenerateFiles(clusters []Cluster, o Options) (Result, error) {
+	statefulSets, err := selectStatefulSets(clusters, o.Sets)
 	if err != nil {
 		return Result{}, err
 	}
-	if err := problemsOf(clusters, sets); err != nil {
+	if err := checkAdoptable(clusters, statefulSets); err != nil {
 		return Result{}, err
 	}
 	var out Result
-	all := make([]collected, len(clusters))
+	all := make([]clusterInventory, len(clusters))
 	for i, c := range clusters {
-		all[i] = collect(c, sets)
+		all[i] = collectInventory(c, statefulSets)
 	}
 	out.Notes = mergeNotes(all)
-	db := recognise(all, sets, o)
-	db.settleDomain(all)
+	db := detectDatabase(all, statefulSets, o)
+	db.substituteClusterDomain(all)
 	out.Notes = append(out.Notes, db.notes...)
-	files, err := base(all)
+	files, err := generateBase(all)
 	if err != nil {
 		return Result{}, err
 	}
-	topology, _, err := writeTopology(all, sets, db, o)
+	topology, _, err := generateTopology(all, statefulSets, db, o)
 	if err != nil {
 		return Result{}, err
 	}
 	files["topology.yaml"] = topology
 	out.Files = files
 	if len(o.Into) > 0 {
-		return spread(out, all, sets, db, o)
+		return generateRegionExpansion(out, all, statefulSets, db, o)
 	}
 	return out, nil
 }
 
 // mergeNotes deduplicates the notes of all clusters in order of appearance, and prefixes each with its clusters.
-func mergeNotes(all []collected) []string {
+func mergeNotes(all []clusterInventory) []string {
 	var order []string
-	about := map[string][]string{}
+	clustersByNote := map[string][]string{}
 	for _, c := range all {
 		for _, note := range c.notes {
-			if about[note] == nil {
+			if clustersByNote[note] == nil {
 				order = append(order, note)
 			}
-			about[note] = append(about[note], c.Name)
+			clustersByNote[note] = append(clustersByNote[note], c.Name)
 		}
 	}
 	for i, note := range order {
-		order[i] = strings.Join(about[note], ", ") + ": " + note
+		order[i] = strings.Join(clustersByNote[note], ", ") + ": " + note
 	}
 	return order
 }
 
-// chooseSets returns the StatefulSets to adopt, sorted.
-func chooseSets(clusters []Cluster, wanted []string) ([]string, error) {
+// selectStatefulSets returns the StatefulSets to adopt, sorted.
+func selectStatefulSets(clusters []Cluster, wanted []string) ([]string, error) {
 	var existing []string
 	for _, c := range clusters {
-		for _, set := range ofKind(c.Objects, "StatefulSet") {
-			existing = append(existing, nameOf(set))
+		for _, sts := range filterByKind(c.Objects, "StatefulSet") {
+			existing = append(existing, objectName(sts))
 		}
 	}
 	slices.Sort(existing)
 	existing = slices.Compact(existing)
 	if len(wanted) == 0 {
 		if len(existing) != 1 {
-			return nil, &Ambiguous{Sets: existing}
+			return nil, &AmbiguousStatefulSetError{Sets: existing}
 		}
 		return existing, nil
 	}
@@ -164,7 +164,7 @@ func chooseSets(clusters []Cluster, wanted []string) ([]string, error) {
 		}
 	}
 	if problems != nil {
-		return nil, &Unfit{problems}
+		return nil, &NotAdoptableError{problems}
 	}
 	wanted = slices.Clone(wanted)
 	slices.Sort(wanted)

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// live is one cluster's objects as an API server returns them, with defaults and bookkeeping annotations.
-const live = `
+// liveObjectsYAML is one cluster's objects as an API server returns them, with defaults and bookkeeping annotations.
+const liveObjectsYAML = `
 - apiVersion: apps/v1
   kind: StatefulSet
   metadata:
@@ -65,11 +65,11 @@ const live = `
 - {apiVersion: v1, kind: ConfigMap, metadata: {name: unrelated}, data: {a: b}}
 `
 
-func clusters(t *testing.T, change ...string) []adopt.Cluster {
+func newLiveClusters(t *testing.T, change ...string) []adopt.Cluster {
 	t.Helper()
 	var out []adopt.Cluster
 	for _, name := range []string{"use1", "usw1"} {
-		text := strings.NewReplacer(append(change, "NS", "bank", "REGION", name, "REVISION", "a")...).Replace(live)
+		text := strings.NewReplacer(append(change, "NS", "bank", "REGION", name, "REVISION", "a")...).Replace(liveObjectsYAML)
 		var objects []map[string]any
 		if err := yaml.Unmarshal([]byte(text), &objects); err != nil {
 			t.Fatal(err)
@@ -81,13 +81,14 @@ func clusters(t *testing.T, change ...string) []adopt.Cluster {
 	return out
 }
 
-func TestFiles(t *testing.T) {
-	cs := clusters(t)
+func TestGenerateFilesGolden(t *testing.T) {
+	cs := newLiveClusters(t)
 	cs[1].Objects = append(cs[1].Objects, map[string]any{
 		"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": map[string]any{"name": "db"},
 		"spec": map[string]any{"maxUnavailable": int64(1), "selector": map[string]any{"matchLabels": map[string]any{"app": "db"}}},
 	})
-	result, err := adopt.Files(cs, adopt.Options{Zone: "db.example.com", Authorities: []string{"10.0.0.53:53"}, Model: "quorum-group"})
+	result, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com", Authorities: []string{"10.0.0.53:53"},
+		Model: "quorum-group"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,25 +102,25 @@ func TestFiles(t *testing.T) {
 }
 
 // Each note appears once, with all affected clusters.
-func TestNotes(t *testing.T) {
+func TestNotesWarnAboutManagersAndPasswords(t *testing.T) {
 	env := "args: [--region=REGION]\n          env: [{name: DB_PASSWORD, value: x}, {name: TOKEN_FILE, value: y}, {name: KEY_TOKEN, " +
 		"value: /run/token}, {name: API_KEY, valueFrom: {secretKeyRef: {name: password, key: k}}}]"
-	cs := clusters(t, "args: [--region=REGION]", env, "labels: {app.kubernetes.io/managed-by: Helm}",
+	cs := newLiveClusters(t, "args: [--region=REGION]", env, "labels: {app.kubernetes.io/managed-by: Helm}",
 		`labels: {helm.toolkit.fluxcd.io/name: bank}`)
-	result, err := adopt.Files(cs, adopt.Options{Zone: "db.example.com"})
+	result, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := "Flux and Helm:\n" + strings.Join(result.Notes, "\n") + "\n"
-	cs = clusters(t, "meta.helm.sh/release-name: bank", "argocd.argoproj.io/tracking-id: 'bank:apps/StatefulSet:bank/db'")
-	if result, err = adopt.Files(cs, adopt.Options{Zone: "db.example.com"}); err != nil {
+	output := "Flux and Helm:\n" + strings.Join(result.Notes, "\n") + "\n"
+	cs = newLiveClusters(t, "meta.helm.sh/release-name: bank", "argocd.argoproj.io/tracking-id: 'bank:apps/StatefulSet:bank/db'")
+	if result, err = adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com"}); err != nil {
 		t.Fatal(err)
 	}
-	golden.Assert(t, said+"Argo CD:\n"+strings.Join(result.Notes, "\n")+"\n", "notes-managers.golden")
+	golden.Assert(t, output+"Argo CD:\n"+strings.Join(result.Notes, "\n")+"\n", "notes-managers.golden")
 }
 
-func TestUnfit(t *testing.T) {
-	var said strings.Builder
+func TestNonAdoptableStatefulSetsAreRefused(t *testing.T) {
+	var output strings.Builder
 	for _, c := range []struct{ name, old, new string }{
 		{"on delete", "type: RollingUpdate, rollingUpdate", "type: OnDelete, rollingUpdate"},
 		{"updating", "REVISION", "b"},
@@ -127,22 +128,22 @@ func TestUnfit(t *testing.T) {
 		{"ordinals", "replicas: 2\n", "replicas: 2\n    ordinals: {start: 3}\n"},
 		{"ungoverned", "serviceName: db", "serviceName: ''"},
 	} {
-		_, err := adopt.Files(clusters(t, c.old, c.new), adopt.Options{Zone: "db.example.com"})
-		if _, unfit := errors.AsType[*adopt.Unfit](err); !unfit {
+		_, err := adopt.GenerateFiles(newLiveClusters(t, c.old, c.new), adopt.Options{Zone: "db.example.com"})
+		if _, notAdoptable := errors.AsType[*adopt.NotAdoptableError](err); !notAdoptable {
 			t.Errorf("%s: %v, want a StatefulSet that cannot be adopted", c.name, err)
 		}
-		fmt.Fprintf(&said, "%s: %s\n", c.name, strings.TrimSpace(fmt.Sprint(err)))
+		fmt.Fprintf(&output, "%s: %s\n", c.name, strings.TrimSpace(fmt.Sprint(err)))
 	}
-	golden.Assert(t, said.String(), "errors-unfit.golden")
+	golden.Assert(t, output.String(), "errors-unfit.golden")
 }
 
-func TestAmbiguous(t *testing.T) {
-	cs := clusters(t)
+func TestMultipleStatefulSetsRequireSelection(t *testing.T) {
+	cs := newLiveClusters(t)
 	cs[0].Objects = append(cs[0].Objects, map[string]any{"kind": "StatefulSet", "metadata": map[string]any{"name": "cache"}})
-	if _, err := adopt.Files(cs, adopt.Options{Zone: "db.example.com"}); err == nil || !strings.Contains(err.Error(), "cache, db") {
+	if _, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com"}); err == nil || !strings.Contains(err.Error(), "cache, db") {
 		t.Errorf("%v: want both named", err)
 	}
-	if _, err := adopt.Files(cs, adopt.Options{Zone: "db.example.com", Sets: []string{"db"}}); err != nil {
+	if _, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com", Sets: []string{"db"}}); err != nil {
 		t.Error(err)
 	}
 }

@@ -12,70 +12,70 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// collected holds the database's objects in one cluster.
-type collected struct {
+// clusterInventory holds the database's objects in one cluster.
+type clusterInventory struct {
 	Cluster
-	sets    []map[string]any // live objects
-	objects []map[string]any // the manifests to write, including the StatefulSets
-	notes   []string
+	statefulSets []map[string]any // live objects
+	objects      []map[string]any // the manifests to write, including the StatefulSets
+	notes        []string
 	// domainGuessed is true if the cluster domain is an assumed default.
 	domainGuessed bool
-	// sizes is keyed by StatefulSet. patches holds the lines of the cluster's patches in the topology.
-	sizes   map[string]int
-	patches []string
+	// replicaCounts is keyed by StatefulSet. patches holds the lines of the cluster's patches in the topology.
+	replicaCounts map[string]int
+	patches       []string
 }
 
-// collect finds the StatefulSets, the Services and PodDisruptionBudgets that select their pods, the ConfigMaps and ServiceAccounts that
-// they reference, and those accounts' Roles.
-func collect(c Cluster, names []string) collected {
-	f := collected{Cluster: c, sizes: map[string]int{}}
-	for _, set := range ofKind(c.Objects, "StatefulSet") {
-		if slices.Contains(names, nameOf(set)) {
-			f.sets, f.sizes[nameOf(set)] = append(f.sets, set), number(set, 1, "spec", "replicas")
+// collectInventory finds the StatefulSets, the Services and PodDisruptionBudgets that select their pods, the ConfigMaps and
+// ServiceAccounts that they reference, and those accounts' Roles.
+func collectInventory(c Cluster, names []string) clusterInventory {
+	f := clusterInventory{Cluster: c, replicaCounts: map[string]int{}}
+	for _, sts := range filterByKind(c.Objects, "StatefulSet") {
+		if slices.Contains(names, objectName(sts)) {
+			f.statefulSets, f.replicaCounts[objectName(sts)] = append(f.statefulSets, sts), nestedInt(sts, 1, "spec", "replicas")
 		}
 	}
-	slices.SortFunc(f.sets, func(a, b map[string]any) int { return strings.Compare(nameOf(a), nameOf(b)) })
-	f.inferDomain()
-	needed := referencesOf(f.sets)
-	roles := f.roles(needed.accounts)
+	slices.SortFunc(f.statefulSets, func(a, b map[string]any) int { return strings.Compare(objectName(a), objectName(b)) })
+	f.inferClusterDomain()
+	needed := collectPodReferences(f.statefulSets)
+	roles := f.boundRoles(needed.serviceAccounts)
 	for _, o := range c.Objects {
-		if f.belongs(o, needed, roles) {
-			f.objects = append(f.objects, manifestOf(o))
+		if f.belongsToDatabase(o, needed, roles) {
+			f.objects = append(f.objects, exportManifest(o))
 		}
 	}
-	slices.SortFunc(f.objects, func(a, b map[string]any) int { return strings.Compare(keyOf(a), keyOf(b)) })
-	f.note(needed)
-	f.notes = append(f.notes, f.rotatorNotes()...)
+	slices.SortFunc(f.objects, func(a, b map[string]any) int { return strings.Compare(objectKey(a), objectKey(b)) })
+	f.addAdoptionNotes(needed)
+	f.notes = append(f.notes, f.certRotatorNotes()...)
 	return f
 }
 
-func (f *collected) belongs(o map[string]any, needed references, roles []string) bool {
-	name := nameOf(o)
-	if text(o, "kind") != "StatefulSet" && len(owners(o)) > 0 {
+func (f *clusterInventory) belongsToDatabase(o map[string]any, needed podReferences, roles []string) bool {
+	name := objectName(o)
+	if nestedString(o, "kind") != "StatefulSet" && len(describeOwners(o)) > 0 {
 		return false // its controller recreates it
 	}
-	switch text(o, "kind") {
+	switch nestedString(o, "kind") {
 	case "StatefulSet":
-		return slices.ContainsFunc(f.sets, func(s map[string]any) bool { return nameOf(s) == name })
+		return slices.ContainsFunc(f.statefulSets, func(s map[string]any) bool { return objectName(s) == name })
 	case "Service":
-		return slices.Contains(needed.services, name) || f.selects(fields(o, "spec", "selector"))
+		return slices.Contains(needed.services, name) || f.matchesServiceSelector(nestedMap(o, "spec", "selector"))
 	case "PodDisruptionBudget":
-		return f.selectedBy(fields(o, "spec", "selector"))
+		return f.matchesLabelSelector(nestedMap(o, "spec", "selector"))
 	case "ConfigMap":
 		return slices.Contains(needed.configMaps, name)
 	case "ServiceAccount":
-		return slices.Contains(needed.accounts, name)
+		return slices.Contains(needed.serviceAccounts, name)
 	case "Role":
 		return slices.Contains(roles, name)
 	case "RoleBinding":
-		return f.binds(o, needed.accounts)
+		return f.bindsServiceAccount(o, needed.serviceAccounts)
 	}
 	return false
 }
 
-// selects reports whether an equality selector matches the pods of any StatefulSet.
-func (f *collected) selects(selector map[string]any) bool {
-	return len(selector) > 0 && f.anyTemplate(func(have map[string]any) bool {
+// matchesServiceSelector reports whether an equality selector matches the pods of any StatefulSet.
+func (f *clusterInventory) matchesServiceSelector(selector map[string]any) bool {
+	return len(selector) > 0 && f.anyPodLabelsMatch(func(have map[string]any) bool {
 		for key, want := range selector {
 			if have[key] != want {
 				return false
@@ -85,46 +85,49 @@ func (f *collected) selects(selector map[string]any) bool {
 	})
 }
 
-// selectedBy also supports expressions. It rejects an empty selector, which is not specific to the database.
-func (f *collected) selectedBy(selector map[string]any) bool {
+// matchesLabelSelector also supports expressions. It rejects an empty selector, which is not specific to the database.
+func (f *clusterInventory) matchesLabelSelector(selector map[string]any) bool {
 	var parsed metav1.LabelSelector
 	if len(selector) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(selector, &parsed) != nil {
 		return false
 	}
 	matches, err := metav1.LabelSelectorAsSelector(&parsed)
-	return err == nil && !matches.Empty() && f.anyTemplate(func(have map[string]any) bool {
-		set := labels.Set{}
+	return err == nil && !matches.Empty() && f.anyPodLabelsMatch(func(have map[string]any) bool {
+		labelSet := labels.Set{}
 		for key, value := range have {
-			set[key], _ = value.(string)
+			labelSet[key], _ = value.(string)
 		}
-		return matches.Matches(set)
+		return matches.Matches(labelSet)
 	})
 }
 
-func (f *collected) anyTemplate(fits func(labels map[string]any) bool) bool {
-	return slices.ContainsFunc(f.sets, func(s map[string]any) bool { return fits(fields(s, "spec", "template", "metadata", "labels")) })
+func (f *clusterInventory) anyPodLabelsMatch(matches func(labels map[string]any) bool) bool {
+	return slices.ContainsFunc(f.statefulSets, func(s map[string]any) bool {
+		return matches(nestedMap(s, "spec", "template", "metadata",
+			"labels"))
+	})
 }
 
-func (f *collected) binds(binding map[string]any, accounts []string) bool {
-	return slices.ContainsFunc(items(binding, "subjects"), func(s map[string]any) bool {
-		namespace := text(s, "namespace")
-		return text(s, "kind") == "ServiceAccount" && slices.Contains(accounts, text(s, "name")) &&
+func (f *clusterInventory) bindsServiceAccount(binding map[string]any, accounts []string) bool {
+	return slices.ContainsFunc(nestedObjects(binding, "subjects"), func(s map[string]any) bool {
+		namespace := nestedString(s, "namespace")
+		return nestedString(s, "kind") == "ServiceAccount" && slices.Contains(accounts, nestedString(s, "name")) &&
 			(namespace == "" || namespace == f.Namespace)
 	})
 }
 
-func (f *collected) roles(accounts []string) []string {
+func (f *clusterInventory) boundRoles(accounts []string) []string {
 	var out []string
-	for _, b := range ofKind(f.Objects, "RoleBinding") {
-		if f.binds(b, accounts) && text(b, "roleRef", "kind") == "Role" {
-			out = append(out, text(b, "roleRef", "name"))
+	for _, b := range filterByKind(f.Objects, "RoleBinding") {
+		if f.bindsServiceAccount(b, accounts) && nestedString(b, "roleRef", "kind") == "Role" {
+			out = append(out, nestedString(b, "roleRef", "name"))
 		}
 	}
 	return out
 }
 
-// note warns about unmanaged Secrets, other managers, plaintext passwords, unready replicas and autoscalers.
-func (f *collected) note(needed references) {
+// addAdoptionNotes warns about unmanaged Secrets, other managers, plaintext passwords, unready replicas and autoscalers.
+func (f *clusterInventory) addAdoptionNotes(needed podReferences) {
 	add := func(format string, args ...any) {
 		f.notes = append(f.notes, fmt.Sprintf(format, args...))
 	}
@@ -132,31 +135,35 @@ func (f *collected) note(needed references) {
 		add("the pods use Secrets (%s). Keep managing these Secrets yourself: quorate does not read or copy them",
 			strings.Join(needed.secrets, ", "))
 	}
-	for _, set := range f.sets {
-		if by := regions.MarkedBy(fields(set, "metadata", "labels"), fields(set, "metadata", "annotations")); by != "" {
+	for _, sts := range f.statefulSets {
+		if manager := regions.GitOpsToolFromMetadata(nestedMap(sts, "metadata", "labels"), nestedMap(sts, "metadata",
+			"annotations")); manager != "" {
 			add("StatefulSet %s is managed by %s, which may revert quorate's changes. Before you change anything with quorate, stop %s "+
-				"from managing the StatefulSet. Do not delete the StatefulSet from the cluster", nameOf(set), by, by)
+				"from managing the StatefulSet. Do not delete the StatefulSet from the cluster", objectName(sts), manager, manager)
 		}
-		if release := text(set, "metadata", "annotations", "meta.helm.sh/release-name"); release != "" {
-			add("StatefulSet %s belongs to Helm release %s: do not upgrade or uninstall this release after adoption", nameOf(set), release)
+		if release := nestedString(sts, "metadata", "annotations", "meta.helm.sh/release-name"); release != "" {
+			add("StatefulSet %s belongs to Helm release %s: do not upgrade or uninstall this release after adoption", objectName(sts),
+				release)
 		}
-		if names := passwords(set); len(names) > 0 {
+		if names := plaintextPasswordEnvVars(sts); len(names) > 0 {
 			add("StatefulSet %s appears to contain plaintext passwords (%s), which are copied into the base directory. Restrict access "+
-				"to that directory, or move the passwords into a Secret first", nameOf(set), strings.Join(names, ", "))
+				"to that directory, or move the passwords into a Secret first", objectName(sts), strings.Join(names, ", "))
 		}
-		want, ready := number(set, 1, "spec", "replicas"), number(set, 0, "status", "readyReplicas")
+		want, ready := nestedInt(sts, 1, "spec", "replicas"), nestedInt(sts, 0, "status", "readyReplicas")
 		if ready < want {
 			add("only %d of %d replicas of StatefulSet %s are ready. quorate counts unready replicas as unavailable. A rolling update "+
-				"repairs the unready replicas first", ready, want, nameOf(set))
+				"repairs the unready replicas first", ready, want, objectName(sts))
 		}
-		for _, h := range ofKind(f.Objects, "HorizontalPodAutoscaler") {
-			if regions.IsKind(fields(h, "spec", "scaleTargetRef"), "StatefulSet") &&
-				text(h, "spec", "scaleTargetRef", "name") == nameOf(set) {
+		for _, h := range filterByKind(f.Objects, "HorizontalPodAutoscaler") {
+			if regions.IsKind(nestedMap(h, "spec", "scaleTargetRef"), "StatefulSet") &&
+				nestedString(h, "spec", "scaleTargetRef", "name") == objectName(sts) {
 				add("HorizontalPodAutoscaler %s scales StatefulSet %s and could remove replicas without checking the quorum. Delete the "+
-					"autoscaler before you change anything with quorate", nameOf(h), nameOf(set))
+					"autoscaler before you change anything with quorate", objectName(h), objectName(sts))
 			}
 		}
 	}
 }
 
-func keyOf(object map[string]any) string { return text(object, "kind") + "/" + nameOf(object) }
+func objectKey(object map[string]any) string {
+	return nestedString(object, "kind") + "/" + objectName(object)
+}

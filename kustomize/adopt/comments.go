@@ -10,21 +10,21 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// yamlComment matches a run of comment lines, or a comment at the end of a line.
-var yamlComment = regexp.MustCompile(`(?m)^(?: *#.*\n)+| # .*`)
+// yamlCommentPattern matches a run of comment lines, or a comment at the end of a line.
+var yamlCommentPattern = regexp.MustCompile(`(?m)^(?: *#.*\n)+| # .*`)
 
 // EqualExceptCommentText reports whether two YAML files differ at most in the wording of their comments, which changes between versions.
 // A comment in a new position is a difference. So is a changed comment inside a value, such as a script in a ConfigMap.
 func EqualExceptCommentText(a, b []byte) bool {
-	if !bytes.Equal(yamlComment.ReplaceAll(a, []byte("#\n")), yamlComment.ReplaceAll(b, []byte("#\n"))) {
+	if !bytes.Equal(yamlCommentPattern.ReplaceAll(a, []byte("#\n")), yamlCommentPattern.ReplaceAll(b, []byte("#\n"))) {
 		return false
 	}
-	dataA, errA := decodeDocuments(a)
-	dataB, errB := decodeDocuments(b)
+	dataA, errA := decodeYAMLDocuments(a)
+	dataB, errB := decodeYAMLDocuments(b)
 	return errA == nil && errB == nil && reflect.DeepEqual(dataA, dataB)
 }
 
-func decodeDocuments(file []byte) ([]any, error) {
+func decodeYAMLDocuments(file []byte) ([]any, error) {
 	var documents []any
 	for decoder := yaml.NewDecoder(bytes.NewReader(file)); ; {
 		var document any

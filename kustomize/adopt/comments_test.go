@@ -11,7 +11,7 @@ import (
 )
 
 // testdata/released has the commented files of testdata/golden as commit 94c3d5b9 wrote them. Re-running adopt must accept them.
-func TestReleasedFilesAreRecognised(t *testing.T) {
+func TestFilesFromReleasedVersionAreAccepted(t *testing.T) {
 	t.Parallel()
 	released, current := os.DirFS("testdata/released"), os.DirFS("testdata/golden")
 	assert.NilError(t, fs.WalkDir(released, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -23,7 +23,7 @@ func TestReleasedFilesAreRecognised(t *testing.T) {
 		generated, err := fs.ReadFile(current, name)
 		assert.NilError(t, err)
 		generated = adopt.WithoutNameTests(generated)
-		if name == "topology.yaml" || name == adopt.SpreadFile {
+		if name == "topology.yaml" || name == adopt.RegionExpansionFile {
 			assert.Check(t, adopt.LacksOnlyScaleInProtection(existing, generated), name)
 		} else {
 			assert.Check(t, adopt.EqualExceptCommentText(existing, generated), name)

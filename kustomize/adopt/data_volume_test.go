@@ -10,13 +10,13 @@ import (
 
 // Adding regions restarts every replica, which loses any data outside the PVC.
 func TestDataDirectoryMustBeOnThePVC(t *testing.T) {
-	for _, m := range []move{
-		moving(t, vendors, "mountPath: /cockroach/cockroach-data", "mountPath: /cockroach/data"),
-		moving(t, script, "--data-dir", "--wal-dir /tmp/wal --data-dir"),
+	for _, m := range []expansionFixture{
+		newExpansionFixture(t, cockroachVendorManifest, "mountPath: /cockroach/cockroach-data", "mountPath: /cockroach/data"),
+		newExpansionFixture(t, etcdScriptManifest, "--data-dir", "--wal-dir /tmp/wal --data-dir"),
 	} {
-		m.refused(t, "--skip-data-volume-checks")
+		m.assertRefused(t, "--skip-data-volume-checks")
 		m.SkipDataVolumeChecks = true
-		_, err := adopt.Files(m.from, m.Options)
+		_, err := adopt.GenerateFiles(m.sources, m.Options)
 		assert.NilError(t, err)
 	}
 }

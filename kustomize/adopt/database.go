@@ -8,74 +8,75 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// database is what the pod templates reveal about the database.
-type database struct {
+// detectedDatabase is what the pod templates reveal about the database.
+type detectedDatabase struct {
 	profile    string // "generic" if unrecognised
 	advertised string // as spec.advertised
-	// certificates is the certificate directory in the container, or empty without TLS.
-	certificates string
-	files        regions.TLSFiles // replaces certDir if the files can have any name
-	container    string           // empty if clusters or StatefulSets differ
-	image        string           // likewise
-	model        string           // as in survive.model; empty if unknown
-	notes        []string
-	unknown      string
-	spreads      bool // describes the target of a multi-region expansion
+	// certDir is the certificate directory in the container, or empty without TLS.
+	certDir       string
+	tlsFiles      regions.TLSFiles // replaces certDir if the files can have any name
+	container     string           // empty if clusters or StatefulSets differ
+	image         string           // likewise
+	model         string           // as in survive.model; empty if unknown
+	notes         []string
+	genericReason string
+	expanding     bool // describes the target of a multi-region expansion
 }
 
-func (db *database) facts() profiles.Facts {
+func (db *detectedDatabase) profileFacts() profiles.Facts {
 	facts, _ := profiles.Of(db.profile)
 	return facts
 }
 
-// recognise selects the profile. If any part of the configuration is not understood, it falls back to the generic profile with a note,
+// detectDatabase selects the profile. If any part of the configuration is not understood, it falls back to the generic profile with a note,
 // because an unchecked database is safer than a wrong health check.
-func recognise(clusters []collected, sets []string, o Options) database {
-	db := database{profile: "generic", model: o.Model}
+func detectDatabase(clusters []clusterInventory, statefulSets []string, o Options) detectedDatabase {
+	db := detectedDatabase{profile: "generic", model: o.Model}
 	var containers, images []string
-	var starts []start
+	var configs []startupConfig
 	for _, c := range clusters {
-		for _, set := range c.sets {
-			main, how := mainContainer(c, set)
-			containers, images = append(containers, text(main, "name")), append(images, text(main, "image"))
-			starts = append(starts, how)
+		for _, sts := range c.statefulSets {
+			main, config := findDatabaseContainer(c, sts)
+			containers, images = append(containers, nestedString(main, "name")), append(images, nestedString(main, "image"))
+			configs = append(configs, config)
 		}
 	}
-	db.readImage(containers, images)
+	db.setCommonImage(containers, images)
 	const unchecked = ". Falling back to profile \"generic\", which does not check database health or the database ID"
-	how := starts[0]
-	if db.model == "" && same(models(starts)) {
-		db.model = how.model
+	config := configs[0]
+	if db.model == "" && allEqual(quorumModels(configs)) {
+		db.model = config.model
 	}
 	switch {
-	case how == (start{}):
-		db.unknown = "no built-in profile matches this database"
-		db.notes = append(db.notes, db.unknown+". Rolling updates will not check database health or the database ID; they only wait for "+
+	case config == (startupConfig{}):
+		db.genericReason = "no built-in profile matches this database"
+		db.notes = append(db.notes, db.genericReason+". Rolling updates will not check database health or the database ID; they only "+
+			"wait for "+
 			"pod readiness and the soak time")
 		return db
-	case len(sets) > 1 || !same(starts) || db.container == "":
-		db.unknown = "detected " + how.title + ", but its startup configuration differs between clusters or StatefulSets"
-	case how.why != "" || o.Unasked != "":
-		db.unknown = "detected " + how.title + ", but " + cmp.Or(how.why, o.Unasked)
+	case len(statefulSets) > 1 || !allEqual(configs) || db.container == "":
+		db.genericReason = "detected " + config.title + ", but its startup configuration differs between clusters or StatefulSets"
+	case config.unsupportedReason != "" || o.Unasked != "":
+		db.genericReason = "detected " + config.title + ", but " + cmp.Or(config.unsupportedReason, o.Unasked)
 	default:
-		db.profile, db.advertised, db.certificates = how.profile, how.advertised, how.certificates
-		db.files = how.files
+		db.profile, db.advertised, db.certDir = config.profile, config.advertised, config.certDir
+		db.tlsFiles = config.tlsFiles
 		return db
 	}
-	db.notes = append(db.notes, db.unknown+unchecked)
+	db.notes = append(db.notes, db.genericReason+unchecked)
 	return db
 }
 
-// readImage records the container name and image if all StatefulSets agree. Images may differ, for example with regional registries.
-func (db *database) readImage(containers, images []string) {
-	if same(containers) {
+// setCommonImage records the container name and image if all StatefulSets agree. Images may differ, for example with regional registries.
+func (db *detectedDatabase) setCommonImage(containers, images []string) {
+	if allEqual(containers) {
 		db.container = containers[0]
 	}
 	switch {
 	case db.container == "":
 		db.notes = append(db.notes, "the name of the database container differs between clusters or StatefulSets, so the generated "+
 			"topology has no spec.image. To change an image, edit the manifests in the base directory")
-	case same(images):
+	case allEqual(images):
 		db.image = images[0]
 	default:
 		db.notes = append(db.notes, "the clusters or StatefulSets use different images or registries, so the generated topology has no "+
@@ -83,11 +84,11 @@ func (db *database) readImage(containers, images []string) {
 	}
 }
 
-func same[T comparable](values []T) bool { return len(slices.Compact(slices.Clone(values))) == 1 }
+func allEqual[T comparable](values []T) bool { return len(slices.Compact(slices.Clone(values))) == 1 }
 
-func models(starts []start) []string {
-	out := make([]string, len(starts))
-	for i, s := range starts {
+func quorumModels(configs []startupConfig) []string {
+	out := make([]string, len(configs))
+	for i, s := range configs {
 		out[i] = s.model
 	}
 	return out

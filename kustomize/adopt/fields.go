@@ -2,8 +2,8 @@ package adopt
 
 import "quorate.dev/quorate/regions"
 
-// at returns the value at a path, or nil.
-func at(object any, path ...string) any {
+// nestedField returns the value at a path, or nil.
+func nestedField(object any, path ...string) any {
 	for _, key := range path {
 		m, ok := object.(map[string]any)
 		if !ok {
@@ -14,19 +14,19 @@ func at(object any, path ...string) any {
 	return object
 }
 
-func text(object any, path ...string) string {
-	s, _ := at(object, path...).(string)
+func nestedString(object any, path ...string) string {
+	s, _ := nestedField(object, path...).(string)
 	return s
 }
 
-func fields(object any, path ...string) map[string]any {
-	m, _ := at(object, path...).(map[string]any)
+func nestedMap(object any, path ...string) map[string]any {
+	m, _ := nestedField(object, path...).(map[string]any)
 	return m
 }
 
-// items returns the objects in a list and skips other elements.
-func items(object any, path ...string) []map[string]any {
-	list, _ := at(object, path...).([]any)
+// nestedObjects returns the objects in a list and skips other elements.
+func nestedObjects(object any, path ...string) []map[string]any {
+	list, _ := nestedField(object, path...).([]any)
 	var out []map[string]any
 	for _, item := range list {
 		if m, ok := item.(map[string]any); ok {
@@ -36,8 +36,8 @@ func items(object any, path ...string) []map[string]any {
 	return out
 }
 
-func texts(object any, path ...string) []string {
-	list, _ := at(object, path...).([]any)
+func nestedStrings(object any, path ...string) []string {
+	list, _ := nestedField(object, path...).([]any)
 	var out []string
 	for _, item := range list {
 		if s, ok := item.(string); ok {
@@ -47,9 +47,9 @@ func texts(object any, path ...string) []string {
 	return out
 }
 
-// number accepts any numeric type that a JSON decoder produces.
-func number(object any, otherwise int, path ...string) int {
-	switch n := at(object, path...).(type) {
+// nestedInt accepts any numeric type that a JSON decoder produces.
+func nestedInt(object any, fallback int, path ...string) int {
+	switch n := nestedField(object, path...).(type) {
 	case int64:
 		return int(n)
 	case float64:
@@ -57,43 +57,43 @@ func number(object any, otherwise int, path ...string) int {
 	case int:
 		return n
 	}
-	return otherwise
+	return fallback
 }
 
-func nameOf(object map[string]any) string { return text(object, "metadata", "name") }
+func objectName(object map[string]any) string { return nestedString(object, "metadata", "name") }
 
-func ofKind(objects []map[string]any, kind string) []map[string]any {
+func filterByKind(objects []map[string]any, kind string) []map[string]any {
 	var out []map[string]any
 	for _, o := range objects {
-		if regions.IsKind(o, kind) || text(o, "kind") == kind && text(o, "apiVersion") == "rbac.authorization.k8s.io/v1" {
+		if regions.IsKind(o, kind) || nestedString(o, "kind") == kind && nestedString(o, "apiVersion") == "rbac.authorization.k8s.io/v1" {
 			out = append(out, o)
 		}
 	}
 	return out
 }
 
-func copied(v any) any {
+func deepCopyJSON(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for key, value := range v {
-			out[key] = copied(value)
+			out[key] = deepCopyJSON(value)
 		}
 		return out
 	case []any:
 		out := make([]any, len(v))
 		for i, value := range v {
-			out[i] = copied(value)
+			out[i] = deepCopyJSON(value)
 		}
 		return out
 	}
 	return v
 }
 
-// named returns nil if there is no match.
-func named(objects []map[string]any, kind, name string) map[string]any {
-	for _, o := range ofKind(objects, kind) {
-		if nameOf(o) == name {
+// findObject returns nil if there is no match.
+func findObject(objects []map[string]any, kind, name string) map[string]any {
+	for _, o := range filterByKind(objects, kind) {
+		if objectName(o) == name {
 			return o
 		}
 	}

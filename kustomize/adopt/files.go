@@ -7,12 +7,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// clientFiles returns the container's most likely client certificate files, or the reason why there are none.
-func clientFiles(s startup.Start) (files regions.TLSFiles, why string) {
+// findClientCertFiles returns the container's most likely client certificate files, or the reason why there are none.
+func findClientCertFiles(s startup.Invocation) (files regions.TLSFiles, reason string) {
 	all := s.Known.Running.TLS.Client
-	for _, by := range all {
-		files = regions.TLSFiles{CA: s.Given(by.CA), Cert: s.Given(by.Cert), Key: s.Given(by.Key)}
-		if regions.PlainPath(files.CA) && regions.PlainPath(files.Cert) && regions.PlainPath(files.Key) {
+	for _, flags := range all {
+		files = regions.TLSFiles{CA: s.FlagOrEnvValue(flags.CA), Cert: s.FlagOrEnvValue(flags.Cert), Key: s.FlagOrEnvValue(flags.Key)}
+		if regions.IsSafeContainerPath(files.CA) && regions.IsSafeContainerPath(files.Cert) && regions.IsSafeContainerPath(files.Key) {
 			return files, ""
 		}
 	}

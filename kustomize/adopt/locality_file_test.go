@@ -9,7 +9,7 @@ import (
 )
 
 func TestLocalityFileIsReplacedAndNoted(t *testing.T) {
-	a := moving(t, vendors, "--http-addr 0.0.0.0", "--locality-file=/etc/locality").arrives(t)
-	assert.Check(t, a.refusals() == nil && a.says("--locality-file"), "%q %q", a.refusals(), a.notes)
+	a := newExpansionFixture(t, cockroachVendorManifest, "--http-addr 0.0.0.0", "--locality-file=/etc/locality").mustExpand(t)
+	assert.Check(t, a.planRefusalCodes() == nil && a.notesContain("--locality-file"), "%q %q", a.planRefusalCodes(), a.notes)
 	assert.Check(t, !strings.Contains(fmt.Sprint(a.objects), "--locality-file"))
 }

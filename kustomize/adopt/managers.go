@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// passwordName matches the names of environment variables that usually hold credentials.
-var passwordName = regexp.MustCompile(`(?i)(passw(or)?d|passphrase|secret|token|credential|(api|access|private)_?key)$`)
+// passwordEnvPattern matches the names of environment variables that usually hold credentials.
+var passwordEnvPattern = regexp.MustCompile(`(?i)(passw(or)?d|passphrase|secret|token|credential|(api|access|private)_?key)$`)
 
-// passwords returns the sorted, distinct names of variables that appear to hold a plaintext password.
-func passwords(set map[string]any) []string {
+// plaintextPasswordEnvVars returns the sorted, distinct names of variables that appear to hold a plaintext password.
+func plaintextPasswordEnvVars(sts map[string]any) []string {
 	var out []string
-	spec := fields(set, "spec", "template", "spec")
-	for _, c := range slices.Concat(items(spec, "initContainers"), items(spec, "containers")) {
-		for _, e := range items(c, "env") {
-			if value := text(e, "value"); value != "" && !strings.HasPrefix(value, "/") && passwordName.MatchString(text(e, "name")) {
-				out = append(out, text(e, "name"))
+	spec := nestedMap(sts, "spec", "template", "spec")
+	for _, c := range slices.Concat(nestedObjects(spec, "initContainers"), nestedObjects(spec, "containers")) {
+		for _, e := range nestedObjects(c, "env") {
+			if value := nestedString(e, "value"); value != "" && !strings.HasPrefix(value,
+				"/") && passwordEnvPattern.MatchString(nestedString(e, "name")) {
+				out = append(out, nestedString(e, "name"))
 			}
 		}
 	}

@@ -7,21 +7,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// toolAnnotations returns the annotations that become stale once another manager writes the object.
-func toolAnnotations() []string {
+// bookkeepingAnnotations returns the annotations that become stale once another manager writes the object.
+func bookkeepingAnnotations() []string {
 	return []string{"kubectl.kubernetes.io/last-applied-configuration", "control-plane.alpha.kubernetes.io/leader", regions.EpochAnnotation}
 }
 
-// manifestOf converts a live object to a manifest. It removes server-populated fields, defaults (k8s.io/kubernetes,
+// exportManifest converts a live object to a manifest. It removes server-populated fields, defaults (k8s.io/kubernetes,
 // pkg/apis/{core,apps}/v1/defaults.go), bookkeeping annotations, and the replicas and partition that quorate manages. Omitting a default
 // is safe, because server-side apply leaves omitted fields alone.
-func manifestOf(live map[string]any) map[string]any {
-	o, _ := copied(live).(map[string]any)
+func exportManifest(live map[string]any) map[string]any {
+	o, _ := deepCopyJSON(live).(map[string]any)
 	delete(o, "status")
-	metadata := map[string]any{"name": nameOf(o)}
+	metadata := map[string]any{"name": objectName(o)}
 	for _, key := range []string{"labels", "annotations"} {
-		m := fields(o, "metadata", key)
-		for _, k := range toolAnnotations() {
+		m := nestedMap(o, "metadata", key)
+		for _, k := range bookkeepingAnnotations() {
 			delete(m, k)
 		}
 		if len(m) > 0 {
@@ -29,11 +29,11 @@ func manifestOf(live map[string]any) map[string]any {
 		}
 	}
 	o["metadata"] = metadata
-	switch text(o, "kind") {
+	switch nestedString(o, "kind") {
 	case "StatefulSet":
-		trimStatefulSet(fields(o, "spec"))
+		trimStatefulSet(nestedMap(o, "spec"))
 	case "Service":
-		trimService(fields(o, "spec"))
+		trimService(nestedMap(o, "spec"))
 	case "ServiceAccount":
 		delete(o, "secrets") // token Secrets generated before Kubernetes 1.24
 	}
@@ -41,8 +41,8 @@ func manifestOf(live map[string]any) map[string]any {
 }
 
 // dropDefault removes a field if it has its default value.
-func dropDefault(in map[string]any, key string, value any) {
-	have, ok := in[key]
+func dropDefault(object map[string]any, key string, value any) {
+	have, ok := object[key]
 	switch n := have.(type) {
 	case int:
 		have = int64(n)
@@ -53,7 +53,7 @@ func dropDefault(in map[string]any, key string, value any) {
 	default: // not a number
 	}
 	if ok && reflect.DeepEqual(have, value) {
-		delete(in, key)
+		delete(object, key)
 	}
 }
 
@@ -62,37 +62,37 @@ func trimStatefulSet(spec map[string]any) {
 	dropDefault(spec, "podManagementPolicy", "OrderedReady")
 	dropDefault(spec, "revisionHistoryLimit", int64(10))
 	dropDefault(spec, "persistentVolumeClaimRetentionPolicy", map[string]any{"whenDeleted": "Retain", "whenScaled": "Retain"})
-	delete(fields(spec, "updateStrategy", "rollingUpdate"), "partition")
-	dropDefault(fields(spec, "updateStrategy", "rollingUpdate"), "maxUnavailable", int64(1))
-	dropDefault(fields(spec, "updateStrategy"), "rollingUpdate", map[string]any{})
+	delete(nestedMap(spec, "updateStrategy", "rollingUpdate"), "partition")
+	dropDefault(nestedMap(spec, "updateStrategy", "rollingUpdate"), "maxUnavailable", int64(1))
+	dropDefault(nestedMap(spec, "updateStrategy"), "rollingUpdate", map[string]any{})
 	dropDefault(spec, "updateStrategy", map[string]any{"type": "RollingUpdate"})
-	for _, claim := range items(spec, "volumeClaimTemplates") {
-		delete(claim, "status")
-		delete(claim, "apiVersion")
-		delete(claim, "kind")
-		dropDefault(fields(claim, "metadata"), "creationTimestamp", nil)
-		dropDefault(fields(claim, "spec"), "volumeMode", "Filesystem")
+	for _, pvc := range nestedObjects(spec, "volumeClaimTemplates") {
+		delete(pvc, "status")
+		delete(pvc, "apiVersion")
+		delete(pvc, "kind")
+		dropDefault(nestedMap(pvc, "metadata"), "creationTimestamp", nil)
+		dropDefault(nestedMap(pvc, "spec"), "volumeMode", "Filesystem")
 	}
-	trimPodTemplate(fields(spec, "template"))
+	trimPodTemplate(nestedMap(spec, "template"))
 }
 
 func trimPodTemplate(template map[string]any) {
-	dropDefault(fields(template, "metadata"), "creationTimestamp", nil)
-	spec := fields(template, "spec")
+	dropDefault(nestedMap(template, "metadata"), "creationTimestamp", nil)
+	spec := nestedMap(template, "spec")
 	dropDefault(spec, "restartPolicy", "Always")
 	dropDefault(spec, "dnsPolicy", "ClusterFirst")
 	dropDefault(spec, "schedulerName", "default-scheduler")
 	dropDefault(spec, "securityContext", map[string]any{})
 	dropDefault(spec, "terminationGracePeriodSeconds", int64(30))
 	delete(spec, "serviceAccount") // deprecated alias of serviceAccountName
-	for _, v := range items(spec, "volumes") {
+	for _, v := range nestedObjects(spec, "volumes") {
 		for _, source := range []string{"configMap", "secret", "downwardAPI", "projected"} {
-			dropDefault(fields(v, source), "defaultMode", int64(420))
+			dropDefault(nestedMap(v, source), "defaultMode", int64(420))
 		}
-		dropDefault(fields(v, "hostPath"), "type", "")
+		dropDefault(nestedMap(v, "hostPath"), "type", "")
 	}
 	for _, kind := range []string{"initContainers", "containers"} {
-		for _, c := range items(spec, kind) {
+		for _, c := range nestedObjects(spec, kind) {
 			trimContainer(c)
 		}
 	}
@@ -102,29 +102,29 @@ func trimContainer(c map[string]any) {
 	dropDefault(c, "terminationMessagePath", "/dev/termination-log")
 	dropDefault(c, "terminationMessagePolicy", "File")
 	dropDefault(c, "resources", map[string]any{})
-	dropDefault(c, "imagePullPolicy", pullPolicy(text(c, "image")))
-	for _, e := range items(c, "env") {
-		dropDefault(fields(e, "valueFrom", "fieldRef"), "apiVersion", "v1")
+	dropDefault(c, "imagePullPolicy", defaultImagePullPolicy(nestedString(c, "image")))
+	for _, e := range nestedObjects(c, "env") {
+		dropDefault(nestedMap(e, "valueFrom", "fieldRef"), "apiVersion", "v1")
 	}
-	for _, p := range items(c, "ports") {
+	for _, p := range nestedObjects(c, "ports") {
 		dropDefault(p, "protocol", "TCP")
 	}
 	for _, name := range []string{"livenessProbe", "readinessProbe", "startupProbe"} {
-		probe := fields(c, name)
+		probe := nestedMap(c, name)
 		dropDefault(probe, "timeoutSeconds", int64(1))
 		dropDefault(probe, "periodSeconds", int64(10))
 		dropDefault(probe, "successThreshold", int64(1))
 		dropDefault(probe, "failureThreshold", int64(3))
-		dropDefault(fields(probe, "httpGet"), "scheme", "HTTP")
-		dropDefault(fields(probe, "grpc"), "service", "")
+		dropDefault(nestedMap(probe, "httpGet"), "scheme", "HTTP")
+		dropDefault(nestedMap(probe, "grpc"), "service", "")
 	}
-	for _, moment := range []string{"postStart", "preStop"} {
-		dropDefault(fields(c, "lifecycle", moment, "httpGet"), "scheme", "HTTP")
+	for _, hookName := range []string{"postStart", "preStop"} {
+		dropDefault(nestedMap(c, "lifecycle", hookName, "httpGet"), "scheme", "HTTP")
 	}
 }
 
-// pullPolicy returns Always for an untagged or latest image.
-func pullPolicy(image string) string {
+// defaultImagePullPolicy returns Always for an untagged or latest image.
+func defaultImagePullPolicy(image string) string {
 	if strings.Contains(image, "@") {
 		return "IfNotPresent"
 	}
@@ -148,7 +148,7 @@ func trimService(spec map[string]any) {
 	dropDefault(spec, "allocateLoadBalancerNodePorts", true)
 	dropDefault(spec, "sessionAffinity", "None")
 	dropDefault(spec, "type", "ClusterIP")
-	for _, p := range items(spec, "ports") {
+	for _, p := range nestedObjects(spec, "ports") {
 		dropDefault(p, "protocol", "TCP")
 		dropDefault(p, "targetPort", p["port"])
 		delete(p, "nodePort")

@@ -13,34 +13,34 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// rule is an ingress or egress rule.
-type rule struct {
+// networkPolicyRule is an ingress or egress rule.
+type networkPolicyRule struct {
 	peers []networkingv1.NetworkPolicyPeer
 	ports []networkingv1.NetworkPolicyPort
 }
 
-// checkPolicies refuses NetworkPolicies that block traffic between the replicas of different clusters. Selectors only match local pods,
-// and the connectivity probes lack the database's labels, so they would not detect this.
-func (w *way) checkPolicies() {
+// checkNetworkPolicies refuses NetworkPolicies that block traffic between the replicas of different clusters. Selectors only match local
+// pods, and the connectivity probes lack the database's labels, so they would not detect this.
+func (w *regionExpansion) checkNetworkPolicies() {
 	for _, c := range w.clusters {
 		for _, direction := range []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress} {
-			names, rules := w.policies(c, direction)
+			names, rules := w.applicablePolicies(c, direction)
 			for _, other := range w.clusters {
 				if len(names) == 0 || other.Name == c.Name {
 					continue
 				}
-				ranges, _ := other.Offers.Pods.Ranges(nil)
-				if closed := w.closed(rules, other.Offers.Pods.Used().Ranges); len(closed) > 0 {
-					w.refuse(c.Name, "NetworkPolicy %s blocks traffic with the pods of %s. Add an %s rule with an ipBlock for %s on "+
-						"port %s", strings.Join(names, ", "), other.Name, strings.ToLower(string(direction)), cmp.Or(joined(ranges),
-						"their pod CIDRs"), strings.Join(closed, " and "))
+				ranges, _ := other.Offers.Pods.InferCIDRs(nil)
+				if blocked := w.blockedPeerPorts(rules, other.Offers.Pods.UsedRanges().Ranges); len(blocked) > 0 {
+					w.addRefusal(c.Name, "NetworkPolicy %s blocks traffic with the pods of %s. Add an %s rule with an ipBlock for %s on "+
+						"port %s", strings.Join(names, ", "), other.Name, strings.ToLower(string(direction)), cmp.Or(joinCIDRs(ranges),
+						"their pod CIDRs"), strings.Join(blocked, " and "))
 				}
 			}
 		}
 	}
 }
 
-func joined(ranges []netip.Prefix) string {
+func joinCIDRs(ranges []netip.Prefix) string {
 	out := make([]string, len(ranges))
 	for i, r := range ranges {
 		out[i] = r.String()
@@ -48,35 +48,36 @@ func joined(ranges []netip.Prefix) string {
 	return strings.Join(out, " and ")
 }
 
-// policies returns the names and rules of the policies that select the database's pods in one direction.
-func (w *way) policies(c collected, direction networkingv1.PolicyType) (names []string, rules []rule) {
+// applicablePolicies returns the names and rules of the policies that select the database's pods in one direction.
+func (w *regionExpansion) applicablePolicies(c clusterInventory, direction networkingv1.PolicyType) (names []string,
+	rules []networkPolicyRule) {
 	for _, object := range c.Policies {
 		var p networkingv1.NetworkPolicy
 		if runtime.DefaultUnstructuredConverter.FromUnstructured(object, &p) != nil || !slices.Contains(p.Spec.PolicyTypes, direction) {
 			continue
 		}
 		if s := p.Spec.PodSelector; len(s.MatchLabels)+len(s.MatchExpressions) > 0 &&
-			!w.clusters[0].selectedBy(fields(object, "spec", "podSelector")) {
+			!w.clusters[0].matchesLabelSelector(nestedMap(object, "spec", "podSelector")) {
 			continue
 		}
 		names = append(names, p.Name)
 		if direction == networkingv1.PolicyTypeIngress {
 			for _, r := range p.Spec.Ingress {
-				rules = append(rules, rule{r.From, r.Ports})
+				rules = append(rules, networkPolicyRule{r.From, r.Ports})
 			}
 			continue
 		}
 		for _, r := range p.Spec.Egress {
-			rules = append(rules, rule{r.To, r.Ports})
+			rules = append(rules, networkPolicyRule{r.To, r.Ports})
 		}
 	}
 	slices.Sort(names)
 	return names, rules
 }
 
-// closed returns the peer ports that no rule opens to these pod ranges or, if the ranges are unknown, to any ipBlock.
-func (w *way) closed(rules []rule, pods []netip.Prefix) []string {
-	facts := w.db.facts()
+// blockedPeerPorts returns the peer ports that no rule opens to these pod ranges or, if the ranges are unknown, to any ipBlock.
+func (w *regionExpansion) blockedPeerPorts(rules []networkPolicyRule, pods []netip.Prefix) []string {
+	facts := w.db.profileFacts()
 	ports := []int{facts.SeedPort}
 	for name := range maps.Values(facts.Running.URLs) {
 		ports = append(ports, facts.Ports[name])
@@ -87,34 +88,35 @@ func (w *way) closed(rules []rule, pods []netip.Prefix) []string {
 		var peers []networkingv1.NetworkPolicyPeer
 		all := false
 		for _, r := range rules {
-			if len(r.ports) == 0 || slices.ContainsFunc(r.ports, func(p networkingv1.NetworkPolicyPort) bool { return w.opens(p, port) }) {
+			if len(r.ports) == 0 || slices.ContainsFunc(r.ports,
+				func(p networkingv1.NetworkPolicyPort) bool { return w.policyPortMatches(p, port) }) {
 				peers, all = append(peers, r.peers...), all || len(r.peers) == 0
 			}
 		}
-		if !all && !admits(peers, pods) {
+		if !all && !ipBlocksAdmitPods(peers, pods) {
 			out = append(out, strconv.Itoa(port))
 		}
 	}
 	return out
 }
 
-// opens reports whether a rule's port entry covers a TCP port of the database container.
-func (w *way) opens(p networkingv1.NetworkPolicyPort, port int) bool {
+// policyPortMatches reports whether a rule's port entry covers a TCP port of the database container.
+func (w *regionExpansion) policyPortMatches(p networkingv1.NetworkPolicyPort, port int) bool {
 	switch {
 	case p.Protocol != nil && *p.Protocol != "TCP":
 		return false
 	case p.Port == nil:
 		return true
 	case p.Port.Type == intstr.String:
-		return slices.ContainsFunc(items(w.container(w.clusters[0]), "ports"), func(own map[string]any) bool {
-			return text(own, "name") == p.Port.StrVal && number(own, 0, "containerPort") == port
+		return slices.ContainsFunc(nestedObjects(w.databaseContainer(w.clusters[0]), "ports"), func(containerPort map[string]any) bool {
+			return nestedString(containerPort, "name") == p.Port.StrVal && nestedInt(containerPort, 0, "containerPort") == port
 		})
 	}
 	return p.Port.IntValue() == port || p.EndPort != nil && p.Port.IntValue() <= port && port <= int(*p.EndPort)
 }
 
-// admits reports whether the peers' ipBlocks cover each pod range of the primary IP family.
-func admits(peers []networkingv1.NetworkPolicyPeer, pods []netip.Prefix) bool {
+// ipBlocksAdmitPods reports whether the peers' ipBlocks cover each pod range of the primary IP family.
+func ipBlocksAdmitPods(peers []networkingv1.NetworkPolicyPeer, pods []netip.Prefix) bool {
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p networkingv1.NetworkPolicyPeer) bool { return p.IPBlock == nil })
 	return len(peers) > 0 && !slices.ContainsFunc(pods, func(r netip.Prefix) bool {
 		has := func(cidr string) bool {

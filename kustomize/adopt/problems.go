@@ -7,18 +7,19 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// problemsOf reports everything that must be fixed before the StatefulSets can be adopted.
-func problemsOf(clusters []Cluster, sets []string) error {
+// checkAdoptable reports everything that must be fixed before the StatefulSets can be adopted.
+func checkAdoptable(clusters []Cluster, statefulSets []string) error {
 	var problems *multierror.Error
 	for _, c := range clusters {
 		found := 0
-		for _, set := range ofKind(c.Objects, "StatefulSet") {
-			if !slices.Contains(sets, nameOf(set)) {
+		for _, sts := range filterByKind(c.Objects, "StatefulSet") {
+			if !slices.Contains(statefulSets, objectName(sts)) {
 				continue
 			}
 			found++
-			for _, problem := range setProblems(c, set) {
-				problems = multierror.Append(problems, fmt.Errorf("%s: StatefulSet %s/%s %w", c.Name, c.Namespace, nameOf(set), problem))
+			for _, problem := range statefulSetProblems(c, sts) {
+				problems = multierror.Append(problems, fmt.Errorf("%s: StatefulSet %s/%s %w", c.Name, c.Namespace, objectName(sts),
+					problem))
 			}
 		}
 		if found == 0 {
@@ -29,47 +30,47 @@ func problemsOf(clusters []Cluster, sets []string) error {
 	if problems == nil {
 		return nil
 	}
-	return &Unfit{problems}
+	return &NotAdoptableError{problems}
 }
 
-func setProblems(c Cluster, set map[string]any) []error {
+func statefulSetProblems(c Cluster, sts map[string]any) []error {
 	var errs []error
 	add := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	replicas := number(set, 1, "spec", "replicas")
-	if text(set, "spec", "updateStrategy", "type") == "OnDelete" {
+	replicas := nestedInt(sts, 1, "spec", "replicas")
+	if nestedString(sts, "spec", "updateStrategy", "type") == "OnDelete" {
 		add("has updateStrategy OnDelete, but quorate needs RollingUpdate to update one replica at a time. To switch without restarting "+
 			"pods, run: kubectl --context %s -n %s patch statefulset %s --type merge -p "+
 			"'{\"spec\":{\"updateStrategy\":{\"type\":\"RollingUpdate\",\"rollingUpdate\":{\"partition\":%d}}}}'", c.Context,
-			c.Namespace, nameOf(set), replicas)
+			c.Namespace, objectName(sts), replicas)
 	}
-	current, update := text(set, "status", "currentRevision"), text(set, "status", "updateRevision")
+	current, update := nestedString(sts, "status", "currentRevision"), nestedString(sts, "status", "updateRevision")
 	switch {
-	case number(set, 0, "status", "observedGeneration") < number(set, 0, "metadata", "generation"):
+	case nestedInt(sts, 0, "status", "observedGeneration") < nestedInt(sts, 0, "metadata", "generation"):
 		add("was just modified, and its controller has not processed the change yet. Wait a few seconds, then re-run the command")
 	case replicas > 0 && current != update:
 		add("has a rolling update in progress (revision %s → %s), which may be stalled. Finish or roll back the update before adopting. "+
 			"To check its progress, run: kubectl --context %s -n %s rollout status statefulset %s", current, update, c.Context,
-			c.Namespace, nameOf(set))
+			c.Namespace, objectName(sts))
 	}
-	if start := number(set, 0, "spec", "ordinals", "start"); start != 0 {
+	if start := nestedInt(sts, 0, "spec", "ordinals", "start"); start != 0 {
 		add("cannot be adopted: its ordinals start at %d (spec.ordinals.start), but quorate requires them to start at 0", start)
 	}
-	if text(set, "spec", "serviceName") == "" {
+	if nestedString(sts, "spec", "serviceName") == "" {
 		add("cannot be adopted: it has no governing Service (spec.serviceName, an immutable field), which quorate needs to discover pod " +
 			"addresses")
 	}
-	for _, owner := range owners(set) {
+	for _, owner := range describeOwners(sts) {
 		add("is owned by %s, whose controller would revert quorate's changes. To adopt the StatefulSet, first stop that controller from "+
 			"managing it and remove the owner reference", owner)
 	}
 	return errs
 }
 
-// owners returns the kind and name of each owner reference, sorted.
-func owners(object map[string]any) []string {
+// describeOwners returns the kind and name of each owner reference, sorted.
+func describeOwners(object map[string]any) []string {
 	var out []string
-	for _, o := range items(object, "metadata", "ownerReferences") {
-		out = append(out, text(o, "kind")+" "+text(o, "name"))
+	for _, o := range nestedObjects(object, "metadata", "ownerReferences") {
+		out = append(out, nestedString(o, "kind")+" "+nestedString(o, "name"))
 	}
 	slices.Sort(out)
 	return out

@@ -13,26 +13,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// adopted is the parsed topology and the objects that its overlays build.
-type adopted struct {
-	topology *regions.Topology
-	sets     map[string]map[string]any // by cluster
-	notes    []string
-	objects  map[string][]map[string]any // by cluster
-	profile  kustomize.Profile
+// adoptionResult is the parsed topology and the objects that its overlays build.
+type adoptionResult struct {
+	topology     *regions.Topology
+	statefulSets map[string]map[string]any // by cluster
+	notes        []string
+	objects      map[string][]map[string]any // by cluster
+	profile      kustomize.Profile
 }
 
-// adopts converts live objects to built ones, like `quorate adopt` followed by `quorate plan`.
-func adopts(t *testing.T, cs []adopt.Cluster, o adopt.Options) adopted {
+// mustAdopt converts live objects to built ones, like `quorate adopt` followed by `quorate plan`.
+func mustAdopt(t *testing.T, cs []adopt.Cluster, o adopt.Options) adoptionResult {
 	t.Helper()
-	result, err := adopt.Files(cs, o)
+	result, err := adopt.GenerateFiles(cs, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return built(t, result, "topology.yaml")
+	return buildGeneratedTopology(t, result, "topology.yaml")
 }
 
-func built(t *testing.T, result adopt.Result, file string) adopted {
+func buildGeneratedTopology(t *testing.T, result adopt.Result, file string) adoptionResult {
 	t.Helper()
 	top, problems := regions.Parse(result.Files[file], file)
 	if errs := problems.Errors(); len(errs) > 0 {
@@ -42,15 +42,16 @@ func built(t *testing.T, result adopt.Result, file string) adopted {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rendering, err := kustomize.Render(top, profile, below("base/", result.Files))
+	rendering, err := kustomize.Render(top, profile, subdirFS("base/", result.Files))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if problems := rendering.AddNamed(top, below("", result.Files)); len(problems) > 0 {
+	if problems := rendering.AddReferencedFiles(top, subdirFS("", result.Files)); len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	out := adopted{
-		topology: top, sets: map[string]map[string]any{}, notes: result.Notes, objects: map[string][]map[string]any{}, profile: profile,
+	out := adoptionResult{
+		topology: top, statefulSets: map[string]map[string]any{}, notes: result.Notes, objects: map[string][]map[string]any{},
+		profile: profile,
 	}
 	for _, overlay := range rendering.Overlays {
 		stream, err := build.Build(rendering.Files, overlay.Dir)
@@ -64,14 +65,14 @@ func built(t *testing.T, result adopt.Result, file string) adopted {
 		out.objects[overlay.Cluster] = objects
 		for _, o := range objects {
 			if o["kind"] == "StatefulSet" {
-				out.sets[overlay.Cluster] = o
+				out.statefulSets[overlay.Cluster] = o
 			}
 		}
 	}
 	return out
 }
 
-func below(dir string, files map[string][]byte) fs.FS {
+func subdirFS(dir string, files map[string][]byte) fs.FS {
 	out := fstest.MapFS{}
 	for name, data := range files {
 		if rest, ok := strings.CutPrefix(name, dir); ok {
@@ -81,8 +82,8 @@ func below(dir string, files map[string][]byte) fs.FS {
 	return out
 }
 
-func containerOf(t *testing.T, set map[string]any) map[string]any {
+func firstContainer(t *testing.T, sts map[string]any) map[string]any {
 	t.Helper()
-	spec := set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
+	spec := sts["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
 	return spec["containers"].([]any)[0].(map[string]any)
 }

@@ -2,30 +2,30 @@ package adopt
 
 import "slices"
 
-// references are the names of the objects that pod templates reference.
-type references struct {
-	services, configMaps, accounts, secrets []string // sorted and deduplicated
+// podReferences are the names of the objects that pod templates reference.
+type podReferences struct {
+	services, configMaps, serviceAccounts, secrets []string // sorted and deduplicated
 }
 
-func referencesOf(sets []map[string]any) references {
-	var r references
-	for _, set := range sets {
-		r.services = append(r.services, text(set, "spec", "serviceName"))
-		spec := fields(set, "spec", "template", "spec")
-		if account := text(spec, "serviceAccountName"); account != "default" { // exists in every namespace
-			r.accounts = append(r.accounts, account)
+func collectPodReferences(statefulSets []map[string]any) podReferences {
+	var r podReferences
+	for _, sts := range statefulSets {
+		r.services = append(r.services, nestedString(sts, "spec", "serviceName"))
+		spec := nestedMap(sts, "spec", "template", "spec")
+		if account := nestedString(spec, "serviceAccountName"); account != "default" { // exists in every namespace
+			r.serviceAccounts = append(r.serviceAccounts, account)
 		}
-		for _, s := range items(spec, "imagePullSecrets") {
-			r.secrets = append(r.secrets, text(s, "name"))
+		for _, s := range nestedObjects(spec, "imagePullSecrets") {
+			r.secrets = append(r.secrets, nestedString(s, "name"))
 		}
-		for _, v := range items(spec, "volumes") {
-			r.volume(v)
+		for _, v := range nestedObjects(spec, "volumes") {
+			r.addVolumeRefs(v)
 		}
-		for _, c := range slices.Concat(items(spec, "initContainers"), items(spec, "containers")) {
-			r.container(c)
+		for _, c := range slices.Concat(nestedObjects(spec, "initContainers"), nestedObjects(spec, "containers")) {
+			r.addEnvRefs(c)
 		}
 	}
-	for _, list := range []*[]string{&r.services, &r.configMaps, &r.accounts, &r.secrets} {
+	for _, list := range []*[]string{&r.services, &r.configMaps, &r.serviceAccounts, &r.secrets} {
 		*list = slices.DeleteFunc(*list, func(s string) bool { return s == "" })
 		slices.Sort(*list)
 		*list = slices.Compact(*list)
@@ -33,22 +33,22 @@ func referencesOf(sets []map[string]any) references {
 	return r
 }
 
-func (r *references) volume(v map[string]any) {
-	r.configMaps = append(r.configMaps, text(v, "configMap", "name"))
-	r.secrets = append(r.secrets, text(v, "secret", "secretName"))
-	for _, source := range items(v, "projected", "sources") {
-		r.configMaps = append(r.configMaps, text(source, "configMap", "name"))
-		r.secrets = append(r.secrets, text(source, "secret", "name"))
+func (r *podReferences) addVolumeRefs(v map[string]any) {
+	r.configMaps = append(r.configMaps, nestedString(v, "configMap", "name"))
+	r.secrets = append(r.secrets, nestedString(v, "secret", "secretName"))
+	for _, source := range nestedObjects(v, "projected", "sources") {
+		r.configMaps = append(r.configMaps, nestedString(source, "configMap", "name"))
+		r.secrets = append(r.secrets, nestedString(source, "secret", "name"))
 	}
 }
 
-func (r *references) container(c map[string]any) {
-	for _, e := range items(c, "env") {
-		r.configMaps = append(r.configMaps, text(e, "valueFrom", "configMapKeyRef", "name"))
-		r.secrets = append(r.secrets, text(e, "valueFrom", "secretKeyRef", "name"))
+func (r *podReferences) addEnvRefs(c map[string]any) {
+	for _, e := range nestedObjects(c, "env") {
+		r.configMaps = append(r.configMaps, nestedString(e, "valueFrom", "configMapKeyRef", "name"))
+		r.secrets = append(r.secrets, nestedString(e, "valueFrom", "secretKeyRef", "name"))
 	}
-	for _, e := range items(c, "envFrom") {
-		r.configMaps = append(r.configMaps, text(e, "configMapRef", "name"))
-		r.secrets = append(r.secrets, text(e, "secretRef", "name"))
+	for _, e := range nestedObjects(c, "envFrom") {
+		r.configMaps = append(r.configMaps, nestedString(e, "configMapRef", "name"))
+		r.secrets = append(r.secrets, nestedString(e, "secretRef", "name"))
 	}
 }

@@ -8,41 +8,42 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
-const rotatorNames = "bank-cockroachdb-rotate-self-signer bank-cockroachdb-rotate-self-signer-client"
+const rotatorCronJobNames = "bank-cockroachdb-rotate-self-signer bank-cockroachdb-rotate-self-signer-client"
 
 // selfSignedChart returns the Helm chart with TLS and the self-signer's CronJobs, after edits to the CronJobs.
-func selfSignedChart(t *testing.T, edits ...string) move {
+func selfSignedChart(t *testing.T, edits ...string) expansionFixture {
 	t.Helper()
-	m := moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3", "--insecure", "--certs-dir=/certs")
-	m.from[0].CronJobs = moving(t, published+"helm-self-signer.yaml", edits...).from[0].Objects
+	m := newExpansionFixture(t, upstreamManifestsDir+"helm.yaml", "replicas: 1", "replicas: 3", "--insecure", "--certs-dir=/certs")
+	m.sources[0].CronJobs = newExpansionFixture(t, upstreamManifestsDir+"helm-self-signer.yaml", edits...).sources[0].Objects
 	return m
 }
 
-func TestActiveCertificateRotatorsRefuseSpreading(t *testing.T) {
-	selfSignedChart(t).refused(t, rotatorNames)
+func TestActiveCertRotatorsBlockExpansion(t *testing.T) {
+	selfSignedChart(t).assertRefused(t, rotatorCronJobNames)
 	const suspendedButRunning = "status: {active: [{name: job}]}\nspec:\n  suspend: true\n  schedule:"
-	selfSignedChart(t, "spec:\n  schedule:", suspendedButRunning).refused(t, rotatorNames)
+	selfSignedChart(t, "spec:\n  schedule:", suspendedButRunning).assertRefused(t, rotatorCronJobNames)
 
 	generic := selfSignedChart(t)
 	generic.Unasked = "no root certificate"
-	generic.refused(t, rotatorNames)
-	generic.refused(t, generic.Unasked)
+	generic.assertRefused(t, rotatorCronJobNames)
+	generic.assertRefused(t, generic.Unasked)
 
 	generic.Into = nil
-	result, err := adopt.Files(generic.from, generic.Options)
+	result, err := adopt.GenerateFiles(generic.sources, generic.Options)
 	assert.NilError(t, err)
-	assert.Check(t, adopted{notes: result.Notes}.says(rotatorNames), "adopting without --into must warn: %v", result.Notes)
+	assert.Check(t, adoptionResult{notes: result.Notes}.notesContain(rotatorCronJobNames), "adopting without --into must warn: %v",
+		result.Notes)
 }
 
-func TestOtherCronJobsAllowSpreading(t *testing.T) {
+func TestOtherCronJobsAllowExpansion(t *testing.T) {
 	for name, edits := range map[string][]string{
 		"suspended":           {"  schedule:", "  suspend: true\n  schedule:"},
 		"another StatefulSet": {"value: bank-cockroachdb", "value: other"},
 		"another command":     {"[rotate,", "[backup,"},
 	} {
-		assert.Check(t, !selfSignedChart(t, edits...).arrives(t).says("CronJob"), name)
+		assert.Check(t, !selfSignedChart(t, edits...).mustExpand(t).notesContain("CronJob"), name)
 	}
 	forbidden := selfSignedChart(t)
-	forbidden.from[0].CronJobs, forbidden.from[0].CronJobsForbidden = nil, true
-	assert.Check(t, forbidden.arrives(t).says("CronJobs"))
+	forbidden.sources[0].CronJobs, forbidden.sources[0].CronJobsForbidden = nil, true
+	assert.Check(t, forbidden.mustExpand(t).notesContain("CronJobs"))
 }

@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	published = "../../cmd/internal/e2e/testdata/adopt/"
-	script    = "testdata/script.yaml"
-	vendors   = published + "one-cluster.yaml"
+	upstreamManifestsDir    = "../../cmd/internal/e2e/testdata/adopt/"
+	etcdScriptManifest      = "testdata/script.yaml"
+	cockroachVendorManifest = upstreamManifestsDir + "one-cluster.yaml"
 )
 
-// move is a database in one cluster, and two clusters to expand it to.
-type move struct {
-	from []adopt.Cluster
+// expansionFixture is a database in one cluster, and two clusters to expand it to.
+type expansionFixture struct {
+	sources []adopt.Cluster
 	adopt.Options
 }
 
-// moving loads manifests and applies edits, which are pairs of old and new text.
-func moving(t *testing.T, file string, edits ...string) move {
+// newExpansionFixture loads manifests and applies edits, which are pairs of old and new text.
+func newExpansionFixture(t *testing.T, file string, edits ...string) expansionFixture {
 	t.Helper()
 	data, err := os.ReadFile(file)
 	assert.NilError(t, err)
@@ -47,28 +47,28 @@ func moving(t *testing.T, file string, edits ...string) move {
 			Offers: regions.ClusterResources{StorageClasses: []regions.StorageClass{{Name: "standard", Default: true}}},
 		}
 	}
-	m := move{from: []adopt.Cluster{cluster("usw1", "us-west1")}}
-	m.from[0].Objects = objects
+	m := expansionFixture{sources: []adopt.Cluster{cluster("usw1", "us-west1")}}
+	m.sources[0].Objects = objects
 	m.Zone, m.Into = "bank.example.com", []adopt.Cluster{cluster("use1", "us-east1"), cluster("euw1", "europe-west1")}
 	return m
 }
 
-// arrives generates and builds the expanded topology.
-func (m move) arrives(t *testing.T) adopted {
+// mustExpand generates and builds the expanded topology.
+func (m expansionFixture) mustExpand(t *testing.T) adoptionResult {
 	t.Helper()
-	result, err := adopt.Files(m.from, m.Options)
+	result, err := adopt.GenerateFiles(m.sources, m.Options)
 	assert.NilError(t, err)
-	return built(t, result, adopt.SpreadFile)
+	return buildGeneratedTopology(t, result, adopt.RegionExpansionFile)
 }
 
-func (a adopted) refusals() (codes []string) {
+func (a adoptionResult) planRefusalCodes() (codes []string) {
 	for _, r := range planner.Build(planner.Input{Topology: a.topology, Profile: a.profile, Desired: a.objects, Offline: true}).Refusals {
 		codes = append(codes, r.Code)
 	}
 	return codes
 }
 
-func (a adopted) layout() string {
+func (a adoptionResult) replicaLayout() string {
 	var sizes []string
 	for _, name := range []string{"usw1", "use1", "euw1", "usw2"} {
 		if c, found := a.topology.ClusterByName(name); found {
@@ -78,61 +78,68 @@ func (a adopted) layout() string {
 	return strings.Join(sizes, "+")
 }
 
-const fromConfigMap = "        envFrom: [{configMapRef: {name: settings}}]\n        env: [{name: SERVICE"
+const envFromConfigMapYAML = "        envFrom: [{configMapRef: {name: settings}}]\n        env: [{name: SERVICE"
 
 // Each installation gets its profile and a component that the planner accepts.
-func TestForms(t *testing.T) {
+func TestCommonInstallationsCanBeExpanded(t *testing.T) {
 	const full = ".{namespace}.svc.cluster.local"
 	for name, c := range map[string]struct {
-		move
+		expansionFixture
 		profile, advertised, layout string
 	}{
-		"the vendor's": {moving(t, vendors), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3"},
+		"the vendor's": {newExpansionFixture(t, cockroachVendorManifest), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3"},
 		"the vendor's, insecure": {
-			moving(t, vendors, "--certs-dir /cockroach/cockroach-certs", "--insecure"), "cockroachdb", "{pod}.cockroachdb" + full, "3+3+3",
+			newExpansionFixture(t, cockroachVendorManifest, "--certs-dir /cockroach/cockroach-certs", "--insecure"), "cockroachdb",
+			"{pod}.cockroachdb" + full, "3+3+3",
 		},
 		"Helm": {
-			moving(t, published+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb", "{pod}.bank-cockroachdb" + full,
+			newExpansionFixture(t, upstreamManifestsDir+"helm.yaml", "replicas: 1", "replicas: 3"), "cockroachdb",
+			"{pod}.bank-cockroachdb" + full,
 			"3+3+3",
 		},
-		"etcd.io":   {moving(t, published+"etcd.yaml"), "etcd", "{pod}.etcd", "1+1+1"},
-		"variables": {moving(t, published+"etcd-variables.yaml"), "etcd", "{pod}.store-peers" + full, "1+1+1"},
+		"etcd.io":   {newExpansionFixture(t, upstreamManifestsDir+"etcd.yaml"), "etcd", "{pod}.etcd", "1+1+1"},
+		"variables": {newExpansionFixture(t, upstreamManifestsDir+"etcd-variables.yaml"), "etcd", "{pod}.store-peers" + full, "1+1+1"},
 		"entry point": {
-			moving(t, published+"etcd-variables.yaml", "command: [/usr/local/bin/etcd]", ""), "etcd", "{pod}.store-peers" + full, "1+1+1",
+			newExpansionFixture(t, upstreamManifestsDir+"etcd-variables.yaml", "command: [/usr/local/bin/etcd]", ""), "etcd",
+			"{pod}.store-peers" + full, "1+1+1",
 		},
-		"script": {moving(t, script, "replicas: 3", "replicas: 5"), "etcd", "{pod}.peers", "2+2+1"},
-		"ConfigMap": {moving(t, script, "        env: [{name: SERVICE", fromConfigMap, "--listen-peer-urls http://0.0.0.0:2380", "",
+		"script": {newExpansionFixture(t, etcdScriptManifest, "replicas: 3", "replicas: 5"), "etcd", "{pod}.peers", "2+2+1"},
+		"ConfigMap": {newExpansionFixture(t, etcdScriptManifest, "        env: [{name: SERVICE", envFromConfigMapYAML,
+			"--listen-peer-urls http://0.0.0.0:2380", "",
 			"---\n", "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, "+
 				"data: {ETCD_LISTEN_PEER_URLS: 'http://0.0.0.0:2380', "+
 				"ETCD_INITIAL_CLUSTER_STATE: new, ETCD_NAME: a}}\n---\n"), "etcd", "{pod}.peers", "1+1+1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			result, err := adopt.Files(c.from, c.Options)
+			result, err := adopt.GenerateFiles(c.sources, c.Options)
 			assert.NilError(t, err)
-			now, then := built(t, result, "topology.yaml"), built(t, result, adopt.SpreadFile)
-			assert.Equal(t, now.topology.Spec.Profile, c.profile)
-			assert.Equal(t, now.topology.Spec.Advertised, c.advertised)
-			assert.Equal(t, then.layout(), c.layout)
-			assert.Equal(t, then.topology.Spec.Survive.Failure, regions.FailureRegion)
-			assert.Check(t, then.refusals() == nil, then.refusals())
-			variablesAreWhole(t, containerOf(t, then.sets["euw1"]))
+			current, expanded := buildGeneratedTopology(t, result, "topology.yaml"), buildGeneratedTopology(t, result,
+				adopt.RegionExpansionFile)
+			assert.Equal(t, current.topology.Spec.Profile, c.profile)
+			assert.Equal(t, current.topology.Spec.Advertised, c.advertised)
+			assert.Equal(t, expanded.replicaLayout(), c.layout)
+			assert.Equal(t, expanded.topology.Spec.Survive.Failure, regions.FailureRegion)
+			assert.Check(t, expanded.planRefusalCodes() == nil, expanded.planRefusalCodes())
+			assertValidEnvVars(t, firstContainer(t, expanded.statefulSets["euw1"]))
 
 			c.Into = nil
-			before, err := adopt.Files(c.from, c.Options)
+			before, err := adopt.GenerateFiles(c.sources, c.Options)
 			assert.NilError(t, err)
 			for file, data := range before.Files {
 				assert.Equal(t, string(result.Files[file]), string(data), "--into changes "+file)
 			}
 			if strings.Contains(string(result.Files["spread/statefulset.yaml"]), "--") {
-				result.Files[adopt.SpreadFile] = []byte(strings.Replace(string(result.Files[adopt.SpreadFile]), "[./spread]", "[]", 1))
-				assert.Check(t, slices.Contains(built(t, result, adopt.SpreadFile).refusals(), "not-spread"))
+				result.Files[adopt.RegionExpansionFile] = []byte(strings.Replace(string(result.Files[adopt.RegionExpansionFile]),
+					"[./spread]", "[]", 1))
+				assert.Check(t, slices.Contains(buildGeneratedTopology(t, result, adopt.RegionExpansionFile).planRefusalCodes(),
+					"not-spread"))
 			}
 		})
 	}
 }
 
-// variablesAreWhole checks that each variable has one source and only references earlier variables.
-func variablesAreWhole(t *testing.T, container map[string]any) {
+// assertValidEnvVars checks that each variable has one source and only references earlier variables.
+func assertValidEnvVars(t *testing.T, container map[string]any) {
 	t.Helper()
 	env := container["env"].([]any)
 	for i, item := range env {
@@ -145,22 +152,22 @@ func variablesAreWhole(t *testing.T, container map[string]any) {
 	}
 }
 
-func TestSpreadFiles(t *testing.T) {
-	m := moving(t, script)
-	result, err := adopt.Files(m.from, m.Options)
+func TestExpansionFilesGolden(t *testing.T) {
+	m := newExpansionFixture(t, etcdScriptManifest)
+	result, err := adopt.GenerateFiles(m.sources, m.Options)
 	assert.NilError(t, err)
-	for _, name := range []string{adopt.SpreadFile, "spread/kustomization.yaml", "spread/statefulset.yaml"} {
+	for _, name := range []string{adopt.RegionExpansionFile, "spread/kustomization.yaml", "spread/statefulset.yaml"} {
 		golden.Assert(t, string(result.Files[name]), filepath.Join("golden", name))
 	}
 }
 
-func TestLayouts(t *testing.T) {
+func TestExpansionReplicaLayouts(t *testing.T) {
 	for _, c := range []struct {
-		now      string
-		given    map[string]int
-		into     int
-		layout   string
-		survives regions.Failure
+		current   string
+		requested map[string]int
+		into      int
+		layout    string
+		survives  regions.Failure
 	}{
 		{"1", nil, 2, "1+1+1", regions.FailureRegion},
 		{"7", nil, 2, "3+2+2", regions.FailureRegion},
@@ -169,22 +176,24 @@ func TestLayouts(t *testing.T) {
 		{"3", nil, 1, "2+1", regions.FailureNode},
 		{"3", nil, 3, "1+2+1+1", regions.FailureRegion},
 	} {
-		m := moving(t, script, "replicas: 3", "replicas: "+c.now)
+		m := newExpansionFixture(t, etcdScriptManifest, "replicas: 3", "replicas: "+c.current)
 		m.Into = append(m.Into, adopt.Cluster{Name: "usw2", Context: "usw2", Region: "us-west1", Namespace: "bank"})[:c.into]
-		m.Replicas = c.given
-		a := m.arrives(t)
-		assert.Check(t, a.layout() == c.layout && a.topology.Spec.Survive.Failure == c.survives, "%v: %s, %s", c, a.layout(),
+		m.Replicas = c.requested
+		a := m.mustExpand(t)
+		assert.Check(t, a.replicaLayout() == c.layout && a.topology.Spec.Survive.Failure == c.survives, "%v: %s, %s", c, a.replicaLayout(),
 			a.topology.Spec.Survive.Failure)
-		assert.Equal(t, a.says("loss of a region"), c.survives != regions.FailureRegion)
+		assert.Equal(t, a.notesContain("loss of a region"), c.survives != regions.FailureRegion)
 	}
 }
 
-func (a adopted) says(word string) bool { return strings.Contains(strings.Join(a.notes, "\n"), word) }
+func (a adoptionResult) notesContain(word string) bool {
+	return strings.Contains(strings.Join(a.notes, "\n"), word)
+}
 
 // Expansion is refused, and both the refusal and the notes give the reason.
-func TestGenericEtcd(t *testing.T) {
+func TestUnsupportedEtcdFallsBackToGeneric(t *testing.T) {
 	const hook = "        lifecycle: {preStop: {exec: {command: [sh, -c, 'etcdctl member remove $(id)']}}}\n        command:\n"
-	for why, edits := range map[string][]string{
+	for reason, edits := range map[string][]string{
 		"preStop":                 {"        command:\n", hook},
 		"script of container":     {"mkdir -p /var/run/etcd", "etcdctl member add $HOSTNAME"},
 		"--config-file":           {"--initial-cluster-token bank", "--config-file /etc/etcd.yaml"},
@@ -194,14 +203,14 @@ func TestGenericEtcd(t *testing.T) {
 		"ETCDCTL_ENDPOINTS":       {"env: [", "env: [{name: ETCDCTL_ENDPOINTS, value: 'etcd:2379'}, "},
 		"no etcdctl":              nil,
 	} {
-		m := moving(t, script, edits...)
+		m := newExpansionFixture(t, etcdScriptManifest, edits...)
 		if edits == nil {
-			m.Unasked = why
+			m.Unasked = reason
 		}
-		m.refused(t, why)
+		m.assertRefused(t, reason)
 		m.Into = nil
-		a := adopts(t, m.from, m.Options)
+		a := mustAdopt(t, m.sources, m.Options)
 		assert.Check(t, a.topology.Spec.Profile == "generic" && a.topology.Spec.Survive.Model == regions.ModelQuorumGroup &&
-			a.says(why), why)
+			a.notesContain(reason), reason)
 	}
 }

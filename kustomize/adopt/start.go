@@ -9,103 +9,104 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// start describes how a container starts a recognised database. unsupportedReason is set if its profile cannot be used. The zero value
-// means an unrecognised container.
-type start struct {
-	profile, title, model, advertised, why string
-	certificates                           string           // empty without TLS
-	files                                  regions.TLSFiles // the client's files, if they can have any name
+// startupConfig describes how a container starts a recognised database. unsupportedReason is set if its profile cannot be used. The zero
+// value means an unrecognised container.
+type startupConfig struct {
+	profile, title, model, advertised, unsupportedReason string
+	certDir                                              string           // empty without TLS
+	tlsFiles                                             regions.TLSFiles // the client's files, if they can have any name
 }
 
-// mainContainer returns the container that starts a known database, or else the only one, or else the one named after the StatefulSet, or
-// nil.
-func mainContainer(c collected, set map[string]any) (map[string]any, start) {
-	all := items(set, "spec", "template", "spec", "containers")
-	pods, err := podsOf(c, set)
-	known, found := pods.Start()
+// findDatabaseContainer returns the container that starts a known database, or else the only one, or else the one named after the
+// StatefulSet, or nil.
+func findDatabaseContainer(c clusterInventory, sts map[string]any) (map[string]any, startupConfig) {
+	all := nestedObjects(sts, "spec", "template", "spec", "containers")
+	pods, err := parsePodTemplate(c, sts)
+	known, found := pods.FindInvocation()
 	for _, container := range all {
-		if err == nil && found && text(container, "name") == known.Container {
-			return container, readStart(known, c, set)
+		if err == nil && found && nestedString(container, "name") == known.Container {
+			return container, parseStartupConfig(known, c, sts)
 		}
 	}
 	for _, container := range all {
-		if len(all) == 1 || text(container, "name") == nameOf(set) {
-			return container, start{}
+		if len(all) == 1 || nestedString(container, "name") == objectName(sts) {
+			return container, startupConfig{}
 		}
 	}
-	return nil, start{}
+	return nil, startupConfig{}
 }
 
-// podsOf parses a StatefulSet's pod template and resolves the variables that come from ConfigMaps.
-func podsOf(c collected, set map[string]any) (startup.Pods, error) {
-	pods, err := startup.Of(fields(set, "spec", "template"), text(set, "spec", "serviceName"), c.Namespace, c.Domain)
+// parsePodTemplate parses a StatefulSet's pod template and resolves the variables that come from ConfigMaps.
+func parsePodTemplate(c clusterInventory, sts map[string]any) (startup.PodTemplate, error) {
+	pods, err := startup.ParsePodTemplate(nestedMap(sts, "spec", "template"), nestedString(sts, "spec", "serviceName"), c.Namespace,
+		c.Domain)
 	pods.Imported = map[string]map[string]string{}
 	data := func(ref map[string]any) map[string]any {
-		return fields(named(c.Objects, "ConfigMap", text(ref, "name")), "data")
+		return nestedMap(findObject(c.Objects, "ConfigMap", nestedString(ref, "name")), "data")
 	}
-	for _, container := range containersOf(set) {
-		own := map[string]string{}
-		for _, from := range items(container, "envFrom") {
-			for key, value := range data(fields(from, "configMapRef")) {
-				own[text(from, "prefix")+key], _ = value.(string)
+	for _, container := range allContainers(sts) {
+		imported := map[string]string{}
+		for _, from := range nestedObjects(container, "envFrom") {
+			for key, value := range data(nestedMap(from, "configMapRef")) {
+				imported[nestedString(from, "prefix")+key], _ = value.(string)
 			}
 		}
-		for _, e := range items(container, "env") {
-			if ref := fields(e, "valueFrom", "configMapKeyRef"); ref != nil {
-				own[text(e, "name")] = text(data(ref), text(ref, "key"))
+		for _, e := range nestedObjects(container, "env") {
+			if ref := nestedMap(e, "valueFrom", "configMapKeyRef"); ref != nil {
+				imported[nestedString(e, "name")] = nestedString(data(ref), nestedString(ref, "key"))
 			}
 		}
-		pods.Imported[text(container, "name")] = own
+		pods.Imported[nestedString(container, "name")] = imported
 	}
 	return pods, err
 }
 
-// readStart reads the advertised host name and the certificate location. It also checks the port, because the profile's commands use a
-// fixed one.
-func readStart(started startup.Start, c collected, set map[string]any) start {
-	known, line := started.Known, started.Command
-	how, flags := start{profile: known.Name, title: known.Running.Title, model: known.Model}, known.Running
-	because := func(format string, args ...any) start {
-		how.why = fmt.Sprintf(format, args...)
-		return how
+// parseStartupConfig reads the advertised host name and the certificate location. It also checks the port, because the profile's commands
+// use a fixed one.
+func parseStartupConfig(invocation startup.Invocation, c clusterInventory, sts map[string]any) startupConfig {
+	facts, line := invocation.Known, invocation.Command
+	config, flags := startupConfig{profile: facts.Name, title: facts.Running.Title, model: facts.Model}, facts.Running
+	unsupported := func(format string, args ...any) startupConfig {
+		config.unsupportedReason = fmt.Sprintf(format, args...)
+		return config
 	}
-	if !known.Topology.OwnBase {
-		return because("profile \"%s\" only supports databases that quorate installed", known.Name)
+	if !facts.Topology.OwnBase {
+		return unsupported("profile \"%s\" only supports databases that quorate installed", facts.Name)
 	}
 	if len(flags.URLs) > 0 {
-		if where := changesMembers(known, c, set); where != "" {
-			return because("%s adds or removes members outside of quorate's control. Remove that logic and roll out the change before "+
+		if where := findMembershipScript(facts, c, sts); where != "" {
+			return unsupported("%s adds or removes members outside of quorate's control. Remove that logic and roll out the change before "+
 				"adopting", where)
 		}
-		return readURLs(how, started, c.Cluster)
+		return parseURLStartupConfig(config, invocation, c.Cluster)
 	}
-	if !line.On(flags.Insecure) {
-		how.certificates, _ = line.Value([]string{flags.Certificates})
-		if !strings.HasPrefix(how.certificates, "/") {
-			return because("its command does not specify an absolute certificate directory (%s)", flags.Certificates)
+	if !line.IsFlagEnabled(flags.Insecure) {
+		config.certDir, _ = line.FlagValue([]string{flags.Certificates})
+		if !strings.HasPrefix(config.certDir, "/") {
+			return unsupported("its command does not specify an absolute certificate directory (%s)", flags.Certificates)
 		}
 	}
-	port := strconv.Itoa(known.SeedPort)
+	port := strconv.Itoa(facts.SeedPort)
 	for _, flag := range flags.Listens {
-		value, _ := line.Value([]string{flag})
-		if _, at := startup.CutPort(value); at != "" && at != port {
-			return because("the database listens on %s, whereas profile \"%s\" only supports port %s", value, known.Name, port)
+		value, _ := line.FlagValue([]string{flag})
+		if _, listenPort := startup.CutPort(value); listenPort != "" && listenPort != port {
+			return unsupported("the database listens on %s, whereas profile \"%s\" only supports port %s", value, facts.Name, port)
 		}
 	}
-	value, found := line.Value(flags.Advertised)
+	value, found := line.FlagValue(flags.Advertised)
 	if !found {
-		return because("its command does not specify an advertised host name (%s)", flags.Advertised[0])
+		return unsupported("its command does not specify an advertised host name (%s)", flags.Advertised[0])
 	}
 	host := strings.TrimSuffix(value, ":"+port)
 	if strings.ContainsAny(host, "$`() :") || !strings.Contains(host, "{pod}") {
-		return because("quorate could not work out each pod's host name from the advertised address (%s)", value)
+		return unsupported("quorate could not work out each pod's host name from the advertised address (%s)", value)
 	}
-	how.advertised = pattern(host, c.Cluster)
-	return how
+	config.advertised = hostNameTemplate(host, c.Cluster)
+	return config
 }
 
-// pattern replaces the cluster-specific parts of a replica's host name with placeholders.
-func pattern(host string, c Cluster) string {
+// hostNameTemplate replaces the cluster-specific parts of a replica's host name with placeholders.
+func hostNameTemplate(host string, c Cluster) string {
 	host = strings.ReplaceAll(host, "."+c.Namespace+".svc", ".{namespace}.svc")
 	if rest, ok := strings.CutSuffix(host, ".svc."+c.Domain); ok {
 		return rest + ".svc.{domain}"

@@ -11,43 +11,44 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// named is one way to start a database.
-type named struct {
+// startupCase is one way to start a database.
+type startupCase struct {
 	name, profile, advertised string
 	command, args             []any
 	env                       map[string]any
 }
 
 const (
-	podName = "fieldRef metadata.name"
-	full    = "{pod}.db.{namespace}.svc.cluster.local"
+	podNameFieldRef = "fieldRef metadata.name"
+	fqdnTemplate    = "{pod}.db.{namespace}.svc.cluster.local"
 )
 
-func starts() []named {
+func startupCases() []startupCase {
 	shell := func(script string) []any { return []any{"/bin/bash", "-ecx", script} }
 	insecure := []any{"--insecure", "--cluster-name=bank", "--locality=region=r,zone=z"}
-	return []named{
+	return []startupCase{
 		{
-			name: "words", profile: "cockroachdb", advertised: full, command: append([]any{
+			name: "words", profile: "cockroachdb", advertised: fqdnTemplate, command: append([]any{
 				"/cockroach/cockroach", "start", "--advertise-host=$(POD).db.$(NS).svc.cluster.local",
-			}, insecure...), env: map[string]any{"POD": podName, "NS": "fieldRef metadata.namespace"},
+			}, insecure...), env: map[string]any{"POD": podNameFieldRef, "NS": "fieldRef metadata.namespace"},
 		},
 		{
 			name: "values behind flags", profile: "cockroachdb", advertised: "{pod}.db", command: []any{"cockroach"}, args: append([]any{
 				"start", "--advertise-addr", "$(POD).db:26257", "--listen-addr", ":26257",
-			}, insecure...), env: map[string]any{"POD": podName},
+			}, insecure...), env: map[string]any{"POD": podNameFieldRef},
 		},
 		{
 			name: "entry point", profile: "cockroachdb", advertised: "{pod}.db.{namespace}",
 			args: append([]any{"start", "--join=db-0.db", "--advertise-host=$(POD).db.bank"}, insecure...),
-			env:  map[string]any{"POD": podName},
+			env:  map[string]any{"POD": podNameFieldRef},
 		},
 		{
-			name: "shell", profile: "cockroachdb", advertised: full, command: shell("exec /cockroach/cockroach start --insecure " +
+			name: "shell", profile: "cockroachdb", advertised: fqdnTemplate, command: shell("exec /cockroach/cockroach start --insecure " +
 				"--cluster-name bank --advertise-host $(hostname -f) --http-addr 0.0.0.0"),
 		},
 		{
-			name: "quotes", profile: "cockroachdb", advertised: full, command: shell("exec /cockroach/cockroach start \\\n  --insecure " +
+			name: "quotes", profile: "cockroachdb", advertised: fqdnTemplate, command: shell("exec /cockroach/cockroach start \\\n  " +
+				"--insecure " +
 				"\\\n  --cluster-name='my bank' \\\n  --advertise-host=\"$(hostname).${FQDN}\"\n"),
 			env: map[string]any{"FQDN": "db.bank.svc.cluster.local"},
 		},
@@ -57,29 +58,29 @@ func starts() []named {
 				"--insecure --advertise-host=$HOST.db"),
 		},
 		{
-			name: "image's shell", profile: "cockroachdb", advertised: full, args: []any{
+			name: "image's shell", profile: "cockroachdb", advertised: fqdnTemplate, args: []any{
 				"shell", "-ecx", "exec /cockroach/cockroach start --join=a --insecure --advertise-host=$(hostname).${FQDN} --port=26257",
 			}, env: map[string]any{"FQDN": "db.bank.svc.cluster.local"},
 		},
 		{
 			name: "insecure turned off", profile: "generic", command: []any{
 				"cockroach", "start", "--insecure=false", "--advertise-host=$(POD).db",
-			}, env: map[string]any{"POD": podName},
+			}, env: map[string]any{"POD": podNameFieldRef},
 		},
 		{
 			name: "certificates", profile: "cockroachdb", advertised: "{pod}.db", command: []any{
 				"cockroach", "start", "--certs-dir=/certs", "--advertise-host=$(POD).db",
-			}, env: map[string]any{"POD": podName},
+			}, env: map[string]any{"POD": podNameFieldRef},
 		},
 		{
 			name: "another port", profile: "generic", command: []any{
 				"cockroach", "start", "--insecure", "--listen-addr=0.0.0.0:26357", "--advertise-host=$(POD).db",
-			}, env: map[string]any{"POD": podName},
+			}, env: map[string]any{"POD": podNameFieldRef},
 		},
 		{
 			name: "another port for others", profile: "generic", command: []any{
 				"cockroach", "start", "--insecure", "--advertise-addr=$(POD).db:26357",
-			}, env: map[string]any{"POD": podName},
+			}, env: map[string]any{"POD": podNameFieldRef},
 		},
 		{name: "no name", profile: "generic", command: []any{"cockroach", "start", "--insecure", "--join=db-0.db"}},
 		{
@@ -91,7 +92,7 @@ func starts() []named {
 		{
 			name: "etcd", profile: "generic", command: []any{
 				"/usr/local/bin/etcd", "--name=$(POD)", "--initial-cluster-token", "bank",
-			}, env: map[string]any{"POD": podName},
+			}, env: map[string]any{"POD": podNameFieldRef},
 		},
 		{
 			name: "etcd in a shell", profile: "generic", command: shell("echo \"starting etcd now\"\nexec etcd --name ${HOSTNAME} \\\n  " +
@@ -101,12 +102,12 @@ func starts() []named {
 	}
 }
 
-func TestStarts(t *testing.T) {
-	var said strings.Builder
-	for _, s := range starts() {
-		cs := clusters(t)
+func TestStartupCommandsAreDetectedAndPreserved(t *testing.T) {
+	var output strings.Builder
+	for _, s := range startupCases() {
+		cs := newLiveClusters(t)
 		for i := range cs {
-			main := containerOf(t, cs[i].Objects[0])
+			main := firstContainer(t, cs[i].Objects[0])
 			delete(main, "args")
 			for key, words := range map[string][]any{"command": s.command, "args": s.args} {
 				if words != nil {
@@ -126,26 +127,26 @@ func TestStarts(t *testing.T) {
 			main["env"] = env
 			cs[i].Domain = "cluster.local"
 		}
-		a := adopts(t, cs, adopt.Options{Zone: "db.example.com"})
+		a := mustAdopt(t, cs, adopt.Options{Zone: "db.example.com"})
 		if got := a.topology.Spec; got.Profile != s.profile || got.Advertised != s.advertised {
 			t.Errorf("%s: profile %s, advertised %q, want %s, %q", s.name, got.Profile, got.Advertised, s.profile, s.advertised)
 		}
 		for _, c := range cs {
-			was, is := containerOf(t, c.Objects[0]), containerOf(t, a.sets[c.Name])
+			live, rendered := firstContainer(t, c.Objects[0]), firstContainer(t, a.statefulSets[c.Name])
 			for _, key := range []string{"command", "args", "env", "image"} {
-				if fmt.Sprint(was[key]) != fmt.Sprint(is[key]) && (was[key] != nil || is[key] != nil) {
-					t.Errorf("%s: %s of %s would become %q, and is %q", s.name, key, c.Name, is[key], was[key])
+				if fmt.Sprint(live[key]) != fmt.Sprint(rendered[key]) && (live[key] != nil || rendered[key] != nil) {
+					t.Errorf("%s: %s of %s would become %q, and is %q", s.name, key, c.Name, rendered[key], live[key])
 				}
 			}
 		}
 		if s.profile == "generic" {
-			fmt.Fprintf(&said, "%s: %s, %s\n", s.name, a.topology.Spec.Survive.Model, a.notes[len(a.notes)-1])
+			fmt.Fprintf(&output, "%s: %s, %s\n", s.name, a.topology.Spec.Survive.Model, a.notes[len(a.notes)-1])
 		}
 	}
-	golden.Assert(t, said.String(), "notes-starts.golden")
+	golden.Assert(t, output.String(), "notes-starts.golden")
 }
 
-func TestClusterDomains(t *testing.T) {
+func TestCustomClusterDomains(t *testing.T) {
 	start := []any{"/bin/sh", "-c", "exec cockroach start --insecure --advertise-host $(hostname -f)"}
 	for _, test := range []struct {
 		name       string
@@ -184,19 +185,19 @@ func TestClusterDomains(t *testing.T) {
 			[2]string{"db-0.db.bank.svc.cluster.local", "db-0.db.bank.svc.cluster.local"},
 		},
 	} {
-		cs := clusters(t)
+		cs := newLiveClusters(t)
 		for i := range cs {
-			main := containerOf(t, cs[i].Objects[0])
+			main := firstContainer(t, cs[i].Objects[0])
 			delete(main, "args")
 			main["command"] = []any{start[0], start[1], start[2].(string) + test.join}
 			cs[i].Domain = test.domains[i]
 		}
-		a := adopts(t, cs, adopt.Options{Zone: "db.example.com"})
+		a := mustAdopt(t, cs, adopt.Options{Zone: "db.example.com"})
 		if got := a.topology.Spec.Advertised; got != test.advertised {
 			t.Errorf("%s: advertised %s, want %s", test.name, got, test.advertised)
 		}
 		for i, c := range cs {
-			if got := a.topology.HostOf(a.topology.Replicas()[2*i].ID); got != test.hosts[i] {
+			if got := a.topology.AdvertisedHost(a.topology.Replicas()[2*i].ID); got != test.hosts[i] {
 				t.Errorf("%s: the first replica of %s is known as %s, want %s", test.name, c.Name, got, test.hosts[i])
 			}
 		}

@@ -13,19 +13,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// writeTopology returns a commented topology with the strongest survival goal that the layout meets, as regions.Parse computes it. The
+// generateTopology returns a commented topology with the strongest survival goal that the layout meets, as regions.Parse computes it. The
 // error lists the validation errors.
-func writeTopology(clusters []collected, sets []string, db database, o Options) ([]byte, regions.Failure, error) {
-	name := cmp.Or(o.Name, sets[0])
-	draft := topologyText(clusters, sets, db, o, name, "")
+func generateTopology(clusters []clusterInventory, statefulSets []string, db detectedDatabase, o Options) ([]byte, regions.Failure, error) {
+	name := cmp.Or(o.Name, statefulSets[0])
+	draft := formatTopology(clusters, statefulSets, db, o, name, "")
 	t, problems := regions.Parse([]byte(draft), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		return nil, "", fmt.Errorf("cannot generate a valid topology from the running database: %w", errs)
 	}
-	return []byte(topologyText(clusters, sets, db, o, name, survival(t, db))), t.Spec.Survive.Failure, nil
+	return []byte(formatTopology(clusters, statefulSets, db, o, name, formatSurvivalGoal(t, db))), t.Spec.Survive.Failure, nil
 }
 
-func survival(t *regions.Topology, db database) string {
+func formatSurvivalGoal(t *regions.Topology, db detectedDatabase) string {
 	s := t.Spec.Survive
 	if s.Model == regions.ModelNone {
 		return `  # No survival goal: quorate does not know this database's quorum model. If all replicas vote in a single group
@@ -33,7 +33,7 @@ func survival(t *regions.Topology, db database) string {
   survive: {model: none}
 `
 	}
-	if db.spreads {
+	if db.expanding {
 		return fmt.Sprintf(`  # The strongest survival goal that the new layout meets. quorate status reports when data placement satisfies it.
   survive: {failure: %s, voters: %d}
 `, s.Failure, s.Voters)
@@ -48,13 +48,13 @@ func survival(t *regions.Topology, db database) string {
 `, model, s.Failure, s.Voters)
 }
 
-const scaleInProtection = `  # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
+const scaleInProtectionYAML = `  # Removing replicas or clusters needs --allow-removal CLUSTER, in case this file is outdated.
   scaleInProtection: ` + regions.ScaleInProtectionEnabled + "\n"
 
 // LacksOnlyScaleInProtection reports whether an existing file equals a generated one except for spec.scaleInProtection, which earlier
 // versions did not write, and for the wording of comments.
 func LacksOnlyScaleInProtection(existing, generated []byte) bool {
-	before, after, found := strings.Cut(string(generated), scaleInProtection)
+	before, after, found := strings.Cut(string(generated), scaleInProtectionYAML)
 	return found && EqualExceptCommentText(existing, []byte(before+after))
 }
 
@@ -64,74 +64,74 @@ func WithoutNameTests(generated []byte) []byte {
 	return regexp.MustCompile(`(?m)^(- op: test\n  path: .*\n  value: .*| +- \{op: test, .*)\n`).ReplaceAll(generated, nil)
 }
 
-func topologyText(clusters []collected, sets []string, db database, o Options, name, survive string) string {
+func formatTopology(clusters []clusterInventory, statefulSets []string, db detectedDatabase, o Options, name, survive string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	if db.spreads {
+	if db.expanding {
 		line("# Target multi-region topology of %s. Applying it restarts each replica once, then adds the new replicas. Preview with "+
 			"`quorate plan`.", name)
 	} else {
 		line("# Current topology of %s. Applying it does not restart any pod. Preview with `quorate plan`.", name)
 	}
-	line("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\nspec:", regions.APIVersion, regions.Kind, scalar(name))
+	line("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\nspec:", regions.APIVersion, regions.Kind, formatYAMLScalar(name))
 	line("  profile: %s\n  base: ./base", db.profile)
 	switch {
 	case db.image != "":
 		line("  image: %s\n"+
-			"  container: %s # the container that runs this image", scalar(db.image), scalar(db.container))
+			"  container: %s # the container that runs this image", formatYAMLScalar(db.image), formatYAMLScalar(db.container))
 	case db.container != "":
-		line("  container: %s # the database container; its image is set in the base", scalar(db.container))
+		line("  container: %s # the database container; its image is set in the base", formatYAMLScalar(db.container))
 	}
-	writeNames(line, db)
-	writeCertificates(line, db)
+	writeHostNameSettings(line, db)
+	writeTLSSettings(line, db)
 	line("  locality: {zone: none} # availability zone awareness is configured in the base")
 	switch {
 	case survive != "":
 		b.WriteString(survive)
 	case db.model != "" && db.profile == "generic":
-		line("  survive: {model: %s}", scalar(db.model))
+		line("  survive: {model: %s}", formatYAMLScalar(db.model))
 	}
-	b.WriteString(scaleInProtection)
-	writeZone(line, db, o)
+	b.WriteString(scaleInProtectionYAML)
+	writeDNSSettings(line, db, o)
 	line("  regions:")
-	writeRegions(line, clusters, name, sets)
+	writeRegions(line, clusters, name, statefulSets)
 	return b.String()
 }
 
-func writeNames(line func(string, ...any), db database) {
+func writeHostNameSettings(line func(string, ...any), db detectedDatabase) {
 	switch {
-	case db.spreads:
+	case db.expanding:
 		line("  # quorate passes each replica its cross-cluster DNS name, its join addresses and its region as environment variables.")
-		line("  spread: %s", regions.SpreadEnabled)
-		line("  components: [./%s] # patches the database command to use those variables", componentDir)
-		if db.facts().Members.ListedIn != "" {
+		line("  spread: %s", regions.RegionExpansionEnabled)
+		line("  components: [./%s] # patches the database command to use those variables", expansionComponentDir)
+		if db.profileFacts().Members.ListedIn != "" {
 			line("  membership: %s # quorate adds and removes members, one at a time", regions.MembershipDynamic)
 		}
 	case db.advertised != "":
 		line("  # The host names that the replicas already advertise to each other. They do not change.")
-		line("  advertised: %s", scalar(db.advertised))
+		line("  advertised: %s", formatYAMLScalar(db.advertised))
 	}
 }
 
-func writeCertificates(line func(string, ...any), db database) {
+func writeTLSSettings(line func(string, ...any), db detectedDatabase) {
 	switch {
 	case db.profile == "generic":
-	case db.files != regions.TLSFiles{}:
+	case db.tlsFiles != regions.TLSFiles{}:
 		line("  # The existing certificates are kept. quorate runs its client commands in the database container, with these files.")
-		line("  tls: {mode: secret, files: {ca: %s, cert: %s, key: %s}}", db.files.CA, db.files.Cert, db.files.Key)
-	case db.certificates == "" && db.facts().Certificates.Optional:
+		line("  tls: {mode: secret, files: {ca: %s, cert: %s, key: %s}}", db.tlsFiles.CA, db.tlsFiles.Cert, db.tlsFiles.Key)
+	case db.certDir == "" && db.profileFacts().Certificates.Optional:
 		line("  tls: {mode: disabled} # matches the running database")
-	case db.certificates == "":
+	case db.certDir == "":
 		line("  tls: {mode: disabled} # matches the running database; TLS cannot be enabled by a rolling update")
 	default:
 		line("  # The existing certificates are kept. quorate runs its client commands in the database container, with the root user's " +
 			"certificate.")
-		line("  tls: {mode: secret, directory: %s}", scalar(db.certificates))
+		line("  tls: {mode: secret, directory: %s}", formatYAMLScalar(db.certDir))
 	}
 }
 
-func writeZone(line func(string, ...any), db database, o Options) {
-	if db.spreads {
+func writeDNSSettings(line func(string, ...any), db detectedDatabase, o Options) {
+	if db.expanding {
 		line("  # Replicas address each other as <pod>.<cluster>.<zone>, so every cluster must resolve this DNS zone: see `quorate dns " +
 			"stub`.")
 	} else {
@@ -139,7 +139,7 @@ func writeZone(line func(string, ...any), db database, o Options) {
 			"clients can use.")
 		line("  # After restarting a replica, quorate checks that this name resolves before it restarts the next replica.")
 	}
-	line("  dns:\n    zone: %s", scalar(o.Zone))
+	line("  dns:\n    zone: %s", formatYAMLScalar(o.Zone))
 	if len(o.Authorities) == 0 {
 		line("    # No DNS server serves this zone yet, and `quorate apply` needs one (except in a sandbox). Run `quorate dns serve` " +
 			"where pods")
@@ -147,10 +147,10 @@ func writeZone(line func(string, ...any), db database, o Options) {
 			"publish.serve.inCluster.")
 		return
 	}
-	line("    authorities: [%s]", strings.Join(quoted(o.Authorities), ", "))
+	line("    authorities: [%s]", strings.Join(quoteAll(o.Authorities), ", "))
 }
 
-func quoted(list []string) []string {
+func quoteAll(list []string) []string {
 	out := make([]string, len(list))
 	for i, s := range list {
 		out[i] = fmt.Sprintf("%q", s)
@@ -158,7 +158,7 @@ func quoted(list []string) []string {
 	return out
 }
 
-func writeRegions(line func(string, ...any), clusters []collected, name string, sets []string) {
+func writeRegions(line func(string, ...any), clusters []clusterInventory, name string, statefulSets []string) {
 	var order []string
 	for _, c := range clusters {
 		if !slices.Contains(order, c.Region) {
@@ -166,19 +166,20 @@ func writeRegions(line func(string, ...any), clusters []collected, name string, 
 		}
 	}
 	for _, region := range order {
-		line("    - name: %s\n      clusters:", scalar(region))
+		line("    - name: %s\n      clusters:", formatYAMLScalar(region))
 		for _, c := range clusters {
 			if c.Region != region {
 				continue
 			}
-			line("        - name: %s\n          context: %s\n          namespace: %s", scalar(c.Name), scalar(c.Context),
-				scalar(c.Namespace))
+			line("        - name: %s\n          context: %s\n          namespace: %s", formatYAMLScalar(c.Name),
+				formatYAMLScalar(c.Context),
+				formatYAMLScalar(c.Namespace))
 			if c.Domain != regions.ClusterDomain {
-				line("          domain: %s", scalar(c.Domain))
+				line("          domain: %s", formatYAMLScalar(c.Domain))
 			}
-			line("          %s", replicas(c, name, sets))
-			if zones := zonesOf(c); len(zones) > 0 {
-				line("          zones: [%s]", strings.Join(scalars(zones), ", "))
+			line("          %s", formatReplicaCounts(c, name, statefulSets))
+			if zones := replicaZones(c); len(zones) > 0 {
+				line("          zones: [%s]", strings.Join(formatYAMLScalars(zones), ", "))
 			}
 			if len(c.patches) > 0 {
 				line("          patches:\n            %s", strings.Join(c.patches, "\n            "))
@@ -187,27 +188,27 @@ func writeRegions(line func(string, ...any), clusters []collected, name string, 
 	}
 }
 
-// replicas uses replicas if the only StatefulSet has the deployment's name, and pools otherwise.
-func replicas(c collected, name string, sets []string) string {
-	if len(sets) == 1 && sets[0] == name {
-		return fmt.Sprintf("replicas: %d", c.sizes[name])
+// formatReplicaCounts uses replicas if the only StatefulSet has the deployment's name, and pools otherwise.
+func formatReplicaCounts(c clusterInventory, name string, statefulSets []string) string {
+	if len(statefulSets) == 1 && statefulSets[0] == name {
+		return fmt.Sprintf("replicas: %d", c.replicaCounts[name])
 	}
 	var pools []string
-	for _, set := range slices.Sorted(maps.Keys(c.sizes)) {
-		pools = append(pools, fmt.Sprintf("%s: %d", scalar(set), c.sizes[set]))
+	for _, sts := range slices.Sorted(maps.Keys(c.replicaCounts)) {
+		pools = append(pools, fmt.Sprintf("%s: %d", formatYAMLScalar(sts), c.replicaCounts[sts]))
 	}
 	return "pools: {" + strings.Join(pools, ", ") + "}"
 }
 
-// zonesOf returns the distinct availability zones of the replicas in ordinal order, or nil if any is unknown.
-func zonesOf(c collected) []string {
+// replicaZones returns the distinct availability zones of the replicas in ordinal order, or nil if any is unknown.
+func replicaZones(c clusterInventory) []string {
 	var zones []string
-	for _, set := range c.sets {
-		for ordinal := range number(set, 1, "spec", "replicas") {
+	for _, sts := range c.statefulSets {
+		for ordinal := range nestedInt(sts, 1, "spec", "replicas") {
 			zone := ""
 			for _, pod := range c.Pods {
-				if nameOf(pod) == fmt.Sprintf("%s-%d", nameOf(set), ordinal) {
-					zone = c.NodeZones[text(pod, "spec", "nodeName")]
+				if objectName(pod) == fmt.Sprintf("%s-%d", objectName(sts), ordinal) {
+					zone = c.NodeZones[nestedString(pod, "spec", "nodeName")]
 				}
 			}
 			if zone == "" {
@@ -221,16 +222,16 @@ func zonesOf(c collected) []string {
 	return zones
 }
 
-func scalars(list []string) []string {
+func formatYAMLScalars(list []string) []string {
 	out := make([]string, len(list))
 	for i, s := range list {
-		out[i] = scalar(s)
+		out[i] = formatYAMLScalar(s)
 	}
 	return out
 }
 
-// scalar quotes a string if needed, so that YAML reads it back unchanged.
-func scalar(s string) string {
+// formatYAMLScalar quotes a string if needed, so that YAML reads it back unchanged.
+func formatYAMLScalar(s string) string {
 	out, err := yaml.Marshal(s)
 	if err != nil || strings.Contains(strings.TrimSuffix(string(out), "\n"), "\n") || strings.ContainsAny(s, "{}[],#") {
 		return fmt.Sprintf("%q", s)

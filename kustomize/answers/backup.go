@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// ReadBackup returns the completion time of the latest backup, or the zero time if there is none.
-func ReadBackup(hook kustomize.Hook, stdout string) (time.Time, error) {
+// ReadBackupTime returns the completion time of the latest backup, or the zero time if there is none.
+func ReadBackupTime(hook kustomize.Hook, stdout string) (time.Time, error) {
 	text, err := hook.Extract(stdout)
 	if err != nil {
 		return time.Time{}, nil // not an error: there is no backup

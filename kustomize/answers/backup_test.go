@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/kustomize/answers"
 )
 
-func TestReadBackup(t *testing.T) {
+func TestReadBackupTime(t *testing.T) {
 	t.Parallel()
 	hook := kustomize.Hook{Argv: []string{"ask"}, Value: `(?m)^ended (\S+)$`}
 	at := time.Date(2026, 3, 2, 4, 0, 0, 0, time.UTC)
@@ -20,10 +20,10 @@ func TestReadBackup(t *testing.T) {
 		"ended\n":                           {},
 		"":                                  {},
 	} {
-		got, err := answers.ReadBackup(hook, text)
+		got, err := answers.ReadBackupTime(hook, text)
 		assert.NilError(t, err)
 		assert.Assert(t, got.Equal(want), "%q: %s", text, got)
 	}
-	_, err := answers.ReadBackup(hook, "ended yesterday\n")
+	_, err := answers.ReadBackupTime(hook, "ended yesterday\n")
 	assert.ErrorContains(t, err, `"yesterday" is not a valid timestamp`)
 }

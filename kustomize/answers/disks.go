@@ -20,26 +20,26 @@ type Disk struct {
 }
 
 // ReadDisks parses the output of the disk usage query.
-func ReadDisks(how kustomize.Stores, stdout string) ([]Disk, error) {
-	read, err := readCSV(kustomize.Table{
-		Name: "disks", Key: how.Address, Same: []string{how.Capacity, how.Available, how.Used, how.Busy},
+func ReadDisks(query kustomize.DiskUsageQuery, stdout string) ([]Disk, error) {
+	parsed, err := parseCSVTable(kustomize.HealthTable{
+		Name: "disks", Key: query.Address, Same: []string{query.Capacity, query.Available, query.Used, query.Busy},
 	}, stdout)
 	if err != nil {
 		return nil, err
 	}
 	var out []Disk
-	for _, r := range read.rows {
+	for _, r := range parsed.rows {
 		bytes := map[string]int64{}
-		for _, column := range []string{how.Capacity, how.Available, how.Used} {
-			if bytes[column], err = strconv.ParseInt(r.text(column), 10, 64); err != nil {
-				return nil, fmt.Errorf("the disk usage query returned an invalid byte count for %s: %q", column, r.text(column))
+		for _, column := range []string{query.Capacity, query.Available, query.Used} {
+			if bytes[column], err = strconv.ParseInt(r.columnText(column), 10, 64); err != nil {
+				return nil, fmt.Errorf("the disk usage query returned an invalid byte count for %s: %q", column, r.columnText(column))
 			}
 		}
-		host, _, _ := strings.Cut(r.text(how.Address), ":")
-		kept := int64(float64(bytes[how.Capacity]) * (1 - how.Full))
-		disk := Disk{Host: host, Used: bytes[how.Used], Free: max(0, bytes[how.Available]-kept)}
-		disk.Capacity, disk.Available = bytes[how.Capacity], bytes[how.Available]
-		if busy, err := strconv.ParseFloat(r.text(how.Busy), 64); err == nil {
+		host, _, _ := strings.Cut(r.columnText(query.Address), ":")
+		reserved := int64(float64(bytes[query.Capacity]) * (1 - query.Full))
+		disk := Disk{Host: host, Used: bytes[query.Used], Free: max(0, bytes[query.Available]-reserved)}
+		disk.Capacity, disk.Available = bytes[query.Capacity], bytes[query.Available]
+		if busy, err := strconv.ParseFloat(r.columnText(query.Busy), 64); err == nil {
 			disk.Busy = &busy
 		}
 		out = append(out, disk)

@@ -13,11 +13,11 @@ import (
 )
 
 // The NOSPACE alarm passes only if quota alarms are tolerated. Any other error still fails.
-func TestGateWhileFull(t *testing.T) {
+func TestHealthCheckAllowingQuotaAlarm(t *testing.T) {
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
 	gate := *p.Hooks.Gate
-	gate.Tables = []kustomize.Table{gate.Tables[0], gate.Tables[2]}
+	gate.Tables = []kustomize.HealthTable{gate.Tables[0], gate.Tables[2]}
 	hosts := []string{"store-0.use1.store.internal", "store-0.usw1.store.internal", "store-0.euw1.store.internal"}
 	for version, alarms := range map[string]string{"v3.6.16": "NOSPACE ", "v3.7.3": "NOSPACE NOSPACE NOSPACE "} {
 		states, err := os.ReadFile("testdata/etcd/sizes-" + version + "-full.json")
@@ -27,15 +27,15 @@ func TestGateWhileFull(t *testing.T) {
 			rows = append(rows,
 				fmt.Sprintf(`{"endpoint":"http://%s:2379","health":false,"took":"5ms","error":"Active Alarm(s): %s"}`, host, alarms))
 		}
-		opens := func(gate kustomize.Gate, exitCode int, old, new string) bool {
-			return len(answers.Judge(gate, p.SeedPort, []answers.Answer{{Cluster: "use1", Outputs: []answers.Output{
+		passes := func(gate kustomize.Gate, exitCode int, old, new string) bool {
+			return len(answers.EvaluateHealth(gate, p.SeedPort, []answers.HealthResponse{{Cluster: "use1", Outputs: []answers.Output{
 				{Stdout: strings.Replace("["+strings.Join(rows, ",")+"]", old, new, 1), ExitCode: exitCode},
 				{Stdout: strings.Replace(string(states), old, new, 1)},
 			}}}, hosts)) == 0
 		}
-		assert.Assert(t, opens(gate.WhileFull(), 1, "", ""), version)
-		assert.Assert(t, !opens(gate, 1, "", ""), version)
-		assert.Assert(t, !opens(gate.WhileFull(), 137, "", ""), version)
+		assert.Assert(t, passes(gate.AllowingQuotaAlarm(), 1, "", ""), version)
+		assert.Assert(t, !passes(gate, 1, "", ""), version)
+		assert.Assert(t, !passes(gate.AllowingQuotaAlarm(), 137, "", ""), version)
 		for old, new := range map[string]string{
 			"Active Alarm(s): ":            "Active Alarm(s): CORRUPT ",
 			"Active Alarm(s): " + alarms:   "context deadline exceeded",
@@ -43,7 +43,7 @@ func TestGateWhileFull(t *testing.T) {
 			`"],"dbSizeInUse"`:             `","memberID:1 alarm:CORRUPT "],"dbSizeInUse"`,
 			`"leader":1598137960052405614`: `"leader":`,
 		} {
-			assert.Assert(t, !opens(gate.WhileFull(), 1, old, new), "%s: %s", version, new)
+			assert.Assert(t, !passes(gate.AllowingQuotaAlarm(), 1, old, new), "%s: %s", version, new)
 		}
 	}
 }

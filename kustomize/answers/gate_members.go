@@ -7,32 +7,32 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// crew are the stable DNS names of the replicas that the output must list.
-type crew struct {
+// expectedHosts are the stable DNS names of the replicas that the output must list.
+type expectedHosts struct {
 	port  int // the profile's SeedPort
 	hosts []string
-	// absent are the replicas of unavailable clusters. They may be unhealthy or missing.
-	absent []string
+	// unavailable are the replicas of unavailable clusters. They may be unhealthy or missing.
+	unavailable []string
 }
 
-// member is a row to evaluate. host is empty if it matches no expected host.
-type member struct {
+// memberRow is a row to evaluate. host is empty if it matches no expected host.
+type memberRow struct {
 	host string
-	row  row
+	row  tableRow
 }
 
-func (m member) name(t kustomize.Table) string {
+func (m memberRow) displayName(t kustomize.HealthTable) string {
 	if m.host != "" {
 		return m.host
 	}
-	return m.row.text(t.Key)
+	return m.row.columnText(t.Key)
 }
 
-// members returns the rows to evaluate, expected hosts first, and the problems with the member list.
-func (read table) members(t kustomize.Table, c crew) (members []member, problems []string) {
-	taken, listed := map[int]bool{}, read.index(t)
+// matchMembers returns the rows to evaluate, expected hosts first, and the problems with the member list.
+func (parsed parsedTable) matchMembers(t kustomize.HealthTable, c expectedHosts) (members []memberRow, problems []string) {
+	matched, listed := map[int]bool{}, parsed.rowIndexesByKey(t)
 	for _, host := range c.hosts {
-		rows := listed[t.Expected(host, c.port)]
+		rows := listed[t.ExpectedKey(host, c.port)]
 		if len(rows) == 0 {
 			problems = append(problems, fmt.Sprintf("%s is not yet in the database's list of %s", host, t.Name))
 			continue
@@ -42,41 +42,41 @@ func (read table) members(t kustomize.Table, c crew) (members []member, problems
 		}
 		// Use the last row: rows are ordered by member ID, and a replica that lost its volume leaves a stale row.
 		last := rows[len(rows)-1]
-		members = append(members, member{host, read.rows[last]})
+		members = append(members, memberRow{host, parsed.rows[last]})
 		for _, i := range rows {
-			taken[i] = t.Exact || i == last
+			matched[i] = t.Exact || i == last
 		}
 	}
-	for _, host := range c.absent {
-		for _, i := range listed[t.Expected(host, c.port)] {
-			taken[i] = !alive(t, read.rows[i]) || t.Exact
+	for _, host := range c.unavailable {
+		for _, i := range listed[t.ExpectedKey(host, c.port)] {
+			matched[i] = !isLiveRow(t, parsed.rows[i]) || t.Exact
 		}
 	}
-	for i, r := range read.rows {
+	for i, r := range parsed.rows {
 		switch {
-		case taken[i]:
+		case matched[i]:
 		case t.Exact:
-			problems = append(problems, stranger(t, r))
-		case alive(t, r):
-			members = append(members, member{row: r})
+			problems = append(problems, describeUnexpectedMember(t, r))
+		case isLiveRow(t, r):
+			members = append(members, memberRow{row: r})
 		}
 	}
 	return members, problems
 }
 
-func stranger(t kustomize.Table, r row) string {
-	if key := r.text(t.Key); key != "" {
-		return fmt.Sprintf("%s is in the database's list of %s, but is not a replica in the topology", shorten(key), t.Name)
+func describeUnexpectedMember(t kustomize.HealthTable, r tableRow) string {
+	if key := r.columnText(t.Key); key != "" {
+		return fmt.Sprintf("%s is in the database's list of %s, but is not a replica in the topology", truncateToOneLine(key), t.Name)
 	}
 	return fmt.Sprintf("the database's list of %s has an entry with no %s, so quorate cannot match that entry to a replica in the "+
 		"topology", t.Name, t.Key)
 }
 
-// lacks reports whether a member of an unavailable cluster is unhealthy or missing in the table.
-func (read table) lacks(t kustomize.Table, c crew) bool {
-	listed := read.index(t)
-	return slices.ContainsFunc(c.absent, func(host string) bool {
-		rows := listed[t.Expected(host, c.port)]
-		return len(rows) == 0 || !alive(t, read.rows[rows[len(rows)-1]])
+// showsUnavailableMember reports whether a member of an unavailable cluster is unhealthy or missing in the table.
+func (parsed parsedTable) showsUnavailableMember(t kustomize.HealthTable, c expectedHosts) bool {
+	listed := parsed.rowIndexesByKey(t)
+	return slices.ContainsFunc(c.unavailable, func(host string) bool {
+		rows := listed[t.ExpectedKey(host, c.port)]
+		return len(rows) == 0 || !isLiveRow(t, parsed.rows[rows[len(rows)-1]])
 	})
 }

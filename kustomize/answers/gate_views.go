@@ -16,7 +16,7 @@ type clusterView struct {
 	rows    map[string]string // formatted columns by key
 }
 
-func disagreements(t kustomize.Table, views []clusterView) []string {
+func describeClusterDisagreements(t kustomize.HealthTable, views []clusterView) []string {
 	if len(t.Same) == 0 {
 		return nil
 	}
@@ -28,7 +28,7 @@ func disagreements(t kustomize.Table, views []clusterView) []string {
 	}
 	var out []string
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		var said []string
+		var reports []string
 		versions := map[string]bool{}
 		for _, v := range views {
 			text, listed := v.rows[key]
@@ -36,11 +36,11 @@ func disagreements(t kustomize.Table, views []clusterView) []string {
 				text = "no such entry"
 			}
 			versions[text] = true
-			said = append(said, "cluster "+v.cluster+" reports "+text)
+			reports = append(reports, "cluster "+v.cluster+" reports "+text)
 		}
 		if len(versions) > 1 {
-			out = append(out, fmt.Sprintf("the clusters report different %s for %s: %s", t.Name, cmp.Or(shorten(key),
-				"an unnamed entry"), strings.Join(said, "; ")))
+			out = append(out, fmt.Sprintf("the clusters report different %s for %s: %s", t.Name, cmp.Or(truncateToOneLine(key),
+				"an unnamed entry"), strings.Join(reports, "; ")))
 		}
 	}
 	return out

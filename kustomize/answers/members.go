@@ -12,17 +12,19 @@ import (
 
 // ReadMembers parses the database's member list; the caller maps members to replicas. An empty list is an error, because it would suggest
 // that all members were removed.
-func ReadMembers(how kustomize.MemberTable, stdout string) (regions.DatabaseMembers, error) {
-	columns := slices.DeleteFunc([]string{how.Address, how.Live, how.State, how.Holds}, func(c string) bool { return c == "" })
-	read, err := readTable(kustomize.Table{Name: "members", Format: how.Format, Rows: how.Rows, Key: how.Member, Same: columns}, stdout)
+func ReadMembers(query kustomize.MemberTable, stdout string) (regions.DatabaseMembers, error) {
+	columns := slices.DeleteFunc([]string{query.Address, query.Live, query.State, query.Holds}, func(c string) bool { return c == "" })
+	parsed, err := parseTable(kustomize.HealthTable{Name: "members", Format: query.Format, Rows: query.Rows, Key: query.Member,
+		Same: columns}, stdout)
 	if err != nil {
 		return nil, err
 	}
 	var out regions.DatabaseMembers
-	for _, r := range read.rows {
-		m := readMember(how, r)
+	for _, r := range parsed.rows {
+		m := parseMemberRow(query, r)
 		if m.ID == "" || strings.Trim(m.ID, "0123456789") != "" { // the ID is later passed as an argument
-			return nil, fmt.Errorf("the member list has a non-numeric value in field \"%s\": %s", how.Member, r.quoted(how.Member))
+			return nil, fmt.Errorf("the member list has a non-numeric value in field \"%s\": %s", query.Member,
+				r.describeColumn(query.Member))
 		}
 		out = append(out, m)
 	}
@@ -32,12 +34,13 @@ func ReadMembers(how kustomize.MemberTable, stdout string) (regions.DatabaseMemb
 	return out, nil
 }
 
-func readMember(how kustomize.MemberTable, r row) regions.DatabaseMember {
+func parseMemberRow(query kustomize.MemberTable, r tableRow) regions.DatabaseMember {
 	m := regions.DatabaseMember{
-		ID: r.text(how.Member), Address: r.text(how.Address),
-		Started: how.Started == "" || !r.isEmpty(how.Started), Live: how.Live == "" || r.isTrue(how.Live), Learner: r.isTrue(how.Learner),
+		ID: r.columnText(query.Member), Address: r.columnText(query.Address),
+		Started: query.Started == "" || !r.isEmpty(query.Started), Live: query.Live == "" || r.isTrue(query.Live),
+		Learner: r.isTrue(query.Learner),
 	}
-	if list, several := r.value(how.Address).([]any); several && len(list) > 0 {
+	if list, several := r.columnValue(query.Address).([]any); several && len(list) > 0 {
 		m.Address, _ = list[0].(string)
 	}
 	if m.Address == "NULL" {
@@ -48,9 +51,9 @@ func readMember(how kustomize.MemberTable, r row) regions.DatabaseMember {
 		m.Host = rest
 	}
 	m.Host, _, _ = strings.Cut(m.Host, ":")
-	if how.State != "" {
-		m.Leaving, m.Gone = r.text(how.State) == how.Leaving, r.text(how.State) == how.Gone
+	if query.State != "" {
+		m.Leaving, m.Gone = r.columnText(query.State) == query.Leaving, r.columnText(query.State) == query.Gone
 	}
-	m.Holds, _ = r.figure(how.Holds)
+	m.Holds, _ = r.columnCount(query.Holds)
 	return m
 }

@@ -11,7 +11,7 @@ type Output struct {
 
 // Succeeded reports whether a hook succeeded or its work was already done.
 func (o Output) Succeeded(hook kustomize.Hook) bool {
-	return o.Failure == "" && (o.ExitCode == 0 || hook.Done(o.text()))
+	return o.Failure == "" && (o.ExitCode == 0 || hook.IsAlreadyDone(o.combinedOutput()))
 }
 
-func (o Output) text() string { return o.Stdout + "\n" + o.Stderr }
+func (o Output) combinedOutput() string { return o.Stdout + "\n" + o.Stderr }

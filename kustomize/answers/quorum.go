@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// QuorumAnswer is the result of probing one replica for a quorum.
-type QuorumAnswer struct {
+// QuorumStatus is the result of probing one replica for a quorum.
+type QuorumStatus struct {
 	Replica regions.ReplicaID
 	// Serves is true if a read that needs a quorum succeeded.
 	Serves bool
@@ -19,33 +19,35 @@ type QuorumAnswer struct {
 
 // ReadQuorum evaluates the output of the Serves and NoQuorum hooks, which run concurrently. Only the database's own report counts as
 // quorum loss; a denied, interrupted or otherwise failed command is inconclusive.
-func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumAnswer {
-	answer := QuorumAnswer{Replica: id}
+func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumStatus {
+	answer := QuorumStatus{Replica: id}
 	switch {
 	case serves.Failure == "" && serves.ExitCode == 0:
 		answer.Serves = true
 	case noQuorum.Failure != "":
 		answer.Problem = noQuorum.Failure
-	case hooks.NoQuorum.Done(noQuorum.text()):
+	case hooks.NoQuorum.IsAlreadyDone(noQuorum.combinedOutput()):
 	case noQuorum.ExitCode == 0:
 		answer.Problem = "cannot determine whether the database has a quorum. A test read failed or timed out, but the replica does not " +
 			"report that quorum is lost"
 	default:
-		answer.Problem = ended(kustomize.Table{Name: "quorum"}, noQuorum)
+		answer.Problem = describeCommandFailure(kustomize.HealthTable{Name: "quorum"}, noQuorum)
 	}
 	return answer
 }
 
-// Unanswered returns the Output of a command that could not run or finish. The command's arguments are removed from the reason.
-func Unanswered(argv []string, reason string) Output {
+// FailedOutput returns the Output of a command that could not run or finish. The command's arguments are removed from the reason.
+func FailedOutput(argv []string, reason string) Output {
 	return Output{Failure: strings.ReplaceAll(reason, strings.Join(argv, " "), argv[0])}
 }
 
-// QuorumPatience is the total time allowed for probing the replicas.
-const QuorumPatience = 30 * time.Second
+// QuorumQueryTimeout is the total time allowed for probing the replicas.
+const QuorumQueryTimeout = 30 * time.Second
 
-// QuorumAtOnce is the maximum number of replicas probed in parallel.
-const QuorumAtOnce = 64
+// QuorumQueryConcurrency is the maximum number of replicas probed in parallel.
+const QuorumQueryConcurrency = 64
 
-// KnowsQuorum reports whether the profile has both quorum hooks.
-func KnowsQuorum(hooks kustomize.Hooks) bool { return hooks.Serves != nil && hooks.NoQuorum != nil }
+// SupportsQuorumQuery reports whether the profile has both quorum hooks.
+func SupportsQuorumQuery(hooks kustomize.Hooks) bool {
+	return hooks.Serves != nil && hooks.NoQuorum != nil
+}

@@ -14,9 +14,9 @@ func TestReadQuorum(t *testing.T) {
 	failed := answers.Output{Stderr: "Error: context deadline exceeded", ExitCode: 1}
 	const status = `[{"Endpoint":"http://127.0.0.1:2379","Status":{"header":{"cluster_id":17300438976491492131,"member_id":13668033151171901709,"revision":1,"raft_term":2},"version":"3.6.16"`
 	for name, test := range map[string]struct {
-		profile          string
-		serves, noQuorum answers.Output
-		none, yes        bool
+		profile                  string
+		serves, noQuorum         answers.Output
+		wantNoQuorum, wantQuorum bool
 	}{
 		"etcd serves":        {"etcd", answers.Output{}, answers.Output{Stdout: status + `,"leader":13668033151171901709}}]`}, false, true},
 		"etcd has no leader": {"etcd", failed, answers.Output{Stdout: status + `,"errors":["etcdserver: no leader"]}}]`}, true, false},
@@ -50,7 +50,7 @@ Failed to get the status of endpoint http://127.0.0.1:2379 (context deadline exc
 			t.Fatal(err)
 		}
 		got := answers.ReadQuorum(profile.Hooks, regions.ReplicaID{}, test.serves, test.noQuorum)
-		if got.Serves != test.yes || (got.Problem == "" && !got.Serves) != test.none {
+		if got.Serves != test.wantQuorum || (got.Problem == "" && !got.Serves) != test.wantNoQuorum {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// Space is one member's data size and quota, in bytes.
-type Space struct {
+// QuotaUsage is one member's data size and quota, in bytes.
+type QuotaUsage struct {
 	Host        string // the replica's DNS name
 	Size, InUse int64
 	Quota       int64 // 0 if not reported
@@ -19,36 +19,37 @@ type Space struct {
 	Alarm bool
 }
 
-// Alarmed returns m.Alarm.
-func Alarmed(m Space) bool { return m.Alarm }
+// HasQuotaAlarm returns m.Alarm.
+func HasQuotaAlarm(m QuotaUsage) bool { return m.Alarm }
 
-// ReadSpace parses the output of the data size query. Unreachable members are omitted.
-func ReadSpace(how kustomize.Space, stdout string) ([]Space, error) {
-	alarm, err := regexp.Compile(how.Alarm)
+// ReadQuotaUsage parses the output of the data size query. Unreachable members are omitted.
+func ReadQuotaUsage(query kustomize.QuotaHooks, stdout string) ([]QuotaUsage, error) {
+	alarm, err := regexp.Compile(query.Alarm)
 	if err != nil {
 		return nil, fmt.Errorf("invalid alarm pattern in the profile: %w", err)
 	}
-	read, err := readTable(kustomize.Table{Name: "size", Format: kustomize.FormatJSON}, stdout)
+	parsed, err := parseTable(kustomize.HealthTable{Name: "size", Format: kustomize.FormatJSON}, stdout)
 	if err != nil {
 		return nil, err
 	}
-	var out []Space
-	for _, r := range read.rows {
-		address, err := url.Parse(r.text(how.Address))
-		if err != nil || address.Hostname() == "" || r.value(how.Size) == nil {
+	var out []QuotaUsage
+	for _, r := range parsed.rows {
+		address, err := url.Parse(r.columnText(query.Address))
+		if err != nil || address.Hostname() == "" || r.columnValue(query.Size) == nil {
 			return nil, fmt.Errorf("the database size query returned an incomplete row: expected a URL in column \"%s\" and a value in "+
-				"column \"%s\"", how.Address, how.Size)
+				"column \"%s\"", query.Address, query.Size)
 		}
-		member := Space{Host: address.Hostname(), Alarm: alarm.MatchString(r.text(how.Errors))}
-		for _, figure := range []struct {
+		member := QuotaUsage{Host: address.Hostname(), Alarm: alarm.MatchString(r.columnText(query.Errors))}
+		for _, field := range []struct {
 			column string
 			into   *int64
-		}{{how.Size, &member.Size}, {how.InUse, &member.InUse}, {how.Quota, &member.Quota}, {how.Revision, &member.Revision}} {
-			if r.value(figure.column) == nil {
+		}{{query.Size, &member.Size}, {query.InUse, &member.InUse}, {query.Quota, &member.Quota}, {query.Revision, &member.Revision}} {
+			if r.columnValue(field.column) == nil {
 				continue // zero values are omitted
 			}
-			if *figure.into, err = strconv.ParseInt(r.text(figure.column), 10, 64); err != nil || *figure.into < 0 {
-				return nil, fmt.Errorf("the database size query returned a non-numeric %s: %s", figure.column, r.quoted(figure.column))
+			if *field.into, err = strconv.ParseInt(r.columnText(field.column), 10, 64); err != nil || *field.into < 0 {
+				return nil, fmt.Errorf("the database size query returned a non-numeric %s: %s", field.column,
+					r.describeColumn(field.column))
 			}
 		}
 		out = append(out, member)

@@ -5,37 +5,37 @@ import (
 	"slices"
 )
 
-// AgreedSpace merges the responses of several clusters, so that no single cluster decides. It returns the members in a majority of
+// MajorityQuotaUsage merges the responses of several clusters, so that no single cluster decides. It returns the members in a majority of
 // non-empty responses, sorted by host, with median values and the majority's alarm state.
-func AgreedSpace(said [][]Space) []Space {
-	told, answered := map[string][]Space{}, 0
-	for _, answer := range said {
-		answered += min(1, len(answer))
+func MajorityQuotaUsage(responses [][]QuotaUsage) []QuotaUsage {
+	byHost, responded := map[string][]QuotaUsage{}, 0
+	for _, answer := range responses {
+		responded += min(1, len(answer))
 		for i, m := range answer {
-			if !slices.ContainsFunc(answer[:i], func(before Space) bool { return before.Host == m.Host }) {
-				told[m.Host] = append(told[m.Host], m)
+			if !slices.ContainsFunc(answer[:i], func(before QuotaUsage) bool { return before.Host == m.Host }) {
+				byHost[m.Host] = append(byHost[m.Host], m)
 			}
 		}
 	}
-	var out []Space
-	for host, rows := range told {
-		if 2*len(rows) <= answered {
+	var out []QuotaUsage
+	for host, rows := range byHost {
+		if 2*len(rows) <= responded {
 			continue
 		}
-		alarms := len(slices.DeleteFunc(slices.Clone(rows), func(m Space) bool { return !m.Alarm }))
-		out = append(out, Space{
+		alarms := len(slices.DeleteFunc(slices.Clone(rows), func(m QuotaUsage) bool { return !m.Alarm }))
+		out = append(out, QuotaUsage{
 			Host: host, Alarm: 2*alarms > len(rows),
-			Size:     median(rows, func(m Space) int64 { return m.Size }),
-			InUse:    median(rows, func(m Space) int64 { return m.InUse }),
-			Quota:    median(rows, func(m Space) int64 { return m.Quota }),
-			Revision: median(rows, func(m Space) int64 { return m.Revision }),
+			Size:     medianUsage(rows, func(m QuotaUsage) int64 { return m.Size }),
+			InUse:    medianUsage(rows, func(m QuotaUsage) int64 { return m.InUse }),
+			Quota:    medianUsage(rows, func(m QuotaUsage) int64 { return m.Quota }),
+			Revision: medianUsage(rows, func(m QuotaUsage) int64 { return m.Revision }),
 		})
 	}
-	slices.SortFunc(out, func(a, b Space) int { return cmp.Compare(a.Host, b.Host) })
+	slices.SortFunc(out, func(a, b QuotaUsage) int { return cmp.Compare(a.Host, b.Host) })
 	return out
 }
 
-func median(rows []Space, figure func(Space) int64) int64 {
-	slices.SortFunc(rows, func(a, b Space) int { return cmp.Compare(figure(a), figure(b)) })
-	return figure(rows[len(rows)/2])
+func medianUsage(rows []QuotaUsage, value func(QuotaUsage) int64) int64 {
+	slices.SortFunc(rows, func(a, b QuotaUsage) int { return cmp.Compare(value(a), value(b)) })
+	return value(rows[len(rows)/2])
 }

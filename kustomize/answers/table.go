@@ -15,27 +15,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type table struct{ rows []row }
+type parsedTable struct{ rows []tableRow }
 
-// row is a CSV record keyed by its header, or a JSON object. Numbers are json.Number.
-type row map[string]any
+// tableRow is a CSV record keyed by its header, or a JSON object. Numbers are json.Number.
+type tableRow map[string]any
 
-// readTable parses output in the table's format.
-func readTable(t kustomize.Table, text string) (*table, error) {
+// parseTable parses output in the table's format.
+func parseTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, fmt.Errorf("the %s query returned no output", t.Name)
 	}
 	if t.Format == kustomize.FormatJSON {
-		rows, err := readRows(t.Rows, text)
+		rows, err := parseJSONRows(t.Rows, text)
 		if err != nil {
 			return nil, fmt.Errorf("the output of the %s query %w", t.Name, err)
 		}
-		return &table{rows}, nil
+		return &parsedTable{rows}, nil
 	}
-	return readCSV(t, text)
+	return parseCSVTable(t, text)
 }
 
-func readCSV(t kustomize.Table, text string) (*table, error) {
+func parseCSVTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 	records, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil {
 		return nil, fmt.Errorf("the output of the %s query is not valid CSV: %w", t.Name, err)
@@ -53,9 +53,9 @@ func readCSV(t kustomize.Table, text string) (*table, error) {
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("the output of the %s query has no column %s", t.Name, strings.Join(missing, ", "))
 	}
-	out := &table{}
+	out := &parsedTable{}
 	for _, record := range records[1:] {
-		r := row{}
+		r := tableRow{}
 		for i, column := range slices.Backward(header) { // the first of duplicate columns wins
 			r[column] = record[i]
 		}
@@ -64,8 +64,8 @@ func readCSV(t kustomize.Table, text string) (*table, error) {
 	return out, nil
 }
 
-// readRows parses the list of objects at a path of a JSON document.
-func readRows(path, text string) ([]row, error) {
+// parseJSONRows parses the list of objects at a path of a JSON document.
+func parseJSONRows(path, text string) ([]tableRow, error) {
 	dec := json.NewDecoder(bytes.NewReader([]byte(text)))
 	dec.UseNumber() // float64 would round 64-bit IDs
 	var document any
@@ -78,32 +78,32 @@ func readRows(path, text string) ([]row, error) {
 	list := document
 	if path != "" {
 		object, _ := document.(map[string]any)
-		list = row(object).value(path)
+		list = tableRow(object).columnValue(path)
 	}
 	items, ok := list.([]any)
 	if !ok {
-		return nil, fmt.Errorf("does not contain the expected JSON array%s", at(path))
+		return nil, fmt.Errorf("does not contain the expected JSON array%s", formatPathSuffix(path))
 	}
-	rows := make([]row, len(items))
+	rows := make([]tableRow, len(items))
 	for i, item := range items {
 		object, ok := item.(map[string]any)
 		if !ok {
-			return nil, fmt.Errorf("has a row that is not a JSON object%s", at(path))
+			return nil, fmt.Errorf("has a row that is not a JSON object%s", formatPathSuffix(path))
 		}
 		rows[i] = object
 	}
 	return rows, nil
 }
 
-func at(path string) string {
+func formatPathSuffix(path string) string {
 	if path == "" {
 		return ""
 	}
 	return " at " + path
 }
 
-// value returns the value of a column or dotted path, or nil.
-func (r row) value(column string) any {
+// columnValue returns the value of a column or dotted path, or nil.
+func (r tableRow) columnValue(column string) any {
 	if v, ok := r[column]; ok {
 		return v
 	}
@@ -112,12 +112,12 @@ func (r row) value(column string) any {
 		return nil
 	}
 	inner, _ := r[first].(map[string]any)
-	return row(inner).value(rest)
+	return tableRow(inner).columnValue(rest)
 }
 
-// text returns a column as a string, or "" if it is missing or null.
-func (r row) text(column string) string {
-	switch v := r.value(column).(type) {
+// columnText returns a column as a string, or "" if it is missing or null.
+func (r tableRow) columnText(column string) string {
+	switch v := r.columnValue(column).(type) {
 	case nil:
 		return ""
 	case string:
@@ -125,11 +125,11 @@ func (r row) text(column string) string {
 	case json.Number:
 		return v.String()
 	default:
-		return compact(v)
+		return compactJSON(v)
 	}
 }
 
-func compact(v any) string {
+func compactJSON(v any) string {
 	var out strings.Builder
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)
@@ -137,27 +137,27 @@ func compact(v any) string {
 	return strings.TrimSuffix(out.String(), "\n")
 }
 
-// quoted formats a column's value for a message.
-func (r row) quoted(column string) string {
-	switch v := r.value(column).(type) {
+// describeColumn formats a column's value for a message.
+func (r tableRow) describeColumn(column string) string {
+	switch v := r.columnValue(column).(type) {
 	case nil:
 		return "missing"
 	case string:
-		return strconv.Quote(beginning(v))
+		return strconv.Quote(truncateText(v))
 	default:
-		return shorten(r.text(column))
+		return truncateToOneLine(r.columnText(column))
 	}
 }
 
 // isTrue accepts JSON true and the SQL client spellings "true" and "t".
-func (r row) isTrue(column string) bool {
-	v := r.value(column)
+func (r tableRow) isTrue(column string) bool {
+	v := r.columnValue(column)
 	return v == true || v == "true" || v == "t"
 }
 
 // isEmpty reports whether a column is missing, null, false or empty. JSON encoders often omit zero values (proto3, omitempty).
-func (r row) isEmpty(column string) bool {
-	switch v := r.value(column).(type) {
+func (r tableRow) isEmpty(column string) bool {
+	switch v := r.columnValue(column).(type) {
 	case nil:
 		return true
 	case bool:
@@ -173,21 +173,21 @@ func (r row) isEmpty(column string) bool {
 	}
 }
 
-// figure returns a non-negative integer, or false. A missing JSON field counts as zero.
-func (r row) figure(column string) (int, bool) {
-	v := r.value(column)
+// columnCount returns a non-negative integer, or false. A missing JSON field counts as zero.
+func (r tableRow) columnCount(column string) (int, bool) {
+	v := r.columnValue(column)
 	if v == nil {
 		return 0, true
 	}
 	if _, ok := v.(bool); ok {
 		return 0, false
 	}
-	n, err := strconv.Atoi(r.text(column))
+	n, err := strconv.Atoi(r.columnText(column))
 	return n, err == nil && n >= 0
 }
 
-func (r row) key(t kustomize.Table) string {
-	value := r.text(t.Key)
+func (r tableRow) memberKey(t kustomize.HealthTable) string {
+	value := r.columnText(t.Key)
 	if t.KeyAfter != "" {
 		if _, after, found := strings.Cut(value, t.KeyAfter); found {
 			return after
@@ -196,35 +196,35 @@ func (r row) key(t kustomize.Table) string {
 	return value
 }
 
-func (t table) index(by kustomize.Table) map[string][]int {
+func (t parsedTable) rowIndexesByKey(by kustomize.HealthTable) map[string][]int {
 	out := map[string][]int{}
 	for i, r := range t.rows {
-		value := r.key(by)
+		value := r.memberKey(by)
 		out[value] = append(out[value], i)
 	}
 	return out
 }
 
-// everywhere formats the Same columns of each row, by member key.
-func (t table) everywhere(want kustomize.Table) map[string]string {
+// crossClusterColumns formats the Same columns of each row, by member key.
+func (t parsedTable) crossClusterColumns(want kustomize.HealthTable) map[string]string {
 	out := map[string]string{}
 	for _, r := range t.rows {
 		var columns []string
 		for _, column := range want.Same {
-			columns = append(columns, column+" "+shorten(r.text(column)))
+			columns = append(columns, column+" "+truncateToOneLine(r.columnText(column)))
 		}
-		out[r.key(want)] = strings.Join(columns, ", ")
+		out[r.memberKey(want)] = strings.Join(columns, ", ")
 	}
 	return out
 }
 
-// shorten makes external text safe to embed in a message.
-func shorten(s string) string { return regions.OneLine(beginning(s)) }
+// truncateToOneLine makes external text safe to embed in a message.
+func truncateToOneLine(s string) string { return regions.SafeLine(truncateText(s)) }
 
-func beginning(s string) string {
-	const shown = 160
-	if len(s) <= shown {
+func truncateText(s string) string {
+	const maxLength = 160
+	if len(s) <= maxLength {
 		return s
 	}
-	return strings.ToValidUTF8(s[:shown], "") + "…"
+	return strings.ToValidUTF8(s[:maxLength], "") + "…"
 }

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AsksVoters returns the command that reads the voter count, or nil if the profile has none.
-func AsksVoters(hooks kustomize.Hooks) *kustomize.Hook {
+// VoterCountHook returns the command that reads the voter count, or nil if the profile has none.
+func VoterCountHook(hooks kustomize.Hooks) *kustomize.Hook {
 	switch {
 	case hooks.Replication != nil:
 		return &hooks.Replication.Show
@@ -21,8 +21,8 @@ func AsksVoters(hooks kustomize.Hooks) *kustomize.Hook {
 	return nil
 }
 
-// ReadRules parses the output of VoterCountHook.
-func ReadRules(hooks kustomize.Hooks, stdout string) ([]regions.Replication, error) {
+// ReadVoterCounts parses the output of VoterCountHook.
+func ReadVoterCounts(hooks kustomize.Hooks, stdout string) ([]regions.ReplicationRule, error) {
 	if hooks.Replication != nil {
 		return ReadReplication(*hooks.Replication, stdout)
 	}
@@ -30,56 +30,57 @@ func ReadRules(hooks kustomize.Hooks, stdout string) ([]regions.Replication, err
 }
 
 // ReadReplication parses the replication rules and returns those for user data, in the database's order.
-func ReadReplication(how kustomize.Replication, stdout string) ([]regions.Replication, error) {
-	read, err := readCSV(kustomize.Table{Name: "replication rules", Key: how.Name, Same: []string{how.Rule}}, stdout)
+func ReadReplication(query kustomize.Replication, stdout string) ([]regions.ReplicationRule, error) {
+	parsed, err := parseCSVTable(kustomize.HealthTable{Name: "replication rules", Key: query.Name, Same: []string{query.Rule}}, stdout)
 	if err != nil {
 		return nil, err
 	}
-	internal, oneRegion := regexp.MustCompile(how.Internal), regexp.MustCompile(how.OneRegion)
-	var out []regions.Replication
-	for _, r := range read.rows {
-		name, rule := r.text(how.Name), r.text(how.Rule)
-		voters := votersIn(how.Voters, rule)
-		if voters > 0 && (how.Internal == "" || !internal.MatchString(name)) {
-			out = append(out, regions.Replication{Of: name, Voters: voters, OneRegion: how.OneRegion != "" && oneRegion.MatchString(rule)})
+	internal, oneRegion := regexp.MustCompile(query.Internal), regexp.MustCompile(query.OneRegion)
+	var out []regions.ReplicationRule
+	for _, r := range parsed.rows {
+		name, rule := r.columnText(query.Name), r.columnText(query.Rule)
+		voters := parseVoterCount(query.Voters, rule)
+		if voters > 0 && (query.Internal == "" || !internal.MatchString(name)) {
+			out = append(out, regions.ReplicationRule{Of: name, Voters: voters, OneRegion: query.OneRegion != "" &&
+				oneRegion.MatchString(rule)})
 		}
 	}
-	if regions.VotersOf(out, how.Default) == 0 {
-		return nil, fmt.Errorf("the database's replication rules do not specify the number of voters for %s", how.Default)
+	if regions.VotersOfRule(out, query.Default) == 0 {
+		return nil, fmt.Errorf("the database's replication rules do not specify the number of voters for %s", query.Default)
 	}
 	return out, nil
 }
 
-// ReadPlacing parses the number of ranges that would lose quorum if one region failed.
-func ReadPlacing(how kustomize.Hook, stdout string) (regions.Placing, error) {
-	text, err := how.Extract(stdout)
+// ReadPlacement parses the number of ranges that would lose quorum if one region failed.
+func ReadPlacement(query kustomize.Hook, stdout string) (regions.RangePlacement, error) {
+	text, err := query.Extract(stdout)
 	if err != nil {
-		return regions.Placing{Unknown: true}, err
+		return regions.RangePlacement{Unknown: true}, err
 	}
-	left, err := strconv.Atoi(text)
-	return regions.Placing{Left: left, Unknown: err != nil}, err
+	remaining, err := strconv.Atoi(text)
+	return regions.RangePlacement{Left: remaining, Unknown: err != nil}, err
 }
 
 // ReadVoters counts the voting members of a database with a single quorum group.
-func ReadVoters(how kustomize.Voters, stdout string) ([]regions.Replication, error) {
-	rows, err := readRows(how.Rows, stdout)
+func ReadVoters(query kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
+	rows, err := parseJSONRows(query.Rows, stdout)
 	if err != nil {
 		return nil, fmt.Errorf("the member list %w", err)
 	}
 	voters := 0
 	for _, r := range rows {
-		if how.Unless == "" || !r.isTrue(how.Unless) {
+		if query.Unless == "" || !r.isTrue(query.Unless) {
 			voters++
 		}
 	}
 	if voters == 0 {
 		return nil, errors.New("the member list contains no voting members")
 	}
-	return []regions.Replication{{Of: how.Of, Voters: voters}}, nil
+	return []regions.ReplicationRule{{Of: query.Of, Voters: voters}}, nil
 }
 
-// votersIn returns the number that the first matching expression captures in a rule, or 0.
-func votersIn(expressions []string, rule string) int {
+// parseVoterCount returns the number that the first matching expression captures in a rule, or 0.
+func parseVoterCount(expressions []string, rule string) int {
 	for _, expression := range expressions {
 		if m := regexp.MustCompile(expression).FindStringSubmatch(rule); m != nil {
 			n, _ := strconv.Atoi(m[1])

@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// zones is SHOW ZONE CONFIGURATIONS output, modelled on CockroachDB's manual ("SHOW ZONE CONFIGURATIONS", "Multi-Region Survival Goals")
-// and logic tests (multi_region_zone_configs).
-const zones = `target,raw_config_sql
+// zoneConfigurationsCSV is SHOW ZONE CONFIGURATIONS output, modelled on CockroachDB's manual ("SHOW ZONE CONFIGURATIONS", "Multi-Region
+// Survival Goals") and logic tests (multi_region_zone_configs).
+const zoneConfigurationsCSV = `target,raw_config_sql
 RANGE default,"ALTER RANGE default CONFIGURE ZONE USING
 	range_min_bytes = 134217728,
 	range_max_bytes = 536870912,
@@ -43,7 +43,7 @@ TABLE bank.public.log,"ALTER TABLE bank.public.log CONFIGURE ZONE USING
 	gc.ttlseconds = 600"
 `
 
-func cockroach(t *testing.T) kustomize.Replication {
+func cockroachReplicationHooks(t *testing.T) kustomize.Replication {
 	t.Helper()
 	profile, err := kustomize.LoadProfile("cockroachdb")
 	assert.NilError(t, err)
@@ -52,16 +52,16 @@ func cockroach(t *testing.T) kustomize.Replication {
 
 func TestReadReplication(t *testing.T) {
 	t.Parallel()
-	got, err := answers.ReadReplication(cockroach(t), zones)
+	got, err := answers.ReadReplication(cockroachReplicationHooks(t), zoneConfigurationsCSV)
 	assert.NilError(t, err)
-	assert.DeepEqual(t, got, []regions.Replication{
+	assert.DeepEqual(t, got, []regions.ReplicationRule{
 		{Of: "RANGE default", Voters: 3}, {Of: "DATABASE bank", Voters: 3, OneRegion: true}, {Of: "DATABASE ledger", Voters: 5},
 	})
 	for name, text := range map[string]string{
 		"nothing": "", "another table": "a,b\n1,2\n", "without the rule for all data": "target,raw_config_sql\nDATABASE " +
 			"bank,num_replicas = 5\n",
 	} {
-		if _, err := answers.ReadReplication(cockroach(t), text); err == nil {
+		if _, err := answers.ReadReplication(cockroachReplicationHooks(t), text); err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
@@ -75,7 +75,7 @@ func TestReadVoters(t *testing.T) {
 	got, err := answers.ReadVoters(*profile.Hooks.Voters,
 		`{"header":{"member_id":1},"members":[{"ID":1,"name":"db-0.one"},{"ID":2,"name":"db-0.two"},{"ID":3,"isLearner":true}]}`)
 	assert.NilError(t, err)
-	assert.DeepEqual(t, got, []regions.Replication{{Of: "the member list", Voters: 2}})
+	assert.DeepEqual(t, got, []regions.ReplicationRule{{Of: "the member list", Voters: 2}})
 	for _, text := range []string{"", "{}", `{"members":[]}`, `{"members":[{"ID":3,"isLearner":true}]}`} {
 		if _, err := answers.ReadVoters(*profile.Hooks.Voters, text); err == nil {
 			t.Errorf("%q: no error", text)

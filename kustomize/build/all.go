@@ -22,88 +22,88 @@ type Built struct {
 	Err     error            // if set, YAML and Objects are nil
 }
 
-// minGroup is the smallest group that justifies the two builds that create and verify a template.
-const minGroup = 3
+// minTemplateGroupSize is the smallest group that justifies the two builds that create and verify a template.
+const minTemplateGroupSize = 3
 
 // All builds several directories from the same files. The results are in order, and equal those of Build and Objects for each directory.
 //
 // Overlays often differ only in a few scalars (see signature.go). Such a group is built once with placeholders, which are then
 // substituted for each directory in parallel. One member is also built normally; if a single byte differs, so is the whole group.
 func All(files map[string][]byte, dirs []string) []Built {
-	w := &builder{files: files, out: make([]Built, len(dirs))}
+	w := &batchBuilder{files: files, results: make([]Built, len(dirs))}
 	for i, dir := range dirs {
-		w.out[i].Dir = dir
+		w.results[i].Dir = dir
 	}
-	memory, err := inMemory(files)
+	memFS, err := newInMemoryFS(files)
 	if err != nil {
-		for i := range w.out {
-			w.out[i].Err = fmt.Errorf("cannot build %s: %w", dirs[i], err)
+		for i := range w.results {
+			w.results[i].Err = fmt.Errorf("cannot build %s: %w", dirs[i], err)
 		}
-		return w.out
+		return w.results
 	}
-	w.memory, w.ownSchema = memory, bringsSchema(files)
-	for _, group := range w.groups() {
+	w.memFS, w.hasCustomSchema = memFS, mayUseCustomSchema(files)
+	for _, group := range w.groupBySignature() {
 		w.buildGroup(group)
 	}
-	return w.out
+	return w.results
 }
 
-// builder holds the state of one call of All.
-type builder struct {
-	files     map[string][]byte
-	memory    filesys.FileSystem
-	ownSchema bool
-	out       []Built
+// batchBuilder holds the state of one call of All.
+type batchBuilder struct {
+	files           map[string][]byte
+	memFS           filesys.FileSystem
+	hasCustomSchema bool
+	results         []Built
 }
 
-func inMemory(files map[string][]byte) (filesys.FileSystem, error) {
-	memory := anyNames{filesys.MakeFsInMemory()}
+func newInMemoryFS(files map[string][]byte) (filesys.FileSystem, error) {
+	memFS := escapingFS{filesys.MakeFsInMemory()}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if err := memory.WriteFile(path.Join("/", name), files[name]); err != nil {
+		if err := memFS.WriteFile(path.Join("/", name), files[name]); err != nil {
 			return nil, fmt.Errorf("cannot load %s into memory: %w", name, err)
 		}
 	}
-	return memory, nil
+	return memFS, nil
 }
 
-// kustomize runs kustomize on one directory.
-func (w *builder) kustomize(dir string) ([]byte, error) {
-	oneAtATime.Lock()
-	defer oneAtATime.Unlock()
-	if w.ownSchema {
+// buildDir runs kustomize on one directory.
+func (w *batchBuilder) buildDir(dir string) ([]byte, error) {
+	buildMutex.Lock()
+	defer buildMutex.Unlock()
+	if w.hasCustomSchema {
 		openapi.ResetOpenAPI()
 		defer openapi.ResetOpenAPI()
 	}
-	out, err := run(w.memory, path.Join("/", dir))
+	out, err := runKustomize(w.memFS, path.Join("/", dir))
 	if err != nil {
-		return nil, fmt.Errorf("cannot build %s: %w", dir, w.shown(err))
+		return nil, fmt.Errorf("cannot build %s: %w", dir, w.redactError(err))
 	}
 	return out, nil
 }
 
-type member struct {
-	at        int
-	signature signature
+type groupMember struct {
+	resultIndex int
+	signature   overlaySignature
 }
 
-// groups keeps the given order within each group.
-func (w *builder) groups() [][]member {
-	members := make([]member, len(w.out))
-	share := !w.ownSchema && shareable(w.files, w.dirs())
-	inside := w.filesOf()
-	inParallel(len(w.out), func(i int) {
-		members[i] = member{at: i}
+// groupBySignature keeps the given order within each group.
+func (w *batchBuilder) groupBySignature() [][]groupMember {
+	members := make([]groupMember, len(w.results))
+	share := !w.hasCustomSchema && canShareBuilds(w.files, w.overlayDirs())
+	filesByDir := w.filesByDirectory()
+	runInParallel(len(w.results), func(i int) {
+		members[i] = groupMember{resultIndex: i}
 		if share {
-			members[i].signature = signatureOf(w.files, w.out[i].Dir, inside[w.out[i].Dir])
+			members[i].signature = computeSignature(w.files, w.results[i].Dir, filesByDir[w.results[i].Dir])
 		}
 	})
-	var groups [][]member
-	place := map[string]int{}
+	var groups [][]groupMember
+	groupIndex := map[string]int{}
 	for _, m := range members {
-		at, known := place[m.signature.key]
+		at, known := groupIndex[m.signature.key]
 		if m.signature.key == "" || !known {
-			place[m.signature.key] = len(groups)
-			groups = append(groups, []member{m})
+			groupIndex[m.signature.key] = len(groups)
+			groups = append(groups, []groupMember{m})
 			continue
 		}
 		groups[at] = append(groups[at], m)
@@ -111,18 +111,18 @@ func (w *builder) groups() [][]member {
 	return groups
 }
 
-func (w *builder) dirs() []string {
-	out := make([]string, len(w.out))
-	for i, b := range w.out {
+func (w *batchBuilder) overlayDirs() []string {
+	out := make([]string, len(w.results))
+	for i, b := range w.results {
 		out[i] = b.Dir
 	}
 	return out
 }
 
-// filesOf returns the sorted files below each directory.
-func (w *builder) filesOf() map[string][]string {
+// filesByDirectory returns the sorted files below each directory.
+func (w *batchBuilder) filesByDirectory() map[string][]string {
 	out := map[string][]string{}
-	for _, b := range w.out {
+	for _, b := range w.results {
 		out[b.Dir] = nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
@@ -136,38 +136,38 @@ func (w *builder) filesOf() map[string][]string {
 }
 
 // buildGroup builds every member, from a template if the group has one.
-func (w *builder) buildGroup(group []member) {
-	if len(group) < minGroup {
+func (w *batchBuilder) buildGroup(group []groupMember) {
+	if len(group) < minTemplateGroupSize {
 		w.buildEach(group)
 		return
 	}
 	last := group[len(group)-1]
-	w.buildEach([]member{last})
-	m, err := w.templateOf(group[0])
-	if err != nil || !w.matches(last, m) {
+	w.buildEach([]groupMember{last})
+	m, err := w.createTemplate(group[0])
+	if err != nil || !w.templateMatchesBuild(last, m) {
 		w.buildEach(group[:len(group)-1])
 		return
 	}
-	inParallel(len(group)-1, func(i int) {
-		b := &w.out[group[i].at]
-		b.YAML, b.Objects = m.fill(group[i].signature.values)
+	runInParallel(len(group)-1, func(i int) {
+		b := &w.results[group[i].resultIndex]
+		b.YAML, b.Objects = m.instantiate(group[i].signature.values)
 	})
 }
 
-// matches reports whether the template reproduces kustomize's result for this member.
-func (w *builder) matches(built member, m template) bool {
-	b := w.out[built.at]
+// templateMatchesBuild reports whether the template reproduces kustomize's result for this member.
+func (w *batchBuilder) templateMatchesBuild(built groupMember, m buildTemplate) bool {
+	b := w.results[built.resultIndex]
 	if b.Err != nil {
 		return false
 	}
-	text, objects := m.fill(built.signature.values)
+	text, objects := m.instantiate(built.signature.values)
 	return bytes.Equal(text, b.YAML) && reflect.DeepEqual(objects, b.Objects)
 }
 
-func (w *builder) buildEach(members []member) {
+func (w *batchBuilder) buildEach(members []groupMember) {
 	for _, m := range members {
-		b := &w.out[m.at]
-		if b.YAML, b.Err = w.kustomize(b.Dir); b.Err == nil {
+		b := &w.results[m.resultIndex]
+		if b.YAML, b.Err = w.buildDir(b.Dir); b.Err == nil {
 			b.Objects, b.Err = Objects(b.YAML)
 		}
 		if b.Err != nil {
@@ -176,8 +176,8 @@ func (w *builder) buildEach(members []member) {
 	}
 }
 
-// inParallel runs a task for 0 … n-1, at most GOMAXPROCS at a time.
-func inParallel(n int, task func(int)) {
+// runInParallel runs a task for 0 … n-1, at most GOMAXPROCS at a time.
+func runInParallel(n int, task func(int)) {
 	var group errgroup.Group
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i := range n {

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func dirsOf(r kustomize.Rendering) []string {
+func overlayDirs(r kustomize.Rendering) []string {
 	var dirs []string
 	for _, o := range r.Overlays {
 		dirs = append(dirs, o.Dir)
@@ -26,8 +26,8 @@ func dirsOf(r kustomize.Rendering) []string {
 	return dirs
 }
 
-// sameAsAlone compares each result of All with an individual build.
-func sameAsAlone(t rapid.TB, files map[string][]byte, dirs []string) {
+// assertAllMatchesBuild compares each result of All with an individual build.
+func assertAllMatchesBuild(t rapid.TB, files map[string][]byte, dirs []string) {
 	t.Helper()
 	all := build.All(files, dirs)
 	if len(all) != len(dirs) {
@@ -52,24 +52,24 @@ func sameAsAlone(t rapid.TB, files map[string][]byte, dirs []string) {
 	}
 }
 
-func TestAllBuildsWhatBuildBuilds(t *testing.T) {
+func TestAllMatchesIndividualBuilds(t *testing.T) {
 	for _, name := range []string{"one", "three", "five", "members", "streams", "inside", "perzone", "perzone-members"} {
-		r := rendered(t, name)
-		sameAsAlone(t, r.Files, dirsOf(r))
+		r := renderTestdata(t, name)
+		assertAllMatchesBuild(t, r.Files, overlayDirs(r))
 	}
-	r := rendered(t, "three")
-	sameAsAlone(t, withOwnSchema(r.Files), dirsOf(r))
+	r := renderTestdata(t, "three")
+	assertAllMatchesBuild(t, withCustomSchema(r.Files), overlayDirs(r))
 	for _, file := range []string{"../../docs/examples/bank/topology.yaml", "../../docs/examples/etcd/topology.yaml"} {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := renderedFrom(t, string(data))
-		sameAsAlone(t, r.Files, dirsOf(r))
+		r := renderTopologyText(t, string(data))
+		assertAllMatchesBuild(t, r.Files, overlayDirs(r))
 	}
 }
 
-func renderedFrom(t rapid.TB, text string) kustomize.Rendering {
+func renderTopologyText(t rapid.TB, text string) kustomize.Rendering {
 	t.Helper()
 	top, problems := regions.Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
@@ -86,11 +86,11 @@ func renderedFrom(t rapid.TB, text string) kustomize.Rendering {
 	return r
 }
 
-// taken matches the DNS labels of regions, the DNS server and seeds.
-var taken = regexp.MustCompile(`^(r|ns|join-)[0-9]+$`)
+// reservedClusterNamePattern matches the DNS labels of regions, the DNS server and seeds.
+var reservedClusterNamePattern = regexp.MustCompile(`^(r|ns|join-)[0-9]+$`)
 
-// fleet includes cluster names that YAML would parse as non-strings.
-func fleet(t *rapid.T) string {
+// drawRandomTopology includes cluster names that YAML would parse as non-strings.
+func drawRandomTopology(t *rapid.T) string {
 	var b strings.Builder
 	profile := rapid.SampledFrom([][2]string{
 		{"cockroachdb", "cockroachdb/cockroach:v25.4.1"}, {"etcd", "registry.k8s.io/etcd:v3.6.16"},
@@ -102,7 +102,7 @@ func fleet(t *rapid.T) string {
 	label := rapid.OneOf(
 		rapid.StringMatching(`[a-z0-9]([a-z0-9-]{0,12}[a-z0-9])?`),
 		rapid.SampledFrom([]string{"1", "1e3", "0x10", "on", "null", "true", "nan", "2025-01-01", "0o7", "y"}),
-	).Filter(func(name string) bool { return !taken.MatchString(name) })
+	).Filter(func(name string) bool { return !reservedClusterNamePattern.MatchString(name) })
 	names := rapid.SliceOfNDistinct(label, 3, 5, rapid.ID).Draw(t, "names")
 	for i, name := range names {
 		fmt.Fprintf(&b, "  - name: r%d\n    clusters: [{name: %q, context: c%d, replicas: %d, zones: [z%d]", i, name, i,
@@ -119,26 +119,26 @@ func fleet(t *rapid.T) string {
 }
 
 // QUORATE_SEEDS runs more topologies, and also compares each template directly with every member of its group.
-func TestAllBuildsWhatBuildBuildsOfAnyFleet(t *testing.T) {
+func TestAllMatchesBuildForRandomTopologies(t *testing.T) {
 	seeds, thorough := 5, false
 	if more, err := strconv.Atoi(os.Getenv("QUORATE_SEEDS")); err == nil {
 		seeds, thorough = more, true
 	}
-	generator := rapid.Custom(fleet)
+	generator := rapid.Custom(drawRandomTopology)
 	for seed := range seeds {
 		text := generator.Example(seed)
-		r := renderedFrom(t, text)
-		sameAsAlone(t, r.Files, dirsOf(r))
+		r := renderTopologyText(t, text)
+		assertAllMatchesBuild(t, r.Files, overlayDirs(r))
 		if !thorough {
 			continue
 		}
-		if _, right := build.FromTemplate(r.Files, dirsOf(r)); !right {
+		if _, allMatch := build.VerifyTemplatedBuilds(r.Files, overlayDirs(r)); !allMatch {
 			t.Errorf("building the template alone gives different output:\n%s", text)
 		}
 	}
 }
 
-const plainSet = `apiVersion: apps/v1
+const minimalStatefulSetYAML = `apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: db}
 spec:
@@ -148,9 +148,9 @@ spec:
       containers: [{name: db, image: "db:1", args: [one], env: [{name: A, value: a}, {name: B, value: b}]}]
 `
 
-// byHand returns four overlays, each with its own VALUE and NUMBER.
-func byHand(base, overlay, patch string, values [4]string) (map[string][]byte, []string) {
-	files := map[string][]byte{"base/kustomization.yaml": []byte(base), "base/set.yaml": []byte(plainSet)}
+// handwrittenOverlays returns four overlays, each with its own VALUE and NUMBER.
+func handwrittenOverlays(base, overlay, patch string, values [4]string) (map[string][]byte, []string) {
+	files := map[string][]byte{"base/kustomization.yaml": []byte(base), "base/set.yaml": []byte(minimalStatefulSetYAML)}
 	var dirs []string
 	for i, v := range values {
 		dir := fmt.Sprintf("overlays/c%d", i)
@@ -163,7 +163,7 @@ func byHand(base, overlay, patch string, values [4]string) (map[string][]byte, [
 }
 
 // A value's effect may depend on its content, and other kustomizations may read it.
-func TestValuesThatMatter(t *testing.T) {
+func TestTemplateIsUsedOnlyForSafeValues(t *testing.T) {
 	const base, overlay = "resources: [set.yaml]\n", "resources: [../../base]\npatches: [{path: patch.yaml}]\n"
 	args := func(value string) string {
 		return "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec:\n  replicas: NUMBER\n  template:\n    spec:\n      " +
@@ -220,17 +220,17 @@ func TestValuesThatMatter(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			files, dirs := byHand(test.base, test.overlay, test.patch, test.values)
-			sameAsAlone(t, files, dirs)
-			if n, right := build.FromTemplate(files, dirs); n != test.fromTemplate || !right {
-				t.Errorf("%d come from a template, want %d; as they should be: %t", n, test.fromTemplate, right)
+			files, dirs := handwrittenOverlays(test.base, test.overlay, test.patch, test.values)
+			assertAllMatchesBuild(t, files, dirs)
+			if n, allMatch := build.VerifyTemplatedBuilds(files, dirs); n != test.fromTemplate || !allMatch {
+				t.Errorf("%d come from a template, want %d; as they should be: %t", n, test.fromTemplate, allMatch)
 			}
 		})
 	}
 }
 
-func TestAllSharesNothing(t *testing.T) {
-	files, dirs := byHand("resources: [set.yaml]\n", "resources: [../../base]\npatches: [{path: patch.yaml}]\n",
+func TestAllResultsShareNoMemory(t *testing.T) {
+	files, dirs := handwrittenOverlays("resources: [set.yaml]\n", "resources: [../../base]\npatches: [{path: patch.yaml}]\n",
 		"apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec: {replicas: NUMBER}\n", [4]string{})
 	all := build.All(files, dirs)
 	before := fmt.Sprint(all[1].Objects)
@@ -241,7 +241,7 @@ func TestAllSharesNothing(t *testing.T) {
 	}
 }
 
-func manyClusters(t testing.TB, n int) kustomize.Rendering {
+func renderManyClusters(t testing.TB, n int) kustomize.Rendering {
 	t.Helper()
 	var b strings.Builder
 	b.WriteString("apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: bank}\nspec:\n  profile: cockroachdb\n  image: " +
@@ -269,8 +269,8 @@ func manyClusters(t testing.TB, n int) kustomize.Rendering {
 func BenchmarkAll(b *testing.B) {
 	for _, n := range []int{3, 30, 200} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			r := manyClusters(b, n)
-			dirs := dirsOf(r)
+			r := renderManyClusters(b, n)
+			dirs := overlayDirs(r)
 			for b.Loop() {
 				build.All(r.Files, dirs)
 			}
@@ -280,7 +280,7 @@ func BenchmarkAll(b *testing.B) {
 }
 
 func BenchmarkBuild(b *testing.B) {
-	r := manyClusters(b, 3)
+	r := renderManyClusters(b, 3)
 	for b.Loop() {
 		out, err := build.Build(r.Files, r.Overlays[0].Dir)
 		if err != nil {

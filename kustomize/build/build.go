@@ -19,38 +19,38 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// oneAtATime serialises builds, because they write kustomize's global OpenAPI schema (kubernetes-sigs/kustomize#4824, #5805).
-var oneAtATime sync.Mutex //nolint:gochecknoglobals // see above
+// buildMutex serialises builds, because they write kustomize's global OpenAPI schema (kubernetes-sigs/kustomize#4824, #5805).
+var buildMutex sync.Mutex //nolint:gochecknoglobals // see above
 
 // Build builds the kustomize directory dir. The keys of files are slash-separated paths relative to one root. The result equals the
 // output of kubectl kustomize byte for byte, with the same resource order and load restrictions, and without plugins or Helm. It does not
 // depend on earlier builds. Remote HTTP or git resources are an error, and no program is started.
 func Build(files map[string][]byte, dir string) ([]byte, error) {
-	memory, err := inMemory(files)
+	memFS, err := newInMemoryFS(files)
 	if err != nil {
 		return nil, fmt.Errorf("cannot build %s: %w", dir, err)
 	}
-	w := builder{files: files, memory: memory, ownSchema: bringsSchema(files)}
-	return w.kustomize(dir)
+	w := batchBuilder{files: files, memFS: memFS, hasCustomSchema: mayUseCustomSchema(files)}
+	return w.buildDir(dir)
 }
 
-// run converts panics to errors, because kustomize panics on an unparsable schema (kyaml/openapi, initSchema).
-func run(memory filesys.FileSystem, dir string) (out []byte, err error) {
+// runKustomize converts panics to errors, because kustomize panics on an unparsable schema (kyaml/openapi, initSchema).
+func runKustomize(memFS filesys.FileSystem, dir string) (out []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("kustomize stopped with an internal error: %v", p)
 		}
 	}()
-	built, err := customized(memory, dir)
+	built, err := buildResMap(memFS, dir)
 	if err != nil {
 		return nil, err
 	}
-	return written(built)
+	return marshalResources(built)
 }
 
-// bringsSchema reports whether a kustomization may set openapi. kustomize would merge that schema into the global one for all later
+// mayUseCustomSchema reports whether a kustomization may set openapi. kustomize would merge that schema into the global one for all later
 // builds (fluxcd/pkg#1237), so it must be reset. Other builds reuse the built-in schema, which is slow to parse.
-func bringsSchema(files map[string][]byte) bool {
+func mayUseCustomSchema(files map[string][]byte) bool {
 	for name, data := range files {
 		if slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name)) && bytes.Contains(data, []byte("openapi")) {
 			return true
@@ -72,7 +72,7 @@ func Objects(stream []byte) ([]map[string]any, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read document %d: %w", n, err)
 		}
-		object, err := decode(doc)
+		object, err := decodeObject(doc)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read document %d: %w", n, err)
 		}
@@ -82,8 +82,8 @@ func Objects(stream []byte) ([]map[string]any, error) {
 	}
 }
 
-// decode returns nil for an empty document.
-func decode(doc []byte) (map[string]any, error) {
+// decodeObject returns nil for an empty document.
+func decodeObject(doc []byte) (map[string]any, error) {
 	data, err := yaml.YAMLToJSONStrict(doc)
 	if err != nil {
 		return nil, fmt.Errorf("invalid YAML: %w", err)
@@ -95,11 +95,11 @@ func decode(doc []byte) (map[string]any, error) {
 	if len(object) == 0 {
 		return nil, nil
 	}
-	return object, named(object)
+	return object, validateObjectIdentity(object)
 }
 
-// named requires apiVersion, kind and name. The error quotes no other field, because the object may be a Secret.
-func named(object map[string]any) error {
+// validateObjectIdentity requires apiVersion, kind and name. The error quotes no other field, because the object may be a Secret.
+func validateObjectIdentity(object map[string]any) error {
 	metadata, _ := object["metadata"].(map[string]any)
 	apiVersion, _ := object["apiVersion"].(string)
 	kind, _ := object["kind"].(string)

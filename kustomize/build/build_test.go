@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rendered renders ../testdata/<name>.yaml.
-func rendered(t *testing.T, name string) kustomize.Rendering {
+// renderTestdata renders ../testdata/<name>.yaml.
+func renderTestdata(t *testing.T, name string) kustomize.Rendering {
 	t.Helper()
 	data, err := os.ReadFile("../testdata/" + name + ".yaml")
 	if err != nil {
@@ -45,7 +45,7 @@ func rendered(t *testing.T, name string) kustomize.Rendering {
 	return r
 }
 
-func onDisk(t *testing.T, files map[string][]byte) string {
+func writeToTempDir(t *testing.T, files map[string][]byte) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, data := range files {
@@ -61,7 +61,7 @@ func onDisk(t *testing.T, files map[string][]byte) string {
 }
 
 // Environment variables name the binaries. A subtest is skipped if its variable is unset.
-func TestEqualsWhatTheToolsPrint(t *testing.T) {
+func TestBuildMatchesKubectlAndKustomize(t *testing.T) {
 	tools := []struct {
 		variable string
 		args     []string
@@ -76,24 +76,24 @@ func TestEqualsWhatTheToolsPrint(t *testing.T) {
 				t.Skipf("%s names no binary to compare with", tool.variable)
 			}
 			for _, name := range []string{"one", "three", "streams", "inside"} {
-				r := rendered(t, name)
-				compareAll(t, r.Files, r.Overlays, binary, tool.args...)
+				r := renderTestdata(t, name)
+				assertOverlaysMatchTool(t, r.Files, r.Overlays, binary, tool.args...)
 			}
-			r := rendered(t, "three")
-			compareAll(t, withOwnSchema(r.Files), r.Overlays, binary, tool.args...)
+			r := renderTestdata(t, "three")
+			assertOverlaysMatchTool(t, withCustomSchema(r.Files), r.Overlays, binary, tool.args...)
 		})
 	}
 }
 
-func compareAll(t *testing.T, files map[string][]byte, overlays []kustomize.Overlay, binary string, args ...string) {
+func assertOverlaysMatchTool(t *testing.T, files map[string][]byte, overlays []kustomize.Overlay, binary string, args ...string) {
 	t.Helper()
-	dir := onDisk(t, files)
+	dir := writeToTempDir(t, files)
 	for _, o := range overlays {
-		compare(t, files, o.Dir, exec.CommandContext(t.Context(), binary, append(args, filepath.Join(dir, o.Dir))...))
+		assertBuildMatchesTool(t, files, o.Dir, exec.CommandContext(t.Context(), binary, append(args, filepath.Join(dir, o.Dir))...))
 	}
 }
 
-func compare(t *testing.T, files map[string][]byte, dir string, tool *exec.Cmd) {
+func assertBuildMatchesTool(t *testing.T, files map[string][]byte, dir string, tool *exec.Cmd) {
 	t.Helper()
 	got, err := build.Build(files, dir)
 	if err != nil {
@@ -110,46 +110,46 @@ func compare(t *testing.T, files map[string][]byte, dir string, tool *exec.Cmd) 
 	}
 }
 
-func TestClaimTemplatesCarryNoLabels(t *testing.T) {
-	r := rendered(t, "three")
+func TestPVCTemplatesHaveNoLabels(t *testing.T) {
+	r := renderTestdata(t, "three")
 	for _, o := range r.Overlays {
 		stream, err := build.Build(r.Files, o.Dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, claims, found := strings.Cut(string(stream), "volumeClaimTemplates:")
+		_, pvcs, found := strings.Cut(string(stream), "volumeClaimTemplates:")
 		if !found {
 			t.Fatalf("%s has no volumeClaimTemplates", o.Dir)
 		}
-		claims, _, _ = strings.Cut(claims, "\n---")
-		if strings.Contains(claims, "labels:") || strings.Contains(claims, "annotations:") {
-			t.Errorf("%s: volumeClaimTemplates are labelled:\n%s", o.Dir, claims)
+		pvcs, _, _ = strings.Cut(pvcs, "\n---")
+		if strings.Contains(pvcs, "labels:") || strings.Contains(pvcs, "annotations:") {
+			t.Errorf("%s: volumeClaimTemplates are labelled:\n%s", o.Dir, pvcs)
 		}
 	}
 }
 
-// ownSchema makes a StatefulSet's containers be replaced instead of merged by name.
-const ownSchema = `{"definitions": {"set": {
+// customOpenAPISchema makes a StatefulSet's containers be replaced instead of merged by name.
+const customOpenAPISchema = `{"definitions": {"set": {
   "x-kubernetes-group-version-kind": [{"group": "apps", "kind": "StatefulSet", "version": "v1"}], "type": "object",
   "properties": {"spec": {"type": "object", "properties": {"template": {"type": "object", "properties": {"spec": {"type": "object",
     "properties": {"containers": {"type": "array", "items": {"type": "object"}}}}}}}}}}}}`
 
 // kustomize keeps a custom schema in global state, which would change how concurrent builds merge lists.
-func TestBuildsMayRunAtOnce(t *testing.T) {
-	r := rendered(t, "three")
+func TestConcurrentBuildsDoNotShareSchemas(t *testing.T) {
+	r := renderTestdata(t, "three")
 	want, err := build.Build(r.Files, "overlays/use1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := withOwnSchema(r.Files)
-	wantOwn, err := build.Build(own, "overlays/use1")
-	if err != nil || bytes.Equal(want, wantOwn) {
+	custom := withCustomSchema(r.Files)
+	wantCustom, err := build.Build(custom, "overlays/use1")
+	if err != nil || bytes.Equal(want, wantCustom) {
 		t.Fatalf("the schema has no effect: %v", err)
 	}
 	var wg sync.WaitGroup
 	for range 3 {
 		wg.Go(func() {
-			if got, err := build.Build(own, "overlays/use1"); err != nil || !bytes.Equal(got, wantOwn) {
+			if got, err := build.Build(custom, "overlays/use1"); err != nil || !bytes.Equal(got, wantCustom) {
 				t.Errorf("a schema of its own is mixed with another: %v", err)
 			}
 		})
@@ -162,12 +162,12 @@ func TestBuildsMayRunAtOnce(t *testing.T) {
 	wg.Wait()
 }
 
-func withOwnSchema(files map[string][]byte) map[string][]byte {
+func withCustomSchema(files map[string][]byte) map[string][]byte {
 	const overlay = "overlays/use1/kustomization.yaml"
-	own := maps.Clone(files)
-	own["overlays/use1/schema.json"] = []byte(ownSchema)
-	own[overlay] = append(bytes.Clone(files[overlay]), "openapi: {path: schema.json}\n"...)
-	return own
+	custom := maps.Clone(files)
+	custom["overlays/use1/schema.json"] = []byte(customOpenAPISchema)
+	custom[overlay] = append(bytes.Clone(files[overlay]), "openapi: {path: schema.json}\n"...)
+	return custom
 }
 
 func TestBuildErrors(t *testing.T) {
@@ -190,19 +190,19 @@ func TestBuildErrors(t *testing.T) {
 				"config.kubernetes.io/function: |\n      exec: {path: /bin/true}\n",
 		}},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range tests {
 		files := map[string][]byte{}
 		for file, text := range test.files {
 			files[file] = []byte(text)
 		}
 		_, err := build.Build(files, "overlays/a")
-		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+		fmt.Fprintf(&output, "%s: %v\n", test.name, err)
 	}
-	golden.Assert(t, said.String(), "errors-build.golden")
+	golden.Assert(t, output.String(), "errors-build.golden")
 }
 
-func TestObjects(t *testing.T) {
+func TestObjectsDecodesYAMLStream(t *testing.T) {
 	objects, err := build.Objects([]byte("---\n# nothing\n---\napiVersion: v1\nkind: A\nmetadata: {name: a}\nspec: {whole: 3, part: 0.5, " +
 		"text: \"3\", list: [1]}\n---\napiVersion: v1\nkind: B\nmetadata: {name: b}\n"))
 	if err != nil || len(objects) != 2 {
@@ -212,7 +212,7 @@ func TestObjects(t *testing.T) {
 	if spec["whole"] != int64(3) || spec["part"] != 0.5 || spec["text"] != "3" || spec["list"].([]any)[0] != int64(1) {
 		t.Errorf("unexpected values %#v", spec)
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, stream := range []string{
 		"a: [", "a: 1\na: 2", "- a", "a: b", "apiVersion: v1\nkind: A", "kind: A\nmetadata: {name: a}",
 		"apiVersion: v1\nkind: Secret\nstringData: {password: hunter2}",
@@ -220,9 +220,9 @@ func TestObjects(t *testing.T) {
 		"apiVersion: v1\nkind: A\nmetadata: {name: 12}",
 	} {
 		_, err := build.Objects([]byte(stream))
-		fmt.Fprintf(&said, "%q: %v\n", stream, err)
+		fmt.Fprintf(&output, "%q: %v\n", stream, err)
 	}
-	golden.Assert(t, said.String(), "errors-objects.golden")
+	golden.Assert(t, output.String(), "errors-objects.golden")
 }
 
 func FuzzObjects(f *testing.F) {

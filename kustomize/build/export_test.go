@@ -5,27 +5,27 @@ import (
 	"runtime/debug"
 )
 
-func CheckLinked(info *debug.BuildInfo) error { return checkLinked(info) }
+func CheckKustomizeVersion(info *debug.BuildInfo) error { return checkKustomizeVersion(info) }
 
-// FromTemplate counts the directories built from a template, and reports whether each equals kustomize's result. All compares only one
-// per group.
-func FromTemplate(files map[string][]byte, dirs []string) (n int, right bool) {
-	memory, err := inMemory(files)
+// VerifyTemplatedBuilds counts the directories built from a template, and reports whether each equals kustomize's result. All compares
+// only one per group.
+func VerifyTemplatedBuilds(files map[string][]byte, dirs []string) (n int, allMatch bool) {
+	memFS, err := newInMemoryFS(files)
 	if err != nil {
 		return 0, false
 	}
-	w := &builder{files: files, memory: memory, out: make([]Built, len(dirs)), ownSchema: bringsSchema(files)}
+	w := &batchBuilder{files: files, memFS: memFS, results: make([]Built, len(dirs)), hasCustomSchema: mayUseCustomSchema(files)}
 	for i, dir := range dirs {
-		w.out[i].Dir = dir
+		w.results[i].Dir = dir
 	}
-	for _, group := range w.groups() {
-		m, err := w.templateOf(group[0])
-		if len(group) < minGroup || err != nil {
+	for _, group := range w.groupBySignature() {
+		m, err := w.createTemplate(group[0])
+		if len(group) < minTemplateGroupSize || err != nil {
 			continue
 		}
 		for _, member := range group {
-			got, _ := m.fill(member.signature.values)
-			want, err := w.kustomize(w.out[member.at].Dir)
+			got, _ := m.instantiate(member.signature.values)
+			want, err := w.buildDir(w.results[member.resultIndex].Dir)
 			if err != nil || !bytes.Equal(got, want) {
 				return n, false
 			}

@@ -11,9 +11,9 @@ import (
 )
 
 // The API server would silently drop an unknown field.
-func TestBuiltObjectsAreKnownToKubernetes(t *testing.T) {
+func TestBuiltObjectsHaveNoUnknownFields(t *testing.T) {
 	for _, name := range []string{"one", "three", "streams", "inside"} {
-		r := rendered(t, name)
+		r := renderTestdata(t, name)
 		for _, o := range r.Overlays {
 			stream, err := build.Build(r.Files, o.Dir)
 			if err != nil {
@@ -24,13 +24,13 @@ func TestBuiltObjectsAreKnownToKubernetes(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, object := range objects {
-				known(t, o.Dir, object)
+				assertDecodesStrictly(t, o.Dir, object)
 			}
 		}
 	}
 }
 
-func known(t *testing.T, dir string, object map[string]any) {
+func assertDecodesStrictly(t *testing.T, dir string, object map[string]any) {
 	t.Helper()
 	typed, err := scheme.Scheme.New(schema.FromAPIVersionAndKind(object["apiVersion"].(string), object["kind"].(string)))
 	if err != nil {

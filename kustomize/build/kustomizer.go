@@ -44,12 +44,13 @@ func applySortOrder(k *krusty.Kustomizer, objects resmap.ResMap, target unsafe.P
 
 const (
 	kustomizeModule = "sigs.k8s.io/kustomize/api"
-	// knownKustomize identifies the versions that match the declarations above. A test verifies this, because the compiler cannot.
-	knownKustomize = "v0.21."
+	// supportedKustomizeVersionPrefix identifies the versions that match the declarations above. A test verifies this, because the
+	// compiler cannot.
+	supportedKustomizeVersionPrefix = "v0.21."
 )
 
-// checkLinked rejects a binary built with another kustomize version, whose linked functions may have other signatures.
-func checkLinked(info *debug.BuildInfo) error {
+// checkKustomizeVersion rejects a binary built with another kustomize version, whose linked functions may have other signatures.
+func checkKustomizeVersion(info *debug.BuildInfo) error {
 	for _, module := range info.Deps {
 		if module.Path != kustomizeModule {
 			continue
@@ -57,22 +58,22 @@ func checkLinked(info *debug.BuildInfo) error {
 		if module.Replace != nil {
 			module = module.Replace
 		}
-		if !strings.HasPrefix(module.Version, knownKustomize) {
+		if !strings.HasPrefix(module.Version, supportedKustomizeVersionPrefix) {
 			return fmt.Errorf("this binary was built with %s %s, and quorate cannot prevent that version from fetching remote "+
-				"resources. Rebuild with version %sx in go.mod", module.Path, module.Version, knownKustomize)
+				"resources. Rebuild with version %sx in go.mod", module.Path, module.Version, supportedKustomizeVersionPrefix)
 		}
 	}
 	return nil
 }
 
-// customized is the offline equivalent of krusty.Kustomizer.Run.
-func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
+// buildResMap is the offline equivalent of krusty.Kustomizer.Run.
+func buildResMap(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	if info, known := debug.ReadBuildInfo(); known {
-		if err := checkLinked(info); err != nil {
+		if err := checkKustomizeVersion(info); err != nil {
 			return nil, err
 		}
 	}
-	loader, err := newOffline(files, dir)
+	loader, err := newOfflineLoader(files, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +86,7 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	}
 	k := kustomizationOf(target)
 	var schema []byte
-	if file, own := k.OpenAPI["path"]; own {
+	if file, hasSchema := k.OpenAPI["path"]; hasSchema {
 		if schema, err = loader.Load(file); err != nil {
 			return nil, err
 		}
@@ -106,11 +107,11 @@ func customized(files filesys.FileSystem, dir string) (resmap.ResMap, error) {
 	if err := applySortOrder(order, objects, target); err != nil {
 		return nil, err
 	}
-	return objects, removeNotes(objects, k.BuildMetadata)
+	return objects, removeBuildAnnotations(objects, k.BuildMetadata)
 }
 
-// removeNotes removes kustomize's internal annotations, except those that buildMetadata requests.
-func removeNotes(objects resmap.ResMap, wanted []string) error {
+// removeBuildAnnotations removes kustomize's internal annotations, except those that buildMetadata requests.
+func removeBuildAnnotations(objects resmap.ResMap, wanted []string) error {
 	wants := func(option string) bool { return slices.Contains(wanted, option) }
 	if wants(types.ManagedByLabelOption) {
 		label := builtins.LabelTransformerPlugin{

@@ -21,10 +21,10 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-func TestTheSameAsKustomizeByItself(t *testing.T) {
+func TestBuildMatchesKrusty(t *testing.T) {
 	trees := map[string]map[string][]byte{}
 	for _, name := range []string{"one", "streams", "inside", "perzone"} {
-		trees[name] = rendered(t, name).Files
+		trees[name] = renderTestdata(t, name).Files
 	}
 	trees["options"] = map[string][]byte{
 		"overlays/a/kustomization.yaml": []byte("resources: [../../b, s.yaml]\nsortOptions: {order: fifo}\nbuildMetadata: " +
@@ -35,10 +35,10 @@ func TestTheSameAsKustomizeByItself(t *testing.T) {
 		"b/n.yaml":             []byte("apiVersion: v1\nkind: Namespace\nmetadata: {name: n}\n"),
 	}
 	for name, files := range trees {
-		memory := filesys.MakeFsInMemory()
+		memFS := filesys.MakeFsInMemory()
 		var dirs []string
 		for file, data := range files {
-			if err := memory.WriteFile("/"+file, data); err != nil {
+			if err := memFS.WriteFile("/"+file, data); err != nil {
 				t.Fatal(err)
 			}
 			if dir := filepath.Dir(file); filepath.Dir(dir) == "overlays" && !slices.Contains(dirs, dir) {
@@ -52,7 +52,7 @@ func TestTheSameAsKustomizeByItself(t *testing.T) {
 			}
 			options := krusty.MakeDefaultOptions()
 			options.Reorder = krusty.ReorderOptionUnspecified
-			objects, err := krusty.MakeKustomizer(options).Run(memory, "/"+dir)
+			objects, err := krusty.MakeKustomizer(options).Run(memFS, "/"+dir)
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
@@ -64,13 +64,13 @@ func TestTheSameAsKustomizeByItself(t *testing.T) {
 }
 
 // The compiler does not check the go:linkname declarations in kustomizer.go.
-func TestKustomizeHasTheFunctionsThatAreLinked(t *testing.T) {
-	own, err := parser.ParseFile(token.NewFileSet(), "kustomizer.go", nil, parser.ParseComments)
+func TestLinknameSignaturesMatchUpstream(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "kustomizer.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
 	linked := 0
-	for _, declared := range own.Decls {
+	for _, declared := range file.Decls {
 		f, ok := declared.(*ast.FuncDecl)
 		if !ok || f.Body != nil {
 			continue
@@ -79,7 +79,7 @@ func TestKustomizeHasTheFunctionsThatAreLinked(t *testing.T) {
 		_, target, _ := strings.Cut(strings.TrimPrefix(f.Doc.List[len(f.Doc.List)-1].Text, "//go:linkname "), " ")
 		dot := strings.LastIndex(target, "/")
 		dot += strings.Index(target[dot:], ".")
-		if got, want := signature(f), signature(function(t, target[:dot], target[dot+1:])); got != want {
+		if got, want := formatFuncSignature(f), formatFuncSignature(findUpstreamFunc(t, target[:dot], target[dot+1:])); got != want {
 			t.Errorf("%s is declared as %s, and is %s", target, got, want)
 		}
 	}
@@ -88,8 +88,8 @@ func TestKustomizeHasTheFunctionsThatAreLinked(t *testing.T) {
 	}
 }
 
-// signature lists the receiver, parameter and result types. kustomize's internal types become Pointer.
-func signature(f *ast.FuncDecl) string {
+// formatFuncSignature lists the receiver, parameter and result types. kustomize's internal types become Pointer.
+func formatFuncSignature(f *ast.FuncDecl) string {
 	var out strings.Builder
 	for _, list := range []*ast.FieldList{f.Recv, f.Type.Params, f.Type.Results} {
 		if list == nil {
@@ -109,8 +109,8 @@ func signature(f *ast.FuncDecl) string {
 	return out.String()
 }
 
-// function finds a function in kustomize's source by its linker name.
-func function(t *testing.T, pkg, name string) *ast.FuncDecl {
+// findUpstreamFunc finds a function in kustomize's source by its linker name.
+func findUpstreamFunc(t *testing.T, pkg, name string) *ast.FuncDecl {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=Dir,GoFiles,Module", pkg).Output()
 	if err != nil {
@@ -124,7 +124,7 @@ func function(t *testing.T, pkg, name string) *ast.FuncDecl {
 	if err := json.Unmarshal(out, &listed); err != nil {
 		t.Fatal(err)
 	}
-	if err := build.CheckLinked(&debug.BuildInfo{Deps: []*debug.Module{&listed.Module}}); err != nil {
+	if err := build.CheckKustomizeVersion(&debug.BuildInfo{Deps: []*debug.Module{&listed.Module}}); err != nil {
 		t.Errorf("quorate itself would refuse to build: %v", err)
 	}
 	for _, file := range listed.GoFiles {
@@ -144,17 +144,17 @@ func function(t *testing.T, pkg, name string) *ast.FuncDecl {
 	return nil
 }
 
-func TestAnotherKustomizeIsNotCalled(t *testing.T) {
+func TestUnsupportedKustomizeVersionIsRejected(t *testing.T) {
 	const module = "sigs.k8s.io/kustomize/api"
-	for version, known := range map[string]bool{"v0.21.2": true, "v0.21.9": true, "v0.22.0": false, "v0.2.1": false} {
+	for version, supported := range map[string]bool{"v0.21.2": true, "v0.21.9": true, "v0.22.0": false, "v0.2.1": false} {
 		info := &debug.BuildInfo{Deps: []*debug.Module{{Path: "example.com/a", Version: "v1.0.0"}, {Path: module, Version: version}}}
-		if err := build.CheckLinked(info); (err == nil) != known {
+		if err := build.CheckKustomizeVersion(info); (err == nil) != supported {
 			t.Errorf("%s: %v", version, err)
 		}
 		replaced := &debug.BuildInfo{Deps: []*debug.Module{{
 			Path: module, Version: "v0.21.2", Replace: &debug.Module{Path: module, Version: version},
 		}}}
-		if err := build.CheckLinked(replaced); (err == nil) != known {
+		if err := build.CheckKustomizeVersion(replaced); (err == nil) != supported {
 			t.Errorf("replaced by %s: %v", version, err)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// outside starts a loopback HTTP server and puts only a fake git on PATH. contacted returns which of them were used.
-func outside(t *testing.T) (url string, asked func() []string) {
+// startFakeRemotes starts a loopback HTTP server and puts only a fake git on PATH. contacted returns which of them were used.
+func startFakeRemotes(t *testing.T) (url string, contacted func() []string) {
 	t.Helper()
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -39,18 +39,18 @@ func outside(t *testing.T) (url string, asked func() []string) {
 }
 
 const (
-	aMap    = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {url: URL}\n"
-	patcher = "apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: t}\ntarget: {kind: ConfigMap}\npath: URL\n"
+	configMapYAML        = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {url: URL}\n"
+	patchTransformerYAML = "apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: t}\ntarget: {kind: ConfigMap}\npath: URL\n"
 )
 
-func TestABuildAsksNobody(t *testing.T) {
+func TestBuildNeverFetchesRemoteResources(t *testing.T) {
 	indented := func(text string) string {
 		return "  " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n  ") + "\n"
 	}
 	for name, files := range map[string]map[string]string{
-		"a transformer":        {"kustomization.yaml": "resources: [a.yaml]\ntransformers:\n- |-\n" + indented(patcher)},
-		"a transformer's file": {"kustomization.yaml": "resources: [a.yaml]\ntransformers: [t.yaml]", "t.yaml": patcher},
-		"a validator's file":   {"kustomization.yaml": "resources: [a.yaml]\nvalidators: [t.yaml]", "t.yaml": patcher},
+		"a transformer":        {"kustomization.yaml": "resources: [a.yaml]\ntransformers:\n- |-\n" + indented(patchTransformerYAML)},
+		"a transformer's file": {"kustomization.yaml": "resources: [a.yaml]\ntransformers: [t.yaml]", "t.yaml": patchTransformerYAML},
+		"a validator's file":   {"kustomization.yaml": "resources: [a.yaml]\nvalidators: [t.yaml]", "t.yaml": patchTransformerYAML},
 		"a generator's file": {
 			"kustomization.yaml": "generators: [g.yaml]", "g.yaml": "apiVersion: builtin\nkind: ConfigMapGenerator\nmetadata: {name: " +
 				"g}\nfiles: [x=URL]\n",
@@ -66,12 +66,12 @@ func TestABuildAsksNobody(t *testing.T) {
 		"a path that is patched": {
 			"kustomization.yaml": "resources: [a.yaml]\ntransformers: [made]",
 			"made/kustomization.yaml": "resources: [t.yaml]\npatches: [{target: {kind: PatchTransformer}, patch: '- {op: replace, path: " +
-				"/path, value: \"URL\"}'}]", "made/t.yaml": strings.Replace(patcher, "URL", "none", 1),
+				"/path, value: \"URL\"}'}]", "made/t.yaml": strings.Replace(patchTransformerYAML, "URL", "none", 1),
 		},
 		"a component": {
 			"kustomization.yaml":   "resources: [a.yaml]\ncomponents: [c]",
 			"c/kustomization.yaml": "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\ntransformers: [t.yaml]",
-			"c/t.yaml":             patcher,
+			"c/t.yaml":             patchTransformerYAML,
 		},
 		"a patch":             {"kustomization.yaml": "resources: [a.yaml]\npatches: [{path: URL, target: {kind: ConfigMap}}]"},
 		"a schema":            {"kustomization.yaml": "resources: [a.yaml]\nopenapi: {path: URL}"},
@@ -82,8 +82,8 @@ func TestABuildAsksNobody(t *testing.T) {
 		"a transformer's own": {"kustomization.yaml": "resources: [a.yaml]\ntransformers: ['ssh://git@localhost/a/b']"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			url, asked := outside(t)
-			given := map[string][]byte{"k/a.yaml": []byte(strings.ReplaceAll(aMap, "URL", url))}
+			url, contacted := startFakeRemotes(t)
+			given := map[string][]byte{"k/a.yaml": []byte(strings.ReplaceAll(configMapYAML, "URL", url))}
 			for file, text := range files {
 				given["k/"+file] = []byte(strings.ReplaceAll(text, "URL", url))
 			}
@@ -91,20 +91,20 @@ func TestABuildAsksNobody(t *testing.T) {
 			if err == nil {
 				t.Errorf("the build succeeded:\n%s", out)
 			}
-			if reached := asked(); reached != nil {
+			if reached := contacted(); reached != nil {
 				t.Errorf("the build contacted %v", reached)
 			}
 		})
 	}
 }
 
-func TestADirectoryNamedLikeARepository(t *testing.T) {
-	_, asked := outside(t)
+func TestRepositoryLikeDirectoryIsReadLocally(t *testing.T) {
+	_, contacted := startFakeRemotes(t)
 	out, err := build.Build(map[string][]byte{
 		"k/kustomization.yaml":                []byte("resources: [github.com/a/b]"),
-		"k/github.com/a/b/kustomization.yaml": []byte("resources: [a.yaml]"), "k/github.com/a/b/a.yaml": []byte(aMap),
+		"k/github.com/a/b/kustomization.yaml": []byte("resources: [a.yaml]"), "k/github.com/a/b/a.yaml": []byte(configMapYAML),
 	}, "k")
-	if err != nil || string(out) == "" || asked() != nil {
-		t.Errorf("got %q, %v; asked %v", out, err, asked())
+	if err != nil || string(out) == "" || contacted() != nil {
+		t.Errorf("got %q, %v; asked %v", out, err, contacted())
 	}
 }

@@ -18,19 +18,19 @@ import (
 // kustomize errors may quote objects, patches or literals in many formats, and end up in logs and comments. If the files may contain a
 // Secret, only allowlisted phrases are shown.
 
-// plain is an error message that contains no file contents.
-type plain string
+// redactedError is an error message that contains no file contents.
+type redactedError string
 
 // Error returns the message.
-func (p plain) Error() string { return string(p) }
+func (p redactedError) Error() string { return string(p) }
 
 var (
-	// secretSigns matches any file that may contain Secret data, but not mere references such as secretName. It allows for a misspelt
-	// kind, and treats escaped or differently encoded text as suspect.
-	secretSigns = regexp.MustCompile(`\bSecret\b|(?i:kind\W{1,9}sec|secretgenerator|stringdata|/data/|!!binary)|\\[xuU]|\x00`)
-	// harmless matches the phrases of kustomize (api and kyaml 0.21) and offlineLoader that may be shown, including the names of files,
-	// objects and fields.
-	harmless = regexp.MustCompile(strings.NewReplacer("PATH", `[\w.@+~/-]+`, "OBJECT",
+	// secretIndicatorPattern matches any file that may contain Secret data, but not mere references such as secretName. It allows for a
+	// misspelt kind, and treats escaped or differently encoded text as suspect.
+	secretIndicatorPattern = regexp.MustCompile(`\bSecret\b|(?i:kind\W{1,9}sec|secretgenerator|stringdata|/data/|!!binary)|\\[xuU]|\x00`)
+	// safeErrorTextPattern matches the phrases of kustomize (api and kyaml 0.21) and offlineLoader that may be shown, including the names
+	// of files, objects and fields.
+	safeErrorTextPattern = regexp.MustCompile(strings.NewReplacer("PATH", `[\w.@+~/-]+`, "OBJECT",
 		`[\w.\[\]-]+/[\w.\[\]-]+`).Replace(strings.Join([]string{
 		`(?:accumulating (?:resources|components)|merging resources)(?: from 'PATH')?|recursed (?:accumulation of|merging from) path 'PATH'`,
 		`must build at directory|must resolve to a file|file is not directory|is not in or below 'PATH'|cycle detected|doesn't exist`,
@@ -54,28 +54,29 @@ var (
 	}, "|")))
 )
 
-// shown returns err unchanged unless the files may contain a Secret.
-func (w *builder) shown(err error) error {
-	suspects := slices.DeleteFunc(slices.Sorted(maps.Keys(w.files)), func(name string) bool { return !secretSigns.Match(w.files[name]) })
-	if _, own := errors.AsType[plain](err); own || len(suspects) == 0 {
+// redactError returns err unchanged unless the files may contain a Secret.
+func (w *batchBuilder) redactError(err error) error {
+	suspects := slices.DeleteFunc(slices.Sorted(maps.Keys(w.files)),
+		func(name string) bool { return !secretIndicatorPattern.Match(w.files[name]) })
+	if _, redacted := errors.AsType[redactedError](err); redacted || len(suspects) == 0 {
 		return err
 	}
 	message := err.Error()
-	look := w.placeOf(message)
-	if look == "" {
-		const most = 3
-		look = strings.Join(suspects[:min(most, len(suspects))], ", ")
-		if len(suspects) > most {
-			look += " …"
+	location := w.locateQuotedInput(message)
+	if location == "" {
+		const maxListed = 3
+		location = strings.Join(suspects[:min(maxListed, len(suspects))], ", ")
+		if len(suspects) > maxListed {
+			location += " …"
 		}
 	}
-	return plain(fmt.Sprintf("%s. Check %s (the full kustomize error is redacted because it may contain Secret data)",
-		withoutQuotes(message), look))
+	return redactedError(fmt.Sprintf("%s. Check %s (the full kustomize error is redacted because it may contain Secret data)",
+		extractSafeErrorText(message), location))
 }
 
-func withoutQuotes(message string) string {
+func extractSafeErrorText(message string) string {
 	var out []string
-	for _, words := range harmless.FindAllString(message, -1) {
+	for _, words := range safeErrorTextPattern.FindAllString(message, -1) {
 		if words = strings.Trim(words, ": \n"); !slices.Contains(out, words) {
 			out = append(out, words)
 		}
@@ -86,18 +87,18 @@ func withoutQuotes(message string) string {
 	return strings.Join(out, ": ")
 }
 
-// placeOf returns the file and line of the patch or literal that a message quotes, or "".
-func (w *builder) placeOf(message string) string {
+// locateQuotedInput returns the file and line of the patch or literal that a message quotes, or "".
+func (w *batchBuilder) locateQuotedInput(message string) string {
 	for _, name := range slices.Sorted(maps.Keys(w.files)) {
 		if !slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name)) {
 			continue
 		}
-		docs, err := documents(w.files[name])
+		docs, err := parseYAMLDocuments(w.files[name])
 		if err != nil {
 			continue
 		}
 		for _, doc := range docs {
-			if line := quotedLine(doc, message); line > 0 {
+			if line := findQuotedLine(doc, message); line > 0 {
 				return name + ":" + strconv.Itoa(line)
 			}
 		}
@@ -105,26 +106,26 @@ func (w *builder) placeOf(message string) string {
 	return ""
 }
 
-// quotedLine returns the line of the scalar that a message quotes, or 0. Messages about a component are quoted twice.
-func quotedLine(n *yaml.Node, message string) int {
+// findQuotedLine returns the line of the scalar that a message quotes, or 0. Messages about a component are quoted twice.
+func findQuotedLine(n *yaml.Node, message string) int {
 	patch := "[patch: " + strconv.Quote(strings.TrimSpace(n.Value)) + "]"
-	again := strings.Trim(strconv.Quote(patch), `"`)
-	if n.Kind == yaml.ScalarNode && slices.ContainsFunc([]string{patch, again, "invalid literal source " + n.Value + ", expected"},
+	doubleQuoted := strings.Trim(strconv.Quote(patch), `"`)
+	if n.Kind == yaml.ScalarNode && slices.ContainsFunc([]string{patch, doubleQuoted, "invalid literal source " + n.Value + ", expected"},
 		func(quoted string) bool {
 			return strings.Contains(message, quoted)
 		}) {
 		return n.Line
 	}
-	for _, below := range n.Content {
-		if line := quotedLine(below, message); line > 0 {
+	for _, childNode := range n.Content {
+		if line := findQuotedLine(childNode, message); line > 0 {
 			return line
 		}
 	}
 	return 0
 }
 
-// written encodes the objects as YAML, with redacted errors.
-func written(objects resmap.ResMap) ([]byte, error) {
+// marshalResources encodes the objects as YAML, with redacted errors.
+func marshalResources(objects resmap.ResMap) ([]byte, error) {
 	out, err := objects.AsYaml()
 	if err == nil {
 		return out, nil
@@ -132,18 +133,18 @@ func written(objects resmap.ResMap) ([]byte, error) {
 	for _, object := range objects.Resources() {
 		if _, err := object.AsYAML(); err != nil {
 			fields, _ := object.Map() // nil if a key is duplicated
-			why := withoutQuotes(err.Error())
-			if at := controlled(fields); at != nil {
-				why = strings.Join(at, ".") + " contains a control character, possibly from a wrong file encoding: retype the value"
+			reason := extractSafeErrorText(err.Error())
+			if at := findControlCharacterPath(fields); at != nil {
+				reason = strings.Join(at, ".") + " contains a control character, possibly from a wrong file encoding: retype the value"
 			}
-			return nil, plain(fmt.Sprintf("cannot write %s %s as YAML: %s", object.GetKind(), object.GetName(), why))
+			return nil, redactedError(fmt.Sprintf("cannot write %s %s as YAML: %s", object.GetKind(), object.GetName(), reason))
 		}
 	}
-	return nil, plain("cannot write the result as YAML: " + withoutQuotes(err.Error()))
+	return nil, redactedError("cannot write the result as YAML: " + extractSafeErrorText(err.Error()))
 }
 
-// controlled returns the path of a string with a character that JSON allows but YAML does not, or nil.
-func controlled(value any) []string {
+// findControlCharacterPath returns the path of a string with a character that JSON allows but YAML does not, or nil.
+func findControlCharacterPath(value any) []string {
 	unwritable := func(r rune) bool { return r >= 0x7f && r < 0xa0 && r != 0x85 || r == 0xfffe || r == 0xffff }
 	switch v := value.(type) {
 	case string:
@@ -152,13 +153,13 @@ func controlled(value any) []string {
 		}
 	case []any:
 		for i, one := range v {
-			if at := controlled(one); at != nil {
+			if at := findControlCharacterPath(one); at != nil {
 				return append([]string{strconv.Itoa(i)}, at...)
 			}
 		}
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
-			if at := controlled(v[key]); at != nil {
+			if at := findControlCharacterPath(v[key]); at != nil {
 				return append([]string{key}, at...)
 			}
 		}

@@ -12,15 +12,15 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// template is build output with placeholders for its variables.
-type template struct {
+// buildTemplate is build output with placeholders for its variables.
+type buildTemplate struct {
 	segments [][]byte // the text around the placeholders
 	order    []int    // the variable between each pair of segments
 	objects  []map[string]any
 }
 
-// placeholder returns a string or number that is unlikely to occur in real manifests.
-func placeholder(variable int, number bool) string {
+// placeholderValue returns a string or number that is unlikely to occur in real manifests.
+func placeholderValue(variable int, number bool) string {
 	if number {
 		const first = 735_190_000
 		return strconv.Itoa(first + variable)
@@ -28,48 +28,48 @@ func placeholder(variable int, number bool) string {
 	return fmt.Sprintf("quorate-placeholder-%05d", variable)
 }
 
-// templateOf builds a member with placeholders, in a sibling directory so that relative paths resolve to the same files.
-func (w *builder) templateOf(m member) (template, error) {
-	dir := w.out[m.at].Dir
+// createTemplate builds a member with placeholders, in a sibling directory so that relative paths resolve to the same files.
+func (w *batchBuilder) createTemplate(m groupMember) (buildTemplate, error) {
+	dir := w.results[m.resultIndex].Dir
 	sibling := path.Join(path.Dir(dir), ".template")
-	names := w.filesOf()[dir]
-	manifests, err := manifestsOf(w.files, names)
+	names := w.filesByDirectory()[dir]
+	manifests, err := findManifestFiles(w.files, names)
 	if err != nil {
-		return template{}, err
+		return buildTemplate{}, err
 	}
-	defer func() { _ = w.memory.RemoveAll(path.Join("/", sibling)) }() // no longer needed
+	defer func() { _ = w.memFS.RemoveAll(path.Join("/", sibling)) }() // no longer needed
 	variables := 0
 	for _, name := range names {
 		data := w.files[name]
 		if manifests[name] {
-			if data, variables, err = withPlaceholders(data, variables); err != nil {
-				return template{}, err
+			if data, variables, err = insertPlaceholders(data, variables); err != nil {
+				return buildTemplate{}, err
 			}
 		}
-		if err := w.memory.WriteFile(path.Join("/", sibling, strings.TrimPrefix(name, dir)), data); err != nil {
-			return template{}, err
+		if err := w.memFS.WriteFile(path.Join("/", sibling, strings.TrimPrefix(name, dir)), data); err != nil {
+			return buildTemplate{}, err
 		}
 	}
-	text, err := w.kustomize(sibling)
+	text, err := w.buildDir(sibling)
 	if err != nil {
-		return template{}, err
+		return buildTemplate{}, err
 	}
 	return parseTemplate(text, m.signature.values)
 }
 
-// withPlaceholders replaces a manifest's variables with placeholders, numbered from the given offset.
-func withPlaceholders(data []byte, variables int) ([]byte, int, error) {
-	docs, err := documents(data)
+// insertPlaceholders replaces a manifest's variables with placeholders, numbered from the given offset.
+func insertPlaceholders(data []byte, variables int) ([]byte, int, error) {
+	docs, err := parseYAMLDocuments(data)
 	if err != nil {
 		return nil, 0, err
 	}
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	for _, doc := range docs {
-		r := reader{out: &bytes.Buffer{}, variables: hasPods(doc)}
-		r.node(doc, nil)
+		r := signatureWriter{out: &bytes.Buffer{}, allowVariables: isStatefulSetOrDeployment(doc)}
+		r.writeNode(doc, nil)
 		for i, n := range r.nodes {
-			n.Value, n.Style = placeholder(variables+i, r.values[i].number), 0
+			n.Value, n.Style = placeholderValue(variables+i, r.values[i].isNumber), 0
 		}
 		variables += len(r.nodes)
 		if err := encoder.Encode(doc); err != nil {
@@ -80,12 +80,12 @@ func withPlaceholders(data []byte, variables int) ([]byte, int, error) {
 }
 
 // parseTemplate locates the placeholders in build output. Each must be present, as a complete value.
-func parseTemplate(text []byte, values []value) (template, error) {
-	var m template
+func parseTemplate(text []byte, values []variableValue) (buildTemplate, error) {
+	var m buildTemplate
 	found := map[int]bool{}
 	wanted := map[string]int{}
 	for variable, v := range values {
-		wanted[placeholder(variable, v.number)] = variable
+		wanted[placeholderValue(variable, v.isNumber)] = variable
 	}
 	from, at := 0, 0
 	for line := range bytes.Lines(text) {
@@ -101,11 +101,11 @@ func parseTemplate(text []byte, values []value) (template, error) {
 	m.segments = append(m.segments, text[from:])
 	for marker, variable := range wanted {
 		if !found[variable] {
-			return template{}, fmt.Errorf("placeholder %d is missing from the build output", variable)
+			return buildTemplate{}, fmt.Errorf("placeholder %d is missing from the build output", variable)
 		}
 		for _, segment := range m.segments {
 			if bytes.Contains(segment, []byte(marker)) {
-				return template{}, fmt.Errorf("placeholder %d is part of another value", variable)
+				return buildTemplate{}, fmt.Errorf("placeholder %d is part of another value", variable)
 			}
 		}
 	}
@@ -114,38 +114,38 @@ func parseTemplate(text []byte, values []value) (template, error) {
 	return m, err
 }
 
-// fill replaces the placeholders with values.
-func (m template) fill(values []value) ([]byte, []map[string]any) {
+// instantiate replaces the placeholders with values.
+func (m buildTemplate) instantiate(values []variableValue) ([]byte, []map[string]any) {
 	var out bytes.Buffer
 	for i, variable := range m.order {
 		out.Write(m.segments[i])
-		out.WriteString(values[variable].written())
+		out.WriteString(values[variable].yamlText())
 	}
 	out.Write(m.segments[len(m.segments)-1])
 	known := make(map[any]any, len(values))
 	for variable, v := range values {
-		if v.number {
-			known[decoded(placeholder(variable, true))] = decoded(v.text)
+		if v.isNumber {
+			known[parseDigits(placeholderValue(variable, true))] = parseDigits(v.text)
 			continue
 		}
-		known[placeholder(variable, false)] = v.text
+		known[placeholderValue(variable, false)] = v.text
 	}
 	objects := make([]map[string]any, len(m.objects))
 	for i, object := range m.objects {
-		objects[i], _ = replaceAll(runtime.DeepCopyJSON(object), known).(map[string]any)
+		objects[i], _ = replacePlaceholders(runtime.DeepCopyJSON(object), known).(map[string]any)
 	}
 	return out.Bytes(), objects
 }
 
-// decoded parses a number of at most nine digits.
-func decoded(digits string) int64 {
+// parseDigits parses a number of at most nine digits.
+func parseDigits(digits string) int64 {
 	n, _ := strconv.ParseInt(digits, 10, 64) // validated by simpleNumberPattern
 	return n
 }
 
-// written formats the value like kustomize, which quotes strings that YAML would parse as another type.
-func (v value) written() string {
-	if v.number {
+// yamlText formats the value like kustomize, which quotes strings that YAML would parse as another type.
+func (v variableValue) yamlText() string {
+	if v.isNumber {
 		return v.text
 	}
 	text, err := sigsyaml.Marshal([]string{v.text})
@@ -155,16 +155,16 @@ func (v value) written() string {
 	return strings.TrimSuffix(strings.TrimPrefix(string(text), "- "), "\n")
 }
 
-// replaceAll modifies its argument in place.
-func replaceAll(in any, known map[any]any) any {
+// replacePlaceholders modifies its argument in place.
+func replacePlaceholders(in any, known map[any]any) any {
 	switch v := in.(type) {
 	case map[string]any:
 		for key, child := range v {
-			v[key] = replaceAll(child, known)
+			v[key] = replacePlaceholders(child, known)
 		}
 	case []any:
 		for i, child := range v {
-			v[i] = replaceAll(child, known)
+			v[i] = replacePlaceholders(child, known)
 		}
 	case string, int64:
 		if value, isPlaceholder := known[v]; isPlaceholder {

@@ -15,80 +15,80 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 )
 
-// signature identifies a directory's content except for the values of its variables. Sibling directories with the same signature build
-// alike. An empty key matches no other directory.
-type signature struct {
+// overlaySignature identifies a directory's content except for the values of its variables. Sibling directories with the same signature
+// build alike. An empty key matches no other directory.
+type overlaySignature struct {
 	key    string
-	values []value // in file order, then document order
+	values []variableValue // in file order, then document order
 }
 
-type value struct {
-	text   string
-	number bool // otherwise a string
+type variableValue struct {
+	text     string
+	isNumber bool // otherwise a string
 }
 
 // These patterns match values that kustomize always writes verbatim: no foldable spaces, nothing to escape, and canonical numbers.
 var (
-	plainText   = regexp.MustCompile(`^[!-~]+$`)
-	plainNumber = regexp.MustCompile(`^(0|[1-9][0-9]{0,7})$`)
+	simpleStringPattern = regexp.MustCompile(`^[!-~]+$`)
+	simpleNumberPattern = regexp.MustCompile(`^(0|[1-9][0-9]{0,7})$`)
 )
 
-// supportedFields returns the fields whose effect does not depend on variable values.
-func supportedFields() []string {
+// templatableKustomizationFields returns the fields whose effect does not depend on variable values.
+func templatableKustomizationFields() []string {
 	return []string{"apiVersion", "kind", "namespace", "resources", "patches", "configMapGenerator"}
 }
 
-// globalFields returns the fields with which another kustomization can read an overlay's objects or change kustomize's type information.
-// Any mention of one disables shared builds.
-func globalFields() []string {
+// crossOverlayFields returns the fields with which another kustomization can read an overlay's objects or change kustomize's type
+// information. Any mention of one disables shared builds.
+func crossOverlayFields() []string {
 	return []string{
 		"vars", "replacements", "openapi", "configurations", "crds", "transformers", "validators", "generators", "helm", "components",
 	}
 }
 
-// shareable reports whether no kustomization outside dirs can affect the variables.
-func shareable(files map[string][]byte, dirs []string) bool {
+// canShareBuilds reports whether no kustomization outside dirs can affect the variables.
+func canShareBuilds(files map[string][]byte, dirs []string) bool {
 	for name, data := range files {
-		if !isKustomization(name) || slices.Contains(dirs, path.Dir(name)) {
+		if !isKustomizationFile(name) || slices.Contains(dirs, path.Dir(name)) {
 			continue
 		}
-		if slices.ContainsFunc(globalFields(), func(field string) bool { return bytes.Contains(data, []byte(field)) }) {
+		if slices.ContainsFunc(crossOverlayFields(), func(field string) bool { return bytes.Contains(data, []byte(field)) }) {
 			return false
 		}
 	}
 	return true
 }
 
-func isKustomization(name string) bool {
+func isKustomizationFile(name string) bool {
 	return slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name))
 }
 
-var errUnsupported = errors.New("not supported")
+var errNotTemplatable = errors.New("not supported")
 
-// signatureOf returns the signature of dir, which contains the named files.
-func signatureOf(files map[string][]byte, dir string, names []string) signature {
-	var f signature
+// computeSignature returns the signature of dir, which contains the named files.
+func computeSignature(files map[string][]byte, dir string, names []string) overlaySignature {
+	var f overlaySignature
 	hash := sha256.New()
 	fmt.Fprintf(hash, "%q\n", path.Dir(dir))
-	manifests, err := manifestsOf(files, names)
+	manifests, err := findManifestFiles(files, names)
 	if err != nil {
-		return signature{}
+		return overlaySignature{}
 	}
 	for _, name := range names {
 		fmt.Fprintf(hash, "%q\n", strings.TrimPrefix(name, dir))
-		if !manifests[name] && !isKustomization(name) {
+		if !manifests[name] && !isKustomizationFile(name) {
 			fmt.Fprintf(hash, "%q\n", files[name])
 			continue
 		}
-		docs, err := documents(files[name])
+		docs, err := parseYAMLDocuments(files[name])
 		if err != nil {
-			return signature{}
+			return overlaySignature{}
 		}
 		for _, doc := range docs {
-			r := reader{out: hash, variables: manifests[name] && hasPods(doc)}
-			r.node(doc, nil)
+			r := signatureWriter{out: hash, allowVariables: manifests[name] && isStatefulSetOrDeployment(doc)}
+			r.writeNode(doc, nil)
 			if r.unsupported {
-				return signature{}
+				return overlaySignature{}
 			}
 			f.values = append(f.values, r.values...)
 		}
@@ -97,26 +97,26 @@ func signatureOf(files map[string][]byte, dir string, names []string) signature 
 	return f
 }
 
-// manifestsOf returns the files that are only referenced as resources or patches. A generator would use a file as text.
-func manifestsOf(files map[string][]byte, names []string) (map[string]bool, error) {
+// findManifestFiles returns the files that are only referenced as resources or patches. A generator would use a file as text.
+func findManifestFiles(files map[string][]byte, names []string) (map[string]bool, error) {
 	manifests := map[string]bool{}
 	for _, name := range names {
-		if !isKustomization(name) {
+		if !isKustomizationFile(name) {
 			continue
 		}
-		docs, err := documents(files[name])
+		docs, err := parseYAMLDocuments(files[name])
 		if err != nil || len(docs) != 1 || docs[0].Kind != yaml.MappingNode {
-			return nil, errUnsupported
+			return nil, errNotTemplatable
 		}
 		root := docs[0]
 		mentioned := map[string]int{}
-		mentions(root, mentioned)
+		countScalarMentions(root, mentioned)
 		for i := 0; i+1 < len(root.Content); i += 2 {
 			field, content := root.Content[i].Value, root.Content[i+1]
-			if !slices.Contains(supportedFields(), field) {
-				return nil, errUnsupported
+			if !slices.Contains(templatableKustomizationFields(), field) {
+				return nil, errNotTemplatable
 			}
-			for _, listed := range listedIn(field, content) {
+			for _, listed := range referencedManifests(field, content) {
 				file := path.Join(path.Dir(name), listed)
 				manifests[file] = files[file] != nil && mentioned[listed] == 1
 			}
@@ -125,24 +125,24 @@ func manifestsOf(files map[string][]byte, names []string) (map[string]bool, erro
 	return manifests, nil
 }
 
-// listedIn returns the files in a kustomization field that are parsed as objects.
-func listedIn(field string, content *yaml.Node) []string {
+// referencedManifests returns the files in a kustomization field that are parsed as objects.
+func referencedManifests(field string, content *yaml.Node) []string {
 	var out []string
 	for _, item := range content.Content {
 		switch {
 		case field == "resources" && item.Kind == yaml.ScalarNode:
 			out = append(out, item.Value)
 		case field == "patches" && item.Kind == yaml.MappingNode:
-			if at := child(item, "path"); at != nil {
-				out = append(out, at.Value)
+			if keyPath := yamlChild(item, "path"); keyPath != nil {
+				out = append(out, keyPath.Value)
 			}
 		}
 	}
 	return out
 }
 
-// mentions counts every scalar, and also the file names in key=file and ./file.
-func mentions(node *yaml.Node, count map[string]int) {
+// countScalarMentions counts every scalar, and also the file names in key=file and ./file.
+func countScalarMentions(node *yaml.Node, count map[string]int) {
 	if node.Kind == yaml.ScalarNode {
 		count[node.Value]++
 		if _, file, found := strings.Cut(node.Value, "="); found {
@@ -153,12 +153,12 @@ func mentions(node *yaml.Node, count map[string]int) {
 		}
 	}
 	for _, c := range node.Content {
-		mentions(c, count)
+		countScalarMentions(c, count)
 	}
 }
 
-// documents skips empty documents.
-func documents(data []byte) ([]*yaml.Node, error) {
+// parseYAMLDocuments skips empty documents.
+func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var docs []*yaml.Node
 	for {
@@ -176,7 +176,7 @@ func documents(data []byte) ([]*yaml.Node, error) {
 	}
 }
 
-func child(mapping *yaml.Node, key string) *yaml.Node {
+func yamlChild(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {
 			return mapping.Content[i+1]
@@ -185,21 +185,22 @@ func child(mapping *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-func hasPods(doc *yaml.Node) bool {
+func isStatefulSetOrDeployment(doc *yaml.Node) bool {
 	if doc.Kind != yaml.MappingNode {
 		return false
 	}
-	kind, version := child(doc, "kind"), child(doc, "apiVersion")
+	kind, version := yamlChild(doc, "kind"), yamlChild(doc, "apiVersion")
 	return kind != nil && version != nil && version.Value == "apps/v1" && (kind.Value == "StatefulSet" || kind.Value == "Deployment")
 }
 
-// item stands for any list element in a key path.
-const item = "[]"
+// anyListItem stands for any list element in a key path.
+const anyListItem = "[]"
 
-// isVariable reports whether kustomize copies the value at this path of a StatefulSet or Deployment verbatim. It must not be a merge key,
-// and its enclosing lists must be atomic or merged by another field (x-kubernetes-list-type and x-kubernetes-patch-strategy of PodSpec).
-func isVariable(at []string) (number, variable bool) {
-	switch strings.Join(at, ".") {
+// isVariablePath reports whether kustomize copies the value at this path of a StatefulSet or Deployment verbatim. It must not be a merge
+// key, and its enclosing lists must be atomic or merged by another field (x-kubernetes-list-type and x-kubernetes-patch-strategy of
+// PodSpec).
+func isVariablePath(keyPath []string) (number, variable bool) {
+	switch strings.Join(keyPath, ".") {
 	case "spec.replicas":
 		return true, true
 	case "spec.template.spec.containers.[].args.[]", "spec.template.spec.containers.[].command.[]",
@@ -210,16 +211,16 @@ func isVariable(at []string) (number, variable bool) {
 	return false, false
 }
 
-// reader serialises a document without the values of its variables, which it collects.
-type reader struct {
-	out         io.Writer
-	variables   bool
-	values      []value
-	nodes       []*yaml.Node // the variables' nodes
-	unsupported bool         // the document has anchors or aliases
+// signatureWriter serialises a document without the values of its variables, which it collects.
+type signatureWriter struct {
+	out            io.Writer
+	allowVariables bool
+	values         []variableValue
+	nodes          []*yaml.Node // the variables' nodes
+	unsupported    bool         // the document has anchors or aliases
 }
 
-func (r *reader) node(n *yaml.Node, at []string) {
+func (r *signatureWriter) writeNode(n *yaml.Node, keyPath []string) {
 	// A comment may contain a schema (kyaml, fieldmeta). Other comments do not matter.
 	if comments := n.HeadComment + n.LineComment + n.FootComment; strings.Contains(comments, "{") {
 		fmt.Fprintf(r.out, "%q", comments)
@@ -228,29 +229,29 @@ func (r *reader) node(n *yaml.Node, at []string) {
 	case n.Kind == yaml.AliasNode || n.Anchor != "":
 		r.unsupported = true
 	case n.Kind == yaml.ScalarNode:
-		r.scalar(n, at)
+		r.writeScalar(n, keyPath)
 	case n.Kind == yaml.MappingNode:
 		fmt.Fprintf(r.out, "{%q", n.Tag)
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			r.node(n.Content[i], nil)
-			r.node(n.Content[i+1], append(slices.Clone(at), n.Content[i].Value))
+			r.writeNode(n.Content[i], nil)
+			r.writeNode(n.Content[i+1], append(slices.Clone(keyPath), n.Content[i].Value))
 		}
 		fmt.Fprint(r.out, "}")
 	default:
 		fmt.Fprintf(r.out, "[%q", n.Tag)
 		for _, c := range n.Content {
-			r.node(c, append(slices.Clone(at), item))
+			r.writeNode(c, append(slices.Clone(keyPath), anyListItem))
 		}
 		fmt.Fprint(r.out, "]")
 	}
 }
 
-func (r *reader) scalar(n *yaml.Node, at []string) {
-	number, variable := isVariable(at)
+func (r *signatureWriter) writeScalar(n *yaml.Node, keyPath []string) {
+	number, variable := isVariablePath(keyPath)
 	switch {
-	case r.variables && variable && number && n.Tag == "!!int" && plainNumber.MatchString(n.Value),
-		r.variables && variable && !number && n.Tag == "!!str" && plainText.MatchString(n.Value):
-		r.values = append(r.values, value{text: n.Value, number: number})
+	case r.allowVariables && variable && number && n.Tag == "!!int" && simpleNumberPattern.MatchString(n.Value),
+		r.allowVariables && variable && !number && n.Tag == "!!str" && simpleStringPattern.MatchString(n.Value):
+		r.values = append(r.values, variableValue{text: n.Value, isNumber: number})
 		r.nodes = append(r.nodes, n)
 		fmt.Fprint(r.out, "<variable>")
 	default:

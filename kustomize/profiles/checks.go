@@ -14,7 +14,7 @@ type Checks struct {
 	// value describes the effect, as the predicate of a sentence.
 	DestructiveFlags map[string]string `yaml:"destructiveFlags"`
 	UnsafeFlags      map[string]string `yaml:"unsafeFlags"`
-	// ExitsOnFlagAndVariable is true if the database exits when both a flag and its variable (Running.VariablePrefix) are set.
+	// ExitsOnFlagAndVariable is true if the database exits when both a flag and its variable (CommandLine.VariablePrefix) are set.
 	ExitsOnFlagAndVariable bool `yaml:"exitsOnFlagAndVariable"`
 	// IntegerFlags and DurationFlags take a value that Go parses as such.
 	IntegerFlags  []string `yaml:"integerFlags"`
@@ -27,7 +27,7 @@ type Checks struct {
 type Directory struct {
 	// Name is the database's term for it, such as "data directory".
 	Name string `yaml:"name"`
-	// Flags set the directory, the usual one first. Variable also sets it, if its name does not follow from Running.VariablePrefix.
+	// Flags set the directory, the usual one first. Variable also sets it, if its name does not follow from CommandLine.VariablePrefix.
 	Flags    []string `yaml:"flags"`
 	Variable string   `yaml:"variable"`
 	// Required is true if the directory exists even when unset. Default is then its path, where {--flag=default} expands to another
@@ -45,7 +45,7 @@ type Directory struct {
 }
 
 // VariableFor returns the environment variable that is equivalent to a flag, or "" if the database has none.
-func (r Running) VariableFor(flag string) string {
+func (r CommandLine) VariableFor(flag string) string {
 	if r.VariablePrefix == "" {
 		return ""
 	}

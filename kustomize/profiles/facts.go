@@ -44,7 +44,7 @@ type Facts struct {
 	// Certificates describes the replicas' certificates. It is zero if the profile has no TLS support.
 	Certificates Certificates `yaml:"certificates"`
 	Topology     Topology     `yaml:"topology"`
-	Running      Running      `yaml:"running"`
+	Running      CommandLine  `yaml:"running"`
 	// BringsManifests is true if the profile has built-in manifests.
 	BringsManifests bool `yaml:"-"`
 }
@@ -105,9 +105,9 @@ type Certificate struct {
 	Names []string `yaml:"names"`
 }
 
-// Running describes how to recognise and parse the container command of a database that quorate did not install. The zero value matches
+// CommandLine describes how to recognise and parse the container command of a database that quorate did not install. The zero value matches
 // nothing.
-type Running struct {
+type CommandLine struct {
 	Title string `yaml:"title"` // the database's display name
 	// Start is a regular expression that matches the command line.
 	Start string `yaml:"start"`
@@ -135,13 +135,13 @@ type Running struct {
 	// TLS is set if each certificate and key file has its own flag.
 	TLS TLSFlags `yaml:"tls" json:"-"`
 	// Spread describes how the command must change for spec.spread.
-	Spread Spread `yaml:"spread" json:"-"`
+	Spread RegionExpansion `yaml:"spread" json:"-"`
 	// Checks are the rules for the command line and the volumes of built manifests.
 	Checks Checks `yaml:"checks" json:"-"`
 }
 
-// Spread describes how an adopted database's command must change to use the values from own/spread.yaml.
-type Spread struct {
+// RegionExpansion describes how an adopted database's command must change to use the values from own/spread.yaml.
+type RegionExpansion struct {
 	// Without are the flags to remove, each of which takes a value. Variables are the equivalent environment variables.
 	Without   []string `yaml:"without"`
 	Variables []string `yaml:"variables"`
@@ -169,7 +169,7 @@ type CertificateRotator struct {
 
 // Names returns the names of the built-in profiles, sorted, without reading the profiles.
 func Names() []string {
-	entries, err := fs.ReadDir(files, ".")
+	entries, err := fs.ReadDir(profileFS, ".")
 	if err != nil {
 		return nil // the tree is embedded, so there is always a root
 	}
@@ -182,23 +182,23 @@ func Names() []string {
 
 // Of returns the facts of a built-in profile, or false if it does not exist.
 func Of(name string) (Facts, bool) {
-	i := slices.IndexFunc(all(), func(f Facts) bool { return f.Name == name })
+	i := slices.IndexFunc(loadAllFacts(), func(f Facts) bool { return f.Name == name })
 	if i < 0 {
 		return Facts{}, false
 	}
-	return all()[i], true
+	return loadAllFacts()[i], true
 }
 
 // All returns the facts of all built-in profiles, sorted by name.
-func All() []Facts { return slices.Clone(all()) }
+func All() []Facts { return slices.Clone(loadAllFacts()) }
 
-// all parses the profiles on first use, because most commands never need them.
+// loadAllFacts parses the profiles on first use, because most commands never need them.
 //
 //nolint:gochecknoglobals // what is embedded never changes
-var all = sync.OnceValue(func() []Facts {
+var loadAllFacts = sync.OnceValue(func() []Facts {
 	var out []Facts
 	for _, name := range Names() {
-		f, err := read(name)
+		f, err := readFacts(name)
 		if err != nil {
 			panic(fmt.Sprintf("embedded profile %s: %v", name, err)) // the tests parse every profile
 		}
@@ -207,12 +207,12 @@ var all = sync.OnceValue(func() []Facts {
 	return out
 })
 
-func read(name string) (Facts, error) {
-	data, err := fs.ReadFile(files, path.Join(name, "profile.yaml"))
+func readFacts(name string) (Facts, error) {
+	data, err := fs.ReadFile(profileFS, path.Join(name, "profile.yaml"))
 	if err != nil {
 		return Facts{}, err
 	}
-	d, err := hooks.Decode[Certificates, Topology, Running](data, hooks.ConnectionOptions{}) // no fact depends on the connection
+	d, err := hooks.Decode[Certificates, Topology, CommandLine](data, hooks.ConnectionOptions{}) // no fact depends on the connection
 	if err != nil {
 		return Facts{}, err
 	}
@@ -233,7 +233,7 @@ func read(name string) (Facts, error) {
 	if d.Hooks.Backup != nil {
 		f.Hooks.Backup = &struct{}{}
 	}
-	_, err = fs.Stat(files, path.Join(name, "base"))
+	_, err = fs.Stat(profileFS, path.Join(name, "base"))
 	f.BringsManifests = err == nil
 	return f, nil
 }

@@ -10,7 +10,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestEveryProfileSaysWhatOthersNeed(t *testing.T) {
+func TestEveryProfileHasCompleteFacts(t *testing.T) {
 	if got, want := Names(), []string{"cockroachdb", "etcd", "generic"}; !slices.Equal(got, want) {
 		t.Errorf("the profiles are %v, want %v", got, want)
 	}

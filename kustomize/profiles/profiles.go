@@ -18,19 +18,19 @@ import (
 )
 
 //go:embed cockroachdb etcd generic
-var files embed.FS
+var profileFS embed.FS
 
 //go:embed shared
-var shared embed.FS
+var sharedTemplatesFS embed.FS
 
 // FS returns the tree of all built-in profiles, one directory each. It is read-only.
-func FS() fs.FS { return files }
+func FS() fs.FS { return profileFS }
 
-// Shared returns the read-only *.tmpl files that define the templates shared by several profiles.
-func Shared() fs.FS {
-	sub, err := fs.Sub(shared, "shared")
+// SharedTemplates returns the read-only *.tmpl files that define the templates shared by several profiles.
+func SharedTemplates() fs.FS {
+	sub, err := fs.Sub(sharedTemplatesFS, "shared")
 	if err != nil {
-		return shared // the name is valid, so this never happens
+		return sharedTemplatesFS // the name is valid, so this never happens
 	}
 	return sub
 }

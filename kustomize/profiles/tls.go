@@ -3,28 +3,28 @@ package profiles
 // TLSFlags are the settings that locate an adopted database's certificates. A name without dashes is an environment variable.
 type TLSFlags struct {
 	// Client lists the settings that may name client certificate files, the most likely first.
-	Client []FileFlags `yaml:"client"`
+	Client []CertFileFlags `yaml:"client"`
 	// Listeners has the files of each port, by port name.
-	Listeners map[string]FileFlags `yaml:"listeners"`
+	Listeners map[string]CertFileFlags `yaml:"listeners"`
 	// Others are the remaining TLS flags that own/spread.yaml sets or would conflict with.
 	Others []string `yaml:"others"`
 	// Callers describes how a replica authenticates its peers.
-	Callers Callers `yaml:"callers"`
+	Callers PeerAuthFlags `yaml:"callers"`
 	// Since is the first version that supports all TLS variables in own/spread.yaml.
 	Since string `yaml:"since"`
 	// Probes is advice on probing a replica that requires client certificates.
 	Probes string `yaml:"probes"`
 }
 
-// FileFlags are the settings for a CA bundle, a certificate and its key.
-type FileFlags struct {
+// CertFileFlags are the settings for a CA bundle, a certificate and its key.
+type CertFileFlags struct {
 	CA   string `yaml:"ca"`
 	Cert string `yaml:"cert"`
 	Key  string `yaml:"key"`
 }
 
-// Callers are the flags that control how a replica verifies the certificate of a connecting peer.
-type Callers struct {
+// PeerAuthFlags are the flags that control how a replica verifies the certificate of a connecting peer.
+type PeerAuthFlags struct {
 	// Port is the name of the peer port.
 	Port string `yaml:"port"`
 	// Auto is the flag with which replicas generate self-signed peer certificates and accept any.

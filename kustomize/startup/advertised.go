@@ -18,70 +18,70 @@ type Address struct {
 	Port string // empty for the default port
 }
 
-// Advertised returns the host names that each pod advertises, according to its command or environment. It returns none for an unknown
-// database, an IP address, or a value that is only known at run time.
-func (p Pods) Advertised() []Address {
+// AdvertisedAddresses returns the host names that each pod advertises, according to its command or environment. It returns none for an
+// unknown database, an IP address, or a value that is only known at run time.
+func (p PodTemplate) AdvertisedAddresses() []Address {
 	for _, container := range p.Spec.Containers {
-		known := p.variablesOf(container)
-		if start, found := startOf(container, known); found {
-			return start.advertised(known)
+		vars := p.containerEnv(container)
+		if start, found := invocationFromCommand(container, vars); found {
+			return start.advertisedAddresses(vars)
 		}
 		for _, facts := range profiles.All() {
-			if value, found := setIn(container, known, facts); found {
-				return addresses(value, "", facts)
+			if value, found := advertisedFromEnv(container, vars, facts); found {
+				return parseAddresses(value, "", facts)
 			}
 		}
 	}
 	return nil
 }
 
-// advertised tries the flags, then the environment, then the host name.
-func (s Start) advertised(known variables) []Address {
-	how, port, listensAt := s.Known.Running, "", ""
-	for _, flag := range how.Listens {
-		value, _ := s.Command.Value([]string{flag})
-		at, own := CutPort(value)
-		port, listensAt = cmp.Or(own, port), cmp.Or(at, listensAt)
+// advertisedAddresses tries the flags, then the environment, then the host name.
+func (s Invocation) advertisedAddresses(vars envVars) []Address {
+	rules, port, listenHost := s.Known.Running, "", ""
+	for _, flag := range rules.Listens {
+		value, _ := s.Command.FlagValue([]string{flag})
+		host, explicitPort := CutPort(value)
+		port, listenHost = cmp.Or(explicitPort, port), cmp.Or(host, listenHost)
 	}
-	value, found := s.Command.Value(how.Advertised)
-	for _, name := range how.AdvertisedIn {
+	value, found := s.Command.FlagValue(rules.Advertised)
+	for _, name := range rules.AdvertisedIn {
 		if !found {
-			value, found = known[name]
+			value, found = vars[name]
 		}
 	}
-	if !found && how.Hostname && listensAt == "" { // otherwise it advertises the listen address
-		value = known[hostname]
+	if !found && rules.Hostname && listenHost == "" { // otherwise it advertises the listen address
+		value = vars[hostnameCommandKey]
 	}
-	return addresses(value, port, s.Known)
+	return parseAddresses(value, port, s.Known)
 }
 
-// setIn handles a container whose image entrypoint starts the database.
-func setIn(container corev1.Container, known variables, facts profiles.Facts) (value string, found bool) {
+// advertisedFromEnv handles a container whose image entrypoint starts the database.
+func advertisedFromEnv(container corev1.Container, vars envVars, facts profiles.Facts) (value string, found bool) {
 	for _, e := range container.Env {
 		if slices.Contains(facts.Running.AdvertisedIn, e.Name) {
-			return known[e.Name], true
+			return vars[e.Name], true
 		}
 	}
 	return "", false
 }
 
-// addresses parses HOST, HOST:PORT or a list of URLs, and skips IP addresses and unresolved values.
-func addresses(value, port string, of profiles.Facts) []Address {
+// parseAddresses parses HOST, HOST:PORT or a list of URLs, and skips IP addresses and unresolved values.
+func parseAddresses(value, port string, facts profiles.Facts) []Address {
 	var out []Address
 	for part := range strings.SplitSeq(value, ",") {
 		if _, rest, isURL := strings.Cut(part, "://"); isURL {
 			part, _, _ = strings.Cut(rest, "/")
 		}
 		part = strings.TrimSpace(part)
-		host, own := CutPort(part)
+		host, explicitPort := CutPort(part)
 		if host == "" || isIP(part) || isIP(host) || strings.ContainsAny(host, "$`() ") {
 			continue
 		}
-		own = cmp.Or(own, port)
-		if own == strconv.Itoa(of.SeedPort) {
-			own = ""
+		explicitPort = cmp.Or(explicitPort, port)
+		if explicitPort == strconv.Itoa(facts.SeedPort) {
+			explicitPort = ""
 		}
-		out = append(out, Address{Host: strings.ToLower(strings.TrimSuffix(host, ".")), Port: own})
+		out = append(out, Address{Host: strings.ToLower(strings.TrimSuffix(host, ".")), Port: explicitPort})
 	}
 	return out
 }

@@ -18,40 +18,40 @@ import (
 // sign.
 type Command []string
 
-// commandsOf returns a container's command line or, if that runs a script, the script's commands. The returned variables include the
+// containerCommands returns a container's command line or, if that runs a script, the script's commands. The returned variables include the
 // script's assignments.
-func commandsOf(container corev1.Container, known variables) ([]Command, variables) {
-	words := known.line(container)
-	if i := scriptAt(words); i >= 0 {
-		return commandsIn(words[i], known)
+func containerCommands(container corev1.Container, vars envVars) ([]Command, envVars) {
+	words := vars.expandedArgv(container)
+	if i := shellScriptIndex(words); i >= 0 {
+		return scriptCommands(words[i], vars)
 	}
-	return []Command{words}, known
+	return []Command{words}, vars
 }
 
-// line returns a container's command and args as the kubelet expands them.
-func (v variables) line(container corev1.Container) Command {
+// expandedArgv returns a container's command and args as the kubelet expands them.
+func (v envVars) expandedArgv(container corev1.Container) Command {
 	var words Command
 	for _, word := range slices.Concat(container.Command, container.Args) {
-		words = append(words, v.expand(word))
+		words = append(words, v.expandReferences(word))
 	}
 	return words
 }
 
-// scriptAt returns the index of the script passed to a shell, or -1.
-func scriptAt(words Command) int {
+// shellScriptIndex returns the index of the script passed to a shell, or -1.
+func shellScriptIndex(words Command) int {
 	for i := range words {
-		if i > 0 && scriptFollows.MatchString(words[i-1]) && isShell(words[:i]) {
+		if i > 0 && shellCommandFlagPattern.MatchString(words[i-1]) && invokesShell(words[:i]) {
 			return i
 		}
 	}
 	return -1
 }
 
-// scriptFollows matches -c among a shell's options, such as -ecx.
-var scriptFollows = regexp.MustCompile(`^-[a-z]*c[a-z]*$`)
+// shellCommandFlagPattern matches -c among a shell's options, such as -ecx.
+var shellCommandFlagPattern = regexp.MustCompile(`^-[a-z]*c[a-z]*$`)
 
-// isShell reports whether any word is a shell. Some image entrypoints call it "shell".
-func isShell(words Command) bool {
+// invokesShell reports whether any word is a shell. Some image entrypoints call it "shell".
+func invokesShell(words Command) bool {
 	for _, word := range words {
 		switch path.Base(word) {
 		case "sh", "bash", "ash", "dash", "busybox", "shell":
@@ -61,29 +61,29 @@ func isShell(words Command) bool {
 	return false
 }
 
-// commandsIn returns the commands in a shell script, including those inside conditions and loops.
-func commandsIn(script string, known variables) ([]Command, variables) {
+// scriptCommands returns the commands in a shell script, including those inside conditions and loops.
+func scriptCommands(script string, vars envVars) ([]Command, envVars) {
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
-		return []Command{strings.Fields(script)}, known // enough to detect the database, but not its host names
+		return []Command{strings.Fields(script)}, vars // enough to detect the database, but not its host names
 	}
-	known = known.assigned(parsed)
+	vars = vars.withScriptAssignments(parsed)
 	var out []Command
 	syntax.Walk(parsed, func(node syntax.Node) bool {
 		if call, ok := node.(*syntax.CallExpr); ok && len(call.Args) > 0 {
 			var words Command
 			for _, word := range call.Args {
-				words = append(words, known.words(word)...)
+				words = append(words, vars.expandShellWord(word)...)
 			}
 			out = append(out, words)
 		}
 		return true
 	})
-	return out, known
+	return out, vars
 }
 
-// Value returns the last value of any of the flags, given as flag=value or as the next word.
-func (c Command) Value(flags []string) (value string, found bool) {
+// FlagValue returns the last value of any of the flags, given as flag=value or as the next word.
+func (c Command) FlagValue(flags []string) (value string, found bool) {
 	for i, word := range c {
 		for _, flag := range flags {
 			if rest, ok := strings.CutPrefix(word, flag+"="); ok {
@@ -96,8 +96,8 @@ func (c Command) Value(flags []string) (value string, found bool) {
 	return value, found
 }
 
-// On reports whether a Boolean flag is true. The last occurrence wins.
-func (c Command) On(flag string) bool {
+// IsFlagEnabled reports whether a Boolean flag is true. The last occurrence wins.
+func (c Command) IsFlagEnabled(flag string) bool {
 	on := false
 	for _, word := range c {
 		if rest, ok := strings.CutPrefix(word, flag+"="); ok {
@@ -109,15 +109,15 @@ func (c Command) On(flag string) bool {
 	return on
 }
 
-// variables are a container's environment variables by name, plus the output of hostname and hostname -f.
-type variables map[string]string
+// envVars are a container's environment variables by name, plus the output of hostname and hostname -f.
+type envVars map[string]string
 
-// reference matches a Kubernetes $(VAR) reference or the escape $$.
-var reference = regexp.MustCompile(`\$\$|\$\([-._A-Za-z][-._A-Za-z0-9]*\)`)
+// envReferencePattern matches a Kubernetes $(VAR) reference or the escape $$.
+var envReferencePattern = regexp.MustCompile(`\$\$|\$\([-._A-Za-z][-._A-Za-z0-9]*\)`)
 
-// expand leaves unknown references unchanged, like the kubelet.
-func (v variables) expand(text string) string {
-	return reference.ReplaceAllStringFunc(text, func(found string) string {
+// expandReferences leaves unknown references unchanged, like the kubelet.
+func (v envVars) expandReferences(text string) string {
+	return envReferencePattern.ReplaceAllStringFunc(text, func(found string) string {
 		if found == "$$" {
 			return "$"
 		}
@@ -128,9 +128,9 @@ func (v variables) expand(text string) string {
 	})
 }
 
-// words expands a word like a shell. Substring expansions such as ${HOSTNAME##*-} are left unchanged, because the values contain
+// expandShellWord expands a word like a shell. Substring expansions such as ${HOSTNAME##*-} are left unchanged, because the values contain
 // placeholders.
-func (v variables) words(word *syntax.Word) []string {
+func (v envVars) expandShellWord(word *syntax.Word) []string {
 	plain := true
 	syntax.Walk(word, func(node syntax.Node) bool {
 		p, ok := node.(*syntax.ParamExp)
@@ -138,14 +138,14 @@ func (v variables) words(word *syntax.Word) []string {
 		return true
 	})
 	if plain {
-		if fields, err := expand.Fields(v.shell(), word); err == nil {
+		if fields, err := expand.Fields(v.shellExpandConfig(), word); err == nil {
 			return fields
 		}
 	}
-	return []string{printed(word)}
+	return []string{formatAsSingleWord(word)}
 }
 
-func printed(node syntax.Node) string {
+func formatAsSingleWord(node syntax.Node) string {
 	var text strings.Builder
 	if err := syntax.NewPrinter().Print(&text, node); err != nil {
 		return "$()"
@@ -153,8 +153,8 @@ func printed(node syntax.Node) string {
 	return strings.Join(strings.Fields(text.String()), "_")
 }
 
-// shell returns an expansion config that uses these variables and runs no commands.
-func (v variables) shell() *expand.Config {
+// shellExpandConfig returns an expansion config that uses these variables and runs no commands.
+func (v envVars) shellExpandConfig() *expand.Config {
 	return &expand.Config{
 		Env: expand.FuncEnviron(func(name string) string {
 			if value, ok := v[name]; ok || name == "IFS" {
@@ -163,34 +163,34 @@ func (v variables) shell() *expand.Config {
 			return "${" + name + "}"
 		}),
 		CmdSubst: func(out io.Writer, command *syntax.CmdSubst) error {
-			_, err := io.WriteString(out, v.output(command))
+			_, err := io.WriteString(out, v.substituteCommand(command))
 			return err
 		},
 	}
 }
 
-// output returns the output of a known command substitution, and keeps an unknown one as a single word.
-func (v variables) output(command *syntax.CmdSubst) string {
+// substituteCommand returns the output of a known command substitution, and keeps an unknown one as a single word.
+func (v envVars) substituteCommand(command *syntax.CmdSubst) string {
 	var text strings.Builder
 	for _, statement := range command.Stmts {
-		text.WriteString(printed(statement))
+		text.WriteString(formatAsSingleWord(statement))
 	}
-	whole := "$(" + text.String() + ")"
-	if value, ok := v[whole]; ok {
+	key := "$(" + text.String() + ")"
+	if value, ok := v[key]; ok {
 		return value
 	}
-	return whole
+	return key
 }
 
-// assigned adds the variables that a script sets. A variable that is set twice is treated as unknown.
-func (v variables) assigned(script *syntax.File) variables {
+// withScriptAssignments adds the variables that a script sets. A variable that is set twice is treated as unknown.
+func (v envVars) withScriptAssignments(script *syntax.File) envVars {
 	out, seen := maps.Clone(v), map[string]bool{}
 	syntax.Walk(script, func(node syntax.Node) bool {
 		a, ok := node.(*syntax.Assign)
 		if !ok || a.Name == nil || a.Value == nil {
 			return true
 		}
-		value := strings.Join(out.words(a.Value), " ")
+		value := strings.Join(out.expandShellWord(a.Value), " ")
 		if seen[a.Name.Value] {
 			value = "${" + a.Name.Value + "}"
 		}

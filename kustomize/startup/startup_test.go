@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/kustomize/startup"
 )
 
-// container sets POD, NS and IP from the downward API.
-func container(words, variables map[string]any) map[string]any {
+// newTestContainer sets POD, NS and IP from the downward API.
+func newTestContainer(words, variables map[string]any) map[string]any {
 	field := func(name, path string) any {
 		return map[string]any{"name": name, "valueFrom": map[string]any{"fieldRef": map[string]any{"fieldPath": path}}}
 	}
@@ -23,7 +23,7 @@ func container(words, variables map[string]any) map[string]any {
 	return out
 }
 
-func TestAdvertised(t *testing.T) {
+func TestAdvertisedAddresses(t *testing.T) {
 	command := func(words ...any) map[string]any { return map[string]any{"command": words} }
 	script := func(text string) map[string]any { return command("/bin/sh", "-c", text) }
 	cockroach := func(flags ...any) map[string]any { return command(append([]any{"cockroach", "start"}, flags...)...) }
@@ -65,14 +65,14 @@ func TestAdvertised(t *testing.T) {
 	}
 	for name, test := range tests {
 		template := map[string]any{"spec": map[string]any{"containers": []any{
-			map[string]any{"name": "log", "command": []any{"tail"}}, container(test.words, test.variables),
+			map[string]any{"name": "log", "command": []any{"tail"}}, newTestContainer(test.words, test.variables),
 		}}}
-		pods, err := startup.Of(template, "db", "bank", "cluster.local")
+		pods, err := startup.ParsePodTemplate(template, "db", "bank", "cluster.local")
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		var got []string
-		for _, a := range pods.Advertised() {
+		for _, a := range pods.AdvertisedAddresses() {
 			got = append(got, strings.TrimSuffix(a.Host+":"+a.Port, ":"))
 		}
 		if !slices.Equal(got, strings.Fields(test.want)) {
@@ -81,8 +81,9 @@ func TestAdvertised(t *testing.T) {
 	}
 }
 
-func TestTemplatesThatNobodyTakes(t *testing.T) {
-	if _, err := startup.Of(map[string]any{"spec": map[string]any{"containers": "db"}}, "db", "bank", "cluster.local"); err == nil {
+func TestInvalidPodTemplateIsRejected(t *testing.T) {
+	if _, err := startup.ParsePodTemplate(map[string]any{"spec": map[string]any{"containers": "db"}}, "db", "bank",
+		"cluster.local"); err == nil {
 		t.Error("a template whose containers field is a string was accepted")
 	}
 }

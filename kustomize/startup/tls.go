@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Secure reports whether the database advertises an https URL.
-func (s Start) Secure() bool {
+// AdvertisesHTTPS reports whether the database advertises an https URL.
+func (s Invocation) AdvertisesHTTPS() bool {
 	if len(s.Known.Running.Advertised) == 0 {
 		return false
 	}
@@ -21,27 +21,27 @@ func (s Start) Secure() bool {
 	return strings.HasPrefix(url, "https://")
 }
 
-// Given returns the value of a flag, or of an environment variable if the name has no leading dash, or "".
-func (s Start) Given(name string) string {
+// FlagOrEnvValue returns the value of a flag, or of an environment variable if the name has no leading dash, or "".
+func (s Invocation) FlagOrEnvValue(name string) string {
 	if !strings.HasPrefix(name, "-") {
-		return s.variables[name]
+		return s.env[name]
 	}
 	value, _ := s.Setting(name)
 	return value
 }
 
-// Turned reports whether a Boolean flag or its environment variable is true.
-func (s Start) Turned(flag string) bool {
-	on, _ := strconv.ParseBool(s.variables[s.Known.Running.VariableFor(flag)])
-	return on || s.Command.On(flag)
+// IsSettingEnabled reports whether a Boolean flag or its environment variable is true.
+func (s Invocation) IsSettingEnabled(flag string) bool {
+	on, _ := strconv.ParseBool(s.env[s.Known.Running.VariableFor(flag)])
+	return on || s.Command.IsFlagEnabled(flag)
 }
 
 // TLSFlags returns the TLS flags that appear on the command line.
-func (s Start) TLSFlags() []string {
-	how := s.Known.Running.TLS
-	all := slices.Concat(how.Others, how.Callers.AnyAddress, []string{how.Callers.Cert, how.Callers.Users, how.Callers.Names})
-	for _, port := range slices.Sorted(maps.Keys(how.Listeners)) {
-		all = append(all, how.Listeners[port].CA, how.Listeners[port].Cert, how.Listeners[port].Key)
+func (s Invocation) TLSFlags() []string {
+	rules := s.Known.Running.TLS
+	all := slices.Concat(rules.Others, rules.Callers.AnyAddress, []string{rules.Callers.Cert, rules.Callers.Users, rules.Callers.Names})
+	for _, port := range slices.Sorted(maps.Keys(rules.Listeners)) {
+		all = append(all, rules.Listeners[port].CA, rules.Listeners[port].Cert, rules.Listeners[port].Key)
 	}
 	return slices.DeleteFunc(all, func(flag string) bool {
 		return flag == "" || !slices.ContainsFunc(slices.Concat(s.calls...), func(word string) bool {
@@ -50,14 +50,15 @@ func (s Start) TLSFlags() []string {
 	})
 }
 
-// Uncertified returns the probes and lifecycle hooks that contact the database's client port without a certificate from directory. client
-// is the path of the database's client program.
-func (p Pods) Uncertified(s Start, client, directory string) []string {
+// ProbesWithoutClientCert returns the probes and lifecycle hooks that contact the database's client port without a certificate from
+// directory. client is the path of the database's client program.
+func (p PodTemplate) ProbesWithoutClientCert(s Invocation, client, directory string) []string {
 	var out []string
 	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
-		handlers := handlersOf(c)
+		handlers := probesAndHooks(c)
 		for _, name := range slices.Sorted(maps.Keys(handlers)) {
-			if h := handlers[name]; asksAt(c, h, s.Known.SeedPort) || runsClient(h, s.Known.SeedPort, client, directory) {
+			if h := handlers[name]; kubeletProbesPort(c, h, s.Known.SeedPort) || execsClientWithoutCert(h, s.Known.SeedPort, client,
+				directory) {
 				out = append(out, fmt.Sprintf("%s of container %s", name, c.Name))
 			}
 		}
@@ -65,8 +66,8 @@ func (p Pods) Uncertified(s Start, client, directory string) []string {
 	return out
 }
 
-// handlersOf returns a container's handlers by field name.
-func handlersOf(c corev1.Container) map[string]corev1.ProbeHandler {
+// probesAndHooks returns a container's handlers by field name.
+func probesAndHooks(c corev1.Container) map[string]corev1.ProbeHandler {
 	out := map[string]corev1.ProbeHandler{}
 	for name, probe := range map[string]*corev1.Probe{
 		"readinessProbe": c.ReadinessProbe, "livenessProbe": c.LivenessProbe, "startupProbe": c.StartupProbe,
@@ -86,8 +87,8 @@ func handlersOf(c corev1.Container) map[string]corev1.ProbeHandler {
 	return out
 }
 
-// asksAt reports whether a handler is an HTTP or gRPC request to a port. The kubelet never presents a client certificate.
-func asksAt(c corev1.Container, h corev1.ProbeHandler, port int) bool {
+// kubeletProbesPort reports whether a handler is an HTTP or gRPC request to a port. The kubelet never presents a client certificate.
+func kubeletProbesPort(c corev1.Container, h corev1.ProbeHandler, port int) bool {
 	switch {
 	case h.GRPC != nil:
 		return int(h.GRPC.Port) == port
@@ -101,11 +102,11 @@ func asksAt(c corev1.Container, h corev1.ProbeHandler, port int) bool {
 	})
 }
 
-func runsClient(h corev1.ProbeHandler, port int, client, directory string) bool {
+func execsClientWithoutCert(h corev1.ProbeHandler, port int, client, directory string) bool {
 	if h.Exec == nil {
 		return false
 	}
 	line := strings.Join(h.Exec.Command, " ")
-	asks := strings.Contains(line, path.Base(client)) || strings.Contains(line, ":"+strconv.Itoa(port))
-	return asks && !strings.Contains(line, directory)
+	contactsDatabase := strings.Contains(line, path.Base(client)) || strings.Contains(line, ":"+strconv.Itoa(port))
+	return contactsDatabase && !strings.Contains(line, directory)
 }

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/kustomize/startup"
 )
 
-func TestUncertified(t *testing.T) {
+func TestProbesWithoutClientCert(t *testing.T) {
 	for field, fails := range map[string]bool{
 		"livenessProbe: {httpGet: {port: 2379}}":                                   true,
 		"readinessProbe: {httpGet: {port: client, scheme: HTTPS}}":                 true,
@@ -20,13 +20,13 @@ func TestUncertified(t *testing.T) {
 		"livenessProbe: {httpGet: {port: metrics}}":                                false,
 		"livenessProbe: {tcpSocket: {port: 2379}}":                                 false,
 	} {
-		var pods startup.Pods
+		var pods startup.PodTemplate
 		if err := yaml.Unmarshal([]byte("containers: [{name: db, command: [etcd], "+field+
 			", ports: [{name: client, containerPort: 2379}, {name: metrics, containerPort: 2381}]}]"), &pods.Spec); err != nil {
 			t.Fatal(err)
 		}
-		start, _ := pods.Start()
-		if got := pods.Uncertified(start, "/usr/local/bin/etcdctl", "/certs"); len(got) > 0 != fails {
+		start, _ := pods.FindInvocation()
+		if got := pods.ProbesWithoutClientCert(start, "/usr/local/bin/etcdctl", "/certs"); len(got) > 0 != fails {
 			t.Errorf("%s: %v", field, got)
 		}
 	}

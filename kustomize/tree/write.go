@@ -23,8 +23,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// tempSuffix marks an incomplete file, which an interrupted Write may leave behind.
-const tempSuffix = ".quorate-tmp"
+// tempFileSuffix marks an incomplete file, which an interrupted Write may leave behind.
+const tempFileSuffix = ".quorate-tmp"
 
 // Options configure Write.
 type Options struct {
@@ -35,13 +35,13 @@ type Options struct {
 // Write makes dir contain exactly the files of r and ManifestName, and creates dir if necessary. It replaces each changed file
 // atomically, and follows no symlinks. If dir has unmanaged or manually edited files, it changes nothing and lists them in the error.
 func Write(dir string, r kustomize.Rendering, o Options) error {
-	if err := write(dir, r.Files, o); err != nil {
+	if err := writeFiles(dir, r.Files, o); err != nil {
 		return fmt.Errorf("cannot write overlays to directory \"%s\": %w", dir, err)
 	}
 	return nil
 }
 
-func write(dir string, files map[string][]byte, o Options) error {
+func writeFiles(dir string, files map[string][]byte, o Options) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -50,37 +50,37 @@ func write(dir string, files map[string][]byte, o Options) error {
 		return err
 	}
 	defer root.Close()
-	t := target{root: root, files: files, wanted: manifestOf(files), present: map[string][]byte{}}
-	if err := t.survey(); err != nil {
+	t := outputDir{root: root, files: files, desired: computeChecksums(files), existing: map[string][]byte{}}
+	if err := t.scanExistingFiles(); err != nil {
 		return err
 	}
-	if err := t.permitted(o); err != nil {
+	if err := t.checkConflicts(o); err != nil {
 		return err
 	}
-	return t.replace()
+	return t.syncFiles()
 }
 
-// target is the state of one Write.
-type target struct {
+// outputDir is the state of one Write.
+type outputDir struct {
 	root      *os.Root
 	files     map[string][]byte
-	wanted    manifest
-	noted     manifest          // by the previous Write
-	present   map[string][]byte // the content of existing recorded or desired files
-	left      []string          // left by an interrupted Write
-	foreign   []string          // at most maxUnmanagedListed
+	desired   checksumList
+	recorded  checksumList      // by the previous Write
+	existing  map[string][]byte // the content of existing recorded or desired files
+	tempFiles []string          // tempFiles by an interrupted Write
+	unmanaged []string          // at most maxUnmanagedListed
 	irregular []string          // symlinks, devices and so on
 }
 
-// maxForeign stops the scan early in a large unrelated directory.
-const maxForeign = 20
+// maxUnmanagedListed stops the scan early in a large unrelated directory.
+const maxUnmanagedListed = 20
 
-func (t *target) survey() error {
+func (t *outputDir) scanExistingFiles() error {
 	data, err := t.root.ReadFile(ManifestName)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if t.noted, err = decodeManifest(data); err != nil {
+	if t.recorded, err = decodeChecksums(data); err != nil {
 		return fmt.Errorf("%s is corrupt: %w. quorate uses this file to track the files that it generated. Delete the output directory, "+
 			"or choose an empty one", ManifestName, err)
 	}
@@ -93,50 +93,50 @@ func (t *target) survey() error {
 		case !d.Type().IsRegular():
 			t.irregular = append(t.irregular, name)
 			return nil
-		case t.isLeftover(name):
-			t.left = append(t.left, name)
+		case t.isLeftoverTempFile(name):
+			t.tempFiles = append(t.tempFiles, name)
 			return nil
-		case t.noted[name] == nil && t.wanted[name] == nil:
-			if t.foreign = append(t.foreign, name); len(t.foreign) == maxForeign {
+		case t.recorded[name] == nil && t.desired[name] == nil:
+			if t.unmanaged = append(t.unmanaged, name); len(t.unmanaged) == maxUnmanagedListed {
 				return fs.SkipAll
 			}
 			return nil
 		}
-		t.present[name], err = t.root.ReadFile(name)
+		t.existing[name], err = t.root.ReadFile(name)
 		return err
 	})
 }
 
-func (t *target) isLeftover(name string) bool {
-	of, ok := strings.CutSuffix(name, tempSuffix)
+func (t *outputDir) isLeftoverTempFile(name string) bool {
+	original, ok := strings.CutSuffix(name, tempFileSuffix)
 	if !ok {
 		return false
 	}
-	_, noted := t.noted[of]
-	return noted || of == ManifestName
+	_, recorded := t.recorded[original]
+	return recorded || original == ManifestName
 }
 
-// permitted reports every file that Write must not touch.
-func (t *target) permitted(o Options) error {
+// checkConflicts reports every file that Write must not touch.
+func (t *outputDir) checkConflicts(o Options) error {
 	var all *multierror.Error
 	for _, name := range t.irregular {
 		all = multierror.Append(all, fmt.Errorf("%s is a symlink or not a regular file: remove it, or choose another output directory",
 			name))
 	}
-	for _, name := range t.foreign {
-		all = multierror.Append(all, notOurs(name))
+	for _, name := range t.unmanaged {
+		all = multierror.Append(all, unmanagedFileError(name))
 	}
-	if len(t.foreign) == maxForeign {
+	if len(t.unmanaged) == maxUnmanagedListed {
 		all = multierror.Append(all, errors.New("the output directory may contain more files that quorate did not generate; this list "+
 			"is incomplete"))
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.present)) {
-		data := t.present[name]
-		_, noted := t.noted[name]
+	for _, name := range slices.Sorted(maps.Keys(t.existing)) {
+		data := t.existing[name]
+		_, recorded := t.recorded[name]
 		switch {
-		case t.noted.owns(name, data) || t.wanted.owns(name, data):
-		case !noted:
-			all = multierror.Append(all, notOurs(name))
+		case t.recorded.hasChecksumFor(name, data) || t.desired.hasChecksumFor(name, data):
+		case !recorded:
+			all = multierror.Append(all, unmanagedFileError(name))
 		case !o.Force:
 			all = multierror.Append(all, fmt.Errorf("%s was edited manually. Make the change in the topology instead. To overwrite the "+
 				"file, re-run with --force", name))
@@ -148,56 +148,56 @@ func (t *target) permitted(o Options) error {
 	return all.ErrorOrNil()
 }
 
-func notOurs(name string) error {
+func unmanagedFileError(name string) error {
 	return fmt.Errorf("%s was not generated by quorate: move the file, or choose another output directory", name)
 }
 
-// replace records the old and new checksums, writes the files, removes stale ones, and then records the final state.
-func (t *target) replace() error {
-	for _, name := range t.left {
+// syncFiles records the old and new checksums, writes the files, removes stale ones, and then records the final state.
+func (t *outputDir) syncFiles() error {
+	for _, name := range t.tempFiles {
 		if err := t.root.Remove(name); err != nil {
 			return err
 		}
 	}
-	if err := t.put(ManifestName, t.noted.union(t.wanted).encode()); err != nil {
+	if err := t.writeAtomically(ManifestName, t.recorded.union(t.desired).encode()); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
-		if old, ok := t.present[name]; ok && bytes.Equal(old, t.files[name]) {
+		if old, ok := t.existing[name]; ok && bytes.Equal(old, t.files[name]) {
 			continue
 		}
-		if err := t.put(name, t.files[name]); err != nil {
+		if err := t.writeAtomically(name, t.files[name]); err != nil {
 			return err
 		}
 	}
-	if err := t.removeStale(); err != nil {
+	if err := t.removeStaleFiles(); err != nil {
 		return err
 	}
-	return t.put(ManifestName, t.wanted.encode())
+	return t.writeAtomically(ManifestName, t.desired.encode())
 }
 
-func (t *target) put(name string, data []byte) error {
+func (t *outputDir) writeAtomically(name string, data []byte) error {
 	if err := t.root.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
 	}
-	pending, err := atomicfile.PrepareAs(t.root, name+tempSuffix, data, 0o644)
+	pending, err := atomicfile.PrepareAs(t.root, name+tempFileSuffix, data, 0o644)
 	if err != nil {
 		return err
 	}
 	return pending.Replace(name)
 }
 
-// removeStale also removes the directories that become empty.
-func (t *target) removeStale() error {
-	for _, name := range slices.Sorted(maps.Keys(t.noted)) {
-		if _, wanted := t.wanted[name]; wanted {
+// removeStaleFiles also removes the directories that become empty.
+func (t *outputDir) removeStaleFiles() error {
+	for _, name := range slices.Sorted(maps.Keys(t.recorded)) {
+		if _, wanted := t.desired[name]; wanted {
 			continue
 		}
 		if err := t.root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			if err := t.removeIfEmpty(dir); err != nil {
+			if err := t.removeDirIfEmpty(dir); err != nil {
 				return err
 			}
 		}
@@ -205,7 +205,7 @@ func (t *target) removeStale() error {
 	return nil
 }
 
-func (t *target) removeIfEmpty(dir string) error {
+func (t *outputDir) removeDirIfEmpty(dir string) error {
 	entries, err := fs.ReadDir(t.root.FS(), dir)
 	if errors.Is(err, fs.ErrNotExist) || len(entries) > 0 {
 		return nil

@@ -19,7 +19,7 @@ import (
 	"quorate.dev/quorate/kustomize/tree"
 )
 
-func rendering(files map[string]string) kustomize.Rendering {
+func newRendering(files map[string]string) kustomize.Rendering {
 	r := kustomize.Rendering{Files: map[string][]byte{}}
 	for name, text := range files {
 		r.Files[name] = []byte(text)
@@ -27,8 +27,8 @@ func rendering(files map[string]string) kustomize.Rendering {
 	return r
 }
 
-// found skips the checksum file.
-func found(t testing.TB, dir string) map[string]string {
+// readAllFiles skips the checksum file.
+func readAllFiles(t testing.TB, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
@@ -45,7 +45,7 @@ func found(t testing.TB, dir string) map[string]string {
 	return out
 }
 
-func put(t testing.TB, dir, name, text string) {
+func writeFile(t testing.TB, dir, name, text string) {
 	t.Helper()
 	file := filepath.Join(dir, name)
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
@@ -56,24 +56,24 @@ func put(t testing.TB, dir, name, text string) {
 	}
 }
 
-func write(t testing.TB, dir string, files map[string]string) {
+func mustWriteTree(t testing.TB, dir string, files map[string]string) {
 	t.Helper()
-	if err := tree.Write(dir, rendering(files), tree.Options{}); err != nil {
+	if err := tree.Write(dir, newRendering(files), tree.Options{}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-var one = map[string]string{"base/a.yaml": "a", "base/b.yaml": "b", "overlays/x/k.yaml": "x", "overlays/y/k.yaml": "y"}
+var initialFiles = map[string]string{"base/a.yaml": "a", "base/b.yaml": "b", "overlays/x/k.yaml": "x", "overlays/y/k.yaml": "y"}
 
-func TestWriteReplacesWhatItWrote(t *testing.T) {
+func TestWriteReplacesManagedFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "deep")
-	write(t, dir, one)
-	if got := found(t, dir); !maps.Equal(got, one) {
+	mustWriteTree(t, dir, initialFiles)
+	if got := readAllFiles(t, dir); !maps.Equal(got, initialFiles) {
 		t.Errorf("got %v", got)
 	}
 	two := map[string]string{"base/a.yaml": "a2", "overlays/x/k.yaml": "x"}
-	write(t, dir, two)
-	if got := found(t, dir); !maps.Equal(got, two) {
+	mustWriteTree(t, dir, two)
+	if got := readAllFiles(t, dir); !maps.Equal(got, two) {
 		t.Errorf("got %v", got)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "overlays", "y")); !os.IsNotExist(err) {
@@ -81,25 +81,25 @@ func TestWriteReplacesWhatItWrote(t *testing.T) {
 	}
 }
 
-func TestWriteAgainChangesNothing(t *testing.T) {
+func TestWriteIsIdempotent(t *testing.T) {
 	dir := t.TempDir()
-	write(t, dir, one)
+	mustWriteTree(t, dir, initialFiles)
 	before, err := os.Stat(filepath.Join(dir, "base/a.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	note, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName))
-	write(t, dir, one)
+	checksums, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName))
+	mustWriteTree(t, dir, initialFiles)
 	after, err := os.Stat(filepath.Join(dir, "base/a.yaml"))
 	if err != nil || !os.SameFile(before, after) {
 		t.Errorf("the file was rewritten: %v", err)
 	}
-	if again, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); string(again) != string(note) {
-		t.Errorf("the manifest differs:\n%s\n%s", note, again)
+	if again, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); string(again) != string(checksums) {
+		t.Errorf("the manifest differs:\n%s\n%s", checksums, again)
 	}
 }
 
-func TestWriteRefuses(t *testing.T) {
+func TestWriteRefusesConflicts(t *testing.T) {
 	two := map[string]string{"base/a.yaml": "new"}
 	tests := []struct {
 		name   string
@@ -108,50 +108,61 @@ func TestWriteRefuses(t *testing.T) {
 	}{
 		{
 			"files of others",
-			func(t *testing.T, dir string) { put(t, dir, "notes.txt", "mine"); put(t, dir, "base/own.yaml", "mine") },
+			func(t *testing.T, dir string) {
+				writeFile(t, dir, "notes.txt", "mine")
+				writeFile(t, dir, "base/own.yaml", "mine")
+			},
 			false,
 		},
-		{"a foreign file where ours would be", func(t *testing.T, dir string) { put(t, dir, "base/a.yaml", "mine") }, false},
-		{"a file changed by hand", func(t *testing.T, dir string) { write(t, dir, one); put(t, dir, "base/a.yaml", "mine") }, true},
-		{"a stale file changed by hand", func(t *testing.T, dir string) { write(t, dir, one); put(t, dir, "base/b.yaml", "mine") }, true},
-		{"a damaged manifest", func(t *testing.T, dir string) { put(t, dir, tree.ManifestName, "what\n") }, false},
+		{"a foreign file where ours would be", func(t *testing.T, dir string) { writeFile(t, dir, "base/a.yaml", "mine") }, false},
+		{"a file changed by hand", func(t *testing.T, dir string) {
+			mustWriteTree(t, dir, initialFiles)
+			writeFile(t, dir, "base/a.yaml", "mine")
+		}, true},
+		{"a stale file changed by hand", func(t *testing.T, dir string) {
+			mustWriteTree(t, dir, initialFiles)
+			writeFile(t, dir, "base/b.yaml", "mine")
+		}, true},
+		{"a damaged manifest", func(t *testing.T, dir string) { writeFile(t, dir, tree.ManifestName, "what\n") }, false},
 		{
 			"a manifest that leads out",
-			func(t *testing.T, dir string) { put(t, dir, tree.ManifestName, strings.Repeat("0", 64)+"  ../x\n") },
+			func(t *testing.T, dir string) {
+				writeFile(t, dir, tree.ManifestName, strings.Repeat("0", 64)+"  ../x\n")
+			},
 			false,
 		},
-		{"a link to a file", func(t *testing.T, dir string) { link(t, dir, "base/a.yaml") }, false},
-		{"a link to a directory", func(t *testing.T, dir string) { link(t, dir, "base") }, false},
+		{"a link to a file", func(t *testing.T, dir string) { symlinkToOutside(t, dir, "base/a.yaml") }, false},
+		{"a link to a directory", func(t *testing.T, dir string) { symlinkToOutside(t, dir, "base") }, false},
 		{"the path is a file", func(t *testing.T, dir string) {
-			remove(t, dir)
-			put(t, filepath.Dir(dir), filepath.Base(dir), "x")
+			mustRemove(t, dir)
+			writeFile(t, filepath.Dir(dir), filepath.Base(dir), "x")
 		}, false},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range tests {
 		dir := t.TempDir()
 		test.before(t, dir)
 		var before map[string]string
 		if !strings.HasPrefix(test.name, "the path") && !strings.HasPrefix(test.name, "a link") {
-			before = found(t, dir)
+			before = readAllFiles(t, dir)
 		}
-		err := tree.Write(dir, rendering(two), tree.Options{})
-		fmt.Fprintf(&said, "%s: %s\n", test.name, strings.TrimSpace(strings.ReplaceAll(fmt.Sprint(err), dir, "DIR")))
-		if before != nil && !maps.Equal(before, found(t, dir)) {
-			t.Errorf("%s: refused, but changed %v to %v", test.name, before, found(t, dir))
+		err := tree.Write(dir, newRendering(two), tree.Options{})
+		fmt.Fprintf(&output, "%s: %s\n", test.name, strings.TrimSpace(strings.ReplaceAll(fmt.Sprint(err), dir, "DIR")))
+		if before != nil && !maps.Equal(before, readAllFiles(t, dir)) {
+			t.Errorf("%s: refused, but changed %v to %v", test.name, before, readAllFiles(t, dir))
 		}
-		if err := tree.Write(dir, rendering(two), tree.Options{Force: true}); (err == nil) != test.force {
+		if err := tree.Write(dir, newRendering(two), tree.Options{Force: true}); (err == nil) != test.force {
 			t.Errorf("%s: forced: %v", test.name, err)
 		}
 	}
-	golden.Assert(t, said.String(), "errors-write.golden")
+	golden.Assert(t, output.String(), "errors-write.golden")
 }
 
-// link links name to a path outside dir, and asserts at cleanup that the target is unchanged.
-func link(t *testing.T, dir, name string) {
+// symlinkToOutside links name to a path outside dir, and asserts at cleanup that the target is unchanged.
+func symlinkToOutside(t *testing.T, dir, name string) {
 	t.Helper()
 	outside := t.TempDir()
-	put(t, outside, "a.yaml", "outside")
+	writeFile(t, outside, "a.yaml", "outside")
 	target := outside
 	if strings.HasSuffix(name, ".yaml") {
 		target = filepath.Join(outside, "a.yaml")
@@ -163,67 +174,67 @@ func link(t *testing.T, dir, name string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if got := found(t, outside); !maps.Equal(got, map[string]string{"a.yaml": "outside"}) {
+		if got := readAllFiles(t, outside); !maps.Equal(got, map[string]string{"a.yaml": "outside"}) {
 			t.Errorf("a file outside the directory was changed to %v", got)
 		}
 	})
 }
 
-func TestAForeignDirectoryIsNotListedWhole(t *testing.T) {
+func TestUnmanagedFileListIsTruncated(t *testing.T) {
 	dir := t.TempDir()
 	for i := range 100 {
-		put(t, dir, fmt.Sprintf("photos/%03d.jpg", i), "x")
+		writeFile(t, dir, fmt.Sprintf("photos/%03d.jpg", i), "x")
 	}
-	err := tree.Write(dir, rendering(one), tree.Options{})
+	err := tree.Write(dir, newRendering(initialFiles), tree.Options{})
 	if err == nil || !strings.Contains(err.Error(), "photos/019.jpg") || strings.Contains(err.Error(), "photos/020.jpg") {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestIdenticalFilesAreTakenOver(t *testing.T) {
+func TestIdenticalFilesAreAdopted(t *testing.T) {
 	dir := t.TempDir()
-	for name, text := range one {
-		put(t, dir, name, text)
+	for name, text := range initialFiles {
+		writeFile(t, dir, name, text)
 	}
-	write(t, dir, one)
-	write(t, dir, map[string]string{"base/a.yaml": "a"})
-	if got := found(t, dir); len(got) != 1 {
+	mustWriteTree(t, dir, initialFiles)
+	mustWriteTree(t, dir, map[string]string{"base/a.yaml": "a"})
+	if got := readAllFiles(t, dir); len(got) != 1 {
 		t.Errorf("got %v", got)
 	}
 }
 
-func TestADeletedFileComesBack(t *testing.T) {
+func TestDeletedFilesAreRestored(t *testing.T) {
 	dir := t.TempDir()
-	write(t, dir, one)
+	mustWriteTree(t, dir, initialFiles)
 	if err := os.RemoveAll(filepath.Join(dir, "overlays")); err != nil {
 		t.Fatal(err)
 	}
-	write(t, dir, one)
-	if got := found(t, dir); !maps.Equal(got, one) {
+	mustWriteTree(t, dir, initialFiles)
+	if got := readAllFiles(t, dir); !maps.Equal(got, initialFiles) {
 		t.Errorf("got %v", got)
 	}
 }
 
-func TestManifestIsASha256sumFile(t *testing.T) {
+func TestChecksumFilePassesSha256sum(t *testing.T) {
 	sha256sum, err := exec.LookPath("sha256sum")
 	if err != nil {
 		t.Skip("sha256sum is not installed")
 	}
 	dir := t.TempDir()
-	write(t, dir, one)
+	mustWriteTree(t, dir, initialFiles)
 	check := exec.CommandContext(t.Context(), sha256sum, "--check", "--strict", tree.ManifestName)
 	check.Dir = dir
 	out, err := check.CombinedOutput()
 	if err != nil {
 		t.Errorf("%v: %s", err, out)
 	}
-	if lines := strings.Split(strings.TrimSpace(string(out)), "\n"); len(lines) != len(one) || !slices.IsSorted(lines) {
+	if lines := strings.Split(strings.TrimSpace(string(out)), "\n"); len(lines) != len(initialFiles) || !slices.IsSorted(lines) {
 		t.Errorf("checked %q", lines)
 	}
 }
 
 // An interrupted Write leaves some files replaced, both sets of checksums, and a partial temporary file.
-func TestWriteAfterAKill(t *testing.T) {
+func TestWriteRecoversFromInterruption(t *testing.T) {
 	names := []string{"base/a.yaml", "base/b.yaml", "overlays/x/k.yaml", "overlays/y/k.yaml"}
 	files := rapid.MapOf(rapid.SampledFrom(names), rapid.SampledFrom([]string{"1", "2", "3"}))
 	parent := t.TempDir()
@@ -233,37 +244,37 @@ func TestWriteAfterAKill(t *testing.T) {
 			rt.Fatal(err)
 		}
 		before, during, after := files.Draw(rt, "before"), files.Draw(rt, "during"), files.Draw(rt, "after")
-		write(t, dir, before)
-		killed(t, dir, before, during, rapid.IntRange(0, len(names)+1).Draw(rt, "steps"))
-		write(t, dir, after)
-		if got := found(t, dir); !maps.Equal(got, after) {
+		mustWriteTree(t, dir, before)
+		simulateInterruptedWrite(t, dir, before, during, rapid.IntRange(0, len(names)+1).Draw(rt, "steps"))
+		mustWriteTree(t, dir, after)
+		if got := readAllFiles(t, dir); !maps.Equal(got, after) {
 			rt.Fatalf("got %v, want %v", got, after)
 		}
-		if notes, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); strings.Count(string(notes), "  ") != len(after) {
-			rt.Fatalf("the manifest is not in its final state:\n%s", notes)
+		if checksums, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); strings.Count(string(checksums), "  ") != len(after) {
+			rt.Fatalf("the manifest is not in its final state:\n%s", checksums)
 		}
 	})
 }
 
-// killed leaves dir as if a Write of during over before had been killed after the given number of steps.
-func killed(t *testing.T, dir string, before, during map[string]string, steps int) {
+// simulateInterruptedWrite leaves dir as if a Write of during over before had been killed after the given number of steps.
+func simulateInterruptedWrite(t *testing.T, dir string, before, during map[string]string, steps int) {
 	t.Helper()
-	both := manifestLines(before) + manifestLines(during)
+	both := checksumLines(before) + checksumLines(during)
 	if steps == 0 {
-		put(t, dir, tree.ManifestName+".quorate-tmp", both[:len(both)/2])
+		writeFile(t, dir, tree.ManifestName+".quorate-tmp", both[:len(both)/2])
 		return
 	}
-	put(t, dir, tree.ManifestName, both)
+	writeFile(t, dir, tree.ManifestName, both)
 	for _, name := range slices.Sorted(maps.Keys(during)) {
 		if steps--; steps == 0 {
-			put(t, dir, name+".quorate-tmp", during[name][:0])
+			writeFile(t, dir, name+".quorate-tmp", during[name][:0])
 			return
 		}
-		put(t, dir, name, during[name])
+		writeFile(t, dir, name, during[name])
 	}
 }
 
-func manifestLines(files map[string]string) string {
+func checksumLines(files map[string]string) string {
 	var lines strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		fmt.Fprintf(&lines, "%x  %s\n", sha256.Sum256([]byte(files[name])), name)
@@ -271,7 +282,7 @@ func manifestLines(files map[string]string) string {
 	return lines.String()
 }
 
-func remove(t *testing.T, path string) {
+func mustRemove(t *testing.T, path string) {
 	t.Helper()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)

@@ -41,8 +41,8 @@ func Modes() []Mode {
 	}
 }
 
-// Site describes the part of a deployment in one cluster.
-type Site struct {
+// TargetCluster describes the part of a deployment in one cluster.
+type TargetCluster struct {
 	Deployment string
 	Namespace  string
 	// Objects are the overlay's objects. Those without a namespace are cluster-scoped.
@@ -77,92 +77,93 @@ type Site struct {
 	Recorded bool
 }
 
-// Need is a permission and its purpose. If an Optional one is missing, quorate continues without it and reports that.
-type Need struct {
+// Requirement is a permission and its purpose. If an Optional one is missing, quorate continues without it and reports that.
+type Requirement struct {
 	regions.Right
 	Why      string
 	Optional bool
 }
 
-// Needs returns the permissions that a mode needs in one cluster, sorted and without duplicates.
-func Needs(mode Mode, s Site) []Need {
-	b := &needs{site: s}
-	if add, alone := map[Mode]func(){SQL: b.client, Volumes: b.keptDisks, Resize: b.resize}[mode]; alone {
+// Requirements returns the permissions that a mode needs in one cluster, sorted and without duplicates.
+func Requirements(mode Mode, s TargetCluster) []Requirement {
+	b := &requirementsBuilder{cluster: s}
+	if add, standalone := map[Mode]func(){SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention,
+		Resize: b.addVolumeExpansion}[mode]; standalone {
 		add() // these modes do not identify the cluster
-		return b.sorted()
+		return b.sortedRequirements()
 	}
-	b.identify()
+	b.addClusterIdentityReads()
 	if s.Leaves && mode == Apply {
-		b.leave()
-		return b.sorted()
+		b.addClusterRemoval()
+		return b.sortedRequirements()
 	}
 	switch mode {
 	case DNSServe, DNSStub, DNSSync, DNSVerify:
-		b.names(mode)
+		b.addDNSMode(mode)
 	case Preflight, Probe:
-		b.preflight(mode)
+		b.addPreflight(mode)
 	case ReadOnly:
-		b.read()
+		b.addReadOnly()
 	case Plan:
-		b.read()
-		b.secret()
-		b.write(false)
+		b.addReadOnly()
+		b.addSecretReads()
+		b.addOverlayWrites(false)
 	case Apply:
-		b.read()
-		b.secret()
-		b.write(true)
-		b.run()
+		b.addReadOnly()
+		b.addSecretReads()
+		b.addOverlayWrites(true)
+		b.addApplyRun()
 	case Drill:
-		b.drill()
+		b.addDrill()
 	case Destroy:
-		b.destroy()
+		b.addDestroy()
 	case DestroyData:
-		b.destroyData()
+		b.addDestroyData()
 	default:
 	}
-	return b.sorted()
+	return b.sortedRequirements()
 }
 
-func (b *needs) preflight(mode Mode) {
-	b.state()
-	b.clusterResources()
-	b.whichDNS()
+func (b *requirementsBuilder) addPreflight(mode Mode) {
+	b.addStateReads()
+	b.addClusterResourceReads()
+	b.addClusterDNSReads()
 	if mode == Probe {
-		b.probe()
+		b.addNetworkProbe()
 	}
 }
 
-func (b *needs) names(mode Mode) {
-	b.state()
+func (b *requirementsBuilder) addDNSMode(mode Mode) {
+	b.addStateReads()
 	if mode == DNSStub {
-		b.clusterDNS()
+		b.addClusterDNSWrites()
 		return
 	}
-	b.slices()
+	b.addEndpointSliceWatch()
 	switch mode {
 	case DNSSync:
-		b.election()
+		b.addLeaderElection()
 	case DNSVerify:
-		b.look()
+		b.addDNSVerification()
 	default:
 	}
 }
 
-// Missing returns the non-optional requirements whose permission is denied.
-func Missing(needs []Need, lacking []regions.Right) []Need {
-	var out []Need
-	for _, n := range needs {
-		if !n.Optional && slices.Contains(lacking, n.Right) {
+// MissingRequirements returns the non-optional requirements whose permission is denied.
+func MissingRequirements(required []Requirement, denied []regions.Permission) []Requirement {
+	var out []Requirement
+	for _, n := range required {
+		if !n.Optional && slices.Contains(denied, n.Right) {
 			out = append(out, n)
 		}
 	}
 	return out
 }
 
-// Rights returns the permission of each requirement.
-func Rights(needs []Need) []regions.Right {
-	out := make([]regions.Right, 0, len(needs))
-	for _, n := range needs {
+// PermissionsOf returns the permission of each requirement.
+func PermissionsOf(required []Requirement) []regions.Permission {
+	out := make([]regions.Permission, 0, len(required))
+	for _, n := range required {
 		out = append(out, n.Right)
 	}
 	return out

@@ -2,46 +2,49 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// certificates adds the permissions to issue the replicas' certificates and to verify that the replicas present them.
-func (b *needs) certificates() {
-	if b.site.Secure || b.site.OwnCertificates {
-		b.here("to check which certificate a replica presents", core, "pods/portforward", "", "get", "create")
+// addCertificateManagement adds the permissions to issue the replicas' certificates and to verify that the replicas present them.
+func (b *requirementsBuilder) addCertificateManagement() {
+	if b.cluster.Secure || b.cluster.OwnCertificates {
+		b.addNamespaced("to check which certificate a replica presents", coreGroup, "pods/portforward", "", "get", "create")
 	}
-	if !b.site.Secure {
+	if !b.cluster.Secure {
 		return
 	}
-	name := regions.CertificatesName(b.site.Deployment)
-	b.here("to store the replicas' public certificates (no private keys)", core, "configmaps", name, "create", "patch")
-	if len(b.site.CertificatesIssued) > 0 && !b.site.CertificatesHandedOn {
-		const why = "to check whether cert-manager renews the issuer's CA automatically"
-		b.add(why, true, "cert-manager.io", "issuers", b.site.Namespace, "", "get")
-		b.add(why, true, "cert-manager.io", "clusterissuers", "", "", "get")
-		b.add(why, true, "cert-manager.io", "certificates", b.site.Namespace, "", "list")
-		b.add(why, true, "cert-manager.io", "certificates", "cert-manager", "", "list")
+	name := regions.CertificatesName(b.cluster.Deployment)
+	b.addNamespaced("to store the replicas' public certificates (no private keys)", coreGroup, "configmaps", name, "create", "patch")
+	if len(b.cluster.CertificatesIssued) > 0 && !b.cluster.CertificatesHandedOn {
+		const reason = "to check whether cert-manager renews the issuer's CA automatically"
+		b.addVerbs(reason, true, "cert-manager.io", "issuers", b.cluster.Namespace, "", "get")
+		b.addVerbs(reason, true, "cert-manager.io", "clusterissuers", "", "", "get")
+		b.addVerbs(reason, true, "cert-manager.io", "certificates", b.cluster.Namespace, "", "list")
+		b.addVerbs(reason, true, "cert-manager.io", "certificates", "cert-manager", "", "list")
 	}
-	for _, file := range b.site.CertificatesIssued {
-		b.here("to read the certificates issued by cert-manager", core, "secrets", regions.IssuedName(b.site.Deployment, file), "get")
-		if b.site.CertificatesHandedOn {
-			b.here("to read the certificates issued by cert-manager", core, "secrets", regions.FilledName(b.site.Deployment, file), "get")
-			b.here("to distribute the certificates issued by cert-manager", core, "secrets", regions.IssuedName(b.site.Deployment, file),
+	for _, file := range b.cluster.CertificatesIssued {
+		b.addNamespaced("to read the certificates issued by cert-manager", coreGroup, "secrets",
+			regions.IssuedSecretName(b.cluster.Deployment, file), "get")
+		if b.cluster.CertificatesHandedOn {
+			b.addNamespaced("to read the certificates issued by cert-manager", coreGroup, "secrets",
+				regions.StagingSecretName(b.cluster.Deployment, file), "get")
+			b.addNamespaced("to distribute the certificates issued by cert-manager", coreGroup, "secrets",
+				regions.IssuedSecretName(b.cluster.Deployment, file),
 				"create", "patch")
 		}
 	}
 	switch {
-	case len(b.site.CertificatesIssued) > 0:
-		b.here("to write the CA bundle that the replicas trust", core, "secrets", name, "create", "patch")
+	case len(b.cluster.CertificatesIssued) > 0:
+		b.addNamespaced("to write the CA bundle that the replicas trust", coreGroup, "secrets", name, "create", "patch")
 		return
-	case b.site.BringsCertificates:
-		b.here("to read the certificates that you provide", core, "secrets", name, "get")
+	case b.cluster.BringsCertificates:
+		b.addNamespaced("to read the certificates that you provide", coreGroup, "secrets", name, "get")
 		return
 	}
-	b.here("to manage the replicas' certificates", core, "secrets", name, "get", "create", "patch")
+	b.addNamespaced("to manage the replicas' certificates", coreGroup, "secrets", name, "get", "create", "patch")
 	// The CA's namespace does not exist yet when these permissions are granted, so it cannot contain a Role.
-	ca := regions.CAName(b.site.Deployment)
-	const why = "to access the CA's private key, which is stored in a separate namespace"
-	b.add(why, false, core, "secrets", "", ca, "get")
-	if b.site.KeepsCA {
-		b.add(why, false, core, "namespaces", "", ca, "get", "create", "patch")
-		b.add(why, false, core, "secrets", "", ca, "create", "patch")
+	ca := regions.CASecretName(b.cluster.Deployment)
+	const reason = "to access the CA's private key, which is stored in a separate namespace"
+	b.addVerbs(reason, false, coreGroup, "secrets", "", ca, "get")
+	if b.cluster.KeepsCA {
+		b.addVerbs(reason, false, coreGroup, "namespaces", "", ca, "get", "create", "patch")
+		b.addVerbs(reason, false, coreGroup, "secrets", "", ca, "create", "patch")
 	}
 }

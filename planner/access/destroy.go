@@ -2,75 +2,79 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-func (b *needs) destroy() {
-	b.state()
-	if b.site.Serves {
-		b.slices()
+func (b *requirementsBuilder) addDestroy() {
+	b.addStateReads()
+	if b.cluster.Serves {
+		b.addEndpointSliceWatch()
 	}
-	b.follow()
-	const why = "to delete the objects that quorate created"
-	for _, ref := range b.site.Owned {
-		if p := placeOf(ref); !kept(p.kind) {
-			b.add(why, false, p.group, p.resource, p.namespace, ref.Name, "get", "delete")
+	b.addCommonRun()
+	const reason = "to delete the objects that quorate created"
+	for _, ref := range b.cluster.Owned {
+		if p := apiResourceOf(ref); !isNeverPruned(p.kind) {
+			b.addVerbs(reason, false, p.group, p.resource, p.namespace, ref.Name, "get", "delete")
 		}
 	}
-	for _, o := range b.site.Objects {
-		if p := placeOf(refOf(o)); !kept(p.kind) {
-			b.add(why, false, p.group, p.resource, p.namespace, p.name, "get", "delete")
+	for _, o := range b.cluster.Objects {
+		if p := apiResourceOf(objectRefOf(o)); !isNeverPruned(p.kind) {
+			b.addVerbs(reason, false, p.group, p.resource, p.namespace, p.name, "get", "delete")
 		}
 	}
-	b.here("to mark each StatefulSet as locked by the current run, and to delete the StatefulSet", apps, "statefulsets", "", "get",
+	b.addNamespaced("to mark each StatefulSet as locked by the current run, and to delete the StatefulSet", appsGroup, "statefulsets",
+		"", "get",
 		"patch", "delete")
-	if b.site.Inside {
-		made := regions.PublisherObjects(b.site.Deployment, b.site.Namespace)
-		for _, other := range b.site.Others {
-			made = append(made, regions.HolderObjects(b.site.Deployment, b.site.Namespace, other)...)
+	if b.cluster.Inside {
+		created := regions.CredentialStatusRBAC(b.cluster.Deployment, b.cluster.Namespace)
+		for _, other := range b.cluster.Others {
+			created = append(created, regions.WatchAccountObjects(b.cluster.Deployment, b.cluster.Namespace, other)...)
 		}
-		for _, object := range made {
-			p := placeOf(refOf(object)) // an earlier run may have skipped this cluster
-			b.add(why, true, p.group, p.resource, p.namespace, p.name, "get", "delete")
+		for _, object := range created {
+			p := apiResourceOf(objectRefOf(object)) // an earlier run may have skipped this cluster
+			b.addVerbs(reason, true, p.group, p.resource, p.namespace, p.name, "get", "delete")
 		}
 		for _, resource := range []string{"configmaps", "secrets"} {
-			b.here(why, core, resource, regions.CredentialsName(b.site.Deployment), "get", "delete")
+			b.addNamespaced(reason, coreGroup, resource, regions.CredentialsSecretName(b.cluster.Deployment), "get", "delete")
 		}
 	}
 }
 
-// destroyData also adds the permissions to delete the data, and to check whether the namespaces are empty.
-func (b *needs) destroyData() {
-	b.destroy()
-	b.here("to delete the data volumes", core, "persistentvolumeclaims", "", "get", "delete")
-	b.listVolumes()
-	b.forgotten()
+// addDestroyData also adds the permissions to delete the data, and to check whether the namespaces are empty.
+func (b *requirementsBuilder) addDestroyData() {
+	b.addDestroy()
+	b.addNamespaced("to delete the data volumes", coreGroup, "persistentvolumeclaims", "", "get", "delete")
+	b.addPVListing()
+	b.addStateDeletion()
 	const empty = "to delete an empty namespace that quorate created; without this permission the namespace is kept"
-	namespaces := []string{b.site.Namespace}
-	if b.site.KeepsCA {
-		ca := regions.CAName(b.site.Deployment)
-		b.add("to delete the CA's private key", false, core, "secrets", ca, ca, "get", "delete")
+	namespaces := []string{b.cluster.Namespace}
+	if b.cluster.KeepsCA {
+		ca := regions.CASecretName(b.cluster.Deployment)
+		b.addVerbs("to delete the CA's private key", false, coreGroup, "secrets", ca, ca, "get", "delete")
 		namespaces = append(namespaces, ca)
 	}
 	for _, namespace := range namespaces {
-		b.add(empty, true, core, "namespaces", namespace, namespace, "get", "delete")
-		b.add(empty, true, "*", "*", namespace, "", "list")
+		b.addVerbs(empty, true, coreGroup, "namespaces", namespace, namespace, "get", "delete")
+		b.addVerbs(empty, true, "*", "*", namespace, "", "list")
 	}
 }
 
-// forgotten adds the permissions to delete what a plain destroy keeps for a reinstallation, except the PVCs and the CA.
-func (b *needs) forgotten() {
-	record, certificates := regions.RecordName(b.site.Deployment), regions.CertificatesName(b.site.Deployment)
-	b.here("to delete the state ConfigMap", core, "configmaps", record, "delete")
-	b.memberList("delete")
-	b.here("to delete the deployment lock", coordination, "leases", record, "delete")
-	b.here("to delete the leader election Lease of `quorate dns sync`", coordination, "leases", regions.WriterName(b.site.Deployment),
+// addStateDeletion adds the permissions to delete what a plain destroy keeps for a reinstallation, except the PVCs and the CA.
+func (b *requirementsBuilder) addStateDeletion() {
+	stateName, certificates := regions.StateConfigMapName(b.cluster.Deployment), regions.CertificatesName(b.cluster.Deployment)
+	b.addNamespaced("to delete the state ConfigMap", coreGroup, "configmaps", stateName, "delete")
+	b.addMemberListAccess("delete")
+	b.addNamespaced("to delete the deployment lock", coordinationGroup, "leases", stateName, "delete")
+	b.addNamespaced("to delete the leader election Lease of `quorate dns sync`", coordinationGroup, "leases",
+		regions.DNSSyncLeaseName(b.cluster.Deployment),
 		"get", "delete")
-	if b.site.Secure {
-		b.here("to delete the replicas' certificates", core, "secrets", certificates, "get", "delete")
-		b.here("to delete the replicas' public certificates", core, "configmaps", certificates, "delete")
+	if b.cluster.Secure {
+		b.addNamespaced("to delete the replicas' certificates", coreGroup, "secrets", certificates, "get", "delete")
+		b.addNamespaced("to delete the replicas' public certificates", coreGroup, "configmaps", certificates, "delete")
 	}
-	for _, file := range b.site.CertificatesIssued {
-		const why = "to delete the certificates and private keys issued by cert-manager; without this permission their Secrets and " +
+	for _, file := range b.cluster.CertificatesIssued {
+		const reason = "to delete the certificates and private keys issued by cert-manager; without this permission their Secrets and " +
 			"namespace are kept"
-		b.add(why, true, core, "secrets", b.site.Namespace, regions.IssuedName(b.site.Deployment, file), "get", "delete")
-		b.add(why, true, core, "secrets", b.site.Namespace, regions.FilledName(b.site.Deployment, file), "get", "delete")
+		b.addVerbs(reason, true, coreGroup, "secrets", b.cluster.Namespace, regions.IssuedSecretName(b.cluster.Deployment, file), "get",
+			"delete")
+		b.addVerbs(reason, true, coreGroup, "secrets", b.cluster.Namespace, regions.StagingSecretName(b.cluster.Deployment, file),
+			"get", "delete")
 	}
 }

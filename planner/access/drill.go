@@ -2,30 +2,33 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// drill adds the permissions for a drill, which does not apply the overlay but creates self-expiring objects that block or isolate pods
+// addDrill adds the permissions for a drill, which does not apply the overlay but creates self-expiring objects that block or isolate pods
 // (regions/kube/drill_faults.go).
-func (b *needs) drill() {
-	b.state()
-	b.volumes()
-	b.slices()
-	b.lock()
-	name := regions.DrillName(b.site.Deployment)
-	b.here("to create the Job that reverts a drill if quorate is interrupted (RBAC cannot restrict create by name)", batch, "jobs", "",
+func (b *requirementsBuilder) addDrill() {
+	b.addStateReads()
+	b.addPVReads()
+	b.addEndpointSliceWatch()
+	b.addDisruptiveRun()
+	name := regions.DrillObjectName(b.cluster.Deployment)
+	b.addNamespaced("to create the Job that reverts a drill if quorate is interrupted (RBAC cannot restrict create by name)",
+		batchGroup, "jobs", "",
 		"create")
-	b.here("to manage the Job that reverts a drill if quorate is interrupted", batch, "jobs", name, "get", "patch", "delete")
-	b.here("to create the ResourceQuota that blocks pod creation during a drill (RBAC cannot restrict create by name)", core,
+	b.addNamespaced("to manage the Job that reverts a drill if quorate is interrupted", batchGroup, "jobs", name, "get", "patch", "delete")
+	b.addNamespaced("to create the ResourceQuota that blocks pod creation during a drill (RBAC cannot restrict create by name)", coreGroup,
 		"resourcequotas", "", "create")
-	b.here("to delete the ResourceQuota that blocks pod creation during a drill", core, "resourcequotas", name, "delete")
-	b.here("to create the NetworkPolicy that isolates pods during a drill (RBAC cannot restrict create by name)", networking,
+	b.addNamespaced("to delete the ResourceQuota that blocks pod creation during a drill", coreGroup, "resourcequotas", name, "delete")
+	b.addNamespaced("to create the NetworkPolicy that isolates pods during a drill (RBAC cannot restrict create by name)", networkingGroup,
 		"networkpolicies", "", "create")
-	b.here("to delete the NetworkPolicy that isolates pods during a drill", networking, "networkpolicies", name, "delete")
-	b.here("to find NetworkPolicies that would still allow the traffic", networking, "networkpolicies", "", "list")
-	for _, r := range [][2]string{{core, "services"}, {discovery, "endpointslices"}} {
-		b.add("to read the API server's addresses for the \"api-loss\" drill", true, r[0], r[1], "default", "kubernetes", "get")
+	b.addNamespaced("to delete the NetworkPolicy that isolates pods during a drill", networkingGroup, "networkpolicies", name, "delete")
+	b.addNamespaced("to find NetworkPolicies that would still allow the traffic", networkingGroup, "networkpolicies", "", "list")
+	for _, r := range [][2]string{{coreGroup, "services"}, {discoveryGroup, "endpointslices"}} {
+		b.addVerbs("to read the API server's addresses for the \"api-loss\" drill", true, r[0], r[1], "default", "kubernetes", "get")
 	}
-	b.here("to test that a drill blocks pod creation, and to trigger pod recreation after the drill", core, "pods", "", "create")
-	b.here("to delete the pods that a drill targets", core, "pods", "", "get", "delete")
-	b.here("to mark each StatefulSet as locked by the current run, and to make its controller recreate pods immediately", apps,
+	b.addNamespaced("to test that a drill blocks pod creation, and to trigger pod recreation after the drill", coreGroup, "pods", "",
+		"create")
+	b.addNamespaced("to delete the pods that a drill targets", coreGroup, "pods", "", "get", "delete")
+	b.addNamespaced("to mark each StatefulSet as locked by the current run, and to make its controller recreate pods immediately",
+		appsGroup,
 		"statefulsets", "", "get",
 		"patch")
 }

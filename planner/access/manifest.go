@@ -18,101 +18,103 @@ type Subject struct {
 
 // Manifest renders the requirements of one cluster as YAML: a Role and RoleBinding per namespace, and a ClusterRole and
 // ClusterRoleBinding for cluster-wide permissions. Each rule has a comment with its purpose. The output is deterministic.
-func Manifest(mode Mode, s Site, needs []Need, subject Subject) string {
-	byNamespace := map[string][]Need{}
-	for _, n := range needs {
+func Manifest(mode Mode, s TargetCluster, required []Requirement, subject Subject) string {
+	byNamespace := map[string][]Requirement{}
+	for _, n := range required {
 		byNamespace[n.Namespace] = append(byNamespace[n.Namespace], n)
 	}
 	name := fmt.Sprintf("quorate-%s-%s", s.Deployment, mode)
 	var documents []string
 	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
-		w := writer{mode: mode, name: name, namespace: namespace, deployment: s.Deployment}
+		w := rbacWriter{mode: mode, name: name, namespace: namespace, deployment: s.Deployment}
 		if namespace == "" {
 			w.name = fmt.Sprintf("quorate-%s-%s-%s", s.Namespace, s.Deployment, mode) // unique in the cluster
 		}
-		documents = append(documents, w.role(byNamespace[namespace]), w.binding(subject))
+		documents = append(documents, w.renderRole(byNamespace[namespace]), w.renderRoleBinding(subject))
 	}
 	return strings.Join(documents, "---\n")
 }
 
-// writer renders the RBAC objects of one namespace, or the cluster-scoped ones if namespace is empty.
-type writer struct {
+// rbacWriter renders the RBAC objects of one namespace, or the cluster-scoped ones if namespace is empty.
+type rbacWriter struct {
 	mode                        Mode
 	name, namespace, deployment string
 	text                        strings.Builder
 }
 
-func (w *writer) line(format string, args ...any) { fmt.Fprintf(&w.text, format+"\n", args...) }
+func (w *rbacWriter) writeLine(format string, args ...any) {
+	fmt.Fprintf(&w.text, format+"\n", args...)
+}
 
-func (w *writer) kind(of string) string {
+func (w *rbacWriter) scopedKind(kind string) string {
 	if w.namespace == "" {
-		return "Cluster" + of
+		return "Cluster" + kind
 	}
-	return of
+	return kind
 }
 
-func (w *writer) head(kind string) {
+func (w *rbacWriter) startObject(kind string) {
 	w.text.Reset()
-	w.line("apiVersion: %s/v1\nkind: %s\nmetadata:\n  name: %q", rbac, kind, w.name)
+	w.writeLine("apiVersion: %s/v1\nkind: %s\nmetadata:\n  name: %q", rbacGroup, kind, w.name)
 	if w.namespace != "" {
-		w.line("  namespace: %q", w.namespace)
+		w.writeLine("  namespace: %q", w.namespace)
 	}
-	w.line("  labels: {app.kubernetes.io/name: quorate, app.kubernetes.io/instance: %q}", w.deployment)
+	w.writeLine("  labels: {app.kubernetes.io/name: quorate, app.kubernetes.io/instance: %q}", w.deployment)
 }
 
-func (w *writer) role(needs []Need) string {
-	w.head(w.kind("Role"))
-	w.line("rules:")
-	for _, r := range rulesOf(needs) {
-		w.line("  # %s", r.why)
+func (w *rbacWriter) renderRole(required []Requirement) string {
+	w.startObject(w.scopedKind("Role"))
+	w.writeLine("rules:")
+	for _, r := range mergeIntoRules(required) {
+		w.writeLine("  # %s", r.reason)
 		// Unquoted, an asterisk would be an alias in YAML.
-		w.line("  - apiGroups: [%q]\n    resources: [%s]", r.group, strings.Replace(r.resource, "*", `"*"`, 1))
+		w.writeLine("  - apiGroups: [%q]\n    resources: [%s]", r.group, strings.Replace(r.resource, "*", `"*"`, 1))
 		if len(r.names) > 0 {
-			w.line("    resourceNames: [%s]", quoted(r.names))
+			w.writeLine("    resourceNames: [%s]", joinQuoted(r.names))
 		}
-		w.line("    verbs: [%s]", r.verbs)
+		w.writeLine("    verbs: [%s]", r.verbs)
 	}
 	return w.text.String()
 }
 
-func (w *writer) binding(s Subject) string {
-	w.head(w.kind("RoleBinding"))
-	w.line("roleRef: {apiGroup: %s, kind: %s, name: %q}", rbac, w.kind("Role"), w.name)
-	w.line("subjects:")
+func (w *rbacWriter) renderRoleBinding(s Subject) string {
+	w.startObject(w.scopedKind("RoleBinding"))
+	w.writeLine("roleRef: {apiGroup: %s, kind: %s, name: %q}", rbacGroup, w.scopedKind("Role"), w.name)
+	w.writeLine("subjects:")
 	if s.Kind == "ServiceAccount" {
-		w.line("  - {kind: ServiceAccount, name: %q, namespace: %q}", s.Name, s.Namespace)
+		w.writeLine("  - {kind: ServiceAccount, name: %q, namespace: %q}", s.Name, s.Namespace)
 	} else {
-		w.line("  - {apiGroup: %s, kind: %s, name: %q}", rbac, s.Kind, s.Name)
+		w.writeLine("  - {apiGroup: %s, kind: %s, name: %q}", rbacGroup, s.Kind, s.Name)
 	}
 	return w.text.String()
 }
 
-type rule struct {
-	group, resource, verbs, why string
-	names                       []string // sorted; empty: any
+type policyRule struct {
+	group, resource, verbs, reason string
+	names                          []string // sorted; empty: any
 }
 
-// rulesOf merges the verbs for each object, and then the objects with the same verbs. The input must be sorted.
-func rulesOf(needs []Need) []rule {
+// mergeIntoRules merges the verbs for each object, and then the objects with the same verbs. The input must be sorted.
+func mergeIntoRules(required []Requirement) []policyRule {
 	type object struct{ group, resource, name string }
-	verbs, whys := map[object][]string{}, map[object][]string{}
+	verbs, reasons := map[object][]string{}, map[object][]string{}
 	var order []object
-	for _, n := range needs {
+	for _, n := range required {
 		o := object{n.Group, n.Resource, n.Name}
 		if verbs[o] == nil {
 			order = append(order, o)
 		}
 		verbs[o] = append(verbs[o], n.Verb)
-		if !slices.Contains(whys[o], reason(n)) {
-			whys[o] = append(whys[o], reason(n))
+		if !slices.Contains(reasons[o], describeReason(n)) {
+			reasons[o] = append(reasons[o], describeReason(n))
 		}
 	}
-	var out []rule
+	var out []policyRule
 	for _, o := range order {
-		r := rule{group: o.group, resource: o.resource, verbs: strings.Join(verbs[o], ", "), why: strings.Join(whys[o], "; ")}
+		r := policyRule{group: o.group, resource: o.resource, verbs: strings.Join(verbs[o], ", "), reason: strings.Join(reasons[o], "; ")}
 		last := len(out) - 1
 		same := last >= 0 && o.name != "" && len(out[last].names) > 0 &&
-			out[last].group == r.group && out[last].resource == r.resource && out[last].verbs == r.verbs && out[last].why == r.why
+			out[last].group == r.group && out[last].resource == r.resource && out[last].verbs == r.verbs && out[last].reason == r.reason
 		switch {
 		case same:
 			out[last].names = append(out[last].names, o.name)
@@ -122,20 +124,20 @@ func rulesOf(needs []Need) []rule {
 		}
 		out = append(out, r)
 	}
-	slices.SortStableFunc(out, func(a, b rule) int {
+	slices.SortStableFunc(out, func(a, b policyRule) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.resource, b.resource))
 	})
 	return out
 }
 
-func reason(n Need) string {
+func describeReason(n Requirement) string {
 	if n.Optional {
 		return n.Why + " (optional)"
 	}
 	return n.Why
 }
 
-func quoted(names []string) string {
+func joinQuoted(names []string) string {
 	out := make([]string, 0, len(names))
 	for _, n := range names {
 		out = append(out, fmt.Sprintf("%q", n))

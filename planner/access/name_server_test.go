@@ -7,23 +7,23 @@ import (
 )
 
 // Read-only modes need no Secrets, and the permissions for per-cluster ServiceAccounts are optional.
-func TestRightsOfANameServerInside(t *testing.T) {
+func TestInClusterDNSServerPermissions(t *testing.T) {
 	t.Parallel()
-	s := site()
+	s := newTestCluster()
 	s.Inside, s.Serves, s.Others = true, false, []string{"use1", "usw1"}
 	for _, mode := range Modes() {
-		needs := Needs(mode, s)
-		secrets := slices.ContainsFunc(needs, func(n Need) bool { return n.Resource == "secrets" })
+		required := Requirements(mode, s)
+		secrets := slices.ContainsFunc(required, func(n Requirement) bool { return n.Resource == "secrets" })
 		if want := slices.Contains([]Mode{Plan, Apply, Destroy, DestroyData}, mode); secrets != want {
 			t.Errorf("%s needs Secrets: %t", mode, secrets)
 		}
-		for _, n := range needs {
+		for _, n := range required {
 			if strings.Contains(n.Name, ".use1") && (!slices.Contains([]Mode{Apply, Destroy, DestroyData}, mode) || !n.Optional) {
 				t.Errorf("%s needs to %s, optional: %t", mode, n, n.Optional)
 			}
 		}
 	}
-	got := phrases(Needs(Apply, s))
+	got := formatRequirements(Requirements(Apply, s))
 	for _, want := range []string{
 		"create serviceaccounts/token quorate-dns-bank.use1 in namespace bank",
 		"patch rolebindings.rbac.authorization.k8s.io quorate-dns-bank.usw1 in namespace bank",

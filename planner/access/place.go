@@ -7,21 +7,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// place identifies an object in the terms that RBAC uses.
-type place struct{ kind, group, resource, namespace, name string }
+// apiResource identifies an object in the terms that RBAC uses.
+type apiResource struct{ kind, group, resource, namespace, name string }
 
-// placeOf derives the resource from the kind by Kubernetes naming conventions, because API discovery may be unavailable.
-func placeOf(ref regions.ObjectRef) place {
+// apiResourceOf derives the resource from the kind by Kubernetes naming conventions, because API discovery may be unavailable.
+func apiResourceOf(ref regions.ObjectRef) apiResource {
 	kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
 	resource, _ := meta.UnsafeGuessKindToResource(kind)
-	p := place{kind: ref.Kind, group: kind.Group, resource: resource.Resource, namespace: ref.Namespace, name: ref.Name}
-	if ref.Kind == "Namespace" && kind.Group == core {
+	p := apiResource{kind: ref.Kind, group: kind.Group, resource: resource.Resource, namespace: ref.Namespace, name: ref.Name}
+	if ref.Kind == "Namespace" && kind.Group == coreGroup {
 		p.namespace = ref.Name
 	}
 	return p
 }
 
-func refOf(object map[string]any) regions.ObjectRef {
+func objectRefOf(object map[string]any) regions.ObjectRef {
 	text := func(m map[string]any, key string) string { s, _ := m[key].(string); return s }
 	metadata, _ := object["metadata"].(map[string]any)
 	return regions.ObjectRef{

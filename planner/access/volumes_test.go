@@ -9,40 +9,42 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestOnlyOneModeWritesVolumes(t *testing.T) {
+func TestOnlyVolumesModeWritesPVs(t *testing.T) {
 	t.Parallel()
 	for _, mode := range Modes() {
-		writes := slices.ContainsFunc(Needs(mode, site()), func(n Need) bool {
+		writes := slices.ContainsFunc(Requirements(mode, newTestCluster()), func(n Requirement) bool {
 			return n.Resource == "persistentvolumes" && n.Verb != "get" && n.Verb != "list"
 		})
 		assert.Check(t, writes == (mode == Volumes), mode)
 	}
-	assert.Equal(t, len(ForDisks(site(), false, false)), 0)
-	assert.DeepEqual(t, phrases(ForDisks(site(), true, false)),
+	assert.Equal(t, len(VolumeRequirements(newTestCluster(), false, false)), 0)
+	assert.DeepEqual(t, formatRequirements(VolumeRequirements(newTestCluster(), true, false)),
 		[]string{"delete persistentvolumeclaims in namespace bank", "get persistentvolumeclaims in namespace bank"})
-	assert.DeepEqual(t, ForDisks(site(), true, true), Needs(Volumes, site()))
+	assert.DeepEqual(t, VolumeRequirements(newTestCluster(), true, true), Requirements(Volumes, newTestCluster()))
 }
 
 // Plan-only users plan for someone else, so their own missing permissions cause no refusal.
-func TestDeniesVolumes(t *testing.T) {
+func TestLacksVolumePermissions(t *testing.T) {
 	t.Parallel()
-	assert.Assert(t, !DeniesVolumes(site(), nil))
-	for _, right := range Rights(Needs(Volumes, site())) {
-		assert.Check(t, DeniesVolumes(site(), []regions.Right{right}) == (right.Verb != "list"), right)
-		assert.Check(t, !DeniesVolumes(site(), []regions.Right{right, Locking(site())}), right)
+	assert.Assert(t, !LacksVolumePermissions(newTestCluster(), nil))
+	for _, permission := range PermissionsOf(Requirements(Volumes, newTestCluster())) {
+		assert.Check(t, LacksVolumePermissions(newTestCluster(), []regions.Permission{permission}) == (permission.Verb != "list"),
+			permission)
+		assert.Check(t, !LacksVolumePermissions(newTestCluster(), []regions.Permission{permission, LockPermission(newTestCluster())}),
+			permission)
 	}
-	assert.Assert(t, slices.Contains(Rights(Needs(Apply, site())), Locking(site())))
+	assert.Assert(t, slices.Contains(PermissionsOf(Requirements(Apply, newTestCluster())), LockPermission(newTestCluster())))
 }
 
-func TestRightsOnTheListOfMembers(t *testing.T) {
+func TestMemberListPermissions(t *testing.T) {
 	t.Parallel()
-	listing := site()
+	listing := newTestCluster()
 	listing.ListsMembers = true
 	for mode, want := range map[Mode][]string{
 		ReadOnly: {"get"}, Plan: {"get"}, Apply: {"get", "update"}, Destroy: {"get"}, DestroyData: {"delete", "get"}, DNSServe: {"get"},
 	} {
 		var verbs []string
-		for _, n := range Needs(mode, listing) {
+		for _, n := range Requirements(mode, listing) {
 			if n.Name == regions.MemberListName("bank") {
 				verbs = append(verbs, n.Verb)
 			}
@@ -52,14 +54,15 @@ func TestRightsOnTheListOfMembers(t *testing.T) {
 }
 
 // Only mode resize patches PVCs. Unlike mode apply it may delete StatefulSets, but only those of the overlay.
-func TestRightsToResize(t *testing.T) {
+func TestResizePermissions(t *testing.T) {
 	t.Parallel()
 	for _, mode := range Modes() {
-		patches := slices.Contains(phrases(Needs(mode, site())), "patch persistentvolumeclaims in namespace bank")
+		patches := slices.Contains(formatRequirements(Requirements(mode, newTestCluster())),
+			"patch persistentvolumeclaims in namespace bank")
 		assert.Check(t, patches == (mode == Resize), mode)
 	}
 	deleted := func(mode Mode) (names []string) {
-		for _, n := range Needs(mode, site()) {
+		for _, n := range Requirements(mode, newTestCluster()) {
 			if n.Resource == "statefulsets" && n.Verb == "delete" {
 				names = append(names, n.Name)
 			}

@@ -38,14 +38,14 @@ func (c *Clock) Since(t time.Time) time.Duration { return c.Now().Sub(t) }
 func (c *Clock) Run(f func()) {
 	f()
 	if c.isVirtual() {
-		c.virtual.settle()
+		c.virtual.runUntilIdle()
 	}
 }
 
 // Go runs f in a goroutine.
 func (c *Clock) Go(f func()) {
 	if c.isVirtual() {
-		c.virtual.start(f)
+		c.virtual.startGoroutine(f)
 		return
 	}
 	go f()
@@ -54,7 +54,7 @@ func (c *Clock) Go(f func()) {
 // After calls f after d. With a virtual clock, f must not block.
 func (c *Clock) After(d time.Duration, f func()) {
 	if c.isVirtual() {
-		c.virtual.after(d, f)
+		c.virtual.addTimer(d, f)
 		return
 	}
 	time.AfterFunc(d, f)
@@ -64,7 +64,7 @@ func (c *Clock) After(d time.Duration, f func()) {
 // closing the channel: a value that is sent may or may not be consumed.
 func (c *Clock) Wait(ctx context.Context, signal <-chan struct{}, d time.Duration) bool {
 	if c.isVirtual() {
-		c.virtual.wait(ctx, signal, d)
+		c.virtual.waitForSignal(ctx, signal, d)
 		return ctx.Err() == nil
 	}
 	timer := time.NewTimer(d)
@@ -86,7 +86,7 @@ func Receive[T any](c *Clock, from <-chan T) (T, bool) {
 	}
 	var value T
 	var ok bool
-	c.virtual.park(time.Time{}, func() bool {
+	c.virtual.parkUntil(time.Time{}, func() bool {
 		select {
 		case value, ok = <-from:
 			return true

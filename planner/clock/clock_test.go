@@ -10,56 +10,56 @@ import (
 	"time"
 )
 
-var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+var testStartTime = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// everyClock runs a test with the system clock, in a synctest bubble, and with a virtual clock.
-func everyClock(t *testing.T, test func(t *testing.T, c *Clock)) {
+// runWithBothClocks runs a test with the system clock, in a synctest bubble, and with a virtual clock.
+func runWithBothClocks(t *testing.T, test func(t *testing.T, c *Clock)) {
 	t.Run("machine", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { test(t, nil) })
 	})
 	t.Run("virtual", func(t *testing.T) {
-		c := NewVirtual(start)
+		c := NewVirtual(testStartTime)
 		c.Run(func() { test(t, c) })
-		if left := len(c.virtual.waits); left > 0 {
+		if left := len(c.virtual.blocked); left > 0 {
 			t.Errorf("%d goroutines leaked", left)
 		}
 	})
 }
 
-func TestWaitEndsWithWhateverIsFirst(t *testing.T) {
-	everyClock(t, func(t *testing.T, c *Clock) {
+func TestWaitReturnsOnTimeoutSignalOrCancel(t *testing.T) {
+	runWithBothClocks(t, func(t *testing.T, c *Clock) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		signal := make(chan struct{})
-		began := c.Now()
-		if !c.Wait(ctx, signal, time.Minute) || c.Since(began) != time.Minute {
-			t.Errorf("waited %s, want one minute", c.Since(began))
+		startedAt := c.Now()
+		if !c.Wait(ctx, signal, time.Minute) || c.Since(startedAt) != time.Minute {
+			t.Errorf("waited %s, want one minute", c.Since(startedAt))
 		}
 		c.After(time.Second, func() { close(signal) })
-		if !c.Wait(ctx, signal, time.Hour) || c.Since(began) != 61*time.Second {
-			t.Errorf("the signal came after %s", c.Since(began))
+		if !c.Wait(ctx, signal, time.Hour) || c.Since(startedAt) != 61*time.Second {
+			t.Errorf("the signal came after %s", c.Since(startedAt))
 		}
 		c.After(time.Second, cancel)
-		if c.Wait(ctx, nil, Forever) || c.Since(began) != 62*time.Second {
-			t.Errorf("the context ended after %s", c.Since(began))
+		if c.Wait(ctx, nil, Forever) || c.Since(startedAt) != 62*time.Second {
+			t.Errorf("the context ended after %s", c.Since(startedAt))
 		}
 	})
 }
 
-func TestDeadlines(t *testing.T) {
-	everyClock(t, func(t *testing.T, c *Clock) {
-		began := c.Now()
+func TestContextDeadlines(t *testing.T) {
+	runWithBothClocks(t, func(t *testing.T, c *Clock) {
+		startedAt := c.Now()
 		outer, cancelOuter := c.WithTimeout(t.Context(), time.Minute)
 		defer cancelOuter()
 		inner, cancelInner := c.WithTimeout(outer, time.Hour)
 		defer cancelInner()
-		if at, ok := outer.Deadline(); !ok || at.Sub(began) != time.Minute {
+		if at, ok := outer.Deadline(); !ok || at.Sub(startedAt) != time.Minute {
 			t.Errorf("the deadline is %s", at)
 		}
 		c.Wait(inner, nil, Forever)
-		if c.Since(began) != time.Minute || !errors.Is(outer.Err(), context.DeadlineExceeded) ||
+		if c.Since(startedAt) != time.Minute || !errors.Is(outer.Err(), context.DeadlineExceeded) ||
 			!errors.Is(inner.Err(), context.DeadlineExceeded) {
-			t.Errorf("after %s: %v, %v", c.Since(began), outer.Err(), inner.Err())
+			t.Errorf("after %s: %v, %v", c.Since(startedAt), outer.Err(), inner.Err())
 		}
 		ended, end := c.WithTimeout(t.Context(), time.Minute)
 		end()
@@ -69,16 +69,16 @@ func TestDeadlines(t *testing.T) {
 	})
 }
 
-func TestGroupsGiveTheFirstError(t *testing.T) {
-	everyClock(t, func(t *testing.T, c *Clock) {
-		began := c.Now()
+func TestGroupReturnsFirstError(t *testing.T) {
+	runWithBothClocks(t, func(t *testing.T, c *Clock) {
+		startedAt := c.Now()
 		group, ctx := c.GroupWithContext(t.Context())
 		group.SetLimit(10)
 		first := errors.New("first")
 		group.Go(func() error { c.Wait(ctx, nil, time.Hour); return errors.New("later") })
 		group.Go(func() error { c.Wait(ctx, nil, time.Second); return first })
-		if err := group.Wait(); !errors.Is(err, first) || c.Since(began) != time.Second {
-			t.Errorf("%v after %s", err, c.Since(began))
+		if err := group.Wait(); !errors.Is(err, first) || c.Since(startedAt) != time.Second {
+			t.Errorf("%v after %s", err, c.Since(startedAt))
 		}
 		if err := c.Group().Wait(); err != nil {
 			t.Errorf("an empty group returned %v", err)
@@ -86,8 +86,8 @@ func TestGroupsGiveTheFirstError(t *testing.T) {
 	})
 }
 
-func TestReceive(t *testing.T) {
-	everyClock(t, func(t *testing.T, c *Clock) {
+func TestReceiveUntilChannelCloses(t *testing.T) {
+	runWithBothClocks(t, func(t *testing.T, c *Clock) {
 		values := make(chan int, 1)
 		c.Go(func() {
 			for i := range 3 {
@@ -110,24 +110,24 @@ func TestReceive(t *testing.T) {
 	})
 }
 
-func TestVirtualOrderIsFixed(t *testing.T) {
+func TestVirtualSchedulingIsDeterministic(t *testing.T) {
 	order := func() string {
-		var said []string
-		c := NewVirtual(start)
+		var events []string
+		c := NewVirtual(testStartTime)
 		c.Run(func() {
 			group := c.Group()
 			for i := range 20 {
 				group.Go(func() error {
 					for range 3 {
 						c.Wait(context.Background(), nil, time.Duration(i%3)*time.Second)
-						said = append(said, fmt.Sprint(i))
+						events = append(events, fmt.Sprint(i))
 					}
 					return nil
 				})
 			}
 			_ = group.Wait()
 		})
-		return fmt.Sprint(said)
+		return fmt.Sprint(events)
 	}
 	first := order()
 	for range 20 {
@@ -137,12 +137,12 @@ func TestVirtualOrderIsFixed(t *testing.T) {
 	}
 }
 
-func TestVirtualTimeThatStandsStillIsNoHang(t *testing.T) {
+func TestVirtualDeadlockPanics(t *testing.T) {
 	defer func() {
 		if recover() == nil {
 			t.Error("a deadlocked wait returned")
 		}
 	}()
-	c := NewVirtual(start)
+	c := NewVirtual(testStartTime)
 	c.Run(func() { c.Wait(context.Background(), make(chan struct{}), Forever) })
 }

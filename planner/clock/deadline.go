@@ -11,24 +11,24 @@ func (c *Clock) WithTimeout(ctx context.Context, d time.Duration) (context.Conte
 		return context.WithTimeout(ctx, d)
 	}
 	limited, cancel := context.WithCancelCause(ctx)
-	t := c.virtual.after(d, func() { cancel(context.DeadlineExceeded) })
-	return &deadline{limited, t.at}, func() {
+	t := c.virtual.addTimer(d, func() { cancel(context.DeadlineExceeded) })
+	return &deadlineContext{limited, t.at}, func() {
 		t.fire = nil
 		cancel(context.Canceled)
 	}
 }
 
-// deadline is a context whose deadline is in virtual time.
-type deadline struct {
+// deadlineContext is a context whose deadline is in virtual time.
+type deadlineContext struct {
 	context.Context
 	at time.Time
 }
 
 // Deadline returns the deadline in virtual time.
-func (d *deadline) Deadline() (time.Time, bool) { return d.at, true }
+func (d *deadlineContext) Deadline() (time.Time, bool) { return d.at, true }
 
 // Err returns DeadlineExceeded if the deadline has passed, and Canceled if the context was cancelled.
-func (d *deadline) Err() error {
+func (d *deadlineContext) Err() error {
 	err := d.Context.Err()
 	if err != nil && context.Cause(d.Context) == context.DeadlineExceeded { //nolint:errorlint // the cause is this very value
 		return context.DeadlineExceeded

@@ -12,10 +12,10 @@ type Group struct {
 	clock *Clock
 	group *errgroup.Group // used with the system clock
 	// The remaining fields are used with a virtual clock.
-	running int
-	failed  error
-	cancel  context.CancelCauseFunc
-	ended   chan struct{} // closed when the last goroutine exits
+	running  int
+	firstErr error
+	cancel   context.CancelCauseFunc
+	done     chan struct{} // closed when the last goroutine exits
 }
 
 // Group returns an empty group.
@@ -44,16 +44,16 @@ func (g *Group) Go(f func() error) {
 		return
 	}
 	if g.running == 0 {
-		g.ended = make(chan struct{})
+		g.done = make(chan struct{})
 	}
 	g.running++
 	g.clock.Go(func() {
-		if err := f(); err != nil && g.failed == nil {
-			g.failed = err
+		if err := f(); err != nil && g.firstErr == nil {
+			g.firstErr = err
 			g.cancel(err)
 		}
 		if g.running--; g.running == 0 {
-			close(g.ended)
+			close(g.done)
 		}
 	})
 }
@@ -64,8 +64,8 @@ func (g *Group) Wait() error {
 		return g.group.Wait()
 	}
 	if g.running > 0 {
-		g.clock.virtual.park(time.Time{}, func() bool { return received(g.ended) })
+		g.clock.virtual.parkUntil(time.Time{}, func() bool { return isClosed(g.done) })
 	}
-	g.cancel(g.failed)
-	return g.failed
+	g.cancel(g.firstErr)
+	return g.firstErr
 }

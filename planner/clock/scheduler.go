@@ -11,11 +11,11 @@ import (
 // scheduler runs one goroutine at a time, and switches when that goroutine blocks or exits. It is therefore deterministic and needs no
 // locks.
 type scheduler struct {
-	now    time.Time
-	waits  []*waiter // in the order in which they blocked
-	turns  []*waiter // resumed in order
-	timers timers
-	number int // orders timers that fire at the same time
+	now      time.Time
+	blocked  []*waiter // in the order in which they blocked
+	runnable []*waiter // resumed in order
+	timers   timerHeap
+	timerSeq int // orders timers that fire at the same time
 	// settling is signalled when no goroutine can run until time advances.
 	settling chan struct{}
 	// idle workers are reused, because their stacks have already grown.
@@ -24,62 +24,62 @@ type scheduler struct {
 
 // worker is a goroutine that runs one function after another.
 type worker struct {
-	turn chan struct{}
-	work func() // nil: the worker exits
+	resume chan struct{}
+	work   func() // nil: the worker exits
 }
 
 // waiter is a blocked goroutine.
 type waiter struct {
-	until time.Time // zero: no timeout
-	ready func() bool
-	turn  chan struct{}
+	until  time.Time // zero: no timeout
+	ready  func() bool
+	resume chan struct{}
 }
 
-func (s *scheduler) start(f func()) {
+func (s *scheduler) startGoroutine(f func()) {
 	var w *worker
 	if last := len(s.idle) - 1; last >= 0 {
 		w, s.idle = s.idle[last], s.idle[:last]
 	} else {
-		w = &worker{turn: make(chan struct{}, 1)}
-		go s.serve(w)
+		w = &worker{resume: make(chan struct{}, 1)}
+		go s.runWorker(w)
 	}
 	w.work = f
-	s.waits = append(s.waits, &waiter{ready: func() bool { return true }, turn: w.turn})
+	s.blocked = append(s.blocked, &waiter{ready: func() bool { return true }, resume: w.resume})
 }
 
-// serve runs the functions assigned to a worker, until it is resumed without one.
-func (s *scheduler) serve(w *worker) {
-	for <-w.turn; w.work != nil; <-w.turn {
+// runWorker runs the functions assigned to a worker, until it is resumed without one.
+func (s *scheduler) runWorker(w *worker) {
+	for <-w.resume; w.work != nil; <-w.resume {
 		w.work()
 		w.work = nil
 		s.idle = append(s.idle, w)
-		s.pass()
+		s.scheduleNext()
 	}
 }
 
-func (s *scheduler) dismiss() {
+func (s *scheduler) stopIdleWorkers() {
 	for _, w := range s.idle {
-		w.turn <- struct{}{}
+		w.resume <- struct{}{}
 	}
 	s.idle = nil
 }
 
-func (s *scheduler) after(d time.Duration, f func()) *timer {
-	s.number++
-	t := &timer{at: s.now.Add(max(d, 0)), number: s.number, fire: f}
+func (s *scheduler) addTimer(d time.Duration, f func()) *timer {
+	s.timerSeq++
+	t := &timer{at: s.now.Add(max(d, 0)), seq: s.timerSeq, fire: f}
 	heap.Push(&s.timers, t)
 	return t
 }
 
-func (s *scheduler) wait(ctx context.Context, signal <-chan struct{}, d time.Duration) {
+func (s *scheduler) waitForSignal(ctx context.Context, signal <-chan struct{}, d time.Duration) {
 	until := time.Time{}
 	if d != Forever {
 		until = s.now.Add(max(d, 0))
 	}
-	s.park(until, func() bool { return received(signal) || received(ctx.Done()) })
+	s.parkUntil(until, func() bool { return isClosed(signal) || isClosed(ctx.Done()) })
 }
 
-func received(signal <-chan struct{}) bool {
+func isClosed(signal <-chan struct{}) bool {
 	select {
 	case <-signal:
 		return true
@@ -88,46 +88,46 @@ func received(signal <-chan struct{}) bool {
 	}
 }
 
-// park blocks the calling goroutine until ready returns true or the given time is reached.
-func (s *scheduler) park(until time.Time, ready func() bool) {
-	w := &waiter{until: until, ready: ready, turn: make(chan struct{}, 1)}
-	s.waits = append(s.waits, w)
-	s.pass()
-	<-w.turn
+// parkUntil blocks the calling goroutine until ready returns true or the given time is reached.
+func (s *scheduler) parkUntil(until time.Time, ready func() bool) {
+	w := &waiter{until: until, ready: ready, resume: make(chan struct{}, 1)}
+	s.blocked = append(s.blocked, w)
+	s.scheduleNext()
+	<-w.resume
 }
 
-// pass resumes the next runnable goroutine. If all are blocked, it advances time.
-func (s *scheduler) pass() {
-	for len(s.turns) == 0 && !s.wake() {
+// scheduleNext resumes the next runnable goroutine. If all are blocked, it advances time.
+func (s *scheduler) scheduleNext() {
+	for len(s.runnable) == 0 && !s.wakeReadyWaiters() {
 		if s.settling != nil {
-			turn := s.settling
+			resume := s.settling
 			s.settling = nil
-			turn <- struct{}{}
+			resume <- struct{}{}
 			return
 		}
-		if !s.advance() {
-			panic(fmt.Sprintf("virtual clock deadlock: %d goroutines are blocked and no timer is pending", len(s.waits)))
+		if !s.advanceTime() {
+			panic(fmt.Sprintf("virtual clock deadlock: %d goroutines are blocked and no timer is pending", len(s.blocked)))
 		}
 	}
-	next := s.turns[0]
-	s.turns = s.turns[1:]
-	next.turn <- struct{}{}
+	next := s.runnable[0]
+	s.runnable = s.runnable[1:]
+	next.resume <- struct{}{}
 }
 
-// wake moves unblocked waiters to the runnable queue, and reports whether any goroutine is runnable.
-func (s *scheduler) wake() bool {
-	s.waits = slices.DeleteFunc(s.waits, func(w *waiter) bool {
+// wakeReadyWaiters moves unblocked waiters to the runnable queue, and reports whether any goroutine is runnable.
+func (s *scheduler) wakeReadyWaiters() bool {
+	s.blocked = slices.DeleteFunc(s.blocked, func(w *waiter) bool {
 		due := !w.until.IsZero() && !s.now.Before(w.until) || w.ready()
 		if due {
-			s.turns = append(s.turns, w)
+			s.runnable = append(s.runnable, w)
 		}
 		return due
 	})
-	return len(s.turns) > 0
+	return len(s.runnable) > 0
 }
 
-// advance jumps to the next timer or timeout. It returns false if there is none.
-func (s *scheduler) advance() bool {
+// advanceTime jumps to the next timer or timeout. It returns false if there is none.
+func (s *scheduler) advanceTime() bool {
 	for len(s.timers) > 0 && s.timers[0].fire == nil {
 		heap.Pop(&s.timers)
 	}
@@ -135,7 +135,7 @@ func (s *scheduler) advance() bool {
 	if len(s.timers) > 0 {
 		next = s.timers[0].at
 	}
-	for _, w := range s.waits {
+	for _, w := range s.blocked {
 		if !w.until.IsZero() && (next.IsZero() || w.until.Before(next)) {
 			next = w.until
 		}
@@ -152,40 +152,40 @@ func (s *scheduler) advance() bool {
 	return true
 }
 
-// settle runs goroutines until all have exited or are blocked, without advancing time.
-func (s *scheduler) settle() {
-	turn := make(chan struct{}, 1)
-	s.settling = turn
-	s.pass()
-	<-turn
-	s.dismiss()
+// runUntilIdle runs goroutines until all have exited or are blocked, without advancing time.
+func (s *scheduler) runUntilIdle() {
+	resume := make(chan struct{}, 1)
+	s.settling = resume
+	s.scheduleNext()
+	<-resume
+	s.stopIdleWorkers()
 }
 
 // timer is a callback scheduled at a virtual time. A stopped timer has a nil fire.
 type timer struct {
-	at     time.Time
-	number int
-	fire   func()
+	at   time.Time
+	seq  int
+	fire func()
 }
 
-type timers []*timer
+type timerHeap []*timer
 
-func (t timers) Len() int { return len(t) }
+func (t timerHeap) Len() int { return len(t) }
 
-func (t timers) Less(i, j int) bool {
+func (t timerHeap) Less(i, j int) bool {
 	if t[i].at.Equal(t[j].at) {
-		return t[i].number < t[j].number
+		return t[i].seq < t[j].seq
 	}
 	return t[i].at.Before(t[j].at)
 }
 
-func (t timers) Swap(i, j int) { t[i], t[j] = t[j], t[i] }
+func (t timerHeap) Swap(i, j int) { t[i], t[j] = t[j], t[i] }
 
 // Push implements heap.Interface.
-func (t *timers) Push(x any) { *t = append(*t, x.(*timer)) }
+func (t *timerHeap) Push(x any) { *t = append(*t, x.(*timer)) }
 
 // Pop implements heap.Interface.
-func (t *timers) Pop() any {
+func (t *timerHeap) Pop() any {
 	last := (*t)[len(*t)-1]
 	*t = (*t)[:len(*t)-1]
 	return last

@@ -15,34 +15,34 @@ type Outage struct {
 	Error   string    `json:"error"`           // of the first failed probe
 }
 
-// Least returns the lower bound on the outage's duration.
-func (o Outage) Least() time.Duration { return max(0, o.Failing.Sub(o.Failed)) }
+// MinDuration returns the lower bound on the outage's duration.
+func (o Outage) MinDuration() time.Duration { return max(0, o.Failing.Sub(o.Failed)) }
 
-// Most returns the upper bound on the outage's duration, and false if its start or end was not observed.
-func (o Outage) Most() (time.Duration, bool) {
+// MaxDuration returns the upper bound on the outage's duration, and false if its start or end was not observed.
+func (o Outage) MaxDuration() (time.Duration, bool) {
 	return o.Before.Sub(o.After), !o.After.IsZero() && !o.Before.IsZero()
 }
 
-// atMost returns the upper bound, measured from the first failure if the start was not observed.
-func (o Outage) atMost() time.Duration {
+// maxObservedDuration returns the upper bound, measured from the first failure if the start was not observed.
+func (o Outage) maxObservedDuration() time.Duration {
 	if o.After.IsZero() {
 		return o.Before.Sub(o.Failed)
 	}
 	return o.Before.Sub(o.After)
 }
 
-// Outages returns the outages in samples, which must be sorted by start time. A successful probe that overlaps a failed one does not end
-// an outage, because their order is unknown.
-func Outages(samples []Sample) []Outage {
+// FindOutages returns the outages in samples, which must be sorted by start time. A successful probe that overlaps a failed one does not
+// end an outage, because their order is unknown.
+func FindOutages(samples []Sample) []Outage {
 	var out []Outage
 	var ended time.Time // end of the last failed probe of the latest outage
 	for i, s := range samples {
-		if s.Blind || s.Answered() {
+		if s.Blind || s.Succeeded() {
 			continue
 		}
-		if len(out) == 0 || answeredBetween(samples[:i], ended, s.Sent) {
-			end(out, samples[:i], ended)
-			out = append(out, Outage{After: answeredBefore(samples[:i], s.Sent), Failed: s.Ended, Error: s.Error})
+		if len(out) == 0 || hasSuccessBetween(samples[:i], ended, s.Sent) {
+			closeLastOutage(out, samples[:i], ended)
+			out = append(out, Outage{After: lastSuccessBefore(samples[:i], s.Sent), Failed: s.Ended, Error: s.Error})
 			ended = s.Ended
 		}
 		o := &out[len(out)-1]
@@ -55,54 +55,54 @@ func Outages(samples []Sample) []Outage {
 			ended = s.Ended
 		}
 	}
-	end(out, samples, ended)
+	closeLastOutage(out, samples, ended)
 	return out
 }
 
-// end sets the upper bound on the end of the latest outage.
-func end(outages []Outage, samples []Sample, ended time.Time) {
+// closeLastOutage sets the upper bound on the end of the latest outage.
+func closeLastOutage(outages []Outage, samples []Sample, ended time.Time) {
 	if last := len(outages) - 1; last >= 0 {
-		outages[last].Before = answeredAfter(samples, ended)
+		outages[last].Before = firstSuccessAfter(samples, ended)
 	}
 }
 
-// answeredBefore returns the start time of the last probe that had succeeded by moment.
-func answeredBefore(samples []Sample, moment time.Time) time.Time {
+// lastSuccessBefore returns the start time of the last probe that had succeeded by moment.
+func lastSuccessBefore(samples []Sample, moment time.Time) time.Time {
 	for _, s := range slices.Backward(samples) {
-		if s.Answered() && !s.Ended.After(moment) {
+		if s.Succeeded() && !s.Ended.After(moment) {
 			return s.Sent
 		}
 	}
 	return time.Time{}
 }
 
-// answeredAfter returns the earliest end time of a successful probe that started after moment.
-func answeredAfter(samples []Sample, moment time.Time) time.Time {
+// firstSuccessAfter returns the earliest end time of a successful probe that started after moment.
+func firstSuccessAfter(samples []Sample, moment time.Time) time.Time {
 	var first time.Time
 	for i := len(samples) - 1; i >= 0 && !samples[i].Sent.Before(moment); i-- {
-		if s := samples[i]; s.Answered() && (first.IsZero() || s.Ended.Before(first)) {
+		if s := samples[i]; s.Succeeded() && (first.IsZero() || s.Ended.Before(first)) {
 			first = s.Ended
 		}
 	}
 	return first
 }
 
-// answeredBetween reports whether a probe started and succeeded between from and to.
-func answeredBetween(samples []Sample, from, to time.Time) bool {
+// hasSuccessBetween reports whether a probe started and succeeded between from and to.
+func hasSuccessBetween(samples []Sample, from, to time.Time) bool {
 	for i := len(samples) - 1; i >= 0 && !samples[i].Sent.Before(from); i-- {
-		if samples[i].Answered() && !samples[i].Ended.After(to) {
+		if samples[i].Succeeded() && !samples[i].Ended.After(to) {
 			return true
 		}
 	}
 	return false
 }
 
-// Unseen returns the longest outage that could have gone undetected: the longest span of two consecutive successful probes.
-func Unseen(samples []Sample) time.Duration {
+// MeasurementResolution returns the longest outage that could have gone undetected: the longest span of two consecutive successful probes.
+func MeasurementResolution(samples []Sample) time.Duration {
 	longest, last := time.Duration(0), -1
 	for i, s := range samples {
 		switch {
-		case s.Answered():
+		case s.Succeeded():
 			if last >= 0 {
 				longest = max(longest, s.Ended.Sub(samples[last].Sent))
 			}
@@ -114,13 +114,13 @@ func Unseen(samples []Sample) time.Duration {
 	return longest
 }
 
-// Blind returns the total time for which probes were skipped.
-func Blind(samples []Sample, interval time.Duration) time.Duration {
-	blind := time.Duration(0)
+// SkippedProbeTime returns the total time for which probes were skipped.
+func SkippedProbeTime(samples []Sample, interval time.Duration) time.Duration {
+	skipped := time.Duration(0)
 	for _, s := range samples {
 		if s.Blind {
-			blind += interval
+			skipped += interval
 		}
 	}
-	return blind
+	return skipped
 }

@@ -13,34 +13,36 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-type manner int
+type failureMode int
 
 const (
-	refuses manner = iota // fails immediately
-	hangs                 // until the client times out
-	waits                 // or until the client times out
-	manners
+	failureRefuse             failureMode = iota // fails immediately
+	failureHang                                  // until the client times out
+	failureBlockUntilRecovery                    // or until the client times out
+	failureModeCount
 )
 
-// service is down between from and to.
-type service struct {
+// fakeService is down between from and to.
+type fakeService struct {
 	clock    *clock.Clock
 	from, to time.Time
-	manner   manner
+	mode     failureMode
 	latency  func() time.Duration
 }
 
-func (s service) down() bool { return !s.clock.Now().Before(s.from) && s.clock.Now().Before(s.to) }
+func (s fakeService) isDown() bool {
+	return !s.clock.Now().Before(s.from) && s.clock.Now().Before(s.to)
+}
 
-func (s service) answer(ctx context.Context, _ int) error {
+func (s fakeService) handleProbe(ctx context.Context, _ int) error {
 	if !s.clock.Wait(ctx, nil, s.latency()) {
 		return ctx.Err()
 	}
 	switch {
-	case !s.down():
-	case s.manner == refuses:
+	case !s.isDown():
+	case s.mode == failureRefuse:
 		return errors.New("connection refused")
-	case s.manner == hangs:
+	case s.mode == failureHang:
 		s.clock.Wait(ctx, nil, clock.Forever)
 		return ctx.Err()
 	case !s.clock.Wait(ctx, nil, s.to.Sub(s.clock.Now())):
@@ -51,7 +53,7 @@ func (s service) answer(ctx context.Context, _ int) error {
 }
 
 // This covers outages of 0.1 to 60s, all failure modes and various probe rates. An undetected outage must not exceed the resolution.
-func TestOutagesContainTheTruth(t *testing.T) {
+func TestOutageBoundsContainActualOutage(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	seen := 0
@@ -61,14 +63,14 @@ func TestOutagesContainTheTruth(t *testing.T) {
 			return least + time.Duration(rng.Int64N(int64(most-least)))
 		}
 		c := clock.NewVirtual(start)
-		s := service{clock: c, manner: manner(rng.IntN(int(manners))), latency: func() time.Duration {
+		s := fakeService{clock: c, mode: failureMode(rng.IntN(int(failureModeCount))), latency: func() time.Duration {
 			return between(0, 30*time.Millisecond)
 		}}
 		s.from = start.Add(between(time.Second, 20*time.Second))
 		s.to = s.from.Add(between(100*time.Millisecond, time.Minute))
 		p := &Prober{
 			Clock: c, Interval: between(50*time.Millisecond, 2*time.Second), Timeout: between(100*time.Millisecond, 5*time.Second),
-			Ask: s.answer,
+			Ask: s.handleProbe,
 		}
 		c.Run(func() {
 			ctx, cancel := c.WithTimeout(t.Context(), s.to.Add(15*time.Second).Sub(start))
@@ -76,49 +78,50 @@ func TestOutagesContainTheTruth(t *testing.T) {
 			p.Run(ctx)
 		})
 		samples := p.Samples()
-		about := fmt.Sprintf("seed %d: manner %d, %s to %s, every %s, for %s", seed, s.manner, s.from.Sub(start), s.to.Sub(start),
+		about := fmt.Sprintf("seed %d: manner %d, %s to %s, every %s, for %s", seed, s.mode, s.from.Sub(start), s.to.Sub(start),
 			p.Interval, p.Timeout)
-		outages := Outages(samples)
-		assert.Equal(t, Blind(samples, p.Interval), time.Duration(0), about)
+		outages := FindOutages(samples)
+		assert.Equal(t, SkippedProbeTime(samples, p.Interval), time.Duration(0), about)
 		if len(outages) == 0 {
-			assert.Assert(t, s.to.Sub(s.from) <= Unseen(samples), "%s: outage missed, but any longer than %s should be detected", about,
-				Unseen(samples))
+			assert.Assert(t, s.to.Sub(s.from) <= MeasurementResolution(samples), "%s: outage missed, but any longer than %s should be "+
+				"detected", about,
+				MeasurementResolution(samples))
 			continue
 		}
 		seen++
 		assert.Equal(t, len(outages), 1, about)
-		contains(t, outages[0], s, about)
+		assertBoundsContainOutage(t, outages[0], s, about)
 	}
 	assert.Assert(t, seen > 700, "only %d outages were detected", seen)
 }
 
-func contains(t *testing.T, o Outage, s service, about string) {
+func assertBoundsContainOutage(t *testing.T, o Outage, s fakeService, about string) {
 	t.Helper()
 	within := func(moment, from, to time.Time) bool { return !moment.Before(from) && !moment.After(to) }
 	assert.Assert(t, within(s.from, o.After, o.Failed), "%s: it began between %s and %s", about, o.After, o.Failed)
 	assert.Assert(t, within(s.to, o.Failing, o.Before), "%s: it ended between %s and %s", about, o.Failing, o.Before)
-	most, known := o.Most()
+	most, known := o.MaxDuration()
 	lasted := s.to.Sub(s.from)
-	assert.Assert(t, known && o.Least() <= lasted && lasted <= most, "%s: it lasted between %s and %s", about, o.Least(), most)
+	assert.Assert(t, known && o.MinDuration() <= lasted && lasted <= most, "%s: it lasted between %s and %s", about, o.MinDuration(), most)
 }
 
-func TestOutagesWithoutAnEnd(t *testing.T) {
+func TestOutagesWithUnobservedStartOrEnd(t *testing.T) {
 	t.Parallel()
 	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
 	failed := func(n int) Sample { return Sample{Number: n, Sent: at(n), Ended: at(n), Error: "refused"} }
 	answered := func(n int) Sample { return Sample{Number: n, Sent: at(n), Ended: at(n)} }
-	got := Outages([]Sample{failed(0), answered(1), answered(2), failed(3), failed(4)})
+	got := FindOutages([]Sample{failed(0), answered(1), answered(2), failed(3), failed(4)})
 	assert.Equal(t, len(got), 2)
 	assert.Assert(t, got[0].After.IsZero() && got[0].Before.Equal(at(1)))
 	assert.Assert(t, got[1].After.Equal(at(2)) && got[1].Before.IsZero())
-	_, known := got[1].Most()
+	_, known := got[1].MaxDuration()
 	assert.Assert(t, !known)
-	assert.Equal(t, got[1].Least(), time.Second)
-	assert.Equal(t, len(Outages(nil)), 0)
+	assert.Equal(t, got[1].MinDuration(), time.Second)
+	assert.Equal(t, len(FindOutages(nil)), 0)
 }
 
 // Skipped probes count as neither healthy nor down.
-func TestBlind(t *testing.T) {
+func TestSkippedProbes(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c := clock.NewVirtual(start)
@@ -139,8 +142,8 @@ func TestBlind(t *testing.T) {
 	})
 	samples := p.Samples()
 	assert.Equal(t, len(samples), 15)
-	assert.Equal(t, Blind(samples, p.Interval), 5*time.Second)
-	outages := Outages(samples)
+	assert.Equal(t, SkippedProbeTime(samples, p.Interval), 5*time.Second)
+	outages := FindOutages(samples)
 	assert.Equal(t, len(outages), 1)
 	assert.Equal(t, outages[0].Samples, 5)
 }

@@ -16,17 +16,17 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// Question probes a service once; n counts the probes from 0. It returns an error if the probe failed.
-type Question func(ctx context.Context, n int) error
+// ProbeFunc probes a service once; n counts the probes from 0. It returns an error if the probe failed.
+type ProbeFunc func(ctx context.Context, n int) error
 
-// Unasked means that a probe could not be sent, so the state of the service is unknown.
-type Unasked struct{ Err error }
+// ProbeSkippedError means that a probe could not be sent, so the state of the service is unknown.
+type ProbeSkippedError struct{ Err error }
 
 // Error returns the message of the cause.
-func (u Unasked) Error() string { return u.Err.Error() }
+func (u ProbeSkippedError) Error() string { return u.Err.Error() }
 
 // Unwrap returns the cause.
-func (u Unasked) Unwrap() error { return u.Err }
+func (u ProbeSkippedError) Unwrap() error { return u.Err }
 
 // Sample is the result of one probe.
 type Sample struct {
@@ -38,54 +38,54 @@ type Sample struct {
 	Blind bool
 }
 
-// Answered reports whether the probe was sent and returned no error.
-func (s Sample) Answered() bool { return s.Error == "" && !s.Blind }
+// Succeeded reports whether the probe was sent and returned no error.
+func (s Sample) Succeeded() bool { return s.Error == "" && !s.Blind }
 
 // Prober runs one probe at a fixed rate.
 type Prober struct {
 	Clock    *clock.Clock  // nil: the system clock
 	Interval time.Duration // between the starts of two probes
 	Timeout  time.Duration // after which a probe fails
-	Ask      Question
+	Ask      ProbeFunc
 
-	mu      sync.Mutex
-	samples []Sample
-	open    int
+	mu       sync.Mutex
+	samples  []Sample
+	inFlight int
 }
 
 // Run probes until ctx is done, and then waits for the probes in flight.
 func (p *Prober) Run(ctx context.Context) {
-	group, began := p.Clock.Group(), p.Clock.Now()
+	group, startedAt := p.Clock.Group(), p.Clock.Now()
 	for n := 0; ; n++ {
-		due := began.Add(time.Duration(n) * p.Interval)
+		due := startedAt.Add(time.Duration(n) * p.Interval)
 		if !p.Clock.Wait(ctx, nil, due.Sub(p.Clock.Now())) {
 			break
 		}
-		if why := p.blind(due); why != "" {
-			p.keep(Sample{Number: n, Sent: due, Ended: due, Error: why, Blind: true})
+		if why := p.admitProbe(due); why != "" {
+			p.recordSample(Sample{Number: n, Sent: due, Ended: due, Error: why, Blind: true})
 			continue
 		}
-		group.Go(func() error { p.ask(context.WithoutCancel(ctx), n); return nil })
+		group.Go(func() error { p.runProbe(context.WithoutCancel(ctx), n); return nil })
 	}
 	_ = group.Wait() // errors are recorded in the samples
 }
 
-// blind counts a probe as in flight and returns "", or returns the reason to skip it. A suspended or overloaded machine must not make the
-// service look healthy or down.
-func (p *Prober) blind(due time.Time) string {
+// admitProbe counts a probe as in flight and returns "", or returns the reason to skip it. A suspended or overloaded machine must not
+// make the service look healthy or down.
+func (p *Prober) admitProbe(due time.Time) string {
 	if late := p.Clock.Now().Sub(due); late > p.Interval {
 		return fmt.Sprintf("probe skipped: this machine was %s behind schedule", late.Round(time.Millisecond))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if most := int(p.Timeout/p.Interval) + 2; p.open >= most {
-		return fmt.Sprintf("probe skipped: %d earlier probes are still running past their timeout", p.open)
+	if limit := int(p.Timeout/p.Interval) + 2; p.inFlight >= limit {
+		return fmt.Sprintf("probe skipped: %d earlier probes are still running past their timeout", p.inFlight)
 	}
-	p.open++
+	p.inFlight++
 	return ""
 }
 
-func (p *Prober) ask(ctx context.Context, n int) {
+func (p *Prober) runProbe(ctx context.Context, n int) {
 	ctx, cancel := p.Clock.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	s := Sample{Number: n, Sent: p.Clock.Now()}
@@ -96,15 +96,15 @@ func (p *Prober) ask(ctx context.Context, n int) {
 		s.Error = "timed out after " + p.Timeout.String()
 	case err != nil:
 		s.Error = err.Error()
-		_, s.Blind = errors.AsType[Unasked](err)
+		_, s.Blind = errors.AsType[ProbeSkippedError](err)
 	}
-	p.keep(s)
+	p.recordSample(s)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.open--
+	p.inFlight--
 }
 
-func (p *Prober) keep(s Sample) {
+func (p *Prober) recordSample(s Sample) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.samples = append(p.samples, s)

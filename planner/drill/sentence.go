@@ -8,24 +8,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Sentence describes in one sentence which drill ran, who ran it, and its measured effect on the database's clients. The note is zero for
-// drills that an earlier version recorded.
-func Sentence(d regions.DrillRecord, n regions.DrillNote) string {
-	on := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + ", "
+// FormatSummary describes in one sentence which drill ran, who ran it, and its measured effect on the database's clients. The note is
+// zero for drills that an earlier version recorded.
+func FormatSummary(d regions.DrillRecord, n regions.DrillNote) string {
+	intro := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + ", "
 	if who, _, _ := strings.Cut(n.Who, "@"); who != "" {
-		on += regions.InLine(who) + " ran a drill " + injected(d)
+		intro += regions.SafeValue(who) + " ran a drill " + describeInjectedFailure(d)
 	} else {
-		on += "an unrecorded user ran a drill " + injected(d)
+		intro += "an unrecorded user ran a drill " + describeInjectedFailure(d)
 	}
 	if d.Verdict == string(Aborted) {
-		return on + ", but it was aborted and has no result" + lostAnyway(d) + "."
+		return intro + ", but it was aborted and has no result" + describeWriteLossAfterAbort(d) + "."
 	}
-	return on + ": " + answered(d, n) + writes(d, n) + "."
+	return intro + ": " + describeDowntime(d, n) + describeWriteLoss(d, n) + "."
 }
 
-// injected returns the clause that follows "a drill".
-func injected(d regions.DrillRecord) string {
-	words, known := map[string]string{
+// describeInjectedFailure returns the clause that follows "a drill".
+func describeInjectedFailure(d regions.DrillRecord) string {
+	format, known := map[string]string{
 		"region-loss":       "that took down region %s",
 		"zone-loss":         "that took down availability zone %s",
 		"replica-loss":      "that took down replica %s",
@@ -35,42 +35,42 @@ func injected(d regions.DrillRecord) string {
 		"failover-failback": "that evacuated and restored region %s",
 	}[d.Drill]
 	if !known {
-		return "of type " + regions.InLine(d.Drill) + " against " + regions.InLine(d.Lost)
+		return "of type " + regions.SafeValue(d.Drill) + " against " + regions.SafeValue(d.Lost)
 	}
-	return fmt.Sprintf(words, regions.InLine(d.Lost))
+	return fmt.Sprintf(format, regions.SafeValue(d.Lost))
 }
 
-func answered(d regions.DrillRecord, n regions.DrillNote) string {
-	asked := "a probed service"
-	if n.Asked == regions.AskedDatabase {
-		asked = "the database"
+func describeDowntime(d regions.DrillRecord, n regions.DrillNote) string {
+	subject := "a probed service"
+	if n.Asked == regions.ProbedDatabaseOnly {
+		subject = "the database"
 	}
 	switch {
 	case d.Never:
-		return asked + " was still unavailable when the drill finished"
+		return subject + " was still unavailable when the drill finished"
 	case n.Gap == 0 && d.Most > 0:
-		return fmt.Sprintf("all probed services recovered within %s%s", seconds(d.Most), aim(d))
+		return fmt.Sprintf("all probed services recovered within %s%s", formatSecondsRoundedUp(d.Most), describeMissedRTO(d))
 	case n.Gap == 0 && n.Run != "":
 		return "downtime could not be measured"
 	case n.Gap == 0:
 		return "no downtime was observed" // the resolution is unknown
-	case !n.Failed && n.Asked == regions.AskedDatabase:
-		return "no database downtime was observed (resolution " + seconds(n.Gap) + ")"
+	case !n.Failed && n.Asked == regions.ProbedDatabaseOnly:
+		return "no database downtime was observed (resolution " + formatSecondsRoundedUp(n.Gap) + ")"
 	case !n.Failed:
-		return "no downtime was observed by any probe (resolution " + seconds(n.Gap) + ")"
+		return "no downtime was observed by any probe (resolution " + formatSecondsRoundedUp(n.Gap) + ")"
 	}
-	return asked + " was unavailable for up to " + seconds(n.Gap) + aim(d)
+	return subject + " was unavailable for up to " + formatSecondsRoundedUp(n.Gap) + describeMissedRTO(d)
 }
 
-// aim names the recovery time objective if it was, or may have been, missed.
-func aim(d regions.DrillRecord) string {
+// describeMissedRTO names the recovery time objective if it was, or may have been, missed.
+func describeMissedRTO(d regions.DrillRecord) string {
 	if d.Most <= d.Aim {
 		return ""
 	}
-	return " (recovery time objective: " + seconds(d.Aim) + ")"
+	return " (recovery time objective: " + formatSecondsRoundedUp(d.Aim) + ")"
 }
 
-func writes(d regions.DrillRecord, n regions.DrillNote) string {
+func describeWriteLoss(d regions.DrillRecord, n regions.DrillNote) string {
 	switch {
 	case d.WritesLost != nil && *d.WritesLost == 1:
 		return "; one acknowledged write was lost"
@@ -84,16 +84,16 @@ func writes(d regions.DrillRecord, n regions.DrillNote) string {
 	return "; write loss was not checked (use --write)"
 }
 
-// lostAnyway reports lost writes, which are certain even if the drill was aborted.
-func lostAnyway(d regions.DrillRecord) string {
+// describeWriteLossAfterAbort reports lost writes, which are certain even if the drill was aborted.
+func describeWriteLossAfterAbort(d regions.DrillRecord) string {
 	if d.WritesLost != nil && *d.WritesLost > 0 {
-		return writes(d, regions.DrillNote{})
+		return describeWriteLoss(d, regions.DrillNote{})
 	}
 	return ""
 }
 
-// seconds rounds up, so that downtime is never understated.
-func seconds(d time.Duration) string {
+// formatSecondsRoundedUp rounds up, so that downtime is never understated.
+func formatSecondsRoundedUp(d time.Duration) string {
 	const tenth, long = 100 * time.Millisecond, 2 * time.Minute
 	d = (d + tenth - 1).Truncate(tenth)
 	if d < long {
@@ -102,19 +102,19 @@ func seconds(d time.Duration) string {
 	return d.String()
 }
 
-// Gap returns the longest time for which any probed service may have been down since the failure was injected, and whether any probe
-// failed. The time is 0 if it is unknown, because a service never recovered or was probed too rarely.
-func Gap(accounts []Account, at Times) (longest time.Duration, failed bool) {
-	known := len(accounts) > 0
-	for _, a := range accounts {
+// MaxDowntime returns the longest time for which any probed service may have been down since the failure was injected, and whether any
+// probe failed. The time is 0 if it is unknown, because a service never recovered or was probed too rarely.
+func MaxDowntime(reports []ProbeReport, at Timeline) (longest time.Duration, failed bool) {
+	known := len(reports) > 0
+	for _, a := range reports {
 		known = known && (a.Unseen > 0 || len(a.Outages) > 0)
 		longest = max(longest, a.Unseen)
 		for _, o := range a.Outages {
 			if o.Before.IsZero() {
 				known = false
 			}
-			if !at.before(o) {
-				longest, failed = max(longest, o.atMost()), true
+			if !at.predatesFailure(o) {
+				longest, failed = max(longest, o.maxObservedDuration()), true
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Each outcome has a summary, and none claims more than was measured.
-func TestSentence(t *testing.T) {
+func TestFormatSummary(t *testing.T) {
 	t.Parallel()
 	passed := func(change func(*regions.DrillRecord, *regions.DrillNote)) string {
 		d := regions.DrillRecord{
@@ -21,15 +21,16 @@ func TestSentence(t *testing.T) {
 			Aim:     time.Minute, WritesLost: new(0),
 		}
 		n := regions.DrillNote{
-			Run: "run", Who: "ana@laptop", Gap: 1150 * time.Millisecond, Asked: regions.AskedDatabase, Audited: true, Acknowledged: 300,
+			Run: "run", Who: "ana@laptop", Gap: 1150 * time.Millisecond, Asked: regions.ProbedDatabaseOnly, Audited: true,
+			Acknowledged: 300,
 		}
 		change(&d, &n)
-		return Sentence(d, n)
+		return FormatSummary(d, n)
 	}
-	var said []string
+	var out []string
 	for _, change := range []func(d *regions.DrillRecord, n *regions.DrillNote){
 		func(*regions.DrillRecord, *regions.DrillNote) {},
-		func(_ *regions.DrillRecord, n *regions.DrillNote) { n.Asked = regions.AskedMore },
+		func(_ *regions.DrillRecord, n *regions.DrillNote) { n.Asked = regions.ProbedExtraTargets },
 		func(d *regions.DrillRecord, n *regions.DrillNote) { // writes were not audited
 			d.WritesLost, n.Audited, n.Acknowledged = nil, false, 0
 		},
@@ -46,7 +47,7 @@ func TestSentence(t *testing.T) {
 				80*time.Second, new(2)
 		},
 		func(d *regions.DrillRecord, n *regions.DrillNote) {
-			d.Verdict, d.Never, n.Gap, n.Failed, n.Asked = string(Failed), true, 0, true, regions.AskedMore
+			d.Verdict, d.Never, n.Gap, n.Failed, n.Asked = string(Failed), true, 0, true, regions.ProbedExtraTargets
 		},
 		func(d *regions.DrillRecord, _ *regions.DrillNote) { d.Verdict = string(Aborted) },
 		func(_ *regions.DrillRecord, n *regions.DrillNote) { n.Gap = 0 }, // too few probes
@@ -55,34 +56,34 @@ func TestSentence(t *testing.T) {
 		},
 		func(d *regions.DrillRecord, n *regions.DrillNote) { d.Drill, n.Who = "of\nlater", "x\ny" },
 	} {
-		said = append(said, passed(change))
+		out = append(out, passed(change))
 	}
-	golden.Assert(t, strings.Join(said, "\n")+"\n", "sentences.golden")
+	golden.Assert(t, strings.Join(out, "\n")+"\n", "sentences.golden")
 }
 
 // The bound follows the least frequent probe, and is unknown if a probe never recovered.
-func TestGap(t *testing.T) {
+func TestMaxDowntime(t *testing.T) {
 	t.Parallel()
 	at := func(s int) time.Time { return time.Unix(int64(1000+s), 0) }
-	times := Times{Begun: at(0), Struck: at(60), Ended: at(120), Whole: at(150)}
+	times := Timeline{Begun: at(0), Struck: at(60), Ended: at(120), Whole: at(150)}
 	out := func(from, to int) Outage {
 		return Outage{After: at(from), Failed: at(from + 1), Failing: at(to - 1), Before: at(to)}
 	}
 	open := Outage{After: at(61), Failed: at(62), Failing: at(150)}
 	for name, test := range map[string]struct {
-		accounts []Account
-		want     time.Duration
-		failed   bool
+		reports []ProbeReport
+		want    time.Duration
+		failed  bool
 	}{
 		"no probes":                 {nil, 0, false},
-		"one probe never succeeded": {[]Account{{Unseen: time.Second}, {}}, 0, false},
-		"no outage":                 {[]Account{{Unseen: time.Second}, {Unseen: 2 * time.Second}}, 2 * time.Second, false},
-		"an outage":                 {[]Account{{Unseen: time.Second, Outages: []Outage{out(61, 66)}}}, 5 * time.Second, true},
-		"outage during recovery":    {[]Account{{Unseen: time.Second, Outages: []Outage{out(121, 130)}}}, 9 * time.Second, true},
-		"outage before the failure": {[]Account{{Unseen: time.Second, Outages: []Outage{out(10, 30)}}}, time.Second, false},
-		"outage until the end":      {[]Account{{Unseen: time.Second, Outages: []Outage{open}}}, 0, true},
+		"one probe never succeeded": {[]ProbeReport{{Unseen: time.Second}, {}}, 0, false},
+		"no outage":                 {[]ProbeReport{{Unseen: time.Second}, {Unseen: 2 * time.Second}}, 2 * time.Second, false},
+		"an outage":                 {[]ProbeReport{{Unseen: time.Second, Outages: []Outage{out(61, 66)}}}, 5 * time.Second, true},
+		"outage during recovery":    {[]ProbeReport{{Unseen: time.Second, Outages: []Outage{out(121, 130)}}}, 9 * time.Second, true},
+		"outage before the failure": {[]ProbeReport{{Unseen: time.Second, Outages: []Outage{out(10, 30)}}}, time.Second, false},
+		"outage until the end":      {[]ProbeReport{{Unseen: time.Second, Outages: []Outage{open}}}, 0, true},
 	} {
-		got, failed := Gap(test.accounts, times)
+		got, failed := MaxDowntime(test.reports, times)
 		assert.Assert(t, got == test.want && failed == test.failed, "%s: %s, %v", name, got, failed)
 	}
 }

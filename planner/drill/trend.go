@@ -19,23 +19,23 @@ type Trend struct {
 }
 
 // Trends groups records by drill and target. Both the records and the result are sorted newest first.
-func Trends(known []regions.DrillRecord) []Trend {
+func Trends(records []regions.DrillRecord) []Trend {
 	var out []Trend
-	took := map[int][]time.Duration{} // of the earlier runs
-	for _, d := range known {
+	recoveryTimes := map[int][]time.Duration{} // of the earlier runs
+	for _, d := range records {
 		i := slices.IndexFunc(out, func(t Trend) bool { return t.Drill == d.Drill && t.Lost == d.Lost })
 		if i < 0 {
 			i = len(out)
 			out = append(out, Trend{Drill: d.Drill, Lost: d.Lost, Latest: d})
 		} else if !d.Never {
-			took[i] = append(took[i], d.Most)
+			recoveryTimes[i] = append(recoveryTimes[i], d.Most)
 		}
 		out[i].Runs++
 		if d.Verdict == string(Passed) {
 			out[i].Passed++
 		}
 	}
-	for i, earlier := range took {
+	for i, earlier := range recoveryTimes {
 		slices.Sort(earlier)
 		out[i].Before = &earlier[len(earlier)/2]
 	}

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestTrends(t *testing.T) {
+func TestTrendsGroupByDrillAndTarget(t *testing.T) {
 	t.Parallel()
 	second := time.Second
 	at := func(n int) time.Time { return time.Unix(int64(n), 0) }

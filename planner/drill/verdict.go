@@ -38,23 +38,23 @@ type Objectives struct {
 	Lasts time.Duration `json:"lasts_ns,omitempty"`
 }
 
-// Writes is the result of checking for lost writes.
-type Writes struct {
+// WriteAudit is the result of checking for lost writes.
+type WriteAudit struct {
 	Acknowledged int    `json:"acknowledged"`
 	Lost         int    `json:"lost"`             // acknowledged, but missing at the end
 	Unread       string `json:"unread,omitempty"` // why the check failed; empty: it succeeded
 }
 
-// Finding holds everything that a drill observed.
-type Finding struct {
-	Accounts []Account
-	Times    Times
-	Writes   *Writes // nil: writes were not audited
-	Aborted  string  // why the drill was aborted; empty: it was not
+// Measurements holds everything that a drill observed.
+type Measurements struct {
+	Accounts []ProbeReport
+	Times    Timeline
+	Writes   *WriteAudit // nil: writes were not audited
+	Aborted  string      // why the drill was aborted; empty: it was not
 }
 
-// Account summarises the samples of one Prober.
-type Account struct {
+// ProbeReport summarises the samples of one Prober.
+type ProbeReport struct {
 	Probe    string        `json:"probe"`
 	From     string        `json:"from,omitempty"` // the source region; empty: the machine that runs quorate
 	Interval time.Duration `json:"interval_ns"`
@@ -64,16 +64,16 @@ type Account struct {
 	Blind    time.Duration `json:"blind_ns,omitempty"` // time for which probes were skipped
 }
 
-// NewAccount builds the report from a Prober's samples.
-func NewAccount(probe, from string, interval time.Duration, samples []Sample) Account {
-	return Account{
+// NewProbeReport builds the report from a Prober's samples.
+func NewProbeReport(probe, from string, interval time.Duration, samples []Sample) ProbeReport {
+	return ProbeReport{
 		Probe: probe, From: from, Interval: interval, Samples: len(samples),
-		Outages: Outages(samples), Unseen: Unseen(samples), Blind: Blind(samples, interval),
+		Outages: FindOutages(samples), Unseen: MeasurementResolution(samples), Blind: SkippedProbeTime(samples, interval),
 	}
 }
 
-// Times holds the timestamps of a drill's phases.
-type Times struct {
+// Timeline holds the timestamps of a drill's phases.
+type Timeline struct {
 	Begun  time.Time `json:"begun"`
 	Struck time.Time `json:"struck,omitzero"` // the failure was injected; zero: never
 	Ended  time.Time `json:"ended,omitzero"`  // the failure was reverted
@@ -89,23 +89,26 @@ type Recovery struct {
 	Returned bool `json:"returned,omitempty"`
 }
 
-// before reports whether an outage is unrelated to the failure: it ended before the injection, or started before it and never ended.
-func (t Times) before(o Outage) bool {
+// predatesFailure reports whether an outage is unrelated to the failure: it ended before the injection, or started before it and never
+// ended.
+func (t Timeline) predatesFailure(o Outage) bool {
 	if o.Before.IsZero() {
 		return o.Failed.Before(t.Struck)
 	}
 	return o.Before.Before(t.Struck)
 }
 
-func (t Times) after(o Outage) bool { return !t.Ended.IsZero() && o.After.After(t.Ended) }
+func (t Timeline) startsAfterRevert(o Outage) bool {
+	return !t.Ended.IsZero() && o.After.After(t.Ended)
+}
 
-// Recovered returns the slowest recovery in all reports. It considers outages that ended after the failure was injected and started
+// MeasureRecovery returns the slowest recovery in all reports. It considers outages that ended after the failure was injected and started
 // before it was reverted.
-func Recovered(accounts []Account, at Times) Recovery {
+func MeasureRecovery(reports []ProbeReport, at Timeline) Recovery {
 	var r Recovery
-	for _, a := range accounts {
+	for _, a := range reports {
 		for _, o := range a.Outages {
-			if at.before(o) || at.after(o) {
+			if at.predatesFailure(o) || at.startsAfterRevert(o) {
 				continue
 			}
 			r.Least = max(r.Least, o.Failing.Sub(at.Struck))
@@ -117,97 +120,103 @@ func Recovered(accounts []Account, at Times) Recovery {
 	return r
 }
 
-// Judge compares the measurements with the objectives, and returns a verdict and its reasons.
-func Judge(aimed Objectives, f Finding) (Verdict, []string) {
+// Evaluate compares the measurements with the objectives, and returns a verdict and its reasons.
+func Evaluate(objectives Objectives, f Measurements) (Verdict, []string) {
 	if f.Aborted != "" {
 		return Aborted, []string{f.Aborted}
 	}
 	if f.Times.Struck.IsZero() {
 		return Aborted, []string{"no failure was injected"}
 	}
-	j := judge{aimed: aimed}
-	j.recovery(Recovered(f.Accounts, f.Times))
+	e := evaluator{objectives: objectives}
+	e.checkRecoveryTime(MeasureRecovery(f.Accounts, f.Times))
 	for _, a := range f.Accounts {
-		j.account(a, f.Times)
+		e.checkProbeReport(a, f.Times)
 	}
-	j.writes(f.Writes)
+	e.checkWriteLoss(f.Writes)
 	switch {
-	case len(j.failed) > 0:
-		return Failed, j.failed
-	case len(j.unclear) > 0:
-		return Inconclusive, j.unclear
+	case len(e.failed) > 0:
+		return Failed, e.failed
+	case len(e.inconclusive) > 0:
+		return Inconclusive, e.inconclusive
 	}
 	return Passed, nil
 }
 
-type judge struct {
-	aimed           Objectives
-	failed, unclear []string
+type evaluator struct {
+	objectives           Objectives
+	failed, inconclusive []string
 }
 
-func (j *judge) fail(format string, args ...any) {
-	j.failed = append(j.failed, fmt.Sprintf(format, args...))
+func (e *evaluator) addFailure(format string, args ...any) {
+	e.failed = append(e.failed, fmt.Sprintf(format, args...))
 }
 
-func (j *judge) doubt(format string, args ...any) {
-	j.unclear = append(j.unclear, fmt.Sprintf(format, args...))
+func (e *evaluator) addInconclusive(format string, args ...any) {
+	e.inconclusive = append(e.inconclusive, fmt.Sprintf(format, args...))
 }
 
-func (j *judge) recovery(r Recovery) {
+func (e *evaluator) checkRecoveryTime(r Recovery) {
 	switch {
 	case r.Never:
-		j.fail("at least one probe was still failing when the drill finished")
-	case r.Least > j.aimed.Recover:
-		j.fail("recovery took at least %s, which exceeds the recovery time objective of %s", round(r.Least), j.aimed.Recover)
-	case r.Returned && j.aimed.Lasts > 0:
-		j.doubt("the recovery time objective of %s could not be verified. The drill reverted the failure after %s, before the service "+
-			"had recovered. Re-run the drill with a longer --duration", j.aimed.Recover, j.aimed.Lasts)
-	case r.Most > j.aimed.Recover:
-		j.doubt("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s", round(r.Least),
-			round(r.Most), j.aimed.Recover)
+		e.addFailure("at least one probe was still failing when the drill finished")
+	case r.Least > e.objectives.Recover:
+		e.addFailure("recovery took at least %s, which exceeds the recovery time objective of %s", roundDuration(r.Least),
+			e.objectives.Recover)
+	case r.Returned && e.objectives.Lasts > 0:
+		e.addInconclusive("the recovery time objective of %s could not be verified. The drill reverted the failure after %s, before the "+
+			"service "+
+			"had recovered. Re-run the drill with a longer --duration", e.objectives.Recover, e.objectives.Lasts)
+	case r.Most > e.objectives.Recover:
+		e.addInconclusive("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s",
+			roundDuration(r.Least),
+			roundDuration(r.Most), e.objectives.Recover)
 	}
 }
 
-func (j *judge) account(a Account, at Times) {
+func (e *evaluator) checkProbeReport(a ProbeReport, at Timeline) {
 	for _, o := range a.Outages {
 		switch open := o.Before.IsZero(); {
-		case at.before(o) && open:
-			j.doubt("the probe of %s was already failing before the failure was injected: %s", a.title(), o.Error)
-		case at.before(o) && o.atMost() > j.aimed.Recover:
-			j.doubt("the probe of %s already failed for up to %s before the failure was injected: %s", a.title(), round(o.atMost()),
+		case at.predatesFailure(o) && open:
+			e.addInconclusive("the probe of %s was already failing before the failure was injected: %s", a.displayName(), o.Error)
+		case at.predatesFailure(o) && o.maxObservedDuration() > e.objectives.Recover:
+			e.addInconclusive("the probe of %s already failed for up to %s before the failure was injected: %s", a.displayName(),
+				roundDuration(o.maxObservedDuration()),
 				o.Error)
-		case at.after(o) && open && o.Least() > j.aimed.Recover:
-			j.fail("the probe of %s started failing after the failure was reverted, and did not recover: %s", a.title(), o.Error)
-		case at.after(o) && open:
-			j.doubt("the probe of %s was failing when the drill finished: %s", a.title(), o.Error)
+		case at.startsAfterRevert(o) && open && o.MinDuration() > e.objectives.Recover:
+			e.addFailure("the probe of %s started failing after the failure was reverted, and did not recover: %s", a.displayName(),
+				o.Error)
+		case at.startsAfterRevert(o) && open:
+			e.addInconclusive("the probe of %s was failing when the drill finished: %s", a.displayName(), o.Error)
 		default:
 			continue
 		}
 		break
 	}
-	if a.Unseen > j.aimed.Recover {
-		j.doubt("the probe of %s took no measurements for %s, so an outage in that period would have gone unnoticed", a.title(),
-			round(a.Unseen))
+	if a.Unseen > e.objectives.Recover {
+		e.addInconclusive("the probe of %s took no measurements for %s, so an outage in that period would have gone unnoticed",
+			a.displayName(),
+			roundDuration(a.Unseen))
 	}
 }
 
-func (j *judge) writes(w *Writes) {
+func (e *evaluator) checkWriteLoss(w *WriteAudit) {
 	switch {
 	case w == nil:
 	case w.Unread != "":
-		j.doubt("could not check for lost writes: %s", w.Unread)
+		e.addInconclusive("could not check for lost writes: %s", w.Unread)
 	case w.Acknowledged == 0:
-		j.doubt("could not check for lost writes: the database acknowledged none of the test writes")
-	case w.Lost > j.aimed.Lost:
-		j.fail("%d of %d acknowledged writes were lost", w.Lost, w.Acknowledged)
+		e.addInconclusive("could not check for lost writes: the database acknowledged none of the test writes")
+	case w.Lost > e.objectives.Lost:
+		e.addFailure("%d of %d acknowledged writes were lost", w.Lost, w.Acknowledged)
 	}
 }
 
-func (a Account) title() string {
+func (a ProbeReport) displayName() string {
 	if a.From == "" {
 		return a.Probe
 	}
 	return a.Probe + " from " + a.From
 }
 
-func round(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) }
+func roundDuration(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) }

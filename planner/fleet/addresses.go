@@ -12,114 +12,114 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// network simulates DNS resolution. With the user's own manifests the result depends on the client's cluster: a cluster-local name
+// fakeNetwork simulates DNS resolution. With the user's own manifests the result depends on the client's cluster: a cluster-local name
 // resolves to a different pod, or to none, in other clusters.
-type network struct {
-	*Fleet
-	starts map[launch]start
+type fakeNetwork struct {
+	*Simulator
+	startupConfigs map[replicaRevision]startupConfig
 	// noStubDomain has the clusters whose DNS does not forward queries for the DNS zone.
-	unlinked map[string]bool
+	noStubDomain map[string]bool
 }
 
-type launch struct {
+type replicaRevision struct {
 	id       regions.ReplicaID
 	revision string
 }
 
-// start describes how a pod starts its database. With the profile's manifests, only host is set.
-type start struct {
-	startup.Start
+// startupConfig describes how a pod starts its database. With the profile's manifests, only host is set.
+type startupConfig struct {
+	startup.Invocation
 	pod  string
 	host string // the advertised host
 }
 
-// setting returns the value of a flag, or else of its environment variable, or "" if neither is set.
-func (s start) setting(flag, variable string) string {
-	value, _ := s.Command.Value([]string{flag})
-	return strings.ReplaceAll(cmp.Or(value, s.Variable(variable)), "{pod}", s.pod)
+// flagOrEnv returns the value of a flag, or else of its environment variable, or "" if neither is set.
+func (s startupConfig) flagOrEnv(flag, variable string) string {
+	value, _ := s.Command.FlagValue([]string{flag})
+	return strings.ReplaceAll(cmp.Or(value, s.EnvValue(variable)), "{pod}", s.pod)
 }
 
-func (n *network) ownNames() bool { return n.topology.Spec.Base != "" }
+func (n *fakeNetwork) usesOwnManifests() bool { return n.topology.Spec.Base != "" }
 
-// startOf parses a pod's command. If the command has no advertised host, the host comes from the topology at the time the revision first
-// ran.
-func (n *network) startOf(p *pod) start {
-	if !n.ownNames() {
-		return start{host: planner.Host(n.topology, p.id)}
+// startupConfigOf parses a pod's command. If the command has no advertised host, the host comes from the topology at the time the
+// revision first ran.
+func (n *fakeNetwork) startupConfigOf(p *fakePod) startupConfig {
+	if !n.usesOwnManifests() {
+		return startupConfig{host: planner.Hostname(n.topology, p.id)}
 	}
-	key := launch{p.id, p.revision}
-	if known, found := n.starts[key]; found {
+	key := replicaRevision{p.id, p.revision}
+	if known, found := n.startupConfigs[key]; found {
 		return known
 	}
-	out, c := start{pod: p.id.Pod(), host: planner.Host(n.topology, p.id)}, p.declared()
-	if pods, err := startup.Of(p.templateNamed(p.revision), p.service(), c.Namespace, c.DNSDomain()); err == nil {
-		out.Start, _ = pods.Start()
-		if all := pods.Advertised(); len(all) == 1 {
+	out, c := startupConfig{pod: p.id.Pod(), host: planner.Hostname(n.topology, p.id)}, p.clusterSpec()
+	if pods, err := startup.ParsePodTemplate(p.revisionTemplate(p.revision), p.serviceName(), c.Namespace, c.DNSDomain()); err == nil {
+		out.Invocation, _ = pods.FindInvocation()
+		if all := pods.AdvertisedAddresses(); len(all) == 1 {
 			out.host = strings.ReplaceAll(all[0].Host, "{pod}", out.pod)
 		}
 	}
-	n.starts[key] = out
+	n.startupConfigs[key] = out
 	return out
 }
 
-// hostOf falls back to the host in the topology if the replica has no pod.
-func (n *network) hostOf(id regions.ReplicaID) string {
+// advertisedHost falls back to the host in the topology if the replica has no pod.
+func (n *fakeNetwork) advertisedHost(id regions.ReplicaID) string {
 	if p := n.clusters[id.Cluster].pods[id.Pod()]; p != nil {
-		return n.startOf(p).host
+		return n.startupConfigOf(p).host
 	}
-	return planner.Host(n.topology, id)
+	return planner.Hostname(n.topology, id)
 }
 
-// leadsTo returns the replica that host resolves to in cluster from, or the zero value.
-func (n *network) leadsTo(from, host string) regions.ReplicaID {
+// resolveHost returns the replica that host resolves to in cluster from, or the zero value.
+func (n *fakeNetwork) resolveHost(from, host string) regions.ReplicaID {
 	name, rest, _ := strings.Cut(host, ".")
 	if strings.HasSuffix(host, "."+n.topology.Spec.DNS.Zone) {
-		return n.inZone(from, host)
+		return n.resolveInZone(from, host)
 	}
-	if n.clusters[from].completes(rest) {
-		return replicaNamed(name + "." + from)
+	if n.clusters[from].resolvesLocally(rest) {
+		return parseMemberName(name + "." + from)
 	}
-	for _, cluster := range n.inhabited() {
-		if p := n.clusters[cluster].pods[name]; p != nil && n.startOf(p).host == host {
+	for _, cluster := range n.clusterNamesWithRemoved() {
+		if p := n.clusters[cluster].pods[name]; p != nil && n.startupConfigOf(p).host == host {
 			return p.id
 		}
 	}
 	return regions.ReplicaID{}
 }
 
-// completes reports whether cluster DNS resolves the suffix after a pod name, using the pods' search list.
-func (c *cluster) completes(rest string) bool {
-	_, place, _ := strings.Cut(rest, ".")
-	return place == "" || strings.HasPrefix(c.declared().Namespace+".svc."+c.declared().DNSDomain()+".", place+".")
+// resolvesLocally reports whether cluster DNS resolves the suffix after a pod name, using the pods' search list.
+func (c *fakeCluster) resolvesLocally(rest string) bool {
+	_, domain, _ := strings.Cut(rest, ".")
+	return domain == "" || strings.HasPrefix(c.clusterSpec().Namespace+".svc."+c.clusterSpec().DNSDomain()+".", domain+".")
 }
 
-func (n *network) inZone(from, host string) regions.ReplicaID {
+func (n *fakeNetwork) resolveInZone(from, host string) regions.ReplicaID {
 	zone := n.topology.Spec.DNS.Zone
-	if n.unlinked[from] {
+	if n.noStubDomain[from] {
 		return regions.ReplicaID{}
 	}
-	if id := replicaNamed(strings.TrimSuffix(host, "."+zone)); id.Cluster != "" && n.clusters[id.Cluster] != nil {
+	if id := parseMemberName(strings.TrimSuffix(host, "."+zone)); id.Cluster != "" && n.clusters[id.Cluster] != nil {
 		return id
 	}
-	for slot, id := range regions.Slots(n.topology, regions.RecordedSlots(n.states())) {
-		if dns.SlotName(zone, slot) == host+"." {
+	for seed, id := range regions.AssignSeeds(n.topology, regions.RecordedSeeds(n.clusterStates())) {
+		if dns.SeedName(zone, seed) == host+"." {
 			return id
 		}
 	}
 	return regions.ReplicaID{}
 }
 
-// misled returns a member that the replica could not reach, or that could not reach the replica at host.
-func (n *network) misled(id regions.ReplicaID, host string) (regions.ReplicaID, bool) {
-	if !n.ownNames() {
+// findUnreachablePeer returns a member that the replica could not reach, or that could not reach the replica at host.
+func (n *fakeNetwork) findUnreachablePeer(id regions.ReplicaID, host string) (regions.ReplicaID, bool) {
+	if !n.usesOwnManifests() {
 		return regions.ReplicaID{}, false
 	}
-	others := n.database.roll.present()
-	at := slices.IndexFunc(others, func(e *entry) bool {
-		if e.replica == id || !n.database.lives(e) {
+	others := n.database.members.currentMembers()
+	at := slices.IndexFunc(others, func(e *databaseMember) bool {
+		if e.replica == id || !n.database.isMemberLive(e) {
 			return false
 		}
-		return n.leadsTo(id.Cluster, e.host) != e.replica || n.leadsTo(e.replica.Cluster, host) != id
+		return n.resolveHost(id.Cluster, e.peerHost) != e.replica || n.resolveHost(e.replica.Cluster, host) != id
 	})
 	if at < 0 {
 		return regions.ReplicaID{}, false
@@ -127,25 +127,25 @@ func (n *network) misled(id regions.ReplicaID, host string) (regions.ReplicaID, 
 	return others[at].replica, true
 }
 
-// hostInURL matches the host in a URL or a --host flag.
-var hostInURL = regexp.MustCompile(`(?:^--host=|://(?:\w+@)?)([^:/@]+):\d`)
+// hostPattern matches the host in a URL or a --host flag.
+var hostPattern = regexp.MustCompile(`(?:^--host=|://(?:\w+@)?)([^:/@]+):\d`)
 
-// hostIn returns "" if no word contains a host.
-func hostIn(words ...string) string {
+// parseFirstHost returns "" if no word contains a host.
+func parseFirstHost(words ...string) string {
 	for _, word := range words {
-		if m := hostInURL.FindStringSubmatch(word); m != nil {
+		if m := hostPattern.FindStringSubmatch(word); m != nil {
 			return m[1]
 		}
 	}
 	return ""
 }
 
-// answering returns the replica that a command run in replica id connects to, or false if that replica is not reachable.
-func (n *network) answering(id regions.ReplicaID, argv []string) (regions.ReplicaID, bool) {
-	host := hostIn(argv...)
-	if host == "" || host == "127.0.0.1" || host == n.hostOf(id) {
+// commandTarget returns the replica that a command run in replica id connects to, or false if that replica is not reachable.
+func (n *fakeNetwork) commandTarget(id regions.ReplicaID, argv []string) (regions.ReplicaID, bool) {
+	host := parseFirstHost(argv...)
+	if host == "" || host == "127.0.0.1" || host == n.advertisedHost(id) {
 		return id, true
 	}
-	to := n.leadsTo(id.Cluster, host)
-	return to, to.Cluster != "" && n.clusters[to.Cluster].pods[to.Pod()].runs()
+	to := n.resolveHost(id.Cluster, host)
+	return to, to.Cluster != "" && n.clusters[to.Cluster].pods[to.Pod()].canExec()
 }

@@ -12,12 +12,12 @@ import (
 // admissionRule is a request that an admission policy denies, such as "delete" of "persistentvolumeclaims".
 type admissionRule struct{ cluster, verb, resource string }
 
-// admit returns the API server's error if an admission policy or a ResourceQuota denies a request.
-func (c *cluster) admit(verb, resource, name string) error {
+// admitRequest returns the API server's error if an admission policy or a ResourceQuota denies a request.
+func (c *fakeCluster) admitRequest(verb, resource, name string) error {
 	if c.deniedRequests[admissionRule{c.name, verb, resource}] {
 		return fmt.Errorf("%w: %s %q is forbidden: ValidatingAdmissionPolicy denied the request", rollout.ErrDenied, resource, name)
 	}
-	for _, v := range c.volumes {
+	for _, v := range c.pvs {
 		if verb == "create" && resource == "persistentvolumeclaims" && v.claimName == name && c.exceedsQuota(v.size) {
 			return fmt.Errorf("%w: %s %q is forbidden: exceeded quota: storage", rollout.ErrDenied, resource, name)
 		}
@@ -25,24 +25,24 @@ func (c *cluster) admit(verb, resource, name string) error {
 	return nil
 }
 
-func quotasOf(c *cluster) []regions.Quota {
+func resourceQuotas(c *fakeCluster) []regions.Quota {
 	var out []regions.Quota
 	if limit := c.admission.quota; limit > 0 {
-		out = append(out, regions.Quota{Name: "storage", Resource: "requests.storage", Hard: limit, Used: c.admission.used()})
+		out = append(out, regions.Quota{Name: "storage", Resource: "requests.storage", Hard: limit, Used: c.admission.requestedBytes()})
 	}
-	if limit := c.claimLimits[c.name]; limit > 0 {
-		used := int64(len(c.claims) + len(c.keptClaims))
+	if limit := c.pvcCountLimits[c.name]; limit > 0 {
+		used := int64(len(c.pvcs) + len(c.retainedPVCs))
 		out = append(out, regions.Quota{Name: "storage", Resource: "persistentvolumeclaims", Hard: limit, Used: used})
 	}
 	return out
 }
 
 // exceedsQuota reports whether one more PVC of this size would exceed a ResourceQuota.
-func (c *cluster) exceedsQuota(size string) bool {
-	for _, q := range quotasOf(c) {
+func (c *fakeCluster) exceedsQuota(size string) bool {
+	for _, q := range resourceQuotas(c) {
 		more := int64(1)
 		if q.Resource == "requests.storage" {
-			more = regions.Bytes(size)
+			more = regions.QuantityBytes(size)
 		}
 		if q.Used+more > q.Hard {
 			return true
@@ -52,14 +52,14 @@ func (c *cluster) exceedsQuota(size string) bool {
 }
 
 // withPrechecks returns the input with the results of dry-running the writes of the plan that build makes from it.
-func withPrechecks(f *Fleet, in planner.Input, build func(planner.Input) *planner.Plan) planner.Input {
+func withPrechecks(f *Simulator, in planner.Input, build func(planner.Input) *planner.Plan) planner.Input {
 	in.Prechecks = nil
 	results := map[string]regions.Precheck{}
 	for name, writes := range planner.WritesToPrecheck(in, build(in)) {
 		c := f.clusters[name]
-		result := regions.Precheck{Denied: map[regions.WriteKey]string{}, Quotas: quotasOf(c)}
+		result := regions.Precheck{Denied: map[regions.WriteKey]string{}, Quotas: resourceQuotas(c)}
 		for _, write := range writes {
-			if c.deniedRequests[admissionRule{name, verbOf(write.Action), strings.ToLower(write.Object.Kind) + "s"}] {
+			if c.deniedRequests[admissionRule{name, apiVerb(write.Action), strings.ToLower(write.Object.Kind) + "s"}] {
 				result.Denied[write.WriteKey] = "ValidatingAdmissionPolicy denied the request"
 			}
 		}
@@ -69,7 +69,7 @@ func withPrechecks(f *Fleet, in planner.Input, build func(planner.Input) *planne
 	return in
 }
 
-func verbOf(action regions.WriteAction) string {
+func apiVerb(action regions.WriteAction) string {
 	switch action {
 	case regions.WriteDelete:
 		return "delete"

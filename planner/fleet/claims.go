@@ -8,123 +8,123 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// goingClaim is a PVC that was deleted while its pod runs. It is removed once the pod has terminated.
-type goingClaim struct {
+// terminatingPVC is a PVC that was deleted while its pod runs. It is removed once the pod has terminated.
+type terminatingPVC struct {
 	since time.Time
 	byRun bool
 }
 
-func (c *cluster) deleteClaim(id regions.ReplicaID, reclaim string) {
-	name := c.claimName(id)
-	if c.claims[name] == nil {
+func (c *fakeCluster) deletePVCManually(id regions.ReplicaID, reclaim string) {
+	name := c.dataPVCName(id)
+	if c.pvcs[name] == nil {
 		return
 	}
 	c.logf("%s: claim deleted by hand (%s)", id, reclaim)
-	c.going[name], c.claims[name].volume.reclaim = goingClaim{since: c.now()}, reclaim
-	c.endClaim(id)
-	c.touch()
+	c.terminatingPVCs[name], c.pvcs[name].volume.reclaimPolicy = terminatingPVC{since: c.now()}, reclaim
+	c.finishPVCDeletion(id)
+	c.recordChange()
 }
 
-// endClaim removes terminating PVCs that no pod uses. A pod that is unschedulable because of its volume does not count as a user, and
-// gets a new PVC (kubernetes, pvcprotection; createMissingPersistentVolumeClaims).
-func (c *cluster) endClaim(id regions.ReplicaID) {
+// finishPVCDeletion removes terminating PVCs that no pod uses. A pod that is unschedulable because of its volume does not count as a
+// user, and gets a new PVC (kubernetes, pvcprotection; createMissingPersistentVolumeClaims).
+func (c *fakeCluster) finishPVCDeletion(id regions.ReplicaID) {
 	p := c.pods[id.Pod()]
-	if len(c.going) == 0 || p != nil && (p.node != nowhere || !p.lacksDisk()) {
+	if len(c.terminatingPVCs) == 0 || p != nil && (p.node != noNode || !p.isVolumeUnavailable()) {
 		return
 	}
-	ended := false
-	for _, of := range c.claimsOf(id) {
-		if _, going := c.going[of.volume.claimName]; going {
-			c.eraseClaim(of.volume.claimName)
-			ended = true
+	deleted := false
+	for _, pvc := range c.replicaPVCs(id) {
+		if _, terminating := c.terminatingPVCs[pvc.volume.claimName]; terminating {
+			c.removePVC(pvc.volume.claimName)
+			deleted = true
 		}
 	}
-	if !ended {
+	if !deleted {
 		return
 	}
 	c.logf("%s: its claim is gone", id)
-	if m := c.database.members[id]; m != nil {
-		m.emptied = true
+	if m := c.database.replicaStatuses[id]; m != nil {
+		m.dataLost = true
 	}
 	if p != nil {
-		c.after(c.some(c.opts.controllerLag), func() {
-			if !p.terminating && p.node == nowhere && p.id.Ordinal < p.seen.replicas {
-				c.provide(id)
-				p.settle()
+		c.runAfter(c.randomDelay(c.opts.controllerLag), func() {
+			if !p.terminating && p.node == noNode && p.id.Ordinal < p.observedSpec.replicas {
+				c.ensurePVCs(id)
+				p.assignNode()
 			}
 		})
 	}
 }
 
-func (c *cluster) claimStates() []regions.ClaimState {
-	var out []regions.ClaimState
-	for _, name := range slices.Sorted(maps.Keys(c.claims)) {
-		of, disk := c.claims[name], c.claims[name].volume
-		state := regions.ClaimState{
-			Name: name, UID: of.uid, Phase: "Bound", Volume: disk.name, NodeGone: disk.nodeGone,
-			Size: of.size, Capacity: of.capacity, Class: of.class, Resize: of.resize,
+func (c *fakeCluster) pvcStates() []regions.PVCState {
+	var out []regions.PVCState
+	for _, name := range slices.Sorted(maps.Keys(c.pvcs)) {
+		pvc, pv := c.pvcs[name], c.pvcs[name].volume
+		state := regions.PVCState{
+			Name: name, UID: pvc.uid, Phase: "Bound", Volume: pv.name, NodeGone: pv.lostNode,
+			Size: pvc.size, Capacity: pvc.capacity, Class: pvc.class, Resize: pvc.resize,
 		}
-		if disk.gone {
+		if pv.deleted {
 			state.Phase = "Lost"
 		}
-		if _, found := c.going[name]; found {
-			state.Terminating, state.Reclaim = true, disk.reclaim
+		if _, found := c.terminatingPVCs[name]; found {
+			state.Terminating, state.Reclaim = true, pv.reclaimPolicy
 		}
 		out = append(out, state)
 	}
 	return out
 }
 
-// checkDisk checks that a run discards a replica's volume only if the user named that replica, and only while all other replicas have
-// their data.
-func (i *invariants) checkDisk(p *pod) {
-	claim, going := p.going[p.claimName(p.id)]
-	if !going || claim.byRun || claim.since.After(p.lastWritten.Add(-2*time.Second)) {
+// checkVolumeLossApproved checks that a run discards a replica's volume only if the user named that replica, and only while all other
+// replicas have their data.
+func (i *invariantChecker) checkVolumeLossApproved(p *fakePod) {
+	pvc, terminating := p.terminatingPVCs[p.dataPVCName(p.id)]
+	if !terminating || pvc.byRun || pvc.since.After(p.lastWritten.Add(-2*time.Second)) {
 		return
 	}
-	if !p.given {
-		i.violation("%s was taken down, and its volume was deleted with the pod", p.id)
+	if !p.discardApproved {
+		i.reportViolation("%s was taken down, and its volume was deleted with the pod", p.id)
 	}
-	for id, m := range i.database.members {
-		if m.emptied && id != p.id {
-			i.violation("%s lost its volume before the data of %s was fully re-replicated", p.id, id)
+	for id, m := range i.database.replicaStatuses {
+		if m.dataLost && id != p.id {
+			i.reportViolation("%s lost its volume before the data of %s was fully re-replicated", p.id, id)
 		}
 	}
 }
 
-// gives reports whether the current step in a cluster deletes a pod because the user asked to discard or replace its volume.
-func (r *run) gives(cluster string) bool {
+// stepDiscardsVolume reports whether the current step in a cluster deletes a pod because the user asked to discard or replace its volume.
+func (r *simulatedRun) stepDiscardsVolume(cluster string) bool {
 	intent, _ := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
 	return step.ChangesReplicas() && (step.Payload.LoseDisk || step.Payload.Replaces)
 }
 
 // terminateNamespace simulates a manual deletion of the deployment's namespace, which finishes once its pods have terminated.
-func (c *cluster) terminateNamespace() {
+func (c *fakeCluster) terminateNamespace() {
 	c.logf("%s: namespace deleted by hand", c.name)
-	c.leaving = true
+	c.namespaceTerminating = true
 	for _, p := range c.sortedPods() {
-		c.deleteClaim(p.id, reclaimDelete)
-		p.remove(p, "hand")
+		c.deletePVCManually(p.id, reclaimPolicyDelete)
+		p.terminatePod(p, "hand")
 	}
-	for _, s := range c.sortedSets() {
-		s.spec.replicas, s.seen.replicas = 0, 0 // stop the controller from creating pods
-		delete(c.sets, s.setName)
+	for _, s := range c.sortedStatefulSets() {
+		s.spec.replicas, s.observedSpec.replicas = 0, 0 // stop the controller from creating pods
+		delete(c.statefulSets, s.setName)
 	}
-	c.endNamespace()
+	c.finishNamespaceDeletion()
 }
 
-func (c *cluster) endNamespace() {
-	if !c.leaving || len(c.pods) > 0 {
+func (c *fakeCluster) finishNamespaceDeletion() {
+	if !c.namespaceTerminating || len(c.pods) > 0 {
 		return
 	}
 	c.logf("%s: namespace is gone", c.name)
-	c.leaving, c.namespace = false, false
-	clear(c.sets)
-	c.eraseClaims()
+	c.namespaceTerminating, c.namespaceExists = false, false
+	clear(c.statefulSets)
+	c.removeAllPVCs()
 	clear(c.objects)
-	c.record, c.lease, c.term, c.certificates = regions.Record{}, lease{}, regions.Term{}, nil
-	c.list = regions.MemberList{}
-	c.ballots++
-	c.touch()
+	c.stateConfigMap, c.lease, c.term, c.certificates = regions.StateConfigMap{}, fakeLease{}, regions.Term{}, nil
+	c.memberList = regions.MemberList{}
+	c.lockChanges++
+	c.recordChange()
 }

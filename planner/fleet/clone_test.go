@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cloneRecord copies the contents of a state ConfigMap, so that a test can restore them later.
-func cloneRecord(r regions.Record) regions.Record {
+// cloneState copies the contents of a state ConfigMap, so that a test can restore them later.
+func cloneState(r regions.StateConfigMap) regions.StateConfigMap {
 	r.Inventory = slices.Clone(r.Inventory)
 	r.Clusters = maps.Clone(r.Clusters)
 	r.Database.Slots = slices.Clone(r.Database.Slots)

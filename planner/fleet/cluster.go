@@ -12,99 +12,99 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// cluster is one simulated Kubernetes cluster.
-type cluster struct {
-	*Fleet
-	storage
-	driver          *driver
-	admission       admission
-	name, region    string
-	uid             string
-	version         int // resourceVersion; one counter per cluster
-	namespace       bool
-	sets            map[string]*set
-	ending          map[string]map[string]any           // deleted StatefulSets that the API server still has
-	collectorAway   bool                                // the garbage collector is not running
-	installed       map[string]int                      // by StatefulSet name
-	templates       map[string][]regions.VolumeTemplate // of the latest StatefulSet with each name
-	former          map[string][]regions.Revision       // by the name of the deleted StatefulSet
-	pods            map[string]*pod                     // by name
-	claims          map[string]*claim                   // the replicas' PVCs, by name
-	keptClaims      map[string]*claim                   // by name
-	volumes         map[string]*volume
-	claimed         int
-	volumesDenied   bool               // runs may not change PVs
-	list            regions.MemberList // does not exist if its resourceVersion is empty
-	going           map[string]goingClaim
-	deniedRetention bool // a write that retains or restores a PV was denied, so a PV may lack its retained PVC
-	finalizers      finalizers
-	leaving         bool
-	objects         map[regions.ObjectRef]map[string]any
-	record          regions.Record
-	lease           lease
-	term            regions.Term // the term in the Lease, regardless of its holder
-	refusedUntil    time.Time
-	silent          bool
-	stranded        map[regions.ReplicaID][]func() // by replica: the actions that are deferred until the node is back
-	cordoned        map[int]time.Time              // node → when it was cordoned
-	failure         *failure                       // nil if no drill is running
-	unanswered      int
-	nameServer      simNameServer
-	certificates    *regions.CertificatesState // nil if none were issued
-	issuer          *certificates.CA           // cert-manager's CA, or nil
-	issued          *regions.CertificatesState // the certificates that cert-manager has issued
-	watchers        []chan struct{}
-	history         map[int]picture // by resourceVersion
-	address         int
-	declaredIn      *regions.Topology // the topology that cachedSpec comes from
-	found           regions.Cluster
-	changed         int // counts possible changes in this cluster
-	shown           regions.ClusterState
-	shownAt         moment
-	fallen          []regions.ReplicaID
-	countedAt       moment
+// fakeCluster is one simulated Kubernetes cluster.
+type fakeCluster struct {
+	*Simulator
+	fakeProvisioner
+	driver                *fakeCSIDriver
+	admission             resizeAdmission
+	name, region          string
+	uid                   string
+	version               int // resourceVersion; one counter per cluster
+	namespaceExists       bool
+	statefulSets          map[string]*fakeStatefulSet
+	terminatingSets       map[string]map[string]any           // deleted StatefulSets that the API server still has
+	gcStopped             bool                                // the garbage collector is not running
+	timesCreated          map[string]int                      // by StatefulSet name
+	pvcTemplates          map[string][]regions.VolumeTemplate // of the latest StatefulSet with each name
+	orphanedRevisions     map[string][]regions.Revision       // by the name of the deleted StatefulSet
+	pods                  map[string]*fakePod                 // by name
+	pvcs                  map[string]*fakePVC                 // the replicas' PVCs, by name
+	retainedPVCs          map[string]*fakePVC                 // by name
+	pvs                   map[string]*fakePV
+	pvcsCreated           int
+	pvAccessDenied        bool               // runs may not change PVs
+	memberList            regions.MemberList // does not exist if its resourceVersion is empty
+	terminatingPVCs       map[string]terminatingPVC
+	deniedRetention       bool // a write that retains or restores a PV was denied, so a PV may lack its retained PVC
+	finalizers            objectFinalizers
+	namespaceTerminating  bool
+	objects               map[regions.ObjectRef]map[string]any
+	stateConfigMap        regions.StateConfigMap
+	lease                 fakeLease
+	term                  regions.Term // the term in the Lease, regardless of its holder
+	evictionsBlockedUntil time.Time
+	apiUnreachable        bool
+	lostNodes             map[regions.ReplicaID][]func() // by replica: the actions that are deferred until the node is back
+	cordoned              map[int]time.Time              // node → when it was cordoned
+	drillFault            *injectedFault                 // nil if no drill is running
+	failedRequests        int
+	dnsServer             fakeDNSServer
+	certificates          *regions.CertificatesState // nil if none were issued
+	issuer                *certificates.CA           // cert-manager's CA, or nil
+	issued                *regions.CertificatesState // the certificates that cert-manager has issued
+	watchers              []chan struct{}
+	snapshots             map[int]healthSnapshot // by resourceVersion
+	podsCreated           int
+	specTopology          *regions.Topology // the topology that cachedSpec comes from
+	cachedSpec            regions.Cluster
+	localChanges          int // counts possible changes in this cluster
+	cachedState           regions.ClusterState
+	cachedStateAt         cacheVersion
+	cachedDown            []regions.ReplicaID
+	cachedDownAt          cacheVersion
 }
 
-// picture records which replicas of a cluster were down at a resourceVersion.
-type picture struct {
+// healthSnapshot records which replicas of a cluster were down at a resourceVersion.
+type healthSnapshot struct {
 	at   time.Time
 	down []regions.ReplicaID
 	// failing is the subset of down that does not recover by itself.
 	failing map[regions.ReplicaID]bool
 }
 
-type lease struct {
+type fakeLease struct {
 	holder  string
 	renewed time.Time
 	ttl     time.Duration
 }
 
-func (l lease) belongsTo(holder string, now time.Time) bool {
+func (l fakeLease) isHeldBy(holder string, now time.Time) bool {
 	return l.holder == holder && now.Before(l.renewed.Add(l.ttl))
 }
 
-// touch counts a change that may affect the quorum, and notifies the watchers.
-func (c *cluster) touch() int {
-	c.moves++
-	return c.tell()
+// recordChange counts a change that may affect the quorum, and notifies the watchers.
+func (c *fakeCluster) recordChange() int {
+	c.quorumChanges++
+	return c.notifyWatchers()
 }
 
-// gain is recordChange for a replica that starts serving, which cannot cost the quorum.
-func (c *cluster) gain() int {
-	had := c.quorum && c.quorumAt == moment{c.changes, c.moves}
-	c.moves++
-	if had {
-		c.quorumAt.part = c.moves
+// recordReplicaUp is recordChange for a replica that starts serving, which cannot cost the quorum.
+func (c *fakeCluster) recordReplicaUp() int {
+	hadQuorum := c.cachedQuorum && c.quorumAt == cacheVersion{c.globalChanges, c.quorumChanges}
+	c.quorumChanges++
+	if hadQuorum {
+		c.quorumAt.local = c.quorumChanges
 	}
-	return c.tell()
+	return c.notifyWatchers()
 }
 
-// tell is recordChange for changes that do not affect which replicas serve, or where.
-func (c *cluster) tell() int {
+// notifyWatchers is recordChange for changes that do not affect which replicas serve, or where.
+func (c *fakeCluster) notifyWatchers() int {
 	c.version++
-	c.stir()
-	c.observeHealth()
-	c.history[c.version] = picture{at: c.now(), down: c.fallen, failing: c.failing()}
+	c.invalidateCache()
+	c.trackHealth()
+	c.snapshots[c.version] = healthSnapshot{at: c.now(), down: c.cachedDown, failing: c.failingReplicas()}
 	for _, w := range c.watchers {
 		select {
 		case w <- struct{}{}:
@@ -114,20 +114,20 @@ func (c *cluster) tell() int {
 	return c.version
 }
 
-func (c *cluster) down() []regions.ReplicaID {
+func (c *fakeCluster) downReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, s := range c.sortedSets() {
+	for _, s := range c.sortedStatefulSets() {
 		for i := range s.spec.replicas {
-			if p := c.pods[s.podName(i)]; p == nil || !p.up() {
-				out = append(out, s.id(i))
+			if p := c.pods[s.podName(i)]; p == nil || !p.isUp() {
+				out = append(out, s.replicaID(i))
 			}
 		}
 	}
 	return out
 }
 
-// failing returns the replicas that do not recover by themselves: they cannot start, or they wait for a quorum.
-func (c *cluster) failing() map[regions.ReplicaID]bool {
+// failingReplicas returns the replicas that do not recover by themselves: they cannot start, or they wait for a quorum.
+func (c *fakeCluster) failingReplicas() map[regions.ReplicaID]bool {
 	out := map[regions.ReplicaID]bool{}
 	for _, p := range c.sortedPods() {
 		if p.terminating {
@@ -141,37 +141,38 @@ func (c *cluster) failing() map[regions.ReplicaID]bool {
 }
 
 // hasQuorum reports whether enough replicas serve, judging by the state of their pods.
-func (f *Fleet) hasQuorum() bool {
-	if now := (moment{f.changes, f.moves}); f.quorumAt != now {
-		f.quorum, f.quorumAt = regions.MembersNow(f.topology, f.states(), regions.UnaskedStay).Exposure().Available(), now
+func (f *Simulator) hasQuorum() bool {
+	if now := (cacheVersion{f.globalChanges, f.quorumChanges}); f.quorumAt != now {
+		f.cachedQuorum, f.quorumAt = regions.ObservedMembership(f.topology, f.clusterStates(),
+			regions.SurplusCountsAsMember).FaultTolerance().HasQuorum(), now
 	}
-	return f.quorum
+	return f.cachedQuorum
 }
 
-// states includes clusters that the topology no longer lists.
-func (f *Fleet) states() []regions.ClusterState {
-	names := f.inhabited()
+// clusterStates includes clusters that the topology no longer lists.
+func (f *Simulator) clusterStates() []regions.ClusterState {
+	names := f.clusterNamesWithRemoved()
 	out := make([]regions.ClusterState, len(names))
 	for i, name := range names {
-		out[i] = f.clusters[name].state()
+		out[i] = f.clusters[name].observedState()
 	}
 	return out
 }
 
-// mostRun reports whether a majority of all replicas is running. Until then, none can serve.
-func (f *Fleet) mostRun() bool {
-	now := moment{f.changes, f.stirs}
+// isMajorityRunning reports whether a majority of all replicas is running. Until then, none can serve.
+func (f *Simulator) isMajorityRunning() bool {
+	now := cacheVersion{f.globalChanges, f.clusterChanges}
 	if f.runningAt != now {
-		f.running, f.runningAt = f.countRunning(), now
+		f.runningCount, f.runningAt = f.countRunning(), now
 	}
-	return f.running > f.played.size()/2
+	return f.runningCount > f.fakeDB.voterCount()/2
 }
 
-func (f *Fleet) countRunning() int {
+func (f *Simulator) countRunning() int {
 	running := 0
 	for _, c := range f.clusters {
 		for _, p := range c.pods {
-			if p.alive() && !p.terminating {
+			if p.isProcessRunning() && !p.terminating {
 				running++
 			}
 		}
@@ -179,71 +180,71 @@ func (f *Fleet) countRunning() int {
 	return running
 }
 
-// serving is isMajorityRunning for callers that do not hold the mutex.
-func (f *Fleet) serving() (serves bool) {
-	f.look(func() { serves = f.mostRun() })
+// isServing is isMajorityRunning for callers that do not hold the mutex.
+func (f *Simulator) isServing() (serves bool) {
+	f.readLocked(func() { serves = f.isMajorityRunning() })
 	return serves
 }
 
-func (c *cluster) sortedPods() []*pod {
-	var out []*pod
+func (c *fakeCluster) sortedPods() []*fakePod {
+	var out []*fakePod
 	for _, name := range slices.Sorted(maps.Keys(c.pods)) {
 		out = append(out, c.pods[name])
 	}
 	return out
 }
 
-func (c *cluster) sortedSets() []*set {
-	var out []*set
-	for _, name := range slices.Sorted(maps.Keys(c.sets)) {
-		out = append(out, c.sets[name])
+func (c *fakeCluster) sortedStatefulSets() []*fakeStatefulSet {
+	var out []*fakeStatefulSet
+	for _, name := range slices.Sorted(maps.Keys(c.statefulSets)) {
+		out = append(out, c.statefulSets[name])
 	}
 	return out
 }
 
-// state returns the cluster as its API server shows it. Most of the result is cached between changes.
-func (c *cluster) state() regions.ClusterState {
-	if now := c.moment(); c.shownAt != now {
-		c.shown, c.shownAt = c.show(), now
+// observedState returns the cluster as its API server shows it. Most of the result is cached between changes.
+func (c *fakeCluster) observedState() regions.ClusterState {
+	if now := c.stateVersion(); c.cachedStateAt != now {
+		c.cachedState, c.cachedStateAt = c.buildState(), now
 	}
-	state := c.shown
-	if c.topology.RunsListMembers() {
-		state.MemberList = new(c.list)
+	state := c.cachedState
+	if c.topology.HasDynamicMembership() {
+		state.MemberList = new(c.memberList)
 	}
-	state.Record, state.Authority, state.Certificates = c.record, c.nameServerState(), c.ofIssuer(c.certificates)
-	if state.Certificates == nil && c.topology.Secure() && c.uses(regions.CertificatesName(c.topology.Metadata.Name)) {
+	state.Record, state.Authority, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
+	if state.Certificates == nil && c.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.topology.Metadata.Name)) {
 		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
 	}
-	state.SetAsideLeft()
-	c.findRetained(&state)
+	state.MarkRetainedInPlace()
+	c.findRetainedPVs(&state)
 	return state
 }
 
-func (c *cluster) uses(secret string) bool {
+func (c *fakeCluster) isSecretMounted(secret string) bool {
 	for _, p := range c.pods {
-		if p.mounts(secret) {
+		if p.mountsSecret(secret) {
 			return true
 		}
 	}
 	return false
 }
 
-func (c *cluster) show() regions.ClusterState {
+func (c *fakeCluster) buildState() regions.ClusterState {
 	v := strconv.Itoa(c.version)
 	state := regions.ClusterState{
-		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodes(),
-		Namespace: c.declared().Namespace, NamespaceExists: c.namespace, NamespaceTerminating: c.leaving,
-		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.ending)),
+		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodeStates(),
+		Namespace: c.clusterSpec().Namespace, NamespaceExists: c.namespaceExists, NamespaceTerminating: c.namespaceTerminating,
+		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.terminatingSets)),
 	}
-	for _, s := range c.sortedSets() {
-		state.StatefulSets = append(state.StatefulSets, s.state())
+	for _, s := range c.sortedStatefulSets() {
+		state.StatefulSets = append(state.StatefulSets, s.observedState())
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.former)) {
-		state.LooseRevisions = append(state.LooseRevisions, c.former[name]...)
+	for _, name := range slices.Sorted(maps.Keys(c.orphanedRevisions)) {
+		state.LooseRevisions = append(state.LooseRevisions, c.orphanedRevisions[name]...)
 	}
-	state.Claims, state.Kept = c.claimStates(), c.keptDisks()
+	state.Claims, state.Kept = c.pvcStates(), c.retainedPVCStates()
 	for _, p := range c.sortedPods() {
-		state.Pods = append(state.Pods, p.state())
+		state.Pods = append(state.Pods, p.observedState())
 	}
 	slices.SortFunc(state.Pods, func(a, b regions.PodState) int {
 		return cmp.Or(cmp.Compare(a.ID.Pool, b.ID.Pool), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
@@ -254,21 +255,21 @@ func (c *cluster) show() regions.ClusterState {
 	return state
 }
 
-// declared returns the cluster's entry in the topology, or the last one if the cluster was removed.
-func (c *cluster) declared() regions.Cluster {
-	if c.declaredIn != c.topology {
+// clusterSpec returns the cluster's entry in the topology, or the last one if the cluster was removed.
+func (c *fakeCluster) clusterSpec() regions.Cluster {
+	if c.specTopology != c.topology {
 		if found, named := c.topology.ClusterByName(c.name); named {
-			c.found = found
+			c.cachedSpec = found
 		}
-		c.declaredIn = c.topology
+		c.specTopology = c.topology
 	}
-	return c.found
+	return c.cachedSpec
 }
 
-// unreachable returns an error whose text differs on every call.
-func (c *cluster) unreachable() unreachableError {
-	c.unanswered++
-	return unreachableError{c.name, c.unanswered}
+// newUnreachableError returns an error whose text differs on every call.
+func (c *fakeCluster) newUnreachableError() unreachableError {
+	c.failedRequests++
+	return unreachableError{c.name, c.failedRequests}
 }
 
 type unreachableError struct {

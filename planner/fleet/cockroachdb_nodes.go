@@ -11,205 +11,206 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// decommissions controls how decommissioning nodes move their range replicas to other nodes.
-type decommissions struct {
-	moving  time.Duration // defaults to options.catchUpTime
-	stalled bool          // no range replica can move
-	counted time.Time     // progress is counted up to this time
-	filled  float64       // the used fraction of every disk; 0 means 10%
+// decommissionState controls how decommissioning nodes move their range replicas to other nodes.
+type decommissionState struct {
+	moveDuration time.Duration // defaults to options.catchUpTime
+	stalled      bool          // no range replica can move
+	movedUntil   time.Time     // progress is counted up to this time
+	diskUsage    float64       // the used fraction of every disk; 0 means 10%
 
 	requiredRegion string            // a zone configuration requires a replica in this region
-	withoutChecks  bool              // the version has no pre-flight checks
+	noPrechecks    bool              // the version has no pre-flight checks
 	drainHangs     bool              // the command times out while it drains the nodes, before it marks them as decommissioned
 	drained        map[uint64]string // the UID of the pod in which each node has started draining
 }
 
 const (
-	// copies is the number of range replicas on a node.
-	copies = 1000
-	// remembered is how long other nodes keep gossiping about a dead node (pkg/gossip, NodeDescriptorTTL).
-	remembered = 2 * time.Hour
+	// replicasPerNode is the number of range replicas on a node.
+	replicasPerNode = 1000
+	// gossipTTL is how long other nodes keep gossiping about a dead node (pkg/gossip, NodeDescriptorTTL).
+	gossipTTL = 2 * time.Hour
 )
 
-// enrol gives an empty volume the next node ID.
-func (d *cockroachDB) enrol(p *pod) {
-	if p.disk.data == nil {
-		e := &entry{id: uint64(len(d.roll) + 1), replica: p.id, reported: true, since: d.now()}
-		e.take(p.disk)
-		d.roll = append(d.roll, e)
+// assignNodeID gives an empty volume the next node ID.
+func (d *fakeCockroachDB) assignNodeID(p *fakePod) {
+	if p.dataVolume.member == nil {
+		e := &databaseMember{id: uint64(len(d.members) + 1), replica: p.id, started: true, changedAt: d.now()}
+		e.bindToVolume(p.dataVolume)
+		d.members = append(d.members, e)
 	}
 }
 
-// admits crashes a new node that cannot reach the others or be reached by them: each checks the ID of the node that responds (pkg/rpc,
-// HeartbeatService.Ping).
-func (d *cockroachDB) admits(p *pod) (waiting string) {
-	if _, misled := d.network.misled(p.id, d.network.hostOf(p.id)); misled && p.disk.data == nil {
-		return crashLoop
+// startProcess crashes a new node that cannot reach the others or be reached by them: each checks the ID of the node that responds
+// (pkg/rpc, HeartbeatService.Ping).
+func (d *fakeCockroachDB) startProcess(p *fakePod) (waiting string) {
+	if _, unreachable := d.network.findUnreachablePeer(p.id, d.network.advertisedHost(p.id)); unreachable && p.dataVolume.member == nil {
+		return reasonCrashLoop
 	}
-	command := d.network.startOf(p).Command
-	_, locality := command.Value([]string{"--locality"})
-	if _, file := command.Value([]string{"--locality-file"}); file && locality { // the flags are mutually exclusive
-		return crashLoop
+	command := d.network.startupConfigOf(p).Command
+	_, locality := command.FlagValue([]string{"--locality"})
+	if _, file := command.FlagValue([]string{"--locality-file"}); file && locality { // the flags are mutually exclusive
+		return reasonCrashLoop
 	}
-	return d.generic.admits(p)
+	return d.genericDatabase.startProcess(p)
 }
 
-// begins lets a decommissioning node participate without being ready (cockroachlabs.com, "Node Shutdown").
-func (d *cockroachDB) begins(p *pod) (ready bool) {
-	d.enrol(p)
-	p.disk.data.host = d.network.hostOf(p.id)
-	d.checkFound(p.id, p.disk.data.host)
-	unready := p.disk.data.leaving || d.isDraining(p.disk.data)
+// finishStartup lets a decommissioning node participate without being ready (cockroachlabs.com, "Node Shutdown").
+func (d *fakeCockroachDB) finishStartup(p *fakePod) (ready bool) {
+	d.assignNodeID(p)
+	p.dataVolume.member.peerHost = d.network.advertisedHost(p.id)
+	d.checkPeersResolve(p.id, p.dataVolume.member.peerHost)
+	unready := p.dataVolume.member.decommissioning || d.isDraining(p.dataVolume.member)
 	if unready {
-		d.joined(p.id)
+		d.onReplicaUp(p.id)
 	}
-	return !unready && !p.disk.data.gone
+	return !unready && !p.dataVolume.member.removed
 }
 
-// checkGivenUp checks that a node's volume is discarded only while the other nodes have their data.
-func (d *cockroachDB) checkGivenUp(e *entry) {
-	for id, m := range d.members {
-		if m.emptied && id != e.replica && e.disk.whole() {
-			d.violation("the volume of %s was discarded before the data of %s was fully re-replicated: an acknowledged write could be "+
+// checkVolumeDiscard checks that a node's volume is discarded only while the other nodes have their data.
+func (d *fakeCockroachDB) checkVolumeDiscard(e *databaseMember) {
+	for id, m := range d.replicaStatuses {
+		if m.dataLost && id != e.replica && e.volume.isIntact() {
+			d.reportViolation("the volume of %s was discarded before the data of %s was fully re-replicated: an acknowledged write "+
+				"could be "+
 				"lost", e.replica, id)
 		}
 	}
 }
 
-// move moves range replicas off decommissioning nodes, up to the current time.
-func (d *cockroachDB) move() {
-	passed := d.since(d.counted)
-	d.counted = d.now()
-	if d.stalled || !d.mostRun() {
+// advanceDecommissions moves range replicas off decommissioning nodes, up to the current time.
+func (d *fakeCockroachDB) advanceDecommissions() {
+	elapsed := d.since(d.movedUntil)
+	d.movedUntil = d.now()
+	if d.stalled || !d.isMajorityRunning() {
 		return
 	}
-	for _, e := range d.roll {
-		if e.leaving {
-			e.handed += passed
+	for _, e := range d.members {
+		if e.decommissioning {
+			e.movedFor += elapsed
 		}
 	}
 }
 
-func (d *cockroachDB) holds(e *entry) int {
-	takes := d.moving
-	if takes == 0 {
-		takes = d.opts.rebuild
+func (d *fakeCockroachDB) rangeReplicaCount(e *databaseMember) int {
+	duration := d.moveDuration
+	if duration == 0 {
+		duration = d.opts.catchUpTime
 	}
-	if e.handed >= takes || d.isDraining(e) {
+	if e.movedFor >= duration || d.isDraining(e) {
 		return 0
 	}
-	return copies - int(copies*e.handed/takes)
+	return replicasPerNode - int(replicasPerNode*e.movedFor/duration)
 }
 
-// nodesOf returns the nodes that a command names, and false if one of them never existed.
-func (d *cockroachDB) nodesOf(argv []string) (roll, bool) {
-	var out roll
+// parseNodeArgs returns the nodes that a command names, and false if one of them never existed.
+func (d *fakeCockroachDB) parseNodeArgs(argv []string) (databaseMembers, bool) {
+	var out databaseMembers
 	for _, arg := range argv {
 		if id, err := strconv.ParseUint(arg, 10, 64); err == nil {
-			out = append(out, d.roll.numbered(id))
+			out = append(out, d.members.byID(id))
 		}
 	}
 	return out, len(out) > 0 && !slices.Contains(out, nil)
 }
 
-// concerned returns the cluster of the first node that a command names, since the command can run on any node.
-func (d *cockroachDB) concerned(asked regions.ReplicaID, argv []string) string {
-	if named, known := d.nodesOf(argv); known && argv[1] == "node" {
-		return named[0].replica.Cluster
+// affectedCluster returns the cluster of the first node that a command names, since the command can run on any node.
+func (d *fakeCockroachDB) affectedCluster(queried regions.ReplicaID, argv []string) string {
+	if nodes, known := d.parseNodeArgs(argv); known && argv[1] == "node" {
+		return nodes[0].replica.Cluster
 	}
-	return d.generic.concerned(asked, argv)
+	return d.genericDatabase.affectedCluster(queried, argv)
 }
 
-// decommission simulates `node decommission --wait=none`: it marks the nodes as decommissioning, and as decommissioned once none has a
+// decommissionNodes simulates `node decommission --wait=none`: it marks the nodes as decommissioning, and as decommissioned once none has a
 // range replica left (pkg/cli/node.go, runDecommissionNodeImpl).
-func (d *cockroachDB) decommission(named roll) rollout.ExecResult {
-	named = named.present()
-	for _, e := range named {
-		if p := d.podOf(e); p != nil && !e.leaving {
+func (d *fakeCockroachDB) decommissionNodes(nodes databaseMembers) rollout.ExecResult {
+	nodes = nodes.currentMembers()
+	for _, e := range nodes {
+		if p := d.runningPodOf(e); p != nil && !e.decommissioning {
 			d.logf("%s is leaving", e.replica)
-			p.unready()
+			p.markUnready()
 		}
-		e.leaving = true
+		e.decommissioning = true
 	}
-	d.told = figures{}
+	d.cachedStatus = nodeStatusReport{}
 	var out strings.Builder
 	out.WriteString("id,is_live,replicas,is_decommissioning,membership,is_draining\n")
-	for _, e := range named {
-		fmt.Fprintf(&out, "%d,%t,%d,true,decommissioning,false\n", e.id, d.lives(e), d.holds(e))
+	for _, e := range nodes {
+		fmt.Fprintf(&out, "%d,%t,%d,true,decommissioning,false\n", e.id, d.isMemberLive(e), d.rangeReplicaCount(e))
 	}
-	if named.count(func(e *entry) bool { return d.holds(e) > 0 }) == 0 {
+	if nodes.countCurrent(func(e *databaseMember) bool { return d.rangeReplicaCount(e) > 0 }) == 0 {
 		if d.drainHangs {
-			d.drain(named)
-			return timedOut()
+			d.drainNodes(nodes)
+			return timeoutResult()
 		}
-		for _, e := range named {
-			d.expel(e)
+		for _, e := range nodes {
+			d.removeFromMembership(e)
 		}
 	}
 	return rollout.ExecResult{Stdout: out.String()}
 }
 
-// recommission cancels a decommission that has not finished.
-func (d *cockroachDB) recommission(named roll) rollout.ExecResult {
-	if len(named.present()) < len(named) {
+// recommissionNodes cancels a decommission that has not finished.
+func (d *fakeCockroachDB) recommissionNodes(nodes databaseMembers) rollout.ExecResult {
+	if len(nodes.currentMembers()) < len(nodes) {
 		return rollout.ExecResult{Stderr: "ERROR: can only recommission a decommissioning node; found to be decommissioned", ExitCode: 1}
 	}
-	for _, e := range named {
+	for _, e := range nodes {
 		d.logf("%s stays", e.replica)
-		e.leaving, e.handed = false, 0
-		if p := d.podOf(e); p != nil {
-			p.becomeReady()
+		e.decommissioning, e.movedFor = false, 0
+		if p := d.runningPodOf(e); p != nil {
+			p.scheduleReadinessProbe()
 		}
 	}
 	return rollout.ExecResult{Stdout: "id\tis_live\treplicas\tis_decommissioning\tmembership\tis_draining\n"}
 }
 
-func (d *cockroachDB) hosts() func(regions.ReplicaID) string {
+func (d *fakeCockroachDB) lastAdvertisedHosts() func(regions.ReplicaID) string {
 	last := map[regions.ReplicaID]string{}
-	for _, e := range d.roll {
-		last[e.replica] = e.host
+	for _, e := range d.members {
+		last[e.replica] = e.peerHost
 	}
 	return func(id regions.ReplicaID) string { return last[id] }
 }
 
-// membership lists all nodes. Replica counts come from gossip, so a dead node appears to have none. Its address is listed until it is
+// formatMembership lists all nodes. Replica counts come from gossip, so a dead node appears to have none. Its address is listed until it is
 // decommissioned.
-func (d *cockroachDB) membership() string {
-	d.move()
+func (d *fakeCockroachDB) formatMembership() string {
+	d.advanceDecommissions()
 	var out strings.Builder
 	out.WriteString("id,address,is_live,gossiped_replicas,membership\n")
-	host := d.hosts()
-	for _, e := range d.roll {
-		address, live, holds, state := host(e.replica)+":26257", d.lives(e), "0", "active"
+	host := d.lastAdvertisedHosts()
+	for _, e := range d.members {
+		address, live, replicas, state := host(e.replica)+":26257", d.isMemberLive(e), "0", "active"
 		switch {
 		case live:
-			holds = strconv.Itoa(d.holds(e))
-		case e.gone:
-			address, holds = "NULL", "NULL"
-		case d.since(e.since) > remembered:
-			holds = "NULL"
+			replicas = strconv.Itoa(d.rangeReplicaCount(e))
+		case e.removed:
+			address, replicas = "NULL", "NULL"
+		case d.since(e.changedAt) > gossipTTL:
+			replicas = "NULL"
 		}
-		if e.leaving {
+		if e.decommissioning {
 			state = "decommissioning"
-		} else if e.gone {
+		} else if e.removed {
 			state = "decommissioned"
 		}
-		fmt.Fprintf(&out, "%d,%s,%t,%s,%s\n", e.id, address, live, holds, state)
+		fmt.Fprintf(&out, "%d,%s,%t,%s,%s\n", e.id, address, live, replicas, state)
 	}
 	return out.String()
 }
 
-func (d *cockroachDB) stores() string {
+func (d *fakeCockroachDB) formatStoreUsage() string {
 	const capacity = 100e9
 	used := capacity / 10
-	if d.filled > 0 {
-		used = capacity * d.filled
+	if d.diskUsage > 0 {
+		used = capacity * d.diskUsage
 	}
 	var out strings.Builder
 	out.WriteString("address,capacity,available,used,busy\n")
-	host := d.hosts()
-	for _, e := range d.roll {
-		if d.lives(e) {
+	host := d.lastAdvertisedHosts()
+	for _, e := range d.members {
+		if d.isMemberLive(e) {
 			fmt.Fprintf(&out, "%s:26257,%.0f,%.0f,%.0f,0.1\n", host(e.replica), capacity, capacity-used, used)
 		}
 	}

@@ -8,36 +8,37 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// placement tracks how voters move to nodes that join in other regions. That takes as long as a decommission.
-type placement struct {
-	placed   time.Duration
-	placedAt time.Time // progress is counted up to this time
+// rebalanceProgress tracks how voters move to nodes that join in other regions. That takes as long as a decommission.
+type rebalanceProgress struct {
+	rebalancedFor   time.Duration
+	rebalancedUntil time.Time // progress is counted up to this time
 }
 
-const systemVoters = 5
+const systemRangeVoters = 5
 
-// hasPlaces reports whether the nodes can hold every range so that no range depends on a single region.
-func (d *cockroachDB) hasPlaces() bool {
+// canSpreadVoters reports whether the nodes can hold every range so that no range depends on a single region.
+func (d *fakeCockroachDB) canSpreadVoters() bool {
 	var layout regions.Layout
-	for _, e := range d.roll.present() {
+	for _, e := range d.members.currentMembers() {
 		layout.Members = append(layout.Members, regions.Member{ID: e.replica, Region: d.topology.RegionOf(e.replica.Cluster)})
 	}
-	return layout.HasPlacesFor(systemVoters) && layout.HasPlacesFor(max(d.voters, freshVoters))
+	return layout.CanSpreadVoters(systemRangeVoters) && layout.CanSpreadVoters(max(d.voters, defaultVoters))
 }
 
-// unplaced counts the ranges that would lose their quorum with one region. Rebalancing starts at the first call that finds it possible.
-func (d *cockroachDB) unplaced() int {
-	if !d.hasPlaces() {
-		d.placement = placement{}
-		return copies
+// rangesToRebalance counts the ranges that would lose their quorum with one region. Rebalancing starts at the first call that finds it
+// possible.
+func (d *fakeCockroachDB) rangesToRebalance() int {
+	if !d.canSpreadVoters() {
+		d.rebalanceProgress = rebalanceProgress{}
+		return replicasPerNode
 	}
-	if !d.placedAt.IsZero() && !d.stalled {
-		d.placed += d.since(d.placedAt)
+	if !d.rebalancedUntil.IsZero() && !d.stalled {
+		d.rebalancedFor += d.since(d.rebalancedUntil)
 	}
-	d.placedAt = d.now()
-	return d.holds(&entry{handed: d.placed})
+	d.rebalancedUntil = d.now()
+	return d.rangeReplicaCount(&databaseMember{movedFor: d.rebalancedFor})
 }
 
-func (d *cockroachDB) countUnplaced() rollout.ExecResult {
-	return rows("ranges", strconv.Itoa(d.unplaced()))
+func (d *fakeCockroachDB) placementQueryResult() rollout.ExecResult {
+	return resultWithLines("ranges", strconv.Itoa(d.rangesToRebalance()))
 }

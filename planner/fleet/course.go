@@ -8,16 +8,16 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Course is the duration and the downtime of a simulated run.
-type Course struct {
+// RunTiming is the duration and the downtime of a simulated run.
+type RunTiming struct {
 	Took   time.Duration
 	Outage time.Duration // how long the database had no quorum
 }
 
-// Course runs a plan and measures its duration and downtime.
-func (f *Fleet) Course(ctx context.Context, in planner.Input, plan *planner.Plan) (Course, error) {
+// MeasureRun runs a plan and measures its duration and downtime.
+func (f *Simulator) MeasureRun(ctx context.Context, in planner.Input, plan *planner.Plan) (RunTiming, error) {
 	began := f.now()
-	f.do(f.serve)
+	f.mutateLocked(f.startTrackingAvailability)
 	err := f.Run(ctx, in, plan, "rehearsal", func(rollout.Event) {})
-	return Course{Took: f.since(began), Outage: f.withoutQuorum()}, err
+	return RunTiming{Took: f.since(began), Outage: f.totalDowntime()}, err
 }

@@ -9,23 +9,23 @@ import (
 
 // After a crash before or after any write of a volume change, re-running the command leads to the same volumes. Outside exhaustive mode,
 // each case crashes only after the first write of each kind to a PVC, pod or StatefulSet.
-func TestCrashWhileDisksChange(t *testing.T) {
+func TestCrashDuringVolumeChange(t *testing.T) {
 	t.Parallel()
-	begin := func(f *fleet, k kind) *command { return k.begins(f, "killed") }
-	goOn := func(f *fleet, k kind) { f.must(k.begins(f, "again")) }
-	if thorough() {
-		eachCrash(t, diskKinds(), 1, []fault{crashBefore, crashAfter}, begin, goOn)
+	begin := func(f *testSimulator, k commandCase) *preparedRun { return k.prepareRun(f, "killed") }
+	resume := func(f *testSimulator, k commandCase) { f.mustRun(k.prepareRun(f, "again")) }
+	if isExhaustiveMode() {
+		runCrashTests(t, volumeCases(), 1, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, resume)
 		return
 	}
-	for _, k := range diskKinds() {
+	for _, k := range volumeCases() {
 		t.Run(k.name, func(t *testing.T) {
-			var writes recorder
-			c := crash{kind: k, begin: begin, goOn: goOn}
-			c.run(t, 1, writes.fault)
+			var writes writeRecorder
+			c := crashTest{commandCase: k, prepareFirstRun: begin, resume: resume}
+			c.runWithFault(t, 1, writes.recordWrite)
 			all := []string{"grow", "orphan", "install", "delete-pod", "give-up"}
 			written := slices.DeleteFunc(slices.Clone(all), func(op string) bool { return !slices.Contains(writes, op) })
 			for _, op := range sampling.Subset(t, 1, written) {
-				if !c.run(t, uint64(slices.Index(all, op)+1), crashPoint{op, 1}.at(crashAfter)) {
+				if !c.runWithFault(t, uint64(slices.Index(all, op)+1), crashPoint{op, 1}.injectFault(faultCrashAfterWrite)) {
 					t.Errorf("no run was killed at a write of kind %s", op)
 				}
 			}
@@ -33,68 +33,76 @@ func TestCrashWhileDisksChange(t *testing.T) {
 	}
 }
 
-func TestSavedCrashWhileDisksChange(t *testing.T) {
+func TestSavedPlanCrashDuringVolumeChange(t *testing.T) {
 	t.Parallel()
-	kinds := diskKinds()[:1]
-	if thorough() {
-		kinds = diskKinds()[:2]
+	kinds := volumeCases()[:1]
+	if isExhaustiveMode() {
+		kinds = volumeCases()[:2]
 	}
-	eachSavedCrash(t, kinds, 61, []fault{crashAfter}, goOnOnce)
+	runSavedPlanCrashTests(t, kinds, 61, []writeFault{faultCrashAfterWrite}, resumeSavedPlanOnce)
 }
 
-// resizes is an apply from one topology to another that restarts the given number of replicas. A replica whose pod returns before its
-// volume is detached restarts once more.
-func resizes(name string, grows growth, from, to wanted, restarts int) kind {
-	return kind{name: name, wanted: to, prepared: func(f *fleet) {
-		f.opts.sized, f.opts.grows = true, grows
-		f.drivers(func(d *driver) { d.grows = grows })
+// volumeChangeCase is an apply from one topology to another that restarts the given number of replicas. A replica whose pod returns
+// before its volume is detached restarts once more.
+func volumeChangeCase(name string, expansion expansionMode, from, to testTopology, restarts int) commandCase {
+	return commandCase{name: name, target: to, setup: func(f *testSimulator) {
+		f.opts.withPVCTemplates, f.opts.expansion = true, expansion
+		f.configureCSIDrivers(func(d *fakeCSIDriver) { d.expansion = expansion })
 		f.mustApply(from, "install")
-	}, end: func(f *fleet) {
-		f.fitted(to)
-		if took := f.tookDown(); len(took) != restarts && (grows != whileDetached || len(took) != restarts+1) {
-			f.t.Errorf("taken down: %v, want %d replicas\n%s", took, restarts, f.tail())
+	}, verify: func(f *testSimulator) {
+		f.assertVolumesConverged(to)
+		if took := f.disruptedReplicas(); len(took) != restarts && (expansion != expandOffline || len(took) != restarts+1) {
+			f.t.Errorf("taken down: %v, want %d replicas\n%s", took, restarts, f.logTail())
 		}
 	}}
 }
 
-// by replaces the default apply with another command.
-func (k kind) by(prepare func(*fleet, wanted, string) *command) kind {
-	k.command = func(f *fleet, id string) *command { return prepare(f, k.wanted, id) }
+// withCommand replaces the default apply with another command.
+func (k commandCase) withCommand(prepare func(*testSimulator, testTopology, string) *preparedRun) commandCase {
+	k.newRun = func(f *testSimulator, id string) *preparedRun { return prepare(f, k.target, id) }
 	return k
 }
 
-// movesAll is `quorate replace --all` after `quorate apply --new-volumes-only`.
-func movesAll(name string, w wanted) kind {
-	fast := w.onClass("fast")
-	k := resizes(name, whileMounted, w, fast, 0).then(func(f *fleet) { f.must(f.newDisks(fast, "templates")) }).by((*fleet).moveAll)
-	k.end = func(f *fleet) { f.fitted(fast); f.replacedOnce() }
+// replaceAllCase is `quorate replace --all` after `quorate apply --new-volumes-only`.
+func replaceAllCase(name string, w testTopology) commandCase {
+	fast := w.withStorageClass("fast")
+	k := volumeChangeCase(name, expandOnline, w, fast,
+		0).withExtraSetup(func(f *testSimulator) {
+		f.mustRun(f.prepareNewVolumesOnly(fast,
+			"templates"))
+	}).withCommand((*testSimulator).prepareReplaceAll)
+	k.verify = func(f *testSimulator) { f.assertVolumesConverged(fast); f.assertOneRetainedPVCPerReplica() }
 	return k
 }
 
-func diskKinds() []kind {
-	five, three := fiveNodes(), threeMembers()
-	templates := resizes("new-disks", whileMounted, five, five.onClass("fast"), 0).by((*fleet).newDisks)
-	templates.end = func(f *fleet) {
-		f.settled(templates.wanted)
-		f.undisturbed()
-		if remade := f.remade(); len(remade) != 3 {
-			f.t.Errorf("recreated: %v", remade)
+func volumeCases() []commandCase {
+	five, three := fiveNodeCockroach(), threeMemberEtcd()
+	templates := volumeChangeCase("new-disks", expandOnline, five, five.withStorageClass("fast"),
+		0).withCommand((*testSimulator).prepareNewVolumesOnly)
+	templates.verify = func(f *testSimulator) {
+		f.assertConverged(templates.target)
+		f.assertNoRestartsExcept()
+		if recreated := f.recreatedStatefulSets(); len(recreated) != 3 {
+			f.t.Errorf("recreated: %v", recreated)
 		}
 	}
-	out := []kind{
-		resizes("growth", whileMounted, five, five.sized("2Gi"), 0),
-		resizes("growth-and-image", whileMounted, five, five.sized("2Gi").at(imageTwo), 5),
-		resizes("restart-to-grow-in-use", whileDetached, five, five.sized("2Gi"), 5).by((*fleet).restartToGrow),
-		resizes("restart-to-grow-members", whileDetached, three, three.sized("2Gi"), 3).by((*fleet).restartToGrow),
+	out := []commandCase{
+		volumeChangeCase("growth", expandOnline, five, five.withVolumeSize("2Gi"), 0),
+		volumeChangeCase("growth-and-image", expandOnline, five, five.withVolumeSize("2Gi").withImage(imageV2), 5),
+		volumeChangeCase("restart-to-grow-in-use", expandOffline, five, five.withVolumeSize("2Gi"),
+			5).withCommand((*testSimulator).prepareRestartToExpand),
+		volumeChangeCase("restart-to-grow-members", expandOffline, three, three.withVolumeSize("2Gi"),
+			3).withCommand((*testSimulator).prepareRestartToExpand),
 		templates,
-		movesAll("replace-all-members", three),
+		replaceAllCase("replace-all-members", three),
 	}
-	if !thorough() {
+	if !isExhaustiveMode() {
 		return out
 	}
 	return append(out,
-		resizes("growth-and-members", whileMounted, three, fiveMembers().sized("2Gi"), 0),
-		resizes("restart-to-grow-on-node", atNextMount, five, five.sized("2Gi"), 5).by((*fleet).restartToGrow),
-		movesAll("replace-all-nodes", five),
+		volumeChangeCase("growth-and-members", expandOnline, three, fiveMemberEtcd().withVolumeSize("2Gi"), 0),
+		volumeChangeCase("restart-to-grow-on-node", expandAtNextMount, five, five.withVolumeSize("2Gi"),
+			5).withCommand((*testSimulator).prepareRestartToExpand),
+		replaceAllCase("replace-all-nodes", five),
 	)
 }

@@ -8,258 +8,276 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// kind is a command under test, with its initial state and its target topology.
-type kind struct {
-	name     string
-	prepared func(*fleet)
-	wanted   wanted
-	// command prepares both the run that crashes and the re-run. If nil, they apply the target.
-	command func(f *fleet, id string) *command
-	// after is an optional event that convergence depends on, such as the recovery of a region.
-	after func(*fleet)
-	// end checks the final state. If nil, the deployment must have converged to the target.
-	end func(*fleet)
+// commandCase is a command under test, with its initial state and its target topology.
+type commandCase struct {
+	name   string
+	setup  func(*testSimulator)
+	target testTopology
+	// newRun prepares both the run that crashes and the re-run. If nil, they apply the target.
+	newRun func(f *testSimulator, id string) *preparedRun
+	// afterRun is an optional event that convergence depends on, such as the recovery of a region.
+	afterRun func(*testSimulator)
+	// verify checks the final state. If nil, the deployment must have converged to the target.
+	verify func(*testSimulator)
 }
 
-func (k kind) begins(f *fleet, id string) *command {
+func (k commandCase) prepareRun(f *testSimulator, id string) *preparedRun {
 	f.t.Helper()
-	if k.command != nil {
-		return k.command(f, id)
+	if k.newRun != nil {
+		return k.newRun(f, id)
 	}
-	return f.prepare(k.wanted, id)
+	return f.prepareApply(k.target, id)
 }
 
-func (k kind) ends(f *fleet) {
+func (k commandCase) assertFinalState(f *testSimulator) {
 	f.t.Helper()
-	if k.end != nil {
-		k.end(f)
+	if k.verify != nil {
+		k.verify(f)
 		return
 	}
-	f.settled(k.wanted)
+	f.assertConverged(k.target)
 }
 
-// kinds use the smallest deployments that tolerate the loss of a region, to limit the number of crash points.
-func kinds() []kind {
-	small := func(image string) wanted {
-		w := want(image)
+// applyCases use the smallest deployments that tolerate the loss of a region, to limit the number of crash points.
+func applyCases() []commandCase {
+	small := func(image string) testTopology {
+		w := cockroachTopology(image)
 		w.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
 		return w
 	}
-	bigger := small(imageOne)
+	bigger := small(imageV1)
 	bigger.replicas = map[string]int{"east": 3, "west": 2, "north": 2}
-	one := func(f *fleet) { f.mustApply(small(imageOne), "install") }
-	bare, bareBigger := withoutLooks(small(imageOne)), withoutLooks(bigger)
-	return []kind{
-		{name: "install", prepared: func(*fleet) {}, wanted: small(imageOne)},
-		{name: "install-inside", prepared: func(*fleet) {}, wanted: wantInside(imageOne)},
-		{name: "update", prepared: one, wanted: small(imageTwo)},
-		{name: "scale-out", prepared: one, wanted: bigger},
-		{name: "scale-out-bare", prepared: func(f *fleet) { f.mustApply(bare, "install") }, wanted: bareBigger},
-		{name: "static-install", prepared: func(*fleet) {}, wanted: wantEtcd(etcdOne)},
-		{name: "handover", prepared: func(f *fleet) { installedEtcd(f, nil, "west/bank-0") }, wanted: wantEtcd(etcdTwo)},
-		{name: "restart", prepared: func(f *fleet) { one(f); f.deletes("east", "west") }, wanted: small(imageOne)},
-		{name: "restart-static", prepared: func(f *fleet) {
-			installedEtcd(f, nil, "")
-			f.deletes("east", "west")
-		}, wanted: wantEtcd(etcdOne)},
-		{name: "recovery", prepared: func(f *fleet) { one(f); _ = f.apply(small(imageBad), "bad") }, wanted: small(imageThree)},
+	one := func(f *testSimulator) { f.mustApply(small(imageV1), "install") }
+	unchecked, uncheckedBigger := withoutHealthChecks(small(imageV1)), withoutHealthChecks(bigger)
+	return []commandCase{
+		{name: "install", setup: func(*testSimulator) {}, target: small(imageV1)},
+		{name: "install-inside", setup: func(*testSimulator) {}, target: cockroachWithInClusterDNS(imageV1)},
+		{name: "update", setup: one, target: small(imageV2)},
+		{name: "scale-out", setup: one, target: bigger},
+		{name: "scale-out-bare", setup: func(f *testSimulator) { f.mustApply(unchecked, "install") }, target: uncheckedBigger},
+		{name: "static-install", setup: func(*testSimulator) {}, target: etcdTopology(etcdImageV1)},
+		{name: "handover", setup: func(f *testSimulator) { installEtcd(f, nil, "west/bank-0") }, target: etcdTopology(etcdImageV2)},
+		{name: "restart", setup: func(f *testSimulator) { one(f); f.deleteStatefulSetsAndWait("east", "west") }, target: small(imageV1)},
+		{name: "restart-static", setup: func(f *testSimulator) {
+			installEtcd(f, nil, "")
+			f.deleteStatefulSetsAndWait("east", "west")
+		}, target: etcdTopology(etcdImageV1)},
+		{name: "recovery", setup: func(f *testSimulator) { one(f); _ = f.runApply(small(imageBroken), "bad") }, target: small(imageV3)},
 	}
 }
 
-// moreKinds are rollbacks, and runs while a whole region or only its API server is unreachable.
-func moreKinds() []kind {
-	one, two := want(imageOne), want(imageTwo)
+// rollbackAndOutageCases are rollbacks, and runs while a whole region or only its API server is unreachable.
+func rollbackAndOutageCases() []commandCase {
+	one, two := cockroachTopology(imageV1), cockroachTopology(imageV2)
 	one.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
 	two.replicas = one.replicas
 	bad, bigger := two, one
-	bad.image = imageBad
+	bad.image = imageBroken
 	bigger.replicas = map[string]int{"east": 3, "west": 3, "north": 1}
-	former, newer := inFive("etcd:v3.6.1"), inFive("etcd:v3.6.2")
-	returns := func(w wanted) func(*fleet) { return func(f *fleet) { f.returns("north", w) } }
-	return []kind{
-		{name: "rollback", wanted: one, prepared: func(f *fleet) {
+	previous, newer := fiveMemberStaticEtcd("etcd:v3.6.1"), fiveMemberStaticEtcd("etcd:v3.6.2")
+	recoverNorth := func(w testTopology) func(*testSimulator) {
+		return func(f *testSimulator) { f.recoverRegionAndApply("north", w) }
+	}
+	return []commandCase{
+		{name: "rollback", target: one, setup: func(f *testSimulator) {
 			f.mustApply(one, "install")
 			f.mustApply(two, "upgrade")
-		}, command: func(f *fleet, id string) *command {
-			return f.rollback(two, "", id)
+		}, newRun: func(f *testSimulator, id string) *preparedRun {
+			return f.prepareRollback(two, "", id)
 		}},
-		{name: "rollback-of-a-failure", wanted: one, prepared: func(f *fleet) {
+		{name: "rollback-of-a-failure", target: one, setup: func(f *testSimulator) {
 			f.mustApply(one, "install")
-			_ = f.apply(bad, "upgrade")
-		}, command: func(f *fleet, id string) *command {
-			return f.rollback(bad, "", id)
+			_ = f.runApply(bad, "upgrade")
+		}, newRun: func(f *testSimulator, id string) *preparedRun {
+			return f.prepareRollback(bad, "", id)
 		}},
-		{name: "update-without-a-region", wanted: newer, prepared: func(f *fleet) {
-			f.mustApply(former, "install")
-			f.lose("north", true)
-		}, after: returns(newer)},
-		{name: "scale-out-without-a-region", wanted: bigger, prepared: func(f *fleet) {
+		{name: "update-without-a-region", target: newer, setup: func(f *testSimulator) {
+			f.mustApply(previous, "install")
+			f.setRegionLost("north", true)
+		}, afterRun: recoverNorth(newer)},
+		{name: "scale-out-without-a-region", target: bigger, setup: func(f *testSimulator) {
 			f.mustApply(one, "install")
-			f.do(func() { f.silence("north", true) })
-		}, after: returns(bigger)},
-		{name: "rollback-without-a-region", wanted: former, prepared: func(f *fleet) {
-			f.mustApply(former, "install")
+			f.mutateLocked(func() { f.setUnreachable("north", true) })
+		}, afterRun: recoverNorth(bigger)},
+		{name: "rollback-without-a-region", target: previous, setup: func(f *testSimulator) {
+			f.mustApply(previous, "install")
 			f.mustApply(newer, "upgrade")
-			f.lose("north", true)
-		}, command: func(f *fleet, id string) *command {
-			return f.rollback(newer, "", id)
-		}, after: returns(former)},
+			f.setRegionLost("north", true)
+		}, newRun: func(f *testSimulator, id string) *preparedRun {
+			return f.prepareRollback(newer, "", id)
+		}, afterRun: recoverNorth(previous)},
 	}
 }
 
-// otherKinds cover drills, volume deletion, quota increases, certificate rotation, evacuation, restart and destroy.
-func otherKinds() []kind {
-	out := append(append(drillKinds(), discardKinds()...), quotaKinds()...)
-	secure, plain := map[string]wanted{"": secured(inFives(imageOne))}, map[string]wanted{"": inFives(imageOne)}
-	if thorough() {
-		secure["-static"], plain["-static"] = secured(wantEtcd(etcdOne)), inFive(etcdOne)
+// maintenanceCases cover drills, volume deletion, quota increases, certificate rotation, evacuation, restart and destroy.
+func maintenanceCases() []commandCase {
+	out := append(append(drillCases(), volumeDeletionCases()...), quotaIncreaseCases()...)
+	secure, plain := map[string]testTopology{"": withBuiltinTLS(fiveNodeCockroachAt(imageV1))},
+		map[string]testTopology{"": fiveNodeCockroachAt(imageV1)}
+	if isExhaustiveMode() {
+		secure["-static"], plain["-static"] = withBuiltinTLS(etcdTopology(etcdImageV1)), fiveMemberStaticEtcd(etcdImageV1)
 	}
 	for name, w := range secure {
-		installed := func(f *fleet) { f.mustApply(w, "install") }
-		replaces := func(f *fleet) { installed(f); f.must(f.rotates(w, "begins", planner.RotateAuthority)) }
-		done := func(f *fleet) { f.rotated(w) }
-		rotates := func(rotation planner.Rotation) func(*fleet, string) *command {
-			return func(f *fleet, id string) *command { return f.rotates(w, id, rotation) }
+		installed := func(f *testSimulator) { f.mustApply(w, "install") }
+		startCARotation := func(f *testSimulator) {
+			installed(f)
+			f.mustRun(f.prepareRotationOrNoop(w, "begins", planner.RotateCA))
+		}
+		done := func(f *testSimulator) { f.assertRotationComplete(w) }
+		rotateCommand := func(rotation planner.Rotation) func(*testSimulator, string) *preparedRun {
+			return func(f *testSimulator, id string) *preparedRun { return f.prepareRotationOrNoop(w, id, rotation) }
 		}
 		out = append(out,
-			kind{name: "rotate" + name, wanted: w, prepared: installed, end: done, command: rotates(planner.RotateCertificates)},
-			kind{name: "rotate-ca" + name, wanted: w, prepared: installed, end: done, command: rotates(planner.RotateAuthority)},
-			kind{
-				name: "rotate-finish" + name, wanted: w, prepared: replaces, command: rotates(planner.RotateFinish), end: (*fleet).replaced,
+			commandCase{name: "rotate" + name, target: w, setup: installed, verify: done,
+				newRun: rotateCommand(planner.RotateCertificates)},
+			commandCase{name: "rotate-ca" + name, target: w, setup: installed, verify: done, newRun: rotateCommand(planner.RotateCA)},
+			commandCase{
+				name: "rotate-finish" + name, target: w, setup: startCARotation, newRun: rotateCommand(planner.RotateFinish),
+				verify: (*testSimulator).assertCARotated,
 			},
 		)
 	}
 	for name, w := range plain {
-		installed := func(f *fleet) { f.mustApply(w, "install") }
-		gone := func(f *fleet) { f.gone(w, "east"); f.must(f.restore(w, "r-east", "back")); f.settled(w) }
+		installed := func(f *testSimulator) { f.mustApply(w, "install") }
+		verifyEvacuated := func(f *testSimulator) {
+			f.assertEvacuated(w, "east")
+			f.mustRun(f.prepareRestore(w, "r-east", "back"))
+			f.assertConverged(w)
+		}
 		out = append(out,
-			kind{name: "evacuate" + name, wanted: w, prepared: installed, end: gone, command: func(f *fleet, id string) *command {
-				return f.evacuate(w, "r-east", id)
+			commandCase{name: "evacuate" + name, target: w, setup: installed, verify: verifyEvacuated, newRun: func(f *testSimulator,
+				id string) *preparedRun {
+				return f.prepareEvacuate(w, "r-east", id)
 			}},
-			kind{name: "restore" + name, wanted: w, prepared: func(f *fleet) {
+			commandCase{name: "restore" + name, target: w, setup: func(f *testSimulator) {
 				installed(f)
-				f.must(f.evacuate(w, "r-east", "away"))
-			}, command: func(f *fleet, id string) *command {
-				return f.restore(w, "r-east", id)
+				f.mustRun(f.prepareEvacuate(w, "r-east", "away"))
+			}, newRun: func(f *testSimulator, id string) *preparedRun {
+				return f.prepareRestore(w, "r-east", id)
 			}},
-			restartKind(name, w),
-			kind{name: "destroy" + name, wanted: w, prepared: installed, end: func(f *fleet) {
-				f.destroyed(w, false)
-			}, command: func(f *fleet, id string) *command {
-				return f.destroy(w, id, false)
+			restartCase(name, w),
+			commandCase{name: "destroy" + name, target: w, setup: installed, verify: func(f *testSimulator) {
+				f.assertDestroyed(w, false)
+			}, newRun: func(f *testSimulator, id string) *preparedRun {
+				return f.prepareDestroy(w, id, false)
 			}},
-			kind{name: "destroy-data" + name, wanted: w, prepared: installed, end: func(f *fleet) {
-				f.destroyed(w, true)
-			}, command: func(f *fleet, id string) *command {
-				return f.destroy(w, id, true)
+			commandCase{name: "destroy-data" + name, target: w, setup: installed, verify: func(f *testSimulator) {
+				f.assertDestroyed(w, true)
+			}, newRun: func(f *testSimulator, id string) *preparedRun {
+				return f.prepareDestroy(w, id, true)
 			}},
 		)
 	}
 	return out
 }
 
-// restartKind is `quorate restart`. Each replica restarts once, wherever the run crashes.
-func restartKind(name string, w wanted) kind {
-	before := map[*fleet]map[regions.ReplicaID]string{}
+// restartCase is `quorate restart`. Each replica restarts once, wherever the run crashes.
+func restartCase(name string, w testTopology) commandCase {
+	before := map[*testSimulator]map[regions.ReplicaID]string{}
 	var mu sync.Mutex
-	return kind{name: "restart-asked" + name, wanted: w, prepared: func(f *fleet) {
+	return commandCase{name: "restart-asked" + name, target: w, setup: func(f *testSimulator) {
 		f.mustApply(w, "install")
-		uids, _ := f.pods()
+		uids, _ := f.podUIDsAndRevisions()
 		mu.Lock()
 		defer mu.Unlock()
 		before[f] = uids
-	}, end: func(f *fleet) {
+	}, verify: func(f *testSimulator) {
 		mu.Lock()
 		uids := before[f]
 		delete(before, f)
 		mu.Unlock()
-		f.once(uids)
-		f.settled(w)
-	}, command: func(f *fleet, id string) *command {
-		return f.restart(w, "", id)
+		f.assertRestartCompleted(uids)
+		f.assertConverged(w)
+	}, newRun: func(f *testSimulator, id string) *preparedRun {
+		return f.prepareRestart(w, "", id)
 	}}
 }
 
-// inFives returns the smallest CockroachDB topology (2+2+1) that tolerates the loss of a region.
-func inFives(image string) wanted {
-	w := want(image)
+// fiveNodeCockroachAt returns the smallest CockroachDB topology (2+2+1) that tolerates the loss of a region.
+func fiveNodeCockroachAt(image string) testTopology {
+	w := cockroachTopology(image)
 	w.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
 	return w
 }
 
-// rotates prepares `quorate certs rotate`, or an empty plan if the crashed run had already finished.
-func (f *fleet) rotates(w wanted, id string, rotation planner.Rotation) *command {
+// prepareRotationOrNoop prepares `quorate certs rotate`, or an empty plan if the crashed run had already finished.
+func (f *testSimulator) prepareRotationOrNoop(w testTopology, id string, rotation planner.Rotation) *preparedRun {
 	f.t.Helper()
-	in := f.rotation(w, id, "")
-	refused := planner.RefuseRotation(in, rotation)
+	in := f.rotationInput(w, id, "")
+	refused := planner.CheckRotation(in, rotation)
 	if refused == nil {
-		return f.rotate(w, id, rotation)
+		return f.prepareRotation(w, id, rotation)
 	}
 	if id != "again" || !refused.Empty() {
-		f.t.Errorf("%s is refused: %+v\n%s", rotation, refused.Refusals, f.tail())
+		f.t.Errorf("%s is refused: %+v\n%s", rotation, refused.Refusals, f.logTail())
 	}
-	return f.command(in, &planner.Plan{}, id)
+	return f.preparePlan(in, &planner.Plan{}, id)
 }
 
-// rotated checks that the plan is empty and that all replicas trust each other.
-func (f *fleet) rotated(w wanted) {
+// assertRotationComplete checks that the plan is empty and that all replicas trust each other.
+func (f *testSimulator) assertRotationComplete(w testTopology) {
 	f.t.Helper()
-	if plan := planner.Build(f.rotation(w, "later", "")); !plan.Empty() {
-		f.t.Errorf("steps remain: %+v\n%s", plan.Steps, f.tail())
+	if plan := planner.Build(f.rotationInput(w, "later", "")); !plan.Empty() {
+		f.t.Errorf("steps remain: %+v\n%s", plan.Steps, f.logTail())
 	}
-	f.trusted("the last one")
-	f.recordsTrust()
+	f.checkClustersTrusted("the last one")
+	f.assertTrustBundleRecorded()
 }
 
-// destroyed checks that nothing remains but the PVCs, unless the data was deleted too, and that an apply restores the database from them.
-func (f *fleet) destroyed(w wanted, data bool) {
+// assertDestroyed checks that nothing remains but the PVCs, unless the data was deleted too, and that an apply restores the database from
+// them.
+func (f *testSimulator) assertDestroyed(w testTopology, deleteData bool) {
 	f.t.Helper()
-	pods, claims, records, objects := f.left()
-	if kept := map[bool]int{false: 5}[data]; pods+len(objects) > 0 || claims != kept || data && records > 0 {
-		f.t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
+	pods, pvcs, states, objects := f.countRemainingResources()
+	if retained := map[bool]int{false: 5}[deleteData]; pods+len(objects) > 0 || pvcs != retained || deleteData && states > 0 {
+		f.t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, pvcs, states, objects)
 	}
-	if !data {
+	if !deleteData {
 		f.mustApply(w, "back")
-		f.settled(w)
+		f.assertConverged(w)
 	}
 }
 
-// drillKinds are drills. A drill requires a healthy deployment, so after a crash the re-run first restores the region and applies.
-func drillKinds() []kind {
-	w := inFives(imageOne)
+// drillCases are drills. A drill requires a healthy deployment, so after a crash the re-run first restores the region and applies.
+func drillCases() []commandCase {
+	w := fiveNodeCockroachAt(imageV1)
 	w.soak = "1m"
-	drill := func(prepare func(*fleet, string) *command) func(*fleet, string) *command {
-		return func(f *fleet, id string) *command {
+	drill := func(prepare func(*testSimulator, string) *preparedRun) func(*testSimulator, string) *preparedRun {
+		return func(f *testSimulator, id string) *preparedRun {
 			if id == "again" {
-				time.Sleep(2 * faultPatience)
-				f.must(f.restore(w, "r-east", "back")) // a no-op unless the region was evacuated
-				f.lookedAt(w)
+				time.Sleep(2 * faultTTL)
+				f.mustRun(f.prepareRestore(w, "r-east", "back")) // a no-op unless the region was evacuated
+				f.applyAndAssertHealthChecked(w)
 			}
 			return prepare(f, id)
 		}
 	}
-	installed := func(f *fleet) { f.mustApply(w, "install") }
-	return []kind{
-		{name: "drill", wanted: w, prepared: installed, command: drill(func(f *fleet, id string) *command {
-			in := f.input(w, id)
+	installed := func(f *testSimulator) { f.mustApply(w, "install") }
+	return []commandCase{
+		{name: "drill", target: w, setup: installed, newRun: drill(func(f *testSimulator, id string) *preparedRun {
+			in := f.observeInput(w, id)
 			lost := planner.Drill{
-				What: "region r-east", Fault: planner.FaultStop, Replicas: replicasOf(in, "r-east"), Before: time.Minute,
+				What: "region r-east", Fault: planner.FaultStop, Replicas: replicasInRegion(in, "r-east"), Before: time.Minute,
 				Hold: 5 * time.Minute, After: time.Minute,
 			}
-			return f.command(in, planner.BuildDrill(in, lost), id)
+			return f.preparePlan(in, planner.BuildDrill(in, lost), id)
 		})},
-		{name: "failover", wanted: w, prepared: installed, command: drill(func(f *fleet, id string) *command { return f.failover(w, id) })},
+		{name: "failover", target: w, setup: installed, newRun: drill(func(f *testSimulator,
+			id string) *preparedRun {
+			return f.prepareFailoverDrill(w, id)
+		})},
 	}
 }
 
-// lookedAt applies the unchanged topology. That run must check the health of replicas that a crashed run restarted without verifying
-// them.
-func (f *fleet) lookedAt(w wanted) {
+// applyAndAssertHealthChecked applies the unchanged topology. That run must check the health of replicas that a crashed run restarted
+// without verifying them.
+func (f *testSimulator) applyAndAssertHealthChecked(w testTopology) {
 	f.t.Helper()
 	f.mustApply(w, "look")
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now := "the database is well with " + f.seen.serving(f.Fleet); f.seen.anew(f.Fleet) && f.seen.lasted[now] == 0 {
-		f.t.Errorf("never verified that %s\n%s", now, f.tail())
+	if now := "the database is well with " +
+		f.conditions.describeServingReplicas(f.Simulator); f.conditions.hasRecreatedPod(f.Simulator) && f.conditions.durations[now] == 0 {
+		f.t.Errorf("never verified that %s\n%s", now, f.logTail())
 	}
 }

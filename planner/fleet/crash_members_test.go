@@ -10,24 +10,24 @@ import (
 
 // After a crash before or after any write of a membership change, re-running the command leads to the same members and volumes. Outside
 // exhaustive mode, each case crashes at two kinds of write, which rotate between the cases.
-func TestCrashWhileMembersChange(t *testing.T) {
+func TestCrashDuringMembershipChange(t *testing.T) {
 	t.Parallel()
-	begin := func(f *fleet, k kind) *command { return k.begins(f, "killed") }
-	goOn := func(f *fleet, k kind) { f.must(k.begins(f, "again")) }
-	if thorough() {
-		eachCrash(t, memberKinds(), 1, []fault{crashBefore, crashAfter}, begin, goOn)
+	begin := func(f *testSimulator, k commandCase) *preparedRun { return k.prepareRun(f, "killed") }
+	resume := func(f *testSimulator, k commandCase) { f.mustRun(k.prepareRun(f, "again")) }
+	if isExhaustiveMode() {
+		runCrashTests(t, membershipCases(), 1, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, resume)
 		return
 	}
-	for i, k := range memberKinds() {
+	for i, k := range membershipCases() {
 		t.Run(k.name, func(t *testing.T) {
-			var writes recorder
-			c := crash{kind: k, begin: begin, goOn: goOn}
-			c.run(t, 1, writes.fault)
+			var writes writeRecorder
+			c := crashTest{commandCase: k, prepareFirstRun: begin, resume: resume}
+			c.runWithFault(t, 1, writes.recordWrite)
 			ops := slices.DeleteFunc([]string{"exec", "list", "give-up", "set-rollout", "point-volume", "record"}, func(op string) bool {
 				return !slices.Contains(writes, op)
 			})
 			for turn := i; turn < i+sampling.Size(t, 1, 2); turn++ {
-				if op := ops[turn%len(ops)]; !c.run(t, uint64(turn+1), crashPoint{op, 1}.at(crashAfter)) {
+				if op := ops[turn%len(ops)]; !c.runWithFault(t, uint64(turn+1), crashPoint{op, 1}.injectFault(faultCrashAfterWrite)) {
 					t.Errorf("no run was killed at a write of kind %s", op)
 				}
 			}
@@ -35,79 +35,91 @@ func TestCrashWhileMembersChange(t *testing.T) {
 	}
 }
 
-// change is an apply from one topology to another that retains the given number of PVCs and restarts no replica.
-func change(name string, from, to wanted, kept int) kind {
-	return kind{name: name, wanted: to, prepared: func(f *fleet) { f.mustApply(from, "install") }, end: func(f *fleet) {
-		f.regrouped(to, kept)
-		f.undisturbed()
-	}}
+// membershipChangeCase is an apply from one topology to another that retains the given number of PVCs and restarts no replica.
+func membershipChangeCase(name string, from, to testTopology, retained int) commandCase {
+	return commandCase{name: name, target: to, setup: func(f *testSimulator) { f.mustApply(from, "install") },
+		verify: func(f *testSimulator) {
+			f.assertMembersConverged(to, retained)
+			f.assertNoRestartsExcept()
+		}}
 }
 
-func (k kind) then(more func(*fleet)) kind {
-	first := k.prepared
-	k.prepared = func(f *fleet) { first(f); more(f) }
+func (k commandCase) withExtraSetup(more func(*testSimulator)) commandCase {
+	first := k.setup
+	k.setup = func(f *testSimulator) { first(f); more(f) }
 	return k
 }
 
-// replacing is `quorate replace`. If the crashed run had already finished, the re-run is an apply, so the volume is replaced only once.
-func replacing(name string, w wanted, id regions.ReplicaID, kept int) kind {
-	k := change(name, w, w, kept)
-	k.end = func(f *fleet) { f.regrouped(w, kept); f.undisturbed(id) }
-	k.command = func(f *fleet, run string) *command {
-		ended := false
-		f.look(func() { ended = f.anyMember(isGone)() && f.clusters[id.Cluster].record.MoveOf(id) == nil })
-		if ended {
-			return f.prepare(w, run)
+// replaceCase is `quorate replace`. If the crashed run had already finished, the re-run is an apply, so the volume is replaced only once.
+func replaceCase(name string, w testTopology, id regions.ReplicaID, retained int) commandCase {
+	k := membershipChangeCase(name, w, w, retained)
+	k.verify = func(f *testSimulator) { f.assertMembersConverged(w, retained); f.assertNoRestartsExcept(id) }
+	k.newRun = func(f *testSimulator, run string) *preparedRun {
+		finished := false
+		f.readLocked(func() {
+			finished = f.anyMemberMatches(isRemoved)() && f.clusters[id.Cluster].stateConfigMap.MembershipChangeOf(id) == nil
+		})
+		if finished {
+			return f.prepareApply(w, run)
 		}
-		return f.replace(w, id, run)
+		return f.prepareReplace(w, id, run)
 	}
 	return k
 }
 
-func memberKinds() []kind {
-	three, five, east := threeMembers(), fiveMembers(), bankIn("east", 0)
-	leads := func(id regions.ReplicaID) func(*fleet) {
-		return func(f *fleet) { f.do(func() { f.etcd().lead(id) }) }
+func membershipCases() []commandCase {
+	three, five, east := threeMemberEtcd(), fiveMemberEtcd(), replicaIn("east", 0)
+	makeLeader := func(id regions.ReplicaID) func(*testSimulator) {
+		return func(f *testSimulator) { f.mutateLocked(func() { f.asEtcd().setLeader(id) }) }
 	}
-	out := []kind{
-		{name: "founding", wanted: three, prepared: func(*fleet) {}, end: func(f *fleet) { f.regrouped(three, 0) }},
-		change("three-to-five", three, five, 0),
-		change("five-to-three", five, three, 2).then(leads(bankIn("west", 1))),
-		change("decommission", sevenNodes(), fiveNodes(), 2),
-		replacing("replace-lost", three, east, 0).then(func(f *fleet) { f.losesVolume(east) }),
-		replacing("replace-healthy-node", fiveNodes(), east, 1),
-		change("taken-back", sevenNodes(), sevenNodes(), 0).then(func(f *fleet) {
-			f.killedWhen(f.prepare(fiveNodes(), "fewer"), f.anyMember(isLeaving))
+	out := []commandCase{
+		{name: "founding", target: three, setup: func(*testSimulator) {},
+			verify: func(f *testSimulator) { f.assertMembersConverged(three, 0) }},
+		membershipChangeCase("three-to-five", three, five, 0),
+		membershipChangeCase("five-to-three", five, three, 2).withExtraSetup(makeLeader(replicaIn("west", 1))),
+		membershipChangeCase("decommission", sevenNodeCockroach(), fiveNodeCockroach(), 2),
+		replaceCase("replace-lost", three, east, 0).withExtraSetup(func(f *testSimulator) { f.loseVolume(east) }),
+		replaceCase("replace-healthy-node", fiveNodeCockroach(), east, 1),
+		membershipChangeCase("taken-back", sevenNodeCockroach(), sevenNodeCockroach(), 0).withExtraSetup(func(f *testSimulator) {
+			f.runAndCrashWhen(f.prepareApply(fiveNodeCockroach(), "fewer"), f.anyMemberMatches(isBeingRemoved))
 		}),
 	}
-	return append(out, rareMemberKinds()...)
+	return append(out, rareMembershipCases()...)
 }
 
-// rareMemberKinds use the same steps as the other membership cases.
-func rareMemberKinds() []kind {
-	three, five, east := threeMembers(), fiveMembers(), bankIn("east", 0)
-	south := three.and(addSouth)
-	back := change("rollback-of-a-scale-out", three, three, 2).then(func(f *fleet) { f.mustApply(five, "more") })
-	back.command = func(f *fleet, id string) *command { return f.rollback(five, "", id) }
-	becomes := change("static-to-dynamic", wantEtcd(etcdOne), three, 0)
-	becomes.end = func(f *fleet) { f.regrouped(three, 0) }
-	rebuilt := change("rebuilt", five, five, 0).then(func(f *fleet) { f.rebuild("east", "second") })
-	rebuilt.command = func(f *fleet, id string) *command { return f.says(five, id, "east") }
-	rebuilt.after = func(f *fleet) { f.replaceAll(five, "replace", east, bankIn("east", 1)); f.mustApply(five, "rest") }
-	return []kind{
-		back, becomes, rebuilt,
-		change("region-added", three, south, 0),
-		replacing("replace-healthy", five, east, 1).then(func(f *fleet) { f.do(func() { f.etcd().lead(east) }) }),
-		replacing("replace-emptied", three, east, 1).then(func(f *fleet) { f.wipe(east) }),
-		replacing("replace-corrupt", three, east, 1).then(func(f *fleet) { f.markCorrupt(east) }),
-		replacing("replace-lost-node", fiveNodes(), east, 0).then(func(f *fleet) { f.losesVolume(east) }),
-		replacing("replace-rebuilt", three, east, 0).then(func(f *fleet) {
-			f.rebuild("east", "second")
-			f.must(f.says(three, "said", "east"))
+// rareMembershipCases use the same steps as the other membership cases.
+func rareMembershipCases() []commandCase {
+	three, five, east := threeMemberEtcd(), fiveMemberEtcd(), replicaIn("east", 0)
+	south := three.withEdit(addFourthRegion)
+	rollback := membershipChangeCase("rollback-of-a-scale-out", three, three,
+		2).withExtraSetup(func(f *testSimulator) { f.mustApply(five, "more") })
+	rollback.newRun = func(f *testSimulator, id string) *preparedRun { return f.prepareRollback(five, "", id) }
+	toDynamic := membershipChangeCase("static-to-dynamic", etcdTopology(etcdImageV1), three, 0)
+	toDynamic.verify = func(f *testSimulator) { f.assertMembersConverged(three, 0) }
+	rebuilt := membershipChangeCase("rebuilt", five, five, 0).withExtraSetup(func(f *testSimulator) { f.rebuildCluster("east", "second") })
+	rebuilt.newRun = func(f *testSimulator, id string) *preparedRun {
+		return f.prepareApplyConfirmingRebuilt(five, id, "east")
+	}
+	rebuilt.afterRun = func(f *testSimulator) {
+		f.mustReplaceEach(five, "replace", east, replicaIn("east", 1))
+		f.mustApply(five, "rest")
+	}
+	return []commandCase{
+		rollback, toDynamic, rebuilt,
+		membershipChangeCase("region-added", three, south, 0),
+		replaceCase("replace-healthy", five, east,
+			1).withExtraSetup(func(f *testSimulator) { f.mutateLocked(func() { f.asEtcd().setLeader(east) }) }),
+		replaceCase("replace-emptied", three, east, 1).withExtraSetup(func(f *testSimulator) { f.wipeVolumes(east) }),
+		replaceCase("replace-corrupt", three, east, 1).withExtraSetup(func(f *testSimulator) { f.markCorrupt(east) }),
+		replaceCase("replace-lost-node", fiveNodeCockroach(), east, 0).withExtraSetup(func(f *testSimulator) { f.loseVolume(east) }),
+		replaceCase("replace-rebuilt", three, east, 0).withExtraSetup(func(f *testSimulator) {
+			f.rebuildCluster("east", "second")
+			f.mustRun(f.prepareApplyConfirmingRebuilt(three, "said", "east"))
 		}),
-		change("too-late-to-take-back", five, five, 1).then(func(f *fleet) {
-			f.killedWhen(f.prepare(three, "fewer"), f.anyMember(isGone))
+		membershipChangeCase("too-late-to-take-back", five, five, 1).withExtraSetup(func(f *testSimulator) {
+			f.runAndCrashWhen(f.prepareApply(three, "fewer"), f.anyMemberMatches(isRemoved))
 		}),
-		change("decommission-by-zone", zoned(sevenNodes(), sevenNodes().replicas), zoned(fiveNodes(), fiveNodes().replicas), 2),
+		membershipChangeCase("decommission-by-zone", withStatefulSetPerZone(sevenNodeCockroach(), sevenNodeCockroach().replicas),
+			withStatefulSetPerZone(fiveNodeCockroach(), fiveNodeCockroach().replicas), 2),
 	}
 }

@@ -6,34 +6,36 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// spreadKinds expand a database from one cluster to three regions.
-func spreadKinds() []kind {
-	var out []kind
+// regionExpansionCases expand a database from one cluster to three regions.
+func regionExpansionCases() []commandCase {
+	var out []commandCase
 	for _, name := range []string{"etcd 3 to 1+1+1", "nodes 5 to 3+3+3"} {
-		w := ways()[name]
-		out = append(out, kind{
-			name: name, wanted: w.to, prepared: func(f *fleet) { f.adopts(w.from) }, end: func(f *fleet) { f.spreadOut(w.from, w.to) },
+		w := regionExpansionsByName()[name]
+		out = append(out, commandCase{
+			name: name, target: w.to, setup: func(f *testSimulator) { f.installAdoptedDatabase(w.from) },
+			verify: func(f *testSimulator) { f.assertRegionExpansionComplete(w.from, w.to) },
 		})
 	}
 	return out
 }
 
 // After a crash at any write, a re-run resumes without the journal and restarts no replica twice.
-func TestCrashWhileSpreading(t *testing.T) {
+func TestCrashDuringRegionExpansion(t *testing.T) {
 	t.Parallel()
-	begin := func(f *fleet, k kind) *command { return k.begins(f, "killed") }
-	eachCrash(t, spreadKinds(), 97, []fault{crashBefore, crashAfter}, begin, func(f *fleet, k kind) { f.must(k.begins(f, "again")) })
+	begin := func(f *testSimulator, k commandCase) *preparedRun { return k.prepareRun(f, "killed") }
+	runCrashTests(t, regionExpansionCases(), 97, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin,
+		func(f *testSimulator, k commandCase) { f.mustRun(k.prepareRun(f, "again")) })
 }
 
-func TestSavedCrashWhileSpreading(t *testing.T) {
+func TestSavedPlanCrashDuringRegionExpansion(t *testing.T) {
 	t.Parallel()
-	eachSavedCrash(t, spreadKinds(), 97, []fault{crashAfter}, goOnOnce)
+	runSavedPlanCrashTests(t, regionExpansionCases(), 97, []writeFault{faultCrashAfterWrite}, resumeSavedPlanOnce)
 }
 
-func TestSavedSpreadIsRehearsed(t *testing.T) {
-	both(t, func(f *fleet, w way) {
-		f.adopts(w.from)
-		in := f.input(w.to, "plan")
-		rehearsesMembers(f.t, planner.Save(planner.Build(in), in), in)
+func TestRehearseSavedRegionExpansion(t *testing.T) {
+	forEtcdAndCockroachExpansion(t, func(f *testSimulator, w regionExpansion) {
+		f.installAdoptedDatabase(w.from)
+		in := f.observeInput(w.to, "plan")
+		rehearseAndAssertMembers(f.t, planner.Save(planner.Build(in), in), in)
 	})
 }

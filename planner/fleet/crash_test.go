@@ -12,18 +12,18 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// withoutLooks removes the database health check and the soak, so that a run can check only pod readiness.
-func withoutLooks(w wanted) wanted {
+// withoutHealthChecks removes the database health check and the soak, so that a run can check only pod readiness.
+func withoutHealthChecks(w testTopology) testTopology {
 	w.soak = "0s"
-	w.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
+	w.editProfile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
 	return w
 }
 
-// thorough reports whether to test every crash point and many random histories, as `make soak` does.
-func thorough() bool { return os.Getenv("QUORATE_SEEDS") != "" }
+// isExhaustiveMode reports whether to test every crash point and many random histories, as `make soak` does.
+func isExhaustiveMode() bool { return os.Getenv("QUORATE_SEEDS") != "" }
 
-// figure logs how much a test covered, and appends it to the file named by QUORATE_FIGURES for `make soak`.
-func figure(t *testing.T, format string, args ...any) {
+// logCoverageStat logs how much a test covered, and appends it to the file named by QUORATE_FIGURES for `make soak`.
+func logCoverageStat(t *testing.T, format string, args ...any) {
 	t.Helper()
 	t.Logf(format, args...)
 	name := os.Getenv("QUORATE_FIGURES")
@@ -43,9 +43,9 @@ func figure(t *testing.T, format string, args ...any) {
 	}
 }
 
-// every returns the distance between tested crash points: 1 in exhaustive mode, otherwise sampled.
-func every(sampled int) int {
-	if thorough() {
+// samplingStride returns the distance between tested crash points: 1 in exhaustive mode, otherwise sampled.
+func samplingStride(sampled int) int {
+	if isExhaustiveMode() {
 		return 1
 	}
 	return sampled
@@ -66,31 +66,31 @@ type crashPoint struct {
 	nth int
 }
 
-// at returns a fault hook that injects f at this point.
-func (p crashPoint) at(f fault) func(string, int) fault {
+// injectFault returns a fault hook that injects f at this point.
+func (p crashPoint) injectFault(f writeFault) func(string, int) writeFault {
 	seen := 0
-	return func(op string, _ int) fault {
+	return func(op string, _ int) writeFault {
 		if p.op != "" && op != p.op {
-			return fine
+			return noFault
 		}
 		if seen++; seen == p.nth {
 			return f
 		}
-		return fine
+		return noFault
 	}
 }
 
-// recorder records the kinds of a run's writes, in order.
-type recorder []string
+// writeRecorder records the kinds of a run's writes, in order.
+type writeRecorder []string
 
-func (r *recorder) fault(op string, _ int) fault {
+func (r *writeRecorder) recordWrite(op string, _ int) writeFault {
 	*r = append(*r, op)
-	return fine
+	return noFault
 }
 
-// points returns every write in exhaustive mode. Otherwise it returns one write per stride, plus the first of each kind (the last, for a
-// crash after the write). Lease renewals depend only on time, so one is enough.
-func (r recorder) points(f fault, distance int) []crashPoint {
+// sampleCrashPoints returns every write in exhaustive mode. Otherwise it returns one write per stride, plus the first of each kind (the
+// last, for a crash after the write). Lease renewals depend only on time, so one is enough.
+func (r writeRecorder) sampleCrashPoints(f writeFault, stride int) []crashPoint {
 	var out []crashPoint
 	count, total := map[string]int{}, map[string]int{}
 	for _, op := range r {
@@ -98,11 +98,11 @@ func (r recorder) points(f fault, distance int) []crashPoint {
 	}
 	for i, op := range r {
 		count[op]++
-		end := count[op] == 1
-		if f == crashAfter && op != "renew" {
-			end = count[op] == total[op]
+		isBoundary := count[op] == 1
+		if f == faultCrashAfterWrite && op != "renew" {
+			isBoundary = count[op] == total[op]
 		}
-		if thorough() || end || op != "renew" && i%distance == distance/2 {
+		if isExhaustiveMode() || isBoundary || op != "renew" && i%stride == stride/2 {
 			out = append(out, crashPoint{op, count[op]})
 		}
 	}
@@ -111,41 +111,43 @@ func (r recorder) points(f fault, distance int) []crashPoint {
 
 // After a crash before or after any write, re-running the command leads to the same state.
 func TestCrashAtEveryWrite(t *testing.T) {
-	eachCrash(t, slices.Concat(kinds(), moreKinds(), otherKinds()), 23, []fault{crashBefore, crashAfter}, func(f *fleet, k kind) *command {
-		return k.begins(f, "killed")
+	runCrashTests(t, slices.Concat(applyCases(), rollbackAndOutageCases(), maintenanceCases()), 23, []writeFault{faultCrashBeforeWrite,
+		faultCrashAfterWrite}, func(f *testSimulator, k commandCase) *preparedRun {
+		return k.prepareRun(f, "killed")
 	},
-		func(f *fleet, k kind) {
-			if err := k.begins(f, "again").execute(); err != nil {
-				f.t.Fatalf("after a crash, the run ended with %v\n%s", account(err), f.tail())
+		func(f *testSimulator, k commandCase) {
+			if err := k.prepareRun(f, "again").executePlan(); err != nil {
+				f.t.Fatalf("after a crash, the run ended with %v\n%s", describeRunError(err), f.logTail())
 			}
 		})
 }
 
-// eachCrash crashes each case at its crash points, resumes it and checks the final state.
-func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin func(*fleet, kind) *command, goOn func(*fleet, kind)) {
+// runCrashTests crashes each case at its crash points, resumes it and checks the final state.
+func runCrashTests(t *testing.T, cases []commandCase, stride int, faults []writeFault, begin func(*testSimulator,
+	commandCase) *preparedRun, resume func(*testSimulator, commandCase)) {
 	wide := sampling.Wide(t)
-	for n, k := range kinds {
+	for n, k := range cases {
 		for _, f := range faults {
 			if !wide && f != faults[n%len(faults)] {
 				continue
 			}
 			name := k.name + "/before"
-			if f == crashAfter {
+			if f == faultCrashAfterWrite {
 				name = k.name + "/after"
 			}
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				var writes recorder
-				c := crash{kind: k, begin: begin, goOn: goOn}
-				c.run(t, 1, writes.fault)
-				points := writes.points(f, distance)
+				var writes writeRecorder
+				c := crashTest{commandCase: k, prepareFirstRun: begin, resume: resume}
+				c.runWithFault(t, 1, writes.recordWrite)
+				points := writes.sampleCrashPoints(f, stride)
 				if len(writes) < 20 || len(points) < 5 {
 					t.Errorf("only %d writes and %d crash points", len(writes), len(points))
 				}
 				points = sampling.Subset(t, 1, points)
 				reached := map[string]bool{}
 				for i, point := range points {
-					if c.run(t, uint64(i+1), point.at(f)) {
+					if c.runWithFault(t, uint64(i+1), point.injectFault(f)) {
 						reached[point.op] = true
 					}
 				}
@@ -153,75 +155,76 @@ func eachCrash(t *testing.T, kinds []kind, distance int, faults []fault, begin f
 					if !wide && len(reached) > 0 {
 						break
 					}
-					if !reached[op] && !c.run(t, 1, crashPoint{op, 1}.at(f)) {
+					if !reached[op] && !c.runWithFault(t, 1, crashPoint{op, 1}.injectFault(f)) {
 						t.Errorf("no run was killed at a write of kind %s", op)
 					}
 				}
-				figure(t, "%s: killed at %d of %d writes", t.Name(), len(points), len(writes))
+				logCoverageStat(t, "%s: killed at %d of %d writes", t.Name(), len(points), len(writes))
 			})
 		}
 	}
 }
 
-// crash is a command that crashes, and the way to resume it.
-type crash struct {
-	kind
-	begin func(*fleet, kind) *command
-	goOn  func(*fleet, kind)
-	// usual holds the conditions that an uninterrupted run verifies, and for how long. The crashed run and the re-run together must
+// crashTest is a command that crashes, and the way to resume it.
+type crashTest struct {
+	commandCase
+	prepareFirstRun func(*testSimulator, commandCase) *preparedRun
+	resume          func(*testSimulator, commandCase)
+	// baseline holds the conditions that an uninterrupted run verifies, and for how long. The crashed run and the re-run together must
 	// verify the same.
-	usual map[string]time.Duration
+	baseline map[string]time.Duration
 }
 
-// run runs the command with a fault hook. If the run crashes, it resumes it and checks the final state. It returns false if the run
-// finished before the fault.
-func (c *crash) run(t *testing.T, seed uint64, f func(string, int) fault) (reached bool) {
+// runWithFault runs the command with a fault hook. If the run crashes, it resumes it and checks the final state. It returns false if the
+// run finished before the fault.
+func (c *crashTest) runWithFault(t *testing.T, seed uint64, f func(string, int) writeFault) (reached bool) {
 	t.Helper()
-	opts := defaults()
+	opts := defaultOptions()
 	opts.seed = seed
-	opts.gateOff = seed%2 == 0
-	opts.nameLag = 2 * opts.nameLag
-	simulate(t, opts, func(world *fleet) {
-		c.prepared(world)
-		seen := world.looks()
-		killed := c.begin(world, c.kind)
+	opts.maxUnavailableGateOff = seed%2 == 0
+	opts.dnsLag = 2 * opts.dnsLag
+	runSimulation(t, opts, func(sim *testSimulator) {
+		c.setup(sim)
+		seen := sim.recordConditions()
+		killed := c.prepareFirstRun(sim, c.commandCase)
 		killed.fault = f
-		err := killed.execute()
-		if reached = killed.dead; !reached {
+		err := killed.executePlan()
+		if reached = killed.crashed; !reached {
 			if err != nil {
-				t.Errorf("without a crash, the run ended with %v", account(err))
+				t.Errorf("without a crash, the run ended with %v", describeRunError(err))
 			}
-			if c.usual == nil {
-				c.usual = seen.lasted
+			if c.baseline == nil {
+				c.baseline = seen.durations
 			}
 			return
 		}
-		world.diedHere = seed%3 != 0
-		c.goOn(world, c.kind)
-		if unseen := seen.unseen(c.usual); len(unseen) > 0 {
-			t.Errorf("killed after %d writes, never verified that %s\n%s", killed.writes, strings.Join(unseen, ";\n"+
-				"  or that "), world.tail())
+		sim.takeOverLeases = seed%3 != 0
+		c.resume(sim, c.commandCase)
+		if missing := seen.missingConditions(c.baseline); len(missing) > 0 {
+			t.Errorf("killed after %d writes, never verified that %s\n%s", killed.writes, strings.Join(missing, ";\n"+
+				"  or that "), sim.logTail())
 		}
-		world.do(func() { world.seen = nil; world.owesNothing() })
-		if c.after != nil {
-			c.after(world)
+		sim.mutateLocked(func() { sim.conditions = nil; sim.assertNoPendingHealthCheck() })
+		if c.afterRun != nil {
+			c.afterRun(sim)
 		}
-		c.ends(world)
+		c.assertFinalState(sim)
 	})
 	return reached
 }
 
-// owesNothing checks that no reachable cluster with replicas still records them as unverified, if the profile has a health check. The
-// caller must hold the mutex.
-func (f *fleet) owesNothing() {
+// assertNoPendingHealthCheck checks that no reachable cluster with replicas still records them as unverified, if the profile has a health
+// check. The caller must hold the mutex.
+func (f *testSimulator) assertNoPendingHealthCheck() {
 	f.t.Helper()
-	if !f.hasGate {
+	if !f.hasHealthCheck {
 		return
 	}
-	for _, name := range f.names() {
-		if c := f.clusters[name]; !c.silent && len(c.pods) > 0 && c.record.Database.Unverified+c.record.Trust.Unproven != "" {
-			f.t.Errorf("%s still records its replicas as unverified since run %s%s\n%s", name, c.record.Database.Unverified,
-				c.record.Trust.Unproven, f.tail())
+	for _, name := range f.clusterNames() {
+		if c := f.clusters[name]; !c.apiUnreachable && len(c.pods) > 0 && c.stateConfigMap.Database.Unverified+
+			c.stateConfigMap.Trust.Unproven != "" {
+			f.t.Errorf("%s still records its replicas as unverified since run %s%s\n%s", name, c.stateConfigMap.Database.Unverified,
+				c.stateConfigMap.Trust.Unproven, f.logTail())
 		}
 	}
 }

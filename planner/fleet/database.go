@@ -10,38 +10,38 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// database is the state that all simulated databases share: one database across all clusters, stored on the replicas' volumes.
-type database struct {
-	*Fleet
-	id          string // the database's own cluster ID
-	initialised bool
-	inits       int
-	members     map[regions.ReplicaID]*member
-	roll        roll                       // empty for a database without member IDs
-	destroyed   bool                       // a run has deleted some of its volumes
-	published   map[string]string          // name → address
-	refused     map[regions.ReplicaID]bool // replicas in which exec fails
-	cut         map[regions.ReplicaID]bool // ready replicas that no other member can reach
+// databaseState is the state that all simulated databases share: one database across all clusters, stored on the replicas' volumes.
+type databaseState struct {
+	*Simulator
+	id              string // the database's own cluster ID
+	initialised     bool
+	initCount       int
+	replicaStatuses map[regions.ReplicaID]*replicaStatus
+	members         databaseMembers            // empty for a database without member IDs
+	destroyed       bool                       // a run has deleted some of its volumes
+	dnsRecords      map[string]string          // name → address
+	execDenied      map[regions.ReplicaID]bool // replicas in which exec fails
+	partitioned     map[regions.ReplicaID]bool // ready replicas that no other member can reach
 }
 
-// member is the database's view of one replica.
-type member struct {
-	up       bool
-	emptied  bool // it lost its volume and has not been re-replicated yet
-	troubles []trouble
+// replicaStatus is the database's view of one replica.
+type replicaStatus struct {
+	up               bool
+	dataLost         bool // it lost its volume and has not been re-replicated yet
+	underReplication []timeInterval
 }
 
-// trouble is open-ended while to is zero.
-type trouble struct{ from, to time.Time }
+// timeInterval is open-ended while to is zero.
+type timeInterval struct{ from, to time.Time }
 
-// figuresAge is the maximum age of the metrics that a database reports about its members.
-const figuresAge = 10 * time.Second
+// metricsLag is the maximum age of the metrics that a database reports about its members.
+const metricsLag = 10 * time.Second
 
-// underReplicated returns the replicas that caused ranges to be under-replicated at a given time.
-func (d *database) underReplicated(at time.Time) []regions.ReplicaID {
+// underReplicatingAt returns the replicas that caused ranges to be under-replicated at a given time.
+func (d *databaseState) underReplicatingAt(at time.Time) []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for id, m := range d.members {
-		if slices.ContainsFunc(m.troubles, func(t trouble) bool {
+	for id, m := range d.replicaStatuses {
+		if slices.ContainsFunc(m.underReplication, func(t timeInterval) bool {
 			return !at.Before(t.from) && (t.to.IsZero() || at.Before(t.to))
 		}) {
 			out = append(out, id)
@@ -50,9 +50,9 @@ func (d *database) underReplicated(at time.Time) []regions.ReplicaID {
 	return out
 }
 
-func (d *database) upCount() int {
+func (d *databaseState) countUpReplicas() int {
 	n := 0
-	for _, m := range d.members {
+	for _, m := range d.replicaStatuses {
 		if m.up {
 			n++
 		}
@@ -60,18 +60,18 @@ func (d *database) upCount() int {
 	return n
 }
 
-// upIDs returns the topology's replicas first, in its order.
-func (d *database) upIDs() []regions.ReplicaID {
+// upReplicas returns the topology's replicas first, in its order.
+func (d *databaseState) upReplicas() []regions.ReplicaID {
 	var out, others []regions.ReplicaID
 	for _, r := range d.topology.Replicas() {
-		if m := d.members[r.ID]; m != nil && m.up {
+		if m := d.replicaStatuses[r.ID]; m != nil && m.up {
 			out = append(out, r.ID)
 		}
 	}
-	if len(out) == d.upCount() {
+	if len(out) == d.countUpReplicas() {
 		return out
 	}
-	for id, m := range d.members {
+	for id, m := range d.replicaStatuses {
 		if m.up && !slices.Contains(out, id) {
 			others = append(others, id)
 		}
@@ -80,59 +80,59 @@ func (d *database) upIDs() []regions.ReplicaID {
 	return append(out, others...)
 }
 
-// reached returns the replicas that are up and not partitioned.
-func (d *database) reached() []regions.ReplicaID {
-	return slices.DeleteFunc(d.upIDs(), func(id regions.ReplicaID) bool { return d.cut[id] })
+// reachableReplicas returns the replicas that are up and not partitioned.
+func (d *databaseState) reachableReplicas() []regions.ReplicaID {
+	return slices.DeleteFunc(d.upReplicas(), func(id regions.ReplicaID) bool { return d.partitioned[id] })
 }
 
-// lacks returns what a drill blocks a replica from reaching.
-func (d *database) lacks(id regions.ReplicaID) planner.Fault {
-	if failure := d.clusters[id.Cluster].failure; failure != nil {
-		return failure.lacks
+// blockedDependency returns what a drill blocks a replica from reaching.
+func (d *databaseState) blockedDependency(id regions.ReplicaID) planner.Fault {
+	if failure := d.clusters[id.Cluster].drillFault; failure != nil {
+		return failure.blocked
 	}
 	return ""
 }
 
-// reaches reports whether a command in a replica can connect to its cluster's API server, if it names that, or else to a replica in
+// canConnect reports whether a command in a replica can connect to its cluster's API server, if it names that, or else to a replica in
 // another region.
-func (d *database) reaches(id regions.ReplicaID, argv []string) bool {
+func (d *databaseState) canConnect(id regions.ReplicaID, argv []string) bool {
 	if strings.Contains(strings.Join(argv, " "), "kubernetes.default.svc") {
-		return d.lacks(id) != planner.FaultAPI
+		return d.blockedDependency(id) != planner.FaultAPI
 	}
-	failure := d.clusters[id.Cluster].failure
-	return failure == nil || !slices.Contains(failure.cut, id)
+	failure := d.clusters[id.Cluster].drillFault
+	return failure == nil || !slices.Contains(failure.partitioned, id)
 }
 
-func (d *database) initialise(id regions.ReplicaID) {
-	d.inits++
+func (d *databaseState) initialiseDatabase(id regions.ReplicaID) {
+	d.initCount++
 	d.initialised = true
 	d.logf("initialised in %s", id)
-	if d.inits > 1 {
-		d.violation("the database was initialised %d times", d.inits)
+	if d.initCount > 1 {
+		d.reportViolation("the database was initialised %d times", d.initCount)
 	}
 	for _, r := range d.topology.Replicas() {
 		c := d.clusters[r.ID.Cluster]
 		p := c.pods[r.ID.Pod()]
-		if p != nil && p.terminating && d.since(p.taken) <= 3*maxLatency {
+		if p != nil && p.terminating && d.since(p.manuallyDeletedAt) <= 3*maxRequestLatency {
 			continue // deleted while the command was in flight, which a run cannot know
 		}
 		if p == nil || p.phase != "Running" || p.terminating {
-			d.violation("the database was initialised while %s was not running", r.ID)
+			d.reportViolation("the database was initialised while %s was not running", r.ID)
 			continue
 		}
-		if d.published[p.name()] != p.ip {
-			d.violation("the database was initialised while %s had no DNS record", r.ID)
+		if d.dnsRecords[p.dnsName()] != p.ip {
+			d.reportViolation("the database was initialised while %s had no DNS record", r.ID)
 		}
 	}
-	for _, name := range d.names() {
+	for _, name := range d.clusterNames() {
 		for _, p := range d.clusters[name].sortedPods() {
 			if p.phase == "Running" && p.waiting == "" {
-				p.becomeReady()
+				p.scheduleReadinessProbe()
 			}
 		}
 	}
 }
 
-func timedOut() rollout.ExecResult {
+func timeoutResult() rollout.ExecResult {
 	return rollout.ExecResult{Stderr: "Error: context deadline exceeded", ExitCode: 1}
 }

@@ -10,30 +10,30 @@ import (
 )
 
 // If a fake is registered under a name that is not a profile, its database is silently simulated as generic.
-func TestDatabasesHaveProfiles(t *testing.T) {
+func TestFakeDatabasesHaveProfiles(t *testing.T) {
 	t.Parallel()
-	for name := range databases() {
+	for name := range fakeDatabaseFactories() {
 		_, err := kustomize.LoadProfile(name)
 		assert.NilError(t, err)
 	}
 }
 
-// etcd returns the simulated database, or nil if it is not etcd.
-func (f *fleet) etcd() *etcd {
-	played, _ := f.played.(*etcd)
-	return played
+// asEtcd returns the simulated database, or nil if it is not etcd.
+func (f *testSimulator) asEtcd() *fakeEtcd {
+	db, _ := f.fakeDB.(*fakeEtcd)
+	return db
 }
 
-// cockroachDB returns the simulated database, or nil if it is not CockroachDB.
-func (f *fleet) cockroachDB() *cockroachDB {
-	played, _ := f.played.(*cockroachDB)
-	return played
+// asCockroachDB returns the simulated database, or nil if it is not CockroachDB.
+func (f *testSimulator) asCockroachDB() *fakeCockroachDB {
+	db, _ := f.fakeDB.(*fakeCockroachDB)
+	return db
 }
 
-// leader returns the zero value if there is no leader.
-func (f *fleet) leader() regions.ReplicaID {
-	if played := f.etcd(); played != nil {
-		return played.leader
+// currentLeader returns the zero value if there is no leader.
+func (f *testSimulator) currentLeader() regions.ReplicaID {
+	if db := f.asEtcd(); db != nil {
+		return db.leader
 	}
 	return regions.ReplicaID{}
 }

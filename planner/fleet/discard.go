@@ -7,37 +7,39 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// reclaimTime is how long the provisioner takes to delete a PV whose PVC is gone.
-const reclaimTime = 5 * time.Second
+// pvReclaimDelay is how long the provisioner takes to delete a PV whose PVC is gone.
+const pvReclaimDelay = 5 * time.Second
 
-// disposalPort deletes retained volumes with the same sequence of writes as on a real cluster.
-type disposalPort struct{ *run }
+// discardPort deletes retained volumes with the same sequence of writes as on a real cluster.
+type discardPort struct{ *simulatedRun }
 
-func (p disposalPort) Discard(ctx context.Context, cluster string, disk regions.GivenUp) (remains regions.Remains, err error) {
+func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (remains regions.DeletionRemnants,
+	err error) {
 	c := p.clusters[cluster]
-	var retained, claimed bool
-	p.do(func() {
-		v := volumeOf(c, disk)
-		retained, claimed = v != nil && v.former != "" && (v.reclaim != v.former || v.claimUID != disk.UID), claimOf(c, disk) != nil
-		retained = retained && (!c.volumesDenied || !disk.OfItsReplica(p.topology.PoolNames()))
+	var retained, hasPVC bool
+	p.mutateLocked(func() {
+		v := findPV(c, disk)
+		retained, hasPVC = v != nil && v.originalPolicy != "" && (v.reclaimPolicy != v.originalPolicy || v.claimUID != disk.UID),
+			findPVC(c, disk) != nil
+		retained = retained && (!c.pvAccessDenied || !disk.MatchesReplica(p.topology.PoolNames()))
 	})
 	if retained {
-		if err := p.write(ctx, c, "reclaim", func() error { return p.reclaim(c, disk) }); err != nil {
+		if err := p.sendWrite(ctx, c, "reclaim", func() error { return p.restoreReclaimPolicy(c, disk) }); err != nil {
 			return remains, err
 		}
 	}
-	if claimed {
-		if err := p.write(ctx, c, "discard", func() error { return p.deleteClaim(c, disk) }); err != nil {
+	if hasPVC {
+		if err := p.sendWrite(ctx, c, "discard", func() error { return p.deleteRetainedPVC(c, disk) }); err != nil {
 			return remains, err
 		}
 	}
-	p.do(func() {
-		switch v := volumeOf(c, disk); {
-		case claimOf(c, disk) != nil:
+	p.mutateLocked(func() {
+		switch v := findPV(c, disk); {
+		case findPVC(c, disk) != nil:
 			remains.Awaited = "PVC " + disk.Claim + " to be deleted"
-		case v != nil && v.reclaim == regions.Retain:
+		case v != nil && v.reclaimPolicy == regions.ReclaimRetain:
 			remains.Stays, remains.Retained = "PV "+v.name+" is retained", true
-		case c.volumesDenied:
+		case c.pvAccessDenied:
 			remains.Stays = "there is no permission to read its PV"
 		case v != nil:
 			remains.Awaited = "PV " + v.name + " to be deleted"
@@ -46,9 +48,9 @@ func (p disposalPort) Discard(ctx context.Context, cluster string, disk regions.
 	return remains, nil
 }
 
-// claimOf returns the PVC with the disk's name and UID, retained or not, or nil.
-func claimOf(c *cluster, disk regions.GivenUp) *claim {
-	for _, found := range []*claim{c.claims[disk.Claim], c.keptClaims[disk.Claim]} {
+// findPVC returns the PVC with the disk's name and UID, retained or not, or nil.
+func findPVC(c *fakeCluster, disk regions.ReleasedVolume) *fakePVC {
+	for _, found := range []*fakePVC{c.pvcs[disk.Claim], c.retainedPVCs[disk.Claim]} {
 		if found != nil && found.uid == disk.UID {
 			return found
 		}
@@ -56,60 +58,60 @@ func claimOf(c *cluster, disk regions.GivenUp) *claim {
 	return nil
 }
 
-// volumeOf returns the disk's PV if it is bound to the disk's PVC, or was retained for it and has no PVC.
-func volumeOf(c *cluster, disk regions.GivenUp) *volume {
-	v := c.volumes[disk.Volume]
+// findPV returns the disk's PV if it is bound to the disk's PVC, or was retained for it and has no PVC.
+func findPV(c *fakeCluster, disk regions.ReleasedVolume) *fakePV {
+	v := c.pvs[disk.Volume]
 	if v == nil || v.claimUID == disk.UID {
 		return v
 	}
-	if v.givenUp.UID == disk.UID && claimOf(c, regions.GivenUp{Claim: v.claimName, UID: v.claimUID}) == nil {
+	if v.retention.UID == disk.UID && findPVC(c, regions.ReleasedVolume{Claim: v.claimName, UID: v.claimUID}) == nil {
 		return v
 	}
 	return nil
 }
 
-func (p disposalPort) reclaim(c *cluster, disk regions.GivenUp) error {
-	if c.volumesDenied {
-		return errVolumesDenied(disk.Volume)
+func (p discardPort) restoreReclaimPolicy(c *fakeCluster, disk regions.ReleasedVolume) error {
+	if c.pvAccessDenied {
+		return errPVAccessDenied(disk.Volume)
 	}
-	if v := volumeOf(c, disk); v != nil {
-		p.permitted(c.name, "reclaim "+v.name)
-		if err := c.admit("patch", "persistentvolumes", v.name); err != nil {
+	if v := findPV(c, disk); v != nil {
+		p.checkLockAndIntent(c.name, "reclaim "+v.name)
+		if err := c.admitRequest("patch", "persistentvolumes", v.name); err != nil {
 			return err
 		}
-		v.reclaim, v.claimName, v.claimUID = v.former, disk.Claim, disk.UID
-		if claimOf(c, disk) == nil {
-			provisionerDeletes(c, v)
+		v.reclaimPolicy, v.claimName, v.claimUID = v.originalPolicy, disk.Claim, disk.UID
+		if findPVC(c, disk) == nil {
+			schedulePVDeletion(c, v)
 		}
 	}
 	return nil
 }
 
-func (p disposalPort) deleteClaim(c *cluster, disk regions.GivenUp) error {
-	found := claimOf(c, disk)
+func (p discardPort) deleteRetainedPVC(c *fakeCluster, disk regions.ReleasedVolume) error {
+	found := findPVC(c, disk)
 	if found == nil {
 		return nil
 	}
-	if err := c.admit("delete", "persistentvolumeclaims", disk.Claim); err != nil {
+	if err := c.admitRequest("delete", "persistentvolumeclaims", disk.Claim); err != nil {
 		return err
 	}
-	p.permitted(c.name, "discard "+disk.Claim)
+	p.checkLockAndIntent(c.name, "discard "+disk.Claim)
 	for _, q := range c.pods {
-		if c.claimName(q.id) == disk.Claim {
-			p.violation("the volume that %s uses was deleted as if it were a retained volume", q.id)
+		if c.dataPVCName(q.id) == disk.Claim {
+			p.reportViolation("the volume that %s uses was deleted as if it were a retained volume", q.id)
 		}
 	}
 	c.finalizers.deleteObject("PersistentVolumeClaim", disk.Claim, func() {
-		delete(c.claims, disk.Claim)
-		delete(c.keptClaims, disk.Claim)
-		delete(c.going, disk.Claim)
-		provisionerDeletes(c, found.volume)
+		delete(c.pvcs, disk.Claim)
+		delete(c.retainedPVCs, disk.Claim)
+		delete(c.terminatingPVCs, disk.Claim)
+		schedulePVDeletion(c, found.volume)
 	})
-	c.touch()
+	c.recordChange()
 	return nil
 }
 
-// provisionerDeletes deletes a released PV after a delay, unless its reclaim policy is Retain.
-func provisionerDeletes(c *cluster, v *volume) {
-	c.after(reclaimTime, func() { c.unbind(&claim{volume: v}) })
+// schedulePVDeletion deletes a released PV after a delay, unless its reclaim policy is Retain.
+func schedulePVDeletion(c *fakeCluster, v *fakePV) {
+	c.runAfter(pvReclaimDelay, func() { c.reclaimPV(&fakePVC{volume: v}) })
 }

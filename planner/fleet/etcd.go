@@ -11,123 +11,124 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// etcd simulates etcd, in which every replica votes and one leads. It starts serving once a majority of its initial members is up.
-type etcd struct {
-	generic
-	leader   regions.ReplicaID   // zero if there is no leader
-	founders []regions.ReplicaID // sorted by name
-	term     int
-	electing bool
-	said     map[regions.ReplicaID]saying
-	moves    int // counts successful move-leader commands
-	refuses  map[regions.ReplicaID]bool
-	mute     map[regions.ReplicaID]bool             // members in which etcdctl times out
-	onMove   func(to regions.ReplicaID) (fail bool) // test hook
-	onSay    func(id regions.ReplicaID, leads bool) // test hook
-	other    string                                 // the cluster ID that the members in cluster "west" report
-	sought   map[regions.ReplicaID]string           // the scheme of each member's registered peer URL
-	space    etcdSpace
-	corrupt  []uint64 // the member IDs of active CORRUPT alarms
-	auth     bool     // `auth enable` was run, and clients authenticate with certificates
+// fakeEtcd simulates etcd, in which every replica votes and one leads. It starts serving once a majority of its initial members is up.
+type fakeEtcd struct {
+	genericDatabase
+	leader            regions.ReplicaID   // zero if there is no leader
+	initialMembers    []regions.ReplicaID // sorted by name
+	term              int
+	electing          bool
+	leaderReports     map[regions.ReplicaID]leaderReport
+	leaderTransfers   int // counts successful move-leader commands
+	refusesLeadership map[regions.ReplicaID]bool
+	unresponsive      map[regions.ReplicaID]bool             // members in which etcdctl times out
+	onTransfer        func(to regions.ReplicaID) (fail bool) // test hook
+	onLeaderReport    func(id regions.ReplicaID, leads bool) // test hook
+	foreignClusterID  string                                 // the cluster ID that the members in cluster "west" report
+	peerSchemes       map[regions.ReplicaID]string           // the scheme of each member's registered peer URL
+	backend           etcdBackend
+	corrupt           []uint64 // the member IDs of active CORRUPT alarms
+	authEnabled       bool     // `auth enable` was run, and clients authenticate with certificates
 }
 
-func newEtcd(of generic) played {
-	of.id = etcdID
-	return &etcd{generic: of}
+func newFakeEtcd(base genericDatabase) fakeDatabase {
+	base.id = etcdClusterID
+	return &fakeEtcd{genericDatabase: base}
 }
 
-// saying is a member's latest answer to whether it is the leader.
-type saying struct {
-	leads bool
-	at    time.Time
+// leaderReport is a member's latest answer to whether it is the leader.
+type leaderReport struct {
+	isLeader bool
+	at       time.Time
 }
 
-const etcdID = "8570459336700167655"
+const etcdClusterID = "8570459336700167655"
 
-// size counts the voters, including initial members that have not started yet.
-func (d *etcd) size() int {
-	if len(d.roll) == 0 {
+// voterCount counts the voters, including initial members that have not started yet.
+func (d *fakeEtcd) voterCount() int {
+	if len(d.members) == 0 {
 		return len(d.topology.Replicas())
 	}
-	return d.roll.count((*entry).votes)
+	return d.members.countCurrent((*databaseMember).isVoter)
 }
 
-func (d *etcd) majority() bool { return d.upCount() > d.size()/2 }
+func (d *fakeEtcd) isMajorityUp() bool { return d.countUpReplicas() > d.voterCount()/2 }
 
-// left starts an election if the member was the leader.
-func (d *etcd) left(id regions.ReplicaID) {
-	d.generic.left(id)
+// onReplicaDown starts an election if the member was the leader.
+func (d *fakeEtcd) onReplicaDown(id regions.ReplicaID) {
+	d.genericDatabase.onReplicaDown(id)
 	switch {
-	case !d.majority():
+	case !d.isMajorityUp():
 		d.leader = regions.ReplicaID{}
 	case d.leader == id:
 		d.leader = regions.ReplicaID{}
-		d.elect()
+		d.startElection()
 	}
 }
 
-// joined treats a member that serves as caught up.
-func (d *etcd) joined(id regions.ReplicaID) {
-	d.generic.joined(id)
-	troubles := d.members[id].troubles
-	troubles[len(troubles)-1].to = d.now()
-	d.meet()
-	d.report()
-	if d.majority() && !d.initialised {
-		d.initialised, d.inits = true, 1
+// onReplicaUp treats a member that serves as caught up.
+func (d *fakeEtcd) onReplicaUp(id regions.ReplicaID) {
+	d.genericDatabase.onReplicaUp(id)
+	intervals := d.replicaStatuses[id].underReplication
+	intervals[len(intervals)-1].to = d.now()
+	d.checkPeerConnectivity()
+	d.publishClientURLs()
+	if d.isMajorityUp() && !d.initialised {
+		d.initialised, d.initCount = true, 1
 		d.logf("a majority serves")
 	}
 	if d.leader == (regions.ReplicaID{}) {
-		d.elect()
+		d.startElection()
 	}
 }
 
-// elect makes a random reachable member the leader after a delay.
-func (d *etcd) elect() {
+// startElection makes a random reachable member the leader after a delay.
+func (d *fakeEtcd) startElection() {
 	if d.electing {
 		return
 	}
 	d.electing = true
-	d.after(d.some(3*time.Second), func() {
+	d.runAfter(d.randomDelay(3*time.Second), func() {
 		d.electing = false
-		if up := d.reached(); len(up) > 0 && d.majority() && d.leader == (regions.ReplicaID{}) {
-			d.lead(up[d.rng.IntN(len(up))])
+		if up := d.reachableReplicas(); len(up) > 0 && d.isMajorityUp() && d.leader == (regions.ReplicaID{}) {
+			d.setLeader(up[d.rng.IntN(len(up))])
 		}
 	})
 }
 
-func (d *etcd) lead(id regions.ReplicaID) {
+func (d *fakeEtcd) setLeader(id regions.ReplicaID) {
 	d.leader = id
 	d.term++
 	d.logf("%s leads", id)
 }
 
-// isolate starts an election if the partitioned member was the leader.
-func (d *etcd) isolate(id regions.ReplicaID) {
-	d.generic.isolate(id)
+// isolateReplica starts an election if the partitioned member was the leader.
+func (d *fakeEtcd) isolateReplica(id regions.ReplicaID) {
+	d.genericDatabase.isolateReplica(id)
 	if d.leader == id {
 		d.leader = regions.ReplicaID{}
-		d.elect()
+		d.startElection()
 	}
 }
 
-// checkTakenDown checks that the leader is not taken down while another member could lead. A run is exempt if the member reported
+// checkDisruption checks that the leader is not taken down while another member could lead. A run is exempt if the member reported
 // immediately before that it was not the leader.
-func (d *etcd) checkTakenDown(p *pod) {
-	if d.leader != p.id || d.upCount() < 2 {
+func (d *fakeEtcd) checkDisruption(p *fakePod) {
+	if d.leader != p.id || d.countUpReplicas() < 2 {
 		return
 	}
-	said, asked := d.said[p.id]
+	reported, queried := d.leaderReports[p.id]
 	switch {
-	case !asked || said.leads:
-		d.violation("%s was taken down while it was the leader", p.id)
-	case said.at.Before(p.lastWritten.Add(-2 * time.Second)):
-		d.violation("%s was taken down while it was the leader, %s after the leader check", p.id, p.lastWritten.Sub(said.at))
+	case !queried || reported.isLeader:
+		d.reportViolation("%s was taken down while it was the leader", p.id)
+	case reported.at.Before(p.lastWritten.Add(-2 * time.Second)):
+		d.reportViolation("%s was taken down while it was the leader, %s after the leader check", p.id, p.lastWritten.Sub(reported.at))
 	}
 }
 
-// runsBefore reports whether a member runs a release before the given one of its minor series, or an earlier series than all of them.
-func runsBefore(d *etcd, id regions.ReplicaID, releases ...string) bool {
+// runsVersionBefore reports whether a member runs a release before the given one of its minor series, or an earlier series than all of
+// them.
+func runsVersionBefore(d *fakeEtcd, id regions.ReplicaID, releases ...string) bool {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
 	if p == nil || kustomize.VersionOf(p.image) == "" {
 		return false
@@ -138,15 +139,15 @@ func runsBefore(d *etcd, id regions.ReplicaID, releases ...string) bool {
 	})
 }
 
-func (d *etcd) idOf(id regions.ReplicaID) uint64 {
-	if disk := d.diskOf(id); disk != nil && disk.data != nil {
-		return disk.data.id
+func (d *fakeEtcd) memberIDOf(id regions.ReplicaID) uint64 {
+	if disk := d.dataVolumeOf(id); disk != nil && disk.member != nil {
+		return disk.member.id
 	}
-	return founderID(id)
+	return initialMemberID(id)
 }
 
-// founderID returns an ID that is too large to survive conversion to a float.
-func founderID(id regions.ReplicaID) uint64 {
+// initialMemberID returns an ID that is too large to survive conversion to a float.
+func initialMemberID(id regions.ReplicaID) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(id.String()))
 	return h.Sum64() | 1<<63

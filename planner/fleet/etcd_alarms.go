@@ -11,51 +11,51 @@ import (
 const corruptAlarm = "CORRUPT"
 
 // etcdAlarms is the part of the simulated etcd that raises and lists alarms.
-type etcdAlarms struct{ *etcd }
+type etcdAlarms struct{ *fakeEtcd }
 
-// raiseCorrupt raises the alarm for a member ID, or for 0 if the corrupt member is unknown. Every member then fails /readyz
+// raiseCorruptAlarm raises the alarm for a member ID, or for 0 if the corrupt member is unknown. Every member then fails /readyz
 // (data_corruption), but keeps voting.
-func (d etcdAlarms) raiseCorrupt(member uint64) {
+func (d etcdAlarms) raiseCorruptAlarm(member uint64) {
 	d.logf("alarm %s for member %d", corruptAlarm, member)
 	d.corrupt = append(d.corrupt, member)
-	for _, e := range d.roll.present() {
-		if p := d.podOf(e); p != nil {
-			p.unready()
+	for _, e := range d.members.currentMembers() {
+		if p := d.runningPodOf(e); p != nil {
+			p.markUnready()
 		}
 	}
 }
 
-func (d etcdAlarms) names() []string {
-	return slices.Concat(d.space.alarms, slices.Repeat([]string{corruptAlarm}, len(d.corrupt)))
+func (d etcdAlarms) activeAlarmNames() []string {
+	return slices.Concat(d.backend.alarms, slices.Repeat([]string{corruptAlarm}, len(d.corrupt)))
 }
 
-func (d etcdAlarms) lines() []string {
-	out := d.space.listed()
+func (d etcdAlarms) formatAlarms() []string {
+	out := d.backend.formatAlarms()
 	for _, member := range d.corrupt {
 		out = append(out, strings.TrimPrefix(fmt.Sprintf("memberID:%d alarm:%s ", member, corruptAlarm), "memberID:0 "))
 	}
 	return out
 }
 
-// list simulates `alarm list`, which goes through the Raft log.
-func (d etcdAlarms) list() rollout.ExecResult {
-	return rollout.ExecResult{Stdout: strings.Join(append(d.lines(), ""), "\n")}
+// runAlarmList simulates `alarm list`, which goes through the Raft log.
+func (d etcdAlarms) runAlarmList() rollout.ExecResult {
+	return rollout.ExecResult{Stdout: strings.Join(append(d.formatAlarms(), ""), "\n")}
 }
 
 // hasCorruptMember reports whether a member with corrupt data may still be in the cluster.
 func (d etcdAlarms) hasCorruptMember() bool {
-	return slices.ContainsFunc(d.corrupt, func(member uint64) bool { e := d.roll.numbered(member); return e == nil || !e.gone })
+	return slices.ContainsFunc(d.corrupt, func(member uint64) bool { e := d.members.byID(member); return e == nil || !e.removed })
 }
 
-// clearCorrupt lets the members become ready again.
-func (d etcdAlarms) clearCorrupt() {
+// clearCorruptAlarms lets the members become ready again.
+func (d etcdAlarms) clearCorruptAlarms() {
 	if len(d.corrupt) == 0 {
 		return
 	}
 	d.corrupt = nil
-	for _, e := range d.roll.present() {
-		if p := d.podOf(e); p != nil {
-			p.becomeReady()
+	for _, e := range d.members.currentMembers() {
+		if p := d.runningPodOf(e); p != nil {
+			p.scheduleReadinessProbe()
 		}
 	}
 }

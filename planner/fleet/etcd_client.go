@@ -12,25 +12,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (d *etcd) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
+func (d *fakeEtcd) execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	switch {
 	case slices.Contains(argv, "--insecure-skip-tls-verify"):
-		return d.connects(id, argv)
-	case slices.Contains(argv, "disarm") && d.understands(id, argv):
-		return etcdLimits{d}.disarm(id)
+		return d.runConnectivityProbe(id, argv)
+	case slices.Contains(argv, "disarm") && d.acceptsClientTLS(id, argv):
+		return etcdQuotaEnforcer{d}.disarmAlarms(id)
 	case slices.Contains(argv, "get"):
-		return d.get(id)
+		return d.runLinearizableRead(id)
 	}
-	if to, answers := d.network.answering(id, argv); answers {
-		return d.etcdctl(to, argv)
+	if to, reachable := d.network.commandTarget(id, argv); reachable {
+		return d.runEtcdctl(to, argv)
 	}
-	return timedOut()
+	return timeoutResult()
 }
 
-// connects simulates a client that connects to a server and is rejected by it.
-func (d *etcd) connects(id regions.ReplicaID, argv []string) rollout.ExecResult {
-	if !d.reaches(id, argv) {
-		return timedOut()
+// runConnectivityProbe simulates a client that connects to a server and is rejected by it.
+func (d *fakeEtcd) runConnectivityProbe(id regions.ReplicaID, argv []string) rollout.ExecResult {
+	if !d.canConnect(id, argv) {
+		return timeoutResult()
 	}
 	return rollout.ExecResult{
 		Stderr:   "Error: rpc error: code = PermissionDenied desc = unexpected HTTP status code received from server: 403 (Forbidden)",
@@ -38,36 +38,36 @@ func (d *etcd) connects(id regions.ReplicaID, argv []string) rollout.ExecResult 
 	}
 }
 
-func (d *etcd) changes(argv []string) bool {
-	return slices.Contains(argv, "move-leader") || slices.Contains(argv, "disarm") || memberCommand(argv) != nil
+func (d *fakeEtcd) isMutatingCommand(argv []string) bool {
+	return slices.Contains(argv, "move-leader") || slices.Contains(argv, "disarm") || memberSubcommand(argv) != nil
 }
 
-// printVoters returns false while there is no leader.
-func (d *etcd) printVoters([]string) (stdout string, known bool) {
+// votersOutput returns false while there is no leader.
+func (d *fakeEtcd) votersOutput([]string) (stdout string, known bool) {
 	if d.leader == (regions.ReplicaID{}) {
 		return "", false
 	}
-	return d.memberTable().Stdout, true
+	return d.runMemberList().Stdout, true
 }
 
-// etcdctl simulates etcdctl in a member's container.
-func (d *etcd) etcdctl(id regions.ReplicaID, argv []string) rollout.ExecResult {
+// runEtcdctl simulates etcdctl in a member's container.
+func (d *fakeEtcd) runEtcdctl(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	command := strings.Join(slices.DeleteFunc(slices.Clone(argv[1:]), func(arg string) bool {
 		return slices.ContainsFunc([]string{"--endpoints=", "--cacert=", "--cert=", "--key="}, func(flag string) bool {
 			return strings.HasPrefix(arg, flag)
 		})
 	}), " ")
-	everywhere := slices.Contains(argv, "--cluster") || strings.HasPrefix(command, "member ") || command == "alarm list"
+	clusterWide := slices.Contains(argv, "--cluster") || strings.HasPrefix(command, "member ") || command == "alarm list"
 	switch {
-	case !d.understands(id, argv):
-		return timedOut()
-	case d.mute[id], d.waits(id):
+	case !d.acceptsClientTLS(id, argv):
+		return timeoutResult()
+	case d.unresponsive[id], d.isWaitingForLeader(id):
 		return rollout.ExecResult{Stderr: "{\"level\":\"warn\"}\nError: context deadline exceeded", ExitCode: 1}
-	case everywhere && d.roll.of(id).learner:
-		return refusal("rpc not supported for learner")
-	case strings.HasPrefix(command, "member list") && runsBefore(d, id, "v3.5.0"): // it is served from local state
-		return d.memberTable()
-	case everywhere && d.alone(id):
+	case clusterWide && d.members.byReplica(id).learner:
+		return etcdErrorResult("rpc not supported for learner")
+	case strings.HasPrefix(command, "member list") && runsVersionBefore(d, id, "v3.5.0"): // it is served from local state
+		return d.runMemberList()
+	case clusterWide && d.isIsolated(id):
 		return rollout.ExecResult{
 			Stderr:   "{\"level\":\"warn\"}\nError: failed to fetch endpoints from etcd cluster member list: context deadline exceeded",
 			ExitCode: 1,
@@ -77,61 +77,62 @@ func (d *etcd) etcdctl(id regions.ReplicaID, argv []string) rollout.ExecResult {
 }
 
 // runEtcdCommand simulates an etcdctl command that the member is able to serve.
-func runEtcdCommand(d *etcd, id regions.ReplicaID, command string, argv []string) rollout.ExecResult {
+func runEtcdCommand(d *fakeEtcd, id regions.ReplicaID, command string, argv []string) rollout.ExecResult {
 	switch {
 	case strings.HasPrefix(command, "endpoint health"):
-		return d.health()
+		return d.runEndpointHealth()
 	case strings.HasPrefix(command, "member list"):
-		return d.memberTable()
+		return d.runMemberList()
 	case command == "alarm list":
-		return etcdAlarms{d}.list()
-	case memberCommand(argv) != nil:
-		return d.change(id, memberCommand(argv))
+		return etcdAlarms{d}.runAlarmList()
+	case memberSubcommand(argv) != nil:
+		return d.runMemberCommand(id, memberSubcommand(argv))
 	case strings.HasPrefix(command, "endpoint status --cluster"):
-		return printed(d.statuses(d.reached()))
+		return jsonResult(d.endpointStatuses(d.reachableReplicas()))
 	case strings.HasPrefix(command, "endpoint status"):
-		return d.says(id)
+		return d.reportOwnStatus(id)
 	case strings.HasPrefix(command, "move-leader"):
 		return d.moveLeader(id, argv[len(argv)-1])
 	}
 	return rollout.ExecResult{Stderr: "unknown command " + command, ExitCode: 128}
 }
 
-// says simulates `endpoint status` for one member, and records whether it reported being the leader.
-func (d *etcd) says(id regions.ReplicaID) rollout.ExecResult {
-	if d.said == nil {
-		d.said = map[regions.ReplicaID]saying{}
+// reportOwnStatus simulates `endpoint status` for one member, and records whether it reported being the leader.
+func (d *fakeEtcd) reportOwnStatus(id regions.ReplicaID) rollout.ExecResult {
+	if d.leaderReports == nil {
+		d.leaderReports = map[regions.ReplicaID]leaderReport{}
 	}
-	d.said[id] = saying{leads: d.leader == id, at: d.now()}
-	answer := printed(d.statuses([]regions.ReplicaID{id}))
-	if d.onSay != nil {
-		d.onSay(id, d.said[id].leads)
+	d.leaderReports[id] = leaderReport{isLeader: d.leader == id, at: d.now()}
+	result := jsonResult(d.endpointStatuses([]regions.ReplicaID{id}))
+	if d.onLeaderReport != nil {
+		d.onLeaderReport(id, d.leaderReports[id].isLeader)
 	}
-	return answer
+	return result
 }
 
-// waits reports whether a member serves no clients yet: it has just started and there is no leader, or it is not a member at all.
-func (d *etcd) waits(id regions.ReplicaID) bool {
-	if own := d.roll.of(id); own == nil || own.disk != d.diskOf(id) {
+// isWaitingForLeader reports whether a member serves no clients yet: it has just started and there is no leader, or it is not a member at
+// all.
+func (d *fakeEtcd) isWaitingForLeader(id regions.ReplicaID) bool {
+	if own := d.members.byReplica(id); own == nil || own.volume != d.dataVolumeOf(id) {
 		return true
 	}
-	m := d.members[id]
+	m := d.replicaStatuses[id]
 	return (m == nil || !m.up) && d.leader == (regions.ReplicaID{})
 }
 
-// alone reports whether there is no leader, or the member cannot reach or resolve its peers.
-func (d *etcd) alone(id regions.ReplicaID) bool {
-	return d.leader == (regions.ReplicaID{}) || d.cut[id] || d.lacks(id) == planner.FaultNames
+// isIsolated reports whether there is no leader, or the member cannot reach or resolve its peers.
+func (d *fakeEtcd) isIsolated(id regions.ReplicaID) bool {
+	return d.leader == (regions.ReplicaID{}) || d.partitioned[id] || d.blockedDependency(id) == planner.FaultDNS
 }
 
-func (d *etcd) get(id regions.ReplicaID) rollout.ExecResult {
-	if d.cut[id] || d.leader == (regions.ReplicaID{}) {
-		return timedOut()
+func (d *fakeEtcd) runLinearizableRead(id regions.ReplicaID) rollout.ExecResult {
+	if d.partitioned[id] || d.leader == (regions.ReplicaID{}) {
+		return timeoutResult()
 	}
 	return rollout.ExecResult{}
 }
 
-func printed(v any) rollout.ExecResult {
+func jsonResult(v any) rollout.ExecResult {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return rollout.ExecResult{Stderr: err.Error(), ExitCode: 1}
@@ -139,11 +140,11 @@ func printed(v any) rollout.ExecResult {
 	return rollout.ExecResult{Stdout: string(data) + "\n"}
 }
 
-// health queries every member that has client URLs. A learner rejects the read.
-func (d *etcd) health() rollout.ExecResult {
+// runEndpointHealth queries every member that has client URLs. A learner rejects the read.
+func (d *fakeEtcd) runEndpointHealth() rollout.ExecResult {
 	var rows []any
-	alarms := etcdAlarms{d}.names()
-	up, all := d.reached(), slices.DeleteFunc(d.roll.present(), func(e *entry) bool { return !e.reported })
+	alarms := etcdAlarms{d}.activeAlarmNames()
+	up, all := d.reachableReplicas(), slices.DeleteFunc(d.members.currentMembers(), func(e *databaseMember) bool { return !e.started })
 	for _, e := range all {
 		row := map[string]any{"endpoint": clientURL(e), "health": slices.Contains(up, e.replica), "took": "5ms"}
 		if !slices.Contains(up, e.replica) {
@@ -153,22 +154,22 @@ func (d *etcd) health() rollout.ExecResult {
 		}
 		rows = append(rows, row)
 	}
-	result := printed(rows)
+	result := jsonResult(rows)
 	if len(up) < len(all) || len(alarms) > 0 {
 		result.ExitCode, result.Stderr = 1, "{\"level\":\"warn\"}\nError: unhealthy cluster"
 	}
 	return result
 }
 
-// memberTable omits zero values, as etcdctl does. An added member has no name until it has started.
-func (d *etcd) memberTable() rollout.ExecResult {
+// runMemberList omits zero values, as etcdctl does. An added member has no name until it has started.
+func (d *fakeEtcd) runMemberList() rollout.ExecResult {
 	var rows []any
-	for _, e := range d.roll.present() {
-		row := map[string]any{"ID": e.id, "peerURLs": []string{peerURL(d.sought[e.replica], e.host)}}
-		if e.reported || e.founder {
+	for _, e := range d.members.currentMembers() {
+		row := map[string]any{"ID": e.id, "peerURLs": []string{peerURL(d.peerSchemes[e.replica], e.peerHost)}}
+		if e.started || e.initial {
 			row["name"] = e.name
 		}
-		if e.reported {
+		if e.started {
 			row["clientURLs"] = []string{clientURL(e)}
 		}
 		if e.learner {
@@ -176,52 +177,52 @@ func (d *etcd) memberTable() rollout.ExecResult {
 		}
 		rows = append(rows, row)
 	}
-	return printed(map[string]any{"members": rows})
+	return jsonResult(map[string]any{"members": rows})
 }
 
-func (d *etcd) statuses(ids []regions.ReplicaID) []any {
+func (d *fakeEtcd) endpointStatuses(ids []regions.ReplicaID) []any {
 	var rows []any
 	for _, id := range ids {
-		clusterID := etcdID
-		if d.other != "" && id.Cluster == "west" {
-			clusterID = d.other
+		clusterID := etcdClusterID
+		if d.foreignClusterID != "" && id.Cluster == "west" {
+			clusterID = d.foreignClusterID
 		}
 		status := map[string]any{
-			"header": map[string]any{"cluster_id": json.Number(clusterID), "member_id": d.idOf(id)}, "raftTerm": d.term,
+			"header": map[string]any{"cluster_id": json.Number(clusterID), "member_id": d.memberIDOf(id)}, "raftTerm": d.term,
 		}
-		if status["dbSize"], status["dbSizeInUse"] = d.space.size(), d.space.size(); !runsBefore(d, id, "v3.6.0") {
-			status["dbSizeQuota"] = etcdLimits{d}.quotaOf(id)
+		if status["dbSize"], status["dbSizeInUse"] = d.backend.dbSize(), d.backend.dbSize(); !runsVersionBefore(d, id, "v3.6.0") {
+			status["dbSizeQuota"] = etcdQuotaEnforcer{d}.memberQuota(id)
 		}
-		errors := etcdAlarms{d}.lines()
-		if d.leader != (regions.ReplicaID{}) && !d.cut[id] { // zero values are omitted
-			status["leader"] = d.idOf(d.leader)
+		errors := etcdAlarms{d}.formatAlarms()
+		if d.leader != (regions.ReplicaID{}) && !d.partitioned[id] { // zero values are omitted
+			status["leader"] = d.memberIDOf(d.leader)
 		} else {
 			errors = slices.Insert(errors, 0, "etcdserver: no leader")
 		}
 		if len(errors) > 0 {
 			status["errors"] = errors
 		}
-		own := cmp.Or(d.roll.of(id), &entry{client: d.network.hostOf(id)})
+		own := cmp.Or(d.members.byReplica(id), &databaseMember{clientHost: d.network.advertisedHost(id)})
 		rows = append(rows, map[string]any{"Endpoint": clientURL(own), "Status": status})
 	}
 	return rows
 }
 
-func (d *etcd) moveLeader(asked regions.ReplicaID, hex string) rollout.ExecResult {
-	if asked != d.leader {
+func (d *fakeEtcd) moveLeader(queried regions.ReplicaID, hex string) rollout.ExecResult {
+	if queried != d.leader {
 		return rollout.ExecResult{Stderr: "Error: no leader endpoint given at [http://127.0.0.1:2379]", ExitCode: 128}
 	}
-	for _, id := range d.upIDs() {
-		if strconv.FormatUint(d.idOf(id), 16) != hex {
+	for _, id := range d.upReplicas() {
+		if strconv.FormatUint(d.memberIDOf(id), 16) != hex {
 			continue
 		}
-		if d.refuses[id] || d.onMove != nil && d.onMove(id) {
+		if d.refusesLeadership[id] || d.onTransfer != nil && d.onTransfer(id) {
 			return rollout.ExecResult{
 				Stderr: "{\"level\":\"warn\"}\nError: etcdserver: request timed out, leader transfer took too long", ExitCode: 1,
 			}
 		}
-		d.moves++
-		d.lead(id)
+		d.leaderTransfers++
+		d.setLeader(id)
 		return rollout.ExecResult{Stdout: "Leadership transferred\n"}
 	}
 	return rollout.ExecResult{Stderr: "Error: etcdserver: bad leader transferee", ExitCode: 1}

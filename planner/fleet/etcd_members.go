@@ -10,162 +10,164 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// healthInterval is how long a member must have been connected to count for a membership change (server/etcdserver/server.go).
-const healthInterval = 5 * time.Second
+// etcdHealthInterval is how long a member must have been connected to count for a membership change (server/etcdserver/server.go).
+const etcdHealthInterval = 5 * time.Second
 
 // The errors with which etcd rejects membership changes (api/v3rpc/rpctypes/error.go).
 const (
-	errUnhealthy  = "unhealthy cluster"
-	errNotFound   = "member not found"
-	errNotStarted = "re-configuration failed due to not enough started members"
+	errUnhealthyCluster = "unhealthy cluster"
+	errMemberNotFound   = "member not found"
+	errNotEnoughStarted = "re-configuration failed due to not enough started members"
 )
 
-func refusal(why string) rollout.ExecResult {
+func etcdErrorResult(reason string) rollout.ExecResult {
 	return rollout.ExecResult{
-		Stderr:   `{"level":"warn","error":"rpc error: desc = etcdserver: ` + why + "\"}\nError: etcdserver: " + why + "\n",
+		Stderr:   `{"level":"warn","error":"rpc error: desc = etcdserver: ` + reason + "\"}\nError: etcdserver: " + reason + "\n",
 		ExitCode: 1,
 	}
 }
 
-// memberCommand returns the arguments after `member`, or nil for `member list` and other commands.
-func memberCommand(argv []string) []string {
+// memberSubcommand returns the arguments after `member`, or nil for `member list` and other commands.
+func memberSubcommand(argv []string) []string {
 	if at := slices.Index(argv, "member"); at > 0 && at+2 < len(argv) && argv[at+1] != "list" {
 		return argv[at+1:]
 	}
 	return nil
 }
 
-// change simulates `member add`, `promote`, `remove` and `update`.
-func (d *etcd) change(asked regions.ReplicaID, words []string) rollout.ExecResult {
+// runMemberCommand simulates `member add`, `promote`, `remove` and `update`.
+func (d *fakeEtcd) runMemberCommand(queried regions.ReplicaID, words []string) rollout.ExecResult {
 	if words[0] == "add" {
-		return d.add(asked, words[1], words[2:])
+		return d.addMember(queried, words[1], words[2:])
 	}
-	e := d.memberOf(words[1])
+	e := d.memberByHexID(words[1])
 	switch {
-	case e == nil || e.gone:
-		return refusal(errNotFound)
-	case words[0] == "promote" && d.auth && asked != d.leader: // it is forwarded without the user (promoteMemberHTTP)
-		return refusal("request timed out")
+	case e == nil || e.removed:
+		return etcdErrorResult(errMemberNotFound)
+	case words[0] == "promote" && d.authEnabled && queried != d.leader: // it is forwarded without the user (promoteMemberHTTP)
+		return etcdErrorResult("request timed out")
 	case words[0] == "promote":
-		return d.promote(e)
+		return d.promoteLearner(e)
 	case words[0] == "remove":
-		return d.removeMember(asked, e)
+		return d.removeMember(queried, e)
 	}
-	return d.updateMember(e, words[len(words)-1])
+	return d.updatePeerURL(e, words[len(words)-1])
 }
 
-// connected counts the member itself and the voters that it has been connected to for etcdHealthInterval.
-func (d *etcd) connected(asked regions.ReplicaID) int {
-	own := d.roll.of(asked)
-	return d.roll.count(func(e *entry) bool {
-		return e == own || e.votes() && d.lives(e) && !d.cut[e.replica] && d.since(latest(e.since, own.since)) >= healthInterval
+// countConnectedVoters counts the member itself and the voters that it has been connected to for etcdHealthInterval.
+func (d *fakeEtcd) countConnectedVoters(queried regions.ReplicaID) int {
+	own := d.members.byReplica(queried)
+	return d.members.countCurrent(func(e *databaseMember) bool {
+		return e == own || e.isVoter() && d.isMemberLive(e) && !d.partitioned[e.replica] && d.since(latestTime(e.changedAt,
+			own.changedAt)) >= etcdHealthInterval
 	})
 }
 
-func replicaNamed(name string) regions.ReplicaID {
+func parseMemberName(name string) regions.ReplicaID {
 	pod, cluster, _ := strings.Cut(name, ".")
 	id, _ := regions.ParseReplicaID(cluster + "/" + pod)
 	return id
 }
 
-// votersToAdd returns how many voters must be connected to add a member (mayAddMember): a quorum of the enlarged group, or all of them
-// in older releases.
-func votersToAdd(d *etcd, asked regions.ReplicaID) int {
-	if d.size() == 1 || runsBefore(d, asked, "v3.5.30", "v3.6.11") {
-		return d.size()
+// votersRequiredToAdd returns how many voters must be connected to add a member (mayAddMember): a quorum of the enlarged group, or all of
+// them in older releases.
+func votersRequiredToAdd(d *fakeEtcd, queried regions.ReplicaID) int {
+	if d.voterCount() == 1 || runsVersionBefore(d, queried, "v3.5.30", "v3.6.11") {
+		return d.voterCount()
 	}
-	return (d.size()+1)/2 + 1
+	return (d.voterCount()+1)/2 + 1
 }
 
-// add requires enough connected voters, and allows one learner at a time.
-func (d *etcd) add(asked regions.ReplicaID, name string, flags []string) rollout.ExecResult {
-	id := replicaNamed(name)
+// addMember requires enough connected voters, and allows one learner at a time.
+func (d *fakeEtcd) addMember(queried regions.ReplicaID, name string, flags []string) rollout.ExecResult {
+	id := parseMemberName(name)
 	scheme, _, _ := strings.Cut(strings.TrimPrefix(flags[len(flags)-1], "--peer-urls="), "://")
 	switch {
-	case d.connected(asked) < votersToAdd(d, asked):
-		return refusal(errUnhealthy)
-	case d.roll.of(id) != nil:
-		return refusal("Peer URLs already exists")
-	case d.roll.count(func(e *entry) bool { return e.learner }) > 0:
-		d.violation("%s was added while another member was still joining", id)
-		return refusal("too many learner members in cluster")
+	case d.countConnectedVoters(queried) < votersRequiredToAdd(d, queried):
+		return etcdErrorResult(errUnhealthyCluster)
+	case d.members.byReplica(id) != nil:
+		return etcdErrorResult("Peer URLs already exists")
+	case d.members.countCurrent(func(e *databaseMember) bool { return e.learner }) > 0:
+		d.reportViolation("%s was added while another member was still joining", id)
+		return etcdErrorResult("too many learner members in cluster")
 	}
 	if (etcdAlarms{d}).hasCorruptMember() {
-		d.violation("%s was added while it could copy the data of a corrupt member", id)
+		d.reportViolation("%s was added while it could copy the data of a corrupt member", id)
 	}
-	e := &entry{id: founderID(id) ^ uint64(len(d.roll))<<32, replica: id, learner: slices.Contains(flags, "--learner")}
-	e.host = hostIn(flags...)
-	d.checkFound(id, e.host)
-	d.roll, d.sought[id] = append(d.roll, e), scheme
+	e := &databaseMember{id: initialMemberID(id) ^ uint64(len(d.members))<<32, replica: id, learner: slices.Contains(flags, "--learner")}
+	e.peerHost = parseFirstHost(flags...)
+	d.checkPeersResolve(id, e.peerHost)
+	d.members, d.peerSchemes[id] = append(d.members, e), scheme
 	d.logf("member %d, %s, is added", e.id, id)
-	return rollout.ExecResult{Stdout: "Member " + e.hex() + " added as learner to cluster " + etcdID + "\n"}
+	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " added as learner to cluster " + etcdClusterID + "\n"}
 }
 
-func (d *etcd) promote(e *entry) rollout.ExecResult {
-	p := d.podOf(e)
+func (d *fakeEtcd) promoteLearner(e *databaseMember) rollout.ExecResult {
+	p := d.runningPodOf(e)
 	switch {
 	case !e.learner:
-		return refusal("can only promote a learner member")
-	case d.roll.count(func(m *entry) bool { return m.votes() && m.reported })+1 <= (d.size()+1)/2:
-		return refusal(errNotStarted)
-	case e.inSync.IsZero() || d.now().Before(e.inSync) || p == nil:
-		return refusal("can only promote a learner member which is in sync with leader")
+		return etcdErrorResult("can only promote a learner member")
+	case d.members.countCurrent(func(m *databaseMember) bool { return m.isVoter() && m.started })+1 <= (d.voterCount()+1)/2:
+		return etcdErrorResult(errNotEnoughStarted)
+	case e.inSyncAt.IsZero() || d.now().Before(e.inSyncAt) || p == nil:
+		return etcdErrorResult("can only promote a learner member which is in sync with leader")
 	}
 	d.logf("%s votes", e.replica)
 	e.learner = false
-	d.joined(e.replica)
-	p.becomeReady()
-	return rollout.ExecResult{Stdout: "Member " + e.hex() + " promoted in cluster " + etcdID + "\n"}
+	d.onReplicaUp(e.replica)
+	p.scheduleReadinessProbe()
+	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " promoted in cluster " + etcdClusterID + "\n"}
 }
 
 // removeMember always allows removing a learner. Removing a voter requires a started majority among the rest, and a connected majority
 // too if the voter itself is connected (mayRemoveMember).
-func (d *etcd) removeMember(asked regions.ReplicaID, e *entry) rollout.ExecResult {
-	rest := d.size() - 1
-	stays := func(m *entry) bool { return m != e && m.votes() }
+func (d *fakeEtcd) removeMember(queried regions.ReplicaID, e *databaseMember) rollout.ExecResult {
+	rest := d.voterCount() - 1
+	stays := func(m *databaseMember) bool { return m != e && m.isVoter() }
 	switch {
 	case e.learner:
-	case d.roll.count(func(m *entry) bool { return stays(m) && m.reported }) <= rest/2:
-		return refusal(errNotStarted)
-	case d.lives(e) && !d.cut[e.replica] && d.connected(asked)-1 <= rest/2:
-		return refusal(errUnhealthy)
-	case d.roll.count(func(m *entry) bool { return stays(m) && m.disk.whole() }) <= rest/2:
-		d.violation("%s was removed while a majority of the other members had lost their data: an acknowledged write could be lost",
+	case d.members.countCurrent(func(m *databaseMember) bool { return stays(m) && m.started }) <= rest/2:
+		return etcdErrorResult(errNotEnoughStarted)
+	case d.isMemberLive(e) && !d.partitioned[e.replica] && d.countConnectedVoters(queried)-1 <= rest/2:
+		return etcdErrorResult(errUnhealthyCluster)
+	case d.members.countCurrent(func(m *databaseMember) bool { return stays(m) && m.volume.isIntact() }) <= rest/2:
+		d.reportViolation("%s was removed while a majority of the other members had lost their data: an acknowledged write could be lost",
 			e.replica)
 	}
 	serving := len(d.corrupt) == 0 // during the alarm an election interrupts no writes
-	if said, was := d.said[e.replica]; serving && d.leader == e.replica && (!was || said.leads || d.since(said.at) > 2*time.Second) {
-		d.violation("%s was removed while it was the leader", e.replica)
+	if reported, found := d.leaderReports[e.replica]; serving && d.leader == e.replica && (!found || reported.isLeader ||
+		d.since(reported.at) > 2*time.Second) {
+		d.reportViolation("%s was removed while it was the leader", e.replica)
 	}
-	d.expel(e)
-	return rollout.ExecResult{Stdout: "Member " + e.hex() + " removed from cluster " + etcdID + "\n"}
+	d.removeFromMembership(e)
+	return rollout.ExecResult{Stdout: "Member " + e.hexID() + " removed from cluster " + etcdClusterID + "\n"}
 }
 
-// checkGivenUp checks that no current member's volume is discarded, because the others rely on the writes that it has acknowledged.
-func (d *etcd) checkGivenUp(e *entry) {
-	if !e.stranger {
-		d.violation("the volume of %s was discarded while the replica was still member %d: an acknowledged write could be lost",
+// checkVolumeDiscard checks that no current member's volume is discarded, because the others rely on the writes that it has acknowledged.
+func (d *fakeEtcd) checkVolumeDiscard(e *databaseMember) {
+	if !e.foreign {
+		d.reportViolation("the volume of %s was discarded while the replica was still member %d: an acknowledged write could be lost",
 			e.replica, e.id)
 	}
 }
 
-func (e *entry) hex() string { return strconv.FormatUint(e.id, 16) }
+func (e *databaseMember) hexID() string { return strconv.FormatUint(e.id, 16) }
 
-// memberOf also finds removed members. It returns nil for an unknown ID.
-func (d *etcd) memberOf(hex string) *entry {
+// memberByHexID also finds removed members. It returns nil for an unknown ID.
+func (d *fakeEtcd) memberByHexID(hex string) *databaseMember {
 	id, _ := strconv.ParseUint(hex, 16, 64)
-	return d.roll.numbered(id)
+	return d.members.byID(id)
 }
 
-// concerned returns the cluster of the member that a command names, since the command can run on any member.
-func (d *etcd) concerned(asked regions.ReplicaID, argv []string) string {
-	words := memberCommand(argv)
+// affectedCluster returns the cluster of the member that a command names, since the command can run on any member.
+func (d *fakeEtcd) affectedCluster(queried regions.ReplicaID, argv []string) string {
+	words := memberSubcommand(argv)
 	switch {
 	case words == nil:
 	case words[0] == "add":
-		return replicaNamed(words[1]).Cluster
-	case d.memberOf(words[1]) != nil:
-		return d.memberOf(words[1]).replica.Cluster
+		return parseMemberName(words[1]).Cluster
+	case d.memberByHexID(words[1]) != nil:
+		return d.memberByHexID(words[1]).replica.Cluster
 	}
-	return d.generic.concerned(asked, argv)
+	return d.genericDatabase.affectedCluster(queried, argv)
 }

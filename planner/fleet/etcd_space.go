@@ -10,23 +10,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// etcdSpace holds the database size, which is the same on all members, and the alarms that they have raised.
-type etcdSpace struct {
-	data     int64
-	alarms   []string // such as NOSPACE
-	disarmed int
-	onDisarm func() // test hook, called before the alarms are cleared
+// etcdBackend holds the database size, which is the same on all members, and the alarms that they have raised.
+type etcdBackend struct {
+	dataBytes   int64
+	alarms      []string // such as NOSPACE
+	disarmCount int
+	onDisarm    func() // test hook, called before the alarms are cleared
 }
 
 const (
-	noSpace          = "NOSPACE"
-	emptyEtcd        = 20 << 10
+	noSpaceAlarm     = "NOSPACE"
+	emptyEtcdBytes   = 20 << 10
 	defaultEtcdQuota = 2 << 30
 )
 
-func (s etcdSpace) size() int64 { return max(s.data, emptyEtcd) }
+func (s etcdBackend) dbSize() int64 { return max(s.dataBytes, emptyEtcdBytes) }
 
-func (s etcdSpace) listed() []string {
+func (s etcdBackend) formatAlarms() []string {
 	var out []string
 	for i, alarm := range s.alarms {
 		out = append(out, fmt.Sprintf("memberID:%d alarm:%s ", i+1, alarm))
@@ -34,53 +34,53 @@ func (s etcdSpace) listed() []string {
 	return out
 }
 
-// etcdLimits is the part of the simulated etcd that enforces the backend quota.
-type etcdLimits struct{ *etcd }
+// etcdQuotaEnforcer is the part of the simulated etcd that enforces the backend quota.
+type etcdQuotaEnforcer struct{ *fakeEtcd }
 
 var etcdQuotaFlag = regexp.MustCompile(`(?:--quota-backend-bytes=|name:ETCD_QUOTA_BACKEND_BYTES value:)(\d+)`)
 
-// quotaOf returns the quota that a member was started with.
-func (d etcdLimits) quotaOf(id regions.ReplicaID) int64 {
+// memberQuota returns the quota that a member was started with.
+func (d etcdQuotaEnforcer) memberQuota(id regions.ReplicaID) int64 {
 	quota := int64(defaultEtcdQuota)
 	if p := d.clusters[id.Cluster].pods[id.Pod()]; p != nil {
-		for _, flag := range etcdQuotaFlag.FindAllStringSubmatch(fmt.Sprint(p.templateNamed(p.revision)), -1) {
+		for _, flag := range etcdQuotaFlag.FindAllStringSubmatch(fmt.Sprint(p.revisionTemplate(p.revision)), -1) {
 			quota, _ = strconv.ParseInt(flag[1], 10, 64) // the pattern matches only digits
 		}
 	}
 	return quota
 }
 
-// takesWrite simulates a write and reports whether it succeeds. A member over its quota raises the alarm for all members.
-func (d etcdLimits) takesWrite() bool {
-	over := slices.ContainsFunc(d.reached(), func(id regions.ReplicaID) bool { return d.space.size() >= d.quotaOf(id) })
-	if over && !slices.Contains(d.space.alarms, noSpace) {
-		d.logf("alarm %s", noSpace)
-		d.space.alarms = append(d.space.alarms, noSpace)
+// tryClientWrite simulates a write and reports whether it succeeds. A member over its quota raises the alarm for all members.
+func (d etcdQuotaEnforcer) tryClientWrite() bool {
+	over := slices.ContainsFunc(d.reachableReplicas(), func(id regions.ReplicaID) bool { return d.backend.dbSize() >= d.memberQuota(id) })
+	if over && !slices.Contains(d.backend.alarms, noSpaceAlarm) {
+		d.logf("alarm %s", noSpaceAlarm)
+		d.backend.alarms = append(d.backend.alarms, noSpaceAlarm)
 	}
-	return len(d.space.alarms)+len(d.corrupt) == 0
+	return len(d.backend.alarms)+len(d.corrupt) == 0
 }
 
-// disarm clears alarms of every kind.
-func (d etcdLimits) disarm(id regions.ReplicaID) rollout.ExecResult {
-	if d.mute[id] || d.waits(id) || d.alone(id) {
-		return timedOut()
+// disarmAlarms clears alarms of every kind.
+func (d etcdQuotaEnforcer) disarmAlarms(id regions.ReplicaID) rollout.ExecResult {
+	if d.unresponsive[id] || d.isWaitingForLeader(id) || d.isIsolated(id) {
+		return timeoutResult()
 	}
-	if slices.ContainsFunc(d.space.alarms, func(alarm string) bool { return alarm != noSpace }) {
-		d.violation("the alarms %v were disarmed", d.space.alarms)
+	if slices.ContainsFunc(d.backend.alarms, func(alarm string) bool { return alarm != noSpaceAlarm }) {
+		d.reportViolation("the alarms %v were disarmed", d.backend.alarms)
 	}
 	alarms := etcdAlarms(d)
 	if alarms.hasCorruptMember() {
-		d.violation("alarm %s was disarmed while the corrupt member was still in the cluster", corruptAlarm)
+		d.reportViolation("alarm %s was disarmed while the corrupt member was still in the cluster", corruptAlarm)
 	}
-	if d.space.onDisarm != nil {
-		d.space.onDisarm()
+	if d.backend.onDisarm != nil {
+		d.backend.onDisarm()
 	}
-	ended, forSpace := alarms.list(), len(d.corrupt) == 0
-	d.space.alarms = nil
-	alarms.clearCorrupt()
-	d.space.disarmed++
-	if !d.takesWrite() && forSpace {
-		d.violation("the alarm was disarmed while a member was still out of space")
+	cleared, forSpace := alarms.runAlarmList(), len(d.corrupt) == 0
+	d.backend.alarms = nil
+	alarms.clearCorruptAlarms()
+	d.backend.disarmCount++
+	if !d.tryClientWrite() && forSpace {
+		d.reportViolation("the alarm was disarmed while a member was still out of space")
 	}
-	return ended
+	return cleared
 }

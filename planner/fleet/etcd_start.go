@@ -9,12 +9,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// admits simulates the start of a member (server/etcdserver/bootstrap.go). A member with data ignores the member list, but its container
-// still needs the ConfigMap.
-func (d *etcd) admits(p *pod) (waiting string) {
-	list, fixed := p.list, !strings.Contains(fmt.Sprint(p.templateNamed(p.revision)), regions.MemberListName(d.topology.Metadata.Name))
-	if fixed {
-		list = d.fixedList(p)
+// startProcess simulates the start of a member (server/etcdserver/bootstrap.go). A member with data ignores the member list, but its
+// container still needs the ConfigMap.
+func (d *fakeEtcd) startProcess(p *fakePod) (waiting string) {
+	list, static := p.memberList, !strings.Contains(fmt.Sprint(p.revisionTemplate(p.revision)),
+		regions.MemberListName(d.topology.Metadata.Name))
+	if static {
+		list = d.staticMemberList(p)
 	}
 	urls := map[string]string{}
 	for entry := range strings.SplitSeq(list.List, ",") {
@@ -22,129 +23,129 @@ func (d *etcd) admits(p *pod) (waiting string) {
 		urls[name] = url
 	}
 	switch {
-	case list.Missing():
-		return configError
-	case d.saysTwice(p):
-		return crashLoop
-	case p.disk.data != nil:
-		return d.generic.admits(p)
-	case urls[regions.MemberName(p.id)] != peerURL(d.peerScheme(p.id), d.network.hostOf(p.id)):
-		return crashLoop // "couldn't find local name in the initial cluster configuration"
-	case list.Founds():
-		return d.founds(p, list.Founders())
+	case list.IsMissing():
+		return reasonConfigError
+	case d.hasFlagEnvConflict(p):
+		return reasonCrashLoop
+	case p.dataVolume.member != nil:
+		return d.genericDatabase.startProcess(p)
+	case urls[regions.MemberName(p.id)] != peerURL(d.listenPeerScheme(p.id), d.network.advertisedHost(p.id)):
+		return reasonCrashLoop // "couldn't find local name in the initial cluster configuration"
+	case list.Bootstraps():
+		return d.startAsNewCluster(p, list.BootstrapMembers())
 	}
-	return d.joins(p, slices.Sorted(maps.Values(urls)))
+	return d.joinExistingCluster(p, slices.Sorted(maps.Values(urls)))
 }
 
-// fixedList returns the member list in the arguments of a statically configured cluster.
-func (d *etcd) fixedList(p *pod) regions.MemberList {
+// staticMemberList returns the member list in the arguments of a statically configured cluster.
+func (d *fakeEtcd) staticMemberList(p *fakePod) regions.MemberList {
 	var entries []string
 	for _, r := range d.topology.Replicas() {
-		entries = append(entries, regions.MemberName(r.ID)+"="+peerURL(d.peerScheme(p.id), d.network.hostOf(r.ID)))
+		entries = append(entries, regions.MemberName(r.ID)+"="+peerURL(d.listenPeerScheme(p.id), d.network.advertisedHost(r.ID)))
 	}
-	list := regions.FoundingList(entries)
+	list := regions.BootstrapMemberList(entries)
 	list.ResourceVersion = "fixed"
 	return list
 }
 
-// founds starts an empty volume with initial-cluster-state=new. The member ID derives from the peer URL, and is rejected only if a
-// reachable member knows that it has started before (isMemberBootstrapped).
-func (d *etcd) founds(p *pod, founders []regions.ReplicaID) (waiting string) {
-	if !d.initialised && !slices.Equal(founders, d.founders) || d.erased() {
-		d.found(founders, d.peerScheme(p.id))
+// startAsNewCluster starts an empty volume with initial-cluster-state=new. The member ID derives from the peer URL, and is rejected only
+// if a reachable member knows that it has started before (isMemberBootstrapped).
+func (d *fakeEtcd) startAsNewCluster(p *fakePod, initialMembers []regions.ReplicaID) (waiting string) {
+	if !d.initialised && !slices.Equal(initialMembers, d.initialMembers) || d.isDestroyed() {
+		d.bootstrapMembers(initialMembers, d.listenPeerScheme(p.id))
 	}
-	own := d.roll.numbered(founderID(p.id))
-	same := own != nil && slices.Equal(founders, d.founders)
+	member := d.members.byID(initialMemberID(p.id))
+	same := member != nil && slices.Equal(initialMembers, d.initialMembers)
 	switch {
-	case own != nil && own.gone && d.answered():
-		return crashLoop // "the member has been permanently removed from the cluster"
-	case same && !own.gone && !own.reported:
-		own.take(p.disk)
+	case member != nil && member.removed && d.isAnyMemberReachable():
+		return reasonCrashLoop // "the member has been permanently removed from the cluster"
+	case same && !member.removed && !member.started:
+		member.bindToVolume(p.dataVolume)
 		return ""
-	case same && d.answered():
-		return crashLoop // "member has already been bootstrapped"
-	case same && !own.gone:
-		d.violation("%s votes under its previous member ID with an empty volume", p.id)
+	case same && d.isAnyMemberReachable():
+		return reasonCrashLoop // "member has already been bootstrapped"
+	case same && !member.removed:
+		d.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
 	}
-	d.estrange(p, founders)
+	d.startForeignMember(p, initialMembers)
 	return ""
 }
 
-// estrange starts a member with its own Raft history. A majority of such members forms a second database.
-func (d *etcd) estrange(p *pod, founders []regions.ReplicaID) {
-	(&entry{id: founderID(p.id), replica: p.id, stranger: true}).take(p.disk)
-	strangers := slices.DeleteFunc(slices.Clone(founders), func(id regions.ReplicaID) bool {
-		disk := d.diskOf(id)
-		return disk == nil || disk.data == nil || !disk.data.stranger
+// startForeignMember starts a member with its own Raft history. A majority of such members forms a second database.
+func (d *fakeEtcd) startForeignMember(p *fakePod, initialMembers []regions.ReplicaID) {
+	(&databaseMember{id: initialMemberID(p.id), replica: p.id, foreign: true}).bindToVolume(p.dataVolume)
+	foreign := slices.DeleteFunc(slices.Clone(initialMembers), func(id regions.ReplicaID) bool {
+		disk := d.dataVolumeOf(id)
+		return disk == nil || disk.member == nil || !disk.member.foreign
 	})
-	if len(strangers) > len(founders)/2 {
-		d.violation("%v bootstrapped a second database", strangers)
+	if len(foreign) > len(initialMembers)/2 {
+		d.reportViolation("%v bootstrapped a second database", foreign)
 	}
 }
 
-// found resets the membership. Volumes that started with an earlier member list belong to a database that never served.
-func (d *etcd) found(founders []regions.ReplicaID, scheme string) {
-	for _, e := range d.roll {
-		e.stranger = true
+// bootstrapMembers resets the membership. Volumes that started with an earlier member list belong to a database that never served.
+func (d *fakeEtcd) bootstrapMembers(initialMembers []regions.ReplicaID, scheme string) {
+	for _, e := range d.members {
+		e.foreign = true
 	}
-	d.roll, d.founders, d.destroyed, d.sought = nil, founders, false, map[regions.ReplicaID]string{}
-	for _, id := range founders {
-		d.roll = append(d.roll, &entry{
-			id: founderID(id), replica: id, founder: true, host: d.network.hostOf(id), name: regions.MemberName(id),
+	d.members, d.initialMembers, d.destroyed, d.peerSchemes = nil, initialMembers, false, map[regions.ReplicaID]string{}
+	for _, id := range initialMembers {
+		d.members = append(d.members, &databaseMember{
+			id: initialMemberID(id), replica: id, initial: true, peerHost: d.network.advertisedHost(id), name: regions.MemberName(id),
 		})
-		d.sought[id] = scheme
+		d.peerSchemes[id] = scheme
 	}
 }
 
-func (d *etcd) answered() bool { return len(d.reached()) > 0 }
+func (d *fakeEtcd) isAnyMemberReachable() bool { return len(d.reachableReplicas()) > 0 }
 
-// joins starts an empty volume with initial-cluster-state=existing. The list must have the peer URLs of all members. The volume takes the
-// identity of the member with its URL, even if that member has started before (ValidateClusterAndAssignIDs).
-func (d *etcd) joins(p *pod, urls []string) (waiting string) {
+// joinExistingCluster starts an empty volume with initial-cluster-state=existing. The list must have the peer URLs of all members. The
+// volume takes the identity of the member with its URL, even if that member has started before (ValidateClusterAndAssignIDs).
+func (d *fakeEtcd) joinExistingCluster(p *fakePod, urls []string) (waiting string) {
 	var known []string
-	for _, e := range d.roll.present() {
-		known = append(known, peerURL(d.sought[e.replica], e.host))
+	for _, e := range d.members.currentMembers() {
+		known = append(known, peerURL(d.peerSchemes[e.replica], e.peerHost))
 	}
 	slices.Sort(known)
-	own := d.roll.of(p.id)
+	member := d.members.byReplica(p.id)
 	switch {
-	case !d.answered() || !slices.Equal(urls, known) || own == nil:
-		return crashLoop
-	case own.reported && own.learner:
-		return crashLoop // "tocommit is out of range": the leader remembers the learner's progress
-	case own.reported:
-		d.violation("%s votes under its previous member ID with an empty volume", p.id)
+	case !d.isAnyMemberReachable() || !slices.Equal(urls, known) || member == nil:
+		return reasonCrashLoop
+	case member.started && member.learner:
+		return reasonCrashLoop // "tocommit is out of range": the leader remembers the learner's progress
+	case member.started:
+		d.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
 	}
-	own.take(p.disk)
+	member.bindToVolume(p.dataVolume)
 	return ""
 }
 
-// begins lets a learner follow the leader. A learner is not ready until it is promoted (/readyz, non_learner).
-func (d *etcd) begins(p *pod) (ready bool) {
-	own := p.disk.data
-	d.publish(p)
+// finishStartup lets a learner follow the leader. A learner is not ready until it is promoted (/readyz, non_learner).
+func (d *fakeEtcd) finishStartup(p *fakePod) (ready bool) {
+	member := p.dataVolume.member
+	d.publishAttributes(p)
 	switch {
-	case own.stranger, own.gone:
+	case member.foreign, member.removed:
 		return false
-	case own.votes() && len(d.corrupt) > 0:
-		d.joined(p.id) // it votes, but fails /readyz until the alarm is disarmed
-	case own.votes():
+	case member.isVoter() && len(d.corrupt) > 0:
+		d.onReplicaUp(p.id) // it votes, but fails /readyz until the alarm is disarmed
+	case member.isVoter():
 		return true
 	case d.leader == (regions.ReplicaID{}):
-		p.becomeReady()
-	case !own.reported:
+		p.scheduleReadinessProbe()
+	case !member.started:
 		d.logf("%s follows as a learner", p.id)
-		own.reported, own.inSync = true, d.now().Add(d.some(d.opts.rebuild))
+		member.started, member.inSyncAt = true, d.now().Add(d.randomDelay(d.opts.catchUpTime))
 	}
 	return false
 }
 
-// report marks the live members as started, which requires a quorum.
-func (d *etcd) report() {
-	if !d.majority() {
+// publishClientURLs marks the live members as started, which requires a quorum.
+func (d *fakeEtcd) publishClientURLs() {
+	if !d.isMajorityUp() {
 		return
 	}
-	for _, e := range d.roll {
-		e.reported = e.reported || d.lives(e)
+	for _, e := range d.members {
+		e.started = e.started || d.isMemberLive(e)
 	}
 }

@@ -1,4 +1,4 @@
 package fleet
 
-// Seeds exposes seedCount to the external test package.
-var Seeds = seeds
+// SeedCount exposes seedCount to the external test package.
+var SeedCount = seedCount

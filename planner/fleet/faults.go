@@ -10,118 +10,118 @@ import (
 )
 
 // faultsPort injects failures as a drill does on real clusters.
-type faultsPort struct{ *run }
+type faultsPort struct{ *simulatedRun }
 
-// failure is the failure that a drill has injected into a cluster.
-type failure struct {
-	away    []regions.ReplicaID
-	cut     []regions.ReplicaID // replicas that cannot open connections to the others
-	lacks   planner.Fault       // the dependency that no replica can reach, if any
-	renewed time.Time
+// injectedFault is the failure that a drill has injected into a cluster.
+type injectedFault struct {
+	stopped     []regions.ReplicaID
+	partitioned []regions.ReplicaID // replicas that cannot open connections to the others
+	blocked     planner.Fault       // the dependency that no replica can reach, if any
+	renewed     time.Time
 }
 
-// faultPatience is how long a failure lasts unless it is renewed.
-const faultPatience = time.Minute
+// faultTTL is how long a failure lasts unless it is renewed.
+const faultTTL = time.Minute
 
 func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fault, replicas []regions.ReplicaID) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "fault", func() error {
-		p.permitted(cluster, "fault")
+	return p.sendWrite(ctx, c, "fault", func() error {
+		p.checkLockAndIntent(cluster, "fault")
 		if fault == planner.FaultRestart {
 			for _, id := range replicas {
 				if q := c.pods[id.Pod()]; q != nil {
-					q.remove(q, "hand")
+					q.terminatePod(q, "hand")
 				}
-				if c.failure != nil && slices.Contains(c.failure.cut, id) {
-					p.played.isolate(id)
+				if c.drillFault != nil && slices.Contains(c.drillFault.partitioned, id) {
+					p.fakeDB.isolateReplica(id)
 				}
 			}
 			return nil
 		}
-		if c.failure != nil {
+		if c.drillFault != nil {
 			return nil
 		}
-		c.failure = &failure{away: replicas, renewed: p.now()}
+		c.drillFault = &injectedFault{stopped: replicas, renewed: p.now()}
 		for _, id := range replicas {
-			c.strand(id)
+			c.failNode(id)
 		}
-		c.expire(c.failure, faultPatience)
+		c.scheduleFaultExpiry(c.drillFault, faultTTL)
 		return nil
 	})
 }
 
 // Cut blocks traffic from a cluster's replicas. It has no effect if the simulated network ignores NetworkPolicies.
-func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault, beyond []string) error {
+func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault, blockedCIDRs []string) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "cut", func() error {
-		p.permitted(cluster, "cut")
-		if c.failure != nil {
+	return p.sendWrite(ctx, c, "cut", func() error {
+		p.checkLockAndIntent(cluster, "cut")
+		if c.drillFault != nil {
 			return nil
 		}
-		c.failure = &failure{renewed: p.now()}
-		c.expire(c.failure, faultPatience)
+		c.drillFault = &injectedFault{renewed: p.now()}
+		c.scheduleFaultExpiry(c.drillFault, faultTTL)
 		switch {
-		case p.opts.unguarded:
+		case p.opts.ignoreNetworkPolicy:
 		case fault == planner.FaultIsolate:
-			p.isolate(c, beyond)
+			p.partitionCluster(c, blockedCIDRs)
 		default:
-			c.failure.lacks = fault
+			c.drillFault.blocked = fault
 		}
 		return nil
 	})
 }
 
-// isolate isolates a cluster only if a majority of the replicas is in the blocked address ranges.
-func (p faultsPort) isolate(c *cluster, from []string) {
-	beyond, all := 0, p.topology.Replicas()
+// partitionCluster isolates a cluster only if a majority of the replicas is in the blocked address ranges.
+func (p faultsPort) partitionCluster(c *fakeCluster, blockedCIDRs []string) {
+	blocked, all := 0, p.topology.Replicas()
 	for _, r := range all {
 		if other, _ := p.topology.ClusterByName(r.ID.Cluster); slices.ContainsFunc(other.PodCIDRs, func(cidr string) bool {
-			return slices.Contains(from, cidr)
+			return slices.Contains(blockedCIDRs, cidr)
 		}) {
-			beyond++
+			blocked++
 		}
 	}
 	for _, r := range all {
-		if r.ID.Cluster == c.name && beyond > len(all)/2 {
-			c.failure.cut = append(c.failure.cut, r.ID)
-			if !p.opts.lingering {
-				p.played.isolate(r.ID)
+		if r.ID.Cluster == c.name && blocked > len(all)/2 {
+			c.drillFault.partitioned = append(c.drillFault.partitioned, r.ID)
+			if !p.opts.connectionsSurvive {
+				p.fakeDB.isolateReplica(r.ID)
 			}
 		}
 	}
 }
 
-// expire reverts a failure that is not renewed in time.
-func (c *cluster) expire(f *failure, left time.Duration) {
-	c.after(left, func() {
-		switch due := faultPatience - c.since(f.renewed); {
-		case c.failure != f:
+// scheduleFaultExpiry reverts a failure that is not renewed in time.
+func (c *fakeCluster) scheduleFaultExpiry(f *injectedFault, remaining time.Duration) {
+	c.runAfter(remaining, func() {
+		switch due := faultTTL - c.since(f.renewed); {
+		case c.drillFault != f:
 		case due > 0:
-			c.expire(f, due)
+			c.scheduleFaultExpiry(f, due)
 		default:
-			c.mend()
+			c.revertFault()
 		}
 	})
 }
 
-func (c *cluster) mend() {
-	if c.failure == nil {
+func (c *fakeCluster) revertFault() {
+	if c.drillFault == nil {
 		return
 	}
-	for _, id := range c.failure.away {
-		c.land(id)
+	for _, id := range c.drillFault.stopped {
+		c.recoverNode(id)
 	}
-	for _, id := range c.failure.cut {
-		delete(c.database.cut, id)
+	for _, id := range c.drillFault.partitioned {
+		delete(c.database.partitioned, id)
 	}
-	c.failure = nil
+	c.drillFault = nil
 }
 
 func (p faultsPort) Renew(ctx context.Context, cluster string) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "renew-fault", func() error {
-		if c.failure != nil {
-			c.failure.renewed = p.now()
+	return p.sendWrite(ctx, c, "renew-fault", func() error {
+		if c.drillFault != nil {
+			c.drillFault.renewed = p.now()
 		}
 		return nil
 	})
@@ -129,5 +129,5 @@ func (p faultsPort) Renew(ctx context.Context, cluster string) error {
 
 func (p faultsPort) End(ctx context.Context, cluster string) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "end-fault", func() error { c.mend(); return nil })
+	return p.sendWrite(ctx, c, "end-fault", func() error { c.revertFault(); return nil })
 }

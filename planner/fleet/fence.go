@@ -7,14 +7,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type fencePort struct{ *run }
+type fencePort struct{ *simulatedRun }
 
 func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Term, error) {
 	var term regions.Term
 	c := p.clusters[cluster]
-	err := p.write(ctx, c, "term", func() error {
+	err := p.sendWrite(ctx, c, "term", func() error {
 		if c.lease.holder != holder {
-			return takenLease{c.lease.holder}
+			return leaseHeldError{c.lease.holder}
 		}
 		term = c.term
 		return nil
@@ -24,15 +24,15 @@ func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Te
 
 func (p fencePort) SetTerm(ctx context.Context, cluster, holder string, term regions.Term) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "set-term", func() error {
+	return p.sendWrite(ctx, c, "set-term", func() error {
 		if c.lease.holder != holder {
-			return takenLease{c.lease.holder}
+			return leaseHeldError{c.lease.holder}
 		}
-		if regions.LaterEpoch(c.term.Epoch, term.Epoch) {
-			p.violation("run %s took lock epoch %d in %s, which had already seen epoch %d", p.id, term.Epoch, cluster, c.term.Epoch)
+		if regions.IsLaterEpoch(c.term.Epoch, term.Epoch) {
+			p.reportViolation("run %s took lock epoch %d in %s, which had already seen epoch %d", p.id, term.Epoch, cluster, c.term.Epoch)
 		}
 		c.term, p.epoch = term, term.Epoch
-		p.ballots++
+		p.lockChanges++
 		return nil
 	})
 }
@@ -40,48 +40,50 @@ func (p fencePort) SetTerm(ctx context.Context, cluster, holder string, term reg
 // Mark does not change the spec, so it triggers no reconciliation.
 func (p fencePort) Mark(ctx context.Context, cluster, pool string, epoch int) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "mark", func() error {
-		s := c.sets[pool]
+	return p.sendWrite(ctx, c, "mark", func() error {
+		s := c.statefulSets[pool]
 		if s == nil {
 			return nil
 		}
-		if regions.LaterEpoch(s.epoch, epoch) {
-			return takenLease{"a newer run"}
+		if regions.IsLaterEpoch(s.epoch, epoch) {
+			return leaseHeldError{"a newer run"}
 		}
 		s.epoch = epoch
-		s.version = s.touch()
+		s.version = s.recordChange()
 		return nil
 	})
 }
 
-// electorate returns the lock's voters according to all Leases and state ConfigMaps. A run has to discover them.
-func (f *Fleet) electorate() regions.Standing { return regions.StandingNow(f.topology, f.states()) }
+// actualLockQuorum returns the lock's voters according to all Leases and state ConfigMaps. A run has to discover them.
+func (f *Simulator) actualLockQuorum() regions.EffectiveLockQuorum {
+	return regions.ObservedLockQuorum(f.topology, f.clusterStates())
+}
 
-// locks checks the invariant of every write: the run holds the Leases of a majority of the lock quorum.
-func (r *run) locks(cluster, op string) {
-	if now := (moment{r.changes, r.ballots}); r.locked.at == now && r.now().Before(r.locked.until) {
+// checkHoldsLock checks the invariant of every write: the run holds the Leases of a majority of the lock quorum.
+func (r *simulatedRun) checkHoldsLock(cluster, op string) {
+	if now := (cacheVersion{r.globalChanges, r.lockChanges}); r.lockValidity.at == now && r.now().Before(r.lockValidity.until) {
 		return // the cached result is still valid
 	}
 	until := r.now().Add(r.opts.leaseTTL)
-	mine := func(name string) bool {
+	holds := func(name string) bool {
 		l := r.clusters[name].lease
-		has := l.belongsTo(r.id, r.now())
-		if ends := l.renewed.Add(l.ttl); has && ends.Before(until) {
-			until = ends
+		has := l.isHeldBy(r.id, r.now())
+		if expires := l.renewed.Add(l.ttl); has && expires.Before(until) {
+			until = expires
 		}
 		return has
 	}
-	if !r.electorate().Without(planner.ClustersOf(r.topology, r.without)).Carries(mine) {
-		r.violation("%s in %s by run %s, which did not hold the Leases of a majority of regions", op, cluster, r.id)
+	if !r.actualLockQuorum().WithoutClusters(planner.ClustersInRegions(r.topology, r.excludedRegions)).HasMajority(holds) {
+		r.reportViolation("%s in %s by run %s, which did not hold the Leases of a majority of regions", op, cluster, r.id)
 		return
 	}
-	r.locked = grip{moment{r.changes, r.ballots}, until}
+	r.lockValidity = lockCheckCache{cacheVersion{r.globalChanges, r.lockChanges}, until}
 }
 
-func (r *run) present() []string {
+func (r *simulatedRun) activeClusters() []string {
 	var out []string
-	for _, name := range r.names() {
-		if !r.away[name] {
+	for _, name := range r.clusterNames() {
+		if !r.skippedClusters[name] {
 			out = append(out, name)
 		}
 	}

@@ -18,170 +18,173 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// Fleet is a set of simulated Kubernetes clusters with a database on them. One mutex guards all state, and every delay is a timer of the
-// clock.
-type Fleet struct {
+// Simulator is a set of simulated Kubernetes clusters with a database on them. One mutex guards all state, and every delay is a timer of
+// the clock.
+type Simulator struct {
 	clock *clock.Clock
 	mu    sync.Mutex
 	rng   *rand.Rand
-	opts  options
+	opts  simulatorOptions
 
 	topology *regions.Topology // as last applied
-	clusters map[string]*cluster
-	database *database
-	played   played // the behaviour of the profile's database
-	network  *network
-	invariants
-	crew
-	tally
+	clusters map[string]*fakeCluster
+	database *databaseState
+	fakeDB   fakeDatabase // the behaviour of the profile's database
+	network  *fakeNetwork
+	invariantChecker
+	memberOperations
+	changeCounters
 
-	container  string                   // the database's container
-	broughtUp  bool                     // a run is setting up the initial state
-	unattended bool                     // the profile has no init hook
-	ca         certificates.Authorities // the CAs that issued the clusters' certificates
-	lostCA     string                   // the CA that the replicas trust, if no cluster has its key any more
-	rules      []regions.Replication    // as last observed
-	service    *service                 // nil until a measurement starts
+	containerName    string                    // the database's container
+	preinstalling    bool                      // a run is setting up the initial state
+	noInitCommand    bool                      // the profile has no init hook
+	ca               certificates.Authorities  // the CAs that issued the clusters' certificates
+	lostCA           string                    // the CA that the replicas trust, if no cluster has its key any more
+	replicationRules []regions.ReplicationRule // as last observed
+	availability     *availabilityTracker      // nil until a measurement starts
 
 	deniedRequests map[admissionRule]bool // by admission policies
-	claimLimits    map[string]int64       // ResourceQuota on the number of PVCs, by cluster
+	pvcCountLimits map[string]int64       // ResourceQuota on the number of PVCs, by cluster
 
-	expecting map[string]bool // by run ID: the run may restart unschedulable replicas
-	faulty    bool            // a write failed or crashed its run
-	log       []string
+	expectsNodes  map[string]bool // by run ID: the run may restart unschedulable replicas
+	faultInjected bool            // a write failed or crashed its run
+	log           []string
 }
 
-// options configures the simulation. Each delay is an upper bound.
-type options struct {
-	seed           uint64
-	ordered        bool          // podManagementPolicy OrderedReady
-	gateOff        bool          // the feature gate MaxUnavailableStatefulSet
-	strict         bool          // the controller of Kubernetes 1.35.0 to 1.35.3
-	controllerLag  time.Duration // from a write until the controller observes it
-	watchLag       time.Duration
-	nameLag        time.Duration // from a pod change until DNS reflects it
-	startTime      time.Duration // from creation to running, and from running to ready
-	nameServerTime time.Duration // from the DNS server's creation until it runs
-	rebuild        time.Duration // until the database has caught up after a restart
-	minReady       int
-	stack          stack
-	grows          growth
-	sized          bool // the tests' StatefulSets have volumeClaimTemplates
-	selfReady      bool
-	unguarded      bool
-	lingering      bool // established connections survive a new NetworkPolicy
-	even           bool // every delay is exactly half of its bound
-	leaseTTL       time.Duration
-	heartbeat      time.Duration // of a run's waits; 0 means the engine's default
+// simulatorOptions configures the simulation. Each delay is an upper bound.
+type simulatorOptions struct {
+	seed                  uint64
+	ordered               bool          // podManagementPolicy OrderedReady
+	maxUnavailableGateOff bool          // the feature gate MaxUnavailableStatefulSet
+	strictController      bool          // the controller of Kubernetes 1.35.0 to 1.35.3
+	controllerLag         time.Duration // from a write until the controller observes it
+	watchLag              time.Duration
+	dnsLag                time.Duration // from a pod change until DNS reflects it
+	startTime             time.Duration // from creation to running, and from running to ready
+	dnsServerStartTime    time.Duration // from the DNS server's creation until it runs
+	catchUpTime           time.Duration // until the database has caught up after a restart
+	minReady              int
+	ipFamilies            ipFamilyMode
+	expansion             expansionMode
+	withPVCTemplates      bool // the tests' StatefulSets have volumeClaimTemplates
+	readyBeforeInit       bool
+	ignoreNetworkPolicy   bool
+	connectionsSurvive    bool // established connections survive a new NetworkPolicy
+	fixedDelays           bool // every delay is exactly half of its bound
+	leaseTTL              time.Duration
+	heartbeat             time.Duration // of a run's waits; 0 means the engine's default
 }
 
-func defaults() options {
-	return options{
+func defaultOptions() simulatorOptions {
+	return simulatorOptions{
 		seed: 1, controllerLag: 300 * time.Millisecond, watchLag: 500 * time.Millisecond,
-		nameLag: 400 * time.Millisecond, startTime: 4 * time.Second, nameServerTime: 4 * time.Second, rebuild: 20 * time.Second,
-		leaseTTL: leaseTTL,
+		dnsLag: 400 * time.Millisecond, startTime: 4 * time.Second, dnsServerStartTime: 4 * time.Second, catchUpTime: 20 * time.Second,
+		leaseTTL: defaultLeaseTTL,
 	}
 }
 
-func newFleet(c *clock.Clock, opts options, topology *regions.Topology) *Fleet {
-	f := &Fleet{
+func newSimulator(c *clock.Clock, opts simulatorOptions, topology *regions.Topology) *Simulator {
+	f := &Simulator{
 		clock: c, opts: opts, rng: rand.New(rand.NewPCG(opts.seed, 7)),
-		clusters: map[string]*cluster{}, expecting: map[string]bool{},
-		deniedRequests: map[admissionRule]bool{}, claimLimits: map[string]int64{},
+		clusters: map[string]*fakeCluster{}, expectsNodes: map[string]bool{},
+		deniedRequests: map[admissionRule]bool{}, pvcCountLimits: map[string]int64{},
 	}
-	f.database = &database{Fleet: f, members: map[regions.ReplicaID]*member{}, published: map[string]string{}}
-	f.network = &network{Fleet: f, starts: map[launch]start{}, unlinked: map[string]bool{}}
-	f.invariants, f.crew = newInvariants(f), crew{f}
-	f.want(topology)
+	f.database = &databaseState{Simulator: f, replicaStatuses: map[regions.ReplicaID]*replicaStatus{}, dnsRecords: map[string]string{}}
+	f.network = &fakeNetwork{Simulator: f, startupConfigs: map[replicaRevision]startupConfig{}, noStubDomain: map[string]bool{}}
+	f.invariantChecker, f.memberOperations = newInvariantChecker(f), memberOperations{f}
+	f.setTopology(topology)
 	return f
 }
 
-// want sets the desired topology, and creates the clusters that it adds.
-func (f *Fleet) want(topology *regions.Topology) {
+// setTopology sets the desired topology, and creates the clusters that it adds.
+func (f *Simulator) setTopology(topology *regions.Topology) {
 	if f.topology == nil || f.topology.Spec.Profile != topology.Spec.Profile {
-		f.played = f.database.playedAs(topology.Spec.Profile)
+		f.fakeDB = f.database.fakeForProfile(topology.Spec.Profile)
 	}
 	f.topology = topology
-	f.changes++
+	f.globalChanges++
 	for _, c := range topology.OrderedClusters() {
 		if f.clusters[c.Name] != nil {
 			continue
 		}
-		f.clusters[c.Name] = &cluster{
-			Fleet: f, name: c.Name, uid: "uid-" + c.Name, region: topology.RegionOf(c.Name), version: 100,
-			sets: map[string]*set{}, pods: map[string]*pod{}, claims: map[string]*claim{}, going: map[string]goingClaim{},
-			keptClaims: map[string]*claim{}, volumes: map[string]*volume{},
-			installed: map[string]int{}, ending: map[string]map[string]any{}, templates: map[string][]regions.VolumeTemplate{},
-			objects: map[regions.ObjectRef]map[string]any{}, history: map[int]picture{}, found: c,
+		f.clusters[c.Name] = &fakeCluster{
+			Simulator: f, name: c.Name, uid: "uid-" + c.Name, region: topology.RegionOf(c.Name), version: 100,
+			statefulSets: map[string]*fakeStatefulSet{}, pods: map[string]*fakePod{}, pvcs: map[string]*fakePVC{},
+			terminatingPVCs: map[string]terminatingPVC{},
+			retainedPVCs:    map[string]*fakePVC{}, pvs: map[string]*fakePV{},
+			timesCreated: map[string]int{}, terminatingSets: map[string]map[string]any{},
+			pvcTemplates: map[string][]regions.VolumeTemplate{},
+			objects:      map[regions.ObjectRef]map[string]any{}, snapshots: map[int]healthSnapshot{}, cachedSpec: c,
 		}
-		made := f.clusters[c.Name]
-		made.storage, made.admission, made.driver = storage{made}, admission{cluster: made}, &driver{cluster: made, grows: f.opts.grows}
+		created := f.clusters[c.Name]
+		created.fakeProvisioner, created.admission, created.driver = fakeProvisioner{created}, resizeAdmission{fakeCluster: created},
+			&fakeCSIDriver{fakeCluster: created, expansion: f.opts.expansion}
 	}
 }
 
-// some returns a duration of at most limit.
-func (f *Fleet) some(limit time.Duration) time.Duration {
+// randomDelay returns a duration of at most limit.
+func (f *Simulator) randomDelay(limit time.Duration) time.Duration {
 	if limit <= 0 {
 		return 0
 	}
-	if f.opts.even {
+	if f.opts.fixedDelays {
 		return limit / 2
 	}
 	return time.Duration(f.rng.Int64N(int64(limit))) + 1
 }
 
-// after calls do after a delay, holding the mutex.
-func (f *Fleet) after(d time.Duration, do func()) {
+// runAfter calls do after a delay, holding the mutex.
+func (f *Simulator) runAfter(d time.Duration, do func()) {
 	f.clock.After(d, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		do()
-		f.changes++
+		f.globalChanges++
 	})
 }
 
-func (f *Fleet) now() time.Time { return f.clock.Now() }
+func (f *Simulator) now() time.Time { return f.clock.Now() }
 
-func (f *Fleet) since(t time.Time) time.Duration { return f.clock.Since(t) }
+func (f *Simulator) since(t time.Time) time.Duration { return f.clock.Since(t) }
 
-func (f *Fleet) logf(format string, args ...any) {
+func (f *Simulator) logf(format string, args ...any) {
 	f.log = append(f.log, fmt.Sprintf("%s %s", f.now().UTC().Format("15:04:05.000"), fmt.Sprintf(format, args...)))
 }
 
-func (f *Fleet) do(change func()) {
+func (f *Simulator) mutateLocked(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
-	f.changes++
+	f.globalChanges++
 }
 
-func (f *Fleet) look(read func()) {
+func (f *Simulator) readLocked(read func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	read()
 }
 
-// names returns the topology's clusters, sorted.
-func (f *Fleet) names() []string {
-	if f.calledIn != f.topology {
-		f.called, f.calledIn = nil, f.topology
+// clusterNames returns the topology's clusters, sorted.
+func (f *Simulator) clusterNames() []string {
+	if f.sortedNamesOf != f.topology {
+		f.sortedNames, f.sortedNamesOf = nil, f.topology
 		for _, c := range f.topology.OrderedClusters() {
-			f.called = append(f.called, c.Name)
+			f.sortedNames = append(f.sortedNames, c.Name)
 		}
-		slices.Sort(f.called)
+		slices.Sort(f.sortedNames)
 	}
-	return f.called
+	return f.sortedNames
 }
 
-// inhabited returns the topology's clusters, followed by removed clusters that still have replicas.
-func (f crew) inhabited() []string {
-	names := f.names()
+// clusterNamesWithRemoved returns the topology's clusters, followed by removed clusters that still have replicas.
+func (f memberOperations) clusterNamesWithRemoved() []string {
+	names := f.clusterNames()
 	if len(names) == len(f.clusters) {
 		return names
 	}
 	var others []string
 	for name, c := range f.clusters {
-		if len(c.sets)+len(c.pods) > 0 && !slices.Contains(names, name) {
+		if len(c.statefulSets)+len(c.pods) > 0 && !slices.Contains(names, name) {
 			others = append(others, name)
 		}
 	}

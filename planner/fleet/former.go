@@ -10,21 +10,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Former reconstructs the deployment at the time a plan was saved, as far as the plan shows: the replica counts of that time, without the
-// objects that the plan creates, and with placeholders for those that it changes. Empty clusters are omitted. It returns false if there
-// were no replicas.
-func Former(saved *planner.Saved, in planner.Input) (planner.Input, bool) {
+// InputBeforePlan reconstructs the deployment at the time a plan was saved, as far as the plan shows: the replica counts of that time,
+// without the objects that the plan creates, and with placeholders for those that it changes. Empty clusters are omitted. It returns
+// false if there were no replicas.
+func InputBeforePlan(saved *planner.SavedPlan, in planner.Input) (planner.Input, bool) {
 	topology := *in.Topology
 	topology.Spec.Regions = slices.Clone(topology.Spec.Regions)
 	desired, replicas := map[string][]map[string]any{}, 0
 	for i, region := range topology.Spec.Regions {
 		var clusters []regions.Cluster
 		for _, c := range region.Clusters {
-			objects := formerObjects(c.Name, in.Desired[c.Name], saved.Objects)
+			objects := objectsBeforePlan(c.Name, in.Desired[c.Name], saved.Objects)
 			if !slices.ContainsFunc(objects, func(o map[string]any) bool { return !regions.IsKind(o, "Namespace") }) {
 				continue
 			}
-			replicas += formerReplicas(&c, saved.Basis)
+			replicas += restoreReplicaCounts(&c, saved.Basis)
 			clusters, desired[c.Name] = append(clusters, c), objects
 		}
 		topology.Spec.Regions[i].Clusters = clusters
@@ -33,9 +33,9 @@ func Former(saved *planner.Saved, in planner.Input) (planner.Input, bool) {
 	return in, replicas > 0
 }
 
-// formerReplicas sets a cluster's replica counts to those in the basis, and returns their sum.
-func formerReplicas(c *regions.Cluster, basis planner.Basis) int {
-	at := slices.IndexFunc(basis.Clusters, func(b planner.ClusterBasis) bool { return b.Name == c.Name })
+// restoreReplicaCounts sets a cluster's replica counts to those in the basis, and returns their sum.
+func restoreReplicaCounts(c *regions.Cluster, basis planner.Baseline) int {
+	at := slices.IndexFunc(basis.Clusters, func(b planner.ClusterBaseline) bool { return b.Name == c.Name })
 	if at < 0 {
 		return 0
 	}
@@ -52,7 +52,7 @@ func formerReplicas(c *regions.Cluster, basis planner.Basis) int {
 	return sum
 }
 
-func formerObjects(cluster string, objects []map[string]any, changes []planner.ObjectChange) []map[string]any {
+func objectsBeforePlan(cluster string, objects []map[string]any, changes []planner.ObjectChange) []map[string]any {
 	var out []map[string]any
 	for _, object := range objects {
 		ref := planner.RefOf(object)
@@ -60,7 +60,7 @@ func formerObjects(cluster string, objects []map[string]any, changes []planner.O
 		switch {
 		case at >= 0 && changes[at].Action == planner.ActionCreate:
 		case at >= 0 && changes[at].Action == planner.ActionUpdate:
-			out = append(out, formerObject(object, changes[at].Fields))
+			out = append(out, revertFieldChanges(object, changes[at].Fields))
 		default:
 			out = append(out, object)
 		}
@@ -68,9 +68,9 @@ func formerObjects(cluster string, objects []map[string]any, changes []planner.O
 	return out
 }
 
-// formerObject approximates an object before these fields changed. Only volume sizes and StorageClasses are exact.
-func formerObject(object map[string]any, fields []planner.FieldChange) map[string]any {
-	volumes, known := regions.VolumesOf(object), 0
+// revertFieldChanges approximates an object before these fields changed. Only volume sizes and StorageClasses are exact.
+func revertFieldChanges(object map[string]any, fields []planner.FieldChange) map[string]any {
+	volumes, known := regions.VolumeTemplatesOf(object), 0
 	for i := range volumes {
 		for _, field := range fields {
 			before, _ := field.Before.(string)
@@ -82,14 +82,14 @@ func formerObject(object map[string]any, fields []planner.FieldChange) map[strin
 			}
 		}
 	}
-	if object = regions.WithVolumes(object, volumes); known > 0 && known == len(fields) {
+	if object = regions.WithVolumeTemplates(object, volumes); known > 0 && known == len(fields) {
 		return object
 	}
-	return another(object)
+	return withDummyChange(object)
 }
 
-// another adds an annotation to the object. For a StatefulSet it goes on the pod template, so that it restarts the pods.
-func another(object map[string]any) map[string]any {
+// withDummyChange adds an annotation to the object. For a StatefulSet it goes on the pod template, so that it restarts the pods.
+func withDummyChange(object map[string]any) map[string]any {
 	path := []string{"metadata", "annotations"}
 	if regions.IsKind(object, "StatefulSet") {
 		path = []string{"spec", "template", "metadata", "annotations"}
@@ -109,8 +109,8 @@ func another(object map[string]any) map[string]any {
 	return out
 }
 
-// UIDs returns the UIDs that the clusters had when a plan was saved.
-func UIDs(saved *planner.Saved) map[string]string {
+// ClusterUIDs returns the UIDs that the clusters had when a plan was saved.
+func ClusterUIDs(saved *planner.SavedPlan) map[string]string {
 	out := map[string]string{}
 	for _, c := range saved.Basis.Clusters {
 		out[c.Name] = c.UID

@@ -11,35 +11,35 @@ import (
 )
 
 // When a region is added to a deployment with in-cluster DNS servers, the simulation starts with only the previous regions.
-func TestRehearsalOfARegionThatIsAdded(t *testing.T) {
+func TestRehearseSavedPlanThatAddsRegion(t *testing.T) {
 	t.Parallel()
-	l := layout{
-		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "region", gate: "20s", inCluster: true,
+	l := topologyParams{
+		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "region", gateInterval: "20s", inClusterDNS: true,
 		replicas: [][]int{{3}, {3}, {3}},
 	}
-	before, _ := l.input(t)
+	before, _ := l.plannerInput(t)
 	l.replicas = append(l.replicas, []int{3})
-	wanted, _ := l.input(t)
-	model := func() *fleet.Fleet {
-		return fleet.New(wanted.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
+	target, _ := l.plannerInput(t)
+	newSim := func() *fleet.Simulator {
+		return fleet.New(target.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
 	}
 
-	live := model()
-	rehearse(t, live, before, "what another topology describes")
-	seen := live.Observe(wanted)
+	live := newSim()
+	mustRehearse(t, live, before, "what another topology describes")
+	seen := live.Observe(target)
 	saved := planner.Save(planner.Build(seen), seen)
-	rehearse(t, live, wanted, "the region")
+	mustRehearse(t, live, target, "the region")
 
-	again := model()
-	former, installed := fleet.Former(saved, wanted)
+	again := newSim()
+	previous, installed := fleet.InputBeforePlan(saved, target)
 	if !installed {
 		t.Fatal("the saved plan is treated as a first installation")
 	}
-	rehearse(t, again, former, "what the saved plan found")
-	if err := again.Run(context.Background(), again.Observe(wanted), saved.Plan, "saved", func(rollout.Event) {}); err != nil {
+	mustRehearse(t, again, previous, "what the saved plan found")
+	if err := again.Run(context.Background(), again.Observe(target), saved.Plan, "saved", func(rollout.Event) {}); err != nil {
 		t.Fatal(err)
 	}
-	if broken := again.Broken(); len(broken) > 0 {
-		t.Errorf("the saved plan violated invariants: %q", broken)
+	if violations := again.Violations(); len(violations) > 0 {
+		t.Errorf("the saved plan violated invariants: %q", violations)
 	}
 }

@@ -9,85 +9,87 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// generic simulates a database that is only known to replicate its data.
-type generic struct{ *database }
+// genericDatabase simulates a database that is only known to replicate its data.
+type genericDatabase struct{ *databaseState }
 
-// admits rejects the volume of a removed member.
-func (g generic) admits(p *pod) (waiting string) {
-	if p.disk.data != nil && p.disk.data.gone {
-		return crashLoop
+// startProcess rejects the volume of a removed member.
+func (g genericDatabase) startProcess(p *fakePod) (waiting string) {
+	if p.dataVolume.member != nil && p.dataVolume.member.removed {
+		return reasonCrashLoop
 	}
 	return ""
 }
 
-func (g generic) begins(*pod) (ready bool) { return true }
+func (g genericDatabase) finishStartup(*fakePod) (ready bool) { return true }
 
-// changedState records when the member on a replica's volume started or stopped.
-func (g generic) changedState(id regions.ReplicaID) {
-	if disk := g.diskOf(id); disk != nil && disk.data != nil {
-		disk.data.since = g.now()
+// recordStateChange records when the member on a replica's volume started or stopped.
+func (g genericDatabase) recordStateChange(id regions.ReplicaID) {
+	if disk := g.dataVolumeOf(id); disk != nil && disk.member != nil {
+		disk.member.changedAt = g.now()
 	}
 }
 
-func (g generic) joined(id regions.ReplicaID) {
-	m := g.members[id]
+func (g genericDatabase) onReplicaUp(id regions.ReplicaID) {
+	m := g.replicaStatuses[id]
 	if m == nil {
-		m = &member{troubles: []trouble{{from: g.now()}}}
-		g.members[id] = m
+		m = &replicaStatus{underReplication: []timeInterval{{from: g.now()}}}
+		g.replicaStatuses[id] = m
 	}
 	if m.up {
 		return // it joined before it was ready
 	}
 	m.up = true
-	g.changedState(id)
-	rebuild := 2*time.Second + g.some(g.opts.rebuild)
-	if m.emptied {
-		rebuild += 10 * g.opts.rebuild // all data is re-replicated
-		g.after(rebuild, func() { m.emptied = m.emptied && !m.up })
+	g.recordStateChange(id)
+	catchUp := 2*time.Second + g.randomDelay(g.opts.catchUpTime)
+	if m.dataLost {
+		catchUp += 10 * g.opts.catchUpTime // all data is re-replicated
+		g.runAfter(catchUp, func() { m.dataLost = m.dataLost && !m.up })
 	}
-	m.troubles[len(m.troubles)-1].to = g.now().Add(rebuild)
+	m.underReplication[len(m.underReplication)-1].to = g.now().Add(catchUp)
 }
 
-func (g generic) left(id regions.ReplicaID) {
-	if m := g.members[id]; m != nil && m.up {
+func (g genericDatabase) onReplicaDown(id regions.ReplicaID) {
+	if m := g.replicaStatuses[id]; m != nil && m.up {
 		m.up = false
-		g.changedState(id)
-		m.troubles = append(m.troubles, trouble{from: g.now()})
+		g.recordStateChange(id)
+		m.underReplication = append(m.underReplication, timeInterval{from: g.now()})
 	}
 }
 
-func (g generic) isolate(id regions.ReplicaID) {
-	if g.cut == nil {
-		g.cut = map[regions.ReplicaID]bool{}
+func (g genericDatabase) isolateReplica(id regions.ReplicaID) {
+	if g.partitioned == nil {
+		g.partitioned = map[regions.ReplicaID]bool{}
 	}
-	g.cut[id] = true
+	g.partitioned[id] = true
 }
 
-// exec supports only bash, which is used to test connections.
-func (g generic) exec(id regions.ReplicaID, argv []string) rollout.ExecResult {
+// execCommand supports only bash, which is used to test connections.
+func (g genericDatabase) execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult {
 	switch {
 	case !slices.Contains(argv, "bash"):
 		return rollout.ExecResult{Stderr: "unknown command " + strings.Join(argv, " "), ExitCode: 1}
-	case !g.reaches(id, argv):
-		return timedOut()
+	case !g.canConnect(id, argv):
+		return timeoutResult()
 	}
 	return rollout.ExecResult{}
 }
 
-func (g generic) changes([]string) bool { return false }
+func (g genericDatabase) isMutatingCommand([]string) bool { return false }
 
-func (g generic) concerned(asked regions.ReplicaID, _ []string) string { return asked.Cluster }
+func (g genericDatabase) affectedCluster(queried regions.ReplicaID, _ []string) string {
+	return queried.Cluster
+}
 
-// size omits replicas that have not joined yet, since they have no data.
-func (g generic) size() int {
+// voterCount omits replicas that have not joined yet, since they have no data.
+func (g genericDatabase) voterCount() int {
 	if g.initialised {
-		return len(g.members)
+		return len(g.replicaStatuses)
 	}
 	return len(g.topology.Replicas())
 }
 
-func (g generic) printVoters([]string) (stdout string, known bool) { return "", false }
+func (g genericDatabase) votersOutput([]string) (stdout string, known bool) { return "", false }
 
-func (g generic) checkTakenDown(*pod) {}
+func (g genericDatabase) checkDisruption(*fakePod) {}
 
-func (g generic) checkGivenUp(*entry) {}
+func (g genericDatabase) checkVolumeDiscard(*databaseMember) {}

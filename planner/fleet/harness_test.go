@@ -17,9 +17,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func desired(topology *regions.Topology, opts options) map[string][]map[string]any {
-	if strings.HasPrefix(topology.Spec.Base, ownBases) {
-		return rendered(topology, opts)
+func desiredObjects(topology *regions.Topology, opts simulatorOptions) map[string][]map[string]any {
+	if strings.HasPrefix(topology.Spec.Base, adoptedBasePrefix) {
+		return renderAndBuildOverlays(topology, opts)
 	}
 	out := map[string][]map[string]any{}
 	policy := "Parallel"
@@ -32,177 +32,177 @@ func desired(topology *regions.Topology, opts options) map[string][]map[string]a
 				"apiVersion": api, "kind": kind, "metadata": map[string]any{"name": name, "namespace": namespace}, "spec": spec,
 			}
 		}
-		template := podTemplate(topology)
+		template := minimalPodTemplate(topology)
 		out[c.Name] = []map[string]any{
 			object("v1", "Namespace", "", "bank", nil),
 			object("v1", "Service", "bank", "bank", map[string]any{"clusterIP": "None"}),
 		}
 		for _, pool := range topology.Pools(c) {
 			spec := map[string]any{"replicas": pool.Replicas, "podManagementPolicy": policy, "template": template}
-			if opts.sized {
-				spec["volumeClaimTemplates"] = volumeTemplates(topology.StorageOf(c))
+			if opts.withPVCTemplates {
+				spec["volumeClaimTemplates"] = pvcTemplatesFor(topology.StorageOf(c))
 			}
 			out[c.Name] = append(out[c.Name], object("apps/v1", "StatefulSet", "bank", pool.Name, spec))
 		}
-		out[c.Name] = append(out[c.Name], nameServerObjects(topology)...)
+		out[c.Name] = append(out[c.Name], dnsServerObjects(topology)...)
 	}
 	return out
 }
 
-// command is one run of a plan. A test can set its fault and event hooks before executing it.
-type command struct {
-	*run
-	work rollout.Work
+// preparedRun is one run of a plan. A test can set its fault and event hooks before executing it.
+type preparedRun struct {
+	*simulatedRun
+	work rollout.RunConfig
 	plan *planner.Plan
 	ctx  context.Context
 	stop chan struct{}
 	// events are the events emitted so far.
 	events []rollout.Event
-	fleet  *fleet
+	sim    *testSimulator
 }
 
-// fleet adds test helpers to the simulator.
-type fleet struct {
-	*Fleet
-	t    testing.TB
-	seen *sights // nil unless recordConditions was called
-	// diedHere lets a re-run acquire the Leases of a run that is known to have crashed, without waiting for them to expire.
-	diedHere bool
-	// unwinding tracks the runs that have not returned yet.
-	unwinding sync.WaitGroup
+// testSimulator adds test helpers to the simulator.
+type testSimulator struct {
+	*Simulator
+	t          testing.TB
+	conditions *verifiedConditions // nil unless recordConditions was called
+	// takeOverLeases lets a re-run acquire the Leases of a run that is known to have crashed, without waiting for them to expire.
+	takeOverLeases bool
+	// activeRuns tracks the runs that have not returned yet.
+	activeRuns sync.WaitGroup
 }
 
-// prepare plans an apply of w against the current state.
-func (f *fleet) prepare(w wanted, id string) *command {
+// prepareApply plans an apply of w against the current state.
+func (f *testSimulator) prepareApply(w testTopology, id string) *preparedRun {
 	f.t.Helper()
-	in := f.input(w, id)
-	return f.command(in, planner.Build(in), id)
+	in := f.observeInput(w, id)
+	return f.preparePlan(in, planner.Build(in), id)
 }
 
-// input returns the planner's input for w, after waiting for pending deletions.
-func (f *fleet) input(w wanted, id string) planner.Input {
+// observeInput returns the planner's input for w, after waiting for pending deletions.
+func (f *testSimulator) observeInput(w testTopology, id string) planner.Input {
 	f.t.Helper()
-	topology := w.topology(f.t)
-	in := planner.Input{Topology: topology, Profile: w.profileFor(topology), Desired: desired(topology, f.opts)}
+	topology := w.buildTopology(f.t)
+	in := planner.Input{Topology: topology, Profile: w.profileFor(topology), Desired: desiredObjects(topology, f.opts)}
 	in = f.Observe(in)
-	for until := in.Now.Add(planner.GoesWithin); len(planner.Fleeting(in)) > 0 && in.Now.Before(until); in = f.Observe(in) {
+	for until := in.Now.Add(planner.DeletionTimeout); len(planner.PendingDeletions(in)) > 0 && in.Now.Before(until); in = f.Observe(in) {
 		time.Sleep(time.Second)
 	}
-	if planner.NeedsFormer(in) {
-		in.Former, in.FormerUntried = f.former(in)
+	if planner.NeedsPreviousTemplates(in) {
+		in.Former, in.FormerUntried = f.recordedTemplates(in)
 	}
-	f.do(func() { f.logf("--- %s plans %s", id, w.image) })
+	f.mutateLocked(func() { f.logf("--- %s plans %s", id, w.image) })
 	return in
 }
 
-// former returns the pod templates of the latest topology in the state ConfigMaps.
-func (f *fleet) former(in planner.Input) (known planner.Templates, untried bool) {
+// recordedTemplates returns the pod templates of the latest topology in the state ConfigMaps.
+func (f *testSimulator) recordedTemplates(in planner.Input) (templates planner.PodTemplates, untried bool) {
 	f.t.Helper()
 	var states []regions.ClusterState
 	for _, o := range in.Observed {
 		states = append(states, o.State)
 	}
-	way, found := regions.LatestTopology(states, in.Now)
+	latest, found := regions.LatestTopology(states, in.Now)
 	if !found {
 		return nil, false
 	}
-	topology, problems := regions.Parse([]byte(way.Text), "topology.yaml")
+	topology, problems := regions.Parse([]byte(latest.Text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		f.t.Fatalf("the recorded topology is invalid: %v", errs)
 	}
-	return planner.TemplatesOf(desired(topology, f.opts)), !way.To.Worked()
+	return planner.PodTemplatesOf(desiredObjects(topology, f.opts)), !latest.To.Succeeded()
 }
 
-func (f *fleet) command(in planner.Input, plan *planner.Plan, id string) *command {
-	c := &command{run: f.process(in, plan, id), plan: plan, stop: make(chan struct{}), fleet: f}
-	c.work = c.run.work(in)
-	c.work.TopologyText = textOf(f.t, regions.Staying(in.Topology))
-	c.work.By.Topology, c.work.By.Sets = regions.TopologyID(c.work.TopologyText), planner.SetsDigest(in.Desired)
-	c.work.By.Untried = !plan.Tries()
+func (f *testSimulator) preparePlan(in planner.Input, plan *planner.Plan, id string) *preparedRun {
+	c := &preparedRun{simulatedRun: f.newRun(in, plan, id), plan: plan, stop: make(chan struct{}), sim: f}
+	c.work = c.simulatedRun.engineWork(in)
+	c.work.TopologyText = marshalTopology(f.t, regions.WithoutRemovedClusters(in.Topology))
+	c.work.By.Topology, c.work.By.Sets = regions.TopologyID(c.work.TopologyText), planner.StatefulSetsDigest(in.Desired)
+	c.work.By.Untried = !plan.RollsOutTemplates()
 	c.work.Stop = c.stop
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
 
-// execute runs the plan as the CLI does, which skips an empty plan.
-func (c *command) execute() error {
+// executePlan runs the plan as the CLI does, which skips an empty plan.
+func (c *preparedRun) executePlan() error {
 	defer c.cancel()
 	if c.plan.Empty() {
 		return nil
 	}
 	for _, s := range c.plan.Steps {
-		c.Fleet.do(func() { c.logf("    %s %s", s.ID, s.Summary) })
+		c.Simulator.mutateLocked(func() { c.logf("    %s %s", s.ID, s.Summary) })
 	}
-	on := c.on
-	c.on = func(e rollout.Event) {
+	on := c.onEvent
+	c.onEvent = func(e rollout.Event) {
 		c.events = append(c.events, e)
-		c.fleet.event(c.steps, e)
+		c.sim.recordCompletedCheck(c.steps, e)
 		if on != nil {
 			on(e)
 		}
 	}
-	ports, ended := c.fleet.watching(c.ports()), make(chan error, 1)
-	c.fleet.unwinding.Go(func() { ended <- rollout.Run(c.ctx, ports, c.work, c.plan) })
-	return c.untilEnd(ended)
+	ports, ended := c.sim.wrapPorts(c.enginePorts()), make(chan error, 1)
+	c.sim.activeRuns.Go(func() { ended <- rollout.Run(c.ctx, ports, c.work, c.plan) })
+	return c.waitForExit(ended)
 }
 
-// untilEnd waits for a run to return. A crashed run may keep retrying its writes, without effect, even after it is cancelled. The next
+// waitForExit waits for a run to return. A crashed run may keep retrying its writes, without effect, even after it is cancelled. The next
 // command does not wait for that, so it can find pods and StatefulSets that are still terminating.
-func (c *command) untilEnd(ended <-chan error) error {
+func (c *preparedRun) waitForExit(ended <-chan error) error {
 	select {
 	case err := <-ended:
 		return err
 	case <-c.ctx.Done():
 	}
-	dead := false
-	if c.Fleet.look(func() { dead = c.dead }); !dead {
+	crashed := false
+	if c.Simulator.readLocked(func() { crashed = c.crashed }); !crashed {
 		return <-ended
 	}
 	select {
 	case err := <-ended:
 		return err
 	case <-time.After(1200 * time.Millisecond): // a failing read takes one second
-		return errCrash
+		return errProcessCrashed
 	}
 }
 
-// release prepares `quorate release`, optionally with --undo.
-func (f *fleet) release(w wanted, id string, takeBack bool, clusters ...string) *command {
+// prepareRelease prepares `quorate release`, optionally with --undo.
+func (f *testSimulator) prepareRelease(w testTopology, id string, undo bool, clusters ...string) *preparedRun {
 	f.t.Helper()
-	in := f.input(w, id)
-	return f.command(in, planner.BuildRelease(in, clusters, takeBack), id)
+	in := f.observeInput(w, id)
+	return f.preparePlan(in, planner.BuildRelease(in, clusters, undo), id)
 }
 
-func (f *fleet) apply(w wanted, id string) error {
+func (f *testSimulator) runApply(w testTopology, id string) error {
 	f.t.Helper()
-	return f.prepare(w, id).execute()
+	return f.prepareApply(w, id).executePlan()
 }
 
-func (f *fleet) mustApply(w wanted, id string) {
+func (f *testSimulator) mustApply(w testTopology, id string) {
 	f.t.Helper()
-	if err := f.apply(w, id); err != nil {
-		f.t.Fatalf("apply %s by %s: %v\n%s", w.image, id, account(err), f.tail())
+	if err := f.runApply(w, id); err != nil {
+		f.t.Fatalf("apply %s by %s: %v\n%s", w.image, id, describeRunError(err), f.logTail())
 	}
 }
 
-// simulate runs a scenario in virtual time, and fails the test if it violates an invariant.
-func simulate(t *testing.T, opts options, scenario func(*fleet)) {
+// runSimulation runs a scenario in virtual time, and fails the test if it violates an invariant.
+func runSimulation(t *testing.T, opts simulatorOptions, scenario func(*testSimulator)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{Fleet: newFleet(nil, opts, want(imageOne).topology(t)), t: t}
-		defer f.unwinding.Wait()
+		f := &testSimulator{Simulator: newSimulator(nil, opts, cockroachTopology(imageV1).buildTopology(t)), t: t}
+		defer f.activeRuns.Wait()
 		scenario(f)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if len(f.violations) > 0 {
 			t.Errorf("%d invariants were violated, first: %s\n%s", len(f.violations), strings.Join(f.violations[:min(3,
-				len(f.violations))], "\n  "), f.tail())
+				len(f.violations))], "\n  "), f.logTail())
 		}
 	})
 }
 
-// tail returns the last log lines up to the first invariant violation, or the whole log if QUORATE_TRACE is set.
-func (f *fleet) tail() string {
+// logTail returns the last log lines up to the first invariant violation, or the whole log if QUORATE_TRACE is set.
+func (f *testSimulator) logTail() string {
 	lines := f.log
 	if os.Getenv("QUORATE_TRACE") == "" {
 		if first := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "VIOLATION") }); first >= 0 {
@@ -210,67 +210,68 @@ func (f *fleet) tail() string {
 		}
 		lines = lines[max(0, len(lines)-60):]
 	}
-	return fmt.Sprintf("seed %d (QUORATE_SEED=%d go test -run TestRandomHistories ./planner/fleet, where it is a random history)\n%s",
+	return fmt.Sprintf("seed %d (QUORATE_SEED=%d go test -run TestRandomFaultHistories ./planner/fleet, where it is a random history)\n%s",
 		f.opts.seed, f.opts.seed, strings.Join(lines, "\n"))
 }
 
-// settled checks the state that every successful apply must reach.
-func (f *fleet) settled(w wanted) {
+// assertConverged checks the state that every successful apply must reach.
+func (f *testSimulator) assertConverged(w testTopology) {
 	f.t.Helper()
 	time.Sleep(5 * time.Second) // let lagging updates propagate
-	if plan := f.prepare(w, "again").plan; !plan.Empty() {
-		f.t.Errorf("the next plan is not empty: %d steps, first %v, refusals %v\n%s", len(plan.Steps), plan.Steps, plan.Refusals, f.tail())
+	if plan := f.prepareApply(w, "again").plan; !plan.Empty() {
+		f.t.Errorf("the next plan is not empty: %d steps, first %v, refusals %v\n%s", len(plan.Steps), plan.Steps, plan.Refusals,
+			f.logTail())
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	topology := w.topology(f.t)
+	topology := w.buildTopology(f.t)
 	for name, c := range f.clusters {
 		declared, stays := topology.ClusterByName(name)
 		if !stays {
 			continue
 		}
 		for _, pool := range topology.Pools(declared) {
-			c.sets[pool.Name].settled(f.t, w, pool)
+			c.statefulSets[pool.Name].assertRolledOut(f.t, w, pool)
 		}
-		database := c.record.Database
+		database := c.stateConfigMap.Database
 		if database.ClusterID != f.database.id || database.Installed == "" || len(database.Slots) != 5 ||
-			len(c.record.Clusters) != len(topology.OrderedClusters()) {
-			f.t.Errorf("%s: recorded state is %+v", name, c.record)
+			len(c.stateConfigMap.Clusters) != len(topology.OrderedClusters()) {
+			f.t.Errorf("%s: recorded state is %+v", name, c.stateConfigMap)
 		}
-		if c.lease.holder != "" && !f.faulty {
+		if c.lease.holder != "" && !f.faultInjected {
 			f.t.Errorf("%s: the Lease still belongs to %s", name, c.lease.holder)
 		}
 	}
-	if f.database.inits != 1 {
-		f.t.Errorf("the database was initialised %d times", f.database.inits)
+	if f.database.initCount != 1 {
+		f.t.Errorf("the database was initialised %d times", f.database.initCount)
 	}
 }
 
-// settled checks that the StatefulSet is pinned, and that all its replicas are up with the expected image.
-func (s *set) settled(t testing.TB, w wanted, pool regions.PoolSize) {
+// assertRolledOut checks that the StatefulSet is pinned, and that all its replicas are up with the expected image.
+func (s *fakeStatefulSet) assertRolledOut(t testing.TB, w testTopology, pool regions.PoolSize) {
 	if s == nil {
 		panic("StatefulSet " + pool.Name + " was not created")
 	}
-	if s.spec.replicas != pool.Replicas || s.spec.partition < s.spec.replicas || s.current != s.update {
-		t.Errorf("%s: StatefulSet is %+v", s.cluster.name, s.state())
+	if s.spec.replicas != pool.Replicas || s.spec.partition < s.spec.replicas || s.currentRevision != s.updateRevision {
+		t.Errorf("%s: StatefulSet is %+v", s.fakeCluster.name, s.observedState())
 		return
 	}
 	for i := range s.spec.replicas {
-		if p := s.pods[s.podName(i)]; p == nil || !p.up() || p.image != w.image {
-			t.Errorf("%s: pod is %+v", s.id(i), p)
+		if p := s.pods[s.podName(i)]; p == nil || !p.isUp() || p.image != w.image {
+			t.Errorf("%s: pod is %+v", s.replicaID(i), p)
 		}
 	}
 }
 
-func account(err error) string {
-	if stopped, ok := errors.AsType[*rollout.Stopped](err); ok {
-		return stopped.Account()
+func describeRunError(err error) string {
+	if stopped, ok := errors.AsType[*rollout.StoppedError](err); ok {
+		return stopped.Report()
 	}
 	return fmt.Sprint(err)
 }
 
-// updateOrder returns all replicas in rollout order, highest ordinal first.
-func updateOrder(w wanted) []regions.ReplicaID {
+// expectedUpdateOrder returns all replicas in rollout order, highest ordinal first.
+func expectedUpdateOrder(w testTopology) []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, name := range rolloutOrder {
 		for i := range w.replicas[name] {
@@ -280,8 +281,8 @@ func updateOrder(w wanted) []regions.ReplicaID {
 	return out
 }
 
-func (f *fleet) tookDown() []regions.ReplicaID {
+func (f *testSimulator) disruptedReplicas() []regions.ReplicaID {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Clone(f.order)
+	return slices.Clone(f.disruptionOrder)
 }

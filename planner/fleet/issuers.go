@@ -11,24 +11,24 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// filesLate is how long a kubelet may take to update a mounted Secret.
-const filesLate = 90 * time.Second
+// secretSyncDelay is how long a kubelet may take to update a mounted Secret.
+const secretSyncDelay = 90 * time.Second
 
-// known is a replica's CA bundle and its own certificate chains.
-type known struct {
+// certificateFiles is a replica's CA bundle and its own certificate chains.
+type certificateFiles struct {
 	trusted string
 	chains  map[string]string
 }
 
-// reissue makes a cluster's cert-manager issue new certificates. A nil newCA keeps the current CA.
-func (f *Fleet) reissue(cluster string, by *certificates.CA) error {
+// reissueCertificates makes a cluster's cert-manager issue new certificates. A nil newCA keeps the current CA.
+func (f *Simulator) reissueCertificates(cluster string, newCA *certificates.CA) error {
 	c := f.clusters[cluster]
-	if by != nil {
-		c.issuer = by
+	if newCA != nil {
+		c.issuer = newCA
 	}
-	of, _ := f.topology.ClusterByName(cluster)
+	declared, _ := f.topology.ClusterByName(cluster)
 	issued := &regions.CertificatesState{Trusted: string(c.issuer.Certificate()), Chains: map[string]string{}}
-	for _, want := range certificates.For(f.topology, of, f.certificateFacts()) {
+	for _, want := range certificates.RequiredForCluster(f.topology, declared, f.profileCertificates()) {
 		pair, err := c.issuer.Issue(want, f.now(), rand.Reader)
 		if err != nil {
 			return err
@@ -36,118 +36,119 @@ func (f *Fleet) reissue(cluster string, by *certificates.CA) error {
 		issued.Chains[want.File] = string(pair.Certificate)
 	}
 	c.issued = issued
-	if !regions.HandsOn(f.topology) {
-		c.synced("cert-manager")
+	if !regions.DistributesCertificates(f.topology) {
+		c.syncSecretsToPods("cert-manager")
 	}
 	return nil
 }
 
-// ofIssuer adds what cert-manager has issued to a cluster's certificate state.
-func (c *cluster) ofIssuer(given *regions.CertificatesState) *regions.CertificatesState {
+// withIssuedCertificates adds what cert-manager has issued to a cluster's certificate state.
+func (c *fakeCluster) withIssuedCertificates(state *regions.CertificatesState) *regions.CertificatesState {
 	if c.issuer == nil {
-		return given
+		return state
 	}
 	out := regions.CertificatesState{Chains: map[string]string{}}
-	if given != nil {
-		out = *given
+	if state != nil {
+		out = *state
 	}
-	out.Brought, out.HandedOn = c.issued, given != nil
+	out.Brought, out.HandedOn = c.issued, state != nil
 	return &out
 }
 
 // Trust changes only the replicas' CA bundle.
-func (p certificatesPort) Trust(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	return p.give(ctx, cluster, "trust", given)
+func (p certificatesPort) Trust(ctx context.Context, cluster string, state regions.CertificatesState) error {
+	return p.writeCertificates(ctx, cluster, "trust", state)
 }
 
 // HandOn distributes the issued certificates to the replicas.
-func (p certificatesPort) HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	return p.give(ctx, cluster, "certificates", given)
+func (p certificatesPort) HandOn(ctx context.Context, cluster string, state regions.CertificatesState) error {
+	return p.writeCertificates(ctx, cluster, "certificates", state)
 }
 
 // EraseIssued forgets the issued certificates, which is all that the simulator models of these Secrets.
 func (p certificatesPort) EraseIssued(ctx context.Context, cluster, _ string) (string, error) {
-	return "", p.write(ctx, p.clusters[cluster], "erase", func() error {
-		p.permitted(cluster, "erase")
+	return "", p.sendWrite(ctx, p.clusters[cluster], "erase", func() error {
+		p.checkLockAndIntent(cluster, "erase")
 		p.clusters[cluster].issued = nil
 		return nil
 	})
 }
 
-func (p certificatesPort) give(ctx context.Context, cluster, what string, given regions.CertificatesState) error {
-	return p.write(ctx, p.clusters[cluster], what, func() error {
-		p.permitted(cluster, what)
-		p.clusters[cluster].give(given)
+func (p certificatesPort) writeCertificates(ctx context.Context, cluster, op string, state regions.CertificatesState) error {
+	return p.sendWrite(ctx, p.clusters[cluster], op, func() error {
+		p.checkLockAndIntent(cluster, op)
+		p.clusters[cluster].setCertificates(state)
 		return nil
 	})
 }
 
-// take handles replicas that mount cert-manager's Secrets directly.
-func (p certificatesPort) take(ctx context.Context, cluster string) error {
+// adoptIssuedCertificates handles replicas that mount cert-manager's Secrets directly.
+func (p certificatesPort) adoptIssuedCertificates(ctx context.Context, cluster string) error {
 	var states []regions.ClusterState
-	p.look(func() {
-		for _, name := range p.names() {
+	p.readLocked(func() {
+		for _, name := range p.clusterNames() {
 			states = append(states, regions.ClusterState{
-				Cluster: name, Certificates: p.clusters[name].ofIssuer(p.clusters[name].certificates),
+				Cluster: name, Certificates: p.clusters[name].withIssuedCertificates(p.clusters[name].certificates),
 			})
 		}
 	})
-	given := *certificates.Offered(p.topology, cluster, states)
-	given.Generation = certificates.GenerationOffered(p.topology, cluster, states)
-	return p.give(ctx, cluster, "certificates", given)
+	state := *certificates.ExternallyIssued(p.topology, cluster, states)
+	state.Generation = certificates.ExternalGeneration(p.topology, cluster, states)
+	return p.writeCertificates(ctx, cluster, "certificates", state)
 }
 
-func (c *cluster) give(given regions.CertificatesState) {
-	c.certificates = &given
-	c.touch()
-	c.synced("quorate")
+func (c *fakeCluster) setCertificates(state regions.CertificatesState) {
+	c.certificates = &state
+	c.recordChange()
+	c.syncSecretsToPods("quorate")
 }
 
-// synced makes each kubelet update its pod's files after a random delay.
-func (c *cluster) synced(by string) {
+// syncSecretsToPods makes each kubelet update its pod's files after a random delay.
+func (c *fakeCluster) syncSecretsToPods(by string) {
 	for _, p := range c.sortedPods() {
-		p.later(p.some(filesLate), func() {
-			p.files = p.mounted()
-			if p.certificateFacts().Reload == nil { // the database reads its certificate at each handshake
-				p.reads.chains = p.files.chains
-				p.meet("a certificate update by " + by)
+		p.runOnNodeAfter(p.randomDelay(secretSyncDelay), func() {
+			p.mountedFiles = p.secretContents()
+			if p.profileCertificates().Reload == nil { // the database reads its certificate at each handshake
+				p.loadedFiles.chains = p.mountedFiles.chains
+				p.checkMutualTrust("a certificate update by " + by)
 			}
 		})
 	}
 }
 
-func (p *pod) mounted() known {
+func (p *fakePod) secretContents() certificateFiles {
 	if p.certificates == nil {
-		return known{}
+		return certificateFiles{}
 	}
-	out := known{p.certificates.Trusted, p.certificates.Chains}
-	if p.issuer != nil && !regions.HandsOn(p.topology) {
+	out := certificateFiles{p.certificates.Trusted, p.certificates.Chains}
+	if p.issuer != nil && !regions.DistributesCertificates(p.topology) {
 		out.chains = p.issued.Chains
 	}
 	return out
 }
 
-func (p *pod) reread(why string) {
-	p.reads = p.files
-	p.meet(why)
+func (p *fakePod) reloadCertificates(reason string) {
+	p.loadedFiles = p.mountedFiles
+	p.checkMutualTrust(reason)
 }
 
-// meet checks that every running replica accepts the certificate of every other, judging by the files that both have loaded.
-func (f *Fleet) meet(changed string) {
-	facts := f.certificateFacts()
-	trusting, showing := map[string]*pod{}, map[string]*pod{}
-	for _, name := range f.names() {
+// checkMutualTrust checks that every running replica accepts the certificate of every other, judging by the files that both have loaded.
+func (f *Simulator) checkMutualTrust(changed string) {
+	facts := f.profileCertificates()
+	trusting, presenting := map[string]*fakePod{}, map[string]*fakePod{}
+	for _, name := range f.clusterNames() {
 		for _, p := range f.clusters[name].sortedPods() {
-			if p.phase == "Running" && p.issuer != nil && p.reads.trusted != "" {
-				trusting[p.reads.trusted], showing[fmt.Sprint(p.reads.chains)] = p, p
+			if p.phase == "Running" && p.issuer != nil && p.loadedFiles.trusted != "" {
+				trusting[p.loadedFiles.trusted], presenting[fmt.Sprint(p.loadedFiles.chains)] = p, p
 			}
 		}
 	}
-	for _, by := range trusting {
-		for _, of := range showing {
-			for _, want := range certificates.For(f.topology, of.declared(), facts) {
-				if why := (certificates.Held{Trusted: by.reads.trusted, Chains: of.reads.chains}).Problem(want, nil, f.now()); why != "" {
-					f.violation("after %s, %s rejects the certificate of %s: %s %s", changed, by.id, of.id, want.File, why)
+	for _, verifier := range trusting {
+		for _, peer := range presenting {
+			for _, want := range certificates.RequiredForCluster(f.topology, peer.clusterSpec(), facts) {
+				if reason := (certificates.ClusterFiles{Trusted: verifier.loadedFiles.trusted,
+					Chains: peer.loadedFiles.chains}).DescribeProblem(want, nil, f.now()); reason != "" {
+					f.reportViolation("after %s, %s rejects the certificate of %s: %s %s", changed, verifier.id, peer.id, want.File, reason)
 				}
 			}
 		}
@@ -157,23 +158,23 @@ func (f *Fleet) meet(changed string) {
 // Arrived reports whether the CA bundle has reached a pod.
 func (p certificatesPort) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	arrived := false
-	p.look(func() {
-		at := p.clusters[id.Cluster].pods[id.Pod()]
-		arrived = at != nil && at.files.trusted == state.Trusted
+	p.readLocked(func() {
+		pod := p.clusters[id.Cluster].pods[id.Pod()]
+		arrived = pod != nil && pod.mountedFiles.trusted == state.Trusted
 	})
-	return arrived, p.pause(ctx, p.latency())
+	return arrived, p.sleepUnlocked(ctx, p.randomLatency())
 }
 
-func (p *pod) shows(state regions.CertificatesState) bool {
-	for file, chain := range p.reads.chains {
+func (p *fakePod) presentsCertificates(state regions.CertificatesState) bool {
+	for file, chain := range p.loadedFiles.chains {
 		if state.Chains[file] != chain {
 			return false
 		}
 	}
-	return len(p.reads.chains) > 0
+	return len(p.loadedFiles.chains) > 0
 }
 
-func (f *Fleet) reloads(argv []string) bool {
-	reload := f.certificateFacts().Reload
+func (f *Simulator) isReloadCommand(argv []string) bool {
+	reload := f.profileCertificates().Reload
 	return len(reload) > 0 && slices.Equal(reload, argv)
 }

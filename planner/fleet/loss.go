@@ -9,74 +9,75 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Part is a kind of infrastructure that fails as a whole.
-type Part string
+// FailureDomain is a kind of infrastructure that fails as a whole.
+type FailureDomain string
 
 // The failure domains.
 const (
-	PartRegion  Part = "region"
-	PartZone    Part = "zone"
-	PartNode    Part = "node"    // the node of one replica
-	PartReplica Part = "replica" // only the replica's pod, which is restarted
-	PartRunner  Part = "quorate" // the machine that runs quorate
+	DomainRegion  FailureDomain = "region"
+	DomainZone    FailureDomain = "zone"
+	DomainNode    FailureDomain = "node"    // the node of one replica
+	DomainReplica FailureDomain = "replica" // only the replica's pod, which is restarted
+	DomainRunner  FailureDomain = "quorate" // the machine that runs quorate
 )
 
-// Loss is the loss of one failure domain, with the replicas and clusters that it affects.
-type Loss struct {
-	Part     Part                `json:"part"`
+// Failure is the loss of one failure domain, with the replicas and clusters that it affects.
+type Failure struct {
+	Part     FailureDomain       `json:"part"`
 	Name     string              `json:"name,omitempty"`     // the region, zone or replica; a node is named by its replica
 	Replicas []regions.ReplicaID `json:"replicas,omitempty"` // down during the failure
 	Clusters []string            `json:"clusters,omitempty"` // unreachable during the failure
 }
 
 // String returns the form that ParseFailure accepts.
-func (l Loss) String() string {
-	if l.Part == PartRunner {
+func (l Failure) String() string {
+	if l.Part == DomainRunner {
 		return string(l.Part)
 	}
 	return string(l.Part) + ":" + l.Name
 }
 
 // Title returns a human-readable name.
-func (l Loss) Title() string {
+func (l Failure) Title() string {
 	switch l.Part {
-	case PartNode:
+	case DomainNode:
 		return "the node of " + l.Name
-	case PartRunner:
+	case DomainRunner:
 		return "the machine running quorate"
-	case PartRegion, PartZone, PartReplica:
+	case DomainRegion, DomainZone, DomainReplica:
 	}
 	return string(l.Part) + " " + l.Name
 }
 
-// Losses lists all failures of a deployment, largest domain first, and within each domain in topology order.
-func Losses(t *regions.Topology) []Loss {
-	var out []Loss
+// PossibleFailures lists all failures of a deployment, largest domain first, and within each domain in topology order.
+func PossibleFailures(t *regions.Topology) []Failure {
+	var out []Failure
 	for _, region := range t.Spec.Regions {
-		l := Loss{Part: PartRegion, Name: region.Name}
+		l := Failure{Part: DomainRegion, Name: region.Name}
 		for _, c := range region.Clusters {
 			l.Clusters = append(l.Clusters, c.Name)
 		}
-		out = append(out, l.with(t, func(r regions.Replica) bool { return r.Region == region.Name }))
+		out = append(out, l.withReplicas(t, func(r regions.Replica) bool { return r.Region == region.Name }))
 	}
-	out = append(out, zoneLosses(t)...)
-	for _, part := range []Part{PartNode, PartReplica} {
+	out = append(out, zoneFailures(t)...)
+	for _, part := range []FailureDomain{DomainNode, DomainReplica} {
 		for _, r := range t.Replicas() {
-			out = append(out, Loss{Part: part, Name: r.ID.String(), Replicas: []regions.ReplicaID{r.ID}})
+			out = append(out, Failure{Part: part, Name: r.ID.String(), Replicas: []regions.ReplicaID{r.ID}})
 		}
 	}
-	return append(out, Loss{Part: PartRunner})
+	return append(out, Failure{Part: DomainRunner})
 }
 
-// zoneLosses returns the failures of the declared availability zones. A single-zone cluster loses its API server with the zone.
-func zoneLosses(t *regions.Topology) []Loss {
-	var out []Loss
+// zoneFailures returns the failures of the declared availability zones. A single-zone cluster loses its API server with the zone.
+func zoneFailures(t *regions.Topology) []Failure {
+	var out []Failure
 	for _, c := range t.OrderedClusters() {
 		for _, zone := range c.Zones {
-			at := slices.IndexFunc(out, func(l Loss) bool { return l.Name == zone })
+			at := slices.IndexFunc(out, func(l Failure) bool { return l.Name == zone })
 			if at < 0 {
 				at = len(out)
-				out = append(out, Loss{Part: PartZone, Name: zone}.with(t, func(r regions.Replica) bool { return r.Zone == zone }))
+				out = append(out, Failure{Part: DomainZone, Name: zone}.withReplicas(t,
+					func(r regions.Replica) bool { return r.Zone == zone }))
 			}
 			if len(c.Zones) == 1 {
 				out[at].Clusters = append(out[at].Clusters, c.Name)
@@ -86,7 +87,7 @@ func zoneLosses(t *regions.Topology) []Loss {
 	return out
 }
 
-func (l Loss) with(t *regions.Topology, belongs func(regions.Replica) bool) Loss {
+func (l Failure) withReplicas(t *regions.Topology, belongs func(regions.Replica) bool) Failure {
 	for _, r := range t.Replicas() {
 		if belongs(r) {
 			l.Replicas = append(l.Replicas, r.ID)
@@ -95,19 +96,19 @@ func (l Loss) with(t *regions.Topology, belongs func(regions.Replica) bool) Loss
 	return l
 }
 
-// LossNamed finds a failure by the name that String returns. The domain may be omitted if the name is unambiguous; a replica name then
+// ParseFailure finds a failure by the name that String returns. The domain may be omitted if the name is unambiguous; a replica name then
 // means the pod and not its node.
-func LossNamed(t *regions.Topology, name string) (Loss, error) {
-	var found []Loss
+func ParseFailure(t *regions.Topology, name string) (Failure, error) {
+	var found []Failure
 	known := []string{}
-	for _, l := range Losses(t) {
+	for _, l := range PossibleFailures(t) {
 		switch {
 		case name == l.String():
 			return l, nil
-		case name == l.Name && name != "" && l.Part != PartNode:
+		case name == l.Name && name != "" && l.Part != DomainNode:
 			found = append(found, l)
 		}
-		if l.Part != PartNode && l.Part != PartReplica {
+		if l.Part != DomainNode && l.Part != DomainReplica {
 			known = append(known, cmp.Or(l.Name, l.String()))
 		}
 	}
@@ -115,15 +116,18 @@ func LossNamed(t *regions.Topology, name string) (Loss, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return Loss{}, fmt.Errorf("deployment %s has no region, zone, node or replica named %q (specify a replica as use1/bank-0, and its "+
-			"node as node:use1/bank-0): %s", t.Metadata.Name, name, regions.Suggest(name, known))
+		return Failure{}, fmt.Errorf("deployment %s has no region, zone, node or replica named %q (specify a replica as use1/bank-0, "+
+			"and its "+
+			"node as node:use1/bank-0): %s", t.Metadata.Name, name, regions.SuggestName(name, known))
 	}
 	var all []string
 	for _, l := range found {
 		all = append(all, l.String())
 	}
-	return Loss{}, fmt.Errorf("%q is ambiguous: specify %s", name, strings.Join(all, " or "))
+	return Failure{}, fmt.Errorf("%q is ambiguous: specify %s", name, strings.Join(all, " or "))
 }
 
-// lasts reports whether the failure persists until it is explicitly reverted.
-func (l Loss) lasts() bool { return l.Part == PartRegion || l.Part == PartZone || l.Part == PartNode }
+// needsRecovery reports whether the failure persists until it is explicitly reverted.
+func (l Failure) needsRecovery() bool {
+	return l.Part == DomainRegion || l.Part == DomainZone || l.Part == DomainNode
+}

@@ -10,34 +10,34 @@ import (
 
 // Losing a region during an expansion loses quorum only while that region has a majority of the votes. A removed member has no vote, even
 // if its pod still exists. Re-running the command finishes the expansion.
-func TestLossWhileSpreading(t *testing.T) {
+func TestRegionOutageDuringRegionExpansion(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		way, lost, step string
-		outage          bool
+		expansion, lost, step string
+		outage                bool
 	}{
 		{"etcd 3 to 1+1+1", "r-east", "east/partition/bank-1", true},
 		{"etcd 3 to 1+1+1", "r-north", "west/join/bank-0", false},
 		{"etcd 3 to 1+1+1", "r-north", "east/shrink/bank-1", false},
 		{"nodes 5 to 3+3+3", "r-north", "remove", false},
 	} {
-		t.Run(c.way+" "+c.step, func(t *testing.T) {
+		t.Run(c.expansion+" "+c.step, func(t *testing.T) {
 			t.Parallel()
-			w := ways()[c.way]
-			f := New(w.to.topology(t), assumed)
-			input := func(w wanted) planner.Input {
-				topology := w.topology(t)
-				return f.Observe(planner.Input{Topology: topology, Profile: w.loadProfile(t), Desired: desired(topology, f.opts)})
+			w := regionExpansionsByName()[c.expansion]
+			f := New(w.to.buildTopology(t), testAssumptions)
+			input := func(w testTopology) planner.Input {
+				topology := w.buildTopology(t)
+				return f.Observe(planner.Input{Topology: topology, Profile: w.loadProfile(t), Desired: desiredObjects(topology, f.opts)})
 			}
 			in := input(w.from)
-			if err := f.Bring(t.Context(), in, planner.Build(in)); err != nil {
-				t.Fatal(account(err))
+			if err := f.RunSetup(t.Context(), in, planner.Build(in)); err != nil {
+				t.Fatal(describeRunError(err))
 			}
 			in = input(w.to)
-			trial := Trial{Loss: certain(LossNamed(in.Topology, c.lost)), Step: c.step, Away: 10 * time.Minute}
-			outcome, err := f.Lose(t.Context(), in, planner.Build(in), trial, func(rollout.Event) {})
-			if err != nil || outcome.Stuck != "" || outcome.Outage > 0 != c.outage || len(f.Broken()) > 0 {
-				t.Errorf("outcome %+v, error %v, violations %q", outcome, err, f.Broken())
+			scenario := FailureScenario{Loss: mustValue(ParseFailure(in.Topology, c.lost)), Step: c.step, Away: 10 * time.Minute}
+			outcome, err := f.RunWithFailure(t.Context(), in, planner.Build(in), scenario, func(rollout.Event) {})
+			if err != nil || outcome.Stuck != "" || outcome.Outage > 0 != c.outage || len(f.Violations()) > 0 {
+				t.Errorf("outcome %+v, error %v, violations %q", outcome, err, f.Violations())
 			}
 		})
 	}

@@ -7,86 +7,86 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// lose must be called with the mutex held.
-func (f *Fleet) lose(l Loss) {
-	f.disturb(l, true)
+// injectFailure must be called with the mutex held.
+func (f *Simulator) injectFailure(l Failure) {
+	f.setFailureActive(l, true)
 	for _, id := range l.Replicas {
 		c := f.clusters[id.Cluster]
-		if p := c.pods[id.Pod()]; l.Part == PartReplica && p != nil {
-			p.remove(p, "hand")
+		if p := c.pods[id.Pod()]; l.Part == DomainReplica && p != nil {
+			p.terminatePod(p, "hand")
 		}
-		if l.Part != PartReplica {
-			c.strand(id)
+		if l.Part != DomainReplica {
+			c.failNode(id)
 		}
 	}
 }
 
-func (f *Fleet) giveBack(l Loss) {
-	f.disturb(l, false)
+func (f *Simulator) revertFailure(l Failure) {
+	f.setFailureActive(l, false)
 	for _, id := range l.Replicas {
-		f.clusters[id.Cluster].land(id)
+		f.clusters[id.Cluster].recoverNode(id)
 	}
 }
 
-// disturb records the start or end of a failure, and makes its clusters unreachable or reachable again.
-func (f *Fleet) disturb(l Loss, lost bool) {
+// setFailureActive records the start or end of a failure, and makes its clusters unreachable or reachable again.
+func (f *Simulator) setFailureActive(l Failure, lost bool) {
 	f.logf("%s lost: %t", l, lost)
-	f.lastForeignChange = f.now()
+	f.lastExternalChange = f.now()
 	for _, name := range l.Clusters {
-		f.silence(name, lost)
+		f.setUnreachable(name, lost)
 	}
 }
 
-func (f *Fleet) silence(name string, silent bool) {
-	f.logf("%s silent: %t", name, silent)
-	f.lastForeignChange = f.now()
-	f.clusters[name].silent = silent
-	f.clusters[name].touch()
+func (f *Simulator) setUnreachable(name string, unreachable bool) {
+	f.logf("%s silent: %t", name, unreachable)
+	f.lastExternalChange = f.now()
+	f.clusters[name].apiUnreachable = unreachable
+	f.clusters[name].recordChange()
 }
 
-// strand takes a replica's node down. The pod is not replaced, and the kubelet's actions are deferred until the node recovers.
-func (c *cluster) strand(id regions.ReplicaID) {
-	if c.stranded == nil {
-		c.stranded = map[regions.ReplicaID][]func(){}
+// failNode takes a replica's node down. The pod is not replaced, and the kubelet's actions are deferred until the node recovers.
+func (c *fakeCluster) failNode(id regions.ReplicaID) {
+	if c.lostNodes == nil {
+		c.lostNodes = map[regions.ReplicaID][]func(){}
 	}
-	c.stranded[id] = []func(){}
+	c.lostNodes[id] = []func(){}
 	if p := c.pods[id.Pod()]; p != nil {
 		p.ready = false
-		c.played.left(id)
+		c.fakeDB.onReplicaDown(id)
 	}
-	c.touch()
+	c.recordChange()
 }
 
-func (c *cluster) land(id regions.ReplicaID) {
-	waiting := c.stranded[id]
-	delete(c.stranded, id)
+func (c *fakeCluster) recoverNode(id regions.ReplicaID) {
+	waiting := c.lostNodes[id]
+	delete(c.lostNodes, id)
 	for _, do := range waiting {
-		c.after(c.some(c.opts.startTime), do)
+		c.runAfter(c.randomDelay(c.opts.startTime), do)
 	}
 	if p := c.pods[id.Pod()]; p != nil && p.phase == "Running" && !p.terminating {
-		p.becomeReady()
+		p.scheduleReadinessProbe()
 	}
-	c.touch()
+	c.recordChange()
 }
 
-// later runs a kubelet action after a delay, or once the node has recovered.
-func (p *pod) later(d time.Duration, do func()) {
-	p.after(d, func() {
-		if waiting, away := p.stranded[p.id]; away {
-			p.stranded[p.id] = append(waiting, do)
+// runOnNodeAfter runs a kubelet action after a delay, or once the node has recovered.
+func (p *fakePod) runOnNodeAfter(d time.Duration, do func()) {
+	p.runAfter(d, func() {
+		if waiting, lost := p.lostNodes[p.id]; lost {
+			p.lostNodes[p.id] = append(waiting, do)
 			return
 		}
 		do()
 	})
 }
 
-func (p *pod) away() bool { return p.isAway(p.id) }
+func (p *fakePod) isOnLostNode() bool { return p.isNodeLost(p.id) }
 
-func (f *Fleet) isAway(id regions.ReplicaID) bool {
-	_, away := f.clusters[id.Cluster].stranded[id]
-	return away
+func (f *Simulator) isNodeLost(id regions.ReplicaID) bool {
+	_, lost := f.clusters[id.Cluster].lostNodes[id]
+	return lost
 }
 
-func (f *Fleet) anyAway() bool {
-	return slices.ContainsFunc(f.names(), func(name string) bool { return len(f.clusters[name].stranded) > 0 })
+func (f *Simulator) isAnyNodeLost() bool {
+	return slices.ContainsFunc(f.clusterNames(), func(name string) bool { return len(f.clusters[name].lostNodes) > 0 })
 }

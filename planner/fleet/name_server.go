@@ -10,51 +10,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// simNameServer is the DNS server inside one simulated cluster.
-type simNameServer struct {
-	account string // UID of its ServiceAccount
-	stands  bool   // its Deployment is available
-	tokens  map[string]simToken
-	silent  int
+// fakeDNSServer is the DNS server inside one simulated cluster.
+type fakeDNSServer struct {
+	account       string // UID of its ServiceAccount
+	ready         bool   // its Deployment is available
+	tokens        map[string]fakeToken
+	queriesToDrop int
 }
 
-type simToken struct {
+type fakeToken struct {
 	account string
 	issued  time.Time
 }
 
-const simLifetime = 90 * 24 * time.Hour
+const fakeTokenLifetime = 90 * 24 * time.Hour
 
-// installNameServer simulates the effect of applying one of the DNS server's objects.
-func (c *cluster) installNameServer(ref regions.ObjectRef) {
+// reconcileDNSServer simulates the effect of applying one of the DNS server's objects.
+func (c *fakeCluster) reconcileDNSServer(ref regions.ObjectRef) {
 	switch {
-	case ref.Kind == "ServiceAccount" && c.nameServer.account == "":
-		c.nameServer.account = "account-" + c.name
-	case ref.Is("Deployment") && !c.nameServer.stands:
-		c.after(c.some(c.opts.nameServerTime), func() { c.nameServer.stands = true })
+	case ref.Kind == "ServiceAccount" && c.dnsServer.account == "":
+		c.dnsServer.account = "account-" + c.name
+	case ref.IsBuiltinKind("Deployment") && !c.dnsServer.ready:
+		c.runAfter(c.randomDelay(c.opts.dnsServerStartTime), func() { c.dnsServer.ready = true })
 	}
 }
 
-// nameServerState returns nil if the topology has no in-cluster DNS server.
-func (c *cluster) nameServerState() *regions.NameServerState {
-	if c.topology.NameServerInCluster() == nil {
+// dnsServerState returns nil if the topology has no in-cluster DNS server.
+func (c *fakeCluster) dnsServerState() *regions.DNSServerState {
+	if c.topology.InClusterDNSServer() == nil {
 		return nil
 	}
-	a := c.nameServer
-	state := &regions.NameServerState{Account: a.account, Exists: a.account != "", Seen: true, Wanted: 2, Updated: 2, Total: 2}
-	if a.stands {
+	a := c.dnsServer
+	state := &regions.DNSServerState{Account: a.account, Exists: a.account != "", Seen: true, Wanted: 2, Updated: 2, Total: 2}
+	if a.ready {
 		state.Ready = 2
 	}
-	for _, peer := range staying(c.Fleet) {
+	for _, peer := range remainingClusters(c.Simulator) {
 		if peer == c.name {
 			continue
 		}
 		token, found := a.tokens[peer]
-		k := regions.Credential{Cluster: peer, Account: token.account, Expires: token.issued.Add(simLifetime)}
+		k := regions.Credential{Cluster: peer, Account: token.account, Expires: token.issued.Add(fakeTokenLifetime)}
 		switch {
 		case !found:
-			k = regions.Credential{Cluster: peer, Due: regions.DueNever}
-		case c.since(token.issued) > simLifetime/2:
+			k = regions.Credential{Cluster: peer, Due: regions.ReasonNeverIssued}
+		case c.since(token.issued) > fakeTokenLifetime/2:
 			k.Due = "expires " + k.Expires.Format(time.RFC3339)
 		}
 		state.Credentials = append(state.Credentials, k)
@@ -62,72 +62,73 @@ func (c *cluster) nameServerState() *regions.NameServerState {
 	return state
 }
 
-type credentialsPort struct{ *run }
+type credentialsPort struct{ *simulatedRun }
 
 // Issue requests a token from each peer, and stores those that it received.
 func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
-	got := map[string]simToken{}
+	got := map[string]fakeToken{}
 	var failed error
 	for _, peer := range peers {
-		failed = errors.Join(failed, p.write(ctx, p.clusters[peer], "token", func() error {
-			p.permitted(cluster, "token")
-			if p.clusters[peer].nameServer.account == "" {
-				p.violation("a token was requested in %s for a ServiceAccount that does not exist", peer)
+		failed = errors.Join(failed, p.sendWrite(ctx, p.clusters[peer], "token", func() error {
+			p.checkLockAndIntent(cluster, "token")
+			if p.clusters[peer].dnsServer.account == "" {
+				p.reportViolation("a token was requested in %s for a ServiceAccount that does not exist", peer)
 			}
-			got[peer] = simToken{p.clusters[peer].nameServer.account, p.now()}
+			got[peer] = fakeToken{p.clusters[peer].dnsServer.account, p.now()}
 			return nil
 		}))
 	}
 	c := p.clusters[cluster]
-	return errors.Join(failed, p.write(ctx, c, "credentials", func() error {
-		p.permitted(cluster, "credentials")
-		tokens := maps.Clone(c.nameServer.tokens)
+	return errors.Join(failed, p.sendWrite(ctx, c, "credentials", func() error {
+		p.checkLockAndIntent(cluster, "credentials")
+		tokens := maps.Clone(c.dnsServer.tokens)
 		if tokens == nil {
-			tokens = map[string]simToken{}
+			tokens = map[string]fakeToken{}
 		}
 		maps.Copy(tokens, got)
-		c.nameServer.tokens = tokens
-		c.touch()
+		c.dnsServer.tokens = tokens
+		c.recordChange()
 		return nil
 	}))
 }
 
 // Answers queries a cluster's DNS server, which must have read every cluster.
-func (r *run) Answers(ctx context.Context, cluster string) error {
-	if err := r.pause(ctx, time.Millisecond); err != nil {
+func (r *simulatedRun) Answers(ctx context.Context, cluster string) error {
+	if err := r.sleepUnlocked(ctx, time.Millisecond); err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.clusters[cluster]
 	switch {
-	case r.dead:
-		return errCrash
-	case c.silent:
-		return c.unreachable()
-	case !c.nameServer.stands:
+	case r.crashed:
+		return errProcessCrashed
+	case c.apiUnreachable:
+		return c.newUnreachableError()
+	case !c.dnsServer.ready:
 		return errors.New("no replica is ready")
-	case c.nameServer.silent > 0:
-		c.nameServer.silent--
+	case c.dnsServer.queriesToDrop > 0:
+		c.dnsServer.queriesToDrop--
 		return errors.New("i/o timeout")
 	}
-	for _, peer := range staying(r.Fleet) {
-		if peer != cluster && c.nameServer.tokens[peer].account != r.clusters[peer].nameServer.account {
+	for _, peer := range remainingClusters(r.Simulator) {
+		if peer != cluster && c.dnsServer.tokens[peer].account != r.clusters[peer].dnsServer.account {
 			return fmt.Errorf("the DNS server has not read cluster %s yet", peer)
 		}
 	}
 	return nil
 }
 
-// named checks that every in-cluster DNS server is running and can watch the other clusters before an installation starts its first
-// replica.
-func (r *run) named(op string) {
-	if r.topology.NameServerInCluster() == nil || r.database.initialised {
+// checkDNSServersReady checks that every in-cluster DNS server is running and can watch the other clusters before an installation starts
+// its first replica.
+func (r *simulatedRun) checkDNSServersReady(op string) {
+	if r.topology.InClusterDNSServer() == nil || r.database.initialised {
 		return
 	}
-	for _, name := range r.names() {
-		if c := r.clusters[name]; !c.nameServer.stands || len(c.nameServer.tokens) != len(r.names())-1 {
-			r.violation("%s while the DNS server in %s was not running or lacked tokens (it had %d)", op, name, len(c.nameServer.tokens))
+	for _, name := range r.clusterNames() {
+		if c := r.clusters[name]; !c.dnsServer.ready || len(c.dnsServer.tokens) != len(r.clusterNames())-1 {
+			r.reportViolation("%s while the DNS server in %s was not running or lacked tokens (it had %d)", op, name,
+				len(c.dnsServer.tokens))
 		}
 	}
 }

@@ -7,14 +7,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// nowhere is the node of an unscheduled pod.
-const nowhere = -1
+// noNode is the node of an unscheduled pod.
+const noNode = -1
 
-func nodeName(c *cluster, i int) string { return c.name + "-node-" + strconv.Itoa(i) }
+func nodeName(c *fakeCluster, i int) string { return c.name + "-node-" + strconv.Itoa(i) }
 
-// zone assigns nodes round-robin to the topology's availability zones.
-func (c *cluster) zone(i int) string {
-	zones := c.declared().Zones
+// nodeZone assigns nodes round-robin to the topology's availability zones.
+func (c *fakeCluster) nodeZone(i int) string {
+	zones := c.clusterSpec().Zones
 	if len(zones) == 0 {
 		return c.region + "-a"
 	}
@@ -22,28 +22,29 @@ func (c *cluster) zone(i int) string {
 }
 
 // nodeCount is at least four, which leaves most clusters a spare node.
-func (c *cluster) nodeCount() int {
+func (c *fakeCluster) nodeCount() int {
 	n := 4
 	for _, p := range c.pods {
-		n = max(n, p.seat()+1, p.node+1)
+		n = max(n, p.originalNode()+1, p.node+1)
 	}
 	return n
 }
 
-func (c *cluster) nodes() []regions.NodeState {
+func (c *fakeCluster) nodeStates() []regions.NodeState {
 	lost := map[int]bool{}
 	for _, p := range c.pods {
-		lost[p.node] = lost[p.node] || p.away()
+		lost[p.node] = lost[p.node] || p.isOnLostNode()
 	}
 	var out []regions.NodeState
 	for i := range c.nodeCount() {
 		_, cordoned := c.cordoned[i]
-		out = append(out, regions.NodeState{Name: nodeName(c, i), Zone: c.zone(i), Region: c.region, Ready: !lost[i], Cordoned: cordoned})
+		out = append(out, regions.NodeState{Name: nodeName(c, i), Zone: c.nodeZone(i), Region: c.region, Ready: !lost[i],
+			Cordoned: cordoned})
 	}
 	return out
 }
 
-func (c *cluster) cordon(node int, on bool) {
+func (c *fakeCluster) setCordoned(node int, on bool) {
 	c.logf("%s cordoned: %t", nodeName(c, node), on)
 	if c.cordoned == nil {
 		c.cordoned = map[int]time.Time{}
@@ -52,47 +53,47 @@ func (c *cluster) cordon(node int, on bool) {
 	if on {
 		c.cordoned[node] = c.now()
 	}
-	c.touch()
-	c.schedule()
+	c.recordChange()
+	c.schedulePendingPods()
 }
 
-func (c *cluster) schedule() {
+func (c *fakeCluster) schedulePendingPods() {
 	for _, p := range c.sortedPods() {
-		if p.node == nowhere && !p.terminating && c.diskOf(p.id) != nil {
-			p.settle()
+		if p.node == noNode && !p.terminating && c.dataVolumeOf(p.id) != nil {
+			p.assignNode()
 		}
 	}
 }
 
-// settle schedules a new pod, preferring its original node.
-func (p *pod) settle() {
-	p.node = nowhere
+// assignNode schedules a new pod, preferring its original node.
+func (p *fakePod) assignNode() {
+	p.node = noNode
 	switch {
-	case p.lacksDisk():
-	case p.away() || p.bar(p.seat()) == "":
-		p.node = p.seat()
+	case p.isVolumeUnavailable():
+	case p.isOnLostNode() || p.nodeFilterReason(p.originalNode()) == "":
+		p.node = p.originalNode()
 	default:
 		for i := range p.nodeCount() {
-			if p.bar(i) == "" {
+			if p.nodeFilterReason(i) == "" {
 				p.node = i
 				break
 			}
 		}
 	}
 	p.waiting = ""
-	if p.node == nowhere {
+	if p.node == noNode {
 		p.waiting = "Unschedulable"
-		p.touch()
+		p.recordChange()
 		return
 	}
-	p.touch()
-	p.later(p.some(p.opts.startTime), p.start)
+	p.recordChange()
+	p.runOnNodeAfter(p.randomDelay(p.opts.startTime), p.startContainer)
 }
 
-// bar returns why a node cannot take the pod, or "". The pod's volume is in the zone of its original node, and no two replicas share a
-// node.
-func (p *pod) bar(node int) string {
-	if p.zone(node) != p.zone(p.seat()) {
+// nodeFilterReason returns why a node cannot take the pod, or "". The pod's volume is in the zone of its original node, and no two
+// replicas share a node.
+func (p *fakePod) nodeFilterReason(node int) string {
+	if p.nodeZone(node) != p.nodeZone(p.originalNode()) {
 		return "where its volume cannot be mounted"
 	}
 	for _, other := range p.pods {
@@ -100,33 +101,33 @@ func (p *pod) bar(node int) string {
 		case other.node != node:
 		case other.id != p.id:
 			return "with a pod that its anti-affinity excludes"
-		case other.away():
-			return regions.BarNotReady
+		case other.isOnLostNode():
+			return regions.FilterNotReady
 		}
 	}
 	if _, cordoned := p.cordoned[node]; cordoned {
-		return regions.BarCordoned
+		return regions.FilterCordoned
 	}
 	return ""
 }
 
-// place returns where the pod could run if it were recreated.
-func (p *pod) place() *regions.Place {
-	if p.bar(p.node) == "" {
-		return &regions.Place{Node: nodeName(p.cluster, p.node)}
+// schedulability returns where the pod could run if it were recreated.
+func (p *fakePod) schedulability() *regions.Schedulability {
+	if p.nodeFilterReason(p.node) == "" {
+		return &regions.Schedulability{Node: nodeName(p.fakeCluster, p.node)}
 	}
-	bars := map[string]string{}
+	reasons := map[string]string{}
 	for i := range p.nodeCount() {
-		bars[nodeName(p.cluster, i)] = p.bar(i)
+		reasons[nodeName(p.fakeCluster, i)] = p.nodeFilterReason(i)
 	}
-	return regions.NewPlace(nodeName(p.cluster, p.node), bars)
+	return regions.NewSchedulability(nodeName(p.fakeCluster, p.node), reasons)
 }
 
-// checkNode checks that no run takes down a replica that cannot be rescheduled, unless the user said to expect new nodes. A node that was
-// cordoned after the decision is not a violation.
-func (i *invariants) checkNode(p *pod) {
-	place := p.place()
-	if place.Node != "" || i.expecting[p.lastWriter] {
+// checkReschedulable checks that no run takes down a replica that cannot be rescheduled, unless the user said to expect new nodes. A node
+// that was cordoned after the decision is not a violation.
+func (i *invariantChecker) checkReschedulable(p *fakePod) {
+	place := p.schedulability()
+	if place.Node != "" || i.expectsNodes[p.lastWriter] {
 		return
 	}
 	for _, since := range p.cordoned {
@@ -134,5 +135,5 @@ func (i *invariants) checkNode(p *pod) {
 			return
 		}
 	}
-	i.violation("%s was taken down, but could not be rescheduled on any node: %s", p.id, place)
+	i.reportViolation("%s was taken down, but could not be rescheduled on any node: %s", p.id, place)
 }

@@ -11,55 +11,56 @@ import (
 )
 
 // Observe is a consistent read of the current state.
-func (r *run) Observe(ctx context.Context, cluster string) (regions.ClusterState, error) {
-	if err := r.pause(ctx, r.latency()); err != nil {
+func (r *simulatedRun) Observe(ctx context.Context, cluster string) (regions.ClusterState, error) {
+	if err := r.sleepUnlocked(ctx, r.randomLatency()); err != nil {
 		return regions.ClusterState{}, err
 	}
-	state, err := r.read(cluster)
+	state, err := r.readClusterState(cluster)
 	if err != nil {
-		return state, errors.Join(err, r.pause(ctx, time.Second))
+		return state, errors.Join(err, r.sleepUnlocked(ctx, time.Second))
 	}
-	return state, r.pause(ctx, r.latency())
+	return state, r.sleepUnlocked(ctx, r.randomLatency())
 }
 
-func (r *run) read(cluster string) (regions.ClusterState, error) {
+func (r *simulatedRun) readClusterState(cluster string) (regions.ClusterState, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.clusters[cluster]
 	switch {
-	case r.dead:
-		return regions.ClusterState{}, errCrash
-	case c.silent:
-		return regions.ClusterState{}, c.unreachable()
+	case r.crashed:
+		return regions.ClusterState{}, errProcessCrashed
+	case c.apiUnreachable:
+		return regions.ClusterState{}, c.newUnreachableError()
 	}
-	return c.state(), nil
+	return c.observedState(), nil
 }
 
 // Watch delivers states with a delay, and coalesces intermediate changes.
-func (r *run) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot {
+func (r *simulatedRun) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot {
 	out, wake := make(chan rollout.Snapshot, 1), make(chan struct{}, 1)
 	wake <- struct{}{}
-	r.do(func() {
+	r.mutateLocked(func() {
 		c := r.clusters[cluster]
 		c.watchers = append(c.watchers, wake)
 	})
 	r.clock.Go(func() {
 		defer close(out)
 		for r.clock.Wait(ctx, wake, clock.Forever) {
-			state, err := r.read(cluster)
-			if cluster == r.mistaken {
+			state, err := r.readClusterState(cluster)
+			if cluster == r.misroutedWatch {
 				state.StatefulSets, state.Pods = nil, nil
 			}
 			lag := time.Duration(0)
-			r.look(func() {
+			r.readLocked(func() {
 				// only the state ConfigMap shows which PVCs were left in place
-				if lag = r.some(r.opts.watchLag); len(state.Record.Left) > 0 {
-					state.Claims = r.clusters[cluster].claimStates()
+				if lag = r.randomDelay(r.opts.watchLag); len(state.Record.Left) > 0 {
+					state.Claims = r.clusters[cluster].pvcStates()
 				}
 			})
-			state.Record, state.Lease, state.Authority, state.Certificates = regions.Record{}, nil, nil, nil // these are not watched
-			state.MemberList, state.Kept, state.Claims = nil, nil, withoutEvents(state.Claims)
-			if r.pause(ctx, lag) != nil {
+			// these are not watched
+			state.Record, state.Lease, state.Authority, state.Certificates = regions.StateConfigMap{}, nil, nil, nil
+			state.MemberList, state.Kept, state.Claims = nil, nil, withoutResizeEvents(state.Claims)
+			if r.sleepUnlocked(ctx, lag) != nil {
 				return
 			}
 			select {
@@ -73,14 +74,14 @@ func (r *run) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot
 }
 
 // Lookup queries the simulated DNS server.
-func (r *run) Lookup(ctx context.Context, name string) ([]string, error) {
-	if err := r.pause(ctx, time.Millisecond); err != nil {
+func (r *simulatedRun) Lookup(ctx context.Context, name string) ([]string, error) {
+	if err := r.sleepUnlocked(ctx, time.Millisecond); err != nil {
 		return nil, err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if ip := r.database.published[name]; ip != "" {
-		return r.opts.stack.published(ip), nil
+	if ip := r.database.dnsRecords[name]; ip != "" {
+		return r.opts.ipFamilies.publishedIPs(ip), nil
 	}
 	return nil, nil
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // A plan's estimate is close to the duration of a rehearsal, but cheaper to compute. Copying data takes no time here.
-func TestPlansTakeAsLongAsTheySay(t *testing.T) {
+func TestEstimatedDurationMatchesRehearsal(t *testing.T) {
 	t.Parallel()
-	first := wide(t, 9, imageOne)
+	first := manyClusterInput(t, 9, imageV1)
 	f := New(first.Topology, Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC), Restart: 30 * time.Second})
 	for _, c := range []struct {
 		what string
@@ -19,51 +19,55 @@ func TestPlansTakeAsLongAsTheySay(t *testing.T) {
 		plan func(planner.Input) *planner.Plan
 	}{
 		{"an installation", first, planner.Build},
-		{"an upgrade", wide(t, 9, imageTwo), planner.Build},
-		{"restarts", wide(t, 9, imageTwo), func(in planner.Input) *planner.Plan { return planner.BuildRestart(in, planner.Restart{}) }},
+		{"an upgrade", manyClusterInput(t, 9, imageV2), planner.Build},
+		{"restarts", manyClusterInput(t, 9, imageV2), func(in planner.Input) *planner.Plan {
+			return planner.BuildRestart(in,
+				planner.Restart{})
+		}},
 	} {
 		in := f.Observe(c.in)
 		plan := c.plan(in)
 		if plan.Outlook == nil {
 			t.Fatalf("%s: no estimate: %v", c.what, plan.Refusals)
 		}
-		course, err := f.Course(context.Background(), in, plan)
+		timing, err := f.MeasureRun(context.Background(), in, plan)
 		if err != nil {
-			t.Fatal(c.what, account(err))
+			t.Fatal(c.what, describeRunError(err))
 		}
-		said := time.Duration(plan.Outlook.Length.Seconds) * time.Second
-		t.Logf("%s: %s estimated, %s rehearsed", c.what, said, course.Took)
-		if said < course.Took*3/4 || said > course.Took*5/4 {
-			t.Errorf("%s takes %s, but the plan estimates %s", c.what, course.Took, said)
+		estimate := time.Duration(plan.Outlook.Length.Seconds) * time.Second
+		t.Logf("%s: %s estimated, %s rehearsed", c.what, estimate, timing.Took)
+		if estimate < timing.Took*3/4 || estimate > timing.Took*5/4 {
+			t.Errorf("%s takes %s, but the plan estimates %s", c.what, timing.Took, estimate)
 		}
 	}
 }
 
 // The estimate also holds for adding, removing and replacing members. It excludes the time to move their data.
-func TestChangesOfMembersTakeAsLongAsTheySay(t *testing.T) {
+func TestEstimatedDurationOfMembershipChanges(t *testing.T) {
 	t.Parallel()
-	for name, sizes := range map[string][2]wanted{"etcd": {threeMembers(), fiveMembers()}, "cockroachdb": {fiveNodes(), sevenNodes()}} {
-		f := New(sizes[0].topology(t), Assumptions{Restart: 30 * time.Second})
+	for name, sizes := range map[string][2]testTopology{"etcd": {threeMemberEtcd(), fiveMemberEtcd()},
+		"cockroachdb": {fiveNodeCockroach(), sevenNodeCockroach()}} {
+		f := New(sizes[0].buildTopology(t), Assumptions{Restart: 30 * time.Second})
 		check := func(what string, in planner.Input, plan *planner.Plan) {
-			course, err := f.Course(t.Context(), in, plan)
+			timing, err := f.MeasureRun(t.Context(), in, plan)
 			if err != nil || plan.Outlook == nil {
-				t.Fatal(name, what, plan.Refusals, account(err))
+				t.Fatal(name, what, plan.Refusals, describeRunError(err))
 			}
 			length := plan.Outlook.Length
-			said := time.Duration(length.Seconds) * time.Second
-			t.Logf("%s, %s: %s estimated, %s rehearsed", name, what, said, course.Took)
-			if open := len(length.Open) > 0; said > course.Took*4/3 || said < course.Took*3/4 && !open ||
+			estimate := time.Duration(length.Seconds) * time.Second
+			t.Logf("%s, %s: %s estimated, %s rehearsed", name, what, estimate, timing.Took)
+			if open := len(length.Open) > 0; estimate > timing.Took*4/3 || estimate < timing.Took*3/4 && !open ||
 				!open && name == "cockroachdb" && what != "founding" {
-				t.Errorf("%s, %s takes %s, but the plan estimates %s and %q", name, what, course.Took, said, length.Open)
+				t.Errorf("%s, %s takes %s, but the plan estimates %s and %q", name, what, timing.Took, estimate, length.Open)
 			}
 		}
 		for i, what := range []string{"founding", "more", "fewer"} {
-			in, plan := inputOf(t, f, sizes[i%2])
+			in, plan := observeAndPlan(t, f, sizes[i%2])
 			check(what, in, plan)
 		}
-		f.LoseDisk(t.Context(), bankIn("east", 0))
-		in, _ := inputOf(t, f, sizes[0])
-		in, plan := f.Replace(in, bankIn("east", 0))
+		f.LoseDisk(t.Context(), replicaIn("east", 0))
+		in, _ := observeAndPlan(t, f, sizes[0])
+		in, plan := f.Replace(in, replicaIn("east", 0))
 		check("replace", in, plan)
 	}
 }

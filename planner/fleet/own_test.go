@@ -14,20 +14,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// own is a database that was installed in east without quorate, from single-cluster manifests.
-type own struct {
-	base    string // a key of adoptedContainerCommands
-	spread  bool
-	survive string
-	size    string // the volume size; defaults to 1Gi
-	tls     string // the content of spec.tls; empty disables TLS
+// adoptedDatabase is a database that was installed in east without quorate, from single-cluster manifests.
+type adoptedDatabase struct {
+	base        string // a key of adoptedContainerCommands
+	multiRegion bool
+	survive     string
+	size        string // the volume size; defaults to 1Gi
+	tls         string // the content of spec.tls; empty disables TLS
 }
 
-// ownBases marks the bases of adopted databases, whose overlays are really rendered and built with kustomize.
-const ownBases = "./own/"
+// adoptedBasePrefix marks the bases of adopted databases, whose overlays are really rendered and built with kustomize.
+const adoptedBasePrefix = "./own/"
 
-// ownCommands is each base's container command. The -spread variants are rewritten for spec.spread.
-var ownCommands = map[string]string{
+// adoptedContainerCommands is each base's container command. The -spread variants are rewritten for spec.spread.
+var adoptedContainerCommands = map[string]string{
 	"etcd": `
           command: [/usr/local/bin/etcd]
           args:
@@ -85,7 +85,7 @@ var ownCommands = map[string]string{
             --locality=$(QUORATE_LOCALITY)]`,
 }
 
-const ownManifests = `apiVersion: v1
+const adoptedManifestsTemplate = `apiVersion: v1
 kind: Service
 metadata: {name: peers}
 spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: db}}
@@ -108,44 +108,48 @@ spec:
 `
 
 // adoptedEtcd and adoptedCockroach return topologies as `quorate adopt` generates them.
-func adoptedEtcd(n int) wanted {
-	return wanted{database: "etcd", image: etcdOne, replicas: map[string]int{"east": n}, own: &own{base: "etcd", survive: "failure: node"}}
+func adoptedEtcd(n int) testTopology {
+	return testTopology{database: "etcd", image: etcdImageV1, replicas: map[string]int{"east": n},
+		adopted: &adoptedDatabase{base: "etcd", survive: "failure: node"}}
 }
 
-func adoptedNodes(n int) wanted {
-	return wanted{image: imageOne, replicas: map[string]int{"east": n}, own: &own{base: "cockroachdb", survive: "failure: node, voters: 3"}}
+func adoptedCockroach(n int) testTopology {
+	return testTopology{image: imageV1, replicas: map[string]int{"east": n}, adopted: &adoptedDatabase{base: "cockroachdb",
+		survive: "failure: node, voters: 3"}}
 }
 
-func (w wanted) owning(change func(*own)) wanted {
-	w.own = new(*w.own)
-	change(w.own)
+func (w testTopology) withAdoptedEdit(change func(*adoptedDatabase)) testTopology {
+	w.adopted = new(*w.adopted)
+	change(w.adopted)
 	return w
 }
 
-// renamed enables spec.spread, which gives the same replicas names in the DNS zone.
-func (w wanted) renamed() wanted { return w.owning(func(o *own) { o.spread = true }) }
+// withCrossClusterDNSNames enables spec.spread, which gives the same replicas names in the DNS zone.
+func (w testTopology) withCrossClusterDNSNames() testTopology {
+	return w.withAdoptedEdit(func(o *adoptedDatabase) { o.multiRegion = true })
+}
 
-// spreadTo distributes the replicas over three regions, with the goal of surviving the loss of one.
-func (w wanted) spreadTo(east, west, north int) wanted {
-	return w.renamed().with(east, west, north).owning(func(o *own) {
+// expandedToRegions distributes the replicas over three regions, with the goal of surviving the loss of one.
+func (w testTopology) expandedToRegions(east, west, north int) testTopology {
+	return w.withCrossClusterDNSNames().withReplicas(east, west, north).withAdoptedEdit(func(o *adoptedDatabase) {
 		if o.survive = "failure: region"; w.database == "" {
 			o.survive += ", voters: 5, whileUpdating: node"
 		}
 	})
 }
 
-func (w wanted) ownText() string {
-	base, more := w.own.base, `advertised: "{pod}.peers.{namespace}.svc.{domain}"`
+func (w testTopology) adoptedTopologyYAML() string {
+	base, more := w.adopted.base, `advertised: "{pod}.peers.{namespace}.svc.{domain}"`
 	switch {
-	case w.own.spread && w.database == "etcd":
+	case w.adopted.multiRegion && w.database == "etcd":
 		base, more = base+"-spread", "spread: enabled\n  membership: dynamic"
-	case w.own.spread:
+	case w.adopted.multiRegion:
 		base, more = base+"-spread", "spread: enabled"
 	case base == "etcd":
 		more = `advertised: "{pod}.peers"`
 	}
-	if w.own.size != "" {
-		base += "/" + w.own.size
+	if w.adopted.size != "" {
+		base += "/" + w.adopted.size
 	}
 	text := fmt.Sprintf(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -162,7 +166,7 @@ spec:
   dns: {zone: bank.example.com, authorities: ["10.0.0.53:53"]}
   rollout: {canary: {replicas: 1, soak: 2m}, soak: 30s, timeout: 5m}
   regions:
-`, w.profileName(), ownBases+base, more, w.image, w.own.survive, cmp.Or(w.own.tls, "mode: disabled"))
+`, w.profileName(), adoptedBasePrefix+base, more, w.image, w.adopted.survive, cmp.Or(w.adopted.tls, "mode: disabled"))
 	for _, name := range slices.Sorted(maps.Keys(w.replicas)) {
 		text += fmt.Sprintf("    - {name: r-%s, clusters: [{name: %[1]s, replicas: %d, zones: [%[1]s-a, %[1]s-b, %[1]s-c]}]}\n", name,
 			w.replicas[name])
@@ -170,33 +174,33 @@ spec:
 	return text
 }
 
-// built holds the YAML of each built overlay, keyed by its files. A build takes longer than most simulated runs.
-var built sync.Map
+// builtOverlayCache holds the YAML of each built overlay, keyed by its files. A build takes longer than most simulated runs.
+var builtOverlayCache sync.Map
 
-// rendered returns the objects of each cluster. A base whose name ends in /SIZE has volumes of that size.
-func rendered(topology *regions.Topology, opts options) map[string][]map[string]any {
-	base, size, sized := strings.Cut(strings.TrimPrefix(topology.Spec.Base, ownBases), "/")
+// renderAndBuildOverlays returns the objects of each cluster. A base whose name ends in /SIZE has volumes of that size.
+func renderAndBuildOverlays(topology *regions.Topology, opts simulatorOptions) map[string][]map[string]any {
+	base, size, sized := strings.Cut(strings.TrimPrefix(topology.Spec.Base, adoptedBasePrefix), "/")
 	if !sized {
 		size = "1Gi"
 	}
 	policy := map[bool]string{true: "OrderedReady", false: "Parallel"}[opts.ordered]
-	r := certain(kustomize.Render(topology, cachedProfile(topology), fstest.MapFS{
+	r := mustValue(kustomize.Render(topology, cachedProfile(topology), fstest.MapFS{
 		"kustomization.yaml": {Data: []byte("resources: [all.yaml]\n")},
-		"all.yaml":           {Data: fmt.Appendf(nil, ownManifests, policy, size, ownCommands[base])},
+		"all.yaml":           {Data: fmt.Appendf(nil, adoptedManifestsTemplate, policy, size, adoptedContainerCommands[base])},
 	}))
 	out, files := map[string][]map[string]any{}, fmt.Sprintf("%s", r.Files)
 	for _, overlay := range r.Overlays {
-		text, found := built.Load(overlay.Dir + files)
+		text, found := builtOverlayCache.Load(overlay.Dir + files)
 		if !found {
-			text = certain(build.Build(r.Files, overlay.Dir))
-			built.Store(overlay.Dir+files, text)
+			text = mustValue(build.Build(r.Files, overlay.Dir))
+			builtOverlayCache.Store(overlay.Dir+files, text)
 		}
-		out[overlay.Cluster] = certain(build.Objects(text.([]byte)))
+		out[overlay.Cluster] = mustValue(build.Objects(text.([]byte)))
 	}
 	return out
 }
 
-func certain[T any](value T, err error) T {
+func mustValue[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
 	}

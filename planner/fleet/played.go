@@ -5,57 +5,57 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// played is the behaviour of a simulated database. Each implementation has a db_ file named after its profile, and embeds genericDatabase
-// for the defaults.
-type played interface {
-	membership
-	client
-	oversight
+// fakeDatabase is the behaviour of a simulated database. Each implementation has a db_ file named after its profile, and embeds
+// genericDatabase for the defaults.
+type fakeDatabase interface {
+	replicaLifecycle
+	commandHandler
+	databaseInvariants
 }
 
-// membership is how the database reacts to replicas starting and stopping.
-type membership interface {
-	// admits starts a pod's process. It returns the container's waiting reason, or "" if the process runs.
-	admits(p *pod) (waiting string)
-	// begins is called once the process has started, and reports whether the pod is ready.
-	begins(p *pod) (ready bool)
-	joined(id regions.ReplicaID)
-	left(id regions.ReplicaID)
-	// isolate partitions a running replica from the others.
-	isolate(id regions.ReplicaID)
+// replicaLifecycle is how the database reacts to replicas starting and stopping.
+type replicaLifecycle interface {
+	// startProcess starts a pod's process. It returns the container's waiting reason, or "" if the process runs.
+	startProcess(p *fakePod) (waiting string)
+	// finishStartup is called once the process has started, and reports whether the pod is ready.
+	finishStartup(p *fakePod) (ready bool)
+	onReplicaUp(id regions.ReplicaID)
+	onReplicaDown(id regions.ReplicaID)
+	// isolateReplica partitions a running replica from the others.
+	isolateReplica(id regions.ReplicaID)
 }
 
-// client runs commands in the containers of the replicas.
-type client interface {
-	exec(id regions.ReplicaID, argv []string) rollout.ExecResult
-	changes(argv []string) bool
-	// concerned returns the cluster that a command changes when it runs in the given replica.
-	concerned(asked regions.ReplicaID, argv []string) string
+// commandHandler runs commands in the containers of the replicas.
+type commandHandler interface {
+	execCommand(id regions.ReplicaID, argv []string) rollout.ExecResult
+	isMutatingCommand(argv []string) bool
+	// affectedCluster returns the cluster that a command changes when it runs in the given replica.
+	affectedCluster(queried regions.ReplicaID, argv []string) string
 }
 
-// oversight is the database-specific part of the invariant checks.
-type oversight interface {
-	// size returns the number of replicas of which the database needs a majority.
-	size() int
-	// printVoters returns the output of the profile's voters command, or false if the voters are not known yet.
-	printVoters(argv []string) (stdout string, known bool)
-	// checkTakenDown is called when a run takes a replica down.
-	checkTakenDown(p *pod)
-	// checkGivenUp is called when a run discards a member's volume.
-	checkGivenUp(e *entry)
+// databaseInvariants is the database-specific part of the invariant checks.
+type databaseInvariants interface {
+	// voterCount returns the number of replicas of which the database needs a majority.
+	voterCount() int
+	// votersOutput returns the output of the profile's voters command, or false if the voters are not known yet.
+	votersOutput(argv []string) (stdout string, known bool)
+	// checkDisruption is called when a run takes a replica down.
+	checkDisruption(p *fakePod)
+	// checkVolumeDiscard is called when a run discards a member's volume.
+	checkVolumeDiscard(e *databaseMember)
 }
 
-// databases is keyed by profile name. Other profiles get genericDatabase.
-func databases() map[string]func(generic) played {
-	return map[string]func(generic) played{
-		"cockroachdb": newCockroachDB,
-		"etcd":        newEtcd,
+// fakeDatabaseFactories is keyed by profile name. Other profiles get genericDatabase.
+func fakeDatabaseFactories() map[string]func(genericDatabase) fakeDatabase {
+	return map[string]func(genericDatabase) fakeDatabase{
+		"cockroachdb": newFakeCockroachDB,
+		"etcd":        newFakeEtcd,
 	}
 }
 
-func (d *database) playedAs(profile string) played {
-	if create := databases()[profile]; create != nil {
-		return create(generic{d})
+func (d *databaseState) fakeForProfile(profile string) fakeDatabase {
+	if create := fakeDatabaseFactories()[profile]; create != nil {
+		return create(genericDatabase{d})
 	}
-	return generic{d}
+	return genericDatabase{d}
 }

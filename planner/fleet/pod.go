@@ -10,62 +10,64 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// pod is one pod and the behaviour of its kubelet.
-type pod struct {
-	*set
-	id          regions.ReplicaID
-	uid         string
-	node        int // the node's index, or noNode
-	revision    string
-	image       string
-	phase       string
-	ready       bool
-	readySince  time.Time
-	terminating bool
-	ip          string
-	waiting     string
-	trusts      string // the CA bundle
-	files       known  // as last synced by the kubelet
-	reads       known  // as last read by the database
-	gone        bool
-	taken       time.Time
-	evicted     bool // an eviction was admitted and is imminent
-	loose       bool
-	mountedAll  bool
-	disk        *volume       // nil until the container starts
-	backOff     time.Duration // the current restart delay
-	given       bool          // the user approved discarding its volume
+// fakePod is one pod and the behaviour of its kubelet.
+type fakePod struct {
+	*fakeStatefulSet
+	id                regions.ReplicaID
+	uid               string
+	node              int // the node's index, or noNode
+	revision          string
+	image             string
+	phase             string
+	ready             bool
+	readySince        time.Time
+	terminating       bool
+	ip                string
+	waiting           string
+	trustedAtStart    string           // the CA bundle
+	mountedFiles      certificateFiles // as last synced by the kubelet
+	loadedFiles       certificateFiles // as last read by the database
+	deleted           bool
+	manuallyDeletedAt time.Time
+	evicted           bool // an eviction was admitted and is imminent
+	orphaned          bool
+	volumesMounted    bool
+	dataVolume        *fakePV       // nil until the container starts
+	backOff           time.Duration // the current restart delay
+	discardApproved   bool          // the user approved discarding its volume
 }
 
-func (p *pod) up() bool { return p.phase == "Running" && p.ready && !p.terminating && p.waiting == "" }
+func (p *fakePod) isUp() bool {
+	return p.phase == "Running" && p.ready && !p.terminating && p.waiting == ""
+}
 
-func (p *pod) state() regions.PodState {
+func (p *fakePod) observedState() regions.PodState {
 	state := regions.PodState{
 		ID: p.id, UID: p.uid, Revision: p.revision, Phase: p.phase, Ready: p.ready, ReadySince: p.readySince,
 		Terminating: p.terminating, Image: p.image, Waiting: p.waiting,
 	}
-	if p.node != nowhere {
-		state.Node, state.Zone = nodeName(p.cluster, p.node), p.zone(p.node)
+	if p.node != noNode {
+		state.Node, state.Zone = nodeName(p.fakeCluster, p.node), p.nodeZone(p.node)
 	}
-	if p.up() {
-		place := p.place()
+	if p.isUp() {
+		place := p.schedulability()
 		state.Return, state.ReturnUpdated = place, place
 	}
 	if p.ip != "" {
-		state.IPs = p.opts.stack.addresses(p.ip)
+		state.IPs = p.opts.ipFamilies.podIPs(p.ip)
 	}
-	if p.loose {
-		state.Loose = &regions.LoosePod{Labels: planner.SelectorOf(p.object), Claims: p.claimNames()}
+	if p.orphaned {
+		state.Loose = &regions.OrphanedPod{Labels: planner.SelectorOf(p.object), Claims: p.pvcNames()}
 	}
-	if broken(p.image) && p.waiting != "" {
+	if isBrokenImage(p.image) && p.waiting != "" {
 		state.WaitingMessage = "manifest for " + p.image + " not found"
 	}
 	return state
 }
 
-// seat returns the index of the node that the pod first ran on. Pods are spread round-robin over the zones, each on its own node.
-func (p *pod) seat() int {
-	declared := p.declared()
+// originalNode returns the index of the node that the pod first ran on. Pods are spread round-robin over the zones, each on its own node.
+func (p *fakePod) originalNode() int {
+	declared := p.clusterSpec()
 	pools, zones := p.topology.Pools(declared), max(1, len(declared.Zones))
 	at := max(0, slices.IndexFunc(pools, func(pool regions.PoolSize) bool { return pool.Name == p.id.Pool }))
 	if zone := pools[at].Zone; zone != "" {
@@ -75,25 +77,25 @@ func (p *pod) seat() int {
 	return zones*(len(pools)*round+at) + zone
 }
 
-func (s *set) create(ordinal int, revision string) {
-	s.address++
-	p := &pod{
-		set: s, id: s.id(ordinal), uid: fmt.Sprintf("%s-%s-%d", s.cluster.name, s.podName(ordinal), s.address),
-		revision: revision, phase: "Pending", image: s.imageOf(s.templateNamed(revision)),
+func (s *fakeStatefulSet) createPod(ordinal int, revision string) {
+	s.podsCreated++
+	p := &fakePod{
+		fakeStatefulSet: s, id: s.replicaID(ordinal), uid: fmt.Sprintf("%s-%s-%d", s.fakeCluster.name, s.podName(ordinal), s.podsCreated),
+		revision: revision, phase: "Pending", image: s.databaseImage(s.revisionTemplate(revision)),
 	}
 	s.pods[s.podName(ordinal)] = p
-	s.provide(p.id)
+	s.ensurePVCs(p.id)
 	s.logf("%s created at %s", p.id, revision)
-	p.settle()
+	p.assignNode()
 }
 
-func (s *set) service() string {
+func (s *fakeStatefulSet) serviceName() string {
 	spec, _ := s.object["spec"].(map[string]any)
 	name, _ := spec["serviceName"].(string)
 	return name
 }
 
-func (s *set) templateNamed(revision string) map[string]any {
+func (s *fakeStatefulSet) revisionTemplate(revision string) map[string]any {
 	for _, r := range s.revisions {
 		if r.Name == revision {
 			return r.Template
@@ -102,164 +104,166 @@ func (s *set) templateNamed(revision string) map[string]any {
 	return nil
 }
 
-// start pulls the image and runs it, and retries after a failure.
-func (p *pod) start() {
-	if p.terminating || p.gone {
+// startContainer pulls the image and runs it, and retries after a failure.
+func (p *fakePod) startContainer() {
+	if p.terminating || p.deleted {
 		return
 	}
-	if !p.mountedAll {
-		p.mountedAll = true
-		p.driver.mount(p)
+	if !p.volumesMounted {
+		p.volumesMounted = true
+		p.driver.mountVolumes(p)
 	}
-	if broken(p.image) {
+	if isBrokenImage(p.image) {
 		p.waiting = map[string]string{"": "ErrImagePull", "ErrImagePull": "ImagePullBackOff", "ImagePullBackOff": "ErrImagePull"}[p.waiting]
-		p.touch()
-		p.later(10*time.Second, p.start)
+		p.recordChange()
+		p.runOnNodeAfter(10*time.Second, p.startContainer)
 		return
 	}
 	if p.ip == "" {
-		p.ip, p.disk = fmt.Sprintf("10.%d.0.%d", len(p.cluster.name), p.address), p.provide(p.id).volume
+		p.ip, p.dataVolume = fmt.Sprintf("10.%d.0.%d", len(p.fakeCluster.name), p.podsCreated), p.ensurePVCs(p.id).volume
 	}
-	if waiting := p.refusal(); waiting != "" {
-		p.publish()
-		p.fail(waiting)
+	if waiting := p.tryStartProcess(); waiting != "" {
+		p.publishDNSRecord()
+		p.failContainer(waiting)
 		return
 	}
 	p.phase, p.waiting = "Running", ""
 	if p.certificates != nil {
-		p.trusts = p.certificates.Trusted
-		p.files = p.mounted()
-		p.reread("the start of " + p.id.String())
+		p.trustedAtStart = p.certificates.Trusted
+		p.mountedFiles = p.secretContents()
+		p.reloadCertificates("the start of " + p.id.String())
 	}
-	p.tell()
-	p.poke()
-	p.publish()
-	p.becomeReady()
+	p.notifyWatchers()
+	p.enqueueSync()
+	p.publishDNSRecord()
+	p.scheduleReadinessProbe()
 }
 
 // The reasons for which a container waits.
 const (
-	crashLoop   = "CrashLoopBackOff"
-	configError = "CreateContainerConfigError"
+	reasonCrashLoop   = "CrashLoopBackOff"
+	reasonConfigError = "CreateContainerConfigError"
 )
 
-// refusal returns the container's waiting reason, or "" if the process runs.
-func (p *pod) refusal() string {
-	if !p.disk.whole() || p.disk.full {
-		return crashLoop
+// tryStartProcess returns the container's waiting reason, or "" if the process runs.
+func (p *fakePod) tryStartProcess() string {
+	if !p.dataVolume.isIntact() || p.dataVolume.full {
+		return reasonCrashLoop
 	}
-	return p.played.admits(p)
+	return p.fakeDB.startProcess(p)
 }
 
-// fail stops the pod's process. The kubelet retries after ten seconds, and backs off to five minutes in a crash loop.
-func (p *pod) fail(waiting string) {
-	if p.terminating || p.gone {
+// failContainer stops the pod's process. The kubelet retries after ten seconds, and backs off to five minutes in a crash loop.
+func (p *fakePod) failContainer(waiting string) {
+	if p.terminating || p.deleted {
 		return
 	}
-	pause := 10 * time.Second
-	if waiting == crashLoop {
-		p.phase, p.backOff = "Running", min(max(pause, 2*p.backOff), 5*time.Minute)
-		pause = p.backOff
+	delay := 10 * time.Second
+	if waiting == reasonCrashLoop {
+		p.phase, p.backOff = "Running", min(max(delay, 2*p.backOff), 5*time.Minute)
+		delay = p.backOff
 	}
 	if p.waiting != waiting {
 		p.logf("%s waits: %s", p.id, waiting)
 		p.waiting = waiting
-		p.played.left(p.id)
-		p.unready()
+		p.fakeDB.onReplicaDown(p.id)
+		p.markUnready()
 	}
-	p.later(pause, p.start)
+	p.runOnNodeAfter(delay, p.startContainer)
 }
 
-func (p *pod) unready() {
+func (p *fakePod) markUnready() {
 	p.ready = false
-	p.touch()
-	p.poke()
+	p.recordChange()
+	p.enqueueSync()
 }
 
-func (p *pod) alive() bool { return p.phase == "Running" && p.waiting == "" && !p.away() }
+func (p *fakePod) isProcessRunning() bool {
+	return p.phase == "Running" && p.waiting == "" && !p.isOnLostNode()
+}
 
-// retired is the cause of deletion of a pod whose replica a run has removed.
-const retired = "retired"
+// causeReplicaRemoved is the cause of deletion of a pod whose replica a run has removed.
+const causeReplicaRemoved = "retired"
 
-// whyUnwanted returns whether a run or a manual change scaled the pod's StatefulSet down.
-func (p *pod) whyUnwanted() string {
-	if disk := p.diskOf(p.id); disk == nil || disk.retired {
-		return retired
+// scaleDownCause returns whether a run or a manual change scaled the pod's StatefulSet down.
+func (p *fakePod) scaleDownCause() string {
+	if disk := p.dataVolumeOf(p.id); disk == nil || disk.replicaRemoved {
+		return causeReplicaRemoved
 	}
 	return "hand"
 }
 
-// becomeReady makes the pod ready after a delay, provided that the database is initialised.
-func (p *pod) becomeReady() {
-	if !p.database.initialised && !p.opts.selfReady && !p.unattended {
+// scheduleReadinessProbe makes the pod ready after a delay, provided that the database is initialised.
+func (p *fakePod) scheduleReadinessProbe() {
+	if !p.database.initialised && !p.opts.readyBeforeInit && !p.noInitCommand {
 		return // initialiseDatabase calls this again
 	}
-	p.later(p.some(p.opts.startTime), func() {
-		if p.terminating || p.gone || p.ready || p.waiting != "" {
+	p.runOnNodeAfter(p.randomDelay(p.opts.startTime), func() {
+		if p.terminating || p.deleted || p.ready || p.waiting != "" {
 			return
 		}
-		if p.database.initialised && !p.unattended && !p.mostRun() {
-			p.becomeReady()
+		if p.database.initialised && !p.noInitCommand && !p.isMajorityRunning() {
+			p.scheduleReadinessProbe()
 			return
 		}
-		if !p.played.begins(p) {
+		if !p.fakeDB.finishStartup(p) {
 			return // the database calls this again
 		}
 		p.ready, p.readySince = true, p.now()
 		p.logf("%s ready at %s", p.id, p.revision)
-		p.played.joined(p.id)
-		p.gain()
-		p.poke()
+		p.fakeDB.onReplicaUp(p.id)
+		p.recordReplicaUp()
+		p.enqueueSync()
 	})
 }
 
-// remove deletes a pod with its grace period. cause identifies who deleted it.
-func (s *set) remove(p *pod, why string) {
-	if p.terminating || p.gone {
+// terminatePod deletes a pod with its grace period. cause identifies who deleted it.
+func (s *fakeStatefulSet) terminatePod(p *fakePod, cause string) {
+	if p.terminating || p.deleted {
 		return
 	}
-	s.logf("%s deleted: %s", p.id, why)
-	if why != "destroy" && why != retired { // the survival goal no longer covers those
-		s.takenDown(p, why)
+	s.logf("%s deleted: %s", p.id, cause)
+	if cause != "destroy" && cause != causeReplicaRemoved { // the survival goal no longer covers those
+		s.checkPodTakedown(p, cause)
 	}
 	p.terminating = true
-	if why == "hand" {
-		p.taken = s.now()
+	if cause == "hand" {
+		p.manuallyDeletedAt = s.now()
 	}
-	s.played.left(p.id)
-	s.touch()
-	p.later(s.some(s.opts.startTime), func() {
-		p.gone = true
+	s.fakeDB.onReplicaDown(p.id)
+	s.recordChange()
+	p.runOnNodeAfter(s.randomDelay(s.opts.startTime), func() {
+		p.deleted = true
 		delete(s.pods, s.podName(p.id.Ordinal))
-		s.driver.unmount(p)
-		s.endClaim(p.id)
-		p.publish()
-		s.touch()
-		s.schedule()
-		s.endNamespace()
-		if now := s.sets[s.setName]; now != nil { // it may have been recreated
-			now.poke()
+		s.driver.detachVolumes(p)
+		s.finishPVCDeletion(p.id)
+		p.publishDNSRecord()
+		s.recordChange()
+		s.schedulePendingPods()
+		s.finishNamespaceDeletion()
+		if now := s.statefulSets[s.setName]; now != nil { // it may have been recreated
+			now.enqueueSync()
 		}
 	})
 }
 
-// publish updates the pod's DNS record after a delay.
-func (p *pod) publish() {
+// publishDNSRecord updates the pod's DNS record after a delay.
+func (p *fakePod) publishDNSRecord() {
 	ip := p.ip
-	if p.gone {
+	if p.deleted {
 		ip = ""
 	}
-	p.after(p.some(p.opts.nameLag), func() {
+	p.runAfter(p.randomDelay(p.opts.dnsLag), func() {
 		if now := p.pods[p.podName(p.id.Ordinal)]; ip == "" && now != nil && now.ip != "" {
 			return
 		}
-		if ip != "" && p.gone {
+		if ip != "" && p.deleted {
 			return // the update could arrive after the pod's deletion
 		}
-		p.database.published[p.name()] = ip
+		p.database.dnsRecords[p.dnsName()] = ip
 	})
 }
 
-func (p *pod) name() string {
+func (p *fakePod) dnsName() string {
 	return dns.ReplicaName(p.topology, p.id)
 }

@@ -8,20 +8,20 @@ import (
 )
 
 // The address of a pod that has just started must not reach the DNS server after the pod's deletion.
-func TestTheNameOfAPodThatEndsAsItStarts(t *testing.T) {
+func TestPodDNSUpdatesArriveInOrder(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
 		for ordinal := 10; ordinal < 30; ordinal++ {
-			p := &pod{id: bankIn("east", ordinal), ip: "192.0.2.1"}
-			f.do(func() {
-				p.set = f.clusters["east"].sets["bank"]
-				p.publish()
-				p.gone = true
-				p.publish()
+			p := &fakePod{id: replicaIn("east", ordinal), ip: "192.0.2.1"}
+			f.mutateLocked(func() {
+				p.fakeStatefulSet = f.clusters["east"].statefulSets["bank"]
+				p.publishDNSRecord()
+				p.deleted = true
+				p.publishDNSRecord()
 			})
-			time.Sleep(f.opts.nameLag + time.Second)
-			f.look(func() { assert.Check(f.t, f.database.published[p.name()] == "", p.id) })
+			time.Sleep(f.opts.dnsLag + time.Second)
+			f.readLocked(func() { assert.Check(f.t, f.database.dnsRecords[p.dnsName()] == "", p.id) })
 		}
 	})
 }

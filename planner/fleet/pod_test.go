@@ -9,7 +9,7 @@ import (
 )
 
 // The failures that a rehearsal reports depend on this placement.
-func TestEveryReplicaHasItsNode(t *testing.T) {
+func TestEachReplicaHasOwnNodeInItsZone(t *testing.T) {
 	for _, file := range []string{"pools.yaml", "bank.yaml"} {
 		data, err := os.ReadFile("../../regions/testdata/good/" + file)
 		if err != nil {
@@ -22,13 +22,13 @@ func TestEveryReplicaHasItsNode(t *testing.T) {
 		f := New(topology, Assumptions{Restart: time.Second})
 		taken := map[string]regions.ReplicaID{}
 		for _, r := range topology.Replicas() {
-			p := &pod{set: &set{cluster: f.clusters[r.ID.Cluster]}, id: r.ID}
-			node := nodeName(p.cluster, p.seat())
+			p := &fakePod{fakeStatefulSet: &fakeStatefulSet{fakeCluster: f.clusters[r.ID.Cluster]}, id: r.ID}
+			node := nodeName(p.fakeCluster, p.originalNode())
 			if other, found := taken[node]; found {
 				t.Errorf("%s: %s and %s are both on %s", file, r.ID, other, node)
 			}
-			if taken[node] = r.ID; p.zone(p.seat()) != r.Zone {
-				t.Errorf("%s: %s is in zone %s, not %s", file, r.ID, p.zone(p.seat()), r.Zone)
+			if taken[node] = r.ID; p.nodeZone(p.originalNode()) != r.Zone {
+				t.Errorf("%s: %s is in zone %s, not %s", file, r.ID, p.nodeZone(p.originalNode()), r.Zone)
 			}
 		}
 	}

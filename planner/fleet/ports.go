@@ -14,24 +14,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type objectsPort struct{ *run }
+type objectsPort struct{ *simulatedRun }
 
 // Apply simulates a server-side apply. Like regions/kube, it rejects a StatefulSet write that would restart pods or leave the replica
 // count without a field manager.
-func (p objectsPort) Apply(ctx context.Context, cluster string, object map[string]any, _ rollout.Takeover) error {
+func (p objectsPort) Apply(ctx context.Context, cluster string, object map[string]any, _ rollout.FieldTakeover) error {
 	c, ref := p.clusters[cluster], planner.RefOf(object)
-	return p.write(ctx, c, "apply "+ref.Kind, func() error {
-		if c.leaving {
+	return p.sendWrite(ctx, c, "apply "+ref.Kind, func() error {
+		if c.namespaceTerminating {
 			return fmt.Errorf("apply %s: the namespace is being terminated", ref)
 		}
-		if ref.Is("Namespace") {
-			c.namespace = true
+		if ref.IsBuiltinKind("Namespace") {
+			c.namespaceExists = true
 			c.objects[ref] = object
-			c.touch()
+			c.recordChange()
 			return nil
 		}
-		p.permitted(cluster, "apply "+ref.String())
-		if s := c.sets[ref.Name]; ref.Is("StatefulSet") {
+		p.checkLockAndIntent(cluster, "apply "+ref.String())
+		if s := c.statefulSets[ref.Name]; ref.IsBuiltinKind("StatefulSet") {
 			switch {
 			case s == nil: // it may have been deleted since it was read
 				return fmt.Errorf("apply %s: it does not exist", ref)
@@ -39,24 +39,24 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 				return fmt.Errorf("apply %s: no field manager owns its replicas and partition", ref)
 			case s.spec.partition < s.spec.replicas:
 				return fmt.Errorf("apply %s: its partition is below its replica count", ref)
-			case !regions.SameVolumes(regions.VolumesOf(object), c.templates[ref.Name]):
-				return fmt.Errorf("apply %s: %s", ref, rejected(ref, s.object, object))
+			case !regions.SameVolumeTemplates(regions.VolumeTemplatesOf(object), c.pvcTemplates[ref.Name]):
+				return fmt.Errorf("apply %s: %s", ref, validateImmutableFields(ref, s.object, object))
 			}
 			s.object = object
-			s.write(func(n *spec) { n.template = regions.WithQuantitiesOf(templateOf(object), n.template) })
+			s.updateSpec(func(n *statefulSetSpec) { n.template = regions.WithQuantitiesOf(podTemplateOf(object), n.template) })
 		}
 		c.objects[ref] = object
-		c.installNameServer(ref)
-		c.touch()
+		c.reconcileDNSServer(ref)
+		c.recordChange()
 		return nil
 	})
 }
 
 func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.ObjectRef) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "delete "+ref.Kind, func() error {
-		p.permitted(cluster, "delete "+ref.String())
-		if err := c.admit("delete", strings.ToLower(ref.Kind)+"s", ref.Name); err != nil {
+	return p.sendWrite(ctx, c, "delete "+ref.Kind, func() error {
+		p.checkLockAndIntent(cluster, "delete "+ref.String())
+		if err := c.admitRequest("delete", strings.ToLower(ref.Kind)+"s", ref.Name); err != nil {
 			return err
 		}
 		c.finalizers.deleteObject(ref.Kind, ref.Name, func() {
@@ -65,45 +65,45 @@ func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.Obj
 			case regions.CertificatesName(p.topology.Metadata.Name):
 				c.certificates = nil
 			case regions.MemberListName(p.topology.Metadata.Name):
-				c.list = regions.MemberList{}
-			case regions.RecordName(p.topology.Metadata.Name):
-				c.record = regions.Record{}
-				c.ballots++
+				c.memberList = regions.MemberList{}
+			case regions.StateConfigMapName(p.topology.Metadata.Name):
+				c.stateConfigMap = regions.StateConfigMap{}
+				c.lockChanges++
 			}
 		})
-		c.touch()
+		c.recordChange()
 		return nil
 	})
 }
 
-type podsPort struct{ *run }
+type podsPort struct{ *simulatedRun }
 
 // Delete deletes the pod with a UID precondition.
 func (p podsPort) Delete(ctx context.Context, cluster string, seen regions.PodState) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "delete-pod", func() error {
+	return p.sendWrite(ctx, c, "delete-pod", func() error {
 		q := c.pods[seen.ID.Pod()]
 		if q == nil {
 			return nil
 		}
 		if q.uid != seen.UID {
-			return fmt.Errorf("%w: pod %s has been recreated", rollout.ErrChanged, seen.ID)
+			return fmt.Errorf("%w: pod %s has been recreated", rollout.ErrConflict, seen.ID)
 		}
-		p.permitted(cluster, "delete pod")
-		if err := c.admit("delete", "pods", seen.ID.Pod()); err != nil {
+		p.checkLockAndIntent(cluster, "delete pod")
+		if err := c.admitRequest("delete", "pods", seen.ID.Pod()); err != nil {
 			return err
 		}
-		if intent, _ := p.lastIntent(cluster); p.steps[intent.Step].Traits().Replicas == planner.Ends {
+		if intent, _ := p.lastIntent(cluster); p.steps[intent.Step].Traits().Replicas == planner.EffectStops {
 			if p.steps[intent.Step].Traits().Removes {
-				p.checkEnds(q.id)
+				p.checkRemovedBeforeScaleDown(q.id)
 			}
-			q.remove(q, "destroy")
+			q.terminatePod(q, "destroy")
 			return nil
 		}
-		p.decided(cluster, "delete "+seen.ID.String(), []regions.ReplicaID{seen.ID})
+		p.checkDisruptionDecision(cluster, "delete "+seen.ID.String(), []regions.ReplicaID{seen.ID})
 		q.lastWriter, q.lastWritten = p.id, p.now()
-		q.given = p.gives(cluster)
-		q.remove(q, "run")
+		q.discardApproved = p.stepDiscardsVolume(cluster)
+		q.terminatePod(q, "run")
 		return nil
 	})
 }
@@ -113,89 +113,90 @@ func (p podsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 	c := p.clusters[id.Cluster]
 	var result rollout.ExecResult
 	run := func() error {
-		if !c.pods[id.Pod()].runs() {
+		if !c.pods[id.Pod()].canExec() {
 			return fmt.Errorf("exec in %s: container not running", id)
 		}
-		if p.reloads(argv) {
-			c.pods[id.Pod()].reread("a certificate reload")
+		if p.isReloadCommand(argv) {
+			c.pods[id.Pod()].reloadCertificates("a certificate reload")
 		}
-		result = p.played.exec(id, argv)
+		result = p.fakeDB.execCommand(id, argv)
 		return nil
 	}
-	if !p.played.changes(argv) {
-		if err := p.pause(ctx, p.latency()); err != nil {
+	if !p.fakeDB.isMutatingCommand(argv) {
+		if err := p.sleepUnlocked(ctx, p.randomLatency()); err != nil {
 			return result, err
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.dead || c.silent {
-			return result, c.unreachable()
+		if p.crashed || c.apiUnreachable {
+			return result, c.newUnreachableError()
 		}
 		return result, run()
 	}
-	err := p.write(ctx, c, "exec", func() error {
-		cluster, op, members := p.played.concerned(id, argv), strings.Join(argv, " "), len(p.database.roll)
-		p.permitted(cluster, op)
+	err := p.sendWrite(ctx, c, "exec", func() error {
+		cluster, op, members := p.fakeDB.affectedCluster(id, argv), strings.Join(argv, " "), len(p.database.members)
+		p.checkLockAndIntent(cluster, op)
 		err := run()
-		if len(p.database.roll) > members {
-			p.grown(cluster, op)
+		if len(p.database.members) > members {
+			p.checkScaleUpDecision(cluster, op)
 		}
 		return err
 	})
 	return result, err
 }
 
-type recordsPort struct{ *run }
+type stateConfigMapPort struct{ *simulatedRun }
 
-func (p recordsPort) Update(ctx context.Context, cluster string, change func(*regions.Record) error) error {
+func (p stateConfigMapPort) Update(ctx context.Context, cluster string, change func(*regions.StateConfigMap) error) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "record", func() error {
-		record := c.record // a shallow copy suffices: referenced values are replaced, not mutated
-		record.Moves = slices.Clone(record.Moves)
-		if err := change(&record); err != nil {
+	return p.sendWrite(ctx, c, "record", func() error {
+		state := c.stateConfigMap // a shallow copy suffices: referenced values are replaced, not mutated
+		state.Moves = slices.Clone(state.Moves)
+		if err := change(&state); err != nil {
 			return err
 		}
-		p.locks(cluster, "record")
-		facts := record
+		p.checkHoldsLock(cluster, "record")
+		facts := state
 		// A run's own progress needs no journal entry.
-		facts.Runs, facts.Epoch, facts.Topologies, facts.Changes = c.record.Runs, c.record.Epoch, c.record.Topologies, c.record.Changes
-		if !reflect.DeepEqual(facts, c.record) {
-			p.permitted(cluster, "record")
+		facts.Runs, facts.Epoch, facts.Topologies, facts.Changes = c.stateConfigMap.Runs, c.stateConfigMap.Epoch,
+			c.stateConfigMap.Topologies, c.stateConfigMap.Changes
+		if !reflect.DeepEqual(facts, c.stateConfigMap) {
+			p.checkLockAndIntent(cluster, "record")
 		}
-		if !maps.Equal(record.Clusters, c.record.Clusters) {
-			p.ballots++
+		if !maps.Equal(state.Clusters, c.stateConfigMap.Clusters) {
+			p.lockChanges++
 		}
-		record.Exists = true
-		c.record = record // not visible to watches
+		state.Exists = true
+		c.stateConfigMap = state // not visible to watches
 		return nil
 	})
 }
 
-type leasesPort struct{ *run }
+type leasesPort struct{ *simulatedRun }
 
-const leaseTTL = 30 * time.Second
+const defaultLeaseTTL = 30 * time.Second
 
-type takenLease struct{ holder string }
+type leaseHeldError struct{ holder string }
 
-func (t takenLease) Error() string  { return "held by run " + t.holder }
-func (t takenLease) HeldBy() string { return t.holder }
+func (t leaseHeldError) Error() string  { return "held by run " + t.holder }
+func (t leaseHeldError) HeldBy() string { return t.holder }
 
 // Acquire takes a free Lease, waits for that of a dead holder to expire, and fails if the holder is alive.
 func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
 	c := p.clusters[cluster]
 	var since time.Time
-	var first lease
+	var first fakeLease
 	for {
-		free, present := false, lease{}
-		err := p.write(ctx, c, "acquire", func() error {
-			if !c.namespace {
+		free, current := false, fakeLease{}
+		err := p.sendWrite(ctx, c, "acquire", func() error {
+			if !c.namespaceExists {
 				return fmt.Errorf("create Lease in %s: namespace not found", cluster)
 			}
-			present = c.lease
-			waitedOut := !since.IsZero() && present == first && p.since(since) >= present.ttl
-			if free = present.holder == "" || present.holder == holder || waitedOut; free {
-				c.lease = lease{holder, p.now(), p.opts.leaseTTL}
-				c.ballots++
+			current = c.lease
+			expired := !since.IsZero() && current == first && p.since(since) >= current.ttl
+			if free = current.holder == "" || current.holder == holder || expired; free {
+				c.lease = fakeLease{holder, p.now(), p.opts.leaseTTL}
+				c.lockChanges++
 			}
 			return nil
 		})
@@ -203,13 +204,13 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 		case err != nil || free:
 			return err
 		case since.IsZero():
-			since, first = p.now(), present
+			since, first = p.now(), current
 			waiting(fmt.Sprintf("the lock in %s is held by %s; if that run has crashed, the lock expires in %s", cluster,
-				present.holder, present.ttl))
-		case present != first:
-			return takenLease{present.holder}
+				current.holder, current.ttl))
+		case current != first:
+			return leaseHeldError{current.holder}
 		}
-		if err := p.pause(ctx, time.Second); err != nil {
+		if err := p.sleepUnlocked(ctx, time.Second); err != nil {
 			return err
 		}
 	}
@@ -217,9 +218,9 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting
 
 func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "renew", func() error {
+	return p.sendWrite(ctx, c, "renew", func() error {
 		if c.lease.holder != holder {
-			return takenLease{c.lease.holder}
+			return leaseHeldError{c.lease.holder}
 		}
 		c.lease.renewed = p.now()
 		return nil
@@ -228,12 +229,12 @@ func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
 
 func (p leasesPort) Release(ctx context.Context, cluster, holder string) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "release", func() error {
+	return p.sendWrite(ctx, c, "release", func() error {
 		if c.lease.holder != holder {
-			return takenLease{c.lease.holder}
+			return leaseHeldError{c.lease.holder}
 		}
-		c.lease = lease{}
-		c.ballots++
+		c.lease = fakeLease{}
+		c.lockChanges++
 		return nil
 	})
 }

@@ -18,17 +18,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// layout are the parameters of a generated topology file.
-type layout struct {
-	profile, image, locality, failure, gate string
-	inCluster                               bool
-	replicas                                [][]int // by region, then by cluster
+// topologyParams are the parameters of a generated topology file.
+type topologyParams struct {
+	profile, image, locality, failure, gateInterval string
+	inClusterDNS                                    bool
+	replicas                                        [][]int // by region, then by cluster
 }
 
-func (l layout) text() string {
+func (l topologyParams) topologyYAML() string {
 	var out strings.Builder
 	publish := `[{serve: {listen: "127.0.0.1:5300"}}]`
-	if l.inCluster {
+	if l.inClusterDNS {
 		publish = `[{serve: {inCluster: {image: "example.com/quorate:1", forwarder: "example.com/coredns:1"}}}]`
 	}
 	fmt.Fprintf(&out, `apiVersion: quorate.dev/v1alpha1
@@ -45,12 +45,12 @@ spec:
   locality: {zone: %s}
   rollout: {gateInterval: %s}
   regions:
-`, l.profile, l.image, l.failure, publish, l.locality, l.gate)
+`, l.profile, l.image, l.failure, publish, l.locality, l.gateInterval)
 	for i, clusters := range l.replicas {
 		fmt.Fprintf(&out, "    - name: r%d\n      clusters:\n", i)
 		for j, n := range clusters {
 			servers := ""
-			if l.inCluster {
+			if l.inClusterDNS {
 				servers = fmt.Sprintf(`, dnsServers: [10.96.0.53], podCIDRs: [10.%d%d.0.0/16], apiServer: "https://192.0.2.%d%d"`, i+1,
 					j, i+1, j)
 			}
@@ -61,9 +61,9 @@ spec:
 	return out.String()
 }
 
-// input parses, renders and builds the topology as the CLI does. It returns false if validation fails.
-func (l layout) input(t testing.TB) (planner.Input, bool) {
-	topology, problems := regions.Parse([]byte(l.text()), "topology.yaml")
+// plannerInput parses, renders and builds the topology as the CLI does. It returns false if validation fails.
+func (l topologyParams) plannerInput(t testing.TB) (planner.Input, bool) {
+	topology, problems := regions.Parse([]byte(l.topologyYAML()), "topology.yaml")
 	if len(problems.Errors()) > 0 {
 		return planner.Input{}, false
 	}
@@ -89,14 +89,14 @@ func (l layout) input(t testing.TB) (planner.Input, bool) {
 	return in, true
 }
 
-func layouts(t *rapid.T) layout {
-	l := layout{
-		profile:   rapid.SampledFrom([]string{"cockroachdb", "etcd"}).Draw(t, "profile"),
-		locality:  rapid.SampledFrom([]string{"podLabel", "statefulSetPerZone"}).Draw(t, "locality"),
-		failure:   rapid.SampledFrom([]string{"node", "zone", "region"}).Draw(t, "failure"),
-		inCluster: rapid.Bool().Draw(t, "name servers inside"),
-		gate:      rapid.SampledFrom([]string{"300ms", "20s"}).Draw(t, "gate interval"),
-		image:     "v1.1.0",
+func drawTopologyParams(t *rapid.T) topologyParams {
+	l := topologyParams{
+		profile:      rapid.SampledFrom([]string{"cockroachdb", "etcd"}).Draw(t, "profile"),
+		locality:     rapid.SampledFrom([]string{"podLabel", "statefulSetPerZone"}).Draw(t, "locality"),
+		failure:      rapid.SampledFrom([]string{"node", "zone", "region"}).Draw(t, "failure"),
+		inClusterDNS: rapid.Bool().Draw(t, "name servers inside"),
+		gateInterval: rapid.SampledFrom([]string{"300ms", "20s"}).Draw(t, "gate interval"),
+		image:        "v1.1.0",
 	}
 	for range rapid.IntRange(1, 4).Draw(t, "regions") {
 		l.replicas = append(l.replicas, rapid.SliceOfN(rapid.IntRange(1, 4), 1, 2).Draw(t, "replicas"))
@@ -106,70 +106,72 @@ func layouts(t *rapid.T) layout {
 
 // Every valid topology can be installed, upgraded and scaled up in the simulator, without a refusal or an invariant violation, and the
 // next plan is empty.
-func TestRehearsalsOfAnyTopology(t *testing.T) {
+func TestRehearseAnyValidTopology(t *testing.T) {
 	t.Parallel()
-	random, tried := rapid.Custom(layouts), 0
-	for seed := 1; tried < fleet.Seeds(t)/5; seed++ {
+	random, tried := rapid.Custom(drawTopologyParams), 0
+	for seed := 1; tried < fleet.SeedCount(t)/5; seed++ {
 		l := random.Example(seed)
-		in, valid := l.input(t)
+		in, valid := l.plannerInput(t)
 		if !valid {
 			continue
 		}
 		tried++
 		t.Logf("seed %d: %+v", seed, l)
-		model := fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
-		rehearse(t, model, in, "install")
+		sim := fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
+		mustRehearse(t, sim, in, "install")
 		l.image = "v1.1.1"
-		if in, valid = l.input(t); valid {
-			rehearse(t, model, in, "upgrade")
+		if in, valid = l.plannerInput(t); valid {
+			mustRehearse(t, sim, in, "upgrade")
 		}
 		l.replicas[0][0]++
-		if in, valid = l.input(t); valid && l.profile != "etcd" { // etcd has static membership here
-			rehearse(t, model, in, "grow")
+		if in, valid = l.plannerInput(t); valid && l.profile != "etcd" { // etcd has static membership here
+			mustRehearse(t, sim, in, "grow")
 		}
 	}
 }
 
-func rehearse(t testing.TB, model *fleet.Fleet, in planner.Input, run string) {
+func mustRehearse(t testing.TB, sim *fleet.Simulator, in planner.Input, run string) {
 	t.Helper()
-	seen := model.Observe(in)
-	plan := planner.Build(seen)
+	observed := sim.Observe(in)
+	plan := planner.Build(observed)
 	if len(plan.Refusals) > 0 {
 		t.Fatalf("%s is refused: %+v", run, plan.Refusals)
 	}
-	if err := model.Run(context.Background(), seen, plan, run, func(rollout.Event) {}); err != nil {
-		if stopped, ok := errors.AsType[*rollout.Stopped](err); ok {
-			t.Fatalf("%s: %s", run, stopped.Account())
+	if err := sim.Run(context.Background(), observed, plan, run, func(rollout.Event) {}); err != nil {
+		if stopped, ok := errors.AsType[*rollout.StoppedError](err); ok {
+			t.Fatalf("%s: %s", run, stopped.Report())
 		}
 		t.Fatalf("%s: %v", run, err)
 	}
-	if broken := model.Broken(); len(broken) > 0 {
-		t.Fatalf("%s violated invariants: %q", run, broken)
+	if violations := sim.Violations(); len(violations) > 0 {
+		t.Fatalf("%s violated invariants: %q", run, violations)
 	}
-	if left := planner.Build(model.Observe(in)); !left.Empty() {
-		t.Fatalf("%s leaves steps: %+v, refusals %+v", run, left.Steps, left.Refusals)
+	if remaining := planner.Build(sim.Observe(in)); !remaining.Empty() {
+		t.Fatalf("%s leaves steps: %+v, refusals %+v", run, remaining.Steps, remaining.Refusals)
 	}
 }
 
 // A database scales up to several times its size. Replicas that have not joined yet must not count as voters.
-func TestRehearsalOfGrowthIntoMoreRegions(t *testing.T) {
+func TestRehearseScaleUpIntoMoreRegions(t *testing.T) {
 	t.Parallel()
-	l := layout{profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "zone", gate: "20s", replicas: [][]int{{3}}}
-	in, _ := l.input(t)
-	model := fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
-	rehearse(t, model, in, "install")
+	l := topologyParams{profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "zone", gateInterval: "20s",
+		replicas: [][]int{{3}}}
+	in, _ := l.plannerInput(t)
+	sim := fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
+	mustRehearse(t, sim, in, "install")
 	l.replicas = [][]int{{3}, {3}, {3}}
-	in, _ = l.input(t)
-	rehearse(t, model, in, "grow")
+	in, _ = l.plannerInput(t)
+	mustRehearse(t, sim, in, "grow")
 }
 
 // The replicas of an adopted database advertise their own DNS names, and the database reports them by those names.
-func TestRehearsalOfADatabaseWithNamesOfItsOwn(t *testing.T) {
+func TestRehearseCustomAdvertisedNames(t *testing.T) {
 	t.Parallel()
-	l := layout{
-		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "region", gate: "20s", replicas: [][]int{{3}, {3}, {3}},
+	l := topologyParams{
+		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "region", gateInterval: "20s", replicas: [][]int{{3},
+			{3}, {3}},
 	}
-	in, _ := l.input(t)
+	in, _ := l.plannerInput(t)
 	in.Topology.Spec.Advertised = "{pod}.cockroachdb.{namespace}.svc.{cluster}.example"
-	rehearse(t, fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second}), in, "install")
+	mustRehearse(t, fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second}), in, "install")
 }

@@ -4,55 +4,56 @@ import "quorate.dev/quorate/regions"
 
 // This file has the manual changes that random histories make during and between runs.
 
-// hand deletes a StatefulSet with or without its pods, or simulates a restore from a backup that lacks the StatefulSet.
-func (h *hazards) hand() {
-	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
-	if s := c.sets["bank"]; s != nil && s.spec.replicas == 0 && h.etcd() != nil {
+// deleteRandomStatefulSet deletes a StatefulSet with or without its pods, or simulates a restore from a backup that lacks the StatefulSet.
+func (h *faultInjector) deleteRandomStatefulSet() {
+	c := h.clusters[h.clusterNames()[h.rng.IntN(len(h.clusters))]]
+	if s := c.statefulSets["bank"]; s != nil && s.spec.replicas == 0 && h.asEtcd() != nil {
 		return // the plan would be refused until the user confirms whether its members ever started
 	}
 	switch h.rng.IntN(4) {
 	case 0:
-		c.orphan("bank")
+		c.deleteStatefulSetKeepingPods("bank")
 	case 1:
-		c.cascade("bank")
+		c.deleteStatefulSetAndPods("bank")
 	case 2:
-		c.orphan("bank")
+		c.deleteStatefulSetKeepingPods("bank")
 		if p := c.pods["bank-0"]; p != nil { // a backup without the first pod
-			p.remove(p, "hand")
+			p.terminatePod(p, "hand")
 		}
 	case 3: // a backup with the pods, but without the state ConfigMap
-		c.orphan("bank")
-		if len(c.record.Returning) == 0 { // otherwise it is the only record of the replicas that must return
-			c.record = regions.Record{}
+		c.deleteStatefulSetKeepingPods("bank")
+		if len(c.stateConfigMap.Returning) == 0 { // otherwise it is the only record of the replicas that must return
+			c.stateConfigMap = regions.StateConfigMap{}
 		}
-		c.touch()
+		c.recordChange()
 	}
 }
 
-// enlarge expands a PVC to the topology's size before a run does.
-func (h *hazards) enlarge() {
-	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
+// expandRandomPVC expands a PVC to the topology's size before a run does.
+func (h *faultInjector) expandRandomPVC() {
+	c := h.clusters[h.clusterNames()[h.rng.IntN(len(h.clusters))]]
 	size := h.topology.Spec.Storage.Size
-	if of := c.claims[c.claimName(bankIn(c.name, h.rng.IntN(3)))]; of != nil && regions.Bytes(of.size) < regions.Bytes(size) {
-		c.logf("%s: claim enlarged by hand", of.replica)
-		c.driver.ask(of, size)
+	if pvc := c.pvcs[c.dataPVCName(replicaIn(c.name, h.rng.IntN(3)))]; pvc != nil &&
+		regions.QuantityBytes(pvc.size) < regions.QuantityBytes(size) {
+		c.logf("%s: claim enlarged by hand", pvc.replica)
+		c.driver.requestResize(pvc, size)
 	}
 }
 
-// lose deletes a running pod's PVC, or a cluster's whole namespace, between runs. It does so only for CockroachDB, and only while the
-// other replicas have copies of all data.
-func (h *hazards) lose() {
-	if h.etcd() != nil || len(h.database.underReplicated(h.now())) > 0 {
+// deleteRandomPVCOrNamespace deletes a running pod's PVC, or a cluster's whole namespace, between runs. It does so only for CockroachDB,
+// and only while the other replicas have copies of all data.
+func (h *faultInjector) deleteRandomPVCOrNamespace() {
+	if h.asEtcd() != nil || len(h.database.underReplicatingAt(h.now())) > 0 {
 		return
 	}
-	c := h.clusters[h.names()[h.rng.IntN(len(h.clusters))]]
+	c := h.clusters[h.clusterNames()[h.rng.IntN(len(h.clusters))]]
 	for _, other := range h.clusters {
-		if len(other.going) > 0 || other.sets["bank"] == nil || len(other.down()) > 0 {
+		if len(other.terminatingPVCs) > 0 || other.statefulSets["bank"] == nil || len(other.downReplicas()) > 0 {
 			return
 		}
 	}
 	if h.rng.IntN(2) == 0 {
-		c.deleteClaim(bankIn(c.name, h.rng.IntN(c.sets["bank"].spec.replicas)), regions.Retain)
+		c.deletePVCManually(replicaIn(c.name, h.rng.IntN(c.statefulSets["bank"].spec.replicas)), regions.ReclaimRetain)
 		return
 	}
 	c.terminateNamespace()

@@ -12,67 +12,68 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// releasedIs checks that exactly these clusters are released, according to both the state ConfigMap and the partition.
-func (f *fleet) releasedIs(want ...string) {
+// assertReleasedClusters checks that exactly these clusters are released, according to both the state ConfigMap and the partition.
+func (f *testSimulator) assertReleasedClusters(want ...string) {
 	f.t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, c := range f.clusters {
-		s, released := c.sets["bank"], slices.Contains(want, name)
-		recorded := slices.Contains(c.record.Database.Released, "bank")
-		if recorded != released || s.released != released || (s.spec.partition == 0) != released || s.spec.replicas != 3 {
-			f.t.Errorf("%s: released %t, recorded %t, partition %d of %d replicas; want released %t\n%s", name, s.released, recorded,
-				s.spec.partition, s.spec.replicas, released, f.tail())
+		s, released := c.statefulSets["bank"], slices.Contains(want, name)
+		recorded := slices.Contains(c.stateConfigMap.Database.Released, "bank")
+		if recorded != released || s.partitionReleased != released || (s.spec.partition == 0) != released || s.spec.replicas != 3 {
+			f.t.Errorf("%s: released %t, recorded %t, partition %d of %d replicas; want released %t\n%s", name, s.partitionReleased,
+				recorded,
+				s.spec.partition, s.spec.replicas, released, f.logTail())
 		}
 	}
 }
 
 // A release restarts no pod, and plans preserve it until a change needs to pin the partition.
-func TestRelease(t *testing.T) {
+func TestReleaseUnpinsPartitionUntilNextUpdate(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(want(imageOne), "install")
-		down := len(f.tookDown())
-		if err := f.release(want(imageOne), "release", false, "west", "north").execute(); err != nil {
-			t.Fatal(account(err))
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(cockroachTopology(imageV1), "install")
+		down := len(f.disruptedReplicas())
+		if err := f.prepareRelease(cockroachTopology(imageV1), "release", false, "west", "north").executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
 		time.Sleep(time.Minute)
-		f.releasedIs("west", "north")
-		again := f.prepare(want(imageOne), "same")
+		f.assertReleasedClusters("west", "north")
+		again := f.prepareApply(cockroachTopology(imageV1), "same")
 		if !again.plan.Empty() || !strings.Contains(fmt.Sprint(again.plan.Notes), "west: ") {
 			t.Errorf("the plan undoes the release: %v, %v", again.plan.Steps, again.plan.Notes)
 		}
-		if err := f.release(want(imageOne), "take back", true, "north").execute(); err != nil {
-			t.Fatal(account(err))
+		if err := f.prepareRelease(cockroachTopology(imageV1), "take back", true, "north").executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.releasedIs("west")
-		if n := len(f.tookDown()); n != down {
+		f.assertReleasedClusters("west")
+		if n := len(f.disruptedReplicas()); n != down {
 			t.Errorf("the release took down %d replicas", n-down)
 		}
-		f.mustApply(want(imageTwo), "update")
-		f.releasedIs()
-		f.settled(want(imageTwo))
+		f.mustApply(cockroachTopology(imageV2), "update")
+		f.assertReleasedClusters()
+		f.assertConverged(cockroachTopology(imageV2))
 	})
 }
 
 // Both the planner and the engine refuse a release during an update.
-func TestReleaseWhileUpdating(t *testing.T) {
+func TestReleaseRefusedDuringUpdate(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(want(imageOne), "install")
-		early := f.release(want(imageBad), "early", false, "west")
-		if err := f.apply(want(imageBad), "bad"); err == nil {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(cockroachTopology(imageV1), "install")
+		early := f.prepareRelease(cockroachTopology(imageBroken), "early", false, "west")
+		if err := f.runApply(cockroachTopology(imageBroken), "bad"); err == nil {
 			t.Fatal("a broken image was rolled out")
 		}
-		late := f.release(want(imageBad), "late", false, "west")
+		late := f.prepareRelease(cockroachTopology(imageBroken), "late", false, "west")
 		if len(late.plan.Refusals) != 1 || late.plan.Refusals[0].Code != "update-pending" {
 			t.Errorf("the plan is not refused: %v", late.plan.Refusals)
 		}
-		if err := early.execute(); !errors.Is(err, rollout.ErrOutdated) {
+		if err := early.executePlan(); !errors.Is(err, rollout.ErrOutdated) {
 			t.Errorf("a plan from before the update ran: %v", err)
 		}
-		f.mustApply(want(imageThree), "recover")
-		f.settled(want(imageThree))
+		f.mustApply(cockroachTopology(imageV3), "recover")
+		f.assertConverged(cockroachTopology(imageV3))
 	})
 }
 
@@ -80,39 +81,39 @@ func TestReleaseWhileUpdating(t *testing.T) {
 func TestReleaseCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	all := []string{"east", "west", "north"}
-	for n, reached := 1, true; reached; n += every(sampling.Size(t, 19, 5)) {
-		opts := defaults()
+	for n, reached := 1, true; reached; n += samplingStride(sampling.Size(t, 19, 5)) {
+		opts := defaultOptions()
 		opts.seed = uint64(n)
-		simulate(t, opts, func(f *fleet) {
-			f.mustApply(want(imageOne), "install")
-			die := func(c *command) {
-				c.fault = func(_ string, number int) fault {
+		runSimulation(t, opts, func(f *testSimulator) {
+			f.mustApply(cockroachTopology(imageV1), "install")
+			runAndCrash := func(c *preparedRun) {
+				c.fault = func(_ string, number int) writeFault {
 					if number == n {
-						return []fault{crashBefore, crashAfter}[n%2]
+						return []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}[n%2]
 					}
-					return fine
+					return noFault
 				}
-				if err := c.execute(); err != nil && !c.dead {
-					t.Errorf("without a crash, the run ended with %v", account(err))
+				if err := c.executePlan(); err != nil && !c.crashed {
+					t.Errorf("without a crash, the run ended with %v", describeRunError(err))
 				}
-				reached = c.dead
+				reached = c.crashed
 			}
-			die(f.release(want(imageOne), "release", false, all...))
+			runAndCrash(f.prepareRelease(cockroachTopology(imageV1), "release", false, all...))
 			time.Sleep(time.Minute)
-			if err := f.release(want(imageOne), "again", false, all...).execute(); err != nil {
-				t.Error(account(err))
+			if err := f.prepareRelease(cockroachTopology(imageV1), "again", false, all...).executePlan(); err != nil {
+				t.Error(describeRunError(err))
 			}
-			f.releasedIs(all...)
-			die(f.release(want(imageOne), "take", true, all...))
+			f.assertReleasedClusters(all...)
+			runAndCrash(f.prepareRelease(cockroachTopology(imageV1), "take", true, all...))
 			time.Sleep(time.Minute)
 			if n%3 > 0 {
-				if err := f.release(want(imageOne), "take again", true, all...).execute(); err != nil {
-					t.Error(account(err))
+				if err := f.prepareRelease(cockroachTopology(imageV1), "take again", true, all...).executePlan(); err != nil {
+					t.Error(describeRunError(err))
 				}
 			}
-			f.mustApply(want(imageTwo), "update")
-			f.releasedIs()
-			f.settled(want(imageTwo))
+			f.mustApply(cockroachTopology(imageV2), "update")
+			f.assertReleasedClusters()
+			f.assertConverged(cockroachTopology(imageV2))
 		})
 	}
 }

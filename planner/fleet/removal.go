@@ -10,56 +10,56 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type removalPort struct{ *run }
+type destroyPort struct{ *simulatedRun }
 
 // End deletes a StatefulSet with a resourceVersion precondition. Its pods terminate, and its PVCs remain.
-func (p removalPort) End(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
+func (p destroyPort) End(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "end", func() error {
-		s := c.sets[seen.Name]
+	return p.sendWrite(ctx, c, "end", func() error {
+		s := c.statefulSets[seen.Name]
 		if s == nil {
 			return nil
 		}
 		if strconv.Itoa(s.version) != seen.ResourceVersion {
-			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrChanged, seen.Name, s.version)
+			return fmt.Errorf("%w: %s is at resourceVersion %d", rollout.ErrConflict, seen.Name, s.version)
 		}
-		p.permitted(cluster, "end "+seen.Name)
-		if err := c.admit("delete", "statefulsets", seen.Name); err != nil {
+		p.checkLockAndIntent(cluster, "end "+seen.Name)
+		if err := c.admitRequest("delete", "statefulsets", seen.Name); err != nil {
 			return err
 		}
 		for _, q := range c.sortedPods() {
-			if q.set == s {
-				if !slices.Contains(p.names(), cluster) { // the cluster is being removed while the database keeps running
-					p.checkEnds(q.id)
+			if q.fakeStatefulSet == s {
+				if !slices.Contains(p.clusterNames(), cluster) { // the cluster is being removed while the database keeps running
+					p.checkRemovedBeforeScaleDown(q.id)
 				}
-				q.remove(q, "destroy")
+				q.terminatePod(q, "destroy")
 			}
 		}
-		s.spec.replicas, s.seen.replicas = 0, 0 // stop the controller from creating pods
-		delete(c.sets, seen.Name)
-		c.ending[seen.Name] = setObject(s.object, s.spec.template, 0)
-		c.finalizers.deleteObject("StatefulSet", seen.Name, func() { delete(c.ending, seen.Name) })
+		s.spec.replicas, s.observedSpec.replicas = 0, 0 // stop the controller from creating pods
+		delete(c.statefulSets, seen.Name)
+		c.terminatingSets[seen.Name] = withTemplateAndReplicas(s.object, s.spec.template, 0)
+		c.finalizers.deleteObject("StatefulSet", seen.Name, func() { delete(c.terminatingSets, seen.Name) })
 		for ref := range c.objects {
-			if ref.Is("StatefulSet") && ref.Name == seen.Name {
+			if ref.IsBuiltinKind("StatefulSet") && ref.Name == seen.Name {
 				delete(c.objects, ref)
 			}
 		}
-		c.touch()
+		c.recordChange()
 		return nil
 	})
 }
 
 // EraseClaim deletes a PVC.
-func (p removalPort) EraseClaim(ctx context.Context, cluster, name string) error {
+func (p destroyPort) EraseClaim(ctx context.Context, cluster, name string) error {
 	c := p.clusters[cluster]
-	return p.write(ctx, c, "erase", func() error {
-		p.permitted(cluster, "erase "+name)
-		if err := c.admit("delete", "persistentvolumeclaims", name); err != nil {
+	return p.sendWrite(ctx, c, "erase", func() error {
+		p.checkLockAndIntent(cluster, "erase "+name)
+		if err := c.admitRequest("delete", "persistentvolumeclaims", name); err != nil {
 			return err
 		}
-		c.finalizers.deleteObject("PersistentVolumeClaim", name, func() { c.eraseClaim(name) })
+		c.finalizers.deleteObject("PersistentVolumeClaim", name, func() { c.removePVC(name) })
 		p.database.destroyed = true
-		c.touch()
+		c.recordChange()
 		return nil
 	})
 }

@@ -9,72 +9,82 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rogue makes forbidden writes, to test that the simulator detects them.
-type rogue struct {
-	*fleet
-	as *run
+// misbehavingRun makes forbidden writes, to test that the simulator detects them.
+type misbehavingRun struct {
+	*testSimulator
+	run *simulatedRun
 }
 
-func (r rogue) exec(argv ...string) {
-	_, _ = podsPort{r.as}.Exec(r.t.Context(), bankIn("north", 0), append(argv, "--host=bank-0.north.bank.example.com:26257"))
+func (r misbehavingRun) execInPod(argv ...string) {
+	_, _ = podsPort{r.run}.Exec(r.t.Context(), replicaIn("north", 0), append(argv, "--host=bank-0.north.bank.example.com:26257"))
 }
 
-func (r rogue) member(words ...string) {
-	_, _ = podsPort{r.as}.Exec(r.t.Context(), bankIn("north", 0), append([]string{"etcdctl", "member"}, words...))
+func (r misbehavingRun) runEtcdctlMember(args ...string) {
+	_, _ = podsPort{r.run}.Exec(r.t.Context(), replicaIn("north", 0), append([]string{"etcdctl", "member"}, args...))
 }
 
-func (r rogue) add(name string) { r.member("add", name, "--learner", "--peer-urls=http://"+name) }
+func (r misbehavingRun) addLearner(name string) {
+	r.runEtcdctlMember("add", name, "--learner", "--peer-urls=http://"+name)
+}
 
-func (r rogue) resize(replicas int) {
-	version := strconv.Itoa(r.clusters["east"].sets["bank"].version)
-	_, _ = setsPort{r.as}.SetRollout(r.t.Context(), "east", "bank", replicas, replicas, version)
+func (r misbehavingRun) scaleStatefulSet(replicas int) {
+	version := strconv.Itoa(r.clusters["east"].statefulSets["bank"].version)
+	_, _ = statefulSetsPort{r.run}.SetRollout(r.t.Context(), "east", "bank", replicas, replicas, version)
 	time.Sleep(time.Minute)
 }
 
-func (r rogue) list(list regions.MemberList) {
-	list.ResourceVersion = r.clusters["east"].list.ResourceVersion
-	_ = listsPort{r.as}.Write(r.t.Context(), "east", list)
+func (r misbehavingRun) writeMemberList(list regions.MemberList) {
+	list.ResourceVersion = r.clusters["east"].memberList.ResourceVersion
+	_ = memberListsPort{r.run}.Write(r.t.Context(), "east", list)
 }
 
-func (r rogue) disk() regions.GivenUp {
-	return regions.DisksOf(r.clusters["east"].state(), bankIn("east", 1), r.now())[0]
+func (r misbehavingRun) replicaVolume() regions.ReleasedVolume {
+	return regions.VolumesToRelease(r.clusters["east"].observedState(), replicaIn("east", 1), r.now())[0]
 }
 
-func TestRulesForMembersAreNoticed(t *testing.T) {
-	east, all := bankIn("east", 1), map[string]func(*fleet){}
-	breaks := func(w wanted, rule string, how func(rogue)) {
-		all[rule] = func(f *fleet) {
+func TestMembershipInvariantViolationsAreDetected(t *testing.T) {
+	east, all := replicaIn("east", 1), map[string]func(*testSimulator){}
+	addCase := func(w testTopology, rule string, violate func(misbehavingRun)) {
+		all[rule] = func(f *testSimulator) {
 			f.mustApply(w, "install")
 			time.Sleep(time.Minute)
-			if how(rogue{f, f.prepare(w, "rogue").run}); !f.broke(rule) {
-				f.t.Errorf("the violation was not detected\n%s", f.tail())
+			if violate(misbehavingRun{f, f.prepareApply(w, "rogue").simulatedRun}); !f.consumeViolation(rule) {
+				f.t.Errorf("the violation was not detected\n%s", f.logTail())
 			}
 		}
 	}
-	five := fiveMembers()
-	breaks(five, "while it was still member", func(r rogue) { r.resize(1) })
-	breaks(five, "before its PV was retained", func(r rogue) { _ = volumesPort{r.as}.GiveUp(r.t.Context(), "east", r.disk()) })
-	breaks(five, "an acknowledged write could be lost", func(r rogue) { _ = volumesPort{r.as}.GiveUp(r.t.Context(), "east", r.disk()) })
-	breaks(five, "the claimRef of", func(r rogue) { _ = volumesPort{r.as}.Keep(r.t.Context(), "east", r.disk()) })
-	breaks(five, "the volume of a removed member", func(r rogue) { r.resize(1); r.resize(2) })
-	breaks(five, "was still joining", func(r rogue) { r.add("bank-2.east"); r.add("bank-2.west") })
-	breaks(five, "although one already exists", func(r rogue) { r.list(kustomize.FoundingList(r.topology, five.loadProfile(r.t))) })
-	breaks(five, "removed while it was the leader", func(r rogue) {
-		r.do(func() { r.etcd().lead(east) })
-		r.member("remove", r.database.roll.of(east).hex())
+	five := fiveMemberEtcd()
+	addCase(five, "while it was still member", func(r misbehavingRun) { r.scaleStatefulSet(1) })
+	addCase(five, "before its PV was retained", func(r misbehavingRun) {
+		_ = volumesPort{r.run}.GiveUp(r.t.Context(), "east",
+			r.replicaVolume())
 	})
-	breaks(five, "was taken down while the membership change of", func(r rogue) {
-		r.add("bank-2.west")
-		_ = podsPort{r.as}.Delete(r.t.Context(), "east", r.clusters["east"].pods[east.Pod()].state())
+	addCase(five, "an acknowledged write could be lost", func(r misbehavingRun) {
+		_ = volumesPort{r.run}.GiveUp(r.t.Context(), "east",
+			r.replicaVolume())
 	})
-	breaks(five, "under its previous member ID", func(r rogue) {
-		founding := kustomize.FoundingList(r.topology, five.loadProfile(r.t))
-		r.list(regions.MemberList{State: regions.ClosedList().State, List: founding.List})
-		r.wipe(east)
+	addCase(five, "the claimRef of", func(r misbehavingRun) { _ = volumesPort{r.run}.Keep(r.t.Context(), "east", r.replicaVolume()) })
+	addCase(five, "the volume of a removed member", func(r misbehavingRun) { r.scaleStatefulSet(1); r.scaleStatefulSet(2) })
+	addCase(five, "was still joining", func(r misbehavingRun) { r.addLearner("bank-2.east"); r.addLearner("bank-2.west") })
+	addCase(five, "although one already exists", func(r misbehavingRun) {
+		r.writeMemberList(kustomize.BootstrapMemberList(r.topology, five.loadProfile(r.t)))
 	})
-	breaks(fiveNodes(), "was still being decommissioned", func(r rogue) {
-		r.exec("cockroach", "node", "decommission", strconv.FormatUint(r.database.roll.of(bankIn("west", 1)).id, 10))
-		r.resize(1)
+	addCase(five, "removed while it was the leader", func(r misbehavingRun) {
+		r.mutateLocked(func() { r.asEtcd().setLeader(east) })
+		r.runEtcdctlMember("remove", r.database.members.byReplica(east).hexID())
 	})
-	scenarios(t, all)
+	addCase(five, "was taken down while the membership change of", func(r misbehavingRun) {
+		r.addLearner("bank-2.west")
+		_ = podsPort{r.run}.Delete(r.t.Context(), "east", r.clusters["east"].pods[east.Pod()].observedState())
+	})
+	addCase(five, "under its previous member ID", func(r misbehavingRun) {
+		bootstrapList := kustomize.BootstrapMemberList(r.topology, five.loadProfile(r.t))
+		r.writeMemberList(regions.MemberList{State: regions.ClosedMemberList().State, List: bootstrapList.List})
+		r.wipeVolumes(east)
+	})
+	addCase(fiveNodeCockroach(), "was still being decommissioned", func(r misbehavingRun) {
+		r.execInPod("cockroach", "node", "decommission", strconv.FormatUint(r.database.members.byReplica(replicaIn("west", 1)).id, 10))
+		r.scaleStatefulSet(1)
+	})
+	runScenarios(t, all)
 }

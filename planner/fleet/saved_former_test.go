@@ -13,45 +13,47 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// savedKinds together cover every step kind that a plan saved by that commit can have.
-func savedKinds() []kind {
-	small := func(w wanted) wanted {
+// savedPlanCasesAt15f7125 together cover every step kind that a plan saved by that commit can have.
+func savedPlanCasesAt15f7125() []commandCase {
+	small := func(w testTopology) testTopology {
 		w.replicas = map[string]int{"east": 2, "west": 2, "north": 1}
 		return w
 	}
-	patient := func(image string) wanted {
-		w := small(want(image))
+	withLateFinalize := func(image string) testTopology {
+		w := small(cockroachTopology(image))
 		w.edit = func(t *regions.Topology) { t.Spec.Rollout.FinalizeAfter = "72h" }
 		return w
 	}
-	installed := func(w wanted) func(*fleet) { return func(f *fleet) { f.mustApply(w, "install") } }
-	nothing := func(*fleet) {}
-	return []kind{
-		{name: "install-inside", prepared: nothing, wanted: wantInside(imageOne)},
-		{name: "install-with-certificates", prepared: nothing, wanted: secured(small(want(imageOne)))},
-		{name: "static-install", prepared: nothing, wanted: wantEtcd(etcdOne)},
-		{name: "upgrade", prepared: installed(patient(releaseOne)), wanted: patient(releaseTwo)},
-		{name: "finalize", prepared: installed(small(want(releaseOne))), wanted: small(want(releaseTwo))},
-		{name: "without-name-servers", prepared: installed(wantInside(imageOne)), wanted: small(want(imageOne))},
-		{name: "corrected", prepared: func(f *fleet) { _ = f.apply(small(want(imageBad)), "bad") }, wanted: small(want(imageThree))},
+	installed := func(w testTopology) func(*testSimulator) { return func(f *testSimulator) { f.mustApply(w, "install") } }
+	nothing := func(*testSimulator) {}
+	return []commandCase{
+		{name: "install-inside", setup: nothing, target: cockroachWithInClusterDNS(imageV1)},
+		{name: "install-with-certificates", setup: nothing, target: withBuiltinTLS(small(cockroachTopology(imageV1)))},
+		{name: "static-install", setup: nothing, target: etcdTopology(etcdImageV1)},
+		{name: "upgrade", setup: installed(withLateFinalize(cockroachV25Image)), target: withLateFinalize(cockroachV26Image)},
+		{name: "finalize", setup: installed(small(cockroachTopology(cockroachV25Image))),
+			target: small(cockroachTopology(cockroachV26Image))},
+		{name: "without-name-servers", setup: installed(cockroachWithInClusterDNS(imageV1)), target: small(cockroachTopology(imageV1))},
+		{name: "corrected", setup: func(f *testSimulator) { _ = f.runApply(small(cockroachTopology(imageBroken)), "bad") },
+			target: small(cockroachTopology(imageV3))},
 	}
 }
 
 // Plans that commit 15f7125 saved against the same clusters are still accepted, and reach the same state.
-func TestPlansOfTheFormerVersionRun(t *testing.T) {
+func TestPlansSavedByCommit15f7125StillRun(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
-	for _, k := range savedKinds() {
-		saved := readSaved(t, "testdata/saved/"+k.name+".json.gz")
+	for _, k := range savedPlanCasesAt15f7125() {
+		saved := readSavedPlan(t, "testdata/saved/"+k.name+".json.gz")
 		for _, s := range saved.Steps {
 			seen[string(s.Kind)+s.Payload.Hook] = true
 		}
-		opts := defaults()
+		opts := defaultOptions()
 		opts.seed = 1
-		simulate(t, opts, func(f *fleet) {
-			k.prepared(f)
-			f.goOnWith(k.wanted, saved, "former")
-			f.settled(k.wanted)
+		runSimulation(t, opts, func(f *testSimulator) {
+			k.setup(f)
+			f.mustResumeSavedPlan(k.target, saved, "former")
+			f.assertConverged(k.target)
 		})
 	}
 	// These step kinds are not in those plans. They are unused, belong to commands other than apply, or are newer.
@@ -69,14 +71,14 @@ func TestPlansOfTheFormerVersionRun(t *testing.T) {
 	}
 }
 
-func readSaved(t *testing.T, name string) *planner.Saved {
+func readSavedPlan(t *testing.T, name string) *planner.SavedPlan {
 	t.Helper()
 	file, err := os.Open(name)
 	assert.NilError(t, err)
 	defer func() { _ = file.Close() }()
-	packed, err := gzip.NewReader(file)
+	decompressed, err := gzip.NewReader(file)
 	assert.NilError(t, err)
-	data, err := io.ReadAll(packed)
+	data, err := io.ReadAll(decompressed)
 	assert.NilError(t, err)
 	saved, err := planner.DecodeSaved(data)
 	assert.NilError(t, err)

@@ -9,36 +9,37 @@ import (
 )
 
 // The saved plan can also be rehearsed from the state that it observed.
-func TestSavedChangesOfMembers(t *testing.T) {
-	saves := func(from, to wanted, when func(*entry) bool) func(*fleet) {
-		return func(f *fleet) {
+func TestSavedMembershipChangeResumesAfterCrash(t *testing.T) {
+	saveAndCrash := func(from, to testTopology, when func(*databaseMember) bool) func(*testSimulator) {
+		return func(f *testSimulator) {
 			f.mustApply(from, "install")
-			in := f.input(to, "plan")
+			in := f.observeInput(to, "plan")
 			saved := planner.Save(planner.Build(in), in)
-			f.killedWhen(f.command(in, saved.Plan, "killed"), f.anyMember(when))
-			f.goOnWith(to, saved, "again")
-			f.regrouped(to, -1)
-			rehearsesMembers(f.t, saved, in)
+			f.runAndCrashWhen(f.preparePlan(in, saved.Plan, "killed"), f.anyMemberMatches(when))
+			f.mustResumeSavedPlan(to, saved, "again")
+			f.assertMembersConverged(to, -1)
+			rehearseAndAssertMembers(f.t, saved, in)
 		}
 	}
-	scenarios(t, map[string]func(*fleet){
-		"join":         saves(threeMembers(), fiveMembers(), isLearner),
-		"remove":       saves(fiveMembers(), threeMembers(), isGone),
-		"decommission": saves(sevenNodes(), fiveNodes(), isLeaving),
+	runScenarios(t, map[string]func(*testSimulator){
+		"join":         saveAndCrash(threeMemberEtcd(), fiveMemberEtcd(), isLearner),
+		"remove":       saveAndCrash(fiveMemberEtcd(), threeMemberEtcd(), isRemoved),
+		"decommission": saveAndCrash(sevenNodeCockroach(), fiveNodeCockroach(), isBeingRemoved),
 	})
 }
 
-// rehearsesMembers rehearses a saved plan from the state that it observed, and checks the final number of members.
-func rehearsesMembers(t testing.TB, saved *planner.Saved, in planner.Input) {
+// rehearseAndAssertMembers rehearses a saved plan from the state that it observed, and checks the final number of members.
+func rehearseAndAssertMembers(t testing.TB, saved *planner.SavedPlan, in planner.Input) {
 	t.Helper()
-	model := New(in.Topology, Assumptions{Restart: 20 * time.Second, UIDs: UIDs(saved)})
-	former, _ := Former(saved, in)
-	former = model.Observe(former)
-	if err := model.Bring(t.Context(), former, planner.Build(former)); err != nil {
-		t.Fatal(account(err))
+	sim := New(in.Topology, Assumptions{Restart: 20 * time.Second, UIDs: ClusterUIDs(saved)})
+	previous, _ := InputBeforePlan(saved, in)
+	previous = sim.Observe(previous)
+	if err := sim.RunSetup(t.Context(), previous, planner.Build(previous)); err != nil {
+		t.Fatal(describeRunError(err))
 	}
-	err := model.Run(t.Context(), model.Observe(in), saved.Plan, "rehearsal", func(rollout.Event) {})
-	if members := len(model.database.roll.present()); err != nil || len(model.Broken()) > 0 || members != len(in.Topology.Replicas()) {
-		t.Errorf("the rehearsal ended with %d members and %v, violations %q", members, account(err), model.Broken())
+	err := sim.Run(t.Context(), sim.Observe(in), saved.Plan, "rehearsal", func(rollout.Event) {})
+	if members := len(sim.database.members.currentMembers()); err != nil || len(sim.Violations()) > 0 ||
+		members != len(in.Topology.Replicas()) {
+		t.Errorf("the rehearsal ended with %d members and %v, violations %q", members, describeRunError(err), sim.Violations())
 	}
 }

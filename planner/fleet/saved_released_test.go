@@ -4,30 +4,32 @@ import (
 	"testing"
 )
 
-// releasedKinds are the changes whose plans are in testdata/saved/94c3d5b9. They cover the step kinds that commit 15f7125 did not have.
-func releasedKinds() []kind {
-	three, five := threeMembers(), fiveMembers()
-	return []kind{
-		change("decommission", sevenNodes(), fiveNodes(), 2),
-		change("three-to-five", three, five, 0),
-		change("five-to-three", five, three, 2),
-		{name: "etcd-tls-update", prepared: func(f *fleet) { f.mustApply(secured(three), "install") }, wanted: secured(three).at(etcdTwo)},
-		southLeaves("cluster-removal", fiveNodes(), 1),
-		resizes("expansion", whileMounted, fiveNodes(), fiveNodes().sized("2Gi"), 0),
+// savedPlanCasesAt94c3d5b9 are the changes whose plans are in testdata/saved/94c3d5b9. They cover the step kinds that commit 15f7125 did
+// not have.
+func savedPlanCasesAt94c3d5b9() []commandCase {
+	three, five := threeMemberEtcd(), fiveMemberEtcd()
+	return []commandCase{
+		membershipChangeCase("decommission", sevenNodeCockroach(), fiveNodeCockroach(), 2),
+		membershipChangeCase("three-to-five", three, five, 0),
+		membershipChangeCase("five-to-three", five, three, 2),
+		{name: "etcd-tls-update", setup: func(f *testSimulator) { f.mustApply(withBuiltinTLS(three), "install") },
+			target: withBuiltinTLS(three).withImage(etcdImageV2)},
+		regionRemovalCase("cluster-removal", fiveNodeCockroach(), 1),
+		volumeChangeCase("expansion", expandOnline, fiveNodeCockroach(), fiveNodeCockroach().withVolumeSize("2Gi"), 0),
 	}
 }
 
 // Plans that commit 94c3d5b9 saved against running clusters are still accepted, and reach the same state.
-func TestReleasedPlansRun(t *testing.T) {
+func TestPlansSavedByCommit94c3d5b9StillRun(t *testing.T) {
 	t.Parallel()
-	for _, k := range releasedKinds() {
+	for _, k := range savedPlanCasesAt94c3d5b9() {
 		t.Run(k.name, func(t *testing.T) {
-			opts := defaults()
+			opts := defaultOptions()
 			opts.seed = 1
-			simulate(t, opts, func(f *fleet) {
-				k.prepared(f)
-				f.goOnWith(k.wanted, readSaved(t, "testdata/saved/94c3d5b9/"+k.name+".json.gz"), "released")
-				f.settled(k.wanted)
+			runSimulation(t, opts, func(f *testSimulator) {
+				k.setup(f)
+				f.mustResumeSavedPlan(k.target, readSavedPlan(t, "testdata/saved/94c3d5b9/"+k.name+".json.gz"), "released")
+				f.assertConverged(k.target)
 			})
 		})
 	}

@@ -11,94 +11,97 @@ import (
 )
 
 // After a crash at any write, the saved plan is accepted again and leads to the same state.
-func TestSavedCrashAtEveryWrite(t *testing.T) {
-	faults := []fault{crashAfter}
-	if thorough() {
-		faults = append(faults, crashBefore)
+func TestSavedPlanCrashAtEveryWrite(t *testing.T) {
+	faults := []writeFault{faultCrashAfterWrite}
+	if isExhaustiveMode() {
+		faults = append(faults, faultCrashBeforeWrite)
 	}
-	eachSavedCrash(t, kinds(), 61, faults, func(world *fleet, k kind, saved *planner.Saved) {
-		world.goOnWith(k.wanted, saved, "again")
+	runSavedPlanCrashTests(t, applyCases(), 61, faults, func(sim *testSimulator, k commandCase, saved *planner.SavedPlan) {
+		sim.mustResumeSavedPlan(k.target, saved, "again")
 		time.Sleep(time.Minute) // the plan must still be accepted later
-		world.goOnWith(k.wanted, saved, "more")
+		sim.mustResumeSavedPlan(k.target, saved, "more")
 	})
 }
 
-// eachSavedCrash is runCrashTests for a plan that is saved just before it runs.
-func eachSavedCrash(t *testing.T, kinds []kind, distance int, faults []fault, goOn func(*fleet, kind, *planner.Saved)) {
+// runSavedPlanCrashTests is runCrashTests for a plan that is saved just before it runs.
+func runSavedPlanCrashTests(t *testing.T, cases []commandCase, stride int, faults []writeFault, resume func(*testSimulator, commandCase,
+	*planner.SavedPlan)) {
 	var saved sync.Map // the saved plan of each simulator
-	begin := func(world *fleet, k kind) *command {
-		in := world.input(k.wanted, "saved")
+	begin := func(sim *testSimulator, k commandCase) *preparedRun {
+		in := sim.observeInput(k.target, "saved")
 		plan := planner.Save(planner.Build(in), in)
-		saved.Store(world, plan)
-		return world.command(in, plan.Plan, "killed")
+		saved.Store(sim, plan)
+		return sim.preparePlan(in, plan.Plan, "killed")
 	}
-	eachCrash(t, kinds, distance, faults, begin, func(world *fleet, k kind) {
-		plan, _ := saved.LoadAndDelete(world)
-		goOn(world, k, plan.(*planner.Saved))
+	runCrashTests(t, cases, stride, faults, begin, func(sim *testSimulator, k commandCase) {
+		plan, _ := saved.LoadAndDelete(sim)
+		resume(sim, k, plan.(*planner.SavedPlan))
 	})
 }
 
-func goOnOnce(f *fleet, k kind, saved *planner.Saved) { f.goOnWith(k.wanted, saved, "again") }
+func resumeSavedPlanOnce(f *testSimulator, k commandCase, saved *planner.SavedPlan) {
+	f.mustResumeSavedPlan(k.target, saved, "again")
+}
 
-// goOnWith runs the remaining steps of a saved plan, and fails the test on drift.
-func (f *fleet) goOnWith(w wanted, saved *planner.Saved, id string) {
+// mustResumeSavedPlan runs the remaining steps of a saved plan, and fails the test on drift.
+func (f *testSimulator) mustResumeSavedPlan(w testTopology, saved *planner.SavedPlan, id string) {
 	f.t.Helper()
-	in := f.input(w, id)
-	plan, moved := planner.Continue(saved, in)
-	if len(moved) > 0 {
-		f.t.Fatalf("the saved plan is stale after a crash: %v\n%s", moved, f.tail())
+	in := f.observeInput(w, id)
+	plan, drift := planner.ReplanSaved(saved, in)
+	if len(drift) > 0 {
+		f.t.Fatalf("the saved plan is stale after a crash: %v\n%s", drift, f.logTail())
 	}
-	if err := f.command(in, plan, id).execute(); err != nil {
-		f.t.Fatalf("resume the saved plan as %s: %v\n%s", id, account(err), f.tail())
+	if err := f.preparePlan(in, plan, id).executePlan(); err != nil {
+		f.t.Fatalf("resume the saved plan as %s: %v\n%s", id, describeRunError(err), f.logTail())
 	}
 }
 
 // If two users apply a saved plan concurrently, one is locked out. If they do so sequentially, the second has nothing to do. No replica
 // restarts twice.
-func TestSavedByTwo(t *testing.T) {
+func TestSavedPlanAppliedByTwoUsers(t *testing.T) {
 	t.Parallel()
-	for _, atOnce := range []bool{true, false} {
-		t.Run(fmt.Sprintf("at-once-%t", atOnce), func(t *testing.T) {
+	for _, concurrent := range []bool{true, false} {
+		t.Run(fmt.Sprintf("at-once-%t", concurrent), func(t *testing.T) {
 			t.Parallel()
-			simulate(t, defaults(), func(f *fleet) { savedByTwo(f, atOnce) })
+			runSimulation(t, defaultOptions(), func(f *testSimulator) { applySavedPlanTwice(f, concurrent) })
 		})
 	}
 }
 
-func savedByTwo(f *fleet, atOnce bool) {
-	installed(f)
-	two := want(imageTwo)
-	in := f.input(two, "saved")
+func applySavedPlanTwice(f *testSimulator, concurrent bool) {
+	installCockroach(f)
+	two := cockroachTopology(imageV2)
+	in := f.observeInput(two, "saved")
 	saved := planner.Save(planner.Build(in), in)
-	var runs [2]*command
+	var runs [2]*preparedRun
 	for i := range runs {
-		left, moved := planner.Continue(saved, in)
-		if len(moved) > 0 {
-			f.t.Fatalf("moved: %v", moved)
+		remaining, drift := planner.ReplanSaved(saved, in)
+		if len(drift) > 0 {
+			f.t.Fatalf("moved: %v", drift)
 		}
-		runs[i] = f.command(in, left, fmt.Sprintf("operator-%d", i))
+		runs[i] = f.preparePlan(in, remaining, fmt.Sprintf("operator-%d", i))
 	}
 	var errs [2]error
-	var both sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, run := range runs {
-		both.Go(func() { errs[i] = run.execute() })
-		if !atOnce {
-			both.Wait()
+		wg.Go(func() { errs[i] = run.executePlan() })
+		if !concurrent {
+			wg.Wait()
 		}
 	}
-	both.Wait()
+	wg.Wait()
 	failed := 0
 	for _, err := range errs {
 		if err != nil {
 			failed++
 		}
 	}
-	if want := map[bool]int{true: 1, false: 0}[atOnce]; failed != want {
-		f.t.Errorf("%d of two runs failed, want %d: %v, %v", failed, want, account(errs[0]), account(errs[1]))
+	if want := map[bool]int{true: 1, false: 0}[concurrent]; failed != want {
+		f.t.Errorf("%d of two runs failed, want %d: %v, %v", failed, want, describeRunError(errs[0]), describeRunError(errs[1]))
 	}
-	if got, want := f.tookDown(), updateOrder(two); !slices.Equal(got, want) {
+	if got, want := f.disruptedReplicas(), expectedUpdateOrder(two); !slices.Equal(got, want) {
 		f.t.Errorf("taken down %v, want %v", got, want)
 	}
-	f.goOnWith(two, saved, "later")
-	f.settled(two)
+	f.mustResumeSavedPlan(two, saved, "later")
+	f.assertConverged(two)
 }

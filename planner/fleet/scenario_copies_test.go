@@ -7,16 +7,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
+func TestNoFaultToleranceReportedWhileUnderReplicated(t *testing.T) {
 	t.Parallel()
-	more := want(imageTwo)
+	more := cockroachTopology(imageV2)
 	more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
-	for name, w := range map[string]wanted{"update": want(imageTwo), "update and scale-up": more} {
-		simulate(t, defaults(), func(f *fleet) {
-			installed(f)
-			c := f.prepare(w, "run")
+	for name, w := range map[string]testTopology{"update": cockroachTopology(imageV2), "update and scale-up": more} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			installCockroach(f)
+			c := f.prepareApply(w, "run")
 			sure, unsure := 0, 0
-			c.on = func(e rollout.Event) {
+			c.onEvent = func(e rollout.Event) {
 				if e.Type != rollout.EventHealth {
 					return
 				}
@@ -28,14 +28,15 @@ func TestNothingIsClaimedWhileCopiesAreMissing(t *testing.T) {
 					return
 				}
 				sure++
-				for _, id := range f.database.underReplicated(f.now()) { // events are delivered with the simulator's mutex held
-					if f.database.members[id].up { // otherwise it just went down, and the run has not observed that yet
-						t.Errorf("%s: reports tolerating a region loss at %s, but %s lacks data replicas\n%s", name, e.Time, id, f.tail())
+				for _, id := range f.database.underReplicatingAt(f.now()) { // events are delivered with the simulator's mutex held
+					if f.database.replicaStatuses[id].up { // otherwise it just went down, and the run has not observed that yet
+						t.Errorf("%s: reports tolerating a region loss at %s, but %s lacks data replicas\n%s", name, e.Time, id,
+							f.logTail())
 					}
 				}
 			}
-			if err := c.execute(); err != nil {
-				t.Fatal(account(err))
+			if err := c.executePlan(); err != nil {
+				t.Fatal(describeRunError(err))
 			}
 			if last := c.events[len(c.events)-2]; sure == 0 || unsure == 0 || last.Health != nil && last.Health.Unsure {
 				t.Errorf("%s: %d health snapshots are certain and %d uncertain, the last event is %+v", name, sure, unsure, last)

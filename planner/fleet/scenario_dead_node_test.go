@@ -8,18 +8,18 @@ import (
 
 // A volume is lost and replaced many hours later. By then the dead node's address has expired from gossip, and the node reports no range
 // count while its ranges move, which takes much longer than the step timeout.
-func TestANodeThatDiedLongAgoIsReplaced(t *testing.T) {
+func TestReplaceLongDeadCockroachNode(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w, lost := installed(f), bankIn("east", 1)
-		db := f.played.(*cockroachDB)
-		f.do(func() { db.moving = 3 * w.topology(t).Spec.Rollout.TimeoutDuration() })
-		f.losesVolume(lost)
-		time.Sleep(remembered + time.Hour)
-		in, plan := f.Replace(f.input(w, "replace"), lost)
-		f.must(f.command(in, plan, "replace"))
-		if slices.ContainsFunc(db.roll, func(e *entry) bool { return !e.gone && !db.lives(e) }) {
-			t.Errorf("a dead node is still a member\n%s", f.tail())
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w, lost := installCockroach(f), replicaIn("east", 1)
+		db := f.fakeDB.(*fakeCockroachDB)
+		f.mutateLocked(func() { db.moveDuration = 3 * w.buildTopology(t).Spec.Rollout.TimeoutDuration() })
+		f.loseVolume(lost)
+		time.Sleep(gossipTTL + time.Hour)
+		in, plan := f.Replace(f.observeInput(w, "replace"), lost)
+		f.mustRun(f.preparePlan(in, plan, "replace"))
+		if slices.ContainsFunc(db.members, func(e *databaseMember) bool { return !e.removed && !db.isMemberLive(e) }) {
+			t.Errorf("a dead node is still a member\n%s", f.logTail())
 		}
 	})
 }

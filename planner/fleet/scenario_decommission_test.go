@@ -12,103 +12,107 @@ import (
 )
 
 // Bootstrap, cancelling a removal, scale-down and replace all run commands that must pass --cluster-name.
-func TestCommandsRepeatClusterName(t *testing.T) {
-	withBase := func(base string) func(*fleet) {
-		return func(f *fleet) {
-			nodes := func(n int) wanted { return adoptedNodes(n).owning(func(o *own) { o.base = base }) }
+func TestCommandsPassClusterNameFlag(t *testing.T) {
+	withBase := func(base string) func(*testSimulator) {
+		return func(f *testSimulator) {
+			nodes := func(n int) testTopology {
+				return adoptedCockroach(n).withAdoptedEdit(func(o *adoptedDatabase) { o.base = base })
+			}
 			f.mustApply(nodes(5), "install")
-			f.killedWhen(f.prepare(nodes(4), "killed"), f.anyMember(isLeaving))
-			f.must(f.prepare(nodes(5), "cancel"))
-			f.must(f.prepare(nodes(4), "scale down"))
-			f.must(f.replace(nodes(4), bankIn("east", 1), "replace"))
-			f.regrouped(nodes(4), 2)
+			f.runAndCrashWhen(f.prepareApply(nodes(4), "killed"), f.anyMemberMatches(isBeingRemoved))
+			f.mustRun(f.prepareApply(nodes(5), "cancel"))
+			f.mustRun(f.prepareApply(nodes(4), "scale down"))
+			f.mustRun(f.prepareReplace(nodes(4), replicaIn("east", 1), "replace"))
+			f.assertMembersConverged(nodes(4), 2)
 		}
 	}
-	scenarios(t, map[string]func(*fleet){"literal": withBase("cluster-name"), "from a ConfigMap": withBase("cluster-name-variable")})
+	runScenarios(t, map[string]func(*testSimulator){"literal": withBase("cluster-name"),
+		"from a ConfigMap": withBase("cluster-name-variable")})
 }
 
 func TestDecommissionSurvivesRestartOfRemainingReplica(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(sevenNodes(), "install")
-		f.do(func() { f.cockroachDB().moving = 10 * time.Minute })
-		c, restarted := f.prepare(fiveNodes(), "scale down"), false
-		c.on = func(e rollout.Event) {
-			if !restarted && eventOfStep(rollout.EventStepWait, planner.KindRemove)(e) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(sevenNodeCockroach(), "install")
+		f.mutateLocked(func() { f.asCockroachDB().moveDuration = 10 * time.Minute })
+		c, restarted := f.prepareApply(fiveNodeCockroach(), "scale down"), false
+		c.onEvent = func(e rollout.Event) {
+			if !restarted && matchStepEvent(rollout.EventStepWait, planner.KindDecommission)(e) {
 				restarted = true
-				f.byHand("west", 0)
+				f.deletePodManually("west", 0)
 			}
 		}
-		f.must(c)
+		f.mustRun(c)
 		assert.Assert(t, restarted)
-		f.regrouped(fiveNodes(), 2)
+		f.assertMembersConverged(fiveNodeCockroach(), 2)
 	})
 }
 
 // Skipping the checks lets data keep moving while a remaining replica is down for longer than rollout.timeout.
 func TestDecommissionSkipsChecksOnceStarted(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(sevenNodes(), "install")
-		f.do(func() { f.cockroachDB().moving = time.Hour })
-		f.killedWhen(f.prepare(fiveNodes(), "killed"), f.anyMember(isLeaving))
-		f.do(func() { f.cockroachDB().requiredRegion = "r-nowhere" }) // fails every check from now on
-		f.must(f.prepare(fiveNodes(), "re-run"))
-		f.regrouped(fiveNodes(), 2)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(sevenNodeCockroach(), "install")
+		f.mutateLocked(func() { f.asCockroachDB().moveDuration = time.Hour })
+		f.runAndCrashWhen(f.prepareApply(fiveNodeCockroach(), "killed"), f.anyMemberMatches(isBeingRemoved))
+		f.mutateLocked(func() { f.asCockroachDB().requiredRegion = "r-nowhere" }) // fails every check from now on
+		f.mustRun(f.prepareApply(fiveNodeCockroach(), "re-run"))
+		f.assertMembersConverged(fiveNodeCockroach(), 2)
 	})
 }
 
-func TestCancellingRestartsDrainedNodes(t *testing.T) {
+func TestCancelledDecommissionRestartsDrainedNodes(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(sevenNodes(), "install")
-		f.do(func() { f.cockroachDB().drainHangs = true })
-		f.killedWhen(f.prepare(fiveNodes(), "killed"), func() bool { return len(f.cockroachDB().drained) > 0 })
-		f.do(f.pauses)
-		f.must(f.prepare(sevenNodes(), "cancel"))
-		f.regrouped(sevenNodes(), 0)
-		f.undisturbed(bankIn("east", 2), bankIn("north", 1))
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(sevenNodeCockroach(), "install")
+		f.mutateLocked(func() { f.asCockroachDB().drainHangs = true })
+		f.runAndCrashWhen(f.prepareApply(fiveNodeCockroach(), "killed"), func() bool { return len(f.asCockroachDB().drained) > 0 })
+		f.mutateLocked(f.pauseDeployment)
+		f.mustRun(f.prepareApply(sevenNodeCockroach(), "cancel"))
+		f.assertMembersConverged(sevenNodeCockroach(), 0)
+		f.assertNoRestartsExcept(replicaIn("east", 2), replicaIn("north", 1))
 	})
 }
 
 func TestQueriesWorkWithoutDefaultDB(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(sevenNodes(), "install")
-		f.do(func() { f.cockroachDB().defaultDBDropped = true })
-		f.must(f.prepare(fiveNodes().at(imageTwo), "scale down and update"))
-		f.regrouped(fiveNodes().at(imageTwo), 2)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(sevenNodeCockroach(), "install")
+		f.mutateLocked(func() { f.asCockroachDB().defaultDBDropped = true })
+		f.mustRun(f.prepareApply(fiveNodeCockroach().withImage(imageV2), "scale down and update"))
+		f.assertMembersConverged(fiveNodeCockroach().withImage(imageV2), 2)
 	})
 }
 
-func TestSpreadRejectsLocalityFile(t *testing.T) {
+func TestRegionExpansionRejectsLocalityFile(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(adoptedNodes(3), "install")
-		f.isRefused(f.prepare(adoptedNodes(3).renamed().owning(func(o *own) { o.base = "locality-file" }), "spread"), "not-spread")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(adoptedCockroach(3), "install")
+		f.assertRefused(f.prepareApply(adoptedCockroach(3).withCrossClusterDNSNames().withAdoptedEdit(func(o *adoptedDatabase) { o.base = "locality-file" }), "spread"), "not-spread")
 	})
 }
 
 func TestPlanNotesBlockedEvictions(t *testing.T) {
-	notes := func(from, to wanted, want bool) func(*fleet) {
-		return func(f *fleet) {
+	notes := func(from, to testTopology, want bool) func(*testSimulator) {
+		return func(f *testSimulator) {
 			f.mustApply(from, "install")
-			assert.Equal(f.t, noted(f.prepare(to, "scale down").plan, "evictions"), want)
+			assert.Equal(f.t, hasPlanNote(f.prepareApply(to, "scale down").plan, "evictions"), want)
 		}
 	}
-	scenarios(t, map[string]func(*fleet){
-		"cockroachdb moves data": notes(sevenNodes(), fiveNodes(), true), "etcd does not": notes(fiveMembers(), threeMembers(), false),
+	runScenarios(t, map[string]func(*testSimulator){
+		"cockroachdb moves data": notes(sevenNodeCockroach(), fiveNodeCockroach(), true), "etcd does not": notes(fiveMemberEtcd(),
+			threeMemberEtcd(), false),
 	})
 }
 
 // A decommissioned replica that is restored to the topology returns with an empty volume, which is a replacement and not a repair.
-func TestHistoryOfRemovalThatIsReverted(t *testing.T) {
+func TestRevertedRemovalIsRecordedAsReplacement(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(sevenNodes(), "install")
-		f.killedWhen(f.prepare(fiveNodes(), "killed"), f.anyMember(isGone))
-		in := f.input(sevenNodes(), "revert")
-		changes := planner.WhatChanges(in, planner.Build(in))
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(sevenNodeCockroach(), "install")
+		f.runAndCrashWhen(f.prepareApply(fiveNodeCockroach(), "killed"), f.anyMemberMatches(isRemoved))
+		in := f.observeInput(sevenNodeCockroach(), "revert")
+		changes := planner.IntendedChanges(in, planner.Build(in))
 		assert.Assert(t, len(changes) > 0)
 		for _, change := range changes {
 			assert.Check(t, change.Kind == regions.ChangeReplaced && change.Where != "", "%+v", changes)

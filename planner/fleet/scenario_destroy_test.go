@@ -9,31 +9,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (f *fleet) destroy(w wanted, id string, data bool) *command {
+func (f *testSimulator) prepareDestroy(w testTopology, id string, deleteData bool) *preparedRun {
 	f.t.Helper()
-	in := f.input(w, id)
-	return f.command(in, planner.BuildDestroy(in, data), id)
+	in := f.observeInput(w, id)
+	return f.preparePlan(in, planner.BuildDestroy(in, deleteData), id)
 }
 
-func (f *fleet) mustDestroy(w wanted, id string, data bool) {
+func (f *testSimulator) mustDestroy(w testTopology, id string, deleteData bool) {
 	f.t.Helper()
-	if err := f.destroy(w, id, data).execute(); err != nil {
-		f.t.Fatalf("destroy: %v\n%s", account(err), f.tail())
+	if err := f.prepareDestroy(w, id, deleteData).executePlan(); err != nil {
+		f.t.Fatalf("destroy: %v\n%s", describeRunError(err), f.logTail())
 	}
 	time.Sleep(5 * time.Second)
-	if plan := f.destroy(w, id+"-again", data).plan; !plan.Empty() {
+	if plan := f.prepareDestroy(w, id+"-again", deleteData).plan; !plan.Empty() {
 		f.t.Errorf("destroy steps remain: %v", plan.Steps)
 	}
 }
 
-// left covers all clusters. The pod count includes StatefulSets.
-func (f *fleet) left() (pods, claims, records int, objects []regions.ObjectRef) {
+// countRemainingResources covers all clusters. The pod count includes StatefulSets.
+func (f *testSimulator) countRemainingResources() (pods, pvcs, states int, objects []regions.ObjectRef) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.clusters {
-		pods, claims = pods+len(c.pods)+len(c.sets)+len(c.ending), claims+len(c.claims)
-		if c.record.Exists {
-			records++
+		pods, pvcs = pods+len(c.pods)+len(c.statefulSets)+len(c.terminatingSets), pvcs+len(c.pvcs)
+		if c.stateConfigMap.Exists {
+			states++
 		}
 		for ref := range c.objects {
 			if ref.Kind != "Namespace" {
@@ -41,90 +41,90 @@ func (f *fleet) left() (pods, claims, records int, objects []regions.ObjectRef) 
 			}
 		}
 	}
-	return pods, claims, records, objects
+	return pods, pvcs, states, objects
 }
 
 // A destroy keeps the PVCs, and the next apply restores the same database. With --delete-data nothing remains.
-func TestDestroy(t *testing.T) {
+func TestDestroyWithAndWithoutData(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		w := installed(f)
+	forEachControllerVariant(t, func(f *testSimulator) {
+		w := installCockroach(f)
 		f.mustDestroy(w, "destroy", false)
-		if pods, claims, records, objects := f.left(); pods != 0 || claims != 9 || records != 3 || len(objects) > 0 {
-			t.Fatalf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
+		if pods, pvcs, states, objects := f.countRemainingResources(); pods != 0 || pvcs != 9 || states != 3 || len(objects) > 0 {
+			t.Fatalf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, pvcs, states, objects)
 		}
 		f.mustApply(w, "back")
-		f.settled(w)
+		f.assertConverged(w)
 		f.mustDestroy(w, "erase", true)
-		if pods, claims, records, objects := f.left(); pods+claims+records+len(objects) > 0 {
-			t.Fatalf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
+		if pods, pvcs, states, objects := f.countRemainingResources(); pods+pvcs+states+len(objects) > 0 {
+			t.Fatalf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, pvcs, states, objects)
 		}
 	})
 }
 
 // A partial installation is destroyed like a complete one, and does not count as installed afterwards.
-func TestDestroyOfHalfAnInstallation(t *testing.T) {
+func TestDestroyPartialInstallation(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := want(imageOne)
-		c := f.prepare(w, "install")
-		c.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := cockroachTopology(imageV1)
+		c := f.prepareApply(w, "install")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Step == "west/running" {
-				_ = c.crash()
+				_ = c.crashProcess()
 			}
 		}
-		_ = c.execute()
-		time.Sleep(2 * leaseTTL)
+		_ = c.executePlan()
+		time.Sleep(2 * defaultLeaseTTL)
 		f.mustDestroy(w, "destroy", false)
 		f.mustApply(w, "anew")
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }
 
 // One cluster's namespace was deleted manually. The other clusters are still destroyed.
-func TestDestroyWithoutANamespace(t *testing.T) {
+func TestDestroyWithDeletedNamespace(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
-		f.do(func() {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		f.mutateLocked(func() {
 			c := f.clusters["east"]
-			for _, s := range c.sets {
-				s.write(func(n *spec) { n.replicas = 0 })
+			for _, s := range c.statefulSets {
+				s.updateSpec(func(n *statefulSetSpec) { n.replicas = 0 })
 			}
 		})
 		time.Sleep(time.Minute)
-		f.do(func() {
+		f.mutateLocked(func() {
 			c := f.clusters["east"]
-			c.namespace, c.record, c.lease = false, regions.Record{}, lease{}
-			clear(c.sets)
-			clear(c.claims)
+			c.namespaceExists, c.stateConfigMap, c.lease = false, regions.StateConfigMap{}, fakeLease{}
+			clear(c.statefulSets)
+			clear(c.pvcs)
 			clear(c.objects)
-			c.touch()
+			c.recordChange()
 		})
 		f.mustDestroy(w, "erase", true)
-		if pods, claims, records, objects := f.left(); pods+claims+records+len(objects) > 0 {
-			t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, claims, records, objects)
+		if pods, pvcs, states, objects := f.countRemainingResources(); pods+pvcs+states+len(objects) > 0 {
+			t.Errorf("%d pods, %d PVCs, %d state ConfigMaps and %v remain", pods, pvcs, states, objects)
 		}
 	})
 }
 
-func TestDestroyWhileASetEnds(t *testing.T) {
+func TestDestroyWaitsForTerminatingStatefulSet(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w, c := installed(f), f.clusters["east"]
-		f.do(func() {
-			c.collectorAway = true
-			c.sets["bank"].orphan()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w, c := installCockroach(f), f.clusters["east"]
+		f.mutateLocked(func() {
+			c.gcStopped = true
+			c.statefulSets["bank"].deleteOrphaningPods()
 		})
 		for _, id := range []string{"with-pods", "without-pods"} {
-			if err := f.destroy(w, id, false).execute(); err == nil {
+			if err := f.prepareDestroy(w, id, false).executePlan(); err == nil {
 				t.Fatalf("%s finished, but the StatefulSet still exists", id)
 			}
 		}
-		last := f.destroy(w, "last", false)
-		f.do(func() { f.after(time.Minute, func() { c.collectorAway = false }) })
-		f.must(last)
-		if pods, _, _, objects := f.left(); pods+len(objects) > 0 {
+		last := f.prepareDestroy(w, "last", false)
+		f.mutateLocked(func() { f.runAfter(time.Minute, func() { c.gcStopped = false }) })
+		f.mustRun(last)
+		if pods, _, _, objects := f.countRemainingResources(); pods+len(objects) > 0 {
 			t.Errorf("%d pods or StatefulSets and %v remain", pods, objects)
 		}
 	})

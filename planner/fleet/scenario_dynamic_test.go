@@ -11,126 +11,132 @@ import (
 )
 
 // Operations other than membership changes also work with a member list that quorate maintains.
-func TestLifeWithAListOfMembers(t *testing.T) {
-	w := fiveMembers()
-	lives := func(through func(*fleet)) func(*fleet) {
-		return func(f *fleet) {
+func TestLifecycleWithDynamicMembership(t *testing.T) {
+	w := fiveMemberEtcd()
+	convergesAfter := func(operation func(*testSimulator)) func(*testSimulator) {
+		return func(f *testSimulator) {
 			f.mustApply(w, "install")
-			through(f)
-			f.must(f.prepare(w, "afterwards"))
-			f.regrouped(w, 0)
+			operation(f)
+			f.mustRun(f.prepareApply(w, "afterwards"))
+			f.assertMembersConverged(w, 0)
 		}
 	}
-	scenarios(t, map[string]func(*fleet){
-		"StatefulSets are deleted": lives(func(f *fleet) { f.deletes("east", "west", "north") }),
-		"a region is evacuated": lives(func(f *fleet) {
-			f.must(f.evacuate(w, "r-east", "away"))
-			f.must(f.restore(w, "r-east", "back"))
+	runScenarios(t, map[string]func(*testSimulator){
+		"StatefulSets are deleted": convergesAfter(func(f *testSimulator) { f.deleteStatefulSetsAndWait("east", "west", "north") }),
+		"a region is evacuated": convergesAfter(func(f *testSimulator) {
+			f.mustRun(f.prepareEvacuate(w, "r-east", "away"))
+			f.mustRun(f.prepareRestore(w, "r-east", "back"))
 		}),
-		"destroyed":               lives(func(f *fleet) { f.mustDestroy(w, "destroy", false) }),
-		"destroyed with its data": lives(func(f *fleet) { f.mustDestroy(w, "destroy", true) }),
-		"a broken image":          lives(func(f *fleet) { _ = f.apply(w.at(imageBad), "bad") }),
-		"an update without a region": lives(func(f *fleet) {
-			f.lose("north", true)
-			f.must(f.prepare(w.at(etcdTwo), "update"))
-			f.lose("north", false)
+		"destroyed":               convergesAfter(func(f *testSimulator) { f.mustDestroy(w, "destroy", false) }),
+		"destroyed with its data": convergesAfter(func(f *testSimulator) { f.mustDestroy(w, "destroy", true) }),
+		"a broken image":          convergesAfter(func(f *testSimulator) { _ = f.runApply(w.withImage(imageBroken), "bad") }),
+		"an update without a region": convergesAfter(func(f *testSimulator) {
+			f.setRegionLost("north", true)
+			f.mustRun(f.prepareApply(w.withImage(etcdImageV2), "update"))
+			f.setRegionLost("north", false)
 			time.Sleep(time.Minute)
 		}),
 	})
 }
 
 // A second failure occurs while a member is partially added or removed.
-func TestMishapsHalfway(t *testing.T) {
-	halfway := func(from, to wanted, when func(*entry) bool, mishap func(*fleet)) func(*fleet) {
-		return func(f *fleet) {
+func TestFailuresDuringMembershipChange(t *testing.T) {
+	halfway := func(from, to testTopology, when func(*databaseMember) bool, injectFailure func(*testSimulator)) func(*testSimulator) {
+		return func(f *testSimulator) {
 			f.mustApply(from, "install")
-			f.killedWhen(f.prepare(to, "killed"), f.anyMember(when))
-			mishap(f)
-			f.must(f.prepare(to, "again"))
-			f.regrouped(to, -1)
+			f.runAndCrashWhen(f.prepareApply(to, "killed"), f.anyMemberMatches(when))
+			injectFailure(f)
+			f.mustRun(f.prepareApply(to, "again"))
+			f.assertMembersConverged(to, -1)
 		}
 	}
-	three, five, follows := threeMembers(), fiveMembers(), func(e *entry) bool { return e.learner && e.reported }
-	seven, fewer := sevenNodes(), fiveNodes()
-	forgets := func(f *fleet) {
-		f.do(func() {
+	three, five, isStartedLearner := threeMemberEtcd(), fiveMemberEtcd(), func(e *databaseMember) bool { return e.learner && e.started }
+	seven, fewer := sevenNodeCockroach(), fiveNodeCockroach()
+	clearRecordedChanges := func(f *testSimulator) {
+		f.mutateLocked(func() {
 			for _, c := range f.clusters {
-				c.record.Moves = nil
+				c.stateConfigMap.Moves = nil
 			}
 		})
 	}
-	replaced := func(w wanted, id regions.ReplicaID, lose func(*fleet, regions.ReplicaID)) func(*fleet) {
-		return func(f *fleet) {
+	replaced := func(w testTopology, id regions.ReplicaID, lose func(*testSimulator, regions.ReplicaID)) func(*testSimulator) {
+		return func(f *testSimulator) {
 			lose(f, id)
-			_ = f.apply(w, "meanwhile")
-			f.must(f.replace(w, id, "replace"))
+			_ = f.runApply(w, "meanwhile")
+			f.mustRun(f.prepareReplace(w, id, "replace"))
 		}
 	}
-	wipe, west := func(f *fleet, id regions.ReplicaID) { f.wipe(id) }, bankIn("west", 0)
-	scenarios(t, map[string]func(*fleet){
-		"the learner's volume is wiped":                  halfway(three, five, follows, replaced(five, bankIn("west", 1), wipe)),
-		"the volume of the learner's neighbour is wiped": halfway(three, five, follows, replaced(five, west, wipe)),
-		"volume lost before the membership change": func(f *fleet) {
+	wipe, west := func(f *testSimulator, id regions.ReplicaID) { f.wipeVolumes(id) }, replicaIn("west", 0)
+	runScenarios(t, map[string]func(*testSimulator){
+		"the learner's volume is wiped": halfway(three, five, isStartedLearner, replaced(five, replicaIn("west", 1),
+			wipe)),
+		"the volume of the learner's neighbour is wiped": halfway(three, five, isStartedLearner, replaced(five, west, wipe)),
+		"volume lost before the membership change": func(f *testSimulator) {
 			f.mustApply(three, "install")
-			f.killedWhen(f.prepare(five, "killed"), func() bool { return len(f.clusters["west"].record.Moves) > 0 })
+			f.runAndCrashWhen(f.prepareApply(five, "killed"), func() bool { return len(f.clusters["west"].stateConfigMap.Moves) > 0 })
 			replaced(five, west, wipe)(f)
-			f.must(f.prepare(five, "again"))
-			f.regrouped(five, 1)
+			f.mustRun(f.prepareApply(five, "again"))
+			f.assertMembersConverged(five, 1)
 		},
-		"volume lost during a removal":             halfway(five, three, isGone, replaced(three, west, (*fleet).losesVolume)),
-		"volume lost during a decommission":        halfway(seven, fewer, isLeaving, replaced(fewer, west, (*fleet).losesVolume)),
-		"a decommissioning node loses its volume":  halfway(seven, fewer, isLeaving, func(f *fleet) { f.losesVolume(bankIn("east", 2)) }),
-		"a decommissioning node's volume is wiped": halfway(seven, fewer, isLeaving, func(f *fleet) { f.wipe(bankIn("east", 2)) }),
-		"recorded join is lost":                    halfway(three, five, isLearner, forgets),
-		"recorded removal is lost":                 halfway(five, three, isGone, forgets),
-		"recorded decommission is lost":            halfway(seven, fewer, isLeaving, forgets),
+		"volume lost during a removal": halfway(five, three, isRemoved, replaced(three, west, (*testSimulator).loseVolume)),
+		"volume lost during a decommission": halfway(seven, fewer, isBeingRemoved, replaced(fewer, west,
+			(*testSimulator).loseVolume)),
+		"a decommissioning node loses its volume": halfway(seven, fewer, isBeingRemoved,
+			func(f *testSimulator) { f.loseVolume(replicaIn("east", 2)) }),
+		"a decommissioning node's volume is wiped": halfway(seven, fewer, isBeingRemoved,
+			func(f *testSimulator) { f.wipeVolumes(replicaIn("east", 2)) }),
+		"recorded join is lost":         halfway(three, five, isLearner, clearRecordedChanges),
+		"recorded removal is lost":      halfway(five, three, isRemoved, clearRecordedChanges),
+		"recorded decommission is lost": halfway(seven, fewer, isBeingRemoved, clearRecordedChanges),
 	})
 }
 
 // A replace crashes before it changes its replica, and another replica loses its volume. The survival goal now forbids taking the first
 // one down, so the second is replaced first.
-func TestLostDiskBeforeAnUntouchedOne(t *testing.T) {
-	first, lost := bankIn("east", 1), bankIn("west", 0)
-	overtakes := func(w wanted) func(*fleet) {
-		return func(f *fleet) {
+func TestLostVolumeIsReplacedBeforePendingReplacement(t *testing.T) {
+	first, lost := replicaIn("east", 1), replicaIn("west", 0)
+	replacesLostFirst := func(w testTopology) func(*testSimulator) {
+		return func(f *testSimulator) {
 			f.mustApply(w, "install")
-			f.killedWhen(f.replace(w, first, "killed"), func() bool { return len(f.clusters["east"].record.Moves) > 0 })
-			f.isRefused(f.replace(w, lost, "a healthy one"), "members-moving")
-			f.losesVolume(lost)
-			f.isRefused(f.replace(w, first, "too early"), "breaks-promise")
-			f.must(f.replace(w, lost, "lost"))
-			f.must(f.replace(w, first, "again"))
-			f.regrouped(w, 1)
+			f.runAndCrashWhen(f.prepareReplace(w, first, "killed"), func() bool { return len(f.clusters["east"].stateConfigMap.Moves) > 0 })
+			f.assertRefused(f.prepareReplace(w, lost, "a healthy one"), "members-moving")
+			f.loseVolume(lost)
+			f.assertRefused(f.prepareReplace(w, first, "too early"), "breaks-promise")
+			f.mustRun(f.prepareReplace(w, lost, "lost"))
+			f.mustRun(f.prepareReplace(w, first, "again"))
+			f.assertMembersConverged(w, 1)
 		}
 	}
-	scenarios(t, map[string]func(*fleet){"etcd": overtakes(fiveMembers()), "cockroachdb": overtakes(sevenNodes())})
+	runScenarios(t, map[string]func(*testSimulator){"etcd": replacesLostFirst(fiveMemberEtcd()),
+		"cockroachdb": replacesLostFirst(sevenNodeCockroach())})
 }
 
 // A topology file without `membership: dynamic` would remove the protection against bootstrapping a second cluster.
-func TestFixedListComesBack(t *testing.T) {
+func TestPlanWarnsAboutRevertToStaticMembership(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		warns := func(w wanted) bool {
-			return strings.Contains(strings.Join(f.prepare(w, "next").plan.Notes, " "), "back to a static member list")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		warns := func(w testTopology) bool {
+			return strings.Contains(strings.Join(f.prepareApply(w, "next").plan.Notes, " "), "back to a static member list")
 		}
-		static := wantEtcd(etcdOne)
-		if f.mustApply(static, "install"); warns(static.at(etcdTwo)) {
+		static := etcdTopology(etcdImageV1)
+		if f.mustApply(static, "install"); warns(static.withImage(etcdImageV2)) {
 			t.Error("a static etcd gets the note about returning to a static member list")
 		}
-		if f.mustApply(threeMembers(), "dynamic"); !warns(static) || warns(threeMembers().at(etcdTwo)) {
-			t.Errorf("without the field, the notes are %q", f.prepare(static, "next").plan.Notes)
+		if f.mustApply(threeMemberEtcd(), "dynamic"); !warns(static) || warns(threeMemberEtcd().withImage(etcdImageV2)) {
+			t.Errorf("without the field, the notes are %q", f.prepareApply(static, "next").plan.Notes)
 		}
 	})
 }
 
 // A learner has no vote, so the plan, like the status, reports the same fault tolerance as before it joined.
-func TestPromiseBesideALearner(t *testing.T) {
+func TestLearnerDoesNotReduceFaultTolerance(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(threeMembers(), "install")
-		f.killedWhen(f.prepare(fiveMembers(), "killed"), f.anyMember(func(e *entry) bool { return e.learner && e.reported }))
-		for _, w := range []wanted{threeMembers(), fiveMembers()} {
-			p := f.prepare(w, "again").plan.Promise
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(threeMemberEtcd(), "install")
+		f.runAndCrashWhen(f.prepareApply(fiveMemberEtcd(), "killed"),
+			f.anyMemberMatches(func(e *databaseMember) bool { return e.learner && e.started }))
+		for _, w := range []testTopology{threeMemberEtcd(), fiveMemberEtcd()} {
+			p := f.prepareApply(w, "again").plan.Promise
 			if !p.AtRest.Survives[regions.FailureRegion] || !p.Now.Survives[regions.FailureRegion] {
 				t.Errorf("steady state %s, now %s", p.AtRest, p.Now)
 			}
@@ -139,20 +145,20 @@ func TestPromiseBesideALearner(t *testing.T) {
 }
 
 // Once a replica's previous member is removed, the database has one voter fewer. The replica must not also count as a voter that is down.
-func TestQuorumWhileOneIsReplaced(t *testing.T) {
+func TestQuorumMarginDuringReplacement(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w, id := threeMembers(), bankIn("north", 0)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w, id := threeMemberEtcd(), replicaIn("north", 0)
 		f.mustApply(w, "install")
-		f.losesVolume(id)
-		f.killedWhen(f.replace(w, id, "killed"), f.anyMember(isGone))
-		in := f.input(w, "status")
+		f.loseVolume(id)
+		f.runAndCrashWhen(f.prepareReplace(w, id, "killed"), f.anyMemberMatches(isRemoved))
+		in := f.observeInput(w, "status")
 		var states []regions.ClusterState
 		for _, o := range in.Observed {
 			states = append(states, o.State)
 		}
-		twoVoters := []regions.Replication{{Of: "the member list", Voters: 2}}
-		if now := planner.ExposureShown(twoVoters, in.Topology, states, nil); now.Slack != 0 {
+		twoVoters := []regions.ReplicationRule{{Of: "the member list", Voters: 2}}
+		if now := planner.DisplayedFaultTolerance(twoVoters, in.Topology, states, nil); now.Slack != 0 {
 			t.Errorf("two of two voters are up, but got %s", now)
 		}
 	})
@@ -160,32 +166,32 @@ func TestQuorumWhileOneIsReplaced(t *testing.T) {
 
 // The second member to be removed fails after planning. Removing the first would leave no quorum margin, so the run times out, and the
 // next run removes the failed member first.
-func TestAnotherLeaverFails(t *testing.T) {
+func TestScaleDownRemovesFailedMemberFirst(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(fiveMembers(), "install")
-		c := f.prepare(threeMembers(), "fewer")
-		f.losesVolume(c.plan.Removed()[1])
-		if err := c.execute(); err == nil || f.anyMember(isGone)() {
-			t.Errorf("the removal started, but ended with %v\n%s", err, f.tail())
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(fiveMemberEtcd(), "install")
+		c := f.prepareApply(threeMemberEtcd(), "fewer")
+		f.loseVolume(c.plan.RemovedReplicas()[1])
+		if err := c.executePlan(); err == nil || f.anyMemberMatches(isRemoved)() {
+			t.Errorf("the removal started, but ended with %v\n%s", err, f.logTail())
 		}
-		f.must(f.prepare(threeMembers(), "again"))
-		f.regrouped(threeMembers(), 1)
+		f.mustRun(f.prepareApply(threeMemberEtcd(), "again"))
+		f.assertMembersConverged(threeMemberEtcd(), 1)
 	})
 }
 
 // If the database cannot list its members, a volume can still be replaced, but a scale-down is refused.
-func TestMembersThatCannotBeListed(t *testing.T) {
+func TestProfileWithoutMemberCommands(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w, id := sevenNodes(), bankIn("east", 0)
-		w.profile = func(p *kustomize.Profile) { p.Members = kustomize.Members{} }
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w, id := sevenNodeCockroach(), replicaIn("east", 0)
+		w.editProfile = func(p *kustomize.Profile) { p.Members = kustomize.Members{} }
 		f.mustApply(w, "install")
-		f.isRefused(f.prepare(w.with(2, 2, 1), "fewer"), "scale-in")
-		f.must(f.replace(w, id, "replace"))
-		f.settled(w)
-		if kept := f.clusters["east"].atRest(f); kept != 1 {
-			t.Errorf("%d volumes are retained", kept)
+		f.assertRefused(f.prepareApply(w.withReplicas(2, 2, 1), "fewer"), "scale-in")
+		f.mustRun(f.prepareReplace(w, id, "replace"))
+		f.assertConverged(w)
+		if retained := f.clusters["east"].checkCleanupAndCountRetained(f); retained != 1 {
+			t.Errorf("%d volumes are retained", retained)
 		}
 	})
 }

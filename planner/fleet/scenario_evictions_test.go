@@ -11,28 +11,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evict requests a replica's eviction, as a node drain does. Each cluster has a disruption budget of one. If the eviction is allowed, the
-// pod is deleted shortly afterwards.
-func (f *fleet) evict(cluster string, ordinal int) (evicted *pod) {
-	f.do(func() {
+// tryEvict requests a replica's eviction, as a node drain does. Each cluster has a disruption budget of one. If the eviction is allowed,
+// the pod is deleted shortly afterwards.
+func (f *testSimulator) tryEvict(cluster string, ordinal int) (evicted *fakePod) {
+	f.mutateLocked(func() {
 		c := f.clusters[cluster]
-		leaving := slices.ContainsFunc(c.sortedPods(), func(p *pod) bool { return p.evicted })
-		p := c.pods[c.sets["bank"].podName(ordinal)]
-		if p == nil || leaving || f.now().Before(c.refusedUntil) || len(c.down()) > 0 {
+		evicting := slices.ContainsFunc(c.sortedPods(), func(p *fakePod) bool { return p.evicted })
+		p := c.pods[c.statefulSets["bank"].podName(ordinal)]
+		if p == nil || evicting || f.now().Before(c.evictionsBlockedUntil) || len(c.downReplicas()) > 0 {
 			return
 		}
 		evicted, p.evicted = p, true
 		f.logf("%s may be evicted", p.id)
-		f.after(f.some(f.opts.controllerLag), func() { p.remove(p, "hand") })
+		f.runAfter(f.randomDelay(f.opts.controllerLag), func() { p.terminatePod(p, "hand") })
 	})
 	return evicted
 }
 
-func (f *fleet) clustersDown() []string {
+func (f *testSimulator) clustersWithDownReplicas() []string {
 	var out []string
-	f.do(func() {
-		for _, name := range f.names() {
-			if len(f.clusters[name].down()) > 0 {
+	f.mutateLocked(func() {
+		for _, name := range f.clusterNames() {
+			if len(f.clusters[name].downReplicas()) > 0 {
 				out = append(out, name)
 			}
 		}
@@ -40,36 +40,38 @@ func (f *fleet) clustersDown() []string {
 	return out
 }
 
-// drain evicts the replicas in reverse update order, and waits for each one to return.
-func (f *fleet) drain(w wanted) {
-	for _, id := range slices.Backward(updateOrder(w)) {
-		evicted := f.evict(id.Cluster, id.Ordinal)
-		for ; evicted == nil; evicted = f.evict(id.Cluster, id.Ordinal) {
+// evictAllReplicas evicts the replicas in reverse update order, and waits for each one to return.
+func (f *testSimulator) evictAllReplicas(w testTopology) {
+	for _, id := range slices.Backward(expectedUpdateOrder(w)) {
+		evicted := f.tryEvict(id.Cluster, id.Ordinal)
+		for ; evicted == nil; evicted = f.tryEvict(id.Cluster, id.Ordinal) {
 			time.Sleep(20 * time.Millisecond)
 		}
 		for back := false; !back; time.Sleep(20 * time.Millisecond) {
-			f.do(func() { back = evicted.gone && len(evicted.down()) == 0 })
+			f.mutateLocked(func() { back = evicted.deleted && len(evicted.downReplicas()) == 0 })
 		}
 	}
 }
 
 // A drain of all nodes and a concurrent upgrade both finish. They never take down replicas in two clusters at once, even without database
 // health checks.
-func TestDrainDuringAnUpgrade(t *testing.T) {
+func TestNodeDrainDuringUpgrade(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) { f.drainedDuring(want(imageOne), want(imageTwo)) })
+	forEachControllerVariant(t, func(f *testSimulator) { f.upgradeWhileDraining(cockroachTopology(imageV1), cockroachTopology(imageV2)) })
 	t.Run("bare", func(t *testing.T) {
-		everywhere(t, func(f *fleet) { f.drainedDuring(withoutLooks(want(imageOne)), withoutLooks(want(imageTwo))) })
+		forEachControllerVariant(t, func(f *testSimulator) {
+			f.upgradeWhileDraining(withoutHealthChecks(cockroachTopology(imageV1)), withoutHealthChecks(cockroachTopology(imageV2)))
+		})
 	})
 }
 
-func (f *fleet) drainedDuring(one, two wanted) {
+func (f *testSimulator) upgradeWhileDraining(one, two testTopology) {
 	f.mustApply(one, "install")
-	c := f.prepare(two, "update")
+	c := f.prepareApply(two, "update")
 	var work sync.WaitGroup
-	c.on = func(e rollout.Event) {
+	c.onEvent = func(e rollout.Event) {
 		if e.Step == "west/partition/bank-2" && e.Type == rollout.EventStepStart {
-			work.Go(func() { f.drain(two) })
+			work.Go(func() { f.evictAllReplicas(two) })
 		}
 	}
 	ended := make(chan struct{})
@@ -80,42 +82,43 @@ func (f *fleet) drainedDuring(one, two wanted) {
 				return
 			case <-time.After(10 * time.Millisecond):
 			}
-			if down := f.clustersDown(); len(down) > 1 {
-				f.t.Errorf("replicas are down in %v\n%s", down, f.tail())
+			if down := f.clustersWithDownReplicas(); len(down) > 1 {
+				f.t.Errorf("replicas are down in %v\n%s", down, f.logTail())
 				return
 			}
 		}
 	})
-	if err := c.execute(); err != nil {
-		f.t.Error(account(err))
+	if err := c.executePlan(); err != nil {
+		f.t.Error(describeRunError(err))
 	}
 	close(ended)
 	work.Wait()
 	time.Sleep(time.Minute)
-	f.settled(two)
+	f.assertConverged(two)
 }
 
 // While a replica is updated, evictions in other clusters are blocked, however long it takes. They are allowed after its health check.
-func TestEvictionsElsewhereAreRefused(t *testing.T) {
+func TestEvictionsBlockedInOtherClusters(t *testing.T) {
 	t.Parallel()
-	opts := defaults()
-	opts.even = true
-	simulate(t, opts, func(f *fleet) {
-		installed(f)
-		f.do(func() { f.opts.startTime = 2 * time.Minute }) // half of this each to terminate, to start and to become ready
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
+	opts := defaultOptions()
+	opts.fixedDelays = true
+	runSimulation(t, opts, func(f *testSimulator) {
+		installCockroach(f)
+		f.mutateLocked(func() { f.opts.startTime = 2 * time.Minute }) // half of this each to terminate, to start and to become ready
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
 		var refused, allowed bool
-		c.on = func(e rollout.Event) {
+		c.onEvent = func(e rollout.Event) {
 			switch {
 			case e.Step == "west/partition/bank-2/gate" && e.Type == rollout.EventStepStart:
-				refused = f.now().Before(f.clusters["north"].refusedUntil) && f.now().Before(f.clusters["east"].refusedUntil)
+				refused = f.now().Before(f.clusters["north"].evictionsBlockedUntil) &&
+					f.now().Before(f.clusters["east"].evictionsBlockedUntil)
 			case e.Step == "west/partition/bank-2/gate" && e.Type == rollout.EventStepDone:
-				allowed = f.clusters["north"].refusedUntil.IsZero()
+				allowed = f.clusters["north"].evictionsBlockedUntil.IsZero()
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
 		if !refused || !allowed {
 			t.Errorf("refused before the health gate: %t; allowed after it: %t", refused, allowed)
@@ -124,149 +127,149 @@ func TestEvictionsElsewhereAreRefused(t *testing.T) {
 }
 
 // If a run crashes, the eviction block expires within two minutes.
-func TestEvictionsAfterACrash(t *testing.T) {
+func TestEvictionsUnblockedAfterCrash(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		c := f.prepare(want(imageTwo), "killed")
-		c.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		c := f.prepareApply(cockroachTopology(imageV2), "killed")
+		c.onEvent = func(e rollout.Event) {
 			if e.Step == "west/partition/bank-2/gate" && e.Type == rollout.EventStepStart {
-				_ = c.crash() // event hooks hold the mutex
+				_ = c.crashProcess() // event hooks hold the mutex
 			}
 		}
-		if err := c.execute(); err == nil {
+		if err := c.executePlan(); err == nil {
 			t.Fatal("the run should have been killed")
 		}
-		if f.evict("north", 1) != nil {
+		if f.tryEvict("north", 1) != nil {
 			t.Error("an eviction is allowed immediately after the run is killed")
 		}
-		time.Sleep(refusalLasts)
-		if f.evict("north", 1) == nil {
+		time.Sleep(evictionBlockDuration)
+		if f.tryEvict("north", 1) == nil {
 			t.Error("evictions are still refused")
 		}
 	})
 }
 
 // The run reports each affected cluster once.
-func TestEvictionsThatCannotBeRefused(t *testing.T) {
+func TestUpdateContinuesIfEvictionsCannotBeBlocked(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		c.fault = func(op string, _ int) fault {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		c.fault = func(op string, _ int) writeFault {
 			if op == "refuse-evictions" {
-				return lostBefore
+				return faultRequestLost
 			}
-			return fine
+			return noFault
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		told := map[string]int{}
+		reported := map[string]int{}
 		for _, e := range c.events {
-			for _, name := range f.names() {
+			for _, name := range f.clusterNames() {
 				if e.Type == rollout.EventNote && strings.Contains(e.Message, name) {
-					told[name]++
+					reported[name]++
 				}
 			}
 		}
-		for _, name := range f.names() {
-			if told[name] != 1 {
-				t.Errorf("%s was reported %d times", name, told[name])
+		for _, name := range f.clusterNames() {
+			if reported[name] != 1 {
+				t.Errorf("%s was reported %d times", name, reported[name])
 			}
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // A run that is stopped before the health check unblocks evictions.
-func TestEvictionsAfterAStop(t *testing.T) {
+func TestEvictionsUnblockedAfterStop(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		c := f.prepare(want(imageTwo), "update")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		c := f.prepareApply(cockroachTopology(imageV2), "update")
 		refused := false
-		c.on = func(e rollout.Event) {
+		c.onEvent = func(e rollout.Event) {
 			if e.Step == "west/partition/bank-2" && e.Type == rollout.EventStepDone {
-				refused = !f.clusters["north"].refusedUntil.IsZero()
+				refused = !f.clusters["north"].evictionsBlockedUntil.IsZero()
 				close(c.stop)
 			}
 		}
-		stopped(t, c.execute())
-		if !refused || f.evict("north", 1) == nil {
-			t.Errorf("refused during the step: %t, and after the run until %s", refused, f.clusters["north"].refusedUntil)
+		assertRunFailedWith(t, c.executePlan())
+		if !refused || f.tryEvict("north", 1) == nil {
+			t.Errorf("refused during the step: %t, and after the run until %s", refused, f.clusters["north"].evictionsBlockedUntil)
 		}
 	})
 }
 
 // If a replica goes down just before evictions are blocked, the run waits for it and allows evictions in the meantime.
-func TestLastEvictionBeforeTheUpdate(t *testing.T) {
+func TestUpdateWaitsForLastMomentEviction(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(withoutLooks(want(imageOne)), "install")
-		two := withoutLooks(want(imageTwo))
-		c := f.prepare(two, "update")
-		f.do(func() { f.mostDown = 0 })
-		went, waited := false, false
-		c.fault = func(op string, _ int) fault {
-			if op == "refuse-evictions" && !went {
-				went = true
-				f.byHand("north", 1)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(withoutHealthChecks(cockroachTopology(imageV1)), "install")
+		two := withoutHealthChecks(cockroachTopology(imageV2))
+		c := f.prepareApply(two, "update")
+		f.mutateLocked(func() { f.maxDown = 0 })
+		evicted, waited := false, false
+		c.fault = func(op string, _ int) writeFault {
+			if op == "refuse-evictions" && !evicted {
+				evicted = true
+				f.deletePodManually("north", 1)
 			}
-			return fine
+			return noFault
 		}
-		c.on = func(e rollout.Event) {
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepWait && e.Step == "west/partition/bank-2" && strings.Contains(e.Message, "north/bank-1") {
 				waited = true
-				if !f.clusters["east"].refusedUntil.IsZero() {
+				if !f.clusters["east"].evictionsBlockedUntil.IsZero() {
 					t.Error("evictions are still refused")
 				}
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		if !waited || f.mostDown != 1 {
-			t.Errorf("waited: %t; %d replicas were down at once", waited, f.mostDown)
+		if !waited || f.maxDown != 1 {
+			t.Errorf("waited: %t; %d replicas were down at once", waited, f.maxDown)
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // The run is paused after it blocks evictions, but before it lowers the partition.
-func TestEvictionsWhilePaused(t *testing.T) {
+func TestEvictionsAllowedWhilePaused(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		say := func(pause bool) {
-			f.clusters["north"].record.Control.Pause = &regions.Pause{On: pause, At: f.now()}
-			f.changes++
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		setPaused := func(pause bool) {
+			f.clusters["north"].stateConfigMap.Control.Pause = &regions.Pause{On: pause, At: f.now()}
+			f.globalChanges++
 		}
 		paused, waited := false, false
-		c.on = func(e rollout.Event) { waited = waited || strings.Contains(e.Message, "quorate resume") }
-		c.fault = func(op string, _ int) fault {
+		c.onEvent = func(e rollout.Event) { waited = waited || strings.Contains(e.Message, "quorate resume") }
+		c.fault = func(op string, _ int) writeFault {
 			if op != "set-rollout" || paused {
-				return fine
+				return noFault
 			}
 			paused = true
-			say(true)
-			f.after(time.Hour, func() {
-				if !f.clusters["north"].refusedUntil.IsZero() {
+			setPaused(true)
+			f.runAfter(time.Hour, func() {
+				if !f.clusters["north"].evictionsBlockedUntil.IsZero() {
 					t.Error("a paused run refuses evictions")
 				}
-				say(false)
+				setPaused(false)
 			})
-			return changed
+			return faultConflict
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
 		if !waited {
 			t.Error("the run was not paused")
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }

@@ -9,17 +9,18 @@ import (
 
 // If a database's ID is not the recorded one, the next health check fails the run, however healthy its metrics are. No further replica is
 // taken down.
-func TestTheGateKnowsAnotherDatabase(t *testing.T) {
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		c := f.prepare(want(imageTwo), "update")
-		c.on = func(e rollout.Event) {
-			if e.Type == rollout.EventStepStart && strings.HasSuffix(e.Step, "/partition/bank-2/gate") && f.cockroachDB().foreign == "" {
-				f.cockroachDB().foreign = "north" // event hooks hold the mutex
+func TestHealthCheckDetectsDifferentDatabase(t *testing.T) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		c := f.prepareApply(cockroachTopology(imageV2), "update")
+		c.onEvent = func(e rollout.Event) {
+			if e.Type == rollout.EventStepStart && strings.HasSuffix(e.Step, "/partition/bank-2/gate") &&
+				f.asCockroachDB().foreignCluster == "" {
+				f.asCockroachDB().foreignCluster = "north" // event hooks hold the mutex
 			}
 		}
-		stopped(t, c.execute(), databaseID)
-		if down := f.tookDown(); len(down) != 1 {
+		assertRunFailedWith(t, c.executePlan(), cockroachClusterID)
+		if down := f.disruptedReplicas(); len(down) != 1 {
 			t.Errorf("took down %v after that", down)
 		}
 	})

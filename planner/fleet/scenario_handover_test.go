@@ -15,57 +15,57 @@ import (
 
 // These images are one minor version apart.
 const (
-	etcdOne = "example.com/etcd:v3.6.16"
-	etcdTwo = "example.com/etcd:v3.7.3"
+	etcdImageV1 = "example.com/etcd:v3.6.16"
+	etcdImageV2 = "example.com/etcd:v3.7.3"
 )
 
-// installedEtcd installs etcd and, if leader is not empty, makes that replica the leader.
-func installedEtcd(f *fleet, replicas map[string]int, leader string) wanted {
-	w := wantEtcd(etcdOne)
+// installEtcd installs etcd and, if leader is not empty, makes that replica the leader.
+func installEtcd(f *testSimulator, replicas map[string]int, leader string) testTopology {
+	w := etcdTopology(etcdImageV1)
 	if replicas != nil {
 		w.replicas = replicas
 	}
 	f.mustApply(w, "install")
-	f.settled(w)
+	f.assertConverged(w)
 	if leader != "" {
 		id, err := regions.ParseReplicaID(leader)
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		f.do(func() { f.etcd().lead(id) })
+		f.mutateLocked(func() { f.asEtcd().setLeader(id) })
 	}
 	return w
 }
 
-func (w wanted) at(image string) wanted { w.image = image; return w }
+func (w testTopology) withImage(image string) testTopology { w.image = image; return w }
 
-func (f *fleet) handedOver() int {
+func (f *testSimulator) leaderTransferCount() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.etcd().moves
+	return f.asEtcd().leaderTransfers
 }
 
-func five() map[string]int { return map[string]int{"east": 2, "west": 2, "north": 1} }
+func fiveReplicaCounts() map[string]int { return map[string]int{"east": 2, "west": 2, "north": 1} }
 
 // No replica is restarted while it is the leader. The transfer changes neither the update order nor the canary.
-func TestLeadershipMovesFirst(t *testing.T) {
+func TestLeadershipTransferredBeforeRestart(t *testing.T) {
 	t.Parallel()
-	for _, replicas := range []map[string]int{wantEtcd("").replicas, five()} {
-		for _, id := range updateOrder(wanted{replicas: replicas}) {
+	for _, replicas := range []map[string]int{etcdTopology("").replicas, fiveReplicaCounts()} {
+		for _, id := range expectedUpdateOrder(testTopology{replicas: replicas}) {
 			t.Run(id.String(), func(t *testing.T) {
-				everywhere(t, func(f *fleet) {
-					two := installedEtcd(f, replicas, id.String()).at(etcdTwo)
+				forEachControllerVariant(t, func(f *testSimulator) {
+					two := installEtcd(f, replicas, id.String()).withImage(etcdImageV2)
 					f.mustApply(two, "update")
-					f.settled(two)
-					if got, expected := f.tookDown(), updateOrder(two); !slices.Equal(got, expected) {
+					f.assertConverged(two)
+					if got, expected := f.disruptedReplicas(), expectedUpdateOrder(two); !slices.Equal(got, expected) {
 						t.Errorf("taken down %v, want %v", got, expected)
 					}
-					moves := 1
-					if id == updateOrder(two)[0] {
-						moves = 2 // no replica is updated yet, so leadership moves to the last one and later back
+					transfers := 1
+					if id == expectedUpdateOrder(two)[0] {
+						transfers = 2 // no replica is updated yet, so leadership moves to the last one and later back
 					}
-					if got := f.handedOver(); got != moves {
-						t.Errorf("leadership was transferred %d times, want %d", got, moves)
+					if got := f.leaderTransferCount(); got != transfers {
+						t.Errorf("leadership was transferred %d times, want %d", got, transfers)
 					}
 				})
 			})
@@ -74,7 +74,7 @@ func TestLeadershipMovesFirst(t *testing.T) {
 }
 
 // Leadership goes to an updated replica, or otherwise to the one that is updated last.
-func TestWhoLeadsNext(t *testing.T) {
+func TestLeadershipTransferTarget(t *testing.T) {
 	t.Parallel()
 	for leader, next := range map[string]string{
 		"west/bank-1":  "north/bank-0", // the canary: no replica is updated yet, and north is last
@@ -82,11 +82,11 @@ func TestWhoLeadsNext(t *testing.T) {
 		"north/bank-0": "west/bank-1",
 	} {
 		t.Run(leader, func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
-				two := installedEtcd(f, five(), leader).at(etcdTwo)
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				two := installEtcd(f, fiveReplicaCounts(), leader).withImage(etcdImageV2)
 				var to []string
-				f.do(func() {
-					f.etcd().onMove = func(id regions.ReplicaID) bool { to = append(to, id.String()); return false }
+				f.mutateLocked(func() {
+					f.asEtcd().onTransfer = func(id regions.ReplicaID) bool { to = append(to, id.String()); return false }
 				})
 				f.mustApply(two, "update")
 				if len(to) == 0 || to[0] != next {
@@ -98,16 +98,16 @@ func TestWhoLeadsNext(t *testing.T) {
 }
 
 // The journal records both the intent and the result.
-func TestHandoverIsJournaled(t *testing.T) {
+func TestLeadershipTransferIsJournaled(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		two := installedEtcd(f, nil, "west/bank-0").at(etcdTwo)
-		c := f.prepare(two, "update")
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		two := installEtcd(f, nil, "west/bank-0").withImage(etcdImageV2)
+		c := f.prepareApply(two, "update")
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
 		var steps []string
-		for _, e := range c.entries {
+		for _, e := range c.journalEntries {
 			if e.Step == "west/partition/bank-0" && strings.Contains(e.Detail+e.Object, "leadership") {
 				steps = append(steps, string(e.Event)+" "+e.Step+" "+e.Detail+e.Object)
 			}
@@ -123,69 +123,69 @@ func TestHandoverIsJournaled(t *testing.T) {
 }
 
 // If a member rejects leadership or fails during the transfer, the next one is tried.
-func TestTransfereeFails(t *testing.T) {
+func TestLeadershipTransferTriesNextMember(t *testing.T) {
 	t.Parallel()
-	for name, fails := range map[string]func(f *fleet, id regions.ReplicaID) bool{
-		"refuses": func(_ *fleet, id regions.ReplicaID) bool { return id.Cluster == "north" },
-		"dies": func(f *fleet, id regions.ReplicaID) bool {
+	for name, fails := range map[string]func(f *testSimulator, id regions.ReplicaID) bool{
+		"refuses": func(_ *testSimulator, id regions.ReplicaID) bool { return id.Cluster == "north" },
+		"dies": func(f *testSimulator, id regions.ReplicaID) bool {
 			if id.Cluster == "north" {
-				f.byHand("north", 0)
+				f.deletePodManually("north", 0)
 			}
 			return id.Cluster == "north"
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			everywhere(t, func(f *fleet) {
-				two := installedEtcd(f, five(), "west/bank-1").at(etcdTwo)
-				f.do(func() { f.etcd().onMove = func(id regions.ReplicaID) bool { return fails(f, id) } })
+			forEachControllerVariant(t, func(f *testSimulator) {
+				two := installEtcd(f, fiveReplicaCounts(), "west/bank-1").withImage(etcdImageV2)
+				f.mutateLocked(func() { f.asEtcd().onTransfer = func(id regions.ReplicaID) bool { return fails(f, id) } })
 				f.mustApply(two, "update")
-				f.settled(two)
+				f.assertConverged(two)
 			})
 		})
 	}
 }
 
 // The error gives the reason for each candidate.
-func TestLeadershipStays(t *testing.T) {
+func TestFailedLeadershipTransferRestartsNothing(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		two := installedEtcd(f, nil, "west/bank-0").at(etcdTwo)
-		f.do(func() { f.etcd().onMove = func(regions.ReplicaID) bool { return true } })
-		err := f.apply(two, "update")
-		stopped(t, err, "west/bank-0", "north/bank-0", "east/bank-0", "leader transfer took too long")
-		if got := f.tookDown(); len(got) != 0 {
+	forEachControllerVariant(t, func(f *testSimulator) {
+		two := installEtcd(f, nil, "west/bank-0").withImage(etcdImageV2)
+		f.mutateLocked(func() { f.asEtcd().onTransfer = func(regions.ReplicaID) bool { return true } })
+		err := f.runApply(two, "update")
+		assertRunFailedWith(t, err, "west/bank-0", "north/bank-0", "east/bank-0", "leader transfer took too long")
+		if got := f.disruptedReplicas(); len(got) != 0 {
 			t.Errorf("taken down: %v", got)
 		}
-		f.do(func() { f.etcd().onMove = nil })
+		f.mutateLocked(func() { f.asEtcd().onTransfer = nil })
 		f.mustApply(two, "again")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // If leadership returns to the replica, it is transferred again. The third time, the step fails.
-func TestLeadershipComesBack(t *testing.T) {
+func TestLeadershipTransferRetryLimit(t *testing.T) {
 	t.Parallel()
-	for times, ends := range map[int]bool{1: true, 2: true, 3: false} {
+	for times, succeeds := range map[int]bool{1: true, 2: true, 3: false} {
 		t.Run(fmt.Sprint(times), func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
-				two := installedEtcd(f, nil, "west/bank-0").at(etcdTwo)
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				two := installEtcd(f, nil, "west/bank-0").withImage(etcdImageV2)
 				target := regions.ReplicaID{Cluster: "west", Pool: "bank", Ordinal: 0}
-				left := times
-				f.do(func() {
-					f.etcd().onSay = func(id regions.ReplicaID, leads bool) {
-						if id == target && !leads && left > 0 {
-							left--
-							f.etcd().lead(target)
+				remaining := times
+				f.mutateLocked(func() {
+					f.asEtcd().onLeaderReport = func(id regions.ReplicaID, leads bool) {
+						if id == target && !leads && remaining > 0 {
+							remaining--
+							f.asEtcd().setLeader(target)
 						}
 					}
 				})
-				err := f.apply(two, "update")
-				if ends {
-					f.settled(two)
+				err := f.runApply(two, "update")
+				if succeeds {
+					f.assertConverged(two)
 					return
 				}
-				stopped(t, err, "west/bank-0", "3 times")
-				if got := f.tookDown(); len(got) != 0 {
+				assertRunFailedWith(t, err, "west/bank-0", "3 times")
+				if got := f.disruptedReplicas(); len(got) != 0 {
 					t.Errorf("taken down: %v", got)
 				}
 			})
@@ -193,72 +193,72 @@ func TestLeadershipComesBack(t *testing.T) {
 	}
 }
 
-func TestLeaderMovesByItself(t *testing.T) {
+func TestNoTransferIfLeaderAlreadyChanged(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		two := installedEtcd(f, nil, "west/bank-0").at(etcdTwo)
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+	forEachControllerVariant(t, func(f *testSimulator) {
+		two := installEtcd(f, nil, "west/bank-0").withImage(etcdImageV2)
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "west/partition/bank-0" {
-				f.etcd().lead(regions.ReplicaID{Cluster: "east", Pool: "bank"})
+				f.asEtcd().setLeader(regions.ReplicaID{Cluster: "east", Pool: "bank"})
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
-		if got := f.handedOver(); got != 1 { // only away from east, when east is updated
+		f.assertConverged(two)
+		if got := f.leaderTransferCount(); got != 1 { // only away from east, when east is updated
 			t.Errorf("leadership was transferred %d times", got)
 		}
 	})
 }
 
 // While there is no leader, the replica that is about to restart could be elected, so the run waits.
-func TestNobodyLeads(t *testing.T) {
+func TestUpdateWaitsForLeaderElection(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		two := installedEtcd(f, nil, "east/bank-0").at(etcdTwo)
-		two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil } // the health check would wait first
-		c := f.prepare(two, "update")
-		told := false
-		c.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		two := installEtcd(f, nil, "east/bank-0").withImage(etcdImageV2)
+		two.editProfile = func(p *kustomize.Profile) { p.Hooks.Gate = nil } // the health check would wait first
+		c := f.prepareApply(two, "update")
+		reported := false
+		c.onEvent = func(e rollout.Event) {
 			if e.Step != "west/partition/bank-0" {
 				return
 			}
-			told = told || e.Type == rollout.EventStepWait && strings.Contains(e.Message, "west/bank-0")
+			reported = reported || e.Type == rollout.EventStepWait && strings.Contains(e.Message, "west/bank-0")
 			if e.Type == rollout.EventStepStart {
-				f.etcd().leader = regions.ReplicaID{}
-				f.after(20*time.Second, func() { f.etcd().lead(regions.ReplicaID{Cluster: "west", Pool: "bank"}) })
+				f.asEtcd().leader = regions.ReplicaID{}
+				f.runAfter(20*time.Second, func() { f.asEtcd().setLeader(regions.ReplicaID{Cluster: "west", Pool: "bank"}) })
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
-		if got := f.handedOver(); got == 0 || !told {
-			t.Errorf("leadership was transferred %d times, wait reported: %t", got, told)
+		f.assertConverged(two)
+		if got := f.leaderTransferCount(); got == 0 || !reported {
+			t.Errorf("leadership was transferred %d times, wait reported: %t", got, reported)
 		}
 	})
 }
 
 // A ready replica that does not report whether it is the leader does not fail the run.
-func TestMuteReplica(t *testing.T) {
+func TestUpdateToleratesFailedLeaderQuery(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installedEtcd(f, nil, "east/bank-0")
-		two := w.at(etcdTwo)
-		two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
-		f.do(func() {
-			f.etcd().mute = map[regions.ReplicaID]bool{{Cluster: "west", Pool: "bank"}: true}
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installEtcd(f, nil, "east/bank-0")
+		two := w.withImage(etcdImageV2)
+		two.editProfile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
+		f.mutateLocked(func() {
+			f.asEtcd().unresponsive = map[regions.ReplicaID]bool{{Cluster: "west", Pool: "bank"}: true}
 		})
-		c := f.prepare(two, "update")
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		c := f.prepareApply(two, "update")
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		told := slices.ContainsFunc(c.events, func(e rollout.Event) bool {
+		reported := slices.ContainsFunc(c.events, func(e rollout.Event) bool {
 			return e.Type == rollout.EventNote && strings.Contains(e.Message, "west/bank-0")
 		})
-		if !told {
+		if !reported {
 			t.Error("the unresponsive replica was not reported")
 		}
 	})

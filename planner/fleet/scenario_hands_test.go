@@ -9,43 +9,43 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// orphan acts like `kubectl delete statefulset --cascade=orphan`.
-func (c *cluster) orphan(pool string) {
-	s := c.deleteSet(pool)
+// deleteStatefulSetKeepingPods acts like `kubectl delete statefulset --cascade=orphan`.
+func (c *fakeCluster) deleteStatefulSetKeepingPods(pool string) {
+	s := c.deleteStatefulSetObject(pool)
 	if s == nil {
 		return
 	}
-	s.leaveRevisions()
-	s.letGo()
-	c.touch()
+	s.orphanRevisions()
+	s.orphanPods()
+	c.recordChange()
 }
 
-func (c *cluster) cascade(pool string) {
-	s := c.deleteSet(pool)
+func (c *fakeCluster) deleteStatefulSetAndPods(pool string) {
+	s := c.deleteStatefulSetObject(pool)
 	if s == nil {
 		return
 	}
 	for _, p := range c.sortedPods() {
-		if p.set == s {
-			p.remove(p, "hand")
+		if p.fakeStatefulSet == s {
+			p.terminatePod(p, "hand")
 		}
 	}
-	c.touch()
+	c.recordChange()
 }
 
-func (c *cluster) deleteSet(pool string) *set {
-	s := c.sets[pool]
+func (c *fakeCluster) deleteStatefulSetObject(pool string) *fakeStatefulSet {
+	s := c.statefulSets[pool]
 	if s == nil {
 		return nil
 	}
 	c.logf("StatefulSet %s of %s deleted by hand", pool, c.name)
-	s.vanish()
+	s.removeFromCluster()
 	return s
 }
 
-func (f *fleet) uids() map[regions.ReplicaID]string {
+func (f *testSimulator) podUIDs() map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
-	f.do(func() {
+	f.mutateLocked(func() {
 		for _, c := range f.clusters {
 			for _, p := range c.pods {
 				out[p.id] = p.uid
@@ -57,30 +57,30 @@ func (f *fleet) uids() map[regions.ReplicaID]string {
 
 // Recreating the StatefulSets restarts no replica, in one cluster or in all. Topology changes are rolled out afterwards, one replica at a
 // time.
-func TestSetsMadeAnew(t *testing.T) {
+func TestRecreatedStatefulSetsAdoptOrphanedPods(t *testing.T) {
 	t.Parallel()
 	for _, clusters := range [][]string{{"west"}, {"west", "east"}, rolloutOrder} {
-		for _, image := range []string{imageOne, imageTwo} {
+		for _, image := range []string{imageV1, imageV2} {
 			t.Run(fmt.Sprint(len(clusters), " clusters, ", image), func(t *testing.T) {
 				t.Parallel()
-				simulate(t, defaults(), func(f *fleet) {
-					f.mustApply(want(imageOne), "install")
-					before := f.uids()
-					f.do(func() {
+				runSimulation(t, defaultOptions(), func(f *testSimulator) {
+					f.mustApply(cockroachTopology(imageV1), "install")
+					before := f.podUIDs()
+					f.mutateLocked(func() {
 						for _, name := range clusters {
-							f.clusters[name].orphan("bank")
+							f.clusters[name].deleteStatefulSetKeepingPods("bank")
 						}
 					})
-					f.mustApply(want(image), "anew")
-					f.settled(want(image))
-					kept := 0
-					for id, uid := range f.uids() {
+					f.mustApply(cockroachTopology(image), "anew")
+					f.assertConverged(cockroachTopology(image))
+					unchanged := 0
+					for id, uid := range f.podUIDs() {
 						if before[id] == uid {
-							kept++
+							unchanged++
 						}
 					}
-					if want := map[string]int{imageOne: 9, imageTwo: 0}[image]; kept != want {
-						t.Errorf("%d of 9 pods were preserved, want %d", kept, want)
+					if want := map[string]int{imageV1: 9, imageV2: 0}[image]; unchanged != want {
+						t.Errorf("%d of 9 pods were preserved, want %d", unchanged, want)
 					}
 				})
 			})
@@ -89,22 +89,22 @@ func TestSetsMadeAnew(t *testing.T) {
 }
 
 // An orphaned pod with any ordinal is deleted. It is recreated, and no other pod restarts.
-func TestSetMadeAnewWithoutOne(t *testing.T) {
+func TestRecreatedStatefulSetRestoresMissingPod(t *testing.T) {
 	t.Parallel()
 	for _, ordinal := range []int{0, 1, 2} {
-		simulate(t, defaults(), func(f *fleet) {
-			f.mustApply(want(imageOne), "install")
-			f.do(func() {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			f.mustApply(cockroachTopology(imageV1), "install")
+			f.mutateLocked(func() {
 				c := f.clusters["east"]
-				c.orphan("bank")
+				c.deleteStatefulSetKeepingPods("bank")
 				p := c.pods[fmt.Sprintf("bank-%d", ordinal)]
-				p.remove(p, "hand")
+				p.terminatePod(p, "hand")
 			})
 			time.Sleep(time.Minute)
-			before := f.uids()
-			f.mustApply(want(imageOne), "anew")
-			f.settled(want(imageOne))
-			for id, uid := range f.uids() {
+			before := f.podUIDs()
+			f.mustApply(cockroachTopology(imageV1), "anew")
+			f.assertConverged(cockroachTopology(imageV1))
+			for id, uid := range f.podUIDs() {
 				if before[id] != uid && id != (regions.ReplicaID{Cluster: "east", Pool: "bank", Ordinal: ordinal}) {
 					t.Errorf("%s was restarted", id)
 				}
@@ -115,22 +115,22 @@ func TestSetMadeAnewWithoutOne(t *testing.T) {
 
 // However late the controller observes the new StatefulSet, the missing pod returns with its previous template and is updated in its
 // turn.
-func TestMissingReplicaComesBackAsItWas(t *testing.T) {
+func TestMissingPodReturnsWithPreviousTemplate(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(8) { // with some seeds, the controller would observe the new template first
-		opts := defaults()
+		opts := defaultOptions()
 		opts.seed, opts.controllerLag = seed, 3*time.Second
-		simulate(t, opts, func(f *fleet) {
-			f.mustApply(want(imageOne), "install")
-			f.do(func() {
+		runSimulation(t, opts, func(f *testSimulator) {
+			f.mustApply(cockroachTopology(imageV1), "install")
+			f.mutateLocked(func() {
 				c := f.clusters["east"]
-				c.orphan("bank")
-				c.pods["bank-0"].remove(c.pods["bank-0"], "hand")
+				c.deleteStatefulSetKeepingPods("bank")
+				c.pods["bank-0"].terminatePod(c.pods["bank-0"], "hand")
 			})
 			time.Sleep(time.Minute)
-			before := len(f.tookDown())
-			f.mustApply(want(imageTwo), "update")
-			if took := f.tookDown()[before:]; len(took) != 9 {
+			before := len(f.disruptedReplicas())
+			f.mustApply(cockroachTopology(imageV2), "update")
+			if took := f.disruptedReplicas()[before:]; len(took) != 9 {
 				t.Errorf("seed %d: %d replicas were updated one at a time, want 9", seed, len(took))
 			}
 		})
@@ -138,122 +138,122 @@ func TestMissingReplicaComesBackAsItWas(t *testing.T) {
 }
 
 // Replicas that were deleted with their StatefulSet do not return with a template that may never have worked.
-func TestSetDeletedAfterAFailure(t *testing.T) {
+func TestDeletedStatefulSetAvoidsFailedTemplate(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(want(imageOne), "install")
-		f.do(func() {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(cockroachTopology(imageV1), "install")
+		f.mutateLocked(func() {
 			for _, c := range f.clusters {
-				c.record.Runs, c.record.Topologies = "", ""
+				c.stateConfigMap.Runs, c.stateConfigMap.Topologies = "", ""
 			}
 		})
-		if err := f.apply(want(imageBad), "broken"); err == nil {
+		if err := f.runApply(cockroachTopology(imageBroken), "broken"); err == nil {
 			t.Error("an image that does not exist was rolled out")
 		}
-		f.do(func() { f.clusters["east"].cascade("bank") })
+		f.mutateLocked(func() { f.clusters["east"].deleteStatefulSetAndPods("bank") })
 		time.Sleep(time.Minute)
-		f.mustApply(want(imageThree), "mended")
-		f.settled(want(imageThree))
+		f.mustApply(cockroachTopology(imageV3), "mended")
+		f.assertConverged(cockroachTopology(imageV3))
 	})
 }
 
 // The run fails, and a re-run resumes.
-func TestSetDeletedDuringARun(t *testing.T) {
+func TestStatefulSetDeletedDuringRun(t *testing.T) {
 	t.Parallel()
 	for _, with := range []string{"pods", "orphans"} {
-		simulate(t, defaults(), func(f *fleet) {
-			f.mustApply(want(imageOne), "install")
-			c := f.prepare(want(imageTwo), "update")
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			f.mustApply(cockroachTopology(imageV1), "install")
+			c := f.prepareApply(cockroachTopology(imageV2), "update")
 			began := time.Now()
-			f.after(5*time.Minute, func() {
+			f.runAfter(5*time.Minute, func() {
 				if with == "pods" {
-					f.clusters["north"].cascade("bank")
+					f.clusters["north"].deleteStatefulSetAndPods("bank")
 				} else {
-					f.clusters["north"].orphan("bank")
+					f.clusters["north"].deleteStatefulSetKeepingPods("bank")
 				}
 			})
-			if err := c.execute(); err == nil {
+			if err := c.executePlan(); err == nil {
 				t.Errorf("deleted with %s: the run continued", with)
 			}
 			if took := time.Since(began); took > 6*time.Minute {
 				t.Errorf("deleted with %s: the run took %s, but the StatefulSet was deleted after 5 minutes", with, took)
 			}
-			f.mustApply(want(imageTwo), "again")
-			f.settled(want(imageTwo))
+			f.mustApply(cockroachTopology(imageV2), "again")
+			f.assertConverged(cockroachTopology(imageV2))
 		})
 	}
 }
 
 // Replicas that were deleted with their StatefulSets return with the previous template, and are then updated one at a time. A deletion
 // bypasses neither the canary nor the pinned cluster version.
-func TestSetsDeletedWithTheirPods(t *testing.T) {
+func TestCascadeDeletionDoesNotBypassRollingUpdate(t *testing.T) {
 	t.Parallel()
 	for _, clusters := range [][]string{{"east"}, rolloutOrder} {
-		simulate(t, defaults(), func(f *fleet) {
-			f.mustApply(want(imageOne), "install")
-			f.do(func() {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			f.mustApply(cockroachTopology(imageV1), "install")
+			f.mutateLocked(func() {
 				for _, name := range clusters {
-					f.clusters[name].cascade("bank")
+					f.clusters[name].deleteStatefulSetAndPods("bank")
 				}
 			})
 			time.Sleep(time.Minute)
-			before := len(f.tookDown())
-			f.mustApply(want(imageTwo), "update")
-			if took := f.tookDown()[before:]; len(took) != 9 {
+			before := len(f.disruptedReplicas())
+			f.mustApply(cockroachTopology(imageV2), "update")
+			if took := f.disruptedReplicas()[before:]; len(took) != 9 {
 				t.Errorf("%d StatefulSets deleted: %d replicas were updated one at a time, want 9", len(clusters), len(took))
 			}
-			f.settled(want(imageTwo))
+			f.assertConverged(cockroachTopology(imageV2))
 		})
 	}
 }
 
 // A destroy leaves no orphaned pod, even if the deletion of one hits a conflict.
-func TestDestroyWithoutSets(t *testing.T) {
+func TestDestroyDeletesOrphanedPods(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
-		f.do(func() { f.clusters["east"].orphan("bank") })
-		c, deletions := f.destroy(w, "destroy", false), 0
-		c.fault = func(op string, _ int) fault {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		f.mutateLocked(func() { f.clusters["east"].deleteStatefulSetKeepingPods("bank") })
+		c, deletions := f.prepareDestroy(w, "destroy", false), 0
+		c.fault = func(op string, _ int) writeFault {
 			if op == "delete-pod" {
 				if deletions++; deletions == 2 {
-					return changed
+					return faultConflict
 				}
 			}
-			return fine
+			return noFault
 		}
-		f.must(c)
-		if pods, claims, _, _ := f.left(); pods != 0 || claims != 9 {
-			t.Errorf("%d pods and %d PVCs remain", pods, claims)
+		f.mustRun(c)
+		if pods, pvcs, _, _ := f.countRemainingResources(); pods != 0 || pvcs != 9 {
+			t.Errorf("%d pods and %d PVCs remain", pods, pvcs)
 		}
 	})
 }
 
 // The StatefulSets are deleted after the run has read them, while it applies the first template. Applying the template alone would create
 // them with an unowned replica count. The run fails, and a re-run recreates them without restarting their pods.
-func TestSetsDeletedBeneathAnApply(t *testing.T) {
+func TestStatefulSetsDeletedDuringTemplateApply(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
-		before := f.uids()
-		w.image = imageTwo
-		c, gone := f.prepare(w, "surprised"), false
-		c.run.fault = func(op string, _ int) fault {
-			if op == "apply StatefulSet" && !gone {
-				gone = true
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		before := f.podUIDs()
+		w.image = imageV2
+		c, deleted := f.prepareApply(w, "surprised"), false
+		c.simulatedRun.fault = func(op string, _ int) writeFault {
+			if op == "apply StatefulSet" && !deleted {
+				deleted = true
 				for _, cluster := range f.clusters {
-					cluster.orphan("bank")
+					cluster.deleteStatefulSetKeepingPods("bank")
 				}
 			}
-			return fine
+			return noFault
 		}
-		if err := c.execute(); err == nil || !gone {
-			t.Errorf("the run succeeded (%t)", gone)
+		if err := c.executePlan(); err == nil || !deleted {
+			t.Errorf("the run succeeded (%t)", deleted)
 		}
-		if now := f.uids(); !maps.Equal(now, before) {
+		if now := f.podUIDs(); !maps.Equal(now, before) {
 			t.Errorf("replicas changed: now %v, before %v", now, before)
 		}
 		f.mustApply(w, "again")
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }

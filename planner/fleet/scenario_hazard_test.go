@@ -13,21 +13,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestReplicaDeletedByHandMakesItWait(t *testing.T) {
+func TestUpdateWaitsForManuallyDeletedPod(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && strings.HasSuffix(e.Step, "west/partition/bank-2/soak") {
-				f.byHand("north", 1)
+				f.deletePodManually("north", 1)
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
+		f.assertConverged(two)
 		waited := slices.ContainsFunc(c.events, func(e rollout.Event) bool {
 			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "north/bank-1")
 		})
@@ -37,208 +37,208 @@ func TestReplicaDeletedByHandMakesItWait(t *testing.T) {
 	})
 }
 
-func TestUnreachableClusterStopsTheRun(t *testing.T) {
+func TestUnreachableClusterStopsRun(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2" {
-				f.silence("east", true)
+				f.setUnreachable("east", true)
 			}
 		}
-		err := c.execute()
-		stopped(t, err, "east")
+		err := c.executePlan()
+		assertRunFailedWith(t, err, "east")
 		if !errors.As(err, &unreachableError{}) {
 			t.Errorf("the error does not wrap the cluster's error: %v", err)
 		}
-		if got := f.tookDown(); len(got) != 1 {
+		if got := f.disruptedReplicas(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
 		}
-		f.do(func() { f.silence("east", false) })
-		time.Sleep(2 * leaseTTL)
+		f.mutateLocked(func() { f.setUnreachable("east", false) })
+		time.Sleep(2 * defaultLeaseTTL)
 		f.mustApply(two, "again")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-func TestShortOutageIsWaitedOut(t *testing.T) {
+func TestUpdateWaitsOutShortAPIServerOutage(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "east/partition/bank-1" {
-				f.silence("north", true)
-				f.after(time.Minute, func() { f.silence("north", false) })
+				f.setUnreachable("north", true)
+				f.runAfter(time.Minute, func() { f.setUnreachable("north", false) })
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-func TestScaleOut(t *testing.T) {
+func TestScaleUp(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		more := want(imageOne)
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		more := cockroachTopology(imageV1)
 		more.replicas = map[string]int{"east": 4, "west": 5, "north": 3}
 		f.mustApply(more, "scale")
-		f.settled(more)
+		f.assertConverged(more)
 	})
 }
 
-func TestUpdateAndScaleOutTogether(t *testing.T) {
+func TestUpdateAndScaleUpTogether(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		more := want(imageTwo)
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		more := cockroachTopology(imageV2)
 		more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
 		f.mustApply(more, "both")
-		f.settled(more)
+		f.assertConverged(more)
 	})
 }
 
-func TestUpdateOfTwoAtOnce(t *testing.T) {
+func TestUpdateWithMaxUnavailableTwo(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
 		two.edit = func(topology *regions.Topology) { topology.Spec.Rollout.MaxUnavailable = 2 }
 		f.mustApply(two, "update")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // A replica that was due for repair recovers by itself while another one is down. It is serving again, so it is updated only once the
 // database is healthy.
-func TestRepairThatIsNoneAnyMore(t *testing.T) {
+func TestSelfRecoveredReplicaIsNotRepaired(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(sampling.Size(t, 2, 12)) {
-		opts := defaults()
+		opts := defaultOptions()
 		opts.seed, opts.controllerLag, opts.startTime = seed, 3*time.Second, 3*time.Second
-		simulate(t, opts, func(f *fleet) {
-			installed(f)
-			_ = f.apply(want(imageBad), "bad")
-			three := want(imageThree)
-			c := f.prepare(three, "good")
-			c.on = func(e rollout.Event) {
+		runSimulation(t, opts, func(f *testSimulator) {
+			installCockroach(f)
+			_ = f.runApply(cockroachTopology(imageBroken), "bad")
+			three := cockroachTopology(imageV3)
+			c := f.prepareApply(three, "good")
+			c.onEvent = func(e rollout.Event) {
 				if e.Type == rollout.EventStepStart && e.Step == "west/apply" {
-					f.byHand("west", 2)
-					f.byHand("east", 2)
+					f.deletePodManually("west", 2)
+					f.deletePodManually("east", 2)
 				}
 			}
-			if err := c.execute(); err != nil {
-				t.Fatal(account(err))
+			if err := c.executePlan(); err != nil {
+				t.Fatal(describeRunError(err))
 			}
-			f.settled(three)
+			f.assertConverged(three)
 		})
 	}
 }
 
-// byHand deletes a pod outside of a run, as a user or a node failure would.
-func (f *fleet) byHand(cluster string, ordinal int) {
-	s := f.clusters[cluster].sets["bank"]
+// deletePodManually deletes a pod outside of a run, as a user or a node failure would.
+func (f *testSimulator) deletePodManually(cluster string, ordinal int) {
+	s := f.clusters[cluster].statefulSets["bank"]
 	if p := s.pods[s.podName(ordinal)]; p != nil {
-		s.remove(p, "hand")
+		s.terminatePod(p, "hand")
 	}
 }
 
 // A StatefulSet that another tool applied has no owner for its partition. The run adopts and pins the partition before it changes the
 // template.
-func TestSetOfOtherHandsIsTakenOver(t *testing.T) {
+func TestUnownedPartitionIsPinnedBeforeUpdate(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		f.do(func() {
-			s := f.clusters["east"].sets["bank"]
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		f.mutateLocked(func() {
+			s := f.clusters["east"].statefulSets["bank"]
 			s.rolloutOwned = false
-			s.write(func(n *spec) { n.partition = 0 })
+			s.updateSpec(func(n *statefulSetSpec) { n.partition = 0 })
 		})
-		two := want(imageTwo)
+		two := cockroachTopology(imageV2)
 		f.mustApply(two, "update")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // A partition is lowered manually in another region, whose replicas then restart in turn. The run takes nothing else down until they are
 // back.
-func TestPartitionLoweredByHandElsewhere(t *testing.T) {
+func TestUpdateWaitsForManuallyLoweredPartition(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
-		opts := defaults()
+		opts := defaultOptions()
 		opts.seed, opts.controllerLag, opts.watchLag = seed, 12*time.Second, 50*time.Millisecond
-		simulate(t, opts, func(f *fleet) {
-			installed(f)
-			f.do(func() { f.mostDown = 0 })
-			two := want(imageTwo)
-			two.soak, two.profile = "1s", func(p *kustomize.Profile) { p.Hooks.Gate = nil }
-			c := f.prepare(two, "update")
-			c.on = func(e rollout.Event) {
+		runSimulation(t, opts, func(f *testSimulator) {
+			installCockroach(f)
+			f.mutateLocked(func() { f.maxDown = 0 })
+			two := cockroachTopology(imageV2)
+			two.soak, two.editProfile = "1s", func(p *kustomize.Profile) { p.Hooks.Gate = nil }
+			c := f.prepareApply(two, "update")
+			c.onEvent = func(e rollout.Event) {
 				if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2/soak" {
-					s := f.clusters["north"].sets["bank"]
-					s.lastWriter = somebody
-					s.write(func(n *spec) { n.partition = 0 })
+					s := f.clusters["north"].statefulSets["bank"]
+					s.lastWriter = externalWriter
+					s.updateSpec(func(n *statefulSetSpec) { n.partition = 0 })
 				}
 			}
-			if err := c.execute(); err != nil {
-				t.Fatal(account(err))
+			if err := c.executePlan(); err != nil {
+				t.Fatal(describeRunError(err))
 			}
-			f.settled(two)
-			if f.mostDown > 1 {
-				t.Errorf("%d replicas were down at once", f.mostDown)
+			f.assertConverged(two)
+			if f.maxDown > 1 {
+				t.Errorf("%d replicas were down at once", f.maxDown)
 			}
 		})
 	}
 }
 
 // Even if maxUnavailable allows it, no member is taken down when that would lose quorum.
-func TestPromiseBeforeBudget(t *testing.T) {
+func TestQuorumTakesPrecedenceOverMaxUnavailable(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		one, two := withoutLooks(wantEtcd(etcdOne)), withoutLooks(wantEtcd(etcdTwo))
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		one, two := withoutHealthChecks(etcdTopology(etcdImageV1)), withoutHealthChecks(etcdTopology(etcdImageV2))
 		two.edit = func(topology *regions.Topology) { topology.Spec.Rollout.MaxUnavailable = 2 }
 		f.mustApply(one, "install")
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "east/partition/bank-0" {
-				f.byHand("north", 0)
+				f.deletePodManually("north", 0)
 			}
-			if !f.etcd().majority() {
+			if !f.asEtcd().isMajorityUp() {
 				t.Errorf("quorum is lost at %s %s", e.Type, e.Step)
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // A watch that is served by the wrong cluster delays a run only until its next direct read.
-func TestAWatchThatIsMistaken(t *testing.T) {
+func TestMisroutedWatchOnlyDelaysRun(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		usual, mistaken := want(imageTwo), want(imageThree)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		usual, misrouted := cockroachTopology(imageV2), cockroachTopology(imageV3)
 		began := time.Now()
 		f.mustApply(usual, "usual")
 		took := time.Since(began)
-		c := f.prepare(mistaken, "mistaken")
-		c.mistaken = "east"
+		c := f.prepareApply(misrouted, "mistaken")
+		c.misroutedWatch = "east"
 		began = time.Now()
-		if err := c.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := c.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
 		// Allow one minute until the direct read for each of three replicas, and one for the other steps.
 		if late := time.Since(began) - took; late > 4*time.Minute {
 			t.Errorf("the run took %s longer than usual", late)
 		}
-		f.settled(mistaken)
+		f.assertConverged(misrouted)
 	})
 }

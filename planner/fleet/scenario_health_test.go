@@ -11,17 +11,17 @@ import (
 
 // The health events of an update show each replica going down and returning with the new template, one at a time. The fault tolerance
 // changes accordingly, and there is at most one event per second.
-func TestHealthIsTold(t *testing.T) {
+func TestHealthEventsTrackUpdate(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		c := f.prepare(want(imageTwo), "update")
-		if err := c.execute(); err != nil {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		c := f.prepareApply(cockroachTopology(imageV2), "update")
+		if err := c.executePlan(); err != nil {
 			t.Fatal(err)
 		}
 		down, last := map[regions.ReplicaID]bool{}, rollout.Event{}
-		pictures := slices.DeleteFunc(slices.Clone(c.events), func(e rollout.Event) bool { return e.Type != rollout.EventHealth })
-		for i, e := range pictures {
+		healthEvents := slices.DeleteFunc(slices.Clone(c.events), func(e rollout.Event) bool { return e.Type != rollout.EventHealth })
+		for i, e := range healthEvents {
 			out := 0
 			for _, r := range e.Health.Replicas {
 				if r.State != rollout.ReplicaServing {
@@ -31,10 +31,10 @@ func TestHealthIsTold(t *testing.T) {
 			if out > 1 {
 				t.Errorf("%d replicas are shown down at once", out)
 			}
-			if out > 0 && e.Health.Exposure.Slack >= pictures[0].Health.Exposure.Slack {
+			if out > 0 && e.Health.Exposure.Slack >= healthEvents[0].Health.Exposure.Slack {
 				t.Errorf("with %d down, the quorum margin is still %d", out, e.Health.Exposure.Slack)
 			}
-			if i > 0 && i < len(pictures)-1 && e.Time.Sub(last.Time) < time.Second {
+			if i > 0 && i < len(healthEvents)-1 && e.Time.Sub(last.Time) < time.Second {
 				t.Errorf("two health snapshots within %s", e.Time.Sub(last.Time))
 			}
 			last = e

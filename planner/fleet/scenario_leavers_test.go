@@ -11,247 +11,267 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withSouth adds the region r-south with the given number of replicas.
-func withSouth(w wanted, replicas int) wanted {
-	return w.and(func(t *regions.Topology) {
-		addSouth(t)
+// withFourthRegion adds the region r-south with the given number of replicas.
+func withFourthRegion(w testTopology, replicas int) testTopology {
+	return w.withEdit(func(t *regions.Topology) {
+		addFourthRegion(t)
 		south := &t.Spec.Regions[3].Clusters[0]
 		south.Replicas, south.Zones = replicas, []string{"south-a", "south-b"}
 	})
 }
 
-// hasLeft checks that the members match the topology, and that neither the lock quorum nor any state ConfigMap lists the cluster.
-func (f *fleet) hasLeft(w wanted, cluster string) {
+// assertClusterRemoved checks that the members match the topology, and that neither the lock quorum nor any state ConfigMap lists the
+// cluster.
+func (f *testSimulator) assertClusterRemoved(w testTopology, cluster string) {
 	f.t.Helper()
-	f.regrouped(w, -1)
-	f.undisturbed()
+	f.assertMembersConverged(w, -1)
+	f.assertNoRestartsExcept()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if e := f.electorate(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
+	if e := f.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
 		f.t.Errorf("%s still has a vote: %+v", cluster, e)
 	}
-	for _, name := range f.names() {
-		r := f.clusters[name].record
+	for _, name := range f.clusterNames() {
+		r := f.clusters[name].stateConfigMap
 		if _, evacuated := r.Evacuations[cluster]; evacuated || r.Clusters[cluster] != "" {
-			f.t.Errorf("%s still records %s: %+v\n%s", name, cluster, r, f.tail())
+			f.t.Errorf("%s still records %s: %+v\n%s", name, cluster, r, f.logTail())
 		}
 	}
 }
 
-// bare checks that only the namespace and the given number of retained PVCs remain in a cluster.
-func (f *fleet) bare(cluster string, kept int) {
+// assertClusterCleanedUp checks that only the namespace and the given number of retained PVCs remain in a cluster.
+func (f *testSimulator) assertClusterCleanedUp(cluster string, retained int) {
 	f.t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := f.clusters[cluster]
-	state := c.state()
-	if !state.Empty() || c.record.Exists || c.lease != (lease{}) || c.term.Epoch > 0 || c.list != (regions.MemberList{}) ||
-		c.certificates != nil || len(c.nameServer.tokens) > 0 || len(state.Kept) != kept {
-		f.t.Errorf("%s still has %+v\n%s", cluster, state, f.tail())
+	state := c.observedState()
+	if !state.IsEmpty() || c.stateConfigMap.Exists || c.lease != (fakeLease{}) || c.term.Epoch > 0 ||
+		c.memberList != (regions.MemberList{}) ||
+		c.certificates != nil || len(c.dnsServer.tokens) > 0 || len(state.Kept) != retained {
+		f.t.Errorf("%s still has %+v\n%s", cluster, state, f.logTail())
 	}
 	for ref := range c.objects {
-		if !ref.Is("Namespace") {
+		if !ref.IsBuiltinKind("Namespace") {
 			f.t.Errorf("%s still has %s", cluster, ref)
 		}
 	}
-	f.withdrawn(cluster)
+	f.assertNoDNSRecords(cluster)
 }
 
-// givesUp prepares an apply with --exclude-region.
-func (f *fleet) givesUp(w wanted, region, id string) *command {
+// prepareApplyExcludingRegion prepares an apply with --exclude-region.
+func (f *testSimulator) prepareApplyExcludingRegion(w testTopology, region, id string) *preparedRun {
 	f.t.Helper()
-	in := f.input(w, id)
+	in := f.observeInput(w, id)
 	if slices.ContainsFunc(in.Topology.Spec.Regions, func(r regions.Region) bool { return r.Name == region }) {
 		in.Without = []string{region} // the CLI drops the flag once the region is no longer recorded
 	}
-	return f.command(in, planner.Build(in), id)
+	return f.preparePlan(in, planner.Build(in), id)
 }
 
-// southLeaves is an apply that removes the fourth region.
-func southLeaves(name string, w wanted, replicas int) kind {
-	return kind{name: name, wanted: w, prepared: func(f *fleet) { f.mustApply(withSouth(w, replicas), "install") }, end: func(f *fleet) {
-		f.hasLeft(w, "south")
-		f.bare("south", replicas)
-	}}
+// regionRemovalCase is an apply that removes the fourth region.
+func regionRemovalCase(name string, w testTopology, replicas int) commandCase {
+	return commandCase{name: name, target: w, setup: func(f *testSimulator) { f.mustApply(withFourthRegion(w, replicas), "install") },
+		verify: func(f *testSimulator) {
+			f.assertClusterRemoved(w, "south")
+			f.assertClusterCleanedUp("south", replicas)
+		}}
 }
 
-// southIsLost removes a region that is permanently lost.
-func southIsLost(name string, w wanted, replicas int) kind {
-	k := southLeaves(name, w, replicas).then(func(f *fleet) { f.lose("south", true); time.Sleep(10 * time.Minute) })
-	k.command = func(f *fleet, id string) *command { return f.givesUp(w, "r-south", id) }
-	k.end = func(f *fleet) { f.hasLeft(w, "south") }
+// lostRegionRemovalCase removes a region that is permanently lost.
+func lostRegionRemovalCase(name string, w testTopology, replicas int) commandCase {
+	k := regionRemovalCase(name, w, replicas).withExtraSetup(func(f *testSimulator) {
+		f.setRegionLost("south",
+			true)
+		time.Sleep(10 * time.Minute)
+	})
+	k.newRun = func(f *testSimulator, id string) *preparedRun { return f.prepareApplyExcludingRegion(w, "r-south", id) }
+	k.verify = func(f *testSimulator) { f.assertClusterRemoved(w, "south") }
 	return k
 }
 
-func southIsEvacuated(name string, w wanted, replicas int) kind {
-	return southLeaves(name, w, replicas).then(func(f *fleet) {
-		f.must(f.evacuate(withSouth(w, replicas), "r-south", "away"))
+func evacuatedRegionRemovalCase(name string, w testTopology, replicas int) commandCase {
+	return regionRemovalCase(name, w, replicas).withExtraSetup(func(f *testSimulator) {
+		f.mustRun(f.prepareEvacuate(withFourthRegion(w, replicas), "r-south", "away"))
 		time.Sleep(10 * time.Minute)
-		f.do(func() { f.order = nil })
+		f.mutateLocked(func() { f.disruptionOrder = nil })
 	})
 }
 
-func southIsEmptied(name string, w wanted, replicas int) kind {
-	k := southLeaves(name, w, replicas).then(func(f *fleet) { f.rebuild("south", "uid-south"); time.Sleep(10 * time.Minute) })
-	k.end = func(f *fleet) { f.hasLeft(w, "south"); f.bare("south", 0) }
+func rebuiltRegionRemovalCase(name string, w testTopology, replicas int) commandCase {
+	k := regionRemovalCase(name, w, replicas).withExtraSetup(func(f *testSimulator) {
+		f.rebuildCluster("south",
+			"uid-south")
+		time.Sleep(10 * time.Minute)
+	})
+	k.verify = func(f *testSimulator) { f.assertClusterRemoved(w, "south"); f.assertClusterCleanedUp("south", 0) }
 	return k
 }
 
-func usualLeavers() []kind {
-	return []kind{
-		southLeaves("region-leaves", dynamic(secured(wantEtcd(etcdOne))), 2),
-		southIsLost("lost-region-leaves", fiveNodes(), 2),
+func commonRegionRemovalCases() []commandCase {
+	return []commandCase{
+		regionRemovalCase("region-leaves", withDynamicMembership(withBuiltinTLS(etcdTopology(etcdImageV1))), 2),
+		lostRegionRemovalCase("lost-region-leaves", fiveNodeCockroach(), 2),
 	}
 }
 
-func rareLeavers() []kind {
-	back := southLeaves("rollback-of-a-region", threeMembers(), 2)
-	back.prepared = func(f *fleet) {
-		f.mustApply(threeMembers(), "install")
-		f.mustApply(withSouth(threeMembers(), 2), "more")
+func rareRegionRemovalCases() []commandCase {
+	rollback := regionRemovalCase("rollback-of-a-region", threeMemberEtcd(), 2)
+	rollback.setup = func(f *testSimulator) {
+		f.mustApply(threeMemberEtcd(), "install")
+		f.mustApply(withFourthRegion(threeMemberEtcd(), 2), "more")
 	}
-	back.command = func(f *fleet, id string) *command { return f.rollback(withSouth(threeMembers(), 2), "", id) }
-	fewer := southLeaves("region-and-replicas-leave", threeMembers(), 2)
-	fewer.prepared = func(f *fleet) { f.mustApply(withSouth(fiveMembers(), 2), "install") }
-	return []kind{
-		back, fewer,
-		southLeaves("nodes-leave", wantInside(imageOne), 2),
-		southLeaves("zones-leave", zoned(fiveNodes(), fiveNodes().replicas), 2),
-		southLeaves("cluster-without-replicas-leaves", withoutLooks(fiveNodes()), 0),
-		southIsLost("lost-members-leave", threeMembers(), 2),
-		southIsEvacuated("evacuated-members-leave", threeMembers(), 2),
-		southIsEvacuated("evacuated-nodes-leave", fiveNodes(), 2),
-		southIsEmptied("emptied-members-leave", threeMembers(), 2),
-		southIsEmptied("emptied-nodes-leave", fiveNodes(), 2),
+	rollback.newRun = func(f *testSimulator, id string) *preparedRun {
+		return f.prepareRollback(withFourthRegion(threeMemberEtcd(), 2), "", id)
+	}
+	fewer := regionRemovalCase("region-and-replicas-leave", threeMemberEtcd(), 2)
+	fewer.setup = func(f *testSimulator) { f.mustApply(withFourthRegion(fiveMemberEtcd(), 2), "install") }
+	return []commandCase{
+		rollback, fewer,
+		regionRemovalCase("nodes-leave", cockroachWithInClusterDNS(imageV1), 2),
+		regionRemovalCase("zones-leave", withStatefulSetPerZone(fiveNodeCockroach(), fiveNodeCockroach().replicas), 2),
+		regionRemovalCase("cluster-without-replicas-leaves", withoutHealthChecks(fiveNodeCockroach()), 0),
+		lostRegionRemovalCase("lost-members-leave", threeMemberEtcd(), 2),
+		evacuatedRegionRemovalCase("evacuated-members-leave", threeMemberEtcd(), 2),
+		evacuatedRegionRemovalCase("evacuated-nodes-leave", fiveNodeCockroach(), 2),
+		rebuiltRegionRemovalCase("emptied-members-leave", threeMemberEtcd(), 2),
+		rebuiltRegionRemovalCase("emptied-nodes-leave", fiveNodeCockroach(), 2),
 	}
 }
 
 // Whatever state a region is in, its removal restarts no replica.
-func TestRegionsLeave(t *testing.T) {
+func TestRemoveRegion(t *testing.T) {
 	t.Parallel()
-	for _, k := range slices.Concat(usualLeavers(), rareLeavers()) {
+	for _, k := range slices.Concat(commonRegionRemovalCases(), rareRegionRemovalCases()) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
-			simulate(t, defaults(), func(f *fleet) {
-				k.prepared(f)
-				f.must(k.begins(f, "leave"))
-				k.ends(f)
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				k.setup(f)
+				f.mustRun(k.prepareRun(f, "leave"))
+				k.assertFinalState(f)
 			})
 		})
 	}
 }
 
 // After a crash before or after any write, a re-run finishes the removal.
-func TestCrashWhileARegionLeaves(t *testing.T) {
+func TestCrashDuringRegionRemoval(t *testing.T) {
 	t.Parallel()
-	kinds := usualLeavers()
-	if thorough() {
-		kinds = append(kinds, rareLeavers()...)
+	kinds := commonRegionRemovalCases()
+	if isExhaustiveMode() {
+		kinds = append(kinds, rareRegionRemovalCases()...)
 	}
-	eachCrash(t, kinds, 61, []fault{crashBefore, crashAfter}, func(f *fleet, k kind) *command { return k.begins(f, "killed") },
-		func(f *fleet, k kind) { f.must(k.begins(f, "again")) })
+	runCrashTests(t, kinds, 61, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, func(f *testSimulator,
+		k commandCase) *preparedRun {
+		return k.prepareRun(f, "killed")
+	},
+		func(f *testSimulator, k commandCase) { f.mustRun(k.prepareRun(f, "again")) })
 }
 
 // Neither adding nor removing the region restarts a replica.
-func TestRegionComesBackAsANewOne(t *testing.T) {
+func TestReaddedRegionGetsNewVolumes(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		three := dynamic(secured(wantEtcd(etcdOne)))
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		three := withDynamicMembership(withBuiltinTLS(etcdTopology(etcdImageV1)))
 		f.mustApply(three, "install")
 		for i, run := range []string{"first", "second"} {
-			more := f.prepare(withSouth(three, 2), run+"-more")
+			more := f.prepareApply(withFourthRegion(three, 2), run+"-more")
 			assert.Equal(t, more.plan.Summary.Added, 2)
 			assert.Assert(t, !slices.ContainsFunc(more.plan.Steps, func(s planner.Step) bool { return s.Payload.Missing }))
-			f.must(more)
-			f.must(f.prepare(three, run+"-fewer"))
-			f.hasLeft(three, "south")
-			f.bare("south", 2*(i+1))
+			f.mustRun(more)
+			f.mustRun(f.prepareApply(three, run+"-fewer"))
+			f.assertClusterRemoved(three, "south")
+			f.assertClusterCleanedUp("south", 2*(i+1))
 		}
 	})
 }
 
 // A plan removes the region first, and then applies the other changes to the remaining regions.
-func TestRegionLeavesBeforeAnUpdate(t *testing.T) {
+func TestRegionRemovalPrecedesUpdate(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(withSouth(wantInside(imageOne), 2), "install")
-		f.must(f.prepare(wantInside(imageTwo), "both"))
-		assert.DeepEqual(t, f.tookDown(), updateOrder(wantInside(imageTwo)))
-		f.regrouped(wantInside(imageTwo), 0)
-		f.bare("south", 2)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(withFourthRegion(cockroachWithInClusterDNS(imageV1), 2), "install")
+		f.mustRun(f.prepareApply(cockroachWithInClusterDNS(imageV2), "both"))
+		assert.DeepEqual(t, f.disruptedReplicas(), expectedUpdateOrder(cockroachWithInClusterDNS(imageV2)))
+		f.assertMembersConverged(cockroachWithInClusterDNS(imageV2), 0)
+		f.assertClusterCleanedUp("south", 2)
 	})
 }
 
 // A removal can be cancelled until the cluster's members have been removed.
-func TestLeavingRegionIsPutBack(t *testing.T) {
+func TestCancelRegionRemoval(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		all := withSouth(fiveNodes(), 2)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		all := withFourthRegion(fiveNodeCockroach(), 2)
 		f.mustApply(all, "install")
-		f.killedWhen(f.prepare(fiveNodes(), "fewer"), f.anyMember(isLeaving))
-		f.isRefused(f.restart(fiveNodes(), "", "restart"), "dropped-cluster")
-		f.isRefused(f.evacuate(fiveNodes(), "r-east", "evacuate"), "dropped-cluster")
-		f.must(f.prepare(all, "back"))
-		f.regrouped(all, 0)
-		assert.DeepEqual(t, f.electorate().Voters, []string{"east", "north", "south", "west"})
+		f.runAndCrashWhen(f.prepareApply(fiveNodeCockroach(), "fewer"), f.anyMemberMatches(isBeingRemoved))
+		f.assertRefused(f.prepareRestart(fiveNodeCockroach(), "", "restart"), "dropped-cluster")
+		f.assertRefused(f.prepareEvacuate(fiveNodeCockroach(), "r-east", "evacuate"), "dropped-cluster")
+		f.mustRun(f.prepareApply(all, "back"))
+		f.assertMembersConverged(all, 0)
+		assert.DeepEqual(t, f.actualLockQuorum().Voters, []string{"east", "north", "south", "west"})
 	})
 }
 
 // PVCs that keep their names stay recorded in the cluster, so that it cannot be added again with them.
-func TestRegionLeavesItsClaims(t *testing.T) {
+func TestRegionRemovalKeepingPVCNames(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		all := withSouth(threeMembers(), 2)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		all := withFourthRegion(threeMemberEtcd(), 2)
 		f.mustApply(all, "install")
-		f.do(func() { f.clusters["south"].volumesDenied = true })
-		f.isRefused(f.prepare(threeMembers(), "denied"), "volumes-denied")
-		f.must(f.leavingClaims(threeMembers(), "leave"))
-		f.hasLeft(threeMembers(), "south")
-		f.isRefused(f.prepare(all, "back"), "claim-left")
+		f.mutateLocked(func() { f.clusters["south"].pvAccessDenied = true })
+		f.assertRefused(f.prepareApply(threeMemberEtcd(), "denied"), "volumes-denied")
+		f.mustRun(f.prepareApplyKeepingPVCNames(threeMemberEtcd(), "leave"))
+		f.assertClusterRemoved(threeMemberEtcd(), "south")
+		f.assertRefused(f.prepareApply(all, "back"), "claim-left")
 	})
 }
 
 // An unreachable cluster is not removed until the user excludes it. Neither is a cluster whose UID differs from the recorded one.
-func TestUnseenRegionDoesNotLeave(t *testing.T) {
+func TestUnreachableRegionRemovalIsRefused(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(withSouth(threeMembers(), 2), "install")
-		f.do(func() { f.silence("south", true) })
-		silent := f.prepare(threeMembers(), "silent")
-		f.isRefused(silent, "silent-cluster")
-		assert.Assert(t, !silent.plan.Promise.Now.Survives[regions.FailureRegion], "the region's members should count as down")
-		f.do(func() { f.silence("south", false); f.silence("east", true) })
-		f.isRefused(f.prepare(threeMembers(), "another"), "silent-cluster")
-		f.do(func() { f.silence("east", false); f.clusters["south"].uid = "other"; f.clusters["south"].touch() })
-		f.isRefused(f.prepare(threeMembers(), "other"), "silent-cluster")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(withFourthRegion(threeMemberEtcd(), 2), "install")
+		f.mutateLocked(func() { f.setUnreachable("south", true) })
+		unreachable := f.prepareApply(threeMemberEtcd(), "silent")
+		f.assertRefused(unreachable, "silent-cluster")
+		assert.Assert(t, !unreachable.plan.Promise.Now.Survives[regions.FailureRegion], "the region's members should count as down")
+		f.mutateLocked(func() { f.setUnreachable("south", false); f.setUnreachable("east", true) })
+		f.assertRefused(f.prepareApply(threeMemberEtcd(), "another"), "silent-cluster")
+		f.mutateLocked(func() {
+			f.setUnreachable("east", false)
+			f.clusters["south"].uid = "other"
+			f.clusters["south"].recordChange()
+		})
+		f.assertRefused(f.prepareApply(threeMemberEtcd(), "other"), "silent-cluster")
 	})
 }
 
 // A saved plan removes only the clusters that it lists, even after a crash.
-func TestSavedPlanTakesARegionOut(t *testing.T) {
+func TestSavedPlanRemovesRegion(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		three := threeMembers()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		three := threeMemberEtcd()
 		f.mustApply(three, "install")
-		in := f.input(three, "early")
+		in := f.observeInput(three, "early")
 		early := planner.Save(planner.Build(in), in)
-		f.mustApply(withSouth(three, 2), "more")
-		in = f.input(three, "review")
-		_, moved := planner.Continue(early, in)
-		assert.Assert(t, slices.ContainsFunc(moved, func(m planner.Moved) bool { return m.Code == "cluster" && m.Cluster == "south" }))
+		f.mustApply(withFourthRegion(three, 2), "more")
+		in = f.observeInput(three, "review")
+		_, drift := planner.ReplanSaved(early, in)
+		assert.Assert(t, slices.ContainsFunc(drift, func(m planner.Drift) bool { return m.Code == "cluster" && m.Cluster == "south" }))
 		saved := planner.Save(planner.Build(in), in)
-		goesOn := func(id string) *command {
-			in := f.input(three, id)
-			assert.Assert(t, len(saved.MovedOffline(planner.Staying(in))) == 0)
-			plan, moved := planner.Continue(saved, in)
-			assert.Assert(t, len(moved) == 0, "%v", moved)
-			return f.command(in, plan, id)
+		resume := func(id string) *preparedRun {
+			in := f.observeInput(three, id)
+			assert.Assert(t, len(saved.OfflineDrift(planner.WithoutRemovedClusters(in))) == 0)
+			plan, drift := planner.ReplanSaved(saved, in)
+			assert.Assert(t, len(drift) == 0, "%v", drift)
+			return f.preparePlan(in, plan, id)
 		}
 		south := f.clusters["south"]
-		f.killedWhen(goesOn("first"), func() bool { return len(south.sets) == 0 })
-		f.killedWhen(goesOn("second"), func() bool { return !south.record.Exists })
-		f.must(goesOn("third"))
-		f.hasLeft(three, "south")
-		f.bare("south", 2)
+		f.runAndCrashWhen(resume("first"), func() bool { return len(south.statefulSets) == 0 })
+		f.runAndCrashWhen(resume("second"), func() bool { return !south.stateConfigMap.Exists })
+		f.mustRun(resume("third"))
+		f.assertClusterRemoved(three, "south")
+		f.assertClusterCleanedUp("south", 2)
 	})
 }

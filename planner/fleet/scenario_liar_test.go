@@ -10,26 +10,26 @@ import (
 
 // Anyone with write access to one namespace can forge the epoch and the voters in its Lease, StatefulSets and state ConfigMap. That
 // blocks neither this run nor later ones.
-func TestOneClusterLiesAboutTheLock(t *testing.T) {
+func TestForgedLockTermInOneCluster(t *testing.T) {
 	t.Parallel()
-	for name, lie := range map[string]regions.Term{
+	for name, forged := range map[string]regions.Term{
 		"maximum epoch":  {Epoch: math.MaxInt},
 		"high epoch":     {Epoch: math.MaxInt / 4},
-		"the only voter": {Epoch: 99, Electorate: regions.Electorate{Epoch: 99, Version: 1, Voters: []string{"west"}}},
-		"unknown voters": {Epoch: 99, Electorate: regions.Electorate{Epoch: 99, Version: 1, Voters: []string{"ghost", "phantom"}}},
+		"the only voter": {Epoch: 99, Electorate: regions.LockQuorum{Epoch: 99, Version: 1, Voters: []string{"west"}}},
+		"unknown voters": {Epoch: 99, Electorate: regions.LockQuorum{Epoch: 99, Version: 1, Voters: []string{"ghost", "phantom"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			simulate(t, defaults(), func(f *fleet) {
-				installed(f)
-				liar := f.clusters["west"]
-				for _, want := range []wanted{want(imageTwo), want(imageThree)} {
-					liar.term, liar.record.Epoch = lie, lie.Epoch
-					for _, set := range liar.sets {
-						set.epoch = lie.Epoch
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				installCockroach(f)
+				untrusted := f.clusters["west"]
+				for _, want := range []testTopology{cockroachTopology(imageV2), cockroachTopology(imageV3)} {
+					untrusted.term, untrusted.stateConfigMap.Epoch = forged, forged.Epoch
+					for _, set := range untrusted.statefulSets {
+						set.epoch = forged.Epoch
 					}
 					f.mustApply(want, "lied to")
-					f.settled(want)
+					f.assertConverged(want)
 				}
 			})
 		})
@@ -37,19 +37,19 @@ func TestOneClusterLiesAboutTheLock(t *testing.T) {
 }
 
 // Holding the Lease of any one cluster indefinitely does not block a run. Holding a majority of the Leases does.
-func TestOneClusterIsNeverUnlocked(t *testing.T) {
+func TestLockNeedsOnlyMajorityOfClusters(t *testing.T) {
 	t.Parallel()
-	for _, squatted := range [][]string{{"east"}, {"north"}, {"west"}, {"east", "west"}} {
-		simulate(t, defaults(), func(f *fleet) {
-			installed(f)
-			two := want(imageTwo)
-			c := f.prepare(two, "update")
+	for _, heldClusters := range [][]string{{"east"}, {"north"}, {"west"}, {"east", "west"}} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			installCockroach(f)
+			two := cockroachTopology(imageV2)
+			c := f.prepareApply(two, "update")
 			ended := make(chan struct{})
 			go func() {
 				for {
-					f.do(func() {
-						for _, cluster := range squatted {
-							f.clusters[cluster].lease = lease{holder: "squatter", renewed: f.now(), ttl: leaseTTL}
+					f.mutateLocked(func() {
+						for _, cluster := range heldClusters {
+							f.clusters[cluster].lease = fakeLease{holder: "squatter", renewed: f.now(), ttl: defaultLeaseTTL}
 						}
 					})
 					select {
@@ -59,10 +59,10 @@ func TestOneClusterIsNeverUnlocked(t *testing.T) {
 					}
 				}
 			}()
-			err := c.execute()
+			err := c.executePlan()
 			close(ended)
-			if (err == nil) != (len(squatted) == 1) {
-				t.Errorf("the Leases of %v are held by others: the run ended with %v", squatted, err)
+			if (err == nil) != (len(heldClusters) == 1) {
+				t.Errorf("the Leases of %v are held by others: the run ended with %v", heldClusters, err)
 			}
 		})
 	}

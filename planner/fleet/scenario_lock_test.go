@@ -11,19 +11,19 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-func TestStopAfterTheCurrentStep(t *testing.T) {
+func TestStopAfterCurrentStep(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "west/partition/bank-2" {
 				close(c.stop)
 			}
 		}
-		err := c.execute()
-		stopped(t, err)
+		err := c.executePlan()
+		assertRunFailedWith(t, err)
 		if !errors.Is(err, rollout.ErrStopped) {
 			t.Errorf("the error is %v", err)
 		}
@@ -34,29 +34,29 @@ func TestStopAfterTheCurrentStep(t *testing.T) {
 		if last.Type != rollout.EventStepDone || last.Step != "west/partition/bank-2" {
 			t.Errorf("the last step did not finish: %+v", last)
 		}
-		if got := f.tookDown(); len(got) != 1 {
+		if got := f.disruptedReplicas(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
 		}
 		f.mustApply(two, "again")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-func TestAbort(t *testing.T) {
+func TestAbortUnlocksImmediately(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
 		var aborted time.Time
-		c.on = func(e rollout.Event) {
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "west/partition/bank-1" {
 				aborted = time.Now()
 				c.cancel()
 			}
 		}
-		err := c.execute()
-		stopped(t, err)
+		err := c.executePlan()
+		assertRunFailedWith(t, err)
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("the error is %v", err)
 		}
@@ -69,151 +69,151 @@ func TestAbort(t *testing.T) {
 			}
 		}
 		f.mustApply(two, "again")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-func TestSecondRunIsKeptOut(t *testing.T) {
+func TestSecondRunIsLockedOut(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		first, second := f.prepare(two, "first"), f.prepare(want(imageThree), "second")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		first, second := f.prepareApply(two, "first"), f.prepareApply(cockroachTopology(imageV3), "second")
 		done := make(chan error, 1)
-		go func() { done <- first.execute() }()
+		go func() { done <- first.executePlan() }()
 		time.Sleep(time.Minute)
 		began := time.Now()
-		err := second.execute()
-		var taken takenLease
+		err := second.executePlan()
+		var taken leaseHeldError
 		if !errors.As(err, &taken) || taken.holder != "first" {
 			t.Errorf("the second run ended with %v", err)
 		}
-		if took := time.Since(began); took > leaseTTL {
+		if took := time.Since(began); took > defaultLeaseTTL {
 			t.Errorf("reporting the error took %s", took)
 		}
 		if err := <-done; err != nil {
-			t.Errorf("the first run ended with %v", account(err))
+			t.Errorf("the first run ended with %v", describeRunError(err))
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-func TestDeadHolderIsWaitedOut(t *testing.T) {
+func TestRunWaitsForCrashedHolderLockToExpire(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		first := f.prepare(two, "first")
-		first.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		first := f.prepareApply(two, "first")
+		first.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "west/partition/bank-1" {
-				_ = first.crash()
+				_ = first.crashProcess()
 			}
 		}
-		if err := first.execute(); err == nil {
+		if err := first.executePlan(); err == nil {
 			t.Fatal("the run should have been killed")
 		}
-		second := f.prepare(two, "second")
+		second := f.prepareApply(two, "second")
 		began, locked := time.Now(), time.Duration(0)
-		second.on = func(e rollout.Event) {
+		second.onEvent = func(e rollout.Event) {
 			if locked == 0 && e.Step != "" {
 				locked = time.Since(began)
 			}
 		}
-		if err := second.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := second.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		told := slices.ContainsFunc(second.events, func(e rollout.Event) bool {
+		reported := slices.ContainsFunc(second.events, func(e rollout.Event) bool {
 			return e.Type == rollout.EventNote && strings.Contains(e.Message, "first")
 		})
-		if !told {
+		if !reported {
 			t.Errorf("the wait reason was not reported")
 		}
-		if locked < leaseTTL || locked > 2*leaseTTL+10*time.Second {
+		if locked < defaultLeaseTTL || locked > 2*defaultLeaseTTL+10*time.Second {
 			t.Errorf("the run started %s after the other run was killed", locked)
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // Once another holder has a majority of the Leases, the run stops before it takes another replica down.
-func TestLeasesTakenStopTheRun(t *testing.T) {
+func TestLosingLeaseMajorityStopsRun(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		c.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2" {
-				f.clusters["north"].lease = lease{"thief", time.Now(), leaseTTL}
-				f.clusters["east"].lease = lease{"thief", time.Now(), leaseTTL}
+				f.clusters["north"].lease = fakeLease{"thief", time.Now(), defaultLeaseTTL}
+				f.clusters["east"].lease = fakeLease{"thief", time.Now(), defaultLeaseTTL}
 			}
 		}
-		err := c.execute()
-		stopped(t, err, "thief")
-		if got := f.tookDown(); len(got) != 1 {
+		err := c.executePlan()
+		assertRunFailedWith(t, err, "thief")
+		if got := f.disruptedReplicas(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
 		}
-		f.do(func() { f.clusters["north"].lease, f.clusters["east"].lease = lease{}, lease{} })
+		f.mutateLocked(func() { f.clusters["north"].lease, f.clusters["east"].lease = fakeLease{}, fakeLease{} })
 		f.mustApply(two, "again")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // If one Lease is taken over or deleted, the run reacquires it, and continues with the majority in the meantime.
-func TestOneLeaseIsTakenBack(t *testing.T) {
+func TestSingleLostLeaseIsReacquired(t *testing.T) {
 	t.Parallel()
-	for _, by := range []lease{{}, {holder: "thief", ttl: leaseTTL}} {
-		simulate(t, defaults(), func(f *fleet) {
-			installed(f)
-			two := want(imageTwo)
-			c := f.prepare(two, "update")
-			c.on = func(e rollout.Event) {
+	for _, replacement := range []fakeLease{{}, {holder: "thief", ttl: defaultLeaseTTL}} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			installCockroach(f)
+			two := cockroachTopology(imageV2)
+			c := f.prepareApply(two, "update")
+			c.onEvent = func(e rollout.Event) {
 				if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2" {
-					f.clusters["north"].lease = by
+					f.clusters["north"].lease = replacement
 				}
 				if e.Type == rollout.EventStepDone && e.Step == "north/partition/bank-2" && f.clusters["north"].lease.holder != "update" {
-					t.Errorf("the Lease previously held by %q is %+v", by.holder, f.clusters["north"].lease)
+					t.Errorf("the Lease previously held by %q is %+v", replacement.holder, f.clusters["north"].lease)
 				}
 			}
-			if err := c.execute(); err != nil {
-				t.Fatal(account(err))
+			if err := c.executePlan(); err != nil {
+				t.Fatal(describeRunError(err))
 			}
-			f.settled(two)
+			f.assertConverged(two)
 		})
 	}
 }
 
 // If the Leases cannot be renewed, the run stops before they expire, whether the renewal fails or hangs.
-func TestLeaseNotRenewedPausesTheRun(t *testing.T) {
+func TestFailedLeaseRenewalStopsRun(t *testing.T) {
 	t.Parallel()
 	for _, hang := range []bool{false, true} {
-		simulate(t, defaults(), func(f *fleet) {
-			installed(f)
-			two := want(imageTwo)
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			installCockroach(f)
+			two := cockroachTopology(imageV2)
 			two.soak = "1s"
-			c := f.prepare(two, "update")
+			c := f.prepareApply(two, "update")
 			failing := false
-			c.fault = func(op string, _ int) fault {
+			c.fault = func(op string, _ int) writeFault {
 				if op == "renew" && failing && !hang {
-					return lostBefore
+					return faultRequestLost
 				}
-				return fine
+				return noFault
 			}
-			ports := c.ports()
-			ports.Leases = &stuckLeases{Leases: ports.Leases, stuck: func() bool {
+			ports := c.enginePorts()
+			ports.Leases = &hangingLeases{Leases: ports.Leases, shouldHang: func() bool {
 				f.mu.Lock()
 				defer f.mu.Unlock()
 				return hang && failing
 			}}
-			c.on = func(e rollout.Event) {
+			c.onEvent = func(e rollout.Event) {
 				if e.Type == rollout.EventStepDone && e.Step == "west/partition/bank-2" {
 					failing = true
 				}
 			}
 			err := rollout.Run(c.ctx, ports, c.work, c.plan)
 			c.cancel()
-			stopped(t, err, "Lease")
-			if got := f.tookDown(); len(got) != 1 {
+			assertRunFailedWith(t, err, "Lease")
+			if got := f.disruptedReplicas(); len(got) != 1 {
 				t.Errorf("taken down: %v", got)
 			}
 		})
@@ -221,35 +221,35 @@ func TestLeaseNotRenewedPausesTheRun(t *testing.T) {
 }
 
 // A renewal that hangs times out before the next one is due.
-func TestOneRenewalThatHangs(t *testing.T) {
+func TestHungLeaseRenewalTimesOut(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		c := f.prepare(two, "update")
-		ports, calls := c.ports(), 0
-		ports.Leases = &stuckLeases{Leases: ports.Leases, stuck: func() bool {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		c := f.prepareApply(two, "update")
+		ports, calls := c.enginePorts(), 0
+		ports.Leases = &hangingLeases{Leases: ports.Leases, shouldHang: func() bool {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			calls++
 			return calls == 20
 		}}
 		if err := rollout.Run(c.ctx, ports, c.work, c.plan); err != nil {
-			t.Error(account(err))
+			t.Error(describeRunError(err))
 		}
 		c.cancel()
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-// stuckLeases blocks in Renew until the context is done.
-type stuckLeases struct {
+// hangingLeases blocks in Renew until the context is done.
+type hangingLeases struct {
 	rollout.Leases
-	stuck func() bool
+	shouldHang func() bool
 }
 
-func (s *stuckLeases) Renew(ctx context.Context, cluster, holder string) error {
-	if s.stuck() {
+func (s *hangingLeases) Renew(ctx context.Context, cluster, holder string) error {
+	if s.shouldHang() {
 		<-ctx.Done()
 		return ctx.Err()
 	}
@@ -257,31 +257,31 @@ func (s *stuckLeases) Renew(ctx context.Context, cluster, holder string) error {
 }
 
 // Another run changes the clusters between planning and execution.
-func TestStalePlans(t *testing.T) {
+func TestStalePlansPreserveInvariants(t *testing.T) {
 	t.Parallel()
-	more := want(imageOne)
+	more := cockroachTopology(imageV1)
 	more.replicas = map[string]int{"east": 4, "west": 4, "north": 4}
-	stale := map[string]struct{ before, between, late wanted }{
-		"installation after an installation":  {want(imageOne), want(imageOne), want(imageOne)},
-		"bigger installation":                 {want(imageOne), want(imageOne), more},
-		"corrected installation":              {want(imageBad), want(imageTwo), want(imageThree)},
-		"update after a scale-out":            {want(imageOne), more, want(imageOne)},
-		"update after another update":         {want(imageOne), want(imageTwo), want(imageThree)},
-		"scale-out after the same scale-out":  {want(imageOne), more, more},
-		"installation after a broken install": {want(imageBad), want(imageBad), want(imageTwo)},
+	stale := map[string]struct{ before, between, late testTopology }{
+		"installation after an installation":  {cockroachTopology(imageV1), cockroachTopology(imageV1), cockroachTopology(imageV1)},
+		"bigger installation":                 {cockroachTopology(imageV1), cockroachTopology(imageV1), more},
+		"corrected installation":              {cockroachTopology(imageBroken), cockroachTopology(imageV2), cockroachTopology(imageV3)},
+		"update after a scale-out":            {cockroachTopology(imageV1), more, cockroachTopology(imageV1)},
+		"update after another update":         {cockroachTopology(imageV1), cockroachTopology(imageV2), cockroachTopology(imageV3)},
+		"scale-out after the same scale-out":  {cockroachTopology(imageV1), more, more},
+		"installation after a broken install": {cockroachTopology(imageBroken), cockroachTopology(imageBroken), cockroachTopology(imageV2)},
 	}
 	for name, s := range stale {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				if name != "installation after an installation" && name != "bigger installation" {
-					_ = f.apply(s.before, "before")
+					_ = f.runApply(s.before, "before")
 				}
-				late := f.prepare(s.late, "late")
-				if err := f.apply(s.between, "between"); err != nil {
+				late := f.prepareApply(s.late, "late")
+				if err := f.runApply(s.between, "between"); err != nil {
 					t.Log(err)
 				}
-				f.do(func() { f.topology = late.work.Topology })
-				if err := late.execute(); err != nil {
+				f.mutateLocked(func() { f.topology = late.work.Topology })
+				if err := late.executePlan(); err != nil {
 					t.Log(err)
 				}
 			})

@@ -11,136 +11,140 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cordonZone cordons or uncordons all nodes in a replica's availability zone.
-func (f *fleet) cordonZone(id regions.ReplicaID, on bool) {
+// setZoneCordoned cordons or uncordons all nodes in a replica's availability zone.
+func (f *testSimulator) setZoneCordoned(id regions.ReplicaID, on bool) {
 	f.t.Helper()
-	f.do(func() {
+	f.mutateLocked(func() {
 		c := f.clusters[id.Cluster]
 		p := c.pods[id.Pod()]
 		for i := range c.nodeCount() {
-			if c.zone(i) == c.zone(p.seat()) {
-				c.cordon(i, on)
+			if c.nodeZone(i) == c.nodeZone(p.originalNode()) {
+				c.setCordoned(i, on)
 			}
 		}
 	})
 }
 
-func homeless() regions.ReplicaID {
+func unschedulableReplica() regions.ReplicaID {
 	return regions.ReplicaID{Cluster: "east", Pool: "bank", Ordinal: 1}
 }
 
 // An update does not take down a replica that could not be rescheduled, and the plan says so. It continues once a node is available.
-func TestAnUpdateWaitsForANode(t *testing.T) {
+func TestUpdateWaitsForSchedulableNode(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		f.cordonZone(homeless(), true)
-		c := f.prepare(want(imageTwo), "update")
-		step := c.plan.Steps[slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, homeless()) })]
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		f.setZoneCordoned(unschedulableReplica(), true)
+		c := f.prepareApply(cockroachTopology(imageV2), "update")
+		step := c.plan.Steps[slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool {
+			return slices.Contains(s.Disrupts,
+				unschedulableReplica())
+		})]
 		var awaited string
-		f.do(func() {
-			awaited = strings.Join(c.plan.AwaitedNodes(step, []regions.ClusterState{f.clusters["east"].state()}), "")
+		f.mutateLocked(func() {
+			awaited = strings.Join(c.plan.NodeWaitConditions(step, []regions.ClusterState{f.clusters["east"].observedState()}), "")
 		})
 		if awaited == "" || !slices.ContainsFunc(c.plan.Notes, func(note string) bool { return strings.Contains(note, awaited) }) {
 			t.Errorf("the plan does not note the wait for %q: %q", awaited, c.plan.Notes)
 		}
 		waited := false
-		c.on = func(e rollout.Event) {
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepWait && e.Step == step.ID && strings.Contains(e.Message, awaited) && !waited {
 				waited = true
 				f.clock.Go(func() {
 					f.clock.Wait(c.ctx, nil, 2*time.Minute)
-					if slices.Contains(f.tookDown(), homeless()) {
+					if slices.Contains(f.disruptedReplicas(), unschedulableReplica()) {
 						t.Error("the replica was taken down before a node was available")
 					}
-					f.cordonZone(homeless(), false)
+					f.setZoneCordoned(unschedulableReplica(), false)
 				})
 			}
 		}
-		f.must(c)
+		f.mustRun(c)
 		if !waited {
 			t.Error("the run did not wait")
 		}
-		f.settled(want(imageTwo))
+		f.assertConverged(cockroachTopology(imageV2))
 	})
 }
 
 // The replica keeps serving.
-func TestAnUpdateGivesUpWithoutANode(t *testing.T) {
+func TestUpdateTimesOutWithoutSchedulableNode(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		f.cordonZone(homeless(), true)
-		if err := f.apply(want(imageTwo), "update"); err == nil || slices.Contains(f.tookDown(), homeless()) {
-			t.Errorf("the run ended with %v after taking down %v", err, f.tookDown())
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		f.setZoneCordoned(unschedulableReplica(), true)
+		if err := f.runApply(cockroachTopology(imageV2), "update"); err == nil || slices.Contains(f.disruptedReplicas(),
+			unschedulableReplica()) {
+			t.Errorf("the run ended with %v after taking down %v", err, f.disruptedReplicas())
 		}
-		f.do(func() {
-			if down := f.clusters["east"].down(); len(down) > 0 {
+		f.mutateLocked(func() {
+			if down := f.clusters["east"].downReplicas(); len(down) > 0 {
 				t.Errorf("replicas down: %v", down)
 			}
 		})
 	})
 }
 
-func TestAnUpdateMovesToAnotherNode(t *testing.T) {
+func TestUpdateReschedulesWithinZone(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
 		id := regions.ReplicaID{Cluster: "east", Pool: "bank"} // its zone has two nodes
-		f.do(func() { f.clusters["east"].cordon(f.clusters["east"].pods[id.Pod()].node, true) })
+		f.mutateLocked(func() { f.clusters["east"].setCordoned(f.clusters["east"].pods[id.Pod()].node, true) })
 		two := w
-		two.image = imageTwo
+		two.image = imageV2
 		f.mustApply(two, "update")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // With --expect-nodes, replicas are restarted even if no node fits them yet. A saved plan remembers the flag.
-func TestExpectedNodes(t *testing.T) {
+func TestExpectNodesFlagSkipsSchedulingCheck(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		f.cordonZone(homeless(), true)
-		in := f.input(want(imageTwo), "saved")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		f.setZoneCordoned(unschedulableReplica(), true)
+		in := f.observeInput(cockroachTopology(imageV2), "saved")
 		in.ExpectNodes = true
 		saved := planner.Save(planner.Build(in), in)
-		plan, moved := planner.Continue(saved, f.input(want(imageTwo), "update"))
-		if len(moved) > 0 {
-			t.Fatalf("moved: %v", moved)
+		plan, drift := planner.ReplanSaved(saved, f.observeInput(cockroachTopology(imageV2), "update"))
+		if len(drift) > 0 {
+			t.Fatalf("moved: %v", drift)
 		}
-		c := f.command(f.input(want(imageTwo), "update"), plan, "update")
-		c.on = func(e rollout.Event) {
+		c := f.preparePlan(f.observeInput(cockroachTopology(imageV2), "update"), plan, "update")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepWait && strings.Contains(e.Message, "Unschedulable") { // a node is added now
-				f.clock.Go(func() { f.cordonZone(homeless(), false) })
+				f.clock.Go(func() { f.setZoneCordoned(unschedulableReplica(), false) })
 			}
 		}
-		f.must(c)
-		f.settled(want(imageTwo))
+		f.mustRun(c)
+		f.assertConverged(cockroachTopology(imageV2))
 	})
 }
 
 // No drill terminates a replica that could not be rescheduled. An evacuation does, because its region may have lost its nodes.
-func TestDrillsNeedNodes(t *testing.T) {
+func TestDrillsRequireSchedulableNodes(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
-		f.cordonZone(homeless(), true)
-		in := f.input(w, "drill")
-		for fault, refused := range map[planner.Fault]bool{planner.FaultRestart: true, planner.FaultStop: true, planner.FaultNames: false} {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		f.setZoneCordoned(unschedulableReplica(), true)
+		in := f.observeInput(w, "drill")
+		for fault, refused := range map[planner.Fault]bool{planner.FaultRestart: true, planner.FaultStop: true, planner.FaultDNS: false} {
 			plan := planner.BuildDrill(in, planner.Drill{
-				What: "it", Fault: fault, Replicas: []regions.ReplicaID{homeless()}, Hold: time.Minute,
+				What: "it", Fault: fault, Replicas: []regions.ReplicaID{unschedulableReplica()}, Hold: time.Minute,
 			})
-			if got := lacksNode(plan); got != refused {
+			if got := isRefusedAsUnschedulable(plan); got != refused {
 				t.Errorf("%s: refused for lack of a node: %t, %v", fault, got, plan.Refusals)
 			}
 		}
-		if c := f.failover(w, "failover"); !lacksNode(c.plan) {
+		if c := f.prepareFailoverDrill(w, "failover"); !isRefusedAsUnschedulable(c.plan) {
 			t.Errorf("a failover is refused with %v", c.plan.Refusals)
 		}
-		f.must(f.evacuate(w, "r-east", "evacuate"))
+		f.mustRun(f.prepareEvacuate(w, "r-east", "evacuate"))
 	})
 }
 
-func lacksNode(p *planner.Plan) bool {
+func isRefusedAsUnschedulable(p *planner.Plan) bool {
 	return slices.ContainsFunc(p.Refusals, func(r planner.Refusal) bool { return r.Code == "no-node" })
 }

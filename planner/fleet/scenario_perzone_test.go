@@ -10,15 +10,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func zoned(w wanted, replicas map[string]int) wanted {
+func withStatefulSetPerZone(w testTopology, replicas map[string]int) testTopology {
 	w.perZone, w.replicas = true, replicas
 	return w
 }
 
-// zonedOrder alternates between the availability zones, starting with the replica that was added last.
-func zonedOrder(t *testing.T, w wanted) []regions.ReplicaID {
+// perZoneUpdateOrder alternates between the availability zones, starting with the replica that was added last.
+func perZoneUpdateOrder(t *testing.T, w testTopology) []regions.ReplicaID {
 	t.Helper()
-	topology := w.topology(t)
+	topology := w.buildTopology(t)
 	var out []regions.ReplicaID
 	for _, c := range topology.OrderedClusters() {
 		for k := c.Replicas - 1; k >= 0; k-- {
@@ -31,62 +31,62 @@ func zonedOrder(t *testing.T, w wanted) []regions.ReplicaID {
 // With several StatefulSets in a cluster, only one replica is down at a time, alternating between the zones.
 func TestPerZoneUpdate(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
+	forEachControllerVariant(t, func(f *testSimulator) {
 		five := map[string]int{"east": 5, "west": 3, "north": 2}
-		f.mustApply(zoned(want(imageOne), five), "install")
-		f.settled(zoned(want(imageOne), five))
-		two := zoned(want(imageTwo), five)
+		f.mustApply(withStatefulSetPerZone(cockroachTopology(imageV1), five), "install")
+		f.assertConverged(withStatefulSetPerZone(cockroachTopology(imageV1), five))
+		two := withStatefulSetPerZone(cockroachTopology(imageV2), five)
 		f.mustApply(two, "update")
-		f.settled(two)
-		if got, expected := f.tookDown(), zonedOrder(t, two); !slices.Equal(got, expected) {
+		f.assertConverged(two)
+		if got, expected := f.disruptedReplicas(), perZoneUpdateOrder(t, two); !slices.Equal(got, expected) {
 			t.Errorf("taken down %v, want %v", got, expected)
 		}
-		f.must(f.restart(two, "", "restart"))
-		if got, expected := f.tookDown(), zonedOrder(t, two); !slices.Equal(got, slices.Concat(expected, expected)) {
+		f.mustRun(f.prepareRestart(two, "", "restart"))
+		if got, expected := f.disruptedReplicas(), perZoneUpdateOrder(t, two); !slices.Equal(got, slices.Concat(expected, expected)) {
 			t.Errorf("restarted %v, want %v", got[len(expected):], expected)
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 // Replicas are added to the zones in turn, including zones that had none, and no replica restarts.
-func TestPerZoneScaleOut(t *testing.T) {
+func TestPerZoneScaleUp(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		f.mustApply(zoned(want(imageOne), map[string]int{"east": 3, "west": 3, "north": 1}), "install")
-		more := zoned(want(imageOne), map[string]int{"east": 4, "west": 3, "north": 5})
+	forEachControllerVariant(t, func(f *testSimulator) {
+		f.mustApply(withStatefulSetPerZone(cockroachTopology(imageV1), map[string]int{"east": 3, "west": 3, "north": 1}), "install")
+		more := withStatefulSetPerZone(cockroachTopology(imageV1), map[string]int{"east": 4, "west": 3, "north": 5})
 		f.mustApply(more, "grow")
-		f.settled(more)
-		if got := f.tookDown(); len(got) > 0 {
+		f.assertConverged(more)
+		if got := f.disruptedReplicas(); len(got) > 0 {
 			t.Errorf("taken down: %v", got)
 		}
 	})
 }
 
-func TestPerZoneCrash(t *testing.T) {
+func TestPerZoneUpdateResumesAfterCrash(t *testing.T) {
 	t.Parallel()
 	for _, step := range []string{"west/partition/bank-west-a-1", "west/rest/bank-west-c", "east/partition/bank-east-b-0"} {
 		t.Run(step, func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				four := map[string]int{"east": 3, "west": 4, "north": 3}
-				f.mustApply(zoned(want(imageOne), four), "install")
-				two := zoned(want(imageTwo), four)
-				c := f.prepare(two, "first")
+				f.mustApply(withStatefulSetPerZone(cockroachTopology(imageV1), four), "install")
+				two := withStatefulSetPerZone(cockroachTopology(imageV2), four)
+				c := f.prepareApply(two, "first")
 				crashed := false
-				c.on = func(e rollout.Event) {
+				c.onEvent = func(e rollout.Event) {
 					if e.Type == rollout.EventStepDone && e.Step == step {
 						crashed = true
-						_ = c.crash()
+						_ = c.crashProcess()
 					}
 				}
-				_ = c.execute()
-				time.Sleep(2 * leaseTTL)
+				_ = c.executePlan()
+				time.Sleep(2 * defaultLeaseTTL)
 				f.mustApply(two, "second")
-				f.settled(two)
+				f.assertConverged(two)
 				if !crashed {
 					t.Errorf("the plan has no step %s", step)
 				}
-				if got, expected := f.tookDown(), zonedOrder(t, two); !slices.Equal(got, expected) {
+				if got, expected := f.disruptedReplicas(), perZoneUpdateOrder(t, two); !slices.Equal(got, expected) {
 					t.Errorf("taken down %v, want %v", got, expected)
 				}
 			})
@@ -95,62 +95,63 @@ func TestPerZoneCrash(t *testing.T) {
 }
 
 // A static etcd also alternates between the zones, and transfers leadership before the leader restarts.
-func TestPerZoneStatic(t *testing.T) {
+func TestPerZoneUpdateOfStaticEtcd(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
+	forEachControllerVariant(t, func(f *testSimulator) {
 		replicas := map[string]int{"east": 2, "west": 2, "north": 1}
-		f.mustApply(zoned(wantEtcd(etcdOne), replicas), "install")
-		two := zoned(wantEtcd(etcdTwo), replicas)
+		f.mustApply(withStatefulSetPerZone(etcdTopology(etcdImageV1), replicas), "install")
+		two := withStatefulSetPerZone(etcdTopology(etcdImageV2), replicas)
 		f.mustApply(two, "update")
-		f.settled(two)
-		if got, expected := f.tookDown(), zonedOrder(t, two); !slices.Equal(got, expected) {
+		f.assertConverged(two)
+		if got, expected := f.disruptedReplicas(), perZoneUpdateOrder(t, two); !slices.Equal(got, expected) {
 			t.Errorf("taken down %v, want %v", got, expected)
 		}
 	})
 }
 
 // A release unpins every non-empty StatefulSet in its clusters, restarts no pod, and lasts until the next update.
-func TestPerZoneRelease(t *testing.T) {
+func TestPerZonePartitionRelease(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		replicas := map[string]int{"east": 2, "west": 4, "north": 3} // one zone of east has no replica
-		one, two := zoned(want(imageOne), replicas), zoned(want(imageTwo), replicas)
+		one, two := withStatefulSetPerZone(cockroachTopology(imageV1), replicas), withStatefulSetPerZone(cockroachTopology(imageV2),
+			replicas)
 		f.mustApply(one, "install")
-		for i, takeBack := range []bool{false, true, false} {
-			if err := f.release(one, fmt.Sprintf("release-%d", i), takeBack, "east", "west").execute(); err != nil {
-				t.Fatal(account(err))
+		for i, undo := range []bool{false, true, false} {
+			if err := f.prepareRelease(one, fmt.Sprintf("release-%d", i), undo, "east", "west").executePlan(); err != nil {
+				t.Fatal(describeRunError(err))
 			}
 			time.Sleep(time.Minute) // the next release requires that the controllers have observed this one
-			f.zonesReleased(!takeBack, "east", "west")
+			f.assertZonePartitionsReleased(!undo, "east", "west")
 		}
-		if plan := f.prepare(one, "same").plan; !plan.Empty() {
+		if plan := f.prepareApply(one, "same").plan; !plan.Empty() {
 			t.Errorf("the plan undoes the release: %v", plan.Steps)
 		}
-		if got := f.tookDown(); len(got) > 0 {
+		if got := f.disruptedReplicas(); len(got) > 0 {
 			t.Errorf("taken down by a release: %v", got)
 		}
 		f.mustApply(two, "update")
-		f.settled(two)
-		f.zonesReleased(false, "east", "west", "north")
-		if got, expected := f.tookDown(), zonedOrder(t, two); !slices.Equal(got, expected) {
+		f.assertConverged(two)
+		f.assertZonePartitionsReleased(false, "east", "west", "north")
+		if got, expected := f.disruptedReplicas(), perZoneUpdateOrder(t, two); !slices.Equal(got, expected) {
 			t.Errorf("taken down %v, want %v", got, expected)
 		}
 	})
 }
 
-// zonesReleased checks that every non-empty StatefulSet in these clusters is released or, if want is false, pinned.
-func (f *fleet) zonesReleased(want bool, clusters ...string) {
+// assertZonePartitionsReleased checks that every non-empty StatefulSet in these clusters is released or, if want is false, pinned.
+func (f *testSimulator) assertZonePartitionsReleased(want bool, clusters ...string) {
 	f.t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, name := range clusters {
 		c, sets := f.clusters[name], 0
-		for pool, s := range c.sets {
+		for pool, s := range c.statefulSets {
 			if s.spec.replicas == 0 {
 				continue
 			}
 			sets++
-			if recorded := slices.Contains(c.record.Database.Released, pool); recorded != want || (s.spec.partition == 0) != want {
+			if recorded := slices.Contains(c.stateConfigMap.Database.Released, pool); recorded != want || (s.spec.partition == 0) != want {
 				f.t.Errorf("%s/%s: recorded as released %t, partition %d of %d; want released %t", name, pool, recorded,
 					s.spec.partition, s.spec.replicas, want)
 			}

@@ -10,110 +10,119 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const removalNotAllowed = "removal-not-allowed"
+const codeRemovalNotAllowed = "removal-not-allowed"
 
-func (w wanted) withProtection(value string) wanted {
-	return w.and(func(t *regions.Topology) { t.Spec.ScaleInProtection = value })
+func (w testTopology) withScaleInProtectionSetTo(value string) testTopology {
+	return w.withEdit(func(t *regions.Topology) { t.Spec.ScaleInProtection = value })
 }
 
-func (w wanted) protected() wanted { return w.withProtection(regions.ScaleInProtectionEnabled) }
+func (w testTopology) withScaleInProtection() testTopology {
+	return w.withScaleInProtectionSetTo(regions.ScaleInProtectionEnabled)
+}
 
-// allowingRemoval prepares an apply with --allow-removal.
-func (f *fleet) allowingRemoval(w wanted, id string, clusters ...string) *command {
+// prepareApplyAllowingRemoval prepares an apply with --allow-removal.
+func (f *testSimulator) prepareApplyAllowingRemoval(w testTopology, id string, clusters ...string) *preparedRun {
 	f.t.Helper()
-	_, c := f.flagged(w, id, func(in *planner.Input) { in.AllowRemoval = clusters })
+	_, c := f.prepareApplyWithFlags(w, id, func(in *planner.Input) { in.AllowRemoval = clusters })
 	return c
 }
 
-// editRecord changes one cluster's state ConfigMap, as anyone with write access to its namespace can.
-func (f *fleet) editRecord(cluster string, edit func(*regions.Record)) {
-	f.do(func() { edit(&f.clusters[cluster].record); f.clusters[cluster].touch() })
+// editStateConfigMap changes one cluster's state ConfigMap, as anyone with write access to its namespace can.
+func (f *testSimulator) editStateConfigMap(cluster string, edit func(*regions.StateConfigMap)) {
+	f.mutateLocked(func() { edit(&f.clusters[cluster].stateConfigMap); f.clusters[cluster].recordChange() })
 }
 
 func TestScaleInProtection(t *testing.T) {
-	seven, five := sevenNodes(), fiveNodes() // east and north lose one replica each
-	scenarios(t, map[string]func(*fleet){
-		"every cluster must be named": func(f *fleet) {
-			f.mustApply(seven.protected(), "install")
-			f.isRefused(f.prepare(five.protected(), "unnamed"), removalNotAllowed)
-			f.isRefused(f.allowingRemoval(five.protected(), "partly", "east", "west"), removalNotAllowed)
-			_, prompted := f.flagged(five, "prompt", func(in *planner.Input) {
+	seven, five := sevenNodeCockroach(), fiveNodeCockroach() // east and north lose one replica each
+	runScenarios(t, map[string]func(*testSimulator){
+		"every cluster must be named": func(f *testSimulator) {
+			f.mustApply(seven.withScaleInProtection(), "install")
+			f.assertRefused(f.prepareApply(five.withScaleInProtection(), "unnamed"), codeRemovalNotAllowed)
+			f.assertRefused(f.prepareApplyAllowingRemoval(five.withScaleInProtection(), "partly", "east", "west"), codeRemovalNotAllowed)
+			_, prompted := f.prepareApplyWithFlags(five, "prompt", func(in *planner.Input) {
 				in.AllowRemoval, in.PromptsForRemoval = []string{"east"}, true
 			})
 			assert.Check(f.t, len(prompted.plan.Refusals) == 0 && slices.Equal(prompted.plan.Removal.Unconfirmed, []string{"north"}))
-			f.must(f.allowingRemoval(five.protected(), "named", "east", "north"))
-			f.regrouped(five.protected(), 2)
+			f.mustRun(f.prepareApplyAllowingRemoval(five.withScaleInProtection(), "named", "east", "north"))
+			f.assertMembersConverged(five.withScaleInProtection(), 2)
 		},
-		"the first file with the field is protected": func(f *fleet) {
+		"the first file with the field is protected": func(f *testSimulator) {
 			f.mustApply(seven, "install")
-			f.isRefused(f.prepare(five.protected(), "unnamed"), removalNotAllowed)
+			f.assertRefused(f.prepareApply(five.withScaleInProtection(), "unnamed"), codeRemovalNotAllowed)
 		},
-		"only an explicit disabled turns it off, from the next run on": func(f *fleet) {
+		"only an explicit disabled turns it off, from the next run on": func(f *testSimulator) {
 			f.mustApply(seven, "install")
-			f.mustApply(seven.protected(), "enable")
-			f.mustApply(seven.at(imageTwo), "without the field")
-			f.isRefused(f.prepare(five.at(imageTwo), "stale"), removalNotAllowed)
-			f.must(f.rollback(seven.at(imageTwo), "install", "rollback"))
-			f.isRefused(f.prepare(five.withProtection(regions.ScaleInProtectionDisabled), "same run"), removalNotAllowed)
-			in, disable := f.flagged(seven.withProtection(regions.ScaleInProtectionDisabled), "disable", func(*planner.Input) {})
-			assert.DeepEqual(f.t, planner.WhatChanges(in, disable.plan), []regions.Change{{Kind: regions.ChangeProtection, To: "disabled"}})
-			f.must(disable)
-			f.must(f.prepare(five, "unprotected"))
-			f.regrouped(five, 2)
+			f.mustApply(seven.withScaleInProtection(), "enable")
+			f.mustApply(seven.withImage(imageV2), "without the field")
+			f.assertRefused(f.prepareApply(five.withImage(imageV2), "stale"), codeRemovalNotAllowed)
+			f.mustRun(f.prepareRollback(seven.withImage(imageV2), "install", "rollback"))
+			f.assertRefused(f.prepareApply(five.withScaleInProtectionSetTo(regions.ScaleInProtectionDisabled), "same run"),
+				codeRemovalNotAllowed)
+			in, disable := f.prepareApplyWithFlags(seven.withScaleInProtectionSetTo(regions.ScaleInProtectionDisabled), "disable",
+				func(*planner.Input) {})
+			assert.DeepEqual(f.t, planner.IntendedChanges(in, disable.plan), []regions.Change{{Kind: regions.ChangeScaleInProtection,
+				To: "disabled"}})
+			f.mustRun(disable)
+			f.mustRun(f.prepareApply(five, "unprotected"))
+			f.assertMembersConverged(five, 2)
 		},
-		"a truncated file removes no cluster": func(f *fleet) {
-			f.mustApply(five.protected(), "install")
-			f.mustApply(withSouth(five, 2), "added without the field")
-			f.look(func() { assert.Check(f.t, f.clusters["south"].record.ScaleIn.Protected) })
-			f.isRefused(f.prepare(five, "truncated"), removalNotAllowed)
-			f.lose("south", true)
-			f.isRefused(f.givesUp(five, "r-south", "unreachable"), removalNotAllowed)
+		"a truncated file removes no cluster": func(f *testSimulator) {
+			f.mustApply(five.withScaleInProtection(), "install")
+			f.mustApply(withFourthRegion(five, 2), "added without the field")
+			f.readLocked(func() { assert.Check(f.t, f.clusters["south"].stateConfigMap.ScaleIn.Protected) })
+			f.assertRefused(f.prepareApply(five, "truncated"), codeRemovalNotAllowed)
+			f.setRegionLost("south", true)
+			f.assertRefused(f.prepareApplyExcludingRegion(five, "r-south", "unreachable"), codeRemovalNotAllowed)
 		},
-		"one cluster neither disables it nor approves": func(f *fleet) {
-			f.mustApply(seven.protected(), "install")
-			f.editRecord("east", func(r *regions.Record) {
-				r.ScaleIn = regions.ScaleInRecord{ApprovedReplicas: []regions.ReplicaID{bankIn("east", 2), bankIn("north", 1)}}
+		"one cluster neither disables it nor approves": func(f *testSimulator) {
+			f.mustApply(seven.withScaleInProtection(), "install")
+			f.editStateConfigMap("east", func(r *regions.StateConfigMap) {
+				r.ScaleIn = regions.ScaleInRecord{ApprovedReplicas: []regions.ReplicaID{replicaIn("east", 2), replicaIn("north", 1)}}
 			})
-			f.isRefused(f.prepare(five, "stale"), removalNotAllowed)
+			f.assertRefused(f.prepareApply(five, "stale"), codeRemovalNotAllowed)
 		},
-		"a saved plan needs the flag again": func(f *fleet) {
-			f.mustApply(seven.protected(), "install")
-			in, c := f.flagged(five, "save", func(in *planner.Input) { in.AllowRemoval = []string{"east", "north"} })
+		"a saved plan needs the flag again": func(f *testSimulator) {
+			f.mustApply(seven.withScaleInProtection(), "install")
+			in, c := f.prepareApplyWithFlags(five, "save", func(in *planner.Input) { in.AllowRemoval = []string{"east", "north"} })
 			saved := planner.Save(c.plan, in)
-			assert.DeepEqual(f.t, saved.Basis.Overrides(), []string{"--allow-removal east", "--allow-removal north"})
-			plan, _ := planner.Continue(saved, f.input(five, "without the flag"))
-			assert.Check(f.t, refused(plan, removalNotAllowed))
-			plan, _ = planner.Continue(saved, in)
-			f.killedWhen(f.command(in, plan, "killed"), f.anyMember(isLeaving))
-			f.goOnWith(five, saved, "resumed without the flag")
-			f.regrouped(five, 2)
+			assert.DeepEqual(f.t, saved.Basis.OverrideFlags(), []string{"--allow-removal east", "--allow-removal north"})
+			plan, _ := planner.ReplanSaved(saved, f.observeInput(five, "without the flag"))
+			assert.Check(f.t, hasRefusal(plan, codeRemovalNotAllowed))
+			plan, _ = planner.ReplanSaved(saved, in)
+			f.runAndCrashWhen(f.preparePlan(in, plan, "killed"), f.anyMemberMatches(isBeingRemoved))
+			f.mustResumeSavedPlan(five, saved, "resumed without the flag")
+			f.assertMembersConverged(five, 2)
 		},
 	})
 }
 
 // An approval covers one removal: not a larger one, and not the same one after it has finished or was cancelled.
 func TestRemovalApprovalIsNotReused(t *testing.T) {
-	seven, five := sevenNodes().protected(), fiveNodes().protected()
-	approved := func(f *fleet) *command { return f.allowingRemoval(five, "approved", "east", "north") }
-	scenarios(t, map[string]func(*fleet){
-		"larger": func(f *fleet) {
+	seven, five := sevenNodeCockroach().withScaleInProtection(), fiveNodeCockroach().withScaleInProtection()
+	approved := func(f *testSimulator) *preparedRun {
+		return f.prepareApplyAllowingRemoval(five, "approved", "east", "north")
+	}
+	runScenarios(t, map[string]func(*testSimulator){
+		"larger": func(f *testSimulator) {
 			f.mustApply(seven, "install")
-			f.killedWhen(f.allowingRemoval(seven.with(2, 2, 2), "approved", "east"), f.anyMember(isLeaving))
-			f.isRefused(f.prepare(seven.with(1, 2, 2), "larger"), removalNotAllowed)
+			f.runAndCrashWhen(f.prepareApplyAllowingRemoval(seven.withReplicas(2, 2, 2), "approved", "east"),
+				f.anyMemberMatches(isBeingRemoved))
+			f.assertRefused(f.prepareApply(seven.withReplicas(1, 2, 2), "larger"), codeRemovalNotAllowed)
 		},
-		"finished": func(f *fleet) {
+		"finished": func(f *testSimulator) {
 			f.mustApply(seven, "install")
-			f.killedWhen(approved(f), f.anyMember(isGone))
-			f.killedWhen(f.prepare(seven, "too late to cancel"), func() bool { return len(f.database.roll) > 7 })
-			f.isRefused(f.prepare(five, "stale"), removalNotAllowed)
+			f.runAndCrashWhen(approved(f), f.anyMemberMatches(isRemoved))
+			f.runAndCrashWhen(f.prepareApply(seven, "too late to cancel"), func() bool { return len(f.database.members) > 7 })
+			f.assertRefused(f.prepareApply(five, "stale"), codeRemovalNotAllowed)
 		},
-		"cancelled before it started": func(f *fleet) {
+		"cancelled before it started": func(f *testSimulator) {
 			f.mustApply(seven, "install")
-			f.killedWhen(approved(f), func() bool {
-				return !slices.ContainsFunc(f.names(), func(name string) bool { return !f.clusters[name].record.ScaleIn.HasApprovals() })
+			f.runAndCrashWhen(approved(f), func() bool {
+				return !slices.ContainsFunc(f.clusterNames(),
+					func(name string) bool { return !f.clusters[name].stateConfigMap.ScaleIn.HasApprovals() })
 			})
 			f.mustApply(seven, "cancel")
-			f.isRefused(f.prepare(five, "stale"), removalNotAllowed)
+			f.assertRefused(f.prepareApply(five, "stale"), codeRemovalNotAllowed)
 		},
 	})
 }
@@ -121,99 +130,105 @@ func TestRemovalApprovalIsNotReused(t *testing.T) {
 // After a crash, a removal resumes without the flag, unless it had not changed the database yet.
 func TestCrashDuringProtectedRemoval(t *testing.T) {
 	t.Parallel()
-	kinds := []kind{
-		change("scale-down", fiveMembers().protected(), threeMembers().protected(), 2),
-		southLeaves("cluster-removal", fiveNodes().protected(), 1),
+	kinds := []commandCase{
+		membershipChangeCase("scale-down", fiveMemberEtcd().withScaleInProtection(), threeMemberEtcd().withScaleInProtection(), 2),
+		regionRemovalCase("cluster-removal", fiveNodeCockroach().withScaleInProtection(), 1),
 	}
-	begin := func(f *fleet, k kind) *command { return f.allowingRemoval(k.wanted, "killed", "east", "west", "south") }
-	eachCrash(t, kinds, 61, []fault{crashBefore, crashAfter}, begin, func(f *fleet, k kind) {
-		c := f.prepare(k.wanted, "again")
-		if refused(c.plan, removalNotAllowed) {
-			f.look(func() { assert.Check(f.t, !f.anyMember(isLeaving)() && !f.anyMember(isGone)(), f.tail()) })
-			c = f.allowingRemoval(k.wanted, "named again", "east", "west", "south")
+	begin := func(f *testSimulator, k commandCase) *preparedRun {
+		return f.prepareApplyAllowingRemoval(k.target, "killed", "east", "west", "south")
+	}
+	runCrashTests(t, kinds, 61, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, begin, func(f *testSimulator, k commandCase) {
+		c := f.prepareApply(k.target, "again")
+		if hasRefusal(c.plan, codeRemovalNotAllowed) {
+			f.readLocked(func() {
+				assert.Check(f.t, !f.anyMemberMatches(isBeingRemoved)() && !f.anyMemberMatches(isRemoved)(), f.logTail())
+			})
+			c = f.prepareApplyAllowingRemoval(k.target, "named again", "east", "west", "south")
 		}
-		f.must(c)
+		f.mustRun(c)
 	})
 }
 
 func TestPlanSummarisesRemoval(t *testing.T) {
-	scenarios(t, map[string]func(*fleet){
-		"names the run that added the replicas": func(f *fleet) {
-			f.mustApply(fiveNodes(), "install")
-			in := f.input(fiveNodes().with(3, 2, 1), "scale-up")
-			c := f.command(in, planner.Build(in), "scale-up")
-			c.work.Changes = planner.WhatChanges(in, c.plan)
-			f.must(c)
-			removal := f.prepare(fiveNodes(), "stale").plan.Removal
-			assert.DeepEqual(f.t, removal.Replicas, []regions.ReplicaID{bankIn("east", 2)})
+	runScenarios(t, map[string]func(*testSimulator){
+		"names the run that added the replicas": func(f *testSimulator) {
+			f.mustApply(fiveNodeCockroach(), "install")
+			in := f.observeInput(fiveNodeCockroach().withReplicas(3, 2, 1), "scale-up")
+			c := f.preparePlan(in, planner.Build(in), "scale-up")
+			c.work.Changes = planner.IntendedChanges(in, c.plan)
+			f.mustRun(c)
+			removal := f.prepareApply(fiveNodeCockroach(), "stale").plan.Removal
+			assert.DeepEqual(f.t, removal.Replicas, []regions.ReplicaID{replicaIn("east", 2)})
 			assert.Assert(f.t, len(removal.AddedBy) == 1 && removal.AddedBy[0].Run == "scale-up", "%+v", removal)
-			assert.Check(f.t, f.prepare(fiveNodes().with(3, 2, 1), "current").plan.Removal == nil)
+			assert.Check(f.t, f.prepareApply(fiveNodeCockroach().withReplicas(3, 2, 1), "current").plan.Removal == nil)
 		},
-		"a file without its last region lowers the default survival goal": func(f *fleet) {
-			f.mustApply(want(imageOne), "install")
-			truncated := want(imageOne).and(func(t *regions.Topology) {
+		"a file without its last region lowers the default survival goal": func(f *testSimulator) {
+			f.mustApply(cockroachTopology(imageV1), "install")
+			truncated := cockroachTopology(imageV1).withEdit(func(t *regions.Topology) {
 				t.Spec.Regions, t.Spec.Rollout.Order = t.Spec.Regions[:2], nil
 				t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating = regions.FailureZone, regions.FailureNone
 			})
-			removal := f.prepare(truncated, "truncated").plan.Removal
+			removal := f.prepareApply(truncated, "truncated").plan.Removal
 			assert.DeepEqual(f.t, removal.Clusters, []string{"west"})
-			assert.Equal(f.t, removal.Before.Strongest(), regions.FailureRegion)
-			assert.Equal(f.t, removal.After.Strongest(), regions.FailureZone)
+			assert.Equal(f.t, removal.Before.LargestTolerated(), regions.FailureRegion)
+			assert.Equal(f.t, removal.After.LargestTolerated(), regions.FailureZone)
 		},
 	})
 }
 
 // A recorded membership change comes from a single cluster and is untrusted. It removes no member that the database lists, and skips no
 // check.
-func TestForgedMoves(t *testing.T) {
-	forge := func(f *fleet, kind regions.MoveKind, withDisks bool, ids ...regions.ReplicaID) {
+func TestForgedMembershipChangesAreIgnored(t *testing.T) {
+	forge := func(f *testSimulator, kind regions.MembershipChangeKind, withVolumes bool, ids ...regions.ReplicaID) {
 		for _, id := range ids {
-			f.editRecord(id.Cluster, func(r *regions.Record) {
-				move := regions.Move{Replica: id, Kind: kind}
-				if withDisks {
-					move.Members, move.Disks = []string{"99"}, regions.DisksOf(f.clusters[id.Cluster].state(), id, f.now())
+			f.editStateConfigMap(id.Cluster, func(r *regions.StateConfigMap) {
+				change := regions.MembershipChange{Replica: id, Kind: kind}
+				if withVolumes {
+					change.Members, change.Disks = []string{"99"}, regions.VolumesToRelease(f.clusters[id.Cluster].observedState(), id,
+						f.now())
 				}
-				r.SetMove(move)
+				r.SetMembershipChange(change)
 			})
 		}
 	}
-	isCleared := func(w wanted, kind regions.MoveKind, withDisks bool, ordinal int) func(*fleet) {
-		return func(f *fleet) {
+	isCleared := func(w testTopology, kind regions.MembershipChangeKind, withVolumes bool, ordinal int) func(*testSimulator) {
+		return func(f *testSimulator) {
 			f.mustApply(w, "install")
-			forge(f, kind, withDisks, bankIn("east", ordinal))
-			c := f.prepare(w, "unchanged file")
+			forge(f, kind, withVolumes, replicaIn("east", ordinal))
+			c := f.prepareApply(w, "unchanged file")
 			assert.Assert(f.t, c.plan.Removal == nil, "%+v", c.plan.Removal)
-			f.must(c)
-			f.regrouped(w, 0)
-			f.undisturbed()
+			f.mustRun(c)
+			f.assertMembersConverged(w, 0)
+			f.assertNoRestartsExcept()
 		}
 	}
-	scenarios(t, map[string]func(*fleet){
-		"decommission":                  isCleared(sevenNodes(), regions.MoveLeaves, false, 0),
-		"decommission with volumes":     isCleared(sevenNodes(), regions.MoveLeaves, true, 0),
-		"member removal":                isCleared(fiveMembers(), regions.MoveLeaves, false, 0),
-		"replacement":                   isCleared(sevenNodes(), regions.MoveReplaced, true, 0),
-		"replacement without volumes":   isCleared(sevenNodes(), regions.MoveReplaced, false, 0),
-		"member replacement":            isCleared(fiveMembers(), regions.MoveReplaced, true, 0),
-		"node join":                     isCleared(sevenNodes(), regions.MoveJoins, false, 0),
-		"member join":                   isCleared(fiveMembers(), regions.MoveJoins, false, 0),
-		"removal of the next ordinal":   isCleared(sevenNodes(), regions.MoveLeaves, false, 3),
-		"removal of an unknown replica": isCleared(sevenNodes(), regions.MoveLeaves, false, 9),
-		"join of an unknown replica":    isCleared(fiveMembers(), regions.MoveJoins, false, 9),
-		"survival goal": func(f *fleet) {
-			f.mustApply(fiveMembers(), "install")
-			forge(f, regions.MoveLeaves, false, bankIn("east", 1))
-			f.isRefused(f.prepare(fiveMembers().with(2, 2, 1).and(func(t *regions.Topology) { t.Spec.Regions[1].Clusters[0].Replicas = 1 }),
+	runScenarios(t, map[string]func(*testSimulator){
+		"decommission":                  isCleared(sevenNodeCockroach(), regions.MemberLeaving, false, 0),
+		"decommission with volumes":     isCleared(sevenNodeCockroach(), regions.MemberLeaving, true, 0),
+		"member removal":                isCleared(fiveMemberEtcd(), regions.MemberLeaving, false, 0),
+		"replacement":                   isCleared(sevenNodeCockroach(), regions.MemberBeingReplaced, true, 0),
+		"replacement without volumes":   isCleared(sevenNodeCockroach(), regions.MemberBeingReplaced, false, 0),
+		"member replacement":            isCleared(fiveMemberEtcd(), regions.MemberBeingReplaced, true, 0),
+		"node join":                     isCleared(sevenNodeCockroach(), regions.MemberJoining, false, 0),
+		"member join":                   isCleared(fiveMemberEtcd(), regions.MemberJoining, false, 0),
+		"removal of the next ordinal":   isCleared(sevenNodeCockroach(), regions.MemberLeaving, false, 3),
+		"removal of an unknown replica": isCleared(sevenNodeCockroach(), regions.MemberLeaving, false, 9),
+		"join of an unknown replica":    isCleared(fiveMemberEtcd(), regions.MemberJoining, false, 9),
+		"survival goal": func(f *testSimulator) {
+			f.mustApply(fiveMemberEtcd(), "install")
+			forge(f, regions.MemberLeaving, false, replicaIn("east", 1))
+			f.assertRefused(f.prepareApply(fiveMemberEtcd().withReplicas(2, 2,
+				1).withEdit(func(t *regions.Topology) { t.Spec.Regions[1].Clusters[0].Replicas = 1 }),
 				"weaker"), "breaks-promise")
 		},
-		"capacity": func(f *fleet) {
-			f.mustApply(sevenNodes(), "install")
-			forge(f, regions.MoveLeaves, false, bankIn("east", 2), bankIn("north", 1))
-			in := f.input(fiveNodes(), "full")
+		"capacity": func(f *testSimulator) {
+			f.mustApply(sevenNodeCockroach(), "install")
+			forge(f, regions.MemberLeaving, false, replicaIn("east", 2), replicaIn("north", 1))
+			in := f.observeInput(fiveNodeCockroach(), "full")
 			for i := range in.Room.Disks {
 				in.Room.Disks[i].Used, in.Room.Disks[i].Free = 1<<30, 0
 			}
-			assert.Check(f.t, refused(planner.Build(in), "no-room"))
+			assert.Check(f.t, hasRefusal(planner.Build(in), "no-room"))
 		},
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// together counts the steps that start several replicas at once.
-func together(p *planner.Plan) int {
+// countParallelStartSteps counts the steps that start several replicas at once.
+func countParallelStartSteps(p *planner.Plan) int {
 	n := 0
 	for _, s := range p.Steps {
 		if s.Payload.Together {
@@ -21,50 +21,52 @@ func together(p *planner.Plan) int {
 	return n
 }
 
-// grows returns a counter of the run's writes to replica counts and partitions.
-func (c *command) grows() *int {
+// countScaleWrites returns a counter of the run's writes to replica counts and partitions.
+func (c *preparedRun) countScaleWrites() *int {
 	n := new(int)
-	c.fault = func(op string, _ int) fault {
+	c.fault = func(op string, _ int) writeFault {
 		if op == "set-rollout" {
 			*n++
 		}
-		return fine
+		return noFault
 	}
 	return n
 }
 
 // If the remaining replicas report that quorum is lost, the missing ones start together. If one cannot be queried, they start one at a
 // time.
-func TestMissingReplicasStartTogetherWithoutAQuorum(t *testing.T) {
+func TestMissingReplicasStartTogetherWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	for name, install := range map[string]func(*fleet) wanted{
-		"cockroachdb": installed,
-		"etcd":        func(f *fleet) wanted { return installedEtcd(f, map[string]int{"east": 2, "west": 1, "north": 2}, "") },
+	for name, install := range map[string]func(*testSimulator) testTopology{
+		"cockroachdb": installCockroach,
+		"etcd": func(f *testSimulator) testTopology {
+			return installEtcd(f, map[string]int{"east": 2, "west": 1, "north": 2}, "")
+		},
 	} {
-		for _, refused := range []bool{false, true} {
+		for _, execDenied := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				simulate(t, defaults(), func(f *fleet) {
+				runSimulation(t, defaultOptions(), func(f *testSimulator) {
 					w := install(f)
-					f.deletes("east", "west")
-					if refused {
-						f.do(func() {
-							f.database.refused = map[regions.ReplicaID]bool{{Cluster: "north", Pool: "bank", Ordinal: 1}: true}
+					f.deleteStatefulSetsAndWait("east", "west")
+					if execDenied {
+						f.mutateLocked(func() {
+							f.database.execDenied = map[regions.ReplicaID]bool{{Cluster: "north", Pool: "bank", Ordinal: 1}: true}
 						})
 					}
-					c := f.prepare(w, "again")
-					grows, want := c.grows(), 2 // one write per StatefulSet
-					if refused {
+					c := f.prepareApply(w, "again")
+					scaleWrites, want := c.countScaleWrites(), 2 // one write per StatefulSet
+					if execDenied {
 						want = w.replicas["east"] + w.replicas["west"]
 					}
-					if n := together(c.plan); n != 2 && !refused || n > 0 && refused {
-						t.Errorf("refused %t: %d steps start several replicas at once", refused, n)
+					if n := countParallelStartSteps(c.plan); n != 2 && !execDenied || n > 0 && execDenied {
+						t.Errorf("refused %t: %d steps start several replicas at once", execDenied, n)
 					}
-					f.must(c)
-					if *grows != want {
-						t.Errorf("refused %t: scaled up in %d writes, want %d", refused, *grows, want)
+					f.mustRun(c)
+					if *scaleWrites != want {
+						t.Errorf("refused %t: scaled up in %d writes, want %d", execDenied, *scaleWrites, want)
 					}
-					f.settled(w)
+					f.assertConverged(w)
 				})
 			})
 		}
@@ -72,107 +74,107 @@ func TestMissingReplicasStartTogetherWithoutAQuorum(t *testing.T) {
 }
 
 // They start together even if one cluster is slower than the others.
-func TestWholeDatabaseStartsTogether(t *testing.T) {
+func TestAllReplicasStartTogetherAfterTotalLoss(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		w := installed(f)
-		f.deletes(f.names()...)
-		c := f.prepare(w, "again")
+	forEachControllerVariant(t, func(f *testSimulator) {
+		w := installCockroach(f)
+		f.deleteStatefulSetsAndWait(f.clusterNames()...)
+		c := f.prepareApply(w, "again")
 		writes := 0
-		c.fault = func(op string, _ int) fault {
+		c.fault = func(op string, _ int) writeFault {
 			if op != "set-rollout" {
-				return fine
+				return noFault
 			}
 			if writes++; writes == 1 {
-				return changed // the retry comes when the other replicas are already running
+				return faultConflict // the retry comes when the other replicas are already running
 			}
-			return fine
+			return noFault
 		}
-		f.must(c)
+		f.mustRun(c)
 		if writes != len(f.clusters)+1 {
 			f.t.Errorf("%d writes for %d StatefulSets", writes, len(f.clusters))
 		}
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }
 
 // If the database has regained quorum since planning, the replicas start one at a time.
-func TestDatabaseThatServesAgainIsAskedOnceMore(t *testing.T) {
+func TestQuorumIsRecheckedBeforeParallelStart(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
 		scale := func(replicas map[string]int) {
-			f.do(func() {
+			f.mutateLocked(func() {
 				for cluster, n := range replicas {
-					f.clusters[cluster].sets["bank"].write(func(s *spec) { s.replicas = n })
+					f.clusters[cluster].statefulSets["bank"].updateSpec(func(s *statefulSetSpec) { s.replicas = n })
 				}
 			})
 			time.Sleep(5 * time.Minute)
 		}
 		scale(map[string]int{"east": 0, "west": 0})
-		c := f.prepare(w, "old")
-		if together(c.plan) == 0 {
+		c := f.prepareApply(w, "old")
+		if countParallelStartSteps(c.plan) == 0 {
 			t.Fatal("the plan does not start replicas together")
 		}
 		scale(map[string]int{"east": 1, "west": 3})
-		grows := c.grows()
-		f.must(c)
-		if *grows != w.replicas["east"]-1 {
-			t.Errorf("%d writes requested %d replicas", *grows, w.replicas["east"]-1)
+		scaleWrites := c.countScaleWrites()
+		f.mustRun(c)
+		if *scaleWrites != w.replicas["east"]-1 {
+			t.Errorf("%d writes requested %d replicas", *scaleWrites, w.replicas["east"]-1)
 		}
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }
 
 // Missing replicas are recreated even if another pod fails meanwhile. The run does not wait for data that only they can replicate.
-func TestRepairDoesNotWaitForWhatItBrings(t *testing.T) {
+func TestRepairDoesNotWaitForUnderReplicatedData(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		w := installed(f)
-		f.deletes("east")
-		c, struck := f.prepare(w, "again"), false
-		c.on = func(e rollout.Event) {
-			if step := c.steps[e.Step]; e.Type == rollout.EventStepStart && step.Kind == planner.KindScale && !struck {
-				struck = true
-				north := f.clusters["north"].sets["bank"]
-				north.remove(north.pods[north.podName(0)], "hand")
+	forEachControllerVariant(t, func(f *testSimulator) {
+		w := installCockroach(f)
+		f.deleteStatefulSetsAndWait("east")
+		c, injected := f.prepareApply(w, "again"), false
+		c.onEvent = func(e rollout.Event) {
+			if step := c.steps[e.Step]; e.Type == rollout.EventStepStart && step.Kind == planner.KindScale && !injected {
+				injected = true
+				north := f.clusters["north"].statefulSets["bank"]
+				north.terminatePod(north.pods[north.podName(0)], "hand")
 			}
 		}
-		f.must(c)
-		if !struck {
+		f.mustRun(c)
+		if !injected {
 			f.t.Error("nothing happened meanwhile")
 		}
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }
 
 // Data is under-replicated until the replicas of an empty Kubernetes cluster return. They are recreated whether or not the other clusters
 // still record it.
-func TestEmptyClusterIsFilled(t *testing.T) {
+func TestEmptyClusterIsRepopulatedImmediately(t *testing.T) {
 	t.Parallel()
 	for _, known := range []bool{true, false} {
 		t.Run(fmt.Sprintf("known %t", known), func(t *testing.T) {
 			t.Parallel()
-			simulate(t, defaults(), func(f *fleet) {
-				w := installed(f)
-				f.deletes("east")
-				f.do(func() {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				w := installCockroach(f)
+				f.deleteStatefulSetsAndWait("east")
+				f.mutateLocked(func() {
 					east := f.clusters["east"]
-					east.record, east.namespace = regions.Record{}, false
-					clear(east.claims)
+					east.stateConfigMap, east.namespaceExists = regions.StateConfigMap{}, false
+					clear(east.pvcs)
 					clear(east.objects)
 					for _, c := range f.clusters {
 						if !known {
-							delete(c.record.Clusters, "east")
+							delete(c.stateConfigMap.Clusters, "east")
 						}
 					}
 				})
 				began := f.now()
 				f.mustApply(w, "again")
-				if took := f.since(began); took > w.topology(t).Spec.Rollout.TimeoutDuration() {
+				if took := f.since(began); took > w.buildTopology(t).Spec.Rollout.TimeoutDuration() {
 					t.Errorf("the run took %s", took)
 				}
-				f.settled(w)
+				f.assertConverged(w)
 			})
 		})
 	}

@@ -9,66 +9,69 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func withQuota(w wanted, quota string) wanted {
+func withDataQuota(w testTopology, quota string) testTopology {
 	w.edit = func(t *regions.Topology) { t.Spec.DataQuota = quota }
 	return w
 }
 
-func quotaOf(quota string) wanted { return withQuota(wantEtcd(etcdOne), quota) }
+func etcdWithDataQuota(quota string) testTopology {
+	return withDataQuota(etcdTopology(etcdImageV1), quota)
+}
 
-// holds sets the members' data size, and reports whether a client write succeeds.
-func (f *fleet) holds(size string) (written bool) {
-	f.do(func() {
-		f.etcd().space.data = regions.Bytes(size)
-		written = etcdLimits{f.etcd()}.takesWrite()
+// setDataSizeAndTryWrite sets the members' data size, and reports whether a client write succeeds.
+func (f *testSimulator) setDataSizeAndTryWrite(size string) (written bool) {
+	f.mutateLocked(func() {
+		f.asEtcd().backend.dataBytes = regions.QuantityBytes(size)
+		written = etcdQuotaEnforcer{f.asEtcd()}.tryClientWrite()
 	})
 	return written
 }
 
-// fullEtcd installs an etcd that rejects writes with NOSPACE.
-func fullEtcd(f *fleet) {
-	f.mustApply(quotaOf("64Mi"), "install")
-	if f.holds("64Mi") {
+// installEtcdAtQuota installs an etcd that rejects writes with NOSPACE.
+func installEtcdAtQuota(f *testSimulator) {
+	f.mustApply(etcdWithDataQuota("64Mi"), "install")
+	if f.setDataSizeAndTryWrite("64Mi") {
 		f.t.Fatal("the database is not full")
 	}
 }
 
-// writesAgain checks that the deployment has converged and accepts writes, and that the alarm was disarmed exactly once.
-func (f *fleet) writesAgain(w wanted) {
+// assertWritableAgain checks that the deployment has converged and accepts writes, and that the alarm was disarmed exactly once.
+func (f *testSimulator) assertWritableAgain(w testTopology) {
 	f.t.Helper()
-	f.settled(w)
-	f.do(func() {
-		if space := f.etcd().space; !(etcdLimits{f.etcd()}).takesWrite() || space.disarmed != 1 {
-			f.t.Errorf("alarms %v after %d disarm commands", space.alarms, space.disarmed)
+	f.assertConverged(w)
+	f.mutateLocked(func() {
+		if space := f.asEtcd().backend; !(etcdQuotaEnforcer{f.asEtcd()}).tryClientWrite() || space.disarmCount != 1 {
+			f.t.Errorf("alarms %v after %d disarm commands", space.alarms, space.disarmCount)
 		}
 	})
 }
 
-// quotaKinds are applies that make a full database writable again.
-func quotaKinds() []kind {
-	raised := quotaOf("128Mi")
-	return []kind{{name: "quota", prepared: fullEtcd, wanted: raised, end: func(f *fleet) { f.writesAgain(raised) }}}
+// quotaIncreaseCases are applies that make a full database writable again.
+func quotaIncreaseCases() []commandCase {
+	raised := etcdWithDataQuota("128Mi")
+	return []commandCase{{name: "quota", setup: installEtcdAtQuota, target: raised,
+		verify: func(f *testSimulator) { f.assertWritableAgain(raised) }}}
 }
 
 // The alarm does not block the update that raises the quota, whether it fired before planning or during the run.
-func TestQuotaIsRaised(t *testing.T) {
+func TestQuotaIncreaseDespiteNoSpaceAlarm(t *testing.T) {
 	t.Parallel()
 	for name, at := range map[string]string{"full before the run": "", "full during the run": "east/partition/bank-0"} {
 		t.Run(name, func(t *testing.T) {
-			everywhere(t, func(f *fleet) {
-				f.mustApply(quotaOf("64Mi"), "install")
-				f.holds(map[bool]string{true: "64Mi", false: "63Mi"}[at == ""])
-				raised := quotaOf("128Mi")
-				c := f.prepare(raised, "raise")
-				c.on = func(e rollout.Event) {
+			forEachControllerVariant(t, func(f *testSimulator) {
+				f.mustApply(etcdWithDataQuota("64Mi"), "install")
+				f.setDataSizeAndTryWrite(map[bool]string{true: "64Mi", false: "63Mi"}[at == ""])
+				raised := etcdWithDataQuota("128Mi")
+				c := f.prepareApply(raised, "raise")
+				c.onEvent = func(e rollout.Event) {
 					if e.Type == rollout.EventStepStart && e.Step == at {
-						f.etcd().space.data = regions.Bytes("64Mi")
-						etcdLimits{f.etcd()}.takesWrite()
+						f.asEtcd().backend.dataBytes = regions.QuantityBytes("64Mi")
+						etcdQuotaEnforcer{f.asEtcd()}.tryClientWrite()
 					}
 				}
-				f.must(c)
-				f.writesAgain(raised)
-				if got := f.tookDown(); !slices.Equal(got, updateOrder(raised)) {
+				f.mustRun(c)
+				f.assertWritableAgain(raised)
+				if got := f.disruptedReplicas(); !slices.Equal(got, expectedUpdateOrder(raised)) {
 					t.Errorf("taken down: %v", got)
 				}
 			})
@@ -77,64 +80,65 @@ func TestQuotaIsRaised(t *testing.T) {
 }
 
 // The first run is cancelled after the last restart, but before it disarms the alarm.
-func TestQuotaRunEndsBeforeDisarming(t *testing.T) {
+func TestRerunDisarmsAlarmWithoutRestarts(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		fullEtcd(f)
-		raised := quotaOf("128Mi")
-		c := f.prepare(raised, "raise")
-		c.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installEtcdAtQuota(f)
+		raised := etcdWithDataQuota("128Mi")
+		c := f.prepareApply(raised, "raise")
+		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "disarm" {
 				c.cancel()
 			}
 		}
-		if err := c.execute(); err == nil || f.holds("64Mi") {
+		if err := c.executePlan(); err == nil || f.setDataSizeAndTryWrite("64Mi") {
 			t.Fatalf("the run ended with %v, or the alarm was cleared", err)
 		}
 		f.mustApply(raised, "again")
-		f.writesAgain(raised)
-		if got := f.tookDown(); !slices.Equal(got, updateOrder(raised)) {
+		f.assertWritableAgain(raised)
+		if got := f.disruptedReplicas(); !slices.Equal(got, expectedUpdateOrder(raised)) {
 			t.Errorf("taken down: %v", got)
 		}
 	})
 }
 
-func TestQuotaWithLargerVolumes(t *testing.T) {
+func TestQuotaIncreaseWithPVCExpansion(t *testing.T) {
 	t.Parallel()
-	opts := defaults()
-	opts.sized = true
-	simulate(t, opts, func(f *fleet) {
-		fullEtcd(f)
-		both := wantEtcd(etcdOne)
+	opts := defaultOptions()
+	opts.withPVCTemplates = true
+	runSimulation(t, opts, func(f *testSimulator) {
+		installEtcdAtQuota(f)
+		both := etcdTopology(etcdImageV1)
 		both.edit = func(t *regions.Topology) { t.Spec.DataQuota, t.Spec.Storage.Size = "2Gi", "5Gi" }
-		c := f.prepare(both, "both")
-		if !c.plan.Resizes("north") {
+		c := f.prepareApply(both, "both")
+		if !c.plan.ResizesVolumesIn("north") {
 			t.Fatalf("no volume is expanded: %v", c.plan.Refusals)
 		}
-		f.must(c)
-		f.writesAgain(both)
+		f.mustRun(c)
+		f.assertWritableAgain(both)
 	})
 }
 
 // Any other problem blocks the quota increase, and the alarm blocks any other update.
-func TestQuotaExcusesNothingElse(t *testing.T) {
+func TestOnlyQuotaIncreaseBypassesNoSpaceAlarm(t *testing.T) {
 	t.Parallel()
 	north := regions.ReplicaID{Cluster: "north", Pool: "bank"}
 	for name, tt := range map[string]struct {
-		wanted  wanted
-		trouble func(*etcd)
-		says    string
+		target        testTopology
+		injectFailure func(*fakeEtcd)
+		message       string
 	}{
-		"another alarm":      {quotaOf("128Mi"), func(d *etcd) { d.space.alarms = append(d.space.alarms, "CORRUPT") }, "CORRUPT"},
-		"an isolated member": {quotaOf("128Mi"), func(d *etcd) { d.isolate(north) }, "bank-0.north"},
-		"another update":     {quotaOf("64Mi").at(etcdTwo), func(*etcd) {}, "spec.dataQuota"},
+		"another alarm": {etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.backend.alarms = append(d.backend.alarms, "CORRUPT") },
+			"CORRUPT"},
+		"an isolated member": {etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.isolateReplica(north) }, "bank-0.north"},
+		"another update":     {etcdWithDataQuota("64Mi").withImage(etcdImageV2), func(*fakeEtcd) {}, "spec.dataQuota"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
-				fullEtcd(f)
-				f.do(func() { tt.trouble(f.etcd()) })
-				stopped(t, f.apply(tt.wanted, "update"), tt.says)
-				if got := f.tookDown(); len(got) > 0 || f.holds("64Mi") {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				installEtcdAtQuota(f)
+				f.mutateLocked(func() { tt.injectFailure(f.asEtcd()) })
+				assertRunFailedWith(t, f.runApply(tt.target, "update"), tt.message)
+				if got := f.disruptedReplicas(); len(got) > 0 || f.setDataSizeAndTryWrite("64Mi") {
 					t.Errorf("taken down: %v; or the alarm was cleared", got)
 				}
 			})
@@ -143,43 +147,43 @@ func TestQuotaExcusesNothingElse(t *testing.T) {
 }
 
 // After space is freed manually, an apply disarms the alarm before its other steps.
-func TestRoomMadeByHand(t *testing.T) {
+func TestApplyDisarmsAlarmAfterSpaceIsFreed(t *testing.T) {
 	t.Parallel()
-	for _, image := range []string{etcdOne, etcdTwo} {
-		simulate(t, defaults(), func(f *fleet) {
-			fullEtcd(f)
-			if f.holds("60Mi"); !f.prepare(quotaOf("64Mi"), "too little").plan.Empty() {
+	for _, image := range []string{etcdImageV1, etcdImageV2} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			installEtcdAtQuota(f)
+			if f.setDataSizeAndTryWrite("60Mi"); !f.prepareApply(etcdWithDataQuota("64Mi"), "too little").plan.Empty() {
 				t.Error("the plan is not empty although too little space was freed")
 			}
-			f.holds("20Mi")
-			f.mustApply(quotaOf("64Mi").at(image), "disarm")
-			f.writesAgain(quotaOf("64Mi").at(image))
+			f.setDataSizeAndTryWrite("20Mi")
+			f.mustApply(etcdWithDataQuota("64Mi").withImage(image), "disarm")
+			f.assertWritableAgain(etcdWithDataQuota("64Mi").withImage(image))
 		})
 	}
 }
 
 // A change since planning keeps the alarm active, or is at least reported.
-func TestDisarmingLooksAgain(t *testing.T) {
+func TestDisarmStepRechecksAlarmsAndSize(t *testing.T) {
 	t.Parallel()
-	corrupt := func(s *etcdSpace) { s.alarms = append(s.alarms, "CORRUPT") }
+	corrupt := func(s *etcdBackend) { s.alarms = append(s.alarms, "CORRUPT") }
 	for name, tt := range map[string]struct {
-		since    func(*etcdSpace)
-		says     string
-		disarmed int
+		afterPlanning func(*etcdBackend)
+		message       string
+		disarmed      int
 	}{
-		"no free space":                    {func(s *etcdSpace) { s.data = regions.Bytes("63Mi") }, "63Mi", 0},
+		"no free space":                    {func(s *etcdBackend) { s.dataBytes = regions.QuantityBytes("63Mi") }, "63Mi", 0},
 		"another alarm":                    {corrupt, "CORRUPT", 0},
-		"another alarm at the last moment": {func(s *etcdSpace) { s.onDisarm = func() { corrupt(s) } }, "CORRUPT", 1},
+		"another alarm at the last moment": {func(s *etcdBackend) { s.onDisarm = func() { corrupt(s) } }, "CORRUPT", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
-				fullEtcd(f)
-				f.holds("20Mi")
-				c := f.prepare(quotaOf("64Mi"), "disarm")
-				f.do(func() { tt.since(&f.etcd().space) })
-				stopped(t, c.execute(), tt.says)
-				f.do(func() {
-					if got := f.etcd().space.disarmed; got != tt.disarmed {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				installEtcdAtQuota(f)
+				f.setDataSizeAndTryWrite("20Mi")
+				c := f.prepareApply(etcdWithDataQuota("64Mi"), "disarm")
+				f.mutateLocked(func() { tt.afterPlanning(&f.asEtcd().backend) })
+				assertRunFailedWith(t, c.executePlan(), tt.message)
+				f.mutateLocked(func() {
+					if got := f.asEtcd().backend.disarmCount; got != tt.disarmed {
 						t.Errorf("disarmed %d times", got)
 					}
 				})
@@ -188,35 +192,36 @@ func TestDisarmingLooksAgain(t *testing.T) {
 	}
 }
 
-func TestRollbackOfAQuota(t *testing.T) {
+func TestRollbackLowersQuotaOnlyIfDataFits(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(quotaOf("64Mi"), "install")
-		f.mustApply(quotaOf("128Mi"), "raise")
-		f.holds("100Mi")
-		if plan := f.rollback(quotaOf("128Mi"), "", "back").plan; !refused(plan, "quota-too-small") {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(etcdWithDataQuota("64Mi"), "install")
+		f.mustApply(etcdWithDataQuota("128Mi"), "raise")
+		f.setDataSizeAndTryWrite("100Mi")
+		if plan := f.prepareRollback(etcdWithDataQuota("128Mi"), "", "back").plan; !hasRefusal(plan, "quota-too-small") {
 			t.Errorf("refusals: %v", plan.Refusals)
 		}
-		f.holds("30Mi")
-		f.must(f.rollback(quotaOf("128Mi"), "", "back"))
-		f.settled(quotaOf("64Mi"))
+		f.setDataSizeAndTryWrite("30Mi")
+		f.mustRun(f.prepareRollback(etcdWithDataQuota("128Mi"), "", "back"))
+		f.assertConverged(etcdWithDataQuota("64Mi"))
 	})
 }
 
 // The member of an unreachable cluster keeps its previous quota. The others get the new one, and the alarm stays active.
-func TestQuotaWhileAClusterIsSilent(t *testing.T) {
+func TestQuotaIncreaseWithUnreachableCluster(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		raised := withQuota(inFive(etcdOne), "128Mi")
-		f.mustApply(withQuota(inFive(etcdOne), "64Mi"), "install")
-		f.holds("64Mi")
-		f.do(func() { f.silence("north", true) })
-		c := f.prepare(raised, "raise")
-		f.must(c)
-		if !slices.ContainsFunc(c.plan.Held, func(h planner.Held) bool { return h.Step == "disarm" }) || len(f.tookDown()) == 0 {
-			t.Errorf("deferred: %v; taken down: %v", c.plan.Held, f.tookDown())
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		raised := withDataQuota(fiveMemberStaticEtcd(etcdImageV1), "128Mi")
+		f.mustApply(withDataQuota(fiveMemberStaticEtcd(etcdImageV1), "64Mi"), "install")
+		f.setDataSizeAndTryWrite("64Mi")
+		f.mutateLocked(func() { f.setUnreachable("north", true) })
+		c := f.prepareApply(raised, "raise")
+		f.mustRun(c)
+		if !slices.ContainsFunc(c.plan.Held, func(h planner.DeferredStep) bool { return h.Step == "disarm" }) ||
+			len(f.disruptedReplicas()) == 0 {
+			t.Errorf("deferred: %v; taken down: %v", c.plan.Held, f.disruptedReplicas())
 		}
-		f.returns("north", raised)
-		f.writesAgain(raised)
+		f.recoverRegionAndApply("north", raised)
+		f.assertWritableAgain(raised)
 	})
 }

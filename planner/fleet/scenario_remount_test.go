@@ -11,57 +11,57 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func unmountingDrivers() map[string]growth {
-	return map[string]growth{"at-next-mount": atNextMount, "while-detached": whileDetached}
+func expansionModesRequiringRestart() map[string]expansionMode {
+	return map[string]expansionMode{"at-next-mount": expandAtNextMount, "while-detached": expandOffline}
 }
 
 // The first PVC shows that the driver cannot expand mounted volumes. The run fails there, and continues only with --restart-to-expand.
-func TestRestartToGrow(t *testing.T) {
+func TestRestartToExpand(t *testing.T) {
 	t.Parallel()
-	for driver, grows := range unmountingDrivers() {
-		for name, w := range everyDatabase() {
+	for driver, expansion := range expansionModesRequiringRestart() {
+		for name, w := range topologiesOfAllDatabases() {
 			t.Run(driver+"-"+name, func(t *testing.T) {
-				onDisks(t, grows, w, func(f *fleet) {
-					before, large := f.uids(), w.sized("2Gi")
-					assert.Equal(f.t, f.fails(f.prepare(large, "grow")).Kind, planner.KindGrow)
-					f.isRefused(f.prepare(large, "again"), "volume-in-use")
-					assert.Check(f.t, len(f.claimsWhere(wasAsked)) == 1 && len(f.remade()) == 0)
-					f.samePods(before)
-					f.do(func() { f.mostDown = 0 })
-					f.must(f.restartToGrow(large, "restarts"))
-					f.fitted(large)
-					f.restartedOnce(before)
-					assert.Equal(f.t, f.mostDown, 1)
+				runVolumeScenario(t, expansion, w, func(f *testSimulator) {
+					before, large := f.podUIDs(), w.withVolumeSize("2Gi")
+					assert.Equal(f.t, f.mustFailAndGetStep(f.prepareApply(large, "grow")).Kind, planner.KindExpandPVC)
+					f.assertRefused(f.prepareApply(large, "again"), "volume-in-use")
+					assert.Check(f.t, len(f.replicasWithMatchingPVC(isResizeRequested)) == 1 && len(f.recreatedStatefulSets()) == 0)
+					f.assertPodsUnchanged(before)
+					f.mutateLocked(func() { f.maxDown = 0 })
+					f.mustRun(f.prepareRestartToExpand(large, "restarts"))
+					f.assertVolumesConverged(large)
+					f.assertPodsRestartedOnce(before)
+					assert.Equal(f.t, f.maxDown, 1)
 				})
 			})
 		}
 	}
 }
 
-func (f *fleet) restartedOnce(before map[regions.ReplicaID]string) {
+func (f *testSimulator) assertPodsRestartedOnce(before map[regions.ReplicaID]string) {
 	f.t.Helper()
-	now := f.uids()
+	now := f.podUIDs()
 	for id, uid := range before {
 		assert.Check(f.t, now[id] != uid, "%s was not restarted", id)
 	}
 	if f.database.initialised { // the simulator counts restarts only after initialisation
-		assert.Check(f.t, len(f.tookDown()) == len(before), "%v\n%s", f.tookDown(), f.tail())
+		assert.Check(f.t, len(f.disruptedReplicas()) == len(before), "%v\n%s", f.disruptedReplicas(), f.logTail())
 	}
 }
 
 // The update is part of the same run, or was interrupted earlier.
-func TestRestartToGrowWithAnUpdate(t *testing.T) {
+func TestRestartToExpandWithUpdate(t *testing.T) {
 	t.Parallel()
-	w, both := fiveNodes(), fiveNodes().at(imageTwo).sized("2Gi")
-	for driver, grows := range unmountingDrivers() {
-		for _, half := range []bool{false, true} {
-			t.Run(fmt.Sprint(driver, "-", half), func(t *testing.T) {
-				onDisks(t, grows, w, func(f *fleet) {
-					if half {
-						f.killedWhen(f.prepare(w.at(imageTwo), "half"), func() bool { return len(f.order) == 3 })
+	w, both := fiveNodeCockroach(), fiveNodeCockroach().withImage(imageV2).withVolumeSize("2Gi")
+	for driver, expansion := range expansionModesRequiringRestart() {
+		for _, partialUpdate := range []bool{false, true} {
+			t.Run(fmt.Sprint(driver, "-", partialUpdate), func(t *testing.T) {
+				runVolumeScenario(t, expansion, w, func(f *testSimulator) {
+					if partialUpdate {
+						f.runAndCrashWhen(f.prepareApply(w.withImage(imageV2), "half"), func() bool { return len(f.disruptionOrder) == 3 })
 					}
-					f.must(f.restartToGrow(both, "restarts"))
-					f.fitted(both)
+					f.mustRun(f.prepareRestartToExpand(both, "restarts"))
+					f.assertVolumesConverged(both)
 				})
 			})
 		}
@@ -69,24 +69,25 @@ func TestRestartToGrowWithAnUpdate(t *testing.T) {
 }
 
 // A replica that is down because its volume is full restarts first, since no other replica may restart while it is down.
-func TestRestartToGrowAFullDisk(t *testing.T) {
+func TestRestartToExpandFullVolumeFirst(t *testing.T) {
 	t.Parallel()
-	w := fiveNodes()
-	for driver, grows := range unmountingDrivers() {
+	w := fiveNodeCockroach()
+	for driver, expansion := range expansionModesRequiringRestart() {
 		for name, test := range map[string]struct {
-			from, to wanted
+			from, to testTopology
 			full     []regions.ReplicaID
 		}{
-			"one":                  {w, w, []regions.ReplicaID{bankIn("east", 1)}},
-			"with an image update": {w, w.at(imageTwo), []regions.ReplicaID{bankIn("east", 0)}},
-			"most":                 {w, w, []regions.ReplicaID{bankIn("east", 0), bankIn("east", 1), bankIn("north", 0)}},
-			"members":              {threeMembers(), threeMembers(), []regions.ReplicaID{bankIn("east", 0), bankIn("north", 0)}},
+			"one":                  {w, w, []regions.ReplicaID{replicaIn("east", 1)}},
+			"with an image update": {w, w.withImage(imageV2), []regions.ReplicaID{replicaIn("east", 0)}},
+			"most":                 {w, w, []regions.ReplicaID{replicaIn("east", 0), replicaIn("east", 1), replicaIn("north", 0)}},
+			"members": {threeMemberEtcd(), threeMemberEtcd(), []regions.ReplicaID{replicaIn("east", 0), replicaIn("north",
+				0)}},
 		} {
 			t.Run(driver+"-"+name, func(t *testing.T) {
-				onDisks(t, grows, test.from, func(f *fleet) {
-					f.fill(test.full...)
-					f.must(f.restartToGrow(test.to.sized("2Gi"), "restarts"))
-					f.fitted(test.to.sized("2Gi"))
+				runVolumeScenario(t, expansion, test.from, func(f *testSimulator) {
+					f.fillVolumes(test.full...)
+					f.mustRun(f.prepareRestartToExpand(test.to.withVolumeSize("2Gi"), "restarts"))
+					f.assertVolumesConverged(test.to.withVolumeSize("2Gi"))
 				})
 			})
 		}
@@ -94,57 +95,57 @@ func TestRestartToGrowAFullDisk(t *testing.T) {
 }
 
 // A run crashes after deleting the StatefulSet and a pod. The re-run recreates both before the volume has been detached.
-func TestRestartToGrowGoesOnAtOnce(t *testing.T) {
-	w := fiveNodes().sized("2Gi")
-	onDisks(t, whileDetached, fiveNodes(), func(f *fleet) {
-		c := f.restartToGrow(w, "killed")
-		c.fault = crashPoint{"delete-pod", 1}.at(crashAfter)
-		assert.Check(f.t, c.execute() != nil)
+func TestRestartToExpandResumesBeforeDetach(t *testing.T) {
+	w := fiveNodeCockroach().withVolumeSize("2Gi")
+	runVolumeScenario(t, expandOffline, fiveNodeCockroach(), func(f *testSimulator) {
+		c := f.prepareRestartToExpand(w, "killed")
+		c.fault = crashPoint{"delete-pod", 1}.injectFault(faultCrashAfterWrite)
+		assert.Check(f.t, c.executePlan() != nil)
 		time.Sleep(f.opts.startTime)
-		f.diedHere = true
-		f.must(f.restartToGrow(w, "again"))
-		f.fitted(w)
+		f.takeOverLeases = true
+		f.mustRun(f.prepareRestartToExpand(w, "again"))
+		f.assertVolumesConverged(w)
 	})
 }
 
 // While a replica is down for another reason, no other replica is restarted.
-func TestRestartToGrowWaitsForOthers(t *testing.T) {
-	w := fiveNodes()
-	onDisks(t, whileDetached, w, func(f *fleet) {
-		c := f.restartToGrow(w.sizedIn("west", "2Gi"), "restarts")
-		f.hang("east/bank-0")
-		before := f.uids()
-		f.fails(c)
-		f.samePods(before)
-		assert.Equal(f.t, len(f.remade()), 0)
+func TestRestartToExpandWaitsForDownReplica(t *testing.T) {
+	w := fiveNodeCockroach()
+	runVolumeScenario(t, expandOffline, w, func(f *testSimulator) {
+		c := f.prepareRestartToExpand(w.withVolumeSizeIn("west", "2Gi"), "restarts")
+		f.hangReplicas("east/bank-0")
+		before := f.podUIDs()
+		f.mustFailAndGetStep(c)
+		f.assertPodsUnchanged(before)
+		assert.Equal(f.t, len(f.recreatedStatefulSets()), 0)
 	})
 }
 
 // The expansion fails even without the pod. The StatefulSet and the pod are recreated, and no other replica is affected.
-func TestASetComesBackIfItsVolumeDoesNotGrow(t *testing.T) {
+func TestStatefulSetRestoredAfterFailedOfflineExpansion(t *testing.T) {
 	t.Parallel()
-	w := fiveNodes().withDefaultTimeout()
+	w := fiveNodeCockroach().withDefaultTimeout()
 	for _, stage := range []regions.ResizeStage{regions.ResizeFailed, regions.ResizeInfeasible, regions.ResizeInUse} {
-		for _, claim := range []string{"data-bank-0", "data-bank-1"} {
-			t.Run(string(stage)+"-"+claim, func(t *testing.T) {
-				onDisks(t, whileDetached, w, func(f *fleet) {
-					c, west := f.restartToGrow(w.sized("2Gi"), "restarts"), f.clusters["west"]
-					c.fault = func(op string, _ int) fault {
+		for _, pvcName := range []string{"data-bank-0", "data-bank-1"} {
+			t.Run(string(stage)+"-"+pvcName, func(t *testing.T) {
+				runVolumeScenario(t, expandOffline, w, func(f *testSimulator) {
+					c, west := f.prepareRestartToExpand(w.withVolumeSize("2Gi"), "restarts"), f.clusters["west"]
+					c.fault = func(op string, _ int) writeFault {
 						if op == "orphan" {
-							west.driver.failsAt = map[string]regions.ResizeStage{claim: stage}
+							west.driver.failsAt = map[string]regions.ResizeStage{pvcName: stage}
 						}
-						return fine
+						return noFault
 					}
-					assert.Equal(f.t, f.fails(c).Kind, planner.KindRemount)
+					assert.Equal(f.t, f.mustFailAndGetStep(c).Kind, planner.KindRemount)
 					time.Sleep(time.Minute)
-					f.do(func() {
-						s := west.sets["bank"]
-						assert.Check(f.t, s != nil && s.spec.replicas == 2 && len(west.down()) == 0, f.tail())
+					f.mutateLocked(func() {
+						s := west.statefulSets["bank"]
+						assert.Check(f.t, s != nil && s.spec.replicas == 2 && len(west.downReplicas()) == 0, f.logTail())
 						west.driver.failsAt = nil
 					})
 					time.Sleep(resizerMaxBackoff)
-					f.must(f.restartToGrow(w.sized("2Gi"), "mended"))
-					f.fitted(w.sized("2Gi"))
+					f.mustRun(f.prepareRestartToExpand(w.withVolumeSize("2Gi"), "mended"))
+					f.assertVolumesConverged(w.withVolumeSize("2Gi"))
 				})
 			})
 		}

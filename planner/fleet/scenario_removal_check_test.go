@@ -10,62 +10,62 @@ import (
 )
 
 func TestRemovalCheckDuringPlanning(t *testing.T) {
-	requireSouth := func(f *fleet) {
-		f.mustApply(withSouth(fiveNodes(), 2), "install")
-		f.do(func() { f.cockroachDB().requiredRegion = "r-south" })
+	requireSouth := func(f *testSimulator) {
+		f.mustApply(withFourthRegion(fiveNodeCockroach(), 2), "install")
+		f.mutateLocked(func() { f.asCockroachDB().requiredRegion = "r-south" })
 	}
-	scenarios(t, map[string]func(*fleet){
-		"cluster removal": func(f *fleet) {
+	runScenarios(t, map[string]func(*testSimulator){
+		"cluster removal": func(f *testSimulator) {
 			requireSouth(f)
-			f.isRefused(f.prepare(fiveNodes(), "remove"), "removal-rejected")
-			assert.Assert(f.t, !f.anyMember(isLeaving)())
-			f.do(func() { f.cockroachDB().requiredRegion = "" })
-			f.must(f.prepare(fiveNodes(), "after DROP REGION"))
-			f.hasLeft(fiveNodes(), "south")
+			f.assertRefused(f.prepareApply(fiveNodeCockroach(), "remove"), "removal-rejected")
+			assert.Assert(f.t, !f.anyMemberMatches(isBeingRemoved)())
+			f.mutateLocked(func() { f.asCockroachDB().requiredRegion = "" })
+			f.mustRun(f.prepareApply(fiveNodeCockroach(), "after DROP REGION"))
+			f.assertClusterRemoved(fiveNodeCockroach(), "south")
 		},
-		"forced removal": func(f *fleet) {
+		"forced removal": func(f *testSimulator) {
 			requireSouth(f)
-			f.lose("south", true)
+			f.setRegionLost("south", true)
 			time.Sleep(10 * time.Minute)
-			in := f.input(fiveNodes(), "remove")
+			in := f.observeInput(fiveNodeCockroach(), "remove")
 			in.Without = []string{"r-south"}
 			in = f.Observe(in)
-			f.isRefused(f.command(in, planner.Build(in), "remove"), "removal-rejected")
+			f.assertRefused(f.preparePlan(in, planner.Build(in), "remove"), "removal-rejected")
 		},
-		"scale-down": func(f *fleet) {
+		"scale-down": func(f *testSimulator) {
 			requireSouth(f)
-			f.isRefused(f.prepare(withSouth(fiveNodes(), 0), "to zero"), "removal-rejected")
-			f.must(f.prepare(withSouth(fiveNodes(), 1), "to one"))
+			f.assertRefused(f.prepareApply(withFourthRegion(fiveNodeCockroach(), 0), "to zero"), "removal-rejected")
+			f.mustRun(f.prepareApply(withFourthRegion(fiveNodeCockroach(), 1), "to one"))
 		},
-		"replicas are added first": func(f *fleet) {
-			f.mustApply(withSouth(fiveNodes().with(3, 2, 1), 0), "install")
-			f.do(func() { f.cockroachDB().requiredRegion = "r-south" })
-			moved := withSouth(fiveNodes(), 1)
-			in := f.input(moved, "move")
+		"replicas are added first": func(f *testSimulator) {
+			f.mustApply(withFourthRegion(fiveNodeCockroach().withReplicas(3, 2, 1), 0), "install")
+			f.mutateLocked(func() { f.asCockroachDB().requiredRegion = "r-south" })
+			target := withFourthRegion(fiveNodeCockroach(), 1)
+			in := f.observeInput(target, "move")
 			assert.Assert(f.t, in.RemovalCheck.Blocked)
-			f.must(f.command(in, planner.Build(in), "move"))
-			f.regrouped(moved, 1)
+			f.mustRun(f.preparePlan(in, planner.Build(in), "move"))
+			f.assertMembersConverged(target, 1)
 		},
-		"replace with no spare node": func(f *fleet) {
-			f.mustApply(adoptedNodes(3), "install")
-			in, plan := f.Replace(f.input(adoptedNodes(3), "replace"), bankIn("east", 1))
+		"replace with no spare node": func(f *testSimulator) {
+			f.mustApply(adoptedCockroach(3), "install")
+			in, plan := f.Replace(f.observeInput(adoptedCockroach(3), "replace"), replicaIn("east", 1))
 			assert.Assert(f.t, in.RemovalCheck.Blocked)
-			f.must(f.command(in, plan, "replace"))
-			f.regrouped(adoptedNodes(3), 1)
+			f.mustRun(f.preparePlan(in, plan, "replace"))
+			f.assertMembersConverged(adoptedCockroach(3), 1)
 		},
-		"replace with a command that fails": func(f *fleet) {
-			named := adoptedNodes(4).owning(func(o *own) { o.base = "cluster-name" })
+		"replace with a command that fails": func(f *testSimulator) {
+			named := adoptedCockroach(4).withAdoptedEdit(func(o *adoptedDatabase) { o.base = "cluster-name" })
 			f.mustApply(named, "install")
-			in := f.input(named, "replace")
+			in := f.observeInput(named, "replace")
 			in.Profile.Members.ClusterName = nil // as if a wrapper script passed the flag
-			in, plan := f.Replace(in, bankIn("east", 1))
-			f.isRefused(f.command(in, plan, "replace"), "removal-rejected")
+			in, plan := f.Replace(in, replicaIn("east", 1))
+			f.assertRefused(f.preparePlan(in, plan, "replace"), "removal-rejected")
 		},
-		"version without checks": func(f *fleet) {
-			f.mustApply(sevenNodes(), "install")
-			f.do(func() { f.cockroachDB().withoutChecks = true })
-			f.must(f.prepare(fiveNodes(), "scale down"))
-			f.regrouped(fiveNodes(), 2)
+		"version without checks": func(f *testSimulator) {
+			f.mustApply(sevenNodeCockroach(), "install")
+			f.mutateLocked(func() { f.asCockroachDB().noPrechecks = true })
+			f.mustRun(f.prepareApply(fiveNodeCockroach(), "scale down"))
+			f.assertMembersConverged(fiveNodeCockroach(), 2)
 		},
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// named parses the argument of `quorate restart`: empty, a cluster or a replica.
-func named(t testing.TB, scope string) planner.Restart {
+// parseRestartScope parses the argument of `quorate restart`: empty, a cluster or a replica.
+func parseRestartScope(t testing.TB, scope string) planner.Restart {
 	t.Helper()
 	if id, err := regions.ParseReplicaID(scope); err == nil {
 		return planner.Restart{Cluster: id.Cluster, Replica: id}
@@ -22,17 +22,17 @@ func named(t testing.TB, scope string) planner.Restart {
 	return planner.Restart{Cluster: scope}
 }
 
-func (f *fleet) restart(w wanted, scope, id string) *command {
+func (f *testSimulator) prepareRestart(w testTopology, scope, id string) *preparedRun {
 	f.t.Helper()
-	in := f.input(w, id)
-	return f.command(in, planner.BuildRestart(in, named(f.t, scope)), id)
+	in := f.observeInput(w, id)
+	return f.preparePlan(in, planner.BuildRestart(in, parseRestartScope(f.t, scope)), id)
 }
 
-func (f *fleet) pods() (uids, revisions map[regions.ReplicaID]string) {
+func (f *testSimulator) podUIDsAndRevisions() (uids, revisions map[regions.ReplicaID]string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	uids, revisions = map[regions.ReplicaID]string{}, map[regions.ReplicaID]string{}
-	for _, name := range f.names() {
+	for _, name := range f.clusterNames() {
 		for _, p := range f.clusters[name].sortedPods() {
 			uids[p.id], revisions[p.id] = p.uid, p.revision
 		}
@@ -40,36 +40,36 @@ func (f *fleet) pods() (uids, revisions map[regions.ReplicaID]string) {
 	return uids, revisions
 }
 
-func (f *fleet) unrecorded() {
+func (f *testSimulator) assertNoRestartRecorded() {
 	f.t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, c := range f.clusters {
-		if c.record.Restart != nil {
-			f.t.Errorf("%s still records the restart %+v\n%s", name, c.record.Restart, f.tail())
+		if c.stateConfigMap.Restart != nil {
+			f.t.Errorf("%s still records the restart %+v\n%s", name, c.stateConfigMap.Restart, f.logTail())
 		}
 	}
 }
 
 // Each replica in scope restarts once, the others keep running, and no replica changes its template.
-func TestRestart(t *testing.T) {
+func TestRestartOnlyReplicasInScope(t *testing.T) {
 	t.Parallel()
-	for name, install := range map[string]func(*fleet) wanted{
-		"cockroachdb": installed,
-		"etcd":        func(f *fleet) wanted { return installedEtcd(f, five(), "east/bank-1") },
+	for name, install := range map[string]func(*testSimulator) testTopology{
+		"cockroachdb": installCockroach,
+		"etcd":        func(f *testSimulator) testTopology { return installEtcd(f, fiveReplicaCounts(), "east/bank-1") },
 	} {
 		for _, scope := range []string{"", "west", "east/bank-1"} {
 			t.Run(name+"/"+scope, func(t *testing.T) {
 				t.Parallel()
-				everywhere(t, func(f *fleet) {
+				forEachControllerVariant(t, func(f *testSimulator) {
 					w := install(f)
-					before, revisions := f.pods()
-					down := len(f.tookDown())
-					f.must(f.restart(w, scope, "restart"))
-					after, now := f.pods()
+					before, revisions := f.podUIDsAndRevisions()
+					down := len(f.disruptedReplicas())
+					f.mustRun(f.prepareRestart(w, scope, "restart"))
+					after, now := f.podUIDsAndRevisions()
 					restarted := 0
 					for id, uid := range before {
-						if again := after[id] != uid; again != named(t, scope).Names(id) {
+						if again := after[id] != uid; again != parseRestartScope(t, scope).Includes(id) {
 							t.Errorf("%s restarted: %t", id, again)
 						} else if again {
 							restarted++
@@ -78,14 +78,14 @@ func TestRestart(t *testing.T) {
 							t.Errorf("%s changed from revision %s to %s", id, revisions[id], now[id])
 						}
 					}
-					if n := len(f.tookDown()) - down; n != restarted {
+					if n := len(f.disruptedReplicas()) - down; n != restarted {
 						t.Errorf("%d restarts of %d replicas", n, restarted)
 					}
-					if name == "etcd" && scope != "west" && f.handedOver() == 0 {
+					if name == "etcd" && scope != "west" && f.leaderTransferCount() == 0 {
 						t.Error("the leader was restarted without a leadership transfer")
 					}
-					f.unrecorded()
-					f.settled(w)
+					f.assertNoRestartRecorded()
+					f.assertConverged(w)
 				})
 			})
 		}
@@ -93,100 +93,100 @@ func TestRestart(t *testing.T) {
 }
 
 // The plan's checks are repeated before a pod is deleted. Here the pod would return with a different revision.
-func TestRestartOfWhatHasChanged(t *testing.T) {
+func TestRestartFailsIfRevisionChanged(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		late := f.restart(installed(f), "north/bank-0", "late")
-		f.do(func() { f.clusters["north"].sets["bank"].current = "another" })
-		if err := late.execute(); !errors.Is(err, rollout.ErrOutdated) || len(f.tookDown()) > 0 {
-			t.Errorf("the run ended with %v, and took down %v", err, f.tookDown())
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		late := f.prepareRestart(installCockroach(f), "north/bank-0", "late")
+		f.mutateLocked(func() { f.clusters["north"].statefulSets["bank"].currentRevision = "another" })
+		if err := late.executePlan(); !errors.Is(err, rollout.ErrOutdated) || len(f.disruptedReplicas()) > 0 {
+			t.Errorf("the run ended with %v, and took down %v", err, f.disruptedReplicas())
 		}
 	})
 }
 
 // A re-run resumes a stopped restart. A restart with another scope is refused in the meantime, unless it has --abandon-previous.
-func TestStoppedRestarts(t *testing.T) {
+func TestStoppedRestartResumes(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
-		before, _ := f.pods()
-		first := f.restart(w, "", "first")
-		first.on = func(e rollout.Event) {
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		before, _ := f.podUIDsAndRevisions()
+		first := f.prepareRestart(w, "", "first")
+		first.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Kind == string(planner.KindRestart) {
 				close(first.stop)
 			}
 		}
-		if err := first.execute(); err == nil {
+		if err := first.executePlan(); err == nil {
 			t.Fatal("the run was not stopped")
 		}
-		other := f.restart(w, "west", "other").plan
+		other := f.prepareRestart(w, "west", "other").plan
 		if len(other.Refusals) != 1 || other.Refusals[0].Code != "restart-unfinished" {
 			t.Errorf("another scope is refused with %v", other.Refusals)
 		}
-		down := len(f.tookDown())
-		f.must(f.restart(w, "", "second"))
-		if n := len(f.tookDown()); n != len(before) || n == down {
+		down := len(f.disruptedReplicas())
+		f.mustRun(f.prepareRestart(w, "", "second"))
+		if n := len(f.disruptedReplicas()); n != len(before) || n == down {
 			t.Errorf("%d replicas were restarted, %d of them by the first run", n, down)
 		}
-		f.unrecorded()
+		f.assertNoRestartRecorded()
 
-		second := f.restart(w, "", "third")
-		second.on = func(e rollout.Event) {
+		second := f.prepareRestart(w, "", "third")
+		second.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Kind == string(planner.KindRestart) {
 				close(second.stop)
 			}
 		}
-		_ = second.execute() // fails because it is stopped
-		in, wish := f.input(w, "instead"), named(t, "north/bank-0")
-		wish.Instead = true
-		f.must(f.command(in, planner.BuildRestart(in, wish), "instead"))
-		f.unrecorded()
-		if n := len(f.tookDown()); n != len(before)+2 {
+		_ = second.executePlan() // fails because it is stopped
+		in, request := f.observeInput(w, "instead"), parseRestartScope(t, "north/bank-0")
+		request.Instead = true
+		f.mustRun(f.preparePlan(in, planner.BuildRestart(in, request), "instead"))
+		f.assertNoRestartRecorded()
+		if n := len(f.disruptedReplicas()); n != len(before)+2 {
 			t.Errorf("%d replicas were restarted", n)
 		}
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }
 
 // Once the region is reachable, a re-run restarts its replicas and no others.
-func TestRestartWithoutARegion(t *testing.T) {
+func TestRestartSkipsUnreachableRegion(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := inFives(imageOne)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := fiveNodeCockroachAt(imageV1)
 		w.soak = "1m"
 		f.mustApply(w, "install")
-		before, _ := f.pods()
-		f.do(func() { f.silence("north", true) })
-		f.must(f.restart(w, "", "without"))
-		if again := f.restart(w, "", "still without").plan; len(again.Steps) > 0 || len(again.Refusals) > 0 {
+		before, _ := f.podUIDsAndRevisions()
+		f.mutateLocked(func() { f.setUnreachable("north", true) })
+		f.mustRun(f.prepareRestart(w, "", "without"))
+		if again := f.prepareRestart(w, "", "still without").plan; len(again.Steps) > 0 || len(again.Refusals) > 0 {
 			t.Errorf("steps remain without the region: %v, %v", again.Steps, again.Refusals)
 		}
-		f.do(func() { f.silence("north", false) })
+		f.mutateLocked(func() { f.setUnreachable("north", false) })
 		time.Sleep(5 * time.Minute)
-		f.must(f.restart(w, "", "with"))
-		f.once(before)
-		f.settled(w)
+		f.mustRun(f.prepareRestart(w, "", "with"))
+		f.assertRestartCompleted(before)
+		f.assertConverged(w)
 	})
 }
 
 // An evacuated region has no replicas to restart, and keeps no record of the restart.
 func TestRestartWhileEvacuated(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := inFive("etcd:v3.6.1")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := fiveMemberStaticEtcd("etcd:v3.6.1")
 		f.mustApply(w, "install")
-		killed := f.restart(w, "", "killed")
-		killed.fault = crashPoint{"delete-pod", 2}.at(crashBefore)
-		if err := killed.execute(); !killed.dead {
+		killed := f.prepareRestart(w, "", "killed")
+		killed.fault = crashPoint{"delete-pod", 2}.injectFault(faultCrashBeforeWrite)
+		if err := killed.executePlan(); !killed.crashed {
 			t.Fatalf("the run was not killed, and ended with %v", err)
 		}
 		f.mustApply(w, "look")
-		f.must(f.evacuate(w, "r-north", "evacuate"))
-		f.must(f.restart(w, "", "restart"))
-		f.unrecorded()
-		f.must(f.restore(w, "r-north", "restore"))
+		f.mustRun(f.prepareEvacuate(w, "r-north", "evacuate"))
+		f.mustRun(f.prepareRestart(w, "", "restart"))
+		f.assertNoRestartRecorded()
+		f.mustRun(f.prepareRestore(w, "r-north", "restore"))
 		times := map[regions.ReplicaID]int{}
-		for _, id := range f.tookDown() {
+		for _, id := range f.disruptedReplicas() {
 			times[id]++
 		}
 		for id, n := range times {
@@ -194,32 +194,32 @@ func TestRestartWhileEvacuated(t *testing.T) {
 				t.Errorf("%s was taken down %d times", id, n)
 			}
 		}
-		f.settled(w)
+		f.assertConverged(w)
 	})
 }
 
 // A restart that finished while an evacuated region was unreachable does not apply to it after the restore. The next restart includes it.
-func TestRestartAfterAnEvacuation(t *testing.T) {
+func TestRestartIncludesRestoredRegion(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := inFive("etcd:v3.6.1")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := fiveMemberStaticEtcd("etcd:v3.6.1")
 		f.mustApply(w, "install")
-		killed := f.restart(w, "", "killed")
-		killed.fault = crashPoint{"delete-pod", 2}.at(crashBefore)
-		if err := killed.execute(); !killed.dead {
+		killed := f.prepareRestart(w, "", "killed")
+		killed.fault = crashPoint{"delete-pod", 2}.injectFault(faultCrashBeforeWrite)
+		if err := killed.executePlan(); !killed.crashed {
 			t.Fatalf("the run was not killed, and ended with %v", err)
 		}
 		f.mustApply(w, "look")
-		f.must(f.evacuate(w, "r-north", "evacuate"))
-		f.do(func() { f.silence("north", true) })
-		f.must(f.restart(w, "", "others"))
-		f.do(func() { f.silence("north", false) })
+		f.mustRun(f.prepareEvacuate(w, "r-north", "evacuate"))
+		f.mutateLocked(func() { f.setUnreachable("north", true) })
+		f.mustRun(f.prepareRestart(w, "", "others"))
+		f.mutateLocked(func() { f.setUnreachable("north", false) })
 		time.Sleep(5 * time.Minute)
-		f.must(f.restore(w, "r-north", "restore"))
-		f.unrecorded()
-		before, _ := f.pods()
-		f.must(f.restart(w, "", "next"))
-		after, _ := f.pods()
+		f.mustRun(f.prepareRestore(w, "r-north", "restore"))
+		f.assertNoRestartRecorded()
+		before, _ := f.podUIDsAndRevisions()
+		f.mustRun(f.prepareRestart(w, "", "next"))
+		after, _ := f.podUIDsAndRevisions()
 		for id, uid := range before {
 			if after[id] == uid {
 				t.Errorf("%s was not restarted", id)
@@ -228,45 +228,46 @@ func TestRestartAfterAnEvacuation(t *testing.T) {
 	})
 }
 
-// once checks that all replicas restarted equally often. That is once, unless a run crashed after it had recorded completion.
-func (f *fleet) once(before map[regions.ReplicaID]string) {
+// assertRestartCompleted checks that all replicas restarted equally often. That is once, unless a run crashed after it had recorded
+// completion.
+func (f *testSimulator) assertRestartCompleted(before map[regions.ReplicaID]string) {
 	f.t.Helper()
-	times, order := map[regions.ReplicaID]int{}, f.tookDown()
+	times, order := map[regions.ReplicaID]int{}, f.disruptedReplicas()
 	for _, id := range order {
 		times[id]++
 	}
-	after, _ := f.pods()
+	after, _ := f.podUIDsAndRevisions()
 	for id, uid := range before {
 		if after[id] == uid || times[id] != times[order[0]] {
-			f.t.Errorf("%s has pod %s, previously %s, restarts %v\n%s", id, after[id], uid, fmt.Sprint(times), f.tail())
+			f.t.Errorf("%s has pod %s, previously %s, restarts %v\n%s", id, after[id], uid, fmt.Sprint(times), f.logTail())
 		}
 	}
-	f.unrecorded()
+	f.assertNoRestartRecorded()
 }
 
-// hang keeps replicas unready until they are restarted.
-func (f *fleet) hang(replicas ...string) {
-	f.do(func() {
+// hangReplicas keeps replicas unready until they are restarted.
+func (f *testSimulator) hangReplicas(replicas ...string) {
+	f.mutateLocked(func() {
 		for _, replica := range replicas {
 			cluster, pod, _ := strings.Cut(replica, "/")
 			f.clusters[cluster].pods[pod].ready = false
-			f.clusters[cluster].touch()
+			f.clusters[cluster].recordChange()
 		}
-		f.lastForeignChange = f.now()
+		f.lastExternalChange = f.now()
 	})
 	time.Sleep(time.Minute)
 }
 
 // Only a restart recovers hung replicas, so they go first. None waits for another, even without quorum.
-func TestRestartOfReplicasThatHang(t *testing.T) {
+func TestRestartHungReplicasFirst(t *testing.T) {
 	t.Parallel()
-	most := []string{"west/bank-0", "west/bank-1", "west/bank-2", "east/bank-0", "east/bank-1", "north/bank-0"}
-	for _, hang := range [][]string{{"west/bank-1"}, {"west/bank-1", "west/bank-2"}, {"west/bank-1", "east/bank-1"}, most} {
+	majority := []string{"west/bank-0", "west/bank-1", "west/bank-2", "east/bank-0", "east/bank-1", "north/bank-0"}
+	for _, hang := range [][]string{{"west/bank-1"}, {"west/bank-1", "west/bank-2"}, {"west/bank-1", "east/bank-1"}, majority} {
 		t.Run(fmt.Sprint(len(hang), hang[len(hang)-1]), func(t *testing.T) {
-			simulate(t, defaults(), func(f *fleet) {
-				w := installed(f)
-				f.hang(hang...)
-				c, steps := f.restart(w, "", "restart"), []string{}
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				w := installCockroach(f)
+				f.hangReplicas(hang...)
+				c, steps := f.prepareRestart(w, "", "restart"), []string{}
 				for _, s := range c.plan.Steps {
 					if s.Disruptive() {
 						steps = append(steps, s.Disrupts[0].String())
@@ -275,57 +276,57 @@ func TestRestartOfReplicasThatHang(t *testing.T) {
 				if len(steps) != 9 || !slices.Equal(slices.Sorted(slices.Values(steps[:len(hang)])), slices.Sorted(slices.Values(hang))) {
 					t.Errorf("the plan restarts %v", steps)
 				}
-				f.must(c)
-				f.unrecorded()
-				f.settled(w)
+				f.mustRun(c)
+				f.assertNoRestartRecorded()
+				f.assertConverged(w)
 			})
 		})
 	}
 }
 
 // After restarting one of two hung replicas, the user may restart the other, which the first run was only waiting for.
-func TestRestartOneAfterTheOther(t *testing.T) {
+func TestRestartHungReplicasIndividually(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := installed(f)
-		before, _ := f.pods()
-		f.hang("west/bank-1", "west/bank-2")
-		err := f.restart(w, "west/bank-1", "first").execute()
-		stopped, _ := errors.AsType[*rollout.Stopped](err)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := installCockroach(f)
+		before, _ := f.podUIDsAndRevisions()
+		f.hangReplicas("west/bank-1", "west/bank-2")
+		err := f.prepareRestart(w, "west/bank-1", "first").executePlan()
+		stopped, _ := errors.AsType[*rollout.StoppedError](err)
 		if stopped == nil || !strings.Contains(stopped.Next, "`quorate restart west/bank-2`") {
 			t.Errorf("with another hung replica, the run ended with %v, next %+v", err, stopped)
 		}
-		f.must(f.restart(w, "west/bank-2", "second"))
-		after, _ := f.pods()
+		f.mustRun(f.prepareRestart(w, "west/bank-2", "second"))
+		after, _ := f.podUIDsAndRevisions()
 		for id, uid := range before {
 			if hung := id.String() == "west/bank-1" || id.String() == "west/bank-2"; hung == (after[id] == uid) {
 				t.Errorf("%s had pod %s, now %s", id, uid, after[id])
 			}
 		}
-		f.unrecorded()
-		f.settled(w)
+		f.assertNoRestartRecorded()
+		f.assertConverged(w)
 	})
 }
 
 // With OrderedReady, a hung pod is not deleted while a lower ordinal is down, because the controller would not recreate it.
-func TestRestartInOrder(t *testing.T) {
+func TestRestartWithOrderedReadyPolicy(t *testing.T) {
 	t.Parallel()
-	opts := defaults()
-	opts.ordered, opts.selfReady = true, true
-	simulate(t, opts, func(f *fleet) {
-		w := installed(f)
-		before, _ := f.pods()
-		f.hang("west/bank-0", "west/bank-1")
-		if err := f.restart(w, "west/bank-1", "one").execute(); err == nil {
+	opts := defaultOptions()
+	opts.ordered, opts.readyBeforeInit = true, true
+	runSimulation(t, opts, func(f *testSimulator) {
+		w := installCockroach(f)
+		before, _ := f.podUIDsAndRevisions()
+		f.hangReplicas("west/bank-0", "west/bank-1")
+		if err := f.prepareRestart(w, "west/bank-1", "one").executePlan(); err == nil {
 			t.Error("the replica was restarted")
 		}
 		above := regions.ReplicaID{Cluster: "west", Pool: "bank", Ordinal: 1}
-		if now, _ := f.pods(); now[above] != before[above] {
+		if now, _ := f.podUIDsAndRevisions(); now[above] != before[above] {
 			t.Errorf("the replica's pod is %q", now[above])
 		}
-		in, wish := f.input(w, "both"), named(t, "west")
-		wish.Instead = true
-		f.must(f.command(in, planner.BuildRestart(in, wish), "both"))
-		f.settled(w)
+		in, request := f.observeInput(w, "both"), parseRestartScope(t, "west")
+		request.Instead = true
+		f.mustRun(f.preparePlan(in, planner.BuildRestart(in, request), "both"))
+		f.assertConverged(w)
 	})
 }

@@ -15,72 +15,75 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// killAt crashes the run after its first write of kind op, and waits for its Leases to expire.
-func (f *fleet) killAt(c *command, op string) {
+// runAndCrashAfterWrite crashes the run after its first write of kind op, and waits for its Leases to expire.
+func (f *testSimulator) runAndCrashAfterWrite(c *preparedRun, op string) {
 	f.t.Helper()
-	c.fault = crashPoint{op, 1}.at(crashAfter)
-	err := c.execute()
-	assert.Assert(f.t, c.dead, "not killed at %s: %v, %v", op, err, c.plan.Refusals)
-	time.Sleep(2 * leaseTTL)
+	c.fault = crashPoint{op, 1}.injectFault(faultCrashAfterWrite)
+	err := c.executePlan()
+	assert.Assert(f.t, c.crashed, "not killed at %s: %v, %v", op, err, c.plan.Refusals)
+	time.Sleep(2 * defaultLeaseTTL)
 }
 
-// retained returns the volumes that `quorate volumes` lists in the clusters of a topology.
-func (f *fleet) retained(w wanted) (out []regions.KeptDisk) {
-	for _, state := range planner.States(f.input(w, "volumes").Observed) {
-		out = append(out, regions.AllRetained(state)...)
+// listRetainedVolumes returns the volumes that `quorate volumes` lists in the clusters of a topology.
+func (f *testSimulator) listRetainedVolumes(w testTopology) (out []regions.RetainedVolume) {
+	for _, state := range planner.ReachableStates(f.observeInput(w, "volumes").Observed) {
+		out = append(out, regions.AllRetainedVolumes(state)...)
 	}
 	return out
 }
 
-// failsWith runs a command that must fail, and returns the next step that it prints.
-func (f *fleet) failsWith(c *command) (next string) {
+// mustFailAndGetHint runs a command that must fail, and returns the next step that it prints.
+func (f *testSimulator) mustFailAndGetHint(c *preparedRun) (next string) {
 	f.t.Helper()
 	assert.Equal(f.t, len(c.plan.Refusals), 0, "%v", c.plan.Refusals)
-	err := c.execute()
-	stopped, ok := errors.AsType[*rollout.Stopped](err)
-	assert.Assert(f.t, ok, "%s ended with %v\n%s", c.id, err, f.tail())
+	err := c.executePlan()
+	stopped, ok := errors.AsType[*rollout.StoppedError](err)
+	assert.Assert(f.t, ok, "%s ended with %v\n%s", c.id, err, f.logTail())
 	return stopped.Next
 }
 
 // addFinalizer puts a finalizer on an object, and returns the function that removes it.
-func (f *fleet) addFinalizer(cluster, kind, name string) (remove func()) {
+func (f *testSimulator) addFinalizer(cluster, kind, name string) (remove func()) {
 	c, key := f.clusters[cluster], [2]string{kind, name}
-	f.do(func() { c.finalizers = finalizers{key: nil} })
+	f.mutateLocked(func() { c.finalizers = objectFinalizers{key: nil} })
 	return func() {
-		f.do(func() {
+		f.mutateLocked(func() {
 			c.finalizers[key]()
 			delete(c.finalizers, key)
-			c.touch()
+			c.recordChange()
 		})
 	}
 }
 
-func (f *fleet) assertNoVolumes() {
+func (f *testSimulator) assertNoVolumes() {
 	f.t.Helper()
-	volumes, _ := f.disks()
-	assert.Equal(f.t, volumes, 0, f.tail())
+	volumes, _ := f.countPVs()
+	assert.Equal(f.t, volumes, 0, f.logTail())
 }
 
 // Wherever a replacement or a scale-down crashes, its PV is listed, a plain destroy is refused with the command that finishes the
 // operation, and `destroy --delete-data` deletes the PV.
-func TestRetainedVolumeAfterKill(t *testing.T) {
+func TestRetainedVolumeAfterCrash(t *testing.T) {
 	t.Parallel()
-	w, id := fiveNodes(), bankIn("east", 1)
+	w, id := fiveNodeCockroach(), replicaIn("east", 1)
 	for _, op := range []string{"retain", "give-up", "point-volume"} {
-		for finish, begin := range map[string]func(*fleet) *command{
-			"quorate replace east/bank-1": func(f *fleet) *command { f.mustApply(w, "install"); return f.replace(w, id, "killed") },
-			"quorate apply": func(f *fleet) *command {
-				f.mustApply(w.with(3, 2, 1), "install")
-				return f.prepare(w, "killed")
+		for finish, begin := range map[string]func(*testSimulator) *preparedRun{
+			"quorate replace east/bank-1": func(f *testSimulator) *preparedRun {
+				f.mustApply(w, "install")
+				return f.prepareReplace(w, id, "killed")
+			},
+			"quorate apply": func(f *testSimulator) *preparedRun {
+				f.mustApply(w.withReplicas(3, 2, 1), "install")
+				return f.prepareApply(w, "killed")
 			},
 		} {
 			t.Run(op+"/"+strings.Fields(finish)[1], func(t *testing.T) {
 				t.Parallel()
-				simulate(t, defaults(), func(f *fleet) {
-					f.killAt(begin(f), op)
-					listed := f.retained(w)
+				runSimulation(t, defaultOptions(), func(f *testSimulator) {
+					f.runAndCrashAfterWrite(begin(f), op)
+					listed := f.listRetainedVolumes(w)
 					assert.Assert(t, len(listed) == 1 && listed[0].Unbound == (op == "point-volume"), "%+v", listed)
-					refusals := f.destroy(w, "destroy", false).plan.Refusals
+					refusals := f.prepareDestroy(w, "destroy", false).plan.Refusals
 					assert.Assert(t, len(refusals) == 1 && refusals[0].Code == "members-moving", "%v", refusals)
 					assert.Assert(t, strings.HasSuffix(refusals[0].Hint, finish), refusals[0].Hint)
 					f.mustDestroy(w, "erase", true)
@@ -94,18 +97,18 @@ func TestRetainedVolumeAfterKill(t *testing.T) {
 // An unfinished scale-down cannot be finished without a quorum, so it must not block a destroy then.
 func TestDestroyWithoutQuorumDuringScaleDown(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := fiveNodes()
-		f.mustApply(w.with(3, 2, 1), "install")
-		f.killAt(f.prepare(w, "killed"), "point-volume")
-		in := f.input(w, "destroy")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := fiveNodeCockroach()
+		f.mustApply(w.withReplicas(3, 2, 1), "install")
+		f.runAndCrashAfterWrite(f.prepareApply(w, "killed"), "point-volume")
+		in := f.observeInput(w, "destroy")
 		for _, o := range in.Observed {
 			for i := range o.State.Pods {
 				o.State.Pods[i].Ready = false
 			}
 		}
-		f.must(f.command(in, planner.BuildDestroy(in, false), "destroy"))
-		listed := f.retained(w)
+		f.mustRun(f.preparePlan(in, planner.BuildDestroy(in, false), "destroy"))
+		listed := f.listRetainedVolumes(w)
 		assert.Assert(t, len(listed) == 1 && listed[0].Unbound, "%+v", listed)
 	})
 }
@@ -116,18 +119,19 @@ func TestCancelRestoresReclaimPolicy(t *testing.T) {
 	for _, op := range []string{"", "restore", "unannotate"} {
 		t.Run("killed-at-"+op, func(t *testing.T) {
 			t.Parallel()
-			simulate(t, defaults(), func(f *fleet) {
-				w, id := fiveNodes(), bankIn("east", 1)
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				w, id := fiveNodeCockroach(), replicaIn("east", 1)
 				f.mustApply(w, "install")
-				f.killAt(f.replace(w, id, "killed"), "retain")
+				f.runAndCrashAfterWrite(f.prepareReplace(w, id, "killed"), "retain")
 				if op != "" {
-					f.killAt(f.prepare(w, "cancel-killed"), op)
+					f.runAndCrashAfterWrite(f.prepareApply(w, "cancel-killed"), op)
 				}
 				f.mustApply(w, "cancel")
-				f.look(func() {
-					assert.Check(t, crew{f.Fleet}.diskOf(id).reclaim == reclaimDelete && f.clusters["east"].record.Retained == nil)
+				f.readLocked(func() {
+					assert.Check(t, memberOperations{f.Simulator}.dataVolumeOf(id).reclaimPolicy == reclaimPolicyDelete &&
+						f.clusters["east"].stateConfigMap.Retained == nil)
 				})
-				f.regrouped(w, 0)
+				f.assertMembersConverged(w, 0)
 				f.mustDestroy(w, "erase", true)
 				f.assertNoVolumes()
 			})
@@ -136,105 +140,106 @@ func TestCancelRestoresReclaimPolicy(t *testing.T) {
 }
 
 // If the PVC is deleted after the cancellation was planned, restoring the policy would destroy the data.
-func TestCancelKeepsVolumeOfDeletedClaim(t *testing.T) {
+func TestCancelRetainsPVOfDeletedPVC(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w, id := fiveNodes(), bankIn("east", 1)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w, id := fiveNodeCockroach(), replicaIn("east", 1)
 		f.mustApply(w, "install")
-		f.killAt(f.replace(w, id, "killed"), "retain")
-		cancel := f.prepare(w, "cancel")
-		f.do(func() { f.clusters["east"].deleteClaim(id, regions.Retain) })
-		assert.Assert(t, strings.Contains(f.failsWith(cancel), "quorate replace east/bank-1"))
-		f.must(f.replace(w, id, "finish"))
-		f.regrouped(w, 1)
+		f.runAndCrashAfterWrite(f.prepareReplace(w, id, "killed"), "retain")
+		cancel := f.prepareApply(w, "cancel")
+		f.mutateLocked(func() { f.clusters["east"].deletePVCManually(id, regions.ReclaimRetain) })
+		assert.Assert(t, strings.Contains(f.mustFailAndGetHint(cancel), "quorate replace east/bank-1"))
+		f.mustRun(f.prepareReplace(w, id, "finish"))
+		f.assertMembersConverged(w, 1)
 	})
 }
 
 // Credentials without permissions on PVs still cancel a replacement. The PV stays listed, and a later destroy deletes it.
 func TestCancelWithoutVolumePermissions(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := fiveNodes()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := fiveNodeCockroach()
 		f.mustApply(w, "install")
-		f.killAt(f.replace(w, bankIn("east", 1), "killed"), "retain")
-		f.do(func() { f.clusters["east"].volumesDenied = true })
+		f.runAndCrashAfterWrite(f.prepareReplace(w, replicaIn("east", 1), "killed"), "retain")
+		f.mutateLocked(func() { f.clusters["east"].pvAccessDenied = true })
 		f.mustApply(w, "cancel")
-		listed := f.retained(w)
+		listed := f.listRetainedVolumes(w)
 		assert.Assert(t, len(listed) == 1 && listed[0].Unverified, "%+v", listed)
-		f.do(func() { f.clusters["east"].volumesDenied = false })
+		f.mutateLocked(func() { f.clusters["east"].pvAccessDenied = false })
 		f.mustDestroy(w, "destroy", false)
-		assert.Equal(t, len(f.retained(w)), 1)
-		f.isRefused(f.discards("delete", listed[0].Name()), "disk-in-use")
+		assert.Equal(t, len(f.listRetainedVolumes(w)), 1)
+		f.assertRefused(f.prepareVolumesDelete("delete", listed[0].Name()), "disk-in-use")
 		f.mustDestroy(w, "erase", true)
 		f.assertNoVolumes()
 	})
 }
 
 // A PV whose retained PVC was deleted manually is still listed, and `volumes delete` deletes it.
-func TestVolumeOfDeletedKeptClaim(t *testing.T) {
+func TestPVOfDeletedRetainedPVCIsListed(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		names := f.shrunk()
-		cluster, claim, _ := strings.Cut(names[0], "/")
-		f.do(func() { f.clusters[cluster].eraseClaim(claim); f.clusters[cluster].touch() })
-		assert.DeepEqual(t, f.aside(), names)
-		f.must(f.discards("delete", names...))
-		volumes, _ := f.disks()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		names := f.installAndScaleDown()
+		cluster, pvcName, _ := strings.Cut(names[0], "/")
+		f.mutateLocked(func() { f.clusters[cluster].removePVC(pvcName); f.clusters[cluster].recordChange() })
+		assert.DeepEqual(t, f.unusedVolumeNames(), names)
+		f.mustRun(f.prepareVolumesDelete("delete", names...))
+		volumes, _ := f.countPVs()
 		assert.Equal(t, volumes, 5)
-		f.look(func() { assert.Check(t, f.clusters[cluster].record.Retained == nil) })
+		f.readLocked(func() { assert.Check(t, f.clusters[cluster].stateConfigMap.Retained == nil) })
 	})
 }
 
 // The remaining clusters record the retained PVs of a removed one, and `destroy --delete-data` names them.
 func TestRetainedVolumesOfRemovedCluster(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		w := fiveNodes()
-		f.mustApply(withSouth(w, 2), "install")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := fiveNodeCockroach()
+		f.mustApply(withFourthRegion(w, 2), "install")
 		f.mustApply(w, "remove")
-		removed, disputed := regions.RemovedClustersOf(planner.States(f.input(w, "volumes").Observed))
+		removed, disputed := regions.RecordedClusterRemovals(planner.ReachableStates(f.observeInput(w, "volumes").Observed))
 		assert.Assert(t, len(removed) == 1 && len(removed[0].Volumes) == 2 && removed[0].UID == "uid-south" && disputed == nil, removed)
-		notes := fmt.Sprint(f.destroy(w, "erase", true).plan.Notes)
+		notes := fmt.Sprint(f.prepareDestroy(w, "erase", true).plan.Notes)
 		for _, disk := range removed[0].Volumes {
 			assert.Assert(t, strings.Contains(notes, disk.Volume), notes)
 		}
-		f.mustApply(withSouth(w, 1), "back")
-		removed, _ = regions.RemovedClustersOf(planner.States(f.input(withSouth(w, 1), "volumes").Observed))
-		assert.Assert(t, removed == nil && len(f.retained(withSouth(w, 1))) == 2)
+		f.mustApply(withFourthRegion(w, 1), "back")
+		removed, _ = regions.RecordedClusterRemovals(planner.ReachableStates(f.observeInput(withFourthRegion(w, 1), "volumes").Observed))
+		assert.Assert(t, removed == nil && len(f.listRetainedVolumes(withFourthRegion(w, 1))) == 2)
 	})
 }
 
 // No command succeeds while a finalizer holds an object that it deleted, on the first run or on a re-run.
 func TestFinalizersFailDeletions(t *testing.T) {
 	t.Parallel()
-	w := fiveNodes()
-	destroy := func(data bool) func(*fleet, string) *command {
-		return func(f *fleet, id string) *command { return f.destroy(w, id, data) }
+	w := fiveNodeCockroach()
+	destroy := func(data bool) func(*testSimulator, string) *preparedRun {
+		return func(f *testSimulator, id string) *preparedRun { return f.prepareDestroy(w, id, data) }
 	}
-	apply := func(f *fleet, id string) *command { return f.prepare(w, id) }
+	apply := func(f *testSimulator, id string) *preparedRun { return f.prepareApply(w, id) }
 	for name, test := range map[string]struct {
-		installed           wanted
+		installed           testTopology
 		cluster, kind, name string
-		command             func(*fleet, string) *command
+		command             func(*testSimulator, string) *preparedRun
 	}{
-		"destroy":                     {w, "east", "Service", "bank", destroy(false)},
-		"delete-data":                 {w, "east", "PersistentVolumeClaim", "data-bank-0", destroy(true)},
-		"delete-data-state":           {w, "east", "ConfigMap", "quorate-bank", destroy(true)},
-		"cluster-removal":             {withSouth(w, 1), "south", "StatefulSet", "bank", apply},
-		"cluster-removal-service":     {withSouth(w, 1), "south", "Service", "bank", apply},
-		"cluster-removal-state":       {withSouth(w, 1), "south", "ConfigMap", "quorate-bank", apply},
-		"object-removed-from-overlay": {wantInside(imageOne).with(2, 2, 1), "east", "Deployment", regions.NameServerName("bank"), apply},
+		"destroy":                 {w, "east", "Service", "bank", destroy(false)},
+		"delete-data":             {w, "east", "PersistentVolumeClaim", "data-bank-0", destroy(true)},
+		"delete-data-state":       {w, "east", "ConfigMap", "quorate-bank", destroy(true)},
+		"cluster-removal":         {withFourthRegion(w, 1), "south", "StatefulSet", "bank", apply},
+		"cluster-removal-service": {withFourthRegion(w, 1), "south", "Service", "bank", apply},
+		"cluster-removal-state":   {withFourthRegion(w, 1), "south", "ConfigMap", "quorate-bank", apply},
+		"object-removed-from-overlay": {cockroachWithInClusterDNS(imageV1).withReplicas(2, 2, 1), "east", "Deployment",
+			regions.DNSServerName("bank"), apply},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			simulate(t, defaults(), func(f *fleet) {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
 				f.mustApply(test.installed, "install")
 				remove := f.addFinalizer(test.cluster, test.kind, test.name)
 				for _, id := range []string{"first", "second"} {
-					assert.Assert(t, f.failsWith(test.command(f, id)) != "")
+					assert.Assert(t, f.mustFailAndGetHint(test.command(f, id)) != "")
 				}
 				remove()
-				f.must(test.command(f, "last"))
+				f.mustRun(test.command(f, "last"))
 				assert.Assert(t, test.command(f, "again").plan.Empty())
 			})
 		})
@@ -242,23 +247,23 @@ func TestFinalizersFailDeletions(t *testing.T) {
 }
 
 // A run that crashes during a removal has not started the upgrade in the same plan, and its history shows that.
-func TestHistoryOfKilledRun(t *testing.T) {
+func TestHistoryOfCrashedRun(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(fiveNodes().with(3, 2, 1), "install")
-		w := fiveNodes().at(imageTwo)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(fiveNodeCockroach().withReplicas(3, 2, 1), "install")
+		w := fiveNodeCockroach().withImage(imageV2)
 		progress := func(id, killAt string) (out []string) {
-			in := f.input(w, id)
-			c := f.command(in, planner.Build(in), id)
-			if c.work.Changes = planner.WhatChanges(in, c.plan); killAt != "" {
-				f.killAt(c, killAt)
+			in := f.observeInput(w, id)
+			c := f.preparePlan(in, planner.Build(in), id)
+			if c.work.Changes = planner.IntendedChanges(in, c.plan); killAt != "" {
+				f.runAndCrashAfterWrite(c, killAt)
 			} else {
-				f.must(c)
+				f.mustRun(c)
 			}
-			states := planner.States(f.input(w, "history").Observed)
+			states := planner.ReachableStates(f.observeInput(w, "history").Observed)
 			runs, err := regions.KnownRuns(states, f.now())
 			assert.NilError(t, err)
-			regions.Recall(states, runs)
+			regions.FillRunChanges(states, runs)
 			run := runs[slices.IndexFunc(runs, func(r regions.KnownRun) bool { return r.ID == id })]
 			for _, change := range run.Changes {
 				out = append(out, fmt.Sprint(change.Kind, " ", run.Progress[change]))
@@ -272,14 +277,14 @@ func TestHistoryOfKilledRun(t *testing.T) {
 }
 
 // The invariant detects a retained PV that neither a PVC nor the state ConfigMap refers to.
-func TestInvisibleVolumeIsNoticed(t *testing.T) {
+func TestUnlistedRetainedPVViolatesInvariant(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(fiveNodes(), "install")
-		f.killAt(f.replace(fiveNodes(), bankIn("east", 1), "killed"), "point-volume")
-		f.do(func() {
-			f.clusters["east"].record.Moves, f.clusters["east"].record.Retained = nil, nil
-			checkRetainedVisible(f.Fleet)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(fiveNodeCockroach(), "install")
+		f.runAndCrashAfterWrite(f.prepareReplace(fiveNodeCockroach(), replicaIn("east", 1), "killed"), "point-volume")
+		f.mutateLocked(func() {
+			f.clusters["east"].stateConfigMap.Moves, f.clusters["east"].stateConfigMap.Retained = nil, nil
+			checkRetainedPVsListed(f.Simulator)
 			assert.Check(t, len(f.violations) == 1, f.violations)
 			f.violations = nil
 		})

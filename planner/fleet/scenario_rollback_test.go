@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func textOf(t testing.TB, topology *regions.Topology) string {
+func marshalTopology(t testing.TB, topology *regions.Topology) string {
 	t.Helper()
 	text, err := json.Marshal(topology)
 	if err != nil {
@@ -21,25 +21,25 @@ func textOf(t testing.TB, topology *regions.Topology) string {
 	return string(text)
 }
 
-func (f *fleet) rollback(w wanted, to, id string) *command {
+func (f *testSimulator) prepareRollback(w testTopology, to, id string) *preparedRun {
 	f.t.Helper()
-	in := f.input(w, id)
-	way, err := regions.FindWayBack(states(in), to, f.now())
+	in := f.observeInput(w, id)
+	target, err := regions.FindRollbackTarget(reachableClusterStates(in), to, f.now())
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	former, problems := regions.Parse([]byte(way.Text), "")
+	previous, problems := regions.Parse([]byte(target.Text), "")
 	if len(problems.Errors()) > 0 {
 		f.t.Fatal(problems)
 	}
-	in.Topology, in.Desired, in.Again, in.GoesBack = former, desired(former, f.opts), true, true
+	in.Topology, in.Desired, in.Again, in.GoesBack = previous, desiredObjects(previous, f.opts), true, true
 	in = f.Observe(in)
-	c := f.command(in, planner.Build(in), id)
-	c.work.By.TakesBack = way.Leaves
+	c := f.preparePlan(in, planner.Build(in), id)
+	c.work.By.TakesBack = target.Leaves
 	return c
 }
 
-func states(in planner.Input) []regions.ClusterState {
+func reachableClusterStates(in planner.Input) []regions.ClusterState {
 	var out []regions.ClusterState
 	for _, o := range in.Observed {
 		if o.Unreachable == "" {
@@ -49,15 +49,15 @@ func states(in planner.Input) []regions.ClusterState {
 	return out
 }
 
-func refused(plan *planner.Plan, code string) bool {
+func hasRefusal(plan *planner.Plan, code string) bool {
 	return slices.ContainsFunc(plan.Refusals, func(r planner.Refusal) bool { return r.Code == code })
 }
 
-func TestTopologyOnRecord(t *testing.T) {
+func TestRecordedTopologyRoundTrips(t *testing.T) {
 	t.Parallel()
-	for _, w := range []wanted{want(imageOne), wantEtcd(etcdOne)} {
-		topology := w.topology(t)
-		again, problems := regions.Parse([]byte(textOf(t, topology)), "")
+	for _, w := range []testTopology{cockroachTopology(imageV1), etcdTopology(etcdImageV1)} {
+		topology := w.buildTopology(t)
+		again, problems := regions.Parse([]byte(marshalTopology(t, topology)), "")
 		if len(problems.Errors()) > 0 || !reflect.DeepEqual(again, topology) {
 			t.Errorf("%v\n%+v\n%+v", problems, again, topology)
 		}
@@ -66,42 +66,42 @@ func TestTopologyOnRecord(t *testing.T) {
 
 // The new version fails to start. The rollback restores the previous one, starting with the stuck replica, and applying the same file
 // again is refused.
-func TestRollbackAfterABadImage(t *testing.T) {
+func TestRollbackAfterBadImage(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		one, bad := want(imageOne), want(imageBad)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		one, bad := cockroachTopology(imageV1), cockroachTopology(imageBroken)
 		f.mustApply(one, "install")
-		stopped(t, f.apply(bad, "upgrade"), "west")
-		back := f.rollback(bad, "", "rollback")
-		if err := back.execute(); err != nil {
-			t.Fatalf("%s\n%s", account(err), f.tail())
+		assertRunFailedWith(t, f.runApply(bad, "upgrade"), "west")
+		rollback := f.prepareRollback(bad, "", "rollback")
+		if err := rollback.executePlan(); err != nil {
+			t.Fatalf("%s\n%s", describeRunError(err), f.logTail())
 		}
-		f.settled(one)
-		if got := f.tookDown(); len(got) > 2 {
+		f.assertConverged(one)
+		if got := f.disruptedReplicas(); len(got) > 2 {
 			t.Errorf("taken down: %v", got)
 		}
 		more := bad
 		more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
-		if plan := f.prepare(more, "scale").plan; !refused(plan, "taken-back") {
+		if plan := f.prepareApply(more, "scale").plan; !hasRefusal(plan, "taken-back") {
 			t.Errorf("the rolled-back image is accepted with more replicas: %v", plan.Refusals)
 		}
-		again := f.input(bad, "timer")
-		if plan := planner.Build(again); !refused(plan, "taken-back") {
+		again := f.observeInput(bad, "timer")
+		if plan := planner.Build(again); !hasRefusal(plan, "taken-back") {
 			t.Errorf("the rolled-back topology is accepted: %v", plan.Refusals)
 		}
 		again.Again = true
 		if plan := planner.Build(again); len(plan.Refusals) > 0 {
 			t.Errorf("refused despite --reapply: %v", plan.Refusals)
 		}
-		f.mustApply(want(imageTwo), "mended")
+		f.mustApply(cockroachTopology(imageV2), "mended")
 	})
 }
 
 // A rollback only reverts changes that were already allowed.
-func TestRollbackAtAnyTime(t *testing.T) {
+func TestRollbackIgnoresWindowsAndApprovals(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		one, two := want(imageOne), want(imageTwo)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		one, two := cockroachTopology(imageV1), cockroachTopology(imageV2)
 		closed := func(t *regions.Topology) {
 			from := f.now().UTC().Add(10 * time.Hour)
 			t.Spec.Rollout.Windows = []regions.Window{{From: from.Format("15:04"), To: from.Add(time.Minute).Format("15:04")}}
@@ -111,89 +111,89 @@ func TestRollbackAtAnyTime(t *testing.T) {
 		f.mustApply(one, "install")
 		f.mustApply(two, "upgrade")
 		began := f.now()
-		if err := f.rollback(two, "", "rollback").execute(); err != nil {
-			t.Fatal(account(err))
+		if err := f.prepareRollback(two, "", "rollback").executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		if took := f.now().Sub(began); took > 2*time.Hour || len(f.tookDown()) != 18 {
-			t.Errorf("the rollback took %s, and %d replicas were taken down", took, len(f.tookDown()))
+		if took := f.now().Sub(began); took > 2*time.Hour || len(f.disruptedReplicas()) != 18 {
+			t.Errorf("the rollback took %s, and %d replicas were taken down", took, len(f.disruptedReplicas()))
 		}
 	})
 }
 
 // A crashed rollback resumes towards the same target run, from any machine.
-func TestRollbackGoesOn(t *testing.T) {
+func TestRollbackResumesAfterCrash(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		one, two, three := want(imageOne), want(imageTwo), want(imageThree)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		one, two, three := cockroachTopology(imageV1), cockroachTopology(imageV2), cockroachTopology(imageV3)
 		f.mustApply(one, "install")
 		f.mustApply(two, "second")
 		f.mustApply(three, "third")
-		first := f.rollback(three, "", "killed")
-		first.on = func(e rollout.Event) {
+		first := f.prepareRollback(three, "", "killed")
+		first.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == "east/partition/bank-1" {
-				_ = first.crash()
+				_ = first.crashProcess()
 			}
 		}
-		if err := first.execute(); err == nil {
+		if err := first.executePlan(); err == nil {
 			t.Fatal("the run should have been killed")
 		}
-		if err := f.rollback(three, "", "again").execute(); err != nil {
-			t.Fatal(account(err))
+		if err := f.prepareRollback(three, "", "again").executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
-		if err := f.rollback(three, "install", "to the first").execute(); err != nil {
-			t.Fatal(account(err))
+		f.assertConverged(two)
+		if err := f.prepareRollback(three, "install", "to the first").executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(one)
+		f.assertConverged(one)
 	})
 }
 
-func TestRollbackOfAScaleOutKeepsTheUpgrade(t *testing.T) {
+func TestRollbackOfScaleUpKeepsEarlierUpgrade(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two, more := want(imageTwo), want(imageTwo)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two, more := cockroachTopology(imageV2), cockroachTopology(imageV2)
 		more.replicas = map[string]int{"east": 4, "west": 3, "north": 3}
 		f.mustApply(two, "upgrade")
 		f.mustApply(more, "grow")
-		back := f.rollback(more, "", "rollback")
-		if sum := back.plan.Summary; sum.Removed != 1 || sum.Disruptive != 0 {
-			t.Fatalf("%+v, refusals: %v", sum, back.plan.Refusals)
+		rollback := f.prepareRollback(more, "", "rollback")
+		if sum := rollback.plan.Summary; sum.Removed != 1 || sum.Disruptive != 0 {
+			t.Fatalf("%+v, refusals: %v", sum, rollback.plan.Refusals)
 		}
-		if err := back.execute(); err != nil {
-			t.Fatal(account(err))
+		if err := rollback.executePlan(); err != nil {
+			t.Fatal(describeRunError(err))
 		}
-		f.settled(two)
-		if again := f.rollback(more, "", "again").plan; !again.Empty() {
+		f.assertConverged(two)
+		if again := f.prepareRollback(more, "", "again").plan; !again.Empty() {
 			t.Errorf("a re-run rolls back further: %v %v", again.Steps, again.Refusals)
 		}
 	})
 }
 
 // A run takes replicas down only during its maintenance windows, and reports that it is waiting for one.
-func TestWindowsOfARun(t *testing.T) {
+func TestUpdateRespectsMaintenanceWindows(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
 		opens := f.now().UTC().Add(3 * time.Hour).Truncate(time.Minute)
 		window := regions.Window{From: opens.Format("15:04"), To: opens.Add(5 * time.Minute).Format("15:04")}
 		two.edit = func(t *regions.Topology) { t.Spec.Rollout.Windows = []regions.Window{window} }
-		c := f.prepare(two, "update")
+		c := f.prepareApply(two, "update")
 		waited := false
-		c.on = func(e rollout.Event) {
+		c.onEvent = func(e rollout.Event) {
 			waited = waited || e.Awaits == rollout.AwaitsWindow
 			if e.Type == rollout.EventStepDone && e.Kind == "partition" && !e.Time.Before(opens.Add(6*time.Minute)) &&
 				e.Time.Before(opens.Add(24*time.Hour)) {
 				t.Errorf("%s ended at %s, after the window of %s", e.Step, e.Time, opens)
 			}
 		}
-		if err := c.execute(); err != nil {
-			t.Fatalf("%s\n%s", account(err), f.tail())
+		if err := c.executePlan(); err != nil {
+			t.Fatalf("%s\n%s", describeRunError(err), f.logTail())
 		}
 		if !waited || f.now().Before(opens.Add(24*time.Hour)) {
 			t.Errorf("the run ended at %s; waited: %t", f.now(), waited)
 		}
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }

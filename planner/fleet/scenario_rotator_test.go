@@ -10,17 +10,17 @@ import (
 )
 
 // A certificate rotation CronJob blocks a multi-region expansion. After the expansion, it only causes a warning.
-func TestCertificateRotatorBlocksSpreading(t *testing.T) {
+func TestCertificateRotatorBlocksRegionExpansion(t *testing.T) {
 	type object = map[string]any
 	rotator := object{"metadata": object{"name": "self-signer"}, "spec": object{"jobTemplate": object{"spec": object{"template": object{
 		"spec": object{"containers": []any{object{
 			"args": []any{"rotate", "--node"}, "env": []any{object{"name": "STATEFULSET_NAME", "value": "bank"}},
 		}}},
 	}}}}}
-	simulate(t, defaults(), func(f *fleet) {
-		w := wayOf(adoptedNodes(3), 2, 2, 1)
-		check := func(name string, secrets planner.OwnSecrets, wantRefusal, wantNote bool) {
-			in := f.input(w.to, "look")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := newRegionExpansion(adoptedCockroach(3), 2, 2, 1)
+		check := func(name string, secrets planner.UserSecrets, wantRefusal, wantNote bool) {
+			in := f.observeInput(w.to, "look")
 			in.Topology.Spec.TLS.Mode, in.OwnSecrets = regions.TLSSecret, secrets
 			plan := planner.Build(in)
 			refused := slices.ContainsFunc(plan.Refusals, func(r planner.Refusal) bool {
@@ -30,12 +30,12 @@ func TestCertificateRotatorBlocksSpreading(t *testing.T) {
 				f.t.Errorf("%s: refusals %v, notes %q", name, plan.Refusals, plan.Notes)
 			}
 		}
-		active := planner.OwnSecrets{CronJobs: map[string][]object{"east": {rotator}}}
-		f.must(f.prepare(w.from, "adopted"))
-		check("no CronJob", planner.OwnSecrets{}, false, false)
+		active := planner.UserSecrets{CronJobs: map[string][]object{"east": {rotator}}}
+		f.mustRun(f.prepareApply(w.from, "adopted"))
+		check("no CronJob", planner.UserSecrets{}, false, false)
 		check("before spreading", active, true, false)
-		check("listing forbidden", planner.OwnSecrets{CronJobErrors: map[string]string{"east": "forbidden"}}, false, true)
-		f.must(f.prepare(w.to, "spread"))
+		check("listing forbidden", planner.UserSecrets{CronJobErrors: map[string]string{"east": "forbidden"}}, false, true)
+		f.mustRun(f.prepareApply(w.to, "spread"))
 		check("after spreading", active, false, true)
 	})
 }

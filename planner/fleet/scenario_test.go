@@ -13,42 +13,42 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// worlds returns the StatefulSet controller behaviours that a rollout must handle.
-func worlds() map[string]options {
-	parallel, off, strict, slow := defaults(), defaults(), defaults(), defaults()
-	off.gateOff = true
-	strict.strict = true
-	slow.controllerLag, slow.watchLag, slow.nameLag = 4*time.Second, 8*time.Second, 5*time.Second
-	return map[string]options{"parallel": parallel, "gate-off": off, "1.35.0": strict, "laggard": slow}
+// controllerVariants returns the StatefulSet controller behaviours that a rollout must handle.
+func controllerVariants() map[string]simulatorOptions {
+	parallel, off, strict, slow := defaultOptions(), defaultOptions(), defaultOptions(), defaultOptions()
+	off.maxUnavailableGateOff = true
+	strict.strictController = true
+	slow.controllerLag, slow.watchLag, slow.dnsLag = 4*time.Second, 8*time.Second, 5*time.Second
+	return map[string]simulatorOptions{"parallel": parallel, "gate-off": off, "1.35.0": strict, "laggard": slow}
 }
 
-func everywhere(t *testing.T, scenario func(*fleet)) {
+func forEachControllerVariant(t *testing.T, scenario func(*testSimulator)) {
 	t.Helper()
-	for _, name := range sampling.Subset(t, 1, slices.Sorted(maps.Keys(worlds()))) {
+	for _, name := range sampling.Subset(t, 1, slices.Sorted(maps.Keys(controllerVariants()))) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			simulate(t, worlds()[name], scenario)
+			runSimulation(t, controllerVariants()[name], scenario)
 		})
 	}
 }
 
-func installed(f *fleet) wanted {
-	w := want(imageOne)
+func installCockroach(f *testSimulator) testTopology {
+	w := cockroachTopology(imageV1)
 	f.mustApply(w, "install")
-	f.settled(w)
+	f.assertConverged(w)
 	return w
 }
 
 func TestInstall(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) { installed(f) })
+	forEachControllerVariant(t, func(f *testSimulator) { installCockroach(f) })
 }
 
 // Regions start in rollout order, each once the previous region's replicas are running and have DNS records.
 func TestInstallInRegionOrder(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
 		last := -1
 		for _, line := range f.log {
 			for i, cluster := range rolloutOrder {
@@ -67,73 +67,74 @@ func TestInstallInRegionOrder(t *testing.T) {
 	})
 }
 
-func TestUpdate(t *testing.T) {
+func TestRollingUpdateOrder(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
 		f.mustApply(two, "update")
-		f.settled(two)
-		if got, expected := f.tookDown(), updateOrder(two); !slices.Equal(got, expected) {
+		f.assertConverged(two)
+		if got, expected := f.disruptedReplicas(), expectedUpdateOrder(two); !slices.Equal(got, expected) {
 			t.Errorf("taken down %v, want %v", got, expected)
 		}
 	})
 }
 
 // Without a health check in the profile, pod readiness is the only health gate.
-func TestUpdateWithoutGate(t *testing.T) {
+func TestUpdateWithoutHealthCheck(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
-		two.profile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
+		two.editProfile = func(p *kustomize.Profile) { p.Hooks.Gate = nil }
 		f.mustApply(two, "update")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
 func TestUpdateWithMinReadySeconds(t *testing.T) {
 	t.Parallel()
-	opts := defaults()
+	opts := defaultOptions()
 	opts.minReady = 7
-	simulate(t, opts, func(f *fleet) {
-		installed(f)
-		two := want(imageTwo)
+	runSimulation(t, opts, func(f *testSimulator) {
+		installCockroach(f)
+		two := cockroachTopology(imageV2)
 		f.mustApply(two, "update")
-		f.settled(two)
+		f.assertConverged(two)
 	})
 }
 
-// stopped checks that a run stopped with a report that contains every text.
-func stopped(t *testing.T, err error, texts ...string) {
+// assertRunFailedWith checks that a run stopped with a report that contains every text.
+func assertRunFailedWith(t *testing.T, err error, texts ...string) {
 	t.Helper()
-	var s *rollout.Stopped
+	var s *rollout.StoppedError
 	if !errors.As(err, &s) {
 		t.Fatalf("the run ended with %v, want a report of where it stopped", err)
 	}
-	account := s.Account() + "\n" + s.Next
+	report := s.Report() + "\n" + s.Next
 	for _, text := range texts {
-		if !strings.Contains(account, text) {
-			t.Errorf("the report does not contain %q:\n%s", text, account)
+		if !strings.Contains(report, text) {
+			t.Errorf("the report does not contain %q:\n%s", text, report)
 		}
 	}
 }
 
 func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
 		began := time.Now()
-		c := f.prepare(want(imageBad), "bad")
-		stopped(t, c.execute(), "west/bank-2", imageBad, "2/3 ready", "ImagePull")
+		c := f.prepareApply(cockroachTopology(imageBroken), "bad")
+		assertRunFailedWith(t, c.executePlan(), "west/bank-2", imageBroken, "2/3 ready", "ImagePull")
 		if took := time.Since(began); took > 3*time.Minute {
 			t.Errorf("reporting the error took %s", took)
 		}
-		if got := f.tookDown(); len(got) != 1 {
+		if got := f.disruptedReplicas(); len(got) != 1 {
 			t.Errorf("taken down: %v", got)
 		}
 		early := slices.ContainsFunc(c.events, func(e rollout.Event) bool {
-			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "ErrImagePull") && strings.Contains(e.Message, imageBad)
+			return e.Type == rollout.EventStepWait && strings.Contains(e.Message, "ErrImagePull") && strings.Contains(e.Message,
+				imageBroken)
 		})
 		if !early {
 			t.Errorf("the image was not reported during the wait")
@@ -143,23 +144,23 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 
 func TestCorrectedTopologyRecovers(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		installed(f)
-		_ = f.apply(want(imageBad), "bad")
-		three := want(imageThree)
+	forEachControllerVariant(t, func(f *testSimulator) {
+		installCockroach(f)
+		_ = f.runApply(cockroachTopology(imageBroken), "bad")
+		three := cockroachTopology(imageV3)
 		f.mustApply(three, "good")
-		f.settled(three)
+		f.assertConverged(three)
 	})
 }
 
-func TestRollbackRestartsOnlyWhatHadLeft(t *testing.T) {
+func TestRollbackRestartsOnlyUpdatedReplica(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		one := installed(f)
-		_ = f.apply(want(imageBad), "bad")
+	forEachControllerVariant(t, func(f *testSimulator) {
+		one := installCockroach(f)
+		_ = f.runApply(cockroachTopology(imageBroken), "bad")
 		f.mustApply(one, "back")
-		f.settled(one)
-		if got := f.tookDown(); len(got) != 1 {
+		f.assertConverged(one)
+		if got := f.disruptedReplicas(); len(got) != 1 {
 			t.Errorf("taken down while serving: %v", got)
 		}
 	})
@@ -167,21 +168,21 @@ func TestRollbackRestartsOnlyWhatHadLeft(t *testing.T) {
 
 // With OrderedReady, the controller does not replace a stuck pod. The pods here become ready without an initialised database, or the
 // StatefulSet could never start.
-func TestOrderedReady(t *testing.T) {
+func TestOrderedReadyPolicyRecoversFromBadImage(t *testing.T) {
 	t.Parallel()
 	for _, gateOff := range []bool{false, true} {
-		opts := defaults()
-		opts.ordered, opts.gateOff, opts.selfReady = true, gateOff, true
-		simulate(t, opts, func(f *fleet) {
+		opts := defaultOptions()
+		opts.ordered, opts.maxUnavailableGateOff, opts.readyBeforeInit = true, gateOff, true
+		runSimulation(t, opts, func(f *testSimulator) {
 			noInit := func(p *kustomize.Profile) { p.Hooks.Init, p.Hooks.Gate, p.Hooks.ClusterID = nil, nil, nil }
-			w := func(image string) wanted { w := want(image); w.profile = noInit; return w }
-			f.mustApply(w(imageOne), "install")
+			w := func(image string) testTopology { w := cockroachTopology(image); w.editProfile = noInit; return w }
+			f.mustApply(w(imageV1), "install")
 			f.database.initialised = true // the invariants apply from here on
-			f.mustApply(w(imageTwo), "update")
-			_ = f.apply(w(imageBad), "bad")
-			f.mustApply(w(imageThree), "good")
-			for _, image := range f.images() {
-				if image != imageThree {
+			f.mustApply(w(imageV2), "update")
+			_ = f.runApply(w(imageBroken), "bad")
+			f.mustApply(w(imageV3), "good")
+			for _, image := range f.podImages() {
+				if image != imageV3 {
 					t.Errorf("a replica runs %s", image)
 				}
 			}
@@ -189,11 +190,11 @@ func TestOrderedReady(t *testing.T) {
 	}
 }
 
-func (f *fleet) images() []string {
+func (f *testSimulator) podImages() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var out []string
-	for _, name := range f.names() {
+	for _, name := range f.clusterNames() {
 		for _, p := range f.clusters[name].pods {
 			out = append(out, p.image)
 		}
@@ -202,23 +203,23 @@ func (f *fleet) images() []string {
 }
 
 // Before initialisation, pods with a bad image are replaced immediately, even twice in a row.
-func TestWrongImageAtInstallation(t *testing.T) {
+func TestInstallRecoversFromBadImage(t *testing.T) {
 	t.Parallel()
-	everywhere(t, func(f *fleet) {
-		stopped(t, f.apply(want(imageBad), "bad"), imageBad)
-		stopped(t, f.apply(want("other:broken"), "worse"), "other:broken")
-		f.mustApply(want(imageTwo), "good")
-		f.settled(want(imageTwo))
+	forEachControllerVariant(t, func(f *testSimulator) {
+		assertRunFailedWith(t, f.runApply(cockroachTopology(imageBroken), "bad"), imageBroken)
+		assertRunFailedWith(t, f.runApply(cockroachTopology("other:broken"), "worse"), "other:broken")
+		f.mustApply(cockroachTopology(imageV2), "good")
+		f.assertConverged(cockroachTopology(imageV2))
 	})
 }
 
 // The state ConfigMap records which run started the initialisation and on which replica, in case that run crashes.
-func TestInitialisationIsOnRecord(t *testing.T) {
+func TestInitialisationIntentIsRecorded(t *testing.T) {
 	t.Parallel()
-	simulate(t, defaults(), func(f *fleet) {
-		f.mustApply(want(imageOne), "install")
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(cockroachTopology(imageV1), "install")
 		for name, c := range f.clusters {
-			if d := c.record.Database; d.IntentRun != "install" || d.IntentReplica != d.Slots[0].String() {
+			if d := c.stateConfigMap.Database; d.IntentRun != "install" || d.IntentReplica != d.Slots[0].String() {
 				t.Errorf("%s: %+v", name, d)
 			}
 		}

@@ -7,70 +7,72 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// service measures how long the database has no quorum.
-type service struct {
-	*Fleet
-	known   int // downChanges at the last update
-	least   regions.Exposure
-	outage  time.Time     // zero while there is a quorum
-	without time.Duration // the total of earlier outages
+// availabilityTracker measures how long the database has no quorum.
+type availabilityTracker struct {
+	*Simulator
+	seenDownChanges int // downChanges at the last update
+	worstTolerance  regions.FaultTolerance
+	outageStart     time.Time     // zero while there is a quorum
+	pastDowntime    time.Duration // the total of earlier outages
 }
 
-// serve does nothing if the database has no data or no quorum yet.
-func (f *Fleet) serve() {
-	if !f.database.initialised || !f.exposure().Available() {
+// startTrackingAvailability does nothing if the database has no data or no quorum yet.
+func (f *Simulator) startTrackingAvailability() {
+	if !f.database.initialised || !f.actualFaultTolerance().HasQuorum() {
 		return
 	}
-	f.service = &service{Fleet: f, known: -1, least: f.exposure()}
+	f.availability = &availabilityTracker{Simulator: f, seenDownChanges: -1, worstTolerance: f.actualFaultTolerance()}
 }
 
-// exposure includes unreachable clusters, and excludes non-voting members.
-func (f *Fleet) exposure() regions.Exposure {
-	members := regions.MembersNow(f.topology, f.states(), regions.UnaskedStay)
-	members.Layout.Replication = regions.Kinds(f.rules)
+// actualFaultTolerance includes unreachable clusters, and excludes non-voting members.
+func (f *Simulator) actualFaultTolerance() regions.FaultTolerance {
+	members := regions.ObservedMembership(f.topology, f.clusterStates(), regions.SurplusCountsAsMember)
+	members.Layout.Replication = regions.DistinctRules(f.replicationRules)
 	members.Layout.Members = slices.DeleteFunc(members.Layout.Members, func(m regions.Member) bool {
-		own := f.database.roll.of(m.ID)
+		own := f.database.members.byReplica(m.ID)
 		return own != nil && own.learner ||
-			own == nil && slices.ContainsFunc(f.database.roll, func(e *entry) bool { return e.replica == m.ID })
+			own == nil && slices.ContainsFunc(f.database.members, func(e *databaseMember) bool { return e.replica == m.ID })
 	})
-	for _, e := range f.database.roll {
-		if e.leaving && f.database.lives(e) { // it votes until its range replicas have moved
+	for _, e := range f.database.members {
+		if e.decommissioning && f.database.isMemberLive(e) { // it votes until its range replicas have moved
 			delete(members.Down, e.replica)
 		}
 	}
-	return members.Exposure()
+	return members.FaultTolerance()
 }
 
-// count re-evaluates the quorum if the set of down replicas has changed.
-func (s *service) count() {
-	if s == nil || s.known == s.falls {
+// updateAvailability re-evaluates the quorum if the set of down replicas has changed.
+func (s *availabilityTracker) updateAvailability() {
+	if s == nil || s.seenDownChanges == s.downChanges {
 		return
 	}
-	s.known = s.falls
-	now := s.exposure()
-	if now.Slack < s.least.Slack {
-		s.least = now
+	s.seenDownChanges = s.downChanges
+	now := s.actualFaultTolerance()
+	if now.Slack < s.worstTolerance.Slack {
+		s.worstTolerance = now
 	}
 	switch {
-	case !now.Available() && s.outage.IsZero():
+	case !now.HasQuorum() && s.outageStart.IsZero():
 		s.logf("there is no quorum")
-		s.outage = s.now()
-	case now.Available() && !s.outage.IsZero():
+		s.outageStart = s.now()
+	case now.HasQuorum() && !s.outageStart.IsZero():
 		s.logf("there is a quorum")
-		s.without += s.since(s.outage)
-		s.outage = time.Time{}
+		s.pastDowntime += s.since(s.outageStart)
+		s.outageStart = time.Time{}
 	}
 }
 
-// withoutQuorum returns how long the database has had no quorum since tracking started.
-func (f *Fleet) withoutQuorum() time.Duration {
+// totalDowntime returns how long the database has had no quorum since tracking started.
+func (f *Simulator) totalDowntime() time.Duration {
 	switch {
-	case f.service == nil:
+	case f.availability == nil:
 		return 0
-	case f.outageNow():
-		return f.service.without + f.since(f.service.outage)
+	case f.isInOutage():
+		return f.availability.pastDowntime + f.since(f.availability.outageStart)
 	}
-	return f.service.without
+	return f.availability.pastDowntime
 }
 
-func (f *Fleet) outageNow() bool { return f.service != nil && !f.service.outage.IsZero() }
+func (f *Simulator) isInOutage() bool {
+	return f.availability != nil && !f.availability.outageStart.IsZero()
+}

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// wide returns the planner's input for a deployment with one replica in each of the given number of clusters.
-func wide(t testing.TB, clusters int, image string) planner.Input {
+// manyClusterInput returns the planner's input for a deployment with one replica in each of the given number of clusters.
+func manyClusterInput(t testing.TB, clusters int, image string) planner.Input {
 	t.Helper()
 	var text strings.Builder
 	fmt.Fprintf(&text, `apiVersion: quorate.dev/v1alpha1
@@ -39,60 +39,60 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	return planner.Input{Topology: topology, Profile: profile, Desired: desired(topology, defaults())}
+	return planner.Input{Topology: topology, Profile: profile, Desired: desiredObjects(topology, defaultOptions())}
 }
 
-// rehearse installs or upgrades such a deployment to an image.
-func rehearse(t testing.TB, f *Fleet, clusters int, image string) {
+// rehearseManyClusters installs or upgrades such a deployment to an image.
+func rehearseManyClusters(t testing.TB, f *Simulator, clusters int, image string) {
 	t.Helper()
-	in := f.Observe(wide(t, clusters, image))
+	in := f.Observe(manyClusterInput(t, clusters, image))
 	if err := f.Run(context.Background(), in, planner.Build(in), "to "+image, func(rollout.Event) {}); err != nil {
-		t.Fatal(account(err))
+		t.Fatal(describeRunError(err))
 	}
-	if broken := f.Broken(); len(broken) > 0 {
-		t.Fatalf("invariants were violated: %q", broken)
+	if violations := f.Violations(); len(violations) > 0 {
+		t.Fatalf("invariants were violated: %q", violations)
 	}
 }
 
 // The only cost of many clusters is that each step reads all of them. With four times as many single-replica clusters, an installation
 // allocates about four times as much, and an upgrade at most sixteen times as much (less here, because some work is constant). Work per
 // cluster that involves all other clusters would far exceed both bounds.
-func TestWorkGrowsWithReplicasTimesClusters(t *testing.T) {
+func TestAllocationsScaleWithReplicasTimesClusters(t *testing.T) {
 	const few, many = 6, 24
-	work := func(clusters int, images ...string) float64 {
+	allocations := func(clusters int, images ...string) float64 {
 		return testing.AllocsPerRun(1, func() {
-			f := New(wide(t, clusters, imageOne).Topology, assumed)
+			f := New(manyClusterInput(t, clusters, imageV1).Topology, testAssumptions)
 			for _, image := range images {
-				rehearse(t, f, clusters, image)
+				rehearseManyClusters(t, f, clusters, image)
 			}
 		})
 	}
 	for _, tt := range []struct {
-		name   string
-		images []string
-		most   float64 // of the allocation counts
+		name     string
+		images   []string
+		maxRatio float64 // of the allocation counts
 	}{
-		{"an installation", []string{imageOne}, 5},
-		{"an installation and an upgrade", []string{imageOne, imageTwo}, 9},
+		{"an installation", []string{imageV1}, 5},
+		{"an installation and an upgrade", []string{imageV1, imageV2}, 9},
 	} {
-		small, big := work(few, tt.images...), work(many, tt.images...)
-		if big/small > tt.most {
+		small, big := allocations(few, tt.images...), allocations(many, tt.images...)
+		if big/small > tt.maxRatio {
 			t.Errorf("%s allocates %.0f objects for %d clusters and %.0f for %d: %.1f times as many, want at most %.0f", tt.name, small,
-				few, big, many, big/small, tt.most)
+				few, big, many, big/small, tt.maxRatio)
 		}
 	}
 }
 
-// BenchmarkWideRehearsal measures an upgrade of one replica in each of many clusters.
-func BenchmarkWideRehearsal(b *testing.B) {
+// BenchmarkManyClusterRehearsal measures an upgrade of one replica in each of many clusters.
+func BenchmarkManyClusterRehearsal(b *testing.B) {
 	for _, clusters := range []int{3, 30, 100} {
 		b.Run(fmt.Sprint(clusters), func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
-				f := New(wide(b, clusters, imageOne).Topology, assumed)
-				rehearse(b, f, clusters, imageOne)
+				f := New(manyClusterInput(b, clusters, imageV1).Topology, testAssumptions)
+				rehearseManyClusters(b, f, clusters, imageV1)
 				b.StartTimer()
-				rehearse(b, f, clusters, imageTwo)
+				rehearseManyClusters(b, f, clusters, imageV2)
 			}
 		})
 	}

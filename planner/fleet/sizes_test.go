@@ -14,30 +14,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withVolumes enables volumeClaimTemplates, and sets how the CSI drivers expand volumes.
-func withVolumes(grows growth) options {
-	opts := defaults()
-	opts.sized, opts.grows = true, grows
+// optionsWithExpansionMode enables volumeClaimTemplates, and sets how the CSI drivers expand volumes.
+func optionsWithExpansionMode(expansion expansionMode) simulatorOptions {
+	opts := defaultOptions()
+	opts.withPVCTemplates, opts.expansion = true, expansion
 	return opts
 }
 
-// onDisks installs a database with volumeClaimTemplates, and then runs the scenario. It marks the test as parallel.
-func onDisks(t *testing.T, grows growth, w wanted, scenario func(*fleet)) {
+// runVolumeScenario installs a database with volumeClaimTemplates, and then runs the scenario. It marks the test as parallel.
+func runVolumeScenario(t *testing.T, expansion expansionMode, w testTopology, scenario func(*testSimulator)) {
 	t.Helper()
 	t.Parallel()
-	simulate(t, withVolumes(grows), func(f *fleet) {
+	runSimulation(t, optionsWithExpansionMode(expansion), func(f *testSimulator) {
 		f.mustApply(w, "install")
 		scenario(f)
 	})
 }
 
-// sized overrides the default size of 1Gi.
-func (w wanted) sized(size string) wanted {
-	return w.and(func(t *regions.Topology) { t.Spec.Storage.Size = size })
+// withVolumeSize overrides the default size of 1Gi.
+func (w testTopology) withVolumeSize(size string) testTopology {
+	return w.withEdit(func(t *regions.Topology) { t.Spec.Storage.Size = size })
 }
 
-func (w wanted) sizedIn(cluster, size string) wanted {
-	return w.and(func(t *regions.Topology) {
+func (w testTopology) withVolumeSizeIn(cluster, size string) testTopology {
+	return w.withEdit(func(t *regions.Topology) {
 		for _, region := range t.Spec.Regions {
 			if region.Clusters[0].Name == cluster {
 				region.Clusters[0].Storage.Size = size
@@ -46,79 +46,85 @@ func (w wanted) sizedIn(cluster, size string) wanted {
 	})
 }
 
-func (w wanted) onClass(class string) wanted {
-	return w.and(func(t *regions.Topology) { t.Spec.Storage.ClassName = class })
+func (w testTopology) withStorageClass(class string) testTopology {
+	return w.withEdit(func(t *regions.Topology) { t.Spec.Storage.ClassName = class })
 }
 
-// unknownDatabase describes a database with user-provided manifests.
-func unknownDatabase() wanted {
-	return wantEtcd(imageOne).with(2, 2, 1).and(func(t *regions.Topology) { t.Spec.Profile, t.Spec.Base = "generic", "k8s" })
+// genericProfileTopology describes a database with user-provided manifests.
+func genericProfileTopology() testTopology {
+	return etcdTopology(imageV1).withReplicas(2, 2, 1).withEdit(func(t *regions.Topology) {
+		t.Spec.Profile, t.Spec.Base = "generic",
+			"k8s"
+	})
 }
 
-// everyDatabase returns the smallest topology for each kind of database.
-func everyDatabase() map[string]wanted {
-	return map[string]wanted{
-		"cockroachdb": fiveNodes(), "static-etcd": wantEtcd(etcdOne), "dynamic-etcd": threeMembers(), "generic": unknownDatabase(),
-		"per-zone": zoned(fiveNodes(), fiveNodes().replicas),
+// topologiesOfAllDatabases returns the smallest topology for each kind of database.
+func topologiesOfAllDatabases() map[string]testTopology {
+	return map[string]testTopology{
+		"cockroachdb": fiveNodeCockroach(), "static-etcd": etcdTopology(etcdImageV1), "dynamic-etcd": threeMemberEtcd(),
+		"generic":  genericProfileTopology(),
+		"per-zone": withStatefulSetPerZone(fiveNodeCockroach(), fiveNodeCockroach().replicas),
 	}
 }
 
-// flagged sets the flags, reads the clusters again with them, and plans an apply.
-func (f *fleet) flagged(w wanted, id string, flags func(*planner.Input)) (planner.Input, *command) {
+// prepareApplyWithFlags sets the flags, reads the clusters again with them, and plans an apply.
+func (f *testSimulator) prepareApplyWithFlags(w testTopology, id string, flags func(*planner.Input)) (planner.Input, *preparedRun) {
 	f.t.Helper()
-	in := f.input(w, id)
+	in := f.observeInput(w, id)
 	flags(&in)
 	in = f.Observe(in)
-	return in, f.command(in, planner.Build(in), id)
+	return in, f.preparePlan(in, planner.Build(in), id)
 }
 
-func newDisksFlag(in *planner.Input) { in.NewDisks = true }
+func setNewVolumesOnlyFlag(in *planner.Input) { in.NewDisks = true }
 
-func restartToGrowFlag(in *planner.Input) { in.RestartToGrow = true }
+func setRestartToExpandFlag(in *planner.Input) { in.RestartToGrow = true }
 
-// newDisks prepares `quorate apply --new-volumes-only`.
-func (f *fleet) newDisks(w wanted, id string) *command {
+// prepareNewVolumesOnly prepares `quorate apply --new-volumes-only`.
+func (f *testSimulator) prepareNewVolumesOnly(w testTopology, id string) *preparedRun {
 	f.t.Helper()
-	_, c := f.flagged(w, id, newDisksFlag)
+	_, c := f.prepareApplyWithFlags(w, id, setNewVolumesOnlyFlag)
 	return c
 }
 
-// restartToGrow prepares `quorate apply --restart-to-expand`.
-func (f *fleet) restartToGrow(w wanted, id string) *command {
+// prepareRestartToExpand prepares `quorate apply --restart-to-expand`.
+func (f *testSimulator) prepareRestartToExpand(w testTopology, id string) *preparedRun {
 	f.t.Helper()
-	_, c := f.flagged(w, id, restartToGrowFlag)
+	_, c := f.prepareApplyWithFlags(w, id, setRestartToExpandFlag)
 	return c
 }
 
-// moveAll prepares `quorate replace --all`.
-func (f *fleet) moveAll(w wanted, id string) *command {
+// prepareReplaceAll prepares `quorate replace --all`.
+func (f *testSimulator) prepareReplaceAll(w testTopology, id string) *preparedRun {
 	f.t.Helper()
-	in, _ := f.flagged(w, id, newDisksFlag)
-	f.do(func() { in.Observed, in.VolumesDenied = f.askMembers(in), f.denying(slices.Clone(f.names())) })
-	return f.command(in, planner.BuildReplaceAll(in), id)
+	in, _ := f.prepareApplyWithFlags(w, id, setNewVolumesOnlyFlag)
+	f.mutateLocked(func() {
+		in.Observed, in.VolumesDenied = f.queryMembers(in), f.clustersDenyingPVAccess(slices.Clone(f.clusterNames()))
+	})
+	return f.preparePlan(in, planner.BuildReplaceAll(in), id)
 }
 
-// fails runs a command that must fail, and returns the failed step.
-func (f *fleet) fails(c *command) planner.Step {
+// mustFailAndGetStep runs a command that must fail, and returns the failed step.
+func (f *testSimulator) mustFailAndGetStep(c *preparedRun) planner.Step {
 	f.t.Helper()
 	assert.Assert(f.t, len(c.plan.Refusals) == 0, "%v", c.plan.Refusals)
-	err := c.execute()
-	for _, e := range c.entries {
+	err := c.executePlan()
+	for _, e := range c.journalEntries {
 		if e.Event == journal.StepFailed {
 			return c.steps[e.Step]
 		}
 	}
-	f.t.Fatalf("no step of %s failed, and the run ended with %v\n%s", c.id, err, f.tail())
+	f.t.Fatalf("no step of %s failed, and the run ended with %v\n%s", c.id, err, f.logTail())
 	return planner.Step{}
 }
 
-// claimsWhere returns the replicas in sorted order.
-func (f *fleet) claimsWhere(is func(*claim) bool) (out []regions.ReplicaID) {
-	f.look(func() {
+// replicasWithMatchingPVC returns the replicas in sorted order.
+func (f *testSimulator) replicasWithMatchingPVC(matches func(*fakePVC) bool) (out []regions.ReplicaID) {
+	f.readLocked(func() {
 		for _, c := range f.clusters {
-			for _, of := range c.claims {
-				if is(of) {
-					out = append(out, of.replica)
+			for _, pvc := range c.pvcs {
+				if matches(pvc) {
+					out = append(out, pvc.replica)
 				}
 			}
 		}
@@ -127,77 +133,78 @@ func (f *fleet) claimsWhere(is func(*claim) bool) (out []regions.ReplicaID) {
 	return out
 }
 
-func wasAsked(of *claim) bool { return of.requests > 0 }
+func isResizeRequested(pvc *fakePVC) bool { return pvc.resizeRequests > 0 }
 
-func hasGrown(of *claim) bool { return of.requests > 0 && of.capacity == of.size }
+func isExpanded(pvc *fakePVC) bool { return pvc.resizeRequests > 0 && pvc.capacity == pvc.size }
 
-// remade lists each StatefulSet once for every time that it was recreated.
-func (f *fleet) remade() (out []string) {
-	f.look(func() {
-		for _, name := range f.names() {
-			for _, pool := range slices.Sorted(maps.Keys(f.clusters[name].installed)) {
-				out = append(out, slices.Repeat([]string{name + "/" + pool}, f.clusters[name].installed[pool]-1)...)
+// recreatedStatefulSets lists each StatefulSet once for every time that it was recreated.
+func (f *testSimulator) recreatedStatefulSets() (out []string) {
+	f.readLocked(func() {
+		for _, name := range f.clusterNames() {
+			for _, pool := range slices.Sorted(maps.Keys(f.clusters[name].timesCreated)) {
+				out = append(out, slices.Repeat([]string{name + "/" + pool}, f.clusters[name].timesCreated[pool]-1)...)
 			}
 		}
 	})
 	return out
 }
 
-func (f *fleet) drivers(change func(*driver)) {
-	f.do(func() {
+func (f *testSimulator) configureCSIDrivers(change func(*fakeCSIDriver)) {
+	f.mutateLocked(func() {
 		for _, c := range f.clusters {
 			change(c.driver)
 		}
 	})
 }
 
-func (f *fleet) samePods(before map[regions.ReplicaID]string) {
+func (f *testSimulator) assertPodsUnchanged(before map[regions.ReplicaID]string) {
 	f.t.Helper()
-	now := f.uids()
+	now := f.podUIDs()
 	for id, uid := range before {
 		if now[id] != uid {
-			f.t.Errorf("%s has pod %q, previously %q\n%s", id, now[id], uid, f.tail())
+			f.t.Errorf("%s has pod %q, previously %q\n%s", id, now[id], uid, f.logTail())
 		}
 	}
 }
 
-// fitted checks the state after a volume change: the deployment has converged, and its PVCs and volumeClaimTemplates match the topology.
-func (f *fleet) fitted(w wanted) {
+// assertVolumesConverged checks the state after a volume change: the deployment has converged, and its PVCs and volumeClaimTemplates
+// match the topology.
+func (f *testSimulator) assertVolumesConverged(w testTopology) {
 	f.t.Helper()
-	topology := w.topology(f.t)
+	topology := w.buildTopology(f.t)
 	if topology.Spec.Base == "" {
-		f.settled(w)
+		f.assertConverged(w)
 	} else { // a generic database is never initialised and has no seeds
 		time.Sleep(5 * time.Second)
-		plan := f.prepare(w, "again").plan
+		plan := f.prepareApply(w, "again").plan
 		assert.Check(f.t, plan.Empty() && len(plan.Refusals) == 0, "%v %v", plan.Steps, plan.Refusals)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range topology.Replicas() {
 		c := f.clusters[r.ID.Cluster]
-		want, of, template := topology.StorageOf(c.declared()), c.claims[c.claimName(r.ID)], c.templates[r.ID.Pool][0]
-		if of == nil || of.size != want.Size || of.capacity != want.Size || of.class != want.ClassName ||
-			template.Size != want.Size || template.Class != want.ClassName || !c.pods[r.ID.Pod()].up() {
-			f.t.Fatalf("%s has PVC %+v and template %+v, want %+v\n%s", r.ID, of, template, want, f.tail())
+		want, pvc, template := topology.StorageOf(c.clusterSpec()), c.pvcs[c.dataPVCName(r.ID)], c.pvcTemplates[r.ID.Pool][0]
+		if pvc == nil || pvc.size != want.Size || pvc.capacity != want.Size || pvc.class != want.ClassName ||
+			template.Size != want.Size || template.Class != want.ClassName || !c.pods[r.ID.Pod()].isUp() {
+			f.t.Fatalf("%s has PVC %+v and template %+v, want %+v\n%s", r.ID, pvc, template, want, f.logTail())
 		}
 	}
 }
 
-// noted reports whether one of the plan's notes contains all the words.
-func noted(plan *planner.Plan, words ...string) bool {
+// hasPlanNote reports whether one of the plan's notes contains all the words.
+func hasPlanNote(plan *planner.Plan, words ...string) bool {
 	return slices.ContainsFunc(plan.Notes, func(note string) bool {
 		return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(note, word) })
 	})
 }
 
-// lacksSet is a condition for runAndCrashWhen: a run has deleted a StatefulSet and not recreated it yet.
-func (f *fleet) lacksSet() bool { return f.withoutSet() != nil }
+// isStatefulSetMissing is a condition for runAndCrashWhen: a run has deleted a StatefulSet and not recreated it yet.
+func (f *testSimulator) isStatefulSetMissing() bool { return f.clusterMissingStatefulSet() != nil }
 
-// withoutSet returns nil if there is no such cluster. The caller must hold the mutex.
-func (f *fleet) withoutSet() *cluster {
-	for _, name := range f.names() {
-		if c := f.clusters[name]; len(c.sets) < len(c.installed) {
+// clusterMissingStatefulSet returns nil if there is no such cluster. The caller must hold the mutex.
+func (f *testSimulator) clusterMissingStatefulSet() *fakeCluster {
+	for _, name := range f.clusterNames() {
+		if c := f.clusters[name]; len(c.statefulSets) < len(c.timesCreated) {
 			return c
 		}
 	}

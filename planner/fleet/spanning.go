@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Spanning returns a topology with every replica of before and after, any of which can fail during the transition.
-func Spanning(before, after *regions.Topology) *regions.Topology {
+// TopologyUnion returns a topology with every replica of before and after, any of which can fail during the transition.
+func TopologyUnion(before, after *regions.Topology) *regions.Topology {
 	out := *after
 	out.Spec.Regions = slices.Clone(after.Spec.Regions)
 	for _, region := range before.Spec.Regions {
@@ -18,11 +18,11 @@ func Spanning(before, after *regions.Topology) *regions.Topology {
 			continue
 		}
 		clusters := slices.Clone(out.Spec.Regions[at].Clusters)
-		for _, former := range region.Clusters {
-			if i := slices.IndexFunc(clusters, func(c regions.Cluster) bool { return c.Name == former.Name }); i >= 0 {
-				clusters[i] = larger(clusters[i], former)
+		for _, previous := range region.Clusters {
+			if i := slices.IndexFunc(clusters, func(c regions.Cluster) bool { return c.Name == previous.Name }); i >= 0 {
+				clusters[i] = withMaxReplicas(clusters[i], previous)
 			} else {
-				clusters = append(clusters, former)
+				clusters = append(clusters, previous)
 			}
 		}
 		out.Spec.Regions[at].Clusters = clusters
@@ -30,11 +30,11 @@ func Spanning(before, after *regions.Topology) *regions.Topology {
 	return &out
 }
 
-// larger returns c with at least its previous replica count in each pool.
-func larger(c, former regions.Cluster) regions.Cluster {
-	c.Replicas, c.Pools = max(c.Replicas, former.Replicas), maps.Clone(c.Pools)
+// withMaxReplicas returns c with at least its previous replica count in each pool.
+func withMaxReplicas(c, previous regions.Cluster) regions.Cluster {
+	c.Replicas, c.Pools = max(c.Replicas, previous.Replicas), maps.Clone(c.Pools)
 	for pool, replicas := range c.Pools {
-		c.Pools[pool] = max(replicas, former.Pools[pool])
+		c.Pools[pool] = max(replicas, previous.Pools[pool])
 	}
 	return c
 }

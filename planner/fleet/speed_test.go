@@ -9,11 +9,11 @@ import (
 )
 
 // One process may run thousands of rehearsals.
-func TestRehearsalsEndTheirGoroutines(t *testing.T) {
+func TestRehearsalsLeakNoGoroutines(t *testing.T) {
 	before := runtime.NumGoroutine()
 	rehearsals := sampling.Size(t, 10, 100)
 	for range rehearsals {
-		course(t, New(want(imageOne).topology(t), assumed), want(imageOne))
+		applyAllAndCollectEvents(t, New(cockroachTopology(imageV1).buildTopology(t), testAssumptions), cockroachTopology(imageV1))
 	}
 	for deadline := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > before; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -22,14 +22,14 @@ func TestRehearsalsEndTheirGoroutines(t *testing.T) {
 	}
 }
 
-func TestLongSoaksAreToldBriefly(t *testing.T) {
+func TestLongSoaksEmitNoExtraEvents(t *testing.T) {
 	t.Parallel()
 	events := func(soak string) int {
-		first, second := want(imageOne), want(imageTwo)
+		first, second := cockroachTopology(imageV1), cockroachTopology(imageV2)
 		second.soak = soak
-		f := New(first.topology(t), assumed)
-		course(t, f, first)
-		return len(course(t, f, second))
+		f := New(first.buildTopology(t), testAssumptions)
+		applyAllAndCollectEvents(t, f, first)
+		return len(applyAllAndCollectEvents(t, f, second))
 	}
 	if short, long := events("1m"), events("24h"); long > short {
 		t.Errorf("%d events with soaks of a minute, %d with soaks of a day", short, long)

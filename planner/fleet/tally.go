@@ -7,61 +7,63 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// tally counts possible changes, so that values derived from all clusters are recomputed only when necessary.
-type tally struct {
-	changes int // manual changes and database commands, which may affect any cluster
-	stirs   int // the sum of all clusters' localChanges
-	ballots int // of Leases, or of the clusters in the state ConfigMaps
-	falls   int // of the set of down replicas
-	moves   int // of pods, volumes, nodes and readiness
-	down    int
+// changeCounters counts possible changes, so that values derived from all clusters are recomputed only when necessary.
+type changeCounters struct {
+	globalChanges  int // manual changes and database commands, which may affect any cluster
+	clusterChanges int // the sum of all clusters' localChanges
+	lockChanges    int // of Leases, or of the clusters in the state ConfigMaps
+	downChanges    int // of the set of down replicas
+	quorumChanges  int // of pods, volumes, nodes and readiness
+	downCount      int
 
-	running   int // valid at runningAt
-	runningAt moment
-	quorum    bool // valid at quorumAt
-	quorumAt  moment
-	called    []string // the clusters of sortedNamesOf
-	calledIn  *regions.Topology
+	runningCount  int // valid at runningAt
+	runningAt     cacheVersion
+	cachedQuorum  bool // valid at quorumAt
+	quorumAt      cacheVersion
+	sortedNames   []string // the clusters of sortedNamesOf
+	sortedNamesOf *regions.Topology
 }
 
-// moment is the value of globalChanges and of one narrower counter.
-type moment struct{ all, part int }
+// cacheVersion is the value of globalChanges and of one narrower counter.
+type cacheVersion struct{ global, local int }
 
-func (c *cluster) moment() moment { return moment{c.changes, c.changed} }
-
-func (c *cluster) stir() {
-	c.changed++
-	c.stirs++
+func (c *fakeCluster) stateVersion() cacheVersion {
+	return cacheVersion{c.globalChanges, c.localChanges}
 }
 
-// grip records until when a run certainly holds the lock, provided that the counters do not change.
-type grip struct {
-	at    moment
+func (c *fakeCluster) invalidateCache() {
+	c.localChanges++
+	c.clusterChanges++
+}
+
+// lockCheckCache records until when a run certainly holds the lock, provided that the counters do not change.
+type lockCheckCache struct {
+	at    cacheVersion
 	until time.Time
 }
 
-// after schedules an action that changes only this cluster.
-func (c *cluster) after(d time.Duration, do func()) {
+// runAfter schedules an action that changes only this cluster.
+func (c *fakeCluster) runAfter(d time.Duration, do func()) {
 	c.clock.After(d, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		do()
-		c.stir()
+		c.invalidateCache()
 	})
 }
 
-// countDown skips clusters that have not changed.
-func (f *Fleet) countDown() {
+// recountDownReplicas skips clusters that have not changed.
+func (f *Simulator) recountDownReplicas() {
 	for _, c := range f.clusters {
-		now := c.moment()
-		if c.countedAt == now {
+		now := c.stateVersion()
+		if c.cachedDownAt == now {
 			continue
 		}
-		down := c.down()
-		if !slices.Equal(down, c.fallen) {
-			f.falls++
-			f.down += len(down) - len(c.fallen)
+		down := c.downReplicas()
+		if !slices.Equal(down, c.cachedDown) {
+			f.downChanges++
+			f.downCount += len(down) - len(c.cachedDown)
 		}
-		c.fallen, c.countedAt = down, now
+		c.cachedDown, c.cachedDownAt = down, now
 	}
 }

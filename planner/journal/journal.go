@@ -59,12 +59,12 @@ type File interface {
 
 // Journal appends entries to a file. It is safe for concurrent use.
 type Journal struct {
-	mu     sync.Mutex
-	file   File
-	run    string
-	now    func() time.Time
-	seq    int   // of the last durable entry
-	broken error // the first failure, after which the file's tail is unknown
+	mu       sync.Mutex
+	file     File
+	run      string
+	now      func() time.Time
+	seq      int   // of the last durable entry
+	writeErr error // the first failure, after which the file's tail is unknown
 }
 
 // New starts the journal of one run.
@@ -77,8 +77,8 @@ func New(file File, run string, now func() time.Time) *Journal {
 func (j *Journal) Append(e Entry) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.broken != nil {
-		return j.broken
+	if j.writeErr != nil {
+		return j.writeErr
 	}
 	e.FormatVersion, e.Sequence, e.Time, e.Run = FormatVersion, j.seq+1, j.now().UTC(), j.run
 	line, err := json.Marshal(e)
@@ -86,12 +86,12 @@ func (j *Journal) Append(e Entry) error {
 		return fmt.Errorf("journal of run %s: cannot encode entry %d: %w", j.run, e.Sequence, err)
 	}
 	if _, err := j.file.Write(append(line, '\n')); err != nil {
-		j.broken = fmt.Errorf("journal of run %s: cannot write entry %d: %w", j.run, e.Sequence, err)
-		return j.broken
+		j.writeErr = fmt.Errorf("journal of run %s: cannot write entry %d: %w", j.run, e.Sequence, err)
+		return j.writeErr
 	}
 	if err := j.file.Sync(); err != nil {
-		j.broken = fmt.Errorf("journal of run %s: cannot sync entry %d to disk: %w", j.run, e.Sequence, err)
-		return j.broken
+		j.writeErr = fmt.Errorf("journal of run %s: cannot sync entry %d to disk: %w", j.run, e.Sequence, err)
+		return j.writeErr
 	}
 	j.seq++
 	return nil
@@ -110,9 +110,9 @@ func Replay(r io.Reader) ([]Entry, error) {
 		if err != nil {
 			return out, fmt.Errorf("cannot read journal after line %d: %w", number-1, err)
 		}
-		e, err := decode(line)
+		e, err := decodeEntry(line)
 		if err == nil {
-			err = follows(out, e)
+			err = checkSequence(out, e)
 		}
 		if err != nil {
 			return out, fmt.Errorf("journal line %d is corrupt: %w", number, err)
@@ -121,7 +121,7 @@ func Replay(r io.Reader) ([]Entry, error) {
 	}
 }
 
-func decode(line []byte) (Entry, error) {
+func decodeEntry(line []byte) (Entry, error) {
 	var e Entry
 	if err := json.Unmarshal(line, &e); err != nil {
 		return Entry{}, err
@@ -132,8 +132,8 @@ func decode(line []byte) (Entry, error) {
 	return e, nil
 }
 
-// follows checks that no entry is missing between the last one and e.
-func follows(before []Entry, e Entry) error {
+// checkSequence checks that no entry is missing between the last one and e.
+func checkSequence(before []Entry, e Entry) error {
 	last := Entry{Run: e.Run}
 	if n := len(before); n > 0 {
 		last = before[n-1]

@@ -13,44 +13,44 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-// disk tracks how many of its bytes are durable.
-type disk struct {
+// fakeFile tracks how many of its bytes are durable.
+type fakeFile struct {
 	bytes.Buffer
-	durable int // length at the last Sync
-	room    int // bytes that may still be written; negative: no limit
-	syncErr error
+	durable  int // length at the last Sync
+	capacity int // bytes that may still be written; negative: no limit
+	syncErr  error
 }
 
-var errFull = errors.New("no space left on device")
+var errDiskFull = errors.New("no space left on device")
 
-func (d *disk) Write(p []byte) (int, error) {
-	if d.room >= 0 && len(p) > d.room {
-		n, _ := d.Buffer.Write(p[:d.room])
-		d.room = 0
-		return n, errFull
+func (d *fakeFile) Write(p []byte) (int, error) {
+	if d.capacity >= 0 && len(p) > d.capacity {
+		n, _ := d.Buffer.Write(p[:d.capacity])
+		d.capacity = 0
+		return n, errDiskFull
 	}
-	if d.room >= 0 {
-		d.room -= len(p)
+	if d.capacity >= 0 {
+		d.capacity -= len(p)
 	}
 	return d.Buffer.Write(p)
 }
 
-func (d *disk) Sync() error {
+func (d *fakeFile) Sync() error {
 	if d.syncErr == nil {
 		d.durable = d.Len()
 	}
 	return d.syncErr
 }
 
-func clock() func() time.Time {
+func newTickingClock() func() time.Time {
 	now := time.Date(2026, 1, 1, 10, 0, 0, 0, time.FixedZone("CET", 3600))
 	return func() time.Time { now = now.Add(time.Second); return now }
 }
 
-func written(t testing.TB) *disk {
+func writeSampleJournal(t testing.TB) *fakeFile {
 	t.Helper()
-	d := &disk{room: -1}
-	j := New(d, "run-1", clock())
+	d := &fakeFile{capacity: -1}
+	j := New(d, "run-1", newTickingClock())
 	for _, e := range []Entry{
 		{Event: RunStarted, Detail: "sha256:0a1b"},
 		{
@@ -71,8 +71,8 @@ func written(t testing.TB) *disk {
 	return d
 }
 
-func TestAppend(t *testing.T) {
-	entries, err := Replay(&written(t).Buffer)
+func TestAppendFillsInMetadata(t *testing.T) {
+	entries, err := Replay(&writeSampleJournal(t).Buffer)
 	if err != nil || len(entries) != 5 {
 		t.Fatalf("%d entries, %v", len(entries), err)
 	}
@@ -87,8 +87,8 @@ func TestAppend(t *testing.T) {
 }
 
 // A crash may leave any prefix of a journal. Exactly its complete entries are read.
-func TestTorn(t *testing.T) {
-	complete := written(t).Bytes()
+func TestReplayIgnoresTornWrite(t *testing.T) {
+	complete := writeSampleJournal(t).Bytes()
 	all, err := Replay(bytes.NewReader(complete))
 	if err != nil {
 		t.Fatal(err)
@@ -111,8 +111,8 @@ func TestTorn(t *testing.T) {
 	}
 }
 
-func TestDamaged(t *testing.T) {
-	lines := strings.SplitAfter(written(t).String(), "\n")
+func TestReplayRejectsCorruptEntries(t *testing.T) {
+	lines := strings.SplitAfter(writeSampleJournal(t).String(), "\n")
 	tests := []struct {
 		name string
 		edit func([]string) []string
@@ -126,7 +126,7 @@ func TestDamaged(t *testing.T) {
 		{"of another run", func(l []string) []string { l[2] = strings.Replace(l[2], "run-1", "run-2", 1); return l }},
 		{"of the future", func(l []string) []string { l[2] = strings.Replace(l[2], `"1.0"`, `"2.0"`, 1); return l }},
 	}
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range tests {
 		edited := strings.Join(test.edit(append([]string(nil), lines...)), "")
 		entries, err := Replay(strings.NewReader(edited))
@@ -135,21 +135,21 @@ func TestDamaged(t *testing.T) {
 				t.Errorf("%s: entry %d returned with the error is %+v", test.name, i, e)
 			}
 		}
-		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+		fmt.Fprintf(&out, "%s: %v\n", test.name, err)
 	}
-	golden.Assert(t, said.String(), "errors-damaged.golden")
+	golden.Assert(t, out.String(), "errors-damaged.golden")
 }
 
-func TestReadError(t *testing.T) {
+func TestReplayReturnsReadError(t *testing.T) {
 	broken := errors.New("input/output error")
 	if _, err := Replay(iotest.ErrReader(broken)); !errors.Is(err, broken) {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestLongEntry(t *testing.T) {
-	d := &disk{room: -1}
-	j := New(d, "run", clock())
+func TestReplayReadsLongEntries(t *testing.T) {
+	d := &fakeFile{capacity: -1}
+	j := New(d, "run", newTickingClock())
 	for range 2 {
 		if err := j.Append(Entry{Event: StepFailed, Detail: strings.Repeat("x", 3<<20)}); err != nil {
 			t.Fatal(err)
@@ -161,34 +161,34 @@ func TestLongEntry(t *testing.T) {
 }
 
 // After a partial write nothing more is written, even once space is available. Earlier entries stay readable.
-func TestFullDisk(t *testing.T) {
-	for room := range 400 { // covers the first few lines
-		d := &disk{room: room}
-		j := New(d, "run-1", clock())
+func TestAppendStopsAfterDiskFull(t *testing.T) {
+	for capacity := range 400 { // covers the first few lines
+		d := &fakeFile{capacity: capacity}
+		j := New(d, "run-1", newTickingClock())
 		var failed error
 		appended := 0
 		for range 6 {
 			err := j.Append(Entry{Event: StepDone})
 			switch {
-			case failed != nil && !errors.Is(err, errFull):
-				t.Fatalf("with space for %d bytes, Append continues after a failure: %v", room, err)
+			case failed != nil && !errors.Is(err, errDiskFull):
+				t.Fatalf("with space for %d bytes, Append continues after a failure: %v", capacity, err)
 			case failed == nil && err == nil:
 				appended++
 			case failed == nil:
-				failed, d.room = err, -1
+				failed, d.capacity = err, -1
 			}
 		}
 		entries, err := Replay(&d.Buffer)
 		if err != nil || len(entries) != appended {
-			t.Fatalf("with space for %d bytes: %d of %d entries, %v", room, len(entries), appended, err)
+			t.Fatalf("with space for %d bytes: %d of %d entries, %v", capacity, len(entries), appended, err)
 		}
 	}
 }
 
 // An entry that may not be durable does not count as appended.
-func TestSyncFails(t *testing.T) {
-	d := &disk{room: -1, syncErr: errors.New("input/output error")}
-	j := New(d, "run-1", clock())
+func TestAppendStopsAfterSyncFailure(t *testing.T) {
+	d := &fakeFile{capacity: -1, syncErr: errors.New("input/output error")}
+	j := New(d, "run-1", newTickingClock())
 	if err := j.Append(Entry{Event: RunStarted}); !errors.Is(err, d.syncErr) {
 		t.Fatalf("got %v", err)
 	}
@@ -199,9 +199,9 @@ func TestSyncFails(t *testing.T) {
 	}
 }
 
-func TestConcurrent(t *testing.T) {
-	d := &disk{room: -1}
-	j := New(d, "run-1", clock())
+func TestConcurrentAppends(t *testing.T) {
+	d := &fakeFile{capacity: -1}
+	j := New(d, "run-1", newTickingClock())
 	done := make(chan error)
 	for range 8 {
 		go func() {
@@ -224,7 +224,7 @@ func TestConcurrent(t *testing.T) {
 
 // FuzzReplay checks that replayed entries are always in sequence, and that a torn tail does not affect them.
 func FuzzReplay(f *testing.F) {
-	f.Add(written(f).Bytes())
+	f.Add(writeSampleJournal(f).Bytes())
 	f.Add([]byte("{}\n"))
 	f.Add([]byte("\x00\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {

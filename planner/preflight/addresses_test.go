@@ -11,13 +11,13 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-// inside returns two kubeadm-style clusters: every node has a /24, and Services are in 10.96.0.0/12.
-func inside() []Site {
-	sites := sound()
-	for i := range sites {
+// newClustersWithInClusterDNS returns two kubeadm-style clusters: every node has a /24, and Services are in 10.96.0.0/12.
+func newClustersWithInClusterDNS() []TargetCluster {
+	clusters := newHealthyClusters()
+	for i := range clusters {
 		pods := []string{"10.1.0.0/16", "10.2.0.0/16"}[i]
 		beginning := netip.MustParsePrefix(pods).Addr()
-		s := &sites[i]
+		s := &clusters[i]
 		s.PodCIDRs, s.DNSServers, s.NameServer = []string{pods}, []string{"10.96.0.53"}, "bank/quorate-dns-bank"
 		s.Ground.Pods = addresses.Pods{Nodes: []netip.Prefix{netip.PrefixFrom(beginning, 24)}, Seen: []netip.Addr{beginning.Next()}}
 		s.Ground.Services = &addresses.Services{
@@ -25,72 +25,73 @@ func inside() []Site {
 			Taken:  map[netip.Addr]string{netip.MustParseAddr("10.96.0.10"): "kube-system/kube-dns"},
 		}
 	}
-	return sites
+	return clusters
 }
 
-func TestAddresses(t *testing.T) {
+func TestAddressFindings(t *testing.T) {
 	t.Parallel()
-	addrs := func(texts ...string) []netip.Addr { return parsed(texts) }
-	var said strings.Builder
+	addrs := func(texts ...string) []netip.Addr { return parseIPs(texts) }
+	var out strings.Builder
 	for _, test := range []struct {
 		name   string
-		change func(a, b *Site)
+		change func(a, b *TargetCluster)
 		want   []string
 	}{
-		{"sound", func(*Site, *Site) {}, nil},
-		{"the DNS server is already running", func(a, _ *Site) {
+		{"sound", func(*TargetCluster, *TargetCluster) {}, nil},
+		{"the DNS server is already running", func(a, _ *TargetCluster) {
 			a.Ground.Services.Taken[netip.MustParseAddr("10.96.0.53")] = "bank/quorate-dns-bank"
 		}, nil},
-		{"an address outside", func(a, _ *Site) { a.DNSServers = []string{"10.90.0.53"} }, []string{"one/dns-servers failed"}},
-		{"that of the cluster DNS", func(a, _ *Site) { a.DNSServers = []string{"10.96.0.10"} }, []string{"one/dns-servers failed"}},
-		{"one family of two is wrong", func(a, _ *Site) {
+		{"an address outside", func(a, _ *TargetCluster) { a.DNSServers = []string{"10.90.0.53"} }, []string{"one/dns-servers failed"}},
+		{"that of the cluster DNS", func(a, _ *TargetCluster) { a.DNSServers = []string{"10.96.0.10"} },
+			[]string{"one/dns-servers failed"}},
+		{"one family of two is wrong", func(a, _ *TargetCluster) {
 			a.DNSServers = []string{"10.96.0.53", "fd00:96::53"}
 		}, []string{"one/dns-servers failed"}},
-		{"Services not listed", func(a, _ *Site) { a.Ground.Services.NotListed = true }, []string{"one/dns-servers warning"}},
-		{"the range not known", func(a, _ *Site) {
+		{"Services not listed", func(a, _ *TargetCluster) { a.Ground.Services.NotListed = true }, []string{"one/dns-servers warning"}},
+		{"the range not known", func(a, _ *TargetCluster) {
 			a.DNSServers, a.Ground.Services.Assumed = []string{"10.200.0.53"}, true
 		}, []string{"one/dns-servers warning"}},
-		{"no in-cluster DNS server", func(a, _ *Site) { a.Ground.Services, a.DNSServers = nil, []string{"10.90.0.53"} }, nil},
-		{"all pods are elsewhere, as with Calico's own pool", func(a, _ *Site) {
+		{"no in-cluster DNS server", func(a, _ *TargetCluster) { a.Ground.Services, a.DNSServers = nil, []string{"10.90.0.53"} }, nil},
+		{"all pods are elsewhere, as with Calico's own pool", func(a, _ *TargetCluster) {
 			a.Ground.Pods.Seen = addrs("192.168.7.1", "192.168.90.1")
 		}, []string{"one/pod-cidrs failed"}},
-		{"some pods are elsewhere, as with a second range of a VPC", func(a, _ *Site) {
+		{"some pods are elsewhere, as with a second range of a VPC", func(a, _ *TargetCluster) {
 			a.Ground.Pods.Seen = addrs("10.1.0.1", "100.64.3.1")
 		}, []string{"one/pod-cidrs warning"}},
-		{"an unused second IP family", func(a, _ *Site) { a.Ground.Pods.Seen = addrs("10.1.0.1", "fd00:1::1") }, nil},
-		{"ranges that only network policies need", func(a, _ *Site) {
+		{"an unused second IP family", func(a, _ *TargetCluster) { a.Ground.Pods.Seen = addrs("10.1.0.1", "fd00:1::1") }, nil},
+		{"ranges that only network policies need", func(a, _ *TargetCluster) {
 			a.Ground.Services, a.Ground.Pods.Seen = nil, addrs("192.168.7.1")
 		}, []string{"one/pod-cidrs warning"}},
-		{"no pod yet", func(a, _ *Site) { a.Ground.Pods.Seen = nil }, nil},
-		{"pods not listed", func(a, _ *Site) {
+		{"no pod yet", func(a, _ *TargetCluster) { a.Ground.Pods.Seen = nil }, nil},
+		{"pods not listed", func(a, _ *TargetCluster) {
 			a.Ground.NotLooked = []string{"pods of all namespaces"}
 		}, []string{"one/capacity warning", "one/pod-cidrs warning"}},
-		{"the same ranges, as k3s has everywhere", func(a, b *Site) {
+		{"the same ranges, as k3s has everywhere", func(a, b *TargetCluster) {
 			b.PodCIDRs, b.Ground.Pods = a.PodCIDRs, addresses.Pods{Nodes: a.Ground.Pods.Nodes, Seen: addrs("10.1.0.9")}
 		}, []string{"/pod-addresses failed", "/pod-addresses failed"}},
-		{"the same ranges, which the file does not say", func(a, b *Site) {
+		{"the same ranges, which the file does not say", func(a, b *TargetCluster) {
 			a.PodCIDRs, b.PodCIDRs = nil, nil
 			b.Ground.Pods = addresses.Pods{Nodes: a.Ground.Pods.Nodes, Seen: addrs("10.1.0.9")}
 		}, []string{"/pod-addresses failed"}},
-		{"one VPC each, of one range, as eksctl makes them", func(a, b *Site) {
+		{"one VPC each, of one range, as eksctl makes them", func(a, b *TargetCluster) {
 			a.PodCIDRs, b.PodCIDRs = nil, nil
 			a.Ground.Pods = addresses.Pods{Seen: addrs("192.168.5.20", "192.168.90.3")}
 			b.Ground.Pods = addresses.Pods{Seen: addrs("192.168.7.7", "192.168.50.2")}
 		}, []string{"/pod-addresses warning"}},
-		{"a slow class", func(a, b *Site) {
+		{"a slow class", func(a, b *TargetCluster) {
 			a.Ground.StorageClasses[0].Disk, b.Ground.StorageClasses[0].Disk = "gp2", "gp3"
 		}, []string{"one/storage-class warning"}},
-		{"gp2 of 1 TiB", func(a, _ *Site) { a.Ground.StorageClasses[0].Disk, a.Pools[0].Claims[0].Size = "gp2", 1<<40 }, nil},
+		{"gp2 of 1 TiB", func(a, _ *TargetCluster) { a.Ground.StorageClasses[0].Disk, a.Pools[0].Claims[0].Size = "gp2", 1<<40 }, nil},
 	} {
-		sites := inside()
-		test.change(&sites[0], &sites[1])
-		compare(t, &said, test.name, Judge(Settings{ZoneLabels: true, Flat: true}, sites), test.want)
+		clusters := newClustersWithInClusterDNS()
+		test.change(&clusters[0], &clusters[1])
+		assertProblemFindings(t, &out, test.name, RunChecks(Settings{ZoneLabels: true, Flat: true}, clusters), test.want)
 	}
-	golden.Assert(t, said.String(), "addresses.golden")
+	golden.Assert(t, out.String(), "addresses.golden")
 }
 
 // StorageClass names differ between clouds, so detection uses the provisioner and its parameters.
-func TestSlowDisks(t *testing.T) {
+func TestSlowStorageClassDetection(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		provisioner string
@@ -115,7 +116,7 @@ func TestSlowDisks(t *testing.T) {
 		{"rancher.io/local-path", nil, false},
 		{"disks.example.com", map[string]string{"type": "standard"}, false},
 	} {
-		why, faster := regions.SlowDisk(regions.DiskOf(test.provisioner, test.parameters), 100<<30)
+		why, faster := regions.ExplainSlowDisk(regions.CloudDiskType(test.provisioner, test.parameters), 100<<30)
 		if (why != "") != test.slow || (faster != "") != test.slow {
 			t.Errorf("%s %v is slow: %q, %q", test.provisioner, test.parameters, why, faster)
 		}

@@ -10,20 +10,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Asked returns the resources and scheduling constraints of a pool's StatefulSet in the overlay. A pool without a StatefulSet requires
-// nothing.
-func Asked(objects []map[string]any, pool string, replicas int) (Pool, error) {
+// PoolRequirements returns the resources and scheduling constraints of a pool's StatefulSet in the overlay. A pool without a StatefulSet
+// requires nothing.
+func PoolRequirements(objects []map[string]any, pool string, replicas int) (Pool, error) {
 	out := Pool{Name: pool, Replicas: replicas}
 	for _, object := range objects {
 		metadata, _ := object["metadata"].(map[string]any)
 		if !regions.IsKind(object, "StatefulSet") || metadata["name"] != pool {
 			continue
 		}
-		var set appsv1.StatefulSet
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &set); err != nil {
+		var sts appsv1.StatefulSet
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &sts); err != nil {
 			return out, fmt.Errorf("cannot decode the StatefulSet: %w", err)
 		}
-		out.take(&set)
+		out.readStatefulSet(&sts)
 	}
 	return out, nil
 }
@@ -32,11 +32,11 @@ func Asked(objects []map[string]any, pool string, replicas int) (Pool, error) {
 func Ports(objects []map[string]any) []int {
 	var out []int
 	for _, object := range objects {
-		var set appsv1.StatefulSet
-		if !regions.IsKind(object, "StatefulSet") || runtime.DefaultUnstructuredConverter.FromUnstructured(object, &set) != nil {
+		var sts appsv1.StatefulSet
+		if !regions.IsKind(object, "StatefulSet") || runtime.DefaultUnstructuredConverter.FromUnstructured(object, &sts) != nil {
 			continue
 		}
-		for _, container := range set.Spec.Template.Spec.Containers {
+		for _, container := range sts.Spec.Template.Spec.Containers {
 			for _, port := range container.Ports {
 				if port.Protocol == "" || port.Protocol == corev1.ProtocolTCP {
 					out = append(out, int(port.ContainerPort))
@@ -44,19 +44,19 @@ func Ports(objects []map[string]any) []int {
 			}
 		}
 	}
-	return distinct(out)
+	return sortedUnique(out)
 }
 
 // SetPodSpec sets the pod spec whose scheduling constraints the checks use, such as the template as mutated by admission.
 func (p *Pool) SetPodSpec(spec corev1.PodSpec) {
-	p.Pod, p.OnePerNode, p.Zones = spec, onePerNode(&spec), pinned(&spec)
+	p.Pod, p.OnePerNode, p.Zones = spec, hasHostnameAntiAffinity(&spec), requiredZones(&spec)
 }
 
-func (p *Pool) take(set *appsv1.StatefulSet) {
-	template := set.Spec.Template.Spec
+func (p *Pool) readStatefulSet(sts *appsv1.StatefulSet) {
+	template := sts.Spec.Template.Spec
 	p.SetPodSpec(template)
 	for i := range template.Containers {
-		r := requests(&template.Containers[i])
+		r := containerRequests(&template.Containers[i])
 		limits := template.Containers[i].Resources.Limits
 		p.Containers = append(p.Containers, r)
 		p.CPU, p.Memory = p.CPU+r.CPU, p.Memory+r.Memory
@@ -64,35 +64,35 @@ func (p *Pool) take(set *appsv1.StatefulSet) {
 		p.Limits.Memory += limits.Memory().Value()
 	}
 	for i := range template.InitContainers { // they run sequentially, before the containers
-		r := requests(&template.InitContainers[i])
+		r := containerRequests(&template.InitContainers[i])
 		p.CPU, p.Memory = max(p.CPU, r.CPU), max(p.Memory, r.Memory)
 	}
-	for _, c := range set.Spec.VolumeClaimTemplates {
-		claim := Claim{Name: c.Name, Size: c.Spec.Resources.Requests.Storage().Value()}
+	for _, c := range sts.Spec.VolumeClaimTemplates {
+		pvc := PVCTemplate{Name: c.Name, Size: c.Spec.Resources.Requests.Storage().Value()}
 		if c.Spec.StorageClassName != nil {
-			claim.Class = *c.Spec.StorageClassName
+			pvc.Class = *c.Spec.StorageClassName
 		}
-		p.Claims = append(p.Claims, claim)
+		p.Claims = append(p.Claims, pvc)
 	}
 }
 
-// requests returns the requests of a container. A limit without a request counts as the request (kubernetes.io, "Resource
+// containerRequests returns the requests of a container. A limit without a request counts as the request (kubernetes.io, "Resource
 // Management for Pods and Containers").
-func requests(c *corev1.Container) Sizes {
+func containerRequests(c *corev1.Container) ComputeResources {
 	value := func(name corev1.ResourceName, of func(corev1.ResourceList) int64) int64 {
 		if _, named := c.Resources.Requests[name]; named {
 			return of(c.Resources.Requests)
 		}
 		return of(c.Resources.Limits)
 	}
-	return Sizes{
+	return ComputeResources{
 		CPU:    value(corev1.ResourceCPU, func(l corev1.ResourceList) int64 { return l.Cpu().MilliValue() }),
 		Memory: value(corev1.ResourceMemory, func(l corev1.ResourceList) int64 { return l.Memory().Value() }),
 	}
 }
 
-// onePerNode considers only required anti-affinity. It assumes that the selector matches the pool's own pods, as is usual.
-func onePerNode(template *corev1.PodSpec) bool {
+// hasHostnameAntiAffinity considers only required anti-affinity. It assumes that the selector matches the pool's own pods, as is usual.
+func hasHostnameAntiAffinity(template *corev1.PodSpec) bool {
 	if template.Affinity == nil || template.Affinity.PodAntiAffinity == nil {
 		return false
 	}
@@ -104,8 +104,9 @@ func onePerNode(template *corev1.PodSpec) bool {
 	return false
 }
 
-// pinned returns the zones named by a node selector or a required node affinity. It ignores an affinity with several alternative terms.
-func pinned(template *corev1.PodSpec) []string {
+// requiredZones returns the zones named by a node selector or a required node affinity. It ignores an affinity with several alternative
+// terms.
+func requiredZones(template *corev1.PodSpec) []string {
 	if zone := template.NodeSelector[corev1.LabelTopologyZone]; zone != "" {
 		return []string{zone}
 	}

@@ -7,7 +7,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-const set = `
+const statefulSetYAML = `
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: db}
@@ -29,25 +29,25 @@ spec:
 `
 
 // Requests are computed as the scheduler and ResourceQuotas compute them.
-func TestAsked(t *testing.T) {
+func TestPoolRequirements(t *testing.T) {
 	t.Parallel()
 	var object map[string]any
-	if err := yaml.Unmarshal([]byte(set), &object); err != nil {
+	if err := yaml.Unmarshal([]byte(statefulSetYAML), &object); err != nil {
 		t.Fatal(err)
 	}
-	got, err := Asked([]map[string]any{object}, "db", 3)
+	got, err := PoolRequirements([]map[string]any{object}, "db", 3)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.CPU != 1500 || got.Memory != 3<<30 || got.Limits != (Sizes{500, 2 << 30}) || got.Replicas != 3 ||
-		!got.OnePerNode || !slices.Equal(got.Zones, []string{"z"}) || !slices.Equal(got.Claims, []Claim{{"data", "fast", 1 << 30}}) {
+	if got.CPU != 1500 || got.Memory != 3<<30 || got.Limits != (ComputeResources{500, 2 << 30}) || got.Replicas != 3 ||
+		!got.OnePerNode || !slices.Equal(got.Zones, []string{"z"}) || !slices.Equal(got.Claims, []PVCTemplate{{"data", "fast", 1 << 30}}) {
 		t.Errorf("requested %+v", got)
 	}
-	if nothing, err := Asked([]map[string]any{object}, "other", 3); err != nil || nothing.CPU != 0 {
+	if nothing, err := PoolRequirements([]map[string]any{object}, "other", 3); err != nil || nothing.CPU != 0 {
 		t.Errorf("a pool without a StatefulSet requests %+v, %v", nothing, err)
 	}
 	object["spec"] = "x"
-	if _, err := Asked([]map[string]any{object}, "db", 3); err == nil {
+	if _, err := PoolRequirements([]map[string]any{object}, "db", 3); err == nil {
 		t.Error("a malformed StatefulSet was accepted")
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// skew warns if clusters are more than one minor version apart, because the same plan may behave differently in them.
-func (j *judge) skew(sites []Site) {
+// checkVersionSkew warns if clusters are more than one minor version apart, because the same plan may behave differently in them.
+func (ch *checker) checkVersionSkew(clusters []TargetCluster) {
 	const check = "version-skew"
 	var versions []string
-	for _, s := range sites {
+	for _, s := range clusters {
 		if semver.IsValid(s.Ground.ServerVersion) {
 			versions = append(versions, semver.MajorMinor(s.Ground.ServerVersion))
 		}
@@ -21,19 +21,19 @@ func (j *judge) skew(sites []Site) {
 	slices.SortFunc(versions, semver.Compare)
 	versions = slices.Compact(versions)
 	if len(versions) < 2 {
-		j.say(OK, check, "all reachable clusters run the same Kubernetes minor version", "")
+		ch.addFinding(OK, check, "all reachable clusters run the same Kubernetes minor version", "")
 		return
 	}
-	if lowest, highest := versions[0], versions[len(versions)-1]; minor(highest)-minor(lowest) > 1 {
-		j.say(Warning, check, fmt.Sprintf("the clusters' Kubernetes versions are more than one minor version apart: %s",
+	if lowest, highest := versions[0], versions[len(versions)-1]; minorVersion(highest)-minorVersion(lowest) > 1 {
+		ch.addFinding(Warning, check, fmt.Sprintf("the clusters' Kubernetes versions are more than one minor version apart: %s",
 			strings.Join(versions, ", ")),
 			"keep the clusters within one minor version; the oldest may lack features that the newest has")
 		return
 	}
-	j.say(OK, check, "the clusters are within one minor version: "+strings.Join(versions, ", "), "")
+	ch.addFinding(OK, check, "the clusters are within one minor version: "+strings.Join(versions, ", "), "")
 }
 
-func minor(version string) int {
+func minorVersion(version string) int {
 	var major, number int
 	if _, err := fmt.Sscanf(version, "v%d.%d", &major, &number); err != nil {
 		return 0
@@ -41,28 +41,29 @@ func minor(version string) int {
 	return number
 }
 
-// clockLimit is what databases commonly tolerate between their nodes (CockroachDB's --max-offset is 500 ms by default).
-const clockLimit = 500 * time.Millisecond
+// maxClockSkew is what databases commonly tolerate between their nodes (CockroachDB's --max-offset is 500 ms by default).
+const maxClockSkew = 500 * time.Millisecond
 
-// clocks warns if the API servers' clocks certainly differ by more than maxClockSkew. That applies to the nodes only if they are
+// checkClockSkew warns if the API servers' clocks certainly differ by more than maxClockSkew. That applies to the nodes only if they are
 // synchronised in the same way.
-func (j *judge) clocks(sites []Site) {
+func (ch *checker) checkClockSkew(clusters []TargetCluster) {
 	const check = "clocks"
 	clean, widest := true, time.Duration(0)
-	for i, a := range sites {
-		for _, b := range sites[i+1:] {
-			apart := (a.Ground.Clock - b.Ground.Clock).Abs()
-			within := a.Ground.ClockError + b.Ground.ClockError
-			widest = max(widest, within)
-			if apart-within > clockLimit {
+	for i, a := range clusters {
+		for _, b := range clusters[i+1:] {
+			skew := (a.Ground.Clock - b.Ground.Clock).Abs()
+			uncertainty := a.Ground.ClockError + b.Ground.ClockError
+			widest = max(widest, uncertainty)
+			if skew-uncertainty > maxClockSkew {
 				clean = false
-				j.say(Warning, check, fmt.Sprintf("the clocks of the API servers in %s and %s differ by %s ± %s", a.Cluster, b.Cluster,
-					apart.Round(10*time.Millisecond), within.Round(10*time.Millisecond)),
+				ch.addFinding(Warning, check, fmt.Sprintf("the clocks of the API servers in %s and %s differ by %s ± %s", a.Cluster,
+					b.Cluster,
+					skew.Round(10*time.Millisecond), uncertainty.Round(10*time.Millisecond)),
 					"check that all nodes synchronise their clocks with the same time source (NTP)")
 			}
 		}
 	}
 	if clean {
-		j.say(OK, check, fmt.Sprintf("the API servers' clocks are in sync (± %s)", widest.Round(10*time.Millisecond)), "")
+		ch.addFinding(OK, check, fmt.Sprintf("the API servers' clocks are in sync (± %s)", widest.Round(10*time.Millisecond)), "")
 	}
 }

@@ -12,63 +12,65 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestNetworkVerdicts(t *testing.T) {
+func TestNetworkProbeFindings(t *testing.T) {
 	t.Parallel()
-	asked := []Question{
-		{AskTCP, "10.2.0.4:26257", "two"},
-		{AskTCP, "10.2.0.4:8080", "two"},
-		{AskName, "kubernetes.default.svc", ""},
-		{AskAuthority, "10.0.0.53:53/join-0.db.example.com", ""},
+	queries := []ProbeQuery{
+		{QueryTCP, "10.2.0.4:26257", "two"},
+		{QueryTCP, "10.2.0.4:8080", "two"},
+		{QueryResolver, "kubernetes.default.svc", ""},
+		{QueryDNSServer, "10.0.0.53:53/join-0.db.example.com", ""},
 	}
-	good := func() []Answer {
-		return []Answer{
-			{AskTCP, "10.2.0.4:26257", 30 * time.Millisecond, ""},
-			{AskTCP, "10.2.0.4:8080", 31400 * time.Microsecond, ""},
-			{AskName, "kubernetes.default.svc", 0, ""},
-			{AskAuthority, "10.0.0.53:53/join-0.db.example.com", 0, ""},
+	good := func() []ProbeResult {
+		return []ProbeResult{
+			{QueryTCP, "10.2.0.4:26257", 30 * time.Millisecond, ""},
+			{QueryTCP, "10.2.0.4:8080", 31400 * time.Microsecond, ""},
+			{QueryResolver, "kubernetes.default.svc", 0, ""},
+			{QueryDNSServer, "10.0.0.53:53/join-0.db.example.com", 0, ""},
 		}
 	}
-	var said strings.Builder
+	var out strings.Builder
 	for _, test := range []struct {
 		name  string
-		probe func() *Probe
+		probe func() *ProbeReport
 		want  []string
 	}{
-		{"not probed", func() *Probe { return nil }, nil},
-		{"all well", func() *Probe { return Learned("one", "p", asked, good()) }, nil},
-		{"a silent port", func() *Probe {
-			answers := good()
-			answers[1].Error = "i/o timeout"
-			return Learned("one", "p", asked, answers)
+		{"not probed", func() *ProbeReport { return nil }, nil},
+		{"all well", func() *ProbeReport { return NewProbeReport("one", "p", queries, good()) }, nil},
+		{"a silent port", func() *ProbeReport {
+			results := good()
+			results[1].Error = "i/o timeout"
+			return NewProbeReport("one", "p", queries, results)
 		}, []string{"one/network failed"}},
-		{"no answer of the probe", func() *Probe { return Learned("one", "p", asked, good()[1:]) }, []string{"one/network failed"}},
-		{"no cluster DNS", func() *Probe {
-			answers := good()
-			answers[2].Error, answers[3].Error = "no such host", "it answers REFUSED"
-			return Learned("one", "p", asked, answers)
+		{"no answer of the probe", func() *ProbeReport { return NewProbeReport("one", "p", queries, good()[1:]) },
+			[]string{"one/network failed"}},
+		{"no cluster DNS", func() *ProbeReport {
+			results := good()
+			results[2].Error, results[3].Error = "no such host", "it answers REFUSED"
+			return NewProbeReport("one", "p", queries, results)
 		}, []string{"one/pod-dns failed", "one/pod-dns failed"}},
-		{"no pod", func() *Probe { return &Probe{Problem: "no image", Mend: "x"} }, []string{"one/network failed"}},
-		{"no bash", func() *Probe { return &Probe{Problem: "no bash", Mend: "x", Doubt: true} }, []string{"one/network warning"}},
+		{"no pod", func() *ProbeReport { return &ProbeReport{Problem: "no image", Mend: "x"} }, []string{"one/network failed"}},
+		{"no bash", func() *ProbeReport { return &ProbeReport{Problem: "no bash", Mend: "x", Doubt: true} },
+			[]string{"one/network warning"}},
 	} {
-		sites := sound()
-		sites[0].Probe = test.probe()
-		found := Judge(Settings{ZoneLabels: true, Flat: true}, sites)
-		compare(t, &said, test.name, found, test.want)
-		told := slices.ContainsFunc(found, func(f Finding) bool { return f.Check == "network" && strings.Contains(f.Message, "31 ms") })
-		if told != (test.name == "all well" || test.name == "no cluster DNS") {
-			t.Errorf("%s: round-trip time reported: %t; %+v", test.name, told, found)
+		clusters := newHealthyClusters()
+		clusters[0].Probe = test.probe()
+		found := RunChecks(Settings{ZoneLabels: true, Flat: true}, clusters)
+		assertProblemFindings(t, &out, test.name, found, test.want)
+		reported := slices.ContainsFunc(found, func(f Finding) bool { return f.Check == "network" && strings.Contains(f.Message, "31 ms") })
+		if reported != (test.name == "all well" || test.name == "no cluster DNS") {
+			t.Errorf("%s: round-trip time reported: %t; %+v", test.name, reported, found)
 		}
 	}
-	golden.Assert(t, said.String(), "findings-network.golden")
+	golden.Assert(t, out.String(), "findings-network.golden")
 }
 
 // Other output of the image is ignored.
-func TestAnswersSurviveTheirLines(t *testing.T) {
+func TestProbeResultsRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		one := rapid.Custom(func(t *rapid.T) Answer {
-			a := Answer{
-				Kind:   rapid.SampledFrom([]string{AskTCP, AskName, AskAuthority}).Draw(t, "kind"),
+		one := rapid.Custom(func(t *rapid.T) ProbeResult {
+			a := ProbeResult{
+				Kind:   rapid.SampledFrom([]string{QueryTCP, QueryResolver, QueryDNSServer}).Draw(t, "kind"),
 				Target: rapid.StringMatching(`[a-z0-9:\[\]./-]{1,30}`).Draw(t, "target"),
 			}
 			if rapid.Bool().Draw(t, "well") {
@@ -83,7 +85,7 @@ func TestAnswersSurviveTheirLines(t *testing.T) {
 		for _, a := range want {
 			text.WriteString("a banner of the image\n" + a.Line())
 		}
-		if got := ReadAnswers(text.String()); !slices.Equal(got, want) {
+		if got := ParseProbeResults(text.String()); !slices.Equal(got, want) {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}
 	})
@@ -93,7 +95,7 @@ func FuzzReadAnswers(f *testing.F) {
 	f.Add("tcp\t10.0.0.1:1\tok\t17\nname\tx\tfailed\tno\n")
 	f.Add("tcp\t\tok\t-1\n\t\t\t\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, a := range ReadAnswers(text) {
+		for _, a := range ParseProbeResults(text) {
 			if a.RTT < 0 || a.Error != "" && a.RTT != 0 {
 				t.Errorf("%+v", a)
 			}
@@ -102,7 +104,7 @@ func FuzzReadAnswers(f *testing.F) {
 }
 
 // This runs the real script with bash.
-func TestReplicaCommand(t *testing.T) {
+func TestReplicaProbeCommand(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Fatal("this test needs bash, as `make` does")
@@ -117,22 +119,22 @@ func TestReplicaCommand(t *testing.T) {
 	}
 	_ = closed.Close()
 	defer func() { _ = open.Close() }()
-	asked := []Question{
-		{AskTCP, open.Addr().String(), "two"},
-		{AskTCP, closed.Addr().String(), "two"},
-		{AskName, "localhost", ""},
-		{AskName, "nosuch.invalid", ""},
+	queries := []ProbeQuery{
+		{QueryTCP, open.Addr().String(), "two"},
+		{QueryTCP, closed.Addr().String(), "two"},
+		{QueryResolver, "localhost", ""},
+		{QueryResolver, "nosuch.invalid", ""},
 	}
-	argv := ReplicaCommand(asked)
+	argv := ReplicaProbeCommand(queries)
 	out, err := exec.CommandContext(t.Context(), argv[0], argv[1:]...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	answers := ReadAnswers(string(out))
-	if len(answers) != len(asked) {
-		t.Errorf("%d results for %d probes:\n%s", len(answers), len(asked), out)
+	results := ParseProbeResults(string(out))
+	if len(results) != len(queries) {
+		t.Errorf("%d results for %d probes:\n%s", len(results), len(queries), out)
 	}
-	p := Learned("one", "p", asked, answers)
+	p := NewProbeReport("one", "p", queries, results)
 	if ok := p.Paths[0]; ok.Error != "" || ok.RTT <= 0 || ok.RTT > time.Second {
 		t.Errorf("open port: %+v\n%s", ok, out)
 	}

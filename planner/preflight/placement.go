@@ -14,18 +14,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// accepts reports whether the pod tolerates the node's taints and the node matches its selector and affinity. It ignores capacity.
-func (p Pool) accepts(n regions.NodeRoom) bool {
-	if untolerated(p.Pod, n) != "" {
+// canScheduleOn reports whether the pod tolerates the node's taints and the node matches its selector and affinity. It ignores capacity.
+func (p Pool) canScheduleOn(n regions.NodeHeadroom) bool {
+	if findUntoleratedTaint(p.Pod, n) != "" {
 		return false
 	}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}}
-	asked, err := nodeaffinity.NewRequiredNodeAffinity(p.Pod.NodeSelector, p.Pod.Affinity).Match(node)
-	return asked && err == nil
+	matches, err := nodeaffinity.NewRequiredNodeAffinity(p.Pod.NodeSelector, p.Pod.Affinity).Match(node)
+	return matches && err == nil
 }
 
-// untolerated returns a taint that the pod does not tolerate, in kubectl's format, or "".
-func untolerated(pod corev1.PodSpec, n regions.NodeRoom) string {
+// findUntoleratedTaint returns a taint that the pod does not tolerate, in kubectl's format, or "".
+func findUntoleratedTaint(pod corev1.PodSpec, n regions.NodeHeadroom) string {
 	for _, t := range n.Taints {
 		taint := corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)}
 		if !slices.ContainsFunc(pod.Tolerations, func(o corev1.Toleration) bool { return o.ToleratesTaint(klog.Logger{}, &taint, true) }) {
@@ -35,10 +35,10 @@ func untolerated(pod corev1.PodSpec, n regions.NodeRoom) string {
 	return ""
 }
 
-func keptAway(nodes []regions.NodeRoom, p Pool) string {
+func describeUntoleratedTaints(nodes []regions.NodeHeadroom, p Pool) string {
 	var taints []string
 	for _, n := range nodes {
-		if taint := untolerated(p.Pod, n); taint != "" {
+		if taint := findUntoleratedTaint(p.Pod, n); taint != "" {
 			taints = append(taints, taint)
 		}
 	}
@@ -46,34 +46,35 @@ func keptAway(nodes []regions.NodeRoom, p Pool) string {
 		return ""
 	}
 	return fmt.Sprintf(" (%d of %d nodes have taints that the pods do not tolerate: %s)", len(taints), len(nodes),
-		strings.Join(distinct(taints), ", "))
+		strings.Join(sortedUnique(taints), ", "))
 }
 
-// usable returns the nodes on which replicas of at least one pool may run.
-func (j *judge) usable() []regions.NodeRoom {
-	pools := j.site.Pools
+// schedulableNodes returns the nodes on which replicas of at least one pool may run.
+func (ch *checker) schedulableNodes() []regions.NodeHeadroom {
+	pools := ch.cluster.Pools
 	if len(pools) == 0 {
 		pools = []Pool{{}}
 	}
-	return slices.DeleteFunc(slices.Clone(j.site.Ground.Nodes), func(n regions.NodeRoom) bool {
-		return !slices.ContainsFunc(pools, func(p Pool) bool { return p.accepts(n) })
+	return slices.DeleteFunc(slices.Clone(ch.cluster.Ground.Nodes), func(n regions.NodeHeadroom) bool {
+		return !slices.ContainsFunc(pools, func(p Pool) bool { return p.canScheduleOn(n) })
 	})
 }
 
-// sleepVersion is the first Kubernetes version that enables preStop.sleep by default (KEP-3960). Older API servers reject the pods.
-const sleepVersion = "v1.30"
+// minPreStopSleepVersion is the first Kubernetes version that enables preStop.sleep by default (KEP-3960). Older API servers reject the
+// pods.
+const minPreStopSleepVersion = "v1.30"
 
-func (j *judge) sleeps() {
-	version := j.site.Ground.ServerVersion
-	if !semver.IsValid(version) || semver.Compare(semver.MajorMinor(version), sleepVersion) >= 0 {
+func (ch *checker) checkPreStopSleep() {
+	version := ch.cluster.Ground.ServerVersion
+	if !semver.IsValid(version) || semver.Compare(semver.MajorMinor(version), minPreStopSleepVersion) >= 0 {
 		return
 	}
-	for _, p := range j.site.Pools {
+	for _, p := range ch.cluster.Pools {
 		for _, c := range slices.Concat(p.Pod.InitContainers, p.Pod.Containers) {
 			if c.Lifecycle != nil && c.Lifecycle.PreStop != nil && c.Lifecycle.PreStop.Sleep != nil {
-				j.say(Failed, "server-version", fmt.Sprintf("the cluster runs Kubernetes %s, but container %s of StatefulSet %s "+
+				ch.addFinding(Failed, "server-version", fmt.Sprintf("the cluster runs Kubernetes %s, but container %s of StatefulSet %s "+
 					"requires %s or newer. The container uses a lifecycle.preStop.sleep hook, which older API servers reject by default "+
-					"(KEP-3960)", version, c.Name, p.Name, sleepVersion),
+					"(KEP-3960)", version, c.Name, p.Name, minPreStopSleepVersion),
 					"upgrade the cluster. If the image has a \"sleep\" command, you can instead replace the hook with preStop.exec")
 			}
 		}

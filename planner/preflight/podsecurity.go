@@ -5,29 +5,30 @@ import (
 	"strings"
 )
 
-// podSecurity checks that the namespace admits the pods. A rejection would otherwise appear only when their controller creates them.
-func (j *judge) podSecurity() {
+// checkPodSecurity checks that the namespace admits the pods. A rejection would otherwise appear only when their controller creates them.
+func (ch *checker) checkPodSecurity() {
 	const check = "pod-security"
-	if len(j.site.Trials) == 0 {
+	if len(ch.cluster.Trials) == 0 {
 		return
 	}
-	var taken, unknown []string
-	for _, t := range j.site.Trials {
+	var admitted, unknown []string
+	for _, t := range ch.cluster.Trials {
 		switch {
 		case t.Refused != "":
-			j.say(Failed, check, fmt.Sprintf("the namespace does not admit the pods of %s: %s", t.Ref, t.Refused), j.settings.SecurityHint)
+			ch.addFinding(Failed, check, fmt.Sprintf("the namespace does not admit the pods of %s: %s", t.Ref, t.Refused),
+				ch.settings.SecurityHint)
 		case t.Unknown != "":
 			unknown = append(unknown, t.Unknown)
 		default:
-			taken = append(taken, t.Ref.String())
+			admitted = append(admitted, t.Ref.String())
 		}
 	}
 	switch {
 	case len(unknown) > 0:
-		j.say(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+distinct(unknown)[0],
+		ch.addFinding(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+sortedUnique(unknown)[0],
 			"grant permission to create pods, which the dry run needs (see `quorate rbac --mode plan`). If you cannot, check the pods "+
 				"manually against the namespace's Pod Security labels (pod-security.kubernetes.io/…)")
-	case len(taken) == len(j.site.Trials):
-		j.say(OK, check, "the namespace admits the pods of "+strings.Join(taken, ", "), "")
+	case len(admitted) == len(ch.cluster.Trials):
+		ch.addFinding(OK, check, "the namespace admits the pods of "+strings.Join(admitted, ", "), "")
 	}
 }

@@ -37,28 +37,28 @@ type Pool struct {
 	Replicas int // replicas that are not scheduled yet
 	// CPU (millicores) and Memory (bytes) are the requests of one replica. Containers holds the requests of each container.
 	CPU, Memory int64
-	Limits      Sizes // the limits of one replica, 0: none
-	Containers  []Sizes
+	Limits      ComputeResources // the limits of one replica, 0: none
+	Containers  []ComputeResources
 	// OnePerNode is true if two replicas never share a node.
 	OnePerNode bool
 	// Zones are the only zones in which replicas may run; empty: all.
 	Zones  []string
-	Claims []Claim
+	Claims []PVCTemplate
 	// Pod is the rendered pod spec, with its node selector, affinity and tolerations.
 	Pod corev1.PodSpec
 }
 
-// Sizes holds CPU in millicores and memory in bytes.
-type Sizes struct{ CPU, Memory int64 }
+// ComputeResources holds CPU in millicores and memory in bytes.
+type ComputeResources struct{ CPU, Memory int64 }
 
-// Claim is one volumeClaimTemplate of a StatefulSet.
-type Claim struct {
+// PVCTemplate is one volumeClaimTemplate of a StatefulSet.
+type PVCTemplate struct {
 	Name, Class string // an empty Class is the default StorageClass
 	Size        int64  // bytes
 }
 
-// Site holds the deployment's requirements in one cluster, and that cluster's observed resources (Ground).
-type Site struct {
+// TargetCluster holds the deployment's requirements in one cluster, and that cluster's observed resources (Ground).
+type TargetCluster struct {
 	Cluster  string
 	Zones    []string // declared
 	PodCIDRs []string // declared
@@ -68,17 +68,17 @@ type Site struct {
 	Pools      []Pool
 	Ground     regions.ClusterResources
 	// ZoneCopy is whether the API server copies zone labels to pods. ZoneCopyUnknown is the reason if that could not be checked.
-	ZoneCopy        regions.ZoneCopy
+	ZoneCopy        regions.ZoneLabelCopy
 	ZoneCopyUnknown string
 	// Mode is the RBAC mode to check, and Lacking describes the missing permissions. If Mode is empty, permissions are not checked.
 	Mode    string
 	Lacking []string
 	// Trials are the results of creating each workload's pods with a dry run; nil: not attempted.
-	Trials []regions.PodTrial
+	Trials []regions.PodAdmissionResult
 	// DNS is the cluster DNS that the pods use; nil: not checked.
 	DNS *ClusterDNS
 	// Probe holds the results of the network checks from inside a pod; nil: not run.
-	Probe *Probe
+	Probe *ProbeReport
 }
 
 // ClusterDNS describes the DNS service that a cluster's pods use.
@@ -97,49 +97,49 @@ type Settings struct {
 	SecurityHint string
 }
 
-// Judge returns the findings of each cluster in order, followed by those of the cross-cluster checks.
-func Judge(s Settings, sites []Site) []Finding {
-	j := &judge{settings: s}
-	for _, site := range sites {
-		j.site = site
-		j.version()
-		j.sleeps()
-		j.zoneCopy()
-		j.rights()
-		j.podSecurity()
-		j.classes()
-		j.zones()
-		j.capacity()
-		j.quotas()
-		j.limits()
-		j.podCIDRs()
-		j.dnsServers()
-		j.clusterDNS()
-		j.network()
+// RunChecks returns the findings of each cluster in order, followed by those of the cross-cluster checks.
+func RunChecks(s Settings, clusters []TargetCluster) []Finding {
+	ch := &checker{settings: s}
+	for _, cluster := range clusters {
+		ch.cluster = cluster
+		ch.checkServerVersion()
+		ch.checkPreStopSleep()
+		ch.checkZoneLabelCopy()
+		ch.checkPermissions()
+		ch.checkPodSecurity()
+		ch.checkStorageClasses()
+		ch.checkZones()
+		ch.checkNodeCapacity()
+		ch.checkResourceQuotas()
+		ch.checkLimitRanges()
+		ch.checkPodCIDRs()
+		ch.checkDNSServerIPs()
+		ch.checkClusterDNS()
+		ch.checkNetworkProbe()
 	}
-	if len(sites) == 0 {
+	if len(clusters) == 0 {
 		return nil
 	}
-	j.site = Site{}
-	j.skew(sites)
-	j.overlap(sites)
-	j.clocks(sites)
-	return j.found
+	ch.cluster = TargetCluster{}
+	ch.checkVersionSkew(clusters)
+	ch.checkPodCIDROverlap(clusters)
+	ch.checkClockSkew(clusters)
+	return ch.findings
 }
 
-// JudgeNetwork runs only the checks of pod connectivity across clusters.
-func JudgeNetwork(sites []Site) []Finding {
-	j := &judge{settings: Settings{Flat: true}}
-	j.overlap(sites)
-	for _, site := range sites {
-		j.site = site
-		j.network()
+// RunNetworkChecks runs only the checks of pod connectivity across clusters.
+func RunNetworkChecks(clusters []TargetCluster) []Finding {
+	ch := &checker{settings: Settings{Flat: true}}
+	ch.checkPodCIDROverlap(clusters)
+	for _, cluster := range clusters {
+		ch.cluster = cluster
+		ch.checkNetworkProbe()
 	}
-	return j.found
+	return ch.findings
 }
 
-// Worst returns the worst level among findings.
-func Worst(found []Finding) Level {
+// WorstLevel returns the worst level among findings.
+func WorstLevel(found []Finding) Level {
 	worst := OK
 	rank := []Level{OK, Warning, Failed}
 	for _, f := range found {
@@ -150,21 +150,21 @@ func Worst(found []Finding) Level {
 	return worst
 }
 
-type judge struct {
+type checker struct {
 	settings Settings
-	site     Site // the cluster being checked
-	found    []Finding
+	cluster  TargetCluster // the cluster being checked
+	findings []Finding
 }
 
-func (j *judge) say(level Level, check, message, hint string) {
-	j.found = append(j.found, Finding{Cluster: j.site.Cluster, Check: check, Level: level, Message: message, Hint: hint})
+func (ch *checker) addFinding(level Level, check, message, hint string) {
+	ch.findings = append(ch.findings, Finding{Cluster: ch.cluster.Cluster, Check: check, Level: level, Message: message, Hint: hint})
 }
 
-// unseen adds a warning and returns true if one of the resources could not be listed for lack of permission.
-func (j *judge) unseen(check string, what ...string) bool {
-	for _, w := range what {
-		if slices.Contains(j.site.Ground.NotLooked, w) {
-			j.say(Warning, check, "not checked: no permission to list "+w,
+// skipIfForbidden adds a warning and returns true if one of the resources could not be listed for lack of permission.
+func (ch *checker) skipIfForbidden(check string, resources ...string) bool {
+	for _, w := range resources {
+		if slices.Contains(ch.cluster.Ground.NotLooked, w) {
+			ch.addFinding(Warning, check, "not checked: no permission to list "+w,
 				"to see the required permissions, run `quorate rbac --mode preflight`")
 			return true
 		}
@@ -172,7 +172,7 @@ func (j *judge) unseen(check string, what ...string) bool {
 	return false
 }
 
-func distinct[T cmp.Ordered](values []T) []T {
+func sortedUnique[T cmp.Ordered](values []T) []T {
 	out := slices.Clone(values)
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -1,19 +1,19 @@
 package preflight
 
-// ReplicaCommand returns the command that runs the queries inside a replica. The image needs bash, which opens TCP connections through
+// ReplicaProbeCommand returns the command that runs the queries inside a replica. The image needs bash, which opens TCP connections through
 // /dev/tcp (Bash Reference Manual, "Redirections"). The queries run in parallel with a timeout per attempt, and the output has the format
 // of ProbeResult.Line.
-func ReplicaCommand(asked []Question) []string {
-	argv := []string{"bash", "-c", replicaScript, "quorate-preflight"}
-	for _, q := range asked {
+func ReplicaProbeCommand(queries []ProbeQuery) []string {
+	argv := []string{"bash", "-c", replicaProbeScript, "quorate-preflight"}
+	for _, q := range queries {
 		argv = append(argv, q.Argument())
 	}
 	return argv
 }
 
-// replicaScript reads the time from EPOCHREALTIME (bash 5), falling back to date, which forks a process. Removing the decimal separator
-// yields microseconds. The connecting process measures the time itself, to exclude its own startup.
-const replicaScript = `
+// replicaProbeScript reads the time from EPOCHREALTIME (bash 5), falling back to date, which forks a process. Removing the decimal
+// separator yields microseconds. The connecting process measures the time itself, to exclude its own startup.
+const replicaProbeScript = `
 dial='now=${EPOCHREALTIME:-$(date +%s.%6N)}; before=${now/[.,]/}
 exec 3<>"/dev/tcp/$0/$1" || exit 1
 now=${EPOCHREALTIME:-$(date +%s.%6N)}; echo "$(( ${now/[.,]/} - before ))"'

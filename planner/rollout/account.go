@@ -13,21 +13,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Stopped is the error of a run that did not complete its plan: the cause, the state of the clusters, and what to do next. Nothing is
+// StoppedError is the error of a run that did not complete its plan: the cause, the state of the clusters, and what to do next. Nothing is
 // rolled back automatically, because a rollback is disruptive too.
-type Stopped struct {
+type StoppedError struct {
 	Err   error
 	Where []string // one status line per cluster
 	Next  string   // what to do next; if empty, the caller derives it from the kind of Err
 }
 
 // Error returns only the cause. Report includes the cluster status.
-func (s *Stopped) Error() string { return s.Err.Error() }
+func (s *StoppedError) Error() string { return s.Err.Error() }
 
-func (s *Stopped) Unwrap() error { return s.Err }
+func (s *StoppedError) Unwrap() error { return s.Err }
 
-// Account returns the cause and the status of every cluster, as human-readable lines.
-func (s *Stopped) Account() string {
+// Report returns the cause and the status of every cluster, as human-readable lines.
+func (s *StoppedError) Report() string {
 	return strings.Join(append([]string{splitStepErrors(s.Err.Error(), s.Err), "cluster status:"}, s.Where...), "\n")
 }
 
@@ -56,38 +56,38 @@ func splitStepErrors(text string, err error) string {
 	return text
 }
 
-// account re-reads every cluster for the report, even after an abort.
-func (x *execution) account(ctx context.Context, cause error) error {
+// newStoppedError re-reads every cluster for the report, even after an abort.
+func (x *planExecution) newStoppedError(ctx context.Context, cause error) error {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	v := x.observeAll(ctx, x.clusters())
-	stopped := &Stopped{Err: cause, Next: cmp.Or(x.replaceHint(v, cause), next(cause), x.restartHint(v, cause))}
-	for _, cluster := range x.clusters() {
-		stopped.Where = append(stopped.Where, "  "+where(v, cluster))
+	v := x.observeAll(ctx, x.activeClusters())
+	stopped := &StoppedError{Err: cause, Next: cmp.Or(x.replaceHint(v, cause), recoveryHint(cause), x.restartHint(v, cause))}
+	for _, cluster := range x.activeClusters() {
+		stopped.Where = append(stopped.Where, "  "+describeCluster(v, cluster))
 	}
-	for _, cluster := range x.plan.NamespacesGoing() {
+	for _, cluster := range x.plan.ClustersWithTerminatingNamespace() {
 		stopped.Where = append(stopped.Where, "  "+cluster+": skipped, because its namespace is terminating")
 	}
-	for _, cluster := range x.plan.Mute() {
+	for _, cluster := range x.plan.UnreachableClusters() {
 		stopped.Where = append(stopped.Where, "  "+cluster+": skipped, because it was unreachable when the run started")
 	}
-	for _, region := range x.plan.Evacuated() {
+	for _, region := range x.plan.EvacuatedRegions() {
 		stopped.Where = append(stopped.Where, "  region "+region+": skipped, because it is evacuated")
 	}
 	return stopped
 }
 
-// late is the error of a wait that timed out while all clusters were reachable.
-type late string
+// waitTimeoutError is the error of a wait that timed out while all clusters were reachable.
+type waitTimeoutError string
 
-func (l late) Error() string { return string(l) }
+func (l waitTimeoutError) Error() string { return string(l) }
 
 // restartHint names a replica that may be hung: a wait timed out, and no step of the plan restarts that replica.
-func (x *execution) restartHint(v view, cause error) string {
-	if _, waited := errors.AsType[late](cause); !waited || !x.plan.Promise.InForce {
+func (x *planExecution) restartHint(v clusterSnapshot, cause error) string {
+	if _, waited := errors.AsType[waitTimeoutError](cause); !waited || !x.plan.Promise.InForce {
 		return ""
 	}
-	for _, id := range inOrder(x.Topology, v) {
+	for _, id := range replicasInRolloutOrder(x.Topology, v) {
 		pod := planner.FindPod(v.states[id.Cluster], id)
 		touched := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool { return slices.Contains(s.Disrupts, id) })
 		if pod != nil && pod.Running() && !pod.Ready && !touched {
@@ -99,17 +99,17 @@ func (x *execution) restartHint(v view, cause error) string {
 }
 
 // replaceHint names a replica that the run waited for in vain, and that may never start with its current volume.
-func (x *execution) replaceHint(v view, cause error) string {
-	_, waited := errors.AsType[late](cause)
-	if _, broken := errors.AsType[wontStart](cause); !waited && !broken || !x.plan.Promise.InForce {
+func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
+	_, waited := errors.AsType[waitTimeoutError](cause)
+	if _, broken := errors.AsType[podStartError](cause); !waited && !broken || !x.plan.Promise.InForce {
 		return ""
 	}
-	for _, id := range inOrder(x.Topology, v) {
+	for _, id := range replicasInRolloutOrder(x.Topology, v) {
 		state := v.states[id.Cluster]
-		if reason := regions.LostDisk(state, id); reason != "" {
+		if reason := regions.LostVolumeReason(state, id); reason != "" {
 			return fmt.Sprintf("%s. Run `quorate replace %s` to give the replica a new volume, then re-run the command", reason, id)
 		}
-		if pod := planner.FindPod(state, id); pod != nil && pod.KeepsEnding() && x.Topology.RunsListMembers() {
+		if pod := planner.FindPod(state, id); pod != nil && pod.IsCrashLooping() && x.Topology.HasDynamicMembership() {
 			return fmt.Sprintf("fix the error shown in the logs of pod %s. If the pod's volume is empty or corrupt, run `quorate "+
 				"replace %s`. Then re-run the command", id, id)
 		}
@@ -117,61 +117,61 @@ func (x *execution) replaceHint(v view, cause error) string {
 	return ""
 }
 
-// outdated describes a change since planning that invalidates a step.
-type outdated string
+// stalePlanError describes a change since planning that invalidates a step.
+type stalePlanError string
 
-func (e outdated) Error() string { return string(e) }
+func (e stalePlanError) Error() string { return string(e) }
 
 // ErrOutdated matches (errors.Is) the error of a step that no longer fits the clusters. The remedy is a new plan.
 var ErrOutdated = errors.New("the clusters have changed since the plan was created")
 
 // Is makes errors.Is(err, ErrOutdated) true.
-func (e outdated) Is(target error) bool { return target == ErrOutdated }
+func (e stalePlanError) Is(target error) bool { return target == ErrOutdated }
 
-// wontStart is the error of a pod that will not start without intervention.
-type wontStart struct{ error }
+// podStartError is the error of a pod that will not start without intervention.
+type podStartError struct{ error }
 
-// drilled is the error of a pod that a drill's injected failure keeps from being created.
-type drilled struct{ error }
+// blockedByDrillError is the error of a pod that a drill's injected failure keeps from being created.
+type blockedByDrillError struct{ error }
 
-type imageDenied struct{ error }
+type imagePullDeniedError struct{ error }
 
-// otherImage is the error of a pod whose image differs from that in its StatefulSet.
-type otherImage struct{ error }
+// imageMismatchError is the error of a pod whose image differs from that in its StatefulSet.
+type imageMismatchError struct{ error }
 
-// next returns what to do about a cause that only the engine understands, or "".
-func next(cause error) string {
-	var foreign *planner.ForeignTemplate
-	var pod otherImage
-	var fewer scaledIn
-	var old outdated
-	var broken wontStart
-	var denied imageDenied
-	var drill drilled
-	var empty needsReplace
-	var paused removalPaused
-	var own advised
+// recoveryHint returns what to do about a cause that only the engine understands, or "".
+func recoveryHint(cause error) string {
+	var foreign *planner.TemplateDriftError
+	var pod imageMismatchError
+	var scaledDown externalScaleDownError
+	var stale stalePlanError
+	var startErr podStartError
+	var denied imagePullDeniedError
+	var drill blockedByDrillError
+	var replace needsReplaceError
+	var paused removalPausedError
+	var hinted hintedError
 	switch {
-	case errors.As(cause, &own):
-		return own.next
+	case errors.As(cause, &hinted):
+		return hinted.hint
 	case errors.As(cause, &paused):
-		return paused.next
-	case errors.As(cause, &empty):
-		return "replace the replica with `quorate replace " + empty.replica.String() + "`, then re-run the command"
+		return paused.hint
+	case errors.As(cause, &replace):
+		return "replace the replica with `quorate replace " + replace.replica.String() + "`, then re-run the command"
 	case errors.As(cause, &drill):
 		return "run `quorate drill revert` to remove the failure that an earlier drill injected, then re-run the command"
-	case errors.As(cause, &old):
+	case errors.As(cause, &stale):
 		return "re-run the command to create a new plan"
 	case errors.As(cause, &foreign):
 		return "find out which user or controller is modifying the StatefulSet, then re-run the command to plan from the current state"
-	case errors.As(cause, &fewer):
+	case errors.As(cause, &scaledDown):
 		return "restore the StatefulSet's replica count (kubectl scale), then re-run the command"
 	case errors.As(cause, &pod):
 		return "wait until all other replicas are ready, then delete the modified pod. The StatefulSet controller recreates the pod " +
 			"from the planned template"
 	case errors.As(cause, &denied):
 		return "add imagePullSecrets to the pods with a patch in the topology, then re-run the command"
-	case errors.As(cause, &broken):
+	case errors.As(cause, &startErr):
 		return "fix the error that prevents the pod from starting (for example, a wrong image in the topology), then re-run the command " +
 			"to continue the rollout"
 	case errors.Is(cause, ErrStopped), errors.Is(cause, context.Canceled): // last, because any abort also cancels the run's requests
@@ -180,28 +180,28 @@ func next(cause error) string {
 	return ""
 }
 
-// where returns one line with the ready replicas, the partition and any failing replicas.
-func where(v view, cluster string) string {
+// describeCluster returns one line with the ready replicas, the partition and any failing replicas.
+func describeCluster(v clusterSnapshot, cluster string) string {
 	if err := v.errs[cluster]; err != nil {
-		return fmt.Sprintf("%s: unreachable: %s", cluster, reason(err))
+		return fmt.Sprintf("%s: unreachable: %s", cluster, describeClusterError(err))
 	}
 	state := v.states[cluster]
 	var parts []string
-	for _, set := range state.StatefulSets {
-		parts = append(parts, poolLine(state, set))
+	for _, sts := range state.StatefulSets {
+		parts = append(parts, describeStatefulSet(state, sts))
 	}
-	return cluster + ": " + cmp.Or(strings.Join(append(parts, remains(state)...), "; "), "not installed")
+	return cluster + ": " + cmp.Or(strings.Join(append(parts, describeLeftovers(state)...), "; "), "not installed")
 }
 
-// remains lists terminating StatefulSets and orphaned pods.
-func remains(state regions.ClusterState) []string {
+// describeLeftovers lists terminating StatefulSets and orphaned pods.
+func describeLeftovers(state regions.ClusterState) []string {
 	var out, pods []string
 	for _, name := range state.Ending {
 		out = append(out, "StatefulSet "+name+" is being deleted")
 	}
 	for _, pod := range state.Pods {
 		switch {
-		case planner.FindSet(state, pod.ID.Pool) != nil:
+		case planner.FindStatefulSet(state, pod.ID.Pool) != nil:
 		case pod.Terminating:
 			pods = append(pods, pod.ID.Pod()+" (terminating)")
 		default:
@@ -214,25 +214,25 @@ func remains(state regions.ClusterState) []string {
 	return out
 }
 
-func poolLine(state regions.ClusterState, set regions.StatefulSetState) string {
+func describeStatefulSet(state regions.ClusterState, sts regions.StatefulSetState) string {
 	up, updated := 0, 0
-	var troubles []string
-	for i := range set.Replicas {
-		id := regions.ReplicaID{Cluster: state.Cluster, Pool: set.Name, Ordinal: i}
+	var problems []string
+	for i := range sts.Replicas {
+		id := regions.ReplicaID{Cluster: state.Cluster, Pool: sts.Name, Ordinal: i}
 		pod := planner.FindPod(state, id)
-		if pod != nil && pod.Revision == set.UpdateRevision {
+		if pod != nil && pod.Revision == sts.UpdateRevision {
 			updated++
 		}
-		if blocker := planner.Blocker(state, id, planner.ConditionReady); blocker != "" {
-			troubles = append(troubles, strings.TrimPrefix(blocker, state.Cluster+"/"))
+		if blocker := planner.ReadinessBlocker(state, id, planner.ConditionReady); blocker != "" {
+			problems = append(problems, strings.TrimPrefix(blocker, state.Cluster+"/"))
 			continue
 		}
 		up++
 	}
-	slices.Sort(troubles)
-	line := fmt.Sprintf("%s %d/%d ready, %d up to date, partition %d", set.Name, up, set.Replicas, updated, set.Partition)
-	if len(troubles) > 0 {
-		line += " (" + strings.Join(troubles, "; ") + ")"
+	slices.Sort(problems)
+	line := fmt.Sprintf("%s %d/%d ready, %d up to date, partition %d", sts.Name, up, sts.Replicas, updated, sts.Partition)
+	if len(problems) > 0 {
+		line += " (" + strings.Join(problems, "; ") + ")"
 	}
 	return line
 }

@@ -11,20 +11,20 @@ import (
 )
 
 // An unknown cause gets no hint, so that the caller derives one from the kind of error.
-func TestNextFitsTheCause(t *testing.T) {
+func TestRecoveryHintDependsOnCause(t *testing.T) {
 	t.Parallel()
 	advice := map[string]string{}
 	for name, cause := range map[string]error{
 		"asked to stop":   fmt.Errorf("step a: %w", ErrStopped),
-		"an old plan":     fmt.Errorf("step a: %w", outdated("use1/bank has 5 replicas now")),
-		"a denied image":  fmt.Errorf("step a: %w", imageDenied{errors.New("use1/bank-2 does not start")}),
-		"a broken pod":    fmt.Errorf("step a: %w", wontStart{errors.New("use1/bank-2 does not start")}),
+		"an old plan":     fmt.Errorf("step a: %w", stalePlanError("use1/bank has 5 replicas now")),
+		"a denied image":  fmt.Errorf("step a: %w", imagePullDeniedError{errors.New("use1/bank-2 does not start")}),
+		"a broken pod":    fmt.Errorf("step a: %w", podStartError{errors.New("use1/bank-2 does not start")}),
 		"anything else":   errors.New("disk full"),
 		"a lost lock":     fmt.Errorf("renew: %w", errors.New("thief")),
-		"foreign, so cut": errors.Join(&planner.ForeignTemplate{}, context.Canceled),
+		"foreign, so cut": errors.Join(&planner.TemplateDriftError{}, context.Canceled),
 		"aborted, so cut": fmt.Errorf("%w: %w", context.Canceled, errors.New("cut")),
 	} {
-		advice[name] = next(cause)
+		advice[name] = recoveryHint(cause)
 	}
 	if advice["asked to stop"] == "" || advice["asked to stop"] != advice["aborted, so cut"] {
 		t.Errorf("both should resume with the same command: %q", advice)
@@ -42,23 +42,23 @@ func TestNextFitsTheCause(t *testing.T) {
 }
 
 // Orphaned pods and terminating StatefulSets are reported, even next to an intact StatefulSet.
-func TestTheAccountTellsWhatIsLeft(t *testing.T) {
+func TestDescribeClusterReportsLeftovers(t *testing.T) {
 	t.Parallel()
-	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Loose: &regions.LoosePod{}}
-	pods, ending, other := []regions.PodState{pod}, []string{"bank"}, []regions.StatefulSetState{{Name: "other"}}
-	said := map[string]string{}
+	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Loose: &regions.OrphanedPod{}}
+	pods, terminating, other := []regions.PodState{pod}, []string{"bank"}, []regions.StatefulSetState{{Name: "other"}}
+	reported := map[string]string{}
 	for name, state := range map[string]regions.ClusterState{
 		"nothing":                       {},
 		"a pod":                         {Pods: pods},
-		"a terminating StatefulSet":     {Ending: ending},
-		"both":                          {Pods: pods, Ending: ending},
+		"a terminating StatefulSet":     {Ending: terminating},
+		"both":                          {Pods: pods, Ending: terminating},
 		"another StatefulSet":           {StatefulSets: other},
 		"a pod and another StatefulSet": {StatefulSets: other, Pods: pods},
 	} {
-		line := where(view{states: map[string]regions.ClusterState{"use1": state}}, "use1")
-		if same, found := said[line]; found {
+		line := describeCluster(clusterSnapshot{states: map[string]regions.ClusterState{"use1": state}}, "use1")
+		if same, found := reported[line]; found {
 			t.Errorf("%s and %s get the same report: %s", name, same, line)
 		}
-		said[line] = name
+		reported[line] = name
 	}
 }

@@ -10,53 +10,56 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// copies remembers which pods were serving when the database last reported full replication. A new or restarted replica may be ready long
-// before it has its share of the data.
-type copies struct {
-	told  bool // the database reports under-replication, and the plan has a health check
-	mu    sync.Mutex
-	whole map[service]bool
+// replicationTracker remembers which pods were serving when the database last reported full replication. A new or restarted replica may
+// be ready long before it has its share of the data.
+type replicationTracker struct {
+	enabled         bool // the database reports under-replication, and the plan has a health check
+	mu              sync.Mutex
+	fullyReplicated map[podInstance]bool
 }
 
-func (c *copies) expect(gate *kustomize.Gate, plan *planner.Plan) {
-	c.told = gate != nil && slices.ContainsFunc(gate.Tables, func(t kustomize.Table) bool { return len(t.Missed) > 0 }) &&
-		plan.Has(func(t planner.Traits) bool { return t.Gate })
+func (c *replicationTracker) initFromPlan(healthCheck *kustomize.Gate, plan *planner.Plan) {
+	c.enabled = healthCheck != nil && slices.ContainsFunc(healthCheck.Tables,
+		func(t kustomize.HealthTable) bool { return len(t.Missed) > 0 }) &&
+		plan.HasStep(func(t planner.Traits) bool { return t.Gate })
 }
 
-// learn stores whether the database reported full replication for the serving pods. It returns true if that changed anything.
-func (c *copies) learn(v view, complete bool) bool {
-	whole := map[service]bool{}
-	for _, s := range serving(v) {
-		whole[s] = complete
+// recordResult stores whether the database reported full replication for the serving pods. It returns true if that changed anything.
+func (c *replicationTracker) recordResult(v clusterSnapshot, complete bool) bool {
+	replicated := map[podInstance]bool{}
+	for _, s := range servingPods(v) {
+		replicated[s] = complete
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	news := !maps.Equal(c.whole, whole)
-	c.whole = whole
-	return news
+	changed := !maps.Equal(c.fullyReplicated, replicated)
+	c.fullyReplicated = replicated
+	return changed
 }
 
-// unsure reports whether a pod has started serving since the database last confirmed full replication.
-func (c *copies) unsure(v view) bool {
+// isUnconfirmed reports whether a pod has started serving since the database last confirmed full replication.
+func (c *replicationTracker) isUnconfirmed(v clusterSnapshot) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.told && slices.ContainsFunc(serving(v), func(s service) bool { return !c.whole[s] })
+	return c.enabled && slices.ContainsFunc(servingPods(v), func(s podInstance) bool { return !c.fullyReplicated[s] })
 }
 
-func serving(v view) []service {
-	return slices.DeleteFunc(restarts(v), func(s service) bool {
+func servingPods(v clusterSnapshot) []podInstance {
+	return slices.DeleteFunc(podInstances(v), func(s podInstance) bool {
 		pod := planner.FindPod(v.states[s.replica.Cluster], s.replica)
-		return pod == nil || !pod.Up()
+		return pod == nil || !pod.IsUp()
 	})
 }
 
-// learnCopies stores the result, and triggers a health event if it changed.
-func (x *execution) learnCopies(v view, complete bool) {
-	if x.copies.learn(v, complete) {
-		x.fleet.mu.Lock()
-		defer x.fleet.mu.Unlock()
-		x.fleet.wake()
+// recordReplicationStatus stores the result, and triggers a health event if it changed.
+func (x *planExecution) recordReplicationStatus(v clusterSnapshot, complete bool) {
+	if x.replication.recordResult(v, complete) {
+		x.watchCache.mu.Lock()
+		defer x.watchCache.mu.Unlock()
+		x.watchCache.wakeWaiters()
 	}
 }
 
-func claims(e regions.Exposure) bool { return e.Strongest() != regions.FailureNone }
+func toleratesAnyFailure(e regions.FaultTolerance) bool {
+	return e.LargestTolerated() != regions.FailureNone
+}

@@ -8,32 +8,33 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// decommission runs the profile's removal command for the members and returns its output. Once all of them are leaving, it skips the
+// runRemoveCommand runs the profile's removal command for the members and returns its output. Once all of them are leaving, it skips the
 // database's checks: those have passed, and would fail whenever a remaining replica restarts.
-func (r removeStep) decommission(ctx context.Context, seen view, members regions.DatabaseMembers) (string, error) {
+func (r removeMembersStep) runRemoveCommand(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) (string, error) {
 	hook, checks := *r.Profile.Members.PreRemove, r.Profile.Members.Checks
 	if checks != nil && !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Leaving }) {
-		output, err := r.roster().tell(ctx, seen, hook.WithArgument(checks.Skip), nil, members.IDs())
+		output, err := r.memberClient().runMemberCommand(ctx, seen, hook.WithArgument(checks.Skip), nil, members.IDs())
 		if err == nil || !checks.IsUnsupported(err.Error()) {
 			return output, err
 		}
 	}
-	output, err := r.roster().tell(ctx, seen, hook, nil, members.IDs())
+	output, err := r.memberClient().runMemberCommand(ctx, seen, hook, nil, members.IDs())
 	if err != nil && checks.IsBlocked(err.Error()) { // the plan has ruled out most permanent causes
-		return "", notYet("the database's decommission pre-checks to pass (" + err.Error() + "). If they keep failing, " + checks.Hint)
+		return "", pendingError("the database's decommission pre-checks to pass (" + err.Error() + "). If they keep failing, " +
+			checks.Hint)
 	}
 	return output, err
 }
 
-// restartDrained deletes the pods of recommissioned members that are still draining, because they never become ready by themselves. It
-// only restarts a member without data, which no quorum depends on, and only if the pod comes back unchanged.
-func (r recallStep) restartDrained(ctx context.Context, seen view, members regions.DatabaseMembers) error {
+// restartDrainedMembers deletes the pods of recommissioned members that are still draining, because they never become ready by
+// themselves. It only restarts a member without data, which no quorum depends on, and only if the pod comes back unchanged.
+func (r cancelRemovalStep) restartDrainedMembers(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
 	hook := r.Profile.Members.Draining
 	var unready []regions.ReplicaID
 	for _, id := range r.step.Payload.Targets {
 		state := seen.states[id.Cluster]
 		pod := planner.FindPod(state, id)
-		restartable := planner.ReturnsChanged(state, id) == "" && r.keepsDisks(seen, []regions.ReplicaID{id}) == nil
+		restartable := planner.RevisionChangeOnRestart(state, id) == "" && r.refuseVolumeLoss(seen, []regions.ReplicaID{id}) == nil
 		if restartable && pod != nil && pod.Running() && !pod.Ready {
 			unready = append(unready, id)
 		}
@@ -41,31 +42,32 @@ func (r recallStep) restartDrained(ctx context.Context, seen view, members regio
 	if hook == nil || len(unready) == 0 {
 		return nil
 	}
-	output, err := r.roster().tell(ctx, seen, *hook, nil, nil)
+	output, err := r.memberClient().runMemberCommand(ctx, seen, *hook, nil, nil)
 	if err != nil {
 		return err
 	}
-	for _, m := range members.Among(hook.ExtractAll(output)) {
+	for _, m := range members.WithIDs(hook.ExtractAll(output)) {
 		if !m.Live || m.Holds > 0 || !slices.Contains(unready, m.Replica) {
 			continue
 		}
-		if err := r.restart(ctx, seen, m.Replica); err != nil {
+		if err := r.restartPod(ctx, seen, m.Replica); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// restart journals the deletion of the pod for its own cluster, and then the step again, which may span several.
-func (r recallStep) restart(ctx context.Context, seen view, id regions.ReplicaID) error {
-	local := r.pools()
+// restartPod journals the deletion of the pod for its own cluster, and then the step again, which may span several.
+func (r cancelRemovalStep) restartPod(ctx context.Context, seen clusterSnapshot, id regions.ReplicaID) error {
+	local := r.statefulSetClient()
 	local.step.Cluster = id.Cluster
-	if err := local.intend("delete Pod/"+id.Pod(), seen); err != nil {
+	if err := local.journalIntent("delete Pod/"+id.Pod(), seen); err != nil {
 		return err
 	}
-	r.emit(r.stepEvent(EventNote, r.step, "restarting "+id.String()+": its decommission was cancelled, but the replica is still draining"))
+	r.emitEvent(r.newStepEvent(EventNote, r.step, "restarting "+id.String()+": its decommission was cancelled, but the replica is still "+
+		"draining"))
 	if err := local.deletePod(ctx, *planner.FindPod(seen.states[id.Cluster], id)); err != nil {
 		return err
 	}
-	return r.intend(r.step.Summary, view{})
+	return r.journalIntent(r.step.Summary, clusterSnapshot{})
 }

@@ -8,21 +8,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Deletions observes objects that a run has deleted.
-type Deletions interface {
+// DeletionObserver observes objects that a run has deleted.
+type DeletionObserver interface {
 	// Terminating reports whether an object has a deletionTimestamp and still exists, and returns its finalizers.
 	Terminating(ctx context.Context, cluster string, ref regions.ObjectRef) (terminating bool, finalizers []string, err error)
 }
 
-// awaitDeleted waits until none of the objects of the step's cluster is terminating. The API server acknowledges a delete at once, but
+// waitForDeletion waits until none of the objects of the step's cluster is terminating. The API server acknowledges a delete at once, but
 // a finalizer can hold the object forever.
-func (b stepBase) awaitDeleted(ctx context.Context, refs ...regions.ObjectRef) error {
+func (b stepBase) waitForDeletion(ctx context.Context, refs ...regions.ObjectRef) error {
 	if b.Deletions == nil || len(refs) == 0 {
 		return nil
 	}
-	return ifOverdue(b.waits().poll(ctx, wait{
-		clusters: []string{b.step.Cluster}, deadline: b.timeout(), recheck: volumeRecheck,
-		stillMissing: func(ctx context.Context, _ view) (missing []string, err error) {
+	return withHintIfTimedOut(b.waiter().pollUntil(ctx, waitSpec{
+		clusters: []string{b.step.Cluster}, timeout: b.waitTimeout(), pollInterval: volumePollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
 			var pending []regions.ObjectRef
 			for _, ref := range refs {
 				terminating, finalizers, err := b.Deletions.Terminating(ctx, b.step.Cluster, ref)
@@ -38,16 +38,16 @@ func (b stepBase) awaitDeleted(ctx context.Context, refs ...regions.ObjectRef) e
 			refs = pending
 			return missing, nil
 		},
-	}), nextForFinalizers)
+	}), hintForFinalizers)
 }
 
-const nextForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit). Then re-run the " +
+const hintForFinalizers = "fix the controller that owns the object's finalizer, or remove the finalizer (kubectl edit). Then re-run the " +
 	"command"
 
-// ifOverdue adds a hint to the error of a wait that timed out while all clusters were reachable.
-func ifOverdue(err error, next string) error {
-	if _, overdue := errors.AsType[late](err); overdue {
-		return advised{err, next}
+// withHintIfTimedOut adds a hint to the error of a wait that timed out while all clusters were reachable.
+func withHintIfTimedOut(err error, hint string) error {
+	if _, timedOut := errors.AsType[waitTimeoutError](err); timedOut {
+		return hintedError{err, hint}
 	}
 	return err
 }

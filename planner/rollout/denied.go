@@ -11,30 +11,31 @@ import (
 // does not help.
 var ErrDenied = errors.New("the API server denied the request")
 
-// advised is an error with its own advice on what to do next (StoppedError.Next).
-type advised struct {
+// hintedError is an error with its own advice on what to do next (StoppedError.Next).
+type hintedError struct {
 	error
-	next string
+	hint string
 }
 
-func (a advised) Unwrap() error { return a.error }
+func (a hintedError) Unwrap() error { return a.error }
 
-// ifDenied adds a hint to the error of a denied write, unless it already has one.
-func ifDenied(err error, next string) error {
-	if _, has := errors.AsType[advised](err); has || !errors.Is(err, ErrDenied) {
+// withHintIfDenied adds a hint to the error of a denied write, unless it already has one.
+func withHintIfDenied(err error, hint string) error {
+	if _, has := errors.AsType[hintedError](err); has || !errors.Is(err, ErrDenied) {
 		return err
 	}
-	return advised{err, next}
+	return hintedError{err, hint}
 }
 
-// ifRejected adds a hint to the error of a write whose object the API server rejected. The plan's dry run missed this because it was not
-// permitted, or the cluster has changed since.
-func ifRejected(err error) error {
+// withRejectionHint adds a hint to the error of a write whose object the API server rejected. The plan's dry run missed this because it
+// was not permitted, or the cluster has changed since.
+func withRejectionHint(err error) error {
 	if hint := planner.RejectionHint(err.Error()); hint != "" {
-		return advised{err, regions.OneLine(hint) + "; then re-run the command"}
+		return hintedError{err, regions.SafeLine(hint) + "; then re-run the command"}
 	}
 	if planner.RejectsImmutableField(err.Error()) {
-		return advised{err, "revert the change to the immutable field in the topology or in your own manifests; then re-run the command"}
+		return hintedError{err, "revert the change to the immutable field in the topology or in your own manifests; then re-run the " +
+			"command"}
 	}
 	return err
 }

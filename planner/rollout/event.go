@@ -37,15 +37,15 @@ type Event struct {
 	Message string        `json:"message,omitempty"`
 	Elapsed time.Duration `json:"elapsed_ns,omitempty"` // since the step began or, for run_end, the run
 	Health  *Health       `json:"health,omitempty"`     // set for health events
-	Awaits  Awaited       `json:"awaits,omitempty"`     // set for a step_wait on a user or a maintenance window
+	Awaits  WaitReason    `json:"awaits,omitempty"`     // set for a step_wait on a user or a maintenance window
 	// Until is when a step_wait for an unreachable cluster times out and stops the run.
 	Until time.Time `json:"until,omitzero"`
 	// Without reports whether re-running the command now would continue without that cluster.
 	Without bool `json:"without,omitempty"`
 }
 
-// Awaited is what a step waits for other than the clusters: a user or a maintenance window.
-type Awaited = planner.Awaited
+// WaitReason is what a step waits for other than the clusters: a user or a maintenance window.
+type WaitReason = planner.WaitReason
 
 // The reasons for which a step can wait.
 const (
@@ -56,9 +56,9 @@ const (
 
 // Health is the status of all replicas at one moment, according to their pods. It is informational: no step depends on it.
 type Health struct {
-	Replicas []ReplicaHealth  `json:"replicas"`         // including those being removed, in rollout order
-	Silent   []string         `json:"silent,omitempty"` // unreachable clusters, sorted
-	Exposure regions.Exposure `json:"exposure"`         // the current fault tolerance
+	Replicas []ReplicaHealth        `json:"replicas"`         // including those being removed, in rollout order
+	Silent   []string               `json:"silent,omitempty"` // unreachable clusters, sorted
+	Exposure regions.FaultTolerance `json:"exposure"`         // the current fault tolerance
 	// Unsure means that Exposure is based only on readiness: the database has not confirmed full replication yet.
 	Unsure bool `json:"unsure,omitempty"`
 }
@@ -78,14 +78,14 @@ type ReplicaState string
 
 // The states of a replica.
 const (
-	ReplicaServing  ReplicaState = "serving"
-	ReplicaStarting ReplicaState = "starting" // its pod exists but is not ready yet
-	ReplicaStopping ReplicaState = "stopping" // its pod is terminating
-	ReplicaLeaving  ReplicaState = "leaving"  // the run is removing it; it may still be ready
-	ReplicaFailing  ReplicaState = "failing"  // its pod cannot start
-	ReplicaAbsent   ReplicaState = "absent"   // it has no pod
-	ReplicaUnseen   ReplicaState = "unseen"   // its cluster is unreachable
+	ReplicaServing     ReplicaState = "serving"
+	ReplicaStarting    ReplicaState = "starting" // its pod exists but is not ready yet
+	ReplicaStopping    ReplicaState = "stopping" // its pod is terminating
+	ReplicaLeaving     ReplicaState = "leaving"  // the run is removing it; it may still be ready
+	ReplicaFailing     ReplicaState = "failing"  // its pod cannot start
+	ReplicaAbsent      ReplicaState = "absent"   // it has no pod
+	ReplicaUnreachable ReplicaState = "unseen"   // its cluster is unreachable
 )
 
-// heartbeat is how often a wait repeats its message unless RunConfig.Heartbeat is set.
-const heartbeat = 30 * time.Second
+// defaultHeartbeat is how often a wait repeats its message unless RunConfig.Heartbeat is set.
+const defaultHeartbeat = 30 * time.Second

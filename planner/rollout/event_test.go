@@ -32,13 +32,13 @@ func TestEventsAreDocumented(t *testing.T) {
 			if !isLiteral || literal.Kind != token.STRING {
 				continue
 			}
-			word, err := strconv.Unquote(literal.Value)
+			name, err := strconv.Unquote(literal.Value)
 			if err != nil {
 				t.Fatal(err)
 			}
 			found++
-			if !strings.Contains(string(page), "| `"+word+"` |") {
-				t.Errorf("docs/reference/events.md does not mention %q", word)
+			if !strings.Contains(string(page), "| `"+name+"` |") {
+				t.Errorf("docs/reference/events.md does not mention %q", name)
 			}
 		}
 		return true
@@ -46,7 +46,7 @@ func TestEventsAreDocumented(t *testing.T) {
 	if found != 17 {
 		t.Errorf("%d event constants in event.go, want 10 types and 7 states", found)
 	}
-	for _, awaited := range []Awaited{AwaitsResume, AwaitsApproval, AwaitsWindow} {
+	for _, awaited := range []WaitReason{AwaitsResume, AwaitsApproval, AwaitsWindow} {
 		if !strings.Contains(string(page), "| `"+string(awaited)+"` |") {
 			t.Errorf("docs/reference/events.md does not mention %q", awaited)
 		}

@@ -9,14 +9,14 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-type outcome struct {
+type stepResult struct {
 	id  string
 	err error
 }
 
-// execute starts each step as soon as its dependencies are done. Disruptive steps form a single chain, so they never overlap. After a
+// runStepGraph starts each step as soon as its dependencies are done. Disruptive steps form a single chain, so they never overlap. After a
 // failure or a stop request, no new step starts and the running ones finish.
-func (x *execution) execute(ctx context.Context) error {
+func (x *planExecution) runStepGraph(ctx context.Context) error {
 	done := map[string]bool{}
 	started := map[string]bool{}
 	for _, s := range x.plan.Steps {
@@ -24,15 +24,15 @@ func (x *execution) execute(ctx context.Context) error {
 			done[s.ID], started[s.ID] = true, true
 		}
 	}
-	outcomes := make(chan outcome, len(x.plan.Steps))
+	outcomes := make(chan stepResult, len(x.plan.Steps))
 	running := 0
 	var failed error
 	for {
-		if failed == nil && !x.stopping(ctx) {
-			for _, s := range ready(x.plan.Steps, done, started) {
+		if failed == nil && !x.isStopRequested(ctx) {
+			for _, s := range runnableSteps(x.plan.Steps, done, started) {
 				started[s.ID] = true
 				running++
-				x.Clock.Go(func() { outcomes <- outcome{s.ID, x.step(ctx, s)} })
+				x.Clock.Go(func() { outcomes <- stepResult{s.ID, x.runStep(ctx, s)} })
 			}
 		}
 		if running == 0 {
@@ -52,7 +52,7 @@ func (x *execution) execute(ctx context.Context) error {
 	return failed
 }
 
-func (x *execution) stopping(ctx context.Context) bool {
+func (x *planExecution) isStopRequested(ctx context.Context) bool {
 	select {
 	case <-x.Stop:
 		return true
@@ -63,8 +63,8 @@ func (x *execution) stopping(ctx context.Context) bool {
 	}
 }
 
-// ready returns the unstarted steps whose dependencies are done, in plan order.
-func ready(steps []planner.Step, done, started map[string]bool) []planner.Step {
+// runnableSteps returns the unstarted steps whose dependencies are done, in plan order.
+func runnableSteps(steps []planner.Step, done, started map[string]bool) []planner.Step {
 	var out []planner.Step
 	for _, s := range steps {
 		if started[s.ID] {
@@ -81,55 +81,55 @@ func ready(steps []planner.Step, done, started map[string]bool) []planner.Step {
 	return out
 }
 
-// action implements one kind of step.
-type action interface {
-	// satisfied reports whether the step can be skipped, and why. It returns false if the cluster is unreachable, so that performStep
+// stepAction implements one kind of step.
+type stepAction interface {
+	// isAlreadyDone reports whether the step can be skipped, and why. It returns false if the cluster is unreachable, so that performStep
 	// waits for it.
-	satisfied(ctx context.Context) (bool, string)
-	// perform runs the guard, journals the intent and acts. When it returns, the write is acknowledged.
-	perform(ctx context.Context) error
-	// verify waits until the clusters show the step's effect.
-	verify(ctx context.Context) error
+	isAlreadyDone(ctx context.Context) (bool, string)
+	// performStep runs the guard, journals the intent and acts. When it returns, the write is acknowledged.
+	performStep(ctx context.Context) error
+	// verifyStep waits until the clusters show the step's effect.
+	verifyStep(ctx context.Context) error
 }
 
-func (x *execution) step(ctx context.Context, s planner.Step) error {
+func (x *planExecution) runStep(ctx context.Context, s planner.Step) error {
 	begun := x.Now()
-	a, err := x.action(s)
+	a, err := x.actionForStep(s)
 	if err != nil {
 		return err
 	}
-	x.excused.begins(s)
-	if skip, why := a.satisfied(ctx); skip {
-		x.emit(x.stepEvent(EventStepSkip, s, why))
-		return x.Journal.Append(journal.Entry{Event: journal.StepSkipped, Step: s.ID, Kind: string(s.Kind), Detail: why})
+	x.expectedDown.onStepStart(s)
+	if skip, reason := a.isAlreadyDone(ctx); skip {
+		x.emitEvent(x.newStepEvent(EventStepSkip, s, reason))
+		return x.Journal.Append(journal.Entry{Event: journal.StepSkipped, Step: s.ID, Kind: string(s.Kind), Detail: reason})
 	}
-	x.emit(x.stepEvent(EventStepStart, s, s.Summary))
-	x.told.begins(ctx, s)
-	err = a.perform(ctx)
-	x.told.begun(s.ID) // even if the step failed before it acted
+	x.emitEvent(x.newStepEvent(EventStepStart, s, s.Summary))
+	x.history.recordStepStart(ctx, s)
+	err = a.performStep(ctx)
+	x.history.waitForStepRecorded(s.ID) // even if the step failed before it acted
 	if err == nil {
-		err = a.verify(ctx)
+		err = a.verifyStep(ctx)
 	}
-	x.evictionsAfter(ctx, s, err)
-	x.excused.ended(s)
-	e := x.stepEvent(EventStepDone, s, s.Summary)
+	x.releaseEvictionBlockAfter(ctx, s, err)
+	x.expectedDown.onStepEnd(s)
+	e := x.newStepEvent(EventStepDone, s, s.Summary)
 	entry := journal.Entry{Event: journal.StepDone, Step: s.ID, Kind: string(s.Kind)}
 	if err != nil {
 		err = stepError{s.Summary, err}
-		e = x.stepEvent(EventStepFail, s, err.Error())
+		e = x.newStepEvent(EventStepFail, s, err.Error())
 		entry.Event, entry.Detail = journal.StepFailed, err.Error()
 	}
 	e.Elapsed = x.Now().Sub(begun)
-	x.emit(e)
+	x.emitEvent(e)
 	return errors.Join(err, x.Journal.Append(entry))
 }
 
-func partitionAction(base stepBase) action {
+func newPartitionAction(base stepBase) stepAction {
 	switch {
 	case base.step.Payload.Ordinal != nil:
-		return updateStep{base}
+		return updateReplicaStep{base}
 	case base.step.Payload.Release:
-		return releaseStep{base}
+		return releasePartitionStep{base}
 	}
-	return holdStep{base}
+	return setPartitionStep{base}
 }

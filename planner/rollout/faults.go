@@ -12,48 +12,49 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Faults injects the failures of a drill. A failure expires in its cluster unless it is renewed.
-type Faults interface {
+// FaultInjector injects the failures of a drill. A failure expires in its cluster unless it is renewed.
+type FaultInjector interface {
 	// Begin injects a fault and returns once it is in effect. It is idempotent while the fault lasts.
 	Begin(ctx context.Context, cluster string, fault planner.Fault, replicas []regions.ReplicaID) error
 	// Cut blocks traffic between a cluster's replicas and the given address ranges, or the dependency that the fault names. The effect
 	// depends on the cluster's network plugin.
-	Cut(ctx context.Context, cluster string, fault planner.Fault, beyond []string) error
+	Cut(ctx context.Context, cluster string, fault planner.Fault, blockedCIDRs []string) error
 	// Renew postpones the expiry of the fault.
 	Renew(ctx context.Context, cluster string) error
 	// End reverts the fault. It succeeds if the fault is already over.
 	End(ctx context.Context, cluster string) error
 }
 
-// faultRenewal is a third of the time after which a fault expires.
-const faultRenewal = 20 * time.Second
+// faultRenewInterval is a third of the time after which a fault expires.
+const faultRenewInterval = 20 * time.Second
 
-// broken tracks the failures that a drill has injected.
-type broken struct {
+// activeFaults tracks the failures that a drill has injected.
+type activeFaults struct {
 	mu       sync.Mutex
 	clusters []string // clusters that have, or may have, a fault
 	stop     func()   // stops the renewal
 }
 
 // startFaultRenewal registers the clusters before a fault is injected, so that the run always reverts it, and starts renewing the fault.
-func (x *execution) startFaultRenewal(ctx context.Context, clusters []string) {
+func (x *planExecution) startFaultRenewal(ctx context.Context, clusters []string) {
 	renewing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	group := x.Clock.Group()
 	group.Go(func() error {
-		for x.Clock.Wait(renewing, nil, faultRenewal) {
-			x.inEach(renewing, clusters, "extend the duration of the injected failure (the failure will expire automatically)",
+		for x.Clock.Wait(renewing, nil, faultRenewInterval) {
+			x.forEachCluster(renewing, clusters, "extend the duration of the injected failure (the failure will expire automatically)",
 				x.Faults.Renew)
 		}
 		return nil
 	})
-	x.broken.mu.Lock()
-	defer x.broken.mu.Unlock()
-	x.broken.clusters = clusters
-	x.broken.stop = func() { cancel(); _ = group.Wait() } // failures are reported as events
+	x.activeFaults.mu.Lock()
+	defer x.activeFaults.mu.Unlock()
+	x.activeFaults.clusters = clusters
+	x.activeFaults.stop = func() { cancel(); _ = group.Wait() } // failures are reported as events
 }
 
-// inEach calls do for all clusters in parallel. It reports and returns those for which it failed.
-func (x *execution) inEach(ctx context.Context, clusters []string, what string, do func(context.Context, string) error) (failed []string) {
+// forEachCluster calls do for all clusters in parallel. It reports and returns those for which it failed.
+func (x *planExecution) forEachCluster(ctx context.Context, clusters []string, operation string, do func(context.Context,
+	string) error) (failed []string) {
 	errs := make([]error, len(clusters))
 	group := x.Clock.Group()
 	for i, cluster := range clusters {
@@ -66,8 +67,9 @@ func (x *execution) inEach(ctx context.Context, clusters []string, what string, 
 		}
 		failed = append(failed, cluster)
 		if ctx.Err() == nil {
-			x.emit(Event{
-				Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("%s: cannot %s: %s", cluster, what, reason(errs[i])),
+			x.emitEvent(Event{
+				Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("%s: cannot %s: %s", cluster, operation,
+					describeClusterError(errs[i])),
 			})
 		}
 	}
@@ -75,73 +77,74 @@ func (x *execution) inEach(ctx context.Context, clusters []string, what string, 
 }
 
 // revertFaults returns the clusters in which the revert failed. Their faults expire automatically.
-func (x *execution) revertFaults(ctx context.Context) []string {
-	x.broken.mu.Lock()
-	clusters, stop := x.broken.clusters, x.broken.stop
-	x.broken.stop = nil
-	x.broken.mu.Unlock()
+func (x *planExecution) revertFaults(ctx context.Context) []string {
+	x.activeFaults.mu.Lock()
+	clusters, stop := x.activeFaults.clusters, x.activeFaults.stop
+	x.activeFaults.stop = nil
+	x.activeFaults.mu.Unlock()
 	if stop != nil {
 		stop()
 	}
 	if len(clusters) == 0 {
 		return nil
 	}
-	left := x.inEach(ctx, clusters, "revert the injected failure", x.Faults.End)
-	x.broken.mu.Lock()
-	defer x.broken.mu.Unlock()
-	x.broken.clusters = left
-	return left
+	failed := x.forEachCluster(ctx, clusters, "revert the injected failure", x.Faults.End)
+	x.activeFaults.mu.Lock()
+	defer x.activeFaults.mu.Unlock()
+	x.activeFaults.clusters = failed
+	return failed
 }
 
 // revertFaultsOnExit runs even if the run was aborted.
-func (x *execution) revertFaultsOnExit(ctx context.Context) {
+func (x *planExecution) revertFaultsOnExit(ctx context.Context) {
 	ctx, cancel := x.Clock.WithTimeout(context.WithoutCancel(ctx), x.LeaseTTL)
 	defer cancel()
 	x.revertFaults(ctx)
 }
 
-// faultStep injects a failure and keeps it in place for the drill's duration.
-type faultStep struct{ stepBase }
+// injectFaultStep injects a failure and keeps it in place for the drill's duration.
+type injectFaultStep struct{ stepBase }
 
-// perform re-checks all clusters first, because something may have failed since planning.
-func (f faultStep) perform(ctx context.Context) error {
-	return f.waits().poll(ctx, wait{
-		clusters: f.clusters(), deadline: f.timeout(), recheck: guardRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			fresh := f.observeAll(ctx, f.clusters())
-			if by := f.paused(fresh); by != "" {
+// performStep re-checks all clusters first, because something may have failed since planning.
+func (f injectFaultStep) performStep(ctx context.Context) error {
+	return f.waiter().pollUntil(ctx, waitSpec{
+		clusters: f.activeClusters(), timeout: f.waitTimeout(), pollInterval: guardPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			fresh := f.observeAll(ctx, f.activeClusters())
+			if by := f.describePause(fresh); by != "" {
 				return nil, errPaused(by)
 			}
-			if missing := append(fresh.silent(f.clusters()), slices.Concat(reasons(f.guard().unhealthy(ctx, fresh)),
-				f.plan.AwaitedNodes(f.step, fresh.all()))...); len(missing) > 0 {
+			if missing := append(fresh.describeUnreachable(f.activeClusters()),
+				slices.Concat(sortedReasons(f.disruptionGuard().unhealthyReplicas(ctx, fresh)),
+					f.plan.NodeWaitConditions(f.step, fresh.sortedStates()))...); len(missing) > 0 {
 				return missing, nil
 			}
-			if leaving := f.keepRefusingEvictions(ctx); len(leaving) > 0 {
-				return leaving, nil
+			if evicting := f.holdEvictionBlock(ctx); len(evicting) > 0 {
+				return evicting, nil
 			}
-			return nil, f.keepingDisks(f.step.Payload.Targets, f.strike)(ctx, fresh)
+			return nil, f.withVolumeLossCheck(f.step.Payload.Targets, f.injectFault)(ctx, fresh)
 		},
 	})
 }
 
-func (f faultStep) strike(ctx context.Context, seen view) error {
-	if err := f.intend(f.step.Summary, seen); err != nil {
+func (f injectFaultStep) injectFault(ctx context.Context, seen clusterSnapshot) error {
+	if err := f.journalIntent(f.step.Summary, seen); err != nil {
 		return err
 	}
-	if f.step.Payload.Fault.Cuts() {
-		return cut{f}.begin(ctx)
+	if f.step.Payload.Fault.IsNetworkPartition() {
+		return networkPartition{f}.injectPartition(ctx)
 	}
 	targets := f.step.Payload.Targets
-	clusters := planner.ClustersWith(targets)
+	clusters := planner.ClustersOfReplicas(targets)
 	f.startFaultRenewal(ctx, clusters)
-	f.emit(f.stepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements start here
-	return f.each(clusters, func(cluster string) error {
-		return f.Faults.Begin(ctx, cluster, f.step.Payload.Fault, in(cluster, targets))
+	f.emitEvent(f.newStepEvent(EventFault, f.step, "injecting failure: "+f.step.Summary)) // measurements start here
+	return f.runInClusters(clusters, func(cluster string) error {
+		return f.Faults.Begin(ctx, cluster, f.step.Payload.Fault, replicasInCluster(cluster, targets))
 	})
 }
 
-// each calls do for all clusters in parallel. One failure does not stop the others.
-func (f faultStep) each(clusters []string, do func(cluster string) error) error {
+// runInClusters calls do for all clusters in parallel. One failure does not stop the others.
+func (f injectFaultStep) runInClusters(clusters []string, do func(cluster string) error) error {
 	errs := make([]error, len(clusters))
 	group := f.Clock.Group()
 	for i, cluster := range clusters {
@@ -151,59 +154,60 @@ func (f faultStep) each(clusters []string, do func(cluster string) error) error 
 	return errors.Join(errs...)
 }
 
-func in(cluster string, ids []regions.ReplicaID) []regions.ReplicaID {
+func replicasInCluster(cluster string, ids []regions.ReplicaID) []regions.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id regions.ReplicaID) bool { return id.Cluster != cluster })
 }
 
-// verify waits for the drill's duration. It returns early on a stop request, and fails if replicas that the drill does not target go
+// verifyStep waits for the drill's duration. It returns early on a stop request, and fails if replicas that the drill does not target go
 // down.
-func (f faultStep) verify(ctx context.Context) error {
+func (f injectFaultStep) verifyStep(ctx context.Context) error {
 	if f.step.Payload.Duration == "" {
 		return nil
 	}
-	lasts, err := time.ParseDuration(f.step.Payload.Duration)
+	duration, err := time.ParseDuration(f.step.Payload.Duration)
 	if err != nil {
 		return fmt.Errorf("the plan has an invalid failure duration %q: %w. Report this bug in quorate", f.step.Payload.Duration, err)
 	}
-	began, cuts := f.Now(), f.step.Payload.Fault.Cuts()
-	left := func() time.Duration { return max(0, lasts-f.Now().Sub(began)) }
-	return f.waits().poll(ctx, wait{
-		clusters: f.clusters(), deadline: lasts + f.timeout(), recheck: calmRecheck, due: left,
-		stillMissing: func(ctx context.Context, v view) ([]string, error) {
-			switch fallen := f.fallen(v); {
-			case len(fallen) > 0:
-				return nil, endsEarly(fallen)
-			case left() == 0 && cuts:
-				return nil, cut{f}.over(ctx)
-			case left() == 0, f.stopping(ctx):
+	began, isPartition := f.Now(), f.step.Payload.Fault.IsNetworkPartition()
+	remaining := func() time.Duration { return max(0, duration-f.Now().Sub(began)) }
+	return f.waiter().pollUntil(ctx, waitSpec{
+		clusters: f.activeClusters(), timeout: duration + f.waitTimeout(), pollInterval: steadyStatePollInterval, nextCheckIn: remaining,
+		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+			switch down := f.lostNonTargets(v); {
+			case len(down) > 0:
+				return nil, errDrillAborted(down)
+			case remaining() == 0 && isPartition:
+				return nil, networkPartition{f}.verifyStillBlocked(ctx)
+			case remaining() == 0, f.isStopRequested(ctx):
 				return nil, nil
-			case !cuts && len(f.back(v)) > 0: // the watch may be stale, so read again
-				if back := f.back(f.observeAll(ctx, f.clusters())); len(back) > 0 {
+			case !isPartition && len(f.servingTargets(v)) > 0: // the watch may be stale, so read again
+				if serving := f.servingTargets(f.observeAll(ctx, f.activeClusters())); len(serving) > 0 {
 					return nil, fmt.Errorf("the injected failure ended early because quorate did not renew it in time; these replicas "+
-						"are serving again: %s", joinReplicas(back))
+						"are serving again: %s", joinReplicaIDs(serving))
 				}
 			}
-			return []string{fmt.Sprintf("the failure duration of %s to elapse", lasts)}, nil
+			return []string{fmt.Sprintf("the failure duration of %s to elapse", duration)}, nil
 		},
 	})
 }
 
-func (f faultStep) back(v view) []regions.ReplicaID {
+func (f injectFaultStep) servingTargets(v clusterSnapshot) []regions.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(f.step.Payload.Targets), func(id regions.ReplicaID) bool {
 		pod := planner.FindPod(v.states[id.Cluster], id)
-		return pod == nil || !pod.Up()
+		return pod == nil || !pod.IsUp()
 	})
 }
 
-func endsEarly(fallen []regions.ReplicaID) error {
-	return fmt.Errorf("the drill was aborted because replicas that it did not target went down: %s", joinReplicas(fallen))
+func errDrillAborted(down []regions.ReplicaID) error {
+	return fmt.Errorf("the drill was aborted because replicas that it did not target went down: %s", joinReplicaIDs(down))
 }
 
-// fallen returns the other replicas whose pods are missing or terminating. A pod that is merely unready may be an effect of the drill.
-func (f faultStep) fallen(v view) []regions.ReplicaID {
+// lostNonTargets returns the other replicas whose pods are missing or terminating. A pod that is merely unready may be an effect of the
+// drill.
+func (f injectFaultStep) lostNonTargets(v clusterSnapshot) []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, state := range v.all() {
-		for _, id := range planner.Expected(state) {
+	for _, state := range v.sortedStates() {
+		for _, id := range planner.ExpectedReplicas(state) {
 			pod := planner.FindPod(state, id)
 			if (pod == nil || pod.Terminating) && !slices.Contains(f.step.Payload.Targets, id) {
 				out = append(out, id)
@@ -213,16 +217,16 @@ func (f faultStep) fallen(v view) []regions.ReplicaID {
 	return out
 }
 
-// healStep reverts the failure and waits until all targets have recovered.
-type healStep struct{ stepBase }
+// revertFaultStep reverts the failure and waits until all targets have recovered.
+type revertFaultStep struct{ stepBase }
 
-func (h healStep) perform(ctx context.Context) error {
-	return h.waits().poll(ctx, wait{
-		clusters: h.clusters(), deadline: h.timeout(), recheck: guardRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+func (h revertFaultStep) performStep(ctx context.Context) error {
+	return h.waiter().pollUntil(ctx, waitSpec{
+		clusters: h.activeClusters(), timeout: h.waitTimeout(), pollInterval: guardPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			var missing []string
-			left := h.revertFaults(ctx)
-			for _, cluster := range left {
+			failed := h.revertFaults(ctx)
+			for _, cluster := range failed {
 				missing = append(missing, "the injected failure in "+cluster+" to be reverted")
 			}
 			return missing, nil
@@ -230,6 +234,6 @@ func (h healStep) perform(ctx context.Context) error {
 	})
 }
 
-func (h healStep) verify(ctx context.Context) error {
-	return h.waits().await(ctx, h.waits().forReplicas(h.step.Payload.Targets, h.step.Payload.Condition, nil))
+func (h revertFaultStep) verifyStep(ctx context.Context) error {
+	return h.waiter().waitWithFreshRead(ctx, h.waiter().replicaWaitSpec(h.step.Payload.Targets, h.step.Payload.Condition, nil))
 }

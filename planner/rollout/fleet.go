@@ -12,28 +12,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// fleet holds the latest watched state of all clusters.
-type fleet struct {
+// watchCache holds the latest watched state of all clusters.
+type watchCache struct {
 	mu      sync.Mutex
-	newest  view
-	lent    bool          // a reader has newest, so the next update must copy it
+	newest  clusterSnapshot
+	shared  bool          // a reader has newest, so the next update must copy it
 	changed chan struct{} // closed and replaced on every change
-	outages outages
+	outages outageTracker
 }
 
-// view is the state of all clusters, from one round of reads or from the watches.
-type view struct {
+// clusterSnapshot is the state of all clusters, from one round of reads or from the watches.
+type clusterSnapshot struct {
 	states map[string]regions.ClusterState
 	errs   map[string]error       // clusters that were unreachable or lost their watch
 	sorted []regions.ClusterState // the states by cluster name; nil until they are sorted
 }
 
-func newFleet() *fleet {
-	return &fleet{newest: emptyView(), changed: make(chan struct{}), outages: outages{first: map[string]outage{}}}
+func newWatchCache() *watchCache {
+	return &watchCache{newest: emptySnapshot(), changed: make(chan struct{}), outages: outageTracker{first: map[string]clusterOutage{}}}
 }
 
-// follow watches every cluster. The returned function waits until the watches have stopped.
-func (f *fleet) follow(ctx context.Context, ports Ports, clusters []string) func() {
+// startWatches watches every cluster. The returned function waits until the watches have stopped.
+func (f *watchCache) startWatches(ctx context.Context, ports Ports, clusters []string) func() {
 	group := ports.Clock.Group()
 	for _, cluster := range clusters {
 		group.Go(func() error {
@@ -43,56 +43,56 @@ func (f *fleet) follow(ctx context.Context, ports Ports, clusters []string) func
 				if !open {
 					return nil
 				}
-				f.update(cluster, snapshot, ports.Now())
+				f.storeSnapshot(cluster, snapshot, ports.Now())
 			}
 		})
 	}
 	return func() { _ = group.Wait() } // watches return no errors
 }
 
-func (f *fleet) update(cluster string, s Snapshot, now time.Time) {
+func (f *watchCache) storeSnapshot(cluster string, s Snapshot, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.lent {
-		f.newest, f.lent = view{states: maps.Clone(f.newest.states), errs: maps.Clone(f.newest.errs)}, false
+	if f.shared {
+		f.newest, f.shared = clusterSnapshot{states: maps.Clone(f.newest.states), errs: maps.Clone(f.newest.errs)}, false
 	}
-	if err := f.outages.settle(cluster, s.Err, now); err != nil {
+	if err := f.outages.trackError(cluster, s.Err, now); err != nil {
 		f.newest.errs[cluster] = err
 	} else {
 		delete(f.newest.errs, cluster)
 		f.newest.states[cluster] = s.State
 	}
-	f.wake()
+	f.wakeWaiters()
 }
 
-// wake makes all waits re-evaluate their condition. The caller must hold mu.
-func (f *fleet) wake() {
+// wakeWaiters makes all waits re-evaluate their condition. The caller must hold mu.
+func (f *watchCache) wakeWaiters() {
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
 
-// wakeAtStop wakes all waits on a stop request, since some of them may then return.
-func (x *execution) wakeAtStop(ctx context.Context) {
-	for !x.stopping(ctx) {
+// wakeWaitersOnStop wakes all waits on a stop request, since some of them may then return.
+func (x *planExecution) wakeWaitersOnStop(ctx context.Context) {
+	for !x.isStopRequested(ctx) {
 		x.Clock.Wait(ctx, x.Stop, time.Hour)
 	}
-	x.fleet.mu.Lock()
-	defer x.fleet.mu.Unlock()
-	x.fleet.wake()
+	x.watchCache.mu.Lock()
+	defer x.watchCache.mu.Unlock()
+	x.watchCache.wakeWaiters()
 }
 
-// look also returns a channel that is closed at the next change.
-func (f *fleet) look() (view, <-chan struct{}) {
+// latestSnapshot also returns a channel that is closed at the next change.
+func (f *watchCache) latestSnapshot() (clusterSnapshot, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.lent {
-		f.newest, f.lent = f.newest.inOrder(), true
+	if !f.shared {
+		f.newest, f.shared = f.newest.withSortedStates(), true
 	}
 	return f.newest, f.changed
 }
 
 // observeAll reads all clusters consistently and in parallel. One failure does not stop the other reads.
-func (p Ports) observeAll(ctx context.Context, clusters []string) view {
+func (p Ports) observeAll(ctx context.Context, clusters []string) clusterSnapshot {
 	states := make([]regions.ClusterState, len(clusters))
 	errs := make([]error, len(clusters))
 	group := p.Clock.Group()
@@ -103,7 +103,7 @@ func (p Ports) observeAll(ctx context.Context, clusters []string) view {
 		})
 	}
 	_ = group.Wait() // errors are in errs
-	v := view{states: make(map[string]regions.ClusterState, len(clusters)), errs: map[string]error{}}
+	v := clusterSnapshot{states: make(map[string]regions.ClusterState, len(clusters)), errs: map[string]error{}}
 	for i, cluster := range clusters {
 		if errs[i] != nil {
 			v.errs[cluster] = errs[i]
@@ -111,21 +111,21 @@ func (p Ports) observeAll(ctx context.Context, clusters []string) view {
 		}
 		v.states[cluster] = states[i]
 	}
-	return v.inOrder()
+	return v.withSortedStates()
 }
 
-func emptyView() view {
-	return view{states: map[string]regions.ClusterState{}, errs: map[string]error{}}
+func emptySnapshot() clusterSnapshot {
+	return clusterSnapshot{states: map[string]regions.ClusterState{}, errs: map[string]error{}}
 }
 
-// inOrder caches the result of sortedStates.
-func (v view) inOrder() view {
-	v.sorted = v.all()
+// withSortedStates caches the result of sortedStates.
+func (v clusterSnapshot) withSortedStates() clusterSnapshot {
+	v.sorted = v.sortedStates()
 	return v
 }
 
-// all returns the states ordered by cluster name. The caller must not modify them.
-func (v view) all() []regions.ClusterState {
+// sortedStates returns the states ordered by cluster name. The caller must not modify them.
+func (v clusterSnapshot) sortedStates() []regions.ClusterState {
 	if v.sorted != nil {
 		return v.sorted
 	}
@@ -136,7 +136,7 @@ func (v view) all() []regions.ClusterState {
 	return out
 }
 
-func (v view) versions() map[string]map[string]string {
+func (v clusterSnapshot) resourceVersions() map[string]map[string]string {
 	out := map[string]map[string]string{}
 	for cluster, state := range v.states {
 		out[cluster] = state.Seen
@@ -144,12 +144,12 @@ func (v view) versions() map[string]map[string]string {
 	return out
 }
 
-// silent returns a wait message for each of the clusters that has not responded.
-func (v view) silent(clusters []string) []string {
+// describeUnreachable returns a wait message for each of the clusters that has not responded.
+func (v clusterSnapshot) describeUnreachable(clusters []string) []string {
 	var out []string
 	for _, cluster := range clusters {
 		if err := v.errs[cluster]; err != nil {
-			out = append(out, fmt.Sprintf("cluster %s to become reachable (%s)", cluster, reason(err)))
+			out = append(out, fmt.Sprintf("cluster %s to become reachable (%s)", cluster, describeClusterError(err)))
 		} else if _, known := v.states[cluster]; !known {
 			out = append(out, "the first response from cluster "+cluster)
 		}
@@ -158,7 +158,7 @@ func (v view) silent(clusters []string) []string {
 }
 
 // firstError returns the error of the first cluster by name, or nil.
-func (v view) firstError() error {
+func (v clusterSnapshot) firstError() error {
 	for _, cluster := range slices.Sorted(maps.Keys(v.errs)) {
 		return v.errs[cluster]
 	}

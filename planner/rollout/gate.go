@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// gate runs the database's own health check.
-type gate struct {
+// healthChecker runs the database's own health check.
+type healthChecker struct {
 	stepBase
 	policy healthPolicy
 }
@@ -25,175 +25,179 @@ type healthPolicy struct {
 	allowQuotaExceeded   bool // the database may reject writes because its data quota is exhausted
 }
 
-// gate returns the step's health check, with the policy that the plan has set for the step.
-func (b stepBase) gate() gate {
-	return gate{b, healthPolicy{
-		allowUnderReplicated: b.step.Payload.Growing || b.step.Traits().Replicas == planner.Adds,
+// healthChecker returns the step's health check, with the policy that the plan has set for the step.
+func (b stepBase) healthChecker() healthChecker {
+	return healthChecker{b, healthPolicy{
+		allowUnderReplicated: b.step.Payload.Growing || b.step.Traits().Replicas == planner.EffectAdds,
 		allowQuotaExceeded:   b.step.Payload.MayBeFull,
 	}}
 }
 
-// awaitHealthyFor waits until every check has passed for a whole interval, with no replica down or restarted in between. The database's
+// waitUntilHealthyFor waits until every check has passed for a whole interval, with no replica down or restarted in between. The database's
 // metrics lag, so they alone would miss a recent restart. The last check also verifies the database cluster ID.
-func (g gate) awaitHealthyFor(ctx context.Context, interval time.Duration) error {
-	var looked time.Time
+func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Duration) error {
+	var lastChecked time.Time
 	var missing []string
-	open := &stability{}
-	pause := max(interval/4, 50*time.Millisecond)
-	stillMissing := func(ctx context.Context, _ view) ([]string, error) {
+	stable := &stabilityTimer{}
+	pollInterval := max(interval/4, 50*time.Millisecond)
+	pending := func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 		now := g.Now()
-		apart := pause
-		if !open.since.IsZero() {
-			apart = max(pause, calmRecheck)
+		minGap := pollInterval
+		if !stable.since.IsZero() {
+			minGap = max(pollInterval, steadyStatePollInterval)
 		}
-		if now.Sub(looked) < apart && len(missing) > 0 && !open.over(now, interval) {
+		if now.Sub(lastChecked) < minGap && len(missing) > 0 && !stable.hasElapsed(now, interval) {
 			return missing, nil // a watch event alone does not trigger another query
 		}
-		looked = now
-		v := g.observeAll(ctx, g.clusters())
-		last := open.over(now, interval) // provided that this check passes
-		unwell, whole, err := g.askAll(ctx, v, last)
-		if !whole {
-			g.learnCopies(v, false)
+		lastChecked = now
+		v := g.observeAll(ctx, g.activeClusters())
+		last := stable.hasElapsed(now, interval) // provided that this check passes
+		unhealthy, fullyReplicated, err := g.checkHealthAndIdentity(ctx, v, last)
+		if !fullyReplicated {
+			g.recordReplicationStatus(v, false)
 		}
-		missing = append(unwell, reasons(g.excused.without(downReasons(v)))...)
+		missing = append(unhealthy, sortedReasons(g.expectedDown.filterProblems(downReplicaReasons(v)))...)
 		switch {
 		case len(missing) > 0:
-			open.disturb()
-		case open.lasted(now, g.excused.restarts(v)) < interval:
+			stable.resetTimer()
+		case stable.observePods(now, g.expectedDown.requiredPodInstances(v)) < interval:
 			missing = []string{fmt.Sprintf("a second successful health check, %s after the first", interval)}
 		case !last: // the interval is zero
-			err = g.database().verifyIdentity(ctx, v)
+			err = g.databaseClient().verifyClusterID(ctx, v)
 			fallthrough
 		default:
-			g.learnCopies(v, whole)
+			g.recordReplicationStatus(v, fullyReplicated)
 			return nil, err
 		}
 		return missing, nil
 	}
-	due := func() time.Duration { return open.left(g.Now(), interval) }
-	return g.waits().poll(ctx, wait{
-		clusters: g.clusters(), deadline: interval + g.timeout(), recheck: pause, yields: true, stillMissing: stillMissing, due: due,
+	due := func() time.Duration { return stable.timeRemaining(g.Now(), interval) }
+	return g.waiter().pollUntil(ctx, waitSpec{
+		clusters: g.activeClusters(), timeout: interval + g.waitTimeout(), pollInterval: pollInterval, interruptible: true,
+		pending: pending, nextCheckIn: due,
 	})
 }
 
-// askAll checks health and, in parallel if last is set, the database cluster ID.
-func (g gate) askAll(ctx context.Context, v view, last bool) (missing []string, whole bool, err error) {
+// checkHealthAndIdentity checks health and, in parallel if last is set, the database cluster ID.
+func (g healthChecker) checkHealthAndIdentity(ctx context.Context, v clusterSnapshot, last bool) (missing []string,
+	fullyReplicated bool, err error) {
 	group := g.Clock.Group()
 	if last {
-		group.Go(func() error { return g.database().verifyIdentity(ctx, v) })
+		group.Go(func() error { return g.databaseClient().verifyClusterID(ctx, v) })
 	}
-	missing, whole = g.ask(ctx, v)
-	return missing, whole, group.Wait()
+	missing, fullyReplicated = g.checkHealth(ctx, v)
+	return missing, fullyReplicated, group.Wait()
 }
 
-// ask queries one replica of every cluster. It returns the problems, and whether the data is fully replicated.
-func (g gate) ask(ctx context.Context, v view) (missing []string, whole bool) {
-	if silent := v.silent(g.clusters()); len(silent) > 0 {
-		return silent, false
+// checkHealth queries one replica of every cluster. It returns the problems, and whether the data is fully replicated.
+func (g healthChecker) checkHealth(ctx context.Context, v clusterSnapshot) (missing []string, fullyReplicated bool) {
+	if unreachable := v.describeUnreachable(g.activeClusters()); len(unreachable) > 0 {
+		return unreachable, false
 	}
-	states := v.all()
-	said := make([]answers.Answer, len(states))
+	states := v.sortedStates()
+	reported := make([]answers.HealthResponse, len(states))
 	group := g.Clock.Group()
 	for i, state := range states {
 		group.Go(func() error {
-			said[i] = g.askCluster(ctx, state)
+			reported[i] = g.queryCluster(ctx, state)
 			return nil
 		})
 	}
 	_ = group.Wait() // the goroutines return no errors
-	said = slices.DeleteFunc(said, func(a answers.Answer) bool { return a.Problem == "" && len(a.Outputs) == 0 })
-	missing = answers.JudgeWithout(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
-	whole = len(missing) == 0
-	if !whole && g.policy.allowUnderReplicated {
-		missing = answers.JudgeGrowing(g.rules(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))
+	reported = slices.DeleteFunc(reported, func(a answers.HealthResponse) bool { return a.Problem == "" && len(a.Outputs) == 0 })
+	missing = answers.EvaluateHealthExcluding(g.healthRules(), g.Profile.SeedPort, reported, g.expectedHosts(v), g.optionalHosts(v))
+	fullyReplicated = len(missing) == 0
+	if !fullyReplicated && g.policy.allowUnderReplicated {
+		missing = answers.EvaluateHealthForScaleUp(g.healthRules(), g.Profile.SeedPort, reported, g.expectedHosts(v), g.optionalHosts(v))
 	}
 	if space := g.Profile.Hooks.Space; space != nil && len(missing) > 0 &&
-		len(answers.JudgeWithout(g.rules().WhileFull(), g.Profile.SeedPort, said, g.hosts(v), g.absent(v))) == 0 {
-		missing = []string{"the database to accept writes again: " + planner.FullText(*space)}
+		len(answers.EvaluateHealthExcluding(g.healthRules().AllowingQuotaAlarm(), g.Profile.SeedPort, reported, g.expectedHosts(v),
+			g.optionalHosts(v))) == 0 {
+		missing = []string{"the database to accept writes again: " + planner.QuotaExhaustedMessage(*space)}
 	}
-	return missing, whole
+	return missing, fullyReplicated
 }
 
-// rules returns the profile's health check as it applies to the step.
-func (g gate) rules() kustomize.Gate {
+// healthRules returns the profile's health check as it applies to the step.
+func (g healthChecker) healthRules() kustomize.Gate {
 	if g.policy.allowQuotaExceeded {
-		return g.Profile.Hooks.Gate.WhileFull()
+		return g.Profile.Hooks.Gate.AllowingQuotaAlarm()
 	}
 	return *g.Profile.Hooks.Gate
 }
 
-func (g gate) hosts(v view) []string {
+func (g healthChecker) expectedHosts(v clusterSnapshot) []string {
 	var out []string
-	for _, state := range v.all() {
-		hosts := planner.HostsNow(g.Topology, state)
-		for _, id := range g.excused.counted(state) {
+	for _, state := range v.sortedStates() {
+		hosts := planner.CurrentHostnames(g.Topology, state)
+		for _, id := range g.expectedDown.requiredReplicas(state) {
 			out = append(out, hosts[id])
 		}
 	}
 	return out
 }
 
-// absent returns the hosts that may be missing from the database: replicas in skipped clusters, replicas that an evacuation or a drill
-// has scaled away, and expectedDown replicas that exist or are being removed.
-func (g gate) absent(v view) []string {
-	away := g.plan.Away()
+// optionalHosts returns the hosts that may be missing from the database: replicas in skipped clusters, replicas that an evacuation or a
+// drill has scaled away, and expectedDown replicas that exist or are being removed.
+func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
+	unavailable := g.plan.UnavailableClusters()
 	var moving []regions.ReplicaID
 	for _, s := range g.plan.Steps {
-		if t := s.Traits(); t.Replicas == planner.Ends && !t.Removes || t.BringsBack {
+		if t := s.Traits(); t.Replicas == planner.EffectStops && !t.Removes || t.BringsBack {
 			moving = append(moving, s.Payload.Targets...)
 		}
 	}
 	var out []string
 	for _, r := range g.Topology.Replicas() {
-		gone := slices.Contains(moving, r.ID) && !slices.Contains(planner.Expected(v.states[r.ID.Cluster]), r.ID)
-		if gone || slices.Contains(away, r.ID.Cluster) {
-			out = append(out, g.database().host(r.ID))
+		gone := slices.Contains(moving, r.ID) && !slices.Contains(planner.ExpectedReplicas(v.states[r.ID.Cluster]), r.ID)
+		if gone || slices.Contains(unavailable, r.ID.Cluster) {
+			out = append(out, g.databaseClient().stableHost(r.ID))
 		}
 	}
-	removed := g.plan.Removed()
-	for _, id := range g.excused.all() {
-		if slices.Contains(removed, id) || slices.Contains(planner.Expected(v.states[id.Cluster]), id) {
-			out = append(out, g.database().host(id))
+	removed := g.plan.RemovedReplicas()
+	for _, id := range g.expectedDown.sortedReplicas() {
+		if slices.Contains(removed, id) || slices.Contains(planner.ExpectedReplicas(v.states[id.Cluster]), id) {
+			out = append(out, g.databaseClient().stableHost(id))
 		}
 	}
 	return out
 }
 
-// wellIn reports whether one replica sees all members as healthy.
-func (g gate) wellIn(ctx context.Context, v view, id regions.ReplicaID) bool {
-	answer := answers.Answer{Cluster: id.Cluster, Outputs: g.askTables(ctx, id)}
-	return len(answers.JudgeWithout(g.rules(), g.Profile.SeedPort, []answers.Answer{answer}, g.hosts(v), g.absent(v))) == 0
+// isHealthyFrom reports whether one replica sees all members as healthy.
+func (g healthChecker) isHealthyFrom(ctx context.Context, v clusterSnapshot, id regions.ReplicaID) bool {
+	answer := answers.HealthResponse{Cluster: id.Cluster, Outputs: g.queryHealthTables(ctx, id)}
+	return len(answers.EvaluateHealthExcluding(g.healthRules(), g.Profile.SeedPort, []answers.HealthResponse{answer},
+		g.expectedHosts(v), g.optionalHosts(v))) == 0
 }
 
-// askCluster queries the cluster's first ready replica. The answer is empty for a cluster that should have no replicas.
-func (g gate) askCluster(ctx context.Context, state regions.ClusterState) answers.Answer {
-	answer := answers.Answer{Cluster: state.Cluster}
-	id, found := g.excused.firstUp(state)
+// queryCluster queries the cluster's first ready replica. The answer is empty for a cluster that should have no replicas.
+func (g healthChecker) queryCluster(ctx context.Context, state regions.ClusterState) answers.HealthResponse {
+	answer := answers.HealthResponse{Cluster: state.Cluster}
+	id, found := g.expectedDown.firstReadyRequired(state)
 	switch {
 	case found:
-		answer.Outputs = g.askTables(ctx, id)
-	case len(g.excused.counted(state)) > 0:
+		answer.Outputs = g.queryHealthTables(ctx, id)
+	case len(g.expectedDown.requiredReplicas(state)) > 0:
 		answer.Problem = "no replica is ready"
 	}
 	return answer
 }
 
-// askTables queries all tables in parallel, so that they describe the same moment.
-func (g gate) askTables(ctx context.Context, id regions.ReplicaID) []answers.Output {
-	db := g.database()
-	outputs, _ := db.client().HealthTables(ctx, dbclient.Pod{ID: id, Host: db.dialled(id)}, g.Profile.Hooks.Gate.Tables)
+// queryHealthTables queries all tables in parallel, so that they describe the same moment.
+func (g healthChecker) queryHealthTables(ctx context.Context, id regions.ReplicaID) []answers.Output {
+	db := g.databaseClient()
+	outputs, _ := db.client().HealthTables(ctx, dbclient.Pod{ID: id, Host: db.advertisedHost(id)}, g.Profile.Hooks.Gate.Tables)
 	return outputs // each one includes its error
 }
 
-// exists reports whether the profile has a health check and the database is initialised.
-func (g gate) exists() bool { return g.Profile.Hooks.Gate != nil && g.plan.Promise.InForce }
+// isEnabled reports whether the profile has a health check and the database is initialised.
+func (g healthChecker) isEnabled() bool { return g.Profile.Hooks.Gate != nil && g.plan.Promise.InForce }
 
-// awaitHealthy uses the topology's interval, or else the profile's.
-func (g gate) awaitHealthy(ctx context.Context) error {
+// waitUntilHealthy uses the topology's interval, or else the profile's.
+func (g healthChecker) waitUntilHealthy(ctx context.Context) error {
 	interval := g.Topology.Spec.Rollout.GateIntervalDuration()
 	if interval == 0 {
 		interval = g.Profile.Hooks.Gate.IntervalDuration()
 	}
-	return g.awaitHealthyFor(ctx, max(interval, time.Millisecond))
+	return g.waitUntilHealthyFor(ctx, max(interval, time.Millisecond))
 }

@@ -13,77 +13,78 @@ import (
 )
 
 const (
-	// handovers bounds the attempts of one step, since leadership may return by itself.
-	handovers = 3
-	// handoverSettles bounds the wait for a transfer to take effect. An election takes a few seconds.
-	handoverSettles = 30 * time.Second
-	handoverRecheck = 250 * time.Millisecond
+	// maxLeadershipTransfers bounds the attempts of one step, since leadership may return by itself.
+	maxLeadershipTransfers = 3
+	// leaderChangeTimeout bounds the wait for a transfer to take effect. An election takes a few seconds.
+	leaderChangeTimeout = 30 * time.Second
+	leaderPollInterval  = 250 * time.Millisecond
 )
 
-// membership is what a replica reports about itself and the leader.
-type membership struct {
+// leaderStatus is what a replica reports about itself and the leader.
+type leaderStatus struct {
 	member string // its own member ID
 	leader string // the leader's member ID; empty if it knows of no leader
 }
 
-func (s membership) leads() bool { return s.member == s.leader }
+func (s leaderStatus) isLeader() bool { return s.member == s.leader }
 
-// errNoAnswer means that the query ran but failed, so it is unknown whether the replica is the leader.
-var errNoAnswer = errors.New("the leader query failed")
+// errLeaderQueryFailed means that the query ran but failed, so it is unknown whether the replica is the leader.
+var errLeaderQueryFailed = errors.New("the leader query failed")
 
-// handover moves leadership away from a replica before it is taken down.
-type handover struct {
+// leadershipTransfer moves leadership away from a replica before it is taken down.
+type leadershipTransfer struct {
 	stepBase
-	target  regions.ReplicaID
-	leaving []regions.ReplicaID // replicas that are also taken down, and so must not become the leader
+	target   regions.ReplicaID
+	excluded []regions.ReplicaID // replicas that are also taken down, and so must not become the leader
 }
 
-// moveAway transfers leadership if the target has it, and fails if it stays there. It does nothing if the target is not serving.
-func (h handover) moveAway(ctx context.Context, seen view) error {
+// ensureNotLeader transfers leadership if the target has it, and fails if it stays there. It does nothing if the target is not serving.
+func (h leadershipTransfer) ensureNotLeader(ctx context.Context, seen clusterSnapshot) error {
 	target := h.target
-	for moved := 0; ; moved++ {
-		own, serves, err := h.targetMembership(ctx, seen)
+	for transfers := 0; ; transfers++ {
+		status, serves, err := h.queryTargetStatus(ctx, seen)
 		switch {
 		case err != nil:
 			return fmt.Errorf("cannot check whether %s is the leader: %w", target, err)
-		case serves && own.leader == "":
-			return notYet(target.String() + " to report a leader") // it may become the next leader
-		case !serves || !own.leads():
+		case serves && status.leader == "":
+			return pendingError(target.String() + " to report a leader") // it may become the next leader
+		case !serves || !status.isLeader():
 			return nil
-		case moved == handovers:
+		case transfers == maxLeadershipTransfers:
 			return fmt.Errorf("%s was not taken down because it is still the database leader. Leadership was transferred away %d times, "+
-				"but returned each time", target, moved)
+				"but returned each time", target, transfers)
 		}
-		if err := h.moveLeadership(ctx, seen, own); err != nil {
+		if err := h.transferToBestCandidate(ctx, seen, status); err != nil {
 			return fmt.Errorf("%s was not taken down because it is still the database leader: %w", target, err)
 		}
-		seen = h.observeAll(ctx, h.clusters())
+		seen = h.observeAll(ctx, h.activeClusters())
 	}
 }
 
-// targetMembership returns false if the target is down or does not respond to its own client, since it then has no leadership to
+// queryTargetStatus returns false if the target is down or does not respond to its own client, since it then has no leadership to
 // transfer.
-func (h handover) targetMembership(ctx context.Context, seen view) (own membership, serves bool, err error) {
+func (h leadershipTransfer) queryTargetStatus(ctx context.Context, seen clusterSnapshot) (status leaderStatus, serves bool, err error) {
 	target := h.target
-	if pod := planner.FindPod(seen.states[target.Cluster], target); pod == nil || !pod.Up() {
-		return membership{}, false, nil
+	if pod := planner.FindPod(seen.states[target.Cluster], target); pod == nil || !pod.IsUp() {
+		return leaderStatus{}, false, nil
 	}
-	own, err = h.database().readMembership(ctx, target)
-	if errors.Is(err, errNoAnswer) {
-		h.emit(h.stepEvent(EventNote, h.step, fmt.Sprintf("skipping the leadership transfer: %s is running but does not report whether "+
+	status, err = h.databaseClient().queryLeaderStatus(ctx, target)
+	if errors.Is(err, errLeaderQueryFailed) {
+		h.emitEvent(h.newStepEvent(EventNote, h.step, fmt.Sprintf("skipping the leadership transfer: %s is running but does not report "+
+			"whether "+
 			"it is the leader: %v", target, err)))
-		return membership{}, false, nil
+		return leaderStatus{}, false, nil
 	}
-	return own, err == nil, err
+	return status, err == nil, err
 }
 
-// moveLeadership tries each of leaderCandidates until one becomes the leader.
-func (h handover) moveLeadership(ctx context.Context, seen view, own membership) error {
+// transferToBestCandidate tries each of leaderCandidates until one becomes the leader.
+func (h leadershipTransfer) transferToBestCandidate(ctx context.Context, seen clusterSnapshot, status leaderStatus) error {
 	var failed error
-	for _, id := range h.successors(ctx, seen) {
-		err := h.offer(ctx, seen, own, id)
-		if away, unclear := h.away(ctx, err == nil); away || unclear != nil {
-			return unclear
+	for _, id := range h.leaderCandidates(ctx, seen) {
+		err := h.tryCandidate(ctx, seen, status, id)
+		if transferred, waitErr := h.waitForNewLeader(ctx, err == nil); transferred || waitErr != nil {
+			return waitErr
 		}
 		if err == nil {
 			err = errors.New("the transfer command succeeded, but the leader did not change")
@@ -100,73 +101,73 @@ func (h handover) moveLeadership(ctx context.Context, seen view, own membership)
 	return fmt.Errorf("%w. Check the health of these replicas", failed)
 }
 
-// offer transfers leadership to a replica, provided that it follows the current leader.
-func (h handover) offer(ctx context.Context, seen view, own membership, id regions.ReplicaID) error {
-	next, err := h.database().readMembership(ctx, id)
+// tryCandidate transfers leadership to a replica, provided that it follows the current leader.
+func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapshot, status leaderStatus, id regions.ReplicaID) error {
+	candidate, err := h.databaseClient().queryLeaderStatus(ctx, id)
 	if err != nil {
 		return err
 	}
-	if next.leader != own.member {
+	if candidate.leader != status.member {
 		return errors.New("that replica does not recognise the current leader")
 	}
-	return h.moveTo(ctx, seen, id, next.member)
+	return h.runTransferCommand(ctx, seen, id, candidate.member)
 }
 
-// moveTo runs in the leader's container.
-func (h handover) moveTo(ctx context.Context, seen view, to regions.ReplicaID, member string) error {
+// runTransferCommand runs in the leader's container.
+func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen clusterSnapshot, to regions.ReplicaID, member string) error {
 	move, target := h.Profile.Hooks.Handover.Move, h.target
-	argv, err := move.CommandFor(h.database().host(target), h.Profile.SeedPort, member)
+	argv, err := move.CommandFor(h.databaseClient().stableHost(target), h.Profile.SeedPort, member)
 	if err != nil {
 		return err
 	}
 	detail := fmt.Sprintf("transfer leadership from %s to %s", target, to)
-	if err := h.intend(detail, seen); err != nil {
+	if err := h.journalIntent(detail, seen); err != nil {
 		return err
 	}
-	result, err := h.database().exec(ctx, target, argv, move.TimeoutDuration())
+	result, err := h.databaseClient().execInReplica(ctx, target, argv, move.TimeoutDuration())
 	if err != nil {
 		return err
 	}
 	if !result.Succeeded(move) {
 		return fmt.Errorf("exit code %d: %s", result.ExitCode, lastLine(result.Stderr+result.Stdout))
 	}
-	h.emit(h.stepEvent(EventNote, h.step, detail))
-	return h.wrote("leadership of "+to.String(), "")
+	h.emitEvent(h.newStepEvent(EventNote, h.step, detail))
+	return h.journalWrite("leadership of "+to.String(), "")
 }
 
-// away reports whether the target follows another leader. After a successful command it waits for that. After a failed one it checks
-// once, since leadership may have moved anyway.
-func (h handover) away(ctx context.Context, moved bool) (bool, error) {
-	away, began := false, h.Now()
-	settles := min(handoverSettles, h.timeout())
-	err := h.waits().poll(ctx, wait{
-		clusters: []string{h.target.Cluster}, deadline: h.timeout(), recheck: handoverRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			own, err := h.database().readMembership(ctx, h.target)
-			away = err == nil && own.leader != "" && !own.leads()
+// waitForNewLeader reports whether the target follows another leader. After a successful command it waits for that. After a failed one it
+// checks once, since leadership may have moved anyway.
+func (h leadershipTransfer) waitForNewLeader(ctx context.Context, succeeded bool) (bool, error) {
+	transferred, began := false, h.Now()
+	timeout := min(leaderChangeTimeout, h.waitTimeout())
+	err := h.waiter().pollUntil(ctx, waitSpec{
+		clusters: []string{h.target.Cluster}, timeout: h.waitTimeout(), pollInterval: leaderPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			status, err := h.databaseClient().queryLeaderStatus(ctx, h.target)
+			transferred = err == nil && status.leader != "" && !status.isLeader()
 			switch {
-			case away || !moved || h.Now().Sub(began) > settles:
+			case transferred || !succeeded || h.Now().Sub(began) > timeout:
 				return nil, nil
-			case err != nil && !errors.Is(err, errNoAnswer):
-				return retryChanged(err, h.target.Cluster)
+			case err != nil && !errors.Is(err, errLeaderQueryFailed):
+				return pendingIfRetryable(err, h.target.Cluster)
 			}
 			return []string{h.target.String() + " to follow a new leader"}, nil
 		},
 	})
-	return away, err
+	return transferred, err
 }
 
-// successors returns the healthy replicas, best first: updated ones in rollout order, so that leadership need not move again, then the
-// others in reverse order.
-func (h handover) successors(ctx context.Context, seen view) []regions.ReplicaID {
-	unhealthy := h.guard().unhealthy(ctx, seen)
+// leaderCandidates returns the healthy replicas, best first: updated ones in rollout order, so that leadership need not move again, then
+// the others in reverse order.
+func (h leadershipTransfer) leaderCandidates(ctx context.Context, seen clusterSnapshot) []regions.ReplicaID {
+	unhealthy := h.disruptionGuard().unhealthyReplicas(ctx, seen)
 	var updated, others []regions.ReplicaID
-	for _, id := range inOrder(h.Topology, seen) {
+	for _, id := range replicasInRolloutOrder(h.Topology, seen) {
 		state := seen.states[id.Cluster]
 		pod := planner.FindPod(state, id)
 		switch {
-		case id == h.target || slices.Contains(h.leaving, id) || unhealthy[id] != "" || pod == nil || !pod.Up():
-		case onRevision(state, id) == "":
+		case id == h.target || slices.Contains(h.excluded, id) || unhealthy[id] != "" || pod == nil || !pod.IsUp():
+		case describeRevisionMismatch(state, id) == "":
 			updated = append(updated, id)
 		default:
 			others = append(others, id)
@@ -179,5 +180,5 @@ func (h handover) successors(ctx context.Context, seen view) []regions.ReplicaID
 // lastLine returns the last line of a command's output. Clients print log lines before the actual error.
 func lastLine(text string) string {
 	text = strings.TrimSpace(text)
-	return regions.OneLine(text[strings.LastIndexByte(text, '\n')+1:])
+	return regions.SafeLine(text[strings.LastIndexByte(text, '\n')+1:])
 }

@@ -12,41 +12,43 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// history records the run's progress in every cluster, so that it survives the loss of this machine. Only the journal is complete: if a
-// write fails, the run reports that and continues.
+// historyRecorder records the run's progress in every cluster, so that it survives the loss of this machine. Only the journal is
+// complete: if a write fails, the run reports that and continues.
 //
 // Every other write to a state ConfigMap also carries the progress. It is written separately, to all clusters in parallel, only at the
 // start of the run, at the start of a step that changes replicas, and at the end.
-type history struct {
-	*execution
+type historyRecorder struct {
+	*planExecution
 
-	mu      sync.Mutex
-	run     regions.RunRecord            // everything except the time of the write
-	known   map[string]regions.RunRecord // cluster → what it last recorded
-	refused map[string]bool              // clusters whose failure was already reported
-	writing map[string]*clock.Group      // step → the writes that record its start
-	written written
-	tracker changeTracker
+	mu            sync.Mutex
+	run           regions.RunRecord            // everything except the time of the write
+	recorded      map[string]regions.RunRecord // cluster → what it last recorded
+	warned        map[string]bool              // clusters whose failure was already reported
+	pendingWrites map[string]*clock.Group      // step → the writes that record its start
+	cache         historyCache
+	tracker       changeTracker
 }
 
-func newHistory(x *execution) *history {
+func newHistoryRecorder(x *planExecution) *historyRecorder {
 	run := x.By
-	run.ID, run.Plan, run.Summary, run.Steps, run.Started = x.Run, x.plan.Digest, x.plan.Brief(), len(x.plan.Steps), moment(x.Now())
-	return &history{
-		execution: x, run: run, known: map[string]regions.RunRecord{}, refused: map[string]bool{}, writing: map[string]*clock.Group{},
-		tracker: newChangeTracker(x.plan, x.Changes),
+	run.ID, run.Plan, run.Summary, run.Steps, run.Started = x.Run, x.plan.Digest, x.plan.SummaryLine(), len(x.plan.Steps),
+		truncateToMillisUTC(x.Now())
+	return &historyRecorder{
+		planExecution: x, run: run, recorded: map[string]regions.RunRecord{}, warned: map[string]bool{},
+		pendingWrites: map[string]*clock.Group{},
+		tracker:       newChangeTracker(x.plan, x.Changes),
 	}
 }
 
-const historyPatience = 5 * time.Second
+const historyWriteTimeout = 5 * time.Second
 
-// errNoRecord aborts a write that would create the state ConfigMap. Only the first apply may create it, because its absence is
+// errNoStateConfigMap aborts a write that would create the state ConfigMap. Only the first apply may create it, because its absence is
 // meaningful.
-var errNoRecord = errors.New("the cluster has no state ConfigMap yet")
+var errNoStateConfigMap = errors.New("the cluster has no state ConfigMap yet")
 
-func moment(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
+func truncateToMillisUTC(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
-func (h *history) take(e Event) {
+func (h *historyRecorder) trackEvent(e Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch e.Type {
@@ -59,8 +61,8 @@ func (h *history) take(e Event) {
 	}
 }
 
-// end treats a cancelled ctx as an interruption.
-func (h *history) end(ctx context.Context, err error) {
+// setOutcome treats a cancelled ctx as an interruption.
+func (h *historyRecorder) setOutcome(ctx context.Context, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	outcome, reason := regions.OutcomeDone, ""
@@ -72,71 +74,71 @@ func (h *history) end(ctx context.Context, err error) {
 		outcome = regions.OutcomeInterrupted
 	default:
 		outcome, reason = regions.OutcomeFailed, err.Error()
-		h.run.Silence = unreachable(err) || errors.Is(err, ErrNoMajority)
+		h.run.Silence = isUnreachableError(err) || errors.Is(err, ErrNoLockQuorum)
 	}
 	if h.run.Outcome != outcome || h.run.Reason != reason {
-		h.run.Outcome, h.run.Reason, h.run.Ended = outcome, reason, moment(h.Now())
+		h.run.Outcome, h.run.Reason, h.run.Ended = outcome, reason, truncateToMillisUTC(h.Now())
 	}
 }
 
-// starts does nothing if the run is about to write the state ConfigMaps anyway.
-func (h *history) starts(ctx context.Context) {
-	if !h.owesCheck() && !h.plan.Has(func(t planner.Traits) bool { return t.Overlay }) {
-		_ = h.tell(ctx).Wait() // failures are reported as events
+// recordRunStart does nothing if the run is about to write the state ConfigMaps anyway.
+func (h *historyRecorder) recordRunStart(ctx context.Context) {
+	if !h.needsVerification() && !h.plan.HasStep(func(t planner.Traits) bool { return t.Overlay }) {
+		_ = h.writeProgress(ctx).Wait() // failures are reported as events
 	}
 }
 
-// ends records the outcome, even after an abort. The returned function waits for the writes.
-func (h *history) ends(ctx context.Context, err error) (wait func()) {
-	h.end(ctx, err)
-	group := h.tell(context.WithoutCancel(ctx))
+// recordRunEnd records the outcome, even after an abort. The returned function waits for the writes.
+func (h *historyRecorder) recordRunEnd(ctx context.Context, err error) (wait func()) {
+	h.setOutcome(ctx, err)
+	group := h.writeProgress(context.WithoutCancel(ctx))
 	return func() { _ = group.Wait() } // failures are reported as events
 }
 
-// begins records a step that changes replicas or starts one of the run's changes. The writes overlap with the guard's reads;
+// recordStepStart records a step that changes replicas or starts one of the run's changes. The writes overlap with the guard's reads;
 // waitForStepRecorded waits for them.
-func (h *history) begins(ctx context.Context, s planner.Step) {
+func (h *historyRecorder) recordStepStart(ctx context.Context, s planner.Step) {
 	h.mu.Lock()
-	opens := h.tracker.opens(s.ID) && !s.Traits().Overlay // an overlay step writes the state ConfigMap first anyway
+	startsChange := h.tracker.startsChange(s.ID) && !s.Traits().Overlay // an overlay step writes the state ConfigMap first anyway
 	h.mu.Unlock()
-	if !h.plan.Promise.InForce || !s.ChangesReplicas() && !opens {
+	if !h.plan.Promise.InForce || !s.ChangesReplicas() && !startsChange {
 		return
 	}
-	group := h.tell(ctx)
+	group := h.writeProgress(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.writing[s.ID] = group
+	h.pendingWrites[s.ID] = group
 }
 
-// begun returns once the writes of recordStepStart have succeeded or failed.
-func (h *history) begun(step string) {
+// waitForStepRecorded returns once the writes of recordStepStart have succeeded or failed.
+func (h *historyRecorder) waitForStepRecorded(step string) {
 	h.mu.Lock()
-	group := h.writing[step]
-	delete(h.writing, step)
+	group := h.pendingWrites[step]
+	delete(h.pendingWrites, step)
 	h.mu.Unlock()
 	if group != nil {
 		_ = group.Wait() // failures are reported as events
 	}
 }
 
-// tell starts writing to the clusters that are not up to date.
-func (h *history) tell(ctx context.Context) *clock.Group {
+// writeProgress starts writing to the clusters that are not up to date.
+func (h *historyRecorder) writeProgress(ctx context.Context) *clock.Group {
 	group := h.Clock.Group()
-	for _, cluster := range h.clusters() {
-		if h.knows(cluster) {
+	for _, cluster := range h.activeClusters() {
+		if h.isUpToDate(cluster) {
 			continue
 		}
 		group.Go(func() error {
-			ctx, cancel := h.Clock.WithTimeout(ctx, historyPatience)
+			ctx, cancel := h.Clock.WithTimeout(ctx, historyWriteTimeout)
 			defer cancel()
-			err := h.Records.Update(ctx, cluster, func(r *regions.Record) error {
+			err := h.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 				if !r.Exists {
-					return errNoRecord
+					return errNoStateConfigMap
 				}
 				return nil
 			})
-			if err != nil && !errors.Is(err, errNoRecord) {
-				h.heard(cluster, regions.RunRecord{}, err)
+			if err != nil && !errors.Is(err, errNoStateConfigMap) {
+				h.trackWriteResult(cluster, regions.RunRecord{}, err)
 			}
 			return nil
 		})
@@ -144,60 +146,60 @@ func (h *history) tell(ctx context.Context) *clock.Group {
 	return group
 }
 
-func (h *history) knows(cluster string) bool {
+func (h *historyRecorder) isUpToDate(cluster string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.known[cluster] == h.run
+	return h.recorded[cluster] == h.run
 }
 
-// heard remembers what a cluster has recorded. It reports a failure once, until a write succeeds again.
-func (h *history) heard(cluster string, run regions.RunRecord, err error) {
+// trackWriteResult remembers what a cluster has recorded. It reports a failure once, until a write succeeds again.
+func (h *historyRecorder) trackWriteResult(cluster string, run regions.RunRecord, err error) {
 	h.mu.Lock()
-	news := err != nil && !h.refused[cluster]
-	h.refused[cluster] = err != nil
-	h.known[cluster] = run
+	warn := err != nil && !h.warned[cluster]
+	h.warned[cluster] = err != nil
+	h.recorded[cluster] = run
 	h.mu.Unlock()
-	if news {
-		h.emit(Event{
+	if warn {
+		h.emitEvent(Event{
 			Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("cannot record this run's progress in %s; the run continues, but "+
-				"`quorate history` may be incomplete: %s", cluster, reason(err)),
+				"`quorate history` may be incomplete: %s", cluster, describeClusterError(err)),
 		})
 	}
 }
 
-// carrying adds the run's progress to every write of a state ConfigMap.
-type carrying struct {
-	Records
-	history *history
+// recordsWithProgress adds the run's progress to every write of a state ConfigMap.
+type recordsWithProgress struct {
+	StateConfigMaps
+	history *historyRecorder
 }
 
-func (c carrying) Update(ctx context.Context, cluster string, change func(*regions.Record) error) error {
+func (c recordsWithProgress) Update(ctx context.Context, cluster string, change func(*regions.StateConfigMap) error) error {
 	var run regions.RunRecord
-	var untold error
-	err := c.Records.Update(ctx, cluster, func(r *regions.Record) error {
+	var historyErr error
+	err := c.StateConfigMaps.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 		var progress []regions.ChangeProgress
-		run, progress = c.history.now() // on every attempt, since other steps may have progressed
-		if err := change(r); err != nil || c.history.knows(cluster) {
+		run, progress = c.history.currentProgress() // on every attempt, since other steps may have progressed
+		if err := change(r); err != nil || c.history.isUpToDate(cluster) {
 			return err
 		}
-		told := run
-		told.Told = moment(c.history.Now())
-		var unkept error
-		r.Runs, untold = c.history.written.runsWith(r.Runs, told)
-		r.Topologies, unkept = c.history.written.topologiesWith(r.Topologies, c.history.TopologyText)
-		untold = errors.Join(untold, unkept)
-		r.Changes = regions.WithProgress(r.Changes, run.ID, c.history.tracker.changes, progress)
+		entry := run
+		entry.Told = truncateToMillisUTC(c.history.Now())
+		var topologyErr error
+		r.Runs, historyErr = c.history.cache.appendRun(r.Runs, entry)
+		r.Topologies, topologyErr = c.history.cache.appendTopology(r.Topologies, c.history.TopologyText)
+		historyErr = errors.Join(historyErr, topologyErr)
+		r.Changes = regions.PrependRunProgress(r.Changes, run.ID, c.history.tracker.changes, progress)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	c.history.heard(cluster, run, untold)
+	c.history.trackWriteResult(cluster, run, historyErr)
 	return nil
 }
 
-func (h *history) now() (regions.RunRecord, []regions.ChangeProgress) {
+func (h *historyRecorder) currentProgress() (regions.RunRecord, []regions.ChangeProgress) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.run, h.tracker.progress()
+	return h.run, h.tracker.changeStages()
 }

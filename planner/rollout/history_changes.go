@@ -22,7 +22,7 @@ func newChangeTracker(plan *planner.Plan, changes []regions.Change) changeTracke
 	return t
 }
 
-func (t changeTracker) progress() []regions.ChangeProgress {
+func (t changeTracker) changeStages() []regions.ChangeProgress {
 	var out []regions.ChangeProgress
 	for _, steps := range t.steps {
 		switch {
@@ -39,8 +39,9 @@ func (t changeTracker) progress() []regions.ChangeProgress {
 	return out
 }
 
-// opens reports whether a step belongs to a change of which no step is done yet, so that the clusters may not know that it has started.
-func (t changeTracker) opens(step string) bool {
+// startsChange reports whether a step belongs to a change of which no step is done yet, so that the clusters may not know that it has
+// started.
+func (t changeTracker) startsChange(step string) bool {
 	done := func(id string) bool { return t.stages[id] == regions.ChangeDone }
 	return slices.ContainsFunc(t.steps, func(steps []string) bool {
 		return slices.Contains(steps, step) && !slices.ContainsFunc(steps, done)

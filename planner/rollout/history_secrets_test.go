@@ -16,15 +16,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type oneRecord struct{ regions.Record }
+type fakeStateConfigMap struct{ regions.StateConfigMap }
 
-func (r *oneRecord) Update(_ context.Context, _ string, change func(*regions.Record) error) error {
-	return change(&r.Record)
+func (r *fakeStateConfigMap) Update(_ context.Context, _ string, change func(*regions.StateConfigMap) error) error {
+	return change(&r.StateConfigMap)
 }
 
 // Any run removes the passwords from topologies that an earlier version has recorded, even a run that records no
 // topology itself, such as a drill.
-func TestEveryRunCleansWhatIsOnRecord(t *testing.T) {
+func TestEveryRunRedactsRecordedSecrets(t *testing.T) {
 	t.Parallel()
 	const topology = "spec:\n  patches:\n    - patch: '{kind: Secret, apiVersion: v1, metadata: {name: s}, stringData: {password: " +
 		"hunter2}}'\n"
@@ -38,12 +38,13 @@ func TestEveryRunCleansWhatIsOnRecord(t *testing.T) {
 	assert.NilError(t, err)
 	assert.NilError(t, writer.Close())
 
-	record := &oneRecord{regions.Record{Topologies: regions.Topologies(compressed.String())}}
-	x := &execution{Ports: Ports{Records: record, Now: time.Now}, Work: Work{Run: "r1"}, plan: &planner.Plan{}}
-	assert.NilError(t, carrying{record, newHistory(x)}.Update(t.Context(), "e1", func(*regions.Record) error { return nil }))
+	record := &fakeStateConfigMap{regions.StateConfigMap{Topologies: regions.TopologyHistory(compressed.String())}}
+	x := &planExecution{Ports: Ports{Records: record, Now: time.Now}, RunConfig: RunConfig{Run: "r1"}, plan: &planner.Plan{}}
+	assert.NilError(t, recordsWithProgress{record, newHistoryRecorder(x)}.Update(t.Context(), "e1",
+		func(*regions.StateConfigMap) error { return nil }))
 	reader, err := gzip.NewReader(strings.NewReader(string(record.Topologies)))
 	assert.NilError(t, err)
 	text, err := io.ReadAll(reader)
 	assert.NilError(t, err)
-	assert.Assert(t, strings.Contains(string(text), regions.HiddenValue) && !strings.Contains(string(text), "hunter2"), string(text))
+	assert.Assert(t, strings.Contains(string(text), regions.RedactedValue) && !strings.Contains(string(text), "hunter2"), string(text))
 }

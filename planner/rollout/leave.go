@@ -7,46 +7,46 @@ import (
 )
 
 const (
-	// silence is how long a cluster may be unreachable before the run checks whether it can continue without it, and the time between
-	// such checks. Most network disruptions are shorter.
-	silence = time.Minute
-	// silenceByHand is the first delay if the run only prints advice and keeps waiting.
-	silenceByHand = 10 * time.Second
+	// outageCheckInterval is how long a cluster may be unreachable before the run checks whether it can continue without it, and the time
+	// between such checks. Most network disruptions are shorter.
+	outageCheckInterval = time.Minute
+	// manualOutageCheckDelay is the first delay if the run only prints advice and keeps waiting.
+	manualOutageCheckDelay = 10 * time.Second
 )
 
-// leave ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user has to start that plan
-// (RunConfig.ByHand), the wait continues and its messages say so.
-func (w waits) leave(ctx context.Context, until wait) error {
+// abortIfClusterSkippable ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user has to
+// start that plan (RunConfig.ByHand), the wait continues and its messages say so.
+func (w waiter) abortIfClusterSkippable(ctx context.Context, until waitSpec) error {
 	if w.GoesOn == nil {
 		return nil
 	}
-	patience := silence
+	timeout := outageCheckInterval
 	if w.ByHand {
-		patience = silenceByHand
+		timeout = manualOutageCheckDelay
 	}
-	cluster, err := w.fleet.outages.lasting(until.clusters, w.Now(), patience)
+	cluster, err := w.watchCache.outages.findLongOutage(until.clusters, w.Now(), timeout)
 	if err == nil {
 		return nil
 	}
-	without := w.GoesOn(ctx, cluster)
-	w.fleet.outages.found(cluster, without)
-	if !without || w.ByHand {
+	canContinue := w.GoesOn(ctx, cluster)
+	w.watchCache.outages.setSkippable(cluster, canContinue)
+	if !canContinue || w.ByHand {
 		return nil
 	}
 	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s. The remaining steps can run without "+
-		"that cluster. Last error: %w", cluster, silence, err)
+		"that cluster. Last error: %w", cluster, outageCheckInterval, err)
 }
 
-// foretell extends the message of a wait for an unreachable cluster with its deadline and the user's options.
-func (w waits) foretell(e *Event, until wait, began time.Time) {
-	silent, without := w.fleet.outages.among(until.clusters)
-	if !silent {
+// addOutageAdvice extends the message of a wait for an unreachable cluster with its deadline and the user's options.
+func (w waiter) addOutageAdvice(e *Event, until waitSpec, began time.Time) {
+	unreachable, canContinue := w.watchCache.outages.anyUnreachable(until.clusters)
+	if !unreachable {
 		return
 	}
-	e.Until, e.Without = began.Add(until.deadline).UTC(), without
+	e.Until, e.Without = began.Add(until.timeout).UTC(), canContinue
 	end := e.Until.Format(time.TimeOnly) + " UTC"
 	switch {
-	case without:
+	case canContinue:
 		e.Message += ", until " + end + ". To continue without this cluster now, interrupt the run and re-run the command"
 	case w.GoesOn != nil && !w.ByHand:
 		e.Message += ", until " + end + " at the latest. The run continues without this cluster as soon as that is safe"

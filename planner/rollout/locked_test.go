@@ -37,8 +37,8 @@ func uncheckedPortMethods() map[string]string {
 
 // callPort calls a port method through the lock wrappers, with zero arguments. The ports behind the wrappers are nil, so a call that
 // reaches one panics.
-func callPort(l *lock, port, method string) (reached bool, err error) {
-	wrapped := locked{Ports{Retention: struct{ Retention }{}}, l}.writers()
+func callPort(l *deploymentLock, port, method string) (reached bool, err error) {
+	wrapped := lockCheckedPorts{Ports{Retention: struct{ RetainedPVManager }{}}, l}.wrapWriters()
 	field := reflect.ValueOf(wrapped).FieldByName(port)
 	if field.IsNil() {
 		return true, nil // not wrapped
@@ -57,14 +57,14 @@ func callPort(l *lock, port, method string) (reached bool, err error) {
 func TestEveryWriteChecksTheLock(t *testing.T) {
 	t.Parallel()
 	now, errTaken := time.Now(), errors.New("another run holds the Lease")
-	renewed := func(ago time.Duration) *lock {
-		l := newLock(func() time.Time { return now }, time.Minute)
-		l.elect(regions.Standing{Electorate: regions.Electorate{Voters: []string{"east"}}}, 1)
-		l.extend("east", now.Add(-ago))
+	renewed := func(ago time.Duration) *deploymentLock {
+		l := newDeploymentLock(func() time.Time { return now }, time.Minute)
+		l.setQuorum(regions.EffectiveLockQuorum{Electorate: regions.LockQuorum{Voters: []string{"east"}}}, 1)
+		l.recordRenewal("east", now.Add(-ago))
 		return l
 	}
 	held, expired, lost := renewed(0), renewed(time.Minute), renewed(0)
-	lost.lose("east", errTaken)
+	lost.recordLeaseLost("east", errTaken)
 
 	unchecked := uncheckedPortMethods()
 	for port := range reflect.TypeFor[Ports]().Fields() {
@@ -94,5 +94,5 @@ func TestEveryWriteChecksTheLock(t *testing.T) {
 
 func TestMissingRetentionPortStaysNil(t *testing.T) {
 	t.Parallel()
-	assert.Assert(t, locked{}.writers().Retention == nil)
+	assert.Assert(t, lockCheckedPorts{}.wrapWriters().Retention == nil)
 }

@@ -8,65 +8,65 @@ import (
 	"quorate.dev/quorate/planner/clock"
 )
 
-// looks coalesces the reads of steps that start at the same moment, to limit the load on the clusters. No caller receives a result that
-// was read before its call.
-type looks struct {
-	mu    sync.Mutex
-	ahead *look // the read that has not started yet
+// sharedReads coalesces the reads of steps that start at the same moment, to limit the load on the clusters. No caller receives a result
+// that was read before its call.
+type sharedReads struct {
+	mu   sync.Mutex
+	next *sharedRead // the read that has not started yet
 }
 
-type look struct {
+type sharedRead struct {
 	clusters []string
-	ended    chan struct{}
-	seen     view // set before done is closed
-	whole    bool // the read was not cancelled
+	done     chan struct{}
+	snapshot clusterSnapshot // set before done is closed
+	complete bool            // the read was not cancelled
 }
 
-// join returns the read that is about to start, and whether the caller must perform it.
-func (l *looks) join(clusters []string) (joined *look, leads bool) {
+// joinNextRead returns the read that is about to start, and whether the caller must perform it.
+func (l *sharedReads) joinNextRead(clusters []string) (joined *sharedRead, isReader bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ahead != nil && slices.Equal(l.ahead.clusters, clusters) {
-		return l.ahead, false
+	if l.next != nil && slices.Equal(l.next.clusters, clusters) {
+		return l.next, false
 	}
-	l.ahead = &look{clusters: clusters, ended: make(chan struct{})}
-	return l.ahead, true
+	l.next = &sharedRead{clusters: clusters, done: make(chan struct{})}
+	return l.next, true
 }
 
-// begins keeps further callers from joining a read.
-func (l *looks) begins(begun *look) {
+// markStarted keeps further callers from joining a read.
+func (l *sharedReads) markStarted(read *sharedRead) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ahead == begun {
-		l.ahead = nil
+	if l.next == read {
+		l.next = nil
 	}
 }
 
 // observeAll reads the clusters now, sharing the read with concurrent callers. The caller must not modify the result.
-func (x *execution) observeAll(ctx context.Context, clusters []string) view {
-	shared, leads := x.looks.join(clusters)
-	if !leads {
-		if x.Clock.Wait(ctx, shared.ended, clock.Forever) && shared.whole {
-			return shared.seen
+func (x *planExecution) observeAll(ctx context.Context, clusters []string) clusterSnapshot {
+	shared, isReader := x.sharedReads.joinNextRead(clusters)
+	if !isReader {
+		if x.Clock.Wait(ctx, shared.done, clock.Forever) && shared.complete {
+			return shared.snapshot
 		}
-		return x.observeAlone(ctx, clusters)
+		return x.observeUnshared(ctx, clusters)
 	}
 	x.Clock.Wait(ctx, nil, 0) // yield, so that concurrent callers can join
-	x.looks.begins(shared)
-	defer close(shared.ended)
-	shared.seen = x.observeAlone(ctx, clusters)
-	shared.whole = ctx.Err() == nil
-	return shared.seen
+	x.sharedReads.markStarted(shared)
+	defer close(shared.done)
+	shared.snapshot = x.observeUnshared(ctx, clusters)
+	shared.complete = ctx.Err() == nil
+	return shared.snapshot
 }
 
-// observeAlone reads the clusters through Ports. A cluster that stays unreachable keeps the first error of its outage.
-func (x *execution) observeAlone(ctx context.Context, clusters []string) view {
+// observeUnshared reads the clusters through Ports. A cluster that stays unreachable keeps the first error of its outage.
+func (x *planExecution) observeUnshared(ctx context.Context, clusters []string) clusterSnapshot {
 	v := x.Ports.observeAll(ctx, clusters)
 	for _, cluster := range clusters {
-		if err := x.fleet.outages.settle(cluster, v.errs[cluster], x.Now()); err != nil {
+		if err := x.watchCache.outages.trackError(cluster, v.errs[cluster], x.Now()); err != nil {
 			v.errs[cluster] = err
 		}
 	}
-	x.lock.overtaken(v)
+	x.lock.failIfFenced(v)
 	return v
 }

@@ -12,12 +12,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// names verifies the DNS records of replicas.
-type names struct{ stepBase }
+// dnsChecker verifies the DNS records of replicas.
+type dnsChecker struct{ stepBase }
 
-// missing lists the targets that have no pod IP yet, or whose DNS record is wrong.
-func (n names) missing(ctx context.Context, v view, targets []regions.ReplicaID) []string {
-	missing := v.silent(planner.ClustersWith(targets))
+// describePendingRecords lists the targets that have no pod IP yet, or whose DNS record is wrong.
+func (n dnsChecker) describePendingRecords(ctx context.Context, v clusterSnapshot, targets []regions.ReplicaID) []string {
+	missing := v.describeUnreachable(planner.ClustersOfReplicas(targets))
 	for _, id := range targets {
 		state, known := v.states[id.Cluster]
 		if !known {
@@ -28,21 +28,21 @@ func (n names) missing(ctx context.Context, v view, targets []regions.ReplicaID)
 			missing = append(missing, id.String()+": pod has no IP address yet")
 			continue
 		}
-		if blocker := n.blocker(ctx, *pod); blocker != "" {
+		if blocker := n.describeRecordMismatch(ctx, *pod); blocker != "" {
 			missing = append(missing, blocker)
 		}
 	}
 	return missing
 }
 
-// blocker returns "" if the replica's DNS name resolves to exactly its pod's addresses.
-func (n names) blocker(ctx context.Context, pod regions.PodState) string {
+// describeRecordMismatch returns "" if the replica's DNS name resolves to exactly its pod's addresses.
+func (n dnsChecker) describeRecordMismatch(ctx context.Context, pod regions.PodState) string {
 	name := dns.ReplicaName(n.Topology, pod.ID)
 	answer, err := n.Authority.Lookup(ctx, name)
 	if err != nil {
 		return fmt.Sprintf("%s: DNS lookup failed: %v", pod.ID, err)
 	}
-	if !dns.NamesPod(answer, pod.IPs) {
+	if !dns.ResolvesToPod(answer, pod.IPs) {
 		got, want := slices.Sorted(slices.Values(answer)), slices.Sorted(slices.Values(pod.IPs))
 		return fmt.Sprintf("%s: DNS name %s resolves to [%s], but the pod's IP addresses are [%s]", pod.ID, strings.TrimSuffix(name,
 			"."), strings.Join(got, " "), strings.Join(want, " "))
@@ -50,22 +50,23 @@ func (n names) blocker(ctx context.Context, pod regions.PodState) string {
 	return ""
 }
 
-const askedAtOnce = 16
+const maxParallelLookups = 16
 
-// wrong checks every expected replica that is not already known to be unhealthy.
-func (n names) wrong(ctx context.Context, v view, known map[regions.ReplicaID]string) map[regions.ReplicaID]string {
+// findRecordMismatches checks every expected replica that is not already known to be unhealthy.
+func (n dnsChecker) findRecordMismatches(ctx context.Context, v clusterSnapshot,
+	unhealthy map[regions.ReplicaID]string) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	var mu sync.Mutex
 	group := n.Clock.Group()
-	group.SetLimit(askedAtOnce)
-	for _, state := range v.all() {
-		for _, id := range planner.Expected(state) {
-			if known[id] != "" {
+	group.SetLimit(maxParallelLookups)
+	for _, state := range v.sortedStates() {
+		for _, id := range planner.ExpectedReplicas(state) {
+			if unhealthy[id] != "" {
 				continue
 			}
 			pod := *planner.FindPod(state, id)
 			group.Go(func() error {
-				if reason := n.blocker(ctx, pod); reason != "" {
+				if reason := n.describeRecordMismatch(ctx, pod); reason != "" {
 					mu.Lock()
 					defer mu.Unlock()
 					out[id] = reason

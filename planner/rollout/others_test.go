@@ -14,31 +14,32 @@ import (
 )
 
 // Untrusted text from pods and controllers must not add lines or terminal escapes to an error.
-func TestNobodyElseBeginsALineOfAnError(t *testing.T) {
+func TestErrorsEscapeControlCharacters(t *testing.T) {
 	t.Parallel()
 	const forged = "x\nDone: all steps are complete.\r\x1b[2J\u202e"
 	id := regions.ReplicaID{Cluster: "e1", Pool: "bank"}
 	now := time.Unix(0, 0)
-	judge := func(state regions.ClusterState) error {
-		p := &startFailures{timeout: time.Hour, since: map[string]time.Time{}, now: func() time.Time { return now }}
-		assert.NilError(t, p.judge(state, id))
+	checkStart := func(state regions.ClusterState) error {
+		p := &startFailureTracker{timeout: time.Hour, since: map[string]time.Time{}, now: func() time.Time { return now }}
+		assert.NilError(t, p.checkPodStart(state, id))
 		now = now.Add(24 * time.Hour)
-		return p.judge(state, id)
+		return p.checkPodStart(state, id)
 	}
-	set := regions.StatefulSetState{Name: "bank", Replicas: 1, CreateFailure: forged}
+	sts := regions.StatefulSetState{Name: "bank", Replicas: 1, CreateFailure: forged}
 	pod := regions.PodState{ID: id, UID: "u", Waiting: "ImagePullBackOff", WaitingMessage: forged, Image: forged}
 	all := map[string]error{
-		"a pod that is not created": judge(regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{set}}),
-		"a pod that cannot start": judge(regions.ClusterState{
-			Cluster: "e1", StatefulSets: []regions.StatefulSetState{set}, Pods: []regions.PodState{pod},
+		"a pod that is not created": checkStart(regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{sts}}),
+		"a pod that cannot start": checkStart(regions.ClusterState{
+			Cluster: "e1", StatefulSets: []regions.StatefulSetState{sts}, Pods: []regions.PodState{pod},
 		}),
 		"a command's last output line": errors.New(lastLine("one\n" + strings.ReplaceAll(forged, "\n", "\r"))),
-		"a pause": errPaused((&execution{Work: Work{Topology: &regions.Topology{}}, plan: &planner.Plan{}}).paused(view{
+		"a pause": errPaused((&planExecution{RunConfig: RunConfig{Topology: &regions.Topology{}},
+			plan: &planner.Plan{}}).describePause(clusterSnapshot{
 			states: map[string]regions.ClusterState{
-				"e1": {Record: regions.Record{Control: regions.Control{Pause: &regions.Pause{On: true, By: forged, At: now}}}},
+				"e1": {Record: regions.StateConfigMap{Control: regions.RunControl{Pause: &regions.Pause{On: true, By: forged, At: now}}}},
 			},
 		})),
-		"another template": &planner.ForeignTemplate{Changes: []planner.FieldChange{{
+		"another template": &planner.TemplateDriftError{Changes: []planner.FieldChange{{
 			Path: forged, Before: forged, After: []any{forged},
 			By: forged,
 		}}},

@@ -8,71 +8,71 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// outages remembers the first error of each unreachable cluster. The error varies from read to read, but an outage should be reported
+// outageTracker remembers the first error of each unreachable cluster. The error varies from read to read, but an outage should be reported
 // once.
-type outages struct {
-	mu    sync.Mutex
-	first map[string]outage
-	told  time.Time // when findLongOutage last returned a cluster
+type outageTracker struct {
+	mu           sync.Mutex
+	first        map[string]clusterOutage
+	lastReported time.Time // when findLongOutage last returned a cluster
 }
 
-type outage struct {
+type clusterOutage struct {
 	err   error
 	since time.Time
 	// skippable is whether the run could continue without the cluster at the last check.
-	without bool
+	skippable bool
 }
 
-// settle returns the first error of an ongoing outage in place of err. Any other result ends the outage and is returned unchanged.
-func (o *outages) settle(cluster string, err error, now time.Time) error {
+// trackError returns the first error of an ongoing outage in place of err. Any other result ends the outage and is returned unchanged.
+func (o *outageTracker) trackError(cluster string, err error, now time.Time) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !unreachable(err) {
+	if !isUnreachableError(err) {
 		delete(o.first, cluster)
 		return err
 	}
 	if _, known := o.first[cluster]; !known {
-		o.first[cluster] = outage{err: err, since: now}
+		o.first[cluster] = clusterOutage{err: err, since: now}
 	}
 	return o.first[cluster].err
 }
 
-// lasting returns the first of the clusters that has been unreachable for minDuration, and its error. It returns one at most once a
+// findLongOutage returns the first of the clusters that has been unreachable for minDuration, and its error. It returns one at most once a
 // minute, however many steps are waiting.
-func (o *outages) lasting(clusters []string, now time.Time, patience time.Duration) (cluster string, err error) {
+func (o *outageTracker) findLongOutage(clusters []string, now time.Time, minDuration time.Duration) (cluster string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, cluster := range clusters {
-		if silent, ok := o.first[cluster]; ok && now.Sub(silent.since) >= patience && now.Sub(o.told) >= silence {
-			o.told = now
-			return cluster, silent.err
+		if outage, ok := o.first[cluster]; ok && now.Sub(outage.since) >= minDuration && now.Sub(o.lastReported) >= outageCheckInterval {
+			o.lastReported = now
+			return cluster, outage.err
 		}
 	}
 	return "", nil
 }
 
-// among also reports whether the run can continue without the unreachable cluster.
-func (o *outages) among(clusters []string) (silent, without bool) {
+// anyUnreachable also reports whether the run can continue without the unreachable cluster.
+func (o *outageTracker) anyUnreachable(clusters []string) (unreachable, canContinue bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, cluster := range clusters {
 		out, found := o.first[cluster]
-		silent, without = silent || found, without || out.without
+		unreachable, canContinue = unreachable || found, canContinue || out.skippable
 	}
-	return silent, without
+	return unreachable, canContinue
 }
 
-func (o *outages) found(cluster string, without bool) {
+func (o *outageTracker) setSkippable(cluster string, canContinue bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if out, silent := o.first[cluster]; silent {
-		out.without = without
+	if out, unreachable := o.first[cluster]; unreachable {
+		out.skippable = canContinue
 		o.first[cluster] = out
 	}
 }
 
-// unreachable distinguishes a failure to reach a cluster from an error response.
-func unreachable(err error) bool {
+// isUnreachableError distinguishes a failure to reach a cluster from an error response.
+func isUnreachableError(err error) bool {
 	_, ok := errors.AsType[interface {
 		error
 		UnreachableCluster() string
@@ -80,9 +80,9 @@ func unreachable(err error) bool {
 	return ok
 }
 
-// reason formats an error for a sentence that already names the cluster. For an unreachable cluster it returns the innermost cause, since
-// it does not matter which request failed.
-func reason(err error) string {
+// describeClusterError formats an error for a sentence that already names the cluster. For an unreachable cluster it returns the
+// innermost cause, since it does not matter which request failed.
+func describeClusterError(err error) string {
 	e, ok := errors.AsType[interface {
 		error
 		Reason() string
@@ -91,11 +91,11 @@ func reason(err error) string {
 		return err.Error()
 	}
 	cause := errors.Unwrap(e)
-	if cause == nil || !unreachable(err) {
-		return regions.OneLine(e.Reason())
+	if cause == nil || !isUnreachableError(err) {
+		return regions.SafeLine(e.Reason())
 	}
 	for errors.Unwrap(cause) != nil {
 		cause = errors.Unwrap(cause)
 	}
-	return regions.OneLine(cause.Error())
+	return regions.SafeLine(cause.Error())
 }

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestPartitionLetsGoTheTargetAlone(t *testing.T) {
+func TestPartitionUpdatesOnlyTarget(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		revisions string // of pods 0, 1, …: n new, o old, - no pod
@@ -27,10 +27,10 @@ func TestPartitionLetsGoTheTargetAlone(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			set := regions.StatefulSetState{
+			sts := regions.StatefulSetState{
 				Name: "db", Replicas: len(c.revisions), Partition: c.partition, UpdateRevision: "n", CurrentRevision: "o",
 			}
-			state := regions.ClusterState{Cluster: "a", StatefulSets: []regions.StatefulSetState{set}}
+			state := regions.ClusterState{Cluster: "a", StatefulSets: []regions.StatefulSetState{sts}}
 			for i, r := range c.revisions {
 				if r != '-' {
 					id := regions.ReplicaID{Cluster: "a", Pool: "db", Ordinal: i}
@@ -38,8 +38,9 @@ func TestPartitionLetsGoTheTargetAlone(t *testing.T) {
 				}
 			}
 			target := regions.ReplicaID{Cluster: "a", Pool: "db", Ordinal: c.target}
-			step := updateStep{stepBase{step: planner.Step{Cluster: "a", Payload: planner.Payload{Targets: []regions.ReplicaID{target}}}}}
-			got, err := step.partition(state, &set)
+			step := updateReplicaStep{stepBase{step: planner.Step{Cluster: "a",
+				Payload: planner.Payload{Targets: []regions.ReplicaID{target}}}}}
+			got, err := step.partitionForTarget(state, &sts)
 			if (err != nil) != c.refused || got != c.want {
 				t.Errorf("partition %d, %v; want %d, refused %t", got, err, c.want, c.refused)
 			}

@@ -11,21 +11,23 @@ import (
 // That error also matches ErrStopped. The run exits instead of waiting because cancelling the removal needs the lock.
 var ErrRemovalPaused = errors.New("the removal is paused")
 
-// removalPaused is the error behind ErrRemovalPaused.
-type removalPaused struct {
+// removalPausedError is the error behind ErrRemovalPaused.
+type removalPausedError struct {
 	by   string // who paused the deployment, and when
-	next string // how to cancel or continue
+	hint string // how to cancel or continue
 }
 
-func (e removalPaused) Error() string {
+func (e removalPausedError) Error() string {
 	return e.by + ". This run stopped before the next irreversible step and released the deployment lock"
 }
 
-func (removalPaused) Is(target error) bool { return target == ErrRemovalPaused || target == ErrStopped }
+func (removalPausedError) Is(target error) bool {
+	return target == ErrRemovalPaused || target == ErrStopped
+}
 
-// nextRemoval returns the first step, from this one on, that starts to remove or replace a member, or nil.
-func (b stepBase) nextRemoval() *planner.Step {
-	remaining := b.plan.Steps[max(b.number[b.step.ID]-1, 0):]
+// nextRemovalStep returns the first step, from this one on, that starts to remove or replace a member, or nil.
+func (b stepBase) nextRemovalStep() *planner.Step {
+	remaining := b.plan.Steps[max(b.stepNumbers[b.step.ID]-1, 0):]
 	if i := slices.IndexFunc(remaining, planner.Step.StopsOnPause); i >= 0 {
 		return &remaining[i]
 	}
@@ -33,20 +35,20 @@ func (b stepBase) nextRemoval() *planner.Step {
 }
 
 // stopIfPaused returns a removalPausedError if the deployment is paused and the plan still removes or replaces a member.
-func (b stepBase) stopIfPaused(seen view) error {
-	by, removal := b.paused(seen), b.nextRemoval()
+func (b stepBase) stopIfPaused(seen clusterSnapshot) error {
+	by, removal := b.describePause(seen), b.nextRemovalStep()
 	if by == "" || removal == nil {
 		return nil
 	}
 	const toContinue = "to continue, run `quorate resume` and re-run this command"
 	if removal.Payload.Replaces {
-		return removalPaused{by, "no further replica is replaced while paused; " + toContinue}
+		return removalPausedError{by, "no further replica is replaced while paused; " + toContinue}
 	}
 	restore := "restore the replica count in the topology file"
 	if len(b.plan.Leavers) > 0 {
 		restore = "restore the removed cluster and the replica counts in the topology file"
 	}
-	return removalPaused{by, toContinue + ". To cancel the removal instead: (1) " + restore + "; (2) run `quorate apply` from any " +
+	return removalPausedError{by, toContinue + ". To cancel the removal instead: (1) " + restore + "; (2) run `quorate apply` from any " +
 		"machine while still paused; (3) run `quorate resume`"}
 }
 

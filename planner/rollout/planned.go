@@ -13,47 +13,47 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// asPlanned fails if another client has changed a pool's pod template since planning, because the next pod would be created from it. A
-// change is visible only once the controller has observed it.
-func (x *execution) asPlanned(cluster string, set *regions.StatefulSetState) error {
-	if x.isDue(cluster, set.Name) {
+// checkTemplateUnchanged fails if another client has changed a pool's pod template since planning, because the next pod would be created
+// from it. A change is visible only once the controller has observed it.
+func (x *planExecution) checkTemplateUnchanged(cluster string, sts *regions.StatefulSetState) error {
+	if x.isApplyPending(cluster, sts.Name) {
 		return nil
 	}
-	key := cluster + "/" + set.Name
-	if x.judged.known(key, set) {
+	key := cluster + "/" + sts.Name
+	if x.verifiedTemplates.isVerified(key, sts) {
 		return nil
 	}
-	if changed := planner.Changed(cluster, *set, x.plannedTemplate(cluster, set)); changed != nil {
+	if changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil {
 		return changed
 	}
-	x.judged.keep(key, set)
+	x.verifiedTemplates.markVerified(key, sts)
 	return nil
 }
 
 // plannedTemplate returns the expected pod template. If the plan has none, because the StatefulSet did not exist or the dry run was
 // denied, it is the first template that the controller observed.
-func (x *execution) plannedTemplate(cluster string, set *regions.StatefulSetState) map[string]any {
-	if planned := x.Templates[cluster][set.Name]; planned != nil {
+func (x *planExecution) plannedTemplate(cluster string, sts *regions.StatefulSetState) map[string]any {
+	if planned := x.Templates[cluster][sts.Name]; planned != nil {
 		return planned
 	}
-	key := cluster + "/" + set.Name
+	key := cluster + "/" + sts.Name
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.first[key] == nil {
-		x.first[key] = planner.NewestTemplate(*set)
-		if x.made[key] && len(set.Revisions) > 0 {
-			x.first[key] = set.Revisions[0].Template
+	if x.firstTemplates[key] == nil {
+		x.firstTemplates[key] = planner.NewestTemplate(*sts)
+		if x.created[key] && len(sts.Revisions) > 0 {
+			x.firstTemplates[key] = sts.Revisions[0].Template
 		}
 	}
-	return x.first[key]
+	return x.firstTemplates[key]
 }
 
-// dueSets returns, as cluster/name, the StatefulSets that keep their previous template until a step applies their overlay.
-func dueSets(plan *planner.Plan) map[string]bool {
+// statefulSetsToApply returns, as cluster/name, the StatefulSets that keep their previous template until a step applies their overlay.
+func statefulSetsToApply(plan *planner.Plan) map[string]bool {
 	due := map[string]bool{}
 	for _, s := range plan.Steps {
 		for _, ref := range s.Payload.Objects {
-			if s.Traits().Overlay && ref.Is("StatefulSet") {
+			if s.Traits().Overlay && ref.IsBuiltinKind("StatefulSet") {
 				due[s.Cluster+"/"+ref.Name] = true
 			}
 		}
@@ -61,34 +61,36 @@ func dueSets(plan *planner.Plan) map[string]bool {
 	return due
 }
 
-func (x *execution) isDue(cluster, pool string) bool {
+func (x *planExecution) isApplyPending(cluster, pool string) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.due[cluster+"/"+pool] || x.anew[cluster+"/"+pool]
+	return x.pendingApply[cluster+"/"+pool] || x.recreating[cluster+"/"+pool]
 }
 
-func (x *execution) applied(cluster, pool string) {
+func (x *planExecution) markApplied(cluster, pool string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	delete(x.due, cluster+"/"+pool)
+	delete(x.pendingApply, cluster+"/"+pool)
 }
 
-// guardSets aborts the run as soon as another client changes a pod template, or scales down or deletes a StatefulSet. A changed template
-// would roll out to the already updated replicas without health checks, so their partition is pinned first, which restarts no pods.
-func (x *execution) guardSets(ctx context.Context, abort context.CancelCauseFunc) {
+// abortOnStatefulSetDrift aborts the run as soon as another client changes a pod template, or scales down or deletes a StatefulSet. A
+// changed template would roll out to the already updated replicas without health checks, so their partition is pinned first, which
+// restarts no pods.
+func (x *planExecution) abortOnStatefulSetDrift(ctx context.Context, abort context.CancelCauseFunc) {
 	for {
-		v, changed := x.fleet.look()
-		if err := x.endWithoutSets(ctx, v); err != nil {
+		v, changed := x.watchCache.latestSnapshot()
+		if err := x.failIfStatefulSetDeleted(ctx, v); err != nil {
 			abort(err)
 			return
 		}
-		for _, state := range v.all() {
+		for _, state := range v.sortedStates() {
 			for i := range state.StatefulSets {
-				set := &state.StatefulSets[i]
-				if planner.Released(state, *set) || x.asPlanned(state.Cluster, set) == nil && x.complete(state.Cluster, set) == nil {
+				sts := &state.StatefulSets[i]
+				if planner.IsPartitionReleased(state, *sts) || x.checkTemplateUnchanged(state.Cluster,
+					sts) == nil && x.checkNotScaledDown(state.Cluster, sts) == nil {
 					continue
 				}
-				if err := x.holdForeign(ctx, state.Cluster, state.StatefulSets[i].Name); err != nil {
+				if err := x.pinDriftedStatefulSet(ctx, state.Cluster, state.StatefulSets[i].Name); err != nil {
 					abort(err)
 					return
 				}
@@ -100,127 +102,129 @@ func (x *execution) guardSets(ctx context.Context, abort context.CancelCauseFunc
 	}
 }
 
-// holdForeign pins the partition if the template has drifted, and returns why the run must stop. It re-reads the cluster first, because a
-// watch may lag behind the run's own writes.
-func (x *execution) holdForeign(ctx context.Context, cluster, pool string) error {
+// pinDriftedStatefulSet pins the partition if the template has drifted, and returns why the run must stop. It re-reads the cluster first,
+// because a watch may lag behind the run's own writes.
+func (x *planExecution) pinDriftedStatefulSet(ctx context.Context, cluster, pool string) error {
 	p := stepBase{
-		execution: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "Pin the partition of StatefulSet " +
+		planExecution: x, step: planner.Step{ID: cluster + "/hold/" + pool, Cluster: cluster, Summary: "Pin the partition of StatefulSet " +
 			cluster + "/" + pool},
-	}.pools()
-	var foreign error
-	err := p.onFresh(ctx, pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
-		if foreign = x.complete(cluster, set); foreign != nil {
+	}.statefulSetClient()
+	var drift error
+	err := p.retryOnFreshStatefulSet(ctx, pool, func(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
+		if drift = x.checkNotScaledDown(cluster, sts); drift != nil {
 			return nil
 		}
-		if foreign = x.asPlanned(cluster, set); foreign == nil || set.Partition >= set.Replicas {
+		if drift = x.checkTemplateUnchanged(cluster, sts); drift == nil || sts.Partition >= sts.Replicas {
 			return nil
 		}
-		return p.setRollout(ctx, seen, set, set.Replicas, set.Replicas)
+		return p.setReplicasAndPartition(ctx, seen, sts, sts.Replicas, sts.Replicas)
 	})
-	if foreign == nil {
+	if drift == nil {
 		return nil // the steps report an unreachable cluster
 	}
-	return errors.Join(foreign, err)
+	return errors.Join(drift, err)
 }
 
-// scaledIn is the error of a StatefulSet that another client scaled down during a run.
-type scaledIn struct{ error }
+// externalScaleDownError is the error of a StatefulSet that another client scaled down during a run.
+type externalScaleDownError struct{ error }
 
-// complete fails if another client has scaled a StatefulSet down since the run began.
-func (x *execution) complete(cluster string, set *regions.StatefulSetState) error {
-	key := cluster + "/" + set.Name
+// checkNotScaledDown fails if another client has scaled a StatefulSet down since the run began.
+func (x *planExecution) checkNotScaledDown(cluster string, sts *regions.StatefulSetState) error {
+	key := cluster + "/" + sts.Name
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	most := x.sizes[key]
-	if x.anew[key] {
+	highest := x.maxReplicas[key]
+	if x.recreating[key] {
 		return nil
 	}
-	if set.Replicas >= most || x.ends(cluster, set.Name) {
-		x.sizes[key] = set.Replicas
+	if sts.Replicas >= highest || x.planScalesDown(cluster, sts.Name) {
+		x.maxReplicas[key] = sts.Replicas
 		return nil
 	}
 	who, when := "another client", ""
-	if managers := slices.DeleteFunc(slices.Clone(set.ReplicasManagers), func(m string) bool {
+	if managers := slices.DeleteFunc(slices.Clone(sts.ReplicasManagers), func(m string) bool {
 		return m == planner.RolloutManager
 	}); len(managers) > 0 {
-		who = regions.OneLine(strings.Join(managers, ", "))
+		who = regions.SafeLine(strings.Join(managers, ", "))
 	}
-	if !set.ReplicasTime.IsZero() {
-		when = " at " + set.ReplicasTime.UTC().Format(time.RFC3339)
+	if !sts.ReplicasTime.IsZero() {
+		when = " at " + sts.ReplicasTime.UTC().Format(time.RFC3339)
 	}
-	return scaledIn{fmt.Errorf("%s scaled StatefulSet %s in %s from %d to %d replicas%s, during this run", who, set.Name, cluster, most,
-		set.Replicas, when)}
+	return externalScaleDownError{fmt.Errorf("%s scaled StatefulSet %s in %s from %d to %d replicas%s, during this run", who, sts.Name,
+		cluster, highest,
+		sts.Replicas, when)}
 }
 
-func (x *execution) ends(cluster, pool string) bool {
+func (x *planExecution) planScalesDown(cluster, pool string) bool {
 	return slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
-		return s.Traits().Replicas == planner.Ends && slices.ContainsFunc(s.Payload.Targets, func(id regions.ReplicaID) bool {
+		return s.Traits().Replicas == planner.EffectStops && slices.ContainsFunc(s.Payload.Targets, func(id regions.ReplicaID) bool {
 			return id.Cluster == cluster && id.Pool == pool
 		})
 	})
 }
 
-func (x *execution) makes(cluster, pool string) {
+func (x *planExecution) markCreated(cluster, pool string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.made[cluster+"/"+pool] = true
+	x.created[cluster+"/"+pool] = true
 }
 
-// lastLook checks, after the last step, that every replica runs the planned revision and image.
-func (x *execution) lastLook(ctx context.Context) error {
+// verifyFinalState checks, after the last step, that every replica runs the planned revision and image.
+func (x *planExecution) verifyFinalState(ctx context.Context) error {
 	if slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
 		return s.Payload.LoseDisk || s.Payload.Replaces || s.Traits().AsTheyWere
 	}) {
 		return nil // this run updates no replicas
 	}
-	clusters := x.clusters()
-	look := stepBase{execution: x, step: planner.Step{ID: "last-look", Summary: "Verify the revision and image of every replica"}}
-	err := look.waits().await(ctx, wait{
-		clusters: clusters, deadline: x.timeout(),
-		stillMissing: func(_ context.Context, v view) ([]string, error) {
-			missing := v.silent(clusters)
-			for _, state := range v.all() {
+	clusters := x.activeClusters()
+	step := stepBase{planExecution: x, step: planner.Step{ID: "last-look", Summary: "Verify the revision and image of every replica"}}
+	err := step.waiter().waitWithFreshRead(ctx, waitSpec{
+		clusters: clusters, timeout: x.waitTimeout(),
+		pending: func(_ context.Context, v clusterSnapshot) ([]string, error) {
+			missing := v.describeUnreachable(clusters)
+			for _, state := range v.sortedStates() {
 				for i := range state.StatefulSets {
-					set := &state.StatefulSets[i]
-					if planner.Released(state, *set) {
+					sts := &state.StatefulSets[i]
+					if planner.IsPartitionReleased(state, *sts) {
 						continue // its controller rolls out changes by itself
 					}
-					if err := x.asPlanned(state.Cluster, set); err != nil {
+					if err := x.checkTemplateUnchanged(state.Cluster, sts); err != nil {
 						return nil, err
 					}
-					waits, err := x.unproved(state, *set)
+					outdated, err := x.describeOutdatedPods(state, *sts)
 					if err != nil {
 						return nil, err
 					}
-					missing = append(missing, waits...)
+					missing = append(missing, outdated...)
 				}
 			}
 			return missing, nil
 		},
 	})
 	if err != nil {
-		return stepError{look.step.Summary, err}
+		return stepError{step.step.Summary, err}
 	}
 	return nil
 }
 
-// unproved lists the replicas that do not run the newest template yet. It fails for a pod whose image was edited directly, because the
-// controller never corrects that.
-func (x *execution) unproved(state regions.ClusterState, set regions.StatefulSetState) ([]string, error) {
-	if set.ObservedGeneration < set.Generation {
+// describeOutdatedPods lists the replicas that do not run the newest template yet. It fails for a pod whose image was edited directly,
+// because the controller never corrects that.
+func (x *planExecution) describeOutdatedPods(state regions.ClusterState, sts regions.StatefulSetState) ([]string, error) {
+	if sts.ObservedGeneration < sts.Generation {
 		return []string{fmt.Sprintf("the StatefulSet controller in %s to observe the latest generation of %s", state.Cluster,
-			set.Name)}, nil
+			sts.Name)}, nil
 	}
-	image := planner.DatabaseImage(planner.NewestTemplate(set), x.Topology, x.Profile)
+	image := planner.DatabaseImage(planner.NewestTemplate(sts), x.Topology, x.Profile)
 	var missing []string
 	for _, pod := range state.Pods {
 		switch {
-		case pod.ID.Pool != set.Name || pod.ID.Ordinal >= set.Replicas || pod.Terminating || x.plan.HoldsBack(pod.ID):
-		case pod.Revision != set.UpdateRevision:
-			missing = append(missing, fmt.Sprintf("pod %s to run revision %s instead of %s", pod.ID, set.UpdateRevision, pod.Revision))
-		case planner.OtherVersion(pod.Image, image):
-			return nil, otherImage{fmt.Errorf("pod %s runs image %s, but its StatefulSet specifies %s: the pod was modified directly",
-				pod.ID, regions.InLine(pod.Image), regions.InLine(image))}
+		case pod.ID.Pool != sts.Name || pod.ID.Ordinal >= sts.Replicas || pod.Terminating || x.plan.DefersUpdateOf(pod.ID):
+		case pod.Revision != sts.UpdateRevision:
+			missing = append(missing, fmt.Sprintf("pod %s to run revision %s instead of %s", pod.ID, sts.UpdateRevision, pod.Revision))
+		case planner.ImageTagsDiffer(pod.Image, image):
+			return nil, imageMismatchError{fmt.Errorf("pod %s runs image %s, but its StatefulSet specifies %s: the pod was modified "+
+				"directly",
+				pod.ID, regions.SafeValue(pod.Image), regions.SafeValue(image))}
 		}
 	}
 	return missing, nil

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ErrChanged is returned by a write whose precondition failed. The engine then re-reads the cluster and decides again.
-var ErrChanged = errors.New("the object has changed since it was read")
+// ErrConflict is returned by a write whose precondition failed. The engine then re-reads the cluster and decides again.
+var ErrConflict = errors.New("the object has changed since it was read")
 
 // Observer reads and watches clusters.
 type Observer interface {
@@ -29,23 +29,23 @@ type Snapshot struct {
 	Err   error
 }
 
-// Objects writes the overlay's objects as field manager quorate.
-type Objects interface {
+// ObjectWriter writes the overlay's objects as field manager quorate.
+type ObjectWriter interface {
 	// Apply is a server-side apply.
-	Apply(ctx context.Context, cluster string, object map[string]any, over Takeover) error
+	Apply(ctx context.Context, cluster string, object map[string]any, takeover FieldTakeover) error
 	Delete(ctx context.Context, cluster string, ref regions.ObjectRef) error
 }
 
-// Takeover specifies which fields of other field managers an apply may take over.
-type Takeover struct {
+// FieldTakeover specifies which fields of other field managers an apply may take over.
+type FieldTakeover struct {
 	Equal    bool     // fields that already have the value that is applied
 	Managers []string // fields of these managers, whatever their value
 }
 
-// Removal permanently deletes the objects that run the database or hold its data.
-type Removal interface {
+// Destroyer permanently deletes the objects that run the database or hold its data.
+type Destroyer interface {
 	// End deletes a StatefulSet with UID and resourceVersion preconditions. Its pods terminate with their own grace period.
-	End(ctx context.Context, cluster string, set regions.StatefulSetState) error
+	End(ctx context.Context, cluster string, sts regions.StatefulSetState) error
 	// EraseClaim deletes a PVC. It succeeds if the PVC is already gone.
 	EraseClaim(ctx context.Context, cluster, name string) error
 }
@@ -81,9 +81,9 @@ func (r ExecResult) Output() answers.Output {
 	return answers.Output{Stdout: r.Stdout, Stderr: r.Stderr, ExitCode: r.ExitCode}
 }
 
-// Records updates quorate's state ConfigMap in each cluster.
-type Records interface {
-	Update(ctx context.Context, cluster string, change func(*regions.Record) error) error
+// StateConfigMaps updates quorate's state ConfigMap in each cluster.
+type StateConfigMaps interface {
+	Update(ctx context.Context, cluster string, change func(*regions.StateConfigMap) error) error
 }
 
 // Leases manages the Leases that make up the deployment lock.
@@ -94,31 +94,31 @@ type Leases interface {
 	Release(ctx context.Context, cluster, holder string) error
 }
 
-// Evictions keeps other clients, such as a node drain, from evicting replicas.
-type Evictions interface {
+// EvictionBlocker keeps other clients, such as a node drain, from evicting replicas.
+type EvictionBlocker interface {
 	// Hold blocks evictions in a cluster until Release, or for at most two minutes. It returns the replicas whose eviction was already
 	// admitted but which are not terminating yet.
 	Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error)
 	Release(ctx context.Context, cluster string) error
 }
 
-// Authority queries the authoritative servers of the DNS zone.
-type Authority interface {
+// DNSServers queries the authoritative servers of the DNS zone.
+type DNSServers interface {
 	// Lookup returns the addresses for a name. It fails if a server does not answer authoritatively, or if the servers disagree.
 	Lookup(ctx context.Context, name string) ([]string, error)
 	// Answers returns an error unless every ready pod of the cluster's DNS server serves the DNS zone and has read every cluster.
 	Answers(ctx context.Context, cluster string) error
 }
 
-// Credentials issues the tokens with which in-cluster DNS servers watch the other clusters.
-type Credentials interface {
+// DNSCredentialIssuer issues the tokens with which in-cluster DNS servers watch the other clusters.
+type DNSCredentialIssuer interface {
 	// Issue gives a cluster's DNS server new tokens for the peers, and keeps its tokens for the topology's other clusters. Tokens issued
 	// before an error are kept.
 	Issue(ctx context.Context, cluster string, peers []string) error
 }
 
-// Certificates issues the replicas' TLS certificates. Private keys never pass through the engine.
-type Certificates interface {
+// CertificateIssuer issues the replicas' TLS certificates. Private keys never pass through the engine.
+type CertificateIssuer interface {
 	// Issue gives the replicas of a cluster new certificates.
 	Issue(ctx context.Context, cluster string, generation int) error
 	// Shown reports whether a replica presents the cluster's current certificate to its clients.
@@ -133,28 +133,28 @@ type Journal interface {
 // Ports holds all of the engine's external dependencies.
 type Ports struct {
 	Observer     Observer
-	Objects      Objects
+	Objects      ObjectWriter
 	StatefulSets StatefulSets
 	Pods         Pods
-	Records      Records
+	Records      StateConfigMaps
 	Leases       Leases
-	Evictions    Evictions
+	Evictions    EvictionBlocker
 	Fence        Fence // if nil, only the Leases exclude other runs
-	Authority    Authority
-	Credentials  Credentials
-	Certificates Certificates
-	Files        CertificateFiles // if nil, the files in pods are not checked
-	HandingOn    HandingOn        // required to distribute certificates from cert-manager
-	Own          OwnCertificates  // if nil, a new member's certificates are not checked
-	Faults       Faults           // required for drills
-	Removal      Removal          // required to delete StatefulSets and PVCs
-	MemberLists  MemberLists      // required to write member lists
-	Volumes      Volumes          // required to retain volumes
-	Resizing     Resizing         // required to expand volumes
-	Disposal     Disposal         // required to delete retained volumes
-	Retention    Retention        // if nil, a cancelled replacement leaves its PVs retained, and no removed cluster is recorded
-	Deletions    Deletions        // if nil, no step waits for finalizers
-	Withdrawal   Withdrawal       // required to remove clusters
+	Authority    DNSServers
+	Credentials  DNSCredentialIssuer
+	Certificates CertificateIssuer
+	Files        MountedCertificateChecker // if nil, the files in pods are not checked
+	HandingOn    CertificateDistributor    // required to distribute certificates from cert-manager
+	Own          UserCertificateReader     // if nil, a new member's certificates are not checked
+	Faults       FaultInjector             // required for drills
+	Removal      Destroyer                 // required to delete StatefulSets and PVCs
+	MemberLists  MemberLists               // required to write member lists
+	Volumes      VolumeRetainer            // required to retain volumes
+	Resizing     VolumeExpander            // required to expand volumes
+	Disposal     VolumeDiscarder           // required to delete retained volumes
+	Retention    RetainedPVManager         // if nil, a cancelled replacement leaves its PVs retained, and no removed cluster is recorded
+	Deletions    DeletionObserver          // if nil, no step waits for finalizers
+	Withdrawal   ClusterCleaner            // required to remove clusters
 	Journal      Journal
 	Now          func() time.Time
 	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.

@@ -13,23 +13,23 @@ type MemberLists interface {
 	Write(ctx context.Context, cluster string, list regions.MemberList) error
 }
 
-// Volumes retains the volumes of removed or replaced replicas. The engine calls the methods in this order, and may repeat each. None of
-// them changes a PV that is bound to a PVC other than the disk's original or retained one.
-type Volumes interface {
+// VolumeRetainer retains the volumes of removed or replaced replicas. The engine calls the methods in this order, and may repeat each.
+// None of them changes a PV that is bound to a PVC other than the disk's original or retained one.
+type VolumeRetainer interface {
 	// Retain sets the PV's reclaim policy to Retain, annotates it for the later calls, and reads it back. It succeeds if there is no PV.
-	Retain(ctx context.Context, cluster string, disk regions.GivenUp) error
+	Retain(ctx context.Context, cluster string, disk regions.ReleasedVolume) error
 	// GiveUp deletes the PVC with a UID precondition. It succeeds if the PVC is already terminating or gone.
-	GiveUp(ctx context.Context, cluster string, disk regions.GivenUp) error
+	GiveUp(ctx context.Context, cluster string, disk regions.ReleasedVolume) error
 	// Keep points the PV's claimRef at the retained PVC name in one write, and then creates that PVC. The original PVC must be gone. It
 	// succeeds if there is no PV.
-	Keep(ctx context.Context, cluster string, disk regions.GivenUp) error
+	Keep(ctx context.Context, cluster string, disk regions.ReleasedVolume) error
 }
 
-// Retention finds retained PVs, and undoes VolumeRetainer.Retain.
-type Retention interface {
+// RetainedPVManager finds retained PVs, and undoes VolumeRetainer.Retain.
+type RetainedPVManager interface {
 	// Find observes a cluster, including ClusterState.Retained. It may be a cluster that has just been removed.
 	Find(ctx context.Context, cluster string) (regions.ClusterState, error)
 	// Restore gives the disk's PV its original reclaim policy back, but only while the original PVC exists and is not terminating.
 	// Otherwise it returns false, and the caller must finish retaining the PV.
-	Restore(ctx context.Context, cluster string, disk regions.GivenUp) (bool, error)
+	Restore(ctx context.Context, cluster string, disk regions.ReleasedVolume) (bool, error)
 }

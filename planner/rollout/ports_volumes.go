@@ -6,11 +6,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Resizing changes the size of PVCs and of a StatefulSet's volumeClaimTemplates.
-type Resizing interface {
+// VolumeExpander changes the size of PVCs and of a StatefulSet's volumeClaimTemplates.
+type VolumeExpander interface {
 	// Grow changes only the PVC's storage request, with a UID precondition.
-	Grow(ctx context.Context, cluster string, claim regions.ClaimState, size string) error
+	Grow(ctx context.Context, cluster string, pvc regions.PVCState, size string) error
 	// Orphan deletes a StatefulSet with UID and resourceVersion preconditions (else ErrConflict), and keeps its pods, PVCs and revisions.
 	// It stays in ClusterState.Ending until the garbage collector has orphaned them.
-	Orphan(ctx context.Context, cluster string, set regions.StatefulSetState) error
+	Orphan(ctx context.Context, cluster string, sts regions.StatefulSetState) error
 }

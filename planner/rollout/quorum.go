@@ -11,34 +11,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// quorum checks whether the database has a quorum.
-type quorum struct{ stepBase }
+// quorumChecker checks whether the database has a quorum.
+type quorumChecker struct{ stepBase }
 
-// mayServe re-reads all clusters, including evacuated ones, and queries every pod that may be running. It returns why the database may
-// have a quorum, or "" if it certainly has none. Replicas that this run has just started are skipped, because they cannot respond yet and
-// nothing served before them.
-func (q quorum) mayServe(ctx context.Context) string {
-	v := q.observeAll(ctx, q.plan.Answering())
-	silent := slices.Concat(q.plan.Unreachable(), slices.Sorted(maps.Keys(v.errs)))
-	running := q.withoutOwn(planner.MayRun(v.all()))
-	var said []answers.QuorumAnswer
-	if len(silent) == 0 && answers.KnowsQuorum(q.Profile.Hooks) {
-		said = q.database().client().Quorum(ctx, q.Profile.Hooks, running, q.ask)
+// describePossibleQuorum re-reads all clusters, including evacuated ones, and queries every pod that may be running. It returns why the
+// database may have a quorum, or "" if it certainly has none. Replicas that this run has just started are skipped, because they cannot
+// respond yet and nothing served before them.
+func (q quorumChecker) describePossibleQuorum(ctx context.Context) string {
+	v := q.observeAll(ctx, q.plan.ReachableClusters())
+	unreachable := slices.Concat(q.plan.UnreachableOrTerminating(), slices.Sorted(maps.Keys(v.errs)))
+	running := q.excludeStartedByRun(planner.PossiblyRunningReplicas(v.sortedStates()))
+	var reported []answers.QuorumStatus
+	if len(unreachable) == 0 && answers.SupportsQuorumQuery(q.Profile.Hooks) {
+		reported = q.databaseClient().client().Quorum(ctx, q.Profile.Hooks, running, q.runReadOnlyHook)
 	}
-	return planner.MayServe(q.Profile, silent, running, said)
+	return planner.PossibleQuorumReason(q.Profile, unreachable, running, reported)
 }
 
-func (q quorum) withoutOwn(running []regions.ReplicaID) []regions.ReplicaID {
+func (q quorumChecker) excludeStartedByRun(running []regions.ReplicaID) []regions.ReplicaID {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.again[id] })
+	return slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return q.startedByRun[id] })
 }
 
-func (q quorum) ask(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
-	argv := hook.Command(q.database().dialled(id), q.Profile.SeedPort)
-	result, err := q.database().exec(ctx, id, argv, hook.TimeoutDuration())
+func (q quorumChecker) runReadOnlyHook(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
+	argv := hook.Command(q.databaseClient().advertisedHost(id), q.Profile.SeedPort)
+	result, err := q.databaseClient().execInReplica(ctx, id, argv, hook.TimeoutDuration())
 	if err != nil {
-		return answers.Unanswered(argv, reason(err))
+		return answers.FailedOutput(argv, describeClusterError(err))
 	}
 	return result
 }

@@ -26,8 +26,8 @@ import (
 // ErrStopped is the error of a run that was asked to stop after the current step. Re-running the command resumes it.
 var ErrStopped = errors.New("stopped after the current step, as requested")
 
-// Work is what a run needs besides its plan.
-type Work struct {
+// RunConfig is what a run needs besides its plan.
+type RunConfig struct {
 	Run      string // a unique run ID
 	Topology *regions.Topology
 	Profile  kustomize.Profile
@@ -35,16 +35,16 @@ type Work struct {
 	Slots    []regions.ReplicaID
 	// Templates are the planned pod templates ([planner.PlannedTemplates]); no others are rolled out. For a pool without an entry, the
 	// first template that its controller observes is used.
-	Templates planner.Templates
-	// Former has the pod templates of the recorded topology, for adopting orphaned pods ([planner.NeedsFormer]).
-	Former planner.Templates
+	Templates planner.PodTemplates
+	// Former has the pod templates of the recorded topology, for adopting orphaned pods ([planner.NeedsPreviousTemplates]).
+	Former planner.PodTemplates
 	// By identifies the user, command and quorate version for the run history. The engine fills in the rest.
 	By regions.RunRecord
-	// Changes are the plan's intended changes ([planner.WhatChanges]), for the run history.
+	// Changes are the plan's intended changes ([planner.IntendedChanges]), for the run history.
 	Changes []regions.Change
 	// TopologyText is the topology that By.Topology identifies, for the run history. If empty, none is stored.
 	TopologyText string
-	// Trusted has the replicas' CA bundle for each cluster that has not recorded it ([planner.TrustUnrecorded]).
+	// Trusted has the replicas' CA bundle for each cluster that has not recorded it ([planner.UnrecordedTrustBundles]).
 	Trusted map[string]string
 	// Closing Stop asks the run to stop after the current step.
 	Stop <-chan struct{}
@@ -56,142 +56,143 @@ type Work struct {
 	Heartbeat time.Duration
 	// GoesOn reports whether a new plan would make progress while the given cluster is unreachable. If so, the run stops so that its
 	// caller can build that plan. If nil, the run waits for the cluster until the usual timeout.
-	GoesOn func(ctx context.Context, silent string) bool
+	GoesOn func(ctx context.Context, cluster string) bool
 	// ByHand means that the caller does not build that plan automatically. The run then keeps waiting, and reports that re-running the
 	// command would continue.
 	ByHand bool
 }
 
-// execution is one run of one plan.
-type execution struct {
+// planExecution is one run of one plan.
+type planExecution struct {
 	Ports
-	Work
-	plan        *planner.Plan
-	fleet       *fleet
-	lock        *lock
-	noEvictions noEvictions
-	broken      broken
-	told        *history
-	copies      copies
-	judged      judged
-	looks       looks
-	excused     excused
+	RunConfig
+	plan              *planner.Plan
+	watchCache        *watchCache
+	lock              *deploymentLock
+	evictionBlock     evictionBlock
+	activeFaults      activeFaults
+	history           *historyRecorder
+	replication       replicationTracker
+	verifiedTemplates verifiedTemplates
+	sharedReads       sharedReads
+	expectedDown      expectedDown
 
-	mu     sync.Mutex
-	number map[string]int             // step ID → position, from 1
-	due    map[string]bool            // StatefulSets whose overlay is still to be applied, as cluster/name
-	sizes  map[string]int             // the highest replica count seen for each StatefulSet
-	made   map[string]bool            // StatefulSets that this run created, as cluster/name
-	anew   map[string]bool            // StatefulSets that this run is recreating without deleting their pods
-	first  map[string]map[string]any  // the first pod template seen, if the plan has none
-	again  map[regions.ReplicaID]bool // missing replicas that this run has started
+	mu             sync.Mutex
+	stepNumbers    map[string]int             // step ID → position, from 1
+	pendingApply   map[string]bool            // StatefulSets whose overlay is still to be applied, as cluster/name
+	maxReplicas    map[string]int             // the highest replica count seen for each StatefulSet
+	created        map[string]bool            // StatefulSets that this run created, as cluster/name
+	recreating     map[string]bool            // StatefulSets that this run is recreating without deleting their pods
+	firstTemplates map[string]map[string]any  // the first pod template seen, if the plan has none
+	startedByRun   map[regions.ReplicaID]bool // missing replicas that this run has started
 	// offlineOnly has the StorageClasses whose driver refused to expand an attached volume during this run, as cluster/class.
 	offlineOnly map[string]bool
 	// rebalancedRules replaces the plan's replication rules once the run has seen the data rebalanced.
-	placed atomic.Pointer[[]regions.Replication]
+	rebalancedRules atomic.Pointer[[]regions.ReplicationRule]
 }
 
 // Run executes a plan, or returns where it stopped and what to do next. The plan must have no refusals. Clusters that were unreachable at
 // planning time are skipped, and their replicas count as down.
-func Run(ctx context.Context, ports Ports, work Work, plan *planner.Plan) error {
+func Run(ctx context.Context, ports Ports, config RunConfig, plan *planner.Plan) error {
 	if len(plan.Refusals) > 0 {
-		return fmt.Errorf("cannot run a refused plan: %s", regions.OneLine(plan.Refusals[0].Message))
+		return fmt.Errorf("cannot run a refused plan: %s", regions.SafeLine(plan.Refusals[0].Message))
 	}
 	if plan.ReadOnly {
 		return errors.New("cannot run a plan that was created with --read-only")
 	}
-	x := &execution{
-		Ports: ports, Work: work, plan: plan, fleet: newFleet(), number: map[string]int{},
-		due: dueSets(plan), sizes: map[string]int{}, made: map[string]bool{}, first: map[string]map[string]any{},
-		again: map[regions.ReplicaID]bool{}, anew: map[string]bool{}, offlineOnly: map[string]bool{},
-		noEvictions: noEvictions{told: map[string]bool{}},
+	x := &planExecution{
+		Ports: ports, RunConfig: config, plan: plan, watchCache: newWatchCache(), stepNumbers: map[string]int{},
+		pendingApply: statefulSetsToApply(plan), maxReplicas: map[string]int{}, created: map[string]bool{},
+		firstTemplates: map[string]map[string]any{},
+		startedByRun:   map[regions.ReplicaID]bool{}, recreating: map[string]bool{}, offlineOnly: map[string]bool{},
+		evictionBlock: evictionBlock{warned: map[string]bool{}},
 	}
-	x.lock = newLock(x.Now, x.LeaseTTL)
-	x.told = newHistory(x)
-	x.excused.expect(plan)
-	x.copies.expect(work.Profile.Hooks.Gate, plan)
+	x.lock = newDeploymentLock(x.Now, x.LeaseTTL)
+	x.history = newHistoryRecorder(x)
+	x.expectedDown.initFromPlan(plan)
+	x.replication.initFromPlan(config.Profile.Hooks.Gate, plan)
 	for i, s := range plan.Steps {
-		x.number[s.ID] = i + 1
+		x.stepNumbers[s.ID] = i + 1
 	}
 	started := x.Now()
 	if err := x.Journal.Append(journal.Entry{Event: journal.RunStarted, Detail: plan.Digest}); err != nil {
 		return err
 	}
-	x.emit(Event{Type: EventRunStart, Total: len(plan.Steps), Message: plan.Digest})
-	err := x.run(ctx)
+	x.emitEvent(Event{Type: EventRunStart, Total: len(plan.Steps), Message: plan.Digest})
+	err := x.runPlan(ctx)
 	detail := "done"
 	if err != nil {
 		detail = err.Error()
 	}
-	x.emit(Event{Type: EventRunEnd, Message: detail, Elapsed: x.Now().Sub(started), Total: len(plan.Steps)})
+	x.emitEvent(Event{Type: EventRunEnd, Message: detail, Elapsed: x.Now().Sub(started), Total: len(plan.Steps)})
 	return errors.Join(err, x.Journal.Append(journal.Entry{Event: journal.RunEnded, Detail: detail}))
 }
 
-// run creates the namespaces, acquires the lock, runs the steps and records the result.
-func (x *execution) run(asked context.Context) error {
-	ctx, abort := context.WithCancelCause(asked)
+// runPlan creates the namespaces, acquires the lock, runs the steps and records the result.
+func (x *planExecution) runPlan(parent context.Context) error {
+	ctx, abort := context.WithCancelCause(parent)
 	cancel := func() { abort(nil) }
 	defer cancel()
-	if err := x.namespaces(ctx); err != nil {
+	if err := x.createNamespaces(ctx); err != nil {
 		return err
 	}
-	x.Ports = locked{x.Ports, x.lock}.writers() // before the Lease renewals start to read x.Ports
-	x.Records = carrying{x.Records, x.told}
-	release, err := x.takeLock(ctx)
+	x.Ports = lockCheckedPorts{x.Ports, x.lock}.wrapWriters() // before the Lease renewals start to read x.Ports
+	x.Records = recordsWithProgress{x.Records, x.history}
+	release, err := x.acquireLock(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
-	defer x.releaseEvictions(ctx)
+	defer x.releaseEvictionBlock(ctx)
 	defer x.revertFaultsOnExit(ctx)
-	wait := x.fleet.follow(ctx, x.Ports, x.clusters())
-	telling := x.Clock.Group()
-	telling.Go(func() error { x.tellHealth(ctx); return nil })
-	telling.Go(func() error { x.guardSets(ctx, abort); return nil })
-	telling.Go(func() error { x.wakeAtStop(ctx); return nil })
-	defer func() { cancel(); wait(); _ = telling.Wait() }()
-	x.told.starts(ctx)
+	wait := x.watchCache.startWatches(ctx, x.Ports, x.activeClusters())
+	background := x.Clock.Group()
+	background.Go(func() error { x.emitHealthEvents(ctx); return nil })
+	background.Go(func() error { x.abortOnStatefulSetDrift(ctx, abort); return nil })
+	background.Go(func() error { x.wakeWaitersOnStop(ctx); return nil })
+	defer func() { cancel(); wait(); _ = background.Wait() }()
+	x.history.recordRunStart(ctx)
 	x.recordTrustedCAs(ctx)
-	err = x.markUnverified(ctx)
+	err = x.markVerificationPending(ctx)
 	if err == nil {
-		err = x.execute(ctx)
+		err = x.runStepGraph(ctx)
 	}
 	if err == nil {
-		err = x.lastLook(ctx)
+		err = x.verifyFinalState(ctx)
 	}
-	x.told.end(asked, err)
+	x.history.setOutcome(parent, err)
 	if err == nil {
 		err = x.markInstalled(ctx)
 	}
 	if err == nil {
-		err = x.markVerified(ctx)
+		err = x.markVerificationDone(ctx)
 	}
-	defer x.told.ends(asked, err)()
+	defer x.history.recordRunEnd(parent, err)()
 	if err != nil {
-		return x.account(ctx, err)
+		return x.newStoppedError(ctx, err)
 	}
 	return nil
 }
 
-// namespaces runs before the lock is acquired, because a Lease needs a namespace.
-func (x *execution) namespaces(ctx context.Context) error {
+// createNamespaces runs before the lock is acquired, because a Lease needs a namespace.
+func (x *planExecution) createNamespaces(ctx context.Context) error {
 	for _, s := range x.plan.Steps {
 		if !s.Traits().First {
 			continue
 		}
-		if err := x.step(ctx, s); err != nil {
+		if err := x.runStep(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// clusters returns the clusters that were reachable at planning time and are not evacuated, in plan order. A removed cluster is included
-// until its Lease is retired.
-func (x *execution) clusters() []string {
+// activeClusters returns the clusters that were reachable at planning time and are not evacuated, in plan order. A removed cluster is
+// included until its Lease is retired.
+func (x *planExecution) activeClusters() []string {
 	out := make([]string, 0, len(x.plan.Clusters))
 	for _, c := range x.plan.Clusters {
-		if c.Reachable && !c.Evacuated && !x.lock.hasLeft(c.Name) {
+		if c.Reachable && !c.Evacuated && !x.lock.isLeaseRetired(c.Name) {
 			out = append(out, c.Name)
 		}
 	}
@@ -200,7 +201,7 @@ func (x *execution) clusters() []string {
 
 // markInstalled records in every cluster that the first installation has finished. From then on the survival goal applies, even while no
 // replica serves.
-func (x *execution) markInstalled(ctx context.Context) error {
+func (x *planExecution) markInstalled(ctx context.Context) error {
 	if x.plan.Promise.InForce || x.plan.Destroys || x.plan.Discards {
 		return nil // the apply step recorded it
 	}
@@ -209,8 +210,8 @@ func (x *execution) markInstalled(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	for _, cluster := range x.clusters() {
-		err := x.Records.Update(ctx, cluster, func(r *regions.Record) error {
+	for _, cluster := range x.activeClusters() {
+		err := x.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.Database.Installed, r.Database.Unverified = x.Run, ""
 			return nil
 		})
@@ -221,19 +222,19 @@ func (x *execution) markInstalled(ctx context.Context) error {
 	return x.Journal.Append(journal.Entry{Event: journal.StepDone, Step: "installed"})
 }
 
-func (x *execution) timeout() time.Duration { return x.Topology.Spec.Rollout.TimeoutDuration() }
+func (x *planExecution) waitTimeout() time.Duration { return x.Topology.Spec.Rollout.TimeoutDuration() }
 
-func (x *execution) emit(e Event) {
+func (x *planExecution) emitEvent(e Event) {
 	e.Time, e.Run = x.Now(), x.Run
-	x.told.take(e)
+	x.history.trackEvent(e)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.Emit(e)
 }
 
-func (x *execution) stepEvent(t EventType, s planner.Step, message string) Event {
+func (x *planExecution) newStepEvent(t EventType, s planner.Step, message string) Event {
 	return Event{
 		Type: t, Step: s.ID, Kind: string(s.Kind), Cluster: s.Cluster,
-		Number: x.number[s.ID], Total: len(x.plan.Steps), Message: message,
+		Number: x.stepNumbers[s.ID], Total: len(x.plan.Steps), Message: message,
 	}
 }

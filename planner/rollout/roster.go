@@ -14,21 +14,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// roster reads and changes the database's member list, always through replicas that are not being added, removed or replaced.
-type roster struct {
+// memberClient reads and changes the database's member list, always through replicas that are not being added, removed or replaced.
+type memberClient struct {
 	stepBase
 	alarms bool // also read which members have a corruption alarm
 }
 
-func (b stepBase) roster() roster { return roster{stepBase: b} }
+func (b stepBase) memberClient() memberClient { return memberClient{stepBase: b} }
 
-func (r roster) withAlarms() roster { return roster{stepBase: r.stepBase, alarms: true} }
+func (r memberClient) withAlarms() memberClient {
+	return memberClient{stepBase: r.stepBase, alarms: true}
+}
 
-const memberRecheck = 500 * time.Millisecond
+const memberPollInterval = 500 * time.Millisecond
 
-// lists wraps an action's constructor so that it returns nil if the profile cannot list members.
-func lists(run func(stepBase) action) func(stepBase) action {
-	return func(b stepBase) action {
+// requiresMemberList wraps an action's constructor so that it returns nil if the profile cannot list members.
+func requiresMemberList(run func(stepBase) stepAction) func(stepBase) stepAction {
+	return func(b stepBase) stepAction {
 		if b.Profile.Members.List == nil {
 			return nil
 		}
@@ -36,91 +38,93 @@ func lists(run func(stepBase) action) func(stepBase) action {
 	}
 }
 
-// witnesses returns one ready, remaining replica of every cluster. If there is none at all, as during a corruption alarm, it returns
+// readyPeers returns one ready, remaining replica of every cluster. If there is none at all, as during a corruption alarm, it returns
 // running ones instead.
-func (r roster) witnesses(seen view) []regions.ReplicaID {
-	unready := r.Profile.Members.Recovery != nil && r.noneReady(seen)
+func (r memberClient) readyPeers(seen clusterSnapshot) []regions.ReplicaID {
+	unready := r.Profile.Members.Recovery != nil && r.hasNoReadyPeer(seen)
 	var out []regions.ReplicaID
-	for _, cluster := range r.clusters() {
+	for _, cluster := range r.activeClusters() {
 		state := seen.states[cluster]
-		staying := r.excused.counted(state)
-		at := slices.IndexFunc(staying, func(id regions.ReplicaID) bool {
+		remaining := r.expectedDown.requiredReplicas(state)
+		at := slices.IndexFunc(remaining, func(id regions.ReplicaID) bool {
 			pod := planner.FindPod(state, id)
-			return pod != nil && (pod.Up() || unready && pod.Running())
+			return pod != nil && (pod.IsUp() || unready && pod.Running())
 		})
 		if at >= 0 {
-			out = append(out, staying[at])
+			out = append(out, remaining[at])
 		}
 	}
 	return out
 }
 
-func (r roster) noneReady(seen view) bool {
-	return !slices.ContainsFunc(r.clusters(), func(cluster string) bool {
-		_, found := r.excused.firstUp(seen.states[cluster])
+func (r memberClient) hasNoReadyPeer(seen clusterSnapshot) bool {
+	return !slices.ContainsFunc(r.activeClusters(), func(cluster string) bool {
+		_, found := r.expectedDown.firstReadyRequired(seen.states[cluster])
 		return found
 	})
 }
 
-// read returns the member list that a majority of clusters reports. Its error is a pendingError.
-func (r roster) read(ctx context.Context, seen view) (regions.DatabaseMembers, error) {
-	return r.readFrom(ctx, seen, r.witnesses(seen))
+// listMembers returns the member list that a majority of clusters reports. Its error is a pendingError.
+func (r memberClient) listMembers(ctx context.Context, seen clusterSnapshot) (regions.DatabaseMembers, error) {
+	return r.listMembersFrom(ctx, seen, r.readyPeers(seen))
 }
 
-// readElsewhere queries only the other regions, if the database has replicas there. A partitioned region may report a change that the
-// others never receive.
-func (r roster) readElsewhere(ctx context.Context, seen view, region string) (regions.DatabaseMembers, error) {
-	home := func(id regions.ReplicaID) bool { return r.Topology.RegionOf(id.Cluster) == region }
-	witnesses := r.witnesses(seen)
-	if slices.ContainsFunc(r.Topology.Replicas(), func(other regions.Replica) bool { return !home(other.ID) }) {
-		witnesses = slices.DeleteFunc(witnesses, home)
+// listMembersOutsideRegion queries only the other regions, if the database has replicas there. A partitioned region may report a change
+// that the others never receive.
+func (r memberClient) listMembersOutsideRegion(ctx context.Context, seen clusterSnapshot, region string) (regions.DatabaseMembers, error) {
+	inRegion := func(id regions.ReplicaID) bool { return r.Topology.RegionOf(id.Cluster) == region }
+	peers := r.readyPeers(seen)
+	if slices.ContainsFunc(r.Topology.Replicas(), func(other regions.Replica) bool { return !inRegion(other.ID) }) {
+		peers = slices.DeleteFunc(peers, inRegion)
 	}
-	return r.readFrom(ctx, seen, witnesses)
+	return r.listMembersFrom(ctx, seen, peers)
 }
 
-func (r roster) readFrom(ctx context.Context, seen view, witnesses []regions.ReplicaID) (regions.DatabaseMembers, error) {
-	r.alarms = r.alarms || r.noneReady(seen) // the answer of an unready member only counts if it proves a quorum
-	said, errs := make([]regions.DatabaseMembers, len(witnesses)), make([]error, len(witnesses))
+func (r memberClient) listMembersFrom(ctx context.Context, seen clusterSnapshot, peers []regions.ReplicaID) (regions.DatabaseMembers,
+	error) {
+	r.alarms = r.alarms || r.hasNoReadyPeer(seen) // the answer of an unready member only counts if it proves a quorum
+	reported, errs := make([]regions.DatabaseMembers, len(peers)), make([]error, len(peers))
 	group := r.Clock.Group()
-	for i, id := range witnesses {
-		group.Go(func() error { said[i], errs[i] = r.ask(ctx, id); return nil })
+	for i, id := range peers {
+		group.Go(func() error { reported[i], errs[i] = r.queryMembers(ctx, id); return nil })
 	}
 	_ = group.Wait() // errors are in errs
-	said = slices.DeleteFunc(said, func(m regions.DatabaseMembers) bool { return m == nil })
-	members, agreed := regions.AgreedMembers(said)
+	reported = slices.DeleteFunc(reported, func(m regions.DatabaseMembers) bool { return m == nil })
+	members, agreed := regions.MajorityMemberList(reported)
 	switch {
 	case agreed:
 		return members, nil
-	case len(said) > 0:
-		return nil, notYet("all clusters to report the same database members")
+	case len(reported) > 0:
+		return nil, pendingError("all clusters to report the same database members")
 	case len(errs) > 0:
-		return nil, notYet("the database to list its members (" + errs[0].Error() + ")")
+		return nil, pendingError("the database to list its members (" + errs[0].Error() + ")")
 	}
-	return nil, notYet("a ready replica from which to list the database members")
+	return nil, pendingError("a ready replica from which to list the database members")
 }
 
-func (r roster) ask(ctx context.Context, id regions.ReplicaID) (regions.DatabaseMembers, error) {
-	how := r.Profile.Members
+func (r memberClient) queryMembers(ctx context.Context, id regions.ReplicaID) (regions.DatabaseMembers, error) {
+	config := r.Profile.Members
 	if !r.alarms {
-		how.Recovery = nil
+		config.Recovery = nil
 	}
-	watched, _ := r.fleet.look()
-	return planner.QueryMembers(r.Topology, how, func(hook kustomize.Hook) (string, error) {
-		result, err := r.database().runHook(ctx, id, hook)
+	watched, _ := r.watchCache.latestSnapshot()
+	return planner.QueryMembers(r.Topology, config, func(hook kustomize.Hook) (string, error) {
+		result, err := r.databaseClient().runHook(ctx, id, hook)
 		if err == nil && result.ExitCode != 0 {
-			err = fmt.Errorf("exit code %d: %s", result.ExitCode, refusal(result))
+			err = fmt.Errorf("exit code %d: %s", result.ExitCode, describeCommandFailure(result))
 		}
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", id, err)
 		}
 		return result.Stdout, nil
-	}, watched.all()...)
+	}, watched.sortedStates()...)
 }
 
-// until re-reads all clusters and the member list and calls do, until do returns neither ErrConflict nor a pendingError.
-func (r roster) until(ctx context.Context, limit time.Duration, do func(context.Context, view, regions.DatabaseMembers) error) error {
-	return r.untilFresh(ctx, limit, func(ctx context.Context, seen view) error {
-		members, err := r.read(ctx, seen)
+// pollMembers re-reads all clusters and the member list and calls do, until do returns neither ErrConflict nor a pendingError.
+func (r memberClient) pollMembers(ctx context.Context, limit time.Duration, do func(context.Context, clusterSnapshot,
+	regions.DatabaseMembers) error) error {
+	return r.pollAllClusters(ctx, limit, func(ctx context.Context, seen clusterSnapshot) error {
+		members, err := r.listMembers(ctx, seen)
 		if err != nil {
 			return err
 		}
@@ -128,74 +132,77 @@ func (r roster) until(ctx context.Context, limit time.Duration, do func(context.
 	})
 }
 
-// untilFresh is pollMembers without the member list.
-func (b stepBase) untilFresh(ctx context.Context, limit time.Duration, do func(context.Context, view) error) error {
-	return b.waits().poll(ctx, wait{
-		clusters: b.clusters(), deadline: limit, recheck: memberRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			seen := b.observeAll(ctx, b.clusters())
-			if missing := seen.silent(b.clusters()); len(missing) > 0 {
+// pollAllClusters is pollMembers without the member list.
+func (b stepBase) pollAllClusters(ctx context.Context, limit time.Duration, do func(context.Context, clusterSnapshot) error) error {
+	return b.waiter().pollUntil(ctx, waitSpec{
+		clusters: b.activeClusters(), timeout: limit, pollInterval: memberPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			seen := b.observeAll(ctx, b.activeClusters())
+			if missing := seen.describeUnreachable(b.activeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
-			return retryChanged(do(ctx, seen), b.step.Cluster)
+			return pendingIfRetryable(do(ctx, seen), b.step.Cluster)
 		},
 	})
 }
 
-func (r roster) now(ctx context.Context) (seen view, members regions.DatabaseMembers, err error) {
-	err = r.until(ctx, r.timeout(), func(_ context.Context, v view, m regions.DatabaseMembers) error {
+func (r memberClient) waitForMembers(ctx context.Context) (seen clusterSnapshot, members regions.DatabaseMembers, err error) {
+	err = r.pollMembers(ctx, r.waitTimeout(), func(_ context.Context, v clusterSnapshot, m regions.DatabaseMembers) error {
 		seen, members = v, m
 		return nil
 	})
 	return seen, members, err
 }
 
-// change runs a membership command in a remaining replica. If subject is set, {host} is its DNS name instead of that of the executing
-// replica. A failure that is transient, or whose outcome is unknown, yields a pendingError.
-func (r roster) change(ctx context.Context, seen view, hook kustomize.Hook, about *regions.ReplicaID, members []string) error {
-	_, err := r.tell(ctx, seen, hook, about, members)
+// changeMembership runs a membership command in a remaining replica. If subject is set, {host} is its DNS name instead of that of the
+// executing replica. A failure that is transient, or whose outcome is unknown, yields a pendingError.
+func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, subject *regions.ReplicaID,
+	members []string) error {
+	_, err := r.runMemberCommand(ctx, seen, hook, subject, members)
 	return err
 }
 
-// tell is changeMembership that also returns the command's output.
-func (r roster) tell(ctx context.Context, seen view, hook kustomize.Hook, about *regions.ReplicaID, members []string) (string, error) {
-	return r.runIn(ctx, r.witnesses(seen), hook, about, members)
+// runMemberCommand is changeMembership that also returns the command's output.
+func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, subject *regions.ReplicaID,
+	members []string) (string, error) {
+	return r.runMemberCommandIn(ctx, r.readyPeers(seen), hook, subject, members)
 }
 
-// runIn uses the first of the given replicas that accepts the command.
-func (r roster) runIn(
-	ctx context.Context, replicas []regions.ReplicaID, hook kustomize.Hook, about *regions.ReplicaID, members []string,
+// runMemberCommandIn uses the first of the given replicas that accepts the command.
+func (r memberClient) runMemberCommandIn(
+	ctx context.Context, replicas []regions.ReplicaID, hook kustomize.Hook, subject *regions.ReplicaID, members []string,
 ) (string, error) {
-	var later error = notYet("a ready replica in which to run the membership command")
+	var pending error = pendingError("a ready replica in which to run the membership command")
 	for _, id := range replicas {
-		host := r.database().dialled(id)
-		if about != nil {
-			host = r.database().host(*about)
+		host := r.databaseClient().advertisedHost(id)
+		if subject != nil {
+			host = r.databaseClient().stableHost(*subject)
 		}
 		argv, err := hook.CommandForAll(host, r.Profile.SeedPort, members)
 		if err != nil {
 			return "", err
 		}
-		result, err := r.database().exec(ctx, id, argv, hook.TimeoutDuration())
-		switch said := result.Stderr + result.Stdout; {
-		case r.lock.gone() != nil:
-			return "", r.lock.gone()
+		result, err := r.databaseClient().execInReplica(ctx, id, argv, hook.TimeoutDuration())
+		switch output := result.Stderr + result.Stdout; {
+		case r.lock.checkNotLost() != nil:
+			return "", r.lock.checkNotLost()
 		case err != nil:
-			later = notYet(fmt.Sprintf("pod %s to accept the membership command (%s)", id, reason(err)))
+			pending = pendingError(fmt.Sprintf("pod %s to accept the membership command (%s)", id, describeClusterError(err)))
 		case result.Succeeded(hook):
 			return result.Stdout, nil
-		case r.Profile.Members.Later(said):
-			later = notYet("the database to accept the membership change (" + refusal(result) + ")")
+		case r.Profile.Members.IsRetryable(output):
+			pending = pendingError("the database to accept the membership change (" + describeCommandFailure(result) + ")")
 		default:
 			return "", fmt.Errorf("the database rejected the membership command in pod %s: exit code %d: %s", id, result.ExitCode,
-				refusal(result))
+				describeCommandFailure(result))
 		}
 	}
-	return "", later
+	return "", pending
 }
 
-// refusal returns the last few lines of a command's output, without JSON logs. The very last line may only say that it failed.
-func refusal(result answers.Output) string {
+// describeCommandFailure returns the last few lines of a command's output, without JSON logs. The very last line may only say that it
+// failed.
+func describeCommandFailure(result answers.Output) string {
 	const shown = 3
 	var lines []string
 	for line := range strings.Lines(cmp.Or(strings.TrimSpace(result.Stderr), result.Stdout)) {
@@ -206,36 +213,37 @@ func refusal(result answers.Output) string {
 	return strings.Join(lines[max(0, len(lines)-shown):], " ")
 }
 
-// given returns the current members that a membership change names. It accepts only members of the change's own replica, and dead ones
-// whose address the database has dropped.
-func given(members regions.DatabaseMembers, move *regions.Move) regions.DatabaseMembers {
-	if move == nil {
+// recordedMembers returns the current members that a membership change names. It accepts only members of the change's own replica, and
+// dead ones whose address the database has dropped.
+func recordedMembers(members regions.DatabaseMembers, change *regions.MembershipChange) regions.DatabaseMembers {
+	if change == nil {
 		return nil
 	}
-	return slices.DeleteFunc(members.Among(move.Members), func(m regions.DatabaseMember) bool {
-		return m.Replica != move.Replica && (m.Address != "" || m.Live && !m.Leaving)
+	return slices.DeleteFunc(members.WithIDs(change.Members), func(m regions.DatabaseMember) bool {
+		return m.Replica != change.Replica && (m.Address != "" || m.Live && !m.Leaving)
 	})
 }
 
-// nameless returns the dead members that have no address and that no membership change names.
-func nameless(members regions.DatabaseMembers, seen view) []string {
-	moves := regions.Moving(seen.all()...)
+// unidentifiedDeadMembers returns the dead members that have no address and that no membership change names.
+func unidentifiedDeadMembers(members regions.DatabaseMembers, seen clusterSnapshot) []string {
+	changes := regions.PendingMembershipChanges(seen.sortedStates()...)
 	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool {
 		return m.Gone || m.Live || m.Address != "" ||
-			slices.ContainsFunc(moves, func(move regions.Move) bool { return slices.Contains(move.Members, m.ID) })
+			slices.ContainsFunc(changes, func(move regions.MembershipChange) bool { return slices.Contains(move.Members, m.ID) })
 	}).IDs()
 }
 
-// noteMove updates a replica's entry in its cluster's state ConfigMap. change may be called several times.
-func (b stepBase) noteMove(ctx context.Context, id regions.ReplicaID, kind regions.MoveKind, change func(*regions.Move)) error {
-	err := b.Records.Update(ctx, id.Cluster, func(r *regions.Record) error {
-		move := regions.Move{Replica: id}
-		if earlier := r.MoveOf(id); earlier != nil && !earlier.Ended {
+// recordMembershipChange updates a replica's entry in its cluster's state ConfigMap. change may be called several times.
+func (b stepBase) recordMembershipChange(ctx context.Context, id regions.ReplicaID, kind regions.MembershipChangeKind,
+	change func(*regions.MembershipChange)) error {
+	err := b.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
+		move := regions.MembershipChange{Replica: id}
+		if earlier := r.MembershipChangeOf(id); earlier != nil && !earlier.Ended {
 			move.Members, move.Disks = slices.Clone(earlier.Members), slices.Clone(earlier.Disks)
 		}
 		move.Kind = kind
 		change(&move)
-		r.SetMove(move)
+		r.SetMembershipChange(move)
 		return nil
 	})
 	if err != nil {
@@ -244,10 +252,10 @@ func (b stepBase) noteMove(ctx context.Context, id regions.ReplicaID, kind regio
 	return nil
 }
 
-// endMove removes a replica's entry, and applies also in the same write.
-func (b stepBase) endMove(ctx context.Context, id regions.ReplicaID, also func(*regions.Record)) error {
-	err := b.Records.Update(ctx, id.Cluster, func(r *regions.Record) error {
-		r.EndMove(id)
+// clearMembershipChange removes a replica's entry, and applies also in the same write.
+func (b stepBase) clearMembershipChange(ctx context.Context, id regions.ReplicaID, also func(*regions.StateConfigMap)) error {
+	err := b.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
+		r.FinishMembershipChange(id)
 		also(r)
 		return nil
 	})
@@ -257,19 +265,19 @@ func (b stepBase) endMove(ctx context.Context, id regions.ReplicaID, also func(*
 	return nil
 }
 
-func nothingElse(*regions.Record) {}
+func noStateChange(*regions.StateConfigMap) {}
 
-func joined(a, b []string) []string {
+func unionOfIDs(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// healthy returns a pendingError unless the database passes its health check now.
-func (b stepBase) healthy(ctx context.Context, seen view) error {
-	if !b.gate().exists() {
+// requireHealthy returns a pendingError unless the database passes its health check now.
+func (b stepBase) requireHealthy(ctx context.Context, seen clusterSnapshot) error {
+	if !b.healthChecker().isEnabled() {
 		return nil
 	}
-	if missing, _ := b.gate().ask(ctx, seen); len(missing) > 0 {
-		return notYet(waitText(missing))
+	if missing, _ := b.healthChecker().checkHealth(ctx, seen); len(missing) > 0 {
+		return pendingError(summarisePending(missing))
 	}
 	return nil
 }

@@ -8,57 +8,57 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stability measures how long no pod has changed.
-type stability struct {
-	since     time.Time
-	picture   []service
-	disturbed bool // the timer was reset after it had started
+// stabilityTimer measures how long no pod has changed.
+type stabilityTimer struct {
+	since       time.Time
+	pods        []podInstance
+	interrupted bool // the timer was reset after it had started
 }
 
-func (c *stability) disturb() {
-	c.disturbed = c.disturbed || !c.since.IsZero()
+func (c *stabilityTimer) resetTimer() {
+	c.interrupted = c.interrupted || !c.since.IsZero()
 	c.since = time.Time{}
 }
 
-// lasted returns how long the pods have been unchanged.
-func (c *stability) lasted(now time.Time, picture []service) time.Duration {
-	if !c.since.IsZero() && !slices.Equal(c.picture, picture) {
-		c.disturb()
+// observePods returns how long the pods have been unchanged.
+func (c *stabilityTimer) observePods(now time.Time, pods []podInstance) time.Duration {
+	if !c.since.IsZero() && !slices.Equal(c.pods, pods) {
+		c.resetTimer()
 	}
 	if c.since.IsZero() {
-		c.since, c.picture = now, picture
+		c.since, c.pods = now, pods
 	}
 	return now.Sub(c.since)
 }
 
-// over assumes that nothing has changed since the last observation.
-func (c *stability) over(now time.Time, duration time.Duration) bool {
+// hasElapsed assumes that nothing has changed since the last observation.
+func (c *stabilityTimer) hasElapsed(now time.Time, duration time.Duration) bool {
 	return !c.since.IsZero() && now.Sub(c.since) >= duration
 }
 
-// left returns zero while the timer is not running.
-func (c *stability) left(now time.Time, duration time.Duration) time.Duration {
+// timeRemaining returns zero while the timer is not running.
+func (c *stabilityTimer) timeRemaining(now time.Time, duration time.Duration) time.Duration {
 	if c.since.IsZero() {
 		return 0
 	}
 	return max(duration-now.Sub(c.since), time.Millisecond)
 }
 
-// service identifies one uninterrupted period of readiness of a replica's pod, by its cluster's clock.
-type service struct {
-	replica  regions.ReplicaID
-	pod      string
-	restarts int
-	since    int64
+// podInstance identifies one uninterrupted period of readiness of a replica's pod, by its cluster's clock.
+type podInstance struct {
+	replica    regions.ReplicaID
+	uid        string
+	restarts   int
+	readySince int64
 }
 
-// restarts lists the pods of all expected replicas. Two results differ if a replica restarted in between, which a watch may miss.
-func restarts(v view) []service {
-	var out []service
-	for _, state := range v.all() {
-		for _, id := range planner.Expected(state) {
+// podInstances lists the pods of all expected replicas. Two results differ if a replica restarted in between, which a watch may miss.
+func podInstances(v clusterSnapshot) []podInstance {
+	var out []podInstance
+	for _, state := range v.sortedStates() {
+		for _, id := range planner.ExpectedReplicas(state) {
 			if pod := planner.FindPod(state, id); pod != nil {
-				out = append(out, service{id, pod.UID, pod.Restarts, pod.ReadySince.UnixNano()})
+				out = append(out, podInstance{id, pod.UID, pod.Restarts, pod.ReadySince.UnixNano()})
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // A missing pull secret must not be reported as a wrong image. The messages are those of containerd and CRI-O.
-func TestDeniedImages(t *testing.T) {
+func TestImagePullDeniedIsDetected(t *testing.T) {
 	t.Parallel()
 	for message, denied := range map[string]bool{
 		`failed to pull and unpack image "r.example.com/db:v1": failed to resolve reference "r.example.com/db:v1": failed to authorize: failed to fetch anonymous token: unexpected status from GET request to https://r.example.com/token: 401 Unauthorized`: true,
@@ -20,12 +20,12 @@ func TestDeniedImages(t *testing.T) {
 		`failed to resolve reference "r.example.com/db:v9": r.example.com/db:v9: not found`:                                                                                                                                                                   false,
 	} {
 		id, now := regions.ReplicaID{Cluster: "use1", Pool: "bank"}, time.Unix(0, 0)
-		failures := newStartFailures(time.Hour, func() time.Time { return now })
+		failures := newStartFailureTracker(time.Hour, func() time.Time { return now })
 		state := regions.ClusterState{Pods: []regions.PodState{{ID: id, UID: "1", Waiting: "ImagePullBackOff", WaitingMessage: message}}}
-		assert.NilError(t, failures.judge(state, id))
+		assert.NilError(t, failures.checkPodStart(state, id))
 		now = now.Add(time.Hour)
-		err := failures.judge(state, id)
+		err := failures.checkPodStart(state, id)
 		assert.Assert(t, err != nil)
-		assert.Equal(t, errors.As(err, new(imageDenied)), denied, message)
+		assert.Equal(t, errors.As(err, new(imagePullDeniedError)), denied, message)
 	}
 }

@@ -10,113 +10,114 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// applyParallel bounds the concurrent writes to one cluster.
-const applyParallel = 8
+// maxParallelWrites bounds the concurrent writes to one cluster.
+const maxParallelWrites = 8
 
 // applyStep applies a cluster's overlay. StatefulSets come last, because their pods depend on the other objects.
 type applyStep struct{ stepBase }
 
-func (a applyStep) perform(ctx context.Context) error {
-	if err := a.intend("apply "+a.step.Cluster, view{}); err != nil {
+func (a applyStep) performStep(ctx context.Context) error {
+	if err := a.journalIntent("apply "+a.step.Cluster, clusterSnapshot{}); err != nil {
 		return err
 	}
 	if a.step.Traits().Overlay {
-		if err := a.recordOwnership(ctx); err != nil {
+		if err := a.recordInventory(ctx); err != nil {
 			return err
 		}
 	}
-	sets, others := a.objects()
+	statefulSets, others := a.desiredObjects()
 	group := a.Clock.Group()
-	group.SetLimit(applyParallel)
+	group.SetLimit(maxParallelWrites)
 	for _, object := range others {
-		group.Go(func() error { return a.apply(ctx, object) })
+		group.Go(func() error { return a.applyObject(ctx, object) })
 	}
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	for _, object := range sets {
+	for _, object := range statefulSets {
 		if slices.Contains(a.step.Payload.Former, planner.RefOf(object)) {
-			if err := a.asBefore(ctx, object); err != nil {
+			if err := a.createWithPreviousTemplate(ctx, object); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := a.applySet(ctx, object); err != nil {
+		if err := a.applyStatefulSet(ctx, object); err != nil {
 			return err
 		}
-		a.applied(a.step.Cluster, planner.RefOf(object).Name)
+		a.markApplied(a.step.Cluster, planner.RefOf(object).Name)
 	}
 	return nil
 }
 
-// objects returns the step's objects in overlay order.
-func (a applyStep) objects() (sets, others []map[string]any) {
+// desiredObjects returns the step's objects in overlay order.
+func (a applyStep) desiredObjects() (statefulSets, others []map[string]any) {
 	for _, object := range a.Desired[a.step.Cluster] {
 		ref := planner.RefOf(object)
 		switch {
 		case !slices.Contains(a.step.Payload.Objects, ref):
-		case ref.Is("StatefulSet"):
-			sets = append(sets, object)
+		case ref.IsBuiltinKind("StatefulSet"):
+			statefulSets = append(statefulSets, object)
 		default:
 			others = append(others, object)
 		}
 	}
-	return sets, others
+	return statefulSets, others
 }
 
-func (a applyStep) apply(ctx context.Context, object map[string]any) error {
+func (a applyStep) applyObject(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
 	if slices.Contains(a.step.Payload.Anew, ref) {
 		if err := a.Objects.Delete(ctx, a.step.Cluster, ref); err != nil {
 			return fmt.Errorf("cannot delete %s in %s to recreate it: %w", ref, a.step.Cluster, err)
 		}
-		if err := a.awaitDeleted(ctx, ref); err != nil {
+		if err := a.waitForDeletion(ctx, ref); err != nil {
 			return err
 		}
 	}
-	over := Takeover{Equal: slices.Contains(a.step.Payload.TakeOver, ref)}
+	takeover := FieldTakeover{Equal: slices.Contains(a.step.Payload.TakeOver, ref)}
 	for _, forced := range a.step.Payload.Force {
 		if forced.Object == ref {
-			over.Managers = forced.Managers
+			takeover.Managers = forced.Managers
 		}
 	}
-	if err := a.Objects.Apply(ctx, a.step.Cluster, object, over); err != nil {
-		return ifRejected(fmt.Errorf("cannot apply %s in %s: %w", ref, a.step.Cluster, err))
+	if err := a.Objects.Apply(ctx, a.step.Cluster, object, takeover); err != nil {
+		return withRejectionHint(fmt.Errorf("cannot apply %s in %s: %w", ref, a.step.Cluster, err))
 	}
-	return a.wrote(ref.String(), "")
+	return a.journalWrite(ref.String(), "")
 }
 
-// hold ensures that the partition is pinned and owned by the engine, even if the plan saw no need: an update may be unfinished, or
+// pinPartition ensures that the partition is pinned and owned by the engine, even if the plan saw no need: an update may be unfinished, or
 // quorate may not have created the StatefulSet. Raising a partition restarts no pods.
-func (a applyStep) hold(ctx context.Context, pool string) error {
-	return a.pools().onFresh(ctx, pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
-		owned := slices.Contains(set.PartitionManagers, planner.RolloutManager) &&
-			slices.Contains(set.ReplicasManagers, planner.RolloutManager)
-		if owned && set.Partition >= set.Replicas {
+func (a applyStep) pinPartition(ctx context.Context, pool string) error {
+	return a.statefulSetClient().retryOnFreshStatefulSet(ctx, pool, func(ctx context.Context, seen clusterSnapshot,
+		sts *regions.StatefulSetState) error {
+		owned := slices.Contains(sts.PartitionManagers, planner.RolloutManager) &&
+			slices.Contains(sts.ReplicasManagers, planner.RolloutManager)
+		if owned && sts.Partition >= sts.Replicas {
 			return nil
 		}
-		return a.pools().setRollout(ctx, seen, set, set.Replicas, max(set.Partition, set.Replicas))
+		return a.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, max(sts.Partition, sts.Replicas))
 	})
 }
 
-// retireStep deletes objects that are no longer in the overlay, and then removes them from the inventory.
-type retireStep struct{ stepBase }
+// pruneStep deletes objects that are no longer in the overlay, and then removes them from the inventory.
+type pruneStep struct{ stepBase }
 
-func (r retireStep) perform(ctx context.Context) error {
-	if err := r.intend(r.step.Summary, view{}); err != nil {
+func (r pruneStep) performStep(ctx context.Context) error {
+	if err := r.journalIntent(r.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	for _, ref := range r.step.Payload.Objects {
-		if err := r.deleteOwned(ctx, ref); err != nil && r.plan.Destroys {
-			return ifDenied(err, nextIfDestroyDenied)
+		if err := r.deleteManagedObject(ctx, ref); err != nil && r.plan.Destroys {
+			return withHintIfDenied(err, hintIfDestroyDenied)
 		} else if err != nil {
-			return ifDenied(err, nextIfDeleteDenied)
+			return withHintIfDenied(err, hintIfDeleteDenied)
 		}
 	}
-	if err := r.awaitDeleted(ctx, r.step.Payload.Objects...); err != nil {
+	if err := r.waitForDeletion(ctx, r.step.Payload.Objects...); err != nil {
 		return err
 	}
-	return r.Records.Update(ctx, r.step.Cluster, func(record *regions.Record) error {
+	return r.Records.Update(ctx, r.step.Cluster, func(record *regions.StateConfigMap) error {
 		record.Inventory = slices.DeleteFunc(slices.Clone(record.Inventory), func(ref regions.ObjectRef) bool {
 			return slices.Contains(r.step.Payload.Objects, ref)
 		})
@@ -124,14 +125,14 @@ func (r retireStep) perform(ctx context.Context) error {
 	})
 }
 
-// deleteOwned deletes an object in the step's cluster, unless it now has another manager.
-func (b stepBase) deleteOwned(ctx context.Context, ref regions.ObjectRef) error {
+// deleteManagedObject deletes an object in the step's cluster, unless it now has another manager.
+func (b stepBase) deleteManagedObject(ctx context.Context, ref regions.ObjectRef) error {
 	err := b.Objects.Delete(ctx, b.step.Cluster, ref)
 	if foreign, ok := errors.AsType[interface {
 		error
 		ManagedBy() []string
 	}](err); ok {
-		b.emit(Event{
+		b.emitEvent(Event{
 			Type: EventNote, Cluster: b.step.Cluster, Message: fmt.Sprintf("not deleting %s, because it now has another manager: %v",
 				ref, foreign),
 		})
@@ -140,5 +141,5 @@ func (b stepBase) deleteOwned(ctx context.Context, ref regions.ObjectRef) error 
 	if err != nil {
 		return fmt.Errorf("cannot delete %s in %s: %w", ref, b.step.Cluster, err)
 	}
-	return b.wrote(ref.String(), "")
+	return b.journalWrite(ref.String(), "")
 }

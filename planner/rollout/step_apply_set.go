@@ -10,64 +10,64 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// applySet restarts no pods. A missing StatefulSet is created with a pinned partition, and adopts any orphaned pods. An existing one is
-// pinned before its template is applied.
-func (a applyStep) applySet(ctx context.Context, object map[string]any) error {
+// applyStatefulSet restarts no pods. A missing StatefulSet is created with a pinned partition, and adopts any orphaned pods. An existing
+// one is pinned before its template is applied.
+func (a applyStep) applyStatefulSet(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
-	state, err := a.settled(ctx, ref.Name)
+	state, err := a.waitUntilNotTerminating(ctx, ref.Name)
 	if err != nil {
 		return fmt.Errorf("cannot read cluster %s before applying %s: %w", a.step.Cluster, ref, err)
 	}
-	if set := planner.FindSet(state, ref.Name); set != nil {
-		object = regions.WithVolumes(object, set.Volumes) // volumeClaimTemplates are immutable
+	if sts := planner.FindStatefulSet(state, ref.Name); sts != nil {
+		object = regions.WithVolumeTemplates(object, sts.Volumes) // volumeClaimTemplates are immutable
 	} else {
-		if len(state.Adrift(ref.Name)) == 0 {
-			a.makes(a.step.Cluster, ref.Name)
-			return a.install(ctx, object, ref)
+		if len(state.OrphanedPods(ref.Name)) == 0 {
+			a.markCreated(a.step.Cluster, ref.Name)
+			return a.createStatefulSet(ctx, object, ref)
 		}
-		former, err := planner.TakeUp(state, object, a.Former)
+		previous, err := planner.AdoptOrphans(state, object, a.Former)
 		if err == nil {
-			err = a.install(ctx, former, ref)
+			err = a.createStatefulSet(ctx, previous, ref)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if err := a.known(ctx, ref.Name); err != nil {
+	if err := a.waitForFirstRevision(ctx, ref.Name); err != nil {
 		return fmt.Errorf("stopped waiting to apply %s in %s: %w", ref, a.step.Cluster, err)
 	}
-	if err := a.hold(ctx, ref.Name); err != nil {
+	if err := a.pinPartition(ctx, ref.Name); err != nil {
 		return fmt.Errorf("cannot pin the rolling-update partition of %s in %s before applying it: %w", ref, a.step.Cluster, err)
 	}
-	return a.apply(ctx, object)
+	return a.applyObject(ctx, object)
 }
 
-// asBefore creates a StatefulSet without replicas, and waits until its controller has observed it. A later step applies the new template,
-// once the replicas are back.
-func (a applyStep) asBefore(ctx context.Context, object map[string]any) error {
+// createWithPreviousTemplate creates a StatefulSet without replicas, and waits until its controller has observed it. A later step applies
+// the new template, once the replicas are back.
+func (a applyStep) createWithPreviousTemplate(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
-	state, err := a.settled(ctx, ref.Name)
+	state, err := a.waitUntilNotTerminating(ctx, ref.Name)
 	if err != nil {
 		return fmt.Errorf("cannot read cluster %s before creating %s: %w", a.step.Cluster, ref, err)
 	}
-	if planner.FindSet(state, ref.Name) != nil {
+	if planner.FindStatefulSet(state, ref.Name) != nil {
 		return nil // an earlier run created it
 	}
-	if err := a.install(ctx, planner.WithTemplate(object, a.Former[a.step.Cluster][ref.Name]), ref); err != nil {
+	if err := a.createStatefulSet(ctx, planner.WithTemplate(object, a.Former[a.step.Cluster][ref.Name]), ref); err != nil {
 		return err
 	}
-	return a.known(ctx, ref.Name)
+	return a.waitForFirstRevision(ctx, ref.Name)
 }
 
-// settled returns the cluster's state once the StatefulSet is not being deleted. Any earlier write to it would be lost.
-func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterState, error) {
+// waitUntilNotTerminating returns the cluster's state once the StatefulSet is not being deleted. Any earlier write to it would be lost.
+func (a applyStep) waitUntilNotTerminating(ctx context.Context, pool string) (regions.ClusterState, error) {
 	var state regions.ClusterState
 	clusters := []string{a.step.Cluster}
-	err := a.waits().poll(ctx, wait{
-		clusters: clusters, deadline: a.timeout(), recheck: time.Second,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+	err := a.waiter().pollUntil(ctx, waitSpec{
+		clusters: clusters, timeout: a.waitTimeout(), pollInterval: time.Second,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			v := a.observeAll(ctx, clusters)
-			if missing := v.silent(clusters); len(missing) > 0 {
+			if missing := v.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
 			state = v.states[a.step.Cluster]
@@ -80,26 +80,27 @@ func (a applyStep) settled(ctx context.Context, pool string) (regions.ClusterSta
 	return state, err
 }
 
-// known waits until the controller has observed the template that a StatefulSet was created with. It creates missing replicas from the
-// first template it observes, even if the partition is pinned.
-func (a applyStep) known(ctx context.Context, pool string) error {
-	return a.pools().onFresh(ctx, pool, func(_ context.Context, _ view, set *regions.StatefulSetState) error {
-		if set.CurrentRevision == "" {
-			return notYet(fmt.Sprintf("the StatefulSet controller in %s to observe StatefulSet %s", a.step.Cluster, pool))
+// waitForFirstRevision waits until the controller has observed the template that a StatefulSet was created with. It creates missing
+// replicas from the first template it observes, even if the partition is pinned.
+func (a applyStep) waitForFirstRevision(ctx context.Context, pool string) error {
+	return a.statefulSetClient().retryOnFreshStatefulSet(ctx, pool, func(_ context.Context, _ clusterSnapshot,
+		sts *regions.StatefulSetState) error {
+		if sts.CurrentRevision == "" {
+			return pendingError(fmt.Sprintf("the StatefulSet controller in %s to observe StatefulSet %s", a.step.Cluster, pool))
 		}
 		return nil
 	})
 }
 
-func (a applyStep) install(ctx context.Context, object map[string]any, ref regions.ObjectRef) error {
-	if err := a.StatefulSets.Install(ctx, a.step.Cluster, object, a.wanted(ref.Name)); err != nil {
-		return ifRejected(fmt.Errorf("cannot create %s in %s: %w", ref, a.step.Cluster, err))
+func (a applyStep) createStatefulSet(ctx context.Context, object map[string]any, ref regions.ObjectRef) error {
+	if err := a.StatefulSets.Install(ctx, a.step.Cluster, object, a.desiredReplicas(ref.Name)); err != nil {
+		return withRejectionHint(fmt.Errorf("cannot create %s in %s: %w", ref, a.step.Cluster, err))
 	}
-	return a.wrote(ref.String(), "")
+	return a.journalWrite(ref.String(), "")
 }
 
-// wanted returns the pool's final replica count, which is also its pinned partition.
-func (a applyStep) wanted(pool string) int {
+// desiredReplicas returns the pool's final replica count, which is also its pinned partition.
+func (a applyStep) desiredReplicas(pool string) int {
 	c, _ := a.Topology.ClusterByName(a.step.Cluster)
 	for _, p := range a.Topology.Pools(c) {
 		if p.Name == pool {

@@ -13,19 +13,19 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// concerned returns all clusters if the certificates are issued externally, because they are compared across clusters.
-func (c certificatesStep) concerned() []string {
-	if c.Topology.BringsCertificates() {
-		return c.clusters()
+// clustersToRead returns all clusters if the certificates are issued externally, because they are compared across clusters.
+func (c certificatesStep) clustersToRead() []string {
+	if c.Topology.HasExternalCertificates() {
+		return c.activeClusters()
 	}
 	return []string{c.step.Cluster}
 }
 
-// statesOf returns the states of all clusters. It clears the unverified markers of this run, whose own steps resolve them before others
-// depend on them.
-func (c certificatesStep) statesOf(v view) []regions.ClusterState {
+// orderedStates returns the states of all clusters. It clears the unverified markers of this run, whose own steps resolve them before
+// others depend on them.
+func (c certificatesStep) orderedStates(v clusterSnapshot) []regions.ClusterState {
 	var out []regions.ClusterState
-	for _, cluster := range c.clusters() {
+	for _, cluster := range c.activeClusters() {
 		state := v.states[cluster]
 		if state.Record.Trust.Unproven == c.Run {
 			state.Record.Trust.Unproven = ""
@@ -35,50 +35,51 @@ func (c certificatesStep) statesOf(v view) []regions.ClusterState {
 	return out
 }
 
-// dueOfOthers returns why the replicas need externally issued certificates, or "" if they have them.
-func (c certificatesStep) dueOfOthers(v view) string {
-	states := c.statesOf(v)
-	changed := certificates.Changed
+// externalUpdateReason returns why the replicas need externally issued certificates, or "" if they have them.
+func (c certificatesStep) externalUpdateReason(v clusterSnapshot) string {
+	states := c.orderedStates(v)
+	changed := certificates.HasExternalChanges
 	switch {
 	case c.step.Payload.Trust:
 		changed = certificates.TrustChanged
-	case regions.HandsOn(c.Topology):
-		changed = certificates.IssuedAnew // other steps change the CA bundle
+	case regions.DistributesCertificates(c.Topology):
+		changed = certificates.WasReissued // other steps change the CA bundle
 	}
-	if len(c.yetToIssue(states, false)) > 0 || changed(c.Topology, c.step.Cluster, states) {
+	if len(c.pendingIssuance(states, false)) > 0 || changed(c.Topology, c.step.Cluster, states) {
 		return "new certificates were issued"
 	}
 	return ""
 }
 
-// trustsEnough reports whether a step that adds CAs to the bundle has done so, even if some could be dropped by now.
-func (c certificatesStep) trustsEnough(v view) bool {
-	states := c.statesOf(v)
-	return c.step.Payload.Trust && len(c.awaited(states)) == 0 && certificates.TrustsEnough(c.Topology, c.step.Cluster, states)
+// trustsRequiredCAs reports whether a step that adds CAs to the bundle has done so, even if some could be dropped by now.
+func (c certificatesStep) trustsRequiredCAs(v clusterSnapshot) bool {
+	states := c.orderedStates(v)
+	return c.step.Payload.Trust && len(c.describeUnissued(states)) == 0 && certificates.TrustsAllRequiredCAs(c.Topology, c.step.Cluster,
+		states)
 }
 
-// awaited lists the certificates of all clusters that cert-manager has not issued yet. Their CA may be new to the replicas of other
-// clusters.
-func (c certificatesStep) awaited(states []regions.ClusterState) []string {
+// describeUnissued lists the certificates of all clusters that cert-manager has not issued yet. Their CA may be new to the replicas of
+// other clusters.
+func (c certificatesStep) describeUnissued(states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
-		for _, file := range certificates.Awaited(c.Topology, s.Cluster, states) {
-			out = append(out, c.awaitedFile(s, file))
+		for _, file := range certificates.PendingFiles(c.Topology, s.Cluster, states) {
+			out = append(out, c.describePendingCertificate(s, file))
 		}
 	}
 	return out
 }
 
-func (c certificatesStep) awaitedFile(s regions.ClusterState, file string) string {
-	name := regions.IssuedName(c.Topology.Metadata.Name, file)
+func (c certificatesStep) describePendingCertificate(s regions.ClusterState, file string) string {
+	name := regions.IssuedSecretName(c.Topology.Metadata.Name, file)
 	if why := s.Certificates.Brought.Issuing[file]; why != "" {
-		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, regions.InLine(why))
+		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, regions.SafeValue(why))
 	}
 	return fmt.Sprintf("certificate %s to be issued in %s (see Certificate/%s)", file, s.Cluster, name)
 }
 
-// reissued lists the certificates that exist but do not match their current Certificate spec.
-func (c certificatesStep) reissued(states []regions.ClusterState) []string {
+// describeReissuing lists the certificates that exist but do not match their current Certificate spec.
+func (c certificatesStep) describeReissuing(states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
 		if s.Certificates == nil || s.Certificates.Brought == nil {
@@ -86,76 +87,77 @@ func (c certificatesStep) reissued(states []regions.ClusterState) []string {
 		}
 		for _, file := range slices.Sorted(maps.Keys(s.Certificates.Brought.Issuing)) {
 			if s.Certificates.Brought.Chains[file] != "" {
-				out = append(out, c.awaitedFile(s, file))
+				out = append(out, c.describePendingCertificate(s, file))
 			}
 		}
 	}
 	return out
 }
 
-// proveOfOthers waits until the certificates of all clusters exist and can be distributed, and fails if those of the step's cluster are
-// unusable. Only the certificates in the returned snapshot may be distributed: newer ones may come from a CA that no replica trusts yet.
-func (c certificatesStep) proveOfOthers(ctx context.Context) (v view, err error) {
-	var unfit []string
+// waitForExternalCertificates waits until the certificates of all clusters exist and can be distributed, and fails if those of the step's
+// cluster are unusable. Only the certificates in the returned snapshot may be distributed: newer ones may come from a CA that no replica
+// trusts yet.
+func (c certificatesStep) waitForExternalCertificates(ctx context.Context) (v clusterSnapshot, err error) {
+	var unusable []string
 	var states []regions.ClusterState
 	waited := false
-	err = c.waits().poll(ctx, wait{
-		clusters: c.clusters(), deadline: c.timeout(),
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			v = c.observeAll(ctx, c.clusters())
-			states = c.statesOf(v)
-			unfit = planner.UnfitCertificates(c.Topology, c.Slots, c.step.Cluster, states, c.Now())
-			missing := append(v.silent(c.clusters()), c.yetToIssue(states, len(unfit) > 0)...)
+	err = c.waiter().pollUntil(ctx, waitSpec{
+		clusters: c.activeClusters(), timeout: c.waitTimeout(),
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			v = c.observeAll(ctx, c.activeClusters())
+			states = c.orderedStates(v)
+			unusable = planner.CertificateProblems(c.Topology, c.Slots, c.step.Cluster, states, c.Now())
+			missing := append(v.describeUnreachable(c.activeClusters()), c.pendingIssuance(states, len(unusable) > 0)...)
 			waited = waited || len(missing) > 0
-			if regions.HandsOn(c.Topology) && !c.step.Payload.Trust && len(missing) == 0 {
-				missing = planner.Distrust(c.Topology, c.step.Cluster, states, c.Now())
+			if regions.DistributesCertificates(c.Topology) && !c.step.Payload.Trust && len(missing) == 0 {
+				missing = planner.DistributionBlockers(c.Topology, c.step.Cluster, states, c.Now())
 			}
 			return missing, nil
 		},
 	})
-	if err == nil && len(unfit) > 0 {
-		err = errors.New("the certificates in " + c.step.Cluster + " are not usable: " + strings.Join(unfit, "; "))
+	if err == nil && len(unusable) > 0 {
+		err = errors.New("the certificates in " + c.step.Cluster + " are not usable: " + strings.Join(unusable, "; "))
 	}
 	// The plan could not warn about this.
-	if ending := planner.AuthorityEndsFirst(c.Topology, c.step.Cluster, states); err == nil && waited && ending != "" {
-		c.emit(c.stepEvent(EventNote, c.step, ending))
+	if warning := planner.CAExpiryWarning(c.Topology, c.step.Cluster, states); err == nil && waited && warning != "" {
+		c.emitEvent(c.newStepEvent(EventNote, c.step, warning))
 	}
 	return v, err
 }
 
-// yetToIssue lists what cert-manager has yet to issue. Unusable certificates may be the previous ones, so it includes their renewal.
-func (c certificatesStep) yetToIssue(states []regions.ClusterState, unfit bool) []string {
-	missing := c.awaited(states)
-	if c.step.Payload.AskedAnew || unfit {
-		missing = append(missing, c.reissued(states)...)
+// pendingIssuance lists what cert-manager has yet to issue. Unusable certificates may be the previous ones, so it includes their renewal.
+func (c certificatesStep) pendingIssuance(states []regions.ClusterState, unusable bool) []string {
+	missing := c.describeUnissued(states)
+	if c.step.Payload.AskedAnew || unusable {
+		missing = append(missing, c.describeReissuing(states)...)
 	}
 	return missing
 }
 
-// reread waits until every TLS replica has received the CA bundle, and then makes it reload. The certificate that a replica presents
-// proves nothing here, since it may be unchanged.
-func (c certificatesStep) reread(ctx context.Context) error {
+// reloadCABundle waits until every TLS replica has received the CA bundle, and then makes it reload. The certificate that a replica
+// presents proves nothing here, since it may be unchanged.
+func (c certificatesStep) reloadCABundle(ctx context.Context) error {
 	reload := c.Profile.Certificates.Reload
-	if !c.Topology.BringsCertificates() || c.Files == nil || len(reload) == 0 {
+	if !c.Topology.HasExternalCertificates() || c.Files == nil || len(reload) == 0 {
 		return nil
 	}
 	done := map[regions.ReplicaID]string{}
-	return c.waits().poll(ctx, wait{
-		clusters: []string{c.step.Cluster}, deadline: c.timeout(), recheck: reloadsApart / 10,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+	return c.waiter().pollUntil(ctx, waitSpec{
+		clusters: []string{c.step.Cluster}, timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			v := c.observeAll(ctx, []string{c.step.Cluster})
-			missing := v.silent([]string{c.step.Cluster})
+			missing := v.describeUnreachable([]string{c.step.Cluster})
 			state := v.states[c.step.Cluster]
 			if len(missing) > 0 || state.Certificates == nil {
 				return missing, nil
 			}
-			for _, id := range c.certified(state) {
+			for _, id := range c.readyTLSReplicas(state) {
 				if done[id] == state.Certificates.Trusted {
 					continue
 				}
 				arrived, err := c.Files.Arrived(ctx, id, *state.Certificates)
 				if err == nil && arrived {
-					_, err = c.database().exec(ctx, id, reload, reloadsApart)
+					_, err = c.databaseClient().execInReplica(ctx, id, reload, certReloadInterval)
 				}
 				switch {
 				case err != nil:

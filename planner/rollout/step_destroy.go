@@ -10,74 +10,74 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// stopStep deletes StatefulSets, and waits until they and their replicas are gone.
-type stopStep struct{ stepBase }
+// deleteStatefulSetsStep deletes StatefulSets, and waits until they and their replicas are gone.
+type deleteStatefulSetsStep struct{ stepBase }
 
-func (s stopStep) perform(ctx context.Context) error {
+func (s deleteStatefulSetsStep) performStep(ctx context.Context) error {
 	for _, ref := range s.step.Payload.Objects {
-		err := s.waits().poll(ctx, wait{
-			clusters: []string{s.step.Cluster}, deadline: s.timeout(), recheck: guardRecheck,
-			stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+		err := s.waiter().pollUntil(ctx, waitSpec{
+			clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: guardPollInterval,
+			pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 				seen := s.observeAll(ctx, []string{s.step.Cluster})
-				if missing := seen.silent([]string{s.step.Cluster}); len(missing) > 0 {
+				if missing := seen.describeUnreachable([]string{s.step.Cluster}); len(missing) > 0 {
 					return missing, nil
 				}
-				set := planner.FindSet(seen.states[s.step.Cluster], ref.Name)
-				if set == nil {
+				sts := planner.FindStatefulSet(seen.states[s.step.Cluster], ref.Name)
+				if sts == nil {
 					return nil, nil // an earlier run deleted it
 				}
-				return retryChanged(s.end(ctx, seen, *set), s.step.Cluster)
+				return pendingIfRetryable(s.deleteStatefulSet(ctx, seen, *sts), s.step.Cluster)
 			},
 		})
 		if err != nil {
-			return ifDenied(err, nextIfDestroyDenied)
+			return withHintIfDenied(err, hintIfDestroyDenied)
 		}
 	}
-	return ifDenied(s.pools().until(ctx, guardRecheck, s.endLoose), nextIfDestroyDenied)
+	return withHintIfDenied(s.statefulSetClient().pollStepCluster(ctx, guardPollInterval, s.deleteOrphanedPods), hintIfDestroyDenied)
 }
 
 // Redeploying is possible because data is deleted only after every cluster's StatefulSets and other objects.
-const nextIfDestroyDenied = nextIfDeleteDenied + ". To redeploy the database instead, run `quorate apply`"
+const hintIfDestroyDenied = hintIfDeleteDenied + ". To redeploy the database instead, run `quorate apply`"
 
-// endLoose deletes the target pods that have no owner, which nothing else would terminate.
-func (s stopStep) endLoose(ctx context.Context, seen view) error {
+// deleteOrphanedPods deletes the target pods that have no owner, which nothing else would terminate.
+func (s deleteStatefulSetsStep) deleteOrphanedPods(ctx context.Context, seen clusterSnapshot) error {
 	for _, pod := range seen.states[s.step.Cluster].Pods {
 		if pod.Loose == nil || pod.Loose.Owner != "" || pod.Terminating || !slices.Contains(s.step.Payload.Targets, pod.ID) {
 			continue
 		}
-		if err := s.intend("delete Pod/"+pod.ID.Pod(), seen); err != nil {
+		if err := s.journalIntent("delete Pod/"+pod.ID.Pod(), seen); err != nil {
 			return err
 		}
-		if err := s.pools().deletePod(ctx, pod); err != nil {
+		if err := s.statefulSetClient().deletePod(ctx, pod); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s stopStep) end(ctx context.Context, seen view, set regions.StatefulSetState) error {
-	if !s.plan.Has(func(t planner.Traits) bool { return t.Erases }) {
+func (s deleteStatefulSetsStep) deleteStatefulSet(ctx context.Context, seen clusterSnapshot, sts regions.StatefulSetState) error {
+	if !s.plan.HasStep(func(t planner.Traits) bool { return t.Erases }) {
 		targets := slices.DeleteFunc(slices.Clone(s.step.Payload.Targets), func(id regions.ReplicaID) bool {
-			return planner.IsRetainedByMove(seen.states[id.Cluster], id)
+			return planner.IsRetainedByMembershipChange(seen.states[id.Cluster], id)
 		})
-		if err := s.keepsDisks(seen, targets); err != nil {
+		if err := s.refuseVolumeLoss(seen, targets); err != nil {
 			return err
 		}
 	}
-	if err := s.intend("delete StatefulSet/"+set.Name, seen); err != nil {
+	if err := s.journalIntent("delete StatefulSet/"+sts.Name, seen); err != nil {
 		return err
 	}
-	if err := s.Removal.End(ctx, s.step.Cluster, set); err != nil {
-		return fmt.Errorf("cannot delete StatefulSet %s in %s: %w", set.Name, s.step.Cluster, err)
+	if err := s.Removal.End(ctx, s.step.Cluster, sts); err != nil {
+		return fmt.Errorf("cannot delete StatefulSet %s in %s: %w", sts.Name, s.step.Cluster, err)
 	}
-	return s.wrote("StatefulSet/"+set.Name, "")
+	return s.journalWrite("StatefulSet/"+sts.Name, "")
 }
 
-func (s stopStep) verify(ctx context.Context) error {
-	return s.waits().await(ctx, wait{
-		clusters: []string{s.step.Cluster}, deadline: s.timeout(),
-		stillMissing: func(_ context.Context, v view) ([]string, error) {
-			missing := v.silent([]string{s.step.Cluster})
+func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
+	return s.waiter().waitWithFreshRead(ctx, waitSpec{
+		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(),
+		pending: func(_ context.Context, v clusterSnapshot) ([]string, error) {
+			missing := v.describeUnreachable([]string{s.step.Cluster})
 			for _, pod := range v.states[s.step.Cluster].Pods {
 				if slices.Contains(s.step.Payload.Targets, pod.ID) {
 					missing = append(missing, "pod "+pod.ID.String()+" to terminate")
@@ -91,84 +91,85 @@ func (s stopStep) verify(ctx context.Context) error {
 	})
 }
 
-// eraseStep deletes the PVCs, then the other objects, and last the state ConfigMap, which shows that there is data.
-type eraseStep struct{ stepBase }
+// deleteDataStep deletes the PVCs, then the other objects, and last the state ConfigMap, which shows that there is data.
+type deleteDataStep struct{ stepBase }
 
-func (e eraseStep) perform(ctx context.Context) error {
-	if err := e.intend(e.step.Summary, view{}); err != nil {
+func (e deleteDataStep) performStep(ctx context.Context) error {
+	if err := e.journalIntent(e.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	var claims, others, record []regions.ObjectRef
+	var pvcs, others, stateConfigMaps []regions.ObjectRef
 	for _, ref := range e.step.Payload.Objects {
 		switch {
-		case ref.Is("PersistentVolumeClaim"):
-			claims = append(claims, ref)
-		case ref.Is("ConfigMap") && ref.Name == regions.RecordName(e.plan.Deployment):
-			record = append(record, ref)
+		case ref.IsBuiltinKind("PersistentVolumeClaim"):
+			pvcs = append(pvcs, ref)
+		case ref.IsBuiltinKind("ConfigMap") && ref.Name == regions.StateConfigMapName(e.plan.Deployment):
+			stateConfigMaps = append(stateConfigMaps, ref)
 		default:
 			others = append(others, ref)
 		}
 	}
-	err := e.eraseVolumes(ctx, claims)
+	err := e.deleteVolumes(ctx, pvcs)
 	if err == nil {
-		err = e.deleteAll(ctx, others)
+		err = e.deleteObjectsAndWait(ctx, others)
 	}
 	if err == nil {
-		err = e.deleteAll(ctx, record)
+		err = e.deleteObjectsAndWait(ctx, stateConfigMaps)
 	}
-	return ifDenied(err, nextIfDeleteDenied)
+	return withHintIfDenied(err, hintIfDeleteDenied)
 }
 
-// eraseVolumes deletes the replicas' PVCs, and waits until they and their PVs are gone. It restores the reclaim policy of a PV that an
+// deleteVolumes deletes the replicas' PVCs, and waits until they and their PVs are gone. It restores the reclaim policy of a PV that an
 // earlier run left retained, and reports any PV that remains.
-func (e eraseStep) eraseVolumes(ctx context.Context, claims []regions.ObjectRef) error {
-	volumes := discardStep(e)
-	if err := volumes.onRecord(ctx, (*regions.Record).Discard); err != nil {
+func (e deleteDataStep) deleteVolumes(ctx context.Context, pvcs []regions.ObjectRef) error {
+	volumes := discardVolumesStep(e)
+	if err := volumes.updateVolumeRecords(ctx, (*regions.StateConfigMap).RecordVolumeDeletion); err != nil {
 		return err
 	}
-	for _, ref := range claims {
+	for _, ref := range pvcs {
 		if err := e.Removal.EraseClaim(ctx, e.step.Cluster, ref.Name); err != nil {
 			return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 		}
-		if err := e.wrote(ref.String(), ""); err != nil {
+		if err := e.journalWrite(ref.String(), ""); err != nil {
 			return err
 		}
 	}
-	if err := e.awaitDeleted(ctx, claims...); err != nil || len(e.step.Payload.Discards) == 0 {
+	if err := e.waitForDeletion(ctx, pvcs...); err != nil || len(e.step.Payload.Discards) == 0 {
 		return err
 	}
-	return volumes.finish(ctx)
+	return volumes.deleteRecordedVolumes(ctx)
 }
 
-// deleteAll deletes objects other than StatefulSets and PVCs, and then waits until all are gone: one's finalizer may wait for another.
-func (e eraseStep) deleteAll(ctx context.Context, refs []regions.ObjectRef) error {
+// deleteObjectsAndWait deletes objects other than StatefulSets and PVCs, and then waits until all are gone: one's finalizer may wait for
+// another.
+func (e deleteDataStep) deleteObjectsAndWait(ctx context.Context, refs []regions.ObjectRef) error {
 	for _, ref := range refs {
 		if err := e.deleteObject(ctx, ref); err != nil {
 			return err
 		}
 	}
-	return e.awaitDeleted(ctx, refs...)
+	return e.waitForDeletion(ctx, refs...)
 }
 
-func (e eraseStep) deleteObject(ctx context.Context, ref regions.ObjectRef) error {
-	if ref.Is("Secret") && slices.Contains(certificates.FilledByOthers(e.Topology), ref.Name) {
-		return e.eraseIssued(ctx, ref)
+func (e deleteDataStep) deleteObject(ctx context.Context, ref regions.ObjectRef) error {
+	if ref.IsBuiltinKind("Secret") && slices.Contains(certificates.CertManagerSecretNames(e.Topology), ref.Name) {
+		return e.deleteIssuedSecret(ctx, ref)
 	}
-	return e.deleteOwned(ctx, ref)
+	return e.deleteManagedObject(ctx, ref)
 }
 
-// eraseIssued deletes a Secret that cert-manager populated, or reports why it remains.
-func (e eraseStep) eraseIssued(ctx context.Context, ref regions.ObjectRef) error {
+// deleteIssuedSecret deletes a Secret that cert-manager populated, or reports why it remains.
+func (e deleteDataStep) deleteIssuedSecret(ctx context.Context, ref regions.ObjectRef) error {
 	why, err := e.HandingOn.EraseIssued(ctx, e.step.Cluster, ref.Name)
 	if err != nil {
 		return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 	}
 	if why != "" {
-		e.emit(Event{
+		e.emitEvent(Event{
 			Type: EventNote, Cluster: e.step.Cluster, Message: fmt.Sprintf("%s was not deleted and still contains a private key of the "+
 				"replicas: %s", ref, why),
 		})
 		return nil
 	}
-	return e.wrote(ref.String(), "")
+	return e.journalWrite(ref.String(), "")
 }

@@ -12,30 +12,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evacuationStep records in every cluster that a region is evacuated, or is no longer.
-type evacuationStep struct {
+// recordEvacuationStep records in every cluster that a region is evacuated, or is no longer.
+type recordEvacuationStep struct {
 	stepBase
-	away bool
+	evacuated bool
 }
 
-func (e evacuationStep) perform(ctx context.Context) error {
-	word := regions.Evacuation{On: e.away, By: e.Run, At: moment(e.Now())}
+func (e recordEvacuationStep) performStep(ctx context.Context) error {
+	entry := regions.Evacuation{On: e.evacuated, By: e.Run, At: truncateToMillisUTC(e.Now())}
 	if e.step.Payload.Duration != "" {
-		lasts, err := time.ParseDuration(e.step.Payload.Duration)
+		duration, err := time.ParseDuration(e.step.Payload.Duration)
 		if err != nil {
 			return fmt.Errorf("the plan has an invalid evacuation duration %q: %w. Report this bug in quorate", e.step.Payload.Duration,
 				err)
 		}
-		word.Until = word.At.Add(lasts)
+		entry.Until = entry.At.Add(duration)
 	}
-	if err := e.intend(e.step.Summary, view{}); err != nil {
+	if err := e.journalIntent(e.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	region := planner.ClustersOf(e.Topology, []string{e.step.Region})
-	for _, cluster := range e.clusters() {
-		err := e.Records.Update(ctx, cluster, func(r *regions.Record) error {
-			e.say(r, word)
-			if !e.away && slices.Contains(region, cluster) {
+	region := planner.ClustersInRegions(e.Topology, []string{e.step.Region})
+	for _, cluster := range e.activeClusters() {
+		err := e.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+			e.setEvacuation(r, entry)
+			if !e.evacuated && slices.Contains(region, cluster) {
 				r.Restart = nil // all its pods are recreated, and the restart may have finished elsewhere
 			}
 			return nil
@@ -47,82 +47,83 @@ func (e evacuationStep) perform(ctx context.Context) error {
 	return nil
 }
 
-// say writes the entry with a later timestamp than the existing one, to tolerate clock skew.
-func (e evacuationStep) say(r *regions.Record, word regions.Evacuation) {
+// setEvacuation writes the entry with a later timestamp than the existing one, to tolerate clock skew.
+func (e recordEvacuationStep) setEvacuation(r *regions.StateConfigMap, entry regions.Evacuation) {
 	r.Evacuations = maps.Clone(r.Evacuations)
 	if r.Evacuations == nil {
 		r.Evacuations = map[string]regions.Evacuation{}
 	}
-	for _, cluster := range planner.ClustersOf(e.Topology, []string{e.step.Region}) {
-		if former := r.Evacuations[cluster]; former.On == word.On && former.By == word.By {
+	for _, cluster := range planner.ClustersInRegions(e.Topology, []string{e.step.Region}) {
+		if previous := r.Evacuations[cluster]; previous.On == entry.On && previous.By == entry.By {
 			continue // already written, but the response was lost
 		} else {
-			word.At = regions.SaidAfter(former.At, word.At)
+			entry.At = regions.TimestampAfter(previous.At, entry.At)
 		}
-		r.Evacuations[cluster] = word
+		r.Evacuations[cluster] = entry
 	}
 }
 
-// leaveStep gracefully terminates the replicas of a region whose evacuation is already recorded.
-type leaveStep struct{ stepBase }
+// evacuateRegionStep gracefully terminates the replicas of a region whose evacuation is already recorded.
+type evacuateRegionStep struct{ stepBase }
 
-func (l leaveStep) perform(ctx context.Context) error {
-	return l.waits().poll(ctx, wait{
-		clusters: l.clusters(), deadline: l.timeout(), recheck: guardRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			seen := l.observeAll(ctx, l.clusters())
-			if by := l.paused(seen); by != "" {
+func (l evacuateRegionStep) performStep(ctx context.Context) error {
+	return l.waiter().pollUntil(ctx, waitSpec{
+		clusters: l.activeClusters(), timeout: l.waitTimeout(), pollInterval: guardPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			seen := l.observeAll(ctx, l.activeClusters())
+			if by := l.describePause(seen); by != "" {
 				return nil, errPaused(by)
 			}
-			if missing := slices.Concat(seen.silent(l.clusters()), l.othersUnwell(ctx, seen),
-				l.plan.AwaitedNodes(l.step, seen.all())); len(missing) > 0 {
+			if missing := slices.Concat(seen.describeUnreachable(l.activeClusters()), l.describeUnhealthyPeers(ctx, seen),
+				l.plan.NodeWaitConditions(l.step, seen.sortedStates())); len(missing) > 0 {
 				return missing, nil
 			}
-			if err := l.handOver(ctx, seen); err != nil {
-				return retryChanged(err, l.step.Region)
+			if err := l.transferLeadership(ctx, seen); err != nil {
+				return pendingIfRetryable(err, l.step.Region)
 			}
-			if leaving := l.keepRefusingEvictions(ctx); len(leaving) > 0 {
-				return leaving, nil
+			if evicting := l.holdEvictionBlock(ctx); len(evicting) > 0 {
+				return evicting, nil
 			}
-			return retryChanged(l.keepingDisks(l.step.Payload.Targets, l.end)(ctx, l.observeAll(ctx, l.clusters())), l.step.Region)
+			return pendingIfRetryable(l.withVolumeLossCheck(l.step.Payload.Targets, l.scaleToZero)(ctx, l.observeAll(ctx,
+				l.activeClusters())), l.step.Region)
 		},
 	})
 }
 
-func (l leaveStep) othersUnwell(ctx context.Context, seen view) []string {
-	unwell := l.guard().unhealthy(ctx, seen)
-	maps.DeleteFunc(unwell, func(id regions.ReplicaID, _ string) bool { return slices.Contains(l.step.Payload.Targets, id) })
-	return reasons(unwell)
+func (l evacuateRegionStep) describeUnhealthyPeers(ctx context.Context, seen clusterSnapshot) []string {
+	unhealthy := l.disruptionGuard().unhealthyReplicas(ctx, seen)
+	maps.DeleteFunc(unhealthy, func(id regions.ReplicaID, _ string) bool { return slices.Contains(l.step.Payload.Targets, id) })
+	return sortedReasons(unhealthy)
 }
 
-// handOver moves leadership to a replica outside the region.
-func (l leaveStep) handOver(ctx context.Context, seen view) error {
+// transferLeadership moves leadership to a replica outside the region.
+func (l evacuateRegionStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
 	if l.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	for _, id := range l.step.Payload.Targets {
-		if err := (handover{l.stepBase, id, l.step.Payload.Targets}).moveAway(ctx, seen); err != nil {
+		if err := (leadershipTransfer{l.stepBase, id, l.step.Payload.Targets}).ensureNotLeader(ctx, seen); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// end scales down the region's StatefulSets. It keeps the partition, so that the replicas return at the same revision.
-func (l leaveStep) end(ctx context.Context, seen view) error {
-	if missing := seen.silent(l.clusters()); len(missing) > 0 {
-		return notYet(missing[0])
+// scaleToZero scales down the region's StatefulSets. It keeps the partition, so that the replicas return at the same revision.
+func (l evacuateRegionStep) scaleToZero(ctx context.Context, seen clusterSnapshot) error {
+	if missing := seen.describeUnreachable(l.activeClusters()); len(missing) > 0 {
+		return pendingError(missing[0])
 	}
-	l.emit(l.stepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements start here
-	for _, cluster := range planner.ClustersWith(l.step.Payload.Targets) {
-		there := stepBase{execution: l.execution, step: l.step}
-		there.step.Cluster = cluster
+	l.emitEvent(l.newStepEvent(EventFault, l.step, "starting evacuation: "+l.step.Summary)) // measurements start here
+	for _, cluster := range planner.ClustersOfReplicas(l.step.Payload.Targets) {
+		local := stepBase{planExecution: l.planExecution, step: l.step}
+		local.step.Cluster = cluster
 		for i := range seen.states[cluster].StatefulSets {
-			set := &seen.states[cluster].StatefulSets[i]
-			if set.Replicas == 0 {
+			sts := &seen.states[cluster].StatefulSets[i]
+			if sts.Replicas == 0 {
 				continue
 			}
-			if err := there.pools().setRollout(ctx, seen, set, 0, set.Partition); err != nil {
+			if err := local.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, 0, sts.Partition); err != nil {
 				return err
 			}
 		}
@@ -130,13 +131,13 @@ func (l leaveStep) end(ctx context.Context, seen view) error {
 	return nil
 }
 
-// verify waits until the pods have terminated and their DNS records are removed.
-func (l leaveStep) verify(ctx context.Context) error {
-	clusters := planner.ClustersWith(l.step.Payload.Targets)
-	return l.waits().await(ctx, wait{
-		clusters: clusters, deadline: l.timeout(), recheck: time.Second,
-		stillMissing: func(ctx context.Context, v view) ([]string, error) {
-			missing := v.silent(clusters)
+// verifyStep waits until the pods have terminated and their DNS records are removed.
+func (l evacuateRegionStep) verifyStep(ctx context.Context) error {
+	clusters := planner.ClustersOfReplicas(l.step.Payload.Targets)
+	return l.waiter().waitWithFreshRead(ctx, waitSpec{
+		clusters: clusters, timeout: l.waitTimeout(), pollInterval: time.Second,
+		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+			missing := v.describeUnreachable(clusters)
 			for _, id := range l.step.Payload.Targets {
 				if planner.FindPod(v.states[id.Cluster], id) != nil {
 					missing = append(missing, "pod "+id.String()+" to terminate")
@@ -145,57 +146,58 @@ func (l leaveStep) verify(ctx context.Context) error {
 			if len(missing) > 0 {
 				return missing, nil
 			}
-			return l.stillNamed(ctx), nil
+			return l.describeRemainingDNSRecords(ctx), nil
 		},
 	})
 }
 
-func soakAction(base stepBase) action {
+func newSoakAction(base stepBase) stepAction {
 	if base.step.Payload.Condition == planner.ConditionReady {
-		return awayStep{base}
+		return holdEvacuationStep{base}
 	}
 	return soakStep{base}
 }
 
-// awayStep keeps a region evacuated for a drill's duration. It fails early if a replica elsewhere is down for longer than
+// holdEvacuationStep keeps a region evacuated for a drill's duration. It fails early if a replica elsewhere is down for longer than
 // maxPeerDowntime.
-type awayStep struct{ stepBase }
+type holdEvacuationStep struct{ stepBase }
 
 const (
-	momentDown  = 10 * time.Second
-	awayRecheck = 5 * time.Second
+	maxPeerDowntime        = 10 * time.Second
+	evacuationPollInterval = 5 * time.Second
 )
 
-func (a awayStep) perform(context.Context) error { return nil }
+func (a holdEvacuationStep) performStep(context.Context) error { return nil }
 
-func (a awayStep) verify(ctx context.Context) error {
-	lasts, err := time.ParseDuration(a.step.Payload.Duration)
+func (a holdEvacuationStep) verifyStep(ctx context.Context) error {
+	duration, err := time.ParseDuration(a.step.Payload.Duration)
 	if err != nil {
 		return fmt.Errorf("the plan has an invalid evacuation duration %q: %w. Report this bug in quorate", a.step.Payload.Duration, err)
 	}
-	began, fell := a.Now(), time.Time{}
-	left := func() time.Duration { return max(0, lasts-a.Now().Sub(began)) }
-	return a.waits().poll(ctx, wait{
-		clusters: a.clusters(), deadline: lasts + a.timeout(), recheck: awayRecheck, due: left, yields: true,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			down := downReasons(a.observeAll(ctx, a.clusters()))
+	began, downSince := a.Now(), time.Time{}
+	remaining := func() time.Duration { return max(0, duration-a.Now().Sub(began)) }
+	return a.waiter().pollUntil(ctx, waitSpec{
+		clusters: a.activeClusters(), timeout: duration + a.waitTimeout(), pollInterval: evacuationPollInterval, nextCheckIn: remaining,
+		interruptible: true,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			down := downReplicaReasons(a.observeAll(ctx, a.activeClusters()))
 			switch {
 			case len(down) == 0:
-				fell = time.Time{}
-			case fell.IsZero():
-				fell = a.Now()
-			case a.Now().Sub(fell) >= momentDown:
-				return nil, endsEarly(slices.SortedFunc(maps.Keys(down), regions.ReplicaID.Compare))
+				downSince = time.Time{}
+			case downSince.IsZero():
+				downSince = a.Now()
+			case a.Now().Sub(downSince) >= maxPeerDowntime:
+				return nil, errDrillAborted(slices.SortedFunc(maps.Keys(down), regions.ReplicaID.Compare))
 			}
-			if left() == 0 {
+			if remaining() == 0 {
 				return nil, nil
 			}
-			return []string{fmt.Sprintf("the evacuation duration of %s to elapse", lasts)}, nil
+			return []string{fmt.Sprintf("the evacuation duration of %s to elapse", duration)}, nil
 		},
 	})
 }
 
-func (l leaveStep) stillNamed(ctx context.Context) []string {
+func (l evacuateRegionStep) describeRemainingDNSRecords(ctx context.Context) []string {
 	var out []string
 	for _, id := range l.step.Payload.Targets {
 		switch answer, err := l.Authority.Lookup(ctx, dns.ReplicaName(l.Topology, id)); {

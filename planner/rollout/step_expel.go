@@ -11,56 +11,56 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// expelStep removes the members of removed clusters from the database without writing to those clusters.
-type expelStep struct{ stepBase }
+// forceRemoveMembersStep removes the members of removed clusters from the database without writing to those clusters.
+type forceRemoveMembersStep struct{ stepBase }
 
-// perform does not wait for database health, which these members degrade. It selects them once, while all remaining replicas serve,
+// performStep does not wait for database health, which these members degrade. It selects them once, while all remaining replicas serve,
 // because a replica that dies later may also lose its address.
-func (e expelStep) perform(ctx context.Context) error {
-	out := removeStep{stepBase: e.stepBase}
-	err := e.recoveryGuard().run(ctx, nil, func(ctx context.Context, seen view) error {
-		if unwell := reasons(e.excused.without(e.guard().unhealthy(ctx, seen))); len(unwell) > 0 {
-			return notYet(waitText(unwell))
+func (e forceRemoveMembersStep) performStep(ctx context.Context) error {
+	removal := removeMembersStep{stepBase: e.stepBase}
+	err := e.recoveryGuard().runWhenSafe(ctx, nil, func(ctx context.Context, seen clusterSnapshot) error {
+		if unhealthy := sortedReasons(e.expectedDown.filterProblems(e.disruptionGuard().unhealthyReplicas(ctx, seen))); len(unhealthy) > 0 {
+			return pendingError(summarisePending(unhealthy))
 		}
-		members, err := e.roster().read(ctx, seen)
+		members, err := e.memberClient().listMembers(ctx, seen)
 		if err != nil {
 			return err
 		}
-		out.expelled = planner.Expelled(members, e.step.Payload.Leavers).IDs()
-		return e.intend(e.step.Summary+": "+strings.Join(out.expelled, ", "), seen)
+		removal.forcedIDs = planner.MembersToForceRemove(members, e.step.Payload.Leavers).IDs()
+		return e.journalIntent(e.step.Summary+": "+strings.Join(removal.forcedIDs, ", "), seen)
 	})
 	if err == nil {
-		e.keepRefusingEvictions(ctx)
-		err = out.takeOut(ctx)
+		e.holdEvictionBlock(ctx)
+		err = removal.removeUntilGone(ctx)
 	}
 	if errors.Is(err, ErrRemovalPaused) {
-		return cmp.Or(e.recommission(ctx, out.expelled), err)
+		return cmp.Or(e.recommissionMembers(ctx, removal.forcedIDs), err)
 	}
 	return err
 }
 
-// recommission reverts a forced removal that a pause has stopped. No cluster records its members, so no later run could. Besides ids, it
-// covers the members of the removed clusters, which a killed run may have started to remove.
-func (e expelStep) recommission(ctx context.Context, ids []string) error {
+// recommissionMembers reverts a forced removal that a pause has stopped. No cluster records its members, so no later run could. Besides
+// ids, it covers the members of the removed clusters, which a killed run may have started to remove.
+func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []string) error {
 	if e.Profile.Members.TakeBack == nil {
 		return nil
 	}
-	if err := e.intend("recommission the members of "+strings.Join(e.step.Payload.Leavers, ", "), view{}); err != nil {
+	if err := e.journalIntent("recommission the members of "+strings.Join(e.step.Payload.Leavers, ", "), clusterSnapshot{}); err != nil {
 		return err
 	}
-	return e.waits().poll(ctx, wait{
-		clusters: e.clusters(), deadline: e.timeout(), recheck: memberRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			seen := e.observeAll(ctx, e.clusters())
-			members, err := e.roster().read(ctx, seen)
+	return e.waiter().pollUntil(ctx, waitSpec{
+		clusters: e.activeClusters(), timeout: e.waitTimeout(), pollInterval: memberPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			seen := e.observeAll(ctx, e.activeClusters())
+			members, err := e.memberClient().listMembers(ctx, seen)
 			leaving := slices.DeleteFunc(members, func(m regions.DatabaseMember) bool {
 				return !m.Leaving || !slices.Contains(ids, m.ID) && !slices.Contains(e.step.Payload.Leavers, m.Replica.Cluster)
 			}).IDs()
 			if err == nil && len(leaving) > 0 {
-				err = cmp.Or(e.roster().change(ctx, seen, *e.Profile.Members.TakeBack, nil, leaving),
-					error(notYet("members "+strings.Join(leaving, ", ")+" to be recommissioned")))
+				err = cmp.Or(e.memberClient().changeMembership(ctx, seen, *e.Profile.Members.TakeBack, nil, leaving),
+					error(pendingError("members "+strings.Join(leaving, ", ")+" to be recommissioned")))
 			}
-			return retryChanged(err, e.step.Cluster)
+			return pendingIfRetryable(err, e.step.Cluster)
 		},
 	})
 }

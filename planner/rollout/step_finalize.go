@@ -10,12 +10,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// versionStep is the base of the steps that manage the database's data version, which follows the replicas' version unless it is pinned.
-type versionStep struct{ stepBase }
+// dataVersionStep is the base of the steps that manage the database's data version, which follows the replicas' version unless it is
+// pinned.
+type dataVersionStep struct{ stepBase }
 
-// read returns the version that a hook prints, or "". If no replica could be queried, missing says what to wait for.
-func (s versionStep) read(ctx context.Context, v view, hook kustomize.Hook) (version, missing string) {
-	stdout, err := s.database().ask(ctx, v, hook)
+// queryVersion returns the version that a hook prints, or "". If no replica could be queried, missing says what to wait for.
+func (s dataVersionStep) queryVersion(ctx context.Context, v clusterSnapshot, hook kustomize.Hook) (version, missing string) {
+	stdout, err := s.databaseClient().runQueryHook(ctx, v, hook)
 	if err != nil {
 		return "", fmt.Sprintf("the database to report its data version (%v)", err)
 	}
@@ -26,38 +27,38 @@ func (s versionStep) read(ctx context.Context, v view, hook kustomize.Hook) (ver
 	return version, ""
 }
 
-// byHand reports whether automatic upgrade finalization is disabled in the database.
-func (s versionStep) byHand(ctx context.Context, v view) bool {
-	how := s.Profile.Upgrade.Finalization.ByHand
-	if how == nil {
+// isManualFinalization reports whether automatic upgrade finalization is disabled in the database.
+func (s dataVersionStep) isManualFinalization(ctx context.Context, v clusterSnapshot) bool {
+	config := s.Profile.Upgrade.Finalization.ByHand
+	if config == nil {
 		return false
 	}
-	policy, missing := s.read(ctx, v, how.Show)
+	policy, missing := s.queryVersion(ctx, v, config.Show)
 	return policy != "" && missing == ""
 }
 
-func (s stepBase) recorded(v view) *regions.UpgradeRecord {
-	record, _ := planner.UpgradeOpen(s.Topology, v.all())
+func (s stepBase) recordedUpgrade(v clusterSnapshot) *regions.UpgradeRecord {
+	record, _ := planner.UnfinalizedUpgrade(s.Topology, v.sortedStates())
 	return record
 }
 
-// keepVersionStep pins the data at its current version. A pin that was set outside quorate is not recorded, so no run releases it.
-type keepVersionStep struct{ versionStep }
+// pinDataVersionStep pins the data at its current version. A pin that was set outside quorate is not recorded, so no run releases it.
+type pinDataVersionStep struct{ dataVersionStep }
 
-func (h keepVersionStep) satisfied(ctx context.Context) (bool, string) {
-	v := h.observeAll(ctx, h.clusters())
-	if h.recorded(v) == nil && h.byHand(ctx, v) {
+func (h pinDataVersionStep) isAlreadyDone(ctx context.Context) (bool, string) {
+	v := h.observeAll(ctx, h.activeClusters())
+	if h.recordedUpgrade(v) == nil && h.isManualFinalization(ctx, v) {
 		return true, "automatic upgrade finalization is already disabled in the database"
 	}
-	kept, _ := h.read(ctx, v, h.Profile.Upgrade.Finalization.Held)
-	if kept == "" || h.recorded(v) != nil && !h.recordedEverywhere(v) {
+	pinned, _ := h.queryVersion(ctx, v, h.Profile.Upgrade.Finalization.Held)
+	if pinned == "" || h.recordedUpgrade(v) != nil && !h.isRecordedEverywhere(v) {
 		return false, ""
 	}
-	return true, "the data version is already pinned at " + kept
+	return true, "the data version is already pinned at " + pinned
 }
 
-func (h keepVersionStep) recordedEverywhere(v view) bool {
-	for _, cluster := range h.clusters() {
+func (h pinDataVersionStep) isRecordedEverywhere(v clusterSnapshot) bool {
+	for _, cluster := range h.activeClusters() {
 		if v.states[cluster].Record.Upgrade == nil {
 			return false
 		}
@@ -65,16 +66,16 @@ func (h keepVersionStep) recordedEverywhere(v view) bool {
 	return true
 }
 
-// perform records the pin before setting it. Releasing a pin that was never set is harmless, but an unrecorded pin would stay forever.
-func (h keepVersionStep) perform(ctx context.Context) error {
-	how, version, v := h.Profile.Upgrade.Finalization, "", view{}
-	err := h.waits().poll(ctx, wait{
-		clusters: h.clusters(), deadline: h.timeout(), recheck: time.Second,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+// performStep records the pin before setting it. Releasing a pin that was never set is harmless, but an unrecorded pin would stay forever.
+func (h pinDataVersionStep) performStep(ctx context.Context) error {
+	config, version, v := h.Profile.Upgrade.Finalization, "", clusterSnapshot{}
+	err := h.waiter().pollUntil(ctx, waitSpec{
+		clusters: h.activeClusters(), timeout: h.waitTimeout(), pollInterval: time.Second,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			missing := ""
-			v = h.observeAll(ctx, h.clusters())
-			if version, missing = h.read(ctx, v, how.Version); missing == "" && version == "" {
-				missing = "the previous database upgrade to be finalized. Finalization can be blocked by " + how.Blocked
+			v = h.observeAll(ctx, h.activeClusters())
+			if version, missing = h.queryVersion(ctx, v, config.Version); missing == "" && version == "" {
+				missing = "the previous database upgrade to be finalized. Finalization can be blocked by " + config.Blocked
 			}
 			if missing != "" {
 				return []string{missing}, nil
@@ -85,28 +86,28 @@ func (h keepVersionStep) perform(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := h.intend("keep the data at version "+version, v); err != nil {
+	if err := h.journalIntent("keep the data at version "+version, v); err != nil {
 		return err
 	}
-	if err := h.database().recordUpgrade(ctx, &regions.UpgradeRecord{From: version, Run: h.Run}); err != nil {
+	if err := h.databaseClient().recordUpgrade(ctx, &regions.UpgradeRecord{From: version, Run: h.Run}); err != nil {
 		return err
 	}
-	return h.database().change(ctx, v, how.Hold, version)
+	return h.databaseClient().runMutatingHook(ctx, v, config.Hold, version)
 }
 
-// upgradedStep records when the last replica was updated.
-type upgradedStep struct{ stepBase }
+// recordUpgradeTimeStep records when the last replica was updated.
+type recordUpgradeTimeStep struct{ stepBase }
 
-func (u upgradedStep) perform(ctx context.Context) error {
-	v := u.observeAll(ctx, u.clusters())
-	upgrade := u.recorded(v)
+func (u recordUpgradeTimeStep) performStep(ctx context.Context) error {
+	v := u.observeAll(ctx, u.activeClusters())
+	upgrade := u.recordedUpgrade(v)
 	if upgrade == nil {
 		return nil // quorate did not pin the version
 	}
-	if err := u.intend(u.step.Summary, v); err != nil {
+	if err := u.journalIntent(u.step.Summary, v); err != nil {
 		return err
 	}
-	since := *upgrade
-	since.Since = u.Now().UTC()
-	return u.database().recordUpgrade(ctx, &since)
+	updated := *upgrade
+	updated.Since = u.Now().UTC()
+	return u.databaseClient().recordUpgrade(ctx, &updated)
 }

@@ -11,17 +11,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// resizeRecheck is needed because a watch does not show every response of a CSI driver.
-const resizeRecheck = 2 * time.Second
+// resizePollInterval is needed because a watch does not show every response of a CSI driver.
+const resizePollInterval = 2 * time.Second
 
 // resizerMaxBackoff is the default of external-resizer's --retry-interval-max.
 const resizerMaxBackoff = 5 * time.Minute
 
-type growStep struct{ stepBase }
+type expandPVCStep struct{ stepBase }
 
-// volume returns false if the step's PVC is terminating or gone.
-func (g growStep) volume(state regions.ClusterState) (regions.Volume, bool) {
-	at := slices.IndexFunc(state.Claims, func(c regions.ClaimState) bool { return c.Name == g.step.Payload.Claim && !c.Terminating })
+// findVolume returns false if the step's PVC is terminating or gone.
+func (g expandPVCStep) findVolume(state regions.ClusterState) (regions.Volume, bool) {
+	at := slices.IndexFunc(state.Claims, func(c regions.PVCState) bool { return c.Name == g.step.Payload.Claim && !c.Terminating })
 	if at < 0 {
 		return regions.Volume{}, false
 	}
@@ -29,20 +29,20 @@ func (g growStep) volume(state regions.ClusterState) (regions.Volume, bool) {
 	return regions.Volume{Replica: g.step.Payload.Targets[0], Claim: state.Claims[at], Want: want}, true
 }
 
-// until re-reads the volume and calls do, until do no longer returns a pendingError.
-func (g growStep) until(ctx context.Context, do func(context.Context, view, regions.Volume) error) error {
-	return g.pools().until(ctx, resizeRecheck, func(ctx context.Context, seen view) error {
+// pollVolume re-reads the volume and calls do, until do no longer returns a pendingError.
+func (g expandPVCStep) pollVolume(ctx context.Context, do func(context.Context, clusterSnapshot, regions.Volume) error) error {
+	return g.statefulSetClient().pollStepCluster(ctx, resizePollInterval, func(ctx context.Context, seen clusterSnapshot) error {
 		g.noteOfflineOnly(seen.states[g.step.Cluster])
-		v, found := g.volume(seen.states[g.step.Cluster])
+		v, found := g.findVolume(seen.states[g.step.Cluster])
 		if !found {
-			return outdated(fmt.Sprintf("PVC %s in %s no longer exists or is being deleted", g.step.Payload.Claim, g.step.Cluster))
+			return stalePlanError(fmt.Sprintf("PVC %s in %s no longer exists or is being deleted", g.step.Payload.Claim, g.step.Cluster))
 		}
 		return do(ctx, seen, v)
 	})
 }
 
 // noteOfflineOnly remembers the StorageClasses whose driver currently refuses to expand an attached volume.
-func (g growStep) noteOfflineOnly(state regions.ClusterState) {
+func (g expandPVCStep) noteOfflineOnly(state regions.ClusterState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, c := range state.Claims {
@@ -53,22 +53,23 @@ func (g growStep) noteOfflineOnly(state regions.ClusterState) {
 }
 
 // isOfflineOnly reports whether the driver of this volume, and of any volume, is known to expand only detached volumes.
-func (g growStep) isOfflineOnly(v regions.Volume) (own, anywhere bool) {
+func (g expandPVCStep) isOfflineOnly(v regions.Volume) (own, anywhere bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.offlineOnly[v.Replica.Cluster+"/"+v.Claim.Class], len(g.offlineOnly) > 0
 }
 
-// satisfied leaves a mounted PVC to its replica's remount step once a driver has refused an attached volume. external-resizer retries such
-// a PVC with a backoff that reaches five minutes and that deleting the pod does not reset, so an early request would prolong the restart.
-func (g growStep) satisfied(ctx context.Context) (bool, string) {
+// isAlreadyDone leaves a mounted PVC to its replica's remount step once a driver has refused an attached volume. external-resizer retries
+// such a PVC with a backoff that reaches five minutes and that deleting the pod does not reset, so an early request would prolong the
+// restart.
+func (g expandPVCStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	if !g.step.Payload.Remounts {
 		return false, ""
 	}
 	state := g.observeAll(ctx, []string{g.step.Cluster}).states[g.step.Cluster]
 	g.noteOfflineOnly(state)
-	v, found := g.volume(state)
-	if !found || !needsRequest(v) || !planner.Mounted(state, v.Replica) {
+	v, found := g.findVolume(state)
+	if !found || !needsResizeRequest(v) || !planner.HasMountedVolumes(state, v.Replica) {
 		return false, ""
 	}
 	own, anywhere := g.isOfflineOnly(v)
@@ -78,12 +79,14 @@ func (g growStep) satisfied(ctx context.Context) (bool, string) {
 	return own || anywhere && restarts, fmt.Sprintf("expansion of PVC %s is deferred until %s restarts", v, v.Replica)
 }
 
-// needsRequest reports whether a PVC is too small and does not request the new size yet.
-func needsRequest(v regions.Volume) bool { return !v.Asked() && v.Fit() == regions.TooSmall }
+// needsResizeRequest reports whether a PVC is too small and does not request the new size yet.
+func needsResizeRequest(v regions.Volume) bool {
+	return !v.RequestsDesiredSize() && v.Mismatch() == regions.VolumeTooSmall
+}
 
-func (g growStep) perform(ctx context.Context) error {
-	return g.until(ctx, func(ctx context.Context, seen view, v regions.Volume) error {
-		if !needsRequest(v) {
+func (g expandPVCStep) performStep(ctx context.Context) error {
+	return g.pollVolume(ctx, func(ctx context.Context, seen clusterSnapshot, v regions.Volume) error {
+		if !needsResizeRequest(v) {
 			return nil
 		}
 		return g.requestSize(ctx, seen, v)
@@ -93,69 +96,70 @@ func (g growStep) perform(ctx context.Context) error {
 func expandsPVC(s planner.Step) bool { return s.Traits().Resizes && !s.Traits().Orphans }
 
 // requestSize patches the storage request of a PVC.
-func (g growStep) requestSize(ctx context.Context, seen view, v regions.Volume) error {
+func (g expandPVCStep) requestSize(ctx context.Context, seen clusterSnapshot, v regions.Volume) error {
 	// Within a remount step, the journal must not show this write as taking a replica down.
 	if at := slices.IndexFunc(g.plan.Steps, expandsPVC); at >= 0 {
 		g.step.Kind = g.plan.Steps[at].Kind
 	}
-	if err := g.intend(fmt.Sprintf("expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), seen); err != nil {
+	if err := g.journalIntent(fmt.Sprintf("expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), seen); err != nil {
 		return err
 	}
 	if err := g.Resizing.Grow(ctx, g.step.Cluster, v.Claim, v.Want.Size); err != nil {
 		return fmt.Errorf("cannot request %s for PVC %s: %w", v.Want.Size, v, err)
 	}
-	return g.wrote("PersistentVolumeClaim/"+v.Claim.Name, "")
+	return g.journalWrite("PersistentVolumeClaim/"+v.Claim.Name, "")
 }
 
-// verify waits until the file system is expanded, or until only a mount by a later step or pod is missing.
-func (g growStep) verify(ctx context.Context) error {
+// verifyStep waits until the file system is expanded, or until only a mount by a later step or pod is missing.
+func (g expandPVCStep) verifyStep(ctx context.Context) error {
 	var stage regions.ResizeStage
 	since := g.Now() // the local clock, not the cluster's
-	return g.until(ctx, func(_ context.Context, seen view, v regions.Volume) error {
-		if v.Fit() != regions.TooSmall {
+	return g.pollVolume(ctx, func(_ context.Context, seen clusterSnapshot, v regions.Volume) error {
+		if v.Mismatch() != regions.VolumeTooSmall {
 			return nil
 		}
 		if v.Claim.Resize.Stage != stage && v.Claim.Resize.Stage != "" { // the stage is empty while a driver retries
 			stage, since = v.Claim.Resize.Stage, g.Now()
 		}
-		lasts := g.Now().Sub(since) >= g.patience(stage)
-		return g.judge(v, planner.Mounted(seen.states[g.step.Cluster], v.Replica), lasts)
+		overdue := g.Now().Sub(since) >= g.resizeStageTimeout(stage)
+		return g.checkResizeProgress(v, planner.HasMountedVolumes(seen.states[g.step.Cluster], v.Replica), overdue)
 	})
 }
 
-// patience returns how long a PVC may stay at one stage. After an error it covers a whole retry interval of external-resizer, so that a
-// re-run succeeds once the cause is fixed.
-func (g growStep) patience(stage regions.ResizeStage) time.Duration {
+// resizeStageTimeout returns how long a PVC may stay at one stage. After an error it covers a whole retry interval of external-resizer,
+// so that a re-run succeeds once the cause is fixed.
+func (g expandPVCStep) resizeStageTimeout(stage regions.ResizeStage) time.Duration {
 	if stage == regions.ResizeFailed {
-		return min(resizerMaxBackoff+time.Minute, g.timeout()*3/5)
+		return min(resizerMaxBackoff+time.Minute, g.waitTimeout()*3/5)
 	}
-	return planner.GrowsWithin(g.Topology)
+	return planner.FileSystemResizeTimeout(g.Topology)
 }
 
-// judge decides whether to wait, finish or fail for a volume that is still too small. overdue means that its stage has timed out.
-func (g growStep) judge(v regions.Volume, mounted, lasts bool) error {
-	answer := regions.InLine(v.Claim.Resize.Answer)
+// checkResizeProgress decides whether to wait, finish or fail for a volume that is still too small. overdue means that its stage has
+// timed out.
+func (g expandPVCStep) checkResizeProgress(v regions.Volume, mounted, overdue bool) error {
+	message := regions.SafeValue(v.Claim.Resize.Answer)
 	switch stage := v.Claim.Resize.Stage; {
 	case stage == regions.ResizeInfeasible:
-		return advised{
-			fmt.Errorf("the CSI driver cannot expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, answer),
+		return hintedError{
+			fmt.Errorf("the CSI driver cannot expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, message),
 			planner.InfeasibleSizeAdvice(),
 		}
-	case stage == regions.ResizeFailed && lasts:
-		return advised{
-			fmt.Errorf("the CSI driver failed to expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, answer),
+	case stage == regions.ResizeFailed && overdue:
+		return hintedError{
+			fmt.Errorf("the CSI driver failed to expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, message),
 			"fix the CSI driver's error (for a provider rate limit, wait until it resets), then re-run the command to continue the " +
 				"expansion. To cancel the expansion instead, restore the previous size in the topology and run `quorate apply`. Volumes " +
 				"that are already expanded keep their new size",
 		}
 	case stage == regions.ResizeFailed:
-		return notYet(fmt.Sprintf("the CSI driver to retry expanding PVC %s (last error: %s)", v, answer))
+		return pendingError(fmt.Sprintf("the CSI driver to retry expanding PVC %s (last error: %s)", v, message))
 	case stage == "", stage == regions.ResizeInUse && !mounted:
-		return notYet(fmt.Sprintf("the CSI driver to expand PVC %s", v))
+		return pendingError(fmt.Sprintf("the CSI driver to expand PVC %s", v))
 	case !mounted, g.step.Payload.Remounts:
 		return nil
-	case stage == regions.ResizeInUse, lasts:
-		return advised{errors.New(planner.NotWhileMounted(v)), planner.RestartToExpandAdvice()}
+	case stage == regions.ResizeInUse, overdue:
+		return hintedError{errors.New(planner.OnlineExpansionFailedMessage(v)), planner.RestartToExpandAdvice()}
 	}
-	return notYet(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
+	return pendingError(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
 }

@@ -8,106 +8,110 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// holdStep moves a partition without restarting a serving replica. It raises the partition to pin all pods, or lowers it so that down
-// replicas get the new template.
-type holdStep struct{ stepBase }
+// setPartitionStep moves a partition without restarting a serving replica. It raises the partition to pin all pods, or lowers it so that
+// down replicas get the new template.
+type setPartitionStep struct{ stepBase }
 
-func (h holdStep) perform(ctx context.Context) error {
+func (h setPartitionStep) performStep(ctx context.Context) error {
 	if !h.plan.Promise.InForce {
-		return h.first(ctx)
+		return h.setPartitionBeforeInit(ctx)
 	}
-	freed, err := h.freed(ctx)
+	unpinned, err := h.findUnpinnedDownReplica(ctx)
 	switch {
 	case err != nil:
 		return err
-	case freed == nil:
-		return h.pools().onFresh(ctx, h.step.Payload.Pool, h.raise)
+	case unpinned == nil:
+		return h.statefulSetClient().retryOnFreshStatefulSet(ctx, h.step.Payload.Pool, h.pinAllReplicas)
 	}
-	return h.guard().run(ctx, []regions.ReplicaID{*freed}, func(ctx context.Context, seen view) error {
-		set, err := poolIn(seen, h.step.Cluster, h.step.Payload.Pool)
+	return h.disruptionGuard().runWhenSafe(ctx, []regions.ReplicaID{*unpinned}, func(ctx context.Context, seen clusterSnapshot) error {
+		sts, err := requireStatefulSet(seen, h.step.Cluster, h.step.Payload.Pool)
 		if err != nil {
 			return err
 		}
-		if pod := planner.FindPod(seen.states[h.step.Cluster], *freed); pod != nil && pod.Up() {
+		if pod := planner.FindPod(seen.states[h.step.Cluster], *unpinned); pod != nil && pod.IsUp() {
 			return nil // it has recovered, so a regular update step handles it
 		}
-		return h.pools().setRollout(ctx, seen, set, set.Replicas, *h.step.Payload.Partition)
+		return h.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, *h.step.Payload.Partition)
 	})
 }
 
-// freed returns the replica that the controller would replace at the planned partition, if it is down. A partition that would expose a
-// serving replica was planned as a pin, when the StatefulSet was smaller.
-func (h holdStep) freed(ctx context.Context) (*regions.ReplicaID, error) {
-	var freed *regions.ReplicaID
-	err := h.pools().onFresh(ctx, h.step.Payload.Pool, func(_ context.Context, seen view, set *regions.StatefulSetState) error {
-		if *h.step.Payload.Partition >= set.Replicas {
+// findUnpinnedDownReplica returns the replica that the controller would replace at the planned partition, if it is down. A partition that
+// would expose a serving replica was planned as a pin, when the StatefulSet was smaller.
+func (h setPartitionStep) findUnpinnedDownReplica(ctx context.Context) (*regions.ReplicaID, error) {
+	var unpinned *regions.ReplicaID
+	err := h.statefulSetClient().retryOnFreshStatefulSet(ctx, h.step.Payload.Pool, func(_ context.Context, seen clusterSnapshot,
+		sts *regions.StatefulSetState) error {
+		if *h.step.Payload.Partition >= sts.Replicas {
 			return nil
 		}
-		if set.ObservedGeneration < set.Generation {
-			return notYet("the StatefulSet controller to observe the latest generation of " + set.Name)
+		if sts.ObservedGeneration < sts.Generation {
+			return pendingError("the StatefulSet controller to observe the latest generation of " + sts.Name)
 		}
-		lowered := *set
+		lowered := *sts
 		lowered.Partition = *h.step.Payload.Partition
 		state := seen.states[h.step.Cluster]
-		ids := aboutToBeReplacedIn(state, lowered)
-		down := planner.Down([]regions.ClusterState{state})
+		ids := replicasPendingUpdateIn(state, lowered)
+		down := planner.DownReplicas([]regions.ClusterState{state})
 		if len(ids) == 1 && down[ids[0]] {
-			freed = &ids[0]
+			unpinned = &ids[0]
 		}
 		return nil
 	})
-	return freed, err
+	return unpinned, err
 }
 
-// raise includes replicas that were added since planning.
-func (h holdStep) raise(ctx context.Context, seen view, set *regions.StatefulSetState) error {
-	if h.step.Payload.Condition == planner.ConditionSettled {
-		if reason := unsettled(set); reason != "" {
-			return notYet(reason)
+// pinAllReplicas includes replicas that were added since planning.
+func (h setPartitionStep) pinAllReplicas(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
+	if h.step.Payload.Condition == planner.ConditionRolledOut {
+		if reason := describeUnfinishedUpdate(sts); reason != "" {
+			return pendingError(reason)
 		}
 	}
-	if err := h.pools().setRollout(ctx, seen, set, set.Replicas, max(*h.step.Payload.Partition, set.Replicas)); err != nil ||
+	if err := h.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, max(*h.step.Payload.Partition,
+		sts.Replicas)); err != nil ||
 		!h.step.Payload.TakeBack {
 		return err
 	}
-	return h.pools().recordRelease(ctx, set.Name, false)
+	return h.statefulSetClient().recordPartitionReleased(ctx, sts.Name, false)
 }
 
-// first handles an uninitialised database, whose unready pods get a corrected template all at once.
-func (h holdStep) first(ctx context.Context) error {
+// setPartitionBeforeInit handles an uninitialised database, whose unready pods get a corrected template all at once.
+func (h setPartitionStep) setPartitionBeforeInit(ctx context.Context) error {
 	if *h.step.Payload.Partition > 0 {
-		return h.pools().onFresh(ctx, h.step.Payload.Pool, h.raise)
+		return h.statefulSetClient().retryOnFreshStatefulSet(ctx, h.step.Payload.Pool, h.pinAllReplicas)
 	}
-	if err := h.database().stillEmpty(ctx); err != nil {
+	if err := h.databaseClient().requireNotInstalled(ctx); err != nil {
 		return err
 	}
-	return h.pools().onFresh(ctx, h.step.Payload.Pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
-		if servesOutdated(seen.states[h.step.Cluster], set) && h.database().serves(ctx) {
-			return outdated(fmt.Sprintf("a pod of StatefulSet %s/%s has become ready since the plan was created, and this step would "+
-				"restart it", h.step.Cluster, set.Name))
+	return h.statefulSetClient().retryOnFreshStatefulSet(ctx, h.step.Payload.Pool, func(ctx context.Context, seen clusterSnapshot,
+		sts *regions.StatefulSetState) error {
+		if hasReadyOutdatedPod(seen.states[h.step.Cluster], sts) && h.databaseClient().mayBeServing(ctx) {
+			return stalePlanError(fmt.Sprintf("a pod of StatefulSet %s/%s has become ready since the plan was created, and this step "+
+				"would "+
+				"restart it", h.step.Cluster, sts.Name))
 		}
-		return h.pools().setRollout(ctx, seen, set, set.Replicas, 0)
+		return h.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, 0)
 	})
 }
 
-func servesOutdated(state regions.ClusterState, set *regions.StatefulSetState) bool {
+func hasReadyOutdatedPod(state regions.ClusterState, sts *regions.StatefulSetState) bool {
 	for _, pod := range state.Pods {
-		if pod.ID.Pool == set.Name && pod.Up() && pod.Revision != set.UpdateRevision {
+		if pod.ID.Pool == sts.Name && pod.IsUp() && pod.Revision != sts.UpdateRevision {
 			return true
 		}
 	}
 	return false
 }
 
-// unsettled returns why the partition may not be raised yet. If it is raised before the controller has counted the last replica, the old
-// revision stays current.
-func unsettled(set *regions.StatefulSetState) string {
+// describeUnfinishedUpdate returns why the partition may not be raised yet. If it is raised before the controller has counted the last
+// replica, the old revision stays current.
+func describeUnfinishedUpdate(sts *regions.StatefulSetState) string {
 	switch {
-	case set.ObservedGeneration < set.Generation:
-		return "the StatefulSet controller to observe the latest generation of " + set.Name
-	case set.CurrentRevision != set.UpdateRevision:
-		return fmt.Sprintf("StatefulSet %s to report %s as its current revision (currently %s)", set.Name, set.UpdateRevision,
-			set.CurrentRevision)
+	case sts.ObservedGeneration < sts.Generation:
+		return "the StatefulSet controller to observe the latest generation of " + sts.Name
+	case sts.CurrentRevision != sts.UpdateRevision:
+		return fmt.Sprintf("StatefulSet %s to report %s as its current revision (currently %s)", sts.Name, sts.UpdateRevision,
+			sts.CurrentRevision)
 	}
 	return ""
 }

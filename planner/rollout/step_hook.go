@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// finalizes wraps an action's constructor so that it returns nil if the profile has no upgrade finalization.
-func finalizes(run func(stepBase) action) func(stepBase) action {
-	return func(b stepBase) action {
+// requiresFinalization wraps an action's constructor so that it returns nil if the profile has no upgrade finalization.
+func requiresFinalization(run func(stepBase) stepAction) func(stepBase) stepAction {
+	return func(b stepBase) stepAction {
 		if b.Profile.Upgrade.Finalization == nil {
 			return nil
 		}
@@ -20,36 +20,38 @@ func finalizes(run func(stepBase) action) func(stepBase) action {
 	}
 }
 
-var errNobodyUp = errors.New("no replica is ready")
+var errNoReadyReplica = errors.New("no replica is ready")
 
-// anywhere runs a hook that has the same result on every replica in the first ready one, in rollout order. target replaces {target}.
-func (d database) anywhere(ctx context.Context, v view, hook kustomize.Hook, about string) (answers.Output, error) {
-	for _, cluster := range d.clusters() {
-		id, found := firstUp(v.states[cluster])
+// execOnFirstReady runs a hook that has the same result on every replica in the first ready one, in rollout order. target replaces
+// {target}.
+func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook kustomize.Hook, target string) (answers.Output,
+	error) {
+	for _, cluster := range d.activeClusters() {
+		id, found := firstReadyReplica(v.states[cluster])
 		if !found {
 			continue
 		}
-		argv, err := hook.CommandFor(d.dialled(id), d.Profile.SeedPort, about)
+		argv, err := hook.CommandFor(d.advertisedHost(id), d.Profile.SeedPort, target)
 		if err != nil {
 			return answers.Output{}, err
 		}
-		return d.exec(ctx, id, argv, hook.TimeoutDuration())
+		return d.execInReplica(ctx, id, argv, hook.TimeoutDuration())
 	}
-	return answers.Output{}, errNobodyUp
+	return answers.Output{}, errNoReadyReplica
 }
 
-// ask runs a read-only hook and returns its output.
-func (d database) ask(ctx context.Context, v view, hook kustomize.Hook) (string, error) {
-	result, err := d.anywhere(ctx, v, hook, "")
+// runQueryHook runs a read-only hook and returns its output.
+func (d databaseClient) runQueryHook(ctx context.Context, v clusterSnapshot, hook kustomize.Hook) (string, error) {
+	result, err := d.execOnFirstReady(ctx, v, hook, "")
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
 	}
 	return result.Stdout, err
 }
 
-// change runs a hook once, and fails with its output. The caller has journaled the intent.
-func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about string) error {
-	result, err := d.anywhere(ctx, v, hook, about)
+// runMutatingHook runs a hook once, and fails with its output. The caller has journaled the intent.
+func (d databaseClient) runMutatingHook(ctx context.Context, v clusterSnapshot, hook kustomize.Hook, target string) error {
+	result, err := d.execOnFirstReady(ctx, v, hook, target)
 	if err != nil {
 		return err
 	}
@@ -57,13 +59,13 @@ func (d database) change(ctx context.Context, v view, hook kustomize.Hook, about
 		return fmt.Errorf("the database rejected the command with exit code %d: %s", result.ExitCode,
 			firstLine(result.Stderr+result.Stdout))
 	}
-	return d.wrote("database", "")
+	return d.journalWrite("database", "")
 }
 
 // recordUpgrade records an unfinalized upgrade in every cluster. nil removes the entry.
-func (d database) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRecord) error {
-	for _, cluster := range d.clusters() {
-		err := d.Records.Update(ctx, cluster, func(r *regions.Record) error {
+func (d databaseClient) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRecord) error {
+	for _, cluster := range d.activeClusters() {
+		err := d.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.Upgrade = upgrade
 			return nil
 		})

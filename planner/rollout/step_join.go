@@ -9,154 +9,160 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// catchUp is how long a running new member may take to receive the data, unless rollout.timeout is longer.
-const catchUp = time.Hour
+// learnerCatchUpTimeout is how long a running new member may take to receive the data, unless rollout.timeout is longer.
+const learnerCatchUpTimeout = time.Hour
 
-// joinStep adds a replica as a learner, and opens the member list for that replica only. It closes the list before the promotion, so that
-// the member never votes with an empty volume.
-type joinStep struct{ stepBase }
+// joinMemberStep adds a replica as a learner, and opens the member list for that replica only. It closes the list before the promotion,
+// so that the member never votes with an empty volume.
+type joinMemberStep struct{ stepBase }
 
-func (j joinStep) target() regions.ReplicaID { return j.step.Payload.Targets[0] }
+func (j joinMemberStep) targetReplica() regions.ReplicaID { return j.step.Payload.Targets[0] }
 
-func (j joinStep) perform(ctx context.Context) error {
-	_, members, err := j.roster().withAlarms().now(ctx)
+func (j joinMemberStep) performStep(ctx context.Context) error {
+	_, members, err := j.memberClient().withAlarms().waitForMembers(ctx)
 	if err != nil {
 		return err
 	}
 	if err := j.failIfCorrupt(members); err != nil { // the new member could copy corrupt data
 		return err
 	}
-	g, prepare := j.guard(), j.healthy
-	if len(members.Of(j.target())) > 0 || j.step.Payload.Replaces {
+	g, prepare := j.disruptionGuard(), j.requireHealthy
+	if len(members.ForReplica(j.targetReplica())) > 0 || j.step.Payload.Replaces {
 		g, prepare = j.recoveryGuard(), nil
 	}
-	if err := g.runAfter(ctx, nil, prepare, j.begin); err != nil {
+	if err := g.prepareAndRunWhenSafe(ctx, nil, prepare, j.recordJoin); err != nil {
 		return err
 	}
-	if err := j.roster().until(ctx, j.timeout(), j.admit); err != nil {
+	if err := j.memberClient().pollMembers(ctx, j.waitTimeout(), j.addLearner); err != nil {
 		return err
 	}
-	if err := j.pools().onFresh(ctx, j.step.Payload.Pool, j.start); err != nil {
+	if err := j.statefulSetClient().retryOnFreshStatefulSet(ctx, j.step.Payload.Pool, j.startPod); err != nil {
 		return err
 	}
-	if err := j.started(ctx); err != nil {
+	if err := j.waitUntilMemberStarted(ctx); err != nil {
 		return err
 	}
-	if err := j.writeList(ctx, regions.ClosedList()); err != nil {
+	if err := j.writeAndVerifyMemberList(ctx, regions.ClosedMemberList()); err != nil {
 		return err
 	}
-	return j.roster().until(ctx, max(j.timeout(), catchUp), j.promote)
+	return j.memberClient().pollMembers(ctx, max(j.waitTimeout(), learnerCatchUpTimeout), j.promoteLearner)
 }
 
-func (j joinStep) begin(ctx context.Context, seen view) error {
-	id := j.target()
-	if planner.StartsStatic(j.Profile, seen.states[id.Cluster], id) {
-		return outdated("cannot add " + id.String() + ": its StatefulSet still uses a static member list, and must be updated to " +
+func (j joinMemberStep) recordJoin(ctx context.Context, seen clusterSnapshot) error {
+	id := j.targetReplica()
+	if planner.StartsWithStaticMembers(j.Profile, seen.states[id.Cluster], id) {
+		return stalePlanError("cannot add " + id.String() + ": its StatefulSet still uses a static member list, and must be updated to " +
 			"dynamic membership first")
 	}
-	if err := j.intend(j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
+	if err := j.journalIntent(j.step.Summary, seen); err != nil || j.step.Payload.Replaces {
 		return err
 	}
-	return j.noteMove(ctx, id, regions.MoveJoins, func(*regions.Move) {})
+	return j.recordMembershipChange(ctx, id, regions.MemberJoining, func(*regions.MembershipChange) {})
 }
 
-// admit registers the replica with the database, and keeps the member list open until it has started. An existing member with the
+// addLearner registers the replica with the database, and keeps the member list open until it has started. An existing member with the
 // replica's address is accepted only if it is an unstarted learner, or has started and has a volume.
-func (j joinStep) admit(ctx context.Context, seen view, members regions.DatabaseMembers) error {
-	id, state := j.target(), seen.states[j.step.Cluster]
-	own := members.Of(id)
+func (j joinMemberStep) addLearner(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
+	id, state := j.targetReplica(), seen.states[j.step.Cluster]
+	own := members.ForReplica(id)
 	if len(own) == 0 {
-		if err := j.roster().change(ctx, seen, *j.Profile.Members.PreAdd, &id, nil); err != nil {
+		if err := j.memberClient().changeMembership(ctx, seen, *j.Profile.Members.PreAdd, &id, nil); err != nil {
 			return err
 		}
-		return notYet(id.String() + " to appear in the database's member list")
+		return pendingError(id.String() + " to appear in the database's member list")
 	}
 	switch m := own[0]; {
-	case j.step.Payload.Replaces && len(given(members, state.Record.MoveOf(id))) > 0:
-		return outdated("cannot add the replacement for " + id.String() + ": the member that it replaces is still in the database's " +
+	case j.step.Payload.Replaces && len(recordedMembers(members, state.Record.MembershipChangeOf(id))) > 0:
+		return stalePlanError("cannot add the replacement for " + id.String() + ": the member that it replaces is still in the " +
+			"database's " +
 			"member list")
 	case m.Learner && !m.Started:
-		return j.putList(ctx, seen, regions.JoiningList(id, members))
-	case !m.Started || len(regions.DisksOf(state, id, j.Now())) == 0:
-		return needsReplace{fmt.Errorf("%s is already database member %s, but has no volume with that member's data", id, m.ID), id}
+		return j.writeMemberList(ctx, seen, regions.JoinMemberList(id, members))
+	case !m.Started || len(regions.VolumesToRelease(state, id, j.Now())) == 0:
+		return needsReplaceError{fmt.Errorf("%s is already database member %s, but has no volume with that member's data", id, m.ID), id}
 	}
 	return nil
 }
 
-// start scales the StatefulSet up. It deletes a pod that crashed on the closed member list, whose backoff could last minutes.
-func (j joinStep) start(ctx context.Context, seen view, set *regions.StatefulSetState) error {
+// startPod scales the StatefulSet up. It deletes a pod that crashed on the closed member list, whose backoff could last minutes.
+func (j joinMemberStep) startPod(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
 	state, want := seen.states[j.step.Cluster], *j.step.Payload.Replicas
-	if set.Replicas < want-1 {
-		return outdated(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
-			j.step.Cluster, set.Name, set.Replicas))
+	if sts.Replicas < want-1 {
+		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
+			j.step.Cluster, sts.Name, sts.Replicas))
 	}
-	if set.Replicas < want {
-		return j.pools().setRollout(ctx, j.observeAll(ctx, j.clusters()), set, want, max(set.Partition, want))
+	if sts.Replicas < want {
+		return j.statefulSetClient().setReplicasAndPartition(ctx, j.observeAll(ctx, j.activeClusters()), sts, want, max(sts.Partition,
+			want))
 	}
-	pod := planner.FindPod(state, j.target())
-	if pod == nil || pod.Terminating || !pod.KeepsEnding() || !state.MemberList.Open() {
+	pod := planner.FindPod(state, j.targetReplica())
+	if pod == nil || pod.Terminating || !pod.IsCrashLooping() || !state.MemberList.IsOpen() {
 		return nil
 	}
-	if err := j.intend("delete Pod/"+pod.ID.Pod(), j.observeAll(ctx, j.clusters())); err != nil {
+	if err := j.journalIntent("delete Pod/"+pod.ID.Pod(), j.observeAll(ctx, j.activeClusters())); err != nil {
 		return err
 	}
-	return j.pools().deletePod(ctx, *pod)
+	return j.statefulSetClient().deletePod(ctx, *pod)
 }
 
-func (j joinStep) started(ctx context.Context) error {
-	id := j.target()
-	if err := j.waits().await(ctx, j.waits().forReplicas(j.step.Payload.Targets, planner.ConditionRunning, nil)); err != nil {
+func (j joinMemberStep) waitUntilMemberStarted(ctx context.Context) error {
+	id := j.targetReplica()
+	if err := j.waiter().waitWithFreshRead(ctx, j.waiter().replicaWaitSpec(j.step.Payload.Targets, planner.ConditionRunning,
+		nil)); err != nil {
 		return err
 	}
-	failures := newStartFailures(j.timeout(), j.Now)
-	return j.roster().until(ctx, max(j.timeout(), catchUp), func(ctx context.Context, seen view, members regions.DatabaseMembers) error {
-		own := members.Of(id)
+	failures := newStartFailureTracker(j.waitTimeout(), j.Now)
+	return j.memberClient().pollMembers(ctx, max(j.waitTimeout(), learnerCatchUpTimeout), func(ctx context.Context,
+		seen clusterSnapshot, members regions.DatabaseMembers) error {
+		own := members.ForReplica(id)
 		switch {
 		case len(own) == 0:
-			return outdated("another client removed member " + id.String() + " from the database")
+			return stalePlanError("another client removed member " + id.String() + " from the database")
 		case own[0].Started:
 			return nil
 		}
-		if err := failures.judge(seen.states[id.Cluster], id); err != nil {
+		if err := failures.checkPodStart(seen.states[id.Cluster], id); err != nil {
 			return err
 		}
-		if err := j.presentable(ctx, seen, false); err != nil {
+		if err := j.checkMemberCertificates(ctx, seen, false); err != nil {
 			return err
 		}
-		return notYet("the new member " + id.String() + " to receive the database's data")
+		return pendingError("the new member " + id.String() + " to receive the database's data")
 	})
 }
 
-func (j joinStep) promote(ctx context.Context, seen view, members regions.DatabaseMembers) error {
-	id := j.target()
-	own := members.Of(id)
+func (j joinMemberStep) promoteLearner(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
+	id := j.targetReplica()
+	own := members.ForReplica(id)
 	switch {
 	case len(own) == 0:
-		return outdated("another client removed member " + id.String() + " from the database")
+		return stalePlanError("another client removed member " + id.String() + " from the database")
 	case !own[0].Learner:
 		return nil
-	case planner.Blocker(seen.states[id.Cluster], id, planner.ConditionRunning) != "":
-		return notYet(planner.Blocker(seen.states[id.Cluster], id, planner.ConditionRunning))
+	case planner.ReadinessBlocker(seen.states[id.Cluster], id, planner.ConditionRunning) != "":
+		return pendingError(planner.ReadinessBlocker(seen.states[id.Cluster], id, planner.ConditionRunning))
 	}
-	if err := j.presentable(ctx, seen, true); err != nil {
+	if err := j.checkMemberCertificates(ctx, seen, true); err != nil {
 		return err
 	}
-	if _, err := j.roster().runIn(ctx, j.promoters(ctx, seen, members), *j.Profile.Members.PostAdd, &id, own.IDs()[:1]); err != nil {
+	if _, err := j.memberClient().runMemberCommandIn(ctx, j.replicasForPromotion(ctx, seen, members), *j.Profile.Members.PostAdd, &id,
+		own.IDs()[:1]); err != nil {
 		return err
 	}
-	return notYet(id.String() + " to be promoted to a voting member")
+	return pendingError(id.String() + " to be promoted to a voting member")
 }
 
-// promoters returns the replicas in which to run the promotion: the leader, if it can be found and queried. A follower forwards the
-// request without the user of the client certificate, so the leader rejects it once authentication is enabled.
-func (j joinStep) promoters(ctx context.Context, seen view, members regions.DatabaseMembers) []regions.ReplicaID {
-	witnesses := j.roster().witnesses(seen)
+// replicasForPromotion returns the replicas in which to run the promotion: the leader, if it can be found and queried. A follower
+// forwards the request without the user of the client certificate, so the leader rejects it once authentication is enabled.
+func (j joinMemberStep) replicasForPromotion(ctx context.Context, seen clusterSnapshot,
+	members regions.DatabaseMembers) []regions.ReplicaID {
+	peers := j.memberClient().readyPeers(seen)
 	if j.Profile.Hooks.Handover == nil {
-		return witnesses
+		return peers
 	}
-	for _, id := range witnesses {
-		reported, err := j.database().readMembership(ctx, id)
-		leader := members.Among([]string{reported.leader})
+	for _, id := range peers {
+		reported, err := j.databaseClient().queryLeaderStatus(ctx, id)
+		leader := members.WithIDs([]string{reported.leader})
 		if err != nil || len(leader) == 0 {
 			continue
 		}
@@ -164,25 +170,26 @@ func (j joinStep) promoters(ctx context.Context, seen view, members regions.Data
 		if pod := planner.FindPod(seen.states[leaderID.Cluster], leaderID); pod == nil || !pod.Running() {
 			continue
 		}
-		if own, err := j.database().readMembership(ctx, leaderID); err == nil && own.leads() {
+		if own, err := j.databaseClient().queryLeaderStatus(ctx, leaderID); err == nil && own.isLeader() {
 			return []regions.ReplicaID{leaderID}
 		}
 	}
-	return witnesses
+	return peers
 }
 
-func (j joinStep) verify(ctx context.Context) error {
-	if err := j.waits().await(ctx, j.waits().forReplicas(j.step.Payload.Targets, planner.ConditionReady, nil)); err != nil {
+func (j joinMemberStep) verifyStep(ctx context.Context) error {
+	if err := j.waiter().waitWithFreshRead(ctx, j.waiter().replicaWaitSpec(j.step.Payload.Targets, planner.ConditionReady,
+		nil)); err != nil {
 		return err
 	}
 	if j.step.Payload.Replaces {
-		return j.replaced(ctx)
+		return j.markReplacementDone(ctx)
 	}
-	return j.endMove(ctx, j.target(), nothingElse)
+	return j.clearMembershipChange(ctx, j.targetReplica(), noStateChange)
 }
 
-// needsReplace is the error of a replica that only `quorate replace` brings back.
-type needsReplace struct {
+// needsReplaceError is the error of a replica that only `quorate replace` brings back.
+type needsReplaceError struct {
 	error
 	replica regions.ReplicaID
 }

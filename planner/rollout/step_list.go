@@ -9,49 +9,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// listStep writes one cluster's member list, which replicas with empty volumes read at startup.
-type listStep struct{ stepBase }
+// writeMemberListStep writes one cluster's member list, which replicas with empty volumes read at startup.
+type writeMemberListStep struct{ stepBase }
 
-func (l listStep) wanted() regions.MemberList {
+func (l writeMemberListStep) desiredList() regions.MemberList {
 	if l.step.Payload.Founds {
-		return kustomize.FoundingList(l.Topology, l.Profile)
+		return kustomize.BootstrapMemberList(l.Topology, l.Profile)
 	}
-	return regions.ClosedList()
+	return regions.ClosedMemberList()
 }
 
-func (l listStep) satisfied(ctx context.Context) (bool, string) {
-	return l.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Says(l.wanted()),
+func (l writeMemberListStep) isAlreadyDone(ctx context.Context) (bool, string) {
+	return l.observeAll(ctx, []string{l.step.Cluster}).states[l.step.Cluster].MemberList.Matches(l.desiredList()),
 		"the member list is already up to date"
 }
 
-func (l listStep) perform(ctx context.Context) error {
+func (l writeMemberListStep) performStep(ctx context.Context) error {
 	var err error
 	switch {
 	case l.step.Payload.Founds:
-		err = l.untilFresh(ctx, l.timeout(), l.unfounded)
+		err = l.pollAllClusters(ctx, l.waitTimeout(), l.requireNotBootstrapped)
 	case l.step.Payload.Reported:
-		err = l.roster().until(ctx, l.timeout(), reported)
+		err = l.memberClient().pollMembers(ctx, l.waitTimeout(), requireAllMembersStarted)
 	}
 	if err != nil {
 		return err
 	}
-	return l.writeList(ctx, l.wanted())
+	return l.writeAndVerifyMemberList(ctx, l.desiredList())
 }
 
-// unfounded fails if a database was bootstrapped since planning.
-func (l listStep) unfounded(_ context.Context, seen view) error {
-	for _, state := range seen.all() {
-		if state.MemberList.Says(regions.ClosedList()) || regions.HoldsData(l.Topology, seen.all()) && !state.MemberList.Founds() {
-			return outdated("a database was bootstrapped in " + state.Cluster + " after the plan was created")
+// requireNotBootstrapped fails if a database was bootstrapped since planning.
+func (l writeMemberListStep) requireNotBootstrapped(_ context.Context, seen clusterSnapshot) error {
+	for _, state := range seen.sortedStates() {
+		if state.MemberList.Matches(regions.ClosedMemberList()) || regions.DatabaseHasData(l.Topology, seen.sortedStates()) &&
+			!state.MemberList.Bootstraps() {
+			return stalePlanError("a database was bootstrapped in " + state.Cluster + " after the plan was created")
 		}
 	}
 	return nil
 }
 
-// reported returns a pendingError until every initial member has started. One that starts after the list is closed could never join.
-func reported(_ context.Context, _ view, members regions.DatabaseMembers) error {
+// requireAllMembersStarted returns a pendingError until every initial member has started. One that starts after the list is closed could
+// never join.
+func requireAllMembersStarted(_ context.Context, _ clusterSnapshot, members regions.DatabaseMembers) error {
 	var missing []string
-	for _, m := range members.Unstarted() {
+	for _, m := range members.UnstartedVoters() {
 		if m.Replica == (regions.ReplicaID{}) {
 			missing = append(missing, "member "+m.ID+" to start")
 			continue
@@ -59,24 +61,24 @@ func reported(_ context.Context, _ view, members regions.DatabaseMembers) error 
 		missing = append(missing, fmt.Sprintf("member %s to start (if it never does, run `quorate replace %s`)", m.Replica, m.Replica))
 	}
 	if len(missing) > 0 {
-		return notYet(waitText(missing))
+		return pendingError(summarisePending(missing))
 	}
 	return nil
 }
 
-func (b stepBase) writeList(ctx context.Context, list regions.MemberList) error {
+func (b stepBase) writeAndVerifyMemberList(ctx context.Context, list regions.MemberList) error {
 	clusters := []string{b.step.Cluster}
-	return b.waits().poll(ctx, wait{
-		clusters: clusters, deadline: b.timeout(), recheck: memberRecheck,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+	return b.waiter().pollUntil(ctx, waitSpec{
+		clusters: clusters, timeout: b.waitTimeout(), pollInterval: memberPollInterval,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			seen := b.observeAll(ctx, clusters)
-			if missing := seen.silent(clusters); len(missing) > 0 {
+			if missing := seen.describeUnreachable(clusters); len(missing) > 0 {
 				return missing, nil
 			}
-			if err := b.putList(ctx, seen, list); err != nil {
-				return retryChanged(err, b.step.Cluster)
+			if err := b.writeMemberList(ctx, seen, list); err != nil {
+				return pendingIfRetryable(err, b.step.Cluster)
 			}
-			if !b.observeAll(ctx, clusters).states[b.step.Cluster].MemberList.Says(list) {
+			if !b.observeAll(ctx, clusters).states[b.step.Cluster].MemberList.Matches(list) {
 				return []string{"the updated member list ConfigMap to become visible in " + b.step.Cluster}, nil
 			}
 			return nil, nil
@@ -84,21 +86,21 @@ func (b stepBase) writeList(ctx context.Context, list regions.MemberList) error 
 	})
 }
 
-// putList uses the observed resourceVersion as a precondition.
-func (b stepBase) putList(ctx context.Context, seen view, list regions.MemberList) error {
-	now := seen.states[b.step.Cluster].MemberList
-	if now.Says(list) {
+// writeMemberList uses the observed resourceVersion as a precondition.
+func (b stepBase) writeMemberList(ctx context.Context, seen clusterSnapshot, list regions.MemberList) error {
+	current := seen.states[b.step.Cluster].MemberList
+	if current.Matches(list) {
 		return nil
 	}
-	if now != nil {
-		list.ResourceVersion = now.ResourceVersion
+	if current != nil {
+		list.ResourceVersion = current.ResourceVersion
 	}
 	name := "ConfigMap/" + regions.MemberListName(b.Topology.Metadata.Name)
-	if err := b.intend(fmt.Sprintf("%s: %s, %d entries", name, list.State, strings.Count(list.List, "=")), seen); err != nil {
+	if err := b.journalIntent(fmt.Sprintf("%s: %s, %d entries", name, list.State, strings.Count(list.List, "=")), seen); err != nil {
 		return err
 	}
 	if err := b.MemberLists.Write(ctx, b.step.Cluster, list); err != nil {
 		return fmt.Errorf("cannot write %s in %s: %w", name, b.step.Cluster, err)
 	}
-	return b.wrote(name, "")
+	return b.journalWrite(name, "")
 }

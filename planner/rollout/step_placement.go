@@ -10,61 +10,62 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// placementStep waits until the database has spread the voters of all ranges over the regions. It changes nothing.
-type placementStep struct{ stepBase }
+// waitForRebalanceStep waits until the database has spread the voters of all ranges over the regions. It changes nothing.
+type waitForRebalanceStep struct{ stepBase }
 
-func placementAction(base stepBase) action {
+func newRebalanceAction(base stepBase) stepAction {
 	if base.Profile.Hooks.Placement == nil {
 		return nil
 	}
-	return placementStep{base}
+	return waitForRebalanceStep{base}
 }
 
-// perform fails only if rebalancing stalls: the timeout restarts whenever the number of remaining ranges reaches a new low.
-func (p placementStep) perform(ctx context.Context) error {
-	s := &spreading{placementStep: p, began: p.Now(), least: math.MaxInt}
-	for s.least > 0 {
-		err := p.waits().poll(ctx, wait{
-			clusters: p.clusters(), deadline: p.timeout(), recheck: memberRecheck, yields: true, stillMissing: s.look,
+// performStep fails only if rebalancing stalls: the timeout restarts whenever the number of remaining ranges reaches a new low.
+func (p waitForRebalanceStep) performStep(ctx context.Context) error {
+	s := &rebalanceProgress{waitForRebalanceStep: p, began: p.Now(), fewestLeft: math.MaxInt}
+	for s.fewestLeft > 0 {
+		err := p.waiter().pollUntil(ctx, waitSpec{
+			clusters: p.activeClusters(), timeout: p.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
+			pending: s.checkProgress,
 		})
 		switch {
-		case err != nil && ctx.Err() == nil && !p.stopping(ctx):
+		case err != nil && ctx.Err() == nil && !p.isStopRequested(ctx):
 			return fmt.Errorf("%w. Until rebalancing finishes, the database does not tolerate the loss of a region. Check whether full "+
 				"disks or the database's placement constraints block rebalancing. Then re-run the command", err)
 		case err != nil:
 			return err
 		}
 	}
-	p.placed.Store(&p.step.Payload.Rules)
+	p.rebalancedRules.Store(&p.step.Payload.Rules)
 	return nil
 }
 
-type spreading struct {
-	placementStep
-	began, looked time.Time
-	least         int      // ranges
-	missing       []string // the wait messages of the last check
+type rebalanceProgress struct {
+	waitForRebalanceStep
+	began, lastChecked time.Time
+	fewestLeft         int      // ranges
+	missing            []string // the wait messages of the last check
 }
 
-// look backs off over time, because the query reads the location of every range.
-func (s *spreading) look(ctx context.Context, _ view) ([]string, error) {
-	if now := s.Now(); len(s.missing) > 0 && now.Sub(s.looked) < min(now.Sub(s.began)/10, longestPause) {
+// checkProgress backs off over time, because the query reads the location of every range.
+func (s *rebalanceProgress) checkProgress(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+	if now := s.Now(); len(s.missing) > 0 && now.Sub(s.lastChecked) < min(now.Sub(s.began)/10, maxProgressPollInterval) {
 		return s.missing, nil
 	}
-	s.looked = s.Now()
+	s.lastChecked = s.Now()
 	hook := s.Profile.Hooks.Placement.Hook
-	stdout, err := s.database().ask(ctx, s.observeAll(ctx, s.clusters()), hook)
-	var now regions.Placing
+	stdout, err := s.databaseClient().runQueryHook(ctx, s.observeAll(ctx, s.activeClusters()), hook)
+	var now regions.RangePlacement
 	if err == nil {
-		now, err = answers.ReadPlacing(hook, stdout)
+		now, err = answers.ReadPlacement(hook, stdout)
 	}
 	if err != nil {
 		s.missing = []string{fmt.Sprintf("the database to report the placement of its voting replicas (%v)", err)}
 		return s.missing, nil
 	}
 	s.missing = []string{"the database to rebalance " + now.String()}
-	if now.Left < s.least {
-		s.least = now.Left
+	if now.Left < s.fewestLeft {
+		s.fewestLeft = now.Left
 		return nil, nil
 	}
 	return s.missing, nil

@@ -14,119 +14,121 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// reachPatience allows for negative caching in the pods' resolvers.
-const reachPatience = 2 * time.Minute
+// dnsPropagationTimeout allows for negative caching in the pods' resolvers.
+const dnsPropagationTimeout = 2 * time.Minute
 
-// reachStep verifies from inside the replicas that their names in the DNS zone resolve to them, and that their certificates are valid for
-// those names.
-type reachStep struct{ stepBase }
+// connectivityCheckStep verifies from inside the replicas that their names in the DNS zone resolve to them, and that their certificates
+// are valid for those names.
+type connectivityCheckStep struct{ stepBase }
 
-func reachAction(b stepBase) action {
+func newConnectivityAction(b stepBase) stepAction {
 	if b.Profile.Hooks.Who == nil {
 		return nil
 	}
-	return reachStep{b}
+	return connectivityCheckStep{b}
 }
 
-// call is one connection from a replica to a DNS name, at which another replica must respond.
-type call struct {
+// dialProbe is one connection from a replica to a DNS name, at which another replica must respond.
+type dialProbe struct {
 	from, to regions.ReplicaID
 	name     string
 }
 
-// calls has every replica dial the next, which tests each resolver and certificate, and the first replica dial the seed names.
-func (r reachStep) calls() []call {
+// buildProbes has every replica dial the next, which tests each resolver and certificate, and the first replica dial the seed names.
+func (r connectivityCheckStep) buildProbes() []dialProbe {
 	targets := r.step.Payload.Targets
-	var out []call
+	var out []dialProbe
 	for i, from := range targets {
 		to := targets[(i+1)%len(targets)]
-		out = append(out, call{from, to, r.database().host(to)})
+		out = append(out, dialProbe{from, to, r.databaseClient().stableHost(to)})
 	}
-	for slot, to := range r.Slots {
-		if slices.Contains(targets, to) && !r.Topology.ListsMembers() {
-			out = append(out, call{targets[0], to, strings.TrimSuffix(dns.SlotName(r.Topology.Spec.DNS.Zone, slot), ".")})
+	for seed, to := range r.Slots {
+		if slices.Contains(targets, to) && !r.Topology.UsesMemberList() {
+			out = append(out, dialProbe{targets[0], to, strings.TrimSuffix(dns.SeedName(r.Topology.Spec.DNS.Zone, seed), ".")})
 		}
 	}
 	return out
 }
 
-func (r reachStep) perform(ctx context.Context) error {
-	err := r.waits().poll(ctx, wait{
-		clusters: r.clusters(), deadline: min(r.timeout(), reachPatience), recheck: electionRecheck, yields: true,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			seen := r.observeAll(ctx, r.clusters())
-			if missing := r.names().missing(ctx, seen, r.step.Payload.Targets); len(missing) > 0 {
+func (r connectivityCheckStep) performStep(ctx context.Context) error {
+	err := r.waiter().pollUntil(ctx, waitSpec{
+		clusters: r.activeClusters(), timeout: min(r.waitTimeout(), dnsPropagationTimeout), pollInterval: electionPollInterval,
+		interruptible: true,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			seen := r.observeAll(ctx, r.activeClusters())
+			if missing := r.dnsChecker().describePendingRecords(ctx, seen, r.step.Payload.Targets); len(missing) > 0 {
 				return missing, nil
 			}
-			return r.unanswered(ctx, seen), nil
+			return r.runProbes(ctx, seen), nil
 		},
 	})
-	if err != nil && ctx.Err() == nil && !r.stopping(ctx) {
+	if err != nil && ctx.Err() == nil && !r.isStopRequested(ctx) {
 		return fmt.Errorf("%w. This run has not switched any replica to its new DNS name. Use `quorate dns stub` to check that each "+
 			"cluster's DNS forwards the DNS zone. Use `quorate certs check` to check that the certificates cover the new names", err)
 	}
 	return err
 }
 
-// unanswered returns a message for each probe that did not reach the right replica.
-func (r reachStep) unanswered(ctx context.Context, seen view) []string {
-	calls := r.calls()
-	missing := make([]string, len(calls))
+// runProbes returns a message for each probe that did not reach the right replica.
+func (r connectivityCheckStep) runProbes(ctx context.Context, seen clusterSnapshot) []string {
+	probes := r.buildProbes()
+	missing := make([]string, len(probes))
 	group := r.Clock.Group()
-	group.SetLimit(applyParallel)
-	for i, c := range calls {
-		group.Go(func() error { missing[i] = r.answers(ctx, seen, c); return nil })
+	group.SetLimit(maxParallelWrites)
+	for i, c := range probes {
+		group.Go(func() error { missing[i] = r.probeIdentity(ctx, seen, c); return nil })
 	}
 	_ = group.Wait() // the goroutines return no errors
 	return slices.DeleteFunc(missing, func(text string) bool { return text == "" })
 }
 
-// answers compares the member that responds at the DNS name with the identity that the target replica reports.
-func (r reachStep) answers(ctx context.Context, seen view, c call) string {
-	own, err := r.who(ctx, c.to, planner.HostNow(r.Topology, seen.states[c.to.Cluster], c.to))
-	if err != nil && !errors.Is(err, errShadowed) {
+// probeIdentity compares the member that responds at the DNS name with the identity that the target replica reports.
+func (r connectivityCheckStep) probeIdentity(ctx context.Context, seen clusterSnapshot, c dialProbe) string {
+	want, err := r.queryIdentityAt(ctx, c.to, planner.CurrentHostname(r.Topology, seen.states[c.to.Cluster], c.to))
+	if err != nil && !errors.Is(err, errEndpointOverridden) {
 		return fmt.Sprintf("%s to report its member ID (%v)", c.to, err)
 	}
-	switch got, err := r.who(ctx, c.from, c.name); {
-	case errors.Is(err, errShadowed):
-		return r.anybodyAnswers(ctx, c)
+	switch got, err := r.queryIdentityAt(ctx, c.from, c.name); {
+	case errors.Is(err, errEndpointOverridden):
+		return r.probeAnyMember(ctx, c)
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
-	case got != own && own != "":
+	case got != want && want != "":
 		return fmt.Sprintf("%s to reach %s at %s (a different database member currently responds at that DNS name)", c.from, c.to, c.name)
 	}
 	return ""
 }
 
-var errShadowed = errors.New("an environment variable of the container overrides the client's endpoint")
+var errEndpointOverridden = errors.New("an environment variable of the container overrides the client's endpoint")
 
-// anybodyAnswers is the fallback for errEndpointOverridden. The DNS servers return the replica's address, so it suffices that some member
+// probeAnyMember is the fallback for errEndpointOverridden. The DNS servers return the replica's address, so it suffices that some member
 // responds at the name.
-func (r reachStep) anybodyAnswers(ctx context.Context, c call) string {
+func (r connectivityCheckStep) probeAnyMember(ctx context.Context, c dialProbe) string {
 	hook := r.Profile.Shadowing.Answers
-	result, err := r.database().exec(ctx, c.from, hook.Command(c.name, r.Profile.SeedPort), hook.TimeoutDuration())
+	result, err := r.databaseClient().execInReplica(ctx, c.from, hook.Command(c.name, r.Profile.SeedPort), hook.TimeoutDuration())
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
-	case !hook.Done(result.Stderr + result.Stdout):
-		return fmt.Sprintf("%s to reach %s (exit code %d: %s)", c.from, c.name, result.ExitCode, cmp.Or(refusal(result), "no output"))
+	case !hook.IsAlreadyDone(result.Stderr + result.Stdout):
+		return fmt.Sprintf("%s to reach %s (exit code %d: %s)", c.from, c.name, result.ExitCode, cmp.Or(describeCommandFailure(result),
+			"no output"))
 	}
 	return ""
 }
 
-// who returns the database and member that respond at a DNS name, as seen from a replica.
-func (r reachStep) who(ctx context.Context, from regions.ReplicaID, name string) (string, error) {
+// queryIdentityAt returns the database and member that respond at a DNS name, as seen from a replica.
+func (r connectivityCheckStep) queryIdentityAt(ctx context.Context, from regions.ReplicaID, name string) (string, error) {
 	hook := r.Profile.Hooks.Who
-	result, err := r.database().exec(ctx, from, hook.Command(name, r.Profile.SeedPort), hook.TimeoutDuration())
+	result, err := r.databaseClient().execInReplica(ctx, from, hook.Command(name, r.Profile.SeedPort), hook.TimeoutDuration())
 	if err != nil {
 		return "", err
 	}
-	if r.Profile.Shadowing.Flag(result.Stderr) != "" {
-		return "", errShadowed
+	if r.Profile.Shadowing.ConflictingFlag(result.Stderr) != "" {
+		return "", errEndpointOverridden
 	}
-	who, err := hook.Extract(result.Stdout)
+	identity, err := hook.Extract(result.Stdout)
 	if err != nil {
-		return "", fmt.Errorf("exit code %d: %s", result.ExitCode, cmp.Or(refusal(result), "no output"))
+		return "", fmt.Errorf("exit code %d: %s", result.ExitCode, cmp.Or(describeCommandFailure(result), "no output"))
 	}
-	return who, nil
+	return identity, nil
 }

@@ -10,22 +10,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rebuiltStep records in all other clusters that one was rebuilt, and its previous UIDs. That cluster's own state ConfigMap is written
-// with its objects.
-type rebuiltStep struct {
+// recordRebuiltClusterStep records in all other clusters that one was rebuilt, and its previous UIDs. That cluster's own state ConfigMap
+// is written with its objects.
+type recordRebuiltClusterStep struct {
 	stepBase
-	planner.Successor
+	planner.RebuiltCluster
 }
 
-func rebuiltAction(base stepBase) action {
+func newRecordRebuiltAction(base stepBase) stepAction {
 	if base.step.Payload.Rebuilt == nil {
 		return nil
 	}
-	return rebuiltStep{base, *base.step.Payload.Rebuilt}
+	return recordRebuiltClusterStep{base, *base.step.Payload.Rebuilt}
 }
 
-func (r rebuiltStep) perform(ctx context.Context) error {
-	seen := r.observeAll(ctx, r.clusters())
+func (r recordRebuiltClusterStep) performStep(ctx context.Context) error {
+	seen := r.observeAll(ctx, r.activeClusters())
 	if err := seen.firstError(); err != nil {
 		return fmt.Errorf("cannot identify the clusters: %w", err)
 	}
@@ -33,25 +33,28 @@ func (r rebuiltStep) perform(ctx context.Context) error {
 		return fmt.Errorf("cluster %s now has UID %s, but the plan expects UID %s. Check which cluster the kubeconfig context points "+
 			"to, then run `quorate plan`", r.Cluster, now, r.UID)
 	}
-	word := regions.Rebuilt{UID: r.UID, Former: r.Former, By: r.Run, At: moment(r.Now())}
-	word.At = regions.SaidAfter(regions.RebuiltNow(r.Cluster, seen.all()).At, word.At)
-	if err := r.intend(r.step.Summary, seen); err != nil {
+	rebuilt := regions.ClusterRebuild{UID: r.UID, Former: r.Former, By: r.Run, At: truncateToMillisUTC(r.Now())}
+	rebuilt.At = regions.TimestampAfter(regions.LatestClusterRebuild(r.Cluster, seen.sortedStates()).At, rebuilt.At)
+	if err := r.journalIntent(r.step.Summary, seen); err != nil {
 		return err
 	}
-	for _, cluster := range r.clusters() {
+	for _, cluster := range r.activeClusters() {
 		if cluster == r.Cluster || !seen.states[cluster].Record.Exists {
 			continue // its own entry does not count; a new cluster gets the entry with its objects
 		}
-		if err := r.Records.Update(ctx, cluster, func(record *regions.Record) error { return r.say(record, word) }); err != nil {
+		if err := r.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+			return r.replaceClusterUID(record,
+				rebuilt)
+		}); err != nil {
 			return fmt.Errorf("cannot record the rebuilt cluster in the state ConfigMap in %s: %w", cluster, err)
 		}
 	}
 	return nil
 }
 
-// say fails if the state ConfigMap has meanwhile recorded yet another UID for the cluster.
-func (r rebuiltStep) say(record *regions.Record, word regions.Rebuilt) error {
-	if pinned := record.Clusters[r.Cluster]; pinned != "" && pinned != word.UID && !word.Replaces(pinned, word.UID) {
+// replaceClusterUID fails if the state ConfigMap has meanwhile recorded yet another UID for the cluster.
+func (r recordRebuiltClusterStep) replaceClusterUID(record *regions.StateConfigMap, rebuilt regions.ClusterRebuild) error {
+	if pinned := record.Clusters[r.Cluster]; pinned != "" && pinned != rebuilt.UID && !rebuilt.ReplacesUID(pinned, rebuilt.UID) {
 		return fmt.Errorf("cluster %s is now recorded with a different UID (%s) than the plan expects. Check which cluster the "+
 			"kubeconfig context points to, then run `quorate plan`", r.Cluster, pinned)
 	}
@@ -59,20 +62,20 @@ func (r rebuiltStep) say(record *regions.Record, word regions.Rebuilt) error {
 	if record.Clusters == nil {
 		record.Clusters = map[string]string{}
 	}
-	record.Clusters[r.Cluster] = word.UID
-	keepWord(record, r.Cluster, word)
+	record.Clusters[r.Cluster] = rebuilt.UID
+	storeRebuildRecord(record, r.Cluster, rebuilt)
 	return nil
 }
 
-// keepWord does not overwrite a newer entry.
-func keepWord(r *regions.Record, cluster string, word regions.Rebuilt) {
-	if regions.Outdated(word.At, r.Rebuilt[cluster].At) {
+// storeRebuildRecord does not overwrite a newer entry.
+func storeRebuildRecord(r *regions.StateConfigMap, cluster string, rebuilt regions.ClusterRebuild) {
+	if regions.IsSupersededBy(rebuilt.At, r.Rebuilt[cluster].At) {
 		return
 	}
 	r.Rebuilt = maps.Clone(r.Rebuilt)
 	if r.Rebuilt == nil {
-		r.Rebuilt = map[string]regions.Rebuilt{}
+		r.Rebuilt = map[string]regions.ClusterRebuild{}
 	}
-	word.Former = slices.Clone(word.Former)
-	r.Rebuilt[cluster] = word
+	rebuilt.Former = slices.Clone(rebuilt.Former)
+	r.Rebuilt[cluster] = rebuilt
 }

@@ -9,21 +9,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recallStep cancels a removal or a replacement that an earlier run started.
-type recallStep struct{ stepBase }
+// cancelRemovalStep cancels a removal or a replacement that an earlier run started.
+type cancelRemovalStep struct{ stepBase }
 
-func (r recallStep) perform(ctx context.Context) error {
-	if err := r.intend(r.step.Summary, view{}); err != nil {
+func (r cancelRemovalStep) performStep(ctx context.Context) error {
+	if err := r.journalIntent(r.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
 	if r.Profile.Members.List != nil {
-		if err := r.roster().until(ctx, r.timeout(), r.takeBack); err != nil {
+		if err := r.memberClient().pollMembers(ctx, r.waitTimeout(), r.recommissionTargets); err != nil {
 			return err
 		}
 	}
-	return r.untilFresh(ctx, r.timeout(), func(ctx context.Context, seen view) error {
+	return r.pollAllClusters(ctx, r.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
 		for _, id := range r.step.Payload.Targets {
-			if err := r.settle(ctx, seen.states[id.Cluster], id); err != nil {
+			if err := r.cancelMembershipChange(ctx, seen.states[id.Cluster], id); err != nil {
 				return err
 			}
 		}
@@ -31,25 +31,26 @@ func (r recallStep) perform(ctx context.Context) error {
 	})
 }
 
-// settle clears the membership change of a replica that stays, and restores the reclaim policy of its PVs.
-func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id regions.ReplicaID) error {
-	move := state.Record.MoveOf(id)
-	if move == nil {
-		return r.endMove(ctx, id, nothingElse)
+// cancelMembershipChange clears the membership change of a replica that stays, and restores the reclaim policy of its PVs.
+func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state regions.ClusterState, id regions.ReplicaID) error {
+	change := state.Record.MembershipChangeOf(id)
+	if change == nil {
+		return r.clearMembershipChange(ctx, id, noStateChange)
 	}
 	var restored []string
-	var unbound []regions.GivenUp
-	for _, disk := range ofReplica(state, id, move.Disks) {
-		claim := disk.In(state)
-		bound := claim != nil && !claim.Terminating
+	var unbound []regions.ReleasedVolume
+	for _, disk := range volumesOfReplica(state, id, change.Disks) {
+		pvc := disk.FindPVC(state)
+		bound := pvc != nil && !pvc.Terminating
 		if bound && disk.Volume != "" && r.Retention != nil {
 			switch done, err := r.Retention.Restore(ctx, id.Cluster, disk); {
 			case errors.Is(err, ErrDenied):
-				r.emit(r.stepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica %s): "+
-					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.InLine(disk.Volume), id,
-					regions.OneLine(err.Error()))))
+				r.emitEvent(r.newStepEvent(EventNote, r.step, fmt.Sprintf("cannot restore the original reclaim policy of PV %s (replica "+
+					"%s): "+
+					"%s. The policy may still be Retain. Check the PV with `quorate volumes`", regions.SafeValue(disk.Volume), id,
+					regions.SafeLine(err.Error()))))
 			case err != nil:
-				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", regions.InLine(disk.Volume), id.Cluster, err)
+				return fmt.Errorf("cannot restore the reclaim policy of PV %s in %s: %w", regions.SafeValue(disk.Volume), id.Cluster, err)
 			case done:
 				restored = append(restored, disk.Volume)
 			default:
@@ -60,37 +61,39 @@ func (r recallStep) settle(ctx context.Context, state regions.ClusterState, id r
 			unbound = append(unbound, disk)
 		}
 	}
-	if err := r.finishRetaining(ctx, state, *move, unbound); err != nil {
+	if err := r.finishRetaining(ctx, state, *change, unbound); err != nil {
 		return err
 	}
-	return r.endMove(ctx, id, func(record *regions.Record) {
+	return r.clearMembershipChange(ctx, id, func(record *regions.StateConfigMap) {
 		for _, volume := range restored {
-			record.ForgetVolume(volume)
+			record.ForgetRetainedPV(volume)
 		}
 	})
 }
 
 // finishRetaining retains the PVs whose original PVCs are terminating or gone. If the replica's member still depends on one of them, the
 // replacement can no longer be cancelled: it stays recorded, and the error says how to finish it.
-func (r recallStep) finishRetaining(ctx context.Context, state regions.ClusterState, move regions.Move, disks []regions.GivenUp) error {
+func (r cancelRemovalStep) finishRetaining(ctx context.Context, state regions.ClusterState, change regions.MembershipChange,
+	disks []regions.ReleasedVolume) error {
 	if len(disks) == 0 {
 		return nil
 	}
-	id, aside := move.Replica, keeping{stepBase: r.stepBase, disks: disks}
-	aside.step.Cluster = id.Cluster
-	if err := aside.retain(ctx); err != nil {
+	id, retainer := change.Replica, pvRetention{stepBase: r.stepBase, disks: disks}
+	retainer.step.Cluster = id.Cluster
+	if err := retainer.retainPVs(ctx); err != nil {
 		return err
 	}
-	aside.disks = slices.DeleteFunc(slices.Clone(disks), func(disk regions.GivenUp) bool { return disk.In(state) != nil })
-	if err := aside.keep(ctx); err != nil {
+	retainer.disks = slices.DeleteFunc(slices.Clone(disks), func(disk regions.ReleasedVolume) bool { return disk.FindPVC(state) != nil })
+	if err := retainer.createRetainedPVCs(ctx); err != nil {
 		return err
 	}
-	if move.Kind == regions.MoveLeaves && len(aside.disks) == len(disks) { // they are from a replacement that preceded the scale-down
+	// they are from a replacement that preceded the scale-down
+	if change.Kind == regions.MemberLeaving && len(retainer.disks) == len(disks) {
 		return nil
 	}
-	if err := r.noteMove(ctx, id, regions.MoveReplaced, func(*regions.Move) {}); err != nil {
+	if err := r.recordMembershipChange(ctx, id, regions.MemberBeingReplaced, func(*regions.MembershipChange) {}); err != nil {
 		return err
 	}
-	return needsReplace{fmt.Errorf("cannot cancel the replacement of %s, because PVC %s is already deleted. The PV is retained", id,
-		regions.InLine(disks[0].Claim)), id}
+	return needsReplaceError{fmt.Errorf("cannot cancel the replacement of %s, because PVC %s is already deleted. The PV is retained", id,
+		regions.SafeValue(disks[0].Claim)), id}
 }

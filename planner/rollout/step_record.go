@@ -9,23 +9,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recordStep records the cluster ID of a database that has no init command, so that a different database is detected later.
-type recordStep struct{ stepBase }
+// recordClusterIDStep records the cluster ID of a database that has no init command, so that a different database is detected later.
+type recordClusterIDStep struct{ stepBase }
 
-func recordAction(base stepBase) action {
+func newRecordClusterIDAction(base stepBase) stepAction {
 	if base.Profile.Hooks.ClusterID == nil {
 		return nil
 	}
-	return recordStep{base}
+	return recordClusterIDStep{base}
 }
 
-func (r recordStep) satisfied(ctx context.Context) (bool, string) {
-	v := r.observeAll(ctx, r.clusters())
-	id, err := databaseOf(v)
+func (r recordClusterIDStep) isAlreadyDone(ctx context.Context) (bool, string) {
+	v := r.observeAll(ctx, r.activeClusters())
+	id, err := recordedClusterID(v)
 	if err != nil || id == "" || v.firstError() != nil {
 		return false, ""
 	}
-	for _, state := range v.all() {
+	for _, state := range v.sortedStates() {
 		if state.Record.Database.ClusterID != id {
 			return false, ""
 		}
@@ -33,35 +33,35 @@ func (r recordStep) satisfied(ctx context.Context) (bool, string) {
 	return true, "database cluster ID " + id + " is already recorded in every cluster"
 }
 
-func (r recordStep) perform(ctx context.Context) error {
-	id, seen, err := r.agreed(ctx)
+func (r recordClusterIDStep) performStep(ctx context.Context) error {
+	id, seen, err := r.waitForAgreedClusterID(ctx)
 	if err != nil {
 		return fmt.Errorf("the database cluster ID was not recorded: %w", err)
 	}
-	if err := r.intend("record database "+id, seen); err != nil {
+	if err := r.journalIntent("record database "+id, seen); err != nil {
 		return err
 	}
-	return r.database().record(ctx, func(d *regions.DatabaseRecord) { d.ClusterID = id })
+	return r.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) { d.ClusterID = id })
 }
 
-// agreed waits until one replica of every cluster reports the same ID.
-func (r recordStep) agreed(ctx context.Context) (id string, seen view, err error) {
-	err = r.waits().poll(ctx, wait{
-		clusters: r.clusters(), deadline: r.timeout(), recheck: time.Second,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			seen = r.observeAll(ctx, r.clusters())
-			recorded, err := databaseOf(seen)
+// waitForAgreedClusterID waits until one replica of every cluster reports the same ID.
+func (r recordClusterIDStep) waitForAgreedClusterID(ctx context.Context) (id string, seen clusterSnapshot, err error) {
+	err = r.waiter().pollUntil(ctx, waitSpec{
+		clusters: r.activeClusters(), timeout: r.waitTimeout(), pollInterval: time.Second,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			seen = r.observeAll(ctx, r.activeClusters())
+			recorded, err := recordedClusterID(seen)
 			if err != nil {
 				return nil, err
 			}
-			if missing := seen.silent(r.clusters()); len(missing) > 0 {
+			if missing := seen.describeUnreachable(r.activeClusters()); len(missing) > 0 {
 				return missing, nil
 			}
-			told, missing, err := r.database().agreedID(ctx, seen, recorded)
-			if err == nil && told == "" && len(missing) == 0 {
+			reported, missing, err := r.databaseClient().agreedClusterID(ctx, seen, recorded)
+			if err == nil && reported == "" && len(missing) == 0 {
 				missing = []string{"a ready replica to report the database cluster ID"}
 			}
-			id = told
+			id = reported
 			return missing, err
 		},
 	})

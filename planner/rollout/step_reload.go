@@ -5,15 +5,15 @@ import (
 	"fmt"
 )
 
-// reloadStep makes running replicas reload their certificate files. The next step verifies that they use them.
-type reloadStep struct{ stepBase }
+// reloadCertificatesStep makes running replicas reload their certificate files. The next step verifies that they use them.
+type reloadCertificatesStep struct{ stepBase }
 
-func (r reloadStep) perform(ctx context.Context) error {
-	if err := r.intend(r.step.Summary, r.observeAll(ctx, r.clusters())); err != nil {
+func (r reloadCertificatesStep) performStep(ctx context.Context) error {
+	if err := r.journalIntent(r.step.Summary, r.observeAll(ctx, r.activeClusters())); err != nil {
 		return err
 	}
 	for _, id := range r.step.Payload.Targets {
-		result, err := r.database().exec(ctx, id, r.Profile.Certificates.Reload, reloadsApart)
+		result, err := r.databaseClient().execInReplica(ctx, id, r.Profile.Certificates.Reload, certReloadInterval)
 		if err == nil && result.ExitCode != 0 {
 			err = fmt.Errorf("exit code %d: %s", result.ExitCode, firstLine(result.Stderr+result.Stdout))
 		}
@@ -21,5 +21,5 @@ func (r reloadStep) perform(ctx context.Context) error {
 			return fmt.Errorf("cannot reload the certificates of %s: %w", id, err)
 		}
 	}
-	return r.wrote("certificates", "")
+	return r.journalWrite("certificates", "")
 }

@@ -13,67 +13,71 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// remakeStep gives a StatefulSet the topology's volumeClaimTemplates.
-type remakeStep struct{ stepBase }
+// recreateStatefulSetStep gives a StatefulSet the topology's volumeClaimTemplates.
+type recreateStatefulSetStep struct{ stepBase }
 
-func (r remakeStep) satisfied(ctx context.Context) (bool, string) {
-	set := planner.FindSet(r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
-	return set != nil && !planner.OtherVolumes(*set, remaking(r).desired()), "the StatefulSet's volumeClaimTemplates are already up to date"
+func (r recreateStatefulSetStep) isAlreadyDone(ctx context.Context) (bool, string) {
+	sts := planner.FindStatefulSet(r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster], r.step.Payload.Pool)
+	return sts != nil && !planner.PVCTemplatesDiffer(*sts, statefulSetRecreator(r).desiredStatefulSet()),
+		"the StatefulSet's volumeClaimTemplates are already up to date"
 }
 
-func (r remakeStep) perform(ctx context.Context) error {
-	var gone *orphaned
-	err := r.pools().onFresh(ctx, r.step.Payload.Pool, func(ctx context.Context, seen view, set *regions.StatefulSetState) (err error) {
-		if err = r.mayGo(seen.states[r.step.Cluster], set); err == nil {
-			gone, err = remaking(r).orphan(ctx, seen)
+func (r recreateStatefulSetStep) performStep(ctx context.Context) error {
+	var deleted *deletedStatefulSet
+	err := r.statefulSetClient().retryOnFreshStatefulSet(ctx, r.step.Payload.Pool, func(ctx context.Context, seen clusterSnapshot,
+		sts *regions.StatefulSetState) (err error) {
+		if err = r.checkSafeToRecreate(seen.states[r.step.Cluster], sts); err == nil {
+			deleted, err = statefulSetRecreator(r).deleteOrphaningPods(ctx, seen)
 		}
 		return err
 	})
-	if gone == nil {
+	if deleted == nil {
 		return err
 	}
-	return remaking(r).finish(ctx, *gone, regions.VolumesOf(remaking(r).desired()), err)
+	return statefulSetRecreator(r).finishRecreation(ctx, *deleted,
+		regions.VolumeTemplatesOf(statefulSetRecreator(r).desiredStatefulSet()), err)
 }
 
-// mayGo returns nil once all pods run the planned template and no expansion is pending. The new StatefulSet would hide both.
-func (r remakeStep) mayGo(state regions.ClusterState, set *regions.StatefulSetState) error {
-	if err := r.asPlanned(state.Cluster, set); err != nil {
+// checkSafeToRecreate returns nil once all pods run the planned template and no expansion is pending. The new StatefulSet would hide both.
+func (r recreateStatefulSetStep) checkSafeToRecreate(state regions.ClusterState, sts *regions.StatefulSetState) error {
+	if err := r.checkTemplateUnchanged(state.Cluster, sts); err != nil {
 		return err
 	}
-	switch waits, err := r.unproved(state, *set); {
+	switch outdated, err := r.describeOutdatedPods(state, *sts); {
 	case err != nil:
 		return err
-	case len(waits) > 0:
-		return notYet(waitText(waits))
+	case len(outdated) > 0:
+		return pendingError(summarisePending(outdated))
 	}
-	stay := min(set.Replicas, applyStep(r).wanted(set.Name))
-	for _, v := range regions.VolumesIn(state, set.Name, stay, regions.VolumesOf(remaking(r).desired())) {
+	remaining := min(sts.Replicas, applyStep(r).desiredReplicas(sts.Name))
+	for _, v := range regions.PoolVolumes(state, sts.Name, remaining,
+		regions.VolumeTemplatesOf(statefulSetRecreator(r).desiredStatefulSet())) {
 		switch {
-		case r.step.Payload.NewDisks || v.Fit() != regions.TooSmall:
-		case !v.Asked():
-			return outdated(fmt.Sprintf("PVC %s appeared after the plan was created and has only %s", v, v.Claim.Capacity))
-		case planner.Mounted(state, v.Replica):
-			return notYet(fmt.Sprintf("the file system of PVC %s to be expanded", v))
+		case r.step.Payload.NewDisks || v.Mismatch() != regions.VolumeTooSmall:
+		case !v.RequestsDesiredSize():
+			return stalePlanError(fmt.Sprintf("PVC %s appeared after the plan was created and has only %s", v, v.Claim.Capacity))
+		case planner.HasMountedVolumes(state, v.Replica):
+			return pendingError(fmt.Sprintf("the file system of PVC %s to be expanded", v))
 		}
 	}
 	return nil
 }
 
-// remaking recreates the step's StatefulSet without deleting its pods (--cascade=orphan). After a crash in between, the next run adopts
-// the orphaned pods.
-type remaking struct{ stepBase }
+// statefulSetRecreator recreates the step's StatefulSet without deleting its pods (--cascade=orphan). After a crash in between, the next
+// run adopts the orphaned pods.
+type statefulSetRecreator struct{ stepBase }
 
-// orphaned is a StatefulSet before its deletion, with the template that its pods run.
-type orphaned struct {
-	set      regions.StatefulSetState
+// deletedStatefulSet is a StatefulSet before its deletion, with the template that its pods run.
+type deletedStatefulSet struct {
+	sts      regions.StatefulSetState
 	template map[string]any
 }
 
-func (r remaking) desired() map[string]any {
+func (r statefulSetRecreator) desiredStatefulSet() map[string]any {
 	objects := r.Desired[r.step.Cluster]
 	at := slices.IndexFunc(objects, func(o map[string]any) bool {
 		ref := planner.RefOf(o)
-		return ref.Is("StatefulSet") && ref.Name == r.step.Payload.Pool
+		return ref.IsBuiltinKind("StatefulSet") && ref.Name == r.step.Payload.Pool
 	})
 	if at < 0 {
 		return nil
@@ -81,117 +85,123 @@ func (r remaking) desired() map[string]any {
 	return objects[at]
 }
 
-// orphan deletes the StatefulSet with preconditions. It returns nil if it was not deleted, and both a value and an error if the outcome
-// is unknown.
-func (r remaking) orphan(ctx context.Context, seen view) (*orphaned, error) {
-	set, err := poolIn(seen, r.step.Cluster, r.step.Payload.Pool)
+// deleteOrphaningPods deletes the StatefulSet with preconditions. It returns nil if it was not deleted, and both a value and an error if
+// the outcome is unknown.
+func (r statefulSetRecreator) deleteOrphaningPods(ctx context.Context, seen clusterSnapshot) (*deletedStatefulSet, error) {
+	sts, err := requireStatefulSet(seen, r.step.Cluster, r.step.Payload.Pool)
 	if err != nil {
 		return nil, err
 	}
-	if set.TakesClaims {
+	if sts.TakesClaims {
 		return nil, fmt.Errorf("deleting StatefulSet %s/%s would also delete its PVCs. Set the StatefulSet's "+
-			"persistentVolumeClaimRetentionPolicy.whenDeleted to \"Retain\"", r.step.Cluster, set.Name)
+			"persistentVolumeClaimRetentionPolicy.whenDeleted to \"Retain\"", r.step.Cluster, sts.Name)
 	}
-	template, waitsFor := planner.RunningTemplate(seen.states[r.step.Cluster], *set)
+	template, waitsFor := planner.RunningTemplate(seen.states[r.step.Cluster], *sts)
 	if waitsFor != "" {
-		return nil, notYet(waitsFor)
+		return nil, pendingError(waitsFor)
 	}
-	detail := fmt.Sprintf("delete StatefulSet %s/%s to recreate it (its %d pods keep running)", r.step.Cluster, set.Name, set.Replicas)
-	if err := r.intend(detail, seen); err != nil {
+	detail := fmt.Sprintf("delete StatefulSet %s/%s to recreate it (its %d pods keep running)", r.step.Cluster, sts.Name, sts.Replicas)
+	if err := r.journalIntent(detail, seen); err != nil {
 		return nil, err
 	}
-	r.mark(true)
-	switch err := r.Resizing.Orphan(ctx, r.step.Cluster, *set); {
-	case errors.Is(err, ErrChanged):
-		again := r.observeAll(ctx, []string{r.step.Cluster})
-		if silent := again.firstError(); silent != nil {
-			return &orphaned{*set, template}, fmt.Errorf("%s: %w", detail, silent)
+	r.setRecreating(true)
+	switch err := r.Resizing.Orphan(ctx, r.step.Cluster, *sts); {
+	case errors.Is(err, ErrConflict):
+		reread := r.observeAll(ctx, []string{r.step.Cluster})
+		if readErr := reread.firstError(); readErr != nil {
+			return &deletedStatefulSet{*sts, template}, fmt.Errorf("%s: %w", detail, readErr)
 		}
-		if stands(again.states[r.step.Cluster], *set) {
-			r.mark(false)
+		if statefulSetStillExists(reread.states[r.step.Cluster], *sts) {
+			r.setRecreating(false)
 			return nil, err
 		}
-		return &orphaned{*set, template}, nil // the request was retried after its response was lost
+		return &deletedStatefulSet{*sts, template}, nil // the request was retried after its response was lost
 	case err != nil:
-		return &orphaned{*set, template}, fmt.Errorf("%s: %w", detail, err)
+		return &deletedStatefulSet{*sts, template}, fmt.Errorf("%s: %w", detail, err)
 	}
-	return &orphaned{*set, template}, r.wrote("StatefulSet/"+set.Name, "")
+	return &deletedStatefulSet{*sts, template}, r.journalWrite("StatefulSet/"+sts.Name, "")
 }
 
-// stands compares the UID as well as the name.
-func stands(state regions.ClusterState, set regions.StatefulSetState) bool {
-	now := planner.FindSet(state, set.Name)
-	return now != nil && now.UID == set.UID
+// statefulSetStillExists compares the UID as well as the name.
+func statefulSetStillExists(state regions.ClusterState, sts regions.StatefulSetState) bool {
+	current := planner.FindStatefulSet(state, sts.Name)
+	return current != nil && current.UID == sts.UID
 }
 
-// mark suspends the drift checks while the StatefulSet may be missing, smaller or at an older template.
-func (r remaking) mark(anew bool) {
+// setRecreating suspends the drift checks while the StatefulSet may be missing, smaller or at an older template.
+func (r statefulSetRecreator) setRecreating(recreating bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.anew[r.step.Cluster+"/"+r.step.Payload.Pool] = anew
+	r.recreating[r.step.Cluster+"/"+r.step.Payload.Pool] = recreating
 }
 
-// finish recreates the StatefulSet even after a failure or an abort, because lost pods are not replaced until then.
-func (r remaking) finish(ctx context.Context, gone orphaned, volumes []regions.VolumeTemplate, failed error) error {
-	ctx, cancel := r.Clock.WithTimeout(context.WithoutCancel(ctx), r.timeout())
+// finishRecreation recreates the StatefulSet even after a failure or an abort, because lost pods are not replaced until then.
+func (r statefulSetRecreator) finishRecreation(ctx context.Context, deleted deletedStatefulSet, volumes []regions.VolumeTemplate,
+	failed error) error {
+	ctx, cancel := r.Clock.WithTimeout(context.WithoutCancel(ctx), r.waitTimeout())
 	defer cancel()
-	if err := r.create(ctx, gone, regions.WithVolumes(r.desired(), volumes), failed != nil); err != nil {
-		return advised{
-			errors.Join(failed, fmt.Errorf("cannot recreate StatefulSet %s/%s: %w", r.step.Cluster, gone.set.Name, err)),
+	if err := r.createAndAdoptPods(ctx, deleted, regions.WithVolumeTemplates(r.desiredStatefulSet(), volumes), failed != nil); err != nil {
+		return hintedError{
+			errors.Join(failed, fmt.Errorf("cannot recreate StatefulSet %s/%s: %w", r.step.Cluster, deleted.sts.Name, err)),
 			"fix the cause, then re-run the command as soon as possible to recreate the StatefulSet. Until then, deleted pods are not " +
 				"replaced",
 		}
 	}
-	r.mark(false)
+	r.setRecreating(false)
 	return failed
 }
 
-// create creates the StatefulSet with the running template and all its replicas, and then applies the desired object.
-func (r remaking) create(ctx context.Context, gone orphaned, object map[string]any, failed bool) error {
-	apply, was := applyStep(r), gone.set
-	state, err := apply.settled(ctx, was.Name)
+// createAndAdoptPods creates the StatefulSet with the running template and all its replicas, and then applies the desired object.
+func (r statefulSetRecreator) createAndAdoptPods(ctx context.Context, deleted deletedStatefulSet, object map[string]any,
+	failed bool) error {
+	apply, previous := applyStep(r), deleted.sts
+	state, err := apply.waitUntilNotTerminating(ctx, previous.Name)
 	switch {
 	case err != nil:
 		return err
-	case stands(state, was) && failed:
+	case statefulSetStillExists(state, previous) && failed:
 		return nil
-	case planner.FindSet(state, was.Name) != nil:
+	case planner.FindStatefulSet(state, previous.Name) != nil:
 		return fmt.Errorf("quorate deleted the StatefulSet in order to recreate it, but %s recreated it first. This can terminate "+
-			"replicas. Stop that client from reconciling the StatefulSet", cmp.Or(planner.FindSet(state, was.Name).AppliedBy,
+			"replicas. Stop that client from reconciling the StatefulSet", cmp.Or(planner.FindStatefulSet(state, previous.Name).AppliedBy,
 			"another client"))
 	}
-	if err := r.install(ctx, planner.WithTemplate(object, gone.template), was.Replicas); err != nil {
+	if err := r.createWithQuotaRetry(ctx, planner.WithTemplate(object, deleted.template), previous.Replicas); err != nil {
 		return err
 	}
-	if err := errors.Join(r.wrote("StatefulSet/"+was.Name, ""), apply.known(ctx, was.Name)); err != nil {
+	if err := errors.Join(r.journalWrite("StatefulSet/"+previous.Name, ""), apply.waitForFirstRevision(ctx, previous.Name)); err != nil {
 		return err
 	}
-	err = r.pools().onFresh(ctx, was.Name, func(ctx context.Context, seen view, set *regions.StatefulSetState) error {
-		if set.Replicas >= was.Replicas {
+	err = r.statefulSetClient().retryOnFreshStatefulSet(ctx, previous.Name, func(ctx context.Context, seen clusterSnapshot,
+		sts *regions.StatefulSetState) error {
+		if sts.Replicas >= previous.Replicas {
 			return nil
 		}
-		return r.pools().setRollout(ctx, seen, set, was.Replicas, was.Replicas) // the highest pods were missing
+		// the highest pods were missing
+		return r.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, previous.Replicas, previous.Replicas)
 	})
 	if err == nil {
-		err = apply.apply(ctx, object)
+		err = apply.applyObject(ctx, object)
 	}
 	if err != nil {
 		return err
 	}
-	return r.pools().onFresh(ctx, was.Name, func(_ context.Context, seen view, set *regions.StatefulSetState) error {
-		if set.ObservedGeneration < set.Generation || len(seen.states[r.step.Cluster].Adrift(set.Name)) > 0 {
-			return notYet(fmt.Sprintf("the StatefulSet controller in %s to adopt the pods of %s", r.step.Cluster, set.Name))
+	return r.statefulSetClient().retryOnFreshStatefulSet(ctx, previous.Name, func(_ context.Context, seen clusterSnapshot,
+		sts *regions.StatefulSetState) error {
+		if sts.ObservedGeneration < sts.Generation || len(seen.states[r.step.Cluster].OrphanedPods(sts.Name)) > 0 {
+			return pendingError(fmt.Sprintf("the StatefulSet controller in %s to adopt the pods of %s", r.step.Cluster, sts.Name))
 		}
 		return nil
 	})
 }
 
-// install creates the StatefulSet. A ResourceQuota on count/statefulsets.apps still counts the deleted one until the quota controller has
-// recalculated its usage, so that error is retried for a minute.
-func (r remaking) install(ctx context.Context, object map[string]any, replicas int) error {
-	for giveUp := r.Now().Add(time.Minute); ; {
+// createWithQuotaRetry creates the StatefulSet. A ResourceQuota on count/statefulsets.apps still counts the deleted one until the quota
+// controller has recalculated its usage, so that error is retried for a minute.
+func (r statefulSetRecreator) createWithQuotaRetry(ctx context.Context, object map[string]any, replicas int) error {
+	for deadline := r.Now().Add(time.Minute); ; {
 		err := r.StatefulSets.Install(ctx, r.step.Cluster, object, replicas)
-		if err == nil || !strings.Contains(err.Error(), "exceeded quota") || r.Now().After(giveUp) || !r.Clock.Wait(ctx, nil, time.Second) {
+		if err == nil || !strings.Contains(err.Error(), "exceeded quota") || r.Now().After(deadline) || !r.Clock.Wait(ctx, nil,
+			time.Second) {
 			return err
 		}
 	}

@@ -10,112 +10,113 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// remountStep restarts a replica whose file systems could not be expanded online.
-type remountStep struct{ stepBase }
+// restartForExpansionStep restarts a replica whose file systems could not be expanded online.
+type restartForExpansionStep struct{ stepBase }
 
-func (r remountStep) target() regions.ReplicaID { return r.step.Payload.Targets[0] }
+func (r restartForExpansionStep) targetReplica() regions.ReplicaID { return r.step.Payload.Targets[0] }
 
-func (r remountStep) small(state regions.ClusterState) []regions.Volume {
-	id := r.target()
-	all := regions.VolumesIn(state, id.Pool, id.Ordinal+1, regions.VolumesOf(remaking(r).desired()))
-	return slices.DeleteFunc(all, func(v regions.Volume) bool { return v.Replica != id || v.Fit() != regions.TooSmall })
+func (r restartForExpansionStep) undersizedVolumes(state regions.ClusterState) []regions.Volume {
+	id := r.targetReplica()
+	all := regions.PoolVolumes(state, id.Pool, id.Ordinal+1, regions.VolumeTemplatesOf(statefulSetRecreator(r).desiredStatefulSet()))
+	return slices.DeleteFunc(all, func(v regions.Volume) bool { return v.Replica != id || v.Mismatch() != regions.VolumeTooSmall })
 }
 
-// waitsForDriver reports whether the volume itself has yet to be expanded, and not only its file system.
-func waitsForDriver(v regions.Volume) bool {
-	return !v.Asked() || v.Claim.Resize.Stage != regions.ResizeOnNode
+// awaitsControllerExpansion reports whether the volume itself has yet to be expanded, and not only its file system.
+func awaitsControllerExpansion(v regions.Volume) bool {
+	return !v.RequestsDesiredSize() || v.Claim.Resize.Stage != regions.ResizeOnNode
 }
 
-func (r remountStep) satisfied(ctx context.Context) (bool, string) {
+func (r restartForExpansionStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	state, seen := r.observeAll(ctx, []string{r.step.Cluster}).states[r.step.Cluster]
-	return seen && len(r.small(state)) == 0, "the file system of " + r.target().String() + " is already expanded"
+	return seen && len(r.undersizedVolumes(state)) == 0, "the file system of " + r.targetReplica().String() + " is already expanded"
 }
 
-// perform deletes the pod. If the driver needs the volume detached, it deletes the StatefulSet first, whose controller would otherwise
+// performStep deletes the pod. If the driver needs the volume detached, it deletes the StatefulSet first, whose controller would otherwise
 // recreate the pod immediately. The StatefulSet is always recreated afterwards.
-func (r remountStep) perform(ctx context.Context) error {
-	if err := r.expandDeferred(ctx); err != nil {
+func (r restartForExpansionStep) performStep(ctx context.Context) error {
+	if err := r.expandDeferredPVCs(ctx); err != nil {
 		return err
 	}
-	if grown, _ := r.satisfied(ctx); grown {
+	if expanded, _ := r.isAlreadyDone(ctx); expanded {
 		return nil
 	}
-	var gone *orphaned
-	var before view
-	err := r.guard().runAfter(ctx, r.step.Disrupts, restartStep(r).handOver, func(ctx context.Context, seen view) (err error) {
-		state := seen.states[r.step.Cluster]
-		pod, small := planner.FindPod(state, r.target()), r.small(state)
-		detaches := slices.ContainsFunc(small, waitsForDriver)
-		if len(small) == 0 || !detaches && (pod == nil || pod.Terminating) {
-			return nil
-		}
-		if changed := planner.ReturnsChanged(state, r.target()); changed != "" {
-			return outdated(changed)
-		}
-		if detaches {
-			before = seen
-			gone, err = remaking(r).orphan(ctx, seen)
-			return err
-		}
-		if err := r.intend(r.step.Summary, seen); err != nil {
-			return err
-		}
-		return r.pools().deletePod(ctx, *pod)
-	})
-	if gone == nil {
+	var deleted *deletedStatefulSet
+	var before clusterSnapshot
+	err := r.disruptionGuard().prepareAndRunWhenSafe(ctx, r.step.Disrupts, restartReplicaStep(r).transferLeadership,
+		func(ctx context.Context, seen clusterSnapshot) (err error) {
+			state := seen.states[r.step.Cluster]
+			pod, undersized := planner.FindPod(state, r.targetReplica()), r.undersizedVolumes(state)
+			detaches := slices.ContainsFunc(undersized, awaitsControllerExpansion)
+			if len(undersized) == 0 || !detaches && (pod == nil || pod.Terminating) {
+				return nil
+			}
+			if changed := planner.RevisionChangeOnRestart(state, r.targetReplica()); changed != "" {
+				return stalePlanError(changed)
+			}
+			if detaches {
+				before = seen
+				deleted, err = statefulSetRecreator(r).deleteOrphaningPods(ctx, seen)
+				return err
+			}
+			if err := r.journalIntent(r.step.Summary, seen); err != nil {
+				return err
+			}
+			return r.statefulSetClient().deletePod(ctx, *pod)
+		})
+	if deleted == nil {
 		return err
 	}
 	if err == nil {
-		err = r.detach(ctx, before)
+		err = r.detachAndExpand(ctx, before)
 	}
-	return remaking(r).finish(ctx, *gone, gone.set.Volumes, err)
+	return statefulSetRecreator(r).finishRecreation(ctx, *deleted, deleted.sts.Volumes, err)
 }
 
-// expandDeferred runs this cluster's expansions that were deferred because of another driver (expandPVCStep.isAlreadyDone). If this
+// expandDeferredPVCs runs this cluster's expansions that were deferred because of another driver (expandPVCStep.isAlreadyDone). If this
 // cluster's driver needs detaching too, the first PVC shows that, and the others stay deferred.
-func (r remountStep) expandDeferred(ctx context.Context) error {
+func (r restartForExpansionStep) expandDeferredPVCs(ctx context.Context) error {
 	var state regions.ClusterState
-	err := r.pools().until(ctx, resizeRecheck, func(_ context.Context, seen view) error {
+	err := r.statefulSetClient().pollStepCluster(ctx, resizePollInterval, func(_ context.Context, seen clusterSnapshot) error {
 		state = seen.states[r.step.Cluster]
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	var requested []growStep
+	var requested []expandPVCStep
 	for _, s := range r.plan.Steps {
 		if !expandsPVC(s) || s.Cluster != r.step.Cluster {
 			continue
 		}
-		grow := growStep(r)
-		grow.step.Payload = s.Payload
-		v, found := grow.volume(state)
-		if own, _ := grow.isOfflineOnly(v); !found || own || !needsRequest(v) {
+		expansion := expandPVCStep(r)
+		expansion.step.Payload = s.Payload
+		v, found := expansion.findVolume(state)
+		if own, _ := expansion.isOfflineOnly(v); !found || own || !needsResizeRequest(v) {
 			continue
 		}
 		if len(requested) == 0 { // no backoff may build up while the restart waits for an approval or a maintenance window
-			if err := r.guard().awaitPermission(ctx, r.step.Disrupts); err != nil {
+			if err := r.disruptionGuard().waitForApproval(ctx, r.step.Disrupts); err != nil {
 				return err
 			}
 		}
-		if err := grow.perform(ctx); err != nil {
+		if err := expansion.performStep(ctx); err != nil {
 			return err
 		}
-		if err := grow.verify(ctx); err != nil {
+		if err := expansion.verifyStep(ctx); err != nil {
 			return err
 		}
-		requested = append(requested, grow)
+		requested = append(requested, expansion)
 	}
-	return r.awaitOnlineExpansion(ctx, requested)
+	return r.waitForOnlineExpansion(ctx, requested)
 }
 
-// awaitOnlineExpansion gives the kubelets time to expand mounted file systems, so that no replica restarts needlessly.
-func (r remountStep) awaitOnlineExpansion(ctx context.Context, steps []growStep) error {
-	giveUp := r.Now().Add(planner.GrowsWithin(r.Topology))
-	for _, grow := range steps {
-		err := grow.until(ctx, func(_ context.Context, _ view, v regions.Volume) error {
-			if v.Fit() == regions.TooSmall && !waitsForDriver(v) && r.Now().Before(giveUp) {
-				return notYet(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
+// waitForOnlineExpansion gives the kubelets time to expand mounted file systems, so that no replica restarts needlessly.
+func (r restartForExpansionStep) waitForOnlineExpansion(ctx context.Context, steps []expandPVCStep) error {
+	deadline := r.Now().Add(planner.FileSystemResizeTimeout(r.Topology))
+	for _, expansion := range steps {
+		err := expansion.pollVolume(ctx, func(_ context.Context, _ clusterSnapshot, v regions.Volume) error {
+			if v.Mismatch() == regions.VolumeTooSmall && !awaitsControllerExpansion(v) && r.Now().Before(deadline) {
+				return pendingError(fmt.Sprintf("the kubelet to expand the file system of PVC %s", v))
 			}
 			return nil
 		})
@@ -126,61 +127,63 @@ func (r remountStep) awaitOnlineExpansion(ctx context.Context, steps []growStep)
 	return nil
 }
 
-// detach deletes the orphaned pod, and waits until the driver has expanded its volumes.
-func (r remountStep) detach(ctx context.Context, before view) error {
-	if _, err := applyStep(r).settled(ctx, r.target().Pool); err != nil {
+// detachAndExpand deletes the orphaned pod, and waits until the driver has expanded its volumes.
+func (r restartForExpansionStep) detachAndExpand(ctx context.Context, before clusterSnapshot) error {
+	if _, err := applyStep(r).waitUntilNotTerminating(ctx, r.targetReplica().Pool); err != nil {
 		return err
 	}
-	err := r.untilFresh(ctx, r.timeout(), func(ctx context.Context, seen view) error {
-		if id, found := wentDown(before, seen); found {
-			return outdated("replica " + id.String() + " went down during this step")
+	err := r.pollAllClusters(ctx, r.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
+		if id, found := findNewlyDownReplica(before, seen); found {
+			return stalePlanError("replica " + id.String() + " went down during this step")
 		}
-		pod := planner.FindPod(seen.states[r.step.Cluster], r.target())
+		pod := planner.FindPod(seen.states[r.step.Cluster], r.targetReplica())
 		if pod == nil {
 			return nil
 		}
-		if err := r.intend(r.step.Summary, seen); err != nil {
+		if err := r.journalIntent(r.step.Summary, seen); err != nil {
 			return err
 		}
-		return r.pools().deletePod(ctx, *pod)
+		return r.statefulSetClient().deletePod(ctx, *pod)
 	})
 	if err != nil {
 		return err
 	}
-	giveUp := r.Now().Add(growStep(r).patience(regions.ResizeFailed))
-	return r.pools().until(ctx, resizeRecheck, func(ctx context.Context, seen view) error {
-		return r.expandDetached(ctx, before, seen, r.Now().After(giveUp))
+	deadline := r.Now().Add(expandPVCStep(r).resizeStageTimeout(regions.ResizeFailed))
+	return r.statefulSetClient().pollStepCluster(ctx, resizePollInterval, func(ctx context.Context, seen clusterSnapshot) error {
+		return r.expandDetached(ctx, before, seen, r.Now().After(deadline))
 	})
 }
 
 // expandDetached requests the new size once the pod is gone. It returns a pendingError until the driver has expanded the replica's
 // volumes. If overdue, a driver error fails the step, so that the replica comes back.
-func (r remountStep) expandDetached(ctx context.Context, before, seen view, overdue bool) error {
+func (r restartForExpansionStep) expandDetached(ctx context.Context, before, seen clusterSnapshot, overdue bool) error {
 	state := seen.states[r.step.Cluster]
-	if id, found := wentDown(before, seen, r.target()); found {
-		return outdated("replica " + id.String() + " went down while its StatefulSet was temporarily deleted for the volume expansion. " +
+	if id, found := findNewlyDownReplica(before, seen, r.targetReplica()); found {
+		return stalePlanError("replica " + id.String() + " went down while its StatefulSet was temporarily deleted for the volume " +
+			"expansion. " +
 			"The replica cannot recover until the StatefulSet is recreated")
 	}
-	if planner.FindPod(state, r.target()) != nil {
-		return notYet("pod " + r.target().String() + " to terminate")
+	if planner.FindPod(state, r.targetReplica()) != nil {
+		return pendingError("pod " + r.targetReplica().String() + " to terminate")
 	}
-	small := r.small(state)
-	for _, v := range small {
-		if needsRequest(v) {
-			return cmp.Or[error](growStep(r).requestSize(ctx, seen, v), notYet(fmt.Sprintf("the CSI driver to expand PVC %s", v)))
+	undersized := r.undersizedVolumes(state)
+	for _, v := range undersized {
+		if needsResizeRequest(v) {
+			return cmp.Or[error](expandPVCStep(r).requestSize(ctx, seen, v), pendingError(fmt.Sprintf("the CSI driver to expand PVC %s",
+				v)))
 		}
 	}
-	if at := slices.IndexFunc(small, waitsForDriver); at >= 0 {
-		return growStep(r).judge(small[at], false, overdue)
+	if at := slices.IndexFunc(undersized, awaitsControllerExpansion); at >= 0 {
+		return expandPVCStep(r).checkResizeProgress(undersized[at], false, overdue)
 	}
 	return nil
 }
 
-// wentDown returns a replica that was up in before and is down in now. It checks only the clusters in now.
-func wentDown(before, now view, except ...regions.ReplicaID) (regions.ReplicaID, bool) {
-	for _, state := range now.all() {
+// findNewlyDownReplica returns a replica that was up in before and is down in now. It checks only the clusters in now.
+func findNewlyDownReplica(before, now clusterSnapshot, except ...regions.ReplicaID) (regions.ReplicaID, bool) {
+	for _, state := range now.sortedStates() {
 		for _, was := range before.states[state.Cluster].Pods {
-			if pod := planner.FindPod(state, was.ID); was.Up() && (pod == nil || !pod.Up()) && !slices.Contains(except, was.ID) {
+			if pod := planner.FindPod(state, was.ID); was.IsUp() && (pod == nil || !pod.IsUp()) && !slices.Contains(except, was.ID) {
 				return was.ID, true
 			}
 		}
@@ -188,12 +191,12 @@ func wentDown(before, now view, except ...regions.ReplicaID) (regions.ReplicaID,
 	return regions.ReplicaID{}, false
 }
 
-func (r remountStep) verify(ctx context.Context) error {
-	grown := func(state regions.ClusterState, _ regions.ReplicaID) string {
-		if small := r.small(state); len(small) > 0 {
-			return fmt.Sprintf("the file system of PVC %s to be expanded (currently %s)", small[0], small[0].Claim.Capacity)
+func (r restartForExpansionStep) verifyStep(ctx context.Context) error {
+	expanded := func(state regions.ClusterState, _ regions.ReplicaID) string {
+		if undersized := r.undersizedVolumes(state); len(undersized) > 0 {
+			return fmt.Sprintf("the file system of PVC %s to be expanded (currently %s)", undersized[0], undersized[0].Claim.Capacity)
 		}
 		return ""
 	}
-	return r.waits().await(ctx, r.waits().forReplicas(r.step.Payload.Targets, r.step.Payload.Condition, grown))
+	return r.waiter().waitWithFreshRead(ctx, r.waiter().replicaWaitSpec(r.step.Payload.Targets, r.step.Payload.Condition, expanded))
 }

@@ -13,108 +13,114 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// removeStep removes members from the database. Their pods keep running until a later step scales them down.
-type removeStep struct {
+// removeMembersStep removes members from the database. Their pods keep running until a later step scales them down.
+type removeMembersStep struct {
 	stepBase
-	expelled []string // members to remove that the step names no replica for (forceRemoveMembersStep)
+	forcedIDs []string // members to remove that the step names no replica for (forceRemoveMembersStep)
 }
 
-func (r removeStep) who() string {
-	return cmp.Or(joinReplicas(r.step.Payload.Targets), "the members in "+strings.Join(r.step.Payload.Leavers, ", "))
+func (r removeMembersStep) describeTargets() string {
+	return cmp.Or(joinReplicaIDs(r.step.Payload.Targets), "the members in "+strings.Join(r.step.Payload.Leavers, ", "))
 }
 
-// leaving returns the members that have yet to be removed. A replaced replica keeps its new member.
-func (r removeStep) leaving(seen view, members regions.DatabaseMembers) regions.DatabaseMembers {
-	ids := r.expelled
+// membersToRemove returns the members that have yet to be removed. A replaced replica keeps its new member.
+func (r removeMembersStep) membersToRemove(seen clusterSnapshot, members regions.DatabaseMembers) regions.DatabaseMembers {
+	ids := r.forcedIDs
 	for _, id := range r.step.Payload.Targets {
-		ids = joined(ids, given(members, seen.states[id.Cluster].Record.MoveOf(id)).IDs())
+		ids = unionOfIDs(ids, recordedMembers(members, seen.states[id.Cluster].Record.MembershipChangeOf(id)).IDs())
 		if !r.step.Payload.Replaces {
-			ids = joined(ids, members.Of(id).IDs())
+			ids = unionOfIDs(ids, members.ForReplica(id).IDs())
 		}
 	}
-	return members.Among(ids)
+	return members.WithIDs(ids)
 }
 
-func (r removeStep) perform(ctx context.Context) error {
-	seen, members, err := r.roster().now(ctx)
+func (r removeMembersStep) performStep(ctx context.Context) error {
+	seen, members, err := r.memberClient().waitForMembers(ctx)
 	if err != nil {
 		return err
 	}
-	leaving := r.leaving(seen, members)
-	half := len(leaving) == 0 || slices.ContainsFunc(leaving, func(m regions.DatabaseMember) bool { return m.Leaving || m.Learner })
+	leaving := r.membersToRemove(seen, members)
+	inProgress := len(leaving) == 0 || slices.ContainsFunc(leaving, func(m regions.DatabaseMember) bool { return m.Leaving || m.Learner })
 	switch {
 	case r.step.Payload.Replaces:
-		err = r.guardReplaced(ctx, r.step.Disrupts, func(_ context.Context, seen view) error { return r.intend(r.step.Summary, seen) })
-	case len(leaving) == 0 && r.recorded(seen): // already final: a pause must not leave the pod and the PVC of a removed member behind
-		err = r.untilFresh(ctx, r.timeout(), r.begin)
-	case half:
-		err = r.recoveryGuard().run(ctx, nil, r.begin)
+		err = r.runGuardedReplacement(ctx, r.step.Disrupts, func(_ context.Context,
+			seen clusterSnapshot) error {
+			return r.journalIntent(r.step.Summary, seen)
+		})
+	case len(leaving) == 0 && r.isRemovalRecorded(seen):
+		// already final: a pause must not leave the pod and the PVC of a removed member behind
+		err = r.pollAllClusters(ctx, r.waitTimeout(), r.beginRemoval)
+	case inProgress:
+		err = r.recoveryGuard().runWhenSafe(ctx, nil, r.beginRemoval)
 	default:
-		err = r.guarded(ctx)
+		err = r.beginWhenSafe(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	r.keepRefusingEvictions(ctx)
-	return r.takeOut(ctx)
+	r.holdEvictionBlock(ctx)
+	return r.removeUntilGone(ctx)
 }
 
-// recorded reports whether an earlier run started this removal.
-func (r removeStep) recorded(seen view) bool {
+// isRemovalRecorded reports whether an earlier run started this removal.
+func (r removeMembersStep) isRemovalRecorded(seen clusterSnapshot) bool {
 	return slices.ContainsFunc(r.step.Payload.Targets, func(id regions.ReplicaID) bool {
-		move := seen.states[id.Cluster].Record.MoveOf(id)
-		return move != nil && move.Kind == regions.MoveLeaves
+		change := seen.states[id.Cluster].Record.MembershipChangeOf(id)
+		return change != nil && change.Kind == regions.MemberLeaving
 	})
 }
 
-// guarded waits until every affected region is approved, all remaining replicas are up, and the database is healthy.
-func (r removeStep) guarded(ctx context.Context) error {
-	for _, cluster := range planner.ClustersWith(r.step.Payload.Targets) {
-		g := r.guard()
+// beginWhenSafe waits until every affected region is approved, all remaining replicas are up, and the database is healthy.
+func (r removeMembersStep) beginWhenSafe(ctx context.Context) error {
+	for _, cluster := range planner.ClustersOfReplicas(r.step.Payload.Targets) {
+		g := r.disruptionGuard()
 		g.policy.approvalRegion = r.Topology.RegionOf(cluster)
-		if err := g.awaitPermission(ctx, nil); err != nil {
+		if err := g.waitForApproval(ctx, nil); err != nil {
 			return err
 		}
 	}
-	return r.guard().runAfter(ctx, nil, r.asPlanned, r.begin)
+	return r.disruptionGuard().prepareAndRunWhenSafe(ctx, nil, r.requirePlannedTolerance, r.beginRemoval)
 }
 
-// asPlanned returns a pendingError unless the database is healthy and the quorum margin without the targets is as planned. Nothing else
-// waits for a member that is removed later, and if one has failed since planning, it should be removed first.
-func (r removeStep) asPlanned(ctx context.Context, seen view) error {
-	now := regions.MembersNow(r.Topology, seen.all(), regions.UnaskedLeave)
+// requirePlannedTolerance returns a pendingError unless the database is healthy and the quorum margin without the targets is as planned.
+// Nothing else waits for a member that is removed later, and if one has failed since planning, it should be removed first.
+func (r removeMembersStep) requirePlannedTolerance(ctx context.Context, seen clusterSnapshot) error {
+	now := regions.ObservedMembership(r.Topology, seen.sortedStates(), regions.SurplusCountsAsGone)
 	now.Layout.Members = slices.DeleteFunc(now.Layout.Members, func(m regions.Member) bool {
 		return slices.Contains(r.step.Payload.Targets, m.ID)
 	})
-	down := slices.DeleteFunc(r.excused.all(), func(id regions.ReplicaID) bool {
+	down := slices.DeleteFunc(r.expectedDown.sortedReplicas(), func(id regions.ReplicaID) bool {
 		return !now.Down[id] || slices.Contains(r.step.Payload.Targets, id)
 	})
-	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.Exposure().Slack < planned.Slack {
-		return notYet(joinReplicas(down) + " to become ready again. If you want to remove the unavailable replicas first, interrupt the " +
+	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.FaultTolerance().Slack < planned.Slack {
+		return pendingError(joinReplicaIDs(down) + " to become ready again. If you want to remove the unavailable replicas first, " +
+			"interrupt the " +
 			"run and re-run the command")
 	}
-	return r.healthy(ctx, seen)
+	return r.requireHealthy(ctx, seen)
 }
 
-// begin points the seed DNS names at remaining replicas, and records which members are being removed.
-func (r removeStep) begin(ctx context.Context, seen view) error {
-	members, err := r.roster().read(ctx, seen)
+// beginRemoval points the seed DNS names at remaining replicas, and records which members are being removed.
+func (r removeMembersStep) beginRemoval(ctx context.Context, seen clusterSnapshot) error {
+	members, err := r.memberClient().listMembers(ctx, seen)
 	if err != nil {
 		return err
 	}
 	for _, id := range r.step.Payload.Targets {
-		if err := r.identified(seen, members, id); err != nil {
+		if err := r.requireMemberIdentified(seen, members, id); err != nil {
 			return err
 		}
 	}
-	if err := r.intend(r.step.Summary, seen); err != nil {
+	if err := r.journalIntent(r.step.Summary, seen); err != nil {
 		return err
 	}
-	if err := r.database().record(ctx, func(d *regions.DatabaseRecord) { d.Slots = r.Slots }); err != nil {
+	if err := r.databaseClient().updateDatabaseRecord(ctx, func(d *regions.DatabaseRecord) { d.Slots = r.Slots }); err != nil {
 		return err
 	}
 	for _, id := range r.step.Payload.Targets {
-		err := r.noteMove(ctx, id, regions.MoveLeaves, func(m *regions.Move) { m.Members = joined(m.Members, members.Of(id).IDs()) })
+		err := r.recordMembershipChange(ctx, id, regions.MemberLeaving,
+			func(m *regions.MembershipChange) { m.Members = unionOfIDs(m.Members, members.ForReplica(id).IDs()) })
 		if err != nil {
 			return err
 		}
@@ -122,136 +128,139 @@ func (r removeStep) begin(ctx context.Context, seen view) error {
 	return nil
 }
 
-// identified fails if a replica may be a member that cannot be identified by name, because it would be terminated while it still holds
-// data.
-func (r removeStep) identified(seen view, members regions.DatabaseMembers, id regions.ReplicaID) error {
+// requireMemberIdentified fails if a replica may be a member that cannot be identified by name, because it would be terminated while it
+// still holds data.
+func (r removeMembersStep) requireMemberIdentified(seen clusterSnapshot, members regions.DatabaseMembers, id regions.ReplicaID) error {
 	state := seen.states[id.Cluster]
-	if move := state.Record.MoveOf(id); len(members.Of(id)) > 0 || move != nil && len(move.Members) > 0 {
+	if change := state.Record.MembershipChangeOf(id); len(members.ForReplica(id)) > 0 || change != nil && len(change.Members) > 0 {
 		return nil
 	}
-	if pod := planner.FindPod(state, id); pod != nil && pod.Up() {
+	if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() {
 		return fmt.Errorf("replica %s is running, but the database has no member with the expected host name %s. If spec.advertised in "+
 			"the topology specifies the wrong host name, correct that field. Otherwise, remove the replica's member from the database "+
-			"manually", id, r.database().host(id))
+			"manually", id, r.databaseClient().stableHost(id))
 	}
-	if dead := nameless(members, seen); len(dead) > 0 {
+	if dead := unidentifiedDeadMembers(members, seen); len(dead) > 0 {
 		return fmt.Errorf("cannot identify the database member of replica %s. It may be one of the dead members that have no address "+
 			"(IDs: %s). Remove those members from the database manually", id, strings.Join(dead, ", "))
 	}
 	return nil
 }
 
-// takeOut repeats the profile's command until the members are gone. The timeout restarts whenever the data that they hold reaches a new
-// low.
-func (r removeStep) takeOut(ctx context.Context) error {
-	d := &departure{removeStep: r, began: r.Now(), least: math.MaxInt}
-	for !d.gone {
-		d.moved = false
-		err := r.waits().poll(ctx, wait{
-			clusters: r.clusters(), deadline: r.timeout(), recheck: memberRecheck, yields: true, stillMissing: d.look,
+// removeUntilGone repeats the profile's command until the members are gone. The timeout restarts whenever the data that they hold reaches
+// a new low.
+func (r removeMembersStep) removeUntilGone(ctx context.Context) error {
+	d := &removalProgress{removeMembersStep: r, began: r.Now(), fewestLeft: math.MaxInt}
+	for !d.done {
+		d.progressed = false
+		err := r.waiter().pollUntil(ctx, waitSpec{
+			clusters: r.activeClusters(), timeout: r.waitTimeout(), pollInterval: memberPollInterval, interruptible: true,
+			pending: d.checkProgress,
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return r.wrote("members", "")
+	return r.journalWrite("members", "")
 }
 
-type departure struct {
-	removeStep
-	began, looked time.Time
-	least         int      // data replicas on the members
-	missing       []string // the wait messages of the last check
-	moved, gone   bool
+type removalProgress struct {
+	removeMembersStep
+	began, lastChecked time.Time
+	fewestLeft         int      // data replicas on the members
+	missing            []string // the wait messages of the last check
+	progressed, done   bool
 }
 
-// longestPause bounds the backoff while polling a slow removal or rebalance.
-const longestPause = 15 * time.Second
+// maxProgressPollInterval bounds the backoff while polling a slow removal or rebalance.
+const maxProgressPollInterval = 15 * time.Second
 
-func (d *departure) look(ctx context.Context, _ view) ([]string, error) {
-	if now := d.Now(); len(d.missing) > 0 && now.Sub(d.looked) < min(now.Sub(d.began)/10, longestPause) {
+func (d *removalProgress) checkProgress(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+	if now := d.Now(); len(d.missing) > 0 && now.Sub(d.lastChecked) < min(now.Sub(d.began)/10, maxProgressPollInterval) {
 		return d.missing, nil
 	}
-	d.looked = d.Now()
-	seen := d.observeAll(ctx, d.clusters())
+	d.lastChecked = d.Now()
+	seen := d.observeAll(ctx, d.activeClusters())
 	// An unreachable cluster must not delay a pause. advanceRemoval sends no command then.
-	if d.missing = seen.silent(d.clusters()); len(d.missing) > 0 && d.interrupted(seen) == nil {
+	if d.missing = seen.describeUnreachable(d.activeClusters()); len(d.missing) > 0 && d.checkPaused(seen) == nil {
 		return d.missing, nil
 	}
 	var err error
-	if d.missing, err = retryChanged(d.push(ctx, seen), d.step.Cluster); d.moved && err == nil {
+	if d.missing, err = pendingIfRetryable(d.advanceRemoval(ctx, seen), d.step.Cluster); d.progressed && err == nil {
 		return nil, nil
 	}
 	return d.missing, err
 }
 
-// interrupted returns the error with which a pause stops the removal. The old member of a replaced replica is removed regardless.
-func (d *departure) interrupted(seen view) error {
+// checkPaused returns the error with which a pause stops the removal. The old member of a replaced replica is removed regardless.
+func (d *removalProgress) checkPaused(seen clusterSnapshot) error {
 	if d.finishesReplacement() {
 		return nil
 	}
 	return d.stopIfPaused(seen)
 }
 
-// push repeats the removal command, unless the members are gone.
-func (d *departure) push(ctx context.Context, seen view) error {
-	members, err := d.roster().read(ctx, seen)
+// advanceRemoval repeats the removal command, unless the members are gone.
+func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapshot) error {
+	members, err := d.memberClient().listMembers(ctx, seen)
 	if err != nil {
 		return err
 	}
-	leaving, holds := d.leaving(seen, members), 0
-	if d.gone = len(leaving) == 0; d.gone {
+	leaving, dataReplicas := d.membersToRemove(seen, members), 0
+	if d.done = len(leaving) == 0; d.done {
 		return nil
 	}
 	for _, m := range leaving {
-		holds += m.Holds
+		dataReplicas += m.Holds
 	}
-	if err := d.interrupted(seen); err != nil {
+	if err := d.checkPaused(seen); err != nil {
 		return err
 	}
-	if err := d.handOver(ctx, seen); err != nil {
+	if err := d.transferLeadership(ctx, seen); err != nil {
 		return err
 	}
 	if !d.Profile.Members.Together {
 		leaving = leaving[:1]
 	}
-	said, err := d.decommission(ctx, seen, leaving)
+	output, err := d.runRemoveCommand(ctx, seen, leaving)
 	if err != nil {
 		return err
 	}
-	if counted, told := d.Profile.Members.CopiesLeft(said); told { // the member list may have no count for a member that is down
-		holds = counted
+	// the member list may have no count for a member that is down
+	if counted, known := d.Profile.Members.ParseRemainingCopies(output); known {
+		dataReplicas = counted
 	}
-	d.moved, d.least = holds < d.least, min(holds, d.least)
-	if holds > 0 {
-		return notYet(fmt.Sprintf("data to move off %s: %d data replicas remaining", d.who(), holds))
+	d.progressed, d.fewestLeft = dataReplicas < d.fewestLeft, min(dataReplicas, d.fewestLeft)
+	if dataReplicas > 0 {
+		return pendingError(fmt.Sprintf("data to move off %s: %d data replicas remaining", d.describeTargets(), dataReplicas))
 	}
-	return notYet("the database to report " + d.who() + " as removed")
+	return pendingError("the database to report " + d.describeTargets() + " as removed")
 }
 
-// handOver ensures that no target is the leader, and that no member that is removed later becomes it. That takes time, so it checks for a
-// pause again.
-func (d *departure) handOver(ctx context.Context, seen view) error {
+// transferLeadership ensures that no target is the leader, and that no member that is removed later becomes it. That takes time, so it
+// checks for a pause again.
+func (d *removalProgress) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
 	if d.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	for _, id := range d.step.Payload.Targets {
-		if err := (handover{stepBase: d.stepBase, target: id, leaving: d.excused.all()}).moveAway(ctx, seen); err != nil {
+		if err := (leadershipTransfer{stepBase: d.stepBase, target: id, excluded: d.expectedDown.sortedReplicas()}).ensureNotLeader(ctx,
+			seen); err != nil {
 			return err
 		}
 	}
-	return d.interrupted(d.observeAll(ctx, d.clusters()))
+	return d.checkPaused(d.observeAll(ctx, d.activeClusters()))
 }
 
-func (r removeStep) verify(ctx context.Context) error {
-	err := r.untilFresh(ctx, r.timeout(), func(ctx context.Context, seen view) error {
-		for _, cluster := range planner.ClustersWith(r.step.Payload.Targets) {
-			members, err := r.roster().readElsewhere(ctx, seen, r.Topology.RegionOf(cluster))
+func (r removeMembersStep) verifyStep(ctx context.Context) error {
+	err := r.pollAllClusters(ctx, r.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
+		for _, cluster := range planner.ClustersOfReplicas(r.step.Payload.Targets) {
+			members, err := r.memberClient().listMembersOutsideRegion(ctx, seen, r.Topology.RegionOf(cluster))
 			if err != nil {
 				return err
 			}
-			if len(r.leaving(seen, members)) > 0 {
-				return notYet("another region to confirm the removal of " + joinReplicas(r.step.Payload.Targets))
+			if len(r.membersToRemove(seen, members)) > 0 {
+				return pendingError("another region to confirm the removal of " + joinReplicaIDs(r.step.Payload.Targets))
 			}
 		}
 		return nil
@@ -259,32 +268,32 @@ func (r removeStep) verify(ctx context.Context) error {
 	if err != nil || !r.step.Payload.Replaces {
 		return err
 	}
-	return r.replaced(ctx)
+	return r.markReplacementDone(ctx)
 }
 
-func (r recallStep) takeBack(ctx context.Context, seen view, members regions.DatabaseMembers) error {
+func (r cancelRemovalStep) recommissionTargets(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) error {
 	var leaving regions.DatabaseMembers
 	for _, id := range r.step.Payload.Targets {
-		move := seen.states[id.Cluster].Record.MoveOf(id)
-		own := given(members, move)
-		if move != nil && (move.Kind == regions.MoveLeaves || len(own) == 0) {
-			own = members.Of(id) // the database is the source of truth, whatever IDs are recorded
+		change := seen.states[id.Cluster].Record.MembershipChangeOf(id)
+		own := recordedMembers(members, change)
+		if change != nil && (change.Kind == regions.MemberLeaving || len(own) == 0) {
+			own = members.ForReplica(id) // the database is the source of truth, whatever IDs are recorded
 		}
 		state := seen.states[id.Cluster]
-		exists := planner.FindPod(state, id) != nil || len(regions.DisksOf(state, id, r.Now())) > 0
-		if move != nil && len(own) == 0 && exists && move.Kind != regions.MoveJoins {
-			return outdated(id.String() + " has already been removed from the database")
+		exists := planner.FindPod(state, id) != nil || len(regions.VolumesToRelease(state, id, r.Now())) > 0
+		if change != nil && len(own) == 0 && exists && change.Kind != regions.MemberJoining {
+			return stalePlanError(id.String() + " has already been removed from the database")
 		}
 		leaving = append(leaving, slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return !m.Leaving })...)
 	}
 	switch {
 	case len(leaving) == 0:
-		return r.restartDrained(ctx, seen, members)
+		return r.restartDrainedMembers(ctx, seen, members)
 	case r.Profile.Members.TakeBack == nil:
 		return fmt.Errorf("profile \"%s\" does not support cancelling the removal of a member. Finish the removal first", r.Profile.Name)
 	}
-	if err := r.roster().change(ctx, seen, *r.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
+	if err := r.memberClient().changeMembership(ctx, seen, *r.Profile.Members.TakeBack, nil, leaving.IDs()); err != nil {
 		return err
 	}
-	return notYet("the database to recommission " + joinReplicas(r.step.Payload.Targets))
+	return pendingError("the database to recommission " + joinReplicaIDs(r.step.Payload.Targets))
 }

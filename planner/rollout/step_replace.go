@@ -11,178 +11,188 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// guardReplaced runs an action on a replica that is being replaced. If that takes the replica down, it is guarded like a restart. A down
-// replica that the user named waits for no other, since those may have lost their volumes too.
-func (b stepBase) guardReplaced(ctx context.Context, takesDown []regions.ReplicaID, act func(context.Context, view) error) error {
+// runGuardedReplacement runs an action on a replica that is being replaced. If that takes the replica down, it is guarded like a restart.
+// A down replica that the user named waits for no other, since those may have lost their volumes too.
+func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions.ReplicaID, act func(context.Context,
+	clusterSnapshot) error) error {
 	id := b.step.Payload.Targets[0]
 	pod := planner.FindPod(b.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
-	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.Up()) {
-		return b.recoveryGuard().run(ctx, nil, act)
+	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.IsUp()) {
+		return b.recoveryGuard().runWhenSafe(ctx, nil, act)
 	}
-	return b.guard().runAfter(ctx, takesDown, restartStep{b}.handOver, act)
+	return b.disruptionGuard().prepareAndRunWhenSafe(ctx, takesDown, restartReplicaStep{b}.transferLeadership, act)
 }
 
-// replaced marks the replacement as finished if this is its last step. The entry stays until the database has been checked, so that
-// re-running the command does not replace the replica again.
-func (b stepBase) replaced(ctx context.Context) error {
-	later := b.plan.Steps[b.number[b.step.ID]:]
+// markReplacementDone marks the replacement as finished if this is its last step. The entry stays until the database has been checked, so
+// that re-running the command does not replace the replica again.
+func (b stepBase) markReplacementDone(ctx context.Context) error {
+	later := b.plan.Steps[b.stepNumbers[b.step.ID]:]
 	if slices.ContainsFunc(later, func(s planner.Step) bool {
 		return s.Traits().News == regions.ChangeReplaced && slices.Equal(s.Payload.Targets, b.step.Payload.Targets)
 	}) {
 		return nil
 	}
-	return b.noteMove(ctx, b.step.Payload.Targets[0], regions.MoveReplaced, func(m *regions.Move) { m.Ended = true })
+	return b.recordMembershipChange(ctx, b.step.Payload.Targets[0], regions.MemberBeingReplaced,
+		func(m *regions.MembershipChange) { m.Ended = true })
 }
 
-// giveUpStep records a replica's old member and volumes, so that no later run mistakes the new ones for them.
-type giveUpStep struct{ stepBase }
+// beginReplacementStep records a replica's old member and volumes, so that no later run mistakes the new ones for them.
+type beginReplacementStep struct{ stepBase }
 
-func (g giveUpStep) perform(ctx context.Context) error {
+func (g beginReplacementStep) performStep(ctx context.Context) error {
 	takesDown := g.step.Payload.Targets
 	if g.step.Payload.KeepsDisk {
 		takesDown = nil
 	}
-	return g.guardReplaced(ctx, takesDown, func(ctx context.Context, seen view) error {
+	return g.runGuardedReplacement(ctx, takesDown, func(ctx context.Context, seen clusterSnapshot) error {
 		id := g.step.Payload.Targets[0]
-		former, err := g.former(ctx, seen, id)
+		previous, err := g.oldMemberIDs(ctx, seen, id)
 		if err != nil {
 			return err
 		}
-		if err := g.intend(g.step.Summary, seen); err != nil {
+		if err := g.journalIntent(g.step.Summary, seen); err != nil {
 			return err
 		}
-		return g.noteMove(ctx, id, regions.MoveReplaced, func(m *regions.Move) {
-			if m.Members = joined(m.Members, former); !g.step.Payload.KeepsDisk {
-				m.Disks = withDisks(m.Disks, regions.DisksOf(seen.states[id.Cluster], id, moment(g.Now())))
+		return g.recordMembershipChange(ctx, id, regions.MemberBeingReplaced, func(m *regions.MembershipChange) {
+			if m.Members = unionOfIDs(m.Members, previous); !g.step.Payload.KeepsDisk {
+				m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRelease(seen.states[id.Cluster], id, truncateToMillisUTC(g.Now())))
 			}
 		})
 	})
 }
 
-// former returns the members to remove. A successful listing also proves that the database has a quorum.
-func (g giveUpStep) former(ctx context.Context, seen view, id regions.ReplicaID) ([]string, error) {
+// oldMemberIDs returns the members to remove. A successful listing also proves that the database has a quorum.
+func (g beginReplacementStep) oldMemberIDs(ctx context.Context, seen clusterSnapshot, id regions.ReplicaID) ([]string, error) {
 	if g.Profile.Members.List == nil {
 		return nil, nil
 	}
-	members, err := g.roster().read(ctx, seen)
+	members, err := g.memberClient().listMembers(ctx, seen)
 	if err != nil {
 		return nil, err
 	}
-	own := members.Of(id)
-	if g.step.Payload.KeepsDisk && !g.Topology.ListsMembers() {
+	own := members.ForReplica(id)
+	if g.step.Payload.KeepsDisk && !g.Topology.UsesMemberList() {
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
-	if dead := nameless(members, seen); len(dead) > 0 {
-		g.emit(g.stepEvent(EventNote, g.step, fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If one of "+
+	if dead := unidentifiedDeadMembers(members, seen); len(dead) > 0 {
+		g.emitEvent(g.newStepEvent(EventNote, g.step, fmt.Sprintf("the database lists dead members that have no address (IDs: %s). If "+
+			"one of "+
 			"them belonged to replica %s, remove that member from the database manually", strings.Join(dead, ", "), id)))
 	}
 	return own.IDs(), nil
 }
 
-// newDiskStep retains the recorded volumes and deletes their PVCs, so that the StatefulSet creates empty ones.
-type newDiskStep struct{ stepBase }
+// replaceVolumeStep retains the recorded volumes and deletes their PVCs, so that the StatefulSet creates empty ones.
+type replaceVolumeStep struct{ stepBase }
 
-func (n newDiskStep) target() regions.ReplicaID { return n.step.Payload.Targets[0] }
+func (n replaceVolumeStep) targetReplica() regions.ReplicaID { return n.step.Payload.Targets[0] }
 
-func (n newDiskStep) perform(ctx context.Context) error {
-	aside := keeping{stepBase: n.stepBase}
-	err := n.guardReplaced(ctx, n.step.Disrupts, func(ctx context.Context, seen view) error {
+func (n replaceVolumeStep) performStep(ctx context.Context) error {
+	retainer := pvRetention{stepBase: n.stepBase}
+	err := n.runGuardedReplacement(ctx, n.step.Disrupts, func(ctx context.Context, seen clusterSnapshot) error {
 		state := seen.states[n.step.Cluster]
-		move := state.Record.MoveOf(n.target())
-		if move == nil {
-			return outdated("the replacement of " + n.target().String() + " is no longer recorded in the state ConfigMap, so quorate " +
+		change := state.Record.MembershipChangeOf(n.targetReplica())
+		if change == nil {
+			return stalePlanError("the replacement of " + n.targetReplica().String() + " is no longer recorded in the state ConfigMap, " +
+				"so quorate " +
 				"cannot identify the volume to replace")
 		}
-		if state.MemberList.Founds() {
-			return outdated("the member list in " + state.Cluster + " is still in bootstrap mode, so a replica with an empty volume " +
+		if state.MemberList.Bootstraps() {
+			return stalePlanError("the member list in " + state.Cluster + " is still in bootstrap mode, so a replica with an empty " +
+				"volume " +
 				"could bootstrap a second database")
 		}
-		aside.disks = ofReplica(state, n.target(), move.Disks)
-		if err := n.requireQuorumToDiscard(seen, aside.disks); err != nil {
+		retainer.disks = volumesOfReplica(state, n.targetReplica(), change.Disks)
+		if err := n.requireQuorumToDiscard(seen, retainer.disks); err != nil {
 			return err
 		}
-		if err := n.intend(n.step.Summary, seen); err != nil {
+		if err := n.journalIntent(n.step.Summary, seen); err != nil {
 			return err
 		}
-		if err := n.noteVolumes(ctx, state, aside.disks); err != nil {
+		if err := n.recordNewlyBoundPVs(ctx, state, retainer.disks); err != nil {
 			return err
 		}
-		if err := aside.giveUp(ctx); err != nil {
+		if err := retainer.retainPVsAndDeletePVCs(ctx); err != nil {
 			return err
 		}
-		return n.endPod(ctx, state, aside)
+		return n.deleteOldPod(ctx, state, retainer)
 	})
 	if errors.Is(err, ErrDenied) {
-		return ifDenied(err, n.nextIfDenied(ctx, aside.disks))
+		return withHintIfDenied(err, n.hintIfDenied(ctx, retainer.disks))
 	}
 	if err != nil {
 		return err
 	}
-	err = n.untilFresh(ctx, n.timeout(), func(ctx context.Context, seen view) error {
+	err = n.pollAllClusters(ctx, n.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
 		state := seen.states[n.step.Cluster]
-		if pod := planner.FindPod(state, n.target()); pod != nil && pod.Node != "" { // an unscheduled pod does not block PVC deletion
-			if err := n.endPod(ctx, state, aside); err != nil {
+		// an unscheduled pod does not block PVC deletion
+		if pod := planner.FindPod(state, n.targetReplica()); pod != nil && pod.Node != "" {
+			if err := n.deleteOldPod(ctx, state, retainer); err != nil {
 				return err
 			}
 		}
-		return aside.gone(state)
+		return retainer.requirePVCsDeleted(state)
 	})
 	if err != nil {
 		return err
 	}
-	return aside.keep(ctx)
+	return retainer.createRetainedPVCs(ctx)
 }
 
-// nextIfDenied says how to finish the replacement, and how to cancel it if the replica still serves with its member and all of its PVCs.
-func (n newDiskStep) nextIfDenied(ctx context.Context, disks []regions.GivenUp) string {
-	finish := "allow the denied request, then run `quorate replace " + n.target().String() + "`"
+// hintIfDenied says how to finish the replacement, and how to cancel it if the replica still serves with its member and all of its PVCs.
+func (n replaceVolumeStep) hintIfDenied(ctx context.Context, disks []regions.ReleasedVolume) string {
+	finish := "allow the denied request, then run `quorate replace " + n.targetReplica().String() + "`"
 	state := n.observeAll(ctx, []string{n.step.Cluster}).states[n.step.Cluster]
-	deleted := func(disk regions.GivenUp) bool { claim := disk.In(state); return claim == nil || claim.Terminating }
-	if pod := planner.FindPod(state, n.target()); n.Topology.RunsListMembers() || pod == nil || !pod.Up() ||
+	deleted := func(disk regions.ReleasedVolume) bool {
+		pvc := disk.FindPVC(state)
+		return pvc == nil || pvc.Terminating
+	}
+	if pod := planner.FindPod(state, n.targetReplica()); n.Topology.HasDynamicMembership() || pod == nil || !pod.IsUp() ||
 		slices.ContainsFunc(disks, deleted) {
 		return finish
 	}
 	return "to cancel the replacement, run `quorate apply`. To finish the replacement, " + finish
 }
 
-// noteVolumes updates disks and the state ConfigMap with the PVs that were bound after the PVCs were recorded.
-func (n newDiskStep) noteVolumes(ctx context.Context, state regions.ClusterState, disks []regions.GivenUp) error {
-	late := false
+// recordNewlyBoundPVs updates disks and the state ConfigMap with the PVs that were bound after the PVCs were recorded.
+func (n replaceVolumeStep) recordNewlyBoundPVs(ctx context.Context, state regions.ClusterState, disks []regions.ReleasedVolume) error {
+	changed := false
 	for i, disk := range disks {
-		if claim := disk.In(state); claim != nil && claim.Volume != disk.Volume {
-			disks[i].Volume, late = claim.Volume, true
+		if pvc := disk.FindPVC(state); pvc != nil && pvc.Volume != disk.Volume {
+			disks[i].Volume, changed = pvc.Volume, true
 		}
 	}
-	if !late {
+	if !changed {
 		return nil
 	}
-	return n.noteMove(ctx, n.target(), regions.MoveReplaced, func(m *regions.Move) { m.Disks = withDisks(m.Disks, disks) })
+	return n.recordMembershipChange(ctx, n.targetReplica(), regions.MemberBeingReplaced,
+		func(m *regions.MembershipChange) { m.Disks = mergeVolumeRecords(m.Disks, disks) })
 }
 
-// endPod does nothing if the pod already has a new volume.
-func (n newDiskStep) endPod(ctx context.Context, state regions.ClusterState, aside keeping) error {
-	pod := planner.FindPod(state, n.target())
-	hasNew := aside.gone(state) == nil && len(regions.DisksOf(state, n.target(), n.Now())) > 0
+// deleteOldPod does nothing if the pod already has a new volume.
+func (n replaceVolumeStep) deleteOldPod(ctx context.Context, state regions.ClusterState, retainer pvRetention) error {
+	pod := planner.FindPod(state, n.targetReplica())
+	hasNew := retainer.requirePVCsDeleted(state) == nil && len(regions.VolumesToRelease(state, n.targetReplica(), n.Now())) > 0
 	if pod == nil || pod.Terminating || hasNew {
 		return nil
 	}
-	return n.pools().deletePod(ctx, *pod)
+	return n.statefulSetClient().deletePod(ctx, *pod)
 }
 
-func (n newDiskStep) verify(ctx context.Context) error {
+func (n replaceVolumeStep) verifyStep(ctx context.Context) error {
 	if until := n.step.Payload.Condition; until != "" {
-		if err := n.waits().await(ctx, n.waits().forReplicas(n.step.Payload.Targets, until, nil)); err != nil {
+		if err := n.waiter().waitWithFreshRead(ctx, n.waiter().replicaWaitSpec(n.step.Payload.Targets, until, nil)); err != nil {
 			return err
 		}
 	}
-	return n.replaced(ctx)
+	return n.markReplacementDone(ctx)
 }
 
-// forgetEnded removes the membership changes that were only waiting for the health check.
-func forgetEnded(r *regions.Record) {
+// clearFinishedReplacements removes the membership changes that were only waiting for the health check.
+func clearFinishedReplacements(r *regions.StateConfigMap) {
 	for _, m := range r.Moves {
 		if m.Ended {
-			r.EndMove(m.Replica)
+			r.FinishMembershipChange(m.Replica)
 		}
 	}
 }

@@ -8,74 +8,75 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scaleStep raises a pool's replica count. During an installation the replicas start together; later they are added one at a time, and
+// scaleUpStep raises a pool's replica count. During an installation the replicas start together; later they are added one at a time, and
 // the step finishes when the new one is ready. Without a condition, it finishes after the write.
-type scaleStep struct{ stepBase }
+type scaleUpStep struct{ stepBase }
 
-func (s scaleStep) satisfied(ctx context.Context) (bool, string) {
+func (s scaleUpStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	v := s.observeAll(ctx, []string{s.step.Cluster})
 	state := v.states[s.step.Cluster]
-	set := planner.FindSet(state, s.step.Payload.Pool)
-	if set == nil || set.Replicas < *s.step.Payload.Replicas {
+	sts := planner.FindStatefulSet(state, s.step.Payload.Pool)
+	if sts == nil || sts.Replicas < *s.step.Payload.Replicas {
 		return false, ""
 	}
 	for _, id := range s.step.Payload.Targets {
-		if s.step.Payload.Condition != "" && planner.Blocker(state, id, s.step.Payload.Condition) != "" {
+		if s.step.Payload.Condition != "" && planner.ReadinessBlocker(state, id, s.step.Payload.Condition) != "" {
 			return false, ""
 		}
 	}
-	if s.step.Payload.Condition == planner.ConditionReady && len(s.names().missing(ctx, v, s.step.Payload.Targets)) > 0 {
+	if s.step.Payload.Condition == planner.ConditionReady && len(s.dnsChecker().describePendingRecords(ctx, v,
+		s.step.Payload.Targets)) > 0 {
 		return false, ""
 	}
-	return true, fmt.Sprintf("StatefulSet %s/%s already has %d replicas", s.step.Cluster, set.Name, set.Replicas)
+	return true, fmt.Sprintf("StatefulSet %s/%s already has %d replicas", s.step.Cluster, sts.Name, sts.Replicas)
 }
 
-func (s scaleStep) perform(ctx context.Context) error {
+func (s scaleUpStep) performStep(ctx context.Context) error {
 	if s.step.Payload.Missing {
-		return missing{s}.start(ctx)
+		return missingReplicaStarter{s}.startReplicas(ctx)
 	}
 	if s.step.Payload.Together {
-		return s.pools().onFresh(ctx, s.step.Payload.Pool, s.grow)
+		return s.statefulSetClient().retryOnFreshStatefulSet(ctx, s.step.Payload.Pool, s.scaleUpIfNeeded)
 	}
 	if !s.plan.Promise.InForce {
-		if err := s.database().stillEmpty(ctx); err != nil {
+		if err := s.databaseClient().requireNotInstalled(ctx); err != nil {
 			return err
 		}
-		return s.pools().onFresh(ctx, s.step.Payload.Pool, s.grow)
+		return s.statefulSetClient().retryOnFreshStatefulSet(ctx, s.step.Payload.Pool, s.scaleUpIfNeeded)
 	}
-	return s.guard().run(ctx, nil, func(ctx context.Context, seen view) error {
-		set, err := poolIn(seen, s.step.Cluster, s.step.Payload.Pool)
+	return s.disruptionGuard().runWhenSafe(ctx, nil, func(ctx context.Context, seen clusterSnapshot) error {
+		sts, err := requireStatefulSet(seen, s.step.Cluster, s.step.Payload.Pool)
 		if err != nil {
 			return err
 		}
-		return s.grow(ctx, seen, set)
+		return s.scaleUpIfNeeded(ctx, seen, sts)
 	})
 }
 
-// grow does nothing if an earlier run has already scaled the StatefulSet.
-func (s scaleStep) grow(ctx context.Context, seen view, set *regions.StatefulSetState) error {
+// scaleUpIfNeeded does nothing if an earlier run has already scaled the StatefulSet.
+func (s scaleUpStep) scaleUpIfNeeded(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState) error {
 	want := *s.step.Payload.Replicas
 	switch {
-	case set.Replicas >= want:
+	case sts.Replicas >= want:
 		return nil
-	case s.plan.Promise.InForce && !s.step.Payload.Together && set.Replicas != want-1:
-		return outdated(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
-			s.step.Cluster, set.Name, set.Replicas))
+	case s.plan.Promise.InForce && !s.step.Payload.Together && sts.Replicas != want-1:
+		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
+			s.step.Cluster, sts.Name, sts.Replicas))
 	}
-	return s.raise(ctx, seen, set, want)
+	return s.setReplicaCount(ctx, seen, sts, want)
 }
 
-func (s scaleStep) raise(ctx context.Context, seen view, set *regions.StatefulSetState, want int) error {
-	partition := max(set.Partition, want)
+func (s scaleUpStep) setReplicaCount(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState, want int) error {
+	partition := max(sts.Partition, want)
 	if s.step.Payload.Partition != nil {
 		partition = *s.step.Payload.Partition
 	}
-	return s.pools().setRollout(ctx, seen, set, want, partition)
+	return s.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, want, partition)
 }
 
-func (s scaleStep) verify(ctx context.Context) error {
+func (s scaleUpStep) verifyStep(ctx context.Context) error {
 	if s.step.Payload.Condition == "" {
 		return nil
 	}
-	return s.waits().await(ctx, s.waits().forReplicas(s.step.Payload.Targets, s.step.Payload.Condition, nil))
+	return s.waiter().waitWithFreshRead(ctx, s.waiter().replicaWaitSpec(s.step.Payload.Targets, s.step.Payload.Condition, nil))
 }

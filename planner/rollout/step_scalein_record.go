@@ -8,29 +8,29 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scaleInRecordStep stores the scale-in protection setting and the approved removal in every cluster that has a state ConfigMap.
-type scaleInRecordStep struct{ stepBase }
+// recordScaleDownPolicyStep stores the scale-in protection setting and the approved removal in every cluster that has a state ConfigMap.
+type recordScaleDownPolicyStep struct{ stepBase }
 
-func scaleInRecordAction(b stepBase) action {
+func newScaleDownPolicyAction(b stepBase) stepAction {
 	if b.step.Payload.ScaleIn == nil {
 		return nil
 	}
-	return scaleInRecordStep{b}
+	return recordScaleDownPolicyStep{b}
 }
 
-func (s scaleInRecordStep) perform(ctx context.Context) error {
-	if err := s.intend(s.step.Summary, view{}); err != nil {
+func (s recordScaleDownPolicyStep) performStep(ctx context.Context) error {
+	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	for _, cluster := range s.clusters() {
-		err := s.Records.Update(ctx, cluster, func(r *regions.Record) error {
+	for _, cluster := range s.activeClusters() {
+		err := s.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			if !r.Exists {
-				return errNoRecord
+				return errNoStateConfigMap
 			}
-			r.ScaleIn = r.ScaleIn.With(*s.step.Payload.ScaleIn)
+			r.ScaleIn = r.ScaleIn.WithUpdate(*s.step.Payload.ScaleIn)
 			return nil
 		})
-		if err != nil && !errors.Is(err, errNoRecord) {
+		if err != nil && !errors.Is(err, errNoStateConfigMap) {
 			return fmt.Errorf("cannot update the state ConfigMap in %s: %w", cluster, err)
 		}
 	}

@@ -7,18 +7,18 @@ import (
 	"quorate.dev/quorate/kustomize"
 )
 
-// settingsStep sets the profile's database settings that still have their default values.
-type settingsStep struct{ stepBase }
+// applySettingsStep sets the profile's database settings that still have their default values.
+type applySettingsStep struct{ stepBase }
 
-func (s settingsStep) satisfied(ctx context.Context) (bool, string) {
-	due, err := s.due(ctx, s.observeAll(ctx, s.clusters()))
-	return err == nil && len(due) == 0, "all database settings are already set"
+func (s applySettingsStep) isAlreadyDone(ctx context.Context) (bool, string) {
+	unset, err := s.unsetSettings(ctx, s.observeAll(ctx, s.activeClusters()))
+	return err == nil && len(unset) == 0, "all database settings are already set"
 }
 
-func (s settingsStep) due(ctx context.Context, v view) ([]kustomize.Setting, error) {
+func (s applySettingsStep) unsetSettings(ctx context.Context, v clusterSnapshot) ([]kustomize.Setting, error) {
 	var out []kustomize.Setting
 	for _, setting := range s.Profile.Settings {
-		stdout, err := s.database().ask(ctx, v, setting.Show)
+		stdout, err := s.databaseClient().runQueryHook(ctx, v, setting.Show)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read a database setting: %w", err)
 		}
@@ -29,17 +29,17 @@ func (s settingsStep) due(ctx context.Context, v view) ([]kustomize.Setting, err
 	return out, nil
 }
 
-func (s settingsStep) perform(ctx context.Context) error {
-	v := s.observeAll(ctx, s.clusters())
-	due, err := s.due(ctx, v)
+func (s applySettingsStep) performStep(ctx context.Context) error {
+	v := s.observeAll(ctx, s.activeClusters())
+	unset, err := s.unsetSettings(ctx, v)
 	if err != nil {
 		return err
 	}
-	if err := s.intend(s.step.Summary, v); err != nil {
+	if err := s.journalIntent(s.step.Summary, v); err != nil {
 		return err
 	}
-	for _, setting := range due {
-		if err := s.database().change(ctx, v, setting.Set, ""); err != nil {
+	for _, setting := range unset {
+		if err := s.databaseClient().runMutatingHook(ctx, v, setting.Set, ""); err != nil {
 			return err
 		}
 	}

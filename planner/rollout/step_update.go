@@ -8,73 +8,77 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// updateStep updates one replica by lowering its pool's partition to its ordinal.
-type updateStep struct{ stepBase }
+// updateReplicaStep updates one replica by lowering its pool's partition to its ordinal.
+type updateReplicaStep struct{ stepBase }
 
-func (u updateStep) target() regions.ReplicaID { return u.step.Payload.Targets[0] }
+func (u updateReplicaStep) targetReplica() regions.ReplicaID { return u.step.Payload.Targets[0] }
 
-func (u updateStep) satisfied(ctx context.Context) (bool, string) {
+func (u updateReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	v := u.observeAll(ctx, []string{u.step.Cluster})
 	state := v.states[u.step.Cluster]
-	set := planner.FindSet(state, u.step.Payload.Pool)
-	if set == nil || onRevision(state, u.target()) != "" || planner.Blocker(state, u.target(), planner.ConditionReady) != "" {
+	sts := planner.FindStatefulSet(state, u.step.Payload.Pool)
+	if sts == nil || describeRevisionMismatch(state, u.targetReplica()) != "" || planner.ReadinessBlocker(state, u.targetReplica(),
+		planner.ConditionReady) != "" {
 		return false, ""
 	}
-	if len(u.names().missing(ctx, v, u.step.Payload.Targets)) > 0 {
+	if len(u.dnsChecker().describePendingRecords(ctx, v, u.step.Payload.Targets)) > 0 {
 		return false, ""
 	}
-	return true, u.target().String() + " already runs revision " + set.UpdateRevision
+	return true, u.targetReplica().String() + " already runs revision " + sts.UpdateRevision
 }
 
-func (u updateStep) perform(ctx context.Context) error {
-	return u.guard().runAfter(ctx, u.step.Disrupts, u.prepare(), func(ctx context.Context, seen view) error {
-		set, err := poolIn(seen, u.step.Cluster, u.step.Payload.Pool)
+func (u updateReplicaStep) performStep(ctx context.Context) error {
+	return u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.preparationFunc(), func(ctx context.Context,
+		seen clusterSnapshot) error {
+		sts, err := requireStatefulSet(seen, u.step.Cluster, u.step.Payload.Pool)
 		if err != nil {
 			return err
 		}
 		state := seen.states[u.step.Cluster]
-		if onRevision(state, u.target()) == "" {
+		if describeRevisionMismatch(state, u.targetReplica()) == "" {
 			return nil // already updated; verifyStep waits for the replica
 		}
-		if set.ObservedGeneration < set.Generation {
-			return ErrChanged // its update revision is stale
+		if sts.ObservedGeneration < sts.Generation {
+			return ErrConflict // its update revision is stale
 		}
-		partition, err := u.partition(state, set)
+		partition, err := u.partitionForTarget(state, sts)
 		if err != nil {
 			return err
 		}
-		return u.pools().setRollout(ctx, seen, set, set.Replicas, partition)
+		return u.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, partition)
 	})
 }
 
-// prepare returns the function that transfers leadership and updates member addresses before the target is taken down. It returns nil if
-// neither applies, or the database is not initialised.
-func (u updateStep) prepare() func(context.Context, view) error {
-	if u.Profile.Hooks.Handover == nil && !u.hasAddresses() || !u.plan.Promise.InForce {
+// preparationFunc returns the function that transfers leadership and updates member addresses before the target is taken down. It returns
+// nil if neither applies, or the database is not initialised.
+func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapshot) error {
+	if u.Profile.Hooks.Handover == nil && !u.managesMemberAddresses() || !u.plan.Promise.InForce {
 		return nil
 	}
-	return func(ctx context.Context, seen view) error {
-		if updated := onRevision(seen.states[u.target().Cluster], u.target()) == ""; u.Profile.Hooks.Handover != nil && !updated {
-			if err := (handover{stepBase: u.stepBase, target: u.target()}).moveAway(ctx, seen); err != nil {
+	return func(ctx context.Context, seen clusterSnapshot) error {
+		if updated := describeRevisionMismatch(seen.states[u.targetReplica().Cluster],
+			u.targetReplica()) == ""; u.Profile.Hooks.Handover != nil && !updated {
+			if err := (leadershipTransfer{stepBase: u.stepBase, target: u.targetReplica()}).ensureNotLeader(ctx, seen); err != nil {
 				return err
 			}
 		}
-		return u.readdress(ctx, seen, u.target())
+		return u.prepareMemberAddress(ctx, seen, u.targetReplica())
 	}
 }
 
-// partition returns a partition at which the controller replaces only the target: the current one if it qualifies, otherwise the target's
-// ordinal.
-func (u updateStep) partition(state regions.ClusterState, set *regions.StatefulSetState) (int, error) {
-	target := u.target()
-	partition := min(set.Partition, target.Ordinal)
-	for ordinal := partition; ordinal < set.Replicas; ordinal++ {
+// partitionForTarget returns a partition at which the controller replaces only the target: the current one if it qualifies, otherwise the
+// target's ordinal.
+func (u updateReplicaStep) partitionForTarget(state regions.ClusterState, sts *regions.StatefulSetState) (int, error) {
+	target := u.targetReplica()
+	partition := min(sts.Partition, target.Ordinal)
+	for ordinal := partition; ordinal < sts.Replicas; ordinal++ {
 		id := regions.ReplicaID{Cluster: target.Cluster, Pool: target.Pool, Ordinal: ordinal}
 		pod := planner.FindPod(state, id)
 		switch {
-		case pod == nil || pod.Revision == set.UpdateRevision || id == target:
+		case pod == nil || pod.Revision == sts.UpdateRevision || id == target:
 		case ordinal > target.Ordinal:
-			return 0, outdated(fmt.Sprintf("cannot update only %s: pod %s has a higher ordinal and is also outdated, so the StatefulSet "+
+			return 0, stalePlanError(fmt.Sprintf("cannot update only %s: pod %s has a higher ordinal and is also outdated, so the "+
+				"StatefulSet "+
 				"controller would restart that pod first", target, id))
 		default:
 			partition = target.Ordinal // keeps this pod pinned
@@ -83,86 +87,88 @@ func (u updateStep) partition(state regions.ClusterState, set *regions.StatefulS
 	return partition, nil
 }
 
-func (u updateStep) verify(ctx context.Context) error {
-	until := u.waits().forReplicas(u.step.Payload.Targets, u.step.Payload.Condition, onRevision)
-	updated := until.stillMissing
-	until.stillMissing = func(ctx context.Context, v view) ([]string, error) {
-		if u.isStuck(v) {
-			if err := u.free(ctx); err != nil {
-				return retryChanged(err, u.step.Cluster)
+func (u updateReplicaStep) verifyStep(ctx context.Context) error {
+	until := u.waiter().replicaWaitSpec(u.step.Payload.Targets, u.step.Payload.Condition, describeRevisionMismatch)
+	updated := until.pending
+	until.pending = func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+		if u.isUpdateStuck(v) {
+			if err := u.deleteStuckPod(ctx); err != nil {
+				return pendingIfRetryable(err, u.step.Cluster)
 			}
 		}
 		return updated(ctx, v)
 	}
-	if err := u.waits().await(ctx, until); err != nil {
+	if err := u.waiter().waitWithFreshRead(ctx, until); err != nil {
 		return err
 	}
-	return u.readdressUpdated(ctx)
+	return u.syncUpdatedMemberAddresses(ctx)
 }
 
-// isStuck reports whether the controller has observed that it may replace the target's pod, but the pod is outdated and not ready. Some
-// controllers wait for such a pod to become ready first, which may never happen: with OrderedReady (kubernetes/kubernetes#67250), and
-// with any policy in Kubernetes 1.35.0 to 1.35.3, or wherever MaxUnavailableStatefulSet is on before 1.37 (kubernetes/kubernetes#137409).
-func (u updateStep) isStuck(v view) bool {
+// isUpdateStuck reports whether the controller has observed that it may replace the target's pod, but the pod is outdated and not ready.
+// Some controllers wait for such a pod to become ready first, which may never happen: with OrderedReady (kubernetes/kubernetes#67250),
+// and with any policy in Kubernetes 1.35.0 to 1.35.3, or wherever MaxUnavailableStatefulSet is on before 1.37
+// (kubernetes/kubernetes#137409).
+func (u updateReplicaStep) isUpdateStuck(v clusterSnapshot) bool {
 	state := v.states[u.step.Cluster]
-	set, pod := planner.FindSet(state, u.target().Pool), planner.FindPod(state, u.target())
-	return set != nil && pod != nil && set.ObservedGeneration >= set.Generation && set.Partition <= u.target().Ordinal &&
-		pod.Revision != set.UpdateRevision && !pod.Terminating && !pod.Up()
+	sts, pod := planner.FindStatefulSet(state, u.targetReplica().Pool), planner.FindPod(state, u.targetReplica())
+	return sts != nil && pod != nil && sts.ObservedGeneration >= sts.Generation && sts.Partition <= u.targetReplica().Ordinal &&
+		pod.Revision != sts.UpdateRevision && !pod.Terminating && !pod.IsUp()
 }
 
-// free decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate the pod at
-// its old revision.
-func (u updateStep) free(ctx context.Context) error {
+// deleteStuckPod decides on a fresh read. A watched state may predate the lower partition, without which the controller would recreate
+// the pod at its old revision.
+func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
 	fresh := u.observeAll(ctx, []string{u.step.Cluster})
-	if !u.isStuck(fresh) {
+	if !u.isUpdateStuck(fresh) {
 		return nil
 	}
 	state := fresh.states[u.step.Cluster]
-	if err := u.keepsDisks(fresh, u.step.Payload.Targets); err != nil {
+	if err := u.refuseVolumeLoss(fresh, u.step.Payload.Targets); err != nil {
 		return err
 	}
-	if err := u.asPlanned(u.step.Cluster, planner.FindSet(state, u.target().Pool)); err != nil {
+	if err := u.checkTemplateUnchanged(u.step.Cluster, planner.FindStatefulSet(state, u.targetReplica().Pool)); err != nil {
 		return err
 	}
-	return u.pools().deletePod(ctx, *planner.FindPod(state, u.target()))
+	return u.statefulSetClient().deletePod(ctx, *planner.FindPod(state, u.targetReplica()))
 }
 
-// onRevision returns "" if the replica's pod is at its StatefulSet's update revision.
-func onRevision(state regions.ClusterState, id regions.ReplicaID) string {
-	set, pod := planner.FindSet(state, id.Pool), planner.FindPod(state, id)
+// describeRevisionMismatch returns "" if the replica's pod is at its StatefulSet's update revision.
+func describeRevisionMismatch(state regions.ClusterState, id regions.ReplicaID) string {
+	sts, pod := planner.FindStatefulSet(state, id.Pool), planner.FindPod(state, id)
 	switch {
-	case set == nil || pod == nil:
+	case sts == nil || pod == nil:
 		return id.String() + ": pod does not exist yet"
-	case set.ObservedGeneration < set.Generation:
+	case sts.ObservedGeneration < sts.Generation:
 		return id.String() + ": the StatefulSet controller has not observed the new pod template yet"
-	case pod.Revision != set.UpdateRevision:
-		return fmt.Sprintf("%s: pod is at revision %s, expected %s", id, pod.Revision, set.UpdateRevision)
+	case pod.Revision != sts.UpdateRevision:
+		return fmt.Sprintf("%s: pod is at revision %s, expected %s", id, pod.Revision, sts.UpdateRevision)
 	}
 	return ""
 }
 
-// replaceStep deletes pods that are not serving, so that the controller recreates them. A pod that has recovered is left alone, unless it
-// is ready without a database to serve.
-type replaceStep struct{ stepBase }
+// recreatePodsStep deletes pods that are not serving, so that the controller recreates them. A pod that has recovered is left alone,
+// unless it is ready without a database to serve.
+type recreatePodsStep struct{ stepBase }
 
-func (r replaceStep) perform(ctx context.Context) error {
-	if err := r.database().stillEmpty(ctx); err != nil {
+func (r recreatePodsStep) performStep(ctx context.Context) error {
+	if err := r.databaseClient().requireNotInstalled(ctx); err != nil {
 		return err
 	}
-	return r.guard().run(ctx, r.step.Disrupts, func(ctx context.Context, seen view) error {
-		if err := r.intend(r.step.Summary, seen); err != nil {
+	return r.disruptionGuard().runWhenSafe(ctx, r.step.Disrupts, func(ctx context.Context, seen clusterSnapshot) error {
+		if err := r.journalIntent(r.step.Summary, seen); err != nil {
 			return err
 		}
 		state := seen.states[r.step.Cluster]
 		for _, id := range r.step.Payload.Targets {
 			pod := planner.FindPod(state, id)
-			if pod == nil || pod.Terminating || onRevision(state, id) == "" || pod.Up() && r.database().hasData(seen) {
+			if pod == nil || pod.Terminating || describeRevisionMismatch(state, id) == "" || pod.IsUp() &&
+				r.databaseClient().hasData(seen) {
 				continue
 			}
-			if err := r.asPlanned(r.step.Cluster, planner.FindSet(state, id.Pool)); err != nil {
+			if err := r.checkTemplateUnchanged(r.step.Cluster, planner.FindStatefulSet(state, id.Pool)); err != nil {
 				return err
 			}
-			if err := r.pools().deletePod(ctx, *pod); err != nil {
+			if err := r.statefulSetClient().deletePod(ctx, *pod); err != nil {
 				return err
 			}
 		}
@@ -170,15 +176,16 @@ func (r replaceStep) perform(ctx context.Context) error {
 	})
 }
 
-func (r replaceStep) verify(ctx context.Context) error {
+func (r recreatePodsStep) verifyStep(ctx context.Context) error {
 	check := func(state regions.ClusterState, id regions.ReplicaID) string {
 		if r.plan.Promise.InForce {
 			return ""
 		}
-		return onRevision(state, id)
+		return describeRevisionMismatch(state, id)
 	}
-	if err := r.waits().await(ctx, r.waits().forReplicas(r.step.Payload.Targets, r.step.Payload.Condition, check)); err != nil {
+	if err := r.waiter().waitWithFreshRead(ctx, r.waiter().replicaWaitSpec(r.step.Payload.Targets, r.step.Payload.Condition,
+		check)); err != nil {
 		return err
 	}
-	return r.readdressUpdated(ctx)
+	return r.syncUpdatedMemberAddresses(ctx)
 }

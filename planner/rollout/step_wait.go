@@ -8,72 +8,73 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// waitStep waits until its targets are running, or are ready and have their DNS records.
-type waitStep struct{ stepBase }
+// waitForReplicasStep waits until its targets are running, or are ready and have their DNS records.
+type waitForReplicasStep struct{ stepBase }
 
-func (w waitStep) perform(context.Context) error { return nil }
+func (w waitForReplicasStep) performStep(context.Context) error { return nil }
 
-func (w waitStep) verify(ctx context.Context) error {
-	until := w.waits().forReplicas(w.step.Payload.Targets, w.step.Payload.Condition, nil)
-	until.yields = true
-	return w.waits().await(ctx, until)
+func (w waitForReplicasStep) verifyStep(ctx context.Context) error {
+	until := w.waiter().replicaWaitSpec(w.step.Payload.Targets, w.step.Payload.Condition, nil)
+	until.interruptible = true
+	return w.waiter().waitWithFreshRead(ctx, until)
 }
 
-// namesStep waits until every target's DNS name resolves to exactly its pod's addresses.
-type namesStep struct{ stepBase }
+// waitForDNSRecordsStep waits until every target's DNS name resolves to exactly its pod's addresses.
+type waitForDNSRecordsStep struct{ stepBase }
 
-func (n namesStep) perform(context.Context) error { return nil }
+func (n waitForDNSRecordsStep) performStep(context.Context) error { return nil }
 
-func (n namesStep) verify(ctx context.Context) error {
-	return n.waits().await(ctx, wait{
-		clusters: planner.ClustersWith(n.step.Payload.Targets), deadline: n.timeout(), recheck: nameRecheck,
-		stillMissing: func(ctx context.Context, v view) ([]string, error) {
-			return n.names().missing(ctx, v, n.step.Payload.Targets), nil
+func (n waitForDNSRecordsStep) verifyStep(ctx context.Context) error {
+	return n.waiter().waitWithFreshRead(ctx, waitSpec{
+		clusters: planner.ClustersOfReplicas(n.step.Payload.Targets), timeout: n.waitTimeout(), pollInterval: dnsPollInterval,
+		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+			return n.dnsChecker().describePendingRecords(ctx, v, n.step.Payload.Targets), nil
 		},
 	})
 }
 
-// calmRecheck is the minimum time between two reads while all replicas are healthy. Watches report changes, and a restart between two
-// reads shows in the pod's ready time.
-const calmRecheck = 2 * time.Second
+// steadyStatePollInterval is the minimum time between two reads while all replicas are healthy. Watches report changes, and a restart
+// between two reads shows in the pod's ready time.
+const steadyStatePollInterval = 2 * time.Second
 
 // soakStep waits until all replicas have stayed ready for the whole duration. The timer starts at the first healthy read, and restarts
 // after an unhealthy read or a pod restart. In that case, database health is checked again at the end.
 type soakStep struct{ stepBase }
 
-func (s soakStep) perform(context.Context) error { return nil }
+func (s soakStep) performStep(context.Context) error { return nil }
 
-func (s soakStep) verify(ctx context.Context) error {
+func (s soakStep) verifyStep(ctx context.Context) error {
 	duration, err := time.ParseDuration(s.step.Payload.Duration)
 	if err != nil {
 		return fmt.Errorf("the plan has an invalid soak duration %q: %w. If you applied a saved plan, the file is corrupt: save a new "+
 			"plan. Otherwise, report this bug in quorate", s.step.Payload.Duration, err)
 	}
-	watch, recheck := &stability{}, max(duration/10, calmRecheck)
-	if s.nextRemoval() != nil { // a pause has to release the lock soon, however long the soak is
-		recheck = min(recheck, permissionRecheck)
+	timer, recheck := &stabilityTimer{}, max(duration/10, steadyStatePollInterval)
+	if s.nextRemovalStep() != nil { // a pause has to release the lock soon, however long the soak is
+		recheck = min(recheck, approvalPollInterval)
 	}
-	err = s.waits().poll(ctx, wait{
-		clusters: s.clusters(), deadline: duration + s.timeout(), recheck: recheck, yields: true,
-		due: func() time.Duration { return watch.left(s.Now(), duration) },
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
+	err = s.waiter().pollUntil(ctx, waitSpec{
+		clusters: s.activeClusters(), timeout: duration + s.waitTimeout(), pollInterval: recheck, interruptible: true,
+		nextCheckIn: func() time.Duration { return timer.timeRemaining(s.Now(), duration) },
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			// Always re-read, because a stale snapshot would look like a restart.
-			v := s.observeAll(ctx, s.clusters())
+			v := s.observeAll(ctx, s.activeClusters())
 			if err := s.stopIfPaused(v); err != nil {
 				return nil, err
 			}
-			if missing := append(v.silent(s.clusters()), reasons(s.excused.without(downReasons(v)))...); len(missing) > 0 {
-				watch.disturb()
+			if missing := append(v.describeUnreachable(s.activeClusters()),
+				sortedReasons(s.expectedDown.filterProblems(downReplicaReasons(v)))...); len(missing) > 0 {
+				timer.resetTimer()
 				return missing, nil
 			}
-			if watch.lasted(s.Now(), s.excused.restarts(v)) < duration {
+			if timer.observePods(s.Now(), s.expectedDown.requiredPodInstances(v)) < duration {
 				return []string{"all replicas to stay ready for " + duration.String()}, nil
 			}
 			return nil, nil
 		},
 	})
-	if err != nil || !watch.disturbed || !s.gate().exists() {
+	if err != nil || !timer.interrupted || !s.healthChecker().isEnabled() {
 		return err
 	}
-	return s.gate().awaitHealthy(ctx)
+	return s.healthChecker().waitUntilHealthy(ctx)
 }

@@ -10,13 +10,13 @@ import (
 )
 
 // Kinds that no plan uses yet are exempt.
-func TestEveryKindIsRun(t *testing.T) {
+func TestEveryStepKindHasHandler(t *testing.T) {
 	t.Parallel()
-	none := []planner.Kind{planner.KindDNS, planner.KindApprove}
-	x := &execution{Work: Work{Profile: kustomize.Profile{
+	unimplemented := []planner.Kind{planner.KindDNS, planner.KindApprove}
+	x := &planExecution{RunConfig: RunConfig{Profile: kustomize.Profile{
 		Hooks: kustomize.Hooks{
 			ClusterID: &kustomize.Hook{}, Replication: &kustomize.Replication{}, Who: &kustomize.Hook{},
-			Gate: &kustomize.Gate{}, Space: &kustomize.Space{}, Placement: &kustomize.Placement{},
+			Gate: &kustomize.Gate{}, Space: &kustomize.QuotaHooks{}, Placement: &kustomize.Placement{},
 		},
 		Members: kustomize.Members{List: &kustomize.MemberTable{}},
 		Upgrade: kustomize.Upgrade{Finalization: &kustomize.Finalization{}},
@@ -26,16 +26,16 @@ func TestEveryKindIsRun(t *testing.T) {
 			continue // a hook of another quorate version
 		}
 		step := planner.Step{ID: "it", Kind: kind.Kind, Payload: planner.Payload{
-			Hook: kind.Hook, Rebuilt: &planner.Successor{}, ScaleIn: &regions.ScaleInUpdate{},
+			Hook: kind.Hook, Rebuilt: &planner.RebuiltCluster{}, ScaleIn: &regions.ScaleInUpdate{},
 		}}
-		if a, err := x.action(step); (err != nil) != slices.Contains(none, kind.Kind) {
+		if a, err := x.actionForStep(step); (err != nil) != slices.Contains(unimplemented, kind.Kind) {
 			t.Errorf("%s %s is run by %T: %v", kind.Kind, kind.Hook, a, err)
 		}
 	}
 	for _, unknown := range []planner.Step{
 		{ID: "it", Kind: "later"}, {ID: "it", Kind: planner.KindHook, Payload: planner.Payload{Hook: "later"}},
 	} {
-		if a, err := x.action(unknown); err == nil {
+		if a, err := x.actionForStep(unknown); err == nil {
 			t.Errorf("%+v is run by %T", unknown, a)
 		}
 	}

@@ -10,50 +10,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CertificateFiles checks which certificate files have reached a replica. A kubelet takes about a minute to update a mounted Secret.
-type CertificateFiles interface {
+// MountedCertificateChecker checks which certificate files have reached a replica. A kubelet takes about a minute to update a mounted
+// Secret.
+type MountedCertificateChecker interface {
 	// Arrived reports whether a replica has received the CA bundle, even if it has not loaded it yet.
 	Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
 }
 
-// HandingOn distributes the certificates that cert-manager issued to the replicas. Private keys never pass through the engine.
-type HandingOn interface {
+// CertificateDistributor distributes the certificates that cert-manager issued to the replicas. Private keys never pass through the engine.
+type CertificateDistributor interface {
 	// Trust changes the CA bundle of a cluster's replicas, and keeps their certificates.
-	Trust(ctx context.Context, cluster string, given regions.CertificatesState) error
+	Trust(ctx context.Context, cluster string, state regions.CertificatesState) error
 	// HandOn gives the replicas the issued certificates.
-	HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error
+	HandOn(ctx context.Context, cluster string, state regions.CertificatesState) error
 	// EraseIssued deletes a Secret that cert-manager populated, or returns why it may not be deleted.
 	EraseIssued(ctx context.Context, cluster, name string) (why string, err error)
 }
 
-func (c certificatesStep) certified(state regions.ClusterState) []regions.ReplicaID {
+func (c certificatesStep) readyTLSReplicas(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, id := range planner.Expected(state) {
-		if pod := planner.FindPod(state, id); pod != nil && pod.Up() && !planner.RunsInsecurely(c.Topology, state, *pod) {
+	for _, id := range planner.ExpectedReplicas(state) {
+		if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() && !planner.RunsWithoutTLS(c.Topology, state, *pod) {
 			out = append(out, id)
 		}
 	}
 	return out
 }
 
-// arrive waits until the replicas of all clusters have received their files, if they must reload at the same time. Replicas that have
-// reloaded reject those that have not.
-func (c certificatesStep) arrive(ctx context.Context) error {
+// waitForSecretPropagation waits until the replicas of all clusters have received their files, if they must reload at the same time.
+// Replicas that have reloaded reject those that have not.
+func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
 	if !c.step.Payload.Together || c.Files == nil || len(c.Profile.Certificates.Reload) == 0 {
 		return nil
 	}
-	return c.waits().poll(ctx, wait{
-		clusters: c.clusters(), deadline: c.timeout(), recheck: reloadsApart / 10,
-		stillMissing: func(ctx context.Context, _ view) ([]string, error) {
-			v := c.observeAll(ctx, c.clusters())
-			missing := v.silent(c.clusters())
-			for _, cluster := range c.clusters() {
+	return c.waiter().pollUntil(ctx, waitSpec{
+		clusters: c.activeClusters(), timeout: c.waitTimeout(), pollInterval: certReloadInterval / 10,
+		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
+			v := c.observeAll(ctx, c.activeClusters())
+			missing := v.describeUnreachable(c.activeClusters())
+			for _, cluster := range c.activeClusters() {
 				state := v.states[cluster]
-				if present := state.Certificates; present == nil || present.Generation < c.step.Payload.Generation {
+				if current := state.Certificates; current == nil || current.Generation < c.step.Payload.Generation {
 					missing = append(missing, "the certificates in "+cluster+" to be updated")
 					continue
 				}
-				for _, id := range c.certified(state) {
+				for _, id := range c.readyTLSReplicas(state) {
 					if arrived, err := c.Files.Arrived(ctx, id, *state.Certificates); err != nil {
 						missing = append(missing, fmt.Sprintf("pod %s to receive its new certificate (%v)", id, err))
 					} else if !arrived {
@@ -67,22 +68,22 @@ func (c certificatesStep) arrive(ctx context.Context) error {
 	})
 }
 
-// unproven reports whether no run has confirmed yet that the replicas present their current certificates.
-func (c certificatesStep) unproven(v view) bool {
+// hasUnverifiedCertificates reports whether no run has confirmed yet that the replicas present their current certificates.
+func (c certificatesStep) hasUnverifiedCertificates(v clusterSnapshot) bool {
 	return v.states[c.step.Cluster].Record.Trust.Unproven != ""
 }
 
-// doubt is called before new certificates are written, so that the next run verifies them after a crash. It does nothing while no replica
-// serves, as during an installation.
-func (c certificatesStep) doubt(ctx context.Context, v view) error {
-	if len(c.certified(v.states[c.step.Cluster])) == 0 {
+// markCertificatesUnverified is called before new certificates are written, so that the next run verifies them after a crash. It does
+// nothing while no replica serves, as during an installation.
+func (c certificatesStep) markCertificatesUnverified(ctx context.Context, v clusterSnapshot) error {
+	if len(c.readyTLSReplicas(v.states[c.step.Cluster])) == 0 {
 		return nil
 	}
 	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) { r.Unproven = cmp.Or(r.Unproven, c.Run) })
 }
 
-// prove records the replicas' CA bundle, now that they present their new certificates.
-func (c certificatesStep) prove(ctx context.Context, trusted string) error {
+// markCertificatesVerified records the replicas' CA bundle, now that they present their new certificates.
+func (c certificatesStep) markCertificatesVerified(ctx context.Context, trusted string) error {
 	return c.updateTrustRecord(ctx, c.step.Cluster, func(r *regions.TrustRecord) {
 		*r = regions.TrustRecord{Trusted: trusted}
 	})
@@ -90,14 +91,14 @@ func (c certificatesStep) prove(ctx context.Context, trusted string) error {
 
 // recordTrustedCAs records the CA bundle of clusters whose certificates an earlier version of quorate issued. After a failure, the next
 // run retries.
-func (x *execution) recordTrustedCAs(ctx context.Context) {
-	for _, cluster := range x.clusters() {
+func (x *planExecution) recordTrustedCAs(ctx context.Context) {
+	for _, cluster := range x.activeClusters() {
 		if trusted := x.Trusted[cluster]; trusted != "" {
 			err := x.updateTrustRecord(ctx, cluster, func(r *regions.TrustRecord) { r.Trusted = trusted })
 			if err != nil && ctx.Err() == nil {
-				x.emit(Event{
+				x.emitEvent(Event{
 					Type: EventNote, Cluster: cluster, Message: fmt.Sprintf("cannot record in %s which CAs its replicas trust; the run "+
-						"continues: %s", cluster, reason(err)),
+						"continues: %s", cluster, describeClusterError(err)),
 				})
 			}
 		}
@@ -105,15 +106,15 @@ func (x *execution) recordTrustedCAs(ctx context.Context) {
 }
 
 // updateTrustRecord does nothing if the state ConfigMap does not exist yet; the step that creates it adds this entry.
-func (x *execution) updateTrustRecord(ctx context.Context, cluster string, edit func(*regions.TrustRecord)) error {
-	err := x.Records.Update(ctx, cluster, func(r *regions.Record) error {
+func (x *planExecution) updateTrustRecord(ctx context.Context, cluster string, edit func(*regions.TrustRecord)) error {
+	err := x.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 		if !r.Exists {
-			return errNoRecord
+			return errNoStateConfigMap
 		}
 		edit(&r.Trust)
 		return nil
 	})
-	if errors.Is(err, errNoRecord) {
+	if errors.Is(err, errNoStateConfigMap) {
 		return nil
 	}
 	if err != nil {

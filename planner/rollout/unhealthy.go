@@ -8,25 +8,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// unhealthy returns, with a reason for each, the replicas that are down, have a wrong DNS record, or are about to be restarted by their
-// controller because a partition was left low.
-func (g guard) unhealthy(ctx context.Context, v view) map[regions.ReplicaID]string {
-	out := downReasons(v)
-	for _, state := range v.all() {
-		for _, id := range aboutToBeReplaced(state) {
+// unhealthyReplicas returns, with a reason for each, the replicas that are down, have a wrong DNS record, or are about to be restarted by
+// their controller because a partition was left low.
+func (g disruptionGuard) unhealthyReplicas(ctx context.Context, v clusterSnapshot) map[regions.ReplicaID]string {
+	out := downReplicaReasons(v)
+	for _, state := range v.sortedStates() {
+		for _, id := range replicasPendingUpdate(state) {
 			if out[id] == "" {
 				out[id] = id.String() + ": the StatefulSet controller is about to restart the pod"
 			}
 		}
 	}
-	maps.Copy(out, g.names().wrong(ctx, v, out))
+	maps.Copy(out, g.dnsChecker().findRecordMismatches(ctx, v, out))
 	return out
 }
 
-func downReasons(v view) map[regions.ReplicaID]string {
+func downReplicaReasons(v clusterSnapshot) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
-	for id := range planner.Down(v.all()) {
-		out[id] = planner.Blocker(v.states[id.Cluster], id, planner.ConditionReady)
+	for id := range planner.DownReplicas(v.sortedStates()) {
+		out[id] = planner.ReadinessBlocker(v.states[id.Cluster], id, planner.ConditionReady)
 		if out[id] == "" {
 			out[id] = id.String() + ": replica is down"
 		}
@@ -34,20 +34,20 @@ func downReasons(v view) map[regions.ReplicaID]string {
 	return out
 }
 
-// aboutToBeReplaced returns the outdated replicas at or above their partition, which the controller replaces by itself.
-func aboutToBeReplaced(state regions.ClusterState) []regions.ReplicaID {
+// replicasPendingUpdate returns the outdated replicas at or above their partition, which the controller replaces by itself.
+func replicasPendingUpdate(state regions.ClusterState) []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for _, set := range state.StatefulSets {
-		out = append(out, aboutToBeReplacedIn(state, set)...)
+	for _, sts := range state.StatefulSets {
+		out = append(out, replicasPendingUpdateIn(state, sts)...)
 	}
 	return out
 }
 
-func aboutToBeReplacedIn(state regions.ClusterState, set regions.StatefulSetState) []regions.ReplicaID {
+func replicasPendingUpdateIn(state regions.ClusterState, sts regions.StatefulSetState) []regions.ReplicaID {
 	var out []regions.ReplicaID
-	for ordinal := set.Partition; ordinal < set.Replicas && !set.OnDelete; ordinal++ {
-		id := regions.ReplicaID{Cluster: state.Cluster, Pool: set.Name, Ordinal: ordinal}
-		if pod := planner.FindPod(state, id); pod != nil && pod.Revision != set.UpdateRevision {
+	for ordinal := sts.Partition; ordinal < sts.Replicas && !sts.OnDelete; ordinal++ {
+		id := regions.ReplicaID{Cluster: state.Cluster, Pool: sts.Name, Ordinal: ordinal}
+		if pod := planner.FindPod(state, id); pod != nil && pod.Revision != sts.UpdateRevision {
 			out = append(out, id)
 		}
 	}

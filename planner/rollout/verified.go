@@ -10,67 +10,70 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// markUnverified records, before any replica is disrupted or added, that a health check must follow. Otherwise, after a crash with every
-// replica up to date, the next plan would find nothing to do.
-func (x *execution) markUnverified(ctx context.Context) error {
-	if err := x.introduce(ctx); err != nil {
+// markVerificationPending records, before any replica is disrupted or added, that a health check must follow. Otherwise, after a crash
+// with every replica up to date, the next plan would find nothing to do.
+func (x *planExecution) markVerificationPending(ctx context.Context) error {
+	if err := x.recordNewClusters(ctx); err != nil {
 		return err
 	}
-	if !x.owesCheck() {
+	if !x.needsVerification() {
 		return nil
 	}
-	return x.recordAll(ctx, "unverified", "record that a database health check is pending",
+	return x.setUnverifiedEverywhere(ctx, "unverified", "record that a database health check is pending",
 		func(d *regions.DatabaseRecord) bool { return d.Unverified == "" }, x.Run)
 }
 
-// owesCheck reports whether the run changes replicas of an initialised database, and so must run health checks and soaks afterwards.
-func (x *execution) owesCheck() bool {
+// needsVerification reports whether the run changes replicas of an initialised database, and so must run health checks and soaks
+// afterwards.
+func (x *planExecution) needsVerification() bool {
 	return x.plan.Promise.InForce && slices.ContainsFunc(x.plan.Steps, planner.Step.ChangesReplicas)
 }
 
-// markVerified clears the marker that this run or an earlier one set. All steps, including the health checks, are done by now.
-func (x *execution) markVerified(ctx context.Context) error {
-	if !x.owesCheck() && !(x.plan.Promise.InForce && x.plan.Has(func(t planner.Traits) bool { return t.Replicas == planner.Looks })) {
+// markVerificationDone clears the marker that this run or an earlier one set. All steps, including the health checks, are done by now.
+func (x *planExecution) markVerificationDone(ctx context.Context) error {
+	if !x.needsVerification() && !(x.plan.Promise.InForce &&
+		x.plan.HasStep(func(t planner.Traits) bool { return t.Replicas == planner.EffectChecks })) {
 		return nil
 	}
-	look := stepBase{execution: x, step: planner.Step{ID: "verified"}}
-	if err := look.readdressUpdated(ctx); err != nil {
+	step := stepBase{planExecution: x, step: planner.Step{ID: "verified"}}
+	if err := step.syncUpdatedMemberAddresses(ctx); err != nil {
 		return err
 	}
-	if err := look.named(ctx); err != nil {
+	if err := step.waitForAllDNSRecords(ctx); err != nil {
 		return fmt.Errorf("cannot verify the DNS records of all replicas: %w", err)
 	}
-	return x.recordAll(ctx, "verified", "record that the database health check passed",
+	return x.setUnverifiedEverywhere(ctx, "verified", "record that the database health check passed",
 		func(d *regions.DatabaseRecord) bool { return d.Unverified != "" }, "")
 }
 
-// named waits until every serving replica has a correct DNS record. A run checks each replica that it changes, but a killed run may not
-// have got that far.
-func (s stepBase) named(ctx context.Context) error {
-	return s.waits().await(ctx, wait{
-		clusters: s.clusters(), deadline: s.timeout(), recheck: nameRecheck,
-		stillMissing: func(ctx context.Context, v view) ([]string, error) {
-			return reasons(s.names().wrong(ctx, v, downReasons(v))), nil
+// waitForAllDNSRecords waits until every serving replica has a correct DNS record. A run checks each replica that it changes, but a
+// killed run may not have got that far.
+func (s stepBase) waitForAllDNSRecords(ctx context.Context) error {
+	return s.waiter().waitWithFreshRead(ctx, waitSpec{
+		clusters: s.activeClusters(), timeout: s.waitTimeout(), pollInterval: dnsPollInterval,
+		pending: func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+			return sortedReasons(s.dnsChecker().findRecordMismatches(ctx, v, downReplicaReasons(v))), nil
 		},
 	})
 }
 
-// recordAll updates all clusters in parallel.
-func (x *execution) recordAll(ctx context.Context, step, detail string, due func(*regions.DatabaseRecord) bool, run string) error {
+// setUnverifiedEverywhere updates all clusters in parallel.
+func (x *planExecution) setUnverifiedEverywhere(ctx context.Context, step, detail string,
+	needsUpdate func(*regions.DatabaseRecord) bool, run string) error {
 	if err := x.Journal.Append(journal.Entry{Event: journal.StepIntended, Step: step, Detail: detail}); err != nil {
 		return err
 	}
 	group := x.Clock.Group()
-	group.SetLimit(applyParallel)
-	for _, cluster := range x.clusters() {
+	group.SetLimit(maxParallelWrites)
+	for _, cluster := range x.activeClusters() {
 		group.Go(func() error {
-			err := x.Records.Update(ctx, cluster, func(r *regions.Record) error {
-				if due(&r.Database) {
+			err := x.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+				if needsUpdate(&r.Database) {
 					r.Database.Unverified = run
 				}
 				if run == "" {
-					returning{x, cluster}.ended(r)
-					forgetEnded(r)
+					emptiedClusterRepair{x, cluster}.clearRestoredPools(r)
+					clearFinishedReplacements(r)
 				}
 				return nil
 			})

@@ -3,36 +3,36 @@ package rollout
 import "time"
 
 const (
-	firstMessageAfter = time.Second
-	messagesApart     = 3 * time.Second
+	firstWaitMessageDelay  = time.Second
+	minWaitMessageInterval = 3 * time.Second
 )
 
-// waitMessages rate-limits the messages of a wait, so that short-lived states are not shown. It always emits the newest text.
-type waitMessages struct {
-	say         func(string)
-	now         func() time.Time
-	began, last time.Time
-	said, text  string
+// waitMessageThrottle rate-limits the messages of a wait, so that short-lived states are not shown. It always emits the newest text.
+type waitMessageThrottle struct {
+	emit          func(string)
+	now           func() time.Time
+	began, last   time.Time
+	emitted, text string
 }
 
-// update emits text if a message is due, and otherwise returns the time until one is. Zero means that nothing is pending.
-func (n *waitMessages) update(text string) time.Duration {
+// setMessage emits text if a message is due, and otherwise returns the time until one is. Zero means that nothing is pending.
+func (n *waitMessageThrottle) setMessage(text string) time.Duration {
 	n.text = text
-	if text == n.said {
+	if text == n.emitted {
 		return 0
 	}
-	due := n.began.Add(firstMessageAfter)
+	due := n.began.Add(firstWaitMessageDelay)
 	if !n.last.IsZero() {
-		due = n.last.Add(messagesApart)
+		due = n.last.Add(minWaitMessageInterval)
 	}
-	if left := due.Sub(n.now()); left > 0 {
-		return left
+	if remaining := due.Sub(n.now()); remaining > 0 {
+		return remaining
 	}
-	n.repeat()
+	n.emitLatest()
 	return 0
 }
 
-func (n *waitMessages) repeat() {
-	n.said, n.last = n.text, n.now()
-	n.say(n.text)
+func (n *waitMessageThrottle) emitLatest() {
+	n.emitted, n.last = n.text, n.now()
+	n.emit(n.text)
 }

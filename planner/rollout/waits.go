@@ -13,142 +13,144 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// waits implements a step's waits. Every wait reports what it waits for, and has a timeout.
-type waits struct{ stepBase }
+// waiter implements a step's waits. Every wait reports what it waits for, and has a timeout.
+type waiter struct{ stepBase }
 
-// condition returns human-readable descriptions of what is still pending. An empty result or an error ends the wait.
-type condition func(ctx context.Context, v view) (missing []string, err error)
+// waitCondition returns human-readable descriptions of what is still pending. An empty result or an error ends the wait.
+type waitCondition func(ctx context.Context, v clusterSnapshot) (missing []string, err error)
 
-type wait struct {
+type waitSpec struct {
 	clusters     []string
-	deadline     time.Duration
-	recheck      time.Duration // 0 means evaluate only after changes
-	stillMissing condition
+	timeout      time.Duration
+	pollInterval time.Duration // 0 means evaluate only after changes
+	pending      waitCondition
 	// nextCheckIn returns when the condition may become true just because time passes; nil or zero means unknown. Without it, a wait for
 	// a duration would overshoot until the next poll.
-	due func() time.Duration
+	nextCheckIn func() time.Duration
 	// interruptible means that the wait changes and completes nothing, so a stop request may end it.
-	yields bool
+	interruptible bool
 	// reason, if not nil, points to the user action or maintenance window that the last evaluation waits for.
-	awaits *Awaited
+	reason *WaitReason
 }
 
-// nameRecheck is needed because DNS records cannot be watched.
-const nameRecheck = 200 * time.Millisecond
+// dnsPollInterval is needed because DNS records cannot be watched.
+const dnsPollInterval = 200 * time.Millisecond
 
-// freshLook is how long a wait relies on a watch before it re-reads the clusters. A watch may have connected to a different cluster, for
-// example after an address was reassigned, and would never recover.
-const freshLook = 30 * time.Second
+// maxWatchTrust is how long a wait relies on a watch before it re-reads the clusters. A watch may have connected to a different cluster,
+// for example after an address was reassigned, and would never recover.
+const maxWatchTrust = 30 * time.Second
 
-// await waits until the condition holds. Watches trigger the evaluation, but a consistent read decides: a watched state may predate the
-// run's last write, and must neither end nor fail a wait. An evacuated region is not watched, so it is always read.
-func (w waits) await(ctx context.Context, until wait) error {
-	watched, looked, all := until.stillMissing, w.Now(), w.watches(until.clusters)
-	until.stillMissing = func(ctx context.Context, v view) ([]string, error) {
-		missing, err := watched(ctx, v)
-		if all && err == nil && len(missing) > 0 && w.Now().Sub(looked) < freshLook {
+// waitWithFreshRead waits until the condition holds. Watches trigger the evaluation, but a consistent read decides: a watched state may
+// predate the run's last write, and must neither end nor fail a wait. An evacuated region is not watched, so it is always read.
+func (w waiter) waitWithFreshRead(ctx context.Context, spec waitSpec) error {
+	condition, lastRead, allWatched := spec.pending, w.Now(), w.isWatchingAll(spec.clusters)
+	spec.pending = func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+		missing, err := condition(ctx, v)
+		if allWatched && err == nil && len(missing) > 0 && w.Now().Sub(lastRead) < maxWatchTrust {
 			return missing, nil
 		}
-		looked = w.Now()
-		return watched(ctx, w.observeAll(ctx, until.clusters))
+		lastRead = w.Now()
+		return condition(ctx, w.observeAll(ctx, spec.clusters))
 	}
-	until.recheck = cmp.Or(until.recheck, freshLook)
-	return w.poll(ctx, until)
+	spec.pollInterval = cmp.Or(spec.pollInterval, maxWatchTrust)
+	return w.pollUntil(ctx, spec)
 }
 
-func (w waits) watches(clusters []string) bool {
-	watched := w.execution.clusters()
+func (w waiter) isWatchingAll(clusters []string) bool {
+	watched := w.planExecution.activeClusters()
 	return !slices.ContainsFunc(clusters, func(cluster string) bool { return !slices.Contains(watched, cluster) })
 }
 
-// poll evaluates a condition after every watched change, until it holds or the timeout expires. The result is final, so a condition that
-// decides something must re-read the clusters itself.
-func (w waits) poll(ctx context.Context, until wait) error {
-	limited, cancel := w.Clock.WithTimeout(ctx, until.deadline)
+// pollUntil evaluates a condition after every watched change, until it holds or the timeout expires. The result is final, so a condition
+// that decides something must re-read the clusters itself.
+func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
+	limited, cancel := w.Clock.WithTimeout(ctx, spec.timeout)
 	defer cancel()
 	began := w.Now()
-	beat, again := newTicker(cmp.Or(w.Heartbeat, heartbeat), w.Now()), newTicker(until.recheck, w.Now())
-	said := waitMessages{say: func(text string) { w.tell(until, text, began) }, now: w.Now, began: began}
+	heartbeat, pollTicker := newIntervalTicker(cmp.Or(w.Heartbeat, defaultHeartbeat), w.Now()), newIntervalTicker(spec.pollInterval,
+		w.Now())
+	messages := waitMessageThrottle{emit: func(text string) { w.emitWaitEvent(spec, text, began) }, now: w.Now, began: began}
 	var before []string
 	for {
-		if err := w.lock.gone(); err != nil {
+		if err := w.lock.checkNotLost(); err != nil {
 			return err
 		}
-		v, changed := w.fleet.look()
-		missing, err := until.stillMissing(limited, v)
+		v, changed := w.watchCache.latestSnapshot()
+		missing, err := spec.pending(limited, v)
 		switch {
 		case err == nil && len(missing) == 0:
 			return nil
 		case limited.Err() != nil:
-			return w.ended(ctx, until, cmp.Or(waitText(before), waitText(missing)), err)
+			return w.abortOrTimeoutError(ctx, spec, cmp.Or(summarisePending(before), summarisePending(missing)), err)
 		case err != nil:
 			return err
-		case until.yields && w.stopping(ctx):
+		case spec.interruptible && w.isStopRequested(ctx):
 			return ErrStopped
 		}
-		if err := w.leave(limited, until); err != nil {
+		if err := w.abortIfClusterSkippable(limited, spec); err != nil {
 			return err
 		}
 		before = missing
-		due := said.update(waitText(missing))
-		w.Clock.Wait(limited, changed, soonest(again.left(w.Now()), beat.left(w.Now()), due, until.left()))
-		again.over(w.Now())
-		if beat.over(w.Now()) {
-			said.repeat()
+		due := messages.setMessage(summarisePending(missing))
+		w.Clock.Wait(limited, changed, minPositiveDuration(pollTicker.untilNextTick(w.Now()), heartbeat.untilNextTick(w.Now()), due,
+			spec.untilNextCheck()))
+		pollTicker.consumeTick(w.Now())
+		if heartbeat.consumeTick(w.Now()) {
+			messages.emitLatest()
 		}
 	}
 }
 
-func (w wait) left() time.Duration {
-	if w.due == nil {
+func (w waitSpec) untilNextCheck() time.Duration {
+	if w.nextCheckIn == nil {
 		return 0
 	}
-	return w.due()
+	return w.nextCheckIn()
 }
 
-// ended returns why a wait ended early. The timeout may have interrupted the last evaluation, so the error names what was pending before
-// it.
-func (w waits) ended(ctx context.Context, until wait, missing string, err error) error {
+// abortOrTimeoutError returns why a wait ended early. The timeout may have interrupted the last evaluation, so the error names what was
+// pending before it.
+func (w waiter) abortOrTimeoutError(ctx context.Context, spec waitSpec, missing string, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case missing != "":
-		return w.overdue(ctx, until, missing, nil)
+		return w.newTimeoutError(ctx, spec, missing, nil)
 	}
-	return w.overdue(ctx, until, missing, err)
+	return w.newTimeoutError(ctx, spec, missing, err)
 }
 
-func (w waits) tell(until wait, text string, began time.Time) {
-	e := w.stepEvent(EventStepWait, w.step, "waiting for "+text)
-	if until.awaits != nil {
-		e.Awaits = *until.awaits
+func (w waiter) emitWaitEvent(spec waitSpec, text string, began time.Time) {
+	e := w.newStepEvent(EventStepWait, w.step, "waiting for "+text)
+	if spec.reason != nil {
+		e.Awaits = *spec.reason
 	}
-	w.foretell(&e, until, began)
-	w.emit(e)
+	w.addOutageAdvice(&e, spec, began)
+	w.emitEvent(e)
 }
 
-// lookAgain bounds the final read of the clusters for a timeout's error message.
-const lookAgain = 10 * time.Second
+// timeoutDiagnosisLimit bounds the final read of the clusters for a timeout's error message.
+const timeoutDiagnosisLimit = 10 * time.Second
 
-// overdue wraps the cause, so that an unreachable cluster can be distinguished from a replica that does not recover.
-func (w waits) overdue(ctx context.Context, until wait, missing string, cause error) error {
-	ctx, cancel := w.Clock.WithTimeout(ctx, lookAgain)
+// newTimeoutError wraps the cause, so that an unreachable cluster can be distinguished from a replica that does not recover.
+func (w waiter) newTimeoutError(ctx context.Context, spec waitSpec, missing string, cause error) error {
+	ctx, cancel := w.Clock.WithTimeout(ctx, timeoutDiagnosisLimit)
 	defer cancel()
 	if cause == nil {
-		cause = w.observeAll(ctx, until.clusters).firstError()
+		cause = w.observeAll(ctx, spec.clusters).firstError()
 	}
-	text := "timed out after " + until.deadline.String()
+	text := "timed out after " + spec.timeout.String()
 	if missing != "" { // otherwise the first evaluation did not finish
 		text += " waiting for " + missing
 	}
 	if cause != nil {
 		return fmt.Errorf("%s: %w", text, cause)
 	}
-	return late(text)
+	return waitTimeoutError(text)
 }
 
-// waitText joins the first few messages.
-func waitText(missing []string) string {
+// summarisePending joins the first few messages.
+func summarisePending(missing []string) string {
 	const shown = 3
 	if len(missing) <= shown {
 		return strings.Join(missing, "; ")
@@ -156,33 +158,33 @@ func waitText(missing []string) string {
 	return fmt.Sprintf("%s; and %d more", strings.Join(missing[:shown], "; "), len(missing)-shown)
 }
 
-// forReplicas waits until the targets meet a condition. Ready targets must also have correct DNS records. The wait fails early for a pod
-// that cannot start.
-func (w waits) forReplicas(
+// replicaWaitSpec waits until the targets meet a condition. Ready targets must also have correct DNS records. The wait fails early for a
+// pod that cannot start.
+func (w waiter) replicaWaitSpec(
 	targets []regions.ReplicaID, want planner.Condition, check func(regions.ClusterState, regions.ReplicaID) string,
-) wait {
-	failures := newStartFailures(w.timeout(), w.Now)
-	stillMissing := func(ctx context.Context, v view) ([]string, error) {
-		missing := v.silent(planner.ClustersWith(targets))
+) waitSpec {
+	failures := newStartFailureTracker(w.waitTimeout(), w.Now)
+	pending := func(ctx context.Context, v clusterSnapshot) ([]string, error) {
+		missing := v.describeUnreachable(planner.ClustersOfReplicas(targets))
 		for _, id := range targets {
 			state, known := v.states[id.Cluster]
 			if !known {
 				continue
 			}
-			if set := planner.FindSet(state, id.Pool); set != nil {
-				if err := w.asPlanned(id.Cluster, set); err != nil {
+			if sts := planner.FindStatefulSet(state, id.Pool); sts != nil {
+				if err := w.checkTemplateUnchanged(id.Cluster, sts); err != nil {
 					return nil, err
 				}
 			}
-			blocker := planner.Blocker(state, id, want)
+			blocker := planner.ReadinessBlocker(state, id, want)
 			if blocker == "" && check != nil {
 				blocker = check(state, id)
 			}
-			if err := failures.judge(state, id); err != nil {
+			if err := failures.checkPodStart(state, id); err != nil {
 				return nil, err
 			}
 			if blocker == "" && want == planner.ConditionReady {
-				blocker = w.names().blocker(ctx, *planner.FindPod(state, id))
+				blocker = w.dnsChecker().describeRecordMismatch(ctx, *planner.FindPod(state, id))
 			}
 			if blocker != "" {
 				missing = append(missing, blocker)
@@ -190,21 +192,22 @@ func (w waits) forReplicas(
 		}
 		return missing, nil
 	}
-	return wait{clusters: planner.ClustersWith(targets), deadline: w.timeout(), recheck: nameRecheck, stillMissing: stillMissing}
+	return waitSpec{clusters: planner.ClustersOfReplicas(targets), timeout: w.waitTimeout(), pollInterval: dnsPollInterval,
+		pending: pending}
 }
 
-// notYet is not a failure: it describes what to wait for before retrying.
-type notYet string
+// pendingError is not a failure: it describes what to wait for before retrying.
+type pendingError string
 
-func (n notYet) Error() string { return string(n) }
+func (n pendingError) Error() string { return string(n) }
 
-// retryChanged converts a pendingError or ErrConflict into a wait message, and returns other errors unchanged.
-func retryChanged(err error, cluster string) ([]string, error) {
-	var reason notYet
+// pendingIfRetryable converts a pendingError or ErrConflict into a wait message, and returns other errors unchanged.
+func pendingIfRetryable(err error, cluster string) ([]string, error) {
+	var reason pendingError
 	switch {
 	case errors.As(err, &reason):
 		return []string{string(reason)}, nil
-	case errors.Is(err, ErrChanged):
+	case errors.Is(err, ErrConflict):
 		return []string{"another client to stop modifying the same objects in cluster " + cluster + " (retrying after a write " +
 			"conflict)"}, nil
 	}

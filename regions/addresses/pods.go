@@ -22,60 +22,60 @@ type Source string
 
 // The sources, most reliable first.
 const (
-	Named   Source = "named"
-	PerNode Source = "per-node"
-	Seen    Source = "seen"
-	Unknown Source = ""
+	SourceClusterCIDR Source = "named"
+	SourceNodeCIDRs   Source = "per-node"
+	SourcePodIPs      Source = "seen"
+	SourceUnknown     Source = ""
 )
 
 // The widest prefix within which addresses are grouped, and the narrowest prefix inferred from a pod IP. An AWS VPC block is at most /16
 // (IPv6: /56), and most clusters give each node a /24 (/64).
 const (
-	widest4, narrowest4 = 16, 24
-	widest6, narrowest6 = 56, 64
+	widestPrefixIPv4, narrowestPrefixIPv4 = 16, 24
+	widestPrefixIPv6, narrowestPrefixIPv6 = 56, 64
 )
 
-// Used holds the ranges that a cluster's pods currently use.
-type Used struct {
+// UsedRanges holds the ranges that a cluster's pods currently use.
+type UsedRanges struct {
 	Ranges []netip.Prefix
 	Source Source
-	seen   []netip.Addr
+	podIPs []netip.Addr
 }
 
-// Used returns the node CIDRs if they contain all pod IPs, and otherwise ranges around the pod IPs.
-func (p Pods) Used() Used {
-	out := Used{seen: p.Seen}
+// UsedRanges returns the node CIDRs if they contain all pod IPs, and otherwise ranges around the pod IPs.
+func (p Pods) UsedRanges() UsedRanges {
+	out := UsedRanges{podIPs: p.Seen}
 	switch {
-	case len(p.Nodes) > 0 && contain(p.Nodes, p.Seen):
-		out.Ranges, out.Source = Merge(p.Nodes), PerNode
+	case len(p.Nodes) > 0 && containsAll(p.Nodes, p.Seen):
+		out.Ranges, out.Source = Merge(p.Nodes), SourceNodeCIDRs
 	case len(p.Seen) > 0:
-		for _, group := range grouped(hosts(p.Seen)) {
-			_, narrowest := bounds(group[0].Addr())
-			out.Ranges = append(out.Ranges, cover(group, narrowest))
+		for _, group := range groupNearbyPrefixes(hostPrefixes(p.Seen)) {
+			_, narrowest := prefixLengthBounds(group[0].Addr())
+			out.Ranges = append(out.Ranges, coveringPrefix(group, narrowest))
 		}
-		out.Source = Seen
+		out.Source = SourcePodIPs
 	}
 	return out
 }
 
-// Ranges returns a few ranges that cover the current pods and probably future ones, assuming that new nodes get adjacent ranges. It
+// InferCIDRs returns a few ranges that cover the current pods and probably future ones, assuming that new nodes get adjacent ranges. It
 // avoids widening them into others.
-func (p Pods) Ranges(others []netip.Prefix) ([]netip.Prefix, Source) {
-	used := p.Used()
-	if len(p.Named) > 0 && contain(p.Named, p.Seen) && !overlapAny(p.Named, others) {
-		return Merge(p.Named), Named
+func (p Pods) InferCIDRs(others []netip.Prefix) ([]netip.Prefix, Source) {
+	used := p.UsedRanges()
+	if len(p.Named) > 0 && containsAll(p.Named, p.Seen) && !overlapsAny(p.Named, others) {
+		return Merge(p.Named), SourceClusterCIDR
 	}
 	var out []netip.Prefix
-	for _, group := range grouped(used.Ranges) {
-		widest, _ := bounds(group[0].Addr())
-		least := cover(group, 128)
-		wide := least
-		for bits := widest; bits <= least.Bits(); bits++ {
-			if wide = netip.PrefixFrom(least.Addr(), bits).Masked(); !overlapAny([]netip.Prefix{wide}, others) {
+	for _, group := range groupNearbyPrefixes(used.Ranges) {
+		widest, _ := prefixLengthBounds(group[0].Addr())
+		smallest := coveringPrefix(group, 128)
+		wide := smallest
+		for bits := widest; bits <= smallest.Bits(); bits++ {
+			if wide = netip.PrefixFrom(smallest.Addr(), bits).Masked(); !overlapsAny([]netip.Prefix{wide}, others) {
 				break
 			}
 		}
-		if overlapAny([]netip.Prefix{wide}, others) {
+		if overlapsAny([]netip.Prefix{wide}, others) {
 			out = append(out, group...) // the ranges are interleaved with others
 			continue
 		}
@@ -87,7 +87,7 @@ func (p Pods) Ranges(others []netip.Prefix) ([]netip.Prefix, Source) {
 // Merge returns the fewest sorted ranges that cover the same addresses.
 func Merge(ranges []netip.Prefix) []netip.Prefix {
 	var out []netip.Prefix
-	for _, r := range sorted(ranges) {
+	for _, r := range sortedPrefixes(ranges) {
 		if n := len(out); n > 0 && out[n-1].Overlaps(r) {
 			continue // the wider range sorts first
 		}
@@ -119,42 +119,44 @@ func Overlap(a, b []netip.Prefix) (netip.Prefix, bool) {
 	return netip.Prefix{}, false
 }
 
-// Share returns a range that the pods of two clusters share. The overlap is certain if both have the same pod IP, or both run pods in
+// SharedRange returns a range that the pods of two clusters share. The overlap is certain if both have the same pod IP, or both run pods in
 // their node CIDRs. Otherwise the ranges may be unused, or interleaved in one network.
-func Share(a, b Used) (shared netip.Prefix, sure, found bool) {
+func SharedRange(a, b UsedRanges) (shared netip.Prefix, certain, found bool) {
 	if shared, found = Overlap(a.Ranges, b.Ranges); !found {
 		return shared, false, false
 	}
-	for _, addr := range a.seen {
-		if _, both := slices.BinarySearchFunc(b.seen, addr, netip.Addr.Compare); both {
+	for _, addr := range a.podIPs {
+		if _, both := slices.BinarySearchFunc(b.podIPs, addr, netip.Addr.Compare); both {
 			return netip.PrefixFrom(addr, addr.BitLen()), true, true
 		}
 	}
-	return shared, a.Source == PerNode && b.Source == PerNode && len(a.seen) > 0 && len(b.seen) > 0, true
+	return shared, a.Source == SourceNodeCIDRs && b.Source == SourceNodeCIDRs && len(a.podIPs) > 0 && len(b.podIPs) > 0, true
 }
 
-// Outside returns the addresses that are in none of the ranges.
-func Outside(ranges []netip.Prefix, all []netip.Addr) []netip.Addr {
+// OutsideRanges returns the addresses that are in none of the ranges.
+func OutsideRanges(ranges []netip.Prefix, all []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(all), func(a netip.Addr) bool {
 		return slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Contains(a) })
 	})
 }
 
-func contain(ranges []netip.Prefix, all []netip.Addr) bool { return len(Outside(ranges, all)) == 0 }
+func containsAll(ranges []netip.Prefix, all []netip.Addr) bool {
+	return len(OutsideRanges(ranges, all)) == 0
+}
 
-func overlapAny(a, b []netip.Prefix) bool {
+func overlapsAny(a, b []netip.Prefix) bool {
 	_, found := Overlap(a, b)
 	return found
 }
 
-func bounds(a netip.Addr) (widest, narrowest int) {
+func prefixLengthBounds(a netip.Addr) (widest, narrowest int) {
 	if a.Is4() {
-		return widest4, narrowest4
+		return widestPrefixIPv4, narrowestPrefixIPv4
 	}
-	return widest6, narrowest6
+	return widestPrefixIPv6, narrowestPrefixIPv6
 }
 
-func hosts(all []netip.Addr) []netip.Prefix {
+func hostPrefixes(all []netip.Addr) []netip.Prefix {
 	out := make([]netip.Prefix, len(all))
 	for i, a := range all {
 		out[i] = netip.PrefixFrom(a, a.BitLen())
@@ -162,13 +164,13 @@ func hosts(all []netip.Addr) []netip.Prefix {
 	return out
 }
 
-// grouped sorts ranges and groups those within the same widest prefix.
-func grouped(ranges []netip.Prefix) [][]netip.Prefix {
+// groupNearbyPrefixes sorts ranges and groups those within the same widest prefix.
+func groupNearbyPrefixes(ranges []netip.Prefix) [][]netip.Prefix {
 	var out [][]netip.Prefix
-	for _, r := range sorted(ranges) {
+	for _, r := range sortedPrefixes(ranges) {
 		if n := len(out); n > 0 {
 			first := out[n-1][0].Addr()
-			if widest, _ := bounds(first); netip.PrefixFrom(first, widest).Masked().Contains(r.Addr()) {
+			if widest, _ := prefixLengthBounds(first); netip.PrefixFrom(first, widest).Masked().Contains(r.Addr()) {
 				out[n-1] = append(out[n-1], r)
 				continue
 			}
@@ -178,8 +180,8 @@ func grouped(ranges []netip.Prefix) [][]netip.Prefix {
 	return out
 }
 
-// cover returns the smallest prefix that contains a sorted group and is at least as wide as narrowest.
-func cover(group []netip.Prefix, narrowest int) netip.Prefix {
+// coveringPrefix returns the smallest prefix that contains a sorted group and is at least as wide as narrowest.
+func coveringPrefix(group []netip.Prefix, narrowest int) netip.Prefix {
 	bits := min(narrowest, group[0].Bits())
 	for _, r := range group {
 		bits = min(bits, r.Bits())
@@ -192,7 +194,7 @@ func cover(group []netip.Prefix, narrowest int) netip.Prefix {
 	return out
 }
 
-func sorted(ranges []netip.Prefix) []netip.Prefix {
+func sortedPrefixes(ranges []netip.Prefix) []netip.Prefix {
 	out := make([]netip.Prefix, len(ranges))
 	for i, r := range ranges {
 		out[i] = r.Masked()

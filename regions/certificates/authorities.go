@@ -17,19 +17,21 @@ import (
 // 2. Replicas get certificates from the next CA.
 // 3. Only the next CA is trusted, and it becomes the current CA.
 const (
-	MoveTrustBoth = 1
-	MoveIssue     = 2
-	moves         = 3
+	PhaseTrustBoth     = 1
+	PhaseReissue       = 2
+	rotationPhaseCount = 3
 )
 
-// Move returns a generation's rotation phase, or 0 if no rotation is in progress.
-func Move(generation int) int { return generation % moves }
+// RotationPhase returns a generation's rotation phase, or 0 if no rotation is in progress.
+func RotationPhase(generation int) int { return generation % rotationPhaseCount }
 
-// TrustChanges returns how often the trust bundle has changed up to a generation.
-func TrustChanges(generation int) int { return generation/moves*2 + min(Move(generation), 1) }
+// TrustChangeCount returns how often the trust bundle has changed up to a generation.
+func TrustChangeCount(generation int) int {
+	return generation/rotationPhaseCount*2 + min(RotationPhase(generation), 1)
+}
 
-// Generations returns the lowest and highest generation among the clusters with certificates issued by quorate.
-func Generations(states []regions.ClusterState) (lowest, highest int) {
+// GenerationRange returns the lowest and highest generation among the clusters with certificates issued by quorate.
+func GenerationRange(states []regions.ClusterState) (lowest, highest int) {
 	first := true
 	for _, s := range states {
 		if s.Certificates == nil || len(s.Certificates.Chains) == 0 || s.Certificates.OfOthers {
@@ -51,25 +53,25 @@ type Authorities struct {
 	Next    *CA
 }
 
-// From returns the requested generation, or the earliest one that can issue certificates if that is later, for example after the
-// clusters' recorded state was lost. If the current key is lost, the next CA must already be trusted.
-func (a Authorities) From(generation int) int {
-	if a.Present.Lost() {
-		return max(generation, a.Since+MoveTrustBoth)
+// IssuingGeneration returns the requested generation, or the earliest one that can issue certificates if that is later, for example after
+// the clusters' recorded state was lost. If the current key is lost, the next CA must already be trusted.
+func (a Authorities) IssuingGeneration(generation int) int {
+	if a.Present.IsKeyLost() {
+		return max(generation, a.Since+PhaseTrustBoth)
 	}
 	return max(generation, a.Since)
 }
 
-// At returns the CAs of a generation. It calls createCA when the next CA is first needed.
-func (a Authorities) At(generation int, make func() (*CA, error)) (Authorities, error) {
-	if generation >= a.Since+moves && a.Next != nil {
-		a = Authorities{Since: a.Since + moves, Present: a.Next}
+// AtGeneration returns the CAs of a generation. It calls createCA when the next CA is first needed.
+func (a Authorities) AtGeneration(generation int, createCA func() (*CA, error)) (Authorities, error) {
+	if generation >= a.Since+rotationPhaseCount && a.Next != nil {
+		a = Authorities{Since: a.Since + rotationPhaseCount, Present: a.Next}
 	}
 	var err error
 	switch ahead := generation - a.Since; {
-	case ahead == MoveTrustBoth && a.Next == nil:
-		a.Next, err = make()
-	case ahead >= moves || ahead == MoveIssue && a.Next == nil:
+	case ahead == PhaseTrustBoth && a.Next == nil:
+		a.Next, err = createCA()
+	case ahead >= rotationPhaseCount || ahead == PhaseReissue && a.Next == nil:
 		err = fmt.Errorf("the stored CA is not the CA that issued the replicas' certificates. The certificates are from CA generation "+
 			"%d, and the stored CA is generation %d", generation, a.Since)
 	}
@@ -79,14 +81,14 @@ func (a Authorities) At(generation int, make func() (*CA, error)) (Authorities, 
 // Issuer returns the CA that signs replica certificates in a generation. The next CA takes over early if the current one has expired or
 // its key is lost.
 func (a Authorities) Issuer(generation int, now time.Time) *CA {
-	if generation-a.Since == MoveIssue || a.Next != nil && generation > a.Since && !a.Present.signs(now) {
+	if generation-a.Since == PhaseReissue || a.Next != nil && generation > a.Since && !a.Present.canSign(now) {
 		return a.Next
 	}
 	return a.Present
 }
 
-// Trusted returns the CAs that replicas trust in a generation, as PEM.
-func (a Authorities) Trusted(generation int) []byte {
+// TrustBundle returns the CAs that replicas trust in a generation, as PEM.
+func (a Authorities) TrustBundle(generation int) []byte {
 	if generation == a.Since {
 		return a.Present.Certificate()
 	}
@@ -99,43 +101,43 @@ func (a Authorities) ForClients(lowest int) (issuer *CA, trusted []byte) {
 		return a.Present, Encode(a.Present.chain)
 	}
 	issuer = a.Present
-	if lowest > a.Since || a.Present.Lost() {
+	if lowest > a.Since || a.Present.IsKeyLost() {
 		issuer = a.Next
 	}
 	return issuer, Encode(slices.Concat(a.Next.chain, a.Present.chain))
 }
 
-// Newest returns the most advanced copy, ignoring empty ones. The others must be equal to it or one step behind; otherwise ok is false,
-// and one and other index two unrelated copies.
-func Newest(copies []Authorities) (newest Authorities, one, other int, ok bool) {
+// NewestAuthorities returns the most advanced copy, ignoring empty ones. The others must be equal to it or one step behind; otherwise ok
+// is false, and one and other index two unrelated copies.
+func NewestAuthorities(copies []Authorities) (newest Authorities, one, other int, ok bool) {
 	for i, c := range copies {
 		if c.Present != nil && (newest.Present == nil || c.Since > newest.Since || c.Since == newest.Since && newest.Next == nil) {
 			newest, one = c, i
 		}
 	}
 	for i, c := range copies {
-		if c.Present != nil && !newest.continues(c) {
+		if c.Present != nil && !newest.isSuccessorOf(c) {
 			return newest, one, i, false
 		}
 	}
 	return newest, 0, 0, true
 }
 
-// Same reports whether two copies have the same generation and CAs.
-func (a Authorities) Same(other Authorities) bool {
+// Equal reports whether two copies have the same generation and CAs.
+func (a Authorities) Equal(other Authorities) bool {
 	return a.Since == other.Since && a.Present.Equal(other.Present) && (a.Next == nil && other.Next == nil || a.Next.Equal(other.Next))
 }
 
-// continues reports whether a equals before or follows from it in a rotation.
-func (a Authorities) continues(before Authorities) bool {
+// isSuccessorOf reports whether a equals before or follows from it in a rotation.
+func (a Authorities) isSuccessorOf(before Authorities) bool {
 	if a.Since == before.Since {
 		return a.Present.Equal(before.Present) && (before.Next == nil || before.Next.Equal(a.Next))
 	}
 	return before.Next != nil && before.Next.Equal(a.Present)
 }
 
-// Ended reports whether the CA certificate has expired.
-func (a *CA) Ended(now time.Time) bool { return now.After(a.chain[0].NotAfter) }
+// IsExpired reports whether the CA certificate has expired.
+func (a *CA) IsExpired(now time.Time) bool { return now.After(a.chain[0].NotAfter) }
 
 // Equal reports whether both CAs are non-nil and have the same certificate chain.
 func (a *CA) Equal(other *CA) bool {
@@ -144,14 +146,14 @@ func (a *CA) Equal(other *CA) bool {
 
 // Keys of the CA Secret. The current CA uses those of a kubernetes.io/tls Secret.
 const (
-	presentFile, nextFile = "tls", "next"
-	sinceKey              = "generation"
+	currentCAKeyPrefix, nextCAKeyPrefix = "tls", "next"
+	generationSecretKey                 = "generation"
 )
 
-// Secret returns the data of the CA Secret, including private keys.
-func (a Authorities) Secret() (map[string][]byte, error) {
+// SecretData returns the data of the CA Secret, including private keys.
+func (a Authorities) SecretData() (map[string][]byte, error) {
 	out := map[string][]byte{}
-	for file, ca := range map[string]*CA{presentFile: a.Present, nextFile: a.Next} {
+	for file, ca := range map[string]*CA{currentCAKeyPrefix: a.Present, nextCAKeyPrefix: a.Next} {
 		if ca == nil {
 			continue
 		}
@@ -162,7 +164,7 @@ func (a Authorities) Secret() (map[string][]byte, error) {
 		out[file+".crt"], out[file+".key"] = pair.Certificate, pair.Key()
 	}
 	if a.Since > 0 {
-		out[sinceKey] = []byte(strconv.Itoa(a.Since))
+		out[generationSecretKey] = []byte(strconv.Itoa(a.Since))
 	}
 	return out, nil
 }
@@ -174,24 +176,24 @@ func ReadAuthorities(secret map[string][]byte) (Authorities, error) {
 		return a, nil
 	}
 	var err error
-	if text := string(secret[sinceKey]); text != "" {
+	if text := string(secret[generationSecretKey]); text != "" {
 		if a.Since, err = strconv.Atoi(text); err != nil {
-			return a, errors.New(sinceKey + " is not a number")
+			return a, errors.New(generationSecretKey + " is not a number")
 		}
 	}
-	if len(secret[presentFile+".key"]) == 0 && len(secret[nextFile+".key"]) > 0 {
-		a.Present, err = Former(string(secret[presentFile+".crt"]))
+	if len(secret[currentCAKeyPrefix+".key"]) == 0 && len(secret[nextCAKeyPrefix+".key"]) > 0 {
+		a.Present, err = NewKeylessCA(string(secret[currentCAKeyPrefix+".crt"]))
 	} else {
-		a.Present, err = ReadCA(secret[presentFile+".crt"], secret[presentFile+".key"])
+		a.Present, err = ReadCA(secret[currentCAKeyPrefix+".crt"], secret[currentCAKeyPrefix+".key"])
 	}
 	if err != nil {
-		return a, fmt.Errorf("%s.crt and %s.key: %w", presentFile, presentFile, err)
+		return a, fmt.Errorf("%s.crt and %s.key: %w", currentCAKeyPrefix, currentCAKeyPrefix, err)
 	}
-	if len(secret[nextFile+".crt"]) == 0 {
+	if len(secret[nextCAKeyPrefix+".crt"]) == 0 {
 		return a, nil
 	}
-	if a.Next, err = ReadCA(secret[nextFile+".crt"], secret[nextFile+".key"]); err != nil {
-		return a, fmt.Errorf("%s.crt and %s.key: %w", nextFile, nextFile, err)
+	if a.Next, err = ReadCA(secret[nextCAKeyPrefix+".crt"], secret[nextCAKeyPrefix+".key"]); err != nil {
+		return a, fmt.Errorf("%s.crt and %s.key: %w", nextCAKeyPrefix, nextCAKeyPrefix, err)
 	}
 	return a, nil
 }

@@ -21,8 +21,8 @@ import (
 const (
 	CALifetime = 10 * 365 * 24 * time.Hour
 	Lifetime   = 2 * 365 * 24 * time.Hour
-	// clocksApart backdates NotBefore for clusters whose clocks are behind.
-	clocksApart = time.Hour
+	// clockSkewAllowance backdates NotBefore for clusters whose clocks are behind.
+	clockSkewAllowance = time.Hour
 )
 
 // CA issues the certificates of a deployment.
@@ -49,8 +49,8 @@ func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 		return nil, fmt.Errorf("cannot generate the CA key: %w", err)
 	}
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "quorate CA of " + shortened(deployment)},
-		NotBefore: now.Add(-clocksApart), NotAfter: now.Add(CALifetime),
+		Subject:   pkix.Name{CommonName: "quorate CA of " + truncateCommonName(deployment)},
+		NotBefore: now.Add(-clockSkewAllowance), NotAfter: now.Add(CALifetime),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(random, template, template, key.Public(), key)
@@ -61,8 +61,8 @@ func NewCA(deployment string, now time.Time, random io.Reader) (*CA, error) {
 	return &CA{[]*x509.Certificate{certificate}, key}, err
 }
 
-// shortened keeps a common name within 64 characters (RFC 5280, appendix A.1).
-func shortened(name string) string { return name[:min(len(name), 40)] }
+// truncateCommonName keeps a common name within 64 characters (RFC 5280, appendix A.1).
+func truncateCommonName(name string) string { return name[:min(len(name), 40)] }
 
 // ReadCA parses a PEM CA certificate, optionally followed by its issuers, and its private key.
 func ReadCA(certificate, key []byte) (*CA, error) {
@@ -73,7 +73,7 @@ func ReadCA(certificate, key []byte) (*CA, error) {
 	if len(chain) == 0 {
 		return nil, errors.New("no certificate found")
 	}
-	parsed, err := parseKey(key)
+	parsed, err := parsePrivateKey(key)
 	if err != nil {
 		return nil, err
 	}
@@ -93,23 +93,23 @@ func ReadCA(certificate, key []byte) (*CA, error) {
 
 // Pair returns the CA's chain and key for storage.
 func (a *CA) Pair() (Pair, error) {
-	if a.Lost() {
+	if a.IsKeyLost() {
 		return Pair{Encode(a.chain), &[]byte{}}, nil
 	}
-	return pair(a.chain, a.key)
+	return encodePair(a.chain, a.key)
 }
 
 // Certificate returns the PEM to add to a trust bundle.
 func (a *CA) Certificate() []byte {
-	if a.Lost() {
+	if a.IsKeyLost() {
 		return Encode(a.chain)
 	}
 	return Encode(a.chain[:1])
 }
 
-// parseKey accepts PKCS #8, PKCS #1 and SEC 1. Its errors wrap no cause, which could quote the key.
-func parseKey(data []byte) (any, error) {
-	block, rest := pem.Decode(regions.InUTF8(data))
+// parsePrivateKey accepts PKCS #8, PKCS #1 and SEC 1. Its errors wrap no cause, which could quote the key.
+func parsePrivateKey(data []byte) (any, error) {
+	block, rest := pem.Decode(regions.ToUTF8(data))
 	for block != nil && !strings.HasSuffix(block.Type, "PRIVATE KEY") {
 		block, rest = pem.Decode(rest) // openssl writes EC parameters before the key
 	}
@@ -131,15 +131,15 @@ func parseKey(data []byte) (any, error) {
 }
 
 // Issue generates a key and signs a certificate for it.
-func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
+func (a *CA) Issue(want Requirement, now time.Time, random io.Reader) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), random)
 	if err != nil {
 		return Pair{}, fmt.Errorf("cannot generate the private key for certificate %s: %w", want.File, err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: want.User},
-		NotBefore: now.Add(-clocksApart), NotAfter: earlier(now.Add(Lifetime), a.chain[0].NotAfter),
-		DNSNames: want.Names, IPAddresses: want.Addresses, ExtKeyUsage: want.usages(),
+		NotBefore: now.Add(-clockSkewAllowance), NotAfter: minTime(now.Add(Lifetime), a.chain[0].NotAfter),
+		DNSNames: want.Names, IPAddresses: want.Addresses, ExtKeyUsage: want.extKeyUsages(),
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment, BasicConstraintsValid: true,
 	}
 	if want.Organization != "" {
@@ -153,10 +153,10 @@ func (a *CA) Issue(want Wanted, now time.Time, random io.Reader) (Pair, error) {
 	if err != nil {
 		return Pair{}, fmt.Errorf("cannot issue certificate %s: %w", want.File, err)
 	}
-	return pair([]*x509.Certificate{certificate}, key)
+	return encodePair([]*x509.Certificate{certificate}, key)
 }
 
-func (w Wanted) usages() []x509.ExtKeyUsage {
+func (w Requirement) extKeyUsages() []x509.ExtKeyUsage {
 	var out []x509.ExtKeyUsage
 	if w.Server {
 		out = append(out, x509.ExtKeyUsageServerAuth)
@@ -167,14 +167,14 @@ func (w Wanted) usages() []x509.ExtKeyUsage {
 	return out
 }
 
-func earlier(a, b time.Time) time.Time {
+func minTime(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return a
 	}
 	return b
 }
 
-func pair(chain []*x509.Certificate, key crypto.Signer) (Pair, error) {
+func encodePair(chain []*x509.Certificate, key crypto.Signer) (Pair, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return Pair{}, fmt.Errorf("cannot encode a private key: %w", err)

@@ -17,7 +17,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-const topology = `
+const topologyTemplate = `
 apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
@@ -31,9 +31,9 @@ spec:
     - {name: europe-west1, clusters: [{name: euw1, replicas: 1}, {name: euw2, replicas: 1}]}
 `
 
-func deployment(t *testing.T, profile string) (*regions.Topology, profiles.Facts) {
+func mustParseTopology(t *testing.T, profile string) (*regions.Topology, profiles.Facts) {
 	t.Helper()
-	parsed, problems := regions.Parse([]byte(fmt.Sprintf(topology, profile)), "topology.yaml")
+	parsed, problems := regions.Parse([]byte(fmt.Sprintf(topologyTemplate, profile)), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
@@ -41,9 +41,9 @@ func deployment(t *testing.T, profile string) (*regions.Topology, profiles.Facts
 	return parsed, facts
 }
 
-func now() time.Time { return time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC) }
+func fixedNow() time.Time { return time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC) }
 
-func issue(t *testing.T, ca *certificates.CA, want certificates.Wanted, at time.Time) string {
+func mustIssue(t *testing.T, ca *certificates.CA, want certificates.Requirement, at time.Time) string {
 	t.Helper()
 	pair, err := ca.Issue(want, at, rand.Reader)
 	if err != nil {
@@ -52,9 +52,9 @@ func issue(t *testing.T, ca *certificates.CA, want certificates.Wanted, at time.
 	return string(pair.Certificate)
 }
 
-func newCA(t *testing.T) *certificates.CA {
+func mustNewCA(t *testing.T) *certificates.CA {
 	t.Helper()
-	ca, err := certificates.NewCA("bank", now(), rand.Reader)
+	ca, err := certificates.NewCA("bank", fixedNow(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,98 +62,103 @@ func newCA(t *testing.T) *certificates.CA {
 }
 
 // This includes the names of replicas added by a later scale-up.
-func TestEveryPlannedNameIsProven(t *testing.T) {
+func TestCertificatesCoverAllPlannedNames(t *testing.T) {
 	t.Parallel()
 	for _, profile := range []string{"cockroachdb", "etcd"} {
-		d, facts := deployment(t, profile)
-		ca := newCA(t)
+		d, facts := mustParseTopology(t, profile)
+		ca := mustNewCA(t)
 		for _, c := range d.OrderedClusters() {
-			files := certificates.Held{Trusted: string(ca.Certificate()), Chains: map[string]string{}}
+			files := certificates.ClusterFiles{Trusted: string(ca.Certificate()), Chains: map[string]string{}}
 			var names []string
-			for _, n := range dns.Names(d, regions.Slots(d, nil)) {
+			for _, n := range dns.Names(d, regions.AssignSeeds(d, nil)) {
 				if slices.Contains(n.Clusters(), c.Name) {
 					names = append(names, n.Name)
 				}
 			}
 			for i := range 5 { // a seed name can move to any replica
-				names = append(names, dns.SlotName(d.Spec.DNS.Zone, i))
+				names = append(names, dns.SeedName(d.Spec.DNS.Zone, i))
 			}
 			names = append(names, dns.ReplicaName(d, regions.ReplicaID{Cluster: c.Name, Pool: "bank", Ordinal: 41}), "localhost",
 				"127.0.0.1", "::1", "bank-public", "bank-public."+c.Namespace+".svc."+c.DNSDomain(),
 				"bank-0.bank."+c.Namespace+".svc."+c.DNSDomain())
-			for _, want := range certificates.For(d, c, facts.Certificates) {
-				files.Chains[want.File] = issue(t, ca, want, now())
+			for _, want := range certificates.RequiredForCluster(d, c, facts.Certificates) {
+				files.Chains[want.File] = mustIssue(t, ca, want, fixedNow())
 				if !want.Server {
 					continue
 				}
-				if why := files.Problem(want, names, now()); why != "" {
+				if why := files.DescribeProblem(want, names, fixedNow()); why != "" {
 					t.Errorf("%s, %s of %s %s", profile, want.File, c.Name, why)
 				}
-				if why := files.Problem(want, []string{"10.0.0.7"}, now()); why == "" {
+				if why := files.DescribeProblem(want, []string{"10.0.0.7"}, fixedNow()); why == "" {
 					t.Errorf("%s, %s of %s is valid for the address of a pod", profile, want.File, c.Name)
 				}
 			}
-			if why := certificates.DueIn(d, c.Name, &regions.CertificatesState{Trusted: files.Trusted, Chains: files.Chains},
-				now()); why != "" {
+			if why := certificates.ClusterRenewalReason(d, c.Name, &regions.CertificatesState{Trusted: files.Trusted, Chains: files.Chains},
+				fixedNow()); why != "" {
 				t.Errorf("%s: a new certificate is due for renewal in %s: %s", profile, c.Name, why)
 			}
 		}
 	}
 }
 
-func TestProblems(t *testing.T) {
+func TestRenewalReasonsAndProblemMessages(t *testing.T) {
 	t.Parallel()
-	ca, other := newCA(t), newCA(t)
-	want := certificates.Wanted{File: "node", User: "node", Names: []string{"*.use1.bank.example"}, Server: true, Client: true}
+	ca, other := mustNewCA(t), mustNewCA(t)
+	want := certificates.Requirement{File: "node", User: "node", Names: []string{"*.use1.bank.example"}, Server: true, Client: true}
 	year := 365 * 24 * time.Hour
-	with := func(change func(*certificates.Wanted)) certificates.Wanted {
+	with := func(change func(*certificates.Requirement)) certificates.Requirement {
 		changed := want
 		change(&changed)
 		return changed
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		name, chain string
 		at          time.Time
 		names       []string
 		due, bad    bool
 	}{
-		{name: "good", chain: issue(t, ca, want, now()), names: []string{"bank-0.use1.bank.example"}},
+		{name: "good", chain: mustIssue(t, ca, want, fixedNow()), names: []string{"bank-0.use1.bank.example"}},
 		{name: "missing", due: true, bad: true},
 		{name: "blank", chain: "\n", due: true, bad: true},
 		{name: "no certificate", chain: "nonsense", due: true, bad: true},
 		{name: "a key", chain: "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", due: true, bad: true},
-		{name: "ended", chain: issue(t, ca, want, now()), at: now().Add(3 * year), due: true, bad: true},
-		{name: "ends soon", chain: issue(t, ca, want, now()), at: now().Add(year + year/2), due: true},
-		{name: "a clock behind", chain: issue(t, ca, want, now()), at: now().Add(-2 * time.Hour), due: true, bad: true},
-		{name: "a clock a bit off", chain: issue(t, ca, want, now()), at: now().Add(-30 * time.Minute)},
-		{name: "another CA", chain: issue(t, other, want, now()), due: true, bad: true},
-		{name: "another user", chain: issue(t, ca, with(func(w *certificates.Wanted) { w.User = "root" }), now()), due: true, bad: true},
-		{name: "no client", chain: issue(t, ca, with(func(w *certificates.Wanted) { w.Client = false }), now()), due: true, bad: true},
-		{name: "no server", chain: issue(t, ca, with(func(w *certificates.Wanted) { w.Server = false }), now()), due: true, bad: true},
-		{name: "no name", chain: issue(t, ca, with(func(w *certificates.Wanted) { w.Names = nil }), now()), due: true, bad: true},
+		{name: "ended", chain: mustIssue(t, ca, want, fixedNow()), at: fixedNow().Add(3 * year), due: true, bad: true},
+		{name: "ends soon", chain: mustIssue(t, ca, want, fixedNow()), at: fixedNow().Add(year + year/2), due: true},
+		{name: "a clock behind", chain: mustIssue(t, ca, want, fixedNow()), at: fixedNow().Add(-2 * time.Hour), due: true, bad: true},
+		{name: "a clock a bit off", chain: mustIssue(t, ca, want, fixedNow()), at: fixedNow().Add(-30 * time.Minute)},
+		{name: "another CA", chain: mustIssue(t, other, want, fixedNow()), due: true, bad: true},
+		{name: "another user", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.User = "root" }), fixedNow()),
+			due: true, bad: true},
+		{name: "no client", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Client = false }), fixedNow()),
+			due: true, bad: true},
+		{name: "no server", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Server = false }), fixedNow()),
+			due: true, bad: true},
+		{name: "no name", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Names = nil }), fixedNow()), due: true,
+			bad: true},
 		{
-			name: "wildcard depth", chain: issue(t, ca, want, now()), names: []string{"a.b.use1.bank.example", "bank-0.use1.bank.example"},
+			name: "wildcard depth", chain: mustIssue(t, ca, want, fixedNow()), names: []string{"a.b.use1.bank.example",
+				"bank-0.use1.bank.example"},
 			bad: true,
 		},
 	} {
 		at := test.at
 		if at.IsZero() {
-			at = now()
+			at = fixedNow()
 		}
-		files := certificates.Held{Trusted: string(ca.Certificate()), Chains: map[string]string{"node": test.chain}}
-		due, bad := files.Due(want, at), files.Problem(want, test.names, at)
+		files := certificates.ClusterFiles{Trusted: string(ca.Certificate()), Chains: map[string]string{"node": test.chain}}
+		due, bad := files.RenewalReason(want, at), files.DescribeProblem(want, test.names, at)
 		if (due != "") != test.due || (bad != "") != test.bad {
 			t.Errorf("%s: due %q, want %t; problem %q, want %t", test.name, due, test.due, bad, test.bad)
 		}
-		fmt.Fprintf(&said, "%s\n  due: %q\n  problem: %q\n", test.name, due, bad)
+		fmt.Fprintf(&output, "%s\n  due: %q\n  problem: %q\n", test.name, due, bad)
 	}
-	golden.Assert(t, said.String(), "held.golden")
+	golden.Assert(t, output.String(), "held.golden")
 }
 
-func TestKeepingTheCA(t *testing.T) {
+func TestCARoundTripAndKeyRedaction(t *testing.T) {
 	t.Parallel()
-	ca := newCA(t)
+	ca := mustNewCA(t)
 	pair, err := ca.Pair()
 	if err != nil {
 		t.Fatal(err)
@@ -162,9 +167,10 @@ func TestKeepingTheCA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := certificates.Wanted{File: "node", User: "node", Client: true}
-	files := certificates.Held{Trusted: string(ca.Certificate()), Chains: map[string]string{"node": issue(t, again, want, now())}}
-	if why := files.Due(want, now()); why != "" {
+	want := certificates.Requirement{File: "node", User: "node", Client: true}
+	files := certificates.ClusterFiles{Trusted: string(ca.Certificate()), Chains: map[string]string{"node": mustIssue(t, again, want,
+		fixedNow())}}
+	if why := files.RenewalReason(want, fixedNow()); why != "" {
 		t.Errorf("a certificate of the CA that was read again %s", why)
 	}
 	secret := string(pair.Key())
@@ -173,13 +179,13 @@ func TestKeepingTheCA(t *testing.T) {
 			t.Errorf("the key is printed: %s", printed)
 		}
 	}
-	other, err := newCA(t).Pair()
+	other, err := mustNewCA(t).Pair()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, bad := range map[string][2][]byte{
 		"another's key": {pair.Certificate, other.Key()}, "no key": {pair.Certificate, nil}, "no certificate": {nil, pair.Key()},
-		"a leaf": {[]byte(issue(t, ca, want, now())), pair.Key()},
+		"a leaf": {[]byte(mustIssue(t, ca, want, fixedNow())), pair.Key()},
 	} {
 		if _, err := certificates.ReadCA(bad[0], bad[1]); err == nil {
 			t.Errorf("%s was accepted as a CA", name)

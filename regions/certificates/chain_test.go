@@ -13,36 +13,36 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-type signed struct {
+type signedCertificate struct {
 	certificate *x509.Certificate
 	key         ed25519.PrivateKey
 }
 
-// sign creates a certificate, which is self-signed if parent is nil.
-func sign(t *testing.T, name string, parent *signed) *signed {
+// mustSignCertificate creates a certificate, which is self-signed if parent is nil.
+func mustSignCertificate(t *testing.T, name string, parent *signedCertificate) *signedCertificate {
 	t.Helper()
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	assert.NilError(t, err)
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, IsCA: name != "node", BasicConstraintsValid: true,
-		NotBefore: now().AddDate(0, 0, -1), NotAfter: now().AddDate(1, 0, 0),
+		NotBefore: fixedNow().AddDate(0, 0, -1), NotAfter: fixedNow().AddDate(1, 0, 0),
 	}
 	if parent == nil {
-		parent = &signed{template, key}
+		parent = &signedCertificate{template, key}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent.certificate, public, parent.key)
 	assert.NilError(t, err)
 	certificate, err := x509.ParseCertificate(der)
 	assert.NilError(t, err)
-	return &signed{certificate, key}
+	return &signedCertificate{certificate, key}
 }
 
 func TestMissingIntermediate(t *testing.T) {
-	root := sign(t, "Root", nil)
-	policy := sign(t, "Policy", root)
-	issuing := sign(t, "Issuing", policy)
-	node := sign(t, "node", issuing)
-	file := func(all ...*signed) (text string) {
+	root := mustSignCertificate(t, "Root", nil)
+	policy := mustSignCertificate(t, "Policy", root)
+	issuing := mustSignCertificate(t, "Issuing", policy)
+	node := mustSignCertificate(t, "node", issuing)
+	file := func(all ...*signedCertificate) (text string) {
 		for _, s := range all {
 			text += string(certificates.Encode([]*x509.Certificate{s.certificate}))
 		}
@@ -59,12 +59,12 @@ func TestMissingIntermediate(t *testing.T) {
 		"leaf and root":           {chain: file(node, root), trusted: file(root), missing: "Issuing"},
 		"second intermediate":     {chain: file(node, issuing), trusted: file(root), missing: "Policy"},
 		"unordered":               {chain: file(node, root, issuing), trusted: file(root), missing: "Policy"},
-		"untrusted root":          {chain: file(node, issuing, policy, root), trusted: file(sign(t, "Other", nil))},
-		"same name, other key":    {chain: file(node, issuing, policy), trusted: file(sign(t, "Root", nil))},
+		"untrusted root":          {chain: file(node, issuing, policy, root), trusted: file(mustSignCertificate(t, "Other", nil))},
+		"same name, other key":    {chain: file(node, issuing, policy), trusted: file(mustSignCertificate(t, "Root", nil))},
 	} {
 		t.Run(name, func(t *testing.T) {
-			held := certificates.Held{Trusted: test.trusted, Chains: map[string]string{"node": test.chain}}
-			why := held.Problem(certificates.Wanted{File: "node", User: "node", Server: true}, nil, now())
+			held := certificates.ClusterFiles{Trusted: test.trusted, Chains: map[string]string{"node": test.chain}}
+			why := held.DescribeProblem(certificates.Requirement{File: "node", User: "node", Server: true}, nil, fixedNow())
 			assert.Equal(t, why == "", test.valid, why)
 			assert.Equal(t, strings.HasPrefix(why, certificates.IncompleteChain), test.missing != "", why)
 			assert.Assert(t, test.missing == "" || strings.Contains(why, `"CN=`+test.missing+`"`), why)

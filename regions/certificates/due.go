@@ -7,8 +7,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DueIn returns why a cluster's certificates must be reissued, or "" if they are fine or quorate does not issue them.
-func DueIn(t *regions.Topology, cluster string, state *regions.CertificatesState, now time.Time) string {
+// ClusterRenewalReason returns why a cluster's certificates must be reissued, or "" if they are fine or quorate does not issue them.
+func ClusterRenewalReason(t *regions.Topology, cluster string, state *regions.CertificatesState, now time.Time) string {
 	c, found := t.ClusterByName(cluster)
 	facts, _ := profiles.Of(t.Spec.Profile)
 	if !found || !t.IssuesCertificates() {
@@ -20,8 +20,8 @@ func DueIn(t *regions.Topology, cluster string, state *regions.CertificatesState
 	if state.Unmounted != "" {
 		return state.Unmounted
 	}
-	for _, want := range For(t, c, facts.Certificates) {
-		if why := filesOf(state).Due(want, now); why != "" {
+	for _, want := range RequiredForCluster(t, c, facts.Certificates) {
+		if why := filesFromState(state).RenewalReason(want, now); why != "" {
 			return want.File + " " + why
 		}
 	}
@@ -32,15 +32,15 @@ func DueIn(t *regions.Topology, cluster string, state *regions.CertificatesState
 func IssuedBefore(state regions.CertificatesState, at time.Time) bool {
 	for _, chain := range state.Chains {
 		if parsed, err := Parse([]byte(chain)); err == nil && len(parsed) > 0 &&
-			parsed[0].NotBefore.Add(clocksApart).Before(at.Truncate(time.Second)) {
+			parsed[0].NotBefore.Add(clockSkewAllowance).Before(at.Truncate(time.Second)) {
 			return true
 		}
 	}
 	return false
 }
 
-// AuthorityEnds returns when the first issuing CA expires, or the zero time if none is known.
-func AuthorityEnds(states []regions.ClusterState) time.Time {
+// EarliestCAExpiry returns when the first issuing CA expires, or the zero time if none is known.
+func EarliestCAExpiry(states []regions.ClusterState) time.Time {
 	var first time.Time
 	for _, s := range states {
 		if s.Certificates == nil {
@@ -51,12 +51,15 @@ func AuthorityEnds(states []regions.ClusterState) time.Time {
 			if err != nil || len(chain) == 0 {
 				continue
 			}
-			if ends := filesOf(s.Certificates).authorityEnds(chain[0]); !ends.IsZero() && (first.IsZero() || ends.Before(first)) {
-				first = ends
+			if expiry := filesFromState(s.Certificates).issuerExpiry(chain[0]); !expiry.IsZero() && (first.IsZero() ||
+				expiry.Before(first)) {
+				first = expiry
 			}
 		}
 	}
 	return first
 }
 
-func filesOf(state *regions.CertificatesState) Held { return Held{state.Trusted, state.Chains} }
+func filesFromState(state *regions.CertificatesState) ClusterFiles {
+	return ClusterFiles{state.Trusted, state.Chains}
+}

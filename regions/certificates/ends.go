@@ -9,71 +9,71 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// End is when a certificate or a CA in its chain expires.
-type End struct {
+// Expiry is when a certificate or a CA in its chain expires.
+type Expiry struct {
 	Cluster   string
 	At        time.Time
 	Authority string // subject of the expiring CA; empty if the certificate itself expires
 }
 
-// Ends returns when a certificate stops being valid against the trust bundle, or the zero time if it cannot be parsed.
-func (h Held) Ends(file string) time.Time { return h.end(file).At }
+// ExpiresAt returns when a certificate stops being valid against the trust bundle, or the zero time if it cannot be parsed.
+func (h ClusterFiles) ExpiresAt(file string) time.Time { return h.chainExpiry(file).At }
 
-// end considers the whole chain, because TLS rejects a certificate whose CA has expired.
-func (h Held) end(file string) End {
-	chain := readable(h.Chains[file])
+// chainExpiry considers the whole chain, because TLS rejects a certificate whose CA has expired.
+func (h ClusterFiles) chainExpiry(file string) Expiry {
+	chain := parseOrEmpty(h.Chains[file])
 	if len(chain) == 0 {
-		return End{}
+		return Expiry{}
 	}
-	if last := until(chain[0], chain[1:], readable(h.Trusted)); !last.At.IsZero() {
+	if last := longestPathExpiry(chain[0], chain[1:], parseOrEmpty(h.Trusted)); !last.At.IsZero() {
 		return last
 	}
-	return End{At: chain[0].NotAfter} // the trust bundle is unknown, or already rejects the certificate
+	return Expiry{At: chain[0].NotAfter} // the trust bundle is unknown, or already rejects the certificate
 }
 
-// until returns the expiry of the longest-lived path to a trusted certificate, or the zero value if there is none.
-func until(c *x509.Certificate, between, trusted []*x509.Certificate) End {
-	own := End{At: c.NotAfter}
+// longestPathExpiry returns the expiry of the longest-lived path to a trusted certificate, or the zero value if there is none.
+func longestPathExpiry(c *x509.Certificate, intermediates, trusted []*x509.Certificate) Expiry {
+	own := Expiry{At: c.NotAfter}
 	if c.IsCA {
 		own.Authority = c.Subject.String()
 	}
-	if contains(trusted, c) {
+	if containsCertificate(trusted, c) {
 		return own
 	}
-	var last End
-	for _, ca := range issuers(c, slices.Concat(trusted, between)) {
-		rest := slices.DeleteFunc(slices.Clone(between), func(other *x509.Certificate) bool { return other.Equal(ca) })
-		way := until(ca, rest, trusted)
-		if !way.At.IsZero() && own.At.Before(way.At) {
-			way = own
+	var last Expiry
+	for _, ca := range issuersAmong(c, slices.Concat(trusted, intermediates)) {
+		rest := slices.DeleteFunc(slices.Clone(intermediates), func(other *x509.Certificate) bool { return other.Equal(ca) })
+		path := longestPathExpiry(ca, rest, trusted)
+		if !path.At.IsZero() && own.At.Before(path.At) {
+			path = own
 		}
-		if way.At.After(last.At) {
-			last = way
+		if path.At.After(last.At) {
+			last = path
 		}
 	}
 	return last
 }
 
-// FirstEnd returns the first expiry in any cluster, or the zero value if there are no certificates.
-func FirstEnd(states []regions.ClusterState) End {
-	var first End
+// EarliestExpiry returns the first expiry in any cluster, or the zero value if there are no certificates.
+func EarliestExpiry(states []regions.ClusterState) Expiry {
+	var first Expiry
 	for _, s := range states {
 		if s.Certificates == nil {
 			continue
 		}
 		for _, file := range slices.Sorted(maps.Keys(s.Certificates.Chains)) {
-			end := filesOf(s.Certificates).end(file)
-			if !end.At.IsZero() && (first.Cluster == "" || end.At.Before(first.At)) {
-				end.Cluster = s.Cluster
-				first = end
+			expiry := filesFromState(s.Certificates).chainExpiry(file)
+			if !expiry.At.IsZero() && (first.Cluster == "" || expiry.At.Before(first.At)) {
+				expiry.Cluster = s.Cluster
+				first = expiry
 			}
 		}
 	}
 	return first
 }
 
-// Soonest returns the cluster and time of EarliestExpiry.
-func Soonest(states []regions.ClusterState) (cluster string, ends time.Time) {
-	first := FirstEnd(states)
+// EarliestExpiryTime returns the cluster and time of EarliestExpiry.
+func EarliestExpiryTime(states []regions.ClusterState) (cluster string, expiresAt time.Time) {
+	first := EarliestExpiry(states)
 	return first.Cluster, first.At
 }

@@ -11,31 +11,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Held holds a cluster's trust bundle and certificate chains, as PEM.
-type Held struct {
+// ClusterFiles holds a cluster's trust bundle and certificate chains, as PEM.
+type ClusterFiles struct {
 	Trusted string
 	Chains  map[string]string // by Requirement.File
 }
 
-// Due returns why a certificate must be reissued, or "".
-func (h Held) Due(want Wanted, now time.Time) string {
-	leaf, why := h.check(want, now)
+// RenewalReason returns why a certificate must be reissued, or "".
+func (h ClusterFiles) RenewalReason(want Requirement, now time.Time) string {
+	leaf, why := h.checkCertificate(want, now)
 	if strings.HasPrefix(why, IncompleteChain) {
 		return untrustedIssuer // quorate issues the replacement itself, so there is no chain for the user to complete
 	}
 	if why != "" {
 		return why
 	}
-	left := leaf.NotAfter.Sub(now)
+	remaining := leaf.NotAfter.Sub(now)
 	// Renewal does not help if the CA expires at the same time.
-	if left < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.authorityEnds(leaf)) && !h.carried(want.File) {
-		return "expires on " + day(leaf.NotAfter)
+	if remaining < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.issuerExpiry(leaf)) && !h.isCarriedOver(want.File) {
+		return "expires on " + formatDate(leaf.NotAfter)
 	}
 	return ""
 }
 
-// authorityEnds returns when a certificate's issuer expires, or the zero time if it is not trusted.
-func (h Held) authorityEnds(leaf *x509.Certificate) time.Time {
+// issuerExpiry returns when a certificate's issuer expires, or the zero time if it is not trusted.
+func (h ClusterFiles) issuerExpiry(leaf *x509.Certificate) time.Time {
 	trusted, err := Parse([]byte(h.Trusted))
 	if err != nil {
 		return time.Time{}
@@ -48,26 +48,26 @@ func (h Held) authorityEnds(leaf *x509.Certificate) time.Time {
 	return time.Time{}
 }
 
-// Problem returns why a certificate is not valid at a time for the given host names, or "".
-func (h Held) Problem(want Wanted, names []string, now time.Time) string {
-	leaf, why := h.check(want, now)
+// DescribeProblem returns why a certificate is not valid at a time for the given host names, or "".
+func (h ClusterFiles) DescribeProblem(want Requirement, names []string, now time.Time) string {
+	leaf, why := h.checkCertificate(want, now)
 	if why != "" {
 		return why
 	}
-	var lacks []string
+	var missing []string
 	for _, name := range names {
 		if leaf.VerifyHostname(strings.TrimSuffix(name, ".")) != nil {
-			lacks = append(lacks, strings.TrimSuffix(name, "."))
+			missing = append(missing, strings.TrimSuffix(name, "."))
 		}
 	}
-	if len(lacks) > 0 {
-		return "is not valid for " + listed(lacks)
+	if len(missing) > 0 {
+		return "is not valid for " + summarizeNames(missing)
 	}
 	return ""
 }
 
-// check returns the leaf certificate and why it does not meet the requirement, or "".
-func (h Held) check(want Wanted, now time.Time) (*x509.Certificate, string) {
+// checkCertificate returns the leaf certificate and why it does not meet the requirement, or "".
+func (h ClusterFiles) checkCertificate(want Requirement, now time.Time) (*x509.Certificate, string) {
 	chain, err := Parse([]byte(h.Chains[want.File]))
 	if err != nil {
 		return nil, "cannot be parsed: " + err.Error()
@@ -93,16 +93,16 @@ func (h Held) check(want Wanted, now time.Time) (*x509.Certificate, string) {
 			return leaf, "is not valid for " + address.String()
 		}
 	}
-	for _, usage := range want.usages() {
-		if why := verify(chain, trusted, usage, now); why != "" {
+	for _, usage := range want.extKeyUsages() {
+		if why := verifyChain(chain, trusted, usage, now); why != "" {
 			return leaf, why
 		}
 	}
 	return leaf, ""
 }
 
-// verify returns why a chain is not valid for a usage, or "".
-func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) string {
+// verifyChain returns why a chain is not valid for a usage, or "".
+func verifyChain(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) string {
 	options := x509.VerifyOptions{
 		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
 	}
@@ -121,7 +121,7 @@ func verify(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now time
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return explainUnknownAuthority(chain, trusted)
 	case ok && invalid.Reason == x509.Expired:
-		return outOfTime(invalid.Cert, chain[0], now)
+		return describeValidityError(invalid.Cert, chain[0], now)
 	case ok && invalid.Reason == x509.IncompatibleUsage && usage == x509.ExtKeyUsageServerAuth:
 		return "is not valid for server authentication (extended key usage serverAuth is not permitted)"
 	case ok && invalid.Reason == x509.IncompatibleUsage:
@@ -137,7 +137,7 @@ const untrustedIssuer = "was issued by a CA that the replicas do not trust"
 
 // explainUnknownAuthority names the certificate that a chain lacks, if any.
 func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
-	issuer, missing := regions.MissingIssuer(chain, trusted)
+	issuer, missing := regions.FindMissingIssuer(chain, trusted)
 	if !missing {
 		return untrustedIssuer
 	}
@@ -145,20 +145,20 @@ func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
 		"certificate to the certificate file. If the issuer is a root CA, add it to the trusted CAs"
 }
 
-// outOfTime describes a certificate in the leaf's chain that is expired or not yet valid.
-func outOfTime(c, leaf *x509.Certificate, now time.Time) string {
+// describeValidityError describes a certificate in the leaf's chain that is expired or not yet valid.
+func describeValidityError(c, leaf *x509.Certificate, now time.Time) string {
 	switch {
 	case now.Before(c.NotBefore):
 		return "is not valid until " + c.NotBefore.UTC().Format(time.RFC3339)
 	case !c.Equal(leaf):
-		return "was issued by a CA that expired on " + day(c.NotAfter)
+		return "was issued by a CA that expired on " + formatDate(c.NotAfter)
 	}
-	return "expired on " + day(c.NotAfter)
+	return "expired on " + formatDate(c.NotAfter)
 }
 
-func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
+func formatDate(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
-func listed(names []string) string {
+func summarizeNames(names []string) string {
 	const shown = 3
 	if len(names) <= shown {
 		return strings.Join(names, ", ")

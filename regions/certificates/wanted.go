@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Wanted describes a certificate that a cluster needs.
-type Wanted struct {
+// Requirement describes a certificate that a cluster needs.
+type Requirement struct {
 	File         string // base name of File.crt and File.key
 	User         string // the common name, which the database uses as the user name
 	Organization string
@@ -22,17 +22,17 @@ type Wanted struct {
 	Client       bool // needs the client authentication usage
 }
 
-// For returns the certificates that a cluster's replicas need.
-func For(t *regions.Topology, c regions.Cluster, facts profiles.Certificates) []Wanted {
-	out := make([]Wanted, len(facts.Issued))
+// RequiredForCluster returns the certificates that a cluster's replicas need.
+func RequiredForCluster(t *regions.Topology, c regions.Cluster, facts profiles.Certificates) []Requirement {
+	out := make([]Requirement, len(facts.Issued))
 	for i, f := range facts.Issued {
-		out[i] = Wanted{File: f.File, User: f.User, Organization: f.Organization, Server: f.Server, Client: f.Client}
+		out[i] = Requirement{File: f.File, User: f.User, Organization: f.Organization, Server: f.Server, Client: f.Client}
 		if f.Server {
-			out[i].Names = Names(t, c)
+			out[i].Names = ReplicaDNSNames(t, c)
 			out[i].Addresses = []net.IP{net.IPv4(127, 0, 0, 1).To4(), net.IPv6loopback}
 		}
 		for _, name := range f.Names {
-			out[i].Names = append(out[i].Names, strings.ReplaceAll(name, "{zone}", zone(t)))
+			out[i].Names = append(out[i].Names, strings.ReplaceAll(name, "{zone}", normalizedDNSZone(t)))
 		}
 		slices.Sort(out[i].Names)
 		out[i].Names = slices.Compact(out[i].Names)
@@ -40,15 +40,15 @@ func For(t *regions.Topology, c regions.Cluster, facts profiles.Certificates) []
 	return out
 }
 
-// Names returns the names for a cluster's server certificates: localhost, the Service names, and wildcards in the DNS zone that cover
-// future replicas and seeds. Pod IPs change, so they are never included.
-func Names(t *regions.Topology, c regions.Cluster) []string {
-	out := []string{"localhost", "*." + zone(t), "*." + c.Name + "." + zone(t)}
+// ReplicaDNSNames returns the names for a cluster's server certificates: localhost, the Service names, and wildcards in the DNS zone that
+// cover future replicas and seeds. Pod IPs change, so they are never included.
+func ReplicaDNSNames(t *regions.Topology, c regions.Cluster) []string {
+	out := []string{"localhost", "*." + normalizedDNSZone(t), "*." + c.Name + "." + normalizedDNSZone(t)}
 	for _, service := range []string{t.Metadata.Name, t.Metadata.Name + "-public"} {
-		out = append(out, Service(service, c)...)
+		out = append(out, ServiceDNSNames(service, c)...)
 	}
 	for _, service := range t.Spec.TLS.Services {
-		for _, name := range Service(service, c) {
+		for _, name := range ServiceDNSNames(service, c) {
 			out = append(out, name, "*."+name) // clients of a headless Service may address a pod
 		}
 	}
@@ -56,11 +56,11 @@ func Names(t *regions.Topology, c regions.Cluster) []string {
 	return append(out, "*."+t.Metadata.Name+"."+c.Namespace+".svc."+c.DNSDomain())
 }
 
-// Service returns a Service's short and fully qualified cluster-local names.
-func Service(name string, c regions.Cluster) []string {
+// ServiceDNSNames returns a Service's short and fully qualified cluster-local names.
+func ServiceDNSNames(name string, c regions.Cluster) []string {
 	return []string{name, name + "." + c.Namespace, name + "." + c.Namespace + ".svc", name + "." + c.Namespace + ".svc." + c.DNSDomain()}
 }
 
-func zone(t *regions.Topology) string {
+func normalizedDNSZone(t *regions.Topology) string {
 	return strings.ToLower(strings.TrimSuffix(t.Spec.DNS.Zone, "."))
 }

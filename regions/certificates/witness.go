@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Witness is the trust bundle reported by one replica or by a cluster's state ConfigMap.
-type Witness struct {
+// TrustReport is the trust bundle reported by one replica or by a cluster's state ConfigMap.
+type TrustReport struct {
 	Cluster string
 	Replica string // pod name; empty for the state ConfigMap
 	Trusted string // PEM trust bundle; empty if not reported
@@ -18,26 +18,26 @@ type Witness struct {
 	Silent  string // why the replica reported nothing
 }
 
-// Trust is the trust bundle according to a majority of clusters.
-type Trust struct {
+// MajorityTrust is the trust bundle according to a majority of clusters.
+type MajorityTrust struct {
 	Trusted string // PEM; empty if no CA has a majority
 	// Told has one human-readable clause for each cluster's report.
 	Told []string
 }
 
-// Includes reports whether any of the PEM certificates is a trusted CA.
-func (t Trust) Includes(authorities string) bool {
-	trusted, given := readable(t.Trusted), readable(authorities)
-	return slices.ContainsFunc(given, func(c *x509.Certificate) bool { return contains(trusted, c) })
+// IncludesAny reports whether any of the PEM certificates is a trusted CA.
+func (t MajorityTrust) IncludesAny(authorities string) bool {
+	trusted, given := parseOrEmpty(t.Trusted), parseOrEmpty(authorities)
+	return slices.ContainsFunc(given, func(c *x509.Certificate) bool { return containsCertificate(trusted, c) })
 }
 
-// Agreed returns the CAs that a majority of the clusters with replicas trust, so that one cluster cannot decide for the others. Each
-// cluster has one vote: the majority of its responding replicas or, if none responds, its state ConfigMap.
-func Agreed(witnesses []Witness) Trust {
+// ComputeMajorityTrust returns the CAs that a majority of the clusters with replicas trust, so that one cluster cannot decide for the
+// others. Each cluster has one vote: the majority of its responding replicas or, if none responds, its state ConfigMap.
+func ComputeMajorityTrust(reports []TrustReport) MajorityTrust {
 	var known []*x509.Certificate
 	var clusters, withReplicas []string
-	for _, w := range witnesses {
-		known = append(known, readable(w.Trusted)...)
+	for _, w := range reports {
+		known = append(known, parseOrEmpty(w.Trusted)...)
 		clusters = append(clusters, w.Cluster)
 		if w.Replica != "" {
 			withReplicas = append(withReplicas, w.Cluster)
@@ -48,82 +48,82 @@ func Agreed(witnesses []Witness) Trust {
 	}
 	slices.Sort(clusters)
 	clusters = slices.Compact(clusters)
-	var out Trust
-	var voices [][]*x509.Certificate
+	var out MajorityTrust
+	var votes [][]*x509.Certificate
 	for _, cluster := range clusters {
-		of := slices.DeleteFunc(slices.Clone(witnesses), func(w Witness) bool { return w.Cluster != cluster })
-		trusted, told := voice(cluster, of, known)
-		voices, out.Told = append(voices, trusted), append(out.Told, told)
+		clusterReports := slices.DeleteFunc(slices.Clone(reports), func(w TrustReport) bool { return w.Cluster != cluster })
+		trusted, explanation := clusterTrustVote(cluster, clusterReports, known)
+		votes, out.Told = append(votes, trusted), append(out.Told, explanation)
 	}
-	out.Trusted = string(Encode(most(voices)))
+	out.Trusted = string(Encode(certificatesInMajority(votes)))
 	return out
 }
 
-// voice returns the CAs that one cluster's replicas trust, and the evidence.
-func voice(cluster string, of []Witness, known []*x509.Certificate) (trusted []*x509.Certificate, told string) {
+// clusterTrustVote returns the CAs that one cluster's replicas trust, and the evidence.
+func clusterTrustVote(cluster string, reports []TrustReport, known []*x509.Certificate) (trusted []*x509.Certificate, explanation string) {
 	var recorded []*x509.Certificate
 	var answers [][]*x509.Certificate
-	var silent string
-	for _, w := range of {
+	var failure string
+	for _, w := range reports {
 		if w.Replica == "" {
-			recorded = append(recorded, readable(w.Trusted)...)
+			recorded = append(recorded, parseOrEmpty(w.Trusted)...)
 		}
 	}
-	for _, w := range of {
+	for _, w := range reports {
 		switch {
 		case w.Replica == "":
 		case w.Trusted == "" && w.Shown == "":
-			silent = w.Replica + ": " + w.Silent
+			failure = w.Replica + ": " + w.Silent
 		default:
-			answers = append(answers, w.trusts(recorded, known))
+			answers = append(answers, w.effectiveTrustedCAs(recorded, known))
 		}
 	}
-	switch trusted = most(answers); {
+	switch trusted = certificatesInMajority(answers); {
 	case len(trusted) > 0:
-		return trusted, "the replicas in " + cluster + " trust CA " + named(trusted)
+		return trusted, "the replicas in " + cluster + " trust CA " + formatFingerprints(trusted)
 	case len(answers) > 0:
 		return nil, "the replicas in " + cluster + " trust unknown CAs, or do not all trust the same CAs"
 	case len(recorded) > 0:
-		return recorded, "the state ConfigMap in " + cluster + " records CA " + named(recorded)
-	case silent != "":
-		return nil, cluster + " did not report its trusted CAs (" + silent + ")"
+		return recorded, "the state ConfigMap in " + cluster + " records CA " + formatFingerprints(recorded)
+	case failure != "":
+		return nil, cluster + " did not report its trusted CAs (" + failure + ")"
 	}
 	return nil, cluster + " did not report its trusted CAs"
 }
 
-// trusts returns a replica's reported bundle if it contains the issuer of the served certificate. Otherwise the files were unreadable or
-// have changed since the replica loaded them, so it falls back to the recorded bundle, and then to the issuer alone.
-func (w Witness) trusts(recorded, known []*x509.Certificate) []*x509.Certificate {
-	shown := readable(w.Shown)
-	for _, candidates := range [][]*x509.Certificate{readable(w.Trusted), recorded} {
-		if len(shown) == 0 || len(issuers(shown[0], candidates)) > 0 {
+// effectiveTrustedCAs returns a replica's reported bundle if it contains the issuer of the served certificate. Otherwise the files were
+// unreadable or have changed since the replica loaded them, so it falls back to the recorded bundle, and then to the issuer alone.
+func (w TrustReport) effectiveTrustedCAs(recorded, known []*x509.Certificate) []*x509.Certificate {
+	served := parseOrEmpty(w.Shown)
+	for _, candidates := range [][]*x509.Certificate{parseOrEmpty(w.Trusted), recorded} {
+		if len(served) == 0 || len(issuersAmong(served[0], candidates)) > 0 {
 			if len(candidates) > 0 {
 				return candidates
 			}
 		}
 	}
-	if len(shown) == 0 {
+	if len(served) == 0 {
 		return nil
 	}
-	return issuers(shown[0], known)
+	return issuersAmong(served[0], known)
 }
 
-func issuers(leaf *x509.Certificate, among []*x509.Certificate) []*x509.Certificate {
+func issuersAmong(leaf *x509.Certificate, among []*x509.Certificate) []*x509.Certificate {
 	return slices.DeleteFunc(slices.Clone(among), func(ca *x509.Certificate) bool { return leaf.CheckSignatureFrom(ca) != nil })
 }
 
-// most returns the certificates that are in more than half of the lists, sorted by fingerprint.
-func most(lists [][]*x509.Certificate) []*x509.Certificate {
+// certificatesInMajority returns the certificates that are in more than half of the lists, sorted by fingerprint.
+func certificatesInMajority(lists [][]*x509.Certificate) []*x509.Certificate {
 	var out []*x509.Certificate
 	for _, list := range lists {
 		for _, c := range list {
 			n := 0
 			for _, other := range lists {
-				if contains(other, c) {
+				if containsCertificate(other, c) {
 					n++
 				}
 			}
-			if 2*n > len(lists) && !contains(out, c) {
+			if 2*n > len(lists) && !containsCertificate(out, c) {
 				out = append(out, c)
 			}
 		}
@@ -132,12 +132,12 @@ func most(lists [][]*x509.Certificate) []*x509.Certificate {
 	return out
 }
 
-func contains(list []*x509.Certificate, c *x509.Certificate) bool {
+func containsCertificate(list []*x509.Certificate, c *x509.Certificate) bool {
 	return slices.ContainsFunc(list, func(other *x509.Certificate) bool { return bytes.Equal(other.Raw, c.Raw) })
 }
 
-// readable treats invalid PEM as containing no certificates.
-func readable(text string) []*x509.Certificate {
+// parseOrEmpty treats invalid PEM as containing no certificates.
+func parseOrEmpty(text string) []*x509.Certificate {
 	certificates, err := Parse([]byte(text))
 	if err != nil {
 		return nil
@@ -152,7 +152,7 @@ func Fingerprint(c *x509.Certificate) string {
 	return strings.ReplaceAll(fmt.Sprintf("% X", sum[:shown]), " ", ":")
 }
 
-func named(authorities []*x509.Certificate) string {
+func formatFingerprints(authorities []*x509.Certificate) string {
 	var out []string
 	for _, c := range authorities {
 		out = append(out, Fingerprint(c))

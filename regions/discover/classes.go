@@ -12,34 +12,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type classes struct{ *builder }
+type storageClassChooser struct{ *proposalBuilder }
 
-// differentClasses reports whether the clusters have no common StorageClass, or the best common one is slow in a cluster that has a
+// needsPerClusterClasses reports whether the clusters have no common StorageClass, or the best common one is slow in a cluster that has a
 // faster one.
-func (b classes) differentClasses() bool {
+func (b storageClassChooser) needsPerClusterClasses() bool {
 	if b.choices.Profile == "generic" || b.choices.Class != "" {
 		return false
 	}
 	name := b.bestCommonClass()
-	return slices.ContainsFunc(b.found, func(f Found) bool {
+	return slices.ContainsFunc(b.clusters, func(f ProposedCluster) bool {
 		if name == "" {
 			return len(f.facts.Classes) > 0
 		}
-		common, _ := classOf(f, name)
-		own := b.ranked(f)
-		return b.slow(common) && len(own) > 0 && !b.slow(own[0])
+		common, _ := findStorageClass(f, name)
+		own := b.rankedClasses(f)
+		return b.isSlow(common) && len(own) > 0 && !b.isSlow(own[0])
 	})
 }
 
-func (b classes) differentWhy() string {
+func (b storageClassChooser) explainPerClusterClasses() string {
 	if b.bestCommonClass() == "" {
 		return "The clusters have no StorageClass in common, so each cluster sets its own below."
 	}
 	return "The StorageClasses common to all clusters are slow in some of them, so each cluster sets its own below."
 }
 
-// ranked sorts a cluster's StorageClasses, best first: fast, then default, then WaitForFirstConsumer.
-func (b classes) ranked(f Found) []Class {
+// rankedClasses sorts a cluster's StorageClasses, best first: fast, then default, then WaitForFirstConsumer.
+func (b storageClassChooser) rankedClasses(f ProposedCluster) []Class {
 	rank := func(c Class) int {
 		n := 2
 		switch {
@@ -48,7 +48,7 @@ func (b classes) ranked(f Found) []Class {
 		case !c.Immediate:
 			n = 1
 		}
-		if b.slow(c) {
+		if b.isSlow(c) {
 			n += 3
 		}
 		return n
@@ -58,8 +58,8 @@ func (b classes) ranked(f Found) []Class {
 	})
 }
 
-// size returns 0 if the size is invalid.
-func (b classes) size() int64 {
+// volumeBytes returns 0 if the size is invalid.
+func (b storageClassChooser) volumeBytes() int64 {
 	size, err := resource.ParseQuantity(b.choices.Size)
 	if err != nil {
 		return 0
@@ -67,14 +67,14 @@ func (b classes) size() int64 {
 	return size.Value()
 }
 
-func (b classes) slow(c Class) bool {
-	why, _ := regions.SlowDisk(c.Disk, b.size())
+func (b storageClassChooser) isSlow(c Class) bool {
+	why, _ := regions.ExplainSlowDisk(c.Disk, b.volumeBytes())
 	return why != ""
 }
 
-// faster explains why a class is slow and what to create instead, or returns "".
-func (b classes) faster(c Class) string {
-	why, faster := regions.SlowDisk(c.Disk, b.size())
+// slowClassHint explains why a class is slow and what to create instead, or returns "".
+func (b storageClassChooser) slowClassHint(c Class) string {
+	why, faster := regions.ExplainSlowDisk(c.Disk, b.volumeBytes())
 	if why == "" {
 		return ""
 	}
@@ -82,9 +82,9 @@ func (b classes) faster(c Class) string {
 		"before the first apply, because existing volumes keep their StorageClass.", c.Name, why, faster)
 }
 
-// ownClass returns a cluster's best StorageClass, or "" if it has none, and the explanation.
-func (b classes) ownClass(f Found) (name string, why []string) {
-	ranked := b.ranked(f)
+// chooseClusterClass returns a cluster's best StorageClass, or "" if it has none, and the explanation.
+func (b storageClassChooser) chooseClusterClass(f ProposedCluster) (name string, why []string) {
+	ranked := b.rankedClasses(f)
 	if len(ranked) == 0 {
 		return "", []string{"No StorageClass was found in this cluster: set storage: {className: …} here."}
 	}
@@ -95,7 +95,7 @@ func (b classes) ownClass(f Found) (name string, why []string) {
 	case at < 0:
 		text = fmt.Sprintf("This cluster has no default StorageClass, so %s was chosen", best.Name)
 	case at > 0:
-		slow, _ := regions.SlowDisk(ranked[at].Disk, b.size())
+		slow, _ := regions.ExplainSlowDisk(ranked[at].Disk, b.volumeBytes())
 		text = fmt.Sprintf("StorageClass %s was chosen because the default StorageClass (%s) is slow: %s", best.Name, ranked[at].Name, slow)
 	}
 	var others []string
@@ -105,13 +105,13 @@ func (b classes) ownClass(f Found) (name string, why []string) {
 	if len(others) > 0 {
 		text += "; also available: " + strings.Join(others, ", ")
 	}
-	return best.Name, []string{text + ".", b.faster(best)}
+	return best.Name, []string{text + ".", b.slowClassHint(best)}
 }
 
-// class returns a StorageClass that every cluster has, and the explanation.
-func (b classes) class() (name string, why []string) {
+// chooseCommonClass returns a StorageClass that every cluster has, and the explanation.
+func (b storageClassChooser) chooseCommonClass() (name string, why []string) {
 	if chosen := b.choices.Class; chosen != "" {
-		return chosen, b.chosenClass(chosen)
+		return chosen, b.explainSpecifiedClass(chosen)
 	}
 	if name = b.bestCommonClass(); name == "" {
 		_, all := b.commonClasses()
@@ -119,8 +119,8 @@ func (b classes) class() (name string, why []string) {
 			"Available: " + all + "."}
 	}
 	var defaults, immediate []string
-	for _, f := range b.found {
-		c, _ := classOf(f, name)
+	for _, f := range b.clusters {
+		c, _ := findStorageClass(f, name)
 		if c.Default {
 			defaults = append(defaults, f.Cluster)
 		}
@@ -129,7 +129,7 @@ func (b classes) class() (name string, why []string) {
 		}
 	}
 	every := "Every cluster"
-	if slices.ContainsFunc(b.found, func(f Found) bool { return !b.classesKnown(f) }) {
+	if slices.ContainsFunc(b.clusters, func(f ProposedCluster) bool { return !b.couldListClasses(f) }) {
 		every = "Every cluster that could be checked"
 	}
 	text := fmt.Sprintf("%s has StorageClass %s (clusters where it is the default: %s).", every, name, cmp.Or(strings.Join(defaults,
@@ -138,29 +138,30 @@ func (b classes) class() (name string, why []string) {
 	if others := slices.DeleteFunc(common, func(c string) bool { return c == name }); len(others) > 0 {
 		text += " Also available in every cluster: " + strings.Join(others, ", ") + "."
 	}
-	why = []string{text, b.passedOver(name), "The StorageClass is named here because a cluster's default StorageClass can change."}
+	why = []string{text, b.explainSkippedDefault(name), "The StorageClass is named here because a cluster's default StorageClass can " +
+		"change."}
 	if len(immediate) > 0 {
 		why = append(why, fmt.Sprintf("In some clusters (%s), this StorageClass provisions volumes before pods are scheduled "+
 			"(volumeBindingMode: Immediate), so the volume determines the pod's availability zone.", strings.Join(immediate, ", ")))
 	}
-	return name, append(why, sentence(b.slowIn(name)))
+	return name, append(why, capitalize(b.firstSlowClusterHint(name)))
 }
 
-func (b classes) chosenClass(name string) []string {
+func (b storageClassChooser) explainSpecifiedClass(name string) []string {
 	var why []string
-	for _, f := range b.found {
-		if _, has := classOf(f, name); !has && b.classesKnown(f) {
+	for _, f := range b.clusters {
+		if _, has := findStorageClass(f, name); !has && b.couldListClasses(f) {
 			why = append(why, fmt.Sprintf("Cluster %s has no StorageClass %s: create it before the first apply.", f.Cluster, name))
 		}
 	}
-	return append(why, "The StorageClass that you specified.", sentence(b.slowIn(name)))
+	return append(why, "The StorageClass that you specified.", capitalize(b.firstSlowClusterHint(name)))
 }
 
-// passedOver explains why a cluster's slow default class was not chosen, or returns "".
-func (b classes) passedOver(chosen string) string {
-	for _, f := range b.found {
+// explainSkippedDefault explains why a cluster's slow default class was not chosen, or returns "".
+func (b storageClassChooser) explainSkippedDefault(chosen string) string {
+	for _, f := range b.clusters {
 		for _, c := range f.facts.Classes {
-			if slow, _ := regions.SlowDisk(c.Disk, b.size()); c.Default && c.Name != chosen && slow != "" {
+			if slow, _ := regions.ExplainSlowDisk(c.Disk, b.volumeBytes()); c.Default && c.Name != chosen && slow != "" {
 				return fmt.Sprintf("The default StorageClass of cluster %s (%s) was not chosen because it is slow: %s.", f.Cluster,
 					c.Name, slow)
 			}
@@ -169,8 +170,8 @@ func (b classes) passedOver(chosen string) string {
 	return ""
 }
 
-// slowChoices returns a hint for each chosen StorageClass that is slow.
-func (b classes) slowChoices() []string {
+// slowClassWarnings returns a hint for each chosen StorageClass that is slow.
+func (b storageClassChooser) slowClassWarnings() []string {
 	if b.choices.Profile == "generic" {
 		return nil
 	}
@@ -180,43 +181,43 @@ func (b classes) slowChoices() []string {
 			out = append(out, strings.TrimSuffix(text, "."))
 		}
 	}
-	if !b.differentClasses() {
-		add(b.slowIn(cmp.Or(b.choices.Class, b.bestCommonClass())))
+	if !b.needsPerClusterClasses() {
+		add(b.firstSlowClusterHint(cmp.Or(b.choices.Class, b.bestCommonClass())))
 		return out
 	}
-	for _, f := range b.found {
-		if ranked := b.ranked(f); len(ranked) > 0 && b.slow(ranked[0]) {
-			add("in cluster " + f.Cluster + ", " + b.faster(ranked[0]))
+	for _, f := range b.clusters {
+		if ranked := b.rankedClasses(f); len(ranked) > 0 && b.isSlow(ranked[0]) {
+			add("in cluster " + f.Cluster + ", " + b.slowClassHint(ranked[0]))
 		}
 	}
 	return out
 }
 
-// slowIn returns the hint for the first cluster in which a class is slow, or "".
-func (b classes) slowIn(name string) string {
-	for _, f := range b.found {
-		if c, has := classOf(f, name); has && b.slow(c) {
-			return "in cluster " + f.Cluster + ", " + b.faster(c)
+// firstSlowClusterHint returns the hint for the first cluster in which a class is slow, or "".
+func (b storageClassChooser) firstSlowClusterHint(name string) string {
+	for _, f := range b.clusters {
+		if c, has := findStorageClass(f, name); has && b.isSlow(c) {
+			return "in cluster " + f.Cluster + ", " + b.slowClassHint(c)
 		}
 	}
 	return ""
 }
 
-func sentence(text string) string {
+func capitalize(text string) string {
 	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
 }
 
 // bestCommonClass prefers the class that is slow in the fewest clusters, then the default in the most, then WaitForFirstConsumer in the
 // most. It returns "" if no class is common.
-func (b classes) bestCommonClass() string {
+func (b storageClassChooser) bestCommonClass() string {
 	common, _ := b.commonClasses()
 	if len(common) == 0 {
 		return ""
 	}
 	score := func(name string) (slow, defaults, waiting int) {
-		for _, f := range b.found {
-			c, has := classOf(f, name)
-			if has && b.slow(c) {
+		for _, f := range b.clusters {
+			c, has := findStorageClass(f, name)
+			if has && b.isSlow(c) {
 				slow++
 			}
 			if has && c.Default {
@@ -236,35 +237,35 @@ func (b classes) bestCommonClass() string {
 }
 
 // commonClasses returns the classes that every readable cluster has, and a description of all classes.
-func (b classes) commonClasses() (common []string, all string) {
-	holders, asked := map[string]int{}, 0
+func (b storageClassChooser) commonClasses() (common []string, all string) {
+	clusterCount, checked := map[string]int{}, 0
 	var texts []string
-	for _, f := range b.found {
-		if !b.classesKnown(f) {
+	for _, f := range b.clusters {
+		if !b.couldListClasses(f) {
 			continue
 		}
-		asked++
+		checked++
 		var names []string
 		for _, c := range f.facts.Classes {
-			holders[c.Name]++
+			clusterCount[c.Name]++
 			names = append(names, c.Name)
 		}
 		slices.Sort(names)
 		texts = append(texts, f.Cluster+": "+cmp.Or(strings.Join(names, ", "), "none"))
 	}
-	for _, name := range slices.Sorted(maps.Keys(holders)) {
-		if holders[name] == asked {
+	for _, name := range slices.Sorted(maps.Keys(clusterCount)) {
+		if clusterCount[name] == checked {
 			common = append(common, name)
 		}
 	}
 	return common, cmp.Or(strings.Join(texts, "; "), "unknown (no cluster could be checked)")
 }
 
-func (b classes) classesKnown(f Found) bool {
+func (b storageClassChooser) couldListClasses(f ProposedCluster) bool {
 	return !slices.Contains(f.facts.NotLooked, StorageClasses)
 }
 
-func classOf(f Found, name string) (Class, bool) {
+func findStorageClass(f ProposedCluster, name string) (Class, bool) {
 	for _, c := range f.facts.Classes {
 		if c.Name == name {
 			return c, true

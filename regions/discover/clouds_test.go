@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-func ranges(texts ...string) []netip.Prefix {
+func mustParsePrefixes(texts ...string) []netip.Prefix {
 	var out []netip.Prefix
 	for _, t := range texts {
 		out = append(out, netip.MustParsePrefix(t))
@@ -19,7 +19,7 @@ func ranges(texts ...string) []netip.Prefix {
 	return out
 }
 
-func pods(texts ...string) []netip.Addr {
+func mustParseAddrs(texts ...string) []netip.Addr {
 	var out []netip.Addr
 	for _, t := range texts {
 		out = append(out, netip.MustParseAddr(t))
@@ -27,113 +27,119 @@ func pods(texts ...string) []netip.Addr {
 	return out
 }
 
-// services has only the API server and cluster DNS Services.
-func services(ranges []netip.Prefix, dns string) *addresses.Services {
+// defaultServices has only the API server and cluster DNS Services.
+func defaultServices(ranges []netip.Prefix, dns string) *addresses.Services {
 	return &addresses.Services{Ranges: ranges, Taken: map[netip.Addr]string{
 		ranges[0].Addr().Next(): "default/kubernetes", netip.MustParseAddr(dns): "kube-system/kube-dns",
 	}}
 }
 
-func class(name, provisioner string, parameters map[string]string, change ...func(*Class)) Class {
-	c := Class{Name: name, Disk: regions.DiskOf(provisioner, parameters)}
+func newStorageClass(name, provisioner string, parameters map[string]string, change ...func(*Class)) Class {
+	c := Class{Name: name, Disk: regions.CloudDiskType(provisioner, parameters)}
 	for _, f := range change {
 		f(&c)
 	}
 	return c
 }
 
-func usual(c *Class) { c.Default = true }
+func asDefaultClass(c *Class) { c.Default = true }
 
-// gke gives each node a /24 of kube-proxy's range (kubernetes, cluster/gce/manifests/kube-proxy.manifest; Google, "IP address ranges for
-// VPC-native clusters"). The older default class uses HDDs (gcp-compute-persistent-disk-csi-driver, README.md).
-func gke(f *Facts) {
+// asGKECluster gives each node a /24 of kube-proxy's range (kubernetes, cluster/gce/manifests/kube-proxy.manifest; Google, "IP address
+// ranges for VPC-native clusters"). The older default class uses HDDs (gcp-compute-persistent-disk-csi-driver, README.md).
+func asGKECluster(f *Facts) {
 	f.Pods = addresses.Pods{
-		Nodes: ranges("10.4.0.0/24", "10.4.1.0/24", "10.4.2.0/24"), Named: ranges("10.4.0.0/14"), Seen: pods("10.4.0.5", "10.4.2.7"),
+		Nodes: mustParsePrefixes("10.4.0.0/24", "10.4.1.0/24", "10.4.2.0/24"), Named: mustParsePrefixes("10.4.0.0/14"),
+		Seen: mustParseAddrs("10.4.0.5", "10.4.2.7"),
 	}
-	f.Services = services(ranges("10.8.0.0/20"), "10.8.0.10")
+	f.Services = defaultServices(mustParsePrefixes("10.8.0.0/20"), "10.8.0.10")
 	f.Classes = []Class{
-		class("premium-rwo", "pd.csi.storage.gke.io", map[string]string{"type": "pd-ssd"}),
-		class("standard", "kubernetes.io/gce-pd", map[string]string{"type": "pd-standard"}, usual),
-		class("standard-rwo", "pd.csi.storage.gke.io", map[string]string{"type": "pd-balanced"}),
+		newStorageClass("premium-rwo", "pd.csi.storage.gke.io", map[string]string{"type": "pd-ssd"}),
+		newStorageClass("standard", "kubernetes.io/gce-pd", map[string]string{"type": "pd-standard"}, asDefaultClass),
+		newStorageClass("standard-rwo", "pd.csi.storage.gke.io", map[string]string{"type": "pd-balanced"}),
 	}
 }
 
-// eks gives pods VPC subnet addresses, without node CIDRs (amazon-vpc-cni-k8s, README.md). eksctl creates VPC 192.168.0.0/16 with /19
-// subnets; Services use 10.100.0.0/16 or 172.20.0.0/16 (API_KubernetesNetworkConfigRequest).
-func eks(f *Facts) {
-	f.Pods = addresses.Pods{Seen: pods("192.168.5.20", "192.168.44.7", "192.168.90.3")}
-	f.Services = services(ranges("10.100.0.0/16"), "10.100.0.10")
-	f.Classes = []Class{class("gp2", "kubernetes.io/aws-ebs", map[string]string{"type": "gp2", "fsType": "ext4"}, usual)}
+// asEKSCluster gives pods VPC subnet addresses, without node CIDRs (amazon-vpc-cni-k8s, README.md). eksctl creates VPC 192.168.0.0/16
+// with /19 subnets; Services use 10.100.0.0/16 or 172.20.0.0/16 (API_KubernetesNetworkConfigRequest).
+func asEKSCluster(f *Facts) {
+	f.Pods = addresses.Pods{Seen: mustParseAddrs("192.168.5.20", "192.168.44.7", "192.168.90.3")}
+	f.Services = defaultServices(mustParsePrefixes("10.100.0.0/16"), "10.100.0.10")
+	f.Classes = []Class{newStorageClass("gp2", "kubernetes.io/aws-ebs", map[string]string{"type": "gp2", "fsType": "ext4"}, asDefaultClass)}
 }
 
-// aks uses dual-stack Azure CNI Overlay, with adjacent IPv6 pod and Service ranges (azure-aks-docs, azure-cni-overlay.md). The default
-// class uses standard SSDs (create-volume-azure-disk).
-func aks(f *Facts) {
-	f.Pods = addresses.Pods{Seen: pods("10.244.0.12", "10.244.2.31", "fd12:3456:789a::1f", "fd12:3456:789a::2c")}
-	f.Services = services(ranges("10.0.0.0/16", "fd12:3456:789a:1::/108"), "10.0.0.10")
+// asAKSCluster uses dual-stack Azure CNI Overlay, with adjacent IPv6 pod and Service ranges (azure-aks-docs, azure-cni-overlay.md). The
+// default class uses standard SSDs (create-volume-azure-disk).
+func asAKSCluster(f *Facts) {
+	f.Pods = addresses.Pods{Seen: mustParseAddrs("10.244.0.12", "10.244.2.31", "fd12:3456:789a::1f", "fd12:3456:789a::2c")}
+	f.Services = defaultServices(mustParsePrefixes("10.0.0.0/16", "fd12:3456:789a:1::/108"), "10.0.0.10")
 	f.Classes = []Class{
-		class("azurefile-csi", "file.csi.azure.com", map[string]string{"skuName": "Standard_LRS"}),
-		class("default", "disk.csi.azure.com", map[string]string{"skuname": "StandardSSD_LRS"}, usual),
-		class("managed-csi-premium", "disk.csi.azure.com", map[string]string{"skuname": "Premium_LRS"}),
+		newStorageClass("azurefile-csi", "file.csi.azure.com", map[string]string{"skuName": "Standard_LRS"}),
+		newStorageClass("default", "disk.csi.azure.com", map[string]string{"skuname": "StandardSSD_LRS"}, asDefaultClass),
+		newStorageClass("managed-csi-premium", "disk.csi.azure.com", map[string]string{"skuname": "Premium_LRS"}),
 	}
 }
 
-// kubeadm uses Calico, which allocates from its own pool and ignores the node CIDRs.
-func kubeadm(f *Facts) {
+// asKubeadmCluster uses Calico, which allocates from its own pool and ignores the node CIDRs.
+func asKubeadmCluster(f *Facts) {
 	f.Version = "v1.31.4"
 	f.Pods = addresses.Pods{
-		Nodes: ranges("10.250.0.0/24", "10.250.1.0/24"), Named: ranges("10.250.0.0/16"), Seen: pods("172.16.18.66", "172.16.201.5"),
+		Nodes: mustParsePrefixes("10.250.0.0/24", "10.250.1.0/24"), Named: mustParsePrefixes("10.250.0.0/16"),
+		Seen: mustParseAddrs("172.16.18.66", "172.16.201.5"),
 	}
-	f.Services = services(ranges("10.96.0.0/12"), "10.96.0.10")
+	f.Services = defaultServices(mustParsePrefixes("10.96.0.0/12"), "10.96.0.10")
 	f.Classes = nil
 }
 
-// k3s uses flannel, which gives each node a /24 of 10.42.0.0/16; the cluster CIDR is not visible (k3s-io/docs, basic-network-options.md).
-func k3s(f *Facts) {
-	f.Pods = addresses.Pods{Nodes: ranges("10.42.0.0/24", "10.42.1.0/24"), Seen: pods("10.42.0.2", "10.42.1.9")}
-	f.Services = services(ranges("10.43.0.0/16"), "10.43.0.10")
-	f.Classes = []Class{class("local-path", "rancher.io/local-path", nil, usual)}
+// asK3sCluster uses flannel, which gives each node a /24 of 10.42.0.0/16; the cluster CIDR is not visible (k3s-io/docs,
+// basic-network-options.md).
+func asK3sCluster(f *Facts) {
+	f.Pods = addresses.Pods{Nodes: mustParsePrefixes("10.42.0.0/24", "10.42.1.0/24"), Seen: mustParseAddrs("10.42.0.2", "10.42.1.9")}
+	f.Services = defaultServices(mustParsePrefixes("10.43.0.0/16"), "10.43.0.10")
+	f.Classes = []Class{newStorageClass("local-path", "rancher.io/local-path", nil, asDefaultClass)}
 }
 
-func registry(c *Choices) { c.Registry, c.Release = "registry.example.com/team", "v1.0.0" }
+func withRegistry(c *Choices) { c.Registry, c.Release = "registry.example.com/team", "v1.0.0" }
 
 // With a registry, the file has everything that the in-cluster DNS servers need.
-func TestClouds(t *testing.T) {
-	silent := func(f *Facts) {
+func TestProposalsForCloudProviders(t *testing.T) {
+	unreadable := func(f *Facts) {
 		f.Pods, f.Services, f.NotLooked, f.Nodes = addresses.Pods{}, nil, []string{Nodes}, nil
 		f.Classes = []Class{{Name: "local-path"}}
 	}
 	for name, test := range map[string]struct {
-		choices Choices
-		facts   []Facts
-		wrong   []string
+		choices    Choices
+		facts      []Facts
+		errorCodes []string
 	}{
-		"clouds": {bank(registry), []Facts{
-			cluster("gke", "us-central1", gke), cluster("eks", "us-east-1", eks), cluster("aks", "westeurope", aks),
-			cluster("k3s", "home", k3s),
+		"clouds": {bankChoices(withRegistry), []Facts{
+			newClusterFacts("gke", "us-central1", asGKECluster), newClusterFacts("eks", "us-east-1", asEKSCluster),
+			newClusterFacts("aks", "westeurope", asAKSCluster),
+			newClusterFacts("k3s", "home", asK3sCluster),
 		}, nil},
-		"gke": {bank(registry), []Facts{cluster("a", "us-central1", gke)}, nil},
-		"eks": {bank(registry, func(c *Choices) { c.Size = "2Ti" }), []Facts{cluster("a", "us-east-1", eks)}, nil},
-		"kubeadm": {bank(registry), []Facts{cluster("a", "r1", kubeadm, func(f *Facts) {
+		"gke": {bankChoices(withRegistry), []Facts{newClusterFacts("a", "us-central1", asGKECluster)}, nil},
+		"eks": {bankChoices(withRegistry, func(c *Choices) { c.Size = "2Ti" }), []Facts{newClusterFacts("a", "us-east-1",
+			asEKSCluster)}, nil},
+		"kubeadm": {bankChoices(withRegistry), []Facts{newClusterFacts("a", "r1", asKubeadmCluster, func(f *Facts) {
 			f.Classes, f.Services.NotListed = []Class{{Name: "ceph"}}, true
 		})}, nil},
-		"same-addresses": {bank(registry), []Facts{cluster("a", "us-east-1", eks), cluster("b", "us-west-2", eks, func(f *Facts) {
-			f.Pods.Seen = pods("192.168.7.7", "192.168.50.2")
-		})}, []string{"overlapping-pod-cidrs"}},
+		"same-addresses": {bankChoices(withRegistry), []Facts{newClusterFacts("a", "us-east-1", asEKSCluster), newClusterFacts("b",
+			"us-west-2", asEKSCluster, func(f *Facts) {
+				f.Pods.Seen = mustParseAddrs("192.168.7.7", "192.168.50.2")
+			})}, []string{"overlapping-pod-cidrs"}},
 		"nothing-shown": {
-			bank(registry, func(c *Choices) { c.Regions = map[string]string{"a": "r1"} }),
-			[]Facts{cluster("a", "r1", silent)},
+			bankChoices(withRegistry, func(c *Choices) { c.Regions = map[string]string{"a": "r1"} }),
+			[]Facts{newClusterFacts("a", "r1", unreadable)},
 			[]string{"missing-dns-server", "missing-pod-cidrs"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := Propose(test.choices, test.facts, nil)
-			var wrong []string
+			var errorCodes []string
 			for _, problem := range p.Problems.Errors() {
-				wrong = append(wrong, problem.Code)
+				errorCodes = append(errorCodes, problem.Code)
 			}
-			if strings.Join(wrong, " ") != strings.Join(test.wrong, " ") {
-				t.Errorf("problems are %q, want %q", wrong, test.wrong)
+			if strings.Join(errorCodes, " ") != strings.Join(test.errorCodes, " ") {
+				t.Errorf("problems are %q, want %q", errorCodes, test.errorCodes)
 			}
 			got := string(p.Text) + "=====\n"
 			for _, text := range p.Ahead {

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// cluster describes a cluster with one node in each of three zones.
-func cluster(context, region string, change ...func(*Facts)) Facts {
+// newClusterFacts describes a cluster with one node in each of three zones.
+func newClusterFacts(context, region string, change ...func(*Facts)) Facts {
 	f := Facts{
 		Context: context, Version: "v1.37.2", UID: "uid-of-" + context,
 		Classes: []Class{{Name: "fast-ssd"}, {Name: "standard", Default: true}},
@@ -27,7 +27,7 @@ func cluster(context, region string, change ...func(*Facts)) Facts {
 	return f
 }
 
-func bank(change ...func(*Choices)) Choices {
+func bankChoices(change ...func(*Choices)) Choices {
 	c := Choices{
 		Name: "bank", Profile: "cockroachdb", Image: "cockroachdb/cockroach:v25.4.1", Zone: "bank.db.internal", Size: "100Gi", Replicas: 3,
 	}
@@ -38,66 +38,67 @@ func bank(change ...func(*Choices)) Choices {
 }
 
 // Each golden file also has the proposal's validation problems.
-func TestProposals(t *testing.T) {
-	three := []Facts{cluster("use1", "us-east1"), cluster("usw1", "us-west1"), cluster("euw1", "europe-west1")}
+func TestGoldenProposals(t *testing.T) {
+	three := []Facts{newClusterFacts("use1", "us-east1"), newClusterFacts("usw1", "us-west1"), newClusterFacts("euw1", "europe-west1")}
 	older := func(f *Facts) { f.Version = "v1.34.1" }
 	sandbox := func(f *Facts) { f.Sandbox = true }
 	for name, test := range map[string]struct {
-		choices Choices
-		facts   []Facts
-		silent  []Silent
-		valid   bool
+		choices     Choices
+		facts       []Facts
+		unreachable []UnreachableContext
+		valid       bool
 	}{
-		"three-regions": {bank(), three, nil, true},
-		"sandbox": {bank(), []Facts{
-			cluster("use1", "us-east1", sandbox), cluster("usw1", "us-west1", sandbox), cluster("euw1", "europe-west1", sandbox),
+		"three-regions": {bankChoices(), three, nil, true},
+		"sandbox": {bankChoices(), []Facts{
+			newClusterFacts("use1", "us-east1", sandbox), newClusterFacts("usw1", "us-west1", sandbox), newClusterFacts("euw1",
+				"europe-west1", sandbox),
 		}, nil, true},
-		"authorities": {bank(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} }), three, nil, true},
-		"one-region":  {bank(), []Facts{cluster("prod", "us-east1")}, nil, true},
+		"authorities": {bankChoices(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} }), three, nil, true},
+		"one-region":  {bankChoices(), []Facts{newClusterFacts("prod", "us-east1")}, nil, true},
 		"left-out": {
-			bank(), []Facts{
-				cluster("gke_acme_us-east1_prod", "us-east1", func(f *Facts) { f.UID = "same" }),
-				cluster("prod", "us-east1", func(f *Facts) { f.UID = "same" }),
-				cluster("bare", ""),
-				cluster("arn:aws:eks:us-west-2:123456789012:cluster/prod", "us-west-2"),
-			}, []Silent{{"old", "it cannot be reached"}, {"a: {strange}\nname", "it refused\nthese credentials"}}, true,
+			bankChoices(), []Facts{
+				newClusterFacts("gke_acme_us-east1_prod", "us-east1", func(f *Facts) { f.UID = "same" }),
+				newClusterFacts("prod", "us-east1", func(f *Facts) { f.UID = "same" }),
+				newClusterFacts("bare", ""),
+				newClusterFacts("arn:aws:eks:us-west-2:123456789012:cluster/prod", "us-west-2"),
+			}, []UnreachableContext{{"old", "it cannot be reached"}, {"a: {strange}\nname", "it refused\nthese credentials"}}, true,
 		},
 		"mixed": {
-			bank(func(c *Choices) { c.Replicas = 2; c.Image = "cockroachdb/cockroach" }), []Facts{
-				cluster("a", "r1", func(f *Facts) {
+			bankChoices(func(c *Choices) { c.Replicas = 2; c.Image = "cockroachdb/cockroach" }), []Facts{
+				newClusterFacts("a", "r1", func(f *Facts) {
 					f.Version = "v1.34.1-gke.100"
 					f.Classes = []Class{{Name: "gp3", Default: true, Immediate: true}}
 				}),
-				cluster("b", "r2", func(f *Facts) {
+				newClusterFacts("b", "r2", func(f *Facts) {
 					f.NotLooked, f.Nodes, f.Classes = []string{Nodes, StorageClasses}, nil, nil
 				}),
-				cluster("c", "R_3", func(f *Facts) {
+				newClusterFacts("c", "R_3", func(f *Facts) {
 					f.Nodes[0].Region = "r9"
 					f.Classes = []Class{{Name: "gp3", Immediate: true}, {Name: "io2"}}
 					f.Nodes[1].PodCIDRs = []string{"10.1.0.0/24"}
 				}),
-				cluster("d", "r4", func(f *Facts) {
+				newClusterFacts("d", "r4", func(f *Facts) {
 					f.Nodes[0].PodCIDRs = []string{"10.1.0.0/16", "fd00::/64"}
 					f.Classes = []Class{{Name: "gp3"}, {Name: "io2"}}
 				}),
 			}, nil, true,
 		},
 		"set-per-zone": {
-			bank(), []Facts{
-				cluster("use1", "us-east1", older), cluster("usw1", "us-west1"), cluster("euw1", "europe-west1"),
+			bankChoices(), []Facts{
+				newClusterFacts("use1", "us-east1", older), newClusterFacts("usw1", "us-west1"), newClusterFacts("euw1", "europe-west1"),
 			}, nil, true,
 		},
 		"no-common-class": {
-			bank(), []Facts{
-				cluster("a", "r1", func(f *Facts) { f.Classes = []Class{{Name: "gp3"}} }),
-				cluster("b", "r2", func(f *Facts) {
+			bankChoices(), []Facts{
+				newClusterFacts("a", "r1", func(f *Facts) { f.Classes = []Class{{Name: "gp3"}} }),
+				newClusterFacts("b", "r2", func(f *Facts) {
 					f.Classes = []Class{{Name: "pd-hdd", Immediate: true}, {Name: "pd-ssd"}, {Name: "standard", Default: true}}
 				}),
 			}, nil, true,
 		},
-		"issuer":  {bank(func(c *Choices) { c.Issuer = "databases" }), three, nil, true},
+		"issuer":  {bankChoices(func(c *Choices) { c.Issuer = "databases" }), three, nil, true},
 		"generic": {Choices{Name: "db", Profile: "generic", Base: "./base", Replicas: 3}, three[:1], nil, true},
-		"etcd": {bank(func(c *Choices) {
+		"etcd": {bankChoices(func(c *Choices) {
 			c.Profile, c.Image, c.Replicas = "etcd", "registry.example/etcd@sha256:"+strings.Repeat("a", 64), 1
 		}), three, nil, true},
 	} {
@@ -106,7 +107,7 @@ func TestProposals(t *testing.T) {
 			if name == "mixed" {
 				choices.Regions = map[string]string{"b": "r2"}
 			}
-			p := Propose(choices, test.facts, test.silent)
+			p := Propose(choices, test.facts, test.unreachable)
 			if valid := len(p.Problems.Errors()) == 0; valid != test.valid {
 				t.Errorf("valid: %v, want %v: %v", valid, test.valid, p.Problems)
 			}
@@ -123,30 +124,31 @@ func TestProposals(t *testing.T) {
 }
 
 // The chosen mode is valid, and the file explains any fallback.
-func TestLocality(t *testing.T) {
+func TestLocalityModeChoice(t *testing.T) {
 	older := func(f *Facts) { f.Version = "v1.34.1" }
 	unlabelled := func(f *Facts) { f.Nodes[1].Zone = "" }
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		name    string
 		choices Choices
 		facts   []Facts
-		way     string
+		mode    string
 	}{
-		{"all new", bank(), []Facts{cluster("a", "r1")}, "podLabel"},
-		{"new, unlabelled", bank(), []Facts{cluster("a", "r1", unlabelled)}, "none"},
-		{"one is older", bank(), []Facts{cluster("a", "r1"), cluster("b", "r2", older)}, "statefulSetPerZone"},
-		{"no version", bank(), []Facts{cluster("a", "r1", func(f *Facts) { f.Version = "" })}, "statefulSetPerZone"},
-		{"older, unlabelled", bank(), []Facts{cluster("a", "r1", older, unlabelled)}, "none"},
-		{"older, no nodes", bank(), []Facts{cluster("a", "r1", older, func(f *Facts) { f.Nodes = nil })}, "none"},
-		{"older, odd zones", bank(), []Facts{cluster("a", "r1", older, func(f *Facts) { f.Nodes[0].Zone = "Zone_1" })}, "none"},
-		{"older, long zones", bank(), []Facts{cluster("a", "r1", older, func(f *Facts) {
+		{"all new", bankChoices(), []Facts{newClusterFacts("a", "r1")}, "podLabel"},
+		{"new, unlabelled", bankChoices(), []Facts{newClusterFacts("a", "r1", unlabelled)}, "none"},
+		{"one is older", bankChoices(), []Facts{newClusterFacts("a", "r1"), newClusterFacts("b", "r2", older)}, "statefulSetPerZone"},
+		{"no version", bankChoices(), []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Version = "" })}, "statefulSetPerZone"},
+		{"older, unlabelled", bankChoices(), []Facts{newClusterFacts("a", "r1", older, unlabelled)}, "none"},
+		{"older, no nodes", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes = nil })}, "none"},
+		{"older, odd zones", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes[0].Zone = "Zone_1" })},
+			"none"},
+		{"older, long zones", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) {
 			f.Nodes[0].Zone = strings.Repeat("z", 50)
 		})}, "none"},
 		{
 			"older, own objects",
 			Choices{Name: "db", Profile: "generic", Base: "./base", Replicas: 3},
-			[]Facts{cluster("a", "r1", older)},
+			[]Facts{newClusterFacts("a", "r1", older)},
 			"none",
 		},
 	} {
@@ -160,15 +162,15 @@ func TestLocality(t *testing.T) {
 		test.choices.Regions = regionNamed
 		p := Propose(test.choices, test.facts, nil)
 		top, problems := regions.Parse(p.Text, "")
-		if top == nil || len(problems.Errors()) > 0 || top.Spec.Locality.Zone != test.way {
-			t.Errorf("%s: not the valid way %s: %v\n%s", test.name, test.way, problems.Errors(), p.Text)
+		if top == nil || len(problems.Errors()) > 0 || top.Spec.Locality.Zone != test.mode {
+			t.Errorf("%s: not the valid way %s: %v\n%s", test.name, test.mode, problems.Errors(), p.Text)
 		}
-		fmt.Fprintf(&said, "%s:\n%s", test.name, commentOver(string(p.Text), "  locality:\n"))
+		fmt.Fprintf(&output, "%s:\n%s", test.name, commentAboveLine(string(p.Text), "  locality:\n"))
 	}
-	golden.Assert(t, said.String(), "why-locality.golden")
+	golden.Assert(t, output.String(), "why-locality.golden")
 }
 
-func commentOver(text, line string) string {
+func commentAboveLine(text, line string) string {
 	before, _, _ := strings.Cut(text, line)
 	comment := ""
 	for lines := strings.SplitAfter(before, "\n"); len(lines) > 1; lines = lines[:len(lines)-1] {
@@ -182,16 +184,16 @@ func commentOver(text, line string) string {
 }
 
 // The YAML parser treats U+2028 as a line break, but the encoder does not.
-func TestScalarIsOneLine(t *testing.T) {
+func TestContextNamesRoundTripThroughYAML(t *testing.T) {
 	for _, text := range []string{"\u2028", "a\u0085b", "a\nb", "\x00", "\ufeff", "plain", "a: b", "#", "~", "3"} {
-		p := Propose(bank(), []Facts{cluster(text, "r1")}, nil)
+		p := Propose(bankChoices(), []Facts{newClusterFacts(text, "r1")}, nil)
 		if parsed, problems := regions.Parse(p.Text, ""); parsed == nil || parsed.Spec.Regions[0].Clusters[0].Context != text {
 			t.Errorf("context %q is not read back: %v\n%s", text, problems.Errors(), p.Text)
 		}
 	}
 }
 
-func TestClusterName(t *testing.T) {
+func TestClusterNameFromContext(t *testing.T) {
 	for _, test := range []struct{ context, want string }{
 		{"use1", "use1"},
 		{"gke_acme_us-east1-b_prod", "prod-us-east1-b"},
@@ -204,24 +206,25 @@ func TestClusterName(t *testing.T) {
 		{"taken", "taken-2"},
 		{strings.Repeat("a", 39) + "-b", strings.Repeat("a", 39)},
 	} {
-		if got := clusterName(test.context, []string{"taken"}); got != test.want {
+		if got := clusterNameFromContext(test.context, []string{"taken"}); got != test.want {
 			t.Errorf("%q becomes %q, want %q", test.context, got, test.want)
 		}
 	}
 }
 
-func TestNamesAreValidAndUnique(t *testing.T) {
+func TestGeneratedNamesAreValidAndUnique(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		contexts := rapid.SliceOfNDistinct(rapid.StringN(1, 60, -1), 1, 6, rapid.ID).Draw(t, "contexts")
 		var facts []Facts
-		var silent []Silent
+		var unreachable []UnreachableContext
 		for i, context := range contexts {
 			if rapid.IntRange(0, 3).Draw(t, "silent") == 0 {
-				silent = append(silent, Silent{context, rapid.String().Draw(t, "reason")})
+				unreachable = append(unreachable, UnreachableContext{context, rapid.String().Draw(t, "reason")})
 				continue
 			}
 			// A region can be named like a context, to provoke collisions with cluster names.
-			facts = append(facts, cluster(context, rapid.SampledFrom([]string{"r1", "us-east1", "Ns", contexts[0]}).Draw(t, "region"),
+			facts = append(facts, newClusterFacts(context, rapid.SampledFrom([]string{"r1", "us-east1", "Ns", contexts[0]}).Draw(t,
+				"region"),
 				func(f *Facts) {
 					f.UID = string(rune('a' + i))
 					for j := range f.Nodes {
@@ -229,7 +232,7 @@ func TestNamesAreValidAndUnique(t *testing.T) {
 					}
 				}))
 		}
-		p := Propose(bank(), facts, silent)
+		p := Propose(bankChoices(), facts, unreachable)
 		if len(facts) > 0 && len(p.Clusters) == len(facts) && len(p.Problems.Errors()) > 0 {
 			t.Fatalf("%v\n%s", p.Problems.Errors(), p.Text)
 		}
@@ -242,7 +245,7 @@ func TestNamesAreValidAndUnique(t *testing.T) {
 				t.Fatalf("%q is not in the file as %s:\n%s", f.Context, f.Cluster, p.Text)
 			}
 		}
-		if again := Propose(bank(), slices.Clone(facts), slices.Clone(silent)); string(again.Text) != string(p.Text) {
+		if again := Propose(bankChoices(), slices.Clone(facts), slices.Clone(unreachable)); string(again.Text) != string(p.Text) {
 			t.Fatal("the same facts give another file")
 		}
 	})

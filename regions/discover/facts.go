@@ -48,11 +48,11 @@ type Class struct {
 	Default bool
 	// Immediate is set for volumeBindingMode Immediate, which picks a volume's zone before the pod is scheduled.
 	Immediate bool
-	Disk      string // the result of [regions.DiskOf]
+	Disk      string // the result of [regions.CloudDiskType]
 }
 
-// Silent is a context whose cluster could not be read. Reason is short and stable across retries.
-type Silent struct {
+// UnreachableContext is a context whose cluster could not be read. Reason is short and stable across retries.
+type UnreachableContext struct {
 	Context string
 	Reason  string
 }
@@ -80,8 +80,8 @@ type Choices struct {
 	Regions map[string]string
 }
 
-// Found is a cluster in the proposal.
-type Found struct {
+// ProposedCluster is a cluster in the proposal.
+type ProposedCluster struct {
 	Context  string   `json:"context"`
 	Cluster  string   `json:"cluster"` // its name in the topology
 	Region   string   `json:"region"`
@@ -91,14 +91,14 @@ type Found struct {
 	Nodes    int      `json:"nodes"`
 	Replicas int      `json:"replicas"`
 
-	facts   Facts
-	remarks []string // for the comment above the cluster
-	used    addresses.Used
-	network network
+	facts      Facts
+	remarks    []string // for the comment above the cluster
+	usedRanges addresses.UsedRanges
+	network    clusterNetwork
 }
 
-// LeftOut is a context that appears in the proposal only as a comment.
-type LeftOut struct {
+// SkippedContext is a context that appears in the proposal only as a comment.
+type SkippedContext struct {
 	Context string `json:"context"`
 	Reason  string `json:"reason"`
 }
@@ -106,8 +106,8 @@ type LeftOut struct {
 // Proposal is a generated topology.
 type Proposal struct {
 	Text     []byte // the YAML file
-	Clusters []Found
-	LeftOut  []LeftOut
+	Clusters []ProposedCluster
+	LeftOut  []SkippedContext
 	// Problems holds the file's validation errors and warnings.
 	Problems regions.Problems
 	// Ahead lists what the user must do before the first apply.

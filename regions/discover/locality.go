@@ -13,68 +13,74 @@ import (
 
 // The values of locality.zone.
 const (
-	byPodLabel = "podLabel"
-	bySet      = "statefulSetPerZone"
-	byNone     = "none"
+	zoneModePodLabel           = "podLabel"
+	zoneModeStatefulSetPerZone = "statefulSetPerZone"
+	zoneModeNone               = "none"
 )
 
-// locality is how replicas learn their availability zone.
-type locality struct{ way, why string }
+// localityChoice is how replicas learn their availability zone.
+type localityChoice struct{ mode, reason string }
 
 // chooseLocality prefers the pod label if every cluster supports it, then one StatefulSet per zone if all zones are known and valid in a
 // name.
-func (b *builder) chooseLocality() {
-	old, unlabelledCluster := b.firstWithoutZoneCopy(), b.firstWithoutZones()
+func (b *proposalBuilder) chooseLocality() {
+	old, unlabelledCluster := b.firstClusterWithoutPodZoneLabel(), b.firstClusterWithUnlabelledNodes()
 	const unlabelled = "Cluster %s has nodes without the label topology.kubernetes.io/zone: label them, then set locality.zone to %s."
 	switch {
 	case old == nil && unlabelledCluster == nil:
-		b.locality = locality{
-			byPodLabel, fmt.Sprintf("Every cluster runs Kubernetes %s or newer and has zone labels on its nodes, so replicas read their "+
-				"availability zone from a pod label (KEP-4742).", regions.ZoneCopyVersion),
+		b.locality = localityChoice{
+			zoneModePodLabel, fmt.Sprintf("Every cluster runs Kubernetes %s or newer and has zone labels on its nodes, so replicas read "+
+				"their "+
+				"availability zone from a pod label (KEP-4742).", regions.MinZoneLabelCopyVersion),
 		}
 	case old == nil:
-		b.locality = locality{byNone, fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, byPodLabel)}
+		b.locality = localityChoice{zoneModeNone, fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, zoneModePodLabel)}
 	default:
 		reason := fmt.Sprintf("Cluster %s runs %s. Kubernetes only copies a node's zone label to its pods in %s and newer (KEP-4742), "+
-			"so ", old.Cluster, cmp.Or(old.Version, "an unknown version"), regions.ZoneCopyVersion)
-		b.locality = b.withoutLabel(unlabelledCluster, unlabelled)
-		b.locality.why = reason + b.locality.why
+			"so ", old.Cluster, cmp.Or(old.Version, "an unknown version"), regions.MinZoneLabelCopyVersion)
+		b.locality = b.localityWithoutPodLabel(unlabelledCluster, unlabelled)
+		b.locality.reason = reason + b.locality.reason
 	}
 }
 
-// withoutLabel handles clusters that do not copy zone labels to pods. Its explanation warns that per-zone pod names are permanent.
-func (b *builder) withoutLabel(unlabelledCluster *Found, unlabelled string) locality {
-	const unknowing = "the replicas do not know their availability zones. "
+// localityWithoutPodLabel handles clusters that do not copy zone labels to pods. Its explanation warns that per-zone pod names are
+// permanent.
+func (b *proposalBuilder) localityWithoutPodLabel(unlabelledCluster *ProposedCluster, unlabelled string) localityChoice {
+	const noZones = "the replicas do not know their availability zones. "
 	if b.choices.Profile == "generic" {
-		return locality{byNone, unknowing + "If the database needs zone information, pin your StatefulSets to zones in spec.base."}
+		return localityChoice{zoneModeNone, noZones + "If the database needs zone information, pin your StatefulSets to zones in " +
+			"spec.base."}
 	}
 	if unlabelledCluster != nil {
-		return locality{byNone, unknowing + fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, bySet)}
+		return localityChoice{zoneModeNone, noZones + fmt.Sprintf(unlabelled, unlabelledCluster.Cluster, zoneModeStatefulSetPerZone)}
 	}
-	for _, f := range b.found {
+	for _, f := range b.clusters {
 		if len(f.Zones) == 0 {
-			return locality{
-				byNone, unknowing + fmt.Sprintf("The zones of cluster %s are unknown: list them under zones, then set locality.zone to "+
-					"%s.", f.Cluster, bySet),
+			return localityChoice{
+				zoneModeNone, noZones + fmt.Sprintf("The zones of cluster %s are unknown: list them under zones, then set locality.zone "+
+					"to "+
+					"%s.", f.Cluster, zoneModeStatefulSetPerZone),
 			}
 		}
 	}
-	if message := b.zoneSetProblem(); message != "" {
-		return locality{byNone, unknowing + fmt.Sprintf("One StatefulSet per zone (%s) is not possible: %s.", bySet, message)}
+	if message := b.statefulSetPerZoneProblem(); message != "" {
+		return localityChoice{zoneModeNone, noZones + fmt.Sprintf("One StatefulSet per zone (%s) is not possible: %s.",
+			zoneModeStatefulSetPerZone, message)}
 	}
-	return locality{
-		bySet, "each availability zone gets its own StatefulSet. New replicas are added to the zones round-robin. Decide on this " +
+	return localityChoice{
+		zoneModeStatefulSetPerZone, "each availability zone gets its own StatefulSet. New replicas are added to the zones round-robin. " +
+			"Decide on this " +
 			"setting before the first apply. Pod names include the zone, so you cannot later change the setting or remove a zone from a " +
 			"cluster.",
 	}
 }
 
-// zoneSetProblem returns the validation error for one StatefulSet per zone, or "".
-func (b *builder) zoneSetProblem() string {
+// statefulSetPerZoneProblem returns the validation error for one StatefulSet per zone, or "".
+func (b *proposalBuilder) statefulSetPerZoneProblem() string {
 	before := b.locality
 	defer func() { b.locality = before }()
-	b.locality = locality{way: bySet}
-	_, problems := regions.Parse(b.text(promise{}), "")
+	b.locality = localityChoice{mode: zoneModeStatefulSetPerZone}
+	_, problems := regions.Parse(b.renderTopology(survivalGoal{}), "")
 	for _, p := range problems.Errors() {
 		if strings.Contains(p.Path, ".zones") && (p.Code == "invalid-zone" || p.Code == "name-too-long" || p.Code == "zones-required") {
 			return p.Message
@@ -83,23 +89,23 @@ func (b *builder) zoneSetProblem() string {
 	return ""
 }
 
-// firstWithoutZoneCopy also matches a cluster whose version is unknown.
-func (b *builder) firstWithoutZoneCopy() *Found {
-	return b.first(func(f Found) bool {
-		return !semver.IsValid(f.Version) || regions.IsBeforeZoneCopy(f.Version)
+// firstClusterWithoutPodZoneLabel also matches a cluster whose version is unknown.
+func (b *proposalBuilder) firstClusterWithoutPodZoneLabel() *ProposedCluster {
+	return b.findCluster(func(f ProposedCluster) bool {
+		return !semver.IsValid(f.Version) || regions.PredatesZoneLabelCopy(f.Version)
 	})
 }
 
-func (b *builder) firstWithoutZones() *Found {
-	return b.first(func(f Found) bool {
+func (b *proposalBuilder) firstClusterWithUnlabelledNodes() *ProposedCluster {
+	return b.findCluster(func(f ProposedCluster) bool {
 		return slices.ContainsFunc(f.facts.Nodes, func(n Node) bool { return n.Zone == "" })
 	})
 }
 
-func (b *builder) first(holds func(Found) bool) *Found {
-	for i := range b.found {
-		if holds(b.found[i]) {
-			return &b.found[i]
+func (b *proposalBuilder) findCluster(matches func(ProposedCluster) bool) *ProposedCluster {
+	for i := range b.clusters {
+		if matches(b.clusters[i]) {
+			return &b.clusters[i]
 		}
 	}
 	return nil

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// maxName keeps replica DNS names readable and within 253 characters.
-const maxName = 40
+// maxClusterNameLength keeps replica DNS names readable and within 253 characters.
+const maxClusterNameLength = 40
 
-// clusterName returns an unused RFC 1123 label. It shortens GKE contexts (gke_PROJECT_LOCATION_NAME) and EKS contexts
+// clusterNameFromContext returns an unused RFC 1123 label. It shortens GKE contexts (gke_PROJECT_LOCATION_NAME) and EKS contexts
 // (arn:aws:eks:REGION:ACCOUNT:cluster/NAME) to the name and location.
-func clusterName(context string, taken []string) string {
-	name := label(short(context), "cluster")
+func clusterNameFromContext(context string, taken []string) string {
+	name := toDNSLabel(shortenCloudContext(context), "cluster")
 	candidate := name
 	for n := 2; slices.Contains(taken, candidate); n++ {
 		candidate = fmt.Sprintf("%s-%d", name, n)
@@ -20,7 +20,7 @@ func clusterName(context string, taken []string) string {
 	return candidate
 }
 
-func short(context string) string {
+func shortenCloudContext(context string) string {
 	if parts := strings.Split(context, "_"); len(parts) == 4 && parts[0] == "gke" {
 		return parts[3] + "-" + parts[2]
 	}
@@ -30,8 +30,8 @@ func short(context string) string {
 	return context
 }
 
-// label converts text to an RFC 1123 label, or returns fallback if nothing remains. It avoids the prefixes reserved in the DNS zone.
-func label(text, otherwise string) string {
+// toDNSLabel converts text to an RFC 1123 label, or returns fallback if nothing remains. It avoids the prefixes reserved in the DNS zone.
+func toDNSLabel(text, fallback string) string {
 	var out strings.Builder
 	for _, r := range strings.ToLower(text) {
 		switch {
@@ -45,11 +45,11 @@ func label(text, otherwise string) string {
 	if strings.HasPrefix(name, "join-") || strings.HasPrefix(name, "ns") {
 		name = "k8s-" + name
 	}
-	if len(name) > maxName {
-		name = strings.TrimRight(name[:maxName], "-")
+	if len(name) > maxClusterNameLength {
+		name = strings.TrimRight(name[:maxClusterNameLength], "-")
 	}
 	if name == "" {
-		return otherwise
+		return fallback
 	}
 	return name
 }

@@ -10,21 +10,21 @@ import (
 	"quorate.dev/quorate/regions/addresses"
 )
 
-type network struct {
-	pods       []netip.Prefix
-	source     addresses.Source
-	nameServer []netip.Addr // one ClusterIP per IP family
-	comments   []string     // for podCIDRs and dnsServers, in that order
+type clusterNetwork struct {
+	podCIDRs     []netip.Prefix
+	source       addresses.Source
+	dnsServerIPs []netip.Addr // one ClusterIP per IP family
+	comments     []string     // for podCIDRs and dnsServers, in that order
 }
 
-type collision struct {
-	a, b   string
-	shared netip.Prefix
-	sure   bool
+type podCIDROverlap struct {
+	a, b    string
+	shared  netip.Prefix
+	certain bool
 }
 
-func (c collision) String() string {
-	if !c.sure {
+func (c podCIDROverlap) String() string {
+	if !c.certain {
 		return fmt.Sprintf("clusters %s and %s appear to have overlapping pod CIDRs (%s), but pods need unique IPs to connect across "+
 			"clusters. The overlap is not confirmed, so compare the actual pod subnets of the two clusters", c.a, c.b, c.shared)
 	}
@@ -32,15 +32,15 @@ func (c collision) String() string {
 		"different pod CIDR, which usually means recreating the cluster", c.a, c.b, c.shared)
 }
 
-func (f Found) seen() addresses.Pods {
+func (f ProposedCluster) observedPodAddresses() addresses.Pods {
 	pods := f.facts.Pods
 	if len(pods.Nodes) == 0 {
-		pods.Nodes = prefixes(f.facts)
+		pods.Nodes = nodePodCIDRs(f.facts)
 	}
 	return pods
 }
 
-func prefixes(f Facts) []netip.Prefix {
+func nodePodCIDRs(f Facts) []netip.Prefix {
 	var out []netip.Prefix
 	for _, n := range f.Nodes {
 		for _, text := range n.PodCIDRs {
@@ -53,113 +53,114 @@ func prefixes(f Facts) []netip.Prefix {
 	return out
 }
 
-// collide finds the pairs of clusters that cannot form a flat network.
-func (b *builder) collide() {
-	for i := range b.found {
-		b.found[i].used = b.found[i].seen().Used()
+// findPodCIDROverlaps finds the pairs of clusters that cannot form a flat network.
+func (b *proposalBuilder) findPodCIDROverlaps() {
+	for i := range b.clusters {
+		b.clusters[i].usedRanges = b.clusters[i].observedPodAddresses().UsedRanges()
 	}
-	for i, f := range b.found {
-		for _, other := range b.found[i+1:] {
-			if shared, sure, found := addresses.Share(f.used, other.used); found {
-				b.collisions = append(b.collisions, collision{f.Cluster, other.Cluster, shared, sure})
+	for i, f := range b.clusters {
+		for _, other := range b.clusters[i+1:] {
+			if shared, certain, found := addresses.SharedRange(f.usedRanges, other.usedRanges); found {
+				b.overlaps = append(b.overlaps, podCIDROverlap{f.Cluster, other.Cluster, shared, certain})
 			}
 		}
 	}
 }
 
-// addNetworks determines each cluster's podCIDRs and dnsServers, which the in-cluster DNS server needs.
-func (b *builder) addNetworks() {
-	if !b.servesInside() {
+// inferNetworks determines each cluster's podCIDRs and dnsServers, which the in-cluster DNS server needs.
+func (b *proposalBuilder) inferNetworks() {
+	if !b.usesInClusterDNS() {
 		return
 	}
-	for i := range b.found {
+	for i := range b.clusters {
 		var others []netip.Prefix
-		for k, other := range b.found {
+		for k, other := range b.clusters {
 			if k != i {
-				others = append(others, other.used.Ranges...)
+				others = append(others, other.usedRanges.Ranges...)
 			}
 		}
-		f := &b.found[i]
+		f := &b.clusters[i]
 		if f.facts.Services != nil {
 			others = append(others, f.facts.Services.Ranges...)
 		}
-		f.network.pods, f.network.source = f.seen().Ranges(others)
-		f.network.comments = []string{podsWhy(*f), b.nameServerWhy(*f, &f.network)}
+		f.network.podCIDRs, f.network.source = f.observedPodAddresses().InferCIDRs(others)
+		f.network.comments = []string{explainPodCIDRs(*f), b.chooseDNSServerIPs(*f, &f.network)}
 	}
 }
 
-func podsWhy(f Found) string {
+func explainPodCIDRs(f ProposedCluster) string {
 	switch f.network.source {
-	case addresses.Named:
+	case addresses.SourceClusterCIDR:
 		return "The pod CIDR, from the --cluster-cidr flag of the cluster's components."
-	case addresses.PerNode:
-		if slices.Equal(f.network.pods, f.used.Ranges) {
+	case addresses.SourceNodeCIDRs:
+		if slices.Equal(f.network.podCIDRs, f.usedRanges.Ranges) {
 			return "The pod CIDRs, as reported by the nodes."
 		}
 		return fmt.Sprintf("The pod CIDR, assuming that new nodes are allocated from the same range as the current ones (%s).",
-			few(f.used.Ranges))
-	case addresses.Seen:
-		return "The pod CIDR, estimated from the IPs of running pods (" + few(f.used.Ranges) + ") because no node reports one. Check it " +
+			summarizeCIDRs(f.usedRanges.Ranges))
+	case addresses.SourcePodIPs:
+		return "The pod CIDR, estimated from the IPs of running pods (" + summarizeCIDRs(f.usedRanges.Ranges) + ") because no node " +
+			"reports one. Check it " +
 			"against your pod subnets (EKS, Azure CNI) or IP pools (Calico, Cilium)."
-	case addresses.Unknown:
+	case addresses.SourceUnknown:
 	}
 	return "MISSING: podCIDRs. No node reports a pod CIDR, and no pods were visible. Set the range that the cluster was created with, " +
 		"such as podCIDRs: [10.1.0.0/16]."
 }
 
-// nameServerWhy stores the addresses in n and returns the explanation.
-func (b *builder) nameServerWhy(f Found, n *network) string {
+// chooseDNSServerIPs stores the addresses in n and returns the explanation.
+func (b *proposalBuilder) chooseDNSServerIPs(f ProposedCluster, n *clusterNetwork) string {
 	const missing = "MISSING: dnsServers, the ClusterIP for the in-cluster DNS server: "
 	services := f.facts.Services
 	if services == nil || len(services.Ranges) == 0 {
 		return missing + "the Service CIDR could not be determined. Look up the ClusterIP of the cluster DNS (kubectl -n kube-system " +
 			"get services) and choose a free address near it, such as dnsServers: [10.96.0.53] for 10.96.0.10."
 	}
-	name := regions.NameServerName(b.choices.Name)
+	name := regions.DNSServerName(b.choices.Name)
 	var ranges []netip.Prefix
-	four, six := false, false
+	hasIPv4, hasIPv6 := false, false
 	for _, r := range services.Ranges {
-		done := &four
+		done := &hasIPv4
 		if r.Addr().Is6() {
-			done = &six
+			done = &hasIPv6
 		}
-		if *done || !b.hasFamily(*n, r) {
+		if *done || !b.podsUseIPFamily(*n, r) {
 			continue
 		}
-		if addr, found := services.Free(r, b.namespace()+"/"+name); found {
+		if addr, found := services.FindFreeIP(r, b.namespace()+"/"+name); found {
 			*done = true
-			n.nameServer, ranges = append(n.nameServer, addr), append(ranges, r)
+			n.dnsServerIPs, ranges = append(n.dnsServerIPs, addr), append(ranges, r)
 		}
 	}
 	switch {
 	case len(ranges) == 0:
-		return missing + "quorate found no free address at the start of the Service CIDR (" + few(services.Ranges) +
+		return missing + "quorate found no free address at the start of the Service CIDR (" + summarizeCIDRs(services.Ranges) +
 			"). Choose an address in that range that no Service uses."
 	case services.NotListed:
 		return fmt.Sprintf("The ClusterIP for the in-cluster DNS server. quorate had no permission to list Services. Check that this "+
-			"address is free: kubectl get services -A | grep -wF %s", n.nameServer[0])
+			"address is free: kubectl get services -A | grep -wF %s", n.dnsServerIPs[0])
 	case services.Assumed:
 		return "The ClusterIP for the in-cluster DNS server. The Service CIDR is unknown, so a free address near the API server's " +
 			"ClusterIP was chosen."
 	}
 	return fmt.Sprintf("The ClusterIP for the in-cluster DNS server: a free address in the part of the Service CIDR (%s) that "+
-		"Kubernetes allocates last.", few(ranges))
+		"Kubernetes allocates last.", summarizeCIDRs(ranges))
 }
 
-// hasFamily also returns true if the pod CIDRs are unknown.
-func (b *builder) hasFamily(n network, r netip.Prefix) bool {
-	return len(n.pods) == 0 || slices.ContainsFunc(n.pods, func(p netip.Prefix) bool { return p.Addr().Is4() == r.Addr().Is4() })
+// podsUseIPFamily also returns true if the pod CIDRs are unknown.
+func (b *proposalBuilder) podsUseIPFamily(n clusterNetwork, r netip.Prefix) bool {
+	return len(n.podCIDRs) == 0 || slices.ContainsFunc(n.podCIDRs, func(p netip.Prefix) bool { return p.Addr().Is4() == r.Addr().Is4() })
 }
 
-func few(ranges []netip.Prefix) string {
-	texts := rangeTexts(ranges)
+func summarizeCIDRs(ranges []netip.Prefix) string {
+	texts := prefixStrings(ranges)
 	if len(texts) > 4 {
 		texts = append(texts[:4], fmt.Sprintf("and %d more", len(texts)-4))
 	}
 	return strings.Join(texts, ", ")
 }
 
-func rangeTexts(ranges []netip.Prefix) []string {
+func prefixStrings(ranges []netip.Prefix) []string {
 	out := make([]string, len(ranges))
 	for i, r := range ranges {
 		out[i] = r.String()
@@ -168,33 +169,33 @@ func rangeTexts(ranges []netip.Prefix) []string {
 }
 
 // writeNetwork writes a cluster's podCIDRs and dnsServers.
-func (b *builder) writeNetwork(w *page, f Found) {
+func (b *proposalBuilder) writeNetwork(w *yamlWriter, f ProposedCluster) {
 	n := f.network
-	w.comment(10, n.comments[0])
-	if len(n.pods) > 0 {
-		w.linef("          podCIDRs: %s", list(b.ordered(f, rangeTexts(n.pods))))
+	w.writeComment(10, n.comments[0])
+	if len(n.podCIDRs) > 0 {
+		w.writeLinef("          podCIDRs: %s", yamlFlowSequence(b.sortPrimaryFamilyFirst(f, prefixStrings(n.podCIDRs))))
 	}
-	w.comment(10, n.comments[1])
-	if len(n.nameServer) > 0 {
+	w.writeComment(10, n.comments[1])
+	if len(n.dnsServerIPs) > 0 {
 		var texts []string
-		for _, addr := range n.nameServer {
+		for _, addr := range n.dnsServerIPs {
 			texts = append(texts, addr.String())
 		}
-		w.linef("          dnsServers: %s", list(texts))
+		w.writeLinef("          dnsServers: %s", yamlFlowSequence(texts))
 	}
 }
 
-func (b *builder) ordered(f Found, ranges []string) []string {
+func (b *proposalBuilder) sortPrimaryFamilyFirst(f ProposedCluster, ranges []string) []string {
 	services := f.facts.Services
 	if services == nil || len(services.Ranges) == 0 || services.Ranges[0].Addr().Is4() {
 		return ranges
 	}
-	six := func(text string) bool { return strings.Contains(text, ":") }
+	isIPv6 := func(text string) bool { return strings.Contains(text, ":") }
 	slices.SortStableFunc(ranges, func(x, y string) int {
 		switch {
-		case six(x) == six(y):
+		case isIPv6(x) == isIPv6(y):
 			return 0
-		case six(x):
+		case isIPv6(x):
 			return -1
 		}
 		return 1

@@ -12,47 +12,47 @@ import (
 
 // Propose generates an initial topology. Of several contexts for one cluster, it keeps the first. The result can be invalid if the
 // clusters lack something; see Proposal.Problems.
-func Propose(c Choices, facts []Facts, silent []Silent) Proposal {
-	b := &builder{choices: c}
-	for _, s := range silent {
-		b.leaveOut(s.Context, s.Reason)
+func Propose(c Choices, facts []Facts, unreachable []UnreachableContext) Proposal {
+	b := &proposalBuilder{choices: c}
+	for _, s := range unreachable {
+		b.skipContext(s.Context, s.Reason)
 	}
 	b.addClusters(facts)
-	b.order()
-	b.collide()
-	b.addRemarks()
-	b.addNetworks()
+	b.sortClusters()
+	b.findPodCIDROverlaps()
+	b.addClusterComments()
+	b.inferNetworks()
 	b.chooseLocality()
-	return b.proposal()
+	return b.buildProposal()
 }
 
-type builder struct {
-	choices Choices
-	found   []Found // in file order
-	left    []LeftOut
+type proposalBuilder struct {
+	choices  Choices
+	clusters []ProposedCluster // in file order
+	skipped  []SkippedContext
 
-	collisions []collision
-	locality   locality
+	overlaps []podCIDROverlap
+	locality localityChoice
 }
 
-func (b *builder) leaveOut(context, reason string) {
-	b.left = append(b.left, LeftOut{Context: context, Reason: line(reason)})
+func (b *proposalBuilder) skipContext(context, reason string) {
+	b.skipped = append(b.skipped, SkippedContext{Context: context, Reason: toPrintableLine(reason)})
 }
 
 // addClusters skips duplicates and clusters without a region, and names the rest.
-func (b *builder) addClusters(facts []Facts) {
+func (b *proposalBuilder) addClusters(facts []Facts) {
 	seen := map[string]string{} // UID → context
 	for _, f := range facts {
 		first, twice := seen[f.UID]
-		region, reason := regionOf(f, b.choices.Regions[f.Context])
+		region, reason := detectRegion(f, b.choices.Regions[f.Context])
 		switch {
 		case twice && f.UID != "":
-			b.leaveOut(f.Context, fmt.Sprintf("it points to the same cluster as context %s (UID %s)", first, f.UID))
+			b.skipContext(f.Context, fmt.Sprintf("it points to the same cluster as context %s (UID %s)", first, f.UID))
 		case region == "":
-			b.leaveOut(f.Context, reason)
+			b.skipContext(f.Context, reason)
 		default:
-			b.found = append(b.found, Found{
-				Context: f.Context, Region: label(region, "region"), Zones: zones(f), Version: f.Version, UID: f.UID,
+			b.clusters = append(b.clusters, ProposedCluster{
+				Context: f.Context, Region: toDNSLabel(region, "region"), Zones: nodeZones(f), Version: f.Version, UID: f.UID,
 				Nodes: len(f.Nodes), Replicas: b.choices.Replicas, facts: f,
 			})
 		}
@@ -61,17 +61,17 @@ func (b *builder) addClusters(facts []Facts) {
 		}
 	}
 	var taken []string
-	for _, f := range b.found {
+	for _, f := range b.clusters {
 		taken = append(taken, f.Region)
 	}
-	for i := range b.found {
-		b.found[i].Cluster = clusterName(b.found[i].Context, taken)
-		taken = append(taken, b.found[i].Cluster)
+	for i := range b.clusters {
+		b.clusters[i].Cluster = clusterNameFromContext(b.clusters[i].Context, taken)
+		taken = append(taken, b.clusters[i].Cluster)
 	}
 }
 
-// regionOf returns the user's choice or the most common node region, or else why there is none.
-func regionOf(f Facts, chosen string) (region, reason string) {
+// detectRegion returns the user's choice or the most common node region, or else why there is none.
+func detectRegion(f Facts, chosen string) (region, reason string) {
 	if chosen != "" {
 		return chosen, ""
 	}
@@ -92,7 +92,7 @@ func regionOf(f Facts, chosen string) (region, reason string) {
 	return region, ""
 }
 
-func zones(f Facts) []string {
+func nodeZones(f Facts) []string {
 	out := []string{}
 	for _, n := range f.Nodes {
 		if n.Zone != "" {
@@ -103,26 +103,26 @@ func zones(f Facts) []string {
 	return slices.Compact(out)
 }
 
-// order sorts clusters by region and name, and skipped contexts by name.
-func (b *builder) order() {
-	slices.SortFunc(b.found, func(x, y Found) int {
+// sortClusters sorts clusters by region and name, and skipped contexts by name.
+func (b *proposalBuilder) sortClusters() {
+	slices.SortFunc(b.clusters, func(x, y ProposedCluster) int {
 		return cmp.Or(strings.Compare(x.Region, y.Region), strings.Compare(x.Cluster, y.Cluster))
 	})
-	slices.SortFunc(b.left, func(x, y LeftOut) int { return strings.Compare(x.Context, y.Context) })
+	slices.SortFunc(b.skipped, func(x, y SkippedContext) int { return strings.Compare(x.Context, y.Context) })
 }
 
-func (b *builder) addRemarks() {
-	for i := range b.found {
-		f := &b.found[i]
+func (b *proposalBuilder) addClusterComments() {
+	for i := range b.clusters {
+		f := &b.clusters[i]
 		f.remarks = append(f.remarks, fmt.Sprintf("Kubernetes %s, UID %s; %s.", cmp.Or(f.Version, "version unknown"), f.UID,
-			nodesText(*f)))
+			describeNodes(*f)))
 		for _, what := range f.facts.NotLooked {
 			f.remarks = append(f.remarks, fmt.Sprintf("The kubeconfig user lacks permission to list %s, so quorate did not check them.",
 				what))
 		}
 		others := map[string]int{}
 		for _, n := range f.facts.Nodes {
-			if n.Region != "" && label(n.Region, "region") != f.Region {
+			if n.Region != "" && toDNSLabel(n.Region, "region") != f.Region {
 				others[n.Region]++
 			}
 		}
@@ -130,7 +130,7 @@ func (b *builder) addRemarks() {
 			f.remarks = append(f.remarks, fmt.Sprintf("A different region label (%s) is set on %d of the nodes. quorate treats the "+
 				"whole cluster as being in region %s.", name, others[name], f.Region))
 		}
-		for _, c := range b.collisions {
+		for _, c := range b.overlaps {
 			if c.a == f.Cluster || c.b == f.Cluster {
 				f.remarks = append(f.remarks, "WARNING: "+c.String()+".")
 			}
@@ -138,8 +138,8 @@ func (b *builder) addRemarks() {
 	}
 }
 
-func nodesText(f Found) string {
-	text := count(f.Nodes, "node", "nodes")
+func describeNodes(f ProposedCluster) string {
+	text := pluralize(f.Nodes, "node", "nodes")
 	var ranges []string
 	for _, n := range f.facts.Nodes {
 		ranges = append(ranges, n.PodCIDRs...)
@@ -157,40 +157,40 @@ func nodesText(f Found) string {
 	return text + ", pod CIDRs " + strings.Join(ranges, ", ")
 }
 
-// proposal renders the file twice: first without survival goals, to compute which ones the layout meets.
-func (b *builder) proposal() Proposal {
-	draft, _ := regions.Parse(b.text(promise{}), "")
-	text := b.text(b.promised(draft))
+// buildProposal renders the file twice: first without survival goals, to compute which ones the layout meets.
+func (b *proposalBuilder) buildProposal() Proposal {
+	draft, _ := regions.Parse(b.renderTopology(survivalGoal{}), "")
+	text := b.renderTopology(b.strongestSurvivalGoal(draft))
 	_, problems := regions.Parse(text, "")
-	return Proposal{Text: text, Clusters: b.found, LeftOut: b.left, Problems: problems, Ahead: b.beforeApply()}
+	return Proposal{Text: text, Clusters: b.clusters, LeftOut: b.skipped, Problems: problems, Ahead: b.preApplyTasks()}
 }
 
-// beforeApply returns the remaining tasks that validation does not report.
-func (b *builder) beforeApply() []string {
+// preApplyTasks returns the remaining tasks that validation does not report.
+func (b *proposalBuilder) preApplyTasks() []string {
 	var out []string
 	switch {
-	case b.servesInside():
+	case b.usesInClusterDNS():
 		out = append(out, "push the two DNS server images to "+b.choices.Registry+", using the commands in the comment above "+
 			"spec.dns.publish")
-	case b.choices.Profile != "generic" && len(b.choices.Authorities) == 0 && !b.sandbox():
+	case b.choices.Profile != "generic" && len(b.choices.Authorities) == 0 && !b.allSandboxes():
 		out = append(out, "configure a DNS server for the replicas' DNS names under spec.dns (the comment in the file lists the "+
 			"options). Without a DNS server, every plan is refused (no-authority)")
 	}
-	for _, c := range b.collisions {
+	for _, c := range b.overlaps {
 		out = append(out, c.String())
 	}
-	return append(out, classes{b}.slowChoices()...)
+	return append(out, storageClassChooser{b}.slowClassWarnings()...)
 }
 
-func (b *builder) servesInside() bool {
+func (b *proposalBuilder) usesInClusterDNS() bool {
 	return b.choices.Registry != "" && b.choices.Zone != "" && len(b.choices.Authorities) == 0
 }
 
-func (b *builder) sandbox() bool {
-	return len(b.found) > 0 && !slices.ContainsFunc(b.found, func(f Found) bool { return !f.facts.Sandbox })
+func (b *proposalBuilder) allSandboxes() bool {
+	return len(b.clusters) > 0 && !slices.ContainsFunc(b.clusters, func(f ProposedCluster) bool { return !f.facts.Sandbox })
 }
 
-func line(text string) string {
+func toPrintableLine(text string) string {
 	printable := func(r rune) rune {
 		if unicode.IsSpace(r) || !unicode.IsPrint(r) {
 			return ' '
@@ -200,7 +200,7 @@ func line(text string) string {
 	return strings.Join(strings.Fields(strings.Map(printable, text)), " ")
 }
 
-func count(n int, one, many string) string {
+func pluralize(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
 	}

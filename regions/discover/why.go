@@ -10,55 +10,56 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type promise struct {
+type survivalGoal struct {
 	failure, whileUpdating regions.Failure
 	voters                 int
-	why                    []string
+	explanation            []string
 }
 
-// promised returns the goals that Parse computed for a draft without any.
-func (b *builder) promised(draft *regions.Topology) promise {
-	if draft == nil || draft.Spec.Survive.Model == regions.ModelNone || draft.Spec.Survive.Failure == "" || len(b.found) == 0 {
-		return promise{}
+// strongestSurvivalGoal returns the goals that Parse computed for a draft without any.
+func (b *proposalBuilder) strongestSurvivalGoal(draft *regions.Topology) survivalGoal {
+	if draft == nil || draft.Spec.Survive.Model == regions.ModelNone || draft.Spec.Survive.Failure == "" || len(b.clusters) == 0 {
+		return survivalGoal{}
 	}
 	s := draft.Spec.Survive
-	p := promise{failure: s.Failure, whileUpdating: s.WhileUpdating, voters: s.Voters}
+	p := survivalGoal{failure: s.Failure, whileUpdating: s.WhileUpdating, voters: s.Voters}
 	replicas := 0
-	zoned := map[[2]string]bool{} // zone names are unique only within a region
-	for _, f := range b.found {
+	zones := map[[2]string]bool{} // zone names are unique only within a region
+	for _, f := range b.clusters {
 		replicas += f.Replicas
 		for _, z := range f.Zones {
-			zoned[[2]string{f.Region, z}] = true
+			zones[[2]string{f.Region, z}] = true
 		}
 	}
-	p.why = append(p.why, fmt.Sprintf("The database tolerates the loss of one %s in steady state%s. No stronger survival goal is "+
-		"possible with %s in %s and %s.", s.Failure, whileText(s.WhileUpdating), count(replicas, "replica", "replicas"),
-		count(len(b.regions()), "region", "regions"), count(len(zoned), "zone", "zones")))
+	p.explanation = append(p.explanation, fmt.Sprintf("The database tolerates the loss of one %s in steady state%s. No stronger "+
+		"survival goal is "+
+		"possible with %s in %s and %s.", s.Failure, describeWhileUpdating(s.WhileUpdating), pluralize(replicas, "replica", "replicas"),
+		pluralize(len(b.regionNames()), "region", "regions"), pluralize(len(zones), "zone", "zones")))
 	if s.Failure == regions.FailureNone {
-		p.why[0] = fmt.Sprintf("With %s in %s, the database cannot tolerate the loss of a node.", count(replicas, "replica",
-			"replicas"), count(len(b.regions()), "region", "regions"))
+		p.explanation[0] = fmt.Sprintf("With %s in %s, the database cannot tolerate the loss of a node.", pluralize(replicas, "replica",
+			"replicas"), pluralize(len(b.regionNames()), "region", "regions"))
 	}
-	if hint := b.regionPromiseHint(p); hint != "" {
-		p.why = append(p.why, hint)
+	if hint := b.regionSurvivalHint(p); hint != "" {
+		p.explanation = append(p.explanation, hint)
 	}
 	return p
 }
 
-func whileText(f regions.Failure) string {
+func describeWhileUpdating(f regions.Failure) string {
 	if f == "" || f == regions.FailureNone {
 		return ". While a replica restarts, it tolerates no further failure"
 	}
 	return fmt.Sprintf(", and the loss of one %s while a replica restarts", f)
 }
 
-// regionPromiseHint uses validation to find what tolerating the loss of a region would require.
-func (b *builder) regionPromiseHint(p promise) string {
+// regionSurvivalHint uses validation to find what tolerating the loss of a region would require.
+func (b *proposalBuilder) regionSurvivalHint(p survivalGoal) string {
 	if p.failure == regions.FailureRegion {
 		return ""
 	}
-	_, problems := regions.Parse(b.text(promise{failure: regions.FailureRegion}), "")
+	_, problems := regions.Parse(b.renderTopology(survivalGoal{failure: regions.FailureRegion}), "")
 	for _, problem := range problems.Errors() {
-		if _, change, known := strings.Cut(problem.Hint, regions.RepairFor(regions.FailureRegion)); known &&
+		if _, change, known := strings.Cut(problem.Hint, regions.SurvivalHintPrefix(regions.FailureRegion)); known &&
 			problem.Code == "promise-not-kept" {
 			return "To tolerate the loss of one region, " + change + "."
 		}
@@ -66,33 +67,33 @@ func (b *builder) regionPromiseHint(p promise) string {
 	return ""
 }
 
-// regions returns the regions in file order.
-func (b *builder) regions() []string {
+// regionNames returns the regions in file order.
+func (b *proposalBuilder) regionNames() []string {
 	var out []string
-	for _, f := range b.found {
+	for _, f := range b.clusters {
 		out = append(out, f.Region)
 	}
 	return slices.Compact(out)
 }
 
-// rollout puts the regions with the fewest replicas first, to limit the impact of a bad change.
-func (b *builder) rollout() []string {
+// rolloutOrder puts the regions with the fewest replicas first, to limit the impact of a bad change.
+func (b *proposalBuilder) rolloutOrder() []string {
 	sizes := map[string]int{}
-	for _, f := range b.found {
+	for _, f := range b.clusters {
 		sizes[f.Region] += f.Replicas
 	}
-	out := b.regions()
+	out := b.regionNames()
 	slices.SortStableFunc(out, func(x, y string) int { return cmp.Compare(sizes[x], sizes[y]) })
 	return out
 }
 
-// request returns the largest preset size that fits twice on the smallest node.
-func (b *builder) request() (cpu, memory, why string) {
+// chooseResourceRequests returns the largest preset size that fits twice on the smallest node.
+func (b *proposalBuilder) chooseResourceRequests() (cpu, memory, why string) {
 	const gi = int64(1) << 30
 	var milli, bytes int64
-	for _, f := range b.found {
+	for _, f := range b.clusters {
 		for _, n := range f.facts.Nodes {
-			milli, bytes = smallerKnown(milli, n.MilliCPU), smallerKnown(bytes, n.Memory)
+			milli, bytes = minNonZero(milli, n.MilliCPU), minNonZero(bytes, n.Memory)
 		}
 	}
 	cpu, memory = "250m", "512Mi"
@@ -120,7 +121,7 @@ func (b *builder) request() (cpu, memory, why string) {
 		"starve the database."
 }
 
-func smallerKnown(a, b int64) int64 {
+func minNonZero(a, b int64) int64 {
 	if a == 0 || b != 0 && b < a {
 		return b
 	}

@@ -17,14 +17,14 @@ type Line struct {
 
 // Diff returns the lines that Apply changed or added. It assumes that no lines were removed.
 func Diff(before, after []byte) []Line {
-	old, edited := split(before), split(after)
+	old, edited := splitLines(before), splitLines(after)
 	var out []Line
 	i := 0
 	for j, line := range edited {
 		switch {
 		case i < len(old) && old[i] == line:
 			i++
-		case i >= len(old), len(edited)-j > len(old)-i && replicas(line) && !replicas(old[i]):
+		case i >= len(old), len(edited)-j > len(old)-i && isReplicasLine(line) && !isReplicasLine(old[i]):
 			out = append(out, Line{Number: j + 1, After: line, Added: true})
 		default:
 			out = append(out, Line{Number: j + 1, Before: old[i], After: line})
@@ -34,10 +34,10 @@ func Diff(before, after []byte) []Line {
 	return out
 }
 
-func replicas(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "replicas:") }
+func isReplicasLine(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "replicas:") }
 
-func split(data []byte) []string {
-	lines := strings.Split(strings.ReplaceAll(string(regions.InUTF8(data)), "\r\n", "\n"), "\n")
+func splitLines(data []byte) []string {
+	lines := strings.Split(strings.ReplaceAll(string(regions.ToUTF8(data)), "\r\n", "\n"), "\n")
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}

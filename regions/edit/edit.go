@@ -13,22 +13,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// errUnproven means that the edit could not be verified to change only the intended numbers.
-var errUnproven = errors.New("the file uses YAML syntax that quorate cannot safely edit. Change the replica count in the file manually")
+// errUnsafeEdit means that the edit could not be verified to change only the intended numbers.
+var errUnsafeEdit = errors.New("the file uses YAML syntax that quorate cannot safely edit. Change the replica count in the file manually")
 
-// splice replaces the bytes in [start, end) with text.
-type splice struct {
+// byteReplacement replaces the bytes in [start, end) with text.
+type byteReplacement struct {
 	start, end int
 	text       string
 }
 
-type editor struct {
-	source
-	root    *yaml.Node
-	aliased map[*yaml.Node]bool // nodes that an alias refers to
-	splices []splice
-	set     map[*yaml.Node]int
-	added   map[*yaml.Node]int // mappings that get a replicas key
+type yamlEditor struct {
+	sourceText
+	root           *yaml.Node
+	aliased        map[*yaml.Node]bool // nodes that an alias refers to
+	replacements   []byteReplacement
+	newValues      map[*yaml.Node]int
+	insertedCounts map[*yaml.Node]int // mappings that get a replicas key
 }
 
 // Apply applies the changes to a topology file and preserves its encoding. An alias is replaced with a literal number. A value inside an
@@ -47,69 +47,71 @@ func Apply(data []byte, changes []Change) ([]byte, error) {
 }
 
 func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
-	e := &editor{source: newSource(data), aliased: map[*yaml.Node]bool{}, set: map[*yaml.Node]int{}, added: map[*yaml.Node]int{}}
+	e := &yamlEditor{sourceText: newSourceText(data), aliased: map[*yaml.Node]bool{}, newValues: map[*yaml.Node]int{},
+		insertedCounts: map[*yaml.Node]int{}}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(regions.InUTF8(data), &doc); err != nil || len(doc.Content) != 1 {
-		return nil, errors.Join(errUnproven, err)
+	if err := yaml.Unmarshal(regions.ToUTF8(data), &doc); err != nil || len(doc.Content) != 1 {
+		return nil, errors.Join(errUnsafeEdit, err)
 	}
 	e.root = doc.Content[0]
-	e.findAliased(e.root)
+	e.collectAliasTargets(e.root)
 	var problems []error
 	for _, c := range changes {
-		if err := e.change(c); err != nil {
-			problems = append(problems, fmt.Errorf("cannot set the replica count of %q: %w", c.place(), err))
+		if err := e.planChange(c); err != nil {
+			problems = append(problems, fmt.Errorf("cannot set the replica count of %q: %w", c.targetName(), err))
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
 		return nil, err
 	}
-	out := e.spliced()
+	out := e.applyReplacements()
 	var after yaml.Node
-	if err := yaml.Unmarshal(regions.InUTF8(out), &after); err != nil || len(after.Content) != 1 || !e.same(e.root, after.Content[0]) {
-		return nil, errUnproven
+	if err := yaml.Unmarshal(regions.ToUTF8(out), &after); err != nil || len(after.Content) != 1 || !e.hasOnlyIntendedChanges(e.root,
+		after.Content[0]) {
+		return nil, errUnsafeEdit
 	}
 	return out, nil
 }
 
-func (e *editor) findAliased(n *yaml.Node) {
+func (e *yamlEditor) collectAliasTargets(n *yaml.Node) {
 	if n.Kind == yaml.AliasNode {
 		e.aliased[n.Alias] = true
 		return
 	}
 	for _, child := range n.Content {
-		e.findAliased(child)
+		e.collectAliasTargets(child)
 	}
 }
 
-// change locates the replica count and records its replacement.
-func (e *editor) change(c Change) error {
-	cluster, err := e.cluster(c.Cluster)
+// planChange locates the replica count and records its replacement.
+func (e *yamlEditor) planChange(c Change) error {
+	cluster, err := e.findCluster(c.Cluster)
 	if err != nil {
 		return err
 	}
 	holder, key := cluster, "replicas"
 	if c.Pool != "" {
-		if _, holder, err = e.field(cluster, "pools"); err != nil {
+		if _, holder, err = e.requireUnsharedField(cluster, "pools"); err != nil {
 			return err
 		}
 		key = c.Pool
 	}
-	name, value, err := e.pair(holder, key)
+	name, value, err := e.findMappingEntry(holder, key)
 	switch {
 	case err != nil:
 		return err
 	case value == nil && c.Pool == "":
-		return e.insert(cluster, c.After)
+		return e.insertReplicasKey(cluster, c.After)
 	case value == nil:
 		return fmt.Errorf("this pool is not listed on line %d", holder.Line)
-	case value.Kind == yaml.ScalarNode && value.ShortTag() == "!!int" && decoded(value) == strconv.Itoa(c.After):
+	case value.Kind == yaml.ScalarNode && value.ShortTag() == "!!int" && decimalValue(value) == strconv.Itoa(c.After):
 		return nil
 	}
-	return e.replace(name, value, c.After)
+	return e.replaceValue(name, value, c.After)
 }
 
-// decoded converts an integer in any YAML notation to decimal.
-func decoded(n *yaml.Node) string {
+// decimalValue converts an integer in any YAML notation to decimal.
+func decimalValue(n *yaml.Node) string {
 	var number int64
 	if n.Decode(&number) != nil {
 		return ""
@@ -117,83 +119,83 @@ func decoded(n *yaml.Node) string {
 	return strconv.FormatInt(number, 10)
 }
 
-func (e *editor) replace(key, value *yaml.Node, number int) error {
-	e.set[value] = number
+func (e *yamlEditor) replaceValue(key, value *yaml.Node, number int) error {
+	e.newValues[value] = number
 	text := strconv.Itoa(number)
 	switch {
 	case value.Kind == yaml.AliasNode:
-		start := e.offset(value)
-		return e.splice(start, start+len("*")+len(value.Value), "*"+value.Value, text)
+		start := e.nodeOffset(value)
+		return e.addReplacement(start, start+len("*")+len(value.Value), "*"+value.Value, text)
 	case value.Anchor != "" && e.aliased[value]:
-		return e.shared(value)
+		return e.sharedAnchorError(value)
 	case value.Kind != yaml.ScalarNode || value.Style&^yaml.TaggedStyle != 0:
 		return fmt.Errorf("the value on line %d is not a plain number: edit the file manually", value.Line)
 	case value.Value == "": // a key without a value
-		end, ok := e.tokenEnd(key)
+		end, ok := e.scalarEnd(key)
 		if !ok {
-			return errUnproven
+			return errUnsafeEdit
 		}
 		colon := e.skipBlanks(end)
-		return e.splice(colon, colon+1, ":", ": "+text)
+		return e.addReplacement(colon, colon+1, ":", ": "+text)
 	}
-	start := e.valueStart(value)
-	return e.splice(start, start+len(value.Value), value.Value, text)
+	start := e.scalarStart(value)
+	return e.addReplacement(start, start+len(value.Value), value.Value, text)
 }
 
-// splice fails unless the range contains the expected bytes.
-func (e *editor) splice(start, end int, expected, text string) error {
+// addReplacement fails unless the range contains the expected bytes.
+func (e *yamlEditor) addReplacement(start, end int, expected, text string) error {
 	if start < 0 || end > len(e.data) || string(e.data[start:end]) != expected {
-		return errUnproven
+		return errUnsafeEdit
 	}
-	e.splices = append(e.splices, splice{start, end, text})
+	e.replacements = append(e.replacements, byteReplacement{start, end, text})
 	return nil
 }
 
-func (e *editor) shared(n *yaml.Node) error {
+func (e *yamlEditor) sharedAnchorError(n *yaml.Node) error {
 	return fmt.Errorf("line %d defines a YAML anchor (&%s), so editing it would also change its aliases. First replace each alias with "+
 		"its value", n.Line, n.Anchor)
 }
 
-func (e *editor) spliced() []byte {
-	slices.SortFunc(e.splices, func(a, b splice) int { return cmp.Compare(a.start, b.start) })
+func (e *yamlEditor) applyReplacements() []byte {
+	slices.SortFunc(e.replacements, func(a, b byteReplacement) int { return cmp.Compare(a.start, b.start) })
 	var out []byte
 	done := 0
-	for _, s := range e.splices {
+	for _, s := range e.replacements {
 		out = append(append(out, e.data[done:s.start]...), s.text...)
 		done = s.end
 	}
 	return append(out, e.data[done:]...)
 }
 
-// same compares the trees before and after the edit, including anchors, tags and styles.
-func (e *editor) same(before, after *yaml.Node) bool {
-	if number, changed := e.set[before]; changed {
+// hasOnlyIntendedChanges compares the trees before and after the edit, including anchors, tags and styles.
+func (e *yamlEditor) hasOnlyIntendedChanges(before, after *yaml.Node) bool {
+	if number, changed := e.newValues[before]; changed {
 		return after.Kind == yaml.ScalarNode && after.ShortTag() == "!!int" && after.Value == strconv.Itoa(number)
 	}
 	content := after.Content
-	if number, added := e.added[before]; added {
-		at := nameAt(before) + 2
+	if number, added := e.insertedCounts[before]; added {
+		at := nameKeyIndex(before) + 2
 		if len(content) < at+2 || content[at].Value != "replicas" || content[at+1].Value != strconv.Itoa(number) {
 			return false
 		}
 		content = slices.Delete(slices.Clone(content), at, at+2)
 	}
-	if !alike(before, after) || len(before.Content) != len(content) {
+	if !shallowEqualNodes(before, after) || len(before.Content) != len(content) {
 		return false
 	}
 	for i := range before.Content {
-		if !e.same(before.Content[i], content[i]) {
+		if !e.hasOnlyIntendedChanges(before.Content[i], content[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-func alike(a, b *yaml.Node) bool {
+func shallowEqualNodes(a, b *yaml.Node) bool {
 	return a.Kind == b.Kind && a.Tag == b.Tag && a.Value == b.Value && a.Anchor == b.Anchor && a.Style == b.Style
 }
 
-func nameAt(mapping *yaml.Node) int {
+func nameKeyIndex(mapping *yaml.Node) int {
 	for i := 0; i < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == "name" {
 			return i

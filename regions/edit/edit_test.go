@@ -10,10 +10,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func edited(text string, targets ...string) (string, error) {
+func applyTargets(text string, targets ...string) (string, error) {
 	t, _ := regions.Parse([]byte(text), "topology.yaml")
 	if t == nil {
-		return "", errUnproven
+		return "", errUnsafeEdit
 	}
 	changes, err := Resolve(t, targets)
 	if err != nil {
@@ -23,12 +23,12 @@ func edited(text string, targets ...string) (string, error) {
 	return string(out), err
 }
 
-func file(regions string) string {
+func topologyWithRegions(regions string) string {
 	return "# top\napiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: bank}\nspec:\n" +
 		"  profile:   cockroachdb # wide\n  regions:\n" + regions
 }
 
-func TestApplyChangesTheNumberAlone(t *testing.T) {
+func TestApplyChangesOnlyReplicaCount(t *testing.T) {
 	for name, test := range map[string]struct {
 		regions string // «3→5» is 3 before and 5 after
 		targets []string
@@ -81,7 +81,7 @@ func TestApplyChangesTheNumberAlone(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before, after := marked(file(test.regions))
+			before, after := splitBeforeAfter(topologyWithRegions(test.regions))
 			for _, form := range []struct {
 				name    string
 				rewrite func(string) string
@@ -90,7 +90,7 @@ func TestApplyChangesTheNumberAlone(t *testing.T) {
 				{"CRLF", func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }},
 				{"byte order mark", func(s string) string { return "\ufeff" + s }},
 			} {
-				got, err := edited(form.rewrite(before), test.targets...)
+				got, err := applyTargets(form.rewrite(before), test.targets...)
 				if err != nil || got != form.rewrite(after) {
 					t.Errorf("%s: %v, got:\n%s\nwant:\n%s", form.name, err, got, form.rewrite(after))
 				}
@@ -99,8 +99,8 @@ func TestApplyChangesTheNumberAlone(t *testing.T) {
 	}
 }
 
-// marked expands «before→after» markers and trims their padding.
-func marked(text string) (before, after string) {
+// splitBeforeAfter expands «before→after» markers and trims their padding.
+func splitBeforeAfter(text string) (before, after string) {
 	for {
 		plain, rest, found := strings.Cut(text, "«")
 		before, after = before+plain, after+plain
@@ -117,9 +117,9 @@ func marked(text string) (before, after string) {
 	}
 }
 
-func TestApplyRefusesWhatWouldChangeElsewhere(t *testing.T) {
+func TestApplyRefusesUnsafeEdits(t *testing.T) {
 	const shared = "  - {name: r1, clusters: [{name: use1, pools: &p {x: 3}}, {name: use2, pools: *p}]}\n"
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct{ name, regions, target string }{
 		{"an anchored number", "  - {name: r1, clusters: [{name: use1, replicas: &n 3}, {name: use2, replicas: *n}]}\n", "use1=4"},
 		{"an anchored mapping", shared, "use1/x=4"},
@@ -129,32 +129,33 @@ func TestApplyRefusesWhatWouldChangeElsewhere(t *testing.T) {
 		{"an escaped name", "  - {name: r1, clusters: [{name: \"us\\x65\"}]}\n", "use=4"},
 		{"a quoted newline", "  - {name: r1, clusters: [{name: 'use\n      1'}]}\n", "use 1=4"},
 	} {
-		got, err := edited(file(test.regions), test.target)
+		got, err := applyTargets(topologyWithRegions(test.regions), test.target)
 		if err == nil {
 			t.Errorf("%s: no error; got:\n%s", test.name, got)
 		}
-		fmt.Fprintf(&said, "%s: %v\n", test.name, err)
+		fmt.Fprintf(&output, "%s: %v\n", test.name, err)
 	}
-	golden.Assert(t, said.String(), "errors-apply.golden")
+	golden.Assert(t, output.String(), "errors-apply.golden")
 }
 
-func TestResolveRefuses(t *testing.T) {
-	text := file("  - {name: us-east1, clusters: [{name: use1, replicas: 3}, {name: use2, pools: {broker: 1, controller: 1}}]}\n")
-	var said strings.Builder
+func TestResolveRejectsInvalidTargets(t *testing.T) {
+	text := topologyWithRegions("  - {name: us-east1, clusters: [{name: use1, replicas: 3}, {name: use2, pools: {broker: 1, controller: " +
+		"1}}]}\n")
+	var output strings.Builder
 	for _, targets := range []string{
 		"use1", "=3", "use1=", "use1=-1", "use1=+1", "use1=3.5", "use1=99999999999", "use1/=3",
 		"usw1=3", "us-east=3", "zz=3", "use1/brokr=3", "use2=3", "use2/brokr=3", "us-east1=3",
 		"use1=3 use1=4", "use1=x usw1=3",
 	} {
-		_, err := edited(text, strings.Fields(targets)...)
-		fmt.Fprintf(&said, "%s\n    %s\n", targets, strings.ReplaceAll(fmt.Sprint(err), "\n", "\n    "))
+		_, err := applyTargets(text, strings.Fields(targets)...)
+		fmt.Fprintf(&output, "%s\n    %s\n", targets, strings.ReplaceAll(fmt.Sprint(err), "\n", "\n    "))
 	}
-	golden.Assert(t, said.String(), "errors-resolve.golden")
+	golden.Assert(t, output.String(), "errors-resolve.golden")
 }
 
 func TestDiff(t *testing.T) {
-	before := file("  - name: r1\n    clusters:\n    - name: use1\n    - {name: use2, replicas: 3}\n")
-	after, err := edited(before, "use1=4", "use2=5")
+	before := topologyWithRegions("  - name: r1\n    clusters:\n    - name: use1\n    - {name: use2, replicas: 3}\n")
+	after, err := applyTargets(before, "use1=4", "use2=5")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,17 +12,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// written is a topology file with the position of every replica count.
-type written struct {
-	text   strings.Builder
-	spans  map[string][2]int // cluster → byte range of its count
-	counts map[string]int
-	inside map[string][]string
+// generatedTopology is a topology file with the position of every replica count.
+type generatedTopology struct {
+	text             strings.Builder
+	spans            map[string][2]int // cluster → byte range of its count
+	counts           map[string]int
+	clustersByRegion map[string][]string
 }
 
-// drawFile varies block and flow style, comments, quoting, multi-byte characters and line endings.
-func drawFile(t *rapid.T) *written {
-	w := &written{spans: map[string][2]int{}, counts: map[string]int{}, inside: map[string][]string{}}
+// drawTopologyFile varies block and flow style, comments, quoting, multi-byte characters and line endings.
+func drawTopologyFile(t *rapid.T) *generatedTopology {
+	w := &generatedTopology{spans: map[string][2]int{}, counts: map[string]int{}, clustersByRegion: map[string][]string{}}
 	newline := rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "newline")
 	comment := func() string {
 		return rapid.SampledFrom([]string{"", "", " # replicas: 3", "   # größer, 日本", " # name: c0-0"}).Draw(t, "comment")
@@ -49,7 +49,7 @@ func drawFile(t *rapid.T) *written {
 		line(indent + "  clusters:")
 		for c := range rapid.IntRange(1, 3).Draw(t, "clusters") {
 			cluster := fmt.Sprintf("c%d-%d", r, c)
-			w.inside[region] = append(w.inside[region], cluster)
+			w.clustersByRegion[region] = append(w.clustersByRegion[region], cluster)
 			if rapid.Bool().Draw(t, "flow") {
 				w.text.WriteString(indent + "  - {context: " + quote("größe-日") + ",  replicas: ")
 				number(cluster)
@@ -66,18 +66,18 @@ func drawFile(t *rapid.T) *written {
 	return w
 }
 
-func TestEditIsExactlyTheNumber(t *testing.T) {
+func TestEditPreservesAllOtherBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := drawFile(t)
+		w := drawTopologyFile(t)
 		text := w.text.String()
 		var names []string
-		for _, clusters := range w.inside {
+		for _, clusters := range w.clustersByRegion {
 			names = append(names, clusters...)
 		}
 		slices.Sort(names)
 		cluster := rapid.SampledFrom(names).Draw(t, "cluster")
 		count := rapid.IntRange(0, 2000).Draw(t, "after")
-		got, err := edited(text, fmt.Sprintf("%s=%d", cluster, count))
+		got, err := applyTargets(text, fmt.Sprintf("%s=%d", cluster, count))
 		span := w.spans[cluster]
 		if want := text[:span[0]] + strconv.Itoa(count) + text[span[1]:]; err != nil || got != want {
 			t.Fatalf("%v; got:\n%s\nwant:\n%s", err, got, want)
@@ -86,7 +86,7 @@ func TestEditIsExactlyTheNumber(t *testing.T) {
 }
 
 // The sum equals the total, no cluster scales down while another scales up, and no such distribution is more even.
-func TestSpread(t *testing.T) {
+func TestDistributeReplicasEvenly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var before []Change
 		sum := 0
@@ -95,7 +95,7 @@ func TestSpread(t *testing.T) {
 			sum += n
 		}
 		total := rapid.IntRange(0, 120).Draw(t, "total")
-		after := spread(slices.Clone(before), total)
+		after := distributeReplicas(slices.Clone(before), total)
 		got := 0
 		for _, c := range after {
 			got += c.After
@@ -118,16 +118,16 @@ func TestSpread(t *testing.T) {
 
 // An edit is either refused or sets the requested counts.
 func FuzzApply(f *testing.F) {
-	f.Add([]byte(file("  - {name: r1, clusters: [{name: use1, replicas: 3}]}\n")), 5)
-	f.Add([]byte(file("  - name: r1\n    clusters:\n    - name: use1\n")), 5)
-	f.Add([]byte(file("  - name: r1\n    clusters: [{name: use1, replicas: &n 3}, {name: use2, replicas: *n}]\n")), 5)
-	f.Add([]byte(file("  - name: r1\n    clusters:\n    - name: use1\n      pools: {a: 1}\n")), 5)
+	f.Add([]byte(topologyWithRegions("  - {name: r1, clusters: [{name: use1, replicas: 3}]}\n")), 5)
+	f.Add([]byte(topologyWithRegions("  - name: r1\n    clusters:\n    - name: use1\n")), 5)
+	f.Add([]byte(topologyWithRegions("  - name: r1\n    clusters: [{name: use1, replicas: &n 3}, {name: use2, replicas: *n}]\n")), 5)
+	f.Add([]byte(topologyWithRegions("  - name: r1\n    clusters:\n    - name: use1\n      pools: {a: 1}\n")), 5)
 	f.Fuzz(func(t *testing.T, data []byte, n int) {
 		before, _ := regions.Parse(data, "")
 		if before == nil || n < 0 || n > 5000 {
 			return
 		}
-		for _, name := range known(before) {
+		for _, name := range regionAndClusterNames(before) {
 			changes, err := Resolve(before, []string{fmt.Sprintf("%s=%d", name, n)})
 			if err != nil {
 				continue
@@ -141,8 +141,8 @@ func FuzzApply(f *testing.F) {
 				t.Fatalf("the result is no topology: %v\n%s", problems, out)
 			}
 			for _, c := range changes {
-				held, known := after.ClusterByName(c.Cluster)
-				if got := number(held, c.Pool); !known || got != c.After {
+				cluster, known := after.ClusterByName(c.Cluster)
+				if got := replicaCount(cluster, c.Pool); !known || got != c.After {
 					t.Fatalf("%s: %d replicas, want %d\n%s", c.Cluster, got, c.After, out)
 				}
 			}
@@ -150,7 +150,7 @@ func FuzzApply(f *testing.F) {
 	})
 }
 
-func number(c regions.Cluster, pool string) int {
+func replicaCount(c regions.Cluster, pool string) int {
 	if pool == "" {
 		return c.Replicas
 	}

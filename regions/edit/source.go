@@ -8,23 +8,23 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// source maps the YAML parser's positions to byte offsets.
-type source struct {
-	data  []byte
-	lines []int // byte offsets, after any byte order mark
+// sourceText maps the YAML parser's positions to byte offsets.
+type sourceText struct {
+	data       []byte
+	lineStarts []int // byte offsets, after any byte order mark
 }
 
-// breaks follows YAML 1.1 §5.4, like the parser. CRLF is one break.
-func breaks() []string { return []string{"\r\n", "\n", "\r", "\u0085", "\u2028", "\u2029"} }
+// yamlLineBreaks follows YAML 1.1 §5.4, like the parser. CRLF is one break.
+func yamlLineBreaks() []string { return []string{"\r\n", "\n", "\r", "\u0085", "\u2028", "\u2029"} }
 
-func newSource(data []byte) source {
-	s := source{data: data}
+func newSourceText(data []byte) sourceText {
+	s := sourceText{data: data}
 	at := len(data) - len(bytes.TrimPrefix(data, []byte("\ufeff")))
-	s.lines = append(s.lines, at)
+	s.lineStarts = append(s.lineStarts, at)
 	for at < len(data) {
-		if size := breakAt(data[at:]); size > 0 {
+		if size := lineBreakLength(data[at:]); size > 0 {
 			at = len(data) - len(bytes.TrimPrefix(data[at+size:], []byte("\ufeff")))
-			s.lines = append(s.lines, at)
+			s.lineStarts = append(s.lineStarts, at)
 			continue
 		}
 		_, size := utf8.DecodeRune(data[at:])
@@ -33,9 +33,9 @@ func newSource(data []byte) source {
 	return s
 }
 
-// breakAt returns 0 unless data starts with a line break.
-func breakAt(data []byte) int {
-	for _, b := range breaks() {
+// lineBreakLength returns 0 unless data starts with a line break.
+func lineBreakLength(data []byte) int {
+	for _, b := range yamlLineBreaks() {
 		if bytes.HasPrefix(data, []byte(b)) {
 			return len(b)
 		}
@@ -43,12 +43,12 @@ func breakAt(data []byte) int {
 	return 0
 }
 
-// offset returns a node's byte offset, or -1. Columns count characters from 1.
-func (s source) offset(n *yaml.Node) int {
-	if n.Line < 1 || n.Line > len(s.lines) {
+// nodeOffset returns a node's byte offset, or -1. Columns count characters from 1.
+func (s sourceText) nodeOffset(n *yaml.Node) int {
+	if n.Line < 1 || n.Line > len(s.lineStarts) {
 		return -1
 	}
-	at := s.lines[n.Line-1]
+	at := s.lineStarts[n.Line-1]
 	for range n.Column - 1 {
 		if at >= len(s.data) {
 			return -1
@@ -59,9 +59,9 @@ func (s source) offset(n *yaml.Node) int {
 	return at
 }
 
-// valueStart skips the node's anchor and tag.
-func (s source) valueStart(n *yaml.Node) int {
-	at := s.offset(n)
+// scalarStart skips the node's anchor and tag.
+func (s sourceText) scalarStart(n *yaml.Node) int {
+	at := s.nodeOffset(n)
 	for at >= 0 && at < len(s.data) && (s.data[at] == '&' || s.data[at] == '!') {
 		for at < len(s.data) && !strings.ContainsRune(" \t\r\n", rune(s.data[at])) {
 			at++
@@ -71,9 +71,9 @@ func (s source) valueStart(n *yaml.Node) int {
 	return at
 }
 
-// tokenEnd returns the offset after a single-line scalar, or false if it cannot be determined.
-func (s source) tokenEnd(n *yaml.Node) (int, bool) {
-	start := s.valueStart(n)
+// scalarEnd returns the offset after a single-line scalar, or false if it cannot be determined.
+func (s sourceText) scalarEnd(n *yaml.Node) (int, bool) {
+	start := s.scalarStart(n)
 	if start < 0 || n.Kind != yaml.ScalarNode {
 		return 0, false
 	}
@@ -90,7 +90,7 @@ func (s source) tokenEnd(n *yaml.Node) (int, bool) {
 	return start + len(text), bytes.HasPrefix(s.data[start:], []byte(text))
 }
 
-func (s source) skipBlanks(at int) int {
+func (s sourceText) skipBlanks(at int) int {
 	for at < len(s.data) && (s.data[at] == ' ' || s.data[at] == '\t') {
 		at++
 	}
@@ -99,15 +99,15 @@ func (s source) skipBlanks(at int) int {
 
 // lineEnd returns the start of the next line and the line break to use. If the last line has no break, it returns the end of the data and
 // false.
-func (s source) lineEnd(at int) (end int, newline string, ended bool) {
+func (s sourceText) lineEnd(at int) (end int, newline string, hasBreak bool) {
 	for ; at < len(s.data); at++ {
-		if size := breakAt(s.data[at:]); size > 0 {
+		if size := lineBreakLength(s.data[at:]); size > 0 {
 			return at + size, string(s.data[at : at+size]), true
 		}
 	}
 	newline = "\n"
-	if len(s.lines) > 1 {
-		_, newline, _ = s.lineEnd(s.lines[0])
+	if len(s.lineStarts) > 1 {
+		_, newline, _ = s.lineEnd(s.lineStarts[0])
 	}
 	return at, newline, false
 }

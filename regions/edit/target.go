@@ -21,9 +21,11 @@ type Change struct {
 }
 
 // String returns <cluster>[/<pool>]: <before> → <after>.
-func (c Change) String() string { return fmt.Sprintf("%s: %d → %d", c.place(), c.Before, c.After) }
+func (c Change) String() string {
+	return fmt.Sprintf("%s: %d → %d", c.targetName(), c.Before, c.After)
+}
 
-func (c Change) place() string {
+func (c Change) targetName() string {
 	if c.Pool == "" {
 		return c.Cluster
 	}
@@ -34,18 +36,18 @@ func (c Change) place() string {
 // A region's count is distributed over its clusters. Changes, including no-ops, are in file order. The error lists all invalid targets.
 func Resolve(t *regions.Topology, targets []string) ([]Change, error) {
 	var problems []error
-	asked := map[string]string{}
+	targetByName := map[string]string{}
 	var out []Change
 	for _, text := range targets {
-		changes, err := resolve(t, text)
+		changes, err := resolveTarget(t, text)
 		problems = append(problems, err)
 		for _, c := range changes {
-			if other, twice := asked[c.place()]; twice {
+			if other, twice := targetByName[c.targetName()]; twice {
 				problems = append(problems, fmt.Errorf("%s and %s both set the replica count of %s: remove one of them", other, text,
-					c.place()))
+					c.targetName()))
 				continue
 			}
-			asked[c.place()] = text
+			targetByName[c.targetName()] = text
 			out = append(out, c)
 		}
 	}
@@ -53,12 +55,12 @@ func Resolve(t *regions.Topology, targets []string) ([]Change, error) {
 		return nil, err
 	}
 	slices.SortStableFunc(out, func(a, b Change) int {
-		return cmp.Or(cmp.Compare(position(t, a.Cluster), position(t, b.Cluster)), strings.Compare(a.Pool, b.Pool))
+		return cmp.Or(cmp.Compare(clusterFileIndex(t, a.Cluster), clusterFileIndex(t, b.Cluster)), strings.Compare(a.Pool, b.Pool))
 	})
 	return out, nil
 }
 
-func resolve(t *regions.Topology, text string) ([]Change, error) {
+func resolveTarget(t *regions.Topology, text string) ([]Change, error) {
 	name, number, ok := strings.Cut(text, "=")
 	if !ok || name == "" {
 		return nil, fmt.Errorf("%q is not a valid scale target: use REGION=N or CLUSTER=N, such as use1=5", text)
@@ -71,25 +73,25 @@ func resolve(t *regions.Topology, text string) ([]Change, error) {
 	if named && pool == "" {
 		return nil, fmt.Errorf("%s: the pool name is missing after the /", text)
 	}
-	clusters := clustersOf(t, name)
+	clusters := clustersNamed(t, name)
 	if len(clusters) == 0 {
-		return nil, fmt.Errorf("%s: no region or cluster is named %q (%s)", text, name, regions.Suggest(name, known(t)))
+		return nil, fmt.Errorf("%s: no region or cluster is named %q (%s)", text, name, regions.SuggestName(name, regionAndClusterNames(t)))
 	}
 	var changes []Change
 	var problems []error
 	for _, c := range clusters {
-		change, err := present(t, c, pool)
+		change, err := currentReplicaCount(t, c, pool)
 		problems = append(problems, err)
 		changes = append(changes, change)
 	}
 	if err := errors.Join(problems...); err != nil {
 		return nil, fmt.Errorf("%s: %w", text, err)
 	}
-	return spread(changes, int(count)), nil
+	return distributeReplicas(changes, int(count)), nil
 }
 
-// clustersOf returns a region's clusters in file order, or the named cluster.
-func clustersOf(t *regions.Topology, name string) []regions.Cluster {
+// clustersNamed returns a region's clusters in file order, or the named cluster.
+func clustersNamed(t *regions.Topology, name string) []regions.Cluster {
 	for _, r := range t.Spec.Regions {
 		if r.Name == name {
 			return r.Clusters
@@ -103,7 +105,7 @@ func clustersOf(t *regions.Topology, name string) []regions.Cluster {
 	return nil
 }
 
-func known(t *regions.Topology) []string {
+func regionAndClusterNames(t *regions.Topology) []string {
 	var out []string
 	for _, r := range t.Spec.Regions {
 		out = append(out, r.Name)
@@ -114,15 +116,17 @@ func known(t *regions.Topology) []string {
 	return out
 }
 
-func position(t *regions.Topology, cluster string) int { return slices.Index(known(t), cluster) }
+func clusterFileIndex(t *regions.Topology, cluster string) int {
+	return slices.Index(regionAndClusterNames(t), cluster)
+}
 
-// present returns a Change with Before set. The pool name is optional if the cluster has one pool. Without a pools field, that pool is
-// named after the deployment.
-func present(t *regions.Topology, c regions.Cluster, pool string) (Change, error) {
+// currentReplicaCount returns a Change with Before set. The pool name is optional if the cluster has one pool. Without a pools field,
+// that pool is named after the deployment.
+func currentReplicaCount(t *regions.Topology, c regions.Cluster, pool string) (Change, error) {
 	change := Change{Cluster: c.Name, Before: c.Replicas}
 	if len(c.Pools) == 0 {
 		if own := t.Metadata.Name; pool != "" && pool != own {
-			return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.Suggest(pool, []string{own}))
+			return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.SuggestName(pool, []string{own}))
 		}
 		return change, nil
 	}
@@ -138,15 +142,15 @@ func present(t *regions.Topology, c regions.Cluster, pool string) (Change, error
 	case pool == "":
 		pool = names[0]
 	case !slices.Contains(names, pool):
-		return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.Suggest(pool, names))
+		return change, fmt.Errorf("cluster %s has no pool %q (%s)", c.Name, pool, regions.SuggestName(pool, names))
 	}
 	change.Pool, change.Before = pool, c.Pools[pool]
 	return change, nil
 }
 
-// spread brings the clusters to total replicas as evenly as possible, without moving replicas between them. It adds to the first smallest
-// cluster and removes from the last largest.
-func spread(changes []Change, total int) []Change {
+// distributeReplicas brings the clusters to total replicas as evenly as possible, without moving replicas between them. It adds to the
+// first smallest cluster and removes from the last largest.
+func distributeReplicas(changes []Change, total int) []Change {
 	if len(changes) == 1 {
 		changes[0].After = total
 		return changes
@@ -156,23 +160,23 @@ func spread(changes []Change, total int) []Change {
 		changes[i].After = max(0, changes[i].Before)
 		sum += changes[i].After
 	}
-	if total > maxSpread {
+	if total > maxDistributedReplicas {
 		changes[0].After += total - sum // invalid anyway; validation reports it once
 		return changes
 	}
 	for ; sum < total; sum++ {
-		changes[fewest(changes)].After++
+		changes[indexWithFewestReplicas(changes)].After++
 	}
 	for ; sum > total; sum-- {
-		changes[most(changes)].After--
+		changes[indexWithMostReplicas(changes)].After--
 	}
 	return changes
 }
 
-// maxSpread exceeds what any valid topology can have (too-many-replicas).
-const maxSpread = 100_000
+// maxDistributedReplicas exceeds what any valid topology can have (too-many-replicas).
+const maxDistributedReplicas = 100_000
 
-func fewest(changes []Change) int {
+func indexWithFewestReplicas(changes []Change) int {
 	best := 0
 	for i, c := range changes {
 		if c.After < changes[best].After {
@@ -182,7 +186,7 @@ func fewest(changes []Change) int {
 	return best
 }
 
-func most(changes []Change) int {
+func indexWithMostReplicas(changes []Change) int {
 	best := 0
 	for i, c := range changes {
 		if c.After >= changes[best].After {

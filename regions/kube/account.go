@@ -13,34 +13,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ownAccountsAnnotation on the credentials Secret means that the DNS server pods can renew tokens of per-cluster ServiceAccounts. Older
-// pods request a token of the shared ServiceAccount, which would be denied.
-const ownAccountsAnnotation = "quorate.dev/own-accounts"
+// annotationPerClusterAccounts on the credentials Secret means that the DNS server pods can renew tokens of per-cluster ServiceAccounts.
+// Older pods request a token of the shared ServiceAccount, which would be denied.
+const annotationPerClusterAccounts = "quorate.dev/own-accounts"
 
-// accountOf returns the ServiceAccount named in a token's claims (KEP-1205), or empty strings. It does not verify the token.
-func accountOf(token []byte) (name, uid string) {
+// serviceAccountFromToken returns the ServiceAccount named in a token's claims (KEP-1205), or empty strings. It does not verify the token.
+func serviceAccountFromToken(token []byte) (name, uid string) {
 	parts := strings.Split(string(token), ".")
 	if len(parts) != 3 {
 		return "", ""
 	}
 	claims, err := base64.RawURLEncoding.DecodeString(parts[1])
-	var said struct {
+	var payload struct {
 		Kubernetes struct {
 			Account struct{ Name, UID string } `json:"serviceaccount"`
 		} `json:"kubernetes.io"`
 	}
-	if err != nil || json.Unmarshal(claims, &said) != nil {
+	if err != nil || json.Unmarshal(claims, &payload) != nil {
 		return "", ""
 	}
-	return said.Kubernetes.Account.Name, said.Kubernetes.Account.UID
+	return payload.Kubernetes.Account.Name, payload.Kubernetes.Account.UID
 }
 
-// watcherAccounts returns the UID of the ServiceAccount that each other cluster uses to watch this one, or nil if listing is forbidden.
-func (s credentialStore) watcherAccounts(ctx context.Context, scope Scope) (map[string]string, error) {
+// listWatcherAccountUIDs returns the UID of the ServiceAccount that each other cluster uses to watch this one, or nil if listing is
+// forbidden.
+func (s credentialStore) listWatcherAccountUIDs(ctx context.Context, scope Scope) (map[string]string, error) {
 	var list *corev1.ServiceAccountList
-	err := s.read(ctx, "list DNS server ServiceAccounts in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "list DNS server ServiceAccounts in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 		list, err = s.clientset.CoreV1().ServiceAccounts(scope.Namespace).List(ctx, metav1.ListOptions{
-			LabelSelector: componentLabel + "=" + regions.NameServerComponent + "," + instanceLabel + "=" + scope.Deployment,
+			LabelSelector: componentLabel + "=" + regions.DNSServerComponent + "," + instanceLabel + "=" + scope.Deployment,
 		})
 		return err
 	})
@@ -52,37 +53,37 @@ func (s credentialStore) watcherAccounts(ctx context.Context, scope Scope) (map[
 	}
 	out := map[string]string{}
 	for i := range list.Items {
-		if watcher, own := regions.HolderOf(scope.Deployment, list.Items[i].Name); own {
+		if watcher, own := regions.WatchAccountOwner(scope.Deployment, list.Items[i].Name); own {
 			out[watcher] = string(list.Items[i].UID)
 		}
 	}
 	return out, nil
 }
 
-// OwnAccounts reports whether this cluster's DNS server can renew tokens of per-cluster ServiceAccounts. That is the case if it
-// advertises support, already has such a token, or is not deployed yet.
-func (s credentialStore) OwnAccounts(ctx context.Context, scope Scope) (bool, error) {
-	secret, err := s.credentialsSecret(ctx, scope)
-	if err != nil || ownAccounts(secret) {
+// SupportsPerClusterAccounts reports whether this cluster's DNS server can renew tokens of per-cluster ServiceAccounts. That is the case
+// if it advertises support, already has such a token, or is not deployed yet.
+func (s credentialStore) SupportsPerClusterAccounts(ctx context.Context, scope Scope) (bool, error) {
+	secret, err := s.getCredentialsSecret(ctx, scope)
+	if err != nil || usesPerClusterAccounts(secret) {
 		return err == nil, err
 	}
-	deployment, err := s.nameServerDeployment(ctx, scope)
+	deployment, err := s.getDNSServerDeployment(ctx, scope)
 	return err == nil && deployment == nil, err
 }
 
-func ownAccounts(secret *corev1.Secret) bool {
-	for _, note := range decodeCredentials(secret).notes {
-		if note.Own != "" {
+func usesPerClusterAccounts(secret *corev1.Secret) bool {
+	for _, metadata := range decodeCredentials(secret).metadata {
+		if metadata.Own != "" {
 			return true
 		}
 	}
-	return secret.Annotations[ownAccountsAnnotation] != ""
+	return secret.Annotations[annotationPerClusterAccounts] != ""
 }
 
-// ensure applies DNS server objects that are not part of an overlay. The ServiceAccount of the DNS server pods owns them, so they are
-// garbage-collected when the in-cluster DNS server is removed.
-func (s credentialStore) ensure(ctx context.Context, scope Scope, objects []map[string]any) error {
-	owner, err := s.serviceAccount(ctx, scope.Namespace, regions.NameServerPodAccount(scope.Deployment))
+// applyDNSServerObjects applies DNS server objects that are not part of an overlay. The ServiceAccount of the DNS server pods owns them,
+// so they are garbage-collected when the in-cluster DNS server is removed.
+func (s credentialStore) applyDNSServerObjects(ctx context.Context, scope Scope, objects []map[string]any) error {
+	owner, err := s.getServiceAccount(ctx, scope.Namespace, regions.DNSServerPodAccount(scope.Deployment))
 	if err != nil {
 		return err
 	}
@@ -94,13 +95,13 @@ func (s credentialStore) ensure(ctx context.Context, scope Scope, objects []map[
 			}}
 		}
 		tasks[i] = func() error {
-			t, err := s.target(ctx, object, "")
+			t, err := s.resolveObject(ctx, object, "")
 			if err != nil {
 				return err
 			}
-			_, err = s.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerQuorate, Force: true})
+			_, err = s.serverSideApply(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerQuorate, Force: true})
 			return err
 		}
 	}
-	return together(tasks...)
+	return runConcurrently(tasks...)
 }

@@ -6,8 +6,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// apiServer returns the API server's URL for display, without user name and password.
-func apiServer(config *rest.Config) string {
+// redactedAPIServerURL returns the API server's URL for display, without user name and password.
+func redactedAPIServerURL(config *rest.Config) string {
 	if config == nil {
 		return ""
 	}

@@ -20,13 +20,13 @@ import (
 // AdmittedPodSpecs returns, by name, the pod template of each StatefulSet among the objects, with the tolerations, node selector and
 // affinity that its pods get at admission. It uses a server-side dry run or, if that is denied, an existing pod. A StatefulSet is
 // omitted if neither is available.
-func (c comparison) AdmittedPodSpecs(ctx context.Context, scope Scope, objects []map[string]any) map[string]corev1.PodSpec {
+func (c objectComparer) AdmittedPodSpecs(ctx context.Context, scope Scope, objects []map[string]any) map[string]corev1.PodSpec {
 	out := map[string]corev1.PodSpec{}
 	for _, object := range objects {
 		if !regions.IsKind(object, "StatefulSet") {
 			continue
 		}
-		t, err := c.target(ctx, object, scope.Namespace)
+		t, err := c.resolveObject(ctx, object, scope.Namespace)
 		if err != nil {
 			continue // Compare reports this error
 		}
@@ -37,8 +37,8 @@ func (c comparison) AdmittedPodSpecs(ctx context.Context, scope Scope, objects [
 	return out
 }
 
-func (c comparison) admittedPodSpec(ctx context.Context, t target) *corev1.PodSpec {
-	pod := podOf(t)
+func (c objectComparer) admittedPodSpec(ctx context.Context, t resolvedObject) *corev1.PodSpec {
+	pod := podFromWorkload(t)
 	if pod == nil {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (c comparison) admittedPodSpec(ctx context.Context, t target) *corev1.PodSp
 	if err == nil {
 		return withAdmissionChanges(&pod.Spec, &pod.Spec, &admitted.Spec)
 	}
-	if missingNamespace(err) {
+	if isNamespaceNotFound(err) {
 		if admitted, err = c.dryRunPod(ctx, metav1.NamespaceDefault, pod); err != nil {
 			return nil
 		}
@@ -54,14 +54,14 @@ func (c comparison) admittedPodSpec(ctx context.Context, t target) *corev1.PodSp
 		pod.Spec.Tolerations = admitted.Spec.Tolerations
 		return &pod.Spec
 	}
-	l, err := workloads{c.connection}.list(ctx, t.ref.Namespace)
+	l, err := workloadReader{c.connection}.listWorkloads(ctx, t.ref.Namespace)
 	if err != nil {
 		return nil // Observe reports this error
 	}
 	templates := l.revisionPodSpecs()
 	for _, existing := range l.pods {
 		original := templates[existing.Labels[appsv1.ControllerRevisionHashLabelKey]]
-		if _, isReplica := replicaOf(existing, []string{t.ref.Name}); isReplica && original != nil {
+		if _, isReplica := podReplicaID(existing, []string{t.ref.Name}); isReplica && original != nil {
 			return withAdmissionChanges(&pod.Spec, original, &existing.Spec)
 		}
 	}
@@ -69,13 +69,13 @@ func (c comparison) admittedPodSpec(ctx context.Context, t target) *corev1.PodSp
 }
 
 // revisionPodSpecs returns the pod templates of the ControllerRevisions that pods were created from, by the name of the revision.
-func (l listing) revisionPodSpecs() map[string]*corev1.PodSpec {
+func (l workloadObjects) revisionPodSpecs() map[string]*corev1.PodSpec {
 	out := map[string]*corev1.PodSpec{}
 	for _, revision := range l.revisions {
-		var set appsv1.StatefulSet
+		var sts appsv1.StatefulSet
 		inUse := func(pod *corev1.Pod) bool { return pod.Labels[appsv1.ControllerRevisionHashLabelKey] == revision.Name }
-		if slices.ContainsFunc(l.pods, inUse) && json.Unmarshal(revision.Data.Raw, &set) == nil {
-			out[revision.Name] = &set.Spec.Template.Spec
+		if slices.ContainsFunc(l.pods, inUse) && json.Unmarshal(revision.Data.Raw, &sts) == nil {
+			out[revision.Name] = &sts.Spec.Template.Spec
 		}
 	}
 	return out
@@ -116,7 +116,7 @@ func mergeNodeAffinity(next, original, admitted *corev1.NodeSelector) *corev1.No
 		return next
 	}
 	var before corev1.NodeSelectorTerm
-	for _, term := range termsOf(original) {
+	for _, term := range nodeSelectorTerms(original) {
 		before.MatchExpressions = append(before.MatchExpressions, term.MatchExpressions...)
 		before.MatchFields = append(before.MatchFields, term.MatchFields...)
 	}
@@ -126,7 +126,7 @@ func mergeNodeAffinity(next, original, admitted *corev1.NodeSelector) *corev1.No
 		if len(expressions)+len(fields) == 0 {
 			return next // admission left this alternative unrestricted
 		}
-		for _, own := range termsOf(next) {
+		for _, own := range nodeSelectorTerms(next) {
 			out.NodeSelectorTerms = append(out.NodeSelectorTerms, corev1.NodeSelectorTerm{
 				MatchExpressions: slices.Concat(own.MatchExpressions, expressions), MatchFields: slices.Concat(own.MatchFields, fields),
 			})
@@ -135,8 +135,8 @@ func mergeNodeAffinity(next, original, admitted *corev1.NodeSelector) *corev1.No
 	return out
 }
 
-// termsOf returns the terms of a node affinity, or a single term without requirements if there is no affinity.
-func termsOf(affinity *corev1.NodeSelector) []corev1.NodeSelectorTerm {
+// nodeSelectorTerms returns the terms of a node affinity, or a single term without requirements if there is no affinity.
+func nodeSelectorTerms(affinity *corev1.NodeSelector) []corev1.NodeSelectorTerm {
 	if affinity == nil {
 		return []corev1.NodeSelectorTerm{{}}
 	}

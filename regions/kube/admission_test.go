@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// revisionOf returns the ControllerRevision of a pod template, and labels the pod as created from it.
-func revisionOf(t *testing.T, pod *corev1.Pod, template corev1.PodSpec) *appsv1.ControllerRevision {
+// attachControllerRevision returns the ControllerRevision of a pod template, and labels the pod as created from it.
+func attachControllerRevision(t *testing.T, pod *corev1.Pod, template corev1.PodSpec) *appsv1.ControllerRevision {
 	t.Helper()
 	raw, err := json.Marshal(map[string]any{"spec": map[string]any{"template": map[string]any{"$patch": "replace", "spec": template}}})
 	assert.NilError(t, err)
@@ -22,7 +22,7 @@ func revisionOf(t *testing.T, pod *corev1.Pod, template corev1.PodSpec) *appsv1.
 	return revision
 }
 
-func requiring(selectors ...*corev1.NodeSelector) corev1.PodSpec {
+func podSpecWithNodeAffinity(selectors ...*corev1.NodeSelector) corev1.PodSpec {
 	var all corev1.NodeSelectorTerm
 	for _, s := range selectors {
 		all.MatchExpressions = append(all.MatchExpressions, s.NodeSelectorTerms[0].MatchExpressions...)
@@ -36,20 +36,20 @@ func requiring(selectors ...*corev1.NodeSelector) corev1.PodSpec {
 func TestUpdatedPodKeepsAdmissionChanges(t *testing.T) {
 	t.Parallel()
 	tolerating := corev1.PodSpec{Tolerations: []corev1.Toleration{{Key: "spot", Operator: corev1.TolerationOpExists}}}
-	taintZone := func(s *site) {
+	taintZone := func(s *schedulingFixture) {
 		s.nodes["a1"].Spec.Taints = []corev1.Taint{{Key: "spot", Effect: corev1.TaintEffectNoSchedule}}
 		s.nodes["a2"].Spec.Taints = s.nodes["a1"].Spec.Taints
 	}
-	cordonOwn := func(s *site) { cordon(s, "a1") }
-	inOld, inNew := corev1.PodSpec{NodeSelector: toPool("old")}, corev1.PodSpec{NodeSelector: toPool("new")}
-	oldPool, newPool, zone := onLabel("pool", "old"), onLabel("pool", "new"), onLabel(corev1.LabelTopologyZone, "a")
-	apart := corev1.PodSpec{Affinity: &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
+	cordonOwn := func(s *schedulingFixture) { cordonNodes(s, "a1") }
+	inOld, inNew := corev1.PodSpec{NodeSelector: nodePoolSelector("old")}, corev1.PodSpec{NodeSelector: nodePoolSelector("new")}
+	oldPool, newPool, zone := nodeSelectorIn("pool", "old"), nodeSelectorIn("pool", "new"), nodeSelectorIn(corev1.LabelTopologyZone, "a")
+	antiAffinity := corev1.PodSpec{Affinity: &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 		RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
 			TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}},
 		}},
 	}}}
 	for name, test := range map[string]struct {
-		nodes                    func(*site)
+		nodes                    func(*schedulingFixture)
 		original, admitted, next corev1.PodSpec
 		node                     string // empty if the updated pod is unschedulable
 	}{
@@ -58,21 +58,24 @@ func TestUpdatedPodKeepsAdmissionChanges(t *testing.T) {
 		"injected node selector":               {nodes: cordonOwn, admitted: inOld},
 		"node selector removed":                {nodes: cordonOwn, original: inOld, admitted: inOld, node: "a2"},
 		"injected node selector overridden":    {nodes: cordonOwn, admitted: inOld, next: inNew, node: "a2"},
-		"injected node affinity":               {nodes: cordonOwn, admitted: requiring(oldPool)},
-		"injected affinity and a new one":      {nodes: cordonOwn, admitted: requiring(oldPool), next: requiring(zone)},
+		"injected node affinity":               {nodes: cordonOwn, admitted: podSpecWithNodeAffinity(oldPool)},
+		"injected affinity and a new one": {nodes: cordonOwn, admitted: podSpecWithNodeAffinity(oldPool),
+			next: podSpecWithNodeAffinity(zone)},
 		"affinity changed beside an injected one": {
-			nodes: cordonOwn, original: requiring(oldPool), admitted: requiring(oldPool, zone), next: requiring(newPool), node: "a2",
+			nodes: cordonOwn, original: podSpecWithNodeAffinity(oldPool), admitted: podSpecWithNodeAffinity(oldPool, zone),
+			next: podSpecWithNodeAffinity(newPool), node: "a2",
 		},
-		"node affinity removed":  {nodes: cordonOwn, original: requiring(oldPool), admitted: requiring(oldPool), node: "a2"},
-		"injected anti-affinity": {nodes: func(s *site) { cordonOwn(s); s.beside.Spec.NodeName = "a2" }, admitted: apart},
+		"node affinity removed": {nodes: cordonOwn, original: podSpecWithNodeAffinity(oldPool),
+			admitted: podSpecWithNodeAffinity(oldPool), node: "a2"},
+		"injected anti-affinity": {nodes: func(s *schedulingFixture) { cordonOwn(s); s.peer.Spec.NodeName = "a2" }, admitted: antiAffinity},
 	} {
-		s := newSite()
+		s := newSchedulingFixture()
 		s.nodes["a1"].Labels["pool"], s.nodes["a2"].Labels["pool"] = "old", "new"
 		test.nodes(s)
 		test.admitted.NodeName, test.admitted.Volumes = s.pod.Spec.NodeName, s.pod.Spec.Volumes
-		s.pod.Spec, s.set.Spec.Template.Spec = test.admitted, test.next
-		s.revisions = append(s.revisions, revisionOf(t, s.pod, test.original))
-		_, pod, _ := s.look(t)
+		s.pod.Spec, s.statefulSet.Spec.Template.Spec = test.admitted, test.next
+		s.revisions = append(s.revisions, attachControllerRevision(t, s.pod, test.original))
+		_, pod, _ := s.observeReplica(t)
 		assert.Check(t, pod.ReturnUpdated.Node == test.node, "%s: %s", name, pod.ReturnUpdated)
 	}
 }
@@ -80,12 +83,12 @@ func TestUpdatedPodKeepsAdmissionChanges(t *testing.T) {
 func TestAdmittedPodSpecs(t *testing.T) {
 	t.Parallel()
 	mutate := func(pod corev1.Pod) corev1.Pod {
-		pod.Spec.Tolerations, pod.Spec.NodeSelector = []corev1.Toleration{{Key: "spot"}}, toPool("db")
+		pod.Spec.Tolerations, pod.Spec.NodeSelector = []corev1.Toleration{{Key: "spot"}}, nodePoolSelector("db")
 		return pod
 	}
-	replica := mutate(*newSite().pod)
-	replica.Name, replica.OwnerReferences[0].Name = dbScope("n").Pools[0]+"-0", dbScope("n").Pools[0]
-	revision := revisionOf(t, &replica, corev1.PodSpec{})
+	replica := mutate(*newSchedulingFixture().pod)
+	replica.Name, replica.OwnerReferences[0].Name = newTestScope("n").Pools[0]+"-0", newTestScope("n").Pools[0]
+	revision := attachControllerRevision(t, &replica, corev1.PodSpec{})
 	for name, test := range map[string]struct {
 		forbidden, noNamespace bool
 		pods                   []corev1.Pod
@@ -96,12 +99,12 @@ func TestAdmittedPodSpecs(t *testing.T) {
 		"dry run forbidden":             {forbidden: true, pods: []corev1.Pod{replica}, tolerations: 1, selectors: 1},
 		"dry run forbidden and no pods": {forbidden: true},
 	} {
-		c := openAt(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c := openClusterAt(t, startTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var body any = map[string]any{}
 			w.Header().Set("Content-Type", "application/json")
 			switch {
 			case r.Method == http.MethodPost && test.forbidden:
-				status(http.StatusForbidden, metav1.StatusReasonForbidden, "cannot create pods")(w, r)
+				apiStatusHandler(http.StatusForbidden, metav1.StatusReasonForbidden, "cannot create pods")(w, r)
 				return
 			case r.Method == http.MethodPost && test.noNamespace && strings.Contains(r.URL.Path, "/namespaces/n/"):
 				w.WriteHeader(http.StatusNotFound)
@@ -111,7 +114,7 @@ func TestAdmittedPodSpecs(t *testing.T) {
 				}
 			case r.Method == http.MethodPost:
 				assert.Check(t, r.URL.Query().Get("dryRun") == "All")
-				body = mutate(sentPod(t, r))
+				body = mutate(decodeRequestPod(t, r))
 			case strings.HasSuffix(r.URL.Path, "/pods"):
 				body = corev1.PodList{Items: test.pods}
 			case strings.HasSuffix(r.URL.Path, "/controllerrevisions"):
@@ -119,7 +122,8 @@ func TestAdmittedPodSpecs(t *testing.T) {
 			}
 			assert.Check(t, json.NewEncoder(w).Encode(body))
 		})), Options{})
-		spec := c.AdmittedPodSpecs(t.Context(), dbScope("n"), []map[string]any{database("n", 3)})[dbScope("n").Pools[0]]
+		spec := c.AdmittedPodSpecs(t.Context(), newTestScope("n"), []map[string]any{newStatefulSetManifest("n",
+			3)})[newTestScope("n").Pools[0]]
 		assert.Check(t, len(spec.Tolerations) == test.tolerations && len(spec.NodeSelector) == test.selectors, "%s: %v, %v", name,
 			spec.Tolerations, spec.NodeSelector)
 	}

@@ -24,20 +24,20 @@ import (
 //   - While the quota controls the pod, a PodDisruptionBudget that selects it denies all evictions, which is desirable during a drill.
 
 const (
-	// alarmOrdinal is higher than the ordinal of any real replica.
-	alarmOrdinal = "99999"
-	nobody       = "quorate.dev/nobody"
+	// wakeupPodOrdinal is higher than the ordinal of any real replica.
+	wakeupPodOrdinal     = "99999"
+	nonexistentScheduler = "quorate.dev/nobody"
 )
 
-// setAlarms creates a wakeup pod for each StatefulSet. A rejected pod is ignored, because the fault works without it.
-func (s faults) setAlarms(ctx context.Context, f Fault, quota *corev1.ResourceQuota) error {
+// createWakeupPods creates a wakeup pod for each StatefulSet. A rejected pod is ignored, because the fault works without it.
+func (s faultInjector) createWakeupPods(ctx context.Context, f Fault, quota *corev1.ResourceQuota) error {
 	if quota == nil {
 		return nil // the run that created the quota also created the pods
 	}
 	for _, name := range f.Sets {
-		var set *appsv1.StatefulSet
-		err := s.read(ctx, "get StatefulSet/"+f.Namespace+"/"+name, func(ctx context.Context) (err error) {
-			set, err = s.clientset.AppsV1().StatefulSets(f.Namespace).Get(ctx, name, metav1.GetOptions{})
+		var sts *appsv1.StatefulSet
+		err := s.doRead(ctx, "get StatefulSet/"+f.Namespace+"/"+name, func(ctx context.Context) (err error) {
+			sts, err = s.clientset.AppsV1().StatefulSets(f.Namespace).Get(ctx, name, metav1.GetOptions{})
 			return err
 		})
 		if apierrors.IsNotFound(err) {
@@ -46,9 +46,9 @@ func (s faults) setAlarms(ctx context.Context, f Fault, quota *corev1.ResourceQu
 		if err != nil {
 			return err
 		}
-		alarm := f.alarm(set, quota)
-		err = s.request(ctx, "create Pod/"+f.Namespace+"/"+alarm.Name, func(ctx context.Context) error {
-			_, err := s.clientset.CoreV1().Pods(f.Namespace).Create(ctx, alarm, metav1.CreateOptions{FieldManager: ManagerQuorate})
+		wakeupPod := f.wakeupPod(sts, quota)
+		err = s.doRequest(ctx, "create Pod/"+f.Namespace+"/"+wakeupPod.Name, func(ctx context.Context) error {
+			_, err := s.clientset.CoreV1().Pods(f.Namespace).Create(ctx, wakeupPod, metav1.CreateOptions{FieldManager: ManagerQuorate})
 			return err
 		})
 		if refused := apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsAlreadyExists(err) ||
@@ -59,20 +59,20 @@ func (s faults) setAlarms(ctx context.Context, f Fault, quota *corev1.ResourceQu
 	return nil
 }
 
-func (f Fault) alarm(set *appsv1.StatefulSet, quota *corev1.ResourceQuota) *corev1.Pod {
-	controls, moment := true, int64(1)
+func (f Fault) wakeupPod(sts *appsv1.StatefulSet, quota *corev1.ResourceQuota) *corev1.Pod {
+	isController, deadlineSeconds := true, int64(1)
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
-			Name: set.Name + "-" + alarmOrdinal, Namespace: f.Namespace, Labels: maps.Clone(set.Spec.Template.Labels),
+			Name: sts.Name + "-" + wakeupPodOrdinal, Namespace: f.Namespace, Labels: maps.Clone(sts.Spec.Template.Labels),
 			OwnerReferences: []metav1.OwnerReference{
-				{APIVersion: "v1", Kind: "ResourceQuota", Name: quota.Name, UID: quota.UID, Controller: &controls},
-				{APIVersion: "apps/v1", Kind: "StatefulSet", Name: set.Name, UID: set.UID},
+				{APIVersion: "v1", Kind: "ResourceQuota", Name: quota.Name, UID: quota.UID, Controller: &isController},
+				{APIVersion: "apps/v1", Kind: "StatefulSet", Name: sts.Name, UID: sts.UID},
 			},
 		},
-		Spec: f.pod(),
+		Spec: f.placeholderPodSpec(),
 	}
-	maps.Copy(pod.Labels, f.labels())
+	maps.Copy(pod.Labels, f.objectLabels())
 	pod.Labels[appsv1.PodIndexLabel] = "none" // so that podReplicaID does not count it as a replica
-	pod.Spec.SchedulerName, pod.Spec.ActiveDeadlineSeconds = nobody, &moment
+	pod.Spec.SchedulerName, pod.Spec.ActiveDeadlineSeconds = nonexistentScheduler, &deadlineSeconds
 	return pod
 }

@@ -12,18 +12,18 @@ import (
 
 func TestApplyAndDelete(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	object := configMap(namespace, "cm", map[string]any{"a": "1"})
-	ours := ApplyOptions{Manager: ManagerQuorate}
+	c, namespace := newSandboxNamespace(t)
+	object := newConfigMapManifest(namespace, "cm", map[string]any{"a": "1"})
+	opts := ApplyOptions{Manager: ManagerQuorate}
 	for _, changed := range []bool{true, false} {
-		applied, err := c.Apply(t.Context(), object, ours)
+		applied, err := c.Apply(t.Context(), object, opts)
 		if err != nil || applied.Changed != changed || applied.ResourceVersion == "" {
 			t.Errorf("%+v, %v; want changed %v", applied, err, changed)
 		}
 	}
-	theirs := configMap(namespace, "cm", map[string]any{"a": "2"})
+	foreign := newConfigMapManifest(namespace, "cm", map[string]any{"a": "2"})
 	for _, takeOver := range []bool{false, true} { // TakeOver does not permit overwriting a different value
-		_, err := c.Apply(t.Context(), theirs, ApplyOptions{Manager: "other", TakeOver: takeOver})
+		_, err := c.Apply(t.Context(), foreign, ApplyOptions{Manager: "other", TakeOver: takeOver})
 		var conflict *Conflict
 		if !errors.As(err, &conflict) || !slices.Equal(conflict.Fields,
 			[]regions.FieldConflict{{Manager: ManagerQuorate, Field: ".data.a"}}) {
@@ -37,26 +37,26 @@ func TestApplyAndDelete(t *testing.T) {
 		}
 	}
 	ref.Kind = "PersistentVolumeClaim"
-	var kept *Kept
-	if err := c.Delete(t.Context(), ref); !errors.As(err, &kept) {
+	var protected *ProtectedKindError
+	if err := c.Delete(t.Context(), ref); !errors.As(err, &protected) {
 		t.Errorf("%v, want Kept", err)
 	}
-	if _, err := c.Apply(t.Context(), database(namespace, 1), ours); err == nil {
+	if _, err := c.Apply(t.Context(), newStatefulSetManifest(namespace, 1), opts); err == nil {
 		t.Error("a StatefulSet was applied without splitting its field managers")
 	}
 }
 
-func TestRecordUnderARace(t *testing.T) {
+func TestConcurrentStateUpdates(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if record, err := c.ReadRecord(t.Context(), namespace, "bank"); err != nil || record.Exists {
+	c, namespace := newSandboxNamespace(t)
+	if record, err := c.ReadState(t.Context(), namespace, "bank"); err != nil || record.Exists {
 		t.Fatalf("%+v, %v", record, err)
 	}
 	var writers sync.WaitGroup
 	names := []string{"f", "a", "e", "b", "d", "c"}
 	for _, name := range names {
 		writers.Go(func() {
-			err := c.UpdateRecord(t.Context(), namespace, "bank", func(r *regions.Record) error {
+			err := c.UpdateState(t.Context(), namespace, "bank", func(r *regions.StateConfigMap) error {
 				r.Inventory = append(r.Inventory, regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: namespace, Name: name})
 				r.Clusters[name] = "uid-" + name
 				return nil
@@ -67,7 +67,7 @@ func TestRecordUnderARace(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	record, err := c.ReadRecord(t.Context(), namespace, "bank")
+	record, err := c.ReadState(t.Context(), namespace, "bank")
 	if err != nil || !record.Exists || len(record.Clusters) != len(names) {
 		t.Fatalf("%+v, %v", record, err)
 	}
@@ -75,21 +75,21 @@ func TestRecordUnderARace(t *testing.T) {
 		t.Errorf("%v", record.Inventory)
 	}
 	refusal := errors.New("no")
-	err = c.UpdateRecord(t.Context(), namespace, "bank", func(r *regions.Record) error {
+	err = c.UpdateState(t.Context(), namespace, "bank", func(r *regions.StateConfigMap) error {
 		r.Database.ClusterID = "x"
 		return refusal
 	})
 	if !errors.Is(err, refusal) {
 		t.Error(err)
 	}
-	if again, err := c.ReadRecord(t.Context(), namespace, "bank"); err != nil || again.Database.ClusterID != "" {
+	if again, err := c.ReadState(t.Context(), namespace, "bank"); err != nil || again.Database.ClusterID != "" {
 		t.Errorf("a refused edit was written: %+v, %v", again, err)
 	}
 }
 
 func TestLeaseTakeover(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	clock := time.Now()
 	now := func() time.Time { return clock }
 	first := LeaseRequest{Holder: "run-1", Info: "host a, quorate apply", Duration: 30 * time.Second}
@@ -103,12 +103,12 @@ func TestLeaseTakeover(t *testing.T) {
 	wantHeld := func() {
 		t.Helper()
 		_, err := acquire(second)
-		var taken *Held
-		if !errors.As(err, &taken) || taken.Holder != "run-1" || taken.Info != first.Info {
+		var held *LeaseHeldError
+		if !errors.As(err, &held) || held.Holder != "run-1" || held.Info != first.Info {
 			t.Fatalf("%v, want Held", err)
 		}
-		if left := taken.Expires.Sub(clock); left <= 0 || left > 30*time.Second {
-			t.Errorf("the Lease expires in %s", left)
+		if remaining := held.Expires.Sub(clock); remaining <= 0 || remaining > 30*time.Second {
+			t.Errorf("the Lease expires in %s", remaining)
 		}
 	}
 	wantHeld()
@@ -135,9 +135,9 @@ func TestLeaseTakeover(t *testing.T) {
 	}
 }
 
-func TestLeaseIsGivenUp(t *testing.T) {
+func TestReleaseLease(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	request := LeaseRequest{Holder: "run-2", Info: "host b", Duration: 30 * time.Second}
 	acquire := func() (regions.LeaseState, error) {
 		return c.AcquireLease(t.Context(), namespace, "quorate-bank", request, time.Now)
@@ -161,19 +161,19 @@ func TestLeaseIsGivenUp(t *testing.T) {
 	}
 }
 
-func TestLeaseRace(t *testing.T) {
+func TestConcurrentLeaseAcquisitionHasOneWinner(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	var racers sync.WaitGroup
 	won := make(chan string, 6)
 	for _, holder := range []string{"a", "b", "c", "d", "e", "f"} {
 		racers.Go(func() {
 			_, err := c.AcquireLease(t.Context(), namespace, "l", LeaseRequest{Holder: holder, Duration: time.Minute}, time.Now)
-			var taken *Held
+			var held *LeaseHeldError
 			switch {
 			case err == nil:
 				won <- holder
-			case !errors.As(err, &taken):
+			case !errors.As(err, &held):
 				t.Error(err)
 			}
 		})

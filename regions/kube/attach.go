@@ -19,11 +19,11 @@ type Streams struct {
 	Sizes <-chan remotecommand.TerminalSize
 }
 
-// sizes implements remotecommand.TerminalSizeQueue.
-type sizes <-chan remotecommand.TerminalSize
+// terminalSizeQueue implements remotecommand.TerminalSizeQueue.
+type terminalSizeQueue <-chan remotecommand.TerminalSize
 
 // Next blocks until the next size change, and returns nil when the channel is closed.
-func (s sizes) Next() *remotecommand.TerminalSize {
+func (s terminalSizeQueue) Next() *remotecommand.TerminalSize {
 	if size, more := <-s; more {
 		return &size
 	}
@@ -32,31 +32,31 @@ func (s sizes) Next() *remotecommand.TerminalSize {
 
 // Attach runs an interactive command in a container. It returns the exit code, or -1 if the server reported a failure without one. Errors
 // omit the command line, because it may contain secrets.
-func (c commands) Attach(ctx context.Context, request ExecRequest, s Streams) (code int, err error) {
-	attempt := fmt.Sprintf("run a command in pod %s/%s", request.Namespace, request.Pod)
+func (c podExecutor) Attach(ctx context.Context, request ExecRequest, s Streams) (code int, err error) {
+	operation := fmt.Sprintf("run a command in pod %s/%s", request.Namespace, request.Pod)
 	terminal := s.Sizes != nil
-	executor, err := c.executor(request, corev1.PodExecOptions{Stdin: s.In != nil, Stdout: true, Stderr: !terminal, TTY: terminal})
+	executor, err := c.newRemoteExecutor(request, corev1.PodExecOptions{Stdin: s.In != nil, Stdout: true, Stderr: !terminal, TTY: terminal})
 	if err != nil {
-		return 0, fmt.Errorf("cluster %s: %s: %w", c.name, attempt, err)
+		return 0, fmt.Errorf("cluster %s: %s: %w", c.name, operation, err)
 	}
 	options := remotecommand.StreamOptions{Stdin: s.In, Stdout: s.Out, Tty: terminal}
 	if terminal {
-		options.TerminalSizeQueue = sizes(s.Sizes)
+		options.TerminalSizeQueue = terminalSizeQueue(s.Sizes)
 	} else {
 		options.Stderr = s.Err
 	}
-	err = executor.StreamWithContext(c.logged(ctx), options)
-	code, _, ended := exitOf(err)
-	if !ended {
-		return 0, c.explain(ctx, attempt, err)
+	err = executor.StreamWithContext(c.contextWithLogger(ctx), options)
+	code, _, exited := parseExitStatus(err)
+	if !exited {
+		return 0, c.classifyError(ctx, operation, err)
 	}
 	return code, nil
 }
 
 // ReadPod returns a pod as an unstructured object, and whether it is ready.
-func (c commands) ReadPod(ctx context.Context, namespace, name string) (object map[string]any, ready bool, err error) {
+func (c podExecutor) ReadPod(ctx context.Context, namespace, name string) (object map[string]any, ready bool, err error) {
 	var pod *corev1.Pod
-	err = c.read(ctx, "get pod "+namespace+"/"+name, func(ctx context.Context) (err error) {
+	err = c.doRead(ctx, "get pod "+namespace+"/"+name, func(ctx context.Context) (err error) {
 		pod, err = c.clientset.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})

@@ -28,7 +28,7 @@ func TestDetectEKSAutoMode(t *testing.T) {
 		"the API and only other ones": {nodes: []runtime.Object{node("fargate")}, apis: api},
 		"no nodes and no API":         {},
 	} {
-		c, clientset := fakeCluster(test.nodes...)
+		c, clientset := newFakeCluster(test.nodes...)
 		clientset.Resources = test.apis
 		got, err := c.DNSPlatform(t.Context())
 		assert.Check(t, err == nil && got == DNSPlatform{EKSAutoMode: test.want}, "%s: %+v, %v", name, got, err)

@@ -20,14 +20,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// generationKey exists only in the ConfigMap, and cannot collide with a certificate file.
-const generationKey = "generation"
+// certGenerationKey exists only in the ConfigMap, and cannot collide with a certificate file.
+const certGenerationKey = "generation"
 
-// trustedFile is the key of the trusted CA bundle in both the Secret and the ConfigMap.
-const trustedFile = "ca.crt"
+// caBundleFile is the key of the trusted CA bundle in both the Secret and the ConfigMap.
+const caBundleFile = "ca.crt"
 
-// publicAnnotation on the Secret holds a digest of the data of the matching ConfigMap.
-const publicAnnotation = "quorate.dev/certificates"
+// annotationCertDigest on the Secret holds a digest of the data of the matching ConfigMap.
+const annotationCertDigest = "quorate.dev/certificates"
 
 // Certificate is a certificate chain with its private key.
 type Certificate struct {
@@ -36,54 +36,54 @@ type Certificate struct {
 }
 
 // certificateStore stores the replicas' certificates and the CA that issues them.
-type certificateStore struct{ writer }
+type certificateStore struct{ objectWriter }
 
-// certificates reads the certificates from the ConfigMap, and checks that the Secrets match. It returns nil if the scope has no
+// readCertificateState reads the certificates from the ConfigMap, and checks that the Secrets match. It returns nil if the scope has no
 // certificates.
-func (s certificateStore) certificates(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
+func (s certificateStore) readCertificateState(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
 	if scope.Certificates == CertificatesNone {
 		return nil, nil
 	}
-	public, err := s.publicCertificates(ctx, scope)
+	public, err := s.readCertConfigMap(ctx, scope)
 	if err != nil {
 		return &regions.CertificatesState{}, err
 	}
-	state := told(public)
-	if scope.Certificates == CertificatesWhole && scope.CertificatesBrought {
-		state.Brought, err = s.brought(ctx, scope)
+	state := certStateFromConfigMap(public)
+	if scope.Certificates == CertificatesWithKeys && scope.CertificatesBrought {
+		state.Brought, err = s.readUserProvidedCerts(ctx, scope)
 	}
 	if err != nil || scope.Certificates == CertificatesPublic || scope.CertificatesBrought && len(scope.CertificatesIssued) == 0 {
 		return state, err
 	}
-	if err = s.mounted(ctx, scope, publicDigest(public), state); err == nil && len(scope.CertificatesIssued) > 0 {
-		err = s.requested(ctx, scope, state)
+	if err = s.checkMountedSecret(ctx, scope, certDataDigest(public), state); err == nil && len(scope.CertificatesIssued) > 0 {
+		err = s.readCertManagerStatus(ctx, scope, state)
 	}
 	switch {
 	case err != nil:
 	case scope.CertificatesHandedOn:
-		err = s.handedOn(ctx, scope, state)
+		err = s.checkDistributedSecrets(ctx, scope, state)
 	case len(scope.CertificatesIssued) > 0:
-		state.RenewsItself = s.renewsItself(ctx, scope)
+		state.RenewsItself = s.findKeyRotatingCACertificate(ctx, scope)
 	}
 	return state, err
 }
 
-func told(public map[string]string) *regions.CertificatesState {
-	state := &regions.CertificatesState{Trusted: public[trustedFile], Chains: map[string]string{}}
-	state.Generation, _ = strconv.Atoi(public[generationKey]) // absent for the first generation
+func certStateFromConfigMap(public map[string]string) *regions.CertificatesState {
+	state := &regions.CertificatesState{Trusted: public[caBundleFile], Chains: map[string]string{}}
+	state.Generation, _ = strconv.Atoi(public[certGenerationKey]) // absent for the first generation
 	for name, chain := range public {
-		if file, ok := strings.CutSuffix(name, ".crt"); ok && name != trustedFile {
+		if file, ok := strings.CutSuffix(name, ".crt"); ok && name != caBundleFile {
 			state.Chains[file] = chain
 		}
 	}
 	return state
 }
 
-// publicCertificates returns the ConfigMap's data, or nil if it does not exist.
-func (s certificateStore) publicCertificates(ctx context.Context, scope Scope) (map[string]string, error) {
+// readCertConfigMap returns the ConfigMap's data, or nil if it does not exist.
+func (s certificateStore) readCertConfigMap(ctx context.Context, scope Scope) (map[string]string, error) {
 	name := regions.CertificatesName(scope.Deployment)
 	var found *corev1.ConfigMap
-	err := s.read(ctx, "get ConfigMap/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "get ConfigMap/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
 		found, err = s.clientset.CoreV1().ConfigMaps(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
@@ -96,20 +96,20 @@ func (s certificateStore) publicCertificates(ctx context.Context, scope Scope) (
 	return found.Data, nil
 }
 
-// ToldCertificates returns the public certificates of this cluster's replicas, regardless of scope.Certificates.
-func (s certificateStore) ToldCertificates(ctx context.Context, scope Scope) (regions.CertificatesState, error) {
-	public, err := s.publicCertificates(ctx, scope)
-	return *told(public), err
+// PublishedCertificates returns the public certificates of this cluster's replicas, regardless of scope.Certificates.
+func (s certificateStore) PublishedCertificates(ctx context.Context, scope Scope) (regions.CertificatesState, error) {
+	public, err := s.readCertConfigMap(ctx, scope)
+	return *certStateFromConfigMap(public), err
 }
 
-// metadataOnly is the Accept header that requests only an object's metadata.
-const metadataOnly = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
+// acceptMetadataOnly is the Accept header that requests only an object's metadata.
+const acceptMetadataOnly = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 
-// mounted records in state whether the Secret that the pods mount is missing, differs from the ConfigMap, or was written by another tool.
-// It reads only the Secret's metadata.
-func (s certificateStore) mounted(ctx context.Context, scope Scope, digest string, state *regions.CertificatesState) error {
+// checkMountedSecret records in state whether the Secret that the pods mount is missing, differs from the ConfigMap, or was written by
+// another tool. It reads only the Secret's metadata.
+func (s certificateStore) checkMountedSecret(ctx context.Context, scope Scope, digest string, state *regions.CertificatesState) error {
 	name := regions.CertificatesName(scope.Deployment)
-	found, err := s.noted(ctx, scope, name, publicAnnotation)
+	found, err := s.readSecretAnnotation(ctx, scope, name, annotationCertDigest)
 	switch {
 	case apierrors.IsNotFound(err):
 		state.Unmounted, state.Gone = "Secret/"+name+" is missing", true
@@ -123,34 +123,34 @@ func (s certificateStore) mounted(ctx context.Context, scope Scope, digest strin
 	return nil
 }
 
-// noted returns an annotation of a Secret without reading its data.
-func (s certificateStore) noted(ctx context.Context, scope Scope, name, annotation string) (string, error) {
+// readSecretAnnotation returns an annotation of a Secret without reading its data.
+func (s certificateStore) readSecretAnnotation(ctx context.Context, scope Scope, name, annotation string) (string, error) {
 	var secret metav1.PartialObjectMetadata
-	err := s.metadata(ctx, scope, name, &secret)
+	err := s.readSecretMetadata(ctx, scope, name, &secret)
 	return secret.Annotations[annotation], err
 }
 
 // HasSecret reports whether the Secret exists, without reading its data.
 func (s certificateStore) HasSecret(ctx context.Context, scope Scope, name string) (bool, error) {
-	err := s.metadata(ctx, scope, name, &metav1.PartialObjectMetadata{})
+	err := s.readSecretMetadata(ctx, scope, name, &metav1.PartialObjectMetadata{})
 	if apierrors.IsNotFound(err) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-func (s certificateStore) metadata(ctx context.Context, scope Scope, name string, into *metav1.PartialObjectMetadata) error {
-	return s.read(ctx, "get the metadata of Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
-		answer, err := s.clientset.CoreV1().RESTClient().Get().Namespace(scope.Namespace).Resource("secrets").Name(name).
-			SetHeader("Accept", metadataOnly).DoRaw(ctx)
+func (s certificateStore) readSecretMetadata(ctx context.Context, scope Scope, name string, into *metav1.PartialObjectMetadata) error {
+	return s.doRead(ctx, "get the metadata of Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
+		response, err := s.clientset.CoreV1().RESTClient().Get().Namespace(scope.Namespace).Resource("secrets").Name(name).
+			SetHeader("Accept", acceptMetadataOnly).DoRaw(ctx)
 		if err != nil {
 			return err
 		}
-		return json.Unmarshal(answer, into)
+		return json.Unmarshal(response, into)
 	})
 }
 
-func publicDigest(public map[string]string) string {
+func certDataDigest(public map[string]string) string {
 	sum := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(public)) {
 		fmt.Fprintf(sum, "%s %d\n%s", name, len(public[name]), public[name])
@@ -162,26 +162,26 @@ func publicDigest(public map[string]string) string {
 // interrupted in between, the next run detects the mismatch and reissues them.
 func (s certificateStore) StoreCertificates(ctx context.Context, scope Scope, generation int, trusted []byte, issued []Certificate) error {
 	state := regions.CertificatesState{Trusted: string(trusted), Generation: generation, Chains: map[string]string{}}
-	whole := map[string]any{trustedFile: base64.StdEncoding.EncodeToString(trusted)}
+	secretData := map[string]any{caBundleFile: base64.StdEncoding.EncodeToString(trusted)}
 	for _, c := range issued {
 		state.Chains[c.File] = string(c.Chain)
-		whole[c.File+".crt"] = base64.StdEncoding.EncodeToString(c.Chain)
-		whole[c.File+".key"] = base64.StdEncoding.EncodeToString(c.Key)
+		secretData[c.File+".crt"] = base64.StdEncoding.EncodeToString(c.Chain)
+		secretData[c.File+".key"] = base64.StdEncoding.EncodeToString(c.Key)
 	}
-	public := telling(state)
+	public := certStateToConfigMap(state)
 	name := regions.CertificatesName(scope.Deployment)
-	secret := certificateObject("Secret", scope.Deployment, scope.Namespace, name, whole)
-	secret["metadata"].(map[string]any)["annotations"] = map[string]any{publicAnnotation: publicDigest(public)}
-	if err := s.keep(ctx, secret); err != nil {
+	secret := newCertificateObject("Secret", scope.Deployment, scope.Namespace, name, secretData)
+	secret["metadata"].(map[string]any)["annotations"] = map[string]any{annotationCertDigest: certDataDigest(public)}
+	if err := s.forceApply(ctx, secret); err != nil {
 		return err
 	}
-	return s.tell(ctx, scope, public)
+	return s.applyCertConfigMap(ctx, scope, public)
 }
 
-func telling(state regions.CertificatesState) map[string]string {
-	public := map[string]string{trustedFile: state.Trusted}
+func certStateToConfigMap(state regions.CertificatesState) map[string]string {
+	public := map[string]string{caBundleFile: state.Trusted}
 	if state.Generation > 0 {
-		public[generationKey] = strconv.Itoa(state.Generation)
+		public[certGenerationKey] = strconv.Itoa(state.Generation)
 	}
 	for file, chain := range state.Chains {
 		public[file+".crt"] = chain
@@ -189,16 +189,17 @@ func telling(state regions.CertificatesState) map[string]string {
 	return public
 }
 
-func (s certificateStore) tell(ctx context.Context, scope Scope, public map[string]string) error {
+func (s certificateStore) applyCertConfigMap(ctx context.Context, scope Scope, public map[string]string) error {
 	data := map[string]any{}
 	for name, text := range public {
 		data[name] = text
 	}
-	return s.keep(ctx, certificateObject("ConfigMap", scope.Deployment, scope.Namespace, regions.CertificatesName(scope.Deployment), data))
+	return s.forceApply(ctx, newCertificateObject("ConfigMap", scope.Deployment, scope.Namespace,
+		regions.CertificatesName(scope.Deployment), data))
 }
 
-// keep applies an object that only quorate should manage, overriding conflicting managers such as a backup restore tool.
-func (s certificateStore) keep(ctx context.Context, object map[string]any) error {
+// forceApply applies an object that only quorate should manage, overriding conflicting managers such as a backup restore tool.
+func (s certificateStore) forceApply(ctx context.Context, object map[string]any) error {
 	opts := ApplyOptions{Manager: ManagerQuorate}
 	_, err := s.Apply(ctx, object, opts)
 	conflict, conflicts := errors.AsType[*Conflict](err)
@@ -214,9 +215,9 @@ func (s certificateStore) keep(ctx context.Context, object map[string]any) error
 
 // ReadCA returns the data of this cluster's CA Secret, or nil if it does not exist.
 func (s certificateStore) ReadCA(ctx context.Context, deployment string) (map[string][]byte, error) {
-	name := regions.CAName(deployment)
+	name := regions.CASecretName(deployment)
 	var secret *corev1.Secret
-	err := s.read(ctx, "get Secret/"+name+"/"+name, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "get Secret/"+name+"/"+name, func(ctx context.Context) (err error) {
 		secret, err = s.clientset.CoreV1().Secrets(name).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
@@ -229,23 +230,23 @@ func (s certificateStore) ReadCA(ctx context.Context, deployment string) (map[st
 	return secret.Data, nil
 }
 
-// KeepCA stores a copy of the CA in this cluster.
-func (s certificateStore) KeepCA(ctx context.Context, deployment string, content map[string][]byte) error {
-	name := regions.CAName(deployment)
-	home := certificateObject("Namespace", deployment, "", name, nil)
-	if _, err := s.EnsureNamespace(ctx, home); err != nil {
+// StoreCA stores a copy of the CA in this cluster.
+func (s certificateStore) StoreCA(ctx context.Context, deployment string, content map[string][]byte) error {
+	name := regions.CASecretName(deployment)
+	namespace := newCertificateObject("Namespace", deployment, "", name, nil)
+	if _, err := s.EnsureNamespace(ctx, namespace); err != nil {
 		return err
 	}
 	data := map[string]any{}
 	for file, value := range content {
 		data[file] = base64.StdEncoding.EncodeToString(value)
 	}
-	secret := certificateObject("Secret", deployment, name, name, data)
+	secret := newCertificateObject("Secret", deployment, name, name, data)
 	secret["type"] = string(corev1.SecretTypeTLS)
-	return s.keep(ctx, secret)
+	return s.forceApply(ctx, secret)
 }
 
-func certificateObject(kind, deployment, namespace, name string, data map[string]any) map[string]any {
+func newCertificateObject(kind, deployment, namespace, name string, data map[string]any) map[string]any {
 	metadata := map[string]any{"name": name, "labels": map[string]any{
 		instanceLabel: deployment, componentLabel: "certificates", managedByLabel: ManagerQuorate,
 	}}

@@ -14,52 +14,52 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// brought returns the certificates that quorate does not issue, without their keys, or nil if reading them is forbidden.
-func (s certificateStore) brought(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
+// readUserProvidedCerts returns the certificates that quorate does not issue, without their keys, or nil if reading them is forbidden.
+func (s certificateStore) readUserProvidedCerts(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
 	if len(scope.CertificatesIssued) == 0 {
-		found, err := s.secretOfOthers(ctx, scope, regions.CertificatesName(scope.Deployment))
+		found, err := s.readSecretCertificates(ctx, scope, regions.CertificatesName(scope.Deployment))
 		if found == nil || err != nil {
 			return nil, err
 		}
-		state := told(found.certificates)
+		state := certStateFromConfigMap(found.certificates)
 		state.BadKeys = found.badKeys
 		return state, nil
 	}
 	state := &regions.CertificatesState{Chains: map[string]string{}, BadKeys: map[string]string{}}
 	for _, file := range scope.CertificatesIssued {
-		found, err := s.secretOfOthers(ctx, scope, filledSecret(scope, file))
+		found, err := s.readSecretCertificates(ctx, scope, certManagerSecretName(scope, file))
 		if found == nil || err != nil {
 			return nil, err
 		}
 		if chain := found.certificates[corev1.TLSCertKey]; chain != "" {
 			state.Chains[file] = chain
 		}
-		if why := found.badKeys["tls"]; why != "" {
-			state.BadKeys[file] = why
+		if reason := found.badKeys["tls"]; reason != "" {
+			state.BadKeys[file] = reason
 		}
-		state.Trusted += found.certificates[trustedFile]
+		state.Trusted += found.certificates[caBundleFile]
 	}
 	return state, nil
 }
 
-func filledSecret(scope Scope, file string) string {
+func certManagerSecretName(scope Scope, file string) string {
 	if scope.CertificatesHandedOn {
-		return regions.FilledName(scope.Deployment, file)
+		return regions.StagingSecretName(scope.Deployment, file)
 	}
-	return regions.IssuedName(scope.Deployment, file)
+	return regions.IssuedSecretName(scope.Deployment, file)
 }
 
-// ofOthers is the non-sensitive part of a TLS Secret, which may leave this package.
-type ofOthers struct {
+// secretCertificates is the non-sensitive part of a TLS Secret, which may leave this package.
+type secretCertificates struct {
 	certificates map[string]string // by file name
 	badKeys      map[string]string // why a certificate has no valid key, by file name without extension
 }
 
-// secretOfOthers reads a Secret's certificates and validates their keys. The result is empty if the Secret does not exist, and nil if
-// reading it is forbidden.
-func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name string) (*ofOthers, error) {
-	found := &ofOthers{map[string]string{}, map[string]string{}}
-	err := s.read(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
+// readSecretCertificates reads a Secret's certificates and validates their keys. The result is empty if the Secret does not exist, and
+// nil if reading it is forbidden.
+func (s certificateStore) readSecretCertificates(ctx context.Context, scope Scope, name string) (*secretCertificates, error) {
+	found := &secretCertificates{map[string]string{}, map[string]string{}}
+	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
 		secret, err := s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
 		for file, content := range secret.Data {
 			certificate, ok := strings.CutSuffix(file, ".crt")
@@ -67,7 +67,7 @@ func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name 
 				continue
 			}
 			found.certificates[file] = string(content)
-			if key := secret.Data[certificate+".key"]; file == trustedFile {
+			if key := secret.Data[certificate+".key"]; file == caBundleFile {
 				continue
 			} else if len(key) == 0 {
 				found.badKeys[certificate] = "is missing"
@@ -86,26 +86,26 @@ func (s certificateStore) secretOfOthers(ctx context.Context, scope Scope, name 
 	return found, err
 }
 
-// BroughtCertificates returns the certificates in this cluster that the user or cert-manager provides.
-func (s certificateStore) BroughtCertificates(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
-	found, err := s.brought(ctx, scope)
+// UserProvidedCertificates returns the certificates in this cluster that the user or cert-manager provides.
+func (s certificateStore) UserProvidedCertificates(ctx context.Context, scope Scope) (*regions.CertificatesState, error) {
+	found, err := s.readUserProvidedCerts(ctx, scope)
 	if found == nil && err == nil {
 		err = errors.New("no permission to read the certificate Secrets")
 	}
 	return found, err
 }
 
-// TellCertificates writes externally issued certificates to the ConfigMap. With cert-manager, it also writes the CA bundle to the Secret,
-// because each cluster may have its own issuer.
-func (s certificateStore) TellCertificates(ctx context.Context, scope Scope, given regions.CertificatesState) error {
+// PublishCertificates writes externally issued certificates to the ConfigMap. With cert-manager, it also writes the CA bundle to the
+// Secret, because each cluster may have its own issuer.
+func (s certificateStore) PublishCertificates(ctx context.Context, scope Scope, given regions.CertificatesState) error {
 	name := regions.CertificatesName(scope.Deployment)
 	if len(scope.CertificatesIssued) > 0 {
-		content := map[string]any{trustedFile: base64.StdEncoding.EncodeToString([]byte(given.Trusted))}
-		secret := certificateObject("Secret", scope.Deployment, scope.Namespace, name, content)
-		secret["metadata"].(map[string]any)["annotations"] = map[string]any{handedAnnotation: trustDigest(given.Trusted)}
-		if err := s.keep(ctx, secret); err != nil {
+		content := map[string]any{caBundleFile: base64.StdEncoding.EncodeToString([]byte(given.Trusted))}
+		secret := newCertificateObject("Secret", scope.Deployment, scope.Namespace, name, content)
+		secret["metadata"].(map[string]any)["annotations"] = map[string]any{annotationDistributedDigest: caBundleDigest(given.Trusted)}
+		if err := s.forceApply(ctx, secret); err != nil {
 			return err
 		}
 	}
-	return s.tell(ctx, scope, telling(given))
+	return s.applyCertConfigMap(ctx, scope, certStateToConfigMap(given))
 }

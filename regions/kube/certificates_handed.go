@@ -15,21 +15,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// handedAnnotation holds a digest of the certificates in a Secret that quorate copies from cert-manager.
-const handedAnnotation = "quorate.dev/handed-on"
+// annotationDistributedDigest holds a digest of the certificates in a Secret that quorate copies from cert-manager.
+const annotationDistributedDigest = "quorate.dev/handed-on"
 
-// handedOn records in state whether the Secrets copied from cert-manager differ from the ConfigMap. The mounted Secrets are
+// checkDistributedSecrets records in state whether the Secrets copied from cert-manager differ from the ConfigMap. The mounted Secrets are
 // authoritative: a run may have been interrupted before publishing, or cert-manager may have renewed them before quorate took over
 // distribution.
-func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regions.CertificatesState) error {
-	wanted, files := map[string]string{regions.CertificatesName(scope.Deployment): trustDigest(state.Trusted)}, map[string]string{}
+func (s certificateStore) checkDistributedSecrets(ctx context.Context, scope Scope, state *regions.CertificatesState) error {
+	wanted, files := map[string]string{regions.CertificatesName(scope.Deployment): caBundleDigest(state.Trusted)}, map[string]string{}
 	for file, chain := range state.Chains {
-		name := regions.IssuedName(scope.Deployment, file)
+		name := regions.IssuedSecretName(scope.Deployment, file)
 		wanted[name], files[name] = chainDigest(chain), file
 	}
 	state.Unmounted = ""
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		found, err := s.noted(ctx, scope, name, handedAnnotation)
+		found, err := s.readSecretAnnotation(ctx, scope, name, annotationDistributedDigest)
 		state.HandedOn = state.HandedOn || found != "" && name != regions.CertificatesName(scope.Deployment)
 		switch {
 		case apierrors.IsNotFound(err):
@@ -40,10 +40,10 @@ func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regi
 		case found != wanted[name]:
 			state.Unmounted = "the certificates in Secret/" + name + " differ from the certificates that quorate distributed to the " +
 				"replicas"
-			if files[name] == "" || scope.Certificates != CertificatesWhole {
+			if files[name] == "" || scope.Certificates != CertificatesWithKeys {
 				continue // this read level must not read keys
 			}
-			mounted, err := s.secretOfOthers(ctx, scope, name)
+			mounted, err := s.readSecretCertificates(ctx, scope, name)
 			if err != nil {
 				return err
 			}
@@ -55,35 +55,38 @@ func (s certificateStore) handedOn(ctx context.Context, scope Scope, state *regi
 	return nil
 }
 
-func trustDigest(trusted string) string { return publicDigest(map[string]string{trustedFile: trusted}) }
-
-func chainDigest(chain string) string {
-	return publicDigest(map[string]string{corev1.TLSCertKey: chain})
+func caBundleDigest(trusted string) string {
+	return certDataDigest(map[string]string{caBundleFile: trusted})
 }
 
-// HandOn copies the certificates that cert-manager issued to the Secrets that the pods mount, and publishes them. Those Secrets always
-// contain a complete key pair.
-func (s certificateStore) HandOn(ctx context.Context, scope Scope, given regions.CertificatesState) error {
+func chainDigest(chain string) string {
+	return certDataDigest(map[string]string{corev1.TLSCertKey: chain})
+}
+
+// DistributeCertificates copies the certificates that cert-manager issued to the Secrets that the pods mount, and publishes them. Those
+// Secrets always contain a complete key pair.
+func (s certificateStore) DistributeCertificates(ctx context.Context, scope Scope, given regions.CertificatesState) error {
 	for _, file := range slices.Sorted(maps.Keys(given.Chains)) {
-		content, err := s.filled(ctx, scope, file, given.Chains[file])
+		content, err := s.readIssuedKeyPair(ctx, scope, file, given.Chains[file])
 		if err != nil {
 			return err
 		}
-		secret := certificateObject("Secret", scope.Deployment, scope.Namespace, regions.IssuedName(scope.Deployment, file), content)
+		secret := newCertificateObject("Secret", scope.Deployment, scope.Namespace, regions.IssuedSecretName(scope.Deployment, file),
+			content)
 		secret["type"] = string(corev1.SecretTypeTLS)
-		secret["metadata"].(map[string]any)["annotations"] = map[string]any{handedAnnotation: chainDigest(given.Chains[file])}
-		if err := s.keep(ctx, secret); err != nil {
+		secret["metadata"].(map[string]any)["annotations"] = map[string]any{annotationDistributedDigest: chainDigest(given.Chains[file])}
+		if err := s.forceApply(ctx, secret); err != nil {
 			return err
 		}
 	}
-	return s.TellCertificates(ctx, scope, given)
+	return s.PublishCertificates(ctx, scope, given)
 }
 
-// filled returns the key pair in a cert-manager Secret, provided that it still has the validated chain.
-func (s certificateStore) filled(ctx context.Context, scope Scope, file, chain string) (map[string]any, error) {
-	name := regions.FilledName(scope.Deployment, file)
+// readIssuedKeyPair returns the key pair in a cert-manager Secret, provided that it still has the validated chain.
+func (s certificateStore) readIssuedKeyPair(ctx context.Context, scope Scope, file, chain string) (map[string]any, error) {
+	name := regions.StagingSecretName(scope.Deployment, file)
 	var secret *corev1.Secret
-	err := s.read(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
 		secret, err = s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
@@ -96,19 +99,19 @@ func (s certificateStore) filled(ctx context.Context, scope Scope, file, chain s
 	}
 	return map[string]any{
 		// This identifies the issuer if cert-manager manages this Secret again later.
-		trustedFile:       base64.StdEncoding.EncodeToString(secret.Data[trustedFile]),
+		caBundleFile:      base64.StdEncoding.EncodeToString(secret.Data[caBundleFile]),
 		corev1.TLSCertKey: base64.StdEncoding.EncodeToString(certificate), corev1.TLSPrivateKeyKey: base64.StdEncoding.EncodeToString(key),
 	}, nil
 }
 
-// certificateName names the Certificate of a Secret that cert-manager manages (cert-manager, CertificateNameKey).
-const certificateName = "cert-manager.io/certificate-name"
+// annotationCertManagerName names the Certificate of a Secret that cert-manager manages (cert-manager, CertificateNameKey).
+const annotationCertManagerName = "cert-manager.io/certificate-name"
 
-// EraseIssued deletes a Secret that cert-manager wrote or that quorate copied from one. For any other Secret, or if deletion is
+// DeleteIssuedSecret deletes a Secret that cert-manager wrote or that quorate copied from one. For any other Secret, or if deletion is
 // forbidden, it returns the reason why the Secret remains.
-func (s certificateStore) EraseIssued(ctx context.Context, scope Scope, name string) (why string, err error) {
+func (s certificateStore) DeleteIssuedSecret(ctx context.Context, scope Scope, name string) (reason string, err error) {
 	var secret metav1.PartialObjectMetadata
-	err = s.metadata(ctx, scope, name, &secret)
+	err = s.readSecretMetadata(ctx, scope, name, &secret)
 	switch {
 	case apierrors.IsNotFound(err):
 		return "", nil
@@ -116,10 +119,10 @@ func (s certificateStore) EraseIssued(ctx context.Context, scope Scope, name str
 		return "no permission to delete the Secret", nil
 	case err != nil:
 		return "", err
-	case secret.Annotations[certificateName] == "" && secret.Annotations[handedAnnotation] == "":
+	case secret.Annotations[annotationCertManagerName] == "" && secret.Annotations[annotationDistributedDigest] == "":
 		return "the Secret was written by neither cert-manager nor quorate", nil
 	}
-	err = s.request(ctx, "delete Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
+	err = s.doRequest(ctx, "delete Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) error {
 		return s.clientset.CoreV1().Secrets(scope.Namespace).Delete(ctx, name,
 			metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &secret.UID}})
 	})

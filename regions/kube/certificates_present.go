@@ -11,12 +11,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// PresentCertificates returns the certificates and keys in the Secret that this cluster's pods mount, or nil if it does not exist. The
+// MountedCertificates returns the certificates and keys in the Secret that this cluster's pods mount, or nil if it does not exist. The
 // caller must write the keys nowhere but back to that Secret.
-func (s certificateStore) PresentCertificates(ctx context.Context, scope Scope) ([]Certificate, error) {
+func (s certificateStore) MountedCertificates(ctx context.Context, scope Scope) ([]Certificate, error) {
 	name := regions.CertificatesName(scope.Deployment)
 	var secret *corev1.Secret
-	err := s.read(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
 		secret, err = s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
@@ -28,7 +28,7 @@ func (s certificateStore) PresentCertificates(ctx context.Context, scope Scope) 
 	}
 	var out []Certificate
 	for file, chain := range secret.Data {
-		if certificate, ok := strings.CutSuffix(file, ".crt"); ok && file != trustedFile && len(secret.Data[certificate+".key"]) > 0 {
+		if certificate, ok := strings.CutSuffix(file, ".crt"); ok && file != caBundleFile && len(secret.Data[certificate+".key"]) > 0 {
 			out = append(out, Certificate{certificate, chain, secret.Data[certificate+".key"]})
 		}
 	}

@@ -9,15 +9,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestMountedCertificates(t *testing.T) {
+func TestMissingOrForeignCertificateSecretIsDetected(t *testing.T) {
 	t.Parallel()
-	cluster, namespace := sandboxCluster(t)
+	cluster, namespace := newSandboxNamespace(t)
 	scope := Scope{Deployment: namespace, Namespace: namespace, Certificates: CertificatesMounted}
 	secrets, name := cluster.clientset.CoreV1().Secrets(namespace), regions.CertificatesName(namespace)
-	expect := func(when string, mounted, ofOthers bool) {
+	expect := func(when string, mounted, foreign bool) {
 		t.Helper()
-		state, err := cluster.certificates(t.Context(), scope)
-		if err != nil || (state.Unmounted == "") != mounted || state.OfOthers != ofOthers {
+		state, err := cluster.readCertificateState(t.Context(), scope)
+		if err != nil || (state.Unmounted == "") != mounted || state.OfOthers != foreign {
 			t.Errorf("%s: %v, unmounted %q, of others %v", when, err, state.Unmounted, state.OfOthers)
 		}
 	}

@@ -14,19 +14,19 @@ import (
 
 const certManagerGroup = "cert-manager.io"
 
-func certManager(resource string) schema.GroupVersionResource {
+func certManagerResource(resource string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{Group: certManagerGroup, Version: "v1", Resource: resource}
 }
 
-// requested records in state the issuance status of each Certificate. It reads no keys.
-func (s certificateStore) requested(ctx context.Context, scope Scope, state *regions.CertificatesState) error {
+// readCertManagerStatus records in state the issuance status of each Certificate. It reads no keys.
+func (s certificateStore) readCertManagerStatus(ctx context.Context, scope Scope, state *regions.CertificatesState) error {
 	issuing := map[string]string{}
 	state.Renewed = map[string]time.Time{}
 	for _, file := range scope.CertificatesIssued {
-		name := regions.IssuedName(scope.Deployment, file)
+		name := regions.IssuedSecretName(scope.Deployment, file)
 		var certificate *unstructured.Unstructured
-		err := s.read(ctx, "get Certificate/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
-			certificate, err = s.dynamic.Resource(certManager("certificates")).Namespace(scope.Namespace).Get(ctx, name,
+		err := s.doRead(ctx, "get Certificate/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
+			certificate, err = s.dynamic.Resource(certManagerResource("certificates")).Namespace(scope.Namespace).Get(ctx, name,
 				metav1.GetOptions{})
 			return err
 		})
@@ -39,8 +39,8 @@ func (s certificateStore) requested(ctx context.Context, scope Scope, state *reg
 		case err != nil:
 			return err
 		}
-		if why := notIssued(certificate); why != "" {
-			issuing[file] = why
+		if reason := certificateNotReadyReason(certificate); reason != "" {
+			issuing[file] = reason
 		}
 		since, _, _ := unstructured.NestedString(certificate.Object, "status", "notBefore")
 		if at, err := time.Parse(time.RFC3339, since); err == nil {
@@ -53,18 +53,18 @@ func (s certificateStore) requested(ctx context.Context, scope Scope, state *reg
 	return nil
 }
 
-// notIssued returns why the current generation of a Certificate is not ready, or "" if it is (cert-manager, pkg/apis/certmanager/v1,
-// CertificateConditionReady).
-func notIssued(certificate *unstructured.Unstructured) string {
+// certificateNotReadyReason returns why the current generation of a Certificate is not ready, or "" if it is (cert-manager,
+// pkg/apis/certmanager/v1, CertificateConditionReady).
+func certificateNotReadyReason(certificate *unstructured.Unstructured) string {
 	conditions, _, _ := unstructured.NestedSlice(certificate.Object, "status", "conditions")
 	for _, c := range conditions {
 		condition, _ := c.(map[string]any)
 		if condition["type"] != "Ready" {
 			continue
 		}
-		seen, _ := condition["observedGeneration"].(int64)
+		observedGeneration, _ := condition["observedGeneration"].(int64)
 		switch message, _ := condition["message"].(string); {
-		case seen != 0 && seen < certificate.GetGeneration():
+		case observedGeneration != 0 && observedGeneration < certificate.GetGeneration():
 			return "cert-manager has not observed the latest change to the Certificate yet"
 		case condition["status"] != string(metav1.ConditionTrue):
 			return message
@@ -74,12 +74,12 @@ func notIssued(certificate *unstructured.Unstructured) string {
 	return "cert-manager has not processed the Certificate yet"
 }
 
-// resourceNamespace is the default of cert-manager's --cluster-resource-namespace, which holds the Secrets of ClusterIssuers.
-const resourceNamespace = "cert-manager"
+// defaultClusterIssuerNamespace is the default of cert-manager's --cluster-resource-namespace, which holds the Secrets of ClusterIssuers.
+const defaultClusterIssuerNamespace = "cert-manager"
 
-// renewsItself returns the Certificate through which cert-manager renews the issuer's CA with a new key, as it does by default. It
-// returns "" if there is none or on errors, because only a warning depends on it.
-func (s certificateStore) renewsItself(ctx context.Context, scope Scope) string {
+// findKeyRotatingCACertificate returns the Certificate through which cert-manager renews the issuer's CA with a new key, as it does by
+// default. It returns "" if there is none or on errors, because only a warning depends on it.
+func (s certificateStore) findKeyRotatingCACertificate(ctx context.Context, scope Scope) string {
 	resource, namespace := "issuers", scope.Namespace
 	switch issuer := scope.CertificatesIssuer; {
 	case issuer.Group != "" && issuer.Group != certManagerGroup:
@@ -87,23 +87,23 @@ func (s certificateStore) renewsItself(ctx context.Context, scope Scope) string 
 	case issuer.Kind == "ClusterIssuer":
 		resource, namespace = "clusterissuers", ""
 	}
-	issuer, err := s.dynamic.Resource(certManager(resource)).Namespace(namespace).Get(ctx, scope.CertificatesIssuer.Name,
+	issuer, err := s.dynamic.Resource(certManagerResource(resource)).Namespace(namespace).Get(ctx, scope.CertificatesIssuer.Name,
 		metav1.GetOptions{})
 	if err != nil {
 		return ""
 	}
 	secret, _, _ := unstructured.NestedString(issuer.Object, "spec", "ca", "secretName")
 	if namespace == "" {
-		namespace = resourceNamespace
+		namespace = defaultClusterIssuerNamespace
 	}
-	certificates, err := s.dynamic.Resource(certManager("certificates")).Namespace(namespace).List(ctx, metav1.ListOptions{})
+	certificates, err := s.dynamic.Resource(certManagerResource("certificates")).Namespace(namespace).List(ctx, metav1.ListOptions{})
 	if secret == "" || err != nil {
 		return ""
 	}
 	for _, c := range certificates.Items {
-		filled, _, _ := unstructured.NestedString(c.Object, "spec", "secretName")
+		secretName, _, _ := unstructured.NestedString(c.Object, "spec", "secretName")
 		policy, _, _ := unstructured.NestedString(c.Object, "spec", "privateKey", "rotationPolicy")
-		if filled == secret && policy != "Never" {
+		if secretName == secret && policy != "Never" {
 			return namespace + "/" + c.GetName()
 		}
 	}

@@ -11,39 +11,39 @@ import (
 )
 
 // The changes have their own key, so that an older quorate preserves them.
-func TestChangesInTheRecord(t *testing.T) {
+func TestStateRoundTripsRunChanges(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{}", "database.json": "{}",
 		"changes.json": "[\n {\n  \"run\": \"20260301T100000Z-3d4e5f\",\n  \"changes\": [\n   {\n    \"kind\": \"version\",\n" +
 			"    \"from\": \"v25.4.3\",\n    \"to\": \"v25.4.4\"\n   }\n  ]\n }\n]",
 	}
-	record, err := records{&connection{name: "use1"}}.decodeRecord(&corev1.ConfigMap{Data: written})
+	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, record.Changes, []regions.RunChanges{{Run: "20260301T100000Z-3d4e5f", Changes: []regions.Change{
 		{Kind: regions.ChangeVersion, From: "v25.4.3", To: "v25.4.4"},
 	}}})
-	same, err := encodeRecord(record, written)
+	same, err := encodeState(record, written)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
-	kept := formerUpdate(t, written, func(*formerRecord) {})
+	kept := updateAsLegacyVersion(t, written, func(*legacyState) {})
 	assert.Equal(t, kept["changes.json"], written["changes.json"])
 }
 
 // Drill notes have their own key, because an older quorate drops unknown fields from drills.json.
-func TestDrillNotesInTheRecord(t *testing.T) {
+func TestStateRoundTripsDrillNotes(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{}", "database.json": "{}",
 		"drill-notes.json": "[\n {\n  \"run\": \"a\",\n  \"who\": \"ana@laptop\",\n  \"gap_ns\": 1200000000,\n  " +
 			"\"asked\": \"database\",\n  \"audited\": true,\n  \"acknowledged\": 55\n }\n]",
 	}
-	record, err := records{&connection{name: "use1"}}.decodeRecord(&corev1.ConfigMap{Data: written})
+	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, record.DrillNotes, []regions.DrillNote{{
-		Run: "a", Who: "ana@laptop", Gap: 1200 * time.Millisecond, Asked: regions.AskedDatabase, Audited: true, Acknowledged: 55,
+		Run: "a", Who: "ana@laptop", Gap: 1200 * time.Millisecond, Asked: regions.ProbedDatabaseOnly, Audited: true, Acknowledged: 55,
 	}})
-	same, err := encodeRecord(record, written)
+	same, err := encodeState(record, written)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
 }

@@ -12,46 +12,47 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func claimState(claim *corev1.PersistentVolumeClaim) regions.ClaimState {
-	state := regions.ClaimState{
-		Name: claim.Name, UID: string(claim.UID), Phase: string(claim.Status.Phase), Size: claim.Spec.Resources.Requests.Storage().String(),
-		Terminating: claim.DeletionTimestamp != nil, Volume: claim.Spec.VolumeName, Resize: resizeOf(claim),
+func toPVCState(pvc *corev1.PersistentVolumeClaim) regions.PVCState {
+	state := regions.PVCState{
+		Name: pvc.Name, UID: string(pvc.UID), Phase: string(pvc.Status.Phase), Size: pvc.Spec.Resources.Requests.Storage().String(),
+		Terminating: pvc.DeletionTimestamp != nil, Volume: pvc.Spec.VolumeName, Resize: resizeStatus(pvc),
 	}
-	if capacity := claim.Status.Capacity.Storage(); !capacity.IsZero() {
+	if capacity := pvc.Status.Capacity.Storage(); !capacity.IsZero() {
 		state.Capacity = capacity.String()
 	}
-	if class := claim.Spec.StorageClassName; class != nil {
+	if class := pvc.Spec.StorageClassName; class != nil {
 		state.Class = *class
 	}
 	return state
 }
 
-// reclaims records the reclaim policy of each terminating PVC's PV, if PVs can be read.
-func (o observer) reclaims(ctx context.Context, claims []regions.ClaimState) error {
+// addReclaimPolicies records the reclaim policy of each terminating PVC's PV, if PVs can be read.
+func (o stateObserver) addReclaimPolicies(ctx context.Context, pvcs []regions.PVCState) error {
 	var names []string
-	for _, c := range claims {
+	for _, c := range pvcs {
 		if c.Terminating && c.Volume != "" {
 			names = append(names, c.Volume)
 		}
 	}
-	volumes, _, err := o.volumes(ctx, names)
-	for i := range claims {
-		if volume := volumes[claims[i].Volume]; volume != nil && claims[i].Terminating {
-			claims[i].Reclaim = string(volume.Spec.PersistentVolumeReclaimPolicy)
+	volumes, _, err := o.getPVs(ctx, names)
+	for i := range pvcs {
+		if volume := volumes[pvcs[i].Volume]; volume != nil && pvcs[i].Terminating {
+			pvcs[i].Reclaim = string(volume.Spec.PersistentVolumeReclaimPolicy)
 		}
 	}
 	return err
 }
 
-// volumes reads PVs concurrently. A PV that is missing or forbidden maps to nil. PVs are cluster-scoped, so namespaced credentials often
+// getPVs reads PVs concurrently. A PV that is missing or forbidden maps to nil. PVs are cluster-scoped, so namespaced credentials often
 // cannot read them.
-func (o observer) volumes(ctx context.Context, names []string) (volumes map[string]*corev1.PersistentVolume, unread bool, err error) {
+func (o stateObserver) getPVs(ctx context.Context, names []string) (volumes map[string]*corev1.PersistentVolume, anyForbidden bool,
+	err error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	found, tasks := make([]*corev1.PersistentVolume, len(names)), make([]func() error, len(names))
 	var forbidden atomic.Bool
 	for i, name := range names {
 		tasks[i] = func() error {
-			err := o.read(ctx, "get PersistentVolume/"+name, func(ctx context.Context) error {
+			err := o.doRead(ctx, "get PersistentVolume/"+name, func(ctx context.Context) error {
 				volume, err := o.clientset.CoreV1().PersistentVolumes().Get(ctx, name, metav1.GetOptions{})
 				if err == nil { // on errors, Get returns an empty object instead of nil
 					found[i] = volume
@@ -67,7 +68,7 @@ func (o observer) volumes(ctx context.Context, names []string) (volumes map[stri
 			return err
 		}
 	}
-	err = together(tasks...)
+	err = runConcurrently(tasks...)
 	volumes = map[string]*corev1.PersistentVolume{}
 	for i, name := range names {
 		volumes[name] = found[i]

@@ -15,8 +15,8 @@ func HasClass(ctx context.Context, c *Cluster, kind, name string) (bool, error) 
 		"PriorityClass": "scheduling.k8s.io", "RuntimeClass": "node.k8s.io", "VolumeAttributesClass": "storage.k8s.io",
 	}
 	resource := schema.GroupVersionResource{Group: groups[kind], Version: "v1", Resource: strings.ToLower(kind) + "es"}
-	err := c.inspector.read(ctx, "get "+kind+" "+name, func(ctx context.Context) error {
-		_, err := c.inspector.dynamic.Resource(resource).Get(ctx, name, metav1.GetOptions{})
+	err := c.clusterInspector.doRead(ctx, "get "+kind+" "+name, func(ctx context.Context) error {
+		_, err := c.clusterInspector.dynamic.Resource(resource).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
 	if apierrors.IsNotFound(err) {

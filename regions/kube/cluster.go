@@ -12,82 +12,82 @@ type Cluster struct {
 	*connection
 
 	// Reading.
-	basics
-	objects
-	observer
-	inspector
-	nameServers
-	accessReviews
-	clusterDNS
-	kubelets
+	clusterInfoReader
+	objectClient
+	stateObserver
+	clusterInspector
+	dnsServerReader
+	accessReviewer
+	clusterDNSClient
+	kubeletClient
 	// Diffing.
-	comparison
+	objectComparer
 	// Writing.
-	writer
-	statefulSets
-	removals
-	records
-	memberLists
-	keptDisks
-	resizes
-	leases
-	evictions
+	objectWriter
+	statefulSetWriter
+	objectRemover
+	stateStore
+	memberListStore
+	volumeRetainer
+	pvcResizer
+	leaseClient
+	evictionBlocker
 	credentialStore
 	certificateStore
 	// Exec and port forwarding.
-	commands
-	*tunnels
-	probeJobs
+	podExecutor
+	*portForwarder
+	probeRunner
 	// Fault injection.
-	faults
+	faultInjector
 	// Watching.
-	watcher
+	stateWatcher
 }
 
 // newCluster returns a Cluster whose clients are not initialised yet; see initClients.
 func newCluster(config *rest.Config, name string, opts Options) *Cluster {
-	return clusterOver(newConnection(config, name, opts))
+	return newClusterFromConnection(newConnection(config, name, opts))
 }
 
-func clusterOver(c *connection) *Cluster {
-	objects := objects{c}
-	basics, workloads := basics{c}, workloads{c}
-	writer, records, leases := writer{objects}, records{c}, leases{c, &leaseClock{}}
-	credentials, commands := credentialStore{objects}, commands{c}
-	nameServers, certificates := nameServers{c, credentials}, certificateStore{writer}
-	comparison := comparison{objects: objects}
+func newClusterFromConnection(c *connection) *Cluster {
+	objects := objectClient{c}
+	info, workloads := clusterInfoReader{c}, workloadReader{c}
+	writer, stateConfigMaps, leases := objectWriter{objects}, stateStore{c}, leaseClient{c, &leaseClock{}}
+	credentials, executor := credentialStore{objects}, podExecutor{c}
+	dnsServers, certificates := dnsServerReader{c, credentials}, certificateStore{writer}
+	comparer := objectComparer{objectClient: objects}
 	return &Cluster{
 		connection: c,
 
-		basics:        basics,
-		objects:       objects,
-		observer:      observer{c, basics, workloads, records, leases, nameServers, certificates},
-		inspector:     inspector{c, basics},
-		nameServers:   nameServers,
-		accessReviews: accessReviews{c},
-		clusterDNS:    clusterDNS{c},
-		kubelets:      kubelets{c},
+		clusterInfoReader: info,
+		objectClient:      objects,
+		stateObserver:     stateObserver{c, info, workloads, stateConfigMaps, leases, dnsServers, certificates},
+		clusterInspector:  clusterInspector{c, info},
+		dnsServerReader:   dnsServers,
+		accessReviewer:    accessReviewer{c},
+		clusterDNSClient:  clusterDNSClient{c},
+		kubeletClient:     kubeletClient{c},
 
-		comparison: comparison,
+		objectComparer: comparer,
 
-		writer:          writer,
-		statefulSets:    statefulSets{writer},
-		removals:        removals{writer},
-		records:         records,
-		memberLists:     memberLists{c},
-		keptDisks:       keptDisks{c},
-		resizes:         resizes{c},
-		leases:          leases,
-		evictions:       evictions{c, &atomic.Int64{}},
-		credentialStore: credentials,
+		objectWriter:      writer,
+		statefulSetWriter: statefulSetWriter{writer},
+		objectRemover:     objectRemover{writer},
+		stateStore:        stateConfigMaps,
+		memberListStore:   memberListStore{c},
+		volumeRetainer:    volumeRetainer{c},
+		pvcResizer:        pvcResizer{c},
+		leaseClient:       leases,
+		evictionBlocker:   evictionBlocker{c, &atomic.Int64{}},
+		credentialStore:   credentials,
 
 		certificateStore: certificates,
 
-		commands:  commands,
-		tunnels:   &tunnels{connection: c},
-		probeJobs: probeJobs{c, commands},
-		faults:    faults{c, comparison},
+		podExecutor:   executor,
+		portForwarder: &portForwarder{connection: c},
+		probeRunner:   probeRunner{c, executor},
+		faultInjector: faultInjector{c, comparer},
 
-		watcher: watcher{c, basics, workloads},
+		stateWatcher: stateWatcher{c, info, workloads},
 	}
 }

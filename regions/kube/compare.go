@@ -15,10 +15,10 @@ import (
 // limit is still needed, because API Priority and Fairness responds with 429 when its queues are full.
 const compareConcurrency = 128
 
-// comparison computes what an apply would change, without changing anything.
-type comparison struct {
-	objects
-	masker masker
+// objectComparer computes what an apply would change, without changing anything.
+type objectComparer struct {
+	objectClient
+	masker secretMasker
 }
 
 // Compare returns, in the given order, each object's live state and the result of a server-side dry-run apply as ManagerQuorate. Objects
@@ -28,14 +28,14 @@ type comparison struct {
 // StorageClasses, which are immutable, while After has the desired ones.
 //
 // A rejected dry run is part of the result. An error means that there is no result: Unreachable, Forbidden, or several of them.
-func (c comparison) Compare(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
-	return c.compareAll(ctx, scope, objects, func(ctx context.Context, t target) (regions.ObjectState, error) {
-		return c.compare(ctx, t, scope.TakeFrom)
+func (c objectComparer) Compare(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
+	return c.compareAll(ctx, scope, objects, func(ctx context.Context, t resolvedObject) (regions.ObjectState, error) {
+		return c.compareObject(ctx, t, scope.TakeFrom)
 	})
 }
 
-func (c comparison) compareAll(
-	ctx context.Context, scope Scope, objects []map[string]any, compare func(context.Context, target) (regions.ObjectState, error),
+func (c objectComparer) compareAll(
+	ctx context.Context, scope Scope, objects []map[string]any, compare func(context.Context, resolvedObject) (regions.ObjectState, error),
 ) ([]regions.ObjectState, error) {
 	states := make([]regions.ObjectState, len(objects))
 	errs := make([]error, len(objects))
@@ -43,9 +43,9 @@ func (c comparison) compareAll(
 	group.SetLimit(compareConcurrency)
 	for i, object := range objects {
 		// Resolve sequentially, so that discovery runs once and an unreachable cluster is tried once.
-		t, err := c.target(ctx, object, scope.Namespace)
+		t, err := c.resolveObject(ctx, object, scope.Namespace)
 		if meta.IsNoMatchError(err) {
-			states[i] = c.unknownKind(t)
+			states[i] = c.unknownKindState(t)
 			continue
 		}
 		if err != nil {
@@ -58,82 +58,82 @@ func (c comparison) compareAll(
 		})
 	}
 	_ = group.Wait() // the tasks report through errs
-	if err := gather(errs); err != nil {
+	if err := combineErrors(errs); err != nil {
 		return nil, err
 	}
 	return states, nil
 }
 
-func (c comparison) unknownKind(t target) regions.ObjectState {
+func (c objectComparer) unknownKindState(t resolvedObject) regions.ObjectState {
 	return regions.ObjectState{
-		Ref: t.ref, After: c.presentable(t.object),
+		Ref: t.ref, After: c.sanitize(t.object),
 		Rejected: "the cluster does not serve kind " + t.ref.Kind + " in " + t.ref.APIVersion + "; install its " +
 			"CustomResourceDefinition, or use a Kubernetes version that supports it",
 	}
 }
 
-// compareTries limits how often an object is compared again after a concurrent write.
-const compareTries = 3
+// maxCompareAttempts limits how often an object is compared again after a concurrent write.
+const maxCompareAttempts = 3
 
-// compare reads an object and dry-runs its apply. It retries after a write in between, which would appear as part of the diff.
-func (c comparison) compare(ctx context.Context, t target, takeFrom []string) (state regions.ObjectState, err error) {
-	for try, moved := 0, true; try < compareTries && moved && err == nil; try++ {
+// compareObject reads an object and dry-runs its apply. It retries after a write in between, which would appear as part of the diff.
+func (c objectComparer) compareObject(ctx context.Context, t resolvedObject, takeFrom []string) (state regions.ObjectState, err error) {
+	for try, stale := 0, true; try < maxCompareAttempts && stale && err == nil; try++ {
 		var live *unstructured.Unstructured
-		if live, err = c.get(ctx, t); err == nil {
-			state, moved, err = c.compareWith(ctx, t, live, takeFrom)
+		if live, err = c.getLiveObject(ctx, t); err == nil {
+			state, stale, err = c.compareWithLive(ctx, t, live, takeFrom)
 		}
 	}
 	return state, err
 }
 
-// compareWith also reports whether the dry run saw a different version than live, which is nil for a missing object.
-func (c comparison) compareWith(
-	ctx context.Context, t target, live *unstructured.Unstructured, takeFrom []string,
-) (state regions.ObjectState, moved bool, err error) {
+// compareWithLive also reports whether the dry run saw a different version than live, which is nil for a missing object.
+func (c objectComparer) compareWithLive(
+	ctx context.Context, t resolvedObject, live *unstructured.Unstructured, takeFrom []string,
+) (state regions.ObjectState, stale bool, err error) {
 	state = regions.ObjectState{Ref: t.ref}
 	version := ""
 	if live != nil {
-		state.Live, state.AppliedBy, version = c.presentable(live), appliedBy(live), live.GetResourceVersion()
+		state.Live, state.AppliedBy, version = c.sanitize(live), detectGitOpsTool(live), live.GetResourceVersion()
 	}
-	asking, said := collecting(ctx)
+	dryRunCtx, collector := withWarningCollector(ctx)
 	var result dryRunResult
-	state.PodsRefused, err = c.refusedPods(ctx, t, live, func() (after *unstructured.Unstructured, err error) {
-		result, err = c.dryRun(asking, t, ours(withVolumesOf(t.object, live), live), live, ManagerQuorate)
+	state.PodsRefused, err = c.podSecurityRejection(ctx, t, live, func() (after *unstructured.Unstructured, err error) {
+		result, err = c.dryRunApply(dryRunCtx, t, fieldsToApply(withVolumeTemplatesFrom(t.object, live), live), live, ManagerQuorate)
 		return result.after, err
 	})
-	moved = result.after != nil && result.after.GetResourceVersion() != version
-	if err == nil && result.unmade {
-		result, err = c.judgeUnmade(ctx, t, result, said)
+	stale = result.after != nil && result.after.GetResourceVersion() != version
+	if err == nil && result.namespaceMissing {
+		result, err = c.dryRunInDefaultNamespace(ctx, t, result, collector)
 	}
 	if err != nil {
 		return regions.ObjectState{}, false, err
 	}
-	state.Warnings, state.Left = said.sorted(), leftFields(t.object, live)
-	state.Conflicts, state.Shared = dated(result.conflicts, live), result.shared
-	state.ClientSide, state.Rejected = result.clientSide, result.rejected
+	state.Warnings, state.Left = collector.sortedWarnings(), foreignMetadataConflicts(t.object, live)
+	state.Conflicts, state.Shared = withWriteTimes(result.conflicts, live), result.coOwners
+	state.ClientSide, state.Rejected = result.skipReason, result.rejected
 	after := result.after
 	if after == nil {
-		after = merged(t.object, live)
+		after = mergeClientSide(t.object, live)
 	} else {
-		after = withVolumesOf(withRolloutOf(after, live), t.object)
+		after = withVolumeTemplatesFrom(withLiveRolloutFields(after, live), t.object)
 	}
-	state.After = c.presentable(after)
+	state.After = c.sanitize(after)
 	if t.ref.Kind != "Namespace" { // quorate takes over no fields of a Namespace; see EnsureNamespace
-		state.Shared = withFormerOwners(slices.Concat(state.Shared, sharedWith(after)), live, takeFrom)
+		state.Shared = withPreviousManagers(slices.Concat(state.Shared, removableCoOwners(after)), live, takeFrom)
 	}
-	return state, moved, nil
+	return state, stale, nil
 }
 
-// withVolumesOf returns a StatefulSet with the volume sizes and StorageClasses of other. If other is nil or the object is of another
-// kind, it returns the object unchanged.
-func withVolumesOf(object, other *unstructured.Unstructured) *unstructured.Unstructured {
+// withVolumeTemplatesFrom returns a StatefulSet with the volume sizes and StorageClasses of other. If other is nil or the object is of
+// another kind, it returns the object unchanged.
+func withVolumeTemplatesFrom(object, other *unstructured.Unstructured) *unstructured.Unstructured {
 	if other == nil || !isStatefulSet(object) {
 		return object
 	}
-	return &unstructured.Unstructured{Object: regions.WithVolumes(object.Object, regions.VolumesOf(other.Object))}
+	return &unstructured.Unstructured{Object: regions.WithVolumeTemplates(object.Object, regions.VolumeTemplatesOf(other.Object))}
 }
 
-// presentable removes server-managed fields and masks Secret values, for display and diffing.
-func (c comparison) presentable(object *unstructured.Unstructured) map[string]any {
-	return c.masker.masked(stripped(object))
+// sanitize removes server-managed fields and masks Secret values, for display and diffing.
+func (c objectComparer) sanitize(object *unstructured.Unstructured) map[string]any {
+	return c.masker.maskSecretValues(withoutServerFields(object))
 }

@@ -15,16 +15,16 @@ import (
 
 func equalObjects(a, b map[string]any) bool { return reflect.DeepEqual(a, b) }
 
-func compareOne(t *testing.T, c *Cluster, namespace string, object map[string]any) regions.ObjectState {
+func mustCompareObject(t *testing.T, c *Cluster, namespace string, object map[string]any) regions.ObjectState {
 	t.Helper()
-	states, err := c.Compare(t.Context(), dbScope(namespace), []map[string]any{object})
+	states, err := c.Compare(t.Context(), newTestScope(namespace), []map[string]any{object})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return states[0]
 }
 
-func undated(t *testing.T, conflicts []regions.FieldConflict) []regions.FieldConflict {
+func checkAndClearConflictTimes(t *testing.T, conflicts []regions.FieldConflict) []regions.FieldConflict {
 	t.Helper()
 	out := slices.Clone(conflicts)
 	for i := range out {
@@ -36,7 +36,7 @@ func undated(t *testing.T, conflicts []regions.FieldConflict) []regions.FieldCon
 	return out
 }
 
-func configMap(namespace, name string, data map[string]any) map[string]any {
+func newConfigMapManifest(namespace, name string, data map[string]any) map[string]any {
 	return map[string]any{
 		"apiVersion": "v1", "kind": "ConfigMap",
 		"metadata": map[string]any{"name": name, "namespace": namespace}, "data": data,
@@ -45,9 +45,9 @@ func configMap(namespace, name string, data map[string]any) map[string]any {
 
 func TestCompareNewAndMissingNamespace(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	objects := []map[string]any{database(namespace, 3), configMap("", "cm", map[string]any{"a": "b"})}
-	states, err := c.Compare(t.Context(), dbScope(namespace), objects)
+	c, namespace := newSandboxNamespace(t)
+	objects := []map[string]any{newStatefulSetManifest(namespace, 3), newConfigMapManifest("", "cm", map[string]any{"a": "b"})}
+	states, err := c.Compare(t.Context(), newTestScope(namespace), objects)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,27 +60,27 @@ func TestCompareNewAndMissingNamespace(t *testing.T) {
 	if spec["replicas"] != int64(3) || spec["revisionHistoryLimit"] == nil {
 		t.Errorf("a new StatefulSet must include API server defaults, got %v", spec)
 	}
-	gone := randomName()
-	s := compareOne(t, c, gone, configMap(gone, "cm", map[string]any{"a": "b"}))
-	if !strings.Contains(s.ClientSide, gone) || s.Rejected != "" || s.After["data"].(map[string]any)["a"] != "b" {
+	missingNamespace := randomName()
+	s := mustCompareObject(t, c, missingNamespace, newConfigMapManifest(missingNamespace, "cm", map[string]any{"a": "b"}))
+	if !strings.Contains(s.ClientSide, missingNamespace) || s.Rejected != "" || s.After["data"].(map[string]any)["a"] != "b" {
 		t.Errorf("%+v", s)
 	}
 }
 
-func TestCompareBesideKubectl(t *testing.T) {
+func TestCompareObjectOwnedByKubectl(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	applyAs(t, c, database(namespace, 2), "kubectl", false)
-	same := compareOne(t, c, namespace, database(namespace, 3))
+	c, namespace := newSandboxNamespace(t)
+	applyAsManager(t, c, newStatefulSetManifest(namespace, 2), "kubectl", false)
+	same := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 3))
 	if len(same.Conflicts) != 0 || same.Rejected != "" {
 		t.Errorf("the same object conflicts: %+v", same)
 	}
 	if !equalObjects(same.Live, same.After) {
 		t.Errorf("live and after differ:\n%v\n%v", same.Live, same.After)
 	}
-	changed := compareOne(t, c, namespace, setImage(database(namespace, 3), "example.com/db:v2"))
+	changed := mustCompareObject(t, c, namespace, setImage(newStatefulSetManifest(namespace, 3), "example.com/db:v2"))
 	want := []regions.FieldConflict{{Manager: "kubectl", Field: `.spec.template.spec.containers[name="db"].image`}}
-	if !slices.Equal(undated(t, changed.Conflicts), want) {
+	if !slices.Equal(checkAndClearConflictTimes(t, changed.Conflicts), want) {
 		t.Errorf("conflicts %v, want %v", changed.Conflicts, want)
 	}
 	if got := changed.After["spec"].(map[string]any)["replicas"]; got != int64(2) {
@@ -93,20 +93,20 @@ func TestCompareBesideKubectl(t *testing.T) {
 
 // An atomic field written without its defaults (fieldRef, volumeClaimTemplates) conflicts with a manager that wrote them, although the
 // result is the same.
-func TestCompareTellsOwnershipFromConflict(t *testing.T) {
+func TestCompareSeparatesCoOwnershipFromConflicts(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	at, err := c.statefulSet(t.Context(), database(namespace, 0))
+	c, namespace := newSandboxNamespace(t)
+	resolved, err := c.resolveStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, database(namespace, 0), "first", false)
-	live, err := c.get(t.Context(), at)
+	applyAsManager(t, c, newStatefulSetManifest(namespace, 0), "first", false)
+	live, err := c.getLiveObject(t.Context(), resolved)
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, stripped(live).Object, "importer", true) // includes all defaults
-	s := compareOne(t, c, namespace, database(namespace, 0))
+	applyAsManager(t, c, withoutServerFields(live).Object, "importer", true) // includes all defaults
+	s := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 0))
 	if !slices.Contains(s.Shared, "importer") || len(s.Conflicts) != 0 {
 		t.Errorf("shared %v, conflicts %v; want importer to share, and no conflict", s.Shared, s.Conflicts)
 	}
@@ -116,29 +116,29 @@ func TestCompareTellsOwnershipFromConflict(t *testing.T) {
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{}, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 0)); err != nil {
+	if _, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if s := compareOne(t, c, namespace, database(namespace, 0)); len(s.Shared)+len(s.Conflicts) != 0 {
+	if s := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 0)); len(s.Shared)+len(s.Conflicts) != 0 {
 		t.Errorf("after the take-over: shared %v, conflicts %v", s.Shared, s.Conflicts)
 	}
 }
 
 func TestCompareRejections(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 3), 3); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3), 3); err != nil {
 		t.Fatal(err)
 	}
-	immutable := database(namespace, 3)
+	immutable := newStatefulSetManifest(namespace, 3)
 	immutable["spec"].(map[string]any)["serviceName"] = "other"
-	undeclared := configMap(namespace, "cm", nil)
+	undeclared := newConfigMapManifest(namespace, "cm", nil)
 	undeclared["dataa"] = map[string]any{}
-	invalid := configMap(namespace, "cm", map[string]any{"not a key!": "x"})
+	invalid := newConfigMapManifest(namespace, "cm", map[string]any{"not a key!": "x"})
 	unknown := map[string]any{
 		"apiVersion": "example.com/v1", "kind": "Widget", "metadata": map[string]any{"name": "w"},
 	}
-	states, err := c.Compare(t.Context(), dbScope(namespace), []map[string]any{immutable, undeclared, invalid, unknown})
+	states, err := c.Compare(t.Context(), newTestScope(namespace), []map[string]any{immutable, undeclared, invalid, unknown})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,9 +149,9 @@ func TestCompareRejections(t *testing.T) {
 	}
 }
 
-func TestSecretsNeverShow(t *testing.T) {
+func TestSecretValuesAreMasked(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	secret := func(password any) map[string]any {
 		return map[string]any{
 			"apiVersion": "v1", "kind": "Secret",
@@ -162,7 +162,7 @@ func TestSecretsNeverShow(t *testing.T) {
 	if _, err := c.Apply(t.Context(), secret("hunter2-long"), ApplyOptions{Manager: ManagerQuorate}); err != nil {
 		t.Fatal(err)
 	}
-	s := compareOne(t, c, namespace, secret("correct-horse"))
+	s := mustCompareObject(t, c, namespace, secret("correct-horse"))
 	text := fmt.Sprint(s)
 	for _, plain := range []string{"hunter2-long", "correct-horse", "aHVudGVyMi1sb25n", "Y29ycmVjdC1ob3JzZQ", "root-of-all"} {
 		if strings.Contains(text, plain) {
@@ -173,22 +173,23 @@ func TestSecretsNeverShow(t *testing.T) {
 	if live["user"] != after["user"] || live["password"] == after["password"] {
 		t.Errorf("equal values differ or different ones are equal: %v, %v", live, after)
 	}
-	gone := randomName()
-	unmade := secret("correct-horse")
-	unmade["metadata"].(map[string]any)["namespace"] = gone
-	if offline := compareOne(t, c, gone, unmade); offline.After["data"].(map[string]any)["password"] != after["password"] {
+	missingNamespace := randomName()
+	inMissingNamespace := secret("correct-horse")
+	inMissingNamespace["metadata"].(map[string]any)["namespace"] = missingNamespace
+	if offline := mustCompareObject(t, c, missingNamespace,
+		inMissingNamespace); offline.After["data"].(map[string]any)["password"] != after["password"] {
 		t.Errorf("without a dry run %v, with one %v", offline.After, after)
 	}
-	rejected := compareOne(t, c, namespace, secret(map[string]any{"deep": "s3cr3t-value"}))
+	rejected := mustCompareObject(t, c, namespace, secret(map[string]any{"deep": "s3cr3t-value"}))
 	_, err := c.Apply(t.Context(), secret(map[string]any{"deep": "s3cr3t-value"}), ApplyOptions{Manager: ManagerQuorate})
 	if rejected.Rejected == "" || err == nil || strings.Contains(fmt.Sprint(rejected, err), "s3cr3t-value") {
 		t.Errorf("rejected: %s\nerror: %v", rejected.Rejected, err)
 	}
 }
 
-func TestCompareWithoutRights(t *testing.T) {
+func TestCompareWithoutPatchPermission(t *testing.T) {
 	t.Parallel()
-	admin, namespace := sandboxCluster(t)
+	admin, namespace := newSandboxNamespace(t)
 	reader := randomName()
 	for _, object := range []map[string]any{
 		{
@@ -209,12 +210,13 @@ func TestCompareWithoutRights(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r := newRig(t)
-	r.user().Impersonate = reader
-	weak := r.open(t, Options{})
+	r := loadSandboxKubeconfig(t)
+	r.authInfo().Impersonate = reader
+	restricted := r.openCluster(t, Options{})
 	var s regions.ObjectState
 	eventually(t, "the role takes effect", func() bool {
-		states, err := weak.Compare(t.Context(), dbScope(namespace), []map[string]any{configMap(namespace, "cm", nil)})
+		states, err := restricted.Compare(t.Context(), newTestScope(namespace), []map[string]any{newConfigMapManifest(namespace, "cm",
+			nil)})
 		if err != nil {
 			return false
 		}
@@ -224,7 +226,7 @@ func TestCompareWithoutRights(t *testing.T) {
 	if !strings.Contains(s.ClientSide, "cannot patch resource") || s.Rejected != "" {
 		t.Errorf("client side %q, rejected %q", s.ClientSide, s.Rejected)
 	}
-	_, err := weak.Observe(t.Context(), dbScope(namespace))
+	_, err := restricted.Observe(t.Context(), newTestScope(namespace))
 	var forbidden *Forbidden
 	var unreachable *Unreachable
 	if !errors.As(err, &forbidden) || errors.As(err, &unreachable) {
@@ -233,9 +235,9 @@ func TestCompareWithoutRights(t *testing.T) {
 }
 
 // A kustomize base may contain both a CustomResourceDefinition and its custom resources.
-func TestKindsAppliedSinceDiscovery(t *testing.T) {
+func TestCompareFindsCRDAppliedAfterDiscovery(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	group := namespace + ".example.com"
 	crd := map[string]any{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
@@ -250,7 +252,7 @@ func TestKindsAppliedSinceDiscovery(t *testing.T) {
 		},
 	}
 	widget := map[string]any{"apiVersion": group + "/v1", "kind": "Widget", "metadata": map[string]any{"name": "w", "namespace": namespace}}
-	if s := compareOne(t, c, namespace, widget); !strings.Contains(s.Rejected, "Widget") {
+	if s := mustCompareObject(t, c, namespace, widget); !strings.Contains(s.Rejected, "Widget") {
 		t.Errorf("before its definition: %+v", s)
 	}
 	if _, err := c.Apply(t.Context(), crd, ApplyOptions{Manager: ManagerQuorate}); err != nil {
@@ -263,7 +265,7 @@ func TestKindsAppliedSinceDiscovery(t *testing.T) {
 		}
 	})
 	eventually(t, "the new kind is known", func() bool {
-		s := compareOne(t, c, namespace, widget)
+		s := mustCompareObject(t, c, namespace, widget)
 		return s.Rejected == "" && s.After != nil
 	})
 }

@@ -26,55 +26,55 @@ type ConfigMap struct {
 	Exists            bool
 	Labels            map[string]string
 	Annotations, Data map[string]string
-	read              *corev1.ConfigMap
+	live              *corev1.ConfigMap
 }
 
 // String returns kind, namespace and name.
 func (m ConfigMap) String() string { return "ConfigMap " + m.Namespace + "/" + m.Name }
 
-// clusterDNS inspects and configures the cluster DNS.
-type clusterDNS struct{ *connection }
+// clusterDNSClient inspects and configures the cluster DNS.
+type clusterDNSClient struct{ *connection }
 
 // ReadSystemConfigMap reads a ConfigMap in kube-system. Exists is false if it does not exist.
-func (d clusterDNS) ReadSystemConfigMap(ctx context.Context, name string) (ConfigMap, error) {
+func (d clusterDNSClient) ReadSystemConfigMap(ctx context.Context, name string) (ConfigMap, error) {
 	return d.ReadConfigMap(ctx, systemNamespace, name)
 }
 
 // ReadOperatorConfigMap reads the CoreDNS configuration that OpenShift's DNS operator writes. Exists is false if it does not exist.
-func (d clusterDNS) ReadOperatorConfigMap(ctx context.Context) (ConfigMap, error) {
+func (d clusterDNSClient) ReadOperatorConfigMap(ctx context.Context) (ConfigMap, error) {
 	return d.ReadConfigMap(ctx, "openshift-dns", "dns-default")
 }
 
 // ReadConfigMap reads a ConfigMap. Exists is false if it does not exist.
-func (d clusterDNS) ReadConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
+func (d clusterDNSClient) ReadConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
 	out := ConfigMap{Namespace: namespace, Name: name}
-	err := d.read(ctx, "get ConfigMap/"+namespace+"/"+name, func(ctx context.Context) (err error) {
-		out.read, err = d.clientset.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})
+	err := d.doRead(ctx, "get ConfigMap/"+namespace+"/"+name, func(ctx context.Context) (err error) {
+		out.live, err = d.clientset.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
 	switch {
 	case apierrors.IsNotFound(err):
-		out.read = nil
+		out.live = nil
 		return out, nil
 	case err != nil:
 		return ConfigMap{}, err
 	}
-	out.Exists, out.Labels, out.Annotations, out.Data = true, out.read.Labels, out.read.Annotations, out.read.Data
+	out.Exists, out.Labels, out.Annotations, out.Data = true, out.live.Labels, out.live.Annotations, out.live.Data
 	return out, nil
 }
 
 // WriteConfigMap replaces a ConfigMap's data and annotations, and preserves everything else. If the ConfigMap was modified or created
 // since it was read, it returns an ObjectChangedError.
-func (d clusterDNS) WriteConfigMap(ctx context.Context, m ConfigMap, data, annotations map[string]string) error {
+func (d clusterDNSClient) WriteConfigMap(ctx context.Context, m ConfigMap, data, annotations map[string]string) error {
 	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.Namespace, Name: m.Name}}
-	if m.read != nil {
-		object = m.read.DeepCopy()
+	if m.live != nil {
+		object = m.live.DeepCopy()
 	}
 	object.Data = maps.Clone(data)
 	object.Annotations = maps.Clone(annotations)
 	configMaps := d.clientset.CoreV1().ConfigMaps(m.Namespace)
-	err := d.request(ctx, fmt.Sprintf("write ConfigMap/%s/%s", m.Namespace, m.Name), func(ctx context.Context) (err error) {
-		if m.read == nil {
+	err := d.doRequest(ctx, fmt.Sprintf("write ConfigMap/%s/%s", m.Namespace, m.Name), func(ctx context.Context) (err error) {
+		if m.live == nil {
 			_, err = configMaps.Create(ctx, object, metav1.CreateOptions{FieldManager: ManagerQuorate})
 			return err
 		}
@@ -83,15 +83,15 @@ func (d clusterDNS) WriteConfigMap(ctx context.Context, m ConfigMap, data, annot
 	})
 	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
 		ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: m.Namespace, Name: m.Name}
-		return &Changed{Cluster: d.name, Object: ref, Err: err}
+		return &ObjectChangedError{Cluster: d.name, Object: ref, Err: err}
 	}
 	return err
 }
 
 // DNSAddresses returns the IPs of the cluster DNS Service and its load balancers, or nil if the Service does not exist.
-func (d clusterDNS) DNSAddresses(ctx context.Context) ([]netip.Addr, error) {
+func (d clusterDNSClient) DNSAddresses(ctx context.Context) ([]netip.Addr, error) {
 	var service *corev1.Service
-	err := d.read(ctx, "get Service/"+systemNamespace+"/"+clusterDNSService, func(ctx context.Context) (err error) {
+	err := d.doRead(ctx, "get Service/"+systemNamespace+"/"+clusterDNSService, func(ctx context.Context) (err error) {
 		service, err = d.clientset.CoreV1().Services(systemNamespace).Get(ctx, clusterDNSService, metav1.GetOptions{})
 		return err
 	})
@@ -101,14 +101,14 @@ func (d clusterDNS) DNSAddresses(ctx context.Context) ([]netip.Addr, error) {
 	case err != nil:
 		return nil, err
 	}
-	texts := append([]string{service.Spec.ClusterIP}, service.Spec.ClusterIPs...)
-	texts = append(texts, service.Spec.ExternalIPs...)
+	candidates := append([]string{service.Spec.ClusterIP}, service.Spec.ClusterIPs...)
+	candidates = append(candidates, service.Spec.ExternalIPs...)
 	for _, ingress := range service.Status.LoadBalancer.Ingress {
-		texts = append(texts, ingress.IP)
+		candidates = append(candidates, ingress.IP)
 	}
 	var out []netip.Addr
 	seen := map[netip.Addr]bool{}
-	for _, text := range texts {
+	for _, text := range candidates {
 		if ip, err := netip.ParseAddr(text); err == nil && !seen[ip] { // skips "None" and load balancers that have only a hostname
 			seen[ip] = true
 			out = append(out, ip)

@@ -16,7 +16,7 @@ import (
 	clienttesting "k8s.io/client-go/testing"
 )
 
-func fakeCluster(objects ...runtime.Object) (*Cluster, *fake.Clientset) {
+func newFakeCluster(objects ...runtime.Object) (*Cluster, *fake.Clientset) {
 	c := newCluster(&rest.Config{}, "use1", Options{}.withDefaults())
 	clientset := fake.NewClientset(objects...)
 	c.clientset = clientset
@@ -26,14 +26,14 @@ func fakeCluster(objects ...runtime.Object) (*Cluster, *fake.Clientset) {
 // A write preserves unrelated fields, and fails after a concurrent write.
 func TestWriteConfigMap(t *testing.T) {
 	t.Parallel()
-	was := &corev1.ConfigMap{
+	original := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: systemNamespace, Name: "coredns", ResourceVersion: "7", Labels: map[string]string{"a": "b"},
 			Finalizers: []string{"x/y"},
 		},
 		Data: map[string]string{"Corefile": "old", "other": "kept"}, BinaryData: map[string][]byte{"b": {1}},
 	}
-	c, clientset := fakeCluster(was.DeepCopy())
+	c, clientset := newFakeCluster(original.DeepCopy())
 	read, err := c.ReadSystemConfigMap(t.Context(), "coredns")
 	if err != nil || !read.Exists || read.Labels["a"] != "b" {
 		t.Fatalf("%+v %v", read, err)
@@ -81,12 +81,12 @@ func TestDNSAddresses(t *testing.T) {
 			{Hostname: "lb.example.com"},
 		}}},
 	}
-	c, _ := fakeCluster(service)
+	c, _ := newFakeCluster(service)
 	want := []netip.Addr{netip.MustParseAddr("10.96.0.10"), netip.MustParseAddr("fd00::10"), netip.MustParseAddr("10.1.0.53")}
 	if got, err := c.DNSAddresses(t.Context()); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%v %v", got, err)
 	}
-	c, _ = fakeCluster()
+	c, _ = newFakeCluster()
 	if got, err := c.DNSAddresses(t.Context()); err != nil || got != nil {
 		t.Errorf("without a Service: %v %v", got, err)
 	}

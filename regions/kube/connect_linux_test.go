@@ -12,20 +12,20 @@ import (
 )
 
 // The connect timeout applies long before the request timeout.
-func TestASilentRegionIsGivenUp(t *testing.T) {
+func TestConnectTimeoutWhenPacketsAreDropped(t *testing.T) {
 	opts := Options{RequestTimeout: time.Hour, ConnectTimeout: 50 * time.Millisecond}.withDefaults()
-	c := newCluster(&rest.Config{Host: "http://" + silent(t)}, "eu", opts)
-	if err := c.makeClients(); err != nil {
+	c := newCluster(&rest.Config{Host: "http://" + newBlackholeAddress(t)}, "eu", opts)
+	if err := c.initClients(); err != nil {
 		t.Fatal(err)
 	}
-	var lost *Unreachable
-	if _, err := c.ReadSystemConfigMap(t.Context(), "coredns"); !errors.As(err, &lost) {
+	var unreachable *Unreachable
+	if _, err := c.ReadSystemConfigMap(t.Context(), "coredns"); !errors.As(err, &unreachable) {
 		t.Errorf("%v, want an unreachable error", err)
 	}
 }
 
-// silent returns a loopback address whose accept queue is full, so that the kernel drops SYNs.
-func silent(t *testing.T) string {
+// newBlackholeAddress returns a loopback address whose accept queue is full, so that the kernel drops SYNs.
+func newBlackholeAddress(t *testing.T) string {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -16,16 +16,16 @@ import (
 
 // connection holds the clients for one API server. All embedded types of a Cluster share it.
 type connection struct {
-	name      string
-	entry     *clientcmdapi.Cluster // with absolute paths
-	config    *rest.Config
-	http      *http.Client
-	dial      singleDial
-	clientset kubernetes.Interface
-	dynamic   dynamic.Interface
-	mapper    *restmapper.DeferredDiscoveryRESTMapper
-	log       *slog.Logger
-	timeout   time.Duration
+	name            string
+	kubeconfigEntry *clientcmdapi.Cluster // with absolute paths
+	config          *rest.Config
+	http            *http.Client
+	dial            singleflightDialer
+	clientset       kubernetes.Interface
+	dynamic         dynamic.Interface
+	mapper          *restmapper.DeferredDiscoveryRESTMapper
+	log             *slog.Logger
+	timeout         time.Duration
 }
 
 // newConnection returns a connection whose clients are not initialised yet.
@@ -37,12 +37,12 @@ func newConnection(config *rest.Config, name string, opts Options) *connection {
 		config.Dial = (&net.Dialer{Timeout: opts.ConnectTimeout}).DialContext
 	}
 	config.UserAgent = "quorate/" + opts.Version
-	config.WarningHandlerWithContext = &warnings{log: log, said: map[string]bool{}}
+	config.WarningHandlerWithContext = &warningHandler{log: log, logged: map[string]bool{}}
 	return &connection{name: name, config: config, log: log, timeout: opts.RequestTimeout}
 }
 
-// makeClients builds all clients on one http.Client, so that they share a TCP connection.
-func (c *connection) makeClients() error {
+// initClients builds all clients on one http.Client, so that they share a TCP connection.
+func (c *connection) initClients() error {
 	var err error
 	if c.http, err = rest.HTTPClientFor(c.config); err != nil {
 		return err

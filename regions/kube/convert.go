@@ -14,61 +14,62 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// assemble converts the listed objects to a ClusterState, without the state ConfigMap and the Lease.
-func assemble(cluster string, scope Scope, f facts, l listing) regions.ClusterState {
+// buildClusterState converts the listed objects to a ClusterState, without the state ConfigMap and the Lease.
+func buildClusterState(cluster string, scope Scope, info clusterInfo, l workloadObjects) regions.ClusterState {
 	state := regions.ClusterState{
-		Cluster: cluster, Region: scope.Region, ServerVersion: f.version, UID: f.uid, Sandbox: f.sandbox,
-		Namespace: scope.Namespace, NamespaceExists: f.namespace, NamespaceTerminating: f.leaving, Nodes: nodeStates(f.nodes), Seen: l.seen,
+		Cluster: cluster, Region: scope.Region, ServerVersion: info.version, UID: info.uid, Sandbox: info.sandbox,
+		Namespace: scope.Namespace, NamespaceExists: info.namespaceExists, NamespaceTerminating: info.namespaceTerminating,
+		Nodes: toNodeStates(info.nodes), Seen: l.resourceVersions,
 	}
-	if f.nodesSeen != "" {
-		state.Seen["nodes"] = f.nodesSeen
+	if info.nodesResourceVersion != "" {
+		state.Seen["nodes"] = info.nodesResourceVersion
 	} else {
-		state.NotLooked = append(state.NotLooked, regions.NotLookedNodes)
+		state.NotLooked = append(state.NotLooked, regions.UnreadNodes)
 	}
-	sets, ending := standing(l.sets, scope.Pools)
-	state.Ending, state.LooseRevisions = ending, looseRevisions(l.revisions, scope.Pools)
-	for _, set := range sets {
-		state.StatefulSets = append(state.StatefulSets, setState(set, l.revisions))
+	statefulSets, terminating := splitTerminatingStatefulSets(l.statefulSets, scope.Pools)
+	state.Ending, state.LooseRevisions = terminating, orphanedRevisions(l.revisions, scope.Pools)
+	for _, sts := range statefulSets {
+		state.StatefulSets = append(state.StatefulSets, toStatefulSetState(sts, l.revisions))
 	}
 	zones := map[string]string{}
-	for _, node := range f.nodes {
+	for _, node := range info.nodes {
 		zones[node.Name] = node.Labels[corev1.LabelTopologyZone]
 	}
 	for _, pod := range l.pods {
-		if id, ok := replicaOf(pod, scope.Pools); ok {
+		if id, ok := podReplicaID(pod, scope.Pools); ok {
 			id.Cluster = cluster
-			seen := podState(pod, id, scope.Container, zones)
-			loose, ends := belongs(pod, id.Pool, l.sets)
-			seen.Loose, seen.Terminating = loose, seen.Terminating || ends
-			state.Pods = append(state.Pods, seen)
+			observed := toPodState(pod, id, scope.Container, zones)
+			orphaned, doomed := classifyPodOwnership(pod, id.Pool, l.statefulSets)
+			observed.Loose, observed.Terminating = orphaned, observed.Terminating || doomed
+			state.Pods = append(state.Pods, observed)
 		}
 	}
-	for _, claim := range l.claims {
-		if disk, kept := keptDisk(cluster, scope.Deployment, claim); kept {
+	for _, pvc := range l.pvcs {
+		if disk, isRetained := parseRetainedPVC(cluster, scope.Deployment, pvc); isRetained {
 			state.Kept = append(state.Kept, disk)
-		} else if claimOfPools(claim.Name, scope.Pools, l.sets) {
-			state.Claims = append(state.Claims, claimState(claim))
+		} else if isPVCOfPools(pvc.Name, scope.Pools, l.statefulSets) {
+			state.Claims = append(state.Claims, toPVCState(pvc))
 		}
 	}
-	sortState(&state)
+	sortClusterState(&state)
 	return state
 }
 
-func sortState(state *regions.ClusterState) {
+func sortClusterState(state *regions.ClusterState) {
 	slices.SortFunc(state.StatefulSets, func(a, b regions.StatefulSetState) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(state.Pods, func(a, b regions.PodState) int {
 		return cmp.Or(cmp.Compare(a.ID.Pool, b.ID.Pool), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
-	slices.SortFunc(state.Claims, func(a, b regions.ClaimState) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(state.Kept, func(a, b regions.KeptDisk) int { return cmp.Compare(a.Claim, b.Claim) })
+	slices.SortFunc(state.Claims, func(a, b regions.PVCState) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(state.Kept, func(a, b regions.RetainedVolume) int { return cmp.Compare(a.Claim, b.Claim) })
 }
 
-func nodeStates(nodes []corev1.Node) []regions.NodeState {
+func toNodeStates(nodes []corev1.Node) []regions.NodeState {
 	var states []regions.NodeState
 	for _, node := range nodes {
 		states = append(states, regions.NodeState{
 			Name: node.Name, Zone: node.Labels[corev1.LabelTopologyZone],
-			Region: node.Labels[corev1.LabelTopologyRegion], Ready: isReady(&node),
+			Region: node.Labels[corev1.LabelTopologyRegion], Ready: isNodeReady(&node),
 			Cordoned: node.Spec.Unschedulable, Leaving: node.DeletionTimestamp != nil,
 		})
 	}
@@ -76,62 +77,62 @@ func nodeStates(nodes []corev1.Node) []regions.NodeState {
 	return states
 }
 
-func setState(set *appsv1.StatefulSet, revisions []*appsv1.ControllerRevision) regions.StatefulSetState {
+func toStatefulSetState(sts *appsv1.StatefulSet, revisions []*appsv1.ControllerRevision) regions.StatefulSetState {
 	state := regions.StatefulSetState{
-		Name: set.Name, UID: string(set.UID), ResourceVersion: set.ResourceVersion,
-		Generation: set.Generation, ObservedGeneration: set.Status.ObservedGeneration,
-		Service:           set.Spec.ServiceName,
+		Name: sts.Name, UID: string(sts.UID), ResourceVersion: sts.ResourceVersion,
+		Generation: sts.Generation, ObservedGeneration: sts.Status.ObservedGeneration,
+		Service:           sts.Spec.ServiceName,
 		Replicas:          1, // the default of apps/v1
-		OnDelete:          set.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType,
-		Parallel:          set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
-		CurrentRevision:   set.Status.CurrentRevision,
-		UpdateRevision:    set.Status.UpdateRevision,
-		AvailableReplicas: int(set.Status.AvailableReplicas),
-		ReadyReplicas:     int(set.Status.ReadyReplicas),
-		MinReadySeconds:   int(set.Spec.MinReadySeconds),
-		Revisions:         revisionsOf(set, revisions),
-		ReplicasManagers:  owners(set.ManagedFields, replicasPath()),
-		PartitionManagers: owners(set.ManagedFields, partitionPath()),
-		ReplicasTime:      writtenAt(set.ManagedFields, replicasPath(), ""),
-		TemplateWriters:   templateWriters(set.ManagedFields),
-		Epoch:             epochOf(set),
-		AppliedBy:         appliedBy(set),
+		OnDelete:          sts.Spec.UpdateStrategy.Type == appsv1.OnDeleteStatefulSetStrategyType,
+		Parallel:          sts.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
+		CurrentRevision:   sts.Status.CurrentRevision,
+		UpdateRevision:    sts.Status.UpdateRevision,
+		AvailableReplicas: int(sts.Status.AvailableReplicas),
+		ReadyReplicas:     int(sts.Status.ReadyReplicas),
+		MinReadySeconds:   int(sts.Spec.MinReadySeconds),
+		Revisions:         ownedRevisions(sts, revisions),
+		ReplicasManagers:  fieldOwners(sts.ManagedFields, replicasPath()),
+		PartitionManagers: fieldOwners(sts.ManagedFields, partitionPath()),
+		ReplicasTime:      fieldWriteTime(sts.ManagedFields, replicasPath(), ""),
+		TemplateWriters:   foreignPodTemplateFields(sts.ManagedFields),
+		Epoch:             statefulSetEpoch(sts),
+		AppliedBy:         detectGitOpsTool(sts),
 	}
-	for _, template := range set.Spec.VolumeClaimTemplates {
+	for _, template := range sts.Spec.VolumeClaimTemplates {
 		volume := regions.VolumeTemplate{Name: template.Name, Size: template.Spec.Resources.Requests.Storage().String()}
 		if class := template.Spec.StorageClassName; class != nil {
 			volume.Class = *class
 		}
 		state.Volumes = append(state.Volumes, volume)
 	}
-	if keeps := set.Spec.PersistentVolumeClaimRetentionPolicy; keeps != nil {
-		state.TakesClaims = keeps.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
-		state.DropsClaims = keeps.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
+	if retention := sts.Spec.PersistentVolumeClaimRetentionPolicy; retention != nil {
+		state.TakesClaims = retention.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
+		state.DropsClaims = retention.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
 	}
-	if set.Spec.Replicas != nil {
-		state.Replicas = int(*set.Spec.Replicas)
+	if sts.Spec.Replicas != nil {
+		state.Replicas = int(*sts.Spec.Replicas)
 	}
-	if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.Partition != nil {
+	if rolling := sts.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.Partition != nil {
 		state.Partition = int(*rolling.Partition)
 	}
 	return state
 }
 
-// revisionsOf returns the StatefulSet's ControllerRevisions, oldest first.
-func revisionsOf(set *appsv1.StatefulSet, all []*appsv1.ControllerRevision) []regions.Revision {
+// ownedRevisions returns the StatefulSet's ControllerRevisions, oldest first.
+func ownedRevisions(sts *appsv1.StatefulSet, all []*appsv1.ControllerRevision) []regions.Revision {
 	var revisions []regions.Revision
 	for _, revision := range all {
-		if owner := metav1.GetControllerOf(revision); owner != nil && owner.UID == set.UID {
-			revisions = append(revisions, revisionState(revision))
+		if owner := metav1.GetControllerOf(revision); owner != nil && owner.UID == sts.UID {
+			revisions = append(revisions, toRevisionState(revision))
 		}
 	}
 	sortRevisions(revisions)
 	return revisions
 }
 
-// revisionTemplate returns the pod template in a StatefulSet's ControllerRevision, or nil if the data is not a patch of the form
+// parseRevisionTemplate returns the pod template in a StatefulSet's ControllerRevision, or nil if the data is not a patch of the form
 // {"spec":{"template":{…,"$patch":"replace"}}} (kubernetes, stateful_set_utils.go getPatch).
-func revisionTemplate(raw []byte) map[string]any {
+func parseRevisionTemplate(raw []byte) map[string]any {
 	var patch struct {
 		Spec struct {
 			Template map[string]any `json:"template"`
@@ -144,26 +145,26 @@ func revisionTemplate(raw []byte) map[string]any {
 	return patch.Spec.Template
 }
 
-// claimOfPools reports whether a PVC belongs to one of the pools. If the pool's StatefulSet exists, the PVC must match one of its
+// isPVCOfPools reports whether a PVC belongs to one of the pools. If the pool's StatefulSet exists, the PVC must match one of its
 // volumeClaimTemplates. Pass all StatefulSets of the namespace, because the PVC may belong to an unrelated one.
-func claimOfPools(claim string, pools []string, sets []*appsv1.StatefulSet) bool {
+func isPVCOfPools(pvc string, pools []string, statefulSets []*appsv1.StatefulSet) bool {
 	names := slices.Clone(pools)
-	for _, set := range sets {
-		names = append(names, set.Name)
+	for _, sts := range statefulSets {
+		names = append(names, sts.Name)
 	}
-	pool, ordinal, ok := regions.ClaimReplica(claim, names)
-	template := strings.TrimSuffix(claim, fmt.Sprintf("-%s-%d", pool, ordinal))
-	return ok && slices.Contains(pools, pool) && mayBeTemplate(template, pool, sets)
+	pool, ordinal, ok := regions.ParsePVCName(pvc, names)
+	template := strings.TrimSuffix(pvc, fmt.Sprintf("-%s-%d", pool, ordinal))
+	return ok && slices.Contains(pools, pool) && matchesVolumeClaimTemplate(template, pool, statefulSets)
 }
 
-func mayBeTemplate(template, pool string, sets []*appsv1.StatefulSet) bool {
-	i := slices.IndexFunc(sets, func(set *appsv1.StatefulSet) bool { return set.Name == pool })
-	return i < 0 || slices.ContainsFunc(sets[i].Spec.VolumeClaimTemplates, func(claim corev1.PersistentVolumeClaim) bool {
-		return claim.Name == template
+func matchesVolumeClaimTemplate(template, pool string, statefulSets []*appsv1.StatefulSet) bool {
+	i := slices.IndexFunc(statefulSets, func(sts *appsv1.StatefulSet) bool { return sts.Name == pool })
+	return i < 0 || slices.ContainsFunc(statefulSets[i].Spec.VolumeClaimTemplates, func(pvc corev1.PersistentVolumeClaim) bool {
+		return pvc.Name == template
 	})
 }
 
-func podState(pod *corev1.Pod, id regions.ReplicaID, container string, zones map[string]string) regions.PodState {
+func toPodState(pod *corev1.Pod, id regions.ReplicaID, container string, zones map[string]string) regions.PodState {
 	state := regions.PodState{
 		ID: id, UID: string(pod.UID), ResourceVersion: pod.ResourceVersion, Revision: pod.Labels[appsv1.ControllerRevisionHashLabelKey],
 		Phase: string(pod.Status.Phase), Terminating: pod.DeletionTimestamp != nil, Created: pod.CreationTimestamp.Time,
@@ -181,15 +182,15 @@ func podState(pod *corev1.Pod, id regions.ReplicaID, container string, zones map
 	for _, ip := range pod.Status.PodIPs {
 		state.IPs = append(state.IPs, ip.IP)
 	}
-	if name := databaseContainer(pod, container); name != "" {
-		state.Image, state.Restarts = containerFacts(pod, name)
+	if name := databaseContainerName(pod, container); name != "" {
+		state.Image, state.Restarts = containerImageAndRestarts(pod, name)
 	}
-	state.Waiting, state.WaitingMessage = waiting(pod)
+	state.Waiting, state.WaitingMessage = podWaitingReason(pod)
 	return state
 }
 
-// databaseContainer returns name if the pod has such a container, and otherwise the name of its first container.
-func databaseContainer(pod *corev1.Pod, name string) string {
+// databaseContainerName returns name if the pod has such a container, and otherwise the name of its first container.
+func databaseContainerName(pod *corev1.Pod, name string) string {
 	for _, container := range pod.Spec.Containers {
 		if container.Name == name {
 			return name
@@ -201,7 +202,7 @@ func databaseContainer(pod *corev1.Pod, name string) string {
 	return pod.Spec.Containers[0].Name
 }
 
-func containerFacts(pod *corev1.Pod, name string) (image string, restarts int) {
+func containerImageAndRestarts(pod *corev1.Pod, name string) (image string, restarts int) {
 	for _, container := range pod.Spec.Containers {
 		if container.Name == name {
 			image = container.Image
@@ -215,9 +216,9 @@ func containerFacts(pod *corev1.Pod, name string) (image string, restarts int) {
 	return image, restarts
 }
 
-// waiting returns why a pod is unschedulable or a container cannot start, init containers first. It ignores the transient reasons of a
-// normal start.
-func waiting(pod *corev1.Pod) (reason, message string) {
+// podWaitingReason returns why a pod is unschedulable or a container cannot start, init containers first. It ignores the transient
+// reasons of a normal start.
+func podWaitingReason(pod *corev1.Pod) (reason, message string) {
 	for _, condition := range pod.Status.Conditions {
 		if condition.Type == corev1.PodScheduled && condition.Status == corev1.ConditionFalse {
 			return cmp.Or(condition.Reason, corev1.PodReasonUnschedulable), condition.Message

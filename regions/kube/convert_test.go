@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestConflictManager(t *testing.T) {
+func TestParseConflictManager(t *testing.T) {
 	for message, want := range map[string]string{
 		`conflict with "kubectl"`:                                            "kubectl",
 		`conflict with "a \"b\"" using v1`:                                   `a "b"`,
@@ -27,37 +27,37 @@ func TestConflictManager(t *testing.T) {
 		`something else`:       "something else",
 		`conflict with nobody`: "conflict with nobody",
 	} {
-		if got := conflictManager(message); got != want {
+		if got := parseConflictManager(message); got != want {
 			t.Errorf("%s: %q, want %q", message, got, want)
 		}
 	}
 }
 
-func managedBy(manager, fields string) metav1.ManagedFieldsEntry {
+func newManagedFieldsEntry(manager, fields string) metav1.ManagedFieldsEntry {
 	return metav1.ManagedFieldsEntry{
 		Manager: manager, Operation: metav1.ManagedFieldsOperationApply,
 		FieldsV1: metav1.NewFieldsV1(fields),
 	}
 }
 
-func TestOwners(t *testing.T) {
+func TestFieldOwners(t *testing.T) {
 	managed := []metav1.ManagedFieldsEntry{
-		managedBy("z", `{"f:spec":{"f:replicas":{}}}`),
-		managedBy("kubectl", `{"f:spec":{"f:replicas":{},"f:updateStrategy":{"f:rollingUpdate":{"f:partition":{}}}}}`),
-		managedBy("z", `{"f:spec":{"f:replicas":{}}}`),
-		managedBy("torn", `{"f:spec":`),
-		managedBy("parent", `{"f:spec":{"f:updateStrategy":{"f:type":{}}}}`),
+		newManagedFieldsEntry("z", `{"f:spec":{"f:replicas":{}}}`),
+		newManagedFieldsEntry("kubectl", `{"f:spec":{"f:replicas":{},"f:updateStrategy":{"f:rollingUpdate":{"f:partition":{}}}}}`),
+		newManagedFieldsEntry("z", `{"f:spec":{"f:replicas":{}}}`),
+		newManagedFieldsEntry("torn", `{"f:spec":`),
+		newManagedFieldsEntry("parent", `{"f:spec":{"f:updateStrategy":{"f:type":{}}}}`),
 		{Manager: "empty"},
 	}
-	if got := owners(managed, replicasPath()); !slices.Equal(got, []string{"kubectl", "z"}) {
+	if got := fieldOwners(managed, replicasPath()); !slices.Equal(got, []string{"kubectl", "z"}) {
 		t.Errorf("replicas: %v", got)
 	}
-	if got := owners(managed, partitionPath()); !slices.Equal(got, []string{"kubectl"}) {
+	if got := fieldOwners(managed, partitionPath()); !slices.Equal(got, []string{"kubectl"}) {
 		t.Errorf("partition: %v", got)
 	}
 }
 
-func TestConflictsBySort(t *testing.T) {
+func TestSplitValueAndOwnershipConflicts(t *testing.T) {
 	object := func(image, protocol string) *unstructured.Unstructured {
 		return &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{
 			"containers": []any{
@@ -70,7 +70,7 @@ func TestConflictsBySort(t *testing.T) {
 		}}}
 	}
 	live := object("v1", "TCP")
-	live.SetManagedFields([]metav1.ManagedFieldsEntry{managedBy("m", `{"f:spec":{
+	live.SetManagedFields([]metav1.ManagedFieldsEntry{newManagedFieldsEntry("m", `{"f:spec":{
 		"f:containers":{"k:{\"name\":\"db\"}":{".":{},"f:image":{},"f:ports":{"k:{\"containerPort\":80,\"protocol\":\"TCP\"}":{"f:name":{}}}}},
 		"f:finalizers":{"v:\"b\"":{}}}}`)})
 	conflicts := []regions.FieldConflict{
@@ -79,20 +79,21 @@ func TestConflictsBySort(t *testing.T) {
 		{Manager: "m", Field: `.spec.finalizers[="b"]`},
 		{Manager: "stranger", Field: ".spec.never"},
 	}
-	valued, shared := sortConflicts(conflicts, live, object("v2", "TCP"))
-	if want := []regions.FieldConflict{conflicts[0], conflicts[3]}; !slices.Equal(valued, want) || !slices.Equal(shared, []string{"m"}) {
-		t.Errorf("valued %v, shared %v", valued, shared)
+	valueConflicts, shared := splitValueAndOwnershipConflicts(conflicts, live, object("v2", "TCP"))
+	if want := []regions.FieldConflict{conflicts[0], conflicts[3]}; !slices.Equal(valueConflicts, want) || !slices.Equal(shared,
+		[]string{"m"}) {
+		t.Errorf("valued %v, shared %v", valueConflicts, shared)
 	}
 }
 
-func TestTemplateWriters(t *testing.T) {
+func TestForeignPodTemplateFields(t *testing.T) {
 	at := metav1.NewTime(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	template := func(fields string) string { return `{"f:spec":{"f:template":` + fields + `}}` }
 	entries := []metav1.ManagedFieldsEntry{
-		managedBy(ManagerQuorate, template(`{"f:spec":{"f:containers":{"k:{\"name\":\"db\"}":{"f:image":{}}}}}`)),
-		managedBy("kubectl-set",
-			template(`{"f:spec":{"f:containers":{"k:{\"name\":\"db\"}":{"f:image":{},"f:ports":{"k:{\"containerPort\":80,\"protocol\":\"TCP\"}":{"f:name":{}}}}}}}`)), managedBy("kubectl-rollout", template(`{"f:metadata":{"f:annotations":{"f:kubectl.kubernetes.io/restartedAt":{}}}}`)),
-		managedBy("autoscaler", `{"f:spec":{"f:replicas":{}}}`),
+		newManagedFieldsEntry(ManagerQuorate, template(`{"f:spec":{"f:containers":{"k:{\"name\":\"db\"}":{"f:image":{}}}}}`)),
+		newManagedFieldsEntry("kubectl-set",
+			template(`{"f:spec":{"f:containers":{"k:{\"name\":\"db\"}":{"f:image":{},"f:ports":{"k:{\"containerPort\":80,\"protocol\":\"TCP\"}":{"f:name":{}}}}}}}`)), newManagedFieldsEntry("kubectl-rollout", template(`{"f:metadata":{"f:annotations":{"f:kubectl.kubernetes.io/restartedAt":{}}}}`)),
+		newManagedFieldsEntry("autoscaler", `{"f:spec":{"f:replicas":{}}}`),
 	}
 	entries[1].Time = &at
 	want := []regions.FieldConflict{
@@ -103,25 +104,25 @@ func TestTemplateWriters(t *testing.T) {
 		},
 		{Manager: "kubectl-rollout", Field: ".spec.template.metadata.annotations.kubectl.kubernetes.io/restartedAt"},
 	}
-	if got := templateWriters(entries); !reflect.DeepEqual(got, want) {
+	if got := foreignPodTemplateFields(entries); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
-func TestValueAtTakesAnyPath(t *testing.T) {
+func TestValueAtPathHandlesInvalidPaths(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		index := rapid.IntRange(-2, 4).Draw(t, "index")
 		field := rapid.SampledFrom([]string{"a", "b", ""}).Draw(t, "field")
 		path := fieldpath.Path{{FieldName: &field}, {Index: &index}, {FieldName: &field}}
 		in := map[string]any{"a": []any{"x", map[string]any{"a": "deep"}}}
-		v, ok := valueAt(path, in)
+		v, ok := valueAtPath(path, in)
 		if want := field == "a" && index == 1; ok != want || (ok && v != "deep") {
 			t.Fatalf("%v: %v, %v", path, v, ok)
 		}
 	})
 }
 
-func TestWaiting(t *testing.T) {
+func TestPodWaitingReason(t *testing.T) {
 	status := func(name, reason string) corev1.ContainerStatus {
 		return corev1.ContainerStatus{Name: name, State: corev1.ContainerState{
 			Waiting: &corev1.ContainerStateWaiting{Reason: reason, Message: "because"},
@@ -151,13 +152,13 @@ func TestWaiting(t *testing.T) {
 		{"unscheduled", corev1.PodStatus{Conditions: []corev1.PodCondition{unscheduled}}, "Unschedulable", "0/3 nodes"},
 	}
 	for _, tc := range cases {
-		if reason, text := waiting(&corev1.Pod{Status: tc.status}); reason != tc.reason || text != tc.text {
+		if reason, text := podWaitingReason(&corev1.Pod{Status: tc.status}); reason != tc.reason || text != tc.text {
 			t.Errorf("%s: %q, %q", tc.name, reason, text)
 		}
 	}
 }
 
-func TestPodState(t *testing.T) {
+func TestToPodState(t *testing.T) {
 	controller := true
 	now := metav1.NewTime(time.Unix(1000, 0))
 	pod := &corev1.Pod{
@@ -173,11 +174,11 @@ func TestPodState(t *testing.T) {
 			ContainerStatuses: []corev1.ContainerStatus{{Name: "side", RestartCount: 9}, {Name: "db", RestartCount: 2}},
 		},
 	}
-	id, ok := replicaOf(pod, []string{"db"})
+	id, ok := podReplicaID(pod, []string{"db"})
 	if !ok || id.Ordinal != 7 {
 		t.Fatalf("%v, %v", id, ok)
 	}
-	got := podState(pod, id, "db", map[string]string{"n1": "z1"})
+	got := toPodState(pod, id, "db", map[string]string{"n1": "z1"})
 	want := regions.PodState{
 		ID: id, UID: "u", ResourceVersion: "8", Revision: "db-1", Phase: "Running", Ready: true, ReadySince: now.Time, Terminating: true,
 		IPs: []string{"10.0.0.1", "fd00::1"}, Node: "n1", Zone: "z1", Image: "d", Restarts: 2,
@@ -186,39 +187,39 @@ func TestPodState(t *testing.T) {
 		t.Errorf("%+v\nwant %+v", got, want)
 	}
 	pod.Labels[corev1.LabelTopologyZone], pod.Labels[appsv1.PodIndexLabel] = "z2", "3"
-	id, _ = replicaOf(pod, []string{"db"})
-	if other := podState(pod, id, "absent", nil); other.Zone != "z2" || other.ID.Ordinal != 3 || other.Image != "s" {
+	id, _ = podReplicaID(pod, []string{"db"})
+	if other := toPodState(pod, id, "absent", nil); other.Zone != "z2" || other.ID.Ordinal != 3 || other.Image != "s" {
 		t.Errorf("%+v", other)
 	}
-	if _, ok := replicaOf(pod, []string{"other"}); ok {
+	if _, ok := podReplicaID(pod, []string{"other"}); ok {
 		t.Error("a pod of another StatefulSet was included")
 	}
 }
 
-func TestClaimOfPools(t *testing.T) {
-	set := func(name string) *appsv1.StatefulSet {
-		set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: name}}
-		set.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}}}
-		return set
+func TestIsPVCOfPools(t *testing.T) {
+	sts := func(name string) *appsv1.StatefulSet {
+		sts := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: name}}
+		sts.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}}}
+		return sts
 	}
-	sets := []*appsv1.StatefulSet{set("db"), set("not-gone")}
-	for claim, want := range map[string]bool{
+	statefulSets := []*appsv1.StatefulSet{sts("db"), sts("not-gone")}
+	for pvc, want := range map[string]bool{
 		"data-db-0": true, "data-db-12": true, "logs-db-0": false, "data-my-db-0": false, "db-0": false,
 		"data-db": false, "data-db-x": false, "any-gone-3": true, "-gone-3": false, "": false,
 		"data-not-gone-0": false, // belongs to an unrelated StatefulSet
 	} {
-		if got := claimOfPools(claim, []string{"db", "gone"}, sets); got != want {
-			t.Errorf("%q: %v", claim, got)
+		if got := isPVCOfPools(pvc, []string{"db", "gone"}, statefulSets); got != want {
+			t.Errorf("%q: %v", pvc, got)
 		}
 	}
 }
 
-func TestRevisionTemplate(t *testing.T) {
-	got := revisionTemplate([]byte(`{"spec":{"template":{"$patch":"replace","spec":{"n":3}}}}`))
+func TestParseRevisionTemplate(t *testing.T) {
+	got := parseRevisionTemplate([]byte(`{"spec":{"template":{"$patch":"replace","spec":{"n":3}}}}`))
 	if want := (map[string]any{"spec": map[string]any{"n": int64(3)}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%#v", got)
 	}
-	if revisionTemplate([]byte(`torn`)) != nil {
+	if parseRevisionTemplate([]byte(`torn`)) != nil {
 		t.Error("a corrupt revision has a template")
 	}
 }
@@ -227,13 +228,13 @@ func FuzzServersWords(f *testing.F) {
 	f.Add(`conflict with "kubectl" using v1`)
 	f.Add(`{"spec":{"template":{"spec":{}}}}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		if manager := conflictManager(text); manager == "" && text != "" && !strings.HasPrefix(text, `conflict with ""`) &&
+		if manager := parseConflictManager(text); manager == "" && text != "" && !strings.HasPrefix(text, `conflict with ""`) &&
 			!strings.HasPrefix(text, "conflict with ``") {
 			t.Errorf("%q names no manager", text)
 		}
-		if template := revisionTemplate([]byte(text)); template != nil && !json.Valid([]byte(text)) {
+		if template := parseRevisionTemplate([]byte(text)); template != nil && !json.Valid([]byte(text)) {
 			t.Errorf("%q has a template", text)
 		}
-		owners([]metav1.ManagedFieldsEntry{managedBy("m", text)}, replicasPath())
+		fieldOwners([]metav1.ManagedFieldsEntry{newManagedFieldsEntry("m", text)}, replicasPath())
 	})
 }

@@ -22,8 +22,8 @@ import (
 // credentialsAnnotation on the Secret holds the tokenMetadata of each cluster, as JSON.
 const credentialsAnnotation = "quorate.dev/credentials"
 
-// credentialNote describes the token for one cluster.
-type credentialNote struct {
+// tokenMetadata describes the token for one cluster.
+type tokenMetadata struct {
 	Issued  time.Time `json:"issued"`
 	Expires time.Time `json:"expires"`
 	// Account is the UID of the ServiceAccount that all clusters share.
@@ -34,55 +34,56 @@ type credentialNote struct {
 	Own string `json:"own,omitempty"`
 }
 
-// of sets Own from the token's claims.
-func (n credentialNote) of(token []byte) credentialNote {
-	if _, n.Own = accountOf(token); n.Own == n.Account {
+// withTokenClaims sets Own from the token's claims.
+func (n tokenMetadata) withTokenClaims(token []byte) tokenMetadata {
+	if _, n.Own = serviceAccountFromToken(token); n.Own == n.Account {
 		n.Own = ""
 	}
 	return n
 }
 
-// due returns why the token must be reissued, or "": the API server's endpoint has changed, or less than half of the lifetime remains.
-func (n credentialNote) due(endpoint Endpoint, now time.Time) string {
-	left := n.Expires.Sub(now)
+// renewalReason returns why the token must be reissued, or "": the API server's endpoint has changed, or less than half of the lifetime
+// remains.
+func (n tokenMetadata) renewalReason(endpoint Endpoint, now time.Time) string {
+	remaining := n.Expires.Sub(now)
 	switch {
 	case n.Endpoint != endpoint.digest():
 		return "the cluster's API server address or CA certificate has changed since the credentials were issued"
-	case left <= 0:
+	case remaining <= 0:
 		return "expired " + n.Expires.UTC().Format(time.RFC3339)
-	case left < n.Expires.Sub(n.Issued)/2:
+	case remaining < n.Expires.Sub(n.Issued)/2:
 		return "expires " + n.Expires.UTC().Format(time.RFC3339)
 	}
 	return ""
 }
 
-// credentials is the content of one cluster's credentials Secret: a token and a kubeconfig entry for every other cluster. It never leaves
+// credentialSet is the content of one cluster's credentials Secret: a token and a kubeconfig entry for every other cluster. It never leaves
 // this package.
-type credentials struct {
-	resourceVersion string // empty if the Secret does not exist
-	ours            bool   // also true after a restore from a backup
-	notes           map[string]credentialNote
-	entries         map[string]*clientcmdapi.Cluster
-	tokens          map[string][]byte
+type credentialSet struct {
+	resourceVersion   string // empty if the Secret does not exist
+	writtenByQuorate  bool   // also true after a restore from a backup
+	metadata          map[string]tokenMetadata
+	kubeconfigEntries map[string]*clientcmdapi.Cluster
+	tokens            map[string][]byte
 }
 
 // credentialStore issues the tokens with which DNS servers watch other clusters, and stores them in a Secret.
-type credentialStore struct{ objects }
+type credentialStore struct{ objectClient }
 
 // readCredentials returns an empty set if the Secret does not exist.
-func (s credentialStore) readCredentials(ctx context.Context, scope Scope) (*credentials, error) {
-	secret, err := s.credentialsSecret(ctx, scope)
+func (s credentialStore) readCredentials(ctx context.Context, scope Scope) (*credentialSet, error) {
+	secret, err := s.getCredentialsSecret(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
 	return decodeCredentials(secret), nil
 }
 
-// credentialsSecret returns an empty Secret without a resourceVersion if it does not exist.
-func (s credentialStore) credentialsSecret(ctx context.Context, scope Scope) (*corev1.Secret, error) {
-	name := regions.CredentialsName(scope.Deployment)
+// getCredentialsSecret returns an empty Secret without a resourceVersion if it does not exist.
+func (s credentialStore) getCredentialsSecret(ctx context.Context, scope Scope) (*corev1.Secret, error) {
+	name := regions.CredentialsSecretName(scope.Deployment)
 	var secret *corev1.Secret
-	err := s.read(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
 		secret, err = s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
@@ -93,43 +94,44 @@ func (s credentialStore) credentialsSecret(ctx context.Context, scope Scope) (*c
 }
 
 // decodeCredentials ignores invalid entries, so that they are treated as never issued and get rewritten.
-func decodeCredentials(secret *corev1.Secret) *credentials {
+func decodeCredentials(secret *corev1.Secret) *credentialSet {
 	_, ours := secret.Annotations[credentialsAnnotation]
-	found := &credentials{
-		resourceVersion: secret.ResourceVersion, ours: ours,
-		notes: map[string]credentialNote{}, entries: map[string]*clientcmdapi.Cluster{}, tokens: map[string][]byte{},
+	found := &credentialSet{
+		resourceVersion: secret.ResourceVersion, writtenByQuorate: ours,
+		metadata: map[string]tokenMetadata{}, kubeconfigEntries: map[string]*clientcmdapi.Cluster{}, tokens: map[string][]byte{},
 	}
-	if json.Unmarshal([]byte(secret.Annotations[credentialsAnnotation]), &found.notes) != nil || found.notes == nil {
-		found.notes = map[string]credentialNote{}
+	if json.Unmarshal([]byte(secret.Annotations[credentialsAnnotation]), &found.metadata) != nil || found.metadata == nil {
+		found.metadata = map[string]tokenMetadata{}
 	}
-	if config, err := clientcmd.Load(secret.Data[regions.CredentialsKubeconfig]); err == nil {
-		found.entries = config.Clusters
+	if config, err := clientcmd.Load(secret.Data[regions.CredentialsKubeconfigKey]); err == nil {
+		found.kubeconfigEntries = config.Clusters
 	}
-	for cluster, note := range found.notes {
-		if token := secret.Data[regions.CredentialsToken(cluster)]; len(token) > 0 {
-			found.tokens[cluster], found.notes[cluster] = token, note.of(token)
+	for cluster, info := range found.metadata {
+		if token := secret.Data[regions.CredentialsTokenKey(cluster)]; len(token) > 0 {
+			found.tokens[cluster], found.metadata[cluster] = token, info.withTokenClaims(token)
 		}
 	}
 	return found
 }
 
-// states returns every credential that exists or should exist, sorted by cluster.
-func (h *credentials) states(scope NameServerScope) []regions.Credential {
-	return statesOf(h.notes, scope, func(cluster string) string { return h.due(cluster, scope) })
+// credentialStates returns every credential that exists or should exist, sorted by cluster.
+func (h *credentialSet) credentialStates(scope DNSServerScope) []regions.Credential {
+	return credentialStatesFromMetadata(h.metadata, scope, func(cluster string) string { return h.renewalReason(cluster, scope) })
 }
 
-// statesOf returns every credential that exists or should exist, with the renewal reason for watched clusters.
-func statesOf(notes map[string]credentialNote, scope NameServerScope, due func(cluster string) string) []regions.Credential {
+// credentialStatesFromMetadata returns every credential that exists or should exist, with the renewal reason for watched clusters.
+func credentialStatesFromMetadata(metadata map[string]tokenMetadata, scope DNSServerScope,
+	renewalReason func(cluster string) string) []regions.Credential {
 	var out []regions.Credential
 	for cluster := range scope.Watches {
-		if _, noted := notes[cluster]; !noted {
-			out = append(out, regions.Credential{Cluster: cluster, Due: regions.DueNever})
+		if _, exists := metadata[cluster]; !exists {
+			out = append(out, regions.Credential{Cluster: cluster, Due: regions.ReasonNeverIssued})
 		}
 	}
-	for cluster, note := range notes {
-		state := regions.Credential{Cluster: cluster, Account: note.Account, Own: note.Own, Expires: note.Expires}
+	for cluster, info := range metadata {
+		state := regions.Credential{Cluster: cluster, Account: info.Account, Own: info.Own, Expires: info.Expires}
 		if _, watched := scope.Watches[cluster]; watched {
-			state.Due = due(cluster)
+			state.Due = renewalReason(cluster)
 		} else {
 			state.Extra = true
 		}
@@ -139,42 +141,42 @@ func statesOf(notes map[string]credentialNote, scope NameServerScope, due func(c
 	return out
 }
 
-// due returns why an issued credential must be reissued, or "". It also checks that the Secret's data is complete.
-func (h *credentials) due(cluster string, scope NameServerScope) string {
-	note := h.notes[cluster]
-	if h.tokens[cluster] == nil || h.entries[cluster] == nil {
+// renewalReason returns why an issued credential must be reissued, or "". It also checks that the Secret's data is complete.
+func (h *credentialSet) renewalReason(cluster string, scope DNSServerScope) string {
+	info := h.metadata[cluster]
+	if h.tokens[cluster] == nil || h.kubeconfigEntries[cluster] == nil {
 		return "the token or kubeconfig entry is missing from the Secret"
 	}
-	if written := endpointIn(h.entries[cluster]); written.digest() != note.Endpoint {
-		return note.due(written, scope.Now())
+	if written := endpointFromKubeconfig(h.kubeconfigEntries[cluster]); written.digest() != info.Endpoint {
+		return info.renewalReason(written, scope.Now())
 	}
-	return note.due(scope.Watches[cluster], scope.Now())
+	return info.renewalReason(scope.Watches[cluster], scope.Now())
 }
 
-// take stores the grants, and drops credentials that are incomplete or belong to clusters that are no longer watched.
-func (h *credentials) take(scope NameServerScope, grants []Grant) {
+// mergeGrants stores the grants, and drops credentials that are incomplete or belong to clusters that are no longer watched.
+func (h *credentialSet) mergeGrants(scope DNSServerScope, grants []TokenGrant) {
 	for _, g := range grants {
-		note := credentialNote{Issued: g.Issued.UTC(), Expires: g.Expires.UTC(), Account: g.Account, Endpoint: g.endpoint.digest()}
-		h.notes[g.Cluster] = note.of(g.token.value)
-		h.entries[g.Cluster], h.tokens[g.Cluster] = g.endpoint.entry(), g.token.value
+		info := tokenMetadata{Issued: g.Issued.UTC(), Expires: g.Expires.UTC(), Account: g.Account, Endpoint: g.endpoint.digest()}
+		h.metadata[g.Cluster] = info.withTokenClaims(g.token.value)
+		h.kubeconfigEntries[g.Cluster], h.tokens[g.Cluster] = g.endpoint.toKubeconfigEntry(), g.token.value
 	}
-	maps.DeleteFunc(h.notes, func(cluster string, _ credentialNote) bool {
+	maps.DeleteFunc(h.metadata, func(cluster string, _ tokenMetadata) bool {
 		_, watched := scope.Watches[cluster]
-		return !watched || h.tokens[cluster] == nil || h.entries[cluster] == nil
+		return !watched || h.tokens[cluster] == nil || h.kubeconfigEntries[cluster] == nil
 	})
 }
 
-// object encodes the credentials deterministically.
-func (h *credentials) object(scope Scope) (map[string]any, error) {
-	notes, err := json.Marshal(h.notes)
+// toSecret encodes the credentials deterministically.
+func (h *credentialSet) toSecret(scope Scope) (map[string]any, error) {
+	encoded, err := json.Marshal(h.metadata)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode credential metadata: %w", err)
 	}
 	config := clientcmdapi.NewConfig()
 	data := map[string]any{}
-	for cluster := range h.notes {
-		key := regions.CredentialsToken(cluster)
-		config.Clusters[cluster] = h.entries[cluster]
+	for cluster := range h.metadata {
+		key := regions.CredentialsTokenKey(cluster)
+		config.Clusters[cluster] = h.kubeconfigEntries[cluster]
 		config.AuthInfos[cluster] = &clientcmdapi.AuthInfo{TokenFile: regions.CredentialsDir + "/" + key}
 		config.Contexts[cluster] = &clientcmdapi.Context{Cluster: cluster, AuthInfo: cluster}
 		data[key] = h.tokens[cluster]
@@ -183,11 +185,11 @@ func (h *credentials) object(scope Scope) (map[string]any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the DNS server's kubeconfig: %w", err)
 	}
-	data[regions.CredentialsKubeconfig] = bytes.TrimSpace(kubeconfig)
+	data[regions.CredentialsKubeconfigKey] = bytes.TrimSpace(kubeconfig)
 	metadata := map[string]any{
-		"name": regions.CredentialsName(scope.Deployment), "namespace": scope.Namespace,
-		"labels":      nameServerLabels(scope.Deployment),
-		"annotations": map[string]any{credentialsAnnotation: string(notes)},
+		"name": regions.CredentialsSecretName(scope.Deployment), "namespace": scope.Namespace,
+		"labels":      dnsServerLabels(scope.Deployment),
+		"annotations": map[string]any{credentialsAnnotation: string(encoded)},
 	}
 	if h.resourceVersion != "" {
 		metadata["resourceVersion"] = h.resourceVersion

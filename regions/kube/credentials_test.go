@@ -18,27 +18,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+var tokenIssueTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-func endpointOn(server string) Endpoint { return Endpoint{Server: server, CA: []byte("ca")} }
+func newTestEndpoint(server string) Endpoint { return Endpoint{Server: server, CA: []byte("ca")} }
 
-func nameServerScope(now time.Time, clusters ...string) NameServerScope {
-	scope := NameServerScope{Watches: map[string]Endpoint{}, Now: func() time.Time { return now }}
+func newDNSServerScope(now time.Time, clusters ...string) DNSServerScope {
+	scope := DNSServerScope{Watches: map[string]Endpoint{}, Now: func() time.Time { return now }}
 	for _, c := range clusters {
-		scope.Watches[c] = endpointOn("https://" + c)
+		scope.Watches[c] = newTestEndpoint("https://" + c)
 	}
 	return scope
 }
 
-func grant(cluster string, lifetime time.Duration) Grant {
-	return Grant{
-		Cluster: cluster, Account: "uid-" + cluster, Issued: epoch, Expires: epoch.Add(lifetime),
-		endpoint: endpointOn("https://" + cluster), token: &secretToken{[]byte("secret-of-" + cluster)},
+func newTestGrant(cluster string, lifetime time.Duration) TokenGrant {
+	return TokenGrant{
+		Cluster: cluster, Account: "uid-" + cluster, Issued: tokenIssueTime, Expires: tokenIssueTime.Add(lifetime),
+		endpoint: newTestEndpoint("https://" + cluster), token: &secretToken{[]byte("secret-of-" + cluster)},
 	}
 }
 
-func stored(t interface{ Fatal(...any) }, kept *credentials) *corev1.Secret {
-	object, err := kept.object(Scope{Deployment: "bank", Namespace: "db"})
+func mustEncodeCredentialsSecret(t interface{ Fatal(...any) }, set *credentialSet) *corev1.Secret {
+	object, err := set.toSecret(Scope{Deployment: "bank", Namespace: "db"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,12 +53,12 @@ func stored(t interface{ Fatal(...any) }, kept *credentials) *corev1.Secret {
 	return secret
 }
 
-func TestCredentialsDue(t *testing.T) {
+func TestCredentialRenewalReasons(t *testing.T) {
 	day := 24 * time.Hour
-	kept := func(edit func(*corev1.Secret)) *credentials {
+	roundTrip := func(edit func(*corev1.Secret)) *credentialSet {
 		h := decodeCredentials(&corev1.Secret{})
-		h.take(nameServerScope(epoch, "eu1"), []Grant{grant("eu1", 90*day)})
-		secret := stored(t, h)
+		h.mergeGrants(newDNSServerScope(tokenIssueTime, "eu1"), []TokenGrant{newTestGrant("eu1", 90*day)})
+		secret := mustEncodeCredentialsSecret(t, h)
 		edit(secret)
 		return decodeCredentials(secret)
 	}
@@ -68,39 +68,40 @@ func TestCredentialsDue(t *testing.T) {
 		edit func(*corev1.Secret)
 		now  time.Time
 	}{
-		{"new", same, epoch.Add(day)},
-		{"half its life left", same, epoch.Add(45 * day)},
-		{"less than half", same, epoch.Add(45*day + time.Second)},
-		{"over", same, epoch.Add(91 * day)},
-		{"no annotation", func(s *corev1.Secret) { s.Annotations = nil }, epoch},
-		{"not an annotation", func(s *corev1.Secret) { s.Annotations[credentialsAnnotation] = "{" }, epoch},
-		{"an annotation of null", func(s *corev1.Secret) { s.Annotations[credentialsAnnotation] = "null" }, epoch},
+		{"new", same, tokenIssueTime.Add(day)},
+		{"half its life left", same, tokenIssueTime.Add(45 * day)},
+		{"less than half", same, tokenIssueTime.Add(45*day + time.Second)},
+		{"over", same, tokenIssueTime.Add(91 * day)},
+		{"no annotation", func(s *corev1.Secret) { s.Annotations = nil }, tokenIssueTime},
+		{"not an annotation", func(s *corev1.Secret) { s.Annotations[credentialsAnnotation] = "{" }, tokenIssueTime},
+		{"an annotation of null", func(s *corev1.Secret) { s.Annotations[credentialsAnnotation] = "null" }, tokenIssueTime},
 		{"another server", func(s *corev1.Secret) {
 			s.Data["kubeconfig"] = bytes.ReplaceAll(s.Data["kubeconfig"], []byte("https://eu1"), []byte("https://eu9"))
-		}, epoch},
-		{"no token", func(s *corev1.Secret) { delete(s.Data, "eu1.token") }, epoch},
-		{"no kubeconfig", func(s *corev1.Secret) { delete(s.Data, "kubeconfig") }, epoch},
-		{"not a kubeconfig", func(s *corev1.Secret) { s.Data["kubeconfig"] = []byte("\t") }, epoch},
-		{"nothing at all", func(s *corev1.Secret) { *s = corev1.Secret{} }, epoch},
+		}, tokenIssueTime},
+		{"no token", func(s *corev1.Secret) { delete(s.Data, "eu1.token") }, tokenIssueTime},
+		{"no kubeconfig", func(s *corev1.Secret) { delete(s.Data, "kubeconfig") }, tokenIssueTime},
+		{"not a kubeconfig", func(s *corev1.Secret) { s.Data["kubeconfig"] = []byte("\t") }, tokenIssueTime},
+		{"nothing at all", func(s *corev1.Secret) { *s = corev1.Secret{} }, tokenIssueTime},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, c := range cases {
-		states := kept(c.edit).states(nameServerScope(c.now, "eu1"))
+		states := roundTrip(c.edit).credentialStates(newDNSServerScope(c.now, "eu1"))
 		if len(states) != 1 || states[0].Extra {
 			t.Fatalf("%s: got %+v", c.name, states)
 		}
-		fmt.Fprintf(&said, "%s: %s\n", c.name, cmp.Or(states[0].Due, "not due"))
-		again := kept(c.edit)
-		again.take(nameServerScope(c.now, "eu1"), []Grant{grant("eu1", 90*day)})
-		if states := again.states(nameServerScope(epoch, "eu1")); len(states) != 1 || states[0].Due != "" {
+		fmt.Fprintf(&output, "%s: %s\n", c.name, cmp.Or(states[0].Due, "not due"))
+		again := roundTrip(c.edit)
+		again.mergeGrants(newDNSServerScope(c.now, "eu1"), []TokenGrant{newTestGrant("eu1", 90*day)})
+		if states := again.credentialStates(newDNSServerScope(tokenIssueTime, "eu1")); len(states) != 1 || states[0].Due != "" {
 			t.Errorf("%s: reissued: %+v", c.name, states)
 		}
 	}
-	moved := nameServerScope(epoch, "eu1")
-	moved.Watches["eu1"] = endpointOn("https://elsewhere")
-	fmt.Fprintf(&said, "another address: %s\n", kept(same).states(moved)[0].Due)
-	golden.Assert(t, said.String(), "credentials-due.golden")
-	if states := kept(same).states(nameServerScope(epoch, "ap1")); len(states) != 2 || states[0].Due != regions.DueNever ||
+	moved := newDNSServerScope(tokenIssueTime, "eu1")
+	moved.Watches["eu1"] = newTestEndpoint("https://elsewhere")
+	fmt.Fprintf(&output, "another address: %s\n", roundTrip(same).credentialStates(moved)[0].Due)
+	golden.Assert(t, output.String(), "credentials-due.golden")
+	if states := roundTrip(same).credentialStates(newDNSServerScope(tokenIssueTime, "ap1")); len(states) != 2 ||
+		states[0].Due != regions.ReasonNeverIssued ||
 		!states[1].Extra {
 		t.Errorf("with another cluster: %+v", states)
 	}
@@ -117,35 +118,35 @@ func TestCredentialsRoundTrip(t *testing.T) {
 		has := map[string]bool{}
 		for range rapid.IntRange(1, 4).Draw(r, "writes") {
 			watched, granted := pick("watched"), pick("granted")
-			scope := nameServerScope(epoch, watched...)
-			var grants []Grant
+			scope := newDNSServerScope(tokenIssueTime, watched...)
+			var grants []TokenGrant
 			for _, g := range granted {
-				grants = append(grants, grant(g, time.Hour))
+				grants = append(grants, newTestGrant(g, time.Hour))
 				has[g] = true
 			}
 			for name := range has {
 				has[name] = slices.Contains(watched, name) && has[name]
 			}
-			h.take(scope, grants)
-			first, second := stored(r, h), stored(r, h)
+			h.mergeGrants(scope, grants)
+			first, second := mustEncodeCredentialsSecret(r, h), mustEncodeCredentialsSecret(r, h)
 			if fmt.Sprint(first) != fmt.Sprint(second) {
 				r.Fatal("two encodings of the same credentials")
 			}
 			h = decodeCredentials(first)
 			for _, name := range names {
-				if _, noted := h.notes[name]; noted != has[name] {
-					r.Fatalf("%s kept: %v, want %v", name, noted, has[name])
+				if _, exists := h.metadata[name]; exists != has[name] {
+					r.Fatalf("%s kept: %v, want %v", name, exists, has[name])
 				}
 				if has[name] && string(first.Data[name+".token"]) != "secret-of-"+name || !has[name] && first.Data[name+".token"] != nil {
 					r.Fatalf("token of %s: %q", name, first.Data[name+".token"])
 				}
 			}
-			checkKubeconfig(r, first, has)
+			assertCredentialsKubeconfig(r, first, has)
 		}
 	})
 }
 
-func checkKubeconfig(r *rapid.T, secret *corev1.Secret, has map[string]bool) {
+func assertCredentialsKubeconfig(r *rapid.T, secret *corev1.Secret, has map[string]bool) {
 	config, err := clientcmd.Load(secret.Data["kubeconfig"])
 	if err != nil {
 		r.Fatal(err)
@@ -171,15 +172,15 @@ func checkKubeconfig(r *rapid.T, secret *corev1.Secret, has map[string]bool) {
 	}
 }
 
-func TestGrantShowsNoToken(t *testing.T) {
-	g := grant("eu1", time.Hour)
+func TestFormattedGrantOmitsToken(t *testing.T) {
+	g := newTestGrant("eu1", time.Hour)
 	encoded, err := json.Marshal([]any{g, &g})
 	if err != nil {
 		t.Fatal(err)
 	}
 	decimal := strings.Trim(fmt.Sprint([]byte("secret-of-eu1")), "[]")
 	for _, text := range []string{
-		string(encoded), fmt.Sprint(g), fmt.Sprintf("%v %+v %#v", g, &g, g), fmt.Sprintf("%+v", []Grant{g}),
+		string(encoded), fmt.Sprint(g), fmt.Sprintf("%v %+v %#v", g, &g, g), fmt.Sprintf("%+v", []TokenGrant{g}),
 	} {
 		if strings.Contains(text, "secret-of") || strings.Contains(text, decimal) {
 			t.Errorf("a token leaks: %s", text)

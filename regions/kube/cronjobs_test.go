@@ -8,7 +8,7 @@ import (
 
 func TestClusterWithoutTheCronJobAPI(t *testing.T) {
 	t.Parallel()
-	jobs, err := openAt(t, serve(t, servingConfigMaps()), Options{}).CronJobs(t.Context(), "n")
+	jobs, err := openClusterAt(t, startTestServer(t, newConfigMapDiscoveryMux()), Options{}).CronJobs(t.Context(), "n")
 	assert.NilError(t, err)
 	assert.Equal(t, len(jobs), 0)
 }

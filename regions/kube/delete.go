@@ -19,38 +19,38 @@ import (
 //
 // It returns a NotManagedError if neither ManagerQuorate nor the DNS server manages any field of the object, and a ProtectedKindError for
 // StatefulSets, PVCs, PVs and Namespaces.
-func (w writer) Delete(ctx context.Context, ref regions.ObjectRef) error {
-	return w.DeleteOf(ctx, ref, "")
+func (w objectWriter) Delete(ctx context.Context, ref regions.ObjectRef) error {
+	return w.DeleteForDeployment(ctx, ref, "")
 }
 
-// DeleteOf is like Delete, but also returns a NotManagedError for an object that quorate created for another deployment.
-func (w writer) DeleteOf(ctx context.Context, ref regions.ObjectRef, deployment string) error {
+// DeleteForDeployment is like Delete, but also returns a NotManagedError for an object that quorate created for another deployment.
+func (w objectWriter) DeleteForDeployment(ctx context.Context, ref regions.ObjectRef, deployment string) error {
 	switch ref.Kind {
 	case "StatefulSet", "PersistentVolumeClaim", "PersistentVolume", "Namespace":
-		return &Kept{Cluster: w.name, Object: ref}
+		return &ProtectedKindError{Cluster: w.name, Object: ref}
 	}
-	t, known, err := w.locateOld(ctx, ref)
+	t, known, err := w.resolveInAnyVersion(ctx, ref)
 	if err != nil || !known {
 		return err
 	}
-	return w.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
+	return w.retryOnLatestVersion(ctx, t, func(live *unstructured.Unstructured) error {
 		if live == nil || live.GetDeletionTimestamp() != nil {
 			return nil
 		}
-		if managers := managersOf(live); !slices.Contains(managers, ManagerQuorate) && !slices.Contains(managers, managerNameServer) {
-			return &NotOurs{Cluster: w.name, Object: t.ref, Managers: managers}
+		if managers := fieldManagerNames(live); !slices.Contains(managers, ManagerQuorate) && !slices.Contains(managers, managerDNSServer) {
+			return &NotManagedError{Cluster: w.name, Object: t.ref, Managers: managers}
 		}
-		if of := live.GetLabels()[instanceLabel]; deployment != "" && of != "" && of != deployment &&
+		if instance := live.GetLabels()[instanceLabel]; deployment != "" && instance != "" && instance != deployment &&
 			live.GetLabels()[managedByLabel] == ManagerQuorate {
-			return &NotOurs{Cluster: w.name, Object: t.ref, Managers: []string{"deployment " + of}}
+			return &NotManagedError{Cluster: w.name, Object: t.ref, Managers: []string{"deployment " + instance}}
 		}
-		return w.deleteSeen(ctx, t, live)
+		return w.deleteIfUnchanged(ctx, t, live)
 	})
 }
 
-func (w writer) deleteSeen(ctx context.Context, t target, live *unstructured.Unstructured) error {
+func (w objectWriter) deleteIfUnchanged(ctx context.Context, t resolvedObject, live *unstructured.Unstructured) error {
 	background, uid, version := metav1.DeletePropagationBackground, live.GetUID(), live.GetResourceVersion()
-	err := w.request(ctx, "delete "+t.ref.String(), func(ctx context.Context) error {
+	err := w.doRequest(ctx, "delete "+t.ref.String(), func(ctx context.Context) error {
 		return t.client.Delete(ctx, t.ref.Name, metav1.DeleteOptions{
 			PropagationPolicy: &background, Preconditions: &metav1.Preconditions{UID: &uid, ResourceVersion: &version},
 		})
@@ -58,37 +58,37 @@ func (w writer) deleteSeen(ctx context.Context, t target, live *unstructured.Uns
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
-	return w.conflict(t.ref, err)
+	return w.classifyConflict(t.ref, err)
 }
 
-// locateOld is like resolveRef, but falls back to another served version of the kind. known is false if the kind is no longer served, in
-// which case no such object exists.
-func (w writer) locateOld(ctx context.Context, ref regions.ObjectRef) (t target, known bool, err error) {
-	t, err = w.locate(ctx, ref)
+// resolveInAnyVersion is like resolveRef, but falls back to another served version of the kind. known is false if the kind is no longer
+// served, in which case no such object exists.
+func (w objectWriter) resolveInAnyVersion(ctx context.Context, ref regions.ObjectRef) (t resolvedObject, known bool, err error) {
+	t, err = w.resolveRef(ctx, ref)
 	if !meta.IsNoMatchError(err) {
 		return t, true, err
 	}
 	kind := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)
 	var mapping *meta.RESTMapping
-	err = w.read(ctx, "discover "+kind.GroupKind().String(), func(ctx context.Context) (err error) {
+	err = w.doRead(ctx, "discover "+kind.GroupKind().String(), func(ctx context.Context) (err error) {
 		mapping, err = w.mapper.RESTMappingWithContext(ctx, kind.GroupKind())
 		return err
 	})
 	switch {
 	case meta.IsNoMatchError(err):
-		return t, false, w.servesOrLacks(ctx, ref.APIVersion)
+		return t, false, w.checkAPIGroupDiscoverable(ctx, ref.APIVersion)
 	case err != nil:
 		return t, false, err
 	}
 	ref.APIVersion = mapping.GroupVersionKind.GroupVersion().String()
-	t, err = w.locate(ctx, ref)
+	t, err = w.resolveRef(ctx, ref)
 	return t, true, err
 }
 
-// servesOrLacks returns an error if the group version's resources cannot be listed. Discovery silently skips groups whose aggregated API
-// server is down.
-func (w writer) servesOrLacks(ctx context.Context, apiVersion string) error {
-	err := w.read(ctx, "discover "+apiVersion, func(ctx context.Context) error {
+// checkAPIGroupDiscoverable returns an error if the group version's resources cannot be listed. Discovery silently skips groups whose
+// aggregated API server is down.
+func (w objectWriter) checkAPIGroupDiscoverable(ctx context.Context, apiVersion string) error {
+	err := w.doRead(ctx, "discover "+apiVersion, func(ctx context.Context) error {
 		_, err := w.clientset.Discovery().ServerResourcesForGroupVersionWithContext(ctx, apiVersion)
 		return err
 	})

@@ -11,12 +11,12 @@ import (
 
 // Terminating reports whether an object has a deletionTimestamp and still exists, and returns its finalizers. An object that may not be
 // read does not count: quorate reads every object before it deletes it.
-func (r removals) Terminating(ctx context.Context, ref regions.ObjectRef) (terminating bool, finalizers []string, err error) {
-	t, known, err := r.locateOld(ctx, ref)
+func (r objectRemover) Terminating(ctx context.Context, ref regions.ObjectRef) (terminating bool, finalizers []string, err error) {
+	t, known, err := r.resolveInAnyVersion(ctx, ref)
 	if err != nil || !known {
 		return false, nil, err
 	}
-	live, err := r.get(ctx, t)
+	live, err := r.getLiveObject(ctx, t)
 	if apierrors.IsForbidden(err) {
 		return false, nil, nil
 	}
@@ -29,7 +29,7 @@ func (r removals) Terminating(ctx context.Context, ref regions.ObjectRef) (termi
 // IsDenied reports whether an API server rejected a request because of RBAC, an admission policy or a ResourceQuota. A
 // ValidatingAdmissionPolicy responds with 422 by default, and a webhook with 400.
 func IsDenied(err error) bool {
-	switch statusCode(err) {
+	switch httpStatusCode(err) {
 	case http.StatusForbidden, http.StatusUnprocessableEntity, http.StatusBadRequest:
 		return true
 	}

@@ -19,9 +19,9 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// defaultClass marks a cluster's default StorageClass
+// annotationDefaultStorageClass marks a cluster's default StorageClass
 // (https://kubernetes.io/docs/concepts/storage/storage-classes/#default-storageclass).
-const defaultClass = "storageclass.kubernetes.io/is-default-class"
+const annotationDefaultStorageClass = "storageclass.kubernetes.io/is-default-class"
 
 // Contexts returns the sorted context names of a kubeconfig, without connecting. An empty path selects the default loading rules, as in
 // Open.
@@ -32,54 +32,54 @@ func Contexts(kubeconfig string) ([]string, error) {
 	rules.WarnIfAllMissing = false
 	raw, err := rules.Load()
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
-	switch gone := missingFiles(rules.GetLoadingPrecedence()); {
+	switch missing := missingFiles(rules.GetLoadingPrecedence()); {
 	case err != nil:
-		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
-	case len(raw.Contexts) == 0 && len(gone) > 0:
-		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(gone, ", "))
+		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, rules.GetLoadingPrecedence()))
+	case len(raw.Contexts) == 0 && len(missing) > 0:
+		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
 	case len(raw.Contexts) == 0:
 		return nil, fmt.Errorf("kubeconfig %s has no contexts", source)
 	}
 	return slices.Sorted(maps.Keys(raw.Contexts)), nil
 }
 
-// inspector reads a cluster's capacity and configuration, and objects that quorate did not create.
-type inspector struct {
+// clusterInspector reads a cluster's capacity and configuration, and objects that quorate did not create.
+type clusterInspector struct {
 	*connection
-	basics basics
+	info clusterInfoReader
 }
 
 // Discover reads what is needed to generate an initial topology: the cluster's version, UID, nodes, StorageClasses and pod addresses.
 // Resources that the credentials cannot read are listed in NotLooked.
-func (s inspector) Discover(ctx context.Context) (discover.Facts, error) {
+func (s clusterInspector) Discover(ctx context.Context) (discover.Facts, error) {
 	out := discover.Facts{Context: s.name}
-	var seen facts
+	var info clusterInfo
 	var classes []storagev1.StorageClass
 	var pods []corev1.Pod
-	err := together(
-		func() (err error) { out.Version, err = s.basics.version(ctx); return err },
-		func() (err error) { out.UID, err = s.basics.identity(ctx); return err },
-		func() (err error) { out.Sandbox, err = s.basics.sandbox(ctx); return err },
-		func() error { return s.basics.nodes(ctx, &seen) },
-		func() (err error) { classes, err = s.classes(ctx, &out); return err },
-		func() error { pods = s.runningPods(ctx); return nil },
+	err := runConcurrently(
+		func() (err error) { out.Version, err = s.info.serverVersion(ctx); return err },
+		func() (err error) { out.UID, err = s.info.clusterUID(ctx); return err },
+		func() (err error) { out.Sandbox, err = s.info.isSandbox(ctx); return err },
+		func() error { return s.info.listNodesInto(ctx, &info) },
+		func() (err error) { classes, err = s.listStorageClasses(ctx, &out); return err },
+		func() error { pods = s.listAllPods(ctx); return nil },
 	)
 	if err != nil {
 		return discover.Facts{}, err
 	}
-	if seen.nodesSeen == "" {
+	if info.nodesResourceVersion == "" {
 		out.NotLooked = append(out.NotLooked, discover.Nodes)
 	}
 	slices.Sort(out.NotLooked)
-	out.Nodes, out.Classes, out.Pods = nodeFacts(seen.nodes), classFacts(classes), podAddresses(seen.nodes, pods)
+	out.Nodes, out.Classes, out.Pods = toDiscoveredNodes(info.nodes), toDiscoveredClasses(classes), podAddresses(info.nodes, pods)
 	return out, nil
 }
 
-// runningPods returns the pods of all namespaces, or nil on errors, because they are optional. It reads from the watch cache
+// listAllPods returns the pods of all namespaces, or nil on errors, because they are optional. It reads from the watch cache
 // (resourceVersion 0) to spare large clusters.
-func (s inspector) runningPods(ctx context.Context) []corev1.Pod {
+func (s clusterInspector) listAllPods(ctx context.Context) []corev1.Pod {
 	var out []corev1.Pod
-	err := s.read(ctx, "list pods in all namespaces", func(ctx context.Context) error {
+	err := s.doRead(ctx, "list pods in all namespaces", func(ctx context.Context) error {
 		list, err := s.clientset.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
 		if err == nil {
 			out = list.Items
@@ -92,9 +92,9 @@ func (s inspector) runningPods(ctx context.Context) []corev1.Pod {
 	return out
 }
 
-func (s inspector) classes(ctx context.Context, out *discover.Facts) ([]storagev1.StorageClass, error) {
+func (s clusterInspector) listStorageClasses(ctx context.Context, out *discover.Facts) ([]storagev1.StorageClass, error) {
 	var items []storagev1.StorageClass
-	err := s.read(ctx, "list storageclasses", func(ctx context.Context) error {
+	err := s.doRead(ctx, "list storageclasses", func(ctx context.Context) error {
 		list, err := s.clientset.StorageV1().StorageClasses().List(ctx, metav1.ListOptions{})
 		if err == nil {
 			items = list.Items
@@ -108,15 +108,16 @@ func (s inspector) classes(ctx context.Context, out *discover.Facts) ([]storagev
 	return items, err
 }
 
-// nodeFacts returns the nodes that are neither cordoned nor tainted for the control plane, sorted by name.
-func nodeFacts(nodes []corev1.Node) []discover.Node {
+// toDiscoveredNodes returns the nodes that are neither cordoned nor tainted for the control plane, sorted by name.
+func toDiscoveredNodes(nodes []corev1.Node) []discover.Node {
 	var out []discover.Node
 	for _, n := range nodes {
-		if n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, keepsForControlPlane) {
+		if n.Spec.Unschedulable || slices.ContainsFunc(n.Spec.Taints, isControlPlaneTaint) {
 			continue
 		}
 		out = append(out, discover.Node{
-			Name: n.Name, Region: n.Labels[corev1.LabelTopologyRegion], Zone: n.Labels[corev1.LabelTopologyZone], PodCIDRs: podRanges(&n),
+			Name: n.Name, Region: n.Labels[corev1.LabelTopologyRegion], Zone: n.Labels[corev1.LabelTopologyZone],
+			PodCIDRs: nodePodCIDRs(&n),
 			MilliCPU: n.Status.Allocatable.Cpu().MilliValue(), Memory: n.Status.Allocatable.Memory().Value(),
 		})
 	}
@@ -124,34 +125,34 @@ func nodeFacts(nodes []corev1.Node) []discover.Node {
 	return out
 }
 
-// keepsForControlPlane follows
+// isControlPlaneTaint follows
 // https://kubernetes.io/docs/reference/labels-annotations-taints/#node-role-kubernetes-io-control-plane-taint.
-func keepsForControlPlane(t corev1.Taint) bool {
+func isControlPlaneTaint(t corev1.Taint) bool {
 	return t.Key == "node-role.kubernetes.io/control-plane" && t.Effect != corev1.TaintEffectPreferNoSchedule
 }
 
-func classFacts(classes []storagev1.StorageClass) []discover.Class {
+func toDiscoveredClasses(classes []storagev1.StorageClass) []discover.Class {
 	var out []discover.Class
 	for _, class := range classes {
 		out = append(out, discover.Class{
-			Name: class.Name, Default: class.Annotations[defaultClass] == "true",
+			Name: class.Name, Default: class.Annotations[annotationDefaultStorageClass] == "true",
 			Immediate: class.VolumeBindingMode == nil || *class.VolumeBindingMode == storagev1.VolumeBindingImmediate,
-			Disk:      regions.DiskOf(class.Provisioner, class.Parameters),
+			Disk:      regions.CloudDiskType(class.Provisioner, class.Parameters),
 		})
 	}
 	slices.SortFunc(out, func(a, b discover.Class) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
-// Brief summarises why a cluster could not be read. Unlike the error itself, the text has no addresses or times, so it is stable across
-// retries.
-func Brief(err error) string {
-	var refused *Forbidden
-	var silent *Unreachable
+// ShortErrorReason summarises why a cluster could not be read. Unlike the error itself, the text has no addresses or times, so it is
+// stable across retries.
+func ShortErrorReason(err error) string {
+	var forbidden *Forbidden
+	var unreachable *Unreachable
 	switch {
-	case errors.As(err, &refused):
+	case errors.As(err, &forbidden):
 		return "access denied"
-	case errors.As(err, &silent):
+	case errors.As(err, &unreachable):
 		return "unreachable"
 	}
 	return "request failed"

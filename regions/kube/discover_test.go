@@ -19,30 +19,30 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// answerer serves fixed responses by path, responds with 403 to all other paths, and records the requests.
-type answerer struct {
-	answers map[string]any
-	mu      sync.Mutex
-	asked   []string
+// cannedAPIServer serves fixed responses by path, responds with 403 to all other paths, and records the requests.
+type cannedAPIServer struct {
+	responses map[string]any
+	mu        sync.Mutex
+	requests  []string
 }
 
-func (s *answerer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *cannedAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
-	s.asked = append(s.asked, r.Method+" "+r.URL.Path)
+	s.requests = append(s.requests, r.Method+" "+r.URL.Path)
 	s.mu.Unlock()
 	w.Header().Set("Content-Type", "application/json")
-	answer, known := s.answers[r.URL.Path]
+	response, known := s.responses[r.URL.Path]
 	if !known {
 		w.WriteHeader(http.StatusForbidden)
-		answer = metav1.Status{
+		response = metav1.Status{
 			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: "Failure", Reason: metav1.StatusReasonForbidden, Code: 403,
 			Message: `User "x" cannot list resource "y"`,
 		}
 	}
-	_ = json.NewEncoder(w).Encode(answer)
+	_ = json.NewEncoder(w).Encode(response)
 }
 
-func discovered(t *testing.T, s *answerer) (discover.Facts, error) {
+func runDiscover(t *testing.T, s *cannedAPIServer) (discover.Facts, error) {
 	t.Helper()
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
@@ -59,10 +59,10 @@ func discovered(t *testing.T, s *answerer) (discover.Facts, error) {
 	if err != nil || !slices.Equal(contexts, []string{"another", "prod"}) {
 		t.Fatalf("contexts %v, %v", contexts, err)
 	}
-	return opened(t, config).Discover(t.Context())
+	return mustOpenProdContext(t, config).Discover(t.Context())
 }
 
-func opened(t *testing.T, config *clientcmdapi.Config) *Cluster {
+func mustOpenProdContext(t *testing.T, config *clientcmdapi.Config) *Cluster {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := clientcmd.WriteToFile(*config, path); err != nil {
@@ -86,8 +86,8 @@ func TestDiscoverOnlyReads(t *testing.T) {
 		change(&n)
 		return n
 	}
-	waits := storagev1.VolumeBindingWaitForFirstConsumer
-	s := &answerer{answers: map[string]any{
+	waitForConsumer := storagev1.VolumeBindingWaitForFirstConsumer
+	s := &cannedAPIServer{responses: map[string]any{
 		"/version": map[string]string{"gitVersion": "v1.36.0"},
 		"/api/v1/namespaces/kube-system": corev1.Namespace{
 			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"}, ObjectMeta: metav1.ObjectMeta{UID: "uid"},
@@ -108,13 +108,14 @@ func TestDiscoverOnlyReads(t *testing.T) {
 			Items: []storagev1.StorageClass{
 				{ObjectMeta: metav1.ObjectMeta{Name: "slow"}},
 				{
-					ObjectMeta:        metav1.ObjectMeta{Name: "fast", Annotations: map[string]string{defaultClass: "true"}},
-					VolumeBindingMode: &waits,
+					ObjectMeta: metav1.ObjectMeta{Name: "fast",
+						Annotations: map[string]string{annotationDefaultStorageClass: "true"}},
+					VolumeBindingMode: &waitForConsumer,
 				},
 			},
 		},
 	}}
-	got, err := discovered(t, s)
+	got, err := runDiscover(t, s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,26 +129,26 @@ func TestDiscoverOnlyReads(t *testing.T) {
 	if want := []discover.Class{{Name: "fast", Default: true}, {Name: "slow", Immediate: true}}; !slices.Equal(got.Classes, want) {
 		t.Errorf("classes %+v, want %+v", got.Classes, want)
 	}
-	for _, request := range s.asked {
+	for _, request := range s.requests {
 		if request[:4] != "GET " {
 			t.Errorf("%s is no GET", request)
 		}
 	}
 }
 
-func TestDiscoverSaysWhatItMayNotSee(t *testing.T) {
-	s := &answerer{answers: map[string]any{
+func TestDiscoverReportsForbiddenResources(t *testing.T) {
+	s := &cannedAPIServer{responses: map[string]any{
 		"/version": map[string]string{"gitVersion": "v1.36.0"},
 		"/api/v1/namespaces/kube-system": corev1.Namespace{
 			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"}, ObjectMeta: metav1.ObjectMeta{UID: "uid"},
 		},
 	}}
-	got, err := discovered(t, s)
+	got, err := runDiscover(t, s)
 	if err != nil || !slices.Equal(got.NotLooked, []string{discover.Nodes, discover.StorageClasses}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	s.answers = nil // even the version and the cluster UID are forbidden
-	if _, err := discovered(t, s); err == nil || Brief(err) != "access denied" {
+	s.responses = nil // even the version and the cluster UID are forbidden
+	if _, err := runDiscover(t, s); err == nil || ShortErrorReason(err) != "access denied" {
 		t.Errorf("%v", err)
 	}
 }

@@ -22,9 +22,9 @@ type DNSPlatform struct {
 // Node labels and names that identify a platform (cloud.google.com, "GKE labels"; learn.microsoft.com, "Use labels in an AKS cluster",
 // reserved labels).
 const (
-	gkeNodePoolLabel = "cloud.google.com/gke-nodepool"
-	autopilotNode    = "gk3-"
-	localDNSLabel    = "kubernetes.azure.com/localdns-state"
+	gkeNodePoolLabel    = "cloud.google.com/gke-nodepool"
+	autopilotNodePrefix = "gk3-"
+	aksLocalDNSLabel    = "kubernetes.azure.com/localdns-state"
 )
 
 // EKS Auto Mode labels its nodes, and serves its own NodeClass API (docs.aws.amazon.com, "Control if a workload is deployed on EKS
@@ -35,9 +35,9 @@ const (
 )
 
 // DNSPlatform detects the platform from the nodes. If there are none, or listing them is forbidden, only EKS Auto Mode is detected.
-func (d clusterDNS) DNSPlatform(ctx context.Context) (DNSPlatform, error) {
+func (d clusterDNSClient) DNSPlatform(ctx context.Context) (DNSPlatform, error) {
 	var nodes *corev1.NodeList
-	err := d.read(ctx, "list nodes", func(ctx context.Context) (err error) {
+	err := d.doRead(ctx, "list nodes", func(ctx context.Context) (err error) {
 		nodes, err = d.clientset.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		return err
 	})
@@ -52,17 +52,17 @@ func (d clusterDNS) DNSPlatform(ctx context.Context) (DNSPlatform, error) {
 	for _, n := range nodes.Items {
 		_, pool := n.Labels[gkeNodePoolLabel]
 		out.GKE = out.GKE || pool
-		out.Autopilot = out.Autopilot && strings.HasPrefix(n.Name, autopilotNode)
-		out.LocalDNS = out.LocalDNS || n.Labels[localDNSLabel] == "enabled"
+		out.Autopilot = out.Autopilot && strings.HasPrefix(n.Name, autopilotNodePrefix)
+		out.LocalDNS = out.LocalDNS || n.Labels[aksLocalDNSLabel] == "enabled"
 		out.EKSAutoMode = out.EKSAutoMode || n.Labels[eksComputeTypeLabel] == "auto"
 	}
 	out.GKE = out.GKE || out.Autopilot
 	return out, nil
 }
 
-func (d clusterDNS) servesAutoModeAPI(ctx context.Context) (bool, error) {
+func (d clusterDNSClient) servesAutoModeAPI(ctx context.Context) (bool, error) {
 	var list *metav1.APIResourceList
-	err := d.read(ctx, "discover "+eksAutoModeAPI, func(ctx context.Context) (err error) {
+	err := d.doRead(ctx, "discover "+eksAutoModeAPI, func(ctx context.Context) (err error) {
 		list, err = d.clientset.Discovery().ServerResourcesForGroupVersionWithContext(ctx, eksAutoModeAPI)
 		return err
 	})

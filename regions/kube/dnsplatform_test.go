@@ -28,16 +28,16 @@ func TestDNSPlatform(t *testing.T) {
 			[]runtime.Object{node("gk3-a", gkeNodePoolLabel, "p"), node("gke-b", gkeNodePoolLabel, "q")}, DNSPlatform{GKE: true},
 		},
 		"AKS LocalDNS": {
-			[]runtime.Object{node("a", localDNSLabel, "disabled"), node("b", localDNSLabel, "enabled")}, DNSPlatform{LocalDNS: true},
+			[]runtime.Object{node("a", aksLocalDNSLabel, "disabled"), node("b", aksLocalDNSLabel, "enabled")}, DNSPlatform{LocalDNS: true},
 		},
-		"AKS without that": {[]runtime.Object{node("a", localDNSLabel, "disabled")}, DNSPlatform{}},
+		"AKS without that": {[]runtime.Object{node("a", aksLocalDNSLabel, "disabled")}, DNSPlatform{}},
 	} {
-		c, _ := fakeCluster(test.nodes...)
+		c, _ := newFakeCluster(test.nodes...)
 		if got, err := c.DNSPlatform(t.Context()); err != nil || got != test.want {
 			t.Errorf("%s: %+v %v", name, got, err)
 		}
 	}
-	c, clientset := fakeCluster(node("gke-a", gkeNodePoolLabel, "p"))
+	c, clientset := newFakeCluster(node("gke-a", gkeNodePoolLabel, "p"))
 	clientset.PrependReactor("list", "nodes", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewForbidden(schema.GroupResource{Resource: "nodes"}, "", nil)
 	})

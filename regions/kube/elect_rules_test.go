@@ -16,25 +16,25 @@ import (
 	k8stesting "k8s.io/client-go/testing"
 )
 
-type candidate struct {
-	leads atomic.Bool
-	terms atomic.Int32
-	end   func()
+type electionCandidate struct {
+	isLeader atomic.Bool
+	terms    atomic.Int32
+	stop     func()
 }
 
-func stand(t *testing.T, cluster *Cluster, holder string) *candidate {
+func startCandidate(t *testing.T, cluster *Cluster, holder string) *electionCandidate {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	c, done := &candidate{}, make(chan error, 1)
+	c, done := &electionCandidate{}, make(chan error, 1)
 	go func() {
 		done <- cluster.Elect(ctx, "bank", "writer", holder, func(ctx context.Context) {
 			c.terms.Add(1)
-			c.leads.Store(true)
+			c.isLeader.Store(true)
 			<-ctx.Done()
-			c.leads.Store(false)
+			c.isLeader.Store(false)
 		}, func(string) {})
 	}()
-	c.end = func() {
+	c.stop = func() {
 		cancel()
 		if err := <-done; err != nil {
 			t.Error(err)
@@ -43,19 +43,19 @@ func stand(t *testing.T, cluster *Cluster, holder string) *candidate {
 	return c
 }
 
-// passed advances the synctest clock, and waits until all goroutines are blocked.
-func passed(d time.Duration) {
+// advanceTime advances the synctest clock, and waits until all goroutines are blocked.
+func advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-func electionCluster() (*Cluster, *fake.Clientset) {
+func newFakeElectionCluster() (*Cluster, *fake.Clientset) {
 	client := fake.NewClientset()
-	return clusterOver(&connection{name: "one", clientset: client, log: slog.New(slog.DiscardHandler)}), client
+	return newClusterFromConnection(&connection{name: "one", clientset: client, log: slog.New(slog.DiscardHandler)}), client
 }
 
-// theirs writes a Lease as client-go's leader election does.
-func theirs(t *testing.T, client *fake.Clientset, holder string, seconds int32, renewed time.Time) {
+// writeClientGoLease writes a Lease as client-go's leader election does.
+func writeClientGoLease(t *testing.T, client *fake.Clientset, holder string, seconds int32, renewed time.Time) {
 	t.Helper()
 	transitions, stamp := int32(3), metav1.NewMicroTime(renewed)
 	lease := &coordinationv1.Lease{
@@ -73,7 +73,7 @@ func theirs(t *testing.T, client *fake.Clientset, holder string, seconds int32, 
 	}
 }
 
-func spec(t *testing.T, client *fake.Clientset) coordinationv1.LeaseSpec {
+func mustGetLeaseSpec(t *testing.T, client *fake.Clientset) coordinationv1.LeaseSpec {
 	t.Helper()
 	lease, err := client.CoordinationV1().Leases("bank").Get(t.Context(), "writer", metav1.GetOptions{})
 	if err != nil {
@@ -83,136 +83,138 @@ func spec(t *testing.T, client *fake.Clientset) coordinationv1.LeaseSpec {
 }
 
 // A holder is alive as long as its Lease changes, regardless of the timestamps in it.
-func TestElectCountsChangesAndNotTheHoldersClock(t *testing.T) {
-	for name, off := range map[string]time.Duration{"late": -9000 * time.Hour, "early": 9000 * time.Hour} {
+func TestElectIgnoresHolderClockSkew(t *testing.T) {
+	for name, skew := range map[string]time.Duration{"late": -9000 * time.Hour, "early": 9000 * time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster, client := electionCluster()
-				theirs(t, client, "x", 15, time.Now().Add(off))
-				us := stand(t, cluster, "us")
+				cluster, client := newFakeElectionCluster()
+				writeClientGoLease(t, client, "x", 15, time.Now().Add(skew))
+				us := startCandidate(t, cluster, "us")
 				for range 30 {
-					passed(2 * time.Second)
-					theirs(t, client, "x", 15, time.Now().Add(off))
+					advanceTime(2 * time.Second)
+					writeClientGoLease(t, client, "x", 15, time.Now().Add(skew))
 				}
-				if us.leads.Load() {
+				if us.isLeader.Load() {
 					t.Error("became leader although the holder renews its Lease")
 				}
-				passed(14 * time.Second)
-				if us.leads.Load() {
+				advanceTime(14 * time.Second)
+				if us.isLeader.Load() {
 					t.Error("became leader before the Lease expired")
 				}
-				passed(10 * time.Second)
-				if !us.leads.Load() {
+				advanceTime(10 * time.Second)
+				if !us.isLeader.Load() {
 					t.Error("not leader although the Lease expired")
 				}
-				if lease := spec(t, client); *lease.HolderIdentity != "us" || *lease.LeaseTransitions != 4 ||
+				if lease := mustGetLeaseSpec(t, client); *lease.HolderIdentity != "us" || *lease.LeaseTransitions != 4 ||
 					*lease.LeaseDurationSeconds != 15 {
 					t.Errorf("the Lease is %+v", lease)
 				}
-				us.end()
+				us.stop()
 			})
 		})
 	}
 }
 
 // A released Lease has no holder and is free immediately, whichever implementation released it.
-func TestElectGivesUpAndTakesOverAsClientGoDoes(t *testing.T) {
+func TestElectReleaseIsCompatibleWithClientGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster, client := electionCluster()
-		theirs(t, client, "", 1, time.Now())
-		us := stand(t, cluster, "us")
-		passed(time.Millisecond)
-		if !us.leads.Load() {
+		cluster, client := newFakeElectionCluster()
+		writeClientGoLease(t, client, "", 1, time.Now())
+		us := startCandidate(t, cluster, "us")
+		advanceTime(time.Millisecond)
+		if !us.isLeader.Load() {
 			t.Error("not leader although the holder released the Lease")
 		}
-		us.end()
-		if lease := spec(t, client); lease.HolderIdentity != nil && *lease.HolderIdentity != "" || *lease.LeaseTransitions != 4 {
+		us.stop()
+		if lease := mustGetLeaseSpec(t, client); lease.HolderIdentity != nil && *lease.HolderIdentity != "" ||
+			*lease.LeaseTransitions != 4 {
 			t.Errorf("after the end the Lease is %+v", lease)
 		}
 	})
 }
 
 // The leader steps down at its next renewal, and leads again once the Lease is free.
-func TestElectEndsWhenTheLeaseIsTaken(t *testing.T) {
+func TestElectStepsDownWhenLeaseIsTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster, client := electionCluster()
-		us := stand(t, cluster, "us")
-		passed(time.Minute)
-		theirs(t, client, "x", 15, time.Now())
-		passed(3 * time.Second)
-		if us.leads.Load() || *spec(t, client).HolderIdentity != "x" {
-			t.Errorf("leads %t beside the holder %s", us.leads.Load(), *spec(t, client).HolderIdentity)
+		cluster, client := newFakeElectionCluster()
+		us := startCandidate(t, cluster, "us")
+		advanceTime(time.Minute)
+		writeClientGoLease(t, client, "x", 15, time.Now())
+		advanceTime(3 * time.Second)
+		if us.isLeader.Load() || *mustGetLeaseSpec(t, client).HolderIdentity != "x" {
+			t.Errorf("leads %t beside the holder %s", us.isLeader.Load(), *mustGetLeaseSpec(t, client).HolderIdentity)
 		}
-		passed(30 * time.Second)
-		if !us.leads.Load() || us.terms.Load() != 2 {
-			t.Errorf("leads %t in term %d; want the second", us.leads.Load(), us.terms.Load())
+		advanceTime(30 * time.Second)
+		if !us.isLeader.Load() || us.terms.Load() != 2 {
+			t.Errorf("leads %t in term %d; want the second", us.isLeader.Load(), us.terms.Load())
 		}
-		us.end()
+		us.stop()
 	})
 }
 
 // Leadership is not interrupted.
-func TestElectMakesARemovedLeaseAnew(t *testing.T) {
+func TestElectRecreatesDeletedLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster, client := electionCluster()
-		us := stand(t, cluster, "us")
-		passed(time.Minute)
+		cluster, client := newFakeElectionCluster()
+		us := startCandidate(t, cluster, "us")
+		advanceTime(time.Minute)
 		if err := client.CoordinationV1().Leases("bank").Delete(t.Context(), "writer", metav1.DeleteOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		passed(5 * time.Second)
-		if !us.leads.Load() || us.terms.Load() != 1 || *spec(t, client).HolderIdentity != "us" {
-			t.Errorf("leads %t in term %d", us.leads.Load(), us.terms.Load())
+		advanceTime(5 * time.Second)
+		if !us.isLeader.Load() || us.terms.Load() != 1 || *mustGetLeaseSpec(t, client).HolderIdentity != "us" {
+			t.Errorf("leads %t in term %d", us.isLeader.Load(), us.terms.Load())
 		}
-		us.end()
+		us.stop()
 	})
 }
 
 // A leader tolerates a short outage, but steps down before another candidate can take over.
-func TestElectEndsBeforeTheLeaseRunsOut(t *testing.T) {
+func TestElectStepsDownBeforeLeaseExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster, client := electionCluster()
-		var lost atomic.Bool
+		cluster, client := newFakeElectionCluster()
+		var unreachable atomic.Bool
 		client.PrependReactor("*", "leases", func(k8stesting.Action) (bool, runtime.Object, error) {
-			return lost.Load(), nil, errors.New("no")
+			return unreachable.Load(), nil, errors.New("no")
 		})
-		us := stand(t, cluster, "us")
-		passed(time.Minute)
-		lost.Store(true)
-		passed(8 * time.Second)
-		if !us.leads.Load() {
+		us := startCandidate(t, cluster, "us")
+		advanceTime(time.Minute)
+		unreachable.Store(true)
+		advanceTime(8 * time.Second)
+		if !us.isLeader.Load() {
 			t.Error("no longer leader after 8 s")
 		}
-		lost.Store(false)
-		passed(3 * time.Second)
-		lost.Store(true)
-		passed(9 * time.Second)
-		if !us.leads.Load() {
+		unreachable.Store(false)
+		advanceTime(3 * time.Second)
+		unreachable.Store(true)
+		advanceTime(9 * time.Second)
+		if !us.isLeader.Load() {
 			t.Error("a renewal did not reset the deadline")
 		}
-		passed(5 * time.Second)
-		if us.leads.Load() {
+		advanceTime(5 * time.Second)
+		if us.isLeader.Load() {
 			t.Error("still leader after 14 s without a renewal")
 		}
-		us.end()
+		us.stop()
 	})
 }
 
 // A hanging request must not outlast the Lease or prevent the next attempt.
-func TestElectBoundsEachAttempt(t *testing.T) {
+func TestElectTimesOutEachAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster, _ := electionCluster()
+		cluster, _ := newFakeElectionCluster()
 		cluster.timeout = time.Hour
-		e := &election{
-			leases: cluster.leases, namespace: "bank", name: "writer", request: LeaseRequest{Holder: "us", Duration: electionLease},
-			trouble: trouble{say: func(error) {}},
+		e := &leaderElection{
+			leases: cluster.leaseClient, namespace: "bank", name: "writer", request: LeaseRequest{Holder: "us",
+				Duration: electionLeaseDuration},
+			errorLog: errorDeduplicator{log: func(error) {}},
 		}
 		first := &firstRequest{done: make(chan struct{})} // a pending first request, which blocks all others
 		cluster.dial.first = first
-		begun := time.Now()
-		err := e.ask(t.Context())
-		if _, lost := errors.AsType[*Unreachable](err); !lost || time.Since(begun) != electionAsk {
-			t.Errorf("after %s: %v", time.Since(begun), err)
+		start := time.Now()
+		err := e.tryAcquireOrRenew(t.Context())
+		if _, unreachable := errors.AsType[*Unreachable](err); !unreachable || time.Since(start) != electionRequestTimeout {
+			t.Errorf("after %s: %v", time.Since(start), err)
 		}
 	})
 }

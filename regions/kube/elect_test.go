@@ -18,12 +18,12 @@ import (
 	k8stesting "k8s.io/client-go/testing"
 )
 
-func TestElect(t *testing.T) {
+func TestElectHasOneLeaderAndFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := clusterOver(&connection{name: "one", clientset: fake.NewClientset(), log: slog.New(slog.DiscardHandler)})
+		cluster := newClusterFromConnection(&connection{name: "one", clientset: fake.NewClientset(), log: slog.New(slog.DiscardHandler)})
 		var a, b atomic.Bool // whether each candidate is the leader
-		var heard sync.Map
-		run := func(holder string, leads *atomic.Bool) (end func()) {
+		var notifications sync.Map
+		run := func(holder string, leads *atomic.Bool) (stop func()) {
 			ctx, cancel := context.WithCancel(t.Context())
 			done := make(chan error, 1)
 			go func() {
@@ -31,7 +31,7 @@ func TestElect(t *testing.T) {
 					leads.Store(true)
 					<-ctx.Done()
 					leads.Store(false)
-				}, func(leader string) { heard.Store(holder+" hears of "+leader, true) })
+				}, func(leader string) { notifications.Store(holder+" hears of "+leader, true) })
 			}()
 			return func() {
 				cancel()
@@ -43,19 +43,19 @@ func TestElect(t *testing.T) {
 				}
 			}
 		}
-		endA := run("a", &a)
+		stopA := run("a", &a)
 		time.Sleep(time.Second)
 		synctest.Wait()
-		endB := run("b", &b)
+		stopB := run("b", &b)
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if !a.Load() || b.Load() {
 			t.Fatalf("a leads: %t, b leads: %t; want a alone", a.Load(), b.Load())
 		}
-		if _, ok := heard.Load("b hears of a"); !ok {
+		if _, ok := notifications.Load("b hears of a"); !ok {
 			t.Error("b is not notified that a leads")
 		}
-		endA()
+		stopA()
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if !b.Load() {
@@ -65,15 +65,15 @@ func TestElect(t *testing.T) {
 		if err != nil || *lease.Spec.HolderIdentity != "b" {
 			t.Errorf("the Lease is %v (%v)", lease, err)
 		}
-		endB()
-		if _, ok := heard.Load("a hears of a"); ok {
+		stopB()
+		if _, ok := notifications.Load("a hears of a"); ok {
 			t.Error("a is told that a leads")
 		}
 	})
 }
 
 // The election keeps retrying, and succeeds once the error clears.
-func TestElectSaysWhatIsInTheWay(t *testing.T) {
+func TestElectLogsPersistentErrorOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
 		client := fake.NewClientset()
@@ -82,7 +82,7 @@ func TestElectSaysWhatIsInTheWay(t *testing.T) {
 		client.PrependReactor("create", "leases", func(k8stesting.Action) (bool, runtime.Object, error) {
 			return refused.Load(), nil, errors.New("namespaces \"bank\" not found")
 		})
-		cluster := clusterOver(&connection{
+		cluster := newClusterFromConnection(&connection{
 			name: "one", clientset: client, log: slog.New(slog.NewTextHandler(&text, nil)).With("cluster", "one"),
 		})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -96,8 +96,8 @@ func TestElectSaysWhatIsInTheWay(t *testing.T) {
 		}()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if said := text.String(); leads.Load() || strings.Count(said, "not found") != 1 || !strings.Contains(said, "cluster=one") {
-			t.Errorf("after a minute without the Lease: leads %t, said\n%s", leads.Load(), said)
+		if logged := text.String(); leads.Load() || strings.Count(logged, "not found") != 1 || !strings.Contains(logged, "cluster=one") {
+			t.Errorf("after a minute without the Lease: leads %t, said\n%s", leads.Load(), logged)
 		}
 		refused.Store(false)
 		time.Sleep(5 * time.Second)
@@ -113,26 +113,26 @@ func TestElectSaysWhatIsInTheWay(t *testing.T) {
 }
 
 // The errors of different requests count as the same failure.
-func TestElectLosesItsCluster(t *testing.T) {
+func TestElectLogsUnreachableClusterOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
 		client := fake.NewClientset()
-		var lost atomic.Bool
+		var unreachable atomic.Bool
 		client.PrependReactor("*", "leases", func(a k8stesting.Action) (bool, runtime.Object, error) {
-			return lost.Load(), nil, &url.Error{Op: a.GetVerb(), URL: "https://one", Err: errors.New("connection refused")}
+			return unreachable.Load(), nil, &url.Error{Op: a.GetVerb(), URL: "https://one", Err: errors.New("connection refused")}
 		})
-		cluster := clusterOver(&connection{name: "one", clientset: client, log: slog.New(slog.NewTextHandler(&text, nil))})
+		cluster := newClusterFromConnection(&connection{name: "one", clientset: client, log: slog.New(slog.NewTextHandler(&text, nil))})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() {
 			done <- cluster.Elect(ctx, "bank", "writer", "a", func(ctx context.Context) { <-ctx.Done() }, func(string) {})
 		}()
 		time.Sleep(5 * time.Second)
-		lost.Store(true)
+		unreachable.Store(true)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if said := text.String(); strings.Count(said, "level=WARN") != 1 {
-			t.Errorf("log for an unreachable cluster:\n%s", said)
+		if logged := text.String(); strings.Count(logged, "level=WARN") != 1 {
+			t.Errorf("log for an unreachable cluster:\n%s", logged)
 		}
 		cancel()
 		if err := <-done; err != nil {

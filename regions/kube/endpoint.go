@@ -27,11 +27,11 @@ func (e Endpoint) digest() string {
 	return "sha256:" + hex.EncodeToString(sum[:bytesShown])
 }
 
-func (e Endpoint) entry() *clientcmdapi.Cluster {
+func (e Endpoint) toKubeconfigEntry() *clientcmdapi.Cluster {
 	return &clientcmdapi.Cluster{Server: e.Server, TLSServerName: e.TLSServerName, CertificateAuthorityData: e.CA}
 }
 
-func endpointIn(entry *clientcmdapi.Cluster) Endpoint {
+func endpointFromKubeconfig(entry *clientcmdapi.Cluster) Endpoint {
 	return Endpoint{Server: entry.Server, TLSServerName: entry.TLSServerName, CA: entry.CertificateAuthorityData}
 }
 
@@ -41,14 +41,14 @@ func endpointIn(entry *clientcmdapi.Cluster) Endpoint {
 // Pods send tokens to the endpoint and the DNS server image has no root CAs, so http, insecure-skip-tls-verify and a missing CA are
 // errors. Pods cannot use a proxy-url, so server is required if the kubeconfig has one.
 func (c *connection) Endpoint(server string) (Endpoint, error) {
-	endpoint, err := endpointOf(c.entry, server)
+	endpoint, err := validatedEndpoint(c.kubeconfigEntry, server)
 	if err != nil {
 		return Endpoint{}, fmt.Errorf("cluster %s: pods in other clusters cannot connect to this cluster's API server: %w", c.name, err)
 	}
 	return endpoint, nil
 }
 
-func endpointOf(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
+func validatedEndpoint(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
 	if server == "" && entry.ProxyURL != "" {
 		return Endpoint{}, errors.New("the kubeconfig entry uses a proxy (proxy-url), which is not available to pods. Set the cluster's " +
 			"\"apiServer\" in the topology to a URL that pods can reach")
@@ -64,16 +64,16 @@ func endpointOf(entry *clientcmdapi.Cluster, server string) (Endpoint, error) {
 		return Endpoint{}, errors.New("the kubeconfig entry sets insecure-skip-tls-verify, and tokens are only sent to verified " +
 			"servers. Replace that setting with certificate-authority-data")
 	}
-	authority := entry.CertificateAuthorityData
-	if len(authority) == 0 && entry.CertificateAuthority != "" {
+	caData := entry.CertificateAuthorityData
+	if len(caData) == 0 && entry.CertificateAuthority != "" {
 		var err error
-		if authority, err = os.ReadFile(entry.CertificateAuthority); err != nil {
+		if caData, err = os.ReadFile(entry.CertificateAuthority); err != nil {
 			return Endpoint{}, fmt.Errorf("cannot read the certificate-authority file of the kubeconfig entry: %w", err)
 		}
 	}
-	if len(authority) == 0 {
+	if len(caData) == 0 {
 		return Endpoint{}, errors.New("the kubeconfig entry has no certificate-authority-data, so pods cannot verify the server. Add " +
 			"certificate-authority-data to the entry; it is required for public CAs too")
 	}
-	return Endpoint{Server: server, TLSServerName: entry.TLSServerName, CA: authority}, nil
+	return Endpoint{Server: server, TLSServerName: entry.TLSServerName, CA: caData}, nil
 }

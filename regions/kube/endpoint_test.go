@@ -11,7 +11,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-func TestEndpoint(t *testing.T) {
+func TestEndpointValidation(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ca.crt")
 	if err := os.WriteFile(file, []byte("from a file"), 0o600); err != nil {
 		t.Fatal(err)
@@ -59,20 +59,20 @@ func TestEndpoint(t *testing.T) {
 			c.ProxyURL = "socks5://127.0.0.1:1080"
 		}), server: "https://a.example.com", want: Endpoint{Server: "https://a.example.com", CA: []byte("inline")}},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	for _, c := range cases {
-		got, err := (&connection{name: "use1", entry: &c.entry}).Endpoint(c.server)
+		got, err := (&connection{name: "use1", kubeconfigEntry: &c.entry}).Endpoint(c.server)
 		if (err != nil) != c.fails || got.digest() != c.want.digest() {
 			t.Errorf("%s: got %+v, %v, want %+v", c.name, got, err, c.want)
 		}
 		if c.fails {
-			fmt.Fprintf(&said, "%s: %v\n", c.name, err)
+			fmt.Fprintf(&output, "%s: %v\n", c.name, err)
 		}
 	}
-	golden.Assert(t, strings.ReplaceAll(said.String(), file, "FILE"), "errors-endpoint.golden")
+	golden.Assert(t, strings.ReplaceAll(output.String(), file, "FILE"), "errors-endpoint.golden")
 }
 
-func TestEndpointDigestCoversAll(t *testing.T) {
+func TestEndpointDigestCoversAllFields(t *testing.T) {
 	seen := map[string]Endpoint{}
 	for _, e := range []Endpoint{
 		{},

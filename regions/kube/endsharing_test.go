@@ -10,21 +10,21 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// createdAs creates an object as kubectl, Helm or a restore tool does: the manager owns every field, including defaults.
-func createdAs(t *testing.T, c *Cluster, object map[string]any, manager string) {
+// createAsManager creates an object as kubectl, Helm or a restore tool does: the manager owns every field, including defaults.
+func createAsManager(t *testing.T, c *Cluster, object map[string]any, manager string) {
 	t.Helper()
-	at, err := c.target(t.Context(), object, "")
+	resolved, err := c.resolveObject(t.Context(), object, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := at.client.Create(t.Context(), at.object, metav1.CreateOptions{FieldManager: manager}); err != nil {
+	if _, err := resolved.client.Create(t.Context(), resolved.object, metav1.CreateOptions{FieldManager: manager}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// changedSet returns a test StatefulSet with a new image that also overrides defaulted fields.
-func changedSet(namespace string) map[string]any {
-	object := setImage(database(namespace, 0), "example.com/db:v2")
+// newUpgradedStatefulSet returns a test StatefulSet with a new image that also overrides defaulted fields.
+func newUpgradedStatefulSet(namespace string) map[string]any {
+	object := setImage(newStatefulSetManifest(namespace, 0), "example.com/db:v2")
 	template := object["spec"].(map[string]any)["template"].(map[string]any)
 	template["spec"].(map[string]any)["dnsPolicy"] = "Default"
 	container := template["spec"].(map[string]any)["containers"].([]any)[0].(map[string]any)
@@ -34,44 +34,44 @@ func changedSet(namespace string) map[string]any {
 }
 
 // After the takeover, the next version has no conflicts. Fields that quorate does not apply keep their owner.
-func TestTakeOverOfAWholeSet(t *testing.T) {
+func TestTakeOverMakesQuorateSoleOwnerOfStatefulSet(t *testing.T) {
 	t.Parallel()
 	for _, manager := range []string{"kubectl-client-side-apply", "velero-server", "kubectl"} {
 		t.Run(manager, func(t *testing.T) {
 			t.Parallel()
-			c, namespace := sandboxCluster(t)
-			theirs := database(namespace, 0)
-			theirs["metadata"].(map[string]any)["annotations"] = map[string]any{"team": "payments"}
+			c, namespace := newSandboxNamespace(t)
+			foreign := newStatefulSetManifest(namespace, 0)
+			foreign["metadata"].(map[string]any)["annotations"] = map[string]any{"team": "payments"}
 			if manager == "kubectl" {
-				applyAs(t, c, theirs, manager, false)
+				applyAsManager(t, c, foreign, manager, false)
 			} else {
-				createdAs(t, c, theirs, manager)
+				createAsManager(t, c, foreign, manager)
 			}
-			if s := compareOne(t, c, namespace, database(namespace, 0)); !slices.Equal(s.Shared, []string{manager}) ||
+			if s := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 0)); !slices.Equal(s.Shared, []string{manager}) ||
 				len(s.Conflicts) > 0 {
 				t.Fatalf("before: shared %v, conflicts %v", s.Shared, s.Conflicts)
 			}
 			if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{}, ""); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 0)); err != nil {
+			if _, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0)); err != nil {
 				t.Fatal(err)
 			}
-			if s := compareOne(t, c, namespace, database(namespace, 0)); len(s.Shared) > 0 {
+			if s := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 0)); len(s.Shared) > 0 {
 				t.Errorf("after: shared with %v", s.Shared)
 			}
-			if s := compareOne(t, c, namespace, changedSet(namespace)); len(s.Conflicts)+len(s.Shared) > 0 {
+			if s := mustCompareObject(t, c, namespace, newUpgradedStatefulSet(namespace)); len(s.Conflicts)+len(s.Shared) > 0 {
 				t.Errorf("the next version: conflicts %v, shared %v", s.Conflicts, s.Shared)
 			}
-			set, err := c.clientset.AppsV1().StatefulSets(namespace).Get(t.Context(), "db", metav1.GetOptions{})
+			sts, err := c.clientset.AppsV1().StatefulSets(namespace).Get(t.Context(), "db", metav1.GetOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if kept := owners(set.ManagedFields, fieldpath.MakePathOrDie("metadata", "annotations", "team")); !slices.Equal(kept,
+			if kept := fieldOwners(sts.ManagedFields, fieldpath.MakePathOrDie("metadata", "annotations", "team")); !slices.Equal(kept,
 				[]string{manager}) {
 				t.Errorf("its own annotation is managed by %v", kept)
 			}
-			if replicas := owners(set.ManagedFields, replicasPath()); !slices.Equal(replicas, []string{ManagerRollout}) {
+			if replicas := fieldOwners(sts.ManagedFields, replicasPath()); !slices.Equal(replicas, []string{ManagerRollout}) {
 				t.Errorf("replicas are managed by %v", replicas)
 			}
 		})
@@ -81,47 +81,48 @@ func TestTakeOverOfAWholeSet(t *testing.T) {
 // A takeover that was interrupted after the apply is completed by the next one.
 func TestTakeOverOfEveryKind(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	for _, object := range ofManyKinds(namespace) {
-		at, err := c.target(t.Context(), object, "")
+	c, namespace := newSandboxNamespace(t)
+	for _, object := range manifestsOfCommonKinds(namespace) {
+		resolved, err := c.resolveObject(t.Context(), object, "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		createdAs(t, c, object, "kubectl-client-side-apply")
-		err = c.onLatest(t.Context(), at, func(live *unstructured.Unstructured) error { // simulate a crash before removeCoOwners
-			_, err := c.applyOver(t.Context(), at, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true})
+		createAsManager(t, c, object, "kubectl-client-side-apply")
+		// simulate a crash before removeCoOwners
+		err = c.retryOnLatestVersion(t.Context(), resolved, func(live *unstructured.Unstructured) error {
+			_, err := c.applyAtResourceVersion(t.Context(), resolved, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true})
 			return err
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s := compareOne(t, c, namespace, object); !slices.Equal(s.Shared, []string{"kubectl-client-side-apply"}) {
-			t.Errorf("%s: after the interruption, shared with %v", at.ref, s.Shared)
+		if s := mustCompareObject(t, c, namespace, object); !slices.Equal(s.Shared, []string{"kubectl-client-side-apply"}) {
+			t.Errorf("%s: after the interruption, shared with %v", resolved.ref, s.Shared)
 		}
 		for i, want := range []bool{true, false} {
 			applied, err := c.Apply(t.Context(), object, ApplyOptions{Manager: ManagerQuorate, TakeOver: true})
 			if err != nil || applied.Changed != want {
-				t.Errorf("%s: apply %d: changed %t, %v", at.ref, i, applied.Changed, err)
+				t.Errorf("%s: apply %d: changed %t, %v", resolved.ref, i, applied.Changed, err)
 			}
 		}
-		live, err := c.get(t.Context(), at)
+		live, err := c.getLiveObject(t.Context(), resolved)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if slices.Contains(managersOf(live), "kubectl-client-side-apply") {
-			t.Errorf("%s is also managed by kubectl: %v", at.ref, ownership(live))
+		if slices.Contains(fieldManagerNames(live), "kubectl-client-side-apply") {
+			t.Errorf("%s is also managed by kubectl: %v", resolved.ref, fieldOwnership(live))
 		}
 	}
 }
 
-func ofManyKinds(namespace string) []map[string]any {
+func manifestsOfCommonKinds(namespace string) []map[string]any {
 	object := func(version, kind string, more map[string]any) map[string]any {
 		more["apiVersion"], more["kind"] = version, kind
 		more["metadata"] = map[string]any{"name": "db", "namespace": namespace, "labels": map[string]any{"app": "db"}}
 		return more
 	}
 	selector := map[string]any{"matchLabels": map[string]any{"app": "db"}}
-	deployed := podTemplate()
+	deployed := newPodSpecManifest()
 	delete(deployed["containers"].([]any)[0].(map[string]any), "volumeMounts")
 	return []map[string]any{
 		object("v1", "ConfigMap", map[string]any{"data": map[string]any{"a": "1"}}),
@@ -143,59 +144,61 @@ func ofManyKinds(namespace string) []map[string]any {
 }
 
 // Argo CD and Flux revert the values that they own, so a change conflicts with them even after a takeover.
-func TestAppliersThatComeBackStay(t *testing.T) {
+func TestTakeOverKeepsGitOpsOwnership(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 0), 0); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0), 0); err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, database(namespace, 0), "argocd-controller", true)
+	applyAsManager(t, c, newStatefulSetManifest(namespace, 0), "argocd-controller", true)
 	for range 2 {
-		if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 0)); err != nil {
+		if _, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0)); err != nil {
 			t.Fatal(err)
 		}
-		if s := compareOne(t, c, namespace, database(namespace, 0)); len(s.Shared)+len(s.Conflicts) > 0 {
+		if s := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 0)); len(s.Shared)+len(s.Conflicts) > 0 {
 			t.Errorf("at the same value there is something to do: shared %v, conflicts %v", s.Shared, s.Conflicts)
 		}
 	}
-	s := compareOne(t, c, namespace, setImage(database(namespace, 0), "example.com/db:v2"))
+	s := mustCompareObject(t, c, namespace, setImage(newStatefulSetManifest(namespace, 0), "example.com/db:v2"))
 	if len(s.Conflicts) != 1 || s.Conflicts[0].Manager != "argocd-controller" {
 		t.Errorf("the next version: conflicts %v", s.Conflicts)
 	}
 }
 
 // A forced manager loses all of the overlay's fields, so the next change needs no flag.
-func TestForcedOnce(t *testing.T) {
+func TestForcedManagerDoesNotConflictAgain(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	data := func(a, b any) map[string]any { return configMap(namespace, "cm", map[string]any{"a": a, "b": b}) }
-	applyAs(t, c, data("theirs", "1"), "the-platform-team", false)
+	c, namespace := newSandboxNamespace(t)
+	data := func(a, b any) map[string]any {
+		return newConfigMapManifest(namespace, "cm", map[string]any{"a": a, "b": b})
+	}
+	applyAsManager(t, c, data("theirs", "1"), "the-platform-team", false)
 	if _, err := c.Apply(t.Context(), data("ours", "1"), ApplyOptions{
 		Manager: ManagerQuorate,
 		Force:   []string{"the-platform-team"},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if s := compareOne(t, c, namespace, data("ours", "2")); len(s.Conflicts) > 0 {
+	if s := mustCompareObject(t, c, namespace, data("ours", "2")); len(s.Conflicts) > 0 {
 		t.Errorf("the next change: %v", s.Conflicts)
 	}
 }
 
 // Fields that kubectl co-owns with the same value do not conflict.
-func TestNextVersionWithoutATakeoverBetween(t *testing.T) {
+func TestUpgradeAfterIdenticalKubectlApply(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 0), 0); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0), 0); err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, database(namespace, 0), "kubectl", true)
-	if s := compareOne(t, c, namespace, changedSet(namespace)); len(s.Conflicts) > 0 {
+	applyAsManager(t, c, newStatefulSetManifest(namespace, 0), "kubectl", true)
+	if s := mustCompareObject(t, c, namespace, newUpgradedStatefulSet(namespace)); len(s.Conflicts) > 0 {
 		t.Fatalf("conflicts %v", s.Conflicts)
 	}
-	if _, err := c.ApplyStatefulSet(t.Context(), changedSet(namespace)); err != nil {
+	if _, err := c.ApplyStatefulSet(t.Context(), newUpgradedStatefulSet(namespace)); err != nil {
 		t.Fatal(err)
 	}
-	if s := compareOne(t, c, namespace, database(namespace, 0)); len(s.Conflicts)+len(s.Shared) > 0 ||
+	if s := mustCompareObject(t, c, namespace, newStatefulSetManifest(namespace, 0)); len(s.Conflicts)+len(s.Shared) > 0 ||
 		fmt.Sprint(s.Live) == fmt.Sprint(s.After) {
 		t.Errorf("and back: conflicts %v, shared %v", s.Conflicts, s.Shared)
 	}

@@ -19,10 +19,10 @@ type Unreachable struct {
 }
 
 func (e *Unreachable) Error() string {
-	if statusCode(e.Err) != 0 {
-		return "cluster " + e.Cluster + " is unavailable: " + regions.OneLine(e.Reason())
+	if httpStatusCode(e.Err) != 0 {
+		return "cluster " + e.Cluster + " is unavailable: " + regions.SafeLine(e.Reason())
 	}
-	return "cluster " + e.Cluster + " is unreachable: " + regions.OneLine(e.Reason())
+	return "cluster " + e.Cluster + " is unreachable: " + regions.SafeLine(e.Reason())
 }
 
 // Reason returns the message without the cluster's name. Text from the server, a webhook or a credential plugin is not sanitised.
@@ -40,7 +40,9 @@ type Forbidden struct {
 	Err     error
 }
 
-func (e *Forbidden) Error() string { return "cluster " + e.Cluster + " " + regions.OneLine(e.Reason()) }
+func (e *Forbidden) Error() string {
+	return "cluster " + e.Cluster + " " + regions.SafeLine(e.Reason())
+}
 
 // Reason returns the message without the cluster's name.
 func (e *Forbidden) Reason() string {
@@ -49,42 +51,46 @@ func (e *Forbidden) Reason() string {
 
 func (e *Forbidden) Unwrap() error { return e.Err }
 
-// Unnamed wraps err so that its message omits the cluster's name, for text that already names the cluster.
-func Unnamed(err error) error {
+// WithoutClusterName wraps err so that its message omits the cluster's name, for text that already names the cluster.
+func WithoutClusterName(err error) error {
 	if e, ok := errors.AsType[interface {
 		error
 		Reason() string
 	}](err); ok {
-		return unnamed{e.Reason(), err}
+		return reasonOnlyError{e.Reason(), err}
 	}
 	return err
 }
 
-// InSentence is like WithoutClusterName, but also collapses the message to one line.
-func InSentence(err error) error { return unnamed{regions.OneLine(Unnamed(err).Error()), err} }
+// OneLineError is like WithoutClusterName, but also collapses the message to one line.
+func OneLineError(err error) error {
+	return reasonOnlyError{regions.SafeLine(WithoutClusterName(err).Error()), err}
+}
 
-type unnamed struct {
+type reasonOnlyError struct {
 	reason string
 	err    error
 }
 
-func (e unnamed) Error() string { return e.reason }
+func (e reasonOnlyError) Error() string { return e.reason }
 
-func (e unnamed) Unwrap() error { return e.err }
+func (e reasonOnlyError) Unwrap() error { return e.err }
 
-// failed is a failed request that is neither Unreachable nor Forbidden.
-type failed struct {
-	cluster string
-	attempt string
-	err     error
+// requestError is a failed request that is neither Unreachable nor Forbidden.
+type requestError struct {
+	cluster   string
+	operation string
+	err       error
 }
 
-func (e failed) Error() string { return "cluster " + e.cluster + ": " + regions.OneLine(e.Reason()) }
+func (e requestError) Error() string {
+	return "cluster " + e.cluster + ": " + regions.SafeLine(e.Reason())
+}
 
 // Reason returns the message without the cluster's name.
-func (e failed) Reason() string { return fmt.Sprintf("%s: %v", e.attempt, e.err) }
+func (e requestError) Reason() string { return fmt.Sprintf("%s: %v", e.operation, e.err) }
 
-func (e failed) Unwrap() error { return e.err }
+func (e requestError) Unwrap() error { return e.err }
 
 // Conflict is the error for an apply that was rejected because other field managers own fields with different values.
 type Conflict struct {
@@ -97,7 +103,7 @@ type Conflict struct {
 func (e *Conflict) Error() string {
 	fields := make([]string, len(e.Fields))
 	for i, f := range e.Fields {
-		fields[i] = fmt.Sprintf("field manager %s owns %s", regions.InLine(f.Manager), regions.InLine(f.Field))
+		fields[i] = fmt.Sprintf("field manager %s owns %s", regions.SafeValue(f.Manager), regions.SafeValue(f.Field))
 	}
 	return fmt.Sprintf("cluster %s: cannot apply %s: %s", e.Cluster, e.Object, strings.Join(fields, ", "))
 }
@@ -107,24 +113,24 @@ func (e *Conflict) Unwrap() error { return e.Err }
 // ErrChanged matches every ObjectChangedError with errors.Is.
 var ErrChanged = errors.New("the object has changed since quorate read it")
 
-// Changed reports a failed resourceVersion or UID precondition. The caller must read the object again and reconsider the write.
-type Changed struct {
+// ObjectChangedError reports a failed resourceVersion or UID precondition. The caller must read the object again and reconsider the write.
+type ObjectChangedError struct {
 	Cluster string
 	Object  regions.ObjectRef
 	Err     error
 }
 
-func (e *Changed) Error() string {
-	return fmt.Sprintf("cluster %s: %s: %v: %s", e.Cluster, e.Object, ErrChanged, regions.OneLine(fmt.Sprint(e.Err)))
+func (e *ObjectChangedError) Error() string {
+	return fmt.Sprintf("cluster %s: %s: %v: %s", e.Cluster, e.Object, ErrChanged, regions.SafeLine(fmt.Sprint(e.Err)))
 }
 
-func (e *Changed) Unwrap() error { return e.Err }
+func (e *ObjectChangedError) Unwrap() error { return e.Err }
 
 // Is makes errors.Is(err, ErrChanged) true.
-func (e *Changed) Is(target error) bool { return target == ErrChanged }
+func (e *ObjectChangedError) Is(target error) bool { return target == ErrChanged }
 
-// Held reports that another holder has the Lease.
-type Held struct {
+// LeaseHeldError reports that another holder has the Lease.
+type LeaseHeldError struct {
 	Cluster string
 	Lease   string // namespace/name
 	Holder  string
@@ -134,15 +140,15 @@ type Held struct {
 }
 
 // HeldBy returns the holder, for callers that match this error through an interface.
-func (e *Held) HeldBy() string { return e.Holder }
+func (e *LeaseHeldError) HeldBy() string { return e.Holder }
 
-func (e *Held) Error() string {
+func (e *LeaseHeldError) Error() string {
 	info := ""
 	if e.Info != "" {
-		info = " (" + regions.InLine(e.Info) + ")"
+		info = " (" + regions.SafeValue(e.Info) + ")"
 	}
 	return fmt.Sprintf("cluster %s: Lease %s is held by %s%s; it expires at %s unless renewed", e.Cluster, e.Lease,
-		regions.InLine(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
+		regions.SafeValue(e.Holder), info, e.Expires.UTC().Format(time.RFC3339))
 }
 
 // LeaseLost is the error for a Lease that another run has taken, or that was released or deleted.
@@ -157,32 +163,32 @@ func (e *LeaseLost) Error() string {
 		return fmt.Sprintf("cluster %s: lost Lease %s (the deployment lock): it was released or deleted", e.Cluster, e.Lease)
 	}
 	return fmt.Sprintf("cluster %s: lost Lease %s (the deployment lock): it is now held by %s", e.Cluster, e.Lease,
-		regions.InLine(e.Holder))
+		regions.SafeValue(e.Holder))
 }
 
-// Kept reports that Delete refused an object because deleting its kind can destroy data.
-type Kept struct {
+// ProtectedKindError reports that Delete refused an object because deleting its kind can destroy data.
+type ProtectedKindError struct {
 	Cluster string
 	Object  regions.ObjectRef
 }
 
-func (e *Kept) Error() string {
+func (e *ProtectedKindError) Error() string {
 	return fmt.Sprintf("cluster %s: %s was not deleted, because deleting objects of this kind can destroy data. If the object is not "+
 		"needed, delete it manually", e.Cluster, e.Object)
 }
 
-// NotOurs reports that an object was not deleted because ManagerQuorate no longer manages any of its fields.
-type NotOurs struct {
+// NotManagedError reports that an object was not deleted because ManagerQuorate no longer manages any of its fields.
+type NotManagedError struct {
 	Cluster  string
 	Object   regions.ObjectRef
 	Managers []string // the current field managers, sorted
 }
 
-func (e *NotOurs) Error() string {
+func (e *NotManagedError) Error() string {
 	return fmt.Sprintf("cluster %s: %s was not deleted, because %s no longer manages it. Its field managers are now: %s. If the object "+
 		"is not needed, delete it manually and re-run the command", e.Cluster, e.Object, ManagerQuorate,
-		cmp.Or(regions.OneLine(strings.Join(e.Managers, ", ")), "none"))
+		cmp.Or(regions.SafeLine(strings.Join(e.Managers, ", ")), "none"))
 }
 
 // ManagedBy returns the field managers, for callers that match this error through an interface.
-func (e *NotOurs) ManagedBy() []string { return e.Managers }
+func (e *NotManagedError) ManagedBy() []string { return e.Managers }

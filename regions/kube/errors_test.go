@@ -24,7 +24,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const kubeconfig = `
+const kubeconfigTemplate = `
 apiVersion: v1
 kind: Config
 clusters:
@@ -36,10 +36,10 @@ contexts:
 - {name: torn, context: {cluster: absent, user: u}}
 `
 
-func openAt(t *testing.T, address string, opts Options) *Cluster {
+func openClusterAt(t *testing.T, address string, opts Options) *Cluster {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "config")
-	if err := os.WriteFile(path, fmt.Appendf(nil, kubeconfig, address), 0o400); err != nil {
+	if err := os.WriteFile(path, fmt.Appendf(nil, kubeconfigTemplate, address), 0o400); err != nil {
 		t.Fatal(err)
 	}
 	clusters, err := Open(path, map[string]string{"use1": "good"}, opts)
@@ -49,9 +49,9 @@ func openAt(t *testing.T, address string, opts Options) *Cluster {
 	return clusters["use1"]
 }
 
-func TestOpenNamesEveryProblem(t *testing.T) {
+func TestOpenReportsAllKubeconfigErrors(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
-	content := fmt.Appendf(nil, kubeconfig, "https://127.0.0.1:1")
+	content := fmt.Appendf(nil, kubeconfigTemplate, "https://127.0.0.1:1")
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestOpenNamesEveryProblem(t *testing.T) {
 	}
 }
 
-func status(code int, reason metav1.StatusReason, message string) http.HandlerFunc {
+func apiStatusHandler(code int, reason metav1.StatusReason, message string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(code)
@@ -84,15 +84,15 @@ func status(code int, reason metav1.StatusReason, message string) http.HandlerFu
 	}
 }
 
-func page(code int) http.HandlerFunc {
+func proxyErrorPageHandler(code int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(code)
 		_, _ = io.WriteString(w, "<html>proxy</html>")
 	}
 }
 
-// serve starts a plain HTTP server with its error log discarded, and returns its URL.
-func serve(t *testing.T, handler http.Handler) string {
+// startTestServer starts a plain HTTP server with its error log discarded, and returns its URL.
+func startTestServer(t *testing.T, handler http.Handler) string {
 	t.Helper()
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
@@ -101,7 +101,7 @@ func serve(t *testing.T, handler http.Handler) string {
 	return server.URL
 }
 
-func TestErrorsAreTold(t *testing.T) {
+func TestHTTPErrorClassification(t *testing.T) {
 	t.Parallel()
 	const unreachable, forbidden, other = "unreachable", "forbidden", "other"
 	cases := []struct {
@@ -109,29 +109,30 @@ func TestErrorsAreTold(t *testing.T) {
 		handler http.HandlerFunc
 		want    string
 	}{
-		{"proxy 503", page(503), unreachable},
-		{"proxy 502", page(502), unreachable},
-		{"proxy 504", page(504), unreachable},
-		{"overloaded", status(429, metav1.StatusReasonTooManyRequests, "slow down"), unreachable},
+		{"proxy 503", proxyErrorPageHandler(503), unreachable},
+		{"proxy 502", proxyErrorPageHandler(502), unreachable},
+		{"proxy 504", proxyErrorPageHandler(504), unreachable},
+		{"overloaded", apiStatusHandler(429, metav1.StatusReasonTooManyRequests, "slow down"), unreachable},
 		{"hung up", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, unreachable},
 		{"silent", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, unreachable},
-		{"401", status(401, metav1.StatusReasonUnauthorized, "Unauthorized"), forbidden},
+		{"401", apiStatusHandler(401, metav1.StatusReasonUnauthorized, "Unauthorized"), forbidden},
 		{
-			"no right", status(403, metav1.StatusReasonForbidden,
+			"no right", apiStatusHandler(403, metav1.StatusReasonForbidden,
 				`pods is forbidden: User "x" cannot list resource "pods" in API group ""`), forbidden,
 		},
-		{"quota", status(403, metav1.StatusReasonForbidden, "exceeded quota: pods"), other},
-		{"500", status(500, metav1.StatusReasonInternalError, "etcdserver: no leader"), unreachable},
-		{"500 of a webhook", status(500, metav1.StatusReasonInternalError, "conversion webhook for example.com/v1 failed"), other},
-		{"503", status(503, metav1.StatusReasonServiceUnavailable, "etcdserver: no leader"), unreachable},
-		{"504", status(504, metav1.StatusReasonTimeout, "etcdserver: request timed out"), unreachable},
+		{"quota", apiStatusHandler(403, metav1.StatusReasonForbidden, "exceeded quota: pods"), other},
+		{"500", apiStatusHandler(500, metav1.StatusReasonInternalError, "etcdserver: no leader"), unreachable},
+		{"500 of a webhook", apiStatusHandler(500, metav1.StatusReasonInternalError, "conversion webhook for example.com/v1 failed"),
+			other},
+		{"503", apiStatusHandler(503, metav1.StatusReasonServiceUnavailable, "etcdserver: no leader"), unreachable},
+		{"504", apiStatusHandler(504, metav1.StatusReasonTimeout, "etcdserver: request timed out"), unreachable},
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			c := openAt(t, serve(t, tc.handler), Options{RequestTimeout: 400 * time.Millisecond})
-			_, err := c.version(t.Context())
-			if got := kindOf(err); got != tc.want {
+			c := openClusterAt(t, startTestServer(t, tc.handler), Options{RequestTimeout: 400 * time.Millisecond})
+			_, err := c.serverVersion(t.Context())
+			if got := errorCategory(err); got != tc.want {
 				t.Errorf("%s: %v", got, err)
 			}
 			if !strings.Contains(err.Error(), "use1") || !strings.Contains(err.Error(), "version") {
@@ -141,7 +142,7 @@ func TestErrorsAreTold(t *testing.T) {
 	}
 }
 
-func kindOf(err error) string {
+func errorCategory(err error) string {
 	var unreachable *Unreachable
 	var forbidden *Forbidden
 	switch {
@@ -155,57 +156,58 @@ func kindOf(err error) string {
 	return "other"
 }
 
-func TestUnreachableBeforeAnyAnswer(t *testing.T) {
+func TestConnectionFailuresAreUnreachable(t *testing.T) {
 	t.Parallel()
 	tls := httptest.NewUnstartedServer(http.NotFoundHandler())
 	tls.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	tls.StartTLS() // with an untrusted certificate
 	t.Cleanup(tls.Close)
 	for _, address := range []string{"https://127.0.0.1:1", tls.URL, "https://no-such-host.invalid"} {
-		c := openAt(t, address, Options{RequestTimeout: 5 * time.Second})
+		c := openClusterAt(t, address, Options{RequestTimeout: 5 * time.Second})
 		for name, err := range map[string]error{
-			"observe": second(c.Observe(t.Context(), dbScope("n"))),
-			"compare": second(c.Compare(t.Context(), dbScope("n"), []map[string]any{configMap("n", "a", nil), configMap("n", "b", nil)})),
-			"exec":    second(c.Exec(t.Context(), ExecRequest{Namespace: "n", Pod: "p", Argv: []string{"true"}})),
-			"lease":   second(c.AcquireLease(t.Context(), "n", "l", LeaseRequest{Holder: "h", Duration: time.Second}, time.Now)),
+			"observe": errorOnly(c.Observe(t.Context(), newTestScope("n"))),
+			"compare": errorOnly(c.Compare(t.Context(), newTestScope("n"), []map[string]any{newConfigMapManifest("n", "a", nil),
+				newConfigMapManifest("n", "b", nil)})),
+			"exec":  errorOnly(c.Exec(t.Context(), ExecRequest{Namespace: "n", Pod: "p", Argv: []string{"true"}})),
+			"lease": errorOnly(c.AcquireLease(t.Context(), "n", "l", LeaseRequest{Holder: "h", Duration: time.Second}, time.Now)),
 		} {
-			if kindOf(err) != "unreachable" {
+			if errorCategory(err) != "unreachable" {
 				t.Errorf("%s at %s: %v", name, address, err)
 			}
 		}
 	}
 }
 
-func second[T any](_ T, err error) error { return err }
+func errorOnly[T any](_ T, err error) error { return err }
 
 func TestCancelledIsNotUnreachable(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := openAt(t, "https://127.0.0.1:1", Options{}).version(ctx)
-	if kindOf(err) != "other" || !errors.Is(err, context.Canceled) {
+	_, err := openClusterAt(t, "https://127.0.0.1:1", Options{}).serverVersion(ctx)
+	if errorCategory(err) != "other" || !errors.Is(err, context.Canceled) {
 		t.Errorf("%v", err)
 	}
 }
 
-func TestTheCallersDeadlineIsNotTheClusters(t *testing.T) {
+func TestCallerDeadlineIsNotUnreachable(t *testing.T) {
 	t.Parallel()
-	silent := serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
-	c := openAt(t, silent, Options{RequestTimeout: time.Minute})
-	for name, ask := range map[string]func(context.Context) error{
-		"get the server version": func(ctx context.Context) error { return second(c.version(ctx)) },
+	hangingServer := startTestServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	c := openClusterAt(t, hangingServer, Options{RequestTimeout: time.Minute})
+	for name, call := range map[string]func(context.Context) error{
+		"get the server version": func(ctx context.Context) error { return errorOnly(c.serverVersion(ctx)) },
 		"exec true": func(ctx context.Context) error {
-			return second(c.Exec(ctx, ExecRequest{Namespace: "n", Pod: "p", Argv: []string{"true"}}))
+			return errorOnly(c.Exec(ctx, ExecRequest{Namespace: "n", Pod: "p", Argv: []string{"true"}}))
 		},
 		"get Lease": func(ctx context.Context) error {
-			return second(c.AcquireLease(ctx, "n", "l", LeaseRequest{Holder: "h", Duration: time.Second}, time.Now))
+			return errorOnly(c.AcquireLease(ctx, "n", "l", LeaseRequest{Holder: "h", Duration: time.Second}, time.Now))
 		},
 	} {
-		spent := errors.New("hook timeout 50ms")
-		ctx, cancel := context.WithTimeoutCause(t.Context(), 50*time.Millisecond, spent)
-		err := ask(ctx)
+		timeoutCause := errors.New("hook timeout 50ms")
+		ctx, cancel := context.WithTimeoutCause(t.Context(), 50*time.Millisecond, timeoutCause)
+		err := call(ctx)
 		cancel()
-		if kindOf(err) != "other" || !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, spent) {
+		if errorCategory(err) != "other" || !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, timeoutCause) {
 			t.Errorf("%v", err)
 		}
 		for _, want := range []string{"use1", name, "hook timeout 50ms"} {
@@ -216,35 +218,36 @@ func TestTheCallersDeadlineIsNotTheClusters(t *testing.T) {
 	}
 }
 
-func TestOneRefusalStandsForAll(t *testing.T) {
+func TestIdenticalAuthErrorsAreDeduplicated(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int32
-	refuse := status(401, metav1.StatusReasonUnauthorized, "Unauthorized")
-	c := openAt(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+	var requests atomic.Int32
+	refuse := apiStatusHandler(401, metav1.StatusReasonUnauthorized, "Unauthorized")
+	c := openClusterAt(t, startTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
 		refuse(w, r)
 	})), Options{})
-	_, err := c.Observe(t.Context(), dbScope("n"))
-	if kindOf(err) != "forbidden" || asked.Load() < 8 || strings.Count(err.Error(), "Unauthorized") != 1 {
-		t.Errorf("%d requests: %v", asked.Load(), err)
+	_, err := c.Observe(t.Context(), newTestScope("n"))
+	if errorCategory(err) != "forbidden" || requests.Load() < 8 || strings.Count(err.Error(), "Unauthorized") != 1 {
+		t.Errorf("%d requests: %v", requests.Load(), err)
 	}
 	a := &Forbidden{Cluster: "use1", Attempt: "list pods", Err: errors.New("no right to pods")}
 	b := &Forbidden{Cluster: "use1", Attempt: "list nodes", Err: errors.New("no right to nodes")}
-	if err := gather([]error{a, nil, b, gather([]error{a, b})}); strings.Count(err.Error(), "no right") != 2 {
+	if err := combineErrors([]error{a, nil, b, combineErrors([]error{a, b})}); strings.Count(err.Error(), "no right") != 2 {
 		t.Errorf("want each distinct error reported once: %v", err)
 	}
-	if err := gather([]error{nil, nil}); err != nil {
+	if err := combineErrors([]error{nil, nil}); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestClientGoIsQuiet(t *testing.T) {
+func TestClientGoLogsOnlyAtDebugLevel(t *testing.T) {
 	t.Parallel()
 	for level, want := range map[slog.Level]bool{slog.LevelInfo: false, slog.LevelDebug: true} {
 		var logged bytes.Buffer
 		logger := slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: level}))
-		c := openAt(t, "https://127.0.0.1:1", Options{Logger: logger})
-		if _, err := c.Compare(t.Context(), dbScope("n"), []map[string]any{widget("n", "a")}); kindOf(err) != "unreachable" {
+		c := openClusterAt(t, "https://127.0.0.1:1", Options{Logger: logger})
+		if _, err := c.Compare(t.Context(), newTestScope("n"), []map[string]any{newCustomResourceManifest("n",
+			"a")}); errorCategory(err) != "unreachable" {
 			t.Errorf("%v", err)
 		}
 		if text := logged.String(); strings.Contains(text, "API group list") != want || strings.Contains(text, "ERROR") ||
@@ -254,27 +257,27 @@ func TestClientGoIsQuiet(t *testing.T) {
 	}
 }
 
-// servingConfigMaps serves the discovery endpoints of an API server that has only ConfigMaps.
-func servingConfigMaps() *http.ServeMux {
+// newConfigMapDiscoveryMux serves the discovery endpoints of an API server that has only ConfigMaps.
+func newConfigMapDiscoveryMux() *http.ServeMux {
 	mux := http.NewServeMux()
-	answer := func(pattern, body string) {
+	respond := func(pattern, body string) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			_, _ = io.WriteString(w, body)
 		})
 	}
-	answer("/api", `{"kind":"APIVersions","versions":["v1"]}`)
-	answer("/apis", `{"kind":"APIGroupList","apiVersion":"v1","groups":[]}`)
-	answer("/api/v1",
+	respond("/api", `{"kind":"APIVersions","versions":["v1"]}`)
+	respond("/apis", `{"kind":"APIGroupList","apiVersion":"v1","groups":[]}`)
+	respond("/api/v1",
 		`{"kind":"APIResourceList","groupVersion":"v1","resources":[{"name":"configmaps","namespaced":true,"kind":"ConfigMap","verbs":["get","patch"]}]}`)
 	return mux
 }
 
 // This uses a fake API server, because it must fail on demand.
-func TestApplyIsRepeated(t *testing.T) {
+func TestApplyRetriesTransientErrors(t *testing.T) {
 	t.Parallel()
 	var patches atomic.Int32
-	mux := servingConfigMaps()
+	mux := newConfigMapDiscoveryMux()
 	mux.HandleFunc("/api/v1/namespaces/n/configmaps/cm", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch {
@@ -292,9 +295,9 @@ func TestApplyIsRepeated(t *testing.T) {
 		}
 	})
 	var logged bytes.Buffer
-	c := openAt(t, serve(t, mux), Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+	c := openClusterAt(t, startTestServer(t, mux), Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 	for range 2 {
-		applied, err := c.Apply(t.Context(), configMap("n", "cm", nil), ApplyOptions{Manager: ManagerQuorate})
+		applied, err := c.Apply(t.Context(), newConfigMapManifest("n", "cm", nil), ApplyOptions{Manager: ManagerQuorate})
 		if err != nil || applied.ResourceVersion != "7" {
 			t.Fatalf("%+v, %v", applied, err)
 		}
@@ -308,15 +311,15 @@ func TestApplyIsRepeated(t *testing.T) {
 }
 
 // A write whose response was lost is detected by reading again. Repeated losses are an error.
-func TestRecordAfterALostAnswer(t *testing.T) {
+func TestUpdateStateRetriesAfterLostResponse(t *testing.T) {
 	t.Parallel()
-	for lost, fails := range map[int32]bool{1: false, mostLost: true} {
+	for lost, fails := range map[int32]bool{1: false, maxLostResponses: true} {
 		var writes atomic.Int32
 		var stored atomic.Pointer[corev1.ConfigMap]
-		mux := servingConfigMaps()
+		mux := newConfigMapDiscoveryMux()
 		mux.HandleFunc("/api/v1/namespaces/n/configmaps/quorate-bank", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
-			if known := stored.Load(); known != nil && lost < mostLost {
+			if known := stored.Load(); known != nil && lost < maxLostResponses {
 				_ = json.NewEncoder(w).Encode(known)
 				return
 			}
@@ -333,8 +336,8 @@ func TestRecordAfterALostAnswer(t *testing.T) {
 			}
 			panic(http.ErrAbortHandler)
 		})
-		c := openAt(t, serve(t, mux), Options{})
-		err := c.UpdateRecord(t.Context(), "n", "bank", func(r *regions.Record) error {
+		c := openClusterAt(t, startTestServer(t, mux), Options{})
+		err := c.UpdateState(t.Context(), "n", "bank", func(r *regions.StateConfigMap) error {
 			r.Database.ClusterID = "id"
 			return nil
 		})

@@ -11,25 +11,26 @@ import (
 )
 
 // The keys only exist once there has been an evacuation or a drill.
-func TestEvacuationsInTheRecord(t *testing.T) {
+func TestStateRoundTripsEvacuationsAndDrills(t *testing.T) {
 	t.Parallel()
 	// As written by commit 9edf4ca.
-	former := map[string]string{
+	previous := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{\n \"use1\": \"uid\"\n}", "database.json": "{\n \"clusterID\": \"id\"\n}",
 	}
-	r := records{&connection{name: "use1"}}
-	record, err := r.decodeRecord(&corev1.ConfigMap{Data: former})
+	r := stateStore{&connection{name: "use1"}}
+	record, err := r.decodeState(&corev1.ConfigMap{Data: previous})
 	assert.NilError(t, err)
-	same, err := encodeRecord(record, former)
+	same, err := encodeState(record, previous)
 	assert.NilError(t, err)
-	assert.DeepEqual(t, same, former)
+	assert.DeepEqual(t, same, previous)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	record.Evacuations = map[string]regions.Evacuation{"use1": {On: true, By: "run", At: at}}
-	record.Drills = regions.WithDrill(nil, regions.DrillRecord{Run: "run", Began: at, Drill: "region-loss", Lost: "eu", Verdict: "passed"})
-	with, err := encodeRecord(record, former)
+	record.Drills = regions.AppendDrill(nil, regions.DrillRecord{Run: "run", Began: at, Drill: "region-loss", Lost: "eu",
+		Verdict: "passed"})
+	with, err := encodeState(record, previous)
 	assert.NilError(t, err)
-	assert.Equal(t, len(with), len(former)+2)
-	again, err := r.decodeRecord(&corev1.ConfigMap{Data: with})
+	assert.Equal(t, len(with), len(previous)+2)
+	again, err := r.decodeState(&corev1.ConfigMap{Data: with})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, again.Evacuations, record.Evacuations)
 	assert.DeepEqual(t, again.Drills, record.Drills)

@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// evictions blocks evictions of a deployment's pods by updating the status of the existing PodDisruptionBudgets. An additional PDB would
-// not work, because evicting a pod that two PDBs cover fails with a server error.
+// evictionBlocker blocks evictions of a deployment's pods by updating the status of the existing PodDisruptionBudgets. An additional PDB
+// would not work, because evicting a pod that two PDBs cover fails with a server error.
 //
 // This relies on the following behaviour of Kubernetes 1.29 and 1.37.2:
 //
@@ -32,65 +32,65 @@ import (
 //   - Entries only take effect at the controller's next sync, so the same write also sets disruptionsAllowed to 0.
 //
 // ManagerRollout owns the entries that a run adds, and no other entry is ever removed.
-type evictions struct {
+type evictionBlocker struct {
 	*connection
-	// ahead is how far the local clock is ahead of the cluster's, in nanoseconds.
-	ahead *atomic.Int64
+	// clockSkew is how far the local clock is ahead of the cluster's, in nanoseconds.
+	clockSkew *atomic.Int64
 }
 
-const clockSlack = 10 * time.Second
+const clockSkewTolerance = 10 * time.Second
 
-// HoldEvictions blocks evictions of the deployment's pods for two minutes; call it again to extend the block. It does nothing if no PDB
+// BlockEvictions blocks evictions of the deployment's pods for two minutes; call it again to extend the block. It does nothing if no PDB
 // covers the pods. It returns the replicas whose eviction was already allowed but that are not terminating yet.
-func (e evictions) HoldEvictions(ctx context.Context, scope Scope, now func() time.Time) (leaving []regions.ReplicaID, err error) {
-	err = e.eachBudget(ctx, scope, func(ctx context.Context, b budget) error {
-		for _, id := range b.leaving() {
-			if !slices.Contains(leaving, id) { // a PDB is visited again after a conflict
-				leaving = append(leaving, id)
+func (e evictionBlocker) BlockEvictions(ctx context.Context, scope Scope, now func() time.Time) (evicting []regions.ReplicaID, err error) {
+	err = e.updateEachPDB(ctx, scope, func(ctx context.Context, b coveringPDB) error {
+		for _, id := range b.replicasBeingEvicted() {
+			if !slices.Contains(evicting, id) { // a PDB is visited again after a conflict
+				evicting = append(evicting, id)
 			}
 		}
-		return e.refuse(ctx, b, now)
+		return e.writeEvictionBlock(ctx, b, now)
 	})
-	return leaving, err
+	return evicting, err
 }
 
-// ReleaseEvictions removes a block that any process set with BlockEvictions.
-func (e evictions) ReleaseEvictions(ctx context.Context, scope Scope) error {
-	return e.eachBudget(ctx, scope, func(ctx context.Context, b budget) error {
-		if !b.release() {
+// UnblockEvictions removes a block that any process set with BlockEvictions.
+func (e evictionBlocker) UnblockEvictions(ctx context.Context, scope Scope) error {
+	return e.updateEachPDB(ctx, scope, func(ctx context.Context, b coveringPDB) error {
+		if !b.clearDisruptedMarks() {
 			return nil
 		}
-		_, err := e.writeStatus(ctx, b.PodDisruptionBudget)
+		_, err := e.updatePDBStatus(ctx, b.PodDisruptionBudget)
 		return err
 	})
 }
 
-// refuse writes the disruptedPods entries, and rewrites them with a corrected time if the local clock turns out to be skewed.
-func (e evictions) refuse(ctx context.Context, b budget, now func() time.Time) error {
+// writeEvictionBlock writes the disruptedPods entries, and rewrites them with a corrected time if the local clock turns out to be skewed.
+func (e evictionBlocker) writeEvictionBlock(ctx context.Context, b coveringPDB, now func() time.Time) error {
 	for range 2 {
-		at := now().Add(-time.Duration(e.ahead.Load()))
-		named := b.refuse(at)
-		written, err := e.writeStatus(ctx, b.PodDisruptionBudget)
-		if err != nil || len(named) == 0 {
+		at := now().Add(-time.Duration(e.clockSkew.Load()))
+		marked := b.markPodsDisrupted(at)
+		written, err := e.updatePDBStatus(ctx, b.PodDisruptionBudget)
+		if err != nil || len(marked) == 0 {
 			return err
 		}
-		server := writtenAt(written.ManagedFields, disruptedPod(named[0]), ManagerRollout)
-		if server.IsZero() || at.Sub(server).Abs() < clockSlack {
+		serverTime := fieldWriteTime(written.ManagedFields, disruptedPodPath(marked[0]), ManagerRollout)
+		if serverTime.IsZero() || at.Sub(serverTime).Abs() < clockSkewTolerance {
 			return nil
 		}
-		e.ahead.Add(int64(at.Sub(server)))
+		e.clockSkew.Add(int64(at.Sub(serverTime)))
 		b.PodDisruptionBudget = written
 	}
 	return nil
 }
 
-// eachBudget calls change for every PDB that covers pods of the deployment, and starts over after a conflict.
-func (e evictions) eachBudget(ctx context.Context, scope Scope, change func(context.Context, budget) error) error {
+// updateEachPDB calls change for every PDB that covers pods of the deployment, and starts over after a conflict.
+func (e evictionBlocker) updateEachPDB(ctx context.Context, scope Scope, change func(context.Context, coveringPDB) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 8}
 	var last error
 	err := wait.ExponentialBackoffWithContext(ctx, backoff, func(ctx context.Context) (bool, error) {
-		var budgets []budget
-		budgets, last = e.budgets(ctx, scope)
+		var budgets []coveringPDB
+		budgets, last = e.listCoveringPDBs(ctx, scope)
 		for _, b := range budgets {
 			if last = change(ctx, b); last != nil {
 				break
@@ -99,13 +99,14 @@ func (e evictions) eachBudget(ctx context.Context, scope Scope, change func(cont
 		return !apierrors.IsConflict(last) && !apierrors.IsNotFound(last), nil
 	})
 	if last == nil && err != nil {
-		return e.explain(ctx, "update PodDisruptionBudgets in namespace "+scope.Namespace, err)
+		return e.classifyError(ctx, "update PodDisruptionBudgets in namespace "+scope.Namespace, err)
 	}
 	return last
 }
 
-func (e evictions) writeStatus(ctx context.Context, b *policyv1.PodDisruptionBudget) (written *policyv1.PodDisruptionBudget, err error) {
-	err = e.request(ctx, "update the status of PodDisruptionBudget/"+b.Namespace+"/"+b.Name, func(ctx context.Context) (err error) {
+func (e evictionBlocker) updatePDBStatus(ctx context.Context, b *policyv1.PodDisruptionBudget) (written *policyv1.PodDisruptionBudget,
+	err error) {
+	err = e.doRequest(ctx, "update the status of PodDisruptionBudget/"+b.Namespace+"/"+b.Name, func(ctx context.Context) (err error) {
 		written, err = e.clientset.PolicyV1().PodDisruptionBudgets(b.Namespace).UpdateStatus(ctx, b,
 			metav1.UpdateOptions{FieldManager: ManagerRollout})
 		return err
@@ -113,18 +114,18 @@ func (e evictions) writeStatus(ctx context.Context, b *policyv1.PodDisruptionBud
 	return written, err
 }
 
-func (e evictions) budgets(ctx context.Context, scope Scope) ([]budget, error) {
+func (e evictionBlocker) listCoveringPDBs(ctx context.Context, scope Scope) ([]coveringPDB, error) {
 	var list *policyv1.PodDisruptionBudgetList
 	var pods *corev1.PodList
-	err := together(
+	err := runConcurrently(
 		func() error {
-			return e.read(ctx, "list poddisruptionbudgets in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
+			return e.doRead(ctx, "list poddisruptionbudgets in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 				list, err = e.clientset.PolicyV1().PodDisruptionBudgets(scope.Namespace).List(ctx, metav1.ListOptions{})
 				return err
 			})
 		},
 		func() error {
-			return e.read(ctx, "list pods in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
+			return e.doRead(ctx, "list pods in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 				pods, err = e.clientset.CoreV1().Pods(scope.Namespace).List(ctx, metav1.ListOptions{})
 				return err
 			})
@@ -133,10 +134,10 @@ func (e evictions) budgets(ctx context.Context, scope Scope) ([]budget, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []budget
+	var out []coveringPDB
 	for i := range list.Items {
-		b := budget{PodDisruptionBudget: &list.Items[i]}
-		b.cover(pods.Items, scope.Pools, e.name)
+		b := coveringPDB{PodDisruptionBudget: &list.Items[i]}
+		b.selectReplicas(pods.Items, scope.Pools, e.name)
 		if len(b.pods) > 0 {
 			out = append(out, b)
 		}
@@ -144,19 +145,19 @@ func (e evictions) budgets(ctx context.Context, scope Scope) ([]budget, error) {
 	return out, nil
 }
 
-// budget is a PodDisruptionBudget with the non-terminating replicas that it selects.
-type budget struct {
+// coveringPDB is a PodDisruptionBudget with the non-terminating replicas that it selects.
+type coveringPDB struct {
 	*policyv1.PodDisruptionBudget
 	pods []regions.ReplicaID
 }
 
-func (b *budget) cover(pods []corev1.Pod, pools []string, cluster string) {
+func (b *coveringPDB) selectReplicas(pods []corev1.Pod, pools []string, cluster string) {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	if err != nil {
 		return // the API server also treats an invalid selector as matching nothing
 	}
 	for i := range pods {
-		id, ours := replicaOf(&pods[i], pools)
+		id, ours := podReplicaID(&pods[i], pools)
 		if ours && pods[i].DeletionTimestamp == nil && selector.Matches(labels.Set(pods[i].Labels)) {
 			id.Cluster = cluster
 			b.pods = append(b.pods, id)
@@ -165,9 +166,9 @@ func (b *budget) cover(pods []corev1.Pod, pools []string, cluster string) {
 	slices.SortFunc(b.pods, func(a, c regions.ReplicaID) int { return strings.Compare(a.Pod(), c.Pod()) })
 }
 
-// refuse marks as many pods as could be evicted if all were healthy, so that the block holds when a pod recovers.
-func (b budget) refuse(at time.Time) (named []string) {
-	b.release()
+// markPodsDisrupted marks as many pods as could be evicted if all were healthy, so that the block holds when a pod recovers.
+func (b coveringPDB) markPodsDisrupted(at time.Time) (marked []string) {
+	b.clearDisruptedMarks()
 	spare := max(int(b.Status.ExpectedPods), len(b.pods)) - int(b.Status.DesiredHealthy)
 	if b.Status.ObservedGeneration < b.Generation {
 		spare = len(b.pods) // the status does not reflect the latest spec yet
@@ -176,41 +177,41 @@ func (b budget) refuse(at time.Time) (named []string) {
 		b.Status.DisruptedPods = map[string]metav1.Time{}
 	}
 	for _, id := range b.pods {
-		if _, evicted := b.Status.DisruptedPods[id.Pod()]; !evicted && len(named) < spare {
+		if _, evicted := b.Status.DisruptedPods[id.Pod()]; !evicted && len(marked) < spare {
 			b.Status.DisruptedPods[id.Pod()] = metav1.NewTime(at)
-			named = append(named, id.Pod())
+			marked = append(marked, id.Pod())
 		}
 	}
 	b.Status.DisruptionsAllowed = 0
-	return named
+	return marked
 }
 
-// release removes the disruptedPods entries that a run added, and reports whether there were any.
-func (b budget) release() bool {
+// clearDisruptedMarks removes the disruptedPods entries that a run added, and reports whether there were any.
+func (b coveringPDB) clearDisruptedMarks() bool {
 	before := len(b.Status.DisruptedPods)
 	for _, id := range b.pods {
-		if b.ours(id) {
+		if b.isMarkedByQuorate(id) {
 			delete(b.Status.DisruptedPods, id.Pod())
 		}
 	}
 	return len(b.Status.DisruptedPods) < before
 }
 
-// leaving returns the replicas that the API server added to disruptedPods when it allowed their eviction.
-func (b budget) leaving() []regions.ReplicaID {
+// replicasBeingEvicted returns the replicas that the API server added to disruptedPods when it allowed their eviction.
+func (b coveringPDB) replicasBeingEvicted() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, id := range b.pods {
-		if _, named := b.Status.DisruptedPods[id.Pod()]; named && !b.ours(id) {
+		if _, marked := b.Status.DisruptedPods[id.Pod()]; marked && !b.isMarkedByQuorate(id) {
 			out = append(out, id)
 		}
 	}
 	return out
 }
 
-func (b budget) ours(id regions.ReplicaID) bool {
-	return slices.Contains(owners(b.ManagedFields, disruptedPod(id.Pod())), ManagerRollout)
+func (b coveringPDB) isMarkedByQuorate(id regions.ReplicaID) bool {
+	return slices.Contains(fieldOwners(b.ManagedFields, disruptedPodPath(id.Pod())), ManagerRollout)
 }
 
-func disruptedPod(name string) fieldpath.Path {
+func disruptedPodPath(name string) fieldpath.Path {
 	return fieldpath.MakePathOrDie("status", "disruptedPods", name)
 }

@@ -14,8 +14,8 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// outputLimit applies to each output stream.
-const outputLimit = 1 << 20
+// maxExecOutputBytes applies to each output stream.
+const maxExecOutputBytes = 1 << 20
 
 // ExecRequest is a command to run in a container, without a shell.
 type ExecRequest struct {
@@ -31,35 +31,36 @@ type ExecResult struct {
 	Truncated bool // a stream exceeded 1 MiB, and the rest was dropped
 }
 
-// commands runs commands in containers.
-type commands struct{ *connection }
+// podExecutor runs commands in containers.
+type podExecutor struct{ *connection }
 
 // Exec runs a command in a container over WebSocket (KEP-4006), falling back to SPDY. A non-zero exit code is a result; an error means
 // that the outcome is unknown. Only ctx limits the duration.
-func (c commands) Exec(ctx context.Context, request ExecRequest) (ExecResult, error) {
-	attempt := fmt.Sprintf("exec %s in pod %s/%s", strings.Join(request.Argv, " "), request.Namespace, request.Pod)
+func (c podExecutor) Exec(ctx context.Context, request ExecRequest) (ExecResult, error) {
+	operation := fmt.Sprintf("exec %s in pod %s/%s", strings.Join(request.Argv, " "), request.Namespace, request.Pod)
 	if len(request.Argv) == 0 {
-		return ExecResult{}, fmt.Errorf("cluster %s: %s: internal error: no command specified. Report this bug in quorate", c.name, attempt)
+		return ExecResult{}, fmt.Errorf("cluster %s: %s: internal error: no command specified. Report this bug in quorate", c.name,
+			operation)
 	}
-	executor, err := c.executor(request, corev1.PodExecOptions{Stdout: true, Stderr: true})
+	executor, err := c.newRemoteExecutor(request, corev1.PodExecOptions{Stdout: true, Stderr: true})
 	if err != nil {
-		return ExecResult{}, fmt.Errorf("cluster %s: %s: %w", c.name, attempt, err)
+		return ExecResult{}, fmt.Errorf("cluster %s: %s: %w", c.name, operation, err)
 	}
-	var stdout, stderr limitedOutput
-	err = executor.StreamWithContext(c.logged(ctx), remotecommand.StreamOptions{Stdout: &stdout, Stderr: &stderr})
+	var stdout, stderr limitedBuffer
+	err = executor.StreamWithContext(c.contextWithLogger(ctx), remotecommand.StreamOptions{Stdout: &stdout, Stderr: &stderr})
 	result := ExecResult{
 		Stdout: stdout.String(), Stderr: stderr.String(), Truncated: stdout.truncated || stderr.truncated,
 	}
-	code, text, ended := exitOf(err)
-	if !ended {
-		return result, c.explain(ctx, attempt, err)
+	code, text, exited := parseExitStatus(err)
+	if !exited {
+		return result, c.classifyError(ctx, operation, err)
 	}
 	result.ExitCode = code
 	result.Stderr += text
 	return result, nil
 }
 
-func (c commands) executor(request ExecRequest, options corev1.PodExecOptions) (remotecommand.Executor, error) {
+func (c podExecutor) newRemoteExecutor(request ExecRequest, options corev1.PodExecOptions) (remotecommand.Executor, error) {
 	options.Container, options.Command = request.Container, request.Argv
 	location := c.clientset.CoreV1().RESTClient().Post().
 		Resource("pods").Namespace(request.Namespace).Name(request.Pod).SubResource("exec").
@@ -78,16 +79,16 @@ func (c commands) executor(request ExecRequest, options corev1.PodExecOptions) (
 	})
 }
 
-// exitOf extracts the exit code from an executor error. Some servers report a failure only as text, which is returned for appending to
-// stderr.
-func exitOf(err error) (code int, text string, ended bool) {
+// parseExitStatus extracts the exit code from an executor error. Some servers report a failure only as text, which is returned for
+// appending to stderr.
+func parseExitStatus(err error) (code int, text string, exited bool) {
 	var exit utilexec.ExitError
 	switch {
 	case err == nil:
 		return 0, "", true
 	case errors.As(err, &exit) && exit.Exited():
 		return exit.ExitStatus(), "", true
-	case statusCode(err) != 0:
+	case httpStatusCode(err) != 0:
 		return 0, "", false
 	case strings.Contains(err.Error(), "command terminated with"),
 		strings.Contains(err.Error(), "error executing command") && strings.Contains(err.Error(), "exit status"):
@@ -96,22 +97,22 @@ func exitOf(err error) (code int, text string, ended bool) {
 	return 0, "", false
 }
 
-// limitedOutput keeps the first maxExecOutputBytes and discards the rest, so that a verbose command can still finish.
-type limitedOutput struct {
-	// kept is not embedded, because its ReadFrom would let io.Copy bypass the limit.
-	kept      bytes.Buffer
+// limitedBuffer keeps the first maxExecOutputBytes and discards the rest, so that a verbose command can still finish.
+type limitedBuffer struct {
+	// buffer is not embedded, because its ReadFrom would let io.Copy bypass the limit.
+	buffer    bytes.Buffer
 	truncated bool
 }
 
-func (b *limitedOutput) String() string { return b.kept.String() }
+func (b *limitedBuffer) String() string { return b.buffer.String() }
 
 // Write always reports that all of p was written.
-func (b *limitedOutput) Write(p []byte) (int, error) {
-	room := outputLimit - b.kept.Len()
-	if len(p) > room {
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	capacity := maxExecOutputBytes - b.buffer.Len()
+	if len(p) > capacity {
 		b.truncated = true
-		b.kept.Write(p[:room])
+		b.buffer.Write(p[:capacity])
 		return len(p), nil
 	}
-	return b.kept.Write(p)
+	return b.buffer.Write(p)
 }

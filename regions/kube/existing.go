@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Existing holds the objects of a namespace that may belong to a database, regardless of who created them.
-type Existing struct {
+// NamespaceObjects holds the objects of a namespace that may belong to a database, regardless of who created them.
+type NamespaceObjects struct {
 	// Objects are the StatefulSets, Services, PDBs, ConfigMaps, ServiceAccounts, Roles, RoleBindings and HPAs, without managedFields.
 	// Secrets are never read.
 	Objects []map[string]any
@@ -22,7 +22,7 @@ type Existing struct {
 	Zones map[string]string
 }
 
-func existingKinds() []schema.GroupVersionResource {
+func adoptableResources() []schema.GroupVersionResource {
 	rbac := schema.GroupVersion{Group: "rbac.authorization.k8s.io", Version: "v1"}
 	core := schema.GroupVersion{Version: "v1"}
 	return []schema.GroupVersionResource{
@@ -34,33 +34,33 @@ func existingKinds() []schema.GroupVersionResource {
 	}
 }
 
-// Existing lists all relevant kinds in a namespace concurrently. The error is Unreachable, Forbidden, or several of them.
-func (s inspector) Existing(ctx context.Context, namespace string) (Existing, error) {
-	kinds := existingKinds()
+// ReadNamespaceObjects lists all relevant kinds in a namespace concurrently. The error is Unreachable, Forbidden, or several of them.
+func (s clusterInspector) ReadNamespaceObjects(ctx context.Context, namespace string) (NamespaceObjects, error) {
+	kinds := adoptableResources()
 	parts := make([][]map[string]any, len(kinds))
-	out := Existing{Zones: map[string]string{}}
+	out := NamespaceObjects{Zones: map[string]string{}}
 	tasks := []func() error{
 		func() (err error) {
-			out.Pods, err = s.listAll(ctx, schema.GroupVersionResource{Version: "v1", Resource: "pods"}, namespace)
+			out.Pods, err = s.listUnstructured(ctx, schema.GroupVersionResource{Version: "v1", Resource: "pods"}, namespace)
 			return err
 		},
-		func() error { return s.readZones(ctx, out.Zones) },
+		func() error { return s.readNodeZones(ctx, out.Zones) },
 	}
 	for i, kind := range kinds {
 		tasks = append(tasks, func() (err error) {
-			parts[i], err = s.listAll(ctx, kind, namespace)
+			parts[i], err = s.listUnstructured(ctx, kind, namespace)
 			return err
 		})
 	}
-	err := together(tasks...)
+	err := runConcurrently(tasks...)
 	out.Objects = slices.Concat(parts...)
 	return out, err
 }
 
 // NetworkPolicies returns all NetworkPolicies of a namespace, or nil if listing them is forbidden.
-func (s inspector) NetworkPolicies(ctx context.Context, namespace string) ([]map[string]any, error) {
+func (s clusterInspector) NetworkPolicies(ctx context.Context, namespace string) ([]map[string]any, error) {
 	kind := schema.GroupVersionResource{Group: "networking.k8s.io", Version: "v1", Resource: "networkpolicies"}
-	found, err := s.listAll(ctx, kind, namespace)
+	found, err := s.listUnstructured(ctx, kind, namespace)
 	if _, forbidden := errors.AsType[*Forbidden](err); forbidden {
 		return nil, nil
 	}
@@ -68,18 +68,19 @@ func (s inspector) NetworkPolicies(ctx context.Context, namespace string) ([]map
 }
 
 // CronJobs returns the CronJobs of a namespace. The error is Unreachable or Forbidden.
-func (s inspector) CronJobs(ctx context.Context, namespace string) ([]map[string]any, error) {
-	jobs, err := s.listAll(ctx, schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "cronjobs"}, namespace)
+func (s clusterInspector) CronJobs(ctx context.Context, namespace string) ([]map[string]any, error) {
+	jobs, err := s.listUnstructured(ctx, schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "cronjobs"}, namespace)
 	if apierrors.IsNotFound(err) { // the API is disabled, so there are none
 		return nil, nil
 	}
 	return jobs, err
 }
 
-// listAll lists one resource in a namespace, without managedFields.
-func (s inspector) listAll(ctx context.Context, kind schema.GroupVersionResource, namespace string) ([]map[string]any, error) {
+// listUnstructured lists one resource in a namespace, without managedFields.
+func (s clusterInspector) listUnstructured(ctx context.Context, kind schema.GroupVersionResource, namespace string) ([]map[string]any,
+	error) {
 	var list *unstructured.UnstructuredList
-	err := s.read(ctx, "list "+kind.Resource+" in namespace "+namespace, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "list "+kind.Resource+" in namespace "+namespace, func(ctx context.Context) (err error) {
 		list, err = s.dynamic.Resource(kind).Namespace(namespace).List(ctx, metav1.ListOptions{})
 		return err
 	})
@@ -94,13 +95,13 @@ func (s inspector) listAll(ctx context.Context, kind schema.GroupVersionResource
 	return out, nil
 }
 
-// readZones fills zones by node name. It adds nothing if listing nodes is forbidden.
-func (s inspector) readZones(ctx context.Context, zones map[string]string) error {
-	return s.read(ctx, "list nodes", func(ctx context.Context) error {
+// readNodeZones fills zones by node name. It adds nothing if listing nodes is forbidden.
+func (s clusterInspector) readNodeZones(ctx context.Context, zones map[string]string) error {
+	return s.doRead(ctx, "list nodes", func(ctx context.Context) error {
 		nodes, err := s.clientset.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		switch {
 		case err == nil:
-		case lacksRight(err):
+		case isRBACDenial(err):
 			return nil
 		default:
 			return err

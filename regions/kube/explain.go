@@ -20,31 +20,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// explain wraps a request's error in the matching error type. ctx is the caller's context: its expiry does not make the cluster
+// classifyError wraps a request's error in the matching error type. ctx is the caller's context: its expiry does not make the cluster
 // Unreachable.
-func (c *connection) explain(ctx context.Context, attempt string, err error) error {
-	var explained interface{ explained() }
+func (c *connection) classifyError(ctx context.Context, operation string, err error) error {
+	var classified interface{ markClassified() }
 	switch {
-	case err == nil || errors.As(err, &explained):
+	case err == nil || errors.As(err, &classified):
 		return err
-	case refusesCredentials(err):
-		return &Forbidden{Cluster: c.name, Attempt: attempt, Err: err}
-	case statusCode(err) == 0 && givenUp(ctx):
-		return c.gaveUp(ctx, attempt, err)
-	case givesNoAnswer(err):
-		return &Unreachable{Cluster: c.name, Attempt: attempt, Err: nameMissingIssuer(err)}
+	case isAuthFailure(err):
+		return &Forbidden{Cluster: c.name, Attempt: operation, Err: err}
+	case httpStatusCode(err) == 0 && isContextExpired(ctx):
+		return c.contextExpiredError(ctx, operation, err)
+	case isServerUnavailable(err):
+		return &Unreachable{Cluster: c.name, Attempt: operation, Err: withMissingIssuerHint(err)}
 	default:
-		return failed{c.name, attempt, err}
+		return requestError{c.name, operation, err}
 	}
 }
 
-// nameMissingIssuer names the missing issuer if the API server's certificate chain does not lead to a trusted CA.
-func nameMissingIssuer(err error) error {
-	refused, ok := errors.AsType[*tls.CertificateVerificationError](err)
+// withMissingIssuerHint names the missing issuer if the API server's certificate chain does not lead to a trusted CA.
+func withMissingIssuerHint(err error) error {
+	verifyErr, ok := errors.AsType[*tls.CertificateVerificationError](err)
 	if !ok || !errors.As(err, new(x509.UnknownAuthorityError)) {
 		return err
 	}
-	issuer, missing := regions.MissingIssuer(refused.UnverifiedCertificates, nil)
+	issuer, missing := regions.FindMissingIssuer(verifyErr.UnverifiedCertificates, nil)
 	if !missing {
 		return err
 	}
@@ -52,50 +52,50 @@ func nameMissingIssuer(err error) error {
 		"the issuer is an intermediate CA, you can instead configure the server to send it", err, issuer)
 }
 
-// explainRead also treats a 500 as Unreachable, because the API server returns it when etcd has no leader. For a write, a 500 can be a
-// rejection by a webhook or the schema.
-func (c *connection) explainRead(ctx context.Context, attempt string, err error) error {
-	if statusCode(err) == http.StatusInternalServerError && !strings.Contains(err.Error(), "webhook") {
-		return &Unreachable{Cluster: c.name, Attempt: attempt, Err: err}
+// classifyReadError also treats a 500 as Unreachable, because the API server returns it when etcd has no leader. For a write, a 500 can
+// be a rejection by a webhook or the schema.
+func (c *connection) classifyReadError(ctx context.Context, operation string, err error) error {
+	if httpStatusCode(err) == http.StatusInternalServerError && !strings.Contains(err.Error(), "webhook") {
+		return &Unreachable{Cluster: c.name, Attempt: operation, Err: err}
 	}
-	return c.explain(ctx, attempt, err)
+	return c.classifyError(ctx, operation, err)
 }
 
-// givenUp reports whether ctx is cancelled or past its deadline. A dialer has its own timer for that deadline, which can fire just before
-// the context's.
-func givenUp(ctx context.Context) bool {
+// isContextExpired reports whether ctx is cancelled or past its deadline. A dialer has its own timer for that deadline, which can fire
+// just before the context's.
+func isContextExpired(ctx context.Context) bool {
 	deadline, limited := ctx.Deadline()
 	return ctx.Err() != nil || limited && time.Until(deadline) <= 0
 }
 
-// gaveUp returns the error for a request that the caller's context aborted, including the deadline.
-func (c *connection) gaveUp(ctx context.Context, attempt string, err error) error {
+// contextExpiredError returns the error for a request that the caller's context aborted, including the deadline.
+func (c *connection) contextExpiredError(ctx context.Context, operation string, err error) error {
 	<-ctx.Done() // returns promptly; see isContextExpired
 	deadline, limited := ctx.Deadline()
 	if !limited || errors.Is(ctx.Err(), context.Canceled) {
-		return failed{c.name, attempt, err}
+		return requestError{c.name, operation, err}
 	}
-	for _, why := range []error{context.Cause(ctx), context.DeadlineExceeded} {
-		if why != nil && !errors.Is(err, why) {
-			err = fmt.Errorf("%w (%w)", err, why)
+	for _, reason := range []error{context.Cause(ctx), context.DeadlineExceeded} {
+		if reason != nil && !errors.Is(err, reason) {
+			err = fmt.Errorf("%w (%w)", err, reason)
 		}
 	}
-	return failed{c.name, attempt + ": timed out at " + deadline.UTC().Format(time.RFC3339), err}
+	return requestError{c.name, operation + ": timed out at " + deadline.UTC().Format(time.RFC3339), err}
 }
 
-func (e *Unreachable) explained() {}
-func (e *Forbidden) explained()   {}
+func (e *Unreachable) markClassified() {}
+func (e *Forbidden) markClassified()   {}
 
-// refusesCredentials recognises a 401, an RBAC denial, and the untyped errors of client-go's credential plugins
+// isAuthFailure recognises a 401, an RBAC denial, and the untyped errors of client-go's credential plugins
 // (plugin/pkg/client/auth/exec).
-func refusesCredentials(err error) bool {
-	return apierrors.IsUnauthorized(err) || lacksRight(err) ||
+func isAuthFailure(err error) bool {
+	return apierrors.IsUnauthorized(err) || isRBACDenial(err) ||
 		strings.Contains(err.Error(), "getting credentials:")
 }
 
-// lacksRight distinguishes a missing permission from an admission plugin's 403 by the authorizer's message: User "x" cannot patch
+// isRBACDenial distinguishes a missing permission from an admission plugin's 403 by the authorizer's message: User "x" cannot patch
 // resource "y", or cannot get path "/z" (apiserver, endpoints/handlers/responsewriters/errors.go).
-func lacksRight(err error) bool {
+func isRBACDenial(err error) bool {
 	text := err.Error()
 	if strings.Contains(text, " denied request") || strings.Contains(text, " denied the request") {
 		return false // an admission policy or webhook, whose own message may contain the same words
@@ -104,9 +104,9 @@ func lacksRight(err error) bool {
 		(strings.Contains(text, " resource ") || strings.Contains(text, " path "))
 }
 
-// givesNoAnswer reports whether the connection failed or the API server cannot serve requests.
-func givesNoAnswer(err error) bool {
-	if code := statusCode(err); code != 0 {
+// isServerUnavailable reports whether the connection failed or the API server cannot serve requests.
+func isServerUnavailable(err error) bool {
+	if code := httpStatusCode(err); code != 0 {
 		return code == http.StatusBadGateway || code == http.StatusServiceUnavailable ||
 			code == http.StatusGatewayTimeout || code == http.StatusTooManyRequests ||
 			apierrors.IsServerTimeout(err)
@@ -121,17 +121,17 @@ func givesNoAnswer(err error) bool {
 		utilnet.IsConnectionReset(err) || utilnet.IsConnectionRefused(err) || utilnet.IsHTTP2ConnectionLost(err)
 }
 
-// transient reports whether retrying an idempotent request may succeed.
-func transient(err error) bool {
+// isTransientError reports whether retrying an idempotent request may succeed.
+func isTransientError(err error) bool {
 	if err == nil {
 		return false
 	}
-	var lost *Unreachable
-	return errors.As(err, &lost) || statusCode(err) >= http.StatusInternalServerError && !refused(err)
+	var unreachable *Unreachable
+	return errors.As(err, &unreachable) || httpStatusCode(err) >= http.StatusInternalServerError && !isObjectRejected(err)
 }
 
-// statusCode returns the status code of an API error, or 0 if the server did not respond.
-func statusCode(err error) int {
+// httpStatusCode returns the status code of an API error, or 0 if the server did not respond.
+func httpStatusCode(err error) int {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
 		return 0
@@ -139,18 +139,18 @@ func statusCode(err error) int {
 	return int(status.Status().Code)
 }
 
-// gather merges the errors of many requests to one cluster. The first Unreachable replaces all other errors. Errors that differ only in
-// the operation, such as repeated 401s, are reported once.
-func gather(errs []error) error {
+// combineErrors merges the errors of many requests to one cluster. The first Unreachable replaces all other errors. Errors that differ
+// only in the operation, such as repeated 401s, are reported once.
+func combineErrors(errs []error) error {
 	all := multierror.Append(nil, errs...) // flattens, drops nil
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	var distinct []error
 	for _, err := range all.Errors {
-		if _, lost := errors.AsType[*Unreachable](err); lost {
+		if _, unreachable := errors.AsType[*Unreachable](err); unreachable {
 			return err
 		}
-		if text := cause(err); !told[text] {
-			told[text] = true
+		if text := errorDedupKey(err); !reported[text] {
+			reported[text] = true
 			distinct = append(distinct, err)
 		}
 	}
@@ -160,10 +160,10 @@ func gather(errs []error) error {
 	return (&multierror.Error{Errors: distinct, ErrorFormat: regions.FormatErrors}).ErrorOrNil()
 }
 
-// cause returns an error's message without the operation of a Forbidden and without the request URL.
-func cause(err error) string {
-	if refused, ok := errors.AsType[*Forbidden](err); ok {
-		err = refused.Err
+// errorDedupKey returns an error's message without the operation of a Forbidden and without the request URL.
+func errorDedupKey(err error) string {
+	if forbidden, ok := errors.AsType[*Forbidden](err); ok {
+		err = forbidden.Err
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err

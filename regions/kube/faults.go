@@ -20,8 +20,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// faults injects failures for drills. A lasting failure is an object owned by a deadline Job, so the cluster removes it if the Job is not
-// renewed.
+// faultInjector injects failures for drills. A lasting failure is an object owned by a deadline Job, so the cluster removes it if the Job
+// is not renewed.
 //
 // This relies on the following behaviour of Kubernetes 1.37.2:
 //
@@ -32,9 +32,9 @@ import (
 //     (https://kubernetes.io/docs/concepts/policy/resource-quotas/).
 //
 // See drill_wakeup_pod.go for how StatefulSets are requeued afterwards.
-type faults struct {
+type faultInjector struct {
 	*connection
-	comparison comparison
+	comparer objectComparer
 }
 
 // Fault describes a failure to inject into one cluster.
@@ -48,83 +48,86 @@ type Fault struct {
 	Lasts time.Duration // how long the fault lasts without renewal
 }
 
-// faultLabel is set on all objects of a drill. Its value is the deployment's name.
-const faultLabel = "quorate.dev/drill"
+// drillLabel is set on all objects of a drill. Its value is the deployment's name.
+const drillLabel = "quorate.dev/drill"
 
-// crashGrace is not 0, because the API server would then remove the pod before the kubelet has stopped it.
-const crashGrace = 1
+// crashGracePeriodSeconds is not 0, because the API server would then remove the pod before the kubelet has stopped it.
+const crashGracePeriodSeconds = 1
 
-// effect limits each wait for a controller.
-const effect = 30 * time.Second
+// faultWaitTimeout limits each wait for a controller.
+const faultWaitTimeout = 30 * time.Second
 
-func (f Fault) name() string { return regions.DrillName(f.Deployment) }
+func (f Fault) objectName() string { return regions.DrillObjectName(f.Deployment) }
 
 // BeginFault kills the fault's pods. With Stay, it first starts the deadline Job, so that the fault is always cleaned up.
-func (s faults) BeginFault(ctx context.Context, f Fault) error {
+func (s faultInjector) BeginFault(ctx context.Context, f Fault) error {
 	if f.Stay {
-		owner, err := s.startDeadline(ctx, f)
+		owner, err := s.startDeadlineJob(ctx, f)
 		if err != nil {
 			return err
 		}
-		quota, err := s.closeNamespace(ctx, f, owner)
+		quota, err := s.blockPodCreation(ctx, f, owner)
 		if err != nil {
 			return err
 		}
-		if err := s.setAlarms(ctx, f, quota); err != nil {
+		if err := s.createWakeupPods(ctx, f, quota); err != nil {
 			return err
 		}
 	}
-	return s.crash(ctx, f)
+	return s.killPods(ctx, f)
 }
 
-// startDeadline creates the Job and waits until it has a start time.
-func (s faults) startDeadline(ctx context.Context, f Fault) (*batchv1.Job, error) {
+// startDeadlineJob creates the Job and waits until it has a start time.
+func (s faultInjector) startDeadlineJob(ctx context.Context, f Fault) (*batchv1.Job, error) {
 	jobs := s.clientset.BatchV1().Jobs(f.Namespace)
-	what := "Job/" + f.Namespace + "/" + f.name()
-	err := s.request(ctx, "create "+what, func(ctx context.Context) error {
-		_, err := jobs.Create(ctx, f.deadline(), metav1.CreateOptions{FieldManager: ManagerQuorate})
+	what := "Job/" + f.Namespace + "/" + f.objectName()
+	err := s.doRequest(ctx, "create "+what, func(ctx context.Context) error {
+		_, err := jobs.Create(ctx, f.deadlineJob(), metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
 	})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return nil, err
 	}
 	var job *batchv1.Job
-	return job, s.until(ctx, what+" to start (this Job ends the drill's injected failure if quorate is interrupted)",
+	return job, s.pollUntil(ctx, what+" to start (this Job ends the drill's injected failure if quorate is interrupted)",
 		func(ctx context.Context) (bool,
 			error,
 		) {
-			err := s.read(ctx, "get "+what, func(ctx context.Context) (err error) {
-				job, err = jobs.Get(ctx, f.name(), metav1.GetOptions{})
+			err := s.doRead(ctx, "get "+what, func(ctx context.Context) (err error) {
+				job, err = jobs.Get(ctx, f.objectName(), metav1.GetOptions{})
 				return err
 			})
 			return err == nil && job.Status.StartTime != nil, err
 		})
 }
 
-// closeNamespace creates a ResourceQuota of zero pods and waits until it is enforced. It returns nil if the quota already existed. The
+// blockPodCreation creates a ResourceQuota of zero pods and waits until it is enforced. It returns nil if the quota already existed. The
 // quota exempts pods with activeDeadlineSeconds, which wakeup pods have and StatefulSet pods cannot have.
-func (s faults) closeNamespace(ctx context.Context, f Fault, owner *batchv1.Job) (made *corev1.ResourceQuota, err error) {
+func (s faultInjector) blockPodCreation(ctx context.Context, f Fault, owner *batchv1.Job) (created *corev1.ResourceQuota, err error) {
 	quota := &corev1.ResourceQuota{
-		ObjectMeta: metav1.ObjectMeta{Name: f.name(), Namespace: f.Namespace, Labels: f.labels(), OwnerReferences: ownedBy(owner)},
+		ObjectMeta: metav1.ObjectMeta{Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels(),
+			OwnerReferences: jobOwnerReferences(owner)},
 		Spec: corev1.ResourceQuotaSpec{
 			Hard:   corev1.ResourceList{corev1.ResourcePods: quantity.MustParse("0")},
 			Scopes: []corev1.ResourceQuotaScope{corev1.ResourceQuotaScopeNotTerminating},
 		},
 	}
-	what := "ResourceQuota/" + f.Namespace + "/" + f.name()
-	err = s.request(ctx, "create "+what, func(ctx context.Context) (err error) {
-		made, err = s.clientset.CoreV1().ResourceQuotas(f.Namespace).Create(ctx, quota, metav1.CreateOptions{FieldManager: ManagerQuorate})
+	what := "ResourceQuota/" + f.Namespace + "/" + f.objectName()
+	err = s.doRequest(ctx, "create "+what, func(ctx context.Context) (err error) {
+		created, err = s.clientset.CoreV1().ResourceQuotas(f.Namespace).Create(ctx, quota,
+			metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
 	})
 	if apierrors.IsAlreadyExists(err) {
-		made, err = nil, nil
+		created, err = nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: f.name() + "-", Labels: f.labels()}, Spec: f.pod()}
-	return made, s.until(ctx, what+" to block pod creation", func(ctx context.Context) (bool, error) {
-		_, err := s.comparison.dryRunPod(ctx, f.Namespace, pod)
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: f.objectName() + "-", Labels: f.objectLabels()},
+		Spec: f.placeholderPodSpec()}
+	return created, s.pollUntil(ctx, what+" to block pod creation", func(ctx context.Context) (bool, error) {
+		_, err := s.comparer.dryRunPod(ctx, f.Namespace, pod)
 		if err != nil && strings.Contains(err.Error(), "exceeded quota") {
 			return true, nil
 		}
@@ -132,13 +135,13 @@ func (s faults) closeNamespace(ctx context.Context, f Fault, owner *batchv1.Job)
 	})
 }
 
-// crash deletes the pods and waits until they are gone.
-func (s faults) crash(ctx context.Context, f Fault) error {
-	gone := map[string]types.UID{}
-	grace := int64(crashGrace)
+// killPods deletes the pods and waits until they are gone.
+func (s faultInjector) killPods(ctx context.Context, f Fault) error {
+	deletedUIDs := map[string]types.UID{}
+	grace := int64(crashGracePeriodSeconds)
 	for _, name := range f.Pods {
 		var pod *corev1.Pod
-		err := s.read(ctx, "get Pod/"+f.Namespace+"/"+name, func(ctx context.Context) (err error) {
+		err := s.doRead(ctx, "get Pod/"+f.Namespace+"/"+name, func(ctx context.Context) (err error) {
 			pod, err = s.clientset.CoreV1().Pods(f.Namespace).Get(ctx, name, metav1.GetOptions{})
 			return err
 		})
@@ -148,8 +151,8 @@ func (s faults) crash(ctx context.Context, f Fault) error {
 		if err != nil {
 			return err
 		}
-		gone[name] = pod.UID
-		err = s.request(ctx, "delete Pod/"+f.Namespace+"/"+name, func(ctx context.Context) error {
+		deletedUIDs[name] = pod.UID
+		err = s.doRequest(ctx, "delete Pod/"+f.Namespace+"/"+name, func(ctx context.Context) error {
 			return s.clientset.CoreV1().Pods(f.Namespace).Delete(ctx, name, metav1.DeleteOptions{
 				GracePeriodSeconds: &grace, Preconditions: &metav1.Preconditions{UID: &pod.UID},
 			})
@@ -158,24 +161,24 @@ func (s faults) crash(ctx context.Context, f Fault) error {
 			return err
 		}
 	}
-	return s.until(ctx, "the pods to terminate", func(ctx context.Context) (bool, error) {
+	return s.pollUntil(ctx, "the pods to terminate", func(ctx context.Context) (bool, error) {
 		var list *corev1.PodList
-		err := s.read(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
+		err := s.doRead(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
 			list, err = s.clientset.CoreV1().Pods(f.Namespace).List(ctx, metav1.ListOptions{})
 			return err
 		})
 		if err != nil {
 			return false, err
 		}
-		return !slices.ContainsFunc(list.Items, func(p corev1.Pod) bool { return gone[p.Name] == p.UID }), nil
+		return !slices.ContainsFunc(list.Items, func(p corev1.Pod) bool { return deletedUIDs[p.Name] == p.UID }), nil
 	})
 }
 
 // RenewFault extends a fault. It takes the time since the fault began as a duration, because the cluster's clock may be skewed.
-func (s faults) RenewFault(ctx context.Context, f Fault, ago time.Duration) error {
-	patch := fmt.Sprintf(`{"spec":{"activeDeadlineSeconds":%d}}`, seconds(ago+f.Lasts))
-	err := s.repeated(ctx, "renew Job/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
-		_, err := s.clientset.BatchV1().Jobs(f.Namespace).Patch(ctx, f.name(), types.MergePatchType, []byte(patch),
+func (s faultInjector) RenewFault(ctx context.Context, f Fault, elapsed time.Duration) error {
+	patch := fmt.Sprintf(`{"spec":{"activeDeadlineSeconds":%d}}`, ceilSeconds(elapsed+f.Lasts))
+	err := s.doWithRetry(ctx, "renew Job/"+f.Namespace+"/"+f.objectName(), func(ctx context.Context) error {
+		_, err := s.clientset.BatchV1().Jobs(f.Namespace).Patch(ctx, f.objectName(), types.MergePatchType, []byte(patch),
 			metav1.PatchOptions{FieldManager: ManagerQuorate})
 		return err
 	})
@@ -185,53 +188,53 @@ func (s faults) RenewFault(ctx context.Context, f Fault, ago time.Duration) erro
 	return err
 }
 
-func seconds(d time.Duration) int64 { return int64(math.Ceil(d.Seconds())) }
+func ceilSeconds(d time.Duration) int64 { return int64(math.Ceil(d.Seconds())) }
 
 // EndFault removes a fault that any process injected, and is idempotent. It also requeues StatefulSets that are missing pods, because
 // their controller is in exponential backoff.
-func (s faults) EndFault(ctx context.Context, f Fault) error {
+func (s faultInjector) EndFault(ctx context.Context, f Fault) error {
 	background := metav1.DeletePropagationBackground
-	err := s.repeated(ctx, "delete Job/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
-		return s.clientset.BatchV1().Jobs(f.Namespace).Delete(ctx, f.name(), metav1.DeleteOptions{PropagationPolicy: &background})
+	err := s.doWithRetry(ctx, "delete Job/"+f.Namespace+"/"+f.objectName(), func(ctx context.Context) error {
+		return s.clientset.BatchV1().Jobs(f.Namespace).Delete(ctx, f.objectName(), metav1.DeleteOptions{PropagationPolicy: &background})
 	})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	err = s.repeated(ctx, "delete ResourceQuota/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
-		return s.clientset.CoreV1().ResourceQuotas(f.Namespace).Delete(ctx, f.name(), metav1.DeleteOptions{})
+	err = s.doWithRetry(ctx, "delete ResourceQuota/"+f.Namespace+"/"+f.objectName(), func(ctx context.Context) error {
+		return s.clientset.CoreV1().ResourceQuotas(f.Namespace).Delete(ctx, f.objectName(), metav1.DeleteOptions{})
 	})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	err = s.repeated(ctx, "delete NetworkPolicy/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
-		return s.clientset.NetworkingV1().NetworkPolicies(f.Namespace).Delete(ctx, f.name(), metav1.DeleteOptions{})
+	err = s.doWithRetry(ctx, "delete NetworkPolicy/"+f.Namespace+"/"+f.objectName(), func(ctx context.Context) error {
+		return s.clientset.NetworkingV1().NetworkPolicies(f.Namespace).Delete(ctx, f.objectName(), metav1.DeleteOptions{})
 	})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	for _, set := range f.Sets {
-		if err := s.wake(ctx, f.Namespace, set); err != nil && !apierrors.IsNotFound(err) {
+	for _, sts := range f.Sets {
+		if err := s.requeueStatefulSet(ctx, f.Namespace, sts); err != nil && !apierrors.IsNotFound(err) {
 			return err
 		}
 	}
 	return nil
 }
 
-// wake triggers a reconciliation of a StatefulSet that is missing pods, by adding and removing an annotation.
-func (s faults) wake(ctx context.Context, namespace, name string) error {
-	sets, what := s.clientset.AppsV1().StatefulSets(namespace), "StatefulSet/"+namespace+"/"+name
-	var set *appsv1.StatefulSet
-	err := s.read(ctx, "get "+what, func(ctx context.Context) (err error) {
-		set, err = sets.Get(ctx, name, metav1.GetOptions{})
+// requeueStatefulSet triggers a reconciliation of a StatefulSet that is missing pods, by adding and removing an annotation.
+func (s faultInjector) requeueStatefulSet(ctx context.Context, namespace, name string) error {
+	statefulSets, what := s.clientset.AppsV1().StatefulSets(namespace), "StatefulSet/"+namespace+"/"+name
+	var sts *appsv1.StatefulSet
+	err := s.doRead(ctx, "get "+what, func(ctx context.Context) (err error) {
+		sts, err = statefulSets.Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
-	if err != nil || set.Spec.Replicas != nil && set.Status.Replicas >= *set.Spec.Replicas {
+	if err != nil || sts.Spec.Replicas != nil && sts.Status.Replicas >= *sts.Spec.Replicas {
 		return err
 	}
 	for _, value := range []string{`"over"`, "null"} {
-		patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:%s}}}`, faultLabel, value)
-		err := s.repeated(ctx, "trigger reconciliation of "+what, func(ctx context.Context) error {
-			_, err := sets.Patch(ctx, name, types.MergePatchType, []byte(patch), metav1.PatchOptions{FieldManager: ManagerQuorate})
+		patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:%s}}}`, drillLabel, value)
+		err := s.doWithRetry(ctx, "trigger reconciliation of "+what, func(ctx context.Context) error {
+			_, err := statefulSets.Patch(ctx, name, types.MergePatchType, []byte(patch), metav1.PatchOptions{FieldManager: ManagerQuorate})
 			return err
 		})
 		if err != nil {
@@ -241,31 +244,32 @@ func (s faults) wake(ctx context.Context, namespace, name string) error {
 	return nil
 }
 
-func (s faults) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
-	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, effect, true, done)
+func (s faultInjector) pollUntil(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
+	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, faultWaitTimeout, true, done)
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return fmt.Errorf("cluster %s: timed out after %s waiting for %s", s.name, effect, what)
+		return fmt.Errorf("cluster %s: timed out after %s waiting for %s", s.name, faultWaitTimeout, what)
 	}
 	return err
 }
 
-func (f Fault) labels() map[string]string { return map[string]string{faultLabel: f.Deployment} }
+func (f Fault) objectLabels() map[string]string { return map[string]string{drillLabel: f.Deployment} }
 
-// deadline returns a Job that runs no pods and fails unless it is renewed.
-func (f Fault) deadline() *batchv1.Job {
-	none, lasts := int32(0), seconds(f.Lasts)
+// deadlineJob returns a Job that runs no pods and fails unless it is renewed.
+func (f Fault) deadlineJob() *batchv1.Job {
+	zero, duration := int32(0), ceilSeconds(f.Lasts)
 	return &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Name: f.name(), Namespace: f.Namespace, Labels: f.labels()},
+		ObjectMeta: metav1.ObjectMeta{Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels()},
 		Spec: batchv1.JobSpec{
-			Parallelism: &none, BackoffLimit: &none, ActiveDeadlineSeconds: &lasts, TTLSecondsAfterFinished: &none,
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: f.labels()}, Spec: f.pod()},
+			Parallelism: &zero, BackoffLimit: &zero, ActiveDeadlineSeconds: &duration, TTLSecondsAfterFinished: &zero,
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: f.objectLabels()}, Spec: f.placeholderPodSpec()},
 		},
 	}
 }
 
-// pod returns the spec of a pod that never runs. It meets the restricted Pod Security level, because admission still checks it.
-func (f Fault) pod() corev1.PodSpec {
+// placeholderPodSpec returns the spec of a pod that never runs. It meets the restricted Pod Security level, because admission still
+// checks it.
+func (f Fault) placeholderPodSpec() corev1.PodSpec {
 	probe := Probe{Image: f.Image, Ports: []int{1}}
-	grace := int64(crashGrace)
-	return probe.pod(&grace)
+	grace := int64(crashGracePeriodSeconds)
+	return probe.podSpec(&grace)
 }

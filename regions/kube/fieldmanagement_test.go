@@ -19,11 +19,11 @@ type managedObject struct {
 	live    runtime.Object
 }
 
-// madeBy returns an object that manager created.
-func madeBy(t *testing.T, manager string, object *unstructured.Unstructured) *managedObject {
+// newManagedObject returns an object that manager created.
+func newManagedObject(t *testing.T, manager string, object *unstructured.Unstructured) *managedObject {
 	t.Helper()
 	kind := object.GroupVersionKind()
-	fields, err := managedfields.NewDefaultFieldManager(typeConverter(), scheme.Scheme, noDefaults{}, scheme.Scheme, kind,
+	fields, err := managedfields.NewDefaultFieldManager(builtinTypeConverter(), scheme.Scheme, noopDefaulter{}, scheme.Scheme, kind,
 		kind.GroupVersion(), "", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -33,12 +33,12 @@ func madeBy(t *testing.T, manager string, object *unstructured.Unstructured) *ma
 		t.Fatal(err)
 	}
 	m := &managedObject{t: t, manager: fields, live: empty}
-	m.update(manager, object)
+	m.updateAs(manager, object)
 	return m
 }
 
-// update replaces the whole object, like a PUT.
-func (m *managedObject) update(manager string, object *unstructured.Unstructured) {
+// updateAs replaces the whole object, like a PUT.
+func (m *managedObject) updateAs(manager string, object *unstructured.Unstructured) {
 	m.t.Helper()
 	typed, err := scheme.Scheme.New(object.GroupVersionKind())
 	if err != nil {
@@ -54,11 +54,11 @@ func (m *managedObject) update(manager string, object *unstructured.Unstructured
 	m.live = after
 }
 
-// apply runs a server-side apply, and returns its conflicts.
-func (m *managedObject) apply(manager string, object *unstructured.Unstructured, force bool) []regions.FieldConflict {
+// applyAs runs a server-side apply, and returns its conflicts.
+func (m *managedObject) applyAs(manager string, object *unstructured.Unstructured, force bool) []regions.FieldConflict {
 	m.t.Helper()
-	after, err := m.manager.Apply(m.live, stripped(object), manager, force)
-	if conflicts := fieldConflicts(err); len(conflicts) > 0 {
+	after, err := m.manager.Apply(m.live, withoutServerFields(object), manager, force)
+	if conflicts := parseFieldConflicts(err); len(conflicts) > 0 {
 		return conflicts
 	}
 	if err != nil {
@@ -68,7 +68,7 @@ func (m *managedObject) apply(manager string, object *unstructured.Unstructured,
 	return nil
 }
 
-func (m *managedObject) seen() *unstructured.Unstructured {
+func (m *managedObject) toUnstructured() *unstructured.Unstructured {
 	m.t.Helper()
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(m.live)
 	if err != nil {
@@ -77,9 +77,9 @@ func (m *managedObject) seen() *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: content}
 }
 
-func (m *managedObject) manage(managed []metav1.ManagedFieldsEntry) {
+func (m *managedObject) setManagedFields(managed []metav1.ManagedFieldsEntry) {
 	m.t.Helper()
-	object := m.seen()
+	object := m.toUnstructured()
 	object.SetManagedFields(managed)
-	m.update(ManagerQuorate, object)
+	m.updateAs(ManagerQuorate, object)
 }

@@ -24,29 +24,29 @@ import (
 	streamspdy "k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// forwarder serves only the portforward subresource, with an echo service on port 1054, over SPDY and optionally WebSocket.
-type forwarder struct {
+// fakePortForwardServer serves only the portforward subresource, with an echo service on port 1054, over SPDY and optionally WebSocket.
+type fakePortForwardServer struct {
 	*httptest.Server
 	websockets  bool
 	connections atomic.Int32
-	silent      atomic.Bool // accept requests but never respond
-	silentSPDY  atomic.Bool // the same, for plain SPDY only
+	hang        atomic.Bool // accept requests but never respond
+	hangOnSPDY  atomic.Bool // the same, for plain SPDY only
 
 	mu   sync.Mutex
 	open []httpstream.Connection
 }
 
-func newForwarder(t *testing.T, websockets bool) *forwarder {
+func newFakePortForwardServer(t *testing.T, websockets bool) *fakePortForwardServer {
 	t.Helper()
-	f := &forwarder{websockets: websockets}
+	f := &fakePortForwardServer{websockets: websockets}
 	f.Server = httptest.NewServer(f)
-	t.Cleanup(func() { f.drop(); f.Close() })
+	t.Cleanup(func() { f.dropConnections(); f.Close() })
 	return f
 }
 
-func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *fakePortForwardServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
-	case f.silent.Load(), f.silentSPDY.Load() && r.Method == http.MethodPost:
+	case f.hang.Load(), f.hangOnSPDY.Load() && r.Method == http.MethodPost:
 		<-r.Context().Done()
 	case !strings.HasSuffix(r.URL.Path, "/namespaces/db/pods/authority-0/portforward"):
 		http.NotFound(w, r)
@@ -58,15 +58,16 @@ func (f *forwarder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			streams <- s
 			return nil
 		}
-		if conn := f.upgrade(w, r, accept); conn != nil {
+		if conn := f.upgradeConnection(w, r, accept); conn != nil {
 			f.connections.Add(1)
-			f.serve(conn, streams)
+			f.serveStreams(conn, streams)
 		}
 	}
 }
 
-// upgrade upgrades a POST to SPDY, and a GET to WebSocket (KEP-4006).
-func (f *forwarder) upgrade(w http.ResponseWriter, r *http.Request, accept httpstream.NewStreamHandler) httpstream.Connection {
+// upgradeConnection upgrades a POST to SPDY, and a GET to WebSocket (KEP-4006).
+func (f *fakePortForwardServer) upgradeConnection(w http.ResponseWriter, r *http.Request,
+	accept httpstream.NewStreamHandler) httpstream.Connection {
 	if r.Method == http.MethodPost {
 		if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
 			return nil
@@ -85,37 +86,37 @@ func (f *forwarder) upgrade(w http.ResponseWriter, r *http.Request, accept https
 	return conn
 }
 
-func (f *forwarder) serve(conn httpstream.Connection, streams <-chan httpstream.Stream) {
+func (f *fakePortForwardServer) serveStreams(conn httpstream.Connection, streams <-chan httpstream.Stream) {
 	f.mu.Lock()
 	f.open = append(f.open, conn)
 	f.mu.Unlock()
-	complaints := map[string]httpstream.Stream{} // by request ID
+	errorStream := map[string]httpstream.Stream{} // by request ID
 	for {
 		select {
 		case s := <-streams:
 			id := s.Headers().Get(corev1.PortForwardRequestIDHeader)
 			if s.Headers().Get(corev1.StreamType) == corev1.StreamTypeError {
-				complaints[id] = s
+				errorStream[id] = s
 				continue
 			}
-			go echo(s, complaints[id])
+			go echoStream(s, errorStream[id])
 		case <-conn.CloseChan():
 			return
 		}
 	}
 }
 
-func echo(data, complaints httpstream.Stream) {
+func echoStream(data, errorStream httpstream.Stream) {
 	if port := data.Headers().Get(corev1.PortHeader); port != "1054" {
-		_, _ = io.WriteString(complaints, "nothing listens on port "+port+"\n")
+		_, _ = io.WriteString(errorStream, "nothing listens on port "+port+"\n")
 	} else {
 		_, _ = io.Copy(data, data)
 	}
 	_ = data.Close()
-	_ = complaints.Close()
+	_ = errorStream.Close()
 }
 
-func (f *forwarder) drop() {
+func (f *fakePortForwardServer) dropConnections() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, conn := range f.open {
@@ -124,31 +125,31 @@ func (f *forwarder) drop() {
 	f.open = nil
 }
 
-func (f *forwarder) cluster(t *testing.T) *Cluster {
+func (f *fakePortForwardServer) newClient(t *testing.T) *Cluster {
 	t.Helper()
-	c := clusterOver(&connection{
+	c := newClusterFromConnection(&connection{
 		name: "use1", config: &rest.Config{Host: f.URL}, log: slog.New(slog.DiscardHandler), timeout: 5 * time.Second,
 	})
-	if err := c.makeClients(); err != nil {
+	if err := c.initClients(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.CloseTunnels)
 	return c
 }
 
-func dialNameServer(t *testing.T, c *Cluster, pod string, port int) (net.Conn, error) {
+func dialDNSServerPod(t *testing.T, c *Cluster, pod string, port int) (net.Conn, error) {
 	t.Helper()
-	return dialWithin(t, 20*time.Second, c, pod, port)
+	return dialPodWithTimeout(t, 20*time.Second, c, pod, port)
 }
 
-func dialWithin(t *testing.T, patience time.Duration, c *Cluster, pod string, port int) (net.Conn, error) {
+func dialPodWithTimeout(t *testing.T, timeout time.Duration, c *Cluster, pod string, port int) (net.Conn, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	return c.DialPod(ctx, "db", NameServerPod{Name: pod, UID: "1"}, port)
+	return c.DialPod(ctx, "db", DNSServerPod{Name: pod, UID: "1"}, port)
 }
 
-func speak(t *testing.T, conn io.ReadWriteCloser, text string) {
+func assertEchoes(t *testing.T, conn io.ReadWriteCloser, text string) {
 	t.Helper()
 	if _, err := io.WriteString(conn, text); err != nil {
 		t.Fatal(err)
@@ -159,28 +160,28 @@ func speak(t *testing.T, conn io.ReadWriteCloser, text string) {
 	}
 }
 
-func overBoth(t *testing.T, test func(*testing.T, *forwarder, *Cluster)) {
+func runOverWebSocketAndSPDY(t *testing.T, test func(*testing.T, *fakePortForwardServer, *Cluster)) {
 	t.Helper()
 	for name, websockets := range map[string]bool{"websocket": true, "spdy": false} {
 		t.Run(name, func(t *testing.T) {
-			f := newForwarder(t, websockets)
-			test(t, f, f.cluster(t))
+			f := newFakePortForwardServer(t, websockets)
+			test(t, f, f.newClient(t))
 		})
 	}
 }
 
-func TestDialPodKeepsItsTunnel(t *testing.T) {
-	overBoth(t, func(t *testing.T, f *forwarder, c *Cluster) {
+func TestDialPodReusesTunnel(t *testing.T) {
+	runOverWebSocketAndSPDY(t, func(t *testing.T, f *fakePortForwardServer, c *Cluster) {
 		var group sync.WaitGroup
 		for range 8 {
 			group.Go(func() {
-				conn, err := dialNameServer(t, c, "authority-0", 1054)
+				conn, err := dialDNSServerPod(t, c, "authority-0", 1054)
 				if err != nil {
 					t.Error(err)
 					return
 				}
-				speak(t, conn, "one")
-				speak(t, conn, "another")
+				assertEchoes(t, conn, "one")
+				assertEchoes(t, conn, "another")
 				_ = conn.Close()
 			})
 		}
@@ -188,13 +189,13 @@ func TestDialPodKeepsItsTunnel(t *testing.T) {
 		if n := f.connections.Load(); n != 1 {
 			t.Errorf("%d connections to one pod", n)
 		}
-		f.drop()
+		f.dropConnections()
 		eventually(t, "a new tunnel after the first was lost", func() bool {
-			conn, err := dialNameServer(t, c, "authority-0", 1054)
+			conn, err := dialDNSServerPod(t, c, "authority-0", 1054)
 			if err != nil {
 				return false
 			}
-			speak(t, conn, "again")
+			assertEchoes(t, conn, "again")
 			return conn.Close() == nil
 		})
 		if n := f.connections.Load(); n != 2 {
@@ -203,32 +204,32 @@ func TestDialPodKeepsItsTunnel(t *testing.T) {
 	})
 }
 
-func TestDialPodSaysWhy(t *testing.T) {
-	overBoth(t, func(t *testing.T, f *forwarder, c *Cluster) {
-		conn, err := dialNameServer(t, c, "authority-0", 99)
+func TestDialPodReportsServerErrors(t *testing.T) {
+	runOverWebSocketAndSPDY(t, func(t *testing.T, f *fakePortForwardServer, c *Cluster) {
+		conn, err := dialDNSServerPod(t, c, "authority-0", 99)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := io.ReadAll(conn); err == nil || !strings.Contains(err.Error(), "port 99") {
 			t.Errorf("a port on which nothing listens: %v", err)
 		}
-		_, err = dialNameServer(t, c, "authority-9", 1054)
+		_, err = dialDNSServerPod(t, c, "authority-9", 1054)
 		for _, fact := range []string{"use1", "1054", "db/authority-9"} {
 			if err == nil || !strings.Contains(err.Error(), fact) {
 				t.Errorf("a pod that is gone: %s is not in: %v", fact, err)
 			}
 		}
-		conn, err = dialNameServer(t, c, "authority-0", 1054)
+		conn, err = dialDNSServerPod(t, c, "authority-0", 1054)
 		if err != nil {
 			t.Fatalf("a failed port affects other ports: %v", err)
 		}
-		speak(t, conn, "still there")
+		assertEchoes(t, conn, "still there")
 	})
 }
 
-func TestDialPodHeedsDeadlines(t *testing.T) {
-	overBoth(t, func(t *testing.T, f *forwarder, c *Cluster) {
-		conn, err := dialNameServer(t, c, "authority-0", 1054)
+func TestDialPodHonoursDeadlines(t *testing.T) {
+	runOverWebSocketAndSPDY(t, func(t *testing.T, f *fakePortForwardServer, c *Cluster) {
+		conn, err := dialDNSServerPod(t, c, "authority-0", 1054)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -238,12 +239,13 @@ func TestDialPodHeedsDeadlines(t *testing.T) {
 		if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("read: %v", err)
 		}
-		f.silent.Store(true)
-		begun := time.Now()
-		if _, err := dialWithin(t, 100*time.Millisecond, f.cluster(t), "authority-0", 1054); !errors.Is(err, context.DeadlineExceeded) {
+		f.hang.Store(true)
+		start := time.Now()
+		if _, err := dialPodWithTimeout(t, 100*time.Millisecond, f.newClient(t), "authority-0", 1054); !errors.Is(err,
+			context.DeadlineExceeded) {
 			t.Errorf("unresponsive server: %v", err)
 		}
-		if took := time.Since(begun); took > 4*time.Second { // the request timeout is 5 s
+		if took := time.Since(start); took > 4*time.Second { // the request timeout is 5 s
 			t.Errorf("waited %s for an unresponsive server", took)
 		}
 		f.CloseClientConnections()
@@ -251,21 +253,21 @@ func TestDialPodHeedsDeadlines(t *testing.T) {
 }
 
 // The plain SPDY handshake ignores contexts, but a hung one must not block later tunnels.
-func TestDialPodOutlivesASilentSPDY(t *testing.T) {
-	f := newForwarder(t, false)
+func TestDialPodRecoversFromHungSPDYHandshake(t *testing.T) {
+	f := newFakePortForwardServer(t, false)
 	t.Cleanup(f.CloseClientConnections)
-	c := f.cluster(t)
-	f.silentSPDY.Store(true)
-	if _, err := dialWithin(t, 100*time.Millisecond, c, "authority-0", 1054); !errors.Is(err, context.DeadlineExceeded) {
+	c := f.newClient(t)
+	f.hangOnSPDY.Store(true)
+	if _, err := dialPodWithTimeout(t, 100*time.Millisecond, c, "authority-0", 1054); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("unresponsive server: %v", err)
 	}
-	f.silentSPDY.Store(false)
+	f.hangOnSPDY.Store(false)
 	eventually(t, "a tunnel to a server that answers again", func() bool {
-		conn, err := dialNameServer(t, c, "authority-0", 1054)
+		conn, err := dialDNSServerPod(t, c, "authority-0", 1054)
 		if err != nil {
 			return false
 		}
-		speak(t, conn, "at last")
+		assertEchoes(t, conn, "at last")
 		return conn.Close() == nil
 	})
 }

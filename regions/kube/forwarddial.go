@@ -14,16 +14,16 @@ import (
 	streamspdy "k8s.io/streaming/pkg/httpstream/spdy"
 )
 
-// dialWithin returns when ctx is done, which client-go's plain SPDY handshake does not. It closes a connection that is established too
-// late.
-func (p *tunnels) dialWithin(ctx context.Context, namespace, pod string) (httpstream.Connection, error) {
+// dialPortForwardWithContext returns when ctx is done, which client-go's plain SPDY handshake does not. It closes a connection that is
+// established too late.
+func (p *portForwarder) dialPortForwardWithContext(ctx context.Context, namespace, pod string) (httpstream.Connection, error) {
 	type result struct {
 		conn httpstream.Connection
 		err  error
 	}
 	dialled := make(chan result, 1)
 	go func() {
-		conn, err := p.dialForward(ctx, namespace, pod)
+		conn, err := p.dialPortForward(ctx, namespace, pod)
 		dialled <- result{conn, err}
 	}()
 	select {
@@ -39,8 +39,9 @@ func (p *tunnels) dialWithin(ctx context.Context, namespace, pod string) (httpst
 	}
 }
 
-// dialForward connects with SPDY over WebSocket (KEP-4006), falling back to plain SPDY. client-go's own dialers do not accept a context.
-func (p *tunnels) dialForward(ctx context.Context, namespace, pod string) (httpstream.Connection, error) {
+// dialPortForward connects with SPDY over WebSocket (KEP-4006), falling back to plain SPDY. client-go's own dialers do not accept a
+// context.
+func (p *portForwarder) dialPortForward(ctx context.Context, namespace, pod string) (httpstream.Connection, error) {
 	location := p.clientset.CoreV1().RESTClient().Post().
 		Resource("pods").Namespace(namespace).Name(pod).SubResource("portforward").URL()
 	conn, err := p.forwardOverWebSocket(ctx, location)
@@ -50,7 +51,7 @@ func (p *tunnels) dialForward(ctx context.Context, namespace, pod string) (https
 	return conn, err
 }
 
-func (p *tunnels) forwardOverWebSocket(ctx context.Context, location *url.URL) (httpstream.Connection, error) {
+func (p *portForwarder) forwardOverWebSocket(ctx context.Context, location *url.URL) (httpstream.Connection, error) {
 	transport, holder, err := websocket.RoundTripperFor(p.config)
 	if err != nil {
 		return nil, err
@@ -68,7 +69,7 @@ func (p *tunnels) forwardOverWebSocket(ctx context.Context, location *url.URL) (
 	return streamspdy.NewClientConnectionWithPings(tunnel, portforward.PingPeriod)
 }
 
-func (p *tunnels) forwardOverSPDY(ctx context.Context, location *url.URL) (httpstream.Connection, error) {
+func (p *portForwarder) forwardOverSPDY(ctx context.Context, location *url.URL) (httpstream.Connection, error) {
 	transport, upgrader, err := spdy.RoundTripperFor(p.config)
 	if err != nil {
 		return nil, err

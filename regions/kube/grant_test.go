@@ -19,32 +19,32 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func nameServerIn(t *testing.T, c *Cluster, namespace string) {
+func createDNSServerAccount(t *testing.T, c *Cluster, namespace string) {
 	t.Helper()
 	_, err := c.Apply(t.Context(), map[string]any{
 		"apiVersion": "v1", "kind": "ServiceAccount",
-		"metadata": map[string]any{"name": regions.NameServerName("bank"), "namespace": namespace},
+		"metadata": map[string]any{"name": regions.DNSServerName("bank"), "namespace": namespace},
 	}, ApplyOptions{Manager: ManagerQuorate})
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// insideScope returns a scope whose DNS server watches its own cluster, c1, so that one API server is enough.
-func insideScope(t *testing.T, c *Cluster, namespace string, now func() time.Time) Scope {
+// newInClusterDNSScope returns a scope whose DNS server watches its own cluster, c1, so that one API server is enough.
+func newInClusterDNSScope(t *testing.T, c *Cluster, namespace string, now func() time.Time) Scope {
 	t.Helper()
 	endpoint, err := c.Endpoint("")
 	if err != nil {
 		t.Fatal(err)
 	}
-	scope := dbScope(namespace)
-	scope.Authority = &NameServerScope{Watches: map[string]Endpoint{"c1": endpoint}, Now: now}
+	scope := newTestScope(namespace)
+	scope.Authority = &DNSServerScope{Watches: map[string]Endpoint{"c1": endpoint}, Now: now}
 	return scope
 }
 
-func credentialsSecret(t *testing.T, c *Cluster, namespace string) *corev1.Secret {
+func mustGetCredentialsSecret(t *testing.T, c *Cluster, namespace string) *corev1.Secret {
 	t.Helper()
-	secret, err := c.clientset.CoreV1().Secrets(namespace).Get(t.Context(), regions.CredentialsName("bank"), metav1.GetOptions{})
+	secret, err := c.clientset.CoreV1().Secrets(namespace).Get(t.Context(), regions.CredentialsSecretName("bank"), metav1.GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,37 +60,37 @@ func mustObserve(t *testing.T, c *Cluster, scope Scope) regions.ClusterState {
 	return state
 }
 
-func mustIssue(t *testing.T, c *Cluster, scope Scope) Grant {
+func mustIssueAndStoreToken(t *testing.T, c *Cluster, scope Scope) TokenGrant {
 	t.Helper()
-	g, err := c.Grant(t.Context(), scope, scope.Authority.Watches["c1"])
+	g, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"])
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.StoreGrants(t.Context(), scope, []Grant{g}); err != nil {
+	if err := c.StoreGrants(t.Context(), scope, []TokenGrant{g}); err != nil {
 		t.Fatal(err)
 	}
 	return g
 }
 
 func TestCredentialsLifecycle(t *testing.T) {
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	now := time.Now()
-	scope := insideScope(t, c, namespace, func() time.Time { return now })
-	if _, err := c.Grant(t.Context(), scope, scope.Authority.Watches["c1"]); err == nil ||
-		!strings.Contains(err.Error(), regions.NameServerName("bank")) {
+	scope := newInClusterDNSScope(t, c, namespace, func() time.Time { return now })
+	if _, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"]); err == nil ||
+		!strings.Contains(err.Error(), regions.DNSServerName("bank")) {
 		t.Errorf("without a ServiceAccount: %v", err)
 	}
-	nameServerIn(t, c, namespace)
+	createDNSServerAccount(t, c, namespace)
 	before := mustObserve(t, c, scope)
-	if before.Authority.Account == "" || before.Authority.CredentialFor("c1").Due != regions.DueNever {
+	if before.Authority.Account == "" || before.Authority.CredentialFor("c1").Due != regions.ReasonNeverIssued {
 		t.Fatalf("before: %+v", before.Authority)
 	}
-	g := mustIssue(t, c, scope)
+	g := mustIssueAndStoreToken(t, c, scope)
 	if g.Account != before.Authority.Account || time.Until(g.Expires) < 24*time.Hour || time.Since(g.Issued).Abs() > time.Minute {
 		t.Errorf("grant %+v", g)
 	}
-	secret := credentialsSecret(t, c, namespace)
-	if secret.Labels[componentLabel] != regions.NameServerComponent || secret.Labels[instanceLabel] != "bank" ||
+	secret := mustGetCredentialsSecret(t, c, namespace)
+	if secret.Labels[componentLabel] != regions.DNSServerComponent || secret.Labels[instanceLabel] != "bank" ||
 		secret.Labels[managedByLabel] != "quorate" {
 		t.Errorf("labels %v", secret.Labels)
 	}
@@ -105,11 +105,11 @@ func TestCredentialsLifecycle(t *testing.T) {
 	if late := mustObserve(t, c, scope).Authority.CredentialFor("c1"); !strings.HasPrefix(late.Due, "expires ") {
 		t.Errorf("late: %+v", late)
 	}
-	asTheNameServer(t, secret)
+	assertAuthenticatesAsDNSServer(t, secret)
 }
 
-// asTheNameServer connects with the Secret's kubeconfig and token, and checks the identity that the API server reports.
-func asTheNameServer(t *testing.T, secret *corev1.Secret) {
+// assertAuthenticatesAsDNSServer connects with the Secret's kubeconfig and token, and checks the identity that the API server reports.
+func assertAuthenticatesAsDNSServer(t *testing.T, secret *corev1.Secret) {
 	t.Helper()
 	kubeconfig, err := clientcmd.Load(secret.Data["kubeconfig"])
 	if err != nil {
@@ -132,43 +132,43 @@ func asTheNameServer(t *testing.T, secret *corev1.Secret) {
 }
 
 // Tokens of clusters that are no longer in the topology are dropped.
-func TestCredentialsKeepOthers(t *testing.T) {
-	c, namespace := sandboxCluster(t)
-	nameServerIn(t, c, namespace)
-	scope := insideScope(t, c, namespace, time.Now)
+func TestStoreGrantsKeepsOtherWatchedClusters(t *testing.T) {
+	c, namespace := newSandboxNamespace(t)
+	createDNSServerAccount(t, c, namespace)
+	scope := newInClusterDNSScope(t, c, namespace, time.Now)
 	endpoint := scope.Authority.Watches["c1"]
 	scope.Authority.Watches["c2"], scope.Authority.Watches["c3"] = endpoint, endpoint
-	g, err := c.Grant(t.Context(), scope, endpoint)
+	g, err := c.IssueToken(t.Context(), scope, endpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
 	second, third := g, g
 	second.Cluster, third.Cluster = "c2", "c3"
-	if err := c.StoreGrants(t.Context(), scope, []Grant{second, third}); err != nil {
+	if err := c.StoreGrants(t.Context(), scope, []TokenGrant{second, third}); err != nil {
 		t.Fatal(err)
 	}
 	delete(scope.Authority.Watches, "c3")
 	if extra := mustObserve(t, c, scope).Authority.Credentials; len(extra) != 3 || !extra[2].Extra || extra[2].Cluster != "c3" {
 		t.Errorf("c3 is not extra: %+v", extra)
 	}
-	if err := c.StoreGrants(t.Context(), scope, []Grant{g}); err != nil {
+	if err := c.StoreGrants(t.Context(), scope, []TokenGrant{g}); err != nil {
 		t.Fatal(err)
 	}
 	state := mustObserve(t, c, scope).Authority
 	if len(state.Credentials) != 2 || state.CredentialFor("c1").Due != "" || state.CredentialFor("c2").Due != "" {
 		t.Errorf("known: %+v", state.Credentials)
 	}
-	secret := credentialsSecret(t, c, namespace)
+	secret := mustGetCredentialsSecret(t, c, namespace)
 	if secret.Data["c3.token"] != nil || secret.Data["c2.token"] == nil || secret.Data["c1.token"] == nil {
 		t.Errorf("keys: %v", len(secret.Data))
 	}
 }
 
-func TestCredentialsAtOnce(t *testing.T) {
-	c, namespace := sandboxCluster(t)
-	nameServerIn(t, c, namespace)
-	scope := insideScope(t, c, namespace, time.Now)
-	g := mustIssue(t, c, scope)
+func TestConcurrentStoreGrantsLosesNoTokens(t *testing.T) {
+	c, namespace := newSandboxNamespace(t)
+	createDNSServerAccount(t, c, namespace)
+	scope := newInClusterDNSScope(t, c, namespace, time.Now)
+	g := mustIssueAndStoreToken(t, c, scope)
 	const writers = 6
 	for i := range writers {
 		scope.Authority.Watches[fmt.Sprint("p", i)] = scope.Authority.Watches["c1"]
@@ -178,7 +178,7 @@ func TestCredentialsAtOnce(t *testing.T) {
 		go func() {
 			mine := g
 			mine.Cluster = fmt.Sprint("p", i)
-			errs <- c.StoreGrants(t.Context(), scope, []Grant{mine})
+			errs <- c.StoreGrants(t.Context(), scope, []TokenGrant{mine})
 		}()
 	}
 	for range writers {
@@ -193,36 +193,36 @@ func TestCredentialsAtOnce(t *testing.T) {
 	}
 }
 
-func TestCredentialsInOtherHands(t *testing.T) {
-	c, namespace := sandboxCluster(t)
-	nameServerIn(t, c, namespace)
-	scope := insideScope(t, c, namespace, time.Now)
-	applyAs(t, c, map[string]any{
+func TestStoreGrantsRefusesForeignSecret(t *testing.T) {
+	c, namespace := newSandboxNamespace(t)
+	createDNSServerAccount(t, c, namespace)
+	scope := newInClusterDNSScope(t, c, namespace, time.Now)
+	applyAsManager(t, c, map[string]any{
 		"apiVersion": "v1", "kind": "Secret",
-		"metadata": map[string]any{"name": regions.CredentialsName("bank"), "namespace": namespace},
+		"metadata": map[string]any{"name": regions.CredentialsSecretName("bank"), "namespace": namespace},
 		"data":     map[string]any{"kubeconfig": "dGhlaXJz"}, // "theirs"
 	}, "somebody", false)
-	g, err := c.Grant(t.Context(), scope, scope.Authority.Watches["c1"])
+	g, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"])
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = c.StoreGrants(t.Context(), scope, []Grant{g})
+	err = c.StoreGrants(t.Context(), scope, []TokenGrant{g})
 	if _, conflict := errors.AsType[*Conflict](err); !conflict || !strings.Contains(err.Error(), "somebody") {
 		t.Errorf("error %v", err)
 	}
-	if got := credentialsSecret(t, c, namespace).Data["kubeconfig"]; string(got) != "theirs" {
+	if got := mustGetCredentialsSecret(t, c, namespace).Data["kubeconfig"]; string(got) != "theirs" {
 		t.Error("the Secret was overwritten")
 	}
 }
 
 func TestTokensAreNotLogged(t *testing.T) {
 	var log bytes.Buffer
-	loud := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.Level(-100)}))
-	_, namespace := sandboxCluster(t)
-	c := newRig(t).open(t, Options{Version: "test", Logger: loud})
-	nameServerIn(t, c, namespace)
-	mustIssue(t, c, insideScope(t, c, namespace, time.Now))
-	token := string(credentialsSecret(t, c, namespace).Data["c1.token"])
+	verbose := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.Level(-100)}))
+	_, namespace := newSandboxNamespace(t)
+	c := loadSandboxKubeconfig(t).openCluster(t, Options{Version: "test", Logger: verbose})
+	createDNSServerAccount(t, c, namespace)
+	mustIssueAndStoreToken(t, c, newInClusterDNSScope(t, c, namespace, time.Now))
+	token := string(mustGetCredentialsSecret(t, c, namespace).Data["c1.token"])
 	if len(token) < 100 || !strings.HasPrefix(token, "ey") {
 		t.Fatal("there is no token")
 	}
@@ -232,28 +232,28 @@ func TestTokensAreNotLogged(t *testing.T) {
 }
 
 // The credentials are reported as unreadable, and the rest of the state is still returned.
-func TestCredentialsMayNotBeRead(t *testing.T) {
-	c, namespace := sandboxCluster(t)
-	nameServerIn(t, c, namespace)
-	bindClusterRole(t, c, namespace)
-	rig := newRig(t)
-	user := rig.user()
+func TestDNSServerStateWithoutSecretAccess(t *testing.T) {
+	c, namespace := newSandboxNamespace(t)
+	createDNSServerAccount(t, c, namespace)
+	grantViewRoleToReader(t, c, namespace)
+	rig := loadSandboxKubeconfig(t)
+	user := rig.authInfo()
 	user.Impersonate = "system:serviceaccount:" + namespace + ":reader"
-	limited := rig.open(t, Options{Version: "test"})
-	var state *regions.NameServerState
-	var looked bool
+	limited := rig.openCluster(t, Options{Version: "test"})
+	var state *regions.DNSServerState
+	var readable bool
 	eventually(t, "the role takes effect", func() bool {
 		var err error
-		state, looked, err = limited.nameServer(t.Context(), insideScope(t, c, namespace, time.Now))
+		state, readable, err = limited.readDNSServerState(t.Context(), newInClusterDNSScope(t, c, namespace, time.Now))
 		return err == nil
 	})
-	if looked || state.Account == "" || len(state.Credentials) > 0 {
-		t.Errorf("state %+v, looked %v", state, looked)
+	if readable || state.Account == "" || len(state.Credentials) > 0 {
+		t.Errorf("state %+v, looked %v", state, readable)
 	}
 }
 
-// bindClusterRole binds ClusterRole view, which excludes Secrets, to ServiceAccount reader.
-func bindClusterRole(t *testing.T, c *Cluster, namespace string) {
+// grantViewRoleToReader binds ClusterRole view, which excludes Secrets, to ServiceAccount reader.
+func grantViewRoleToReader(t *testing.T, c *Cluster, namespace string) {
 	t.Helper()
 	_, err := c.Apply(context.WithoutCancel(t.Context()), map[string]any{
 		"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding",

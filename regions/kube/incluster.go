@@ -26,17 +26,17 @@ func InCluster(name string, opts Options) (*Cluster, error) {
 		return nil, fmt.Errorf("cluster %s: cannot load the pod's ServiceAccount credentials: %w (when running outside a pod, pass "+
 			"--kubeconfig)", name, err)
 	}
-	return watchful(config, name, opts.withDefaults())
+	return newClusterWithKeepAlive(config, name, opts.withDefaults())
 }
 
-// watchful returns a Cluster that detects dead connections quickly.
-func watchful(config *rest.Config, name string, opts Options) (*Cluster, error) {
+// newClusterWithKeepAlive returns a Cluster that detects dead connections quickly.
+func newClusterWithKeepAlive(config *rest.Config, name string, opts Options) (*Cluster, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout, KeepAliveConfig: net.KeepAliveConfig{
 		Enable: true, Idle: keepAliveIdle, Interval: keepAliveInterval, Count: keepAliveCount,
 	}}
 	config.Dial = dialer.DialContext
 	cluster := newCluster(config, name, opts)
-	if err := cluster.makeClients(); err != nil {
+	if err := cluster.initClients(); err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", name, err)
 	}
 	return cluster, nil

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-const podNameLabel = "statefulset.kubernetes.io/pod-name"
+const statefulSetPodNameLabel = "statefulset.kubernetes.io/pod-name"
 
 // Isolation selects the traffic that a fault blocks while the pods keep running.
 type Isolation struct {
@@ -20,20 +20,20 @@ type Isolation struct {
 	API    bool     // block the cluster's API server
 }
 
-// IsolateFault blocks the pods' traffic with a NetworkPolicy. Policies are additive
+// IsolatePods blocks the pods' traffic with a NetworkPolicy. Policies are additive
 // (https://kubernetes.io/docs/concepts/services-networking/network-policies/), so another policy may still allow it. The effect on
 // established connections depends on the network plugin.
-func (s faults) IsolateFault(ctx context.Context, f Fault, i Isolation) error {
-	what, pods, err := s.bars(ctx, f, i)
+func (s faultInjector) IsolatePods(ctx context.Context, f Fault, i Isolation) error {
+	blocked, pods, err := s.resolveIsolation(ctx, f, i)
 	if err != nil {
 		return err
 	}
-	owner, err := s.startDeadline(ctx, f)
+	owner, err := s.startDeadlineJob(ctx, f)
 	if err != nil {
 		return err
 	}
-	policy := f.isolation(i, what, containerPorts(pods), owner)
-	err = s.request(ctx, "create NetworkPolicy/"+f.Namespace+"/"+f.name(), func(ctx context.Context) error {
+	policy := f.isolationPolicy(i, blocked, containerPorts(pods), owner)
+	err = s.doRequest(ctx, "create NetworkPolicy/"+f.Namespace+"/"+f.objectName(), func(ctx context.Context) error {
 		_, err := s.clientset.NetworkingV1().NetworkPolicies(f.Namespace).Create(ctx, policy,
 			metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
@@ -44,56 +44,56 @@ func (s faults) IsolateFault(ctx context.Context, f Fault, i Isolation) error {
 	return err
 }
 
-// Openings returns the names of other NetworkPolicies that allow the egress or ingress that the isolation should block.
-func (s faults) Openings(ctx context.Context, f Fault, i Isolation) (out, in []string, err error) {
-	what, pods, err := s.bars(ctx, f, i)
+// PoliciesBypassingIsolation returns the names of other NetworkPolicies that allow the egress or ingress that the isolation should block.
+func (s faultInjector) PoliciesBypassingIsolation(ctx context.Context, f Fault, i Isolation) (egress, ingress []string, err error) {
+	blocked, pods, err := s.resolveIsolation(ctx, f, i)
 	if err != nil {
 		return nil, nil, err
 	}
 	var list *networkingv1.NetworkPolicyList
-	err = s.read(ctx, "list NetworkPolicies in namespace "+f.Namespace, func(ctx context.Context) (err error) {
+	err = s.doRead(ctx, "list NetworkPolicies in namespace "+f.Namespace, func(ctx context.Context) (err error) {
 		list, err = s.clientset.NetworkingV1().NetworkPolicies(f.Namespace).List(ctx, metav1.ListOptions{})
 		return err
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	others := slices.DeleteFunc(list.Items, func(p networkingv1.NetworkPolicy) bool { return p.Name == f.name() })
-	out, in = openings(others, pods, what)
-	return out, in, nil
+	others := slices.DeleteFunc(list.Items, func(p networkingv1.NetworkPolicy) bool { return p.Name == f.objectName() })
+	egress, ingress = findBypassingPolicies(others, pods, blocked)
+	return egress, ingress, nil
 }
 
-// bars returns the traffic to block and the fault's pods.
-func (s faults) bars(ctx context.Context, f Fault, i Isolation) (barred, []corev1.Pod, error) {
+// resolveIsolation returns the traffic to block and the fault's pods.
+func (s faultInjector) resolveIsolation(ctx context.Context, f Fault, i Isolation) (blockedTraffic, []corev1.Pod, error) {
 	var list *corev1.PodList
-	err := s.read(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
 		list, err = s.clientset.CoreV1().Pods(f.Namespace).List(ctx, metav1.ListOptions{})
 		return err
 	})
 	if err != nil {
-		return barred{}, nil, err
+		return blockedTraffic{}, nil, err
 	}
 	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !slices.Contains(f.Pods, p.Name) })
 	switch {
 	case i.Names:
-		return barredNames(), pods, nil
+		return blockedDNSTraffic(), pods, nil
 	case i.API:
-		api, err := s.barredAPI(ctx)
+		api, err := s.blockedAPIServerTraffic(ctx)
 		return api, pods, err
 	}
-	return barred{ranges: i.Ranges, ports: containerPorts(pods)}, pods, nil
+	return blockedTraffic{ranges: i.Ranges, ports: containerPorts(pods)}, pods, nil
 }
 
-// barredAPI includes both the Service's IPs and its endpoints, because network plugins differ in which they match.
-func (s faults) barredAPI(ctx context.Context) (barred, error) {
+// blockedAPIServerTraffic includes both the Service's IPs and its endpoints, because network plugins differ in which they match.
+func (s faultInjector) blockedAPIServerTraffic(ctx context.Context) (blockedTraffic, error) {
 	const namespace, name = "default", "kubernetes" // kubernetes.io, "Accessing the Kubernetes API from a Pod"
-	out := barred{}
-	err := s.read(ctx, "get Service/"+namespace+"/"+name, func(ctx context.Context) error {
+	out := blockedTraffic{}
+	err := s.doRead(ctx, "get Service/"+namespace+"/"+name, func(ctx context.Context) error {
 		service, err := s.clientset.CoreV1().Services(namespace).Get(ctx, name, metav1.GetOptions{})
 		if err != nil {
 			return err
 		}
-		out.addresses(service.Spec.ClusterIPs...)
+		out.addAddresses(service.Spec.ClusterIPs...)
 		for _, port := range service.Spec.Ports {
 			out.ports = append(out.ports, port.Port)
 		}
@@ -102,13 +102,13 @@ func (s faults) barredAPI(ctx context.Context) (barred, error) {
 	if err != nil {
 		return out, err
 	}
-	return out, s.read(ctx, "get EndpointSlice/"+namespace+"/"+name, func(ctx context.Context) error {
+	return out, s.doRead(ctx, "get EndpointSlice/"+namespace+"/"+name, func(ctx context.Context) error {
 		slice, err := s.clientset.DiscoveryV1().EndpointSlices(namespace).Get(ctx, name, metav1.GetOptions{})
 		if err != nil {
 			return err
 		}
 		for _, endpoint := range slice.Endpoints {
-			out.addresses(endpoint.Addresses...)
+			out.addAddresses(endpoint.Addresses...)
 		}
 		for _, port := range slice.Ports {
 			if port.Port != nil {
@@ -132,29 +132,30 @@ func containerPorts(pods []corev1.Pod) []int32 {
 	return slices.Compact(out)
 }
 
-// isolation returns a NetworkPolicy that allows everything except the blocked traffic.
-func (f Fault) isolation(i Isolation, what barred, own []int32, owner *batchv1.Job) *networkingv1.NetworkPolicy {
+// isolationPolicy returns a NetworkPolicy that allows everything except the blocked traffic.
+func (f Fault) isolationPolicy(i Isolation, blocked blockedTraffic, podPorts []int32, owner *batchv1.Job) *networkingv1.NetworkPolicy {
 	policy := &networkingv1.NetworkPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: f.name(), Namespace: f.Namespace, Labels: f.labels(), OwnerReferences: ownedBy(owner)},
+		ObjectMeta: metav1.ObjectMeta{Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels(),
+			OwnerReferences: jobOwnerReferences(owner)},
 		Spec: networkingv1.NetworkPolicySpec{
 			PodSelector: metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{
-				Key:      podNameLabel,
+				Key:      statefulSetPodNameLabel,
 				Operator: metav1.LabelSelectorOpIn, Values: f.Pods,
 			}}},
 			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeEgress},
-			Egress:      []networkingv1.NetworkPolicyEgressRule{{To: what.otherPeers()}},
+			Egress:      []networkingv1.NetworkPolicyEgressRule{{To: blocked.allowedPeers()}},
 		},
 	}
 	switch {
 	case i.Names:
-		policy.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{Ports: what.otherPorts(own)}}
+		policy.Spec.Egress = []networkingv1.NetworkPolicyEgressRule{{Ports: blocked.allowedPorts(podPorts)}}
 	case !i.API:
 		policy.Spec.PolicyTypes = append(policy.Spec.PolicyTypes, networkingv1.PolicyTypeIngress)
-		policy.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{{From: what.otherPeers()}}
+		policy.Spec.Ingress = []networkingv1.NetworkPolicyIngressRule{{From: blocked.allowedPeers()}}
 	}
 	return policy
 }
 
-func ownedBy(owner *batchv1.Job) []metav1.OwnerReference {
+func jobOwnerReferences(owner *batchv1.Job) []metav1.OwnerReference {
 	return []metav1.OwnerReference{{APIVersion: "batch/v1", Kind: "Job", Name: owner.Name, UID: owner.UID}}
 }

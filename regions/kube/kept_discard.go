@@ -9,107 +9,110 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// DiscardDisk restores the PV's original reclaim policy, deletes the recorded PVC, and reports what remains. Call it repeatedly until
+// DiscardVolume restores the PV's original reclaim policy, deletes the recorded PVC, and reports what remains. Call it repeatedly until
 // nothing is awaited. The PVC is a retained PVC or a replica's PVC, and may already be gone.
 //
 // A PVC that still has its replica's name is deleted even without permissions on PVs, because their absence is why it was never renamed.
-func (k keptDisks) DiscardDisk(ctx context.Context, scope Scope, disk regions.GivenUp) (remains regions.Remains, err error) {
-	left := disk.OfItsReplica(scope.Pools)
-	err = again(func() error {
-		d, err := k.find(ctx, scope, disk)
-		if d.claim != nil && !left {
-			if _, kept := keptDisk(k.name, scope.Deployment, d.claim); !kept {
-				return k.strange(scope, disk)
+func (k volumeRetainer) DiscardVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (remains regions.DeletionRemnants,
+	err error) {
+	hasReplicaName := disk.MatchesReplica(scope.Pools)
+	err = retryOnConflict(func() error {
+		d, err := k.readLiveVolume(ctx, scope, disk)
+		if d.pvc != nil && !hasReplicaName {
+			if _, isRetained := parseRetainedPVC(k.name, scope.Deployment, d.pvc); !isRetained {
+				return k.foreignPVCError(scope, disk)
 			}
 		}
 		if err == nil {
-			err = k.reclaimAsBefore(ctx, &d)
+			err = k.restoreReclaimPolicy(ctx, &d)
 		}
 		_, denied := errors.AsType[*Forbidden](err)
-		if err != nil && (!denied || !left || !d.looked) {
+		if err != nil && (!denied || !hasReplicaName || !d.pvcRead) {
 			return err
 		}
-		remains = d.remains(denied)
-		if d.claim == nil || d.claim.DeletionTimestamp != nil {
+		remains = d.deletionStatus(denied)
+		if d.pvc == nil || d.pvc.DeletionTimestamp != nil {
 			return nil
 		}
-		return k.deleteClaim(ctx, d.claim)
+		return k.deletePVCIfUnchanged(ctx, d.pvc)
 	})
 	return remains, err
 }
 
-// reclaimAsBefore undoes RetainVolume. If the PV is still reserved for its retained PVC, the same write sets the deleted PVC's UID in the
-// claimRef. Without a UID, the PV would be Available and never be reclaimed.
-func (k keptDisks) reclaimAsBefore(ctx context.Context, d *foundDisk) error {
-	note := d.note()
-	if note == nil || note.Reclaim == "" || d.disk.UID == "" {
+// restoreReclaimPolicy undoes RetainVolume. If the PV is still reserved for its retained PVC, the same write sets the deleted PVC's UID
+// in the claimRef. Without a UID, the PV would be Available and never be reclaimed.
+func (k volumeRetainer) restoreReclaimPolicy(ctx context.Context, d *liveVolume) error {
+	retention := d.retentionAnnotation()
+	if retention == nil || retention.Reclaim == "" || d.recorded.UID == "" {
 		return nil
 	}
-	spec := fields{reclaimField: note.Reclaim}
+	spec := mergePatch{reclaimPolicyField: retention.Reclaim}
 	switch {
-	case d.held() && d.volume.Spec.PersistentVolumeReclaimPolicy == note.Reclaim:
+	case d.isClaimedByRecordedPVC() && d.pv.Spec.PersistentVolumeReclaimPolicy == retention.Reclaim:
 		return nil
-	case d.held():
-	case !d.aimsAt(note.KeptName()) && !d.points(note.Claim, note.UID):
+	case d.isClaimedByRecordedPVC():
+	case !d.claimRefHasName(retention.RetainedPVCName()) && !d.claimRefEquals(retention.Claim, retention.UID):
 		return nil
 	default:
-		ref := d.volume.Spec.ClaimRef
-		other, err := k.claim(ctx, d.scope.Namespace, ref.Name)
+		ref := d.pv.Spec.ClaimRef
+		other, err := k.getPVC(ctx, d.scope.Namespace, ref.Name)
 		if err != nil {
 			return err
 		}
-		if d.isBoundTo(other, note) {
-			d.keeper = other.Name
+		if d.isBoundTo(other, retention) {
+			d.retainingPVC = other.Name
 			return nil
 		}
-		spec["claimRef"] = claimRef(d.disk.Claim, d.disk.UID)
+		spec["claimRef"] = claimRef(d.recorded.Claim, d.recorded.UID)
 	}
-	patched, err := k.patchVolume(ctx, d.volume, fields{}, spec)
+	patched, err := k.patchPVIfUnchanged(ctx, d.pv, mergePatch{}, spec)
 	if err == nil {
-		d.volume = patched
+		d.pv = patched
 	}
 	return err
 }
 
 // isBoundTo reports whether the PV still belongs to a PVC other than the one that is being deleted.
-func (d foundDisk) isBoundTo(other *corev1.PersistentVolumeClaim, note *keptNote) bool {
-	return other != nil && (string(other.UID) == note.UID || other.Spec.VolumeName == d.volume.Name && string(other.UID) != d.disk.UID)
+func (d liveVolume) isBoundTo(other *corev1.PersistentVolumeClaim, retention *retentionInfo) bool {
+	return other != nil && (string(other.UID) == retention.UID || other.Spec.VolumeName == d.pv.Name && string(other.UID) != d.recorded.UID)
 }
 
-// remains describes what remains of the PVC and PV. denied means that reading or patching the PV is forbidden.
-func (d foundDisk) remains(denied bool) regions.Remains {
-	volume := "PV " + regions.InLine(d.disk.Volume)
+// deletionStatus describes what remains of the PVC and PV. denied means that reading or patching the PV is forbidden.
+func (d liveVolume) deletionStatus(denied bool) regions.DeletionRemnants {
+	volume := "PV " + regions.SafeValue(d.recorded.Volume)
 	switch {
-	case d.claim != nil:
-		return regions.Remains{Awaited: "PVC " + regions.InLine(d.disk.Claim) + " to be deleted, which happens once no pod uses it" +
-			regions.FinalizersSuffix(d.claim.Finalizers)}
-	case d.keeper != "":
-		return regions.Remains{Retained: true, Stays: volume + " was not deleted, because it belongs to retained PVC " +
-			regions.InLine(d.keeper)}
-	case denied && d.volume == nil:
-		return regions.Remains{Stays: "no permission to read " + volume + ", so its deletion could not be verified"}
-	case !d.held():
-		return regions.Remains{}
-	case d.volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain:
-		return regions.Remains{Retained: true, Stays: volume + " has reclaim policy Retain, so the PV and " + atProvider(d.volume) +
+	case d.pvc != nil:
+		return regions.DeletionRemnants{Awaited: "PVC " + regions.SafeValue(d.recorded.Claim) + " to be deleted, which happens once no " +
+			"pod uses it" +
+			regions.FinalizersSuffix(d.pvc.Finalizers)}
+	case d.retainingPVC != "":
+		return regions.DeletionRemnants{Retained: true, Stays: volume + " was not deleted, because it belongs to retained PVC " +
+			regions.SafeValue(d.retainingPVC)}
+	case denied && d.pv == nil:
+		return regions.DeletionRemnants{Stays: "no permission to read " + volume + ", so its deletion could not be verified"}
+	case !d.isClaimedByRecordedPVC():
+		return regions.DeletionRemnants{}
+	case d.pv.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain:
+		return regions.DeletionRemnants{Retained: true, Stays: volume + " has reclaim policy Retain, so the PV and " +
+			describeBackingDisk(d.pv) +
 			" were not deleted. Delete both manually"}
-	case d.volume.Status.Message != "":
-		return regions.Remains{Awaited: volume + " to be deleted (" + regions.InLine(d.volume.Status.Message) + ")"}
+	case d.pv.Status.Message != "":
+		return regions.DeletionRemnants{Awaited: volume + " to be deleted (" + regions.SafeValue(d.pv.Status.Message) + ")"}
 	}
-	return regions.Remains{Awaited: volume + " to be deleted by its provisioner" + regions.FinalizersSuffix(d.volume.Finalizers)}
+	return regions.DeletionRemnants{Awaited: volume + " to be deleted by its provisioner" + regions.FinalizersSuffix(d.pv.Finalizers)}
 }
 
-// atProvider identifies the disk behind a PV in its provider's terms.
-func atProvider(volume *corev1.PersistentVolume) string {
+// describeBackingDisk identifies the disk behind a PV in its provider's terms.
+func describeBackingDisk(volume *corev1.PersistentVolume) string {
 	switch source := volume.Spec.PersistentVolumeSource; {
 	case source.CSI != nil:
-		return "disk " + regions.InLine(source.CSI.VolumeHandle) + " of " + regions.InLine(source.CSI.Driver)
+		return "disk " + regions.SafeValue(source.CSI.VolumeHandle) + " of " + regions.SafeValue(source.CSI.Driver)
 	case source.Local != nil:
-		return regions.InLine(source.Local.Path) + " on its node"
+		return regions.SafeValue(source.Local.Path) + " on its node"
 	case source.HostPath != nil:
-		return regions.InLine(source.HostPath.Path) + " on its node"
+		return regions.SafeValue(source.HostPath.Path) + " on its node"
 	case source.NFS != nil:
-		return regions.InLine(source.NFS.Server + ":" + source.NFS.Path)
+		return regions.SafeValue(source.NFS.Server + ":" + source.NFS.Path)
 	}
 	return "its backing disk (see the PV's spec)"
 }

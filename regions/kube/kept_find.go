@@ -14,9 +14,9 @@ import (
 // FindRetainedVolumes fills state.Retained with the PVs that quorate set to Retain and that no retained PVC accounts for. If listing PVs
 // is forbidden, it reads those that the state ConfigMap names, and notes that in state.NotLooked. A PV that cannot be read is added as
 // unverified.
-func (k keptDisks) FindRetainedVolumes(ctx context.Context, scope Scope, state *regions.ClusterState) error {
+func (k volumeRetainer) FindRetainedVolumes(ctx context.Context, scope Scope, state *regions.ClusterState) error {
 	var list *corev1.PersistentVolumeList
-	err := k.read(ctx, "list PersistentVolumes", func(ctx context.Context) (err error) {
+	err := k.doRead(ctx, "list PersistentVolumes", func(ctx context.Context) (err error) {
 		list, err = k.clientset.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 		return err
 	})
@@ -29,9 +29,9 @@ func (k keptDisks) FindRetainedVolumes(ctx context.Context, scope Scope, state *
 	if !apierrors.IsForbidden(err) {
 		return err
 	}
-	state.NotLooked = slices.Sorted(slices.Values(append(slices.Clone(state.NotLooked), regions.NotLookedVolumeList)))
-	for _, disk := range state.VolumesToCheck() {
-		switch volume, err := k.volume(ctx, disk.Volume); {
+	state.NotLooked = slices.Sorted(slices.Values(append(slices.Clone(state.NotLooked), regions.UnreadPVList)))
+	for _, disk := range state.UnaccountedRetainedPVs() {
+		switch volume, err := k.getPV(ctx, disk.Volume); {
 		case apierrors.IsForbidden(err):
 			state.AddRetained(disk, "", "", false)
 		case err != nil:
@@ -45,39 +45,40 @@ func (k keptDisks) FindRetainedVolumes(ctx context.Context, scope Scope, state *
 
 // addIfRetained trusts only the PV: its annotation, its reclaim policy and its claimRef. An administrator may have reused it since.
 func addIfRetained(scope Scope, state *regions.ClusterState, volume *corev1.PersistentVolume) {
-	note := noteOn(volume, scope.Deployment)
-	if note == nil || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
+	retention := parseRetentionInfo(volume, scope.Deployment)
+	if retention == nil || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
 		return
 	}
-	if d := (foundDisk{scope: scope, disk: note.GivenUp, volume: volume}); d.held() || d.aimsAt(note.KeptName()) {
-		note.Volume = volume.Name
-		state.AddRetained(note.GivenUp, volume.Spec.Capacity.Storage().String(), string(note.Reclaim), true)
+	if d := (liveVolume{scope: scope, recorded: retention.ReleasedVolume, pv: volume}); d.isClaimedByRecordedPVC() ||
+		d.claimRefHasName(retention.RetainedPVCName()) {
+		retention.Volume = volume.Name
+		state.AddRetained(retention.ReleasedVolume, volume.Spec.Capacity.Storage().String(), string(retention.Reclaim), true)
 	}
 }
 
 // RestoreVolume undoes RetainVolume, provided that the original PVC still exists and is not terminating. Otherwise the original reclaim
 // policy would destroy the data: it returns false, and the caller must finish retaining the PV, starting with RetainVolume.
-func (k keptDisks) RestoreVolume(ctx context.Context, scope Scope, disk regions.GivenUp) (restored bool, err error) {
-	err = k.onDisk(ctx, scope, disk, func(d foundDisk) error {
-		note := d.note()
-		if restored = d.claimStays(); !restored || note == nil || !d.held() {
+func (k volumeRetainer) RestoreVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (restored bool, err error) {
+	err = k.withLiveVolume(ctx, scope, disk, func(d liveVolume) error {
+		retention := d.retentionAnnotation()
+		if restored = d.hasActivePVC(); !restored || retention == nil || !d.isClaimedByRecordedPVC() {
 			return nil
 		}
-		if note.Reclaim != "" && note.Reclaim != d.volume.Spec.PersistentVolumeReclaimPolicy {
-			if _, err := k.patchVolume(ctx, d.volume, fields{}, fields{reclaimField: note.Reclaim}); err != nil {
+		if retention.Reclaim != "" && retention.Reclaim != d.pv.Spec.PersistentVolumeReclaimPolicy {
+			if _, err := k.patchPVIfUnchanged(ctx, d.pv, mergePatch{}, mergePatch{reclaimPolicyField: retention.Reclaim}); err != nil {
 				return err
 			}
 		}
 		// No precondition spans both objects, so the PVC is read again while the annotation still has the original policy.
-		d, err := k.find(ctx, scope, disk)
-		if restored = d.claimStays(); err != nil || !restored || d.volume == nil {
+		d, err := k.readLiveVolume(ctx, scope, disk)
+		if restored = d.hasActivePVC(); err != nil || !restored || d.pv == nil {
 			return err
 		}
-		_, err = k.patchVolume(ctx, d.volume, fields{keptAnnotation: nil}, fields{})
+		_, err = k.patchPVIfUnchanged(ctx, d.pv, mergePatch{annotationRetained: nil}, mergePatch{})
 		return err
 	})
 	return restored && err == nil, err
 }
 
-// claimStays reports whether the PVC exists and is not terminating.
-func (d foundDisk) claimStays() bool { return d.claim != nil && d.claim.DeletionTimestamp == nil }
+// hasActivePVC reports whether the PVC exists and is not terminating.
+func (d liveVolume) hasActivePVC() bool { return d.pvc != nil && d.pvc.DeletionTimestamp == nil }

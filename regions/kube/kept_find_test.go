@@ -10,64 +10,64 @@ import (
 )
 
 // These scenarios run against the real controllers.
-func TestRetainedVolumes(t *testing.T) {
+func TestFindAndRestoreRetainedVolumes(t *testing.T) {
 	t.Parallel()
-	for name, story := range map[string]func(*testing.T, *diskRig){
-		"restored": restoredVolume, "PVC deleted": unrestorableVolume, "in use": volumeInUse,
+	for name, scenario := range map[string]func(*testing.T, *volumeFixture){
+		"restored": testRestoreWhilePVCExists, "PVC deleted": testNoRestoreAfterPVCDeletion, "in use": testDiscardSparesVolumeInUse,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			story(t, newDiskRig(t))
+			scenario(t, newVolumeFixture(t))
 		})
 	}
 }
 
-func (r *diskRig) retained() []regions.KeptDisk {
+func (r *volumeFixture) findRetainedVolumes() []regions.RetainedVolume {
 	r.t.Helper()
-	state := r.state()
+	state := r.mustObserveState()
 	assert.NilError(r.t, r.admin.FindRetainedVolumes(r.t.Context(), r.scope, &state))
 	return state.Retained
 }
 
-func restoredVolume(t *testing.T, r *diskRig) {
-	r.through((*Cluster).RetainVolume)
-	found := r.retained()
+func testRestoreWhilePVCExists(t *testing.T, r *volumeFixture) {
+	r.retryThroughCrashes((*Cluster).RetainVolume)
+	found := r.findRetainedVolumes()
 	assert.Assert(t, len(found) == 1 && found[0].Claim == r.disk.Claim && !found[0].Unbound, "%+v", found)
 	restored, err := r.admin.RestoreVolume(t.Context(), r.scope, r.disk)
 	assert.Assert(t, restored && err == nil, err)
-	assert.Equal(t, r.volume().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimDelete)
-	assert.Equal(t, r.volume().Annotations[keptAnnotation], "")
-	assert.Equal(t, len(r.retained()), 0)
+	assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimDelete)
+	assert.Equal(t, r.mustGetPV().Annotations[annotationRetained], "")
+	assert.Equal(t, len(r.findRetainedVolumes()), 0)
 }
 
 // The reclaim policy stays Retain while the PVC is terminating and after it is gone. The PV is then found without any record of it.
-func unrestorableVolume(t *testing.T, r *diskRig) {
-	r.through((*Cluster).RetainVolume)
-	r.through((*Cluster).GiveUpClaim)
-	for _, next := range []func(){func() {}, r.shrink} {
+func testNoRestoreAfterPVCDeletion(t *testing.T, r *volumeFixture) {
+	r.retryThroughCrashes((*Cluster).RetainVolume)
+	r.retryThroughCrashes((*Cluster).DeleteReplicaPVC)
+	for _, next := range []func(){func() {}, r.scaleDownToZero} {
 		next()
 		restored, err := r.admin.RestoreVolume(t.Context(), r.scope, r.disk)
 		assert.Assert(t, !restored && err == nil, err)
-		assert.Equal(t, r.volume().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
+		assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 	}
-	found := r.retained()
-	assert.Assert(t, len(found) == 1 && found[0].Claim == r.disk.KeptName() && found[0].Unbound, "%+v", found)
-	assert.Equal(t, r.discard(found[0].Disk()), "")
-	assert.Assert(t, r.volume() == nil)
+	found := r.findRetainedVolumes()
+	assert.Assert(t, len(found) == 1 && found[0].Claim == r.disk.RetainedPVCName() && found[0].Unbound, "%+v", found)
+	assert.Equal(t, r.discardThroughCrashes(found[0].AsReleased()), "")
+	assert.Assert(t, r.mustGetPV() == nil)
 }
 
 // A forged state ConfigMap cannot get a running replica's PV deleted under the name of its retained PVC.
-func volumeInUse(t *testing.T, r *diskRig) {
-	r.through((*Cluster).RetainVolume)
+func testDiscardSparesVolumeInUse(t *testing.T, r *volumeFixture) {
+	r.retryThroughCrashes((*Cluster).RetainVolume)
 	forged := r.disk
-	forged.Claim = r.disk.KeptName()
-	remains, err := r.admin.DiscardDisk(t.Context(), r.scope, forged)
+	forged.Claim = r.disk.RetainedPVCName()
+	remains, err := r.admin.DiscardVolume(t.Context(), r.scope, forged)
 	assert.Assert(t, remains.Retained && err == nil, "%+v, %v", remains, err)
-	assert.Equal(t, r.volume().Spec.ClaimRef.Name, r.disk.Claim)
-	assert.Equal(t, r.volume().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
+	assert.Equal(t, r.mustGetPV().Spec.ClaimRef.Name, r.disk.Claim)
+	assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 }
 
-const retainedAsWritten = `{
+const retainedVolumesJSON = `{
  "format_version": "1.0",
  "volumes": [
   {
@@ -79,7 +79,7 @@ const retainedAsWritten = `{
  ]
 }`
 
-const removedAsWritten = `{
+const removedClustersJSON = `{
  "clusters": [
   {
    "name": "euw1",
@@ -99,20 +99,20 @@ const removedAsWritten = `{
  "format_version": "1.0"
 }`
 
-func TestRetainedVolumesInTheRecord(t *testing.T) {
+func TestStateRoundTripsRetainedVolumes(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{}", "database.json": "{}",
-		"retained-volumes.json": retainedAsWritten, "removed-clusters.json": removedAsWritten,
+		"retained-volumes.json": retainedVolumesJSON, "removed-clusters.json": removedClustersJSON,
 	}
-	store := records{&connection{name: "use1"}}
-	record, err := store.decodeRecord(&corev1.ConfigMap{Data: written})
+	store := stateStore{&connection{name: "use1"}}
+	record, err := store.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
 	assert.Assert(t, record.Retained[0].Volume == "pvc-2" && record.Removed[0].Volumes[0].Volume == "pvc-0", "%+v", record)
-	same, err := encodeRecord(record, written)
+	same, err := encodeState(record, written)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
 
-	_, err = store.decodeRecord(&corev1.ConfigMap{Data: map[string]string{"retained-volumes.json": `{"format_version":"2.0"}`}})
+	_, err = store.decodeState(&corev1.ConfigMap{Data: map[string]string{"retained-volumes.json": `{"format_version":"2.0"}`}})
 	assert.Assert(t, err != nil, "an unknown major version must not be overwritten")
 }

@@ -9,88 +9,92 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keptAnnotation holds a retentionInfo as JSON, on both a retained PV and its retained PVC.
-const keptAnnotation = "quorate.dev/kept"
+// annotationRetained holds a retentionInfo as JSON, on both a retained PV and its retained PVC.
+const annotationRetained = "quorate.dev/kept"
 
-// keptNote records a PV's replica, when it was retained, and its original reclaim policy.
-type keptNote struct {
+// retentionInfo records a PV's replica, when it was retained, and its original reclaim policy.
+type retentionInfo struct {
 	Deployment string `json:"deployment"`
-	regions.GivenUp
+	regions.ReleasedVolume
 	Reclaim corev1.PersistentVolumeReclaimPolicy `json:"reclaimPolicy"`
 }
 
-// noteOn returns the annotation of a PV or PVC, or nil if it has none for this deployment.
-func noteOn(object metav1.Object, deployment string) *keptNote {
-	var note keptNote
-	if json.Unmarshal([]byte(object.GetAnnotations()[keptAnnotation]), &note) != nil || note.Deployment != deployment {
+// parseRetentionInfo returns the annotation of a PV or PVC, or nil if it has none for this deployment.
+func parseRetentionInfo(object metav1.Object, deployment string) *retentionInfo {
+	var retention retentionInfo
+	if json.Unmarshal([]byte(object.GetAnnotations()[annotationRetained]), &retention) != nil || retention.Deployment != deployment {
 		return nil
 	}
-	return &note
+	return &retention
 }
 
-// keptDisk returns false if the PVC is not a retained PVC of this deployment.
-func keptDisk(cluster, deployment string, claim *corev1.PersistentVolumeClaim) (regions.KeptDisk, bool) {
-	note := noteOn(claim, deployment)
-	if note == nil || note.KeptName() != claim.Name {
-		return regions.KeptDisk{}, false
+// parseRetainedPVC returns false if the PVC is not a retained PVC of this deployment.
+func parseRetainedPVC(cluster, deployment string, pvc *corev1.PersistentVolumeClaim) (regions.RetainedVolume, bool) {
+	retention := parseRetentionInfo(pvc, deployment)
+	if retention == nil || retention.RetainedPVCName() != pvc.Name {
+		return regions.RetainedVolume{}, false
 	}
-	seen := claimState(claim)
-	note.Replica.Cluster = cluster // do not trust the annotation to name the cluster
-	return regions.KeptDisk{
-		Claim: seen.Name, UID: seen.UID, Replica: note.Replica, Since: note.Since, Size: seen.Size, Volume: seen.Volume,
-		Reclaim: string(note.Reclaim), Terminating: seen.Terminating,
+	observed := toPVCState(pvc)
+	retention.Replica.Cluster = cluster // do not trust the annotation to name the cluster
+	return regions.RetainedVolume{
+		Claim: observed.Name, UID: observed.UID, Replica: retention.Replica, Since: retention.Since, Size: observed.Size,
+		Volume:  observed.Volume,
+		Reclaim: string(retention.Reclaim), Terminating: observed.Terminating,
 	}, true
 }
 
-// foundDisk is the live state of a recorded PVC and its PV.
-type foundDisk struct {
-	scope  Scope
-	disk   regions.GivenUp
-	claim  *corev1.PersistentVolumeClaim // nil if no PVC with the recorded UID exists
-	volume *corev1.PersistentVolume      // nil if missing; may belong to another PVC
-	looked bool
-	keeper string // another PVC that the PV is bound to
+// liveVolume is the live state of a recorded PVC and its PV.
+type liveVolume struct {
+	scope        Scope
+	recorded     regions.ReleasedVolume
+	pvc          *corev1.PersistentVolumeClaim // nil if no PVC with the recorded UID exists
+	pv           *corev1.PersistentVolume      // nil if missing; may belong to another PVC
+	pvcRead      bool
+	retainingPVC string // another PVC that the PV is bound to
 }
 
-// aimsAt reports whether the PV's claimRef has this name in the deployment's namespace, regardless of the UID.
-func (d foundDisk) aimsAt(name string) bool {
-	if d.volume == nil || d.volume.Spec.ClaimRef == nil {
+// claimRefHasName reports whether the PV's claimRef has this name in the deployment's namespace, regardless of the UID.
+func (d liveVolume) claimRefHasName(name string) bool {
+	if d.pv == nil || d.pv.Spec.ClaimRef == nil {
 		return false
 	}
-	return d.volume.Spec.ClaimRef.Namespace == d.scope.Namespace && d.volume.Spec.ClaimRef.Name == name
+	return d.pv.Spec.ClaimRef.Namespace == d.scope.Namespace && d.pv.Spec.ClaimRef.Name == name
 }
 
-func (d foundDisk) points(name, uid string) bool {
-	return d.aimsAt(name) && string(d.volume.Spec.ClaimRef.UID) == uid
+func (d liveVolume) claimRefEquals(name, uid string) bool {
+	return d.claimRefHasName(name) && string(d.pv.Spec.ClaimRef.UID) == uid
 }
 
-// held is also true after the PVC has been deleted.
-func (d foundDisk) held() bool { return d.disk.UID != "" && d.points(d.disk.Claim, d.disk.UID) }
-
-// binding reports whether the controller is about to bind the PV to the recorded PVC.
-func (d foundDisk) binding() bool {
-	return d.points(d.disk.Claim, "") ||
-		d.volume != nil && d.volume.Spec.ClaimRef == nil && d.claim != nil && d.claim.Status.Phase == corev1.ClaimBound
+// isClaimedByRecordedPVC is also true after the PVC has been deleted.
+func (d liveVolume) isClaimedByRecordedPVC() bool {
+	return d.recorded.UID != "" && d.claimRefEquals(d.recorded.Claim, d.recorded.UID)
 }
 
-// note returns the PV's annotation if it refers to the recorded PVC by its original or retained name, and otherwise nil.
-func (d foundDisk) note() *keptNote {
-	if d.volume == nil {
+// isBindingInProgress reports whether the controller is about to bind the PV to the recorded PVC.
+func (d liveVolume) isBindingInProgress() bool {
+	return d.claimRefEquals(d.recorded.Claim, "") ||
+		d.pv != nil && d.pv.Spec.ClaimRef == nil && d.pvc != nil && d.pvc.Status.Phase == corev1.ClaimBound
+}
+
+// retentionAnnotation returns the PV's annotation if it refers to the recorded PVC by its original or retained name, and otherwise nil.
+func (d liveVolume) retentionAnnotation() *retentionInfo {
+	if d.pv == nil {
 		return nil
 	}
-	note := noteOn(d.volume, d.scope.Deployment)
-	if note == nil || (note.Claim != d.disk.Claim || note.UID != d.disk.UID) && note.KeptName() != d.disk.Claim {
+	retention := parseRetentionInfo(d.pv, d.scope.Deployment)
+	if retention == nil || (retention.Claim != d.recorded.Claim || retention.UID != d.recorded.UID) &&
+		retention.RetainedPVCName() != d.recorded.Claim {
 		return nil
 	}
-	return note
+	return retention
 }
 
-// retained reports whether the PV has reclaim policy Retain and the annotation.
-func (d foundDisk) retained() bool {
-	return d.note() != nil && d.volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain
+// isRetained reports whether the PV has reclaim policy Retain and the annotation.
+func (d liveVolume) isRetained() bool {
+	return d.retentionAnnotation() != nil && d.pv.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain
 }
 
-func (d foundDisk) reserved() bool {
-	note := d.note()
-	return note != nil && d.points(note.KeptName(), "")
+func (d liveVolume) isReservedForRetainedPVC() bool {
+	retention := d.retentionAnnotation()
+	return retention != nil && d.claimRefEquals(retention.RetainedPVCName(), "")
 }

@@ -5,9 +5,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// wellKnown are kinds that every API server serves. All have been stable since Kubernetes 1.25 or earlier, and cannot be removed within a
-// major version (Kubernetes deprecation policy, rule 1). They skip discovery, which takes two round trips and has large responses.
-var wellKnown = map[schema.GroupVersionKind]place{ //nolint:gochecknoglobals // constant
+// wellKnownKinds are kinds that every API server serves. All have been stable since Kubernetes 1.25 or earlier, and cannot be removed
+// within a major version (Kubernetes deprecation policy, rule 1). They skip discovery, which takes two round trips and has large
+// responses.
+var wellKnownKinds = map[schema.GroupVersionKind]restResource{ //nolint:gochecknoglobals // constant
 	{Version: "v1", Kind: "Namespace"}:                                               {"namespaces", false},
 	{Version: "v1", Kind: "ConfigMap"}:                                               {"configmaps", true},
 	{Version: "v1", Kind: "Secret"}:                                                  {"secrets", true},
@@ -32,20 +33,20 @@ var wellKnown = map[schema.GroupVersionKind]place{ //nolint:gochecknoglobals // 
 	{Group: "autoscaling", Version: "v2", Kind: "HorizontalPodAutoscaler"}:           {"horizontalpodautoscalers", true},
 }
 
-type place struct {
+type restResource struct {
 	resource   string // plural
 	namespaced bool
 }
 
 // wellKnownMapping returns nil for a kind that requires discovery.
 func wellKnownMapping(kind schema.GroupVersionKind) *meta.RESTMapping {
-	at, known := wellKnown[kind]
+	found, known := wellKnownKinds[kind]
 	if !known {
 		return nil
 	}
 	scope := meta.RESTScopeRoot
-	if at.namespaced {
+	if found.namespaced {
 		scope = meta.RESTScopeNamespace
 	}
-	return &meta.RESTMapping{Resource: kind.GroupVersion().WithResource(at.resource), GroupVersionKind: kind, Scope: scope}
+	return &meta.RESTMapping{Resource: kind.GroupVersion().WithResource(found.resource), GroupVersionKind: kind, Scope: scope}
 }

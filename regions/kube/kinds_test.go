@@ -4,10 +4,10 @@ import (
 	"testing"
 )
 
-func TestWellKnownKindsAreWhereDiscoverySaysTheyAre(t *testing.T) {
+func TestWellKnownKindsMatchDiscovery(t *testing.T) {
 	t.Parallel()
-	c := newRig(t).open(t, Options{})
-	for kind := range wellKnown {
+	c := loadSandboxKubeconfig(t).openCluster(t, Options{})
+	for kind := range wellKnownKinds {
 		want, err := c.mapper.RESTMappingWithContext(t.Context(), kind.GroupKind(), kind.Version)
 		if err != nil {
 			t.Errorf("%s: %v", kind, err)

@@ -14,14 +14,14 @@ import (
 // ErrKubeletsDenied means that the credentials lack the permission to query kubelets.
 var ErrKubeletsDenied = errors.New("no permission to query kubelets (nodes/proxy)")
 
-// mostSummary limits a kubelet's response, which is about 1 MB for a node with 250 pods.
-const mostSummary = 8 << 20
+// maxStatsSummaryBytes limits a kubelet's response, which is about 1 MB for a node with 250 pods.
+const maxStatsSummaryBytes = 8 << 20
 
-// kubelets queries kubelets through the API server's node proxy.
-type kubelets struct{ *connection }
+// kubeletClient queries kubelets through the API server's node proxy.
+type kubeletClient struct{ *connection }
 
-// summary is a subset of k8s.io/kubelet/pkg/apis/stats/v1alpha1.Summary.
-type summary struct {
+// kubeletStatsSummary is a subset of k8s.io/kubelet/pkg/apis/stats/v1alpha1.Summary.
+type kubeletStatsSummary struct {
 	Pods []struct {
 		Volume []struct {
 			CapacityBytes, AvailableBytes *int64
@@ -32,13 +32,13 @@ type summary struct {
 
 // VolumeUse returns the usage of a namespace's volumes on a node, by PVC name. It omits volumes that are not mounted or whose driver
 // reports no statistics. It requires get on nodes/proxy, which no mode of `quorate rbac` grants.
-func (k kubelets) VolumeUse(ctx context.Context, node, namespace string) (map[string]regions.VolumeUse, error) {
-	var read summary
-	if err := k.summary(ctx, node, &read); err != nil {
+func (k kubeletClient) VolumeUse(ctx context.Context, node, namespace string) (map[string]regions.VolumeUse, error) {
+	var stats kubeletStatsSummary
+	if err := k.getStatsSummary(ctx, node, &stats); err != nil {
 		return nil, err
 	}
 	out := map[string]regions.VolumeUse{}
-	for _, pod := range read.Pods {
+	for _, pod := range stats.Pods {
 		for _, v := range pod.Volume {
 			if v.PvcRef.Namespace == namespace && v.CapacityBytes != nil && v.AvailableBytes != nil {
 				out[v.PvcRef.Name] = regions.VolumeUse{Capacity: *v.CapacityBytes, Available: *v.AvailableBytes}
@@ -48,37 +48,37 @@ func (k kubelets) VolumeUse(ctx context.Context, node, namespace string) (map[st
 	return out, nil
 }
 
-// summary bypasses client-go, because the response comes from a node and is not trusted. client-go would retry, read an unbounded error
-// body, and follow redirects with our credentials.
-func (k kubelets) summary(ctx context.Context, node string, into *summary) error {
+// getStatsSummary bypasses client-go, because the response comes from a node and is not trusted. client-go would retry, read an unbounded
+// error body, and follow redirects with our credentials.
+func (k kubeletClient) getStatsSummary(ctx context.Context, node string, into *kubeletStatsSummary) error {
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
-	ask := k.clientset.CoreV1().RESTClient().Get().Resource("nodes").Name(node).SubResource("proxy").Suffix("stats", "summary")
-	if err := ask.Error(); err != nil {
-		return fmt.Errorf("cannot query the kubelet on node %s: %w", regions.InLine(node), err)
+	proxyRequest := k.clientset.CoreV1().RESTClient().Get().Resource("nodes").Name(node).SubResource("proxy").Suffix("stats", "summary")
+	if err := proxyRequest.Error(); err != nil {
+		return fmt.Errorf("cannot query the kubelet on node %s: %w", regions.SafeValue(node), err)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, ask.URL().String(), http.NoBody)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, proxyRequest.URL().String(), http.NoBody)
 	if err != nil {
 		return fmt.Errorf("cannot query the kubelet: %w", err)
 	}
 	client := *k.http
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	answer, err := client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return fmt.Errorf("the kubelet is unreachable: %w", err)
 	}
-	defer func() { _ = answer.Body.Close() }()
-	switch answer.StatusCode {
+	defer func() { _ = response.Body.Close() }()
+	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusForbidden:
 		return ErrKubeletsDenied
 	default:
-		said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // a partial body is enough for the log
-		k.log.DebugContext(ctx, "the kubelet returned no volume statistics", "node", node, "answer", string(said))
-		return fmt.Errorf("the kubelet returned no volume statistics (HTTP status %d)", answer.StatusCode)
+		body, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // a partial body is enough for the log
+		k.log.DebugContext(ctx, "the kubelet returned no volume statistics", "node", node, "answer", string(body))
+		return fmt.Errorf("the kubelet returned no volume statistics (HTTP status %d)", response.StatusCode)
 	}
-	if err := json.NewDecoder(io.LimitReader(answer.Body, mostSummary)).Decode(into); err != nil {
-		return fmt.Errorf("the kubelet's response is invalid or larger than %d MiB: %w", mostSummary>>20, err)
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxStatsSummaryBytes)).Decode(into); err != nil {
+		return fmt.Errorf("the kubelet's response is invalid or larger than %d MiB: %w", maxStatsSummaryBytes>>20, err)
 	}
 	return nil
 }

@@ -16,8 +16,8 @@ import (
 // HolderAnnotation describes a Lease's holder for display: host, command and start time.
 const HolderAnnotation = "quorate.dev/holder"
 
-// leaseAttempts limits the retries after a conflict.
-const leaseAttempts = 5
+// maxLeaseAttempts limits the retries after a conflict.
+const maxLeaseAttempts = 5
 
 // LeaseRequest specifies the holder and duration of a Lease.
 type LeaseRequest struct {
@@ -30,8 +30,8 @@ type LeaseRequest struct {
 	Term *regions.Term
 }
 
-// leases acquires, renews and releases Leases.
-type leases struct {
+// leaseClient acquires, renews and releases Leases.
+type leaseClient struct {
 	*connection
 	clock *leaseClock
 }
@@ -70,37 +70,37 @@ func (k *leaseClock) unchangedSince(lease string, state regions.LeaseState, now 
 //
 // A Lease expires once this process has observed it unchanged for its whole duration; a released Lease is free immediately. A new holder
 // increments Transitions, which is its epoch. Acquiring a Lease again keeps the epoch.
-func (l leases) AcquireLease(
+func (l leaseClient) AcquireLease(
 	ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time,
 ) (regions.LeaseState, error) {
-	if err := request.check(); err != nil {
+	if err := request.validate(); err != nil {
 		return regions.LeaseState{}, fmt.Errorf("cluster %s: Lease %s/%s: %w", l.name, namespace, name, err)
 	}
-	return l.swapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
-		if other := l.takenBy(lease, request, now()); other != nil {
+	return l.compareAndSwapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
+		if other := l.heldByOther(lease, request, now()); other != nil {
 			return other
 		}
-		return request.take(lease, now())
+		return request.applyToLease(lease, now())
 	})
 }
 
-// lifetime returns how long a Lease lasts without renewal. It uses the requested duration if the Lease has none, since the field is
-// optional, or an implausibly long one, which would lock out all runs indefinitely.
-func lifetime(state regions.LeaseState, request LeaseRequest) time.Duration {
-	const most = 10 // times the requested duration
-	if state.DurationSeconds <= 0 || state.DurationSeconds > most*int(request.Duration/time.Second) {
+// effectiveLeaseDuration returns how long a Lease lasts without renewal. It uses the requested duration if the Lease has none, since the
+// field is optional, or an implausibly long one, which would lock out all runs indefinitely.
+func effectiveLeaseDuration(state regions.LeaseState, request LeaseRequest) time.Duration {
+	const maxFactor = 10 // times the requested duration
+	if state.DurationSeconds <= 0 || state.DurationSeconds > maxFactor*int(request.Duration/time.Second) {
 		return request.Duration
 	}
 	return time.Duration(state.DurationSeconds) * time.Second
 }
 
-// SightLease records an observation of a Lease. AcquireLease measures expiry from the first observation, so observing all clusters first
+// ObserveLease records an observation of a Lease. AcquireLease measures expiry from the first observation, so observing all clusters first
 // lets the Leases of a dead holder expire in parallel.
-func (l leases) SightLease(namespace, name string, state regions.LeaseState, now time.Time) {
+func (l leaseClient) ObserveLease(namespace, name string, state regions.LeaseState, now time.Time) {
 	l.clock.unchangedSince(namespace+"/"+name, state, now)
 }
 
-func (r LeaseRequest) check() error {
+func (r LeaseRequest) validate() error {
 	if r.Holder == "" || r.Duration < time.Second {
 		return fmt.Errorf("internal error: a Lease request needs a holder identity and a duration of at least one second, got %q and "+
 			"%s. Report this bug in quorate", r.Holder, r.Duration)
@@ -108,8 +108,8 @@ func (r LeaseRequest) check() error {
 	return nil
 }
 
-func (r LeaseRequest) take(lease *coordinationv1.Lease, now time.Time) error {
-	state := leaseState(lease)
+func (r LeaseRequest) applyToLease(lease *coordinationv1.Lease, now time.Time) error {
+	state := toLeaseState(lease)
 	stamp := metav1.NewMicroTime(now)
 	if state.Holder != r.Holder {
 		transitions := int32(state.Transitions + 1)
@@ -127,29 +127,29 @@ func (r LeaseRequest) take(lease *coordinationv1.Lease, now time.Time) error {
 	if r.Term == nil {
 		return nil
 	}
-	return setTerm(lease, *r.Term)
+	return setLeaseTerm(lease, *r.Term)
 }
 
 // RenewLease extends a Lease. It returns a LeaseLost if the request's holder no longer holds it.
-func (l leases) RenewLease(
+func (l leaseClient) RenewLease(
 	ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time,
 ) (regions.LeaseState, error) {
-	if err := request.check(); err != nil {
+	if err := request.validate(); err != nil {
 		return regions.LeaseState{}, fmt.Errorf("cluster %s: Lease %s/%s: %w", l.name, namespace, name, err)
 	}
-	return l.swapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
-		if err := l.ours(lease, namespace, name, request.Holder); err != nil {
+	return l.compareAndSwapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
+		if err := l.checkLeaseHolder(lease, namespace, name, request.Holder); err != nil {
 			return err
 		}
-		return request.take(lease, now())
+		return request.applyToLease(lease, now())
 	})
 }
 
 // ReleaseLease clears the holder but keeps the transition count, so that the next epoch is higher. It returns a LeaseLost if holder no
 // longer holds the Lease.
-func (l leases) ReleaseLease(ctx context.Context, namespace, name, holder string, now func() time.Time) error {
-	_, err := l.swapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
-		if err := l.ours(lease, namespace, name, holder); err != nil {
+func (l leaseClient) ReleaseLease(ctx context.Context, namespace, name, holder string, now func() time.Time) error {
+	_, err := l.compareAndSwapLease(ctx, namespace, name, func(lease *coordinationv1.Lease) error {
+		if err := l.checkLeaseHolder(lease, namespace, name, holder); err != nil {
 			return err
 		}
 		stamp := metav1.NewMicroTime(now())
@@ -160,18 +160,19 @@ func (l leases) ReleaseLease(ctx context.Context, namespace, name, holder string
 	return err
 }
 
-func (l leases) ours(lease *coordinationv1.Lease, namespace, name, holder string) error {
-	if current := leaseState(lease).Holder; holder == "" || current != holder {
+func (l leaseClient) checkLeaseHolder(lease *coordinationv1.Lease, namespace, name, holder string) error {
+	if current := toLeaseState(lease).Holder; holder == "" || current != holder {
 		return &LeaseLost{Cluster: l.name, Lease: namespace + "/" + name, Holder: current}
 	}
 	return nil
 }
 
-// swapLease reads a Lease, calls edit and writes the result, starting over after a conflict. If the Lease does not exist, edit receives
-// an empty one.
-func (l leases) swapLease(ctx context.Context, namespace, name string, edit func(*coordinationv1.Lease) error) (regions.LeaseState, error) {
+// compareAndSwapLease reads a Lease, calls edit and writes the result, starting over after a conflict. If the Lease does not exist, edit
+// receives an empty one.
+func (l leaseClient) compareAndSwapLease(ctx context.Context, namespace, name string,
+	edit func(*coordinationv1.Lease) error) (regions.LeaseState, error) {
 	var last error
-	for range leaseAttempts {
+	for range maxLeaseAttempts {
 		lease, err := l.getLease(ctx, namespace, name)
 		if err != nil {
 			return regions.LeaseState{}, err
@@ -182,11 +183,11 @@ func (l leases) swapLease(ctx context.Context, namespace, name string, edit func
 			lease = &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
 		}
 		if err := edit(lease); err != nil {
-			return leaseState(lease), err
+			return toLeaseState(lease), err
 		}
 		written, err := write(ctx, lease)
 		if err == nil {
-			return leaseState(written), nil
+			return toLeaseState(written), nil
 		}
 		if !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
 			return regions.LeaseState{}, err
@@ -194,11 +195,11 @@ func (l leases) swapLease(ctx context.Context, namespace, name string, edit func
 		last = err
 	}
 	return regions.LeaseState{}, fmt.Errorf("cluster %s: Lease %s/%s: update failed after %d consecutive conflicts: %w", l.name,
-		namespace, name, leaseAttempts, last)
+		namespace, name, maxLeaseAttempts, last)
 }
 
-func (l leases) createLease(ctx context.Context, lease *coordinationv1.Lease) (written *coordinationv1.Lease, err error) {
-	err = l.request(ctx, fmt.Sprintf("create Lease/%s/%s", lease.Namespace, lease.Name), func(ctx context.Context) (err error) {
+func (l leaseClient) createLease(ctx context.Context, lease *coordinationv1.Lease) (written *coordinationv1.Lease, err error) {
+	err = l.doRequest(ctx, fmt.Sprintf("create Lease/%s/%s", lease.Namespace, lease.Name), func(ctx context.Context) (err error) {
 		written, err = l.clientset.CoordinationV1().Leases(lease.Namespace).Create(ctx, lease,
 			metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
@@ -206,8 +207,8 @@ func (l leases) createLease(ctx context.Context, lease *coordinationv1.Lease) (w
 	return written, err
 }
 
-func (l leases) updateLease(ctx context.Context, lease *coordinationv1.Lease) (written *coordinationv1.Lease, err error) {
-	err = l.request(ctx, fmt.Sprintf("update Lease/%s/%s", lease.Namespace, lease.Name), func(ctx context.Context) (err error) {
+func (l leaseClient) updateLease(ctx context.Context, lease *coordinationv1.Lease) (written *coordinationv1.Lease, err error) {
+	err = l.doRequest(ctx, fmt.Sprintf("update Lease/%s/%s", lease.Namespace, lease.Name), func(ctx context.Context) (err error) {
 		written, err = l.clientset.CoordinationV1().Leases(lease.Namespace).Update(ctx, lease,
 			metav1.UpdateOptions{FieldManager: ManagerQuorate})
 		return err
@@ -216,9 +217,9 @@ func (l leases) updateLease(ctx context.Context, lease *coordinationv1.Lease) (w
 }
 
 // getLease returns nil if the Lease does not exist.
-func (l leases) getLease(ctx context.Context, namespace, name string) (*coordinationv1.Lease, error) {
+func (l leaseClient) getLease(ctx context.Context, namespace, name string) (*coordinationv1.Lease, error) {
 	var lease *coordinationv1.Lease
-	err := l.read(ctx, fmt.Sprintf("get Lease/%s/%s", namespace, name), func(ctx context.Context) (err error) {
+	err := l.doRead(ctx, fmt.Sprintf("get Lease/%s/%s", namespace, name), func(ctx context.Context) (err error) {
 		lease, err = l.clientset.CoordinationV1().Leases(namespace).Get(ctx, name, metav1.GetOptions{})
 		return err
 	})
@@ -231,19 +232,19 @@ func (l leases) getLease(ctx context.Context, namespace, name string) (*coordina
 	return lease, nil
 }
 
-// readLease returns nil if the Lease does not exist.
-func (l leases) readLease(ctx context.Context, namespace, name string) (*regions.LeaseState, error) {
+// readLeaseState returns nil if the Lease does not exist.
+func (l leaseClient) readLeaseState(ctx context.Context, namespace, name string) (*regions.LeaseState, error) {
 	lease, err := l.getLease(ctx, namespace, name)
 	if err != nil || lease == nil {
 		return nil, err
 	}
-	state := leaseState(lease)
+	state := toLeaseState(lease)
 	return &state, nil
 }
 
-func leaseState(lease *coordinationv1.Lease) regions.LeaseState {
+func toLeaseState(lease *coordinationv1.Lease) regions.LeaseState {
 	state := regions.LeaseState{
-		HolderInfo: lease.Annotations[HolderAnnotation], ResourceVersion: lease.ResourceVersion, Term: termOf(lease),
+		HolderInfo: lease.Annotations[HolderAnnotation], ResourceVersion: lease.ResourceVersion, Term: parseLeaseTerm(lease),
 	}
 	if lease.Spec.HolderIdentity != nil {
 		state.Holder = *lease.Spec.HolderIdentity

@@ -10,32 +10,32 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// takenBy returns an error if another live holder has the Lease. A holder is dead if it is request.Ended, or if this process has observed
-// its Lease unchanged for the whole duration.
-func (l leases) takenBy(lease *coordinationv1.Lease, request LeaseRequest, now time.Time) *Held {
-	state, key := leaseState(lease), lease.Namespace+"/"+lease.Name
+// heldByOther returns an error if another live holder has the Lease. A holder is dead if it is request.Ended, or if this process has
+// observed its Lease unchanged for the whole duration.
+func (l leaseClient) heldByOther(lease *coordinationv1.Lease, request LeaseRequest, now time.Time) *LeaseHeldError {
+	state, key := toLeaseState(lease), lease.Namespace+"/"+lease.Name
 	if state.Holder == "" || state.Holder == request.Holder || state.Holder == request.Ended {
 		return nil
 	}
-	expires := l.clock.unchangedSince(key, state, now).Add(lifetime(state, request))
+	expires := l.clock.unchangedSince(key, state, now).Add(effectiveLeaseDuration(state, request))
 	if !now.Before(expires) {
 		return nil
 	}
-	return &Held{Cluster: l.name, Lease: key, Holder: state.Holder, Info: state.HolderInfo, Expires: expires}
+	return &LeaseHeldError{Cluster: l.name, Lease: key, Holder: state.Holder, Info: state.HolderInfo, Expires: expires}
 }
 
-// EndLease deletes a Lease, if it exists. Like AcquireLease, it returns a LeaseHeldError while another holder may still be alive.
-func (l leases) EndLease(ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time) error {
+// DeleteLease deletes a Lease, if it exists. Like AcquireLease, it returns a LeaseHeldError while another holder may still be alive.
+func (l leaseClient) DeleteLease(ctx context.Context, namespace, name string, request LeaseRequest, now func() time.Time) error {
 	var last error
-	for range leaseAttempts {
+	for range maxLeaseAttempts {
 		lease, err := l.getLease(ctx, namespace, name)
 		if err != nil || lease == nil {
 			return err
 		}
-		if other := l.takenBy(lease, request, now()); other != nil {
+		if other := l.heldByOther(lease, request, now()); other != nil {
 			return other
 		}
-		last = l.request(ctx, fmt.Sprintf("delete Lease/%s/%s", namespace, name), func(ctx context.Context) error {
+		last = l.doRequest(ctx, fmt.Sprintf("delete Lease/%s/%s", namespace, name), func(ctx context.Context) error {
 			return l.clientset.CoordinationV1().Leases(namespace).Delete(ctx, name, metav1.DeleteOptions{
 				Preconditions: &metav1.Preconditions{UID: &lease.UID, ResourceVersion: &lease.ResourceVersion},
 			})

@@ -7,34 +7,34 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestLeaseIsEnded(t *testing.T) {
+func TestDeleteLeaseOnlyWithoutLiveHolder(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	clock := time.Now()
 	now := func() time.Time { return clock }
 	holder, request := LeaseRequest{Holder: "run-1", Duration: 30 * time.Second}, LeaseRequest{Duration: 30 * time.Second}
-	inUse := func() {
+	assertHeld := func() {
 		t.Helper()
 		_, err := c.AcquireLease(t.Context(), namespace, "quorate-bank", holder, now)
 		assert.NilError(t, err)
-		assert.ErrorType(t, c.EndLease(t.Context(), namespace, "quorate-bank", request, now), &Held{})
+		assert.ErrorType(t, c.DeleteLease(t.Context(), namespace, "quorate-bank", request, now), &LeaseHeldError{})
 	}
-	ended := func(request LeaseRequest) {
+	assertDeleted := func(request LeaseRequest) {
 		t.Helper()
-		assert.NilError(t, c.EndLease(t.Context(), namespace, "quorate-bank", request, now))
-		left, err := c.getLease(t.Context(), namespace, "quorate-bank")
+		assert.NilError(t, c.DeleteLease(t.Context(), namespace, "quorate-bank", request, now))
+		remaining, err := c.getLease(t.Context(), namespace, "quorate-bank")
 		assert.NilError(t, err)
-		assert.Assert(t, left == nil)
+		assert.Assert(t, remaining == nil)
 	}
-	ended(request) // the Lease does not exist yet
-	inUse()
-	ended(LeaseRequest{Duration: request.Duration, Ended: "run-1"})
-	inUse()
+	assertDeleted(request) // the Lease does not exist yet
+	assertHeld()
+	assertDeleted(LeaseRequest{Duration: request.Duration, Ended: "run-1"})
+	assertHeld()
 	clock = clock.Add(29 * time.Second)
-	inUse() // renewed
+	assertHeld() // renewed
 	clock = clock.Add(30 * time.Second)
-	ended(request)
-	inUse()
+	assertDeleted(request)
+	assertHeld()
 	assert.NilError(t, c.ReleaseLease(t.Context(), namespace, "quorate-bank", "run-1", now))
-	ended(request)
+	assertDeleted(request)
 }

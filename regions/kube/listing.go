@@ -13,54 +13,54 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// listing holds the objects in the deployment's namespace that are relevant to a rollout.
-type listing struct {
-	sets      []*appsv1.StatefulSet
-	revisions []*appsv1.ControllerRevision
-	pods      []*corev1.Pod
-	claims    []*corev1.PersistentVolumeClaim
-	seen      map[string]string // by plural resource name
+// workloadObjects holds the objects in the deployment's namespace that are relevant to a rollout.
+type workloadObjects struct {
+	statefulSets     []*appsv1.StatefulSet
+	revisions        []*appsv1.ControllerRevision
+	pods             []*corev1.Pod
+	pvcs             []*corev1.PersistentVolumeClaim
+	resourceVersions map[string]string // by plural resource name
 }
 
 // add appends an object to the slice for its type, and ignores other types.
-func (l *listing) add(object any) {
+func (l *workloadObjects) add(object any) {
 	switch o := object.(type) {
 	case *appsv1.StatefulSet:
-		l.sets = append(l.sets, o)
+		l.statefulSets = append(l.statefulSets, o)
 	case *appsv1.ControllerRevision:
 		l.revisions = append(l.revisions, o)
 	case *corev1.Pod:
 		l.pods = append(l.pods, o)
 	case *corev1.PersistentVolumeClaim:
-		l.claims = append(l.claims, o)
+		l.pvcs = append(l.pvcs, o)
 	}
 }
 
-// resource lists and watches one resource in a namespace.
-type resource struct {
+// watchableResource lists and watches one resource in a namespace.
+type watchableResource struct {
 	name   string // plural
 	sample runtime.Object
 	list   func(context.Context, metav1.ListOptions) (runtime.Object, error)
 	watch  func(context.Context, metav1.ListOptions) (watch.Interface, error)
 }
 
-// workloads lists StatefulSets, ControllerRevisions, pods and PVCs.
-type workloads struct{ *connection }
+// workloadReader lists StatefulSets, ControllerRevisions, pods and PVCs.
+type workloadReader struct{ *connection }
 
-func (w workloads) resources(namespace string) []resource {
+func (w workloadReader) watchableResources(namespace string) []watchableResource {
 	apps, core := w.clientset.AppsV1(), w.clientset.CoreV1()
-	sets, revisions := apps.StatefulSets(namespace), apps.ControllerRevisions(namespace)
-	pods, claims := core.Pods(namespace), core.PersistentVolumeClaims(namespace)
-	return []resource{
-		{"statefulsets", &appsv1.StatefulSet{}, lister(sets.List), sets.Watch},
-		{"controllerrevisions", &appsv1.ControllerRevision{}, lister(revisions.List), revisions.Watch},
-		{"pods", &corev1.Pod{}, lister(pods.List), pods.Watch},
-		{"persistentvolumeclaims", &corev1.PersistentVolumeClaim{}, lister(claims.List), claims.Watch},
+	statefulSets, revisions := apps.StatefulSets(namespace), apps.ControllerRevisions(namespace)
+	pods, pvcs := core.Pods(namespace), core.PersistentVolumeClaims(namespace)
+	return []watchableResource{
+		{"statefulsets", &appsv1.StatefulSet{}, untypedListFunc(statefulSets.List), statefulSets.Watch},
+		{"controllerrevisions", &appsv1.ControllerRevision{}, untypedListFunc(revisions.List), revisions.Watch},
+		{"pods", &corev1.Pod{}, untypedListFunc(pods.List), pods.Watch},
+		{"persistentvolumeclaims", &corev1.PersistentVolumeClaim{}, untypedListFunc(pvcs.List), pvcs.Watch},
 	}
 }
 
-// lister adapts a typed List function. On errors it returns a nil interface, not a typed nil pointer.
-func lister[T runtime.Object](
+// untypedListFunc adapts a typed List function. On errors it returns a nil interface, not a typed nil pointer.
+func untypedListFunc[T runtime.Object](
 	list func(context.Context, metav1.ListOptions) (T, error),
 ) func(context.Context, metav1.ListOptions) (runtime.Object, error) {
 	return func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
@@ -72,63 +72,63 @@ func lister[T runtime.Object](
 	}
 }
 
-// list runs consistent lists of all resources concurrently. The lists are not atomic, so it repeats them once if an owner is missing.
-// Otherwise orphaned pods could appear to be deleted along with their StatefulSet.
-func (w workloads) list(ctx context.Context, namespace string) (listing, error) {
-	l, err := w.listOnce(ctx, namespace)
-	if err != nil || !l.lacksOwner() {
+// listWorkloads runs consistent lists of all resources concurrently. The lists are not atomic, so it repeats them once if an owner is
+// missing. Otherwise orphaned pods could appear to be deleted along with their StatefulSet.
+func (w workloadReader) listWorkloads(ctx context.Context, namespace string) (workloadObjects, error) {
+	l, err := w.listWorkloadsOnce(ctx, namespace)
+	if err != nil || !l.hasMissingOwner() {
 		return l, err
 	}
-	return w.listOnce(ctx, namespace)
+	return w.listWorkloadsOnce(ctx, namespace)
 }
 
-// lacksOwner reports whether a non-terminating pod or revision is owned by a StatefulSet that was not listed.
-func (l listing) lacksOwner() bool {
-	lacks := func(object metav1.Object) bool {
+// hasMissingOwner reports whether a non-terminating pod or revision is owned by a StatefulSet that was not listed.
+func (l workloadObjects) hasMissingOwner() bool {
+	ownerMissing := func(object metav1.Object) bool {
 		owner := metav1.GetControllerOf(object)
 		return owner != nil && owner.Kind == "StatefulSet" && owner.APIVersion == appsv1.SchemeGroupVersion.String() &&
 			object.GetDeletionTimestamp() == nil &&
-			!slices.ContainsFunc(l.sets, func(set *appsv1.StatefulSet) bool { return set.UID == owner.UID })
+			!slices.ContainsFunc(l.statefulSets, func(sts *appsv1.StatefulSet) bool { return sts.UID == owner.UID })
 	}
-	return slices.ContainsFunc(l.pods, func(p *corev1.Pod) bool { return lacks(p) }) ||
-		slices.ContainsFunc(l.revisions, func(r *appsv1.ControllerRevision) bool { return lacks(r) })
+	return slices.ContainsFunc(l.pods, func(p *corev1.Pod) bool { return ownerMissing(p) }) ||
+		slices.ContainsFunc(l.revisions, func(r *appsv1.ControllerRevision) bool { return ownerMissing(r) })
 }
 
-func (w workloads) listOnce(ctx context.Context, namespace string) (listing, error) {
-	resources := w.resources(namespace)
-	parts := make([]listing, len(resources))
+func (w workloadReader) listWorkloadsOnce(ctx context.Context, namespace string) (workloadObjects, error) {
+	resources := w.watchableResources(namespace)
+	parts := make([]workloadObjects, len(resources))
 	tasks := make([]func() error, len(resources))
 	for i, r := range resources {
 		tasks[i] = func() error {
-			return w.read(ctx, "list "+r.name+" in namespace "+namespace, func(ctx context.Context) error {
+			return w.doRead(ctx, "list "+r.name+" in namespace "+namespace, func(ctx context.Context) error {
 				list, err := r.list(ctx, metav1.ListOptions{})
 				if err != nil {
 					return err
 				}
-				return parts[i].fill(r.name, list)
+				return parts[i].addList(r.name, list)
 			})
 		}
 	}
-	if err := together(tasks...); err != nil {
-		return listing{}, err
+	if err := runConcurrently(tasks...); err != nil {
+		return workloadObjects{}, err
 	}
-	all := listing{seen: map[string]string{}}
+	all := workloadObjects{resourceVersions: map[string]string{}}
 	for _, part := range parts {
-		all.sets = append(all.sets, part.sets...)
+		all.statefulSets = append(all.statefulSets, part.statefulSets...)
 		all.revisions = append(all.revisions, part.revisions...)
 		all.pods = append(all.pods, part.pods...)
-		all.claims = append(all.claims, part.claims...)
-		maps.Copy(all.seen, part.seen)
+		all.pvcs = append(all.pvcs, part.pvcs...)
+		maps.Copy(all.resourceVersions, part.resourceVersions)
 	}
 	return all, nil
 }
 
-func (l *listing) fill(name string, list runtime.Object) error {
+func (l *workloadObjects) addList(name string, list runtime.Object) error {
 	accessor, err := meta.ListAccessor(list)
 	if err != nil {
 		return err
 	}
-	l.seen = map[string]string{name: accessor.GetResourceVersion()}
+	l.resourceVersions = map[string]string{name: accessor.GetResourceVersion()}
 	return meta.EachListItem(list, func(object runtime.Object) error {
 		l.add(object)
 		return nil

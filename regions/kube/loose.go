@@ -14,12 +14,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// replicaOf identifies a pod's replica by its owning StatefulSet and its pod-index label (Kubernetes 1.28) or name suffix. A pod without
+// podReplicaID identifies a pod's replica by its owning StatefulSet and its pod-index label (Kubernetes 1.28) or name suffix. A pod without
 // such an owner is identified by its name, if a StatefulSet created it.
-func replicaOf(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
+func podReplicaID(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	owner := metav1.GetControllerOf(pod)
 	if owner == nil || owner.Kind != "StatefulSet" {
-		return formerReplica(pod, pools)
+		return orphanedPodReplicaID(pod, pools)
 	}
 	if !slices.Contains(pools, owner.Name) {
 		return regions.ReplicaID{}, false
@@ -35,9 +35,9 @@ func replicaOf(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	return regions.ReplicaID{Pool: owner.Name, Ordinal: ordinal}, true
 }
 
-// formerReplica returns the replica that a pod was created as. Any pod can have a matching name, so it must also have the StatefulSet
-// pod-name label or mount a PVC of that replica.
-func formerReplica(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
+// orphanedPodReplicaID returns the replica that a pod was created as. Any pod can have a matching name, so it must also have the
+// StatefulSet pod-name label or mount a PVC of that replica.
+func orphanedPodReplicaID(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	dash := strings.LastIndexByte(pod.Name, '-')
 	if dash < 0 || !slices.Contains(pools, pod.Name[:dash]) {
 		return regions.ReplicaID{}, false
@@ -46,12 +46,12 @@ func formerReplica(pod *corev1.Pod, pools []string) (regions.ReplicaID, bool) {
 	if err != nil || strconv.Itoa(ordinal) != pod.Name[dash+1:] {
 		return regions.ReplicaID{}, false
 	}
-	mounts := slices.ContainsFunc(claimsOf(pod), func(claim string) bool { return strings.HasSuffix(claim, "-"+pod.Name) })
+	mounts := slices.ContainsFunc(podPVCNames(pod), func(pvc string) bool { return strings.HasSuffix(pvc, "-"+pod.Name) })
 	return regions.ReplicaID{Pool: pod.Name[:dash], Ordinal: ordinal}, mounts || pod.Labels[appsv1.StatefulSetPodNameLabel] == pod.Name
 }
 
-// claimsOf returns the sorted names of the PVCs that a pod mounts.
-func claimsOf(pod *corev1.Pod) []string {
+// podPVCNames returns the sorted names of the PVCs that a pod mounts.
+func podPVCNames(pod *corev1.Pod) []string {
 	var out []string
 	for _, volume := range pod.Spec.Volumes {
 		if volume.PersistentVolumeClaim != nil {
@@ -62,42 +62,43 @@ func claimsOf(pod *corev1.Pod) []string {
 	return out
 }
 
-// belongs reports whether a replica's pod is orphaned, or will be garbage-collected because its StatefulSet is gone or is being deleted
-// with cascading.
-func belongs(pod *corev1.Pod, pool string, sets []*appsv1.StatefulSet) (loose *regions.LoosePod, ends bool) {
+// classifyPodOwnership reports whether a replica's pod is orphaned, or will be garbage-collected because its StatefulSet is gone or is
+// being deleted with cascading.
+func classifyPodOwnership(pod *corev1.Pod, pool string, statefulSets []*appsv1.StatefulSet) (orphaned *regions.OrphanedPod,
+	willBeDeleted bool) {
 	owner := metav1.GetControllerOf(pod)
 	switch {
 	case owner == nil:
 	case owner.Kind != "StatefulSet":
-		return loosePod(pod, owner.Kind+"/"+owner.Name, nil), false
+		return newOrphanedPod(pod, owner.Kind+"/"+owner.Name, nil), false
 	default:
-		i := slices.IndexFunc(sets, func(set *appsv1.StatefulSet) bool { return set.UID == owner.UID })
+		i := slices.IndexFunc(statefulSets, func(sts *appsv1.StatefulSet) bool { return sts.UID == owner.UID })
 		switch {
 		case i < 0:
 			return nil, true
-		case sets[i].DeletionTimestamp == nil:
+		case statefulSets[i].DeletionTimestamp == nil:
 			return nil, false
-		case !slices.Contains(sets[i].Finalizers, metav1.FinalizerOrphanDependents):
+		case !slices.Contains(statefulSets[i].Finalizers, metav1.FinalizerOrphanDependents):
 			return nil, true
 		}
 	}
-	i := slices.IndexFunc(sets, func(set *appsv1.StatefulSet) bool { return set.Name == pool && set.DeletionTimestamp == nil })
+	i := slices.IndexFunc(statefulSets, func(sts *appsv1.StatefulSet) bool { return sts.Name == pool && sts.DeletionTimestamp == nil })
 	if i < 0 {
-		return loosePod(pod, "", nil), false
+		return newOrphanedPod(pod, "", nil), false
 	}
-	lacks := lackedLabels(pod, sets[i].Spec.Selector)
-	if len(lacks) == 0 {
+	unmatched := unmatchedSelectorTerms(pod, statefulSets[i].Spec.Selector)
+	if len(unmatched) == 0 {
 		return nil, false // the StatefulSet is about to adopt the pod
 	}
-	return loosePod(pod, "", lacks), false
+	return newOrphanedPod(pod, "", unmatched), false
 }
 
-func loosePod(pod *corev1.Pod, owner string, lacks []string) *regions.LoosePod {
-	return &regions.LoosePod{Owner: owner, Lacks: lacks, Labels: pod.Labels, Claims: claimsOf(pod)}
+func newOrphanedPod(pod *corev1.Pod, owner string, unmatched []string) *regions.OrphanedPod {
+	return &regions.OrphanedPod{Owner: owner, Lacks: unmatched, Labels: pod.Labels, Claims: podPVCNames(pod)}
 }
 
-// lackedLabels returns the sorted requirements of a selector that the pod's labels do not meet.
-func lackedLabels(pod *corev1.Pod, selector *metav1.LabelSelector) []string {
+// unmatchedSelectorTerms returns the sorted requirements of a selector that the pod's labels do not meet.
+func unmatchedSelectorTerms(pod *corev1.Pod, selector *metav1.LabelSelector) []string {
 	if selector == nil {
 		return nil
 	}
@@ -117,38 +118,38 @@ func lackedLabels(pod *corev1.Pod, selector *metav1.LabelSelector) []string {
 	return out
 }
 
-// standing returns the pools' active StatefulSets, and the names of the terminating ones.
-func standing(sets []*appsv1.StatefulSet, pools []string) (stay []*appsv1.StatefulSet, ending []string) {
-	for _, set := range sets {
+// splitTerminatingStatefulSets returns the pools' active StatefulSets, and the names of the terminating ones.
+func splitTerminatingStatefulSets(statefulSets []*appsv1.StatefulSet, pools []string) (active []*appsv1.StatefulSet, terminating []string) {
+	for _, sts := range statefulSets {
 		switch {
-		case !slices.Contains(pools, set.Name):
-		case set.DeletionTimestamp != nil:
-			ending = append(ending, set.Name)
+		case !slices.Contains(pools, sts.Name):
+		case sts.DeletionTimestamp != nil:
+			terminating = append(terminating, sts.Name)
 		default:
-			stay = append(stay, set)
+			active = append(active, sts)
 		}
 	}
-	slices.Sort(ending)
-	return stay, ending
+	slices.Sort(terminating)
+	return active, terminating
 }
 
-// looseRevisions returns the pools' ControllerRevisions that have no owner, oldest first. They are matched by the StatefulSet's name
+// orphanedRevisions returns the pools' ControllerRevisions that have no owner, oldest first. They are matched by the StatefulSet's name
 // prefix.
-func looseRevisions(all []*appsv1.ControllerRevision, pools []string) []regions.Revision {
+func orphanedRevisions(all []*appsv1.ControllerRevision, pools []string) []regions.Revision {
 	var out []regions.Revision
 	for _, revision := range all {
 		dash := strings.LastIndexByte(revision.Name, '-')
 		if dash > 0 && slices.Contains(pools, revision.Name[:dash]) && metav1.GetControllerOf(revision) == nil &&
 			revision.DeletionTimestamp == nil {
-			out = append(out, revisionState(revision))
+			out = append(out, toRevisionState(revision))
 		}
 	}
 	sortRevisions(out)
 	return out
 }
 
-func revisionState(revision *appsv1.ControllerRevision) regions.Revision {
-	return regions.Revision{Name: revision.Name, Number: revision.Revision, Template: revisionTemplate(revision.Data.Raw)}
+func toRevisionState(revision *appsv1.ControllerRevision) regions.Revision {
+	return regions.Revision{Name: revision.Name, Number: revision.Revision, Template: parseRevisionTemplate(revision.Data.Raw)}
 }
 
 func sortRevisions(revisions []regions.Revision) {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func ownedPod(kind, name, uid string) *corev1.Pod {
+func newPodWithOwner(kind, name, uid string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 		Name: "db-1", Labels: map[string]string{"app": "db", appsv1.StatefulSetPodNameLabel: "db-1"},
 	}}
@@ -24,10 +24,10 @@ func ownedPod(kind, name, uid string) *corev1.Pod {
 	return pod
 }
 
-func TestBelongs(t *testing.T) {
+func TestClassifyPodOwnership(t *testing.T) {
 	t.Parallel()
 	now := metav1.Now()
-	set := func(uid string, finalizers ...string) *appsv1.StatefulSet {
+	sts := func(uid string, finalizers ...string) *appsv1.StatefulSet {
 		s := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "db", UID: types.UID(uid), Finalizers: finalizers}}
 		s.Spec.Selector = &metav1.LabelSelector{
 			MatchLabels:      map[string]string{"app": "db"},
@@ -38,61 +38,63 @@ func TestBelongs(t *testing.T) {
 		}
 		return s
 	}
-	renamed, outdated := ownedPod("", "", ""), ownedPod("", "", "")
+	renamed, outdated := newPodWithOwner("", "", ""), newPodWithOwner("", "", "")
 	renamed.Labels["app"], outdated.Labels["old"] = "other", "yes"
 	cases := map[string]struct {
-		pod   *corev1.Pod
-		sets  []*appsv1.StatefulSet
-		loose bool
-		ends  bool
-		owner string
-		lacks []string
+		pod           *corev1.Pod
+		statefulSets  []*appsv1.StatefulSet
+		orphaned      bool
+		willBeDeleted bool
+		owner         string
+		unmatched     []string
 	}{
-		"StatefulSet exists":                {pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1")}},
-		"StatefulSet deleted with its pods": {pod: ownedPod("StatefulSet", "db", "1"), ends: true},
+		"StatefulSet exists": {pod: newPodWithOwner("StatefulSet", "db", "1"),
+			statefulSets: []*appsv1.StatefulSet{sts("1")}},
+		"StatefulSet deleted with its pods": {pod: newPodWithOwner("StatefulSet", "db", "1"), willBeDeleted: true},
 		"another StatefulSet has the owner's name": {
-			pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("2")}, ends: true,
+			pod: newPodWithOwner("StatefulSet", "db", "1"), statefulSets: []*appsv1.StatefulSet{sts("2")}, willBeDeleted: true,
 		},
 		"StatefulSet is terminating with its pods": {
-			pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1", "foregroundDeletion")}, ends: true,
+			pod: newPodWithOwner("StatefulSet", "db", "1"), statefulSets: []*appsv1.StatefulSet{sts("1", "foregroundDeletion")},
+			willBeDeleted: true,
 		},
 		"StatefulSet is terminating, orphaning its pods": {
-			pod: ownedPod("StatefulSet", "db", "1"), sets: []*appsv1.StatefulSet{set("1", "orphan")}, loose: true,
+			pod: newPodWithOwner("StatefulSet", "db", "1"), statefulSets: []*appsv1.StatefulSet{sts("1", "orphan")}, orphaned: true,
 		},
-		"pod is orphaned":            {pod: ownedPod("", "", ""), loose: true},
-		"pod is about to be adopted": {pod: ownedPod("", "", ""), sets: []*appsv1.StatefulSet{set("2")}},
+		"pod is orphaned":            {pod: newPodWithOwner("", "", ""), orphaned: true},
+		"pod is about to be adopted": {pod: newPodWithOwner("", "", ""), statefulSets: []*appsv1.StatefulSet{sts("2")}},
 		"it lost a label": {
-			pod: renamed, sets: []*appsv1.StatefulSet{set("1")}, loose: true, lacks: []string{"app=db"},
+			pod: renamed, statefulSets: []*appsv1.StatefulSet{sts("1")}, orphaned: true, unmatched: []string{"app=db"},
 		},
 		"it has a label that it should not have": {
-			pod: outdated, sets: []*appsv1.StatefulSet{set("1")}, loose: true, lacks: []string{"!old"},
+			pod: outdated, statefulSets: []*appsv1.StatefulSet{sts("1")}, orphaned: true, unmatched: []string{"!old"},
 		},
 		"pod has another owner": {
-			pod: ownedPod("Job", "copy", "9"), sets: []*appsv1.StatefulSet{set("1")}, loose: true, owner: "Job/copy",
+			pod: newPodWithOwner("Job", "copy", "9"), statefulSets: []*appsv1.StatefulSet{sts("1")}, orphaned: true, owner: "Job/copy",
 		},
 	}
 	for name, tc := range cases {
-		loose, ends := belongs(tc.pod, "db", tc.sets)
-		if (loose != nil) != tc.loose || ends != tc.ends {
-			t.Errorf("%s: loose %v, ends %v", name, loose != nil, ends)
+		orphaned, willBeDeleted := classifyPodOwnership(tc.pod, "db", tc.statefulSets)
+		if (orphaned != nil) != tc.orphaned || willBeDeleted != tc.willBeDeleted {
+			t.Errorf("%s: loose %v, ends %v", name, orphaned != nil, willBeDeleted)
 		}
-		if loose != nil && (loose.Owner != tc.owner || !slices.Equal(loose.Lacks, tc.lacks)) {
-			t.Errorf("%s: owner %q, lacks %q", name, loose.Owner, loose.Lacks)
+		if orphaned != nil && (orphaned.Owner != tc.owner || !slices.Equal(orphaned.Lacks, tc.unmatched)) {
+			t.Errorf("%s: owner %q, lacks %q", name, orphaned.Owner, orphaned.Lacks)
 		}
 	}
 }
 
 // A matching name is not enough: an ownerless pod is only a replica if a StatefulSet created it.
-func TestFormerReplica(t *testing.T) {
+func TestOrphanedPodReplicaID(t *testing.T) {
 	t.Parallel()
 	claimed := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "big-db-12"}}
-	claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-big-db-12"}
-	claimed.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}}}
-	id, ok := replicaOf(claimed, []string{"db", "big-db"})
+	pvc := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-big-db-12"}
+	claimed.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: pvc}}}
+	id, ok := podReplicaID(claimed, []string{"db", "big-db"})
 	assert.Assert(t, ok)
 	assert.Equal(t, id, regions.ReplicaID{Pool: "big-db", Ordinal: 12})
 	for _, name := range []string{"db-1", "db-01", "db", "other-1", "db-x"} {
-		_, ok := replicaOf(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}}, []string{"db"})
+		_, ok := podReplicaID(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}}, []string{"db"})
 		assert.Assert(t, !ok, name)
 	}
 }

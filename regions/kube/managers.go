@@ -18,12 +18,12 @@ func partitionPath() fieldpath.Path {
 	return fieldpath.MakePathOrDie("spec", "updateStrategy", "rollingUpdate", "partition")
 }
 
-// owners returns the sorted managers of a field, including those that wrote through a subresource such as scale. It skips unparsable
+// fieldOwners returns the sorted managers of a field, including those that wrote through a subresource such as scale. It skips unparsable
 // entries.
-func owners(managed []metav1.ManagedFieldsEntry, path fieldpath.Path) []string {
+func fieldOwners(managed []metav1.ManagedFieldsEntry, path fieldpath.Path) []string {
 	var names []string
 	for _, entry := range managed {
-		if set, ok := fieldSet(entry); ok && set.Has(path) {
+		if set, ok := parseFieldSet(entry); ok && set.Has(path) {
 			names = append(names, entry.Manager)
 		}
 	}
@@ -31,12 +31,12 @@ func owners(managed []metav1.ManagedFieldsEntry, path fieldpath.Path) []string {
 	return slices.Compact(names)
 }
 
-// writtenAt returns when the given manager of a field last wrote, or any of its managers if manager is empty. It returns zero if that is
-// unknown.
-func writtenAt(managed []metav1.ManagedFieldsEntry, path fieldpath.Path, manager string) time.Time {
+// fieldWriteTime returns when the given manager of a field last wrote, or any of its managers if manager is empty. It returns zero if
+// that is unknown.
+func fieldWriteTime(managed []metav1.ManagedFieldsEntry, path fieldpath.Path, manager string) time.Time {
 	var last time.Time
 	for _, entry := range managed {
-		set, ok := fieldSet(entry)
+		set, ok := parseFieldSet(entry)
 		if ok && entry.Time != nil && (manager == "" || entry.Manager == manager) && set.Has(path) && entry.Time.After(last) {
 			last = entry.Time.Time
 		}
@@ -44,8 +44,8 @@ func writtenAt(managed []metav1.ManagedFieldsEntry, path fieldpath.Path, manager
 	return last
 }
 
-// managersOf returns the sorted names of an object's field managers.
-func managersOf(object metav1.Object) []string {
+// fieldManagerNames returns the sorted names of an object's field managers.
+func fieldManagerNames(object metav1.Object) []string {
 	var names []string
 	for _, entry := range object.GetManagedFields() {
 		names = append(names, entry.Manager)
@@ -54,7 +54,7 @@ func managersOf(object metav1.Object) []string {
 	return slices.Compact(names)
 }
 
-func fieldSet(entry metav1.ManagedFieldsEntry) (*fieldpath.Set, bool) {
+func parseFieldSet(entry metav1.ManagedFieldsEntry) (*fieldpath.Set, bool) {
 	if entry.FieldsV1 == nil {
 		return nil, false
 	}
@@ -63,11 +63,11 @@ func fieldSet(entry metav1.ManagedFieldsEntry) (*fieldpath.Set, bool) {
 	return set, err == nil
 }
 
-// ownedPath returns the path, among those that manager owns, whose string form is field.
-func ownedPath(managed []metav1.ManagedFieldsEntry, manager, field string) (fieldpath.Path, bool) {
+// findOwnedFieldPath returns the path, among those that manager owns, whose string form is field.
+func findOwnedFieldPath(managed []metav1.ManagedFieldsEntry, manager, field string) (fieldpath.Path, bool) {
 	var found fieldpath.Path
 	for _, entry := range managed {
-		set, ok := fieldSet(entry)
+		set, ok := parseFieldSet(entry)
 		if !ok || entry.Manager != manager {
 			continue
 		}
@@ -80,8 +80,8 @@ func ownedPath(managed []metav1.ManagedFieldsEntry, manager, field string) (fiel
 	return found, found != nil
 }
 
-// ownership returns the fields of each managedFields entry, without timestamps.
-func ownership(object metav1.Object) map[string]string {
+// fieldOwnership returns the fields of each managedFields entry, without timestamps.
+func fieldOwnership(object metav1.Object) map[string]string {
 	owned := map[string]string{}
 	for _, entry := range object.GetManagedFields() {
 		fields := ""
@@ -93,14 +93,14 @@ func ownership(object metav1.Object) map[string]string {
 	return owned
 }
 
-func sameAt(path fieldpath.Path, a, b map[string]any) bool {
-	valueA, okA := valueAt(path, a)
-	valueB, okB := valueAt(path, b)
+func isEqualAtPath(path fieldpath.Path, a, b map[string]any) bool {
+	valueA, okA := valueAtPath(path, a)
+	valueB, okB := valueAtPath(path, b)
 	return okA && okB && reflect.DeepEqual(valueA, valueB)
 }
 
-// valueAt follows a path through fields, keyed list items, set items and indexes.
-func valueAt(path fieldpath.Path, in any) (any, bool) {
+// valueAtPath follows a path through fields, keyed list items, set items and indexes.
+func valueAtPath(path fieldpath.Path, in any) (any, bool) {
 	for _, element := range path {
 		if element.FieldName != nil {
 			object, ok := in.(map[string]any)
@@ -113,7 +113,7 @@ func valueAt(path fieldpath.Path, in any) (any, bool) {
 			continue
 		}
 		items, _ := in.([]any)
-		index := slices.IndexFunc(items, func(item any) bool { return isElement(element, item) })
+		index := slices.IndexFunc(items, func(item any) bool { return matchesPathElement(element, item) })
 		if element.Index != nil {
 			index = *element.Index
 		}
@@ -125,8 +125,8 @@ func valueAt(path fieldpath.Path, in any) (any, bool) {
 	return in, true
 }
 
-// isElement reports whether a path element selects a list item by key or by value.
-func isElement(element fieldpath.PathElement, item any) bool {
+// matchesPathElement reports whether a path element selects a list item by key or by value.
+func matchesPathElement(element fieldpath.PathElement, item any) bool {
 	if element.Value != nil {
 		return value.Equals(*element.Value, value.NewValueInterface(item))
 	}

@@ -10,26 +10,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// memberLists stores the ConfigMap from which replicas with empty volumes learn the database's members.
-type memberLists struct{ *connection }
+// memberListStore stores the ConfigMap from which replicas with empty volumes learn the database's members.
+type memberListStore struct{ *connection }
 
 // readMemberList returns nil if the scope has no member list.
-func (m memberLists) readMemberList(ctx context.Context, scope Scope) (*regions.MemberList, error) {
+func (m memberListStore) readMemberList(ctx context.Context, scope Scope) (*regions.MemberList, error) {
 	if !scope.MemberList {
 		return nil, nil //nolint:nilnil // not looked at
 	}
-	stored, err := clusterDNS(m).ReadConfigMap(ctx, scope.Namespace, regions.MemberListName(scope.Deployment))
+	stored, err := clusterDNSClient(m).ReadConfigMap(ctx, scope.Namespace, regions.MemberListName(scope.Deployment))
 	if err != nil || !stored.Exists {
 		return &regions.MemberList{}, err
 	}
 	return &regions.MemberList{
-		State: stored.Data[regions.MemberStateKey], List: stored.Data[regions.MemberListKey], ResourceVersion: stored.read.ResourceVersion,
+		State: stored.Data[regions.MemberStateKey], List: stored.Data[regions.MemberListKey], ResourceVersion: stored.live.ResourceVersion,
 	}, nil
 }
 
 // WriteMemberList updates the ConfigMap if it still has the list's resourceVersion, or creates it if that is empty. Otherwise it returns
 // an ObjectChangedError, so that a stalled run cannot reopen a list that another run has closed.
-func (m memberLists) WriteMemberList(ctx context.Context, namespace, deployment string, list regions.MemberList) error {
+func (m memberListStore) WriteMemberList(ctx context.Context, namespace, deployment string, list regions.MemberList) error {
 	stored := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, Name: regions.MemberListName(deployment), ResourceVersion: list.ResourceVersion,
@@ -37,10 +37,10 @@ func (m memberLists) WriteMemberList(ctx context.Context, namespace, deployment 
 		},
 		Data: map[string]string{regions.MemberStateKey: list.State, regions.MemberListKey: list.List},
 	}
-	err := records(m).putRecord(ctx, stored)
+	err := stateStore(m).createOrUpdateConfigMap(ctx, stored)
 	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) && list.ResourceVersion != "" {
 		ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: namespace, Name: stored.Name}
-		return &Changed{Cluster: m.name, Object: ref, Err: err}
+		return &ObjectChangedError{Cluster: m.name, Object: ref, Err: err}
 	}
 	return err
 }

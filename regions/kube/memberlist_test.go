@@ -10,7 +10,7 @@ import (
 )
 
 // The format must be stable: pods depend on the ConfigMap's name and keys, and later versions must recognise a closed list.
-func TestMemberListAsWritten(t *testing.T) {
+func TestMemberListConfigMapFormat(t *testing.T) {
 	t.Parallel()
 	first, second := regions.ReplicaID{Cluster: "use1", Pool: "bank"}, regions.ReplicaID{Cluster: "usw1", Pool: "bank"}
 	members := regions.DatabaseMembers{
@@ -20,14 +20,14 @@ func TestMemberListAsWritten(t *testing.T) {
 		list        regions.MemberList
 		state, text string
 	}{
-		{regions.ClosedList(), "existing", "closed=http://closed.invalid:1"},
-		{regions.JoiningList(second, members), "existing", "member-7=https://a:2380,bank-0.usw1=https://b:2380"},
+		{regions.ClosedMemberList(), "existing", "closed=http://closed.invalid:1"},
+		{regions.JoinMemberList(second, members), "existing", "member-7=https://a:2380,bank-0.usw1=https://b:2380"},
 		{
-			regions.FoundingList([]string{"bank-0.usw1=https://b:2380", "bank-0.use1=https://a:2380"}),
+			regions.BootstrapMemberList([]string{"bank-0.usw1=https://b:2380", "bank-0.use1=https://a:2380"}),
 			"new", "bank-0.use1=https://a:2380,bank-0.usw1=https://b:2380",
 		},
 	} {
-		cluster, clientset := fakeCluster()
+		cluster, clientset := newFakeCluster()
 		assert.NilError(t, cluster.WriteMemberList(t.Context(), "db", "bank", c.list))
 		stored, err := clientset.CoreV1().ConfigMaps("db").Get(t.Context(), "quorate-bank-members", metav1.GetOptions{})
 		assert.NilError(t, err)

@@ -11,28 +11,28 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// typeConverter holds the merge schema of the built-in kinds. It is loaded lazily, because that is slow and only client-side comparisons
-// need it.
-var typeConverter = sync.OnceValue(func() managedfields.TypeConverter { //nolint:gochecknoglobals // constant
+// builtinTypeConverter holds the merge schema of the built-in kinds. It is loaded lazily, because that is slow and only client-side
+// comparisons need it.
+var builtinTypeConverter = sync.OnceValue(func() managedfields.TypeConverter { //nolint:gochecknoglobals // constant
 	return applyconfigurations.NewTypeConverter(scheme.Scheme)
 })
 
-// merged predicts the result of an apply as ManagerQuorate without the API server. live is nil for a new object. Fields of other managers
-// are kept, fields that quorate stops applying become null, and values are normalised. The result lacks webhook mutations and the
-// defaults inside atomic lists and maps. Custom resources are returned as written.
-func merged(object, live *unstructured.Unstructured) *unstructured.Unstructured {
+// mergeClientSide predicts the result of an apply as ManagerQuorate without the API server. live is nil for a new object. Fields of other
+// managers are kept, fields that quorate stops applying become null, and values are normalised. The result lacks webhook mutations and
+// the defaults inside atomic lists and maps. Custom resources are returned as written.
+func mergeClientSide(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	if live == nil {
-		return normalised(object)
+		return normaliseValues(object)
 	}
-	after, err := applied(ours(object, live), live)
+	after, err := simulateServerSideApply(fieldsToApply(object, live), live)
 	if err != nil {
-		return withRolloutOf(normalised(ours(object, live)), live)
+		return withLiveRolloutFields(normaliseValues(fieldsToApply(object, live)), live)
 	}
-	return withRolloutOf(after, live)
+	return withLiveRolloutFields(after, live)
 }
 
-// applied runs a forced apply with apimachinery's field manager.
-func applied(object, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+// simulateServerSideApply runs a forced apply with apimachinery's field manager.
+func simulateServerSideApply(object, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind()
 	before, err := scheme.Scheme.New(kind)
 	if err != nil {
@@ -41,7 +41,7 @@ func applied(object, live *unstructured.Unstructured) (*unstructured.Unstructure
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, before); err != nil {
 		return nil, err
 	}
-	manager, err := managedfields.NewDefaultFieldManager(typeConverter(), scheme.Scheme, noDefaults{}, scheme.Scheme, kind,
+	manager, err := managedfields.NewDefaultFieldManager(builtinTypeConverter(), scheme.Scheme, noopDefaulter{}, scheme.Scheme, kind,
 		kind.GroupVersion(), "", nil)
 	if err != nil {
 		return nil, err
@@ -55,35 +55,35 @@ func applied(object, live *unstructured.Unstructured) (*unstructured.Unstructure
 		return nil, err
 	}
 	for _, entry := range live.GetManagedFields() {
-		if set, ok := fieldSet(entry); ok && entry.Manager == ManagerQuorate {
-			set.Leaves().Iterate(func(path fieldpath.Path) { showRemoved(path, live.Object, content) })
+		if set, ok := parseFieldSet(entry); ok && entry.Manager == ManagerQuorate {
+			set.Leaves().Iterate(func(path fieldpath.Path) { markRemovedFieldAsNull(path, live.Object, content) })
 		}
 	}
 	return &unstructured.Unstructured{Object: content}, nil
 }
 
-// showRemoved sets a removed field, or its removed parent, to null, because a field that is merely absent could be defaulted by the
-// server. Removed list items need no marker.
-func showRemoved(path fieldpath.Path, live, after map[string]any) {
+// markRemovedFieldAsNull sets a removed field, or its removed parent, to null, because a field that is merely absent could be defaulted
+// by the server. Removed list items need no marker.
+func markRemovedFieldAsNull(path fieldpath.Path, live, after map[string]any) {
 	for i, element := range path {
 		if element.FieldName == nil {
 			continue
 		}
-		was, _ := valueAt(path[:i+1], live)
-		parent, found := valueAt(path[:i], after)
+		was, _ := valueAtPath(path[:i+1], live)
+		parent, found := valueAtPath(path[:i], after)
 		fields, ok := parent.(map[string]any)
 		if was == nil || !found || !ok {
 			return
 		}
-		if _, stays := fields[*element.FieldName]; !stays {
+		if _, exists := fields[*element.FieldName]; !exists {
 			fields[*element.FieldName] = nil
 			return
 		}
 	}
 }
 
-// noDefaults sets no defaults, because only the API server has those of the built-in kinds.
-type noDefaults struct{}
+// noopDefaulter sets no defaults, because only the API server has those of the built-in kinds.
+type noopDefaulter struct{}
 
 // Default implements runtime.ObjectDefaulter.
-func (noDefaults) Default(runtime.Object) {}
+func (noopDefaulter) Default(runtime.Object) {}

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// liveSet was applied by quorate, and has one environment variable added by kubectl.
-const liveSet = `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name":"db","namespace":"n","uid":"u","resourceVersion":"7","managedFields":[
+// liveStatefulSetJSON was applied by quorate, and has one environment variable added by kubectl.
+const liveStatefulSetJSON = `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name":"db","namespace":"n","uid":"u","resourceVersion":"7","managedFields":[
  {"manager":"quorate","operation":"Apply","apiVersion":"apps/v1","fieldsType":"FieldsV1","fieldsV1":{"f:spec":{"f:template":{"f:spec":{"f:nodeSelector":{"f:disk":{}},"f:containers":{"k:{\"name\":\"db\"}":{".":{},"f:name":{},"f:image":{},
   "f:resources":{"f:requests":{"f:cpu":{},"f:memory":{}}},"f:env":{"k:{\"name\":\"OURS\"}":{".":{},"f:name":{},"f:value":{}}}}}}}}}},
  {"manager":"kubectl-set","operation":"Update","apiVersion":"apps/v1","fieldsType":"FieldsV1","fieldsV1":{"f:spec":{"f:template":{"f:spec":{"f:containers":{"k:{\"name\":\"db\"}":{"f:env":{"k:{\"name\":\"THEIRS\"}":{".":{},"f:name":{},"f:value":{}}}}}}}}}}]},
@@ -17,7 +17,7 @@ const liveSet = `{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name"
    "env":[{"name":"OURS","value":"1"},{"name":"THEIRS","value":"2"}]}]}}}}`
 
 // Only semantic changes appear in the result, not differences in notation.
-func TestMerged(t *testing.T) {
+func TestMergeClientSide(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		container, spec string // additional JSON fields of the container and the pod
@@ -56,30 +56,30 @@ func TestMerged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			live := decode(t, liveSet)
-			object := decode(t,
+			live := mustDecodeObject(t, liveStatefulSetJSON)
+			object := mustDecodeObject(t,
 				`{"apiVersion":"apps/v1","kind":"StatefulSet","metadata":{"name":"db","namespace":"n"},"spec":{"replicas":5,"template":{"spec":{`+
 					test.spec+`,"containers":[{"name":"db","image":"db:v1",`+test.container+`}]}}}}`)
-			want := stripped(live)
+			want := withoutServerFields(live)
 			if test.change != nil {
 				spec := want.Object["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
 				test.change(spec, spec["containers"].([]any)[0].(map[string]any))
 			}
-			if got := stripped(merged(object, live)); !reflect.DeepEqual(got.Object, want.Object) {
+			if got := withoutServerFields(mergeClientSide(object, live)); !reflect.DeepEqual(got.Object, want.Object) {
 				t.Errorf("\n got %v\nwant %v", got.Object, want.Object)
 			}
 		})
 	}
 }
 
-func TestMergedAsWritten(t *testing.T) {
+func TestMergeLeavesCustomAndMalformedObjectsUnchanged(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		`{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"},"spec":{"cpu":"1000m"}}`,
 		`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"c"},"data":"b"}`,
 	} {
-		object, live := decode(t, text), decode(t, text)
-		if got := merged(object, live); !reflect.DeepEqual(got.Object, object.Object) {
+		object, live := mustDecodeObject(t, text), mustDecodeObject(t, text)
+		if got := mergeClientSide(object, live); !reflect.DeepEqual(got.Object, object.Object) {
 			t.Errorf("%v, want %v", got.Object, object.Object)
 		}
 	}

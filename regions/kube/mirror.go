@@ -9,91 +9,91 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// mirror is a reflector's store for one resource. Unlike an informer's store, it tracks the resourceVersion of its content.
-type mirror struct {
-	mu      sync.Mutex
-	objects map[string]metav1.Object // by name; treated as immutable
-	version string
-	synced  bool
-	changed func()
+// watchCache is a reflector's store for one resource. Unlike an informer's store, it tracks the resourceVersion of its content.
+type watchCache struct {
+	mu       sync.Mutex
+	objects  map[string]metav1.Object // by name; treated as immutable
+	version  string
+	synced   bool
+	onChange func()
 }
 
 var (
-	_ cache.ReflectorStore         = (*mirror)(nil)
-	_ cache.ReflectorBookmarkStore = (*mirror)(nil)
+	_ cache.ReflectorStore         = (*watchCache)(nil)
+	_ cache.ReflectorBookmarkStore = (*watchCache)(nil)
 )
 
 // Add stores an object and its resourceVersion.
-func (m *mirror) Add(object any) error {
-	return m.take(object, func(o metav1.Object) { m.objects[o.GetName()] = o })
+func (m *watchCache) Add(object any) error {
+	return m.applyEvent(object, func(o metav1.Object) { m.objects[o.GetName()] = o })
 }
 
 // Update is the same as Add.
-func (m *mirror) Update(object any) error { return m.Add(object) }
+func (m *watchCache) Update(object any) error { return m.Add(object) }
 
 // Delete removes an object. The argument carries the resourceVersion of the deletion.
-func (m *mirror) Delete(object any) error {
-	return m.take(object, func(o metav1.Object) { delete(m.objects, o.GetName()) })
+func (m *watchCache) Delete(object any) error {
+	return m.applyEvent(object, func(o metav1.Object) { delete(m.objects, o.GetName()) })
 }
 
-func (m *mirror) take(object any, change func(metav1.Object)) error {
+func (m *watchCache) applyEvent(object any, change func(metav1.Object)) error {
 	accessor, err := meta.Accessor(object)
 	if err != nil {
 		return err
 	}
 	m.mu.Lock()
-	slim(accessor)
+	dropManagedFields(accessor)
 	change(accessor)
 	m.version = accessor.GetResourceVersion()
 	m.mu.Unlock()
-	m.changed()
+	m.onChange()
 	return nil
 }
 
 // Replace replaces the content with a complete list.
-func (m *mirror) Replace(list []any, version string) error {
+func (m *watchCache) Replace(list []any, version string) error {
 	objects := make(map[string]metav1.Object, len(list))
 	for _, item := range list {
 		accessor, err := meta.Accessor(item)
 		if err != nil {
 			return err
 		}
-		slim(accessor)
+		dropManagedFields(accessor)
 		objects[accessor.GetName()] = accessor
 	}
 	m.mu.Lock()
 	m.objects, m.version, m.synced = objects, version, true
 	m.mu.Unlock()
-	m.changed()
+	m.onChange()
 	return nil
 }
 
 // Resync does nothing.
-func (m *mirror) Resync() error { return nil }
+func (m *watchCache) Resync() error { return nil }
 
 // Bookmark advances the resourceVersion.
-func (m *mirror) Bookmark(version string) error {
+func (m *watchCache) Bookmark(version string) error {
 	m.mu.Lock()
 	m.version = version
 	m.mu.Unlock()
 	return nil
 }
 
-// slim saves memory (kubernetes/kubernetes#118454). StatefulSets are exempt, because their managedFields show who owns the replicas and
-// the partition.
-func slim(object metav1.Object) {
+// dropManagedFields saves memory (kubernetes/kubernetes#118454). StatefulSets are exempt, because their managedFields show who owns the
+// replicas and the partition.
+func dropManagedFields(object metav1.Object) {
 	if _, keep := object.(*appsv1.StatefulSet); !keep {
 		object.SetManagedFields(nil)
 	}
 }
 
-// read adds the cached objects to into, and reports whether the cache has synced.
-func (m *mirror) read(name string, into *listing) bool {
+// copyInto adds the cached objects to into, and reports whether the cache has synced.
+func (m *watchCache) copyInto(name string, into *workloadObjects) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, object := range m.objects {
 		into.add(object)
 	}
-	into.seen[name] = m.version
+	into.resourceVersions[name] = m.version
 	return m.synced
 }

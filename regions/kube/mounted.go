@@ -20,21 +20,21 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// mountedEvery is how often the credentials directory is polled. A mounted Secret changes by a symlink swap, and polling a few small
-// files detects that as well as a file watch would.
-const mountedEvery = time.Second
+// credentialsReloadInterval is how often the credentials directory is polled. A mounted Secret changes by a symlink swap, and polling a
+// few small files detects that as well as a file watch would.
+const credentialsReloadInterval = time.Second
 
-// Mounted provides clients for other clusters from a mounted Secret, which may appear or change at any time. The directory holds a
-// kubeconfig (regions.CredentialsKubeconfig) with a context named after each cluster, and a token file for each
-// (regions.CredentialsToken). client-go rereads a token every minute and after a 401.
-type Mounted struct {
+// MountedCredentials provides clients for other clusters from a mounted Secret, which may appear or change at any time. The directory
+// holds a kubeconfig (regions.CredentialsKubeconfigKey) with a context named after each cluster, and a token file for each
+// (regions.CredentialsTokenKey). client-go rereads a token every minute and after a 401.
+type MountedCredentials struct {
 	dir  string
 	opts Options
 
 	mu       sync.Mutex
 	clusters map[string]*mountedCluster
 
-	renewed renewed
+	overrides tokenOverrides
 }
 
 // mountedCluster is a cluster's client for the current credentials.
@@ -45,24 +45,25 @@ type mountedCluster struct {
 	replaced chan struct{} // closed when newer credentials are loaded
 }
 
-// OpenMounted reads the directory once. Missing or invalid credentials are not an error: Run retries, and Cluster reports the problem.
-func OpenMounted(dir string, clusters []string, opts Options) *Mounted {
-	m := &Mounted{dir: dir, opts: opts.withDefaults(), clusters: map[string]*mountedCluster{}}
+// OpenMountedCredentials reads the directory once. Missing or invalid credentials are not an error: Run retries, and Cluster reports the
+// problem.
+func OpenMountedCredentials(dir string, clusters []string, opts Options) *MountedCredentials {
+	m := &MountedCredentials{dir: dir, opts: opts.withDefaults(), clusters: map[string]*mountedCluster{}}
 	for _, name := range clusters {
 		m.clusters[name] = &mountedCluster{replaced: make(chan struct{})}
 	}
-	m.look()
+	m.reload()
 	return m
 }
 
 // Run reloads the directory every second until ctx is done.
-func (m *Mounted) Run(ctx context.Context) {
-	wait.UntilWithContext(ctx, func(context.Context) { m.look() }, mountedEvery)
+func (m *MountedCredentials) Run(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(context.Context) { m.reload() }, credentialsReloadInterval)
 }
 
 // Cluster returns a cluster's current client, and a channel that is closed when new credentials are loaded. If there are none yet, the
 // error says what is missing. If the files disappear or become invalid, the last valid credentials stay in use.
-func (m *Mounted) Cluster(name string) (*Cluster, <-chan struct{}, error) {
+func (m *MountedCredentials) Cluster(name string) (*Cluster, <-chan struct{}, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w, ok := m.clusters[name]
@@ -76,46 +77,46 @@ func (m *Mounted) Cluster(name string) (*Cluster, <-chan struct{}, error) {
 	return w.cluster, w.replaced, nil
 }
 
-func (m *Mounted) look() {
-	m.followFiles()
-	config, err := m.read()
+func (m *MountedCredentials) reload() {
+	m.refreshOverridesFromFiles()
+	config, err := m.readKubeconfig()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for name, present := range m.clusters {
-		entry, entryErr := (*entry)(nil), err
+	for name, current := range m.clusters {
+		entry, entryErr := (*clusterKubeconfig)(nil), err
 		if err == nil {
-			entry, entryErr = m.entryOf(config, name)
+			entry, entryErr = m.extractClusterKubeconfig(config, name)
 		}
-		m.clusters[name] = m.next(name, present, entry, entryErr)
+		m.clusters[name] = m.reloadCluster(name, current, entry, entryErr)
 	}
 }
 
-// next returns a new client if the files have changed and are valid, and otherwise the current one.
-func (m *Mounted) next(name string, present *mountedCluster, e *entry, err error) *mountedCluster {
-	if err == nil && present.cluster != nil && e.digest == present.digest {
-		present.err = nil
-		return present
+// reloadCluster returns a new client if the files have changed and are valid, and otherwise the current one.
+func (m *MountedCredentials) reloadCluster(name string, current *mountedCluster, e *clusterKubeconfig, err error) *mountedCluster {
+	if err == nil && current.cluster != nil && e.digest == current.digest {
+		current.err = nil
+		return current
 	}
 	var cluster *Cluster
 	if err == nil {
-		cluster, err = m.open(name, e)
+		cluster, err = m.openCluster(name, e)
 	}
 	if err != nil {
 		err = fmt.Errorf("cluster %s: credentials in %s: %w", name, m.dir, err)
-		if present.cluster != nil && (present.err == nil || present.err.Error() != err.Error()) {
+		if current.cluster != nil && (current.err == nil || current.err.Error() != err.Error()) {
 			m.opts.Logger.Warn("failed to reload cluster credentials; keeping the current credentials", "cluster", name,
 				"error", err)
 		}
-		present.err = err
-		return present
+		current.err = err
+		return current
 	}
 	m.opts.Logger.Info("loaded cluster credentials", "cluster", name)
-	close(present.replaced)
+	close(current.replaced)
 	return &mountedCluster{cluster: cluster, digest: e.digest, replaced: make(chan struct{})}
 }
 
-func (m *Mounted) read() (*clientcmdapi.Config, error) {
-	data, err := os.ReadFile(filepath.Join(m.dir, regions.CredentialsKubeconfig))
+func (m *MountedCredentials) readKubeconfig() (*clientcmdapi.Config, error) {
+	data, err := os.ReadFile(filepath.Join(m.dir, regions.CredentialsKubeconfigKey))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, errors.New("not issued yet: run `quorate apply` or `quorate dns credentials`")
@@ -129,20 +130,21 @@ func (m *Mounted) read() (*clientcmdapi.Config, error) {
 	return config, nil
 }
 
-// entry is a kubeconfig reduced to one cluster.
-type entry struct {
+// clusterKubeconfig is a kubeconfig reduced to one cluster.
+type clusterKubeconfig struct {
 	config *clientcmdapi.Config
 	digest [sha256.Size]byte
 }
 
-// entryOf keeps only the cluster's address, TLS settings and token file. It ignores everything else, in particular exec plugins.
-func (m *Mounted) entryOf(config *clientcmdapi.Config, name string) (*entry, error) {
+// extractClusterKubeconfig keeps only the cluster's address, TLS settings and token file. It ignores everything else, in particular exec
+// plugins.
+func (m *MountedCredentials) extractClusterKubeconfig(config *clientcmdapi.Config, name string) (*clusterKubeconfig, error) {
 	named, ok := config.Contexts[name]
 	if !ok || config.Clusters[named.Cluster] == nil {
 		return nil, errors.New("the kubeconfig has no context for this cluster")
 	}
 	server := config.Clusters[named.Cluster]
-	token := m.tokenFile(name)
+	token := m.tokenFilePath(name)
 	if info, err := os.Stat(token); err != nil || info.Size() == 0 {
 		return nil, fmt.Errorf("no token found in %s", filepath.Base(token))
 	}
@@ -156,14 +158,16 @@ func (m *Mounted) entryOf(config *clientcmdapi.Config, name string) (*entry, err
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the kubeconfig entry: %w", err)
 	}
-	return &entry{config: out, digest: sha256.Sum256(encoded)}, nil
+	return &clusterKubeconfig{config: out, digest: sha256.Sum256(encoded)}, nil
 }
 
-func (m *Mounted) open(name string, e *entry) (*Cluster, error) {
+func (m *MountedCredentials) openCluster(name string, e *clusterKubeconfig) (*Cluster, error) {
 	config, err := clientcmd.NewNonInteractiveClientConfig(*e.config, name, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 	if err != nil {
 		return nil, err
 	}
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return bearer{next, &m.renewed, name} })
-	return watchful(config, name, m.opts)
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
+		return tokenOverrideTransport{next, &m.overrides, name}
+	})
+	return newClusterWithKeepAlive(config, name, m.opts)
 }

@@ -28,7 +28,7 @@ contexts:
 `
 }
 
-func writeMounted(t *testing.T, dir, name, text string) {
+func writeMountedFile(t *testing.T, dir, name, text string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -36,41 +36,41 @@ func writeMounted(t *testing.T, dir, name, text string) {
 }
 
 // New or changed credentials are loaded within seconds, and invalid files leave the current ones in use.
-func TestMounted(t *testing.T) {
+func TestMountedCredentialsReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		m := OpenMounted(filepath.Join(dir, "credentials"), []string{"euw1", "ase1"}, Options{})
+		m := OpenMountedCredentials(filepath.Join(dir, "credentials"), []string{"euw1", "ase1"}, Options{})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { m.Run(ctx); close(done) }()
 		_, first, err := m.Cluster("euw1")
-		said := fmt.Sprintln("without a directory:", err)
+		output := fmt.Sprintln("without a directory:", err)
 		dir = filepath.Join(dir, "credentials")
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		writeMounted(t, dir, regions.CredentialsKubeconfig, mountedKubeconfig("https://10.0.0.1:6443"))
+		writeMountedFile(t, dir, regions.CredentialsKubeconfigKey, mountedKubeconfig("https://10.0.0.1:6443"))
 		time.Sleep(2 * time.Second)
 		_, _, err = m.Cluster("euw1")
-		said += fmt.Sprintln("without a token:", err)
-		writeMounted(t, dir, "euw1.token", "secret-token")
-		replacedSoon(t, first)
-		present, second, err := m.Cluster("euw1")
-		if err != nil || present.config.Host != "https://10.0.0.1:6443" ||
-			present.config.BearerTokenFile != filepath.Join(dir, "euw1.token") || present.config.ExecProvider != nil {
-			t.Fatalf("%v, %+v", err, present)
+		output += fmt.Sprintln("without a token:", err)
+		writeMountedFile(t, dir, "euw1.token", "secret-token")
+		waitForReload(t, first)
+		current, second, err := m.Cluster("euw1")
+		if err != nil || current.config.Host != "https://10.0.0.1:6443" ||
+			current.config.BearerTokenFile != filepath.Join(dir, "euw1.token") || current.config.ExecProvider != nil {
+			t.Fatalf("%v, %+v", err, current)
 		}
 		_, _, err = m.Cluster("ase1")
-		said += fmt.Sprintln("without a context:", err)
-		golden.Assert(t, strings.ReplaceAll(said, dir, "DIR"), "errors-mounted.golden")
-		writeMounted(t, dir, "euw1.token", "another-token") // client-go rereads the token itself
-		writeMounted(t, dir, regions.CredentialsKubeconfig, "not: [a, kubeconfig")
+		output += fmt.Sprintln("without a context:", err)
+		golden.Assert(t, strings.ReplaceAll(output, dir, "DIR"), "errors-mounted.golden")
+		writeMountedFile(t, dir, "euw1.token", "another-token") // client-go rereads the token itself
+		writeMountedFile(t, dir, regions.CredentialsKubeconfigKey, "not: [a, kubeconfig")
 		time.Sleep(3 * time.Second)
-		if again, _, err := m.Cluster("euw1"); err != nil || again != present {
+		if again, _, err := m.Cluster("euw1"); err != nil || again != current {
 			t.Errorf("a corrupt file replaced the working credentials: %v", err)
 		}
-		writeMounted(t, dir, regions.CredentialsKubeconfig, mountedKubeconfig("https://10.0.0.2:6443"))
-		replacedSoon(t, second)
+		writeMountedFile(t, dir, regions.CredentialsKubeconfigKey, mountedKubeconfig("https://10.0.0.2:6443"))
+		waitForReload(t, second)
 		if moved, _, err := m.Cluster("euw1"); err != nil || moved.config.Host != "https://10.0.0.2:6443" {
 			t.Errorf("after a change: %v, %+v", err, moved)
 		}
@@ -79,24 +79,24 @@ func TestMounted(t *testing.T) {
 	})
 }
 
-// replacedSoon waits up to two reload intervals for the channel to be closed.
-func replacedSoon(t *testing.T, replaced <-chan struct{}) {
+// waitForReload waits up to two reload intervals for the channel to be closed.
+func waitForReload(t *testing.T, replaced <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-replaced:
-	case <-time.After(2 * mountedEvery):
+	case <-time.After(2 * credentialsReloadInterval):
 		t.Fatal("the change was not reloaded")
 	}
 }
 
-func TestMountedAsksForWhatItWasToldOf(t *testing.T) {
-	m := OpenMounted(t.TempDir(), nil, Options{})
+func TestMountedCredentialsRejectUnknownCluster(t *testing.T) {
+	m := OpenMountedCredentials(t.TempDir(), nil, Options{})
 	if _, _, err := m.Cluster("mars"); err == nil || !strings.Contains(err.Error(), "mars") {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestInClusterOutside(t *testing.T) {
+func TestInClusterOutsidePodSuggestsKubeconfig(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	if _, err := InCluster("use1", Options{}); err == nil || !strings.Contains(err.Error(), "cluster use1") ||
 		!strings.Contains(err.Error(), "--kubeconfig") {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const movesAsWritten = `[
+const membershipChangesJSON = `[
  {
   "replica": "use1/bank-2",
   "kind": "replaced",
@@ -38,7 +38,7 @@ const movesAsWritten = `[
  }
 ]`
 
-const leftAsWritten = `[
+const leftoverPVCsJSON = `[
  {
   "replica": "use1/bank-5",
   "claim": "datadir-bank-5",
@@ -47,31 +47,31 @@ const leftAsWritten = `[
 ]`
 
 // Membership changes and leftover PVCs have their own keys, which are deleted when empty.
-func TestMovesInTheRecord(t *testing.T) {
+func TestStateRoundTripsMembershipChanges(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{\n \"use1\": \"uid\"\n}", "database.json": "{\n \"clusterID\": \"id\"\n}",
-		"moves.json": movesAsWritten, "left-claims.json": leftAsWritten,
+		"moves.json": membershipChangesJSON, "left-claims.json": leftoverPVCsJSON,
 	}
 	id := func(ordinal int) regions.ReplicaID {
 		return regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: ordinal}
 	}
-	record, err := records{&connection{name: "use1"}}.decodeRecord(&corev1.ConfigMap{Data: written})
+	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
-	disk := regions.GivenUp{
+	disk := regions.ReleasedVolume{
 		Replica: id(2), Claim: "datadir-bank-2", UID: "two", Volume: "pvc-2", Since: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC),
 	}
-	assert.DeepEqual(t, record.Moves, []regions.Move{
-		{Replica: id(2), Kind: regions.MoveReplaced, Members: []string{"7"}, Disks: []regions.GivenUp{disk}, Ended: true},
-		{Replica: id(3), Kind: regions.MoveLeaves},
-		{Replica: id(4), Kind: regions.MoveJoins},
+	assert.DeepEqual(t, record.Moves, []regions.MembershipChange{
+		{Replica: id(2), Kind: regions.MemberBeingReplaced, Members: []string{"7"}, Disks: []regions.ReleasedVolume{disk}, Ended: true},
+		{Replica: id(3), Kind: regions.MemberLeaving},
+		{Replica: id(4), Kind: regions.MemberJoining},
 	})
-	assert.DeepEqual(t, record.Left, []regions.GivenUp{{Replica: id(5), Claim: "datadir-bank-5", UID: "five"}})
-	same, err := encodeRecord(record, written)
+	assert.DeepEqual(t, record.Left, []regions.ReleasedVolume{{Replica: id(5), Claim: "datadir-bank-5", UID: "five"}})
+	same, err := encodeState(record, written)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
 	record.Moves, record.Left = nil, nil
-	back, err := encodeRecord(record, written)
+	back, err := encodeState(record, written)
 	assert.NilError(t, err)
 	delete(written, "moves.json")
 	delete(written, "left-claims.json")

@@ -6,9 +6,9 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// normalised rewrites the values of a built-in kind, such as quantities, in the API server's canonical form, without adding or removing
-// fields. Other kinds are returned unchanged.
-func normalised(object *unstructured.Unstructured) *unstructured.Unstructured {
+// normaliseValues rewrites the values of a built-in kind, such as quantities, in the API server's canonical form, without adding or
+// removing fields. Other kinds are returned unchanged.
+func normaliseValues(object *unstructured.Unstructured) *unstructured.Unstructured {
 	typed, err := scheme.Scheme.New(object.GroupVersionKind())
 	if err != nil {
 		return object
@@ -21,31 +21,31 @@ func normalised(object *unstructured.Unstructured) *unstructured.Unstructured {
 		return object
 	}
 	out := object.DeepCopy()
-	copyValues(out.Object, canonicalForm)
+	copyCanonicalValues(out.Object, canonicalForm)
 	return out
 }
 
-// copyValues overwrites the values that exist in both maps.
-func copyValues(into, from map[string]any) {
+// copyCanonicalValues overwrites the values that exist in both maps.
+func copyCanonicalValues(into, from map[string]any) {
 	for key, value := range into {
 		if other, ok := from[key]; ok {
-			into[key] = copiedValue(value, other)
+			into[key] = canonicalValue(value, other)
 		}
 	}
 }
 
-func copiedValue(value, other any) any {
+func canonicalValue(value, other any) any {
 	switch v := value.(type) {
 	case map[string]any:
 		if o, ok := other.(map[string]any); ok {
-			copyValues(v, o)
+			copyCanonicalValues(v, o)
 		}
 		return v
 	case []any:
 		o, ok := other.([]any)
 		for i := range v {
 			if ok && len(o) == len(v) {
-				v[i] = copiedValue(v[i], o[i])
+				v[i] = canonicalValue(v[i], o[i])
 			}
 		}
 		return v

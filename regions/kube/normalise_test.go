@@ -8,7 +8,7 @@ import (
 )
 
 // Values get their canonical form, and no field is added or removed.
-func TestNormalised(t *testing.T) {
+func TestNormaliseValues(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct{ object, want string }{
 		"quantities": {
@@ -34,7 +34,7 @@ func TestNormalised(t *testing.T) {
 			if err := json.Unmarshal([]byte(test.object), &object.Object); err != nil {
 				t.Fatal(err)
 			}
-			got, err := json.Marshal(normalised(object).Object)
+			got, err := json.Marshal(normaliseValues(object).Object)
 			if err != nil || string(got) != test.want {
 				t.Errorf("got %s (%v), want %s", got, err, test.want)
 			}

@@ -9,9 +9,9 @@ import (
 )
 
 // The user can read everything in the namespace, but no nodes and no other namespace's ConfigMaps.
-func TestObserveNamesWhatItMayNotSee(t *testing.T) {
+func TestObserveReportsForbiddenResources(t *testing.T) {
 	t.Parallel()
-	admin, namespace := sandboxCluster(t)
+	admin, namespace := newSandboxNamespace(t)
 	const rbac = "rbac.authorization.k8s.io"
 	binding := func(kind, roleKind string, metadata map[string]any) map[string]any {
 		return map[string]any{
@@ -26,12 +26,12 @@ func TestObserveNamesWhatItMayNotSee(t *testing.T) {
 			"rules": []any{map[string]any{"apiGroups": groups, "resources": resources, "verbs": []any{"get", "list"}}},
 		}
 	}
-	wide, local := map[string]any{"name": namespace}, map[string]any{"name": namespace, "namespace": namespace}
+	clusterScoped, namespaced := map[string]any{"name": namespace}, map[string]any{"name": namespace, "namespace": namespace}
 	for _, object := range []map[string]any{
-		role("ClusterRole", wide, []any{""}, []any{"namespaces"}),
-		binding("ClusterRoleBinding", "ClusterRole", wide),
-		role("Role", local, []any{"", "apps", "coordination.k8s.io"}, []any{"*"}),
-		binding("RoleBinding", "Role", local),
+		role("ClusterRole", clusterScoped, []any{""}, []any{"namespaces"}),
+		binding("ClusterRoleBinding", "ClusterRole", clusterScoped),
+		role("Role", namespaced, []any{"", "apps", "coordination.k8s.io"}, []any{"*"}),
+		binding("RoleBinding", "Role", namespaced),
 	} {
 		if _, err := admin.Apply(t.Context(), object, ApplyOptions{Manager: ManagerQuorate}); err != nil {
 			t.Fatal(err)
@@ -45,19 +45,19 @@ func TestObserveNamesWhatItMayNotSee(t *testing.T) {
 			}
 		}
 	})
-	r := newRig(t)
-	r.user().Impersonate = namespace
-	weak := r.open(t, Options{})
+	r := loadSandboxKubeconfig(t)
+	r.authInfo().Impersonate = namespace
+	restricted := r.openCluster(t, Options{})
 	var state regions.ClusterState
 	var err error
 	eventually(t, "the roles take effect", func() bool {
-		state, err = weak.Observe(t.Context(), dbScope(namespace))
+		state, err = restricted.Observe(t.Context(), newTestScope(namespace))
 		return err == nil
 	})
-	if want := []string{"nodes", regions.NotLookedElsewhere}; !slices.Equal(state.NotLooked, want) {
+	if want := []string{"nodes", regions.UnreadOtherNamespaces}; !slices.Equal(state.NotLooked, want) {
 		t.Errorf("not checked: %q, want %q", state.NotLooked, want)
 	}
-	if state, err = admin.Observe(t.Context(), dbScope(namespace)); err != nil || len(state.NotLooked) != 0 {
+	if state, err = admin.Observe(t.Context(), newTestScope(namespace)); err != nil || len(state.NotLooked) != 0 {
 		t.Errorf("not checked despite full permissions: %q, %v", state.NotLooked, err)
 	}
 }

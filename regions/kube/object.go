@@ -24,26 +24,26 @@ const ManagerQuorate = "quorate"
 // ManagerRollout is the field manager of every StatefulSet's spec.replicas and spec.updateStrategy.rollingUpdate.partition.
 const ManagerRollout = "quorate-rollout"
 
-// target is an object with the dynamic client for its resource.
-type target struct {
+// resolvedObject is an object with the dynamic client for its resource.
+type resolvedObject struct {
 	ref    regions.ObjectRef
 	object *unstructured.Unstructured
 	client dynamic.ResourceInterface
 }
 
-// objects resolves, reads and applies unstructured objects of any kind.
-type objects struct{ *connection }
+// objectClient resolves, reads and applies unstructured objects of any kind.
+type objectClient struct{ *connection }
 
-// target uses namespace for a namespaced object that specifies none.
-func (o objects) target(ctx context.Context, object map[string]any, namespace string) (target, error) {
-	copied, err := canonical(object)
+// resolveObject uses namespace for a namespaced object that specifies none.
+func (o objectClient) resolveObject(ctx context.Context, object map[string]any, namespace string) (resolvedObject, error) {
+	copied, err := toUnstructured(object)
 	if err != nil {
-		return target{}, fmt.Errorf("cluster %s: %w", o.name, err)
+		return resolvedObject{}, fmt.Errorf("cluster %s: %w", o.name, err)
 	}
 	if copied.GetNamespace() != "" {
 		namespace = copied.GetNamespace()
 	}
-	t, err := o.locate(ctx, regions.ObjectRef{
+	t, err := o.resolveRef(ctx, regions.ObjectRef{
 		APIVersion: copied.GetAPIVersion(), Kind: copied.GetKind(), Namespace: namespace, Name: copied.GetName(),
 	})
 	copied.SetNamespace(t.ref.Namespace)
@@ -51,33 +51,33 @@ func (o objects) target(ctx context.Context, object map[string]any, namespace st
 	return t, err
 }
 
-func (o objects) locate(ctx context.Context, ref regions.ObjectRef) (target, error) {
+func (o objectClient) resolveRef(ctx context.Context, ref regions.ObjectRef) (resolvedObject, error) {
 	version, err := schema.ParseGroupVersion(ref.APIVersion)
 	if err != nil {
-		return target{ref: ref}, fmt.Errorf("cluster %s: %s: apiVersion: %w", o.name, ref, err)
+		return resolvedObject{ref: ref}, fmt.Errorf("cluster %s: %s: apiVersion: %w", o.name, ref, err)
 	}
-	mapping, err := o.mapping(ctx, version.WithKind(ref.Kind))
+	mapping, err := o.restMapping(ctx, version.WithKind(ref.Kind))
 	if err != nil {
-		return target{ref: ref}, err
+		return resolvedObject{ref: ref}, err
 	}
 	resource := o.dynamic.Resource(mapping.Resource)
 	if mapping.Scope.Name() == meta.RESTScopeNameRoot {
 		ref.Namespace = ""
-		return target{ref: ref, client: resource}, nil
+		return resolvedObject{ref: ref, client: resource}, nil
 	}
 	if ref.Namespace == "" {
-		return target{ref: ref}, fmt.Errorf("cluster %s: %s has no namespace", o.name, ref)
+		return resolvedObject{ref: ref}, fmt.Errorf("cluster %s: %s has no namespace", o.name, ref)
 	}
-	return target{ref: ref, client: resource.Namespace(ref.Namespace)}, nil
+	return resolvedObject{ref: ref, client: resource.Namespace(ref.Namespace)}, nil
 }
 
-// mapping refreshes cached discovery data that lacks the kind, because its CustomResourceDefinition may have been applied since.
-func (o objects) mapping(ctx context.Context, kind schema.GroupVersionKind) (*meta.RESTMapping, error) {
+// restMapping refreshes cached discovery data that lacks the kind, because its CustomResourceDefinition may have been applied since.
+func (o objectClient) restMapping(ctx context.Context, kind schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	mapping := wellKnownMapping(kind)
 	if mapping != nil {
 		return mapping, nil
 	}
-	err := o.read(ctx, "discover "+kind.GroupVersion().String()+" "+kind.Kind, func(ctx context.Context) (err error) {
+	err := o.doRead(ctx, "discover "+kind.GroupVersion().String()+" "+kind.Kind, func(ctx context.Context) (err error) {
 		mapping, err = o.mapper.RESTMappingWithContext(ctx, kind.GroupKind(), kind.Version)
 		if meta.IsNoMatchError(err) {
 			o.mapper.ResetWithContext(ctx)
@@ -88,8 +88,9 @@ func (o objects) mapping(ctx context.Context, kind schema.GroupVersionKind) (*me
 	return mapping, err
 }
 
-// canonical copies an object, converting numbers to int64 and float64 as apimachinery requires. Objects parsed from YAML have plain ints.
-func canonical(object map[string]any) (*unstructured.Unstructured, error) {
+// toUnstructured copies an object, converting numbers to int64 and float64 as apimachinery requires. Objects parsed from YAML have plain
+// ints.
+func toUnstructured(object map[string]any) (*unstructured.Unstructured, error) {
 	encoded, err := json.Marshal(object)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode an object: %w", err)
@@ -105,10 +106,10 @@ func canonical(object map[string]any) (*unstructured.Unstructured, error) {
 	return out, nil
 }
 
-// get returns nil if the object does not exist.
-func (o objects) get(ctx context.Context, t target) (*unstructured.Unstructured, error) {
+// getLiveObject returns nil if the object does not exist.
+func (o objectClient) getLiveObject(ctx context.Context, t resolvedObject) (*unstructured.Unstructured, error) {
 	var live *unstructured.Unstructured
-	err := o.read(ctx, "get "+t.ref.String(), func(ctx context.Context) error {
+	err := o.doRead(ctx, "get "+t.ref.String(), func(ctx context.Context) error {
 		var err error
 		live, err = t.client.Get(ctx, t.ref.Name, metav1.GetOptions{})
 		return err
@@ -122,18 +123,18 @@ func (o objects) get(ctx context.Context, t target) (*unstructured.Unstructured,
 	return live, nil
 }
 
-func (o objects) patch(
-	ctx context.Context, t target, object *unstructured.Unstructured, opts metav1.ApplyOptions,
+func (o objectClient) serverSideApply(
+	ctx context.Context, t resolvedObject, object *unstructured.Unstructured, opts metav1.ApplyOptions,
 ) (*unstructured.Unstructured, error) {
-	attempt := "apply " + t.ref.String()
+	operation := "apply " + t.ref.String()
 	if len(opts.DryRun) > 0 {
-		attempt = "dry-run " + attempt
+		operation = "dry-run " + operation
 	}
 	var after *unstructured.Unstructured
-	err := o.repeated(ctx, attempt, func(ctx context.Context) error {
+	err := o.doWithRetry(ctx, operation, func(ctx context.Context) error {
 		var err error
 		after, err = t.client.Apply(ctx, t.ref.Name, object, opts)
-		return withoutLongValues(redact(object, err))
+		return shortenValidationError(redactSecretValues(object, err))
 	})
 	if err != nil {
 		return nil, err
@@ -141,8 +142,8 @@ func (o objects) patch(
 	return after, nil
 }
 
-// stripped returns a copy without status and server-managed metadata.
-func stripped(object *unstructured.Unstructured) *unstructured.Unstructured {
+// withoutServerFields returns a copy without status and server-managed metadata.
+func withoutServerFields(object *unstructured.Unstructured) *unstructured.Unstructured {
 	out := object.DeepCopy()
 	for _, field := range []string{"managedFields", "resourceVersion", "uid", "generation", "creationTimestamp", "selfLink"} {
 		unstructured.RemoveNestedField(out.Object, "metadata", field)
@@ -151,13 +152,13 @@ func stripped(object *unstructured.Unstructured) *unstructured.Unstructured {
 	return out
 }
 
-// onLatest calls write with the live object, or nil if it does not exist, and retries on ErrChanged, because controllers update the
-// status frequently.
-func (o objects) onLatest(ctx context.Context, t target, write func(live *unstructured.Unstructured) error) error {
+// retryOnLatestVersion calls write with the live object, or nil if it does not exist, and retries on ErrChanged, because controllers
+// update the status frequently.
+func (o objectClient) retryOnLatestVersion(ctx context.Context, t resolvedObject, write func(live *unstructured.Unstructured) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8}
 	var last error
 	err := wait.ExponentialBackoffWithContext(ctx, backoff, func(ctx context.Context) (bool, error) {
-		live, err := o.get(ctx, t)
+		live, err := o.getLiveObject(ctx, t)
 		if err == nil {
 			err = write(live)
 		}
@@ -165,7 +166,7 @@ func (o objects) onLatest(ctx context.Context, t target, write func(live *unstru
 		return !errors.Is(err, ErrChanged), nil
 	})
 	if last == nil && err != nil {
-		return o.explain(ctx, "write "+t.ref.String(), err)
+		return o.classifyError(ctx, "write "+t.ref.String(), err)
 	}
 	return last
 }

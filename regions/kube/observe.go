@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// SandboxMark is the ConfigMap in kube-system that marks a cluster as a sandbox.
-const SandboxMark = "quorate-sandbox"
+// SandboxConfigMapName is the ConfigMap in kube-system that marks a cluster as a sandbox.
+const SandboxConfigMapName = "quorate-sandbox"
 
 // Scope identifies the part of a deployment that is in one cluster, and what to read of it.
 type Scope struct {
@@ -34,9 +34,9 @@ type Scope struct {
 	// TakeFrom lists the field managers to remove when a deployment is adopted. See RemoveFieldManagers.
 	TakeFrom []string
 	// Authority describes the in-cluster DNS server. It is nil if there is none.
-	Authority *NameServerScope
+	Authority *DNSServerScope
 	// Certificates selects how much of the replicas' certificates is read.
-	Certificates CertificatesLook
+	Certificates CertificateReadLevel
 	// CertificatesBrought means that the certificates are user-provided instead of issued by quorate.
 	CertificatesBrought bool
 	// CertificatesIssued lists the certificates that cert-manager issues, each in its own Secret. It is empty if one Secret holds them
@@ -52,105 +52,110 @@ type Scope struct {
 	Holder string
 }
 
-// CertificatesLook is how much of a deployment's certificates is read.
-type CertificatesLook int
+// CertificateReadLevel is how much of a deployment's certificates is read.
+type CertificateReadLevel int
 
 // Each level includes the previous one. Only commands that may issue certificates read Secrets.
 const (
-	CertificatesNone    CertificatesLook = iota // the deployment has no certificates
-	CertificatesPublic                          // the public ConfigMap
-	CertificatesMounted                         // also the metadata of the mounted Secrets
-	CertificatesWhole                           // also user-provided Secrets, including their keys
+	CertificatesNone     CertificateReadLevel = iota // the deployment has no certificates
+	CertificatesPublic                               // the public ConfigMap
+	CertificatesMounted                              // also the metadata of the mounted Secrets
+	CertificatesWithKeys                             // also user-provided Secrets, including their keys
 )
 
-// observer reads a deployment's state in one cluster.
-type observer struct {
+// stateObserver reads a deployment's state in one cluster.
+type stateObserver struct {
 	*connection
-	basics      basics
-	workloads   workloads
-	records     records
-	leases      leases
-	nameServers nameServers
-	issued      certificateStore
+	info            clusterInfoReader
+	workloads       workloadReader
+	stateConfigMaps stateStore
+	leases          leaseClient
+	dnsServers      dnsServerReader
+	certs           certificateStore
 }
 
 // Observe reads the deployment's state in this cluster with concurrent, consistent reads. If access to nodes, PVs, ConfigMaps in other
 // namespaces or the DNS server's credentials is forbidden, they are omitted and listed in NotLooked. Any other failure is an error:
 // Unreachable, Forbidden, or several of them.
-func (o observer) Observe(ctx context.Context, scope Scope) (regions.ClusterState, error) {
-	var facts facts
-	var listing listing
-	var record regions.Record
+func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.ClusterState, error) {
+	var info clusterInfo
+	var objects workloadObjects
+	var record regions.StateConfigMap
 	var lease *regions.LeaseState
-	var others otherRecords
-	var nameServer *regions.NameServerState
-	credentialsLooked := true
+	var others otherDeployments
+	var dnsServer *regions.DNSServerState
+	credentialsReadable := true
 	var certificates *regions.CertificatesState
-	var list *regions.MemberList
-	err := together(
-		func() (err error) { list, err = memberLists{o.connection}.readMemberList(ctx, scope); return err },
-		func() (err error) { certificates, err = o.issued.certificates(ctx, scope); return err },
-		func() (err error) { facts, err = o.basics.facts(ctx, scope); return err },
-		func() (err error) { listing, err = o.workloads.list(ctx, scope.Namespace); return err },
+	var memberList *regions.MemberList
+	err := runConcurrently(
 		func() (err error) {
-			record, err = o.records.ReadRecord(ctx, scope.Namespace, scope.Deployment)
+			memberList, err = memberListStore{o.connection}.readMemberList(ctx, scope)
+			return err
+		},
+		func() (err error) { certificates, err = o.certs.readCertificateState(ctx, scope); return err },
+		func() (err error) { info, err = o.info.readClusterInfo(ctx, scope); return err },
+		func() (err error) { objects, err = o.workloads.listWorkloads(ctx, scope.Namespace); return err },
+		func() (err error) {
+			record, err = o.stateConfigMaps.ReadState(ctx, scope.Namespace, scope.Deployment)
 			return err
 		},
 		func() (err error) {
-			lease, err = o.leases.readLease(ctx, scope.Namespace, regions.RecordName(scope.Deployment))
+			lease, err = o.leases.readLeaseState(ctx, scope.Namespace, regions.StateConfigMapName(scope.Deployment))
 			return err
 		},
-		func() (err error) { others, err = o.otherRecords(ctx, scope); return err },
+		func() (err error) { others, err = o.findOtherDeployments(ctx, scope); return err },
 		func() (err error) {
-			nameServer, credentialsLooked, err = o.nameServers.nameServer(ctx, scope)
+			dnsServer, credentialsReadable, err = o.dnsServers.readDNSServerState(ctx, scope)
 			return err
 		},
 	)
 	if err != nil {
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
-	state := assemble(o.name, scope, facts, listing)
-	if err := o.lookFurther(ctx, scope, facts, listing, &state); err != nil {
+	state := buildClusterState(o.name, scope, info, objects)
+	if err := o.addDiagnostics(ctx, scope, info, objects, &state); err != nil {
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
-	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, nameServer, certificates
-	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, list
-	state.SetAsideLeft()
-	notLooked(&state, map[string]bool{regions.NotLookedElsewhere: others.looked, regions.NotLookedCredentials: credentialsLooked})
+	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, dnsServer, certificates
+	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, memberList
+	state.MarkRetainedInPlace()
+	recordUnreadableResources(&state, map[string]bool{regions.UnreadOtherNamespaces: others.readable,
+		regions.UnreadDNSCredentials: credentialsReadable})
 	if scope.AskZoneCopy {
-		state.ZoneCopy, state.ZoneCopyUnknown = o.zoneCopy(ctx, scope, facts, listing)
+		state.ZoneCopy, state.ZoneCopyUnknown = o.detectZoneLabelCopy(ctx, scope, info, objects)
 	}
 	return state, nil
 }
 
-// lookFurther adds details that need further requests only in some states: schedulability, reclaim policies, missing nodes, pod creation
+// addDiagnostics adds details that need further requests only in some states: schedulability, reclaim policies, missing nodes, pod creation
 // failures and volume expansion failures.
-func (o observer) lookFurther(ctx context.Context, scope Scope, f facts, l listing, state *regions.ClusterState) error {
-	state.APIServer = apiServer(o.config)
-	var gone map[string]string
+func (o stateObserver) addDiagnostics(ctx context.Context, scope Scope, info clusterInfo, l workloadObjects,
+	state *regions.ClusterState) error {
+	state.APIServer = redactedAPIServerURL(o.config)
+	var missingNodes map[string]string
 	// Take a copy, because the other tasks modify state concurrently.
 	before := regions.ClusterState{
 		Cluster: state.Cluster, StatefulSets: state.StatefulSets, Pods: slices.Clone(state.Pods), Claims: slices.Clone(state.Claims),
 	}
-	err := together(
-		func() error { return o.returns(ctx, scope, f, l, state) },
-		func() error { return o.reclaims(ctx, state.Claims) },
-		func() (err error) { gone, err = o.stranded(ctx, f, before); return err },
+	err := runConcurrently(
+		func() error { return o.addSchedulability(ctx, scope, info, l, state) },
+		func() error { return o.addReclaimPolicies(ctx, state.Claims) },
+		func() (err error) { missingNodes, err = o.findStrandedPVCs(ctx, info, before); return err },
 	)
 	for i := range state.Claims {
-		state.Claims[i].NodeGone = gone[state.Claims[i].Name]
+		state.Claims[i].NodeGone = missingNodes[state.Claims[i].Name]
 	}
-	if sets := lacking(state); err == nil && len(sets) > 0 {
-		explain(sets, o.workloads.createFailures(ctx, scope.Namespace))
+	if statefulSets := statefulSetsMissingPods(state); err == nil && len(statefulSets) > 0 {
+		setCreateFailures(statefulSets, o.workloads.listCreateFailures(ctx, scope.Namespace))
 	}
 	if err == nil {
-		o.workloads.explainResizes(ctx, l, state)
+		o.workloads.addResizeEvents(ctx, l, state)
 	}
 	return err
 }
 
-func notLooked(state *regions.ClusterState, looked map[string]bool) {
-	for what, done := range looked {
+func recordUnreadableResources(state *regions.ClusterState, readable map[string]bool) {
+	for what, done := range readable {
 		if !done {
 			state.NotLooked = append(state.NotLooked, what)
 		}
@@ -158,17 +163,17 @@ func notLooked(state *regions.ClusterState, looked map[string]bool) {
 	slices.Sort(state.NotLooked)
 }
 
-// otherRecords summarises the state ConfigMaps in this cluster other than the scope's own.
-type otherRecords struct {
-	namespaces []string            // other namespaces of the same deployment, left over from a namespace change
-	neighbours []regions.Neighbour // other deployments
-	looked     bool                // false if listing ConfigMaps in all namespaces is forbidden
+// otherDeployments summarises the state ConfigMaps in this cluster other than the scope's own.
+type otherDeployments struct {
+	namespaces []string                      // other namespaces of the same deployment, left over from a namespace change
+	neighbours []regions.ColocatedDeployment // other deployments
+	readable   bool                          // false if listing ConfigMaps in all namespaces is forbidden
 }
 
-// otherRecords finds all state ConfigMaps by their label.
-func (o observer) otherRecords(ctx context.Context, scope Scope) (otherRecords, error) {
+// findOtherDeployments finds all state ConfigMaps by their label.
+func (o stateObserver) findOtherDeployments(ctx context.Context, scope Scope) (otherDeployments, error) {
 	var list *corev1.ConfigMapList
-	err := o.read(ctx, "list state ConfigMaps in all namespaces", func(ctx context.Context) (err error) {
+	err := o.doRead(ctx, "list state ConfigMaps in all namespaces", func(ctx context.Context) (err error) {
 		list, err = o.clientset.CoreV1().ConfigMaps(metav1.NamespaceAll).List(ctx, metav1.ListOptions{
 			LabelSelector: managedByLabel + "=" + ManagerQuorate,
 		})
@@ -176,27 +181,27 @@ func (o observer) otherRecords(ctx context.Context, scope Scope) (otherRecords, 
 	})
 	switch {
 	case apierrors.IsForbidden(err):
-		return otherRecords{}, nil
+		return otherDeployments{}, nil
 	case err != nil:
-		return otherRecords{}, err
+		return otherDeployments{}, err
 	}
-	out := otherRecords{looked: true}
+	out := otherDeployments{readable: true}
 	for i := range list.Items {
-		if err := out.add(o.records, scope, &list.Items[i]); err != nil {
-			return otherRecords{}, err
+		if err := out.addConfigMap(o.stateConfigMaps, scope, &list.Items[i]); err != nil {
+			return otherDeployments{}, err
 		}
 	}
 	slices.Sort(out.namespaces)
-	slices.SortFunc(out.neighbours, func(a, b regions.Neighbour) int {
+	slices.SortFunc(out.neighbours, func(a, b regions.ColocatedDeployment) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Deployment, b.Deployment))
 	})
 	return out, nil
 }
 
-func (o *otherRecords) add(records records, scope Scope, stored *corev1.ConfigMap) error {
-	deployment, isRecord := strings.CutPrefix(stored.Name, regions.RecordName(""))
+func (o *otherDeployments) addConfigMap(store stateStore, scope Scope, stored *corev1.ConfigMap) error {
+	deployment, hasStatePrefix := strings.CutPrefix(stored.Name, regions.StateConfigMapName(""))
 	switch {
-	case !isRecord || stored.Data[keyDatabase] == "":
+	case !hasStatePrefix || stored.Data[stateKeyDatabase] == "":
 		return nil // not a state ConfigMap
 	case deployment == scope.Deployment:
 		if stored.Namespace != scope.Namespace {
@@ -204,11 +209,11 @@ func (o *otherRecords) add(records records, scope Scope, stored *corev1.ConfigMa
 		}
 		return nil
 	}
-	record, err := records.decodeRecord(stored)
+	record, err := store.decodeState(stored)
 	if err != nil {
 		return err
 	}
-	o.neighbours = append(o.neighbours, regions.Neighbour{
+	o.neighbours = append(o.neighbours, regions.ColocatedDeployment{
 		Deployment: deployment, Namespace: stored.Namespace, Zone: record.Database.Zone,
 	})
 	return nil

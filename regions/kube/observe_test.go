@@ -13,8 +13,8 @@ import (
 
 func TestObserveAndDeletePod(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 2), 2); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 2), 2); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 2, Partition: 2}, ""); err != nil {
@@ -23,12 +23,12 @@ func TestObserveAndDeletePod(t *testing.T) {
 	var state regions.ClusterState
 	eventually(t, "two pods", func() bool {
 		var err error
-		if state, err = c.Observe(t.Context(), dbScope(namespace)); err != nil {
+		if state, err = c.Observe(t.Context(), newTestScope(namespace)); err != nil {
 			t.Fatal(err)
 		}
 		return len(state.Pods) == 2 && len(state.Claims) == 2
 	})
-	wantObserved(t, state)
+	assertObservedState(t, state)
 	pod := state.Pods[1]
 	err := c.DeletePod(t.Context(), namespace, "db-1", "00000000-0000-0000-0000-000000000000", "")
 	if !errors.Is(err, ErrChanged) {
@@ -44,23 +44,23 @@ func TestObserveAndDeletePod(t *testing.T) {
 		t.Errorf("a pod that is gone: %v", err)
 	}
 	eventually(t, "a new pod in its place", func() bool {
-		state, err := c.Observe(t.Context(), dbScope(namespace))
+		state, err := c.Observe(t.Context(), newTestScope(namespace))
 		return err == nil && len(state.Pods) == 2 && state.Pods[1].UID != pod.UID
 	})
 }
 
-func wantObserved(t *testing.T, state regions.ClusterState) {
+func assertObservedState(t *testing.T, state regions.ClusterState) {
 	t.Helper()
-	set := state.StatefulSets[0]
+	sts := state.StatefulSets[0]
 	if state.ServerVersion == "" || state.UID == "" || !state.Sandbox || !state.NamespaceExists || state.Region != "r1" {
 		t.Errorf("%+v", state)
 	}
-	if !set.Parallel || set.OnDelete || len(set.Revisions) != 1 || set.Revisions[0].Template["spec"] == nil {
-		t.Errorf("%+v", set)
+	if !sts.Parallel || sts.OnDelete || len(sts.Revisions) != 1 || sts.Revisions[0].Template["spec"] == nil {
+		t.Errorf("%+v", sts)
 	}
 	for i, pod := range state.Pods {
 		if pod.ID.String() != []string{"c1/db-0", "c1/db-1"}[i] || pod.Image != "example.com/db:v1" ||
-			pod.Revision != set.Revisions[0].Name {
+			pod.Revision != sts.Revisions[0].Name {
 			t.Errorf("%+v", pod)
 		}
 	}
@@ -73,8 +73,8 @@ func wantObserved(t *testing.T, state regions.ClusterState) {
 
 func TestExec(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	state, err := c.Observe(t.Context(), dbScope(namespace))
+	c, namespace := newSandboxNamespace(t)
+	state, err := c.Observe(t.Context(), newTestScope(namespace))
 	if err != nil || len(state.Nodes) == 0 {
 		t.Fatalf("nodes %v, %v", state.Nodes, err)
 	}
@@ -105,7 +105,7 @@ func TestExec(t *testing.T) {
 		t.Errorf("%+v, %v; a command that fails is a result", result, err)
 	}
 	request.Pod = "absent"
-	if _, err := c.Exec(t.Context(), request); kindOf(err) != "other" || !strings.Contains(err.Error(), "absent") {
+	if _, err := c.Exec(t.Context(), request); errorCategory(err) != "other" || !strings.Contains(err.Error(), "absent") {
 		t.Errorf("%v; the pod does not exist", err)
 	}
 }

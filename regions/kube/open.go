@@ -41,9 +41,9 @@ type Options struct {
 	Random io.Reader
 }
 
-// explainKubeconfig adds the likely cause to an error of client-go's loader, if that is the encoding of a file, a Markdown code fence or
+// withKubeconfigHint adds the likely cause to an error of client-go's loader, if that is the encoding of a file, a Markdown code fence or
 // an invisible character. Kubeconfigs are never converted: quorate accepts the same files as kubectl.
-func explainKubeconfig(err error, files []string) error {
+func withKubeconfigHint(err error, files []string) error {
 	for _, file := range files {
 		info, statErr := os.Stat(file)
 		if statErr != nil || !info.Mode().IsRegular() { // a pipe cannot be read twice
@@ -53,7 +53,7 @@ func explainKubeconfig(err error, files []string) error {
 		if _, loadErr := clientcmd.Load(data); loadErr == nil {
 			continue
 		}
-		if found, ok := regions.DiagnoseText(regions.InUTF8(data), 0); ok {
+		if found, ok := regions.DiagnoseText(regions.ToUTF8(data), 0); ok {
 			return fmt.Errorf("%w; %s: %w", err, file, found)
 		}
 		if encoding := regions.DetectEncoding(data); encoding != (regions.Encoding{}) {
@@ -74,19 +74,19 @@ func Open(kubeconfig string, contexts map[string]string, opts Options) (map[stri
 	source := strings.Join(rules.GetLoadingPrecedence(), ", ")
 	raw, err := rules.Load()
 	if err != nil {
-		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, explainKubeconfig(err, rules.GetLoadingPrecedence()))
+		return nil, fmt.Errorf("cannot read kubeconfig %s: %w", source, withKubeconfigHint(err, rules.GetLoadingPrecedence()))
 	}
-	if gone := missingFiles(rules.GetLoadingPrecedence()); len(raw.Contexts) == 0 && len(gone) > 0 {
-		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(gone, ", "))
+	if missing := missingFiles(rules.GetLoadingPrecedence()); len(raw.Contexts) == 0 && len(missing) > 0 {
+		return nil, fmt.Errorf("cannot read kubeconfig: file not found: %s", strings.Join(missing, ", "))
 	}
-	masker, err := newMasker(opts.Random)
+	masker, err := newSecretMasker(opts.Random)
 	if err != nil {
 		return nil, err
 	}
 	clusters := make(map[string]*Cluster, len(contexts))
 	var problems *multierror.Error
 	for _, name := range slices.Sorted(maps.Keys(contexts)) {
-		cluster, err := open(*raw, name, contexts[name], opts)
+		cluster, err := openKubeconfigContext(*raw, name, contexts[name], opts)
 		if err != nil {
 			problems = multierror.Append(problems,
 				fmt.Errorf("cluster %s: kubeconfig %s: context %q: %w", name, source, contexts[name], err))
@@ -125,11 +125,11 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-func open(raw clientcmdapi.Config, name, contextName string, opts Options) (*Cluster, error) {
+func openKubeconfigContext(raw clientcmdapi.Config, name, contextName string, opts Options) (*Cluster, error) {
 	if _, ok := raw.Contexts[contextName]; !ok {
-		return nil, fmt.Errorf("no such context; available contexts: %s", listed(slices.Sorted(maps.Keys(raw.Contexts))))
+		return nil, fmt.Errorf("no such context; available contexts: %s", formatTruncatedList(slices.Sorted(maps.Keys(raw.Contexts))))
 	}
-	if err := checkWhole(raw, raw.Contexts[contextName]); err != nil {
+	if err := rejectRedactedKubeconfig(raw, raw.Contexts[contextName]); err != nil {
 		return nil, err
 	}
 	// Without a ConfigAccess, auth providers cannot write refreshed tokens to the file.
@@ -138,17 +138,17 @@ func open(raw clientcmdapi.Config, name, contextName string, opts Options) (*Clu
 		return nil, err
 	}
 	cluster := newCluster(config, name, opts)
-	cluster.entry = raw.Clusters[raw.Contexts[contextName].Cluster]
-	return cluster, cluster.makeClients()
+	cluster.kubeconfigEntry = raw.Clusters[raw.Contexts[contextName].Cluster]
+	return cluster, cluster.initClients()
 }
 
-func listed(names []string) string {
-	const most = 12
+func formatTruncatedList(names []string) string {
+	const limit = 12
 	switch {
 	case len(names) == 0:
 		return "none"
-	case len(names) > most:
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	case len(names) > limit:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 	}
 	return strings.Join(names, ", ")
 }

@@ -10,49 +10,51 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestOpenings(t *testing.T) {
+func TestFindBypassingPolicies(t *testing.T) {
 	t.Parallel()
 	pods := []corev1.Pod{{
 		ObjectMeta: metav1.ObjectMeta{Name: "bank-0", Labels: map[string]string{"app": "bank"}},
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Ports: []corev1.ContainerPort{{ContainerPort: 26257}}}}},
 	}}
-	others := barred{ranges: []string{"10.2.0.0/16"}, ports: containerPorts(pods)}
-	api := barred{ports: []int32{443, 6443}}
-	api.addresses("10.96.0.1", "192.0.2.7", "2001:db8::7")
+	otherRegion := blockedTraffic{ranges: []string{"10.2.0.0/16"}, ports: containerPorts(pods)}
+	api := blockedTraffic{ports: []int32{443, 6443}}
+	api.addAddresses("10.96.0.1", "192.0.2.7", "2001:db8::7")
 	for name, test := range map[string]struct {
-		policy  string
-		what    barred
-		out, in bool
+		policy          string
+		blocked         blockedTraffic
+		egress, ingress bool
 	}{
-		"everything":    {`{podSelector: {}, egress: [{}], ingress: [{}]}`, others, true, true},
-		"nothing":       {`{podSelector: {}, policyTypes: [Ingress, Egress]}`, others, false, false},
-		"of other pods": {`{podSelector: {matchLabels: {app: shop}}, egress: [{}]}`, others, false, false},
+		"everything":    {`{podSelector: {}, egress: [{}], ingress: [{}]}`, otherRegion, true, true},
+		"nothing":       {`{podSelector: {}, policyTypes: [Ingress, Egress]}`, otherRegion, false, false},
+		"of other pods": {`{podSelector: {matchLabels: {app: shop}}, egress: [{}]}`, otherRegion, false, false},
 		"the other side's addresses": {
 			`{podSelector: {matchLabels: {app: bank}}, ingress: [{from: [{ipBlock: {cidr: 10.2.0.0/16}}], ports: [{port: 26257}]}]}`,
-			others, false, true,
+			otherRegion, false, true,
 		},
-		"part of them": {`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 10.2.3.0/24}}]}]}`, others, true, false},
+		"part of them": {`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 10.2.3.0/24}}]}]}`, otherRegion, true, false},
 		"all but these": {
-			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.2.0.0/15]}}]}]}`, others, false, false,
+			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.2.0.0/15]}}]}]}`, otherRegion, false, false,
 		},
 		"all but some of these": {
-			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.2.3.0/24]}}]}]}`, others, true, false,
+			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.2.3.0/24]}}]}]}`, otherRegion, true, false,
 		},
-		"another port":       {`{podSelector: {}, egress: [{ports: [{port: 53, protocol: UDP}]}]}`, others, false, false},
-		"a range of ports":   {`{podSelector: {}, egress: [{ports: [{port: 20000, endPort: 30000}]}]}`, others, true, false},
-		"a port by its name": {`{podSelector: {}, ingress: [{ports: [{port: grpc}]}]}`, others, false, true},
+		"another port":       {`{podSelector: {}, egress: [{ports: [{port: 53, protocol: UDP}]}]}`, otherRegion, false, false},
+		"a range of ports":   {`{podSelector: {}, egress: [{ports: [{port: 20000, endPort: 30000}]}]}`, otherRegion, true, false},
+		"a port by its name": {`{podSelector: {}, ingress: [{ports: [{port: grpc}]}]}`, otherRegion, false, true},
 		"pods of the same cluster": {
-			`{podSelector: {}, egress: [{to: [{podSelector: {}}, {namespaceSelector: {}}]}]}`, others, false, false,
+			`{podSelector: {}, egress: [{to: [{podSelector: {}}, {namespaceSelector: {}}]}]}`, otherRegion, false, false,
 		},
 		"the cluster's DNS": {
-			`{podSelector: {}, egress: [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}}], ports: [{port: 53, protocol: UDP}]}]}`, barredNames(), true, false,
+			`{podSelector: {}, egress: [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}}], ports: [{port: 53, protocol: UDP}]}]}`, blockedDNSTraffic(), true, false,
 		},
 		"pods of another namespace": {
-			`{podSelector: {}, egress: [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}]}]}`, barredNames(),
+			`{podSelector: {}, egress: [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}]}]}`,
+			blockedDNSTraffic(),
 			false, false,
 		},
 		"the node-local DNS cache": {
-			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 169.254.20.10/32}}], ports: [{port: 53, protocol: UDP}]}]}`, barredNames(),
+			`{podSelector: {}, egress: [{to: [{ipBlock: {cidr: 169.254.20.10/32}}], ports: [{port: 53, protocol: UDP}]}]}`,
+			blockedDNSTraffic(),
 			true, false,
 		},
 		"the API server": {
@@ -67,17 +69,17 @@ func TestOpenings(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(test.policy), &policy.Spec); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		out, in := openings([]networkingv1.NetworkPolicy{policy}, pods, test.what)
-		if slices.Contains(out, "theirs") != test.out || slices.Contains(in, "theirs") != test.in {
-			t.Errorf("%s: out %v, in %v", name, out, in)
+		egress, ingress := findBypassingPolicies([]networkingv1.NetworkPolicy{policy}, pods, test.blocked)
+		if slices.Contains(egress, "theirs") != test.egress || slices.Contains(ingress, "theirs") != test.ingress {
+			t.Errorf("%s: out %v, in %v", name, egress, ingress)
 		}
 	}
 }
 
 // Every port except the DNS ports is in exactly one range per protocol. The pods' ports are also listed individually.
-func TestOtherPorts(t *testing.T) {
+func TestAllowedPortsExcludeOnlyDNS(t *testing.T) {
 	t.Parallel()
-	rules := barredNames().otherPorts([]int32{53, 26257})
+	rules := blockedDNSTraffic().allowedPorts([]int32{53, 26257})
 	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 		for port := int32(1); port <= 65535; port++ {
 			n := 0

@@ -11,7 +11,7 @@ import (
 
 // DeletePod deletes a pod with its own grace period, using uid and resourceVersion as preconditions unless they are empty. It returns
 // ErrChanged if the pod has changed or was replaced. A missing pod is not an error.
-func (w writer) DeletePod(ctx context.Context, namespace, name, uid, resourceVersion string) error {
+func (w objectWriter) DeletePod(ctx context.Context, namespace, name, uid, resourceVersion string) error {
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "Pod", Namespace: namespace, Name: name}
 	preconditions := &metav1.Preconditions{}
 	if uid != "" {
@@ -20,11 +20,11 @@ func (w writer) DeletePod(ctx context.Context, namespace, name, uid, resourceVer
 	if resourceVersion != "" {
 		preconditions.ResourceVersion = &resourceVersion
 	}
-	err := w.request(ctx, "delete "+ref.String(), func(ctx context.Context) error {
+	err := w.doRequest(ctx, "delete "+ref.String(), func(ctx context.Context) error {
 		return w.clientset.CoreV1().Pods(namespace).Delete(ctx, name, metav1.DeleteOptions{Preconditions: preconditions})
 	})
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
-	return w.conflict(ref, err)
+	return w.classifyConflict(ref, err)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Only Pod Security and SCC violations count as rejections.
-func TestTryPods(t *testing.T) {
+func TestDryRunWorkloadPods(t *testing.T) {
 	t.Parallel()
 	const violates = `violates PodSecurity "restricted:latest": runAsNonRoot != true`
 	missing := func(w http.ResponseWriter) {
@@ -27,42 +27,43 @@ func TestTryPods(t *testing.T) {
 			Message: `namespaces "n" not found`, Details: &metav1.StatusDetails{Kind: "namespaces", Name: "n"},
 		})
 	}
-	refuses := func(message string) func(corev1.Pod) string { return func(corev1.Pod) string { return message } }
+	rejectWith := func(message string) func(corev1.Pod) string { return func(corev1.Pod) string { return message } }
 	for _, test := range []struct {
 		name             string
-		says             func(corev1.Pod) string // empty to admit the pod
+		rejection        func(corev1.Pod) string // empty to admit the pod
 		noNamespace      bool
 		level            string // Pod Security level of namespace default
 		refused, unknown string
 	}{
-		{name: "taken", says: refuses("")},
-		{name: "Pod Security", says: refuses(violates), refused: violates},
+		{name: "taken", rejection: rejectWith("")},
+		{name: "Pod Security", rejection: rejectWith(violates), refused: violates},
 		{
-			name: "OpenShift", says: refuses("unable to validate against any security context constraint: [x]"),
+			name: "OpenShift", rejection: rejectWith("unable to validate against any security context constraint: [x]"),
 			refused: "unable to validate against any security context constraint: [x]",
 		},
-		{name: "a quota", says: refuses("exceeded quota: q, requested: pods=1, used: pods=3, limited: pods=3")},
-		{name: "a webhook", says: refuses("denied"), unknown: "denied"},
-		{name: "ServiceAccount not created yet", says: func(pod corev1.Pod) string {
+		{name: "a quota", rejection: rejectWith("exceeded quota: q, requested: pods=1, used: pods=3, limited: pods=3")},
+		{name: "a webhook", rejection: rejectWith("denied"), unknown: "denied"},
+		{name: "ServiceAccount not created yet", rejection: func(pod corev1.Pod) string {
 			if pod.Spec.ServiceAccountName != "" {
 				return `error looking up service account n/db: serviceaccount "db" not found`
 			}
 			return violates
 		}, refused: violates},
-		{name: "no namespace yet, in a cluster with a level of its own", says: refuses(violates), noNamespace: true, refused: violates},
+		{name: "no namespace yet, in a cluster with a level of its own", rejection: rejectWith(violates), noNamespace: true,
+			refused: violates},
 		{
-			name: "no namespace yet, and another's level", says: refuses(violates), noNamespace: true, level: "baseline",
+			name: "no namespace yet, and another's level", rejection: rejectWith(violates), noNamespace: true, level: "baseline",
 			unknown: "its own Pod Security level",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			c := openAt(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			c := openClusterAt(t, startTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if r.Method == http.MethodGet {
 					w.Header().Set("Content-Type", "application/json")
 					_ = json.NewEncoder(w).Encode(corev1.Namespace{ObjectMeta: metav1.ObjectMeta{
 						Name:   "default",
-						Labels: map[string]string{enforcedLevel: test.level},
+						Labels: map[string]string{podSecurityEnforceLabel: test.level},
 					}})
 					return
 				}
@@ -73,18 +74,19 @@ func TestTryPods(t *testing.T) {
 					missing(w)
 					return
 				}
-				pod := sentPod(t, r)
-				if why := test.says(pod); why != "" {
-					status(http.StatusForbidden, metav1.StatusReasonForbidden, `pods "quorate-dry-run-" is forbidden: `+why)(w, r)
+				pod := decodeRequestPod(t, r)
+				if reason := test.rejection(pod); reason != "" {
+					apiStatusHandler(http.StatusForbidden, metav1.StatusReasonForbidden, `pods "quorate-dry-run-" is forbidden: `+
+						reason)(w, r)
 					return
 				}
 				w.Header().Set("Content-Type", "application/json")
 				w.WriteHeader(http.StatusCreated)
 				_ = json.NewEncoder(w).Encode(pod)
 			})), Options{})
-			set := database("n", 3)
-			set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)["serviceAccountName"] = "db"
-			trials, err := c.TryPods(t.Context(), dbScope("n"), []map[string]any{configMap("n", "c", nil), set})
+			sts := newStatefulSetManifest("n", 3)
+			sts["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)["serviceAccountName"] = "db"
+			trials, err := c.DryRunWorkloadPods(t.Context(), newTestScope("n"), []map[string]any{newConfigMapManifest("n", "c", nil), sts})
 			if err != nil || len(trials) != 1 {
 				t.Fatalf("%v, %v", trials, err)
 			}
@@ -96,8 +98,8 @@ func TestTryPods(t *testing.T) {
 	}
 }
 
-// sentPod decodes the protobuf body of a request.
-func sentPod(t *testing.T, r *http.Request) corev1.Pod {
+// decodeRequestPod decodes the protobuf body of a request.
+func decodeRequestPod(t *testing.T, r *http.Request) corev1.Pod {
 	t.Helper()
 	var pod corev1.Pod
 	var envelope runtime.Unknown
@@ -114,15 +116,15 @@ func sentPod(t *testing.T, r *http.Request) corev1.Pod {
 	return pod
 }
 
-func TestRestrictedNamespaceRefusesPodsAlone(t *testing.T) {
+func TestRestrictedNamespaceRejectsPodsButNotStatefulSet(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	label := []byte(`{"metadata":{"labels":{"` + enforcedLevel + `":"restricted"}}}`)
+	c, namespace := newSandboxNamespace(t)
+	label := []byte(`{"metadata":{"labels":{"` + podSecurityEnforceLabel + `":"restricted"}}}`)
 	if _, err := c.clientset.CoreV1().Namespaces().Patch(t.Context(), namespace, "application/merge-patch+json", label,
 		metav1.PatchOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	states, err := c.Compare(t.Context(), dbScope(namespace), []map[string]any{database(namespace, 3)})
+	states, err := c.Compare(t.Context(), newTestScope(namespace), []map[string]any{newStatefulSetManifest(namespace, 3)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,22 +134,22 @@ func TestRestrictedNamespaceRefusesPodsAlone(t *testing.T) {
 }
 
 // A no-op apply must not cause a pod dry run.
-func TestPodsAreTriedWhereSomeAreMade(t *testing.T) {
+func TestWouldCreatePods(t *testing.T) {
 	t.Parallel()
 	settled := func() *unstructured.Unstructured {
-		set, err := canonical(database("n", 3))
+		sts, err := toUnstructured(newStatefulSetManifest("n", 3))
 		if err != nil {
 			t.Fatal(err)
 		}
-		set.Object["status"] = map[string]any{"readyReplicas": int64(3), "updatedReplicas": int64(3)}
-		return set
+		sts.Object["status"] = map[string]any{"readyReplicas": int64(3), "updatedReplicas": int64(3)}
+		return sts
 	}
 	changed := func(value any, path ...string) *unstructured.Unstructured {
-		set := settled()
-		if err := unstructured.SetNestedField(set.Object, value, path...); err != nil {
+		sts := settled()
+		if err := unstructured.SetNestedField(sts.Object, value, path...); err != nil {
 			t.Fatal(err)
 		}
-		return set
+		return sts
 	}
 	for name, test := range map[string]struct {
 		wanted, live, after *unstructured.Unstructured
@@ -161,24 +163,24 @@ func TestPodsAreTriedWhereSomeAreMade(t *testing.T) {
 		"a replica will be recreated": {settled(), changed(int64(2), "status", "updatedReplicas"), settled(), true},
 		"no dry run":                  {settled(), settled(), nil, true},
 	} {
-		if got := makesPods(test.wanted, test.live, test.after); got != test.want {
+		if got := wouldCreatePods(test.wanted, test.live, test.after); got != test.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
 }
 
 // CockroachDB's upstream manifests also list the volumeClaimTemplate's volume in the pod spec.
-func TestAClaimTemplateReplacesTheVolumeOfItsName(t *testing.T) {
+func TestVolumeClaimTemplateReplacesVolumeOfSameName(t *testing.T) {
 	t.Parallel()
 	named := func(name string) map[string]any { return map[string]any{"name": name} }
-	set := target{object: &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{
+	sts := resolvedObject{object: &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{
 		"volumeClaimTemplates": []any{map[string]any{"metadata": named("datadir")}},
 		"template": map[string]any{"spec": map[string]any{
 			"containers": []any{named("db")}, "volumes": []any{named("datadir"), named("certs")},
 		}},
 	}}}}
-	set.ref.Kind = "StatefulSet"
-	if got := podOf(set).Spec.Volumes; len(got) != 2 || got[0].Name != "certs" || got[1].EmptyDir == nil {
+	sts.ref.Kind = "StatefulSet"
+	if got := podFromWorkload(sts).Spec.Volumes; len(got) != 2 || got[0].Name != "certs" || got[1].EmptyDir == nil {
 		t.Errorf("%+v; want certs, and an empty datadir", got)
 	}
 }

@@ -16,15 +16,16 @@ import (
 func TestPrecheckClassifiesResponses(t *testing.T) {
 	t.Parallel()
 	responses := map[string]metav1.Status{
-		"allowed":      {Code: 200},
-		"missing":      {Code: 404, Reason: metav1.StatusReasonNotFound},
-		"rbac":         {Code: 403, Reason: metav1.StatusReasonForbidden, Message: `forbidden: User "u" cannot delete resource "x" in API group ""`},
+		"allowed": {Code: 200},
+		"missing": {Code: 404, Reason: metav1.StatusReasonNotFound},
+		"rbac": {Code: 403, Reason: metav1.StatusReasonForbidden,
+			Message: `forbidden: User "u" cannot delete resource "x" in API group ""`},
 		"policy":       {Code: 422, Reason: metav1.StatusReasonInvalid, Message: "ValidatingAdmissionPolicy denied request"},
 		"webhook-down": {Code: 500, Reason: metav1.StatusReasonInternalError, Message: "failed calling webhook"},
 		"quota":        {Code: 403, Reason: metav1.StatusReasonForbidden, Message: "forbidden: exceeded quota: storage"},
 		"side-effects": {Code: 400, Reason: metav1.StatusReasonBadRequest, Message: `admission webhook "w" does not support dry run`},
 	}
-	server := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := startTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		status := responses["rbac"] // for the list of ResourceQuotas
 		if r.Method == http.MethodDelete {
 			var options metav1.DeleteOptions
@@ -40,9 +41,9 @@ func TestPrecheckClassifiesResponses(t *testing.T) {
 		w.WriteHeader(int(status.Code))
 		_ = json.NewEncoder(w).Encode(status)
 	}))
-	c := openAt(t, server, Options{})
+	c := openClusterAt(t, server, Options{})
 	key := func(name string) regions.WriteKey {
-		return regions.WriteKey{Action: regions.WriteDelete, Object: claimObject("n", name)}
+		return regions.WriteKey{Action: regions.WriteDelete, Object: pvcObjectRef("n", name)}
 	}
 	var writes []regions.PlannedWrite
 	for name := range responses {
@@ -55,7 +56,7 @@ func TestPrecheckClassifiesResponses(t *testing.T) {
 		}
 		return out
 	}
-	assert.DeepEqual(t, c.Precheck(t.Context(), dbScope("n"), writes), regions.Precheck{
+	assert.DeepEqual(t, c.Precheck(t.Context(), newTestScope("n"), writes), regions.Precheck{
 		Denied: expected("policy", "webhook-down"), OverQuota: expected("quota"), Unchecked: expected("side-effects"), QuotasHidden: true,
 	})
 }

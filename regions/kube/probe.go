@@ -17,10 +17,10 @@ import (
 // probeLabel has the deployment's name as its value. It is the only label on probes, so that no database selector matches them.
 const probeLabel = "quorate.dev/preflight"
 
-const probeContainer = "probe"
+const probeContainerName = "probe"
 
-// quorateProgram is the same in the DNS server and probe images.
-const quorateProgram = "/usr/local/bin/quorate"
+// quorateBinaryPath is the same in the DNS server and probe images.
+const quorateBinaryPath = "/usr/local/bin/quorate"
 
 // Probe is a short-lived pod that listens on ports and runs quorate commands, for connectivity checks. Its Job has a deadline, so the
 // cluster removes both even if quorate exits.
@@ -43,52 +43,52 @@ type ProbeState struct {
 	Ended   string // why the pod terminated, if it did
 }
 
-// probeJobs manages the Jobs of connectivity probes.
-type probeJobs struct {
+// probeRunner manages the Jobs of connectivity probes.
+type probeRunner struct {
 	*connection
-	commands commands
+	executor podExecutor
 }
 
 // StartProbe creates the Job. Call DeleteProbe even if this fails, because only the response may have been lost.
-func (j probeJobs) StartProbe(ctx context.Context, p Probe) error {
-	return j.request(ctx, "create probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
-		_, err := j.clientset.BatchV1().Jobs(p.Namespace).Create(ctx, p.job(), metav1.CreateOptions{FieldManager: ManagerQuorate})
+func (j probeRunner) StartProbe(ctx context.Context, p Probe) error {
+	return j.doRequest(ctx, "create probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
+		_, err := j.clientset.BatchV1().Jobs(p.Namespace).Create(ctx, p.newJob(), metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
 	})
 }
 
 // ProbeState returns the status of the probe's pod.
-func (j probeJobs) ProbeState(ctx context.Context, p Probe) (ProbeState, error) {
-	pods, err := j.probePods(ctx, p)
+func (j probeRunner) ProbeState(ctx context.Context, p Probe) (ProbeState, error) {
+	pods, err := j.listProbePods(ctx, p)
 	if err != nil {
 		return ProbeState{}, err
 	}
 	if len(pods) == 0 {
 		return ProbeState{Waits: "the pod has not been created yet"}, nil
 	}
-	return probeStateOf(&pods[0]), nil
+	return toProbeState(&pods[0]), nil
 }
 
-func probeStateOf(pod *corev1.Pod) ProbeState {
+func toProbeState(pod *corev1.Pod) ProbeState {
 	out := ProbeState{Pod: pod.Name}
 	for _, s := range pod.Status.ContainerStatuses {
 		switch {
 		case s.State.Waiting != nil:
-			out.Waits = joined(s.State.Waiting.Reason, s.State.Waiting.Message)
+			out.Waits = joinNonEmpty(s.State.Waiting.Reason, s.State.Waiting.Message)
 		case s.State.Terminated != nil:
-			out.Ended = joined(s.State.Terminated.Reason, s.State.Terminated.Message)
-		case s.Name == probeContainer: // ignore injected sidecars
+			out.Ended = joinNonEmpty(s.State.Terminated.Reason, s.State.Terminated.Message)
+		case s.Name == probeContainerName: // ignore injected sidecars
 			out.Listens = s.Ready
 		}
 	}
 	for _, condition := range pod.Status.Conditions {
 		if condition.Type == corev1.PodScheduled && condition.Status == corev1.ConditionFalse {
-			out.Waits = joined(condition.Reason, condition.Message)
+			out.Waits = joinNonEmpty(condition.Reason, condition.Message)
 		}
 	}
 	switch pod.Status.Phase {
 	case corev1.PodSucceeded, corev1.PodFailed:
-		out.Ended = joined(string(pod.Status.Phase), out.Ended, pod.Status.Message)
+		out.Ended = joinNonEmpty(string(pod.Status.Phase), out.Ended, pod.Status.Message)
 	case corev1.PodRunning:
 		if out.Ended == "" && out.Waits == "" {
 			out.Address = pod.Status.PodIP
@@ -98,8 +98,8 @@ func probeStateOf(pod *corev1.Pod) ProbeState {
 	return out
 }
 
-// joined joins the non-empty parts with colons.
-func joined(parts ...string) string {
+// joinNonEmpty joins the non-empty parts with colons.
+func joinNonEmpty(parts ...string) string {
 	text := ""
 	for _, part := range parts {
 		switch {
@@ -113,10 +113,10 @@ func joined(parts ...string) string {
 	return text
 }
 
-// EndProbe deletes the Job and its pods, if they exist.
-func (j probeJobs) EndProbe(ctx context.Context, p Probe) error {
+// DeleteProbe deletes the Job and its pods, if they exist.
+func (j probeRunner) DeleteProbe(ctx context.Context, p Probe) error {
 	background, now := metav1.DeletePropagationBackground, int64(0)
-	err := j.repeated(ctx, "delete probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
+	err := j.doWithRetry(ctx, "delete probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) error {
 		return j.clientset.BatchV1().Jobs(p.Namespace).Delete(ctx, p.Name,
 			metav1.DeleteOptions{PropagationPolicy: &background, GracePeriodSeconds: &now})
 	})
@@ -126,15 +126,15 @@ func (j probeJobs) EndProbe(ctx context.Context, p Probe) error {
 	return err
 }
 
-// ProbeLeft returns how many of the probe's pods still exist.
-func (j probeJobs) ProbeLeft(ctx context.Context, p Probe) (int, error) {
-	pods, err := j.probePods(ctx, p)
+// CountProbePods returns how many of the probe's pods still exist.
+func (j probeRunner) CountProbePods(ctx context.Context, p Probe) (int, error) {
+	pods, err := j.listProbePods(ctx, p)
 	return len(pods), err
 }
 
-func (j probeJobs) probePods(ctx context.Context, p Probe) ([]corev1.Pod, error) {
+func (j probeRunner) listProbePods(ctx context.Context, p Probe) ([]corev1.Pod, error) {
 	var list *corev1.PodList
-	err := j.read(ctx, "list pods of probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) (err error) {
+	err := j.doRead(ctx, "list pods of probe Job "+p.Namespace+"/"+p.Name, func(ctx context.Context) (err error) {
 		list, err = j.clientset.CoreV1().Pods(p.Namespace).List(ctx, metav1.ListOptions{LabelSelector: batchv1.JobNameLabel + "=" + p.Name})
 		return err
 	})
@@ -145,9 +145,9 @@ func (j probeJobs) probePods(ctx context.Context, p Probe) ([]corev1.Pod, error)
 }
 
 // ExecProbe runs quorate in the probe's pod and returns its stdout. A non-zero exit code is an error.
-func (j probeJobs) ExecProbe(ctx context.Context, p Probe, pod string, args []string) (string, error) {
-	result, err := j.commands.Exec(ctx, ExecRequest{
-		Namespace: p.Namespace, Pod: pod, Container: probeContainer, Argv: append([]string{quorateProgram}, args...),
+func (j probeRunner) ExecProbe(ctx context.Context, p Probe, pod string, args []string) (string, error) {
+	result, err := j.executor.Exec(ctx, ExecRequest{
+		Namespace: p.Namespace, Pod: pod, Container: probeContainerName, Argv: append([]string{quorateBinaryPath}, args...),
 	})
 	if err == nil && result.ExitCode != 0 {
 		err = fmt.Errorf("cluster %s: quorate in pod %s/%s exited with code %d: %s", j.name, p.Namespace, pod, result.ExitCode,
@@ -156,20 +156,20 @@ func (j probeJobs) ExecProbe(ctx context.Context, p Probe, pod string, args []st
 	return result.Stdout, err
 }
 
-// job returns the probe's Job. Its pod meets the restricted Pod Security level, requests minimal resources and mounts no token.
-func (p Probe) job() *batchv1.Job {
-	seconds, none, grace := int64(p.Lasts.Seconds()), int32(0), int64(1)
+// newJob returns the probe's Job. Its pod meets the restricted Pod Security level, requests minimal resources and mounts no token.
+func (p Probe) newJob() *batchv1.Job {
+	seconds, zero, grace := int64(p.Lasts.Seconds()), int32(0), int64(1)
 	labels := map[string]string{probeLabel: p.Deployment}
 	return &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace, Labels: labels},
 		Spec: batchv1.JobSpec{
-			ActiveDeadlineSeconds: &seconds, TTLSecondsAfterFinished: &none, BackoffLimit: &none,
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: p.pod(&grace)},
+			ActiveDeadlineSeconds: &seconds, TTLSecondsAfterFinished: &zero, BackoffLimit: &zero,
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: p.podSpec(&grace)},
 		},
 	}
 }
 
-func (p Probe) pod(grace *int64) corev1.PodSpec {
+func (p Probe) podSpec(grace *int64) corev1.PodSpec {
 	no, yes, user := false, true, int64(65532)
 	args := []string{"probe", "listen"}
 	for _, port := range p.Ports {
@@ -187,7 +187,8 @@ func (p Probe) pod(grace *int64) corev1.PodSpec {
 			RunAsNonRoot: &yes, RunAsUser: runAs, SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 		},
 		Containers: []corev1.Container{{
-			Name: probeContainer, Image: p.Image, Command: []string{quorateProgram}, Args: args, ImagePullPolicy: corev1.PullIfNotPresent,
+			Name: probeContainerName, Image: p.Image, Command: []string{quorateBinaryPath}, Args: args,
+			ImagePullPolicy:          corev1.PullIfNotPresent,
 			TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 			ReadinessProbe: &corev1.Probe{
 				ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: last}}, PeriodSeconds: 1, TimeoutSeconds: 3,

@@ -13,17 +13,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-func someProbe(lasts time.Duration) Probe {
+func newTestProbe(duration time.Duration) Probe {
 	return Probe{
 		Deployment: "bank", Namespace: "default", Name: "quorate-preflight-test", Image: "quorate.test/quorate:broken",
-		Ports: []int{26257, 8080}, Lasts: lasts,
+		Ports: []int{26257, 8080}, Lasts: duration,
 	}
 }
 
 // The Job cleans itself up, and no database selector matches its pods.
-func TestProbeJob(t *testing.T) {
+func TestProbeJobSpec(t *testing.T) {
 	t.Parallel()
-	job := someProbe(90 * time.Second).job()
+	job := newTestProbe(90 * time.Second).newJob()
 	spec := job.Spec
 	if *spec.ActiveDeadlineSeconds != 90 || *spec.TTLSecondsAfterFinished != 0 || *spec.BackoffLimit != 0 {
 		t.Errorf("the Job has no proper time limit: %+v", spec)
@@ -43,9 +43,9 @@ func TestProbeJob(t *testing.T) {
 }
 
 // A container is running before its process listens, so an early connection would be refused.
-func TestProbeListensBeforeItIsAsked(t *testing.T) {
+func TestProbeIsReadyOnlyWhenListening(t *testing.T) {
 	t.Parallel()
-	readiness := someProbe(time.Minute).job().Spec.Template.Spec.Containers[0].ReadinessProbe
+	readiness := newTestProbe(time.Minute).newJob().Spec.Template.Spec.Containers[0].ReadinessProbe
 	if readiness == nil || readiness.TCPSocket == nil || readiness.TCPSocket.Port.IntValue() != 8080 {
 		t.Errorf("the readiness probe does not check the last port: %+v", readiness)
 	}
@@ -56,35 +56,35 @@ func TestProbeListensBeforeItIsAsked(t *testing.T) {
 			{Name: "mesh", State: running},
 		},
 	}}
-	if state := probeStateOf(&pod); state.Address != "10.1.0.4" || state.Listens {
+	if state := toProbeState(&pod); state.Address != "10.1.0.4" || state.Listens {
 		t.Errorf("a pod that does not listen yet: %+v", state)
 	}
 	pod.Status.ContainerStatuses[0].Ready = true
-	if state := probeStateOf(&pod); state.Address != "10.1.0.4" || !state.Listens {
+	if state := toProbeState(&pod); state.Address != "10.1.0.4" || !state.Listens {
 		t.Errorf("a pod that listens, beside a container that is not ready: %+v", state)
 	}
 }
 
-func TestProbeIsRemoved(t *testing.T) {
+func TestProbeIsRemovedOnDeleteOrDeadline(t *testing.T) {
 	t.Parallel()
-	c := newRig(t).open(t, Options{})
+	c := loadSandboxKubeconfig(t).openCluster(t, Options{})
 	for name, test := range map[string]struct {
-		lasts time.Duration
-		ended bool
+		duration time.Duration
+		deleted  bool
 	}{"forgotten": {2 * time.Second, false}, "ended": {5 * time.Minute, true}} {
-		p := someProbe(test.lasts)
+		p := newTestProbe(test.duration)
 		p.Name += "-" + name
 		if err := c.StartProbe(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = c.EndProbe(context.WithoutCancel(t.Context()), p) })
-		if test.ended {
-			state := probeState(t, c, p, func(s ProbeState) bool { return s.Waits != "" && s.Pod != "" })
+		t.Cleanup(func() { _ = c.DeleteProbe(context.WithoutCancel(t.Context()), p) })
+		if test.deleted {
+			state := waitForProbeState(t, c, p, func(s ProbeState) bool { return s.Waits != "" && s.Pod != "" })
 			if !strings.Contains(state.Waits, "Image") || state.Address != "" {
 				t.Errorf("why it does not run: %+v", state)
 			}
 			for range 2 { // deleting is idempotent
-				if err := c.EndProbe(t.Context(), p); err != nil {
+				if err := c.DeleteProbe(t.Context(), p); err != nil {
 					t.Error(err)
 				}
 			}
@@ -92,17 +92,17 @@ func TestProbeIsRemoved(t *testing.T) {
 		err := wait.PollUntilContextTimeout(t.Context(), 200*time.Millisecond, 30*time.Second, true,
 			func(ctx context.Context) (bool, error) {
 				_, err := c.clientset.BatchV1().Jobs(p.Namespace).Get(ctx, p.Name, metav1.GetOptions{})
-				left, listErr := c.ProbeLeft(ctx, p)
-				return apierrors.IsNotFound(err) && left == 0, listErr
+				remaining, listErr := c.CountProbePods(ctx, p)
+				return apierrors.IsNotFound(err) && remaining == 0, listErr
 			})
 		if err != nil {
-			pods, _ := c.probePods(t.Context(), p)
+			pods, _ := c.listProbePods(t.Context(), p)
 			t.Errorf("%s: it is there still (%s, %d pods): %v", name, batchv1.JobNameLabel, len(pods), err)
 		}
 	}
 }
 
-func probeState(t *testing.T, c *Cluster, p Probe, done func(ProbeState) bool) ProbeState {
+func waitForProbeState(t *testing.T, c *Cluster, p Probe, done func(ProbeState) bool) ProbeState {
 	t.Helper()
 	var state ProbeState
 	err := wait.PollUntilContextTimeout(t.Context(), 200*time.Millisecond, 20*time.Second, true,

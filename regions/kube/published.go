@@ -14,44 +14,46 @@ import (
 )
 
 const (
-	// publishedKey holds the token metadata in a ConfigMap with the same name as the credentials Secret.
-	publishedKey = "credentials.json"
-	// publishedEvery is how often the DNS server pods republish unchanged metadata. It expires after publishedMetadataMaxAge, because an
-	// older quorate may have changed the Secret without publishing.
-	publishedEvery = time.Hour
-	publishedFor   = 3 * publishedEvery
+	// publishedMetadataKey holds the token metadata in a ConfigMap with the same name as the credentials Secret.
+	publishedMetadataKey = "credentials.json"
+	// metadataRepublishInterval is how often the DNS server pods republish unchanged metadata. It expires after publishedMetadataMaxAge,
+	// because an older quorate may have changed the Secret without publishing.
+	metadataRepublishInterval = time.Hour
+	publishedMetadataMaxAge   = 3 * metadataRepublishInterval
 )
 
-// published describes a cluster's credentials without tokens or addresses.
-type published struct {
-	Seen        time.Time                 `json:"seen"` // when the Secret was read
-	Credentials map[string]credentialNote `json:"credentials"`
+// publishedTokenMetadata describes a cluster's credentials without tokens or addresses.
+type publishedTokenMetadata struct {
+	Seen        time.Time                `json:"seen"` // when the Secret was read
+	Credentials map[string]tokenMetadata `json:"credentials"`
 }
 
-// publish writes the ConfigMap, for users who cannot read the Secret.
-func (s credentialStore) publish(ctx context.Context, scope Scope, present *credentials, now time.Time) error {
-	data, err := json.Marshal(published{Seen: now.UTC().Truncate(time.Second), Credentials: present.notes})
+// publishTokenMetadata writes the ConfigMap, for users who cannot read the Secret.
+func (s credentialStore) publishTokenMetadata(ctx context.Context, scope Scope, current *credentialSet, now time.Time) error {
+	data, err := json.Marshal(publishedTokenMetadata{Seen: now.UTC().Truncate(time.Second), Credentials: current.metadata})
 	if err != nil {
 		return fmt.Errorf("cluster %s: cannot encode credential metadata: %w", s.name, err)
 	}
-	t, err := s.target(ctx, map[string]any{
-		"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{publishedKey: string(data)}, "metadata": map[string]any{
-			"name": regions.CredentialsName(scope.Deployment), "namespace": scope.Namespace, "labels": nameServerLabels(scope.Deployment),
+	t, err := s.resolveObject(ctx, map[string]any{
+		"apiVersion": "v1", "kind": "ConfigMap", "data": map[string]any{publishedMetadataKey: string(data)}, "metadata": map[string]any{
+			"name": regions.CredentialsSecretName(scope.Deployment), "namespace": scope.Namespace,
+			"labels": dnsServerLabels(scope.Deployment),
 		},
 	}, "")
 	if err != nil {
 		return err
 	}
-	_, err = s.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: managerNameServer, Force: true})
+	_, err = s.serverSideApply(ctx, t, t.object, metav1.ApplyOptions{FieldManager: managerDNSServer, Force: true})
 	return err
 }
 
-// publishedCredentials returns false if the published metadata is missing, unreadable or expired.
-func (s credentialStore) publishedCredentials(ctx context.Context, scope Scope) (states []regions.Credential, known bool, err error) {
+// credentialStatesFromConfigMap returns false if the published metadata is missing, unreadable or expired.
+func (s credentialStore) credentialStatesFromConfigMap(ctx context.Context, scope Scope) (states []regions.Credential, known bool,
+	err error) {
 	var stored *corev1.ConfigMap
-	err = s.read(ctx, "get ConfigMap/"+scope.Namespace+"/"+regions.CredentialsName(scope.Deployment),
+	err = s.doRead(ctx, "get ConfigMap/"+scope.Namespace+"/"+regions.CredentialsSecretName(scope.Deployment),
 		func(ctx context.Context) (err error) {
-			stored, err = s.clientset.CoreV1().ConfigMaps(scope.Namespace).Get(ctx, regions.CredentialsName(scope.Deployment),
+			stored, err = s.clientset.CoreV1().ConfigMaps(scope.Namespace).Get(ctx, regions.CredentialsSecretName(scope.Deployment),
 				metav1.GetOptions{})
 			return err
 		})
@@ -61,11 +63,12 @@ func (s credentialStore) publishedCredentials(ctx context.Context, scope Scope) 
 	case err != nil:
 		return nil, false, err
 	}
-	var told published
-	if json.Unmarshal([]byte(stored.Data[publishedKey]), &told) != nil || scope.Authority.Now().Sub(told.Seen) > publishedFor {
+	var metadata publishedTokenMetadata
+	if json.Unmarshal([]byte(stored.Data[publishedMetadataKey]), &metadata) != nil ||
+		scope.Authority.Now().Sub(metadata.Seen) > publishedMetadataMaxAge {
 		return nil, false, nil
 	}
-	return statesOf(told.Credentials, *scope.Authority, func(cluster string) string {
-		return told.Credentials[cluster].due(scope.Authority.Watches[cluster], scope.Authority.Now())
+	return credentialStatesFromMetadata(metadata.Credentials, *scope.Authority, func(cluster string) string {
+		return metadata.Credentials[cluster].renewalReason(scope.Authority.Watches[cluster], scope.Authority.Now())
 	}), true, nil
 }

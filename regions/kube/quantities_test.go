@@ -7,31 +7,31 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func databaseWith(namespace, field string, value any) map[string]any {
-	set := database(namespace, 0)
-	pod := set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
+func statefulSetWithContainerField(namespace, field string, value any) map[string]any {
+	sts := newStatefulSetManifest(namespace, 0)
+	pod := sts["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
 	pod["containers"].([]any)[0].(map[string]any)[field] = value
-	return set
+	return sts
 }
 
 // An API server keeps a decimal quantity decimal, which would give the StatefulSet a new revision.
-func TestEqualQuantityKeepsItsLiveSpelling(t *testing.T) {
+func TestEqualQuantityKeepsLiveNotation(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	withMemory := func(memory string) map[string]any {
-		return databaseWith(namespace, "resources", map[string]any{"requests": map[string]any{"memory": memory}})
+		return statefulSetWithContainerField(namespace, "resources", map[string]any{"requests": map[string]any{"memory": memory}})
 	}
 	assert.NilError(t, c.InstallStatefulSet(t.Context(), withMemory("1.5Gi"), 0))
-	before := compareOne(t, c, namespace, withMemory("1610612736"))
+	before := mustCompareObject(t, c, namespace, withMemory("1610612736"))
 	assert.DeepEqual(t, before.After["spec"], before.Live["spec"])
 	_, err := c.ApplyStatefulSet(t.Context(), withMemory("1610612736"))
 	assert.NilError(t, err)
-	assert.DeepEqual(t, compareOne(t, c, namespace, withMemory("1536Mi")).Live["spec"], before.Live["spec"])
+	assert.DeepEqual(t, mustCompareObject(t, c, namespace, withMemory("1536Mi")).Live["spec"], before.Live["spec"])
 }
 
 func TestRejectedWriteOmitsLongValues(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	job := func(image string) map[string]any {
 		pod := map[string]any{"restartPolicy": "Never", "containers": []any{map[string]any{"name": "a", "image": image}}}
 		return map[string]any{
@@ -47,7 +47,7 @@ func TestRejectedWriteOmitsLongValues(t *testing.T) {
 
 func TestHasClass(t *testing.T) {
 	t.Parallel()
-	c, _ := sandboxCluster(t)
+	c, _ := newSandboxNamespace(t)
 	name := randomName()
 	for kind, fields := range map[string]map[string]any{
 		"PriorityClass":         {"apiVersion": "scheduling.k8s.io/v1", "value": int64(1)},

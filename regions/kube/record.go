@@ -22,80 +22,80 @@ import (
 // (kubernetes.io, "Recommended Labels").
 const managedByLabel = "app.kubernetes.io/managed-by"
 
-// mostLost is the number of transient failures after which UpdateState gives up.
-const mostLost = 3
+// maxLostResponses is the number of transient failures after which UpdateState gives up.
+const maxLostResponses = 3
 
-// records reads and writes a deployment's state ConfigMap.
-type records struct{ *connection }
+// stateStore reads and writes a deployment's state ConfigMap.
+type stateStore struct{ *connection }
 
-// ReadRecord reads the state ConfigMap. Exists is false if there is none yet. A corrupt critical key is an error, because acting without
+// ReadState reads the state ConfigMap. Exists is false if there is none yet. A corrupt critical key is an error, because acting without
 // it is unsafe.
-func (r records) ReadRecord(ctx context.Context, namespace, deployment string) (regions.Record, error) {
-	stored, err := r.getRecord(ctx, namespace, deployment)
+func (r stateStore) ReadState(ctx context.Context, namespace, deployment string) (regions.StateConfigMap, error) {
+	stored, err := r.getStateConfigMap(ctx, namespace, deployment)
 	if err != nil || stored == nil {
-		return regions.Record{}, err
+		return regions.StateConfigMap{}, err
 	}
-	return r.decodeRecord(stored)
+	return r.decodeState(stored)
 }
 
-// UpdateRecord reads the state ConfigMap, calls edit, and writes the result conditionally. It retries after a conflict or a lost
+// UpdateState reads the state ConfigMap, calls edit, and writes the result conditionally. It retries after a conflict or a lost
 // response, so edit may run several times, including on its own result. Nothing is written if edit changes nothing or returns an error.
-func (r records) UpdateRecord(ctx context.Context, namespace, deployment string, edit func(*regions.Record) error) error {
+func (r stateStore) UpdateState(ctx context.Context, namespace, deployment string, edit func(*regions.StateConfigMap) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 	var last error
 	lost := 0
 	err := wait.ExponentialBackoffWithContext(ctx, backoff, func(ctx context.Context) (bool, error) {
-		last = r.editRecord(ctx, namespace, deployment, edit)
-		if transient(last) && !errors.Is(last, context.DeadlineExceeded) { // a timeout is not retried
+		last = r.updateStateOnce(ctx, namespace, deployment, edit)
+		if isTransientError(last) && !errors.Is(last, context.DeadlineExceeded) { // a timeout is not retried
 			lost++
-			return lost == mostLost, nil
+			return lost == maxLostResponses, nil
 		}
 		return !apierrors.IsConflict(last) && !apierrors.IsAlreadyExists(last), nil
 	})
 	if last == nil && err != nil {
-		return r.explain(ctx, "update ConfigMap/"+namespace+"/"+regions.RecordName(deployment), err)
+		return r.classifyError(ctx, "update ConfigMap/"+namespace+"/"+regions.StateConfigMapName(deployment), err)
 	}
 	return last
 }
 
-func (r records) editRecord(ctx context.Context, namespace, deployment string, edit func(*regions.Record) error) error {
-	stored, err := r.getRecord(ctx, namespace, deployment)
+func (r stateStore) updateStateOnce(ctx context.Context, namespace, deployment string, edit func(*regions.StateConfigMap) error) error {
+	stored, err := r.getStateConfigMap(ctx, namespace, deployment)
 	if err != nil {
 		return err
 	}
 	if stored == nil {
-		stored = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: regions.RecordName(deployment)}}
+		stored = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: regions.StateConfigMapName(deployment)}}
 	}
-	record, err := r.decodeRecord(stored)
+	state, err := r.decodeState(stored)
 	if err != nil {
 		return err
 	}
-	if err := edit(&record); err != nil {
+	if err := edit(&state); err != nil {
 		return err
 	}
-	data, err := encodeRecord(record, stored.Data)
+	data, err := encodeState(state, stored.Data)
 	if err != nil {
 		return fmt.Errorf("cluster %s: cannot encode the state ConfigMap of %s: %w", r.name, deployment, err)
 	}
-	topologies := string(stored.BinaryData[keyTopologies]) != string(record.Topologies)
-	if stored.ResourceVersion != "" && maps.Equal(data, stored.Data) && !topologies {
+	topologiesChanged := string(stored.BinaryData[stateKeyTopologies]) != string(state.Topologies)
+	if stored.ResourceVersion != "" && maps.Equal(data, stored.Data) && !topologiesChanged {
 		return nil
 	}
 	stored.Data = data
-	if topologies {
+	if topologiesChanged {
 		stored.BinaryData = maps.Clone(stored.BinaryData)
 		if stored.BinaryData == nil {
 			stored.BinaryData = map[string][]byte{}
 		}
-		stored.BinaryData[keyTopologies] = []byte(record.Topologies)
+		stored.BinaryData[stateKeyTopologies] = []byte(state.Topologies)
 	}
 	metav1.SetMetaDataLabel(&stored.ObjectMeta, managedByLabel, ManagerQuorate)
-	return r.putRecord(ctx, stored)
+	return r.createOrUpdateConfigMap(ctx, stored)
 }
 
-func (r records) putRecord(ctx context.Context, stored *corev1.ConfigMap) error {
+func (r stateStore) createOrUpdateConfigMap(ctx context.Context, stored *corev1.ConfigMap) error {
 	configMaps := r.clientset.CoreV1().ConfigMaps(stored.Namespace)
-	return r.request(ctx, fmt.Sprintf("write ConfigMap/%s/%s", stored.Namespace, stored.Name), func(ctx context.Context) error {
+	return r.doRequest(ctx, fmt.Sprintf("write ConfigMap/%s/%s", stored.Namespace, stored.Name), func(ctx context.Context) error {
 		var err error
 		if stored.ResourceVersion == "" {
 			_, err = configMaps.Create(ctx, stored, metav1.CreateOptions{FieldManager: ManagerQuorate})
@@ -106,12 +106,12 @@ func (r records) putRecord(ctx context.Context, stored *corev1.ConfigMap) error 
 	})
 }
 
-// getRecord returns nil if the ConfigMap does not exist.
-func (r records) getRecord(ctx context.Context, namespace, deployment string) (*corev1.ConfigMap, error) {
+// getStateConfigMap returns nil if the ConfigMap does not exist.
+func (r stateStore) getStateConfigMap(ctx context.Context, namespace, deployment string) (*corev1.ConfigMap, error) {
 	var stored *corev1.ConfigMap
-	err := r.read(ctx, fmt.Sprintf("get ConfigMap/%s/%s", namespace, regions.RecordName(deployment)),
+	err := r.doRead(ctx, fmt.Sprintf("get ConfigMap/%s/%s", namespace, regions.StateConfigMapName(deployment)),
 		func(ctx context.Context) (err error) {
-			stored, err = r.clientset.CoreV1().ConfigMaps(namespace).Get(ctx, regions.RecordName(deployment), metav1.GetOptions{})
+			stored, err = r.clientset.CoreV1().ConfigMaps(namespace).Get(ctx, regions.StateConfigMapName(deployment), metav1.GetOptions{})
 			return err
 		})
 	switch {
@@ -123,63 +123,63 @@ func (r records) getRecord(ctx context.Context, namespace, deployment string) (*
 	return stored, nil
 }
 
-func (r records) decodeRecord(stored *corev1.ConfigMap) (regions.Record, error) {
+func (r stateStore) decodeState(stored *corev1.ConfigMap) (regions.StateConfigMap, error) {
 	// A corrupt run history must not block a run, so it is decoded only by its readers.
-	record := regions.Record{
-		Exists: stored.ResourceVersion != "", Runs: regions.Runs(stored.Data[keyRuns]),
-		Topologies: regions.Topologies(stored.BinaryData[keyTopologies]),
+	state := regions.StateConfigMap{
+		Exists: stored.ResourceVersion != "", Runs: regions.RunHistory(stored.Data[stateKeyRuns]),
+		Topologies: regions.TopologyHistory(stored.BinaryData[stateKeyTopologies]),
 	}
-	for _, key := range recordKeys(&record) {
+	for _, key := range stateKeys(&state) {
 		if stored.Data[key.name] == "" {
 			continue
 		}
-		err := json.Unmarshal([]byte(stored.Data[key.name]), key.at)
-		if err != nil && key.only {
-			return regions.Record{}, fmt.Errorf("cluster %s: state ConfigMap/%s/%s has an invalid value in key %s: %w (%s)", r.name,
-				stored.Namespace, stored.Name, key.name, err, repairAdvice(key.name))
+		err := json.Unmarshal([]byte(stored.Data[key.name]), key.field)
+		if err != nil && key.critical {
+			return regions.StateConfigMap{}, fmt.Errorf("cluster %s: state ConfigMap/%s/%s has an invalid value in key %s: %w (%s)", r.name,
+				stored.Namespace, stored.Name, key.name, err, corruptKeyHint(key.name))
 		}
 		if err != nil {
-			reflect.ValueOf(key.at).Elem().SetZero()
+			reflect.ValueOf(key.field).Elem().SetZero()
 		}
 	}
-	slices.SortFunc(record.Inventory, regions.ObjectRef.Compare)
-	if record.Clusters == nil {
-		record.Clusters = map[string]string{}
+	slices.SortFunc(state.Inventory, regions.ObjectRef.Compare)
+	if state.Clusters == nil {
+		state.Clusters = map[string]string{}
 	}
-	return record, nil
+	return state, nil
 }
 
-// encodeRecord returns the ConfigMap's data in a deterministic order, and preserves unknown keys.
-func encodeRecord(record regions.Record, stored map[string]string) (map[string]string, error) {
-	record.Inventory = append([]regions.ObjectRef{}, record.Inventory...) // never null
-	slices.SortFunc(record.Inventory, regions.ObjectRef.Compare)
-	record.Inventory = slices.Compact(record.Inventory)
+// encodeState returns the ConfigMap's data in a deterministic order, and preserves unknown keys.
+func encodeState(state regions.StateConfigMap, stored map[string]string) (map[string]string, error) {
+	state.Inventory = append([]regions.ObjectRef{}, state.Inventory...) // never null
+	slices.SortFunc(state.Inventory, regions.ObjectRef.Compare)
+	state.Inventory = slices.Compact(state.Inventory)
 	data := maps.Clone(stored)
 	if data == nil {
 		data = map[string]string{}
 	}
-	for _, key := range recordKeys(&record) {
-		if !key.always && key.empty() {
-			if key.goes {
+	for _, key := range stateKeys(&state) {
+		if !key.alwaysWrite && key.isEmpty() {
+			if key.deleteWhenEmpty {
 				delete(data, key.name)
 			}
 			continue
 		}
-		encoded, err := json.MarshalIndent(key.at, "", " ")
+		encoded, err := json.MarshalIndent(key.field, "", " ")
 		if err != nil {
 			return nil, err
 		}
 		data[key.name] = string(encoded)
 	}
-	if record.Runs != "" {
-		data[keyRuns] = string(record.Runs)
+	if state.Runs != "" {
+		data[stateKeyRuns] = string(state.Runs)
 	}
 	return data, nil
 }
 
-// repairAdvice says how to repair a corrupt key. Most keys describe only their own cluster, so another cluster's copy would be wrong.
-func repairAdvice(key string) string {
-	if key == keyDatabase {
+// corruptKeyHint says how to repair a corrupt key. Most keys describe only their own cluster, so another cluster's copy would be wrong.
+func corruptKeyHint(key string) string {
+	if key == stateKeyDatabase {
 		return "restore this ConfigMap key from a backup, or from the same ConfigMap in another cluster"
 	}
 	return "correct the JSON, or restore this ConfigMap key from a backup of this cluster"

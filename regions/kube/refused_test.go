@@ -13,18 +13,18 @@ import (
 )
 
 // A real API server must reject the manifests that package kustomize reports as invalid.
-func TestRefusedByThisAPIServer(t *testing.T) {
+func TestAPIServerRejectsInvalidManifestFixtures(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	files, err := filepath.Glob("../../kustomize/testdata/refused/*.yaml")
 	assert.NilError(t, err)
 	assert.Assert(t, len(files) > 1)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		assert.NilError(t, err)
-		var set appsv1.StatefulSet
-		assert.NilError(t, yaml.Unmarshal(text, &set))
-		_, err = c.clientset.AppsV1().StatefulSets(namespace).Create(t.Context(), &set,
+		var sts appsv1.StatefulSet
+		assert.NilError(t, yaml.Unmarshal(text, &sts))
+		_, err = c.clientset.AppsV1().StatefulSets(namespace).Create(t.Context(), &sts,
 			metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		if filepath.Base(file) == "good.yaml" {
 			assert.NilError(t, err)

@@ -13,37 +13,38 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Relieve removes the managers' entries from an object's managedFields, as client-go's csaupgrade does (KEP-555). Field values and
-// subresource entries (status, scale) are unchanged. It is idempotent, and returns ErrChanged after repeated conflicts.
-func (w writer) Relieve(ctx context.Context, ref regions.ObjectRef, managers []string) error {
+// RemoveFieldManagers removes the managers' entries from an object's managedFields, as client-go's csaupgrade does (KEP-555). Field
+// values and subresource entries (status, scale) are unchanged. It is idempotent, and returns ErrChanged after repeated conflicts.
+func (w objectWriter) RemoveFieldManagers(ctx context.Context, ref regions.ObjectRef, managers []string) error {
 	if len(managers) == 0 {
 		return nil
 	}
-	t, err := w.locate(ctx, ref)
+	t, err := w.resolveRef(ctx, ref)
 	if err != nil {
 		return err
 	}
-	return w.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
+	return w.retryOnLatestVersion(ctx, t, func(live *unstructured.Unstructured) error {
 		if live == nil {
-			return w.absent(t.ref)
+			return w.notFoundError(t.ref)
 		}
-		return w.relieve(ctx, t, live, managers)
+		return w.removeManagerEntries(ctx, t, live, managers)
 	})
 }
 
-func (w writer) relieve(ctx context.Context, t target, live *unstructured.Unstructured, managers []string) error {
-	kept := slices.DeleteFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return isOwnedBy(e, managers) })
+func (w objectWriter) removeManagerEntries(ctx context.Context, t resolvedObject, live *unstructured.Unstructured,
+	managers []string) error {
+	kept := slices.DeleteFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return isEntryOfManagers(e, managers) })
 	if len(kept) == len(live.GetManagedFields()) {
 		return nil
 	}
-	_, err := w.putManagers(ctx, t, live, kept)
+	_, err := w.replaceManagedFields(ctx, t, live, kept)
 	return err
 }
 
-// putManagers replaces managedFields if the object is unchanged since it was read. After a lost response, the retry fails with ErrChanged
-// and a new read shows the result.
-func (w writer) putManagers(
-	ctx context.Context, t target, live *unstructured.Unstructured, managed []metav1.ManagedFieldsEntry,
+// replaceManagedFields replaces managedFields if the object is unchanged since it was read. After a lost response, the retry fails with
+// ErrChanged and a new read shows the result.
+func (w objectWriter) replaceManagedFields(
+	ctx context.Context, t resolvedObject, live *unstructured.Unstructured, managed []metav1.ManagedFieldsEntry,
 ) (*unstructured.Unstructured, error) {
 	patch, err := json.Marshal([]map[string]any{
 		{"op": "replace", "path": "/metadata/managedFields", "value": managed},
@@ -53,24 +54,24 @@ func (w writer) putManagers(
 		return nil, err
 	}
 	var after *unstructured.Unstructured
-	err = w.repeated(ctx, "take field ownership of "+t.ref.String(), func(ctx context.Context) (err error) {
+	err = w.doWithRetry(ctx, "take field ownership of "+t.ref.String(), func(ctx context.Context) (err error) {
 		after, err = t.client.Patch(ctx, t.ref.Name, types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: ManagerQuorate})
 		return err
 	})
-	return after, w.conflict(t.ref, err)
+	return after, w.classifyConflict(t.ref, err)
 }
 
-// isOwnedBy ignores subresource entries.
-func isOwnedBy(e metav1.ManagedFieldsEntry, managers []string) bool {
+// isEntryOfManagers ignores subresource entries.
+func isEntryOfManagers(e metav1.ManagedFieldsEntry, managers []string) bool {
 	return e.Subresource == "" && slices.Contains(managers, e.Manager)
 }
 
-// withFormerOwners adds to shared those of the given managers that own any field of the live object, and sorts the result.
-func withFormerOwners(shared []string, live *unstructured.Unstructured, managers []string) []string {
+// withPreviousManagers adds to shared those of the given managers that own any field of the live object, and sorts the result.
+func withPreviousManagers(shared []string, live *unstructured.Unstructured, managers []string) []string {
 	out := slices.Clone(shared)
 	if live != nil {
 		for _, e := range live.GetManagedFields() {
-			if isOwnedBy(e, managers) {
+			if isEntryOfManagers(e, managers) {
 				out = append(out, e.Manager)
 			}
 		}
@@ -79,6 +80,6 @@ func withFormerOwners(shared []string, live *unstructured.Unstructured, managers
 	return slices.Compact(out)
 }
 
-func (w writer) absent(ref regions.ObjectRef) error {
+func (w objectWriter) notFoundError(ref regions.ObjectRef) error {
 	return fmt.Errorf("cluster %s: %s does not exist", w.name, ref)
 }

@@ -25,22 +25,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keeper simulates two API servers at one address: the local one, which stores the Secret, and the remote one, which issues tokens.
-type keeper struct {
-	mu      sync.Mutex
-	secret  map[string]any
-	version int
-	takes   string // the only token that the remote cluster accepts
-	given   []string
-	denied  int // requests with an invalid token
-	refuses int // how many more writes fail with a conflict
-	down    bool
-	expires time.Time // of newly issued tokens
+// fakeTokenServer simulates two API servers at one address: the local one, which stores the Secret, and the remote one, which issues
+// tokens.
+type fakeTokenServer struct {
+	mu            sync.Mutex
+	secret        map[string]any
+	version       int
+	validToken    string // the only token that the remote cluster accepts
+	issued        []string
+	denied        int // requests with an invalid token
+	conflictsLeft int // how many more writes fail with a conflict
+	down          bool
+	expires       time.Time // of newly issued tokens
 
 	downAfterConflict bool // the local cluster becomes unavailable after it rejects a write
 }
 
-func (k *keeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (k *fakeTokenServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w.Header().Set("Content-Type", "application/json")
@@ -61,31 +62,31 @@ func (k *keeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
 		_, _ = io.WriteString(w, `{"kind":"APIGroupDiscoveryList","apiVersion":"apidiscovery.k8s.io/v2","items":[]}`)
 	case last == "token":
-		if bearer := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "); bearer != k.takes {
+		if bearer := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "); bearer != k.validToken {
 			k.denied++
 			status(http.StatusUnauthorized, "Unauthorized")
 			return
 		}
-		k.takes = fmt.Sprintf("token-%d", len(k.given)+1)
-		k.given = append(k.given, k.takes)
+		k.validToken = fmt.Sprintf("token-%d", len(k.issued)+1)
+		k.issued = append(k.issued, k.validToken)
 		reply(http.StatusCreated, map[string]any{
 			"kind": "TokenRequest", "apiVersion": "authentication.k8s.io/v1", "spec": map[string]any{"expirationSeconds": 7776000},
-			"status": map[string]any{"token": k.takes, "expirationTimestamp": k.expires.UTC().Format(time.RFC3339)},
+			"status": map[string]any{"token": k.validToken, "expirationTimestamp": k.expires.UTC().Format(time.RFC3339)},
 		})
 	case k.down:
 		status(http.StatusServiceUnavailable, "ServiceUnavailable")
 	case r.Method == http.MethodPatch:
 		var object map[string]any
 		if json.NewDecoder(r.Body).Decode(&object) != nil ||
-			object["metadata"].(map[string]any)["resourceVersion"] != fmt.Sprint(k.version) || k.refuses > 0 {
-			k.refuses--
+			object["metadata"].(map[string]any)["resourceVersion"] != fmt.Sprint(k.version) || k.conflictsLeft > 0 {
+			k.conflictsLeft--
 			k.down = k.downAfterConflict
 			k.version++
 			status(http.StatusConflict, "Conflict")
 			return
 		}
 		k.version++
-		if r.URL.Query().Get("fieldManager") == managerNameServer {
+		if r.URL.Query().Get("fieldManager") == managerDNSServer {
 			maps.Copy(k.secret["data"].(map[string]any), object["data"].(map[string]any))
 			object = k.secret
 		}
@@ -97,8 +98,8 @@ func (k *keeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// stored returns the token in the Secret and its metadata.
-func (k *keeper) stored(t *testing.T) (string, credentialNote) {
+// storedToken returns the token in the Secret and its metadata.
+func (k *fakeTokenServer) storedToken(t *testing.T) (string, tokenMetadata) {
 	t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -107,47 +108,47 @@ func (k *keeper) stored(t *testing.T) (string, credentialNote) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var notes map[string]credentialNote
+	var metadata map[string]tokenMetadata
 	annotations := k.secret["metadata"].(map[string]any)["annotations"].(map[string]any)
-	if err := json.Unmarshal([]byte(annotations[credentialsAnnotation].(string)), &notes); err != nil {
+	if err := json.Unmarshal([]byte(annotations[credentialsAnnotation].(string)), &metadata); err != nil {
 		t.Fatal(err)
 	}
-	return string(token), notes["euw1"]
+	return string(token), metadata["euw1"]
 }
 
-// renewing is a TokenRenewer in use1, which watches euw1 with a 90-day token.
-type renewing struct {
-	*Renewal
-	*keeper
+// renewalFixture is a TokenRenewer in use1, which watches euw1 with a 90-day token.
+type renewalFixture struct {
+	*TokenRenewer
+	*fakeTokenServer
 	now    time.Time
 	dir    string
 	logged *bytes.Buffer
 }
 
-const renewalDay = 24 * time.Hour
+const oneDay = 24 * time.Hour
 
-func newRenewing(t *testing.T) *renewing {
+func newRenewalFixture(t *testing.T) *renewalFixture {
 	t.Helper()
-	k := &keeper{takes: "token-0", version: 1}
+	k := &fakeTokenServer{validToken: "token-0", version: 1}
 	server := httptest.NewTLSServer(k)
 	t.Cleanup(server.Close)
 	issued := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
-	r := &renewing{keeper: k, now: issued, dir: t.TempDir(), logged: &bytes.Buffer{}}
-	k.expires = issued.Add(120 * renewalDay)
+	r := &renewalFixture{fakeTokenServer: k, now: issued, dir: t.TempDir(), logged: &bytes.Buffer{}}
+	k.expires = issued.Add(120 * oneDay)
 	ca := rest.TLSClientConfig{Insecure: true}
 	opts := Options{Version: "test", Logger: slog.New(slog.NewTextHandler(r.logged, nil)), RequestTimeout: 5 * time.Second}
-	own, err := watchful(&rest.Config{Host: server.URL, TLSClientConfig: ca}, "use1", opts.withDefaults())
+	localCluster, err := newClusterWithKeepAlive(&rest.Config{Host: server.URL, TLSClientConfig: ca}, "use1", opts.withDefaults())
 	if err != nil {
 		t.Fatal(err)
 	}
-	endpoint := Endpoint{Server: server.URL, CA: pemOf(server)}
-	scope := Scope{Deployment: "bank", Namespace: "bank", Authority: &NameServerScope{Watches: map[string]Endpoint{"euw1": endpoint}}}
+	endpoint := Endpoint{Server: server.URL, CA: serverCertificatePEM(server)}
+	scope := Scope{Deployment: "bank", Namespace: "bank", Authority: &DNSServerScope{Watches: map[string]Endpoint{"euw1": endpoint}}}
 	stored := decodeCredentials(emptySecret())
-	stored.take(*scope.Authority, []Grant{{
-		Cluster: "euw1", Account: "uid-1", Issued: issued, Expires: issued.Add(90 * renewalDay), endpoint: endpoint,
+	stored.mergeGrants(*scope.Authority, []TokenGrant{{
+		Cluster: "euw1", Account: "uid-1", Issued: issued, Expires: issued.Add(90 * oneDay), endpoint: endpoint,
 		token: &secretToken{[]byte("token-0")},
 	}})
-	object, err := stored.object(scope)
+	object, err := stored.toSecret(scope)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,49 +156,50 @@ func newRenewing(t *testing.T) *renewing {
 	if err != nil || json.Unmarshal(encoded, &k.secret) != nil {
 		t.Fatal(err)
 	}
-	kubeconfig, _ := base64.StdEncoding.DecodeString(k.secret["data"].(map[string]any)[regions.CredentialsKubeconfig].(string))
-	writeMounted(t, r.dir, regions.CredentialsKubeconfig, string(kubeconfig))
-	writeMounted(t, r.dir, "euw1.token", "token-0")
-	r.Renewal = NewRenewal(own, OpenMounted(r.dir, []string{"euw1"}, opts), RenewalScope{
+	kubeconfig, _ := base64.StdEncoding.DecodeString(k.secret["data"].(map[string]any)[regions.CredentialsKubeconfigKey].(string))
+	writeMountedFile(t, r.dir, regions.CredentialsKubeconfigKey, string(kubeconfig))
+	writeMountedFile(t, r.dir, "euw1.token", "token-0")
+	r.TokenRenewer = NewTokenRenewer(localCluster, OpenMountedCredentials(r.dir, []string{"euw1"}, opts), TokenRenewalScope{
 		Deployment: "bank", Namespace: "bank", Namespaces: map[string]string{"euw1": "bank"}, Now: func() time.Time { return r.now },
 	})
 	return r
 }
 
-func (r *renewing) look(t *testing.T) {
+func (r *renewalFixture) mustRenewDueTokens(t *testing.T) {
 	t.Helper()
-	if err := r.Look(t.Context()); err != nil {
+	if err := r.RenewDueTokens(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
 
 // The new token is stored and used, even while the mounted file still has the previous one.
-func TestRenewal(t *testing.T) {
+func TestTokenIsRenewedBeforeHalfItsLifetime(t *testing.T) {
 	t.Parallel()
-	r := newRenewing(t)
-	r.now = r.now.Add(35 * renewalDay)
-	if r.look(t); len(r.given) != 0 {
-		t.Errorf("renewed early: %q", r.given)
+	r := newRenewalFixture(t)
+	r.now = r.now.Add(35 * oneDay)
+	if r.mustRenewDueTokens(t); len(r.issued) != 0 {
+		t.Errorf("renewed early: %q", r.issued)
 	}
-	r.now = r.now.Add(2 * renewalDay)
-	r.look(t)
-	if token, note := r.stored(t); token != "token-1" || note.Account != "uid-1" || !note.Expires.Equal(r.expires) || len(r.given) != 1 {
-		t.Errorf("the Secret has %s, %+v; given %q", token, note, r.given)
+	r.now = r.now.Add(2 * oneDay)
+	r.mustRenewDueTokens(t)
+	if token, metadata := r.storedToken(t); token != "token-1" || metadata.Account != "uid-1" || !metadata.Expires.Equal(r.expires) ||
+		len(r.issued) != 1 {
+		t.Errorf("the Secret has %s, %+v; given %q", token, metadata, r.issued)
 	}
-	if r.look(t); len(r.given) != 1 {
-		t.Errorf("renewed again: %q", r.given)
+	if r.mustRenewDueTokens(t); len(r.issued) != 1 {
+		t.Errorf("renewed again: %q", r.issued)
 	}
-	r.now, r.expires = r.now.Add(60*renewalDay), r.expires.Add(90*renewalDay) // the first token, still in the file, has expired
-	r.look(t)
-	if token, _ := r.stored(t); token != "token-2" || r.denied != 0 {
+	r.now, r.expires = r.now.Add(60*oneDay), r.expires.Add(90*oneDay) // the first token, still in the file, has expired
+	r.mustRenewDueTokens(t)
+	if token, _ := r.storedToken(t); token != "token-2" || r.denied != 0 {
 		t.Errorf("the Secret has %s; %d requests with a former token", token, r.denied)
 	}
-	r.takes = "from a run"
-	writeMounted(t, r.dir, "euw1.token", r.takes)
-	r.mounted.look()
-	r.now, r.expires = r.now.Add(60*renewalDay), r.expires.Add(90*renewalDay)
-	r.look(t)
-	if token, _ := r.stored(t); token != "token-3" || r.denied != 0 {
+	r.validToken = "from a run"
+	writeMountedFile(t, r.dir, "euw1.token", r.validToken)
+	r.mounted.reload()
+	r.now, r.expires = r.now.Add(60*oneDay), r.expires.Add(90*oneDay)
+	r.mustRenewDueTokens(t)
+	if token, _ := r.storedToken(t); token != "token-3" || r.denied != 0 {
 		t.Errorf("the latest token in the file is not used: %s; %d", token, r.denied)
 	}
 	if strings.Contains(r.logged.String(), "token-") {
@@ -206,77 +208,77 @@ func TestRenewal(t *testing.T) {
 }
 
 // A renewed token is kept until it can be stored.
-func TestRenewalRaces(t *testing.T) {
+func TestTokenRenewalSurvivesWriteConflicts(t *testing.T) {
 	t.Parallel()
-	r := newRenewing(t)
-	r.now = r.now.Add(40 * renewalDay)
-	r.refuses = 2
-	r.look(t)
-	if token, _ := r.stored(t); token != "token-1" {
+	r := newRenewalFixture(t)
+	r.now = r.now.Add(40 * oneDay)
+	r.conflictsLeft = 2
+	r.mustRenewDueTokens(t)
+	if token, _ := r.storedToken(t); token != "token-1" {
 		t.Errorf("after two conflicts the Secret has %s", token)
 	}
-	r.now, r.expires = r.now.Add(40*renewalDay), r.expires.Add(40*renewalDay)
-	r.refuses = storeAttempts
-	if err := r.Look(t.Context()); !errors.Is(err, ErrChanged) {
+	r.now, r.expires = r.now.Add(40*oneDay), r.expires.Add(40*oneDay)
+	r.conflictsLeft = maxSecretWriteAttempts
+	if err := r.RenewDueTokens(t.Context()); !errors.Is(err, ErrChanged) {
 		t.Errorf("persistent conflicts: %v", err)
 	}
-	given := len(r.given)
-	r.look(t)
-	if token, _ := r.stored(t); token != r.given[given-1] || len(r.given) != given {
-		t.Errorf("the renewed token was lost: %s of %q", token, r.given)
+	issuedCount := len(r.issued)
+	r.mustRenewDueTokens(t)
+	if token, _ := r.storedToken(t); token != r.issued[issuedCount-1] || len(r.issued) != issuedCount {
+		t.Errorf("the renewed token was lost: %s of %q", token, r.issued)
 	}
 }
 
 // The token is renewed anyway, and stored once the cluster is back.
-func TestRenewalWithoutItsOwnCluster(t *testing.T) {
+func TestTokenRenewalWhileLocalClusterIsDown(t *testing.T) {
 	t.Parallel()
-	r := newRenewing(t)
-	r.look(t)
-	r.now, r.down = r.now.Add(40*renewalDay), true
-	if err := r.Look(t.Context()); err == nil || len(r.given) != 1 {
-		t.Errorf("%v, given %q", err, r.given)
+	r := newRenewalFixture(t)
+	r.mustRenewDueTokens(t)
+	r.now, r.down = r.now.Add(40*oneDay), true
+	if err := r.RenewDueTokens(t.Context()); err == nil || len(r.issued) != 1 {
+		t.Errorf("%v, given %q", err, r.issued)
 	}
 	r.down = false
-	r.look(t)
-	if token, _ := r.stored(t); token != "token-1" || len(r.given) != 1 {
-		t.Errorf("the Secret has %s; given %q", token, r.given)
+	r.mustRenewDueTokens(t)
+	if token, _ := r.storedToken(t); token != "token-1" || len(r.issued) != 1 {
+		t.Errorf("the Secret has %s; given %q", token, r.issued)
 	}
 }
 
 // TestRenewalContinuesAfterFailedReread: tokens are still renewed if the local cluster fails between a conflict and the next read.
 func TestRenewalContinuesAfterFailedReread(t *testing.T) {
 	t.Parallel()
-	r := newRenewing(t)
-	r.refuses, r.downAfterConflict = 1, true
+	r := newRenewalFixture(t)
+	r.conflictsLeft, r.downAfterConflict = 1, true
 	for want := 1; want <= 2; want++ {
-		r.now, r.expires = r.now.Add(40*renewalDay), r.now.Add(130*renewalDay)
-		if err := r.Look(t.Context()); err == nil || len(r.given) != want {
-			t.Fatalf("renewal %d: error %v, issued tokens %q", want, err, r.given)
+		r.now, r.expires = r.now.Add(40*oneDay), r.now.Add(130*oneDay)
+		if err := r.RenewDueTokens(t.Context()); err == nil || len(r.issued) != want {
+			t.Fatalf("renewal %d: error %v, issued tokens %q", want, err, r.issued)
 		}
 	}
 	r.down = false
-	r.look(t)
-	if token, _ := r.stored(t); token != "token-2" {
+	r.mustRenewDueTokens(t)
+	if token, _ := r.storedToken(t); token != "token-2" {
 		t.Errorf("the Secret has %s, want token-2", token)
 	}
 }
 
 // The failure is logged once.
-func TestRenewalTooLate(t *testing.T) {
+func TestExpiredTokenIsNotRenewed(t *testing.T) {
 	t.Parallel()
-	r := newRenewing(t)
-	r.now = r.now.Add(91 * renewalDay)
-	r.look(t)
-	r.look(t)
-	if got := strings.Count(r.logged.String(), "level=WARN"); got != 1 || len(r.given) != 0 {
-		t.Errorf("logged %d times; issued %q:\n%s", got, r.given, r.logged)
+	r := newRenewalFixture(t)
+	r.now = r.now.Add(91 * oneDay)
+	r.mustRenewDueTokens(t)
+	r.mustRenewDueTokens(t)
+	if got := strings.Count(r.logged.String(), "level=WARN"); got != 1 || len(r.issued) != 0 {
+		t.Errorf("logged %d times; issued %q:\n%s", got, r.issued, r.logged)
 	}
 	if err := os.Remove(filepath.Join(r.dir, "euw1.token")); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func pemOf(server *httptest.Server) []byte {
+func serverCertificatePEM(server *httptest.Server) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 }
 

@@ -15,72 +15,75 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// resizes expands PVCs, and checks beforehand whether that is possible.
-type resizes struct{ *connection }
+// pvcResizer expands PVCs, and checks beforehand whether that is possible.
+type pvcResizer struct{ *connection }
 
-// GrowClaim changes only the requested size of a PVC. It returns ErrChanged if the PVC was deleted or recreated.
-func (r resizes) GrowClaim(ctx context.Context, namespace string, seen regions.ClaimState, size string) error {
-	err := r.askFor(ctx, namespace, seen, size, nil)
-	if apierrors.IsNotFound(err) || otherUID(err) {
-		return &Changed{Cluster: r.name, Object: claimObject(namespace, seen.Name), Err: err}
+// ExpandPVC changes only the requested size of a PVC. It returns ErrChanged if the PVC was deleted or recreated.
+func (r pvcResizer) ExpandPVC(ctx context.Context, namespace string, observed regions.PVCState, size string) error {
+	err := r.patchRequestedSize(ctx, namespace, observed, size, nil)
+	if apierrors.IsNotFound(err) || isUIDMismatch(err) {
+		return &ObjectChangedError{Cluster: r.name, Object: pvcObjectRef(namespace, observed.Name), Err: err}
 	}
-	return r.conflict(claimObject(namespace, seen.Name), err)
+	return r.classifyConflict(pvcObjectRef(namespace, observed.Name), err)
 }
 
-// askFor includes the immutable UID in the patch, so that it fails for another PVC of the same name.
-func (r resizes) askFor(ctx context.Context, namespace string, seen regions.ClaimState, size string, dryRun []string) error {
-	ref := claimObject(namespace, seen.Name)
-	patch, err := json.Marshal(fields{
-		"metadata": fields{"uid": seen.UID}, "spec": fields{"resources": fields{"requests": fields{"storage": size}}},
+// patchRequestedSize includes the immutable UID in the patch, so that it fails for another PVC of the same name.
+func (r pvcResizer) patchRequestedSize(ctx context.Context, namespace string, observed regions.PVCState, size string,
+	dryRun []string) error {
+	ref := pvcObjectRef(namespace, observed.Name)
+	patch, err := json.Marshal(mergePatch{
+		"metadata": mergePatch{"uid": observed.UID}, "spec": mergePatch{"resources": mergePatch{"requests": mergePatch{"storage": size}}},
 	})
 	if err != nil {
 		return fmt.Errorf("cluster %s: cannot encode the patch of %s: %w", r.name, ref, err)
 	}
-	return r.repeated(ctx, "patch "+ref.String(), func(ctx context.Context) error {
-		_, err := r.clientset.CoreV1().PersistentVolumeClaims(namespace).Patch(ctx, seen.Name, types.MergePatchType, patch,
+	return r.doWithRetry(ctx, "patch "+ref.String(), func(ctx context.Context) error {
+		_, err := r.clientset.CoreV1().PersistentVolumeClaims(namespace).Patch(ctx, observed.Name, types.MergePatchType, patch,
 			metav1.PatchOptions{FieldManager: ManagerQuorate, DryRun: dryRun})
 		return err
 	})
 }
 
-func otherUID(err error) bool {
+func isUIDMismatch(err error) bool {
 	cause, found := apierrors.StatusCause(err, metav1.CauseTypeFieldValueInvalid)
 	return found && cause.Field == "metadata.uid"
 }
 
-// StorageOffer dry-runs the expansion of each PVC, and lists the ResourceQuotas and StorageClasses concurrently. Each dry run is checked
-// against the quota separately, so the caller has to add up the total.
-func (r resizes) StorageOffer(ctx context.Context, namespace string, volumes []regions.Volume) regions.StorageOffer {
+// DryRunPVCExpansion dry-runs the expansion of each PVC, and lists the ResourceQuotas and StorageClasses concurrently. Each dry run is
+// checked against the quota separately, so the caller has to add up the total.
+func (r pvcResizer) DryRunPVCExpansion(ctx context.Context, namespace string, volumes []regions.Volume) regions.ExpansionPrecheck {
 	var quotas corev1.ResourceQuotaList
 	var classes storagev1.StorageClassList
-	var noQuotas, noClasses string
+	var quotasForbidden, classesForbidden string
 	tasks := []func() error{
 		func() error {
-			return look(ctx, r.connection, unseenQuotas, &noQuotas, &quotas, r.clientset.CoreV1().ResourceQuotas(namespace).List)
+			return listIfPermitted(ctx, r.connection, resourceNameQuotas, &quotasForbidden, &quotas,
+				r.clientset.CoreV1().ResourceQuotas(namespace).List)
 		},
 		func() error {
-			return look(ctx, r.connection, unseenClasses, &noClasses, &classes, r.clientset.StorageV1().StorageClasses().List)
+			return listIfPermitted(ctx, r.connection, resourceNameStorageClasses, &classesForbidden, &classes,
+				r.clientset.StorageV1().StorageClasses().List)
 		},
 	}
 	results := make([]dryRunResult, len(volumes))
 	for i, v := range volumes {
 		tasks = append(tasks, func() (err error) {
-			err = r.askFor(ctx, namespace, v.Claim, v.Want.Size, []string{metav1.DryRunAll})
-			results[i], err = judge(claimObject(namespace, v.Claim.Name), nil, err)
+			err = r.patchRequestedSize(ctx, namespace, v.Claim, v.Want.Size, []string{metav1.DryRunAll})
+			results[i], err = classifyDryRun(pvcObjectRef(namespace, v.Claim.Name), nil, err)
 			return err
 		})
 	}
-	if err := together(tasks...); err != nil {
-		return regions.StorageOffer{Problem: Unnamed(err).Error()}
+	if err := runConcurrently(tasks...); err != nil {
+		return regions.ExpansionPrecheck{Problem: WithoutClusterName(err).Error()}
 	}
-	offer := regions.StorageOffer{Quotas: quotasOf(quotas.Items), Refused: map[string]string{}}
+	offer := regions.ExpansionPrecheck{Quotas: toQuotas(quotas.Items), Refused: map[string]string{}}
 	for i, result := range results {
-		offer.Denied = offer.Denied || result.clientSide != ""
+		offer.Denied = offer.Denied || result.skipReason != ""
 		if result.rejected != "" {
 			offer.Refused[volumes[i].Claim.Name] = result.rejected
 		}
 	}
-	if noClasses == "" {
+	if classesForbidden == "" {
 		offer.Classes = []string{}
 		for _, class := range classes.Items {
 			offer.Classes = append(offer.Classes, class.Name)

@@ -25,64 +25,64 @@ import (
 //
 // A condition that is set again keeps its original time and message, so an event may be more recent.
 const (
-	eventVolumeFailed     = "VolumeResizeFailed"
-	eventFileSystemFailed = "FileSystemResizeFailed"
+	eventVolumeResizeFailed     = "VolumeResizeFailed"
+	eventFileSystemResizeFailed = "FileSystemResizeFailed"
 )
 
-// grows reports whether a PVC's capacity is less than its request.
-func grows(claim *corev1.PersistentVolumeClaim) bool {
-	has := claim.Status.Capacity.Storage()
-	return !has.IsZero() && has.Cmp(*claim.Spec.Resources.Requests.Storage()) < 0
+// isPVCExpanding reports whether a PVC's capacity is less than its request.
+func isPVCExpanding(pvc *corev1.PersistentVolumeClaim) bool {
+	capacity := pvc.Status.Capacity.Storage()
+	return !capacity.IsZero() && capacity.Cmp(*pvc.Spec.Resources.Requests.Storage()) < 0
 }
 
-// resizeOf derives the progress of an expansion from the PVC's status only.
-func resizeOf(claim *corev1.PersistentVolumeClaim) regions.Resize {
-	if !grows(claim) {
+// resizeStatus derives the progress of an expansion from the PVC's status only.
+func resizeStatus(pvc *corev1.PersistentVolumeClaim) regions.Resize {
+	if !isPVCExpanding(pvc) {
 		return regions.Resize{}
 	}
-	status := claim.Status.AllocatedResourceStatuses[corev1.ResourceStorage]
-	allocated, known := claim.Status.AllocatedResources[corev1.ResourceStorage]
-	present := !known || allocated.Cmp(*claim.Spec.Resources.Requests.Storage()) == 0
-	if onNode(claim) {
-		failure, failed := claimCondition(claim, corev1.PersistentVolumeClaimNodeResizeError)
+	status := pvc.Status.AllocatedResourceStatuses[corev1.ResourceStorage]
+	allocated, known := pvc.Status.AllocatedResources[corev1.ResourceStorage]
+	isCurrentRequest := !known || allocated.Cmp(*pvc.Spec.Resources.Requests.Storage()) == 0
+	if isInNodeResizePhase(pvc) {
+		failure, failed := truePVCCondition(pvc, corev1.PersistentVolumeClaimNodeResizeError)
 		switch {
-		case status == corev1.PersistentVolumeClaimNodeResizeInfeasible && present:
-			return staged(regions.ResizeInfeasible, failure)
+		case status == corev1.PersistentVolumeClaimNodeResizeInfeasible && isCurrentRequest:
+			return resizeFromCondition(regions.ResizeInfeasible, failure)
 		case failed:
-			return staged(failureStage(failure.Message, true), failure)
+			return resizeFromCondition(classifyResizeFailure(failure.Message, true), failure)
 		}
-		pending, _ := claimCondition(claim, corev1.PersistentVolumeClaimFileSystemResizePending)
-		return staged(regions.ResizeOnNode, pending)
+		pending, _ := truePVCCondition(pvc, corev1.PersistentVolumeClaimFileSystemResizePending)
+		return resizeFromCondition(regions.ResizeOnNode, pending)
 	}
-	failure, failed := claimCondition(claim, corev1.PersistentVolumeClaimControllerResizeError)
+	failure, failed := truePVCCondition(pvc, corev1.PersistentVolumeClaimControllerResizeError)
 	switch {
-	case !present: // the error refers to an earlier request
+	case !isCurrentRequest: // the error refers to an earlier request
 	case status == corev1.PersistentVolumeClaimControllerResizeInfeasible:
-		return staged(regions.ResizeInfeasible, failure)
+		return resizeFromCondition(regions.ResizeInfeasible, failure)
 	case failed:
-		return staged(failureStage(failure.Message, false), failure)
+		return resizeFromCondition(classifyResizeFailure(failure.Message, false), failure)
 	}
 	return regions.Resize{}
 }
 
-// onNode reports whether the volume is expanded and only the kubelet's part remains.
-func onNode(claim *corev1.PersistentVolumeClaim) bool {
-	if status := claim.Status.AllocatedResourceStatuses[corev1.ResourceStorage]; status != "" {
+// isInNodeResizePhase reports whether the volume is expanded and only the kubelet's part remains.
+func isInNodeResizePhase(pvc *corev1.PersistentVolumeClaim) bool {
+	if status := pvc.Status.AllocatedResourceStatuses[corev1.ResourceStorage]; status != "" {
 		return strings.HasPrefix(string(status), "NodeResize")
 	}
-	_, pending := claimCondition(claim, corev1.PersistentVolumeClaimFileSystemResizePending)
+	_, pending := truePVCCondition(pvc, corev1.PersistentVolumeClaimFileSystemResizePending)
 	return pending
 }
 
-// failureStage detects from a resizer or kubelet message whether the driver is only waiting for the volume to be detached. Drivers signal
-// that with FAILED_PRECONDITION (CSI specification, "ControllerExpandVolume Errors" and "NodeExpandVolume Errors"), after which the
-// resizer uses its own message. Azure's driver uses INTERNAL (azuredisk-csi-driver, ResizeDisk), and forwards Azure's error for an
-// attached disk that would exceed 4 TiB. In the node phase, the kubelet then resizes the file system at the next mount.
-func failureStage(message string, onNode bool) regions.ResizeStage {
+// classifyResizeFailure detects from a resizer or kubelet message whether the driver is only waiting for the volume to be detached.
+// Drivers signal that with FAILED_PRECONDITION (CSI specification, "ControllerExpandVolume Errors" and "NodeExpandVolume Errors"), after
+// which the resizer uses its own message. Azure's driver uses INTERNAL (azuredisk-csi-driver, ResizeDisk), and forwards Azure's error for
+// an attached disk that would exceed 4 TiB. In the node phase, the kubelet then resizes the file system at the next mount.
+func classifyResizeFailure(message string, onNode bool) regions.ResizeStage {
 	inUse := slices.ContainsFunc([]string{
 		"code = FailedPrecondition", "only supports offline expansion", "only supported on Unattached disk",
 		"cannot be resized beyond 4095 GiB when attached",
-	}, func(words string) bool { return strings.Contains(message, words) })
+	}, func(phrase string) bool { return strings.Contains(message, phrase) })
 	switch {
 	case !inUse:
 		return regions.ResizeFailed
@@ -92,14 +92,14 @@ func failureStage(message string, onNode bool) regions.ResizeStage {
 	return regions.ResizeInUse
 }
 
-func staged(stage regions.ResizeStage, by corev1.PersistentVolumeClaimCondition) regions.Resize {
-	return regions.Resize{Stage: stage, Since: by.LastTransitionTime.Time, Answer: by.Message}
+func resizeFromCondition(stage regions.ResizeStage, condition corev1.PersistentVolumeClaimCondition) regions.Resize {
+	return regions.Resize{Stage: stage, Since: condition.LastTransitionTime.Time, Answer: condition.Message}
 }
 
-func claimCondition(
-	claim *corev1.PersistentVolumeClaim, kind corev1.PersistentVolumeClaimConditionType,
+func truePVCCondition(
+	pvc *corev1.PersistentVolumeClaim, kind corev1.PersistentVolumeClaimConditionType,
 ) (corev1.PersistentVolumeClaimCondition, bool) {
-	for _, c := range claim.Status.Conditions {
+	for _, c := range pvc.Status.Conditions {
 		if c.Type == kind && c.Status == corev1.ConditionTrue {
 			return c, true
 		}
@@ -107,39 +107,39 @@ func claimCondition(
 	return corev1.PersistentVolumeClaimCondition{}, false
 }
 
-// explainResizes refines the status of expanding PVCs with warning events, if they can be listed.
-func (w workloads) explainResizes(ctx context.Context, l listing, state *regions.ClusterState) {
-	if !slices.ContainsFunc(state.Claims, func(c regions.ClaimState) bool {
-		return c.Capacity != "" && regions.Bytes(c.Capacity) < regions.Bytes(c.Size)
+// addResizeEvents refines the status of expanding PVCs with warning events, if they can be listed.
+func (w workloadReader) addResizeEvents(ctx context.Context, l workloadObjects, state *regions.ClusterState) {
+	if !slices.ContainsFunc(state.Claims, func(c regions.PVCState) bool {
+		return c.Capacity != "" && regions.QuantityBytes(c.Capacity) < regions.QuantityBytes(c.Size)
 	}) {
 		return
 	}
-	events := w.events(ctx, state.Namespace, "type="+corev1.EventTypeWarning)
-	for _, claim := range l.claims {
-		at := slices.IndexFunc(state.Claims, func(c regions.ClaimState) bool { return c.Name == claim.Name })
-		if at >= 0 && grows(claim) {
-			state.Claims[at].Resize = withEvents(claim, l.pods, events)
+	events := w.listEvents(ctx, state.Namespace, "type="+corev1.EventTypeWarning)
+	for _, pvc := range l.pvcs {
+		at := slices.IndexFunc(state.Claims, func(c regions.PVCState) bool { return c.Name == pvc.Name })
+		if at >= 0 && isPVCExpanding(pvc) {
+			state.Claims[at].Resize = resizeStatusWithEvents(pvc, l.pods, events)
 		}
 	}
 }
 
-// withEvents combines resizeStatus with the latest failure event for the current request and phase.
-func withEvents(claim *corev1.PersistentVolumeClaim, pods []*corev1.Pod, events []corev1.Event) regions.Resize {
-	resize := resizeOf(claim)
+// resizeStatusWithEvents combines resizeStatus with the latest failure event for the current request and phase.
+func resizeStatusWithEvents(pvc *corev1.PersistentVolumeClaim, pods []*corev1.Pod, events []corev1.Event) regions.Resize {
+	resize := resizeStatus(pvc)
 	if resize.Stage == regions.ResizeInfeasible {
 		return resize
 	}
-	begun, _ := claimCondition(claim, corev1.PersistentVolumeClaimResizing)
-	asked := writtenAt(claim.ManagedFields, fieldpath.MakePathOrDie("spec", "resources", "requests", "storage"), "")
-	from := slices.MaxFunc([]time.Time{asked, begun.LastTransitionTime.Time, resize.Since}, time.Time.Compare)
+	resizing, _ := truePVCCondition(pvc, corev1.PersistentVolumeClaimResizing)
+	requestedAt := fieldWriteTime(pvc.ManagedFields, fieldpath.MakePathOrDie("spec", "resources", "requests", "storage"), "")
+	from := slices.MaxFunc([]time.Time{requestedAt, resizing.LastTransitionTime.Time, resize.Since}, time.Time.Compare)
 	events = slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool {
-		return eventTime(e).Before(from) || !failureOf(e, claim, pods)
+		return eventLastSeen(e).Before(from) || !isCurrentResizeFailure(e, pvc, pods)
 	})
 	if len(events) == 0 {
 		return resize
 	}
-	newest := slices.MaxFunc(events, func(a, b corev1.Event) int { return eventTime(a).Compare(eventTime(b)) })
-	if stage := failureStage(newest.Message, onNode(claim)); stage != resize.Stage {
+	newest := slices.MaxFunc(events, func(a, b corev1.Event) int { return eventLastSeen(a).Compare(eventLastSeen(b)) })
+	if stage := classifyResizeFailure(newest.Message, isInNodeResizePhase(pvc)); stage != resize.Stage {
 		resize.Stage = stage
 		resize.Since = slices.MaxFunc([]time.Time{from, newest.FirstTimestamp.Time, newest.EventTime.Time}, time.Time.Compare)
 	}
@@ -147,22 +147,22 @@ func withEvents(claim *corev1.PersistentVolumeClaim, pods []*corev1.Pod, events 
 	return resize
 }
 
-// failureOf reports whether an event is a failure in the PVC's current phase. Pod events are matched by the PV's name.
-func failureOf(e corev1.Event, claim *corev1.PersistentVolumeClaim, pods []*corev1.Pod) bool {
+// isCurrentResizeFailure reports whether an event is a failure in the PVC's current phase. Pod events are matched by the PV's name.
+func isCurrentResizeFailure(e corev1.Event, pvc *corev1.PersistentVolumeClaim, pods []*corev1.Pod) bool {
 	switch {
-	case e.Reason != eventVolumeFailed && e.Reason != eventFileSystemFailed:
+	case e.Reason != eventVolumeResizeFailed && e.Reason != eventFileSystemResizeFailed:
 		return false
-	case e.InvolvedObject.UID == claim.UID:
-		return onNode(claim) == (e.Reason == eventFileSystemFailed)
+	case e.InvolvedObject.UID == pvc.UID:
+		return isInNodeResizePhase(pvc) == (e.Reason == eventFileSystemResizeFailed)
 	}
-	return onNode(claim) && strings.Contains(e.Message, `"`+claim.Spec.VolumeName+`"`) &&
+	return isInNodeResizePhase(pvc) && strings.Contains(e.Message, `"`+pvc.Spec.VolumeName+`"`) &&
 		slices.ContainsFunc(pods, func(p *corev1.Pod) bool { return p.UID == e.InvolvedObject.UID })
 }
 
-// events returns nil on errors.
-func (w workloads) events(ctx context.Context, namespace, selector string) []corev1.Event {
+// listEvents returns nil on errors.
+func (w workloadReader) listEvents(ctx context.Context, namespace, selector string) []corev1.Event {
 	var list *corev1.EventList
-	err := w.read(ctx, "list events in namespace "+namespace, func(ctx context.Context) (err error) {
+	err := w.doRead(ctx, "list events in namespace "+namespace, func(ctx context.Context) (err error) {
 		list, err = w.clientset.CoreV1().Events(namespace).List(ctx, metav1.ListOptions{FieldSelector: selector})
 		return err
 	})

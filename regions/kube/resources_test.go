@@ -11,39 +11,42 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func container(cpu, memory string, always bool) corev1.Container {
+func newContainerWithRequests(cpu, memory string, sidecar bool) corev1.Container {
 	c := corev1.Container{Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{
 		corev1.ResourceCPU: quantity.MustParse(cpu), corev1.ResourceMemory: quantity.MustParse(memory),
 	}}}
-	if always {
+	if sidecar {
 		policy := corev1.ContainerRestartPolicyAlways
 		c.RestartPolicy = &policy
 	}
 	return c
 }
 
-func TestRequested(t *testing.T) {
+func TestPodResourceRequests(t *testing.T) {
 	t.Parallel()
-	pod := func(initial []corev1.Container, containers ...corev1.Container) *corev1.Pod {
-		return &corev1.Pod{Spec: corev1.PodSpec{InitContainers: initial, Containers: containers}}
+	pod := func(initContainers []corev1.Container, containers ...corev1.Container) *corev1.Pod {
+		return &corev1.Pod{Spec: corev1.PodSpec{InitContainers: initContainers, Containers: containers}}
 	}
 	for name, test := range map[string]struct {
 		pod         *corev1.Pod
 		cpu, memory int64
 	}{
-		"sum":           {pod(nil, container("1", "1Gi", false), container("500m", "1Gi", false)), 1500, 2 << 30},
-		"larger before": {pod([]corev1.Container{container("2", "1Mi", false)}, container("1", "1Gi", false)), 2000, 1 << 30},
+		"sum": {pod(nil, newContainerWithRequests("1", "1Gi", false), newContainerWithRequests("500m", "1Gi", false)), 1500,
+			2 << 30},
+		"larger before": {pod([]corev1.Container{newContainerWithRequests("2", "1Mi", false)}, newContainerWithRequests("1", "1Gi",
+			false)), 2000, 1 << 30},
 		"sidecar": {
-			pod([]corev1.Container{container("1", "1Gi", true), container("2", "1Mi", false)}, container("1", "1Gi", false)), 3000, 2 << 30,
+			pod([]corev1.Container{newContainerWithRequests("1", "1Gi", true), newContainerWithRequests("2", "1Mi", false)},
+				newContainerWithRequests("1", "1Gi", false)), 3000, 2 << 30,
 		},
 	} {
-		if cpu, memory := requested(test.pod); cpu != test.cpu || memory != test.memory {
+		if cpu, memory := podResourceRequests(test.pod); cpu != test.cpu || memory != test.memory {
 			t.Errorf("%s: %dm and %d bytes, want %dm and %d", name, cpu, memory, test.cpu, test.memory)
 		}
 	}
 }
 
-func TestRooms(t *testing.T) {
+func TestFreeNodeCapacity(t *testing.T) {
 	t.Parallel()
 	node := func(name string, change func(*corev1.Node)) corev1.Node {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelTopologyZone: "z"}}}
@@ -62,10 +65,11 @@ func TestRooms(t *testing.T) {
 			n.Spec.Taints = []corev1.Taint{{Key: "x", Effect: corev1.TaintEffectPreferNoSchedule}}
 		}),
 	}
-	running := corev1.Pod{Spec: corev1.PodSpec{NodeName: "good", Containers: []corev1.Container{container("1", "1Gi", false)}}}
-	ended := *running.DeepCopy()
-	ended.Status.Phase = corev1.PodSucceeded
-	got := freeCapacity(nodes, []corev1.Pod{running, ended})
+	running := corev1.Pod{Spec: corev1.PodSpec{NodeName: "good", Containers: []corev1.Container{newContainerWithRequests("1", "1Gi",
+		false)}}}
+	finished := *running.DeepCopy()
+	finished.Status.Phase = corev1.PodSucceeded
+	got := freeNodeCapacity(nodes, []corev1.Pod{running, finished})
 	if len(got) != 2 || got[0].Name != "good" || got[0].CPU != 3000 || got[0].Memory != 3<<30 || got[0].Pods != 9 || got[0].Zone != "z" ||
 		len(got[0].Taints) > 0 {
 		t.Errorf("room: %+v", got)

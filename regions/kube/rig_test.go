@@ -25,13 +25,13 @@ import (
 // kubeconfigEnv names the kubeconfig of the sandbox clusters for the integration tests. Each test creates and deletes its own namespaces.
 const kubeconfigEnv = "QUORATE_TEST_KUBECONFIG"
 
-// rig is a kubeconfig that a test can modify before opening it.
-type rig struct {
+// sandboxKubeconfig is a kubeconfig that a test can modify before opening it.
+type sandboxKubeconfig struct {
 	config  *clientcmdapi.Config
 	context string
 }
 
-func newRig(t *testing.T) *rig {
+func loadSandboxKubeconfig(t *testing.T) *sandboxKubeconfig {
 	t.Helper()
 	path := os.Getenv(kubeconfigEnv)
 	if path == "" {
@@ -44,18 +44,18 @@ func newRig(t *testing.T) *rig {
 	if len(config.Contexts) == 0 {
 		t.Fatalf("%s has no context", path)
 	}
-	return &rig{config: config, context: slices.Sorted(maps.Keys(config.Contexts))[0]}
+	return &sandboxKubeconfig{config: config, context: slices.Sorted(maps.Keys(config.Contexts))[0]}
 }
 
-func (r *rig) cluster() *clientcmdapi.Cluster {
+func (r *sandboxKubeconfig) clusterEntry() *clientcmdapi.Cluster {
 	return r.config.Clusters[r.config.Contexts[r.context].Cluster]
 }
 
-func (r *rig) user() *clientcmdapi.AuthInfo {
+func (r *sandboxKubeconfig) authInfo() *clientcmdapi.AuthInfo {
 	return r.config.AuthInfos[r.config.Contexts[r.context].AuthInfo]
 }
 
-func (r *rig) open(t *testing.T, opts Options) *Cluster {
+func (r *sandboxKubeconfig) openCluster(t *testing.T, opts Options) *Cluster {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := clientcmd.WriteToFile(*r.config, path); err != nil {
@@ -71,11 +71,11 @@ func (r *rig) open(t *testing.T, opts Options) *Cluster {
 	return clusters["c1"]
 }
 
-// sandboxCluster returns a cluster that is marked as a sandbox, and a new namespace in it.
-func sandboxCluster(t *testing.T) (*Cluster, string) {
+// newSandboxNamespace returns a cluster that is marked as a sandbox, and a new namespace in it.
+func newSandboxNamespace(t *testing.T) (*Cluster, string) {
 	t.Helper()
-	cluster := newRig(t).open(t, Options{Version: "test"})
-	if sandbox, err := cluster.sandbox(t.Context()); err != nil || !sandbox {
+	cluster := loadSandboxKubeconfig(t).openCluster(t, Options{Version: "test"})
+	if sandbox, err := cluster.isSandbox(t.Context()); err != nil || !sandbox {
 		t.Fatalf("the cluster is not marked as a sandbox (%v): tests write to no other", err)
 	}
 	namespace := randomName()
@@ -100,8 +100,8 @@ func randomName() string {
 	return "quorate-test-" + hex.EncodeToString(suffix)
 }
 
-// link can be stopped or frozen to simulate network failures.
-type link struct {
+// tcpProxy can be stopped or frozen to simulate network failures.
+type tcpProxy struct {
 	target  string
 	address string
 
@@ -111,25 +111,25 @@ type link struct {
 	frozen   bool
 }
 
-// throughLink points the kubeconfig at a new proxy for its API server.
-func throughLink(t *testing.T, r *rig) *link {
+// routeThroughProxy points the kubeconfig at a new proxy for its API server.
+func routeThroughProxy(t *testing.T, r *sandboxKubeconfig) *tcpProxy {
 	t.Helper()
-	server, err := url.Parse(r.cluster().Server)
+	server, err := url.Parse(r.clusterEntry().Server)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &link{target: server.Host, address: servers.FreeAddress(t)}
-	l.up(t)
-	t.Cleanup(l.down)
-	if r.cluster().TLSServerName == "" && server.Scheme == "https" && !r.cluster().InsecureSkipTLSVerify {
-		r.cluster().TLSServerName = server.Hostname()
+	l := &tcpProxy{target: server.Host, address: servers.FreeAddress(t)}
+	l.start(t)
+	t.Cleanup(l.stop)
+	if r.clusterEntry().TLSServerName == "" && server.Scheme == "https" && !r.clusterEntry().InsecureSkipTLSVerify {
+		r.clusterEntry().TLSServerName = server.Hostname()
 	}
 	server.Host = l.address
-	r.cluster().Server = server.String()
+	r.clusterEntry().Server = server.String()
 	return l
 }
 
-func (l *link) up(t *testing.T) {
+func (l *tcpProxy) start(t *testing.T) {
 	t.Helper()
 	listener, err := net.Listen("tcp", l.address)
 	if err != nil {
@@ -144,12 +144,12 @@ func (l *link) up(t *testing.T) {
 			if err != nil {
 				return
 			}
-			go l.forward(conn)
+			go l.forwardConnection(conn)
 		}
 	}()
 }
 
-func (l *link) forward(from net.Conn) {
+func (l *tcpProxy) forwardConnection(from net.Conn) {
 	to, err := net.Dial("tcp", l.target)
 	if err != nil {
 		_ = from.Close()
@@ -158,12 +158,12 @@ func (l *link) forward(from net.Conn) {
 	l.mu.Lock()
 	l.conns = append(l.conns, from, to)
 	l.mu.Unlock()
-	go l.copy(to, from)
-	l.copy(from, to)
+	go l.copyUnlessFrozen(to, from)
+	l.copyUnlessFrozen(from, to)
 }
 
-// copy copies until either side closes, and discards data while the proxy is frozen.
-func (l *link) copy(to, from net.Conn) {
+// copyUnlessFrozen copies until either side closes, and discards data while the proxy is frozen.
+func (l *tcpProxy) copyUnlessFrozen(to, from net.Conn) {
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
@@ -184,8 +184,8 @@ func (l *link) copy(to, from net.Conn) {
 	}
 }
 
-// down closes all connections and refuses new ones.
-func (l *link) down() {
+// stop closes all connections and refuses new ones.
+func (l *tcpProxy) stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_ = l.listener.Close()
@@ -195,8 +195,8 @@ func (l *link) down() {
 	l.conns = nil
 }
 
-// freeze discards all data without closing connections.
-func (l *link) freeze() {
+// dropAllTraffic discards all data without closing connections.
+func (l *tcpProxy) dropAllTraffic() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.frozen = true
@@ -217,8 +217,8 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// database returns a StatefulSet with one volumeClaimTemplate, as in an overlay.
-func database(namespace string, replicas int) map[string]any {
+// newStatefulSetManifest returns a StatefulSet with one volumeClaimTemplate, as in an overlay.
+func newStatefulSetManifest(namespace string, replicas int) map[string]any {
 	return map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet",
 		"metadata": map[string]any{"name": "db", "namespace": namespace},
@@ -227,7 +227,7 @@ func database(namespace string, replicas int) map[string]any {
 			"selector": map[string]any{"matchLabels": map[string]any{"app": "db"}},
 			"template": map[string]any{
 				"metadata": map[string]any{"labels": map[string]any{"app": "db"}},
-				"spec":     podTemplate(),
+				"spec":     newPodSpecManifest(),
 			},
 			"volumeClaimTemplates": []any{map[string]any{
 				"metadata": map[string]any{"name": "data"},
@@ -240,7 +240,7 @@ func database(namespace string, replicas int) map[string]any {
 	}
 }
 
-func podTemplate() map[string]any {
+func newPodSpecManifest() map[string]any {
 	return map[string]any{
 		"terminationGracePeriodSeconds": 0,
 		"containers": []any{map[string]any{
@@ -262,18 +262,18 @@ func setImage(object map[string]any, image string) map[string]any {
 	return object
 }
 
-func dbScope(namespace string) Scope {
+func newTestScope(namespace string) Scope {
 	return Scope{Deployment: "bank", Namespace: namespace, Region: "r1", Pools: []string{"db"}, Container: "db"}
 }
 
-// applyAs applies an object as another tool would (kubectl apply --server-side).
-func applyAs(t *testing.T, c *Cluster, object map[string]any, manager string, force bool) {
+// applyAsManager applies an object as another tool would (kubectl apply --server-side).
+func applyAsManager(t *testing.T, c *Cluster, object map[string]any, manager string, force bool) {
 	t.Helper()
-	target, err := c.target(t.Context(), object, "")
+	target, err := c.resolveObject(t.Context(), object, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.patch(t.Context(), target, target.object, metav1.ApplyOptions{FieldManager: manager, Force: force})
+	_, err = c.serverSideApply(t.Context(), target, target.object, metav1.ApplyOptions{FieldManager: manager, Force: force})
 	if err != nil {
 		t.Fatal(err)
 	}

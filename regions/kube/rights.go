@@ -13,45 +13,45 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// accessReviews checks the permissions of the current credentials.
-type accessReviews struct{ *connection }
+// accessReviewer checks the permissions of the current credentials.
+type accessReviewer struct{ *connection }
 
-// Lacking returns the permissions that the current credentials lack, in the given order. It concurrently sends one SelfSubjectRulesReview
-// per namespace and one SelfSubjectAccessReview per cluster-scoped permission. If the rules are incomplete because of a non-RBAC
-// authorizer, it also reviews each unmatched permission individually. Every authenticated user may send these (kubernetes.io, "Checking
-// API access").
-func (a accessReviews) Lacking(ctx context.Context, rights []regions.Right) ([]regions.Right, error) {
-	var doubtful []regions.Right
-	namespaced := map[string][]regions.Right{}
-	for _, r := range rights {
+// MissingPermissions returns the permissions that the current credentials lack, in the given order. It concurrently sends one
+// SelfSubjectRulesReview per namespace and one SelfSubjectAccessReview per cluster-scoped permission. If the rules are incomplete because
+// of a non-RBAC authorizer, it also reviews each unmatched permission individually. Every authenticated user may send these
+// (kubernetes.io, "Checking API access").
+func (a accessReviewer) MissingPermissions(ctx context.Context, permissions []regions.Permission) ([]regions.Permission, error) {
+	var clusterScoped []regions.Permission
+	namespaced := map[string][]regions.Permission{}
+	for _, r := range permissions {
 		if r.Namespace == "" {
-			doubtful = append(doubtful, r)
+			clusterScoped = append(clusterScoped, r)
 			continue
 		}
 		namespaced[r.Namespace] = append(namespaced[r.Namespace], r)
 	}
 	var mu sync.Mutex
-	lacking := map[regions.Right]bool{}
+	missing := map[regions.Permission]bool{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(compareConcurrency)
 	for namespace, wanted := range namespaced {
-		group.Go(func() error { return a.lackingIn(ctx, namespace, wanted, lacking, &mu) })
+		group.Go(func() error { return a.reviewNamespaceRules(ctx, namespace, wanted, missing, &mu) })
 	}
-	for _, r := range doubtful {
-		group.Go(func() error { return a.ask(ctx, r, lacking, &mu) })
+	for _, r := range clusterScoped {
+		group.Go(func() error { return a.reviewSinglePermission(ctx, r, missing, &mu) })
 	}
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(rights), func(r regions.Right) bool { return !lacking[r] }), nil
+	return slices.DeleteFunc(slices.Clone(permissions), func(r regions.Permission) bool { return !missing[r] }), nil
 }
 
-func (a accessReviews) lackingIn(
-	ctx context.Context, namespace string, wanted []regions.Right, lacking map[regions.Right]bool, mu *sync.Mutex,
+func (a accessReviewer) reviewNamespaceRules(
+	ctx context.Context, namespace string, wanted []regions.Permission, missing map[regions.Permission]bool, mu *sync.Mutex,
 ) error {
-	var answer *authorizationv1.SelfSubjectRulesReview
-	err := a.read(ctx, "check permissions in namespace "+namespace, func(ctx context.Context) (err error) {
-		answer, err = a.clientset.AuthorizationV1().SelfSubjectRulesReviews().Create(ctx, &authorizationv1.SelfSubjectRulesReview{
+	var response *authorizationv1.SelfSubjectRulesReview
+	err := a.doRead(ctx, "check permissions in namespace "+namespace, func(ctx context.Context) (err error) {
+		response, err = a.clientset.AuthorizationV1().SelfSubjectRulesReviews().Create(ctx, &authorizationv1.SelfSubjectRulesReview{
 			Spec: authorizationv1.SelfSubjectRulesReviewSpec{Namespace: namespace},
 		}, metav1.CreateOptions{})
 		return err
@@ -61,28 +61,32 @@ func (a accessReviews) lackingIn(
 	}
 	for _, r := range wanted {
 		switch {
-		case slices.ContainsFunc(answer.Status.ResourceRules, func(rule authorizationv1.ResourceRule) bool { return gives(rule, r) }):
-		case answer.Status.Incomplete:
-			if err := a.ask(ctx, r, lacking, mu); err != nil {
+		case slices.ContainsFunc(response.Status.ResourceRules, func(rule authorizationv1.ResourceRule) bool {
+			return ruleAllows(rule,
+				r)
+		}):
+		case response.Status.Incomplete:
+			if err := a.reviewSinglePermission(ctx, r, missing, mu); err != nil {
 				return err
 			}
 		default:
 			mu.Lock()
-			lacking[r] = true
+			missing[r] = true
 			mu.Unlock()
 		}
 	}
 	return nil
 }
 
-func (a accessReviews) ask(ctx context.Context, r regions.Right, lacking map[regions.Right]bool, mu *sync.Mutex) error {
+func (a accessReviewer) reviewSinglePermission(ctx context.Context, r regions.Permission, missing map[regions.Permission]bool,
+	mu *sync.Mutex) error {
 	resource, sub, _ := strings.Cut(r.Resource, "/")
 	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 		ResourceAttributes: &authorizationv1.ResourceAttributes{
 			Namespace: r.Namespace, Verb: r.Verb, Group: r.Group, Resource: resource, Subresource: sub, Name: r.Name,
 		},
 	}}
-	err := a.read(ctx, "check permission to "+r.String(), func(ctx context.Context) (err error) {
+	err := a.doRead(ctx, "check permission to "+r.String(), func(ctx context.Context) (err error) {
 		review, err = a.clientset.AuthorizationV1().SelfSubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
 		return err
 	})
@@ -90,13 +94,13 @@ func (a accessReviews) ask(ctx context.Context, r regions.Right, lacking map[reg
 		return err
 	}
 	mu.Lock()
-	lacking[r] = true
+	missing[r] = true
 	mu.Unlock()
 	return nil
 }
 
-// gives follows k8s.io/component-helpers, auth/rbac/validation.
-func gives(rule authorizationv1.ResourceRule, r regions.Right) bool {
+// ruleAllows follows k8s.io/component-helpers, auth/rbac/validation.
+func ruleAllows(rule authorizationv1.ResourceRule, r regions.Permission) bool {
 	has := func(list []string, value string) bool {
 		return slices.Contains(list, "*") || slices.Contains(list, value)
 	}

@@ -8,18 +8,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestRulesGiveRights(t *testing.T) {
+func TestRuleAllows(t *testing.T) {
 	t.Parallel()
 	rule := func(groups, resources, verbs []string, names ...string) authorizationv1.ResourceRule {
 		return authorizationv1.ResourceRule{APIGroups: groups, Resources: resources, Verbs: verbs, ResourceNames: names}
 	}
 	list := func(s ...string) []string { return s }
-	exec := regions.Right{Verb: "create", Resource: "pods/exec", Namespace: "n"}
-	get := regions.Right{Verb: "get", Group: "apps", Resource: "statefulsets", Namespace: "n", Name: "db"}
+	exec := regions.Permission{Verb: "create", Resource: "pods/exec", Namespace: "n"}
+	get := regions.Permission{Verb: "get", Group: "apps", Resource: "statefulsets", Namespace: "n", Name: "db"}
 	for name, test := range map[string]struct {
-		rule  authorizationv1.ResourceRule
-		right regions.Right
-		want  bool
+		rule       authorizationv1.ResourceRule
+		permission regions.Permission
+		want       bool
 	}{
 		"all":                         {rule(list("*"), list("*"), list("*")), exec, true},
 		"exactly":                     {rule(list("apps"), list("statefulsets"), list("list", "get"), "other", "db"), get, true},
@@ -31,28 +31,28 @@ func TestRulesGiveRights(t *testing.T) {
 		"subresource of any resource": {rule(list(""), list("*/exec"), list("create")), exec, true},
 		"another subresource":         {rule(list(""), list("*/log"), list("create")), exec, false},
 	} {
-		if got := gives(test.rule, test.right); got != test.want {
+		if got := ruleAllows(test.rule, test.permission); got != test.want {
 			t.Errorf("%s: %t, want %t", name, got, test.want)
 		}
 	}
 }
 
 // On a real API server, the administrator has every permission and a user without roles has none.
-func TestLacking(t *testing.T) {
+func TestMissingPermissions(t *testing.T) {
 	t.Parallel()
-	admin, namespace := sandboxCluster(t)
-	rights := []regions.Right{
+	admin, namespace := newSandboxNamespace(t)
+	permissions := []regions.Permission{
 		{Verb: "list", Resource: "nodes"},
 		{Verb: "create", Resource: "pods/exec", Namespace: namespace},
 		{Verb: "patch", Group: "apps", Resource: "statefulsets", Namespace: namespace, Name: "db"},
 	}
-	if lacking, err := admin.Lacking(t.Context(), rights); err != nil || len(lacking) > 0 {
-		t.Errorf("the administrator lacks %v, %v", lacking, err)
+	if missing, err := admin.MissingPermissions(t.Context(), permissions); err != nil || len(missing) > 0 {
+		t.Errorf("the administrator lacks %v, %v", missing, err)
 	}
-	r := newRig(t)
-	r.user().Impersonate = namespace
-	lacking, err := r.open(t, Options{}).Lacking(t.Context(), rights)
-	if err != nil || len(lacking) != len(rights) {
-		t.Errorf("a user without any role lacks %v, %v; want all", lacking, err)
+	r := loadSandboxKubeconfig(t)
+	r.authInfo().Impersonate = namespace
+	missing, err := r.openCluster(t, Options{}).MissingPermissions(t.Context(), permissions)
+	if err != nil || len(missing) != len(permissions) {
+		t.Errorf("a user without any role lacks %v, %v; want all", missing, err)
 	}
 }

@@ -17,8 +17,8 @@ func rollingUpdateField() []string { return []string{"spec", "updateStrategy", "
 
 func partitionField() []string { return append(rollingUpdateField(), "partition") }
 
-// withoutRollout removes replicas and partition from a StatefulSet that already exists.
-func withoutRollout(object, live *unstructured.Unstructured) *unstructured.Unstructured {
+// withoutRolloutFields removes replicas and partition from a StatefulSet that already exists.
+func withoutRolloutFields(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	if live == nil || !isStatefulSet(object) {
 		return object
 	}
@@ -32,9 +32,9 @@ func withoutRollout(object, live *unstructured.Unstructured) *unstructured.Unstr
 	return out
 }
 
-// withRolloutOf copies the live replicas and partition into a dry run's result. The dry run drops them if ManagerQuorate is still their
-// only owner, which a real apply avoids.
-func withRolloutOf(after, live *unstructured.Unstructured) *unstructured.Unstructured {
+// withLiveRolloutFields copies the live replicas and partition into a dry run's result. The dry run drops them if ManagerQuorate is still
+// their only owner, which a real apply avoids.
+func withLiveRolloutFields(after, live *unstructured.Unstructured) *unstructured.Unstructured {
 	if live == nil || !isStatefulSet(after) {
 		return after
 	}
@@ -56,8 +56,8 @@ func withRolloutOf(after, live *unstructured.Unstructured) *unstructured.Unstruc
 	return out
 }
 
-// liveRollout applies the apps/v1 defaults of 1 replica and partition 0.
-func liveRollout(live *unstructured.Unstructured) RolloutFields {
+// readRolloutFields applies the apps/v1 defaults of 1 replica and partition 0.
+func readRolloutFields(live *unstructured.Unstructured) RolloutFields {
 	replicas, found, err := unstructured.NestedInt64(live.Object, replicasField()...)
 	if err != nil || !found {
 		replicas = 1
@@ -66,16 +66,16 @@ func liveRollout(live *unstructured.Unstructured) RolloutFields {
 	return RolloutFields{Replicas: int(replicas), Partition: int(partition)}
 }
 
-// rolloutOwned reports whether ManagerRollout owns both replicas and partition.
-func rolloutOwned(live *unstructured.Unstructured) bool {
+// isOwnedByRolloutManager reports whether ManagerRollout owns both replicas and partition.
+func isOwnedByRolloutManager(live *unstructured.Unstructured) bool {
 	managed := live.GetManagedFields()
-	return slices.Contains(owners(managed, replicasPath()), ManagerRollout) &&
-		slices.Contains(owners(managed, partitionPath()), ManagerRollout)
+	return slices.Contains(fieldOwners(managed, replicasPath()), ManagerRollout) &&
+		slices.Contains(fieldOwners(managed, partitionPath()), ManagerRollout)
 }
 
-// heldBack reports whether a template change would restart no pods. That is also true for OnDelete.
-func heldBack(live *unstructured.Unstructured) bool {
+// isPartitionPinned reports whether a template change would restart no pods. That is also true for OnDelete.
+func isPartitionPinned(live *unstructured.Unstructured) bool {
 	strategy, _, _ := unstructured.NestedString(live.Object, "spec", "updateStrategy", "type")
-	rollout := liveRollout(live)
+	rollout := readRolloutFields(live)
 	return strategy == string(appsv1.OnDeleteStatefulSetStrategyType) || rollout.Partition >= rollout.Replicas
 }

@@ -20,15 +20,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// widget returns a Widget, a kind that requires discovery.
-func widget(namespace, name string) map[string]any {
+// newCustomResourceManifest returns a Widget, a kind that requires discovery.
+func newCustomResourceManifest(namespace, name string) map[string]any {
 	return map[string]any{
 		"apiVersion": "example.com/v1", "kind": "Widget", "metadata": map[string]any{"name": name, "namespace": namespace},
 	}
 }
 
-// answering responds like an almost empty kube-apiserver whose discovery includes Widgets.
-func answering(w http.ResponseWriter, r *http.Request) {
+// serveMinimalAPI responds like an almost empty kube-apiserver whose discovery includes Widgets.
+func serveMinimalAPI(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	reply := func(code int, body any) {
 		w.WriteHeader(code)
@@ -62,7 +62,7 @@ func answering(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		_, _ = w.Write(body)
 	case last == "contested":
-		reply(http.StatusOK, configMap("n", "contested", map[string]any{"a": "theirs"}))
+		reply(http.StatusOK, newConfigMapManifest("n", "contested", map[string]any{"a": "theirs"}))
 	case last == "nodes":
 		reply(http.StatusOK, map[string]any{"metadata": map[string]any{"resourceVersion": "7"}, "items": []any{
 			map[string]any{"metadata": map[string]any{"name": "n1", "labels": map[string]any{"topology.kubernetes.io/zone": "z1"}}},
@@ -76,81 +76,82 @@ func answering(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// distant delays each response by one round trip. Under synctest, the elapsed time therefore gives the exact number of sequential round
-// trips.
-type distant struct{ roundTrip time.Duration }
+// latencyTransport delays each response by one round trip. Under synctest, the elapsed time therefore gives the exact number of
+// sequential round trips.
+type latencyTransport struct{ roundTrip time.Duration }
 
-func (d distant) RoundTrip(r *http.Request) (*http.Response, error) {
+func (d latencyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	// Report that the request was sent, as net/http does.
 	if trace := httptrace.ContextClientTrace(r.Context()); trace != nil && trace.WroteRequest != nil {
 		trace.WroteRequest(httptrace.WroteRequestInfo{})
 	}
 	<-time.After(d.roundTrip)
 	recorder := httptest.NewRecorder()
-	answering(recorder, r)
+	serveMinimalAPI(recorder, r)
 	return recorder.Result(), nil
 }
 
-// lookAt sends the requests of a plan: Observe, Compare and the permission check.
-func lookAt(t *testing.T, c *Cluster, objects []map[string]any) {
+// sendPlanRequests sends the requests of a plan: Observe, Compare and the permission check.
+func sendPlanRequests(t *testing.T, c *Cluster, objects []map[string]any) {
 	t.Helper()
-	scope := dbScope("n")
+	scope := newTestScope("n")
 	scope.AskZoneCopy = true
-	err := together(
+	err := runConcurrently(
 		func() error { _, err := c.Observe(t.Context(), scope); return err },
 		func() error { _, err := c.Compare(t.Context(), scope, objects); return err },
 	)
 	if err != nil {
 		t.Error(err)
 	}
-	rights := []regions.Right{{Verb: "patch", Group: "apps", Resource: "statefulsets", Namespace: "n"}, {Verb: "list", Resource: "nodes"}}
-	if _, err := c.Lacking(t.Context(), rights); err != nil {
+	permissions := []regions.Permission{{Verb: "patch", Group: "apps", Resource: "statefulsets", Namespace: "n"}, {Verb: "list",
+		Resource: "nodes"}}
+	if _, err := c.MissingPermissions(t.Context(), permissions); err != nil {
 		t.Error(err)
 	}
 }
 
-// overlayOf returns a Namespace, a StatefulSet and n ConfigMaps.
-func overlayOf(n int) []map[string]any {
+// newOverlayWithConfigMaps returns a Namespace, a StatefulSet and n ConfigMaps.
+func newOverlayWithConfigMaps(n int) []map[string]any {
 	objects := []map[string]any{
-		{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": "n"}}, database("n", 3),
+		{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": "n"}}, newStatefulSetManifest("n", 3),
 	}
 	for i := range n {
-		objects = append(objects, configMap("n", fmt.Sprintf("cm%d", i), map[string]any{"a": "b"}))
+		objects = append(objects, newConfigMapManifest("n", fmt.Sprintf("cm%d", i), map[string]any{"a": "b"}))
 	}
 	return objects
 }
 
 // Connecting takes two round trips (TCP and TLS 1.3). The rest of a plan takes at most six, regardless of the number of clusters.
-func TestAPlanTakesFewRoundTrips(t *testing.T) {
+func TestPlanRoundTripCount(t *testing.T) {
 	const connecting = 2
-	conflict := configMap("n", "contested", map[string]any{"a": "ours"})
-	discovered := []map[string]any{widget("n", "a"), widget("n", "b")}
+	conflict := newConfigMapManifest("n", "contested", map[string]any{"a": "ours"})
+	discovered := []map[string]any{newCustomResourceManifest("n", "a"), newCustomResourceManifest("n", "b")}
 	tests := map[string]struct {
 		objects []map[string]any
 		want    int
 	}{
-		"an overlay of a profile":                {overlayOf(5), 5},
-		"many objects":                           {overlayOf(compareConcurrency - 2), 5},
-		"managers conflict":                      {append(overlayOf(5), conflict), 6},
-		"kinds to be discovered":                 {append(overlayOf(5), discovered...), 7},
-		"kinds to be discovered, and a conflict": {append(overlayOf(5), append(discovered, conflict)...), 8},
+		"an overlay of a profile":                {newOverlayWithConfigMaps(5), 5},
+		"many objects":                           {newOverlayWithConfigMaps(compareConcurrency - 2), 5},
+		"managers conflict":                      {append(newOverlayWithConfigMaps(5), conflict), 6},
+		"kinds to be discovered":                 {append(newOverlayWithConfigMaps(5), discovered...), 7},
+		"kinds to be discovered, and a conflict": {append(newOverlayWithConfigMaps(5), append(discovered, conflict)...), 8},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const roundTrip = 100 * time.Millisecond
-				began := time.Now()
+				start := time.Now()
 				var clusters sync.WaitGroup
 				for range 3 {
-					c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: distant{roundTrip}}, "c1",
+					c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: latencyTransport{roundTrip}}, "c1",
 						Options{}.withDefaults())
-					if err := c.makeClients(); err != nil {
+					if err := c.initClients(); err != nil {
 						t.Fatal(err)
 					}
-					clusters.Go(func() { lookAt(t, c, test.objects) })
+					clusters.Go(func() { sendPlanRequests(t, c, test.objects) })
 				}
 				clusters.Wait()
-				if got := connecting + int(time.Since(began)/roundTrip); got != test.want {
+				if got := connecting + int(time.Since(start)/roundTrip); got != test.want {
 					t.Errorf("%d round trips, want %d", got, test.want)
 				}
 			})
@@ -158,11 +159,11 @@ func TestAPlanTakesFewRoundTrips(t *testing.T) {
 	}
 }
 
-// relabelled simulates another client that labels an object after its first read.
-type relabelled struct{ requests atomic.Int32 }
+// concurrentLabelTransport simulates another client that labels an object after its first read.
+type concurrentLabelTransport struct{ requests atomic.Int32 }
 
-func (s *relabelled) RoundTrip(*http.Request) (*http.Response, error) {
-	object := configMap("n", "cm", map[string]any{"a": "b"})
+func (s *concurrentLabelTransport) RoundTrip(*http.Request) (*http.Response, error) {
+	object := newConfigMapManifest("n", "cm", map[string]any{"a": "b"})
 	metadata, _ := object["metadata"].(map[string]any)
 	if metadata["resourceVersion"] = "1"; s.requests.Add(1) > 1 {
 		metadata["resourceVersion"], metadata["labels"] = "2", map[string]any{"of": "others"}
@@ -174,22 +175,23 @@ func (s *relabelled) RoundTrip(*http.Request) (*http.Response, error) {
 }
 
 // A write between reading an object and its dry run must not appear in the diff.
-func TestCompareWhileOthersWrite(t *testing.T) {
+func TestCompareIgnoresConcurrentWrites(t *testing.T) {
 	t.Parallel()
-	c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: &relabelled{}}, "c1", Options{}.withDefaults())
-	if err := c.makeClients(); err != nil {
+	c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: &concurrentLabelTransport{}}, "c1", Options{}.withDefaults())
+	if err := c.initClients(); err != nil {
 		t.Fatal(err)
 	}
-	if state := compareOne(t, c, "n", configMap("n", "cm", map[string]any{"a": "b"})); !equalObjects(state.Live, state.After) {
+	if state := mustCompareObject(t, c, "n", newConfigMapManifest("n", "cm", map[string]any{"a": "b"})); !equalObjects(state.Live,
+		state.After) {
 		t.Errorf("%v would become %v", state.Live, state.After)
 	}
 }
 
 // For nearby clusters, redundant handshakes would dominate the cost of a plan.
-func TestOneConnectionServesAll(t *testing.T) {
+func TestConcurrentRequestsShareOneConnection(t *testing.T) {
 	t.Parallel()
 	var connections atomic.Int32
-	server := httptest.NewUnstartedServer(http.HandlerFunc(answering))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(serveMinimalAPI))
 	server.EnableHTTP2 = true
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
@@ -199,10 +201,10 @@ func TestOneConnectionServesAll(t *testing.T) {
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	c := newCluster(&rest.Config{Host: server.URL, TLSClientConfig: rest.TLSClientConfig{Insecure: true}}, "c1", Options{}.withDefaults())
-	if err := c.makeClients(); err != nil {
+	if err := c.initClients(); err != nil {
 		t.Fatal(err)
 	}
-	lookAt(t, c, overlayOf(60))
+	sendPlanRequests(t, c, newOverlayWithConfigMaps(60))
 	if n := connections.Load(); n != 1 {
 		t.Errorf("%d connections, want 1", n)
 	}

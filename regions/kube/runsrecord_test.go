@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// formerRecord is the state ConfigMap's content as of commit 9edf4ca.
-type formerRecord struct {
+// legacyState is the state ConfigMap's content as of commit 9edf4ca.
+type legacyState struct {
 	inventory []regions.ObjectRef
 	clusters  map[string]string
 	database  struct {
@@ -29,10 +29,10 @@ type formerRecord struct {
 	}
 }
 
-// formerUpdate updates the data as commit 9edf4ca does: it rewrites the keys that it knows, and preserves the others.
-func formerUpdate(t *testing.T, stored map[string]string, edit func(*formerRecord)) map[string]string {
+// updateAsLegacyVersion updates the data as commit 9edf4ca does: it rewrites the keys that it knows, and preserves the others.
+func updateAsLegacyVersion(t *testing.T, stored map[string]string, edit func(*legacyState)) map[string]string {
 	t.Helper()
-	var record formerRecord
+	var record legacyState
 	for key, into := range map[string]any{
 		"inventory.json": &record.inventory, "clusters.json": &record.clusters, "database.json": &record.database,
 	} {
@@ -53,39 +53,39 @@ func formerUpdate(t *testing.T, stored map[string]string, edit func(*formerRecor
 }
 
 // Neither this version nor commit 9edf4ca loses what the other has recorded.
-func TestRunsBesideAFormerQuorate(t *testing.T) {
+func TestRunHistorySurvivesOlderQuorateVersion(t *testing.T) {
 	t.Parallel()
-	former := map[string]string{ // as written by that commit
+	previous := map[string]string{ // as written by that commit
 		"inventory.json": "[\n {\n  \"apiVersion\": \"v1\",\n  \"kind\": \"Service\",\n  \"namespace\": \"bank\",\n  \"name\": " +
 			"\"bank\"\n }\n]",
 		"clusters.json": "{\n \"use1\": \"uid\"\n}",
 		"database.json": "{\n \"clusterID\": \"id\",\n \"installed\": \"20260101T100000Z-0a1b2c\"\n}",
 	}
-	r := records{&connection{name: "use1"}}
-	update := func(data map[string]string, edit func(*regions.Record)) map[string]string {
-		record, err := r.decodeRecord(&corev1.ConfigMap{Data: data})
+	r := stateStore{&connection{name: "use1"}}
+	update := func(data map[string]string, edit func(*regions.StateConfigMap)) map[string]string {
+		record, err := r.decodeState(&corev1.ConfigMap{Data: data})
 		assert.NilError(t, err)
 		edit(&record)
-		data, err = encodeRecord(record, data)
+		data, err = encodeState(record, data)
 		assert.NilError(t, err)
 		return data
 	}
 	run := regions.RunRecord{
 		ID: "20260301T100000Z-3d4e5f", Who: "ana@laptop", Started: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC), Steps: 4,
 	}
-	data := update(former, func(record *regions.Record) {
-		assert.Equal(t, record.Runs, regions.Runs(""))
+	data := update(previous, func(record *regions.StateConfigMap) {
+		assert.Equal(t, record.Runs, regions.RunHistory(""))
 		var err error
-		record.Runs, err = record.Runs.With(run)
+		record.Runs, err = record.Runs.WithRun(run)
 		assert.NilError(t, err)
 	})
-	assert.Equal(t, len(data), len(former)+1)
+	assert.Equal(t, len(data), len(previous)+1)
 
-	data = formerUpdate(t, data, func(record *formerRecord) {
+	data = updateAsLegacyVersion(t, data, func(record *legacyState) {
 		assert.Equal(t, record.database.ClusterID, "id")
 		record.database.Unverified = "20260302T100000Z-6a7b8c"
 	})
-	data = update(data, func(record *regions.Record) {
+	data = update(data, func(record *regions.StateConfigMap) {
 		assert.Equal(t, record.Database.Unverified, "20260302T100000Z-6a7b8c")
 		runs, err := record.Runs.List()
 		assert.NilError(t, err)
@@ -95,15 +95,15 @@ func TestRunsBesideAFormerQuorate(t *testing.T) {
 }
 
 // The other keys are still decoded, and writes preserve the corrupt key.
-func TestDamagedRunsHideNoFacts(t *testing.T) {
+func TestCorruptRunHistoryDoesNotAffectOtherKeys(t *testing.T) {
 	t.Parallel()
 	data := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{}", "database.json": "{\n \"clusterID\": \"id\"\n}", "runs.json": "{torn",
 	}
-	record, err := records{&connection{name: "use1"}}.decodeRecord(&corev1.ConfigMap{Data: data})
+	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: data})
 	assert.NilError(t, err)
 	assert.Equal(t, record.Database.ClusterID, "id")
-	same, err := encodeRecord(record, data)
+	same, err := encodeState(record, data)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, data)
 }

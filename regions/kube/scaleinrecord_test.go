@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestScaleInRecordFormat(t *testing.T) {
+func TestStateRoundTripsScaleDownApprovals(t *testing.T) {
 	t.Parallel()
 	const stored = `{
  "format_version": "1.0",
@@ -21,19 +21,19 @@ func TestScaleInRecordFormat(t *testing.T) {
   "euw1"
  ]
 }`
-	want := regions.ScaleInRecord{}.With(regions.ScaleInUpdate{
+	want := regions.ScaleInRecord{}.WithUpdate(regions.ScaleInUpdate{
 		Protection: regions.ScaleInProtectionEnabled, Clusters: []string{"euw1"},
 		Replicas: []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 3}},
 	})
-	data, err := encodeRecord(regions.Record{ScaleIn: want}, nil)
+	data, err := encodeState(regions.StateConfigMap{ScaleIn: want}, nil)
 	assert.NilError(t, err)
 	assert.Equal(t, data["scale-in.json"], stored)
-	record, err := records{&connection{name: "use1"}}.decodeRecord(&corev1.ConfigMap{Data: data})
+	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: data})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, record.ScaleIn, want)
 
-	record.ScaleIn = want.With(regions.ScaleInUpdate{Protection: regions.ScaleInProtectionDisabled})
-	data, err = encodeRecord(record, data)
+	record.ScaleIn = want.WithUpdate(regions.ScaleInUpdate{Protection: regions.ScaleInProtectionDisabled})
+	data, err = encodeState(record, data)
 	assert.NilError(t, err)
 	assert.Equal(t, data["scale-in.json"], "")
 }

@@ -3,7 +3,7 @@ package kube
 import "testing"
 
 // The Cluster Autoscaler's status is plain text up to version 1.29, and YAML after that.
-func TestScales(t *testing.T) {
+func TestHasAutoscaledNodeGroups(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		status string
@@ -21,7 +21,7 @@ func TestScales(t *testing.T) {
 		"YAML, none":    {"autoscalerStatus: Running\nclusterWide:\n  health: {status: Healthy}\n", false},
 		"not begun yet": {"", false},
 	} {
-		if got := scales(test.status); got != test.want {
+		if got := hasAutoscaledNodeGroups(test.status); got != test.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

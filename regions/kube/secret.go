@@ -15,37 +15,37 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// masker replaces Secret values with an HMAC. The key is random per process, so equal values compare equal within a run, but a leaked
+// secretMasker replaces Secret values with an HMAC. The key is random per process, so equal values compare equal within a run, but a leaked
 // digest cannot be brute-forced.
-type masker struct{ key []byte }
+type secretMasker struct{ key []byte }
 
-func newMasker(random io.Reader) (masker, error) {
+func newSecretMasker(random io.Reader) (secretMasker, error) {
 	key := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(random, key); err != nil {
-		return masker{}, fmt.Errorf("cannot generate the key for masking Secret values: %w", err)
+		return secretMasker{}, fmt.Errorf("cannot generate the key for masking Secret values: %w", err)
 	}
-	return masker{key: key}, nil
+	return secretMasker{key: key}, nil
 }
 
 // digest returns "sha256:" and twelve hexadecimal digits.
-func (m masker) digest(secret []byte) string {
+func (m secretMasker) digest(secret []byte) string {
 	const bytesShown = 6
 	mac := hmac.New(sha256.New, m.key)
 	mac.Write(secret)
 	return "sha256:" + hex.EncodeToString(mac.Sum(nil)[:bytesShown])
 }
 
-// masked returns other kinds unchanged. Like the API server, it merges stringData into data, so that both forms compare equal.
-func (m masker) masked(object *unstructured.Unstructured) map[string]any {
+// maskSecretValues returns other kinds unchanged. Like the API server, it merges stringData into data, so that both forms compare equal.
+func (m secretMasker) maskSecretValues(object *unstructured.Unstructured) map[string]any {
 	if !isSecret(object) {
 		return object.Object
 	}
 	out := object.DeepCopy()
 	data := map[string]any{}
-	for key, v := range values(out, "data") {
-		data[key] = m.digest(decoded(v))
+	for key, v := range secretDataField(out, "data") {
+		data[key] = m.digest(decodeBase64OrRaw(v))
 	}
-	for key, v := range values(out, "stringData") {
+	for key, v := range secretDataField(out, "stringData") {
 		data[key] = m.digest([]byte(fmt.Sprint(v)))
 	}
 	delete(out.Object, "stringData")
@@ -64,12 +64,12 @@ func isSecret(object *unstructured.Unstructured) bool {
 	return object.GetKind() == "Secret" && object.GetAPIVersion() == "v1"
 }
 
-func values(object *unstructured.Unstructured, field string) map[string]any {
+func secretDataField(object *unstructured.Unstructured, field string) map[string]any {
 	data, _ := object.Object[field].(map[string]any)
 	return data
 }
 
-func decoded(v any) []byte {
+func decodeBase64OrRaw(v any) []byte {
 	text := fmt.Sprint(v)
 	if raw, err := base64.StdEncoding.DecodeString(text); err == nil {
 		return raw
@@ -77,24 +77,24 @@ func decoded(v any) []byte {
 	return []byte(text)
 }
 
-// redacted is an error whose message has a Secret's values removed.
-type redacted struct {
+// redactedError is an error whose message has a Secret's values removed.
+type redactedError struct {
 	text string
 	err  error
 }
 
-func (e *redacted) Error() string { return e.text }
-func (e *redacted) Unwrap() error { return e.err }
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.err }
 
-// redact removes a Secret's values from an API error, which may quote invalid ones.
-func redact(object *unstructured.Unstructured, err error) error {
+// redactSecretValues removes a Secret's values from an API error, which may quote invalid ones.
+func redactSecretValues(object *unstructured.Unstructured, err error) error {
 	if err == nil || !isSecret(object) {
 		return err
 	}
 	var secrets []string
 	for _, field := range []string{"data", "stringData"} {
-		for _, leaf := range leaves(object.Object[field]) {
-			secrets = append(secrets, leaf, string(decoded(leaf)))
+		for _, leaf := range scalarValues(object.Object[field]) {
+			secrets = append(secrets, leaf, string(decodeBase64OrRaw(leaf)))
 		}
 	}
 	// Longest first: a value may contain another.
@@ -105,20 +105,20 @@ func redact(object *unstructured.Unstructured, err error) error {
 			text = strings.ReplaceAll(text, secret, "(redacted)")
 		}
 	}
-	return &redacted{text: text, err: err}
+	return &redactedError{text: text, err: err}
 }
 
-// leaves returns all scalars in v as text, because a malformed Secret value may be nested.
-func leaves(v any) []string {
+// scalarValues returns all scalars in v as text, because a malformed Secret value may be nested.
+func scalarValues(v any) []string {
 	var found []string
 	switch v := v.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
-			found = append(found, leaves(v[key])...)
+			found = append(found, scalarValues(v[key])...)
 		}
 	case []any:
 		for _, item := range v {
-			found = append(found, leaves(item)...)
+			found = append(found, scalarValues(item)...)
 		}
 	default:
 		found = append(found, fmt.Sprint(v))

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestWithoutValues(t *testing.T) {
+func TestElideLongValues(t *testing.T) {
 	long := `[{"name":"datadir","Spec":{"Resources":{"Requests":{"storage":"2Gi"}},"Note":"a \" Invalid value: quote"}}, "` +
-		strings.Repeat("x", longValue) + `"]`
-	tests := map[string]struct{ sentence, want string }{
+		strings.Repeat("x", maxQuotedValueBytes) + `"]`
+	tests := map[string]struct{ message, want string }{
 		"a long value": {
 			`StatefulSet.apps "zoo" is invalid: spec.volumeClaimTemplates: Invalid value: ` + long + `: field is immutable`,
 			`StatefulSet.apps "zoo" is invalid: spec.volumeClaimTemplates: Invalid value: …: field is immutable`,
@@ -23,7 +23,7 @@ func TestWithoutValues(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := withoutValues(test.sentence); got != test.want {
+			if got := elideLongValues(test.message); got != test.want {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
 		})

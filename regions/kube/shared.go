@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	// managerNameServer is the field manager of the DNS server's state in the credentials Secret. Credentials are applied as
+	// managerDNSServer is the field manager of the DNS server's state in the credentials Secret. Credentials are applied as
 	// ManagerQuorate, so neither apply removes the other's keys.
-	managerNameServer = "quorate-dns"
-	// maxSharedState is half of a Secret's size limit. The rest is for the credentials.
-	maxSharedState = 512 << 10
+	managerDNSServer = "quorate-dns"
+	// maxSharedStateBytes is half of a Secret's size limit. The rest is for the credentials.
+	maxSharedStateBytes = 512 << 10
 )
 
 // SharedState persists the state of a cluster's DNS server for new pods. It is stored in the credentials Secret, which all DNS server
 // pods mount and can patch.
 type SharedState struct {
-	own   *Cluster
-	file  string
-	scope Scope
+	localCluster *Cluster
+	file         string
+	scope        Scope
 }
 
 // NewSharedState returns the state of the local cluster, whose Secret is mounted at dir.
-func NewSharedState(own *Cluster, dir, deployment, namespace string) *SharedState {
-	return &SharedState{own, filepath.Join(dir, regions.CredentialsState), Scope{Deployment: deployment, Namespace: namespace}}
+func NewSharedState(localCluster *Cluster, dir, deployment, namespace string) *SharedState {
+	return &SharedState{localCluster, filepath.Join(dir, regions.CredentialsStateKey), Scope{Deployment: deployment, Namespace: namespace}}
 }
 
 // Load reads the mounted state, so that a starting pod does not depend on the API server.
@@ -46,46 +46,46 @@ func (s *SharedState) Load(context.Context) ([]byte, error) {
 // Update passes the current state to edit and writes the result, unless that is nil. It does nothing if the Secret does not exist,
 // because no other cluster can be watched then.
 func (s *SharedState) Update(ctx context.Context, edit func([]byte) ([]byte, error)) (err error) {
-	for range storeAttempts {
-		if err = s.update(ctx, edit); !errors.Is(err, ErrChanged) {
+	for range maxSecretWriteAttempts {
+		if err = s.updateOnce(ctx, edit); !errors.Is(err, ErrChanged) {
 			return err
 		}
 	}
 	return err
 }
 
-func (s *SharedState) update(ctx context.Context, edit func([]byte) ([]byte, error)) error {
-	secret, err := s.own.credentialsSecret(ctx, s.scope)
+func (s *SharedState) updateOnce(ctx context.Context, edit func([]byte) ([]byte, error)) error {
+	secret, err := s.localCluster.getCredentialsSecret(ctx, s.scope)
 	if err != nil || secret.ResourceVersion == "" {
 		return err
 	}
-	present := secret.Data[regions.CredentialsState]
-	data, err := edit(present)
+	current := secret.Data[regions.CredentialsStateKey]
+	data, err := edit(current)
 	if err != nil || data == nil {
 		return err
 	}
-	if len(data) <= maxSharedState {
-		return s.put(ctx, secret.ResourceVersion, data)
+	if len(data) <= maxSharedStateBytes {
+		return s.applyStateKey(ctx, secret.ResourceVersion, data)
 	}
-	err = fmt.Errorf("cluster %s: the shared DNS state (%d bytes) exceeds the limit of %d bytes for Secret/%s/%s", s.own.name,
-		len(data), maxSharedState, s.scope.Namespace, secret.Name)
-	if len(present) > 0 { // clear the old state, which would otherwise be served while stale
-		err = errors.Join(err, s.put(ctx, secret.ResourceVersion, []byte{}))
+	err = fmt.Errorf("cluster %s: the shared DNS state (%d bytes) exceeds the limit of %d bytes for Secret/%s/%s", s.localCluster.name,
+		len(data), maxSharedStateBytes, s.scope.Namespace, secret.Name)
+	if len(current) > 0 { // clear the old state, which would otherwise be served while stale
+		err = errors.Join(err, s.applyStateKey(ctx, secret.ResourceVersion, []byte{}))
 	}
 	return err
 }
 
-// put returns ErrChanged if the Secret is no longer at version.
-func (s *SharedState) put(ctx context.Context, version string, data []byte) error {
-	t, err := s.own.target(ctx, map[string]any{
-		"apiVersion": "v1", "kind": "Secret", "data": map[string]any{regions.CredentialsState: data}, "metadata": map[string]any{
-			"name": regions.CredentialsName(s.scope.Deployment), "namespace": s.scope.Namespace, "resourceVersion": version,
-			"annotations": map[string]any{ownAccountsAnnotation: "true"},
+// applyStateKey returns ErrChanged if the Secret is no longer at version.
+func (s *SharedState) applyStateKey(ctx context.Context, version string, data []byte) error {
+	t, err := s.localCluster.resolveObject(ctx, map[string]any{
+		"apiVersion": "v1", "kind": "Secret", "data": map[string]any{regions.CredentialsStateKey: data}, "metadata": map[string]any{
+			"name": regions.CredentialsSecretName(s.scope.Deployment), "namespace": s.scope.Namespace, "resourceVersion": version,
+			"annotations": map[string]any{annotationPerClusterAccounts: "true"},
 		},
 	}, "")
 	if err != nil {
 		return err
 	}
-	_, err = s.own.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: managerNameServer, Force: true})
-	return s.own.conflict(t.ref, err)
+	_, err = s.localCluster.serverSideApply(ctx, t, t.object, metav1.ApplyOptions{FieldManager: managerDNSServer, Force: true})
+	return s.localCluster.classifyConflict(t.ref, err)
 }

@@ -12,32 +12,33 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func ourManagers() []string {
-	return []string{ManagerQuorate, ManagerRollout, managerLock, managerNameServer}
+func quorateManagers() []string {
+	return []string{ManagerQuorate, ManagerRollout, managerLock, managerDNSServer}
 }
 
-func isOurs(e metav1.ManagedFieldsEntry) bool {
-	return e.Operation == metav1.ManagedFieldsOperationApply && slices.Contains(ourManagers(), e.Manager)
+func isQuorateApplyEntry(e metav1.ManagedFieldsEntry) bool {
+	return e.Operation == metav1.ManagedFieldsOperationApply && slices.Contains(quorateManagers(), e.Manager)
 }
 
-// comesBack recognises Argo CD and Flux. They reapply their manifests continuously, so a plan must report their ownership instead of
+// isGitOpsManager recognises Argo CD and Flux. They reapply their manifests continuously, so a plan must report their ownership instead of
 // removing it.
-func comesBack(manager string) bool { return regions.ToolOf(manager) != "" }
+func isGitOpsManager(manager string) bool { return regions.GitOpsToolFromManager(manager) != "" }
 
-// appliedBy returns the GitOps tool that has labelled, annotated or applied an object, or "".
-func appliedBy(object metav1.Object) string {
-	tool := regions.MarkedBy(object.GetLabels(), object.GetAnnotations())
+// detectGitOpsTool returns the GitOps tool that has labelled, annotated or applied an object, or "".
+func detectGitOpsTool(object metav1.Object) string {
+	tool := regions.GitOpsToolFromMetadata(object.GetLabels(), object.GetAnnotations())
 	for _, entry := range object.GetManagedFields() {
-		tool = cmp.Or(tool, regions.ToolOf(entry.Manager))
+		tool = cmp.Or(tool, regions.GitOpsToolFromManager(entry.Manager))
 	}
 	return tool
 }
 
-// givesUp reports whether quorate may take sole ownership of fields that it shares with an entry. That holds for kubectl, Helm and backup
-// restore tools. It does not hold for GitOps tools, server-side applies under a custom manager name, or subresources (status, scale).
-func givesUp(e metav1.ManagedFieldsEntry) bool {
+// isOneTimeWriter reports whether quorate may take sole ownership of fields that it shares with an entry. That holds for kubectl, Helm
+// and backup restore tools. It does not hold for GitOps tools, server-side applies under a custom manager name, or subresources (status,
+// scale).
+func isOneTimeWriter(e metav1.ManagedFieldsEntry) bool {
 	switch {
-	case e.Subresource != "" || isOurs(e) || comesBack(e.Manager):
+	case e.Subresource != "" || isQuorateApplyEntry(e) || isGitOpsManager(e.Manager):
 		return false
 	case e.Operation == metav1.ManagedFieldsOperationApply:
 		return e.Manager == "kubectl" || e.Manager == "helm" // their default manager names
@@ -45,28 +46,28 @@ func givesUp(e metav1.ManagedFieldsEntry) bool {
 	return true
 }
 
-// ownFields returns the fields that quorate applied through the given managers.
-func ownFields(managed []metav1.ManagedFieldsEntry, managers ...string) *fieldpath.Set {
+// quorateOwnedFields returns the fields that quorate applied through the given managers.
+func quorateOwnedFields(managed []metav1.ManagedFieldsEntry, managers ...string) *fieldpath.Set {
 	own := fieldpath.NewSet()
 	for _, entry := range managed {
-		if set, ok := fieldSet(entry); ok && isOurs(entry) && slices.Contains(managers, entry.Manager) {
+		if set, ok := parseFieldSet(entry); ok && isQuorateApplyEntry(entry) && slices.Contains(managers, entry.Manager) {
 			own = own.Union(set)
 		}
 	}
 	return own
 }
 
-// sharedWith returns the sorted one-time writers that co-own fields of the overlay. Co-owners agree on the value, because writing a
+// removableCoOwners returns the sorted one-time writers that co-own fields of the overlay. Co-owners agree on the value, because writing a
 // different one removes all other owners (KEP-555). Replicas and partition are ignored, because a run forces them. So are Namespaces and
 // released StatefulSets.
-func sharedWith(object *unstructured.Unstructured) []string {
-	if object == nil || isNamespace(object) || isReleased(object) {
+func removableCoOwners(object *unstructured.Unstructured) []string {
+	if object == nil || isNamespace(object) || isPartitionReleased(object) {
 		return nil
 	}
-	own := ownFields(object.GetManagedFields(), ManagerQuorate)
+	own := quorateOwnedFields(object.GetManagedFields(), ManagerQuorate)
 	var out []string
 	for _, entry := range object.GetManagedFields() {
-		if set, ok := fieldSet(entry); ok && givesUp(entry) && !set.Leaves().Intersection(own).Empty() {
+		if set, ok := parseFieldSet(entry); ok && isOneTimeWriter(entry) && !set.Leaves().Intersection(own).Empty() {
 			out = append(out, entry.Manager)
 		}
 	}
@@ -74,44 +75,44 @@ func sharedWith(object *unstructured.Unstructured) []string {
 	return slices.Compact(out)
 }
 
-// isReleased reports whether ManagerRollout owns a StatefulSet's replicas but not its partition; see ReleasePartition.
-func isReleased(object *unstructured.Unstructured) bool {
+// isPartitionReleased reports whether ManagerRollout owns a StatefulSet's replicas but not its partition; see ReleasePartition.
+func isPartitionReleased(object *unstructured.Unstructured) bool {
 	managed := object.GetManagedFields()
-	return isStatefulSet(object) && slices.Contains(owners(managed, replicasPath()), ManagerRollout) &&
-		!slices.Contains(owners(managed, partitionPath()), ManagerRollout)
+	return isStatefulSet(object) && slices.Contains(fieldOwners(managed, replicasPath()), ManagerRollout) &&
+		!slices.Contains(fieldOwners(managed, partitionPath()), ManagerRollout)
 }
 
-// sharedAt reports whether quorate owns a field, and manager owns it only as a one-time writer.
-func sharedAt(managed []metav1.ManagedFieldsEntry, manager string, path fieldpath.Path) bool {
-	if !ownFields(managed, ManagerQuorate).Has(path) {
+// isCoOwnedWithOneTimeWriter reports whether quorate owns a field, and manager owns it only as a one-time writer.
+func isCoOwnedWithOneTimeWriter(managed []metav1.ManagedFieldsEntry, manager string, path fieldpath.Path) bool {
+	if !quorateOwnedFields(managed, ManagerQuorate).Has(path) {
 		return false
 	}
 	return !slices.ContainsFunc(managed, func(e metav1.ManagedFieldsEntry) bool {
-		set, ok := fieldSet(e)
-		return ok && e.Manager == manager && set.Has(path) && !givesUp(e)
+		set, ok := parseFieldSet(e)
+		return ok && e.Manager == manager && set.Has(path) && !isOneTimeWriter(e)
 	})
 }
 
-// unshared removes quorate's fields and defaulted fields from the chosen entries, and drops entries that become empty. It returns false
-// if no chosen entry shares a field with quorate.
-func unshared(
+// withoutCoOwnership removes quorate's fields and defaulted fields from the chosen entries, and drops entries that become empty. It
+// returns false if no chosen entry shares a field with quorate.
+func withoutCoOwnership(
 	managed []metav1.ManagedFieldsEntry, chosen func(metav1.ManagedFieldsEntry) bool, isDefault func(fieldpath.Path) bool,
 ) ([]metav1.ManagedFieldsEntry, bool) {
-	own := ownFields(managed, ourManagers()...)
+	own := quorateOwnedFields(managed, quorateManagers()...)
 	var out []metav1.ManagedFieldsEntry
 	found := false
 	for _, entry := range managed {
-		set, ok := fieldSet(entry)
+		set, ok := parseFieldSet(entry)
 		if !ok || !chosen(entry) || set.Leaves().Intersection(own).Empty() {
 			out = append(out, entry)
 			continue
 		}
 		found = true
-		left := without(set, func(path fieldpath.Path) bool { return own.Has(path) || isDefault(path) })
-		if left.Empty() {
+		remaining := withoutLeaves(set, func(path fieldpath.Path) bool { return own.Has(path) || isDefault(path) })
+		if remaining.Empty() {
 			continue
 		}
-		if raw, err := left.ToJSON(); err == nil {
+		if raw, err := remaining.ToJSON(); err == nil {
 			entry.FieldsV1 = &metav1.FieldsV1{}
 			entry.FieldsV1.SetRawBytes(bytes.TrimSpace(raw))
 		}
@@ -120,18 +121,18 @@ func unshared(
 	return out, found
 }
 
-// without removes the excluded leaves from a set, along with parents that have no other children.
-func without(set *fieldpath.Set, lacks func(fieldpath.Path) bool) *fieldpath.Set {
-	left := fieldpath.NewSet()
+// withoutLeaves removes the excluded leaves from a set, along with parents that have no other children.
+func withoutLeaves(set *fieldpath.Set, exclude func(fieldpath.Path) bool) *fieldpath.Set {
+	remaining := fieldpath.NewSet()
 	set.Leaves().Iterate(func(path fieldpath.Path) {
-		if lacks(path) {
+		if exclude(path) {
 			return
 		}
 		for i := range path {
 			if parent := path[:i+1]; set.Has(parent) {
-				left.Insert(parent.Copy())
+				remaining.Insert(parent.Copy())
 			}
 		}
 	})
-	return left
+	return remaining
 }

@@ -7,10 +7,10 @@ import (
 	"sync"
 )
 
-// singleDial holds back concurrent requests to a cluster until the first one has been sent. Otherwise net/http would dial once per
+// singleflightDialer holds back concurrent requests to a cluster until the first one has been sent. Otherwise net/http would dial once per
 // request before it learns that one HTTP/2 connection can carry them all. If the first request fails to connect, the waiting requests
 // share its error, so an unreachable cluster costs only one timeout.
-type singleDial struct {
+type singleflightDialer struct {
 	mu        sync.Mutex
 	connected bool
 	first     *firstRequest // the request that is connecting, if any
@@ -22,15 +22,15 @@ type firstRequest struct {
 	err  error
 }
 
-// do calls do once the request may be sent, and passes its error through classify.
-func (g *singleDial) do(ctx context.Context, do func(context.Context) error, explain func(error) error) error {
+// runRequest calls do once the request may be sent, and passes its error through classify.
+func (g *singleflightDialer) runRequest(ctx context.Context, do func(context.Context) error, classify func(error) error) error {
 	for {
-		own, other := g.begin()
+		own, other := g.becomeFirstOrWait()
 		switch {
 		case own != nil:
-			return g.finish(own, explain(do(g.untilSent(ctx, own))))
+			return g.finishFirstRequest(own, classify(do(g.releaseWaitersOnceSent(ctx, own))))
 		case other == nil:
-			return explain(do(ctx))
+			return classify(do(ctx))
 		}
 		select {
 		case <-other.done:
@@ -38,13 +38,13 @@ func (g *singleDial) do(ctx context.Context, do func(context.Context) error, exp
 				return other.err
 			}
 		case <-ctx.Done():
-			return explain(ctx.Err())
+			return classify(ctx.Err())
 		}
 	}
 }
 
-// begin returns a new first request for the caller, or the one to wait for. Both are nil once connected.
-func (g *singleDial) begin() (own, other *firstRequest) {
+// becomeFirstOrWait returns a new first request for the caller, or the one to wait for. Both are nil once connected.
+func (g *singleflightDialer) becomeFirstOrWait() (own, other *firstRequest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -57,41 +57,42 @@ func (g *singleDial) begin() (own, other *firstRequest) {
 	return g.first, nil
 }
 
-func (g *singleDial) untilSent(ctx context.Context, own *firstRequest) context.Context {
+func (g *singleflightDialer) releaseWaitersOnceSent(ctx context.Context, own *firstRequest) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(sent httptrace.WroteRequestInfo) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if sent.Err == nil && g.first == own {
 			g.connected = true
-			g.end(own)
+			g.releaseWaiters(own)
 		}
 	}})
 }
 
-func (g *singleDial) end(own *firstRequest) {
+func (g *singleflightDialer) releaseWaiters(own *firstRequest) {
 	g.first = nil
 	close(own.done)
 }
 
-// finish releases the waiting requests, unless that has already happened, and shares connection and authentication errors with them.
-func (g *singleDial) finish(own *firstRequest, err error) error {
+// finishFirstRequest releases the waiting requests, unless that has already happened, and shares connection and authentication errors
+// with them.
+func (g *singleflightDialer) finishFirstRequest(own *firstRequest, err error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.first != own {
 		return err
 	}
-	var lost *Unreachable
-	var refused *Forbidden
+	var unreachable *Unreachable
+	var forbidden *Forbidden
 	switch {
-	case err == nil || statusCode(err) != 0:
+	case err == nil || httpStatusCode(err) != 0:
 		g.connected = true
-	case errors.As(err, &lost) || errors.As(err, &refused):
+	case errors.As(err, &unreachable) || errors.As(err, &forbidden):
 		own.err = err
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		// The caller's context expired, which says nothing about the cluster. The next request becomes the first.
 	default:
 		g.connected = true
 	}
-	g.end(own)
+	g.releaseWaiters(own)
 	return err
 }

@@ -14,69 +14,69 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-type transport func(*http.Request) (*http.Response, error)
+type roundTripFunc func(*http.Request) (*http.Response, error)
 
-func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
+func (t roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
 
-func clusterThrough(t *testing.T, way transport) *Cluster {
+func newClusterWithTransport(t *testing.T, roundTrip roundTripFunc) *Cluster {
 	t.Helper()
-	c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: way}, "c1", Options{}.withDefaults())
-	if err := c.makeClients(); err != nil {
+	c := newCluster(&rest.Config{Host: "https://cluster.invalid", Transport: roundTrip}, "c1", Options{}.withDefaults())
+	if err := c.initClients(); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func TestADeadClusterIsWaitedForOnce(t *testing.T) {
+func TestUnreachableClusterCostsOneTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var asked atomic.Int32
-		c := clusterThrough(t, func(r *http.Request) (*http.Response, error) {
-			asked.Add(1)
+		var requests atomic.Int32
+		c := newClusterWithTransport(t, func(r *http.Request) (*http.Response, error) {
+			requests.Add(1)
 			<-r.Context().Done()
 			return nil, r.Context().Err()
 		})
-		began := time.Now()
+		start := time.Now()
 		var group sync.WaitGroup
 		for range 5 {
 			group.Go(func() {
-				if _, err := c.Observe(t.Context(), dbScope("n")); kindOf(err) != "unreachable" {
+				if _, err := c.Observe(t.Context(), newTestScope("n")); errorCategory(err) != "unreachable" {
 					t.Errorf("%v", err)
 				}
 			})
 		}
 		group.Wait()
-		if took := time.Since(began); took != defaultRequestTimeout || asked.Load() != 1 {
-			t.Errorf("%s and %d requests, want one timeout of %s", took, asked.Load(), defaultRequestTimeout)
+		if took := time.Since(start); took != defaultRequestTimeout || requests.Load() != 1 {
+			t.Errorf("%s and %d requests, want one timeout of %s", took, requests.Load(), defaultRequestTimeout)
 		}
 	})
 }
 
-func TestADeadClusterMayComeBack(t *testing.T) {
+func TestUnreachableClusterRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var up atomic.Bool
-		c := clusterThrough(t, func(r *http.Request) (*http.Response, error) {
+		c := newClusterWithTransport(t, func(r *http.Request) (*http.Response, error) {
 			if !up.Load() {
 				return nil, &net.OpError{Op: "dial", Err: errors.New("connection refused")}
 			}
-			return distant{time.Millisecond}.RoundTrip(r)
+			return latencyTransport{time.Millisecond}.RoundTrip(r)
 		})
-		if _, err := c.Observe(t.Context(), dbScope("n")); kindOf(err) != "unreachable" {
+		if _, err := c.Observe(t.Context(), newTestScope("n")); errorCategory(err) != "unreachable" {
 			t.Errorf("%v", err)
 		}
 		up.Store(true)
-		if _, err := c.Observe(t.Context(), dbScope("n")); err != nil {
+		if _, err := c.Observe(t.Context(), newTestScope("n")); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
 // The cluster is not reported as unreachable, and a waiting request connects instead.
-func TestGivingUpBlamesNobody(t *testing.T) {
+func TestCancelledFirstRequestDoesNotFailOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clusterThrough(t, func(r *http.Request) (*http.Response, error) {
+		c := newClusterWithTransport(t, func(r *http.Request) (*http.Response, error) {
 			select {
 			case <-time.After(3 * time.Second):
-				return distant{time.Millisecond}.RoundTrip(r)
+				return latencyTransport{time.Millisecond}.RoundTrip(r)
 			case <-r.Context().Done():
 				return nil, r.Context().Err()
 			}
@@ -85,13 +85,13 @@ func TestGivingUpBlamesNobody(t *testing.T) {
 		defer cancel()
 		var group sync.WaitGroup
 		group.Go(func() {
-			if _, err := c.version(ctx); !errors.Is(err, context.DeadlineExceeded) || kindOf(err) == "unreachable" {
+			if _, err := c.serverVersion(ctx); !errors.Is(err, context.DeadlineExceeded) || errorCategory(err) == "unreachable" {
 				t.Errorf("%v", err)
 			}
 		})
 		synctest.Wait()
 		group.Go(func() {
-			if v, err := c.version(t.Context()); err != nil || v == "" {
+			if v, err := c.serverVersion(t.Context()); err != nil || v == "" {
 				t.Errorf("%q, %v", v, err)
 			}
 		})

@@ -18,8 +18,8 @@ type RolloutFields struct {
 	Partition int // spec.updateStrategy.rollingUpdate.partition: ordinals below it keep their revision
 }
 
-// statefulSets writes StatefulSets with two field managers; see the package documentation.
-type statefulSets struct{ writer }
+// statefulSetWriter writes StatefulSets with two field managers; see the package documentation.
+type statefulSetWriter struct{ objectWriter }
 
 // InstallStatefulSet creates a StatefulSet without starting or restarting a pod, and makes ManagerRollout the owner of its replicas and
 // partition. In order, it:
@@ -31,25 +31,25 @@ type statefulSets struct{ writer }
 //
 // It can be interrupted at any point and repeated. An existing StatefulSet keeps its replicas and gets a pinned partition. A terminating
 // one is an error.
-func (s statefulSets) InstallStatefulSet(ctx context.Context, object map[string]any, partition int) error {
-	t, err := s.statefulSet(ctx, object)
+func (s statefulSetWriter) InstallStatefulSet(ctx context.Context, object map[string]any, partition int) error {
+	t, err := s.resolveStatefulSet(ctx, object)
 	if err != nil {
 		return err
 	}
-	live, err := s.get(ctx, t)
+	live, err := s.getLiveObject(ctx, t)
 	if err != nil {
 		return err
 	}
 	switch {
 	case live == nil:
-		if err := s.create(ctx, t, partition); err != nil {
+		if err := s.createPinnedStatefulSet(ctx, t, partition); err != nil {
 			return err
 		}
 	case live.GetDeletionTimestamp() != nil:
 		return fmt.Errorf("cluster %s: %s is being deleted. Wait for the deletion to finish, then re-run the command", s.name, t.ref)
 	}
-	err = s.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
-		return s.splitManagers(ctx, t.ref, live, partition)
+	err = s.retryOnLatestVersion(ctx, t, func(live *unstructured.Unstructured) error {
+		return s.transferRolloutFields(ctx, t.ref, live, partition)
 	})
 	if err != nil {
 		return err
@@ -58,63 +58,64 @@ func (s statefulSets) InstallStatefulSet(ctx context.Context, object map[string]
 	return err
 }
 
-func (s statefulSets) statefulSet(ctx context.Context, object map[string]any) (target, error) {
-	t, err := s.target(ctx, object, "")
+func (s statefulSetWriter) resolveStatefulSet(ctx context.Context, object map[string]any) (resolvedObject, error) {
+	t, err := s.resolveObject(ctx, object, "")
 	if err == nil && !isStatefulSet(t.object) {
 		err = fmt.Errorf("cluster %s: internal error: %s is not a StatefulSet. Report this bug in quorate", s.name, t.ref)
 	}
 	return t, err
 }
 
-// create sets replicas and partition in the creating write. Otherwise the controller would immediately delete or restart the orphaned
-// pods that it adopts.
-func (s statefulSets) create(ctx context.Context, t target, partition int) error {
-	room, err := s.room(ctx, t)
+// createPinnedStatefulSet sets replicas and partition in the creating write. Otherwise the controller would immediately delete or restart
+// the orphaned pods that it adopts.
+func (s statefulSetWriter) createPinnedStatefulSet(ctx context.Context, t resolvedObject, partition int) error {
+	replicas, err := s.replicasToAdoptOrphans(ctx, t)
 	if err != nil {
 		return err
 	}
 	first := t.object.DeepCopy()
 	unstructured.RemoveNestedField(first.Object, partitionField()...)
-	err = unstructured.SetNestedField(first.Object, int64(room), replicasField()...)
-	if err == nil && room > 0 {
-		err = unstructured.SetNestedField(first.Object, int64(max(room, partition)), partitionField()...)
+	err = unstructured.SetNestedField(first.Object, int64(replicas), replicasField()...)
+	if err == nil && replicas > 0 {
+		err = unstructured.SetNestedField(first.Object, int64(max(replicas, partition)), partitionField()...)
 	}
 	if err != nil {
 		return fmt.Errorf("cluster %s: %s: %w", s.name, t.ref, err)
 	}
-	_, err = s.apply(ctx, t, first, nil, metav1.ApplyOptions{FieldManager: ManagerQuorate})
+	_, err = s.applyAndDetectChange(ctx, t, first, nil, metav1.ApplyOptions{FieldManager: ManagerQuorate})
 	return err
 }
 
-// room returns the highest ordinal of the StatefulSet's orphaned pods plus one, or 0 if there are none.
-func (s statefulSets) room(ctx context.Context, t target) (int, error) {
+// replicasToAdoptOrphans returns the highest ordinal of the StatefulSet's orphaned pods plus one, or 0 if there are none.
+func (s statefulSetWriter) replicasToAdoptOrphans(ctx context.Context, t resolvedObject) (int, error) {
 	var pods *corev1.PodList
-	err := s.read(ctx, "list pods in namespace "+t.ref.Namespace, func(ctx context.Context) (err error) {
+	err := s.doRead(ctx, "list pods in namespace "+t.ref.Namespace, func(ctx context.Context) (err error) {
 		pods, err = s.clientset.CoreV1().Pods(t.ref.Namespace).List(ctx, metav1.ListOptions{})
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
-	room := 0
+	replicas := 0
 	for i := range pods.Items {
 		pod := &pods.Items[i]
-		if id, ours := replicaOf(pod, []string{t.ref.Name}); ours && metav1.GetControllerOf(pod) == nil && pod.DeletionTimestamp == nil {
-			room = max(room, id.Ordinal+1)
+		if id, ours := podReplicaID(pod, []string{t.ref.Name}); ours && metav1.GetControllerOf(pod) == nil && pod.DeletionTimestamp == nil {
+			replicas = max(replicas, id.Ordinal+1)
 		}
 	}
-	return room, nil
+	return replicas, nil
 }
 
-// splitManagers makes ManagerRollout the owner of replicas and partition, keeping the live replicas and pinning the partition.
-func (s statefulSets) splitManagers(ctx context.Context, ref regions.ObjectRef, live *unstructured.Unstructured, partition int) error {
+// transferRolloutFields makes ManagerRollout the owner of replicas and partition, keeping the live replicas and pinning the partition.
+func (s statefulSetWriter) transferRolloutFields(ctx context.Context, ref regions.ObjectRef, live *unstructured.Unstructured,
+	partition int) error {
 	switch {
 	case live == nil:
-		return s.absent(ref)
-	case rolloutOwned(live):
+		return s.notFoundError(ref)
+	case isOwnedByRolloutManager(live):
 		return nil
 	}
-	fields := liveRollout(live)
+	fields := readRolloutFields(live)
 	fields.Partition = max(fields.Partition, fields.Replicas, partition)
 	_, err := s.SetRollout(ctx, ref.Namespace, ref.Name, fields, live.GetResourceVersion())
 	return err
@@ -125,24 +126,24 @@ func (s statefulSets) splitManagers(ctx context.Context, ref regions.ObjectRef, 
 //
 // It fails if ManagerRollout does not own both fields, because replicas would default to 1, or if the partition is not pinned, because
 // pods would restart. Both checks use the exact version that is overwritten.
-func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]any, force ...string) (Applied, error) {
-	t, err := s.statefulSet(ctx, object)
+func (s statefulSetWriter) ApplyStatefulSet(ctx context.Context, object map[string]any, force ...string) (Applied, error) {
+	t, err := s.resolveStatefulSet(ctx, object)
 	if err != nil {
 		return Applied{}, err
 	}
 	var applied Applied
-	err = s.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
+	err = s.retryOnLatestVersion(ctx, t, func(live *unstructured.Unstructured) error {
 		switch {
 		case live == nil:
-			return s.absent(t.ref)
-		case !rolloutOwned(live):
+			return s.notFoundError(t.ref)
+		case !isOwnedByRolloutManager(live):
 			return fmt.Errorf("cluster %s: cannot apply %s safely, because field manager %s does not own spec.replicas and the "+
 				"rolling-update partition yet", s.name, t.ref, ManagerRollout)
-		case !heldBack(live):
+		case !isPartitionPinned(live):
 			return fmt.Errorf("cluster %s: cannot apply %s, because its pods would restart immediately. Its rolling-update partition is "+
 				"below the replica count, and must be raised to the replica count first", s.name, t.ref)
 		}
-		applied, err = s.takeOver(ctx, t, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true, Force: force})
+		applied, err = s.applyAndTakeOwnership(ctx, t, live, ApplyOptions{Manager: ManagerQuorate, TakeOver: true, Force: force})
 		return err
 	})
 	return applied, err
@@ -154,7 +155,8 @@ func (s statefulSets) ApplyStatefulSet(ctx context.Context, object map[string]an
 //
 // It also applies updateStrategy.type, because an OnDelete StatefulSet rejects rollingUpdate. That only conflicts with an overlay that
 // specifies OnDelete, which is intended.
-func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string, error) {
+func (s statefulSetWriter) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string,
+	error) {
 	if want.Replicas < 0 || want.Partition < 0 {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: replicas (%d) and the rolling-update partition (%d) must "+
 			"not be negative. Report this bug in quorate", s.name, namespace, name, want.Replicas, want.Partition)
@@ -163,7 +165,7 @@ func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, wa
 	if resourceVersion != "" {
 		metadata["resourceVersion"] = resourceVersion
 	}
-	t, err := s.target(ctx, map[string]any{
+	t, err := s.resolveObject(ctx, map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata,
 		"spec": map[string]any{
 			"replicas": int64(want.Replicas),
@@ -175,14 +177,14 @@ func (s statefulSets) SetRollout(ctx context.Context, namespace, name string, wa
 	if err != nil {
 		return "", err
 	}
-	after, err := s.patch(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerRollout, Force: true})
+	after, err := s.serverSideApply(ctx, t, t.object, metav1.ApplyOptions{FieldManager: ManagerRollout, Force: true})
 	if apierrors.IsInvalid(err) { // applying this partial object to a missing StatefulSet fails validation
-		if live, getErr := s.get(ctx, t); getErr == nil && live == nil {
+		if live, getErr := s.getLiveObject(ctx, t); getErr == nil && live == nil {
 			return "", fmt.Errorf("%s no longer exists in cluster %s. Run `quorate apply` to recreate it", t.ref, s.name)
 		}
 	}
 	if err != nil {
-		return "", s.conflict(t.ref, err)
+		return "", s.classifyConflict(t.ref, err)
 	}
 	return after.GetResourceVersion(), nil
 }

@@ -13,9 +13,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func observeSet(t *testing.T, c *Cluster, namespace string) regions.StatefulSetState {
+func mustObserveStatefulSet(t *testing.T, c *Cluster, namespace string) regions.StatefulSetState {
 	t.Helper()
-	state, err := c.Observe(t.Context(), dbScope(namespace))
+	state, err := c.Observe(t.Context(), newTestScope(namespace))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,32 +25,32 @@ func observeSet(t *testing.T, c *Cluster, namespace string) regions.StatefulSetS
 	return state.StatefulSets[0]
 }
 
-func wantSplit(t *testing.T, set regions.StatefulSetState, replicas, partition int) {
+func assertRolloutFields(t *testing.T, sts regions.StatefulSetState, replicas, partition int) {
 	t.Helper()
-	if set.Replicas != replicas || set.Partition != partition {
-		t.Errorf("replicas %d, partition %d; want %d, %d", set.Replicas, set.Partition, replicas, partition)
+	if sts.Replicas != replicas || sts.Partition != partition {
+		t.Errorf("replicas %d, partition %d; want %d, %d", sts.Replicas, sts.Partition, replicas, partition)
 	}
 	rollout := []string{ManagerRollout}
-	if !slices.Equal(set.ReplicasManagers, rollout) || !slices.Equal(set.PartitionManagers, rollout) {
-		t.Errorf("managers of replicas %v, of the partition %v; want %v alone", set.ReplicasManagers, set.PartitionManagers, rollout)
+	if !slices.Equal(sts.ReplicasManagers, rollout) || !slices.Equal(sts.PartitionManagers, rollout) {
+		t.Errorf("managers of replicas %v, of the partition %v; want %v alone", sts.ReplicasManagers, sts.PartitionManagers, rollout)
 	}
 }
 
-func TestInstallSplitsTheManagers(t *testing.T) {
+func TestInstallTransfersRolloutFields(t *testing.T) {
 	t.Parallel()
 	// Each case is an installation that was interrupted at a different point.
-	cases := map[string]func(*testing.T, *Cluster, target){
-		"from nothing": func(*testing.T, *Cluster, target) {},
-		"interrupted after creation": func(t *testing.T, c *Cluster, at target) {
-			if err := c.create(t.Context(), at, 3); err != nil {
+	cases := map[string]func(*testing.T, *Cluster, resolvedObject){
+		"from nothing": func(*testing.T, *Cluster, resolvedObject) {},
+		"interrupted after creation": func(t *testing.T, c *Cluster, resolved resolvedObject) {
+			if err := c.createPinnedStatefulSet(t.Context(), resolved, 3); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"interrupted after adoption": func(t *testing.T, c *Cluster, at target) {
-			if err := c.create(t.Context(), at, 3); err != nil {
+		"interrupted after adoption": func(t *testing.T, c *Cluster, resolved resolvedObject) {
+			if err := c.createPinnedStatefulSet(t.Context(), resolved, 3); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := c.SetRollout(t.Context(), at.ref.Namespace, "db", RolloutFields{Partition: 3}, ""); err != nil {
+			if _, err := c.SetRollout(t.Context(), resolved.ref.Namespace, "db", RolloutFields{Partition: 3}, ""); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -58,33 +58,33 @@ func TestInstallSplitsTheManagers(t *testing.T) {
 	for name, before := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, namespace := sandboxCluster(t)
-			object := database(namespace, 3)
-			at, err := c.statefulSet(t.Context(), object)
+			c, namespace := newSandboxNamespace(t)
+			object := newStatefulSetManifest(namespace, 3)
+			resolved, err := c.resolveStatefulSet(t.Context(), object)
 			if err != nil {
 				t.Fatal(err)
 			}
-			before(t, c, at)
+			before(t, c, resolved)
 			for range 2 { // installing is idempotent
 				if err := c.InstallStatefulSet(t.Context(), object, 3); err != nil {
 					t.Fatal(err)
 				}
-				wantSplit(t, observeSet(t, c, namespace), 0, 3)
+				assertRolloutFields(t, mustObserveStatefulSet(t, c, namespace), 0, 3)
 			}
-			wantNoPodEver(t, c, namespace)
-			wantUnchanged(t, c, namespace, object)
+			assertNoPodWasCreated(t, c, namespace)
+			assertReapplyIsNoOp(t, c, namespace, object)
 		})
 	}
 }
 
-// wantNoPodEver also checks for PVCs, which would outlive a short-lived pod.
-func wantNoPodEver(t *testing.T, c *Cluster, namespace string) {
+// assertNoPodWasCreated also checks for PVCs, which would outlive a short-lived pod.
+func assertNoPodWasCreated(t *testing.T, c *Cluster, namespace string) {
 	t.Helper()
 	eventually(t, "the controller has seen the set", func() bool {
-		set := observeSet(t, c, namespace)
-		return set.ObservedGeneration == set.Generation
+		sts := mustObserveStatefulSet(t, c, namespace)
+		return sts.ObservedGeneration == sts.Generation
 	})
-	state, err := c.Observe(t.Context(), dbScope(namespace))
+	state, err := c.Observe(t.Context(), newTestScope(namespace))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,13 +93,13 @@ func wantNoPodEver(t *testing.T, c *Cluster, namespace string) {
 	}
 }
 
-func wantUnchanged(t *testing.T, c *Cluster, namespace string, object map[string]any) {
+func assertReapplyIsNoOp(t *testing.T, c *Cluster, namespace string, object map[string]any) {
 	t.Helper()
 	applied, err := c.ApplyStatefulSet(t.Context(), object)
 	if err != nil || applied.Changed {
 		t.Errorf("applying it again: changed %v, %v", applied.Changed, err)
 	}
-	states, err := c.Compare(t.Context(), dbScope(namespace), []map[string]any{object})
+	states, err := c.Compare(t.Context(), newTestScope(namespace), []map[string]any{object})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,75 +113,75 @@ func wantUnchanged(t *testing.T, c *Cluster, namespace string, object map[string
 }
 
 // A run was interrupted after creating a StatefulSet to adopt a pod. There is no diff, although only ManagerQuorate owns the partition.
-func TestCompareASetThatWasJustCreated(t *testing.T) {
+func TestCompareAfterInterruptedInstall(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	object := database(namespace, 3)
+	c, namespace := newSandboxNamespace(t)
+	object := newStatefulSetManifest(namespace, 3)
 	assert.NilError(t, unstructured.SetNestedField(object, "RollingUpdate", "spec", "updateStrategy", "type"))
-	at, err := c.statefulSet(t.Context(), object)
+	resolved, err := c.resolveStatefulSet(t.Context(), object)
 	assert.NilError(t, err)
-	first := at.object.DeepCopy()
+	first := resolved.object.DeepCopy()
 	assert.NilError(t, unstructured.SetNestedField(first.Object, int64(3), partitionField()...))
-	_, err = c.patch(t.Context(), at, first, metav1.ApplyOptions{FieldManager: ManagerQuorate})
+	_, err = c.serverSideApply(t.Context(), resolved, first, metav1.ApplyOptions{FieldManager: ManagerQuorate})
 	assert.NilError(t, err)
-	state := compareOne(t, c, namespace, object)
+	state := mustCompareObject(t, c, namespace, object)
 	assert.DeepEqual(t, state.After, state.Live)
 }
 
-func TestInstallKeepsAnExistingSet(t *testing.T) {
+func TestInstallKeepsExistingReplicas(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	applyAs(t, c, database(namespace, 2), "kubectl", false)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 3), 0); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	applyAsManager(t, c, newStatefulSetManifest(namespace, 2), "kubectl", false)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3), 0); err != nil {
 		t.Fatal(err)
 	}
-	set := observeSet(t, c, namespace)
-	if set.Replicas != 2 || set.Partition != 2 {
-		t.Errorf("replicas %d, partition %d; want both at the 2 pods there are", set.Replicas, set.Partition)
+	sts := mustObserveStatefulSet(t, c, namespace)
+	if sts.Replicas != 2 || sts.Partition != 2 {
+		t.Errorf("replicas %d, partition %d; want both at the 2 pods there are", sts.Replicas, sts.Partition)
 	}
-	if want := []string{ManagerRollout}; !slices.Equal(set.ReplicasManagers, want) {
-		t.Errorf("replicas are owned by %v, want %v", set.ReplicasManagers, want)
+	if want := []string{ManagerRollout}; !slices.Equal(sts.ReplicasManagers, want) {
+		t.Errorf("replicas are owned by %v, want %v", sts.ReplicasManagers, want)
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 3, Partition: 3}, ""); err != nil {
 		t.Fatal(err)
 	}
-	wantSplit(t, observeSet(t, c, namespace), 3, 3)
+	assertRolloutFields(t, mustObserveStatefulSet(t, c, namespace), 3, 3)
 }
 
-func TestApplyStatefulSetRefuses(t *testing.T) {
+func TestApplyStatefulSetRefusesUnsafeStates(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 3)); err == nil {
+	c, namespace := newSandboxNamespace(t)
+	if _, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3)); err == nil {
 		t.Error("a set that does not exist was applied")
 	}
-	applyAs(t, c, database(namespace, 1), ManagerQuorate, false)
-	if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 1)); err == nil {
+	applyAsManager(t, c, newStatefulSetManifest(namespace, 1), ManagerQuorate, false)
+	if _, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 1)); err == nil {
 		t.Error("replicas would have been dropped by their only owner")
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 0}, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.ApplyStatefulSet(t.Context(), setImage(database(namespace, 1), "example.com/db:v2")); err == nil {
+	if _, err := c.ApplyStatefulSet(t.Context(), setImage(newStatefulSetManifest(namespace, 1), "example.com/db:v2")); err == nil {
 		t.Error("a template was changed under a partition that lets pods be replaced")
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 1}, ""); err != nil {
 		t.Fatal(err)
 	}
-	applied, err := c.ApplyStatefulSet(t.Context(), setImage(database(namespace, 1), "example.com/db:v2"))
+	applied, err := c.ApplyStatefulSet(t.Context(), setImage(newStatefulSetManifest(namespace, 1), "example.com/db:v2"))
 	if err != nil || !applied.Changed {
 		t.Errorf("changed %v, %v", applied.Changed, err)
 	}
-	wantSplit(t, observeSet(t, c, namespace), 1, 1)
+	assertRolloutFields(t, mustObserveStatefulSet(t, c, namespace), 1, 1)
 }
 
 func TestApplyStatefulSetConflicts(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	applyAs(t, c, setImage(database(namespace, 0), "example.com/db:theirs"), "somebody", false)
+	c, namespace := newSandboxNamespace(t)
+	applyAsManager(t, c, setImage(newStatefulSetManifest(namespace, 0), "example.com/db:theirs"), "somebody", false)
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{}, ""); err != nil {
 		t.Fatal(err)
 	}
-	_, err := c.ApplyStatefulSet(t.Context(), database(namespace, 0))
+	_, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0))
 	var conflict *Conflict
 	if !errors.As(err, &conflict) {
 		t.Fatalf("%v is no Conflict", err)
@@ -191,37 +191,37 @@ func TestApplyStatefulSetConflicts(t *testing.T) {
 		t.Errorf("conflicts %v, want %v", conflict.Fields, want)
 	}
 	// The remaining conflicts are only about ownership, and are forced.
-	if _, err := c.ApplyStatefulSet(t.Context(), setImage(database(namespace, 0), "example.com/db:theirs")); err != nil {
+	if _, err := c.ApplyStatefulSet(t.Context(), setImage(newStatefulSetManifest(namespace, 0), "example.com/db:theirs")); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestSetRolloutPrecondition(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 3), 3); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3), 3); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the controller is done writing status", func() bool {
-		set := observeSet(t, c, namespace)
-		return set.ObservedGeneration == set.Generation && set.UpdateRevision != ""
+		sts := mustObserveStatefulSet(t, c, namespace)
+		return sts.ObservedGeneration == sts.Generation && sts.UpdateRevision != ""
 	})
-	seen := observeSet(t, c, namespace).ResourceVersion
-	next, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Partition: 4}, seen)
-	if err != nil || next == seen {
-		t.Fatalf("resourceVersion %q after %q, %v", next, seen, err)
+	resourceVersion := mustObserveStatefulSet(t, c, namespace).ResourceVersion
+	next, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Partition: 4}, resourceVersion)
+	if err != nil || next == resourceVersion {
+		t.Fatalf("resourceVersion %q after %q, %v", next, resourceVersion, err)
 	}
-	_, err = c.SetRollout(t.Context(), namespace, "db", RolloutFields{Partition: 5}, seen)
+	_, err = c.SetRollout(t.Context(), namespace, "db", RolloutFields{Partition: 5}, resourceVersion)
 	if !errors.Is(err, ErrChanged) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
 	if _, conflicts := errors.AsType[*Conflict](err); conflicts {
 		t.Error("a changed resourceVersion was reported as a field conflict")
 	}
-	if set := observeSet(t, c, namespace); set.Partition != 4 {
-		t.Errorf("partition %d, want 4", set.Partition)
+	if sts := mustObserveStatefulSet(t, c, namespace); sts.Partition != 4 {
+		t.Errorf("partition %d, want 4", sts.Partition)
 	}
-	for _, version := range []string{"", seen} {
+	for _, version := range []string{"", resourceVersion} {
 		_, err := c.SetRollout(t.Context(), namespace, "absent", RolloutFields{}, version)
 		if err == nil || !strings.Contains(err.Error(), "absent") {
 			t.Errorf("a set that does not exist was stepped: %v", err)
@@ -233,46 +233,47 @@ func TestSetRolloutPrecondition(t *testing.T) {
 }
 
 // This verifies the documentation of SetRollout.
-func TestOwningTheStrategyType(t *testing.T) {
+func TestRolloutManagerOwnsUpdateStrategyType(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 3), 3); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3), 3); err != nil {
 		t.Fatal(err)
 	}
 	withType := func(strategy string) map[string]any {
-		object := database(namespace, 3)
+		object := newStatefulSetManifest(namespace, 3)
 		object["spec"].(map[string]any)["updateStrategy"] = map[string]any{"type": strategy}
 		return object
 	}
-	if s := compareOne(t, c, namespace, withType("RollingUpdate")); len(s.Conflicts)+len(s.Shared) != 0 || !equalObjects(s.Live, s.After) {
+	if s := mustCompareObject(t, c, namespace, withType("RollingUpdate")); len(s.Conflicts)+len(s.Shared) != 0 || !equalObjects(s.Live,
+		s.After) {
 		t.Errorf("an overlay that names the same type: %+v", s)
 	}
-	s := compareOne(t, c, namespace, withType("OnDelete"))
+	s := mustCompareObject(t, c, namespace, withType("OnDelete"))
 	want := []regions.FieldConflict{{Manager: ManagerRollout, Field: ".spec.updateStrategy.type"}}
-	if !slices.Equal(undated(t, s.Conflicts), want) {
+	if !slices.Equal(checkAndClearConflictTimes(t, s.Conflicts), want) {
 		t.Errorf("an overlay that says OnDelete: conflicts %v, want %v", s.Conflicts, want)
 	}
 	for _, strategy := range []string{"RollingUpdate", ""} { // specify the type, then omit it again
-		object := database(namespace, 3)
+		object := newStatefulSetManifest(namespace, 3)
 		if strategy != "" {
 			object = withType(strategy)
 		}
 		if _, err := c.ApplyStatefulSet(t.Context(), object); err != nil {
 			t.Error(err)
 		}
-		wantSplit(t, observeSet(t, c, namespace), 0, 3)
+		assertRolloutFields(t, mustObserveStatefulSet(t, c, namespace), 0, 3)
 	}
 }
 
-func TestSetRolloutOnOnDelete(t *testing.T) {
+func TestSetRolloutConvertsOnDeleteStrategy(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	object := database(namespace, 0)
+	c, namespace := newSandboxNamespace(t)
+	object := newStatefulSetManifest(namespace, 0)
 	if err := unstructured.SetNestedField(object["spec"].(map[string]any), "OnDelete", "updateStrategy", "type"); err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, object, "kubectl", false)
-	typeless, err := c.target(t.Context(), map[string]any{
+	applyAsManager(t, c, object, "kubectl", false)
+	typeless, err := c.resolveObject(t.Context(), map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": map[string]any{"name": "db", "namespace": namespace},
 		"spec": map[string]any{"updateStrategy": map[string]any{"rollingUpdate": map[string]any{"partition": 2}}},
 	}, "")
@@ -280,13 +281,13 @@ func TestSetRolloutOnOnDelete(t *testing.T) {
 		t.Fatal(err)
 	}
 	opts := metav1.ApplyOptions{FieldManager: ManagerRollout, Force: true, DryRun: []string{metav1.DryRunAll}}
-	if _, err := c.patch(t.Context(), typeless, typeless.object, opts); err == nil {
+	if _, err := c.serverSideApply(t.Context(), typeless, typeless.object, opts); err == nil {
 		t.Error("an OnDelete set takes a partition without a type: SetRollout need not own the type")
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Partition: 2}, ""); err != nil {
 		t.Fatal(err)
 	}
-	if set := observeSet(t, c, namespace); set.OnDelete || set.Partition != 2 {
-		t.Errorf("OnDelete %v, partition %d", set.OnDelete, set.Partition)
+	if sts := mustObserveStatefulSet(t, c, namespace); sts.OnDelete || sts.Partition != 2 {
+		t.Errorf("OnDelete %v, partition %d", sts.OnDelete, sts.Partition)
 	}
 }

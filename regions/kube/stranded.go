@@ -11,39 +11,39 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stranded maps PVCs to the deleted node that their PV is tied to. It only reads the PVs of desired replicas that have no pod on an
+// findStrandedPVCs maps PVCs to the deleted node that their PV is tied to. It only reads the PVs of desired replicas that have no pod on an
 // existing node, and finds nothing if reading nodes or PVs is forbidden.
-func (o observer) stranded(ctx context.Context, f facts, state regions.ClusterState) (map[string]string, error) {
-	if f.nodesSeen == "" {
+func (o stateObserver) findStrandedPVCs(ctx context.Context, info clusterInfo, state regions.ClusterState) (map[string]string, error) {
+	if info.nodesResourceVersion == "" {
 		return nil, nil //nolint:nilnil // nothing is known
 	}
 	volumeOf := map[string]string{}
 	var names []string
 	for _, c := range state.Claims {
-		id, wanted := regions.Mounts(state, c.Name)
-		placed := slices.ContainsFunc(state.Pods, func(p regions.PodState) bool { return p.ID == id && hasNode(f.nodes, "", p.Node) })
-		if wanted && !placed && c.Volume != "" && !c.Lost() {
+		id, wanted := regions.ReplicaUsingPVC(state, c.Name)
+		scheduled := slices.ContainsFunc(state.Pods, func(p regions.PodState) bool { return p.ID == id && hasNode(info.nodes, "", p.Node) })
+		if wanted && !scheduled && c.Volume != "" && !c.IsLost() {
 			volumeOf[c.Name], names = c.Volume, append(names, c.Volume)
 		}
 	}
-	volumes, _, err := o.volumes(ctx, names)
-	gone := map[string]string{}
-	for claim, name := range volumeOf {
-		gone[claim] = nodeGone(volumes[name], f.nodes)
+	volumes, _, err := o.getPVs(ctx, names)
+	missingNodes := map[string]string{}
+	for pvc, name := range volumeOf {
+		missingNodes[pvc] = missingNodeOfPV(volumes[name], info.nodes)
 	}
-	return gone, err
+	return missingNodes, err
 }
 
-// nodeGone returns the only node that can attach a PV, if that node no longer exists. A zone without nodes does not count, because it may
-// get new ones.
-func nodeGone(volume *corev1.PersistentVolume, nodes []corev1.Node) string {
+// missingNodeOfPV returns the only node that can attach a PV, if that node no longer exists. A zone without nodes does not count, because
+// it may get new ones.
+func missingNodeOfPV(volume *corev1.PersistentVolume, nodes []corev1.Node) string {
 	if volume == nil || volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return ""
 	}
 	only := ""
 	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms { // terms are ORed
 		all := slices.Concat(term.MatchExpressions, term.MatchFields)
-		i := slices.IndexFunc(all, namesNode)
+		i := slices.IndexFunc(all, selectsSingleNode)
 		if i < 0 || hasNode(nodes, all[i].Key, all[i].Values[0]) || only != "" && only != all[i].Values[0] {
 			return ""
 		}
@@ -52,9 +52,9 @@ func nodeGone(volume *corev1.PersistentVolume, nodes []corev1.Node) string {
 	return only
 }
 
-// namesNode reports whether a requirement selects one node by its name, its hostname, or the label of a local storage driver, such as
-// topology.topolvm.io/node or openebs.io/nodename.
-func namesNode(r corev1.NodeSelectorRequirement) bool {
+// selectsSingleNode reports whether a requirement selects one node by its name, its hostname, or the label of a local storage driver,
+// such as topology.topolvm.io/node or openebs.io/nodename.
+func selectsSingleNode(r corev1.NodeSelectorRequirement) bool {
 	last := r.Key[strings.LastIndexByte(r.Key, '/')+1:]
 	return r.Operator == corev1.NodeSelectorOpIn && len(r.Values) == 1 &&
 		slices.Contains([]string{metav1.ObjectNameField, "hostname", "node", "nodename"}, last)

@@ -19,7 +19,7 @@ import (
 
 func TestApplyTakesOverEqualValuesOnly(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	service := func(port int) map[string]any {
 		return map[string]any{
 			"apiVersion": "v1", "kind": "Service", "metadata": map[string]any{"name": "s", "namespace": namespace},
@@ -29,22 +29,22 @@ func TestApplyTakesOverEqualValuesOnly(t *testing.T) {
 			},
 		}
 	}
-	at, err := c.target(t.Context(), service(1), "")
+	resolved, err := c.resolveObject(t.Context(), service(1), "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := ApplyOptions{Manager: ManagerQuorate, TakeOver: true}
-	applyAs(t, c, service(1), "kubectl", false)
-	if _, err := c.Apply(t.Context(), service(1), ours); err != nil {
+	opts := ApplyOptions{Manager: ManagerQuorate, TakeOver: true}
+	applyAsManager(t, c, service(1), "kubectl", false)
+	if _, err := c.Apply(t.Context(), service(1), opts); err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, service(2), "kubectl", true) // between the plan and the apply
-	_, err = c.Apply(t.Context(), service(1), ours)
+	applyAsManager(t, c, service(2), "kubectl", true) // between the plan and the apply
+	_, err = c.Apply(t.Context(), service(1), opts)
 	conflict, conflicts := errors.AsType[*Conflict](err)
 	if !conflicts || len(conflict.Fields) == 0 || conflict.Fields[0].Manager != "kubectl" {
 		t.Errorf("%v, want a Conflict with kubectl", err)
 	}
-	live, err := c.get(t.Context(), at)
+	live, err := c.getLiveObject(t.Context(), resolved)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,9 +54,9 @@ func TestApplyTakesOverEqualValuesOnly(t *testing.T) {
 }
 
 // An atomic field (fieldRef) that an importer wrote with its defaults conflicts although its value is the same.
-func TestApplyTakesOverOwnership(t *testing.T) {
+func TestApplyForcesOwnershipOnlyConflicts(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	deployment := map[string]any{
 		"apiVersion": "apps/v1", "kind": "Deployment", "metadata": map[string]any{"name": "d", "namespace": namespace},
 		"spec": map[string]any{
@@ -73,17 +73,17 @@ func TestApplyTakesOverOwnership(t *testing.T) {
 			},
 		},
 	}
-	at, err := c.target(t.Context(), deployment, "")
+	resolved, err := c.resolveObject(t.Context(), deployment, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, deployment, "first", false)
-	live, err := c.get(t.Context(), at)
+	applyAsManager(t, c, deployment, "first", false)
+	live, err := c.getLiveObject(t.Context(), resolved)
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, stripped(live).Object, "importer", true)
-	if _, conflicts := errors.AsType[*Conflict](second(c.Apply(t.Context(), deployment,
+	applyAsManager(t, c, withoutServerFields(live).Object, "importer", true)
+	if _, conflicts := errors.AsType[*Conflict](errorOnly(c.Apply(t.Context(), deployment,
 		ApplyOptions{Manager: ManagerQuorate}))); !conflicts {
 		t.Error("no conflict: the test is vacuous")
 	}
@@ -93,53 +93,55 @@ func TestApplyTakesOverOwnership(t *testing.T) {
 }
 
 // If the object changes after the dry run, the forced apply must fail.
-func TestTakeOverIsBoundToWhatWasSeen(t *testing.T) {
+func TestTakeOverFailsOnStaleResourceVersion(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	at, err := c.target(t.Context(), configMap(namespace, "cm", map[string]any{"a": "1"}), "")
+	c, namespace := newSandboxNamespace(t)
+	resolved, err := c.resolveObject(t.Context(), newConfigMapManifest(namespace, "cm", map[string]any{"a": "1"}), "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, at.object.Object, "kubectl", false)
-	seen, err := c.get(t.Context(), at)
+	applyAsManager(t, c, resolved.object.Object, "kubectl", false)
+	observed, err := c.getLiveObject(t.Context(), resolved)
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, configMap(namespace, "cm", map[string]any{"a": "2"}), "kubectl", false)
-	if _, err := c.takeOver(t.Context(), at, seen, ApplyOptions{Manager: ManagerQuorate, TakeOver: true}); !errors.Is(err, ErrChanged) {
+	applyAsManager(t, c, newConfigMapManifest(namespace, "cm", map[string]any{"a": "2"}), "kubectl", false)
+	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, observed, ApplyOptions{Manager: ManagerQuorate,
+		TakeOver: true}); !errors.Is(err, ErrChanged) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
-	if _, err := c.takeOver(t.Context(), at, nil, ApplyOptions{Manager: ManagerQuorate, TakeOver: true}); !errors.Is(err, ErrChanged) {
+	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, nil, ApplyOptions{Manager: ManagerQuorate,
+		TakeOver: true}); !errors.Is(err, ErrChanged) {
 		t.Errorf("assumed absent: %v, want ErrChanged", err)
 	}
 }
 
-func TestDeleteLooksFirst(t *testing.T) {
+func TestDeleteChecksOwnershipAndResourceVersion(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: namespace, Name: "cm"}
-	at, err := c.target(t.Context(), configMap(namespace, "cm", map[string]any{"a": "1"}), "")
+	resolved, err := c.resolveObject(t.Context(), newConfigMapManifest(namespace, "cm", map[string]any{"a": "1"}), "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, at.object.Object, "kubectl", false)
+	applyAsManager(t, c, resolved.object.Object, "kubectl", false)
 	err = c.Delete(t.Context(), ref)
-	foreign, ok := errors.AsType[*NotOurs](err)
+	foreign, ok := errors.AsType[*NotManagedError](err)
 	if !ok || !slices.Equal(foreign.ManagedBy(), []string{"kubectl"}) || !strings.Contains(err.Error(), "kubectl") {
 		t.Errorf("%v, want NotOurs", err)
 	}
-	if live, err := c.get(t.Context(), at); err != nil || live == nil {
+	if live, err := c.getLiveObject(t.Context(), resolved); err != nil || live == nil {
 		t.Fatalf("an object managed only by kubectl was deleted, %v", err)
 	}
-	if _, err := c.Apply(t.Context(), at.object.Object, ApplyOptions{Manager: ManagerQuorate}); err != nil {
+	if _, err := c.Apply(t.Context(), resolved.object.Object, ApplyOptions{Manager: ManagerQuorate}); err != nil {
 		t.Fatal(err)
 	}
-	seen, err := c.get(t.Context(), at)
+	observed, err := c.getLiveObject(t.Context(), resolved)
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAs(t, c, configMap(namespace, "cm", map[string]any{"a": "1", "b": "2"}), "kubectl", false)
-	if err := c.deleteSeen(t.Context(), at, seen); !errors.Is(err, ErrChanged) {
+	applyAsManager(t, c, newConfigMapManifest(namespace, "cm", map[string]any{"a": "1", "b": "2"}), "kubectl", false)
+	if err := c.deleteIfUnchanged(t.Context(), resolved, observed); !errors.Is(err, ErrChanged) {
 		t.Errorf("a modified object: %v, want ErrChanged", err)
 	}
 	for range 2 { // deleting is idempotent
@@ -147,14 +149,14 @@ func TestDeleteLooksFirst(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if live, err := c.get(t.Context(), at); err != nil || live != nil {
+	if live, err := c.getLiveObject(t.Context(), resolved); err != nil || live != nil {
 		t.Errorf("still there: %v, %v", live, err)
 	}
 }
 
-func TestDeleteOfAnOldKind(t *testing.T) {
+func TestDeleteWithRemovedKindOrAPIVersion(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	for _, version := range []string{"gone.example.com/v1", "v1"} {
 		ref := regions.ObjectRef{APIVersion: version, Kind: "Widget", Namespace: namespace, Name: "w"}
 		if err := c.Delete(t.Context(), ref); err != nil {
@@ -173,49 +175,51 @@ func TestDeleteOfAnOldKind(t *testing.T) {
 	if err := c.Delete(t.Context(), ref); err != nil {
 		t.Fatal(err)
 	}
-	at, err := c.target(t.Context(), budget, "")
+	resolved, err := c.resolveObject(t.Context(), budget, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if live, err := c.get(t.Context(), at); err != nil || live != nil {
+	if live, err := c.getLiveObject(t.Context(), resolved); err != nil || live != nil {
 		t.Errorf("still there: %v, %v", live, err)
 	}
 }
 
 // Discovery skips a group whose API server is down, but its objects may still exist.
-func TestDeleteBehindADeadAggregatedServer(t *testing.T) {
+func TestDeleteFailsWhenAggregatedAPIIsDown(t *testing.T) {
 	t.Parallel()
-	mux := servingConfigMaps()
-	mux.HandleFunc("/apis/metrics.example.com/v1", status(503, metav1.StatusReasonServiceUnavailable,
+	mux := newConfigMapDiscoveryMux()
+	mux.HandleFunc("/apis/metrics.example.com/v1", apiStatusHandler(503, metav1.StatusReasonServiceUnavailable,
 		"the server is currently unable to handle the request"))
-	c := openAt(t, serve(t, mux), Options{})
+	c := openClusterAt(t, startTestServer(t, mux), Options{})
 	err := c.Delete(t.Context(), regions.ObjectRef{APIVersion: "metrics.example.com/v1", Kind: "Widget", Namespace: "n", Name: "w"})
-	if kindOf(err) != "unreachable" || statusCode(err) != http.StatusServiceUnavailable {
+	if errorCategory(err) != "unreachable" || httpStatusCode(err) != http.StatusServiceUnavailable {
 		t.Errorf("%v", err)
 	}
 }
 
 // The API server reports a field that is not in the schema with a 500.
-func TestRejectedByTheSchemaIsAnAnswer(t *testing.T) {
+func TestSchemaRejectionIsNotUnreachable(t *testing.T) {
 	t.Parallel()
 	var patches atomic.Int32
-	mux := servingConfigMaps()
+	mux := newConfigMapDiscoveryMux()
 	mux.HandleFunc("/api/v1/namespaces/n/configmaps/cm", func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
-			status(404, metav1.StatusReasonNotFound, "not found")(w, r)
+			apiStatusHandler(404, metav1.StatusReasonNotFound, "not found")(w, r)
 			return
 		}
 		patches.Add(1)
-		status(500, metav1.StatusReasonInternalError, "failed to create typed patch object (n/cm; /v1, Kind=ConfigMap): .dataa: field "+
+		apiStatusHandler(500, metav1.StatusReasonInternalError, "failed to create typed patch object (n/cm; /v1, Kind=ConfigMap): "+
+			".dataa: field "+
 			"not declared in schema")(w, r)
 	})
-	c := openAt(t, serve(t, mux), Options{})
-	if s := compareOne(t, c, "n", configMap("n", "cm", nil)); !strings.Contains(s.Rejected, "not declared") || patches.Load() != 1 {
+	c := openClusterAt(t, startTestServer(t, mux), Options{})
+	if s := mustCompareObject(t, c, "n", newConfigMapManifest("n", "cm", nil)); !strings.Contains(s.Rejected, "not declared") ||
+		patches.Load() != 1 {
 		t.Errorf("%d patches: %+v", patches.Load(), s)
 	}
 }
 
-func TestALeaseWithoutADurationIsHeld(t *testing.T) {
+func TestLeaseWithoutDurationIsHeld(t *testing.T) {
 	t.Parallel()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /apis/coordination.k8s.io/v1/namespaces/n/leases/l", func(w http.ResponseWriter, _ *http.Request) {
@@ -223,19 +227,19 @@ func TestALeaseWithoutADurationIsHeld(t *testing.T) {
 		_, _ = io.WriteString(w,
 			`{"kind":"Lease","apiVersion":"coordination.k8s.io/v1","metadata":{"name":"l","namespace":"n","resourceVersion":"3"},"spec":{"holderIdentity":"other"}}`)
 	})
-	c := openAt(t, serve(t, mux), Options{})
+	c := openClusterAt(t, startTestServer(t, mux), Options{})
 	now := time.Unix(5000, 0)
 	request := LeaseRequest{Holder: "h", Duration: 30 * time.Second}
 	_, err := c.AcquireLease(t.Context(), "n", "l", request, func() time.Time { return now })
-	taken, ok := errors.AsType[*Held](err)
-	if !ok || !taken.Expires.Equal(now.Add(request.Duration)) {
+	held, ok := errors.AsType[*LeaseHeldError](err)
+	if !ok || !held.Expires.Equal(now.Add(request.Duration)) {
 		t.Errorf("%v, want Held for the request's own duration", err)
 	}
 }
 
-func TestALeaseWithoutADurationRunsOut(t *testing.T) {
+func TestLeaseWithoutDurationExpires(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	other := "other"
 	_, err := c.clientset.CoordinationV1().Leases(namespace).Create(t.Context(), &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Name: "l"}, Spec: coordinationv1.LeaseSpec{HolderIdentity: &other},
@@ -246,7 +250,7 @@ func TestALeaseWithoutADurationRunsOut(t *testing.T) {
 	clock := time.Now()
 	now := func() time.Time { return clock }
 	request := LeaseRequest{Holder: "h", Duration: 30 * time.Second}
-	if _, taken := errors.AsType[*Held](second(c.AcquireLease(t.Context(), namespace, "l", request, now))); !taken {
+	if _, held := errors.AsType[*LeaseHeldError](errorOnly(c.AcquireLease(t.Context(), namespace, "l", request, now))); !held {
 		t.Error("the Lease was acquired immediately")
 	}
 	clock = clock.Add(request.Duration)
@@ -255,20 +259,20 @@ func TestALeaseWithoutADurationRunsOut(t *testing.T) {
 	}
 }
 
-func TestDeleteOfAnotherDeployment(t *testing.T) {
+func TestDeleteRefusesObjectOfAnotherDeployment(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	object := configMap(namespace, "cm", map[string]any{"a": "1"})
+	c, namespace := newSandboxNamespace(t)
+	object := newConfigMapManifest(namespace, "cm", map[string]any{"a": "1"})
 	metadata, _ := object["metadata"].(map[string]any)
 	metadata["labels"] = map[string]any{managedByLabel: ManagerQuorate, instanceLabel: "shop"}
 	if _, err := c.Apply(t.Context(), object, ApplyOptions{Manager: ManagerQuorate}); err != nil {
 		t.Fatal(err)
 	}
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: namespace, Name: "cm"}
-	if _, foreign := errors.AsType[*NotOurs](c.DeleteOf(t.Context(), ref, "bank")); !foreign {
+	if _, foreign := errors.AsType[*NotManagedError](c.DeleteForDeployment(t.Context(), ref, "bank")); !foreign {
 		t.Error("it is deleted for another deployment")
 	}
-	if err := c.DeleteOf(t.Context(), ref, "shop"); err != nil {
+	if err := c.DeleteForDeployment(t.Context(), ref, "shop"); err != nil {
 		t.Error(err)
 	}
 }

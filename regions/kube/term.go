@@ -21,8 +21,9 @@ const (
 	managerLock = "quorate-lock"
 )
 
-// termOf returns nil if the annotation is missing or corrupt. The state ConfigMap then decides, and the next run rewrites the annotation.
-func termOf(lease *coordinationv1.Lease) *regions.Term {
+// parseLeaseTerm returns nil if the annotation is missing or corrupt. The state ConfigMap then decides, and the next run rewrites the
+// annotation.
+func parseLeaseTerm(lease *coordinationv1.Lease) *regions.Term {
 	var term regions.Term
 	if json.Unmarshal([]byte(lease.Annotations[TermAnnotation]), &term) != nil {
 		return nil
@@ -30,7 +31,7 @@ func termOf(lease *coordinationv1.Lease) *regions.Term {
 	return &term
 }
 
-func setTerm(lease *coordinationv1.Lease, term regions.Term) error {
+func setLeaseTerm(lease *coordinationv1.Lease, term regions.Term) error {
 	encoded, err := json.Marshal(term)
 	if err == nil {
 		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, TermAnnotation, string(encoded))
@@ -38,23 +39,23 @@ func setTerm(lease *coordinationv1.Lease, term regions.Term) error {
 	return err
 }
 
-// Overtaken reports that a newer run has fenced this one.
-type Overtaken struct {
+// FencedError reports that a newer run has fenced this one.
+type FencedError struct {
 	Cluster string
 	Object  regions.ObjectRef
 	Epoch   int // of the newer run
 }
 
-func (e *Overtaken) Error() string {
+func (e *FencedError) Error() string {
 	return fmt.Sprintf("cluster %s: this run can no longer change %s, because it has been taken over by a newer run of quorate (run "+
 		"sequence number %d)", e.Cluster, e.Object, e.Epoch)
 }
 
-// MarkStatefulSet annotates a StatefulSet with a run's epoch. That restarts no pods but changes the resourceVersion, so pending
+// FenceStatefulSet annotates a StatefulSet with a run's epoch. That restarts no pods but changes the resourceVersion, so pending
 // conditional writes of older runs fail. A missing StatefulSet is not an error. It returns a FencedError if the StatefulSet has a newer
 // epoch.
-func (s statefulSets) MarkStatefulSet(ctx context.Context, namespace, name string, epoch int) error {
-	t, err := s.target(ctx, map[string]any{
+func (s statefulSetWriter) FenceStatefulSet(ctx context.Context, namespace, name string, epoch int) error {
+	t, err := s.resolveObject(ctx, map[string]any{
 		"apiVersion": "apps/v1", "kind": "StatefulSet",
 		"metadata": map[string]any{
 			"name": name, "namespace": namespace, "annotations": map[string]any{regions.EpochAnnotation: strconv.Itoa(epoch)},
@@ -63,25 +64,25 @@ func (s statefulSets) MarkStatefulSet(ctx context.Context, namespace, name strin
 	if err != nil {
 		return err
 	}
-	return s.onLatest(ctx, t, func(live *unstructured.Unstructured) error {
+	return s.retryOnLatestVersion(ctx, t, func(live *unstructured.Unstructured) error {
 		if live == nil {
 			return nil
 		}
-		if later := epochIn(live.GetAnnotations()); regions.LaterEpoch(later, epoch) {
-			return &Overtaken{Cluster: s.name, Object: t.ref, Epoch: later}
+		if later := parseEpochAnnotation(live.GetAnnotations()); regions.IsLaterEpoch(later, epoch) {
+			return &FencedError{Cluster: s.name, Object: t.ref, Epoch: later}
 		}
 		marked := t.object.DeepCopy()
 		marked.SetResourceVersion(live.GetResourceVersion())
-		if _, err := s.patch(ctx, t, marked, metav1.ApplyOptions{FieldManager: managerLock, Force: true}); err != nil {
-			return s.conflict(t.ref, err)
+		if _, err := s.serverSideApply(ctx, t, marked, metav1.ApplyOptions{FieldManager: managerLock, Force: true}); err != nil {
+			return s.classifyConflict(t.ref, err)
 		}
 		return nil
 	})
 }
 
-func epochOf(set *appsv1.StatefulSet) int { return epochIn(set.Annotations) }
+func statefulSetEpoch(sts *appsv1.StatefulSet) int { return parseEpochAnnotation(sts.Annotations) }
 
-func epochIn(annotations map[string]string) int {
+func parseEpochAnnotation(annotations map[string]string) int {
 	epoch, err := strconv.Atoi(annotations[regions.EpochAnnotation])
 	if err != nil {
 		return 0

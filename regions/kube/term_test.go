@@ -9,20 +9,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestTermOfALease(t *testing.T) {
+func TestLeaseTermSurvivesRenewalAndRelease(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	term := regions.Term{Epoch: 7, Electorate: regions.Electorate{Epoch: 6, Version: 2, Voters: []string{"a", "b"}, Former: []string{"a"}}}
-	mine := LeaseRequest{Holder: "mine", Duration: time.Minute}
-	if _, err := c.AcquireLease(t.Context(), namespace, "lock", mine, time.Now); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	term := regions.Term{Epoch: 7, Electorate: regions.LockQuorum{Epoch: 6, Version: 2, Voters: []string{"a", "b"}, Former: []string{"a"}}}
+	request := LeaseRequest{Holder: "mine", Duration: time.Minute}
+	if _, err := c.AcquireLease(t.Context(), namespace, "lock", request, time.Now); err != nil {
 		t.Fatal(err)
 	}
-	mine.Term = &term
-	if _, err := c.RenewLease(t.Context(), namespace, "lock", mine, time.Now); err != nil {
+	request.Term = &term
+	if _, err := c.RenewLease(t.Context(), namespace, "lock", request, time.Now); err != nil {
 		t.Fatal(err)
 	}
-	mine.Term = nil // a request without a term preserves it, as do older versions
-	if _, err := c.RenewLease(t.Context(), namespace, "lock", mine, time.Now); err != nil {
+	request.Term = nil // a request without a term preserves it, as do older versions
+	if _, err := c.RenewLease(t.Context(), namespace, "lock", request, time.Now); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.ReleaseLease(t.Context(), namespace, "lock", "mine", time.Now); err != nil {
@@ -36,20 +36,20 @@ func TestTermOfALease(t *testing.T) {
 }
 
 // Fencing invalidates earlier reads without restarting pods.
-func TestMarkStatefulSet(t *testing.T) {
+func TestFenceStatefulSet(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
-	if err := c.MarkStatefulSet(t.Context(), namespace, "db", 3); err != nil {
+	c, namespace := newSandboxNamespace(t)
+	if err := c.FenceStatefulSet(t.Context(), namespace, "db", 3); err != nil {
 		t.Errorf("a set that is not there: %v", err)
 	}
-	if err := c.InstallStatefulSet(t.Context(), database(namespace, 3), 3); err != nil {
+	if err := c.InstallStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3), 3); err != nil {
 		t.Fatal(err)
 	}
-	before := observeSet(t, c, namespace)
-	if err := c.MarkStatefulSet(t.Context(), namespace, "db", 3); err != nil {
+	before := mustObserveStatefulSet(t, c, namespace)
+	if err := c.FenceStatefulSet(t.Context(), namespace, "db", 3); err != nil {
 		t.Fatal(err)
 	}
-	after := observeSet(t, c, namespace)
+	after := mustObserveStatefulSet(t, c, namespace)
 	if after.Epoch != 3 || after.Generation != before.Generation || len(after.TemplateWriters) > 0 {
 		t.Errorf("it was %+v and is %+v", before, after)
 	}
@@ -59,20 +59,20 @@ func TestMarkStatefulSet(t *testing.T) {
 	}
 	eventually(t, "an up-to-date write", func() bool { // the controller updates the status concurrently
 		_, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 3},
-			observeSet(t, c, namespace).ResourceVersion)
+			mustObserveStatefulSet(t, c, namespace).ResourceVersion)
 		if err != nil && !errors.Is(err, ErrChanged) {
 			t.Fatal(err)
 		}
 		return err == nil
 	})
-	if _, err := c.ApplyStatefulSet(t.Context(), database(namespace, 3)); err != nil {
+	if _, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 3)); err != nil {
 		t.Error(err)
 	}
-	if got := observeSet(t, c, namespace); got.Epoch != 3 {
+	if got := mustObserveStatefulSet(t, c, namespace); got.Epoch != 3 {
 		t.Errorf("the mark is gone: %+v", got)
 	}
-	var overtaken *Overtaken
-	if err := c.MarkStatefulSet(t.Context(), namespace, "db", 2); !errors.As(err, &overtaken) || overtaken.Epoch != 3 {
+	var fenced *FencedError
+	if err := c.FenceStatefulSet(t.Context(), namespace, "db", 2); !errors.As(err, &fenced) || fenced.Epoch != 3 {
 		t.Errorf("an earlier run marks it: %v", err)
 	}
 }

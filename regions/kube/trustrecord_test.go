@@ -10,19 +10,19 @@ import (
 )
 
 // The trusted CAs have their own key, so that an older quorate preserves them.
-func TestTrustInTheRecord(t *testing.T) {
+func TestStateRoundTripsTrustedCAs(t *testing.T) {
 	t.Parallel()
 	stored := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{\n \"use1\": \"uid\"\n}", "database.json": "{\n \"clusterID\": \"id\"\n}",
 		"trust.json": "{\n \"trusted\": \"PEM\",\n \"unproven\": \"run\"\n}",
 	}
-	r := records{&connection{name: "use1"}}
-	record, err := r.decodeRecord(&corev1.ConfigMap{Data: stored})
+	r := stateStore{&connection{name: "use1"}}
+	record, err := r.decodeState(&corev1.ConfigMap{Data: stored})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, record.Trust, regions.TrustRecord{Trusted: "PEM", Unproven: "run"})
-	again, err := encodeRecord(record, map[string]string{})
+	again, err := encodeState(record, map[string]string{})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, again, stored)
-	kept := formerUpdate(t, stored, func(former *formerRecord) { former.database.ClusterID = "other" })
+	kept := updateAsLegacyVersion(t, stored, func(previous *legacyState) { previous.database.ClusterID = "other" })
 	assert.Equal(t, kept["trust.json"], stored["trust.json"])
 }

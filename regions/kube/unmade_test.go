@@ -9,23 +9,23 @@ import (
 )
 
 // Invalid fields are reported before the namespace exists, and the contents of namespace default do not affect the result.
-func TestCompareWithoutNamespace(t *testing.T) {
+func TestCompareValidatesObjectsInMissingNamespace(t *testing.T) {
 	t.Parallel()
-	c, _ := sandboxCluster(t)
-	gone := randomName()
+	c, _ := newSandboxNamespace(t)
+	missing := randomName()
 	change := func(edit func(container map[string]any)) map[string]any {
-		set := database(gone, 1)
-		spec := set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
+		sts := newStatefulSetManifest(missing, 1)
+		spec := sts["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
 		edit(spec["containers"].([]any)[0].(map[string]any))
-		return set
+		return sts
 	}
-	taken := configMap("default", gone, map[string]any{"a": "b"})
-	taken["immutable"] = true
-	applyAs(t, c, taken, ManagerQuorate, false)
+	existing := newConfigMapManifest("default", missing, map[string]any{"a": "b"})
+	existing["immutable"] = true
+	applyAsManager(t, c, existing, ManagerQuorate, false)
 	t.Cleanup(func() {
 		err := c.Delete(context.WithoutCancel(t.Context()), regions.ObjectRef{
 			APIVersion: "v1", Kind: "ConfigMap", Namespace: "default",
-			Name: gone,
+			Name: missing,
 		})
 		if err != nil {
 			t.Error(err)
@@ -37,16 +37,16 @@ func TestCompareWithoutNamespace(t *testing.T) {
 			c["ports"] = []any{map[string]any{"name": "much-too-long-a-name", "containerPort": 1}}
 		}),
 		"imagePolicy": change(func(c map[string]any) { c["imagePolicy"] = "Always" }),
-		"not a key!":  configMap(gone, "cm", map[string]any{"not a key!": "x"}),
-		"":            configMap(gone, gone, map[string]any{"a": "c"}),
+		"not a key!":  newConfigMapManifest(missing, "cm", map[string]any{"not a key!": "x"}),
+		"":            newConfigMapManifest(missing, missing, map[string]any{"a": "c"}),
 	} {
-		s := compareOne(t, c, gone, object)
+		s := mustCompareObject(t, c, missing, object)
 		if (s.Rejected == "") != (field == "") || !strings.Contains(s.Rejected, field) || strings.Contains(s.Rejected, "default") ||
 			(s.ClientSide == "") != (field != "") {
 			t.Errorf("%s: rejected %q, client side %q", field, s.Rejected, s.ClientSide)
 		}
 	}
-	for _, namespace := range []string{gone, "default"} {
+	for _, namespace := range []string{missing, "default"} {
 		if exists, _, err := c.namespaceExists(t.Context(), namespace); err != nil || exists != (namespace == "default") {
 			t.Errorf("%s exists: %v, %v", namespace, exists, err)
 		}

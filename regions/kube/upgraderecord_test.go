@@ -11,32 +11,32 @@ import (
 )
 
 // upgrade.json only exists while an upgrade can be rolled back, and control.json only while it has content. Other keys are preserved.
-func TestUpgradeInTheRecord(t *testing.T) {
+func TestStateRoundTripsUpgradeAndControl(t *testing.T) {
 	t.Parallel()
 	// As written by commit 9edf4ca.
-	former := map[string]string{
+	previous := map[string]string{
 		"inventory.json": "[]", "clusters.json": "{\n \"use1\": \"uid\"\n}",
 		"database.json": "{\n \"clusterID\": \"id\",\n \"installed\": \"run\"\n}", "later.json": "{}",
 	}
-	r := records{&connection{name: "use1"}}
-	record, err := r.decodeRecord(&corev1.ConfigMap{Data: former})
+	r := stateStore{&connection{name: "use1"}}
+	record, err := r.decodeState(&corev1.ConfigMap{Data: previous})
 	assert.NilError(t, err)
 	assert.Assert(t, record.Upgrade == nil)
-	same, err := encodeRecord(record, former)
+	same, err := encodeState(record, previous)
 	assert.NilError(t, err)
-	assert.DeepEqual(t, same, former)
+	assert.DeepEqual(t, same, previous)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	record.Upgrade = &regions.UpgradeRecord{From: "25.4", Run: "run", Since: at}
-	record.Control = regions.Control{Pause: &regions.Pause{On: true, By: "somebody", At: at}, Approved: map[string]string{"eu": "run"}}
-	with, err := encodeRecord(record, former)
+	record.Control = regions.RunControl{Pause: &regions.Pause{On: true, By: "somebody", At: at}, Approved: map[string]string{"eu": "run"}}
+	with, err := encodeState(record, previous)
 	assert.NilError(t, err)
-	assert.Equal(t, len(with), len(former)+2)
-	again, err := r.decodeRecord(&corev1.ConfigMap{Data: with})
+	assert.Equal(t, len(with), len(previous)+2)
+	again, err := r.decodeState(&corev1.ConfigMap{Data: with})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, again.Upgrade, record.Upgrade)
 	assert.DeepEqual(t, again.Control, record.Control)
-	again.Upgrade, again.Control = nil, regions.Control{}
-	without, err := encodeRecord(again, with)
+	again.Upgrade, again.Control = nil, regions.RunControl{}
+	without, err := encodeState(again, with)
 	assert.NilError(t, err)
-	assert.DeepEqual(t, without, former)
+	assert.DeepEqual(t, without, previous)
 }

@@ -20,9 +20,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestMaskHidesAndCompares(t *testing.T) {
+func TestMaskedSecretsHideValuesButStayComparable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m, err := newMasker(strings.NewReader(strings.Repeat(rapid.StringMatching(`[a-z]{4}`).Draw(t, "seed"), 8)))
+		m, err := newSecretMasker(strings.NewReader(strings.Repeat(rapid.StringMatching(`[a-z]{4}`).Draw(t, "seed"), 8)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,11 +32,11 @@ func TestMaskHidesAndCompares(t *testing.T) {
 			o.SetAnnotations(map[string]string{corev1.LastAppliedConfigAnnotation: value})
 			return o
 		}
-		written, plain := m.masked(secret("stringData", value)), secret("data", "eA==")
+		written, plain := m.maskSecretValues(secret("stringData", value)), secret("data", "eA==")
 		if text := fmt.Sprint(written); strings.Contains(text, value) || !strings.Contains(text, "sha256:") {
 			t.Fatal(text)
 		}
-		if reflect.DeepEqual(written, m.masked(plain)) {
+		if reflect.DeepEqual(written, m.maskSecretValues(plain)) {
 			t.Fatal("other values compare equal")
 		}
 		if plain.Object["data"].(map[string]any)["k"] != "eA==" {
@@ -45,12 +45,12 @@ func TestMaskHidesAndCompares(t *testing.T) {
 	})
 }
 
-func TestExitOf(t *testing.T) {
+func TestParseExitStatus(t *testing.T) {
 	cases := []struct {
-		err   error
-		code  int
-		text  string
-		ended bool
+		err    error
+		code   int
+		text   string
+		exited bool
 	}{
 		{nil, 0, "", true},
 		{fmt.Errorf("stream: %w", utilexec.CodeExitError{Err: errors.New("x"), Code: 3}), 3, "", true},
@@ -63,28 +63,28 @@ func TestExitOf(t *testing.T) {
 		{context.DeadlineExceeded, 0, "", false},
 	}
 	for _, tc := range cases {
-		if code, text, ended := exitOf(tc.err); code != tc.code || text != tc.text || ended != tc.ended {
-			t.Errorf("%v: %d, %q, %v", tc.err, code, text, ended)
+		if code, text, exited := parseExitStatus(tc.err); code != tc.code || text != tc.text || exited != tc.exited {
+			t.Errorf("%v: %d, %q, %v", tc.err, code, text, exited)
 		}
 	}
 }
 
-func TestOutputIsBounded(t *testing.T) {
-	var out limitedOutput
-	n, err := io.Copy(&out, io.LimitReader(endless{}, 3*outputLimit))
-	if err != nil || n != 3*outputLimit || len(out.String()) != outputLimit || !out.truncated {
+func TestExecOutputIsTruncated(t *testing.T) {
+	var out limitedBuffer
+	n, err := io.Copy(&out, io.LimitReader(infiniteReader{}, 3*maxExecOutputBytes))
+	if err != nil || n != 3*maxExecOutputBytes || len(out.String()) != maxExecOutputBytes || !out.truncated {
 		t.Errorf("%d taken, %d kept, truncated %v, %v", n, len(out.String()), out.truncated, err)
 	}
 }
 
-type endless struct{}
+type infiniteReader struct{}
 
-func (endless) Read(p []byte) (int, error) { return len(p), nil }
+func (infiniteReader) Read(p []byte) (int, error) { return len(p), nil }
 
-func TestRecordSurvivesEncoding(t *testing.T) {
+func TestStateEncodingRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringMatching(`[a-z]{1,8}`)
-		record := regions.Record{Exists: true, Clusters: rapid.MapOf(name, name).Draw(t, "clusters")}
+		record := regions.StateConfigMap{Exists: true, Clusters: rapid.MapOf(name, name).Draw(t, "clusters")}
 		for range rapid.IntRange(0, 6).Draw(t, "objects") {
 			record.Inventory = append(record.Inventory, regions.ObjectRef{
 				APIVersion: "v1", Kind: name.Draw(t, "kind"), Name: name.Draw(t, "name"),
@@ -93,16 +93,16 @@ func TestRecordSurvivesEncoding(t *testing.T) {
 		record.Database = regions.DatabaseRecord{
 			IntentRun: name.Draw(t, "run"), Slots: []regions.ReplicaID{{Cluster: "c", Pool: "db", Ordinal: 2}},
 		}
-		data, err := encodeRecord(record, map[string]string{"theirs": "kept"})
+		data, err := encodeState(record, map[string]string{"theirs": "kept"})
 		if err != nil || data["theirs"] != "kept" {
 			t.Fatal(data, err)
 		}
 		stored := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}, Data: data}
-		got, err := records{&connection{name: "c"}}.decodeRecord(stored)
+		got, err := stateStore{&connection{name: "c"}}.decodeState(stored)
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := encodeRecord(got, data)
+		again, err := encodeState(got, data)
 		if err != nil || !reflect.DeepEqual(again, data) || !reflect.DeepEqual(got.Clusters, record.Clusters) ||
 			!reflect.DeepEqual(got.Database, record.Database) {
 			t.Fatalf("%+v\n%+v\n%v", record, got, err)
@@ -111,17 +111,17 @@ func TestRecordSurvivesEncoding(t *testing.T) {
 }
 
 // A corrupt critical key is an error, and any other corrupt key is treated as empty.
-func TestDamagedRecord(t *testing.T) {
+func TestCorruptStateKeys(t *testing.T) {
 	t.Parallel()
-	torn := func(key string) (regions.Record, error) {
+	decodeCorrupt := func(key string) (regions.StateConfigMap, error) {
 		stored := &corev1.ConfigMap{
 			ObjectMeta: metav1.ObjectMeta{Name: "quorate-bank", Namespace: "n"},
 			Data:       map[string]string{key: `{"euw1": {"on": true}, "garbage`},
 		}
-		return records{&connection{name: "use1"}}.decodeRecord(stored)
+		return stateStore{&connection{name: "use1"}}.decodeState(stored)
 	}
 	for _, key := range []string{"inventory.json", "database.json", "returning.json", "moves.json", "left-claims.json"} {
-		_, err := torn(key)
+		_, err := decodeCorrupt(key)
 		for _, want := range []string{"use1", "quorate-bank", key} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%q is not in: %v", want, err)
@@ -132,26 +132,26 @@ func TestDamagedRecord(t *testing.T) {
 		"clusters.json", "control.json", "evacuations.json", "epoch.json", "upgrade.json", "drills.json", "rebuilt.json", "trust.json",
 		"restart.json", "changes.json", "drill-notes.json", "discarded-disks.json",
 	} {
-		if record, err := torn(key); err != nil || len(record.Clusters)+len(record.Evacuations) > 0 {
+		if record, err := decodeCorrupt(key); err != nil || len(record.Clusters)+len(record.Evacuations) > 0 {
 			t.Errorf("%s: %+v, %v", key, record, err)
 		}
 	}
 }
 
 // A missing or implausibly long duration is replaced with the requested one.
-func TestLeaseLifetime(t *testing.T) {
+func TestEffectiveLeaseDuration(t *testing.T) {
 	t.Parallel()
 	request := LeaseRequest{Duration: 30 * time.Second}
-	for said, want := range map[int]time.Duration{
+	for seconds, want := range map[int]time.Duration{
 		0: request.Duration, 15: 15 * time.Second, 90: 90 * time.Second, math.MaxInt32: request.Duration,
 	} {
-		if got := lifetime(regions.LeaseState{DurationSeconds: said}, request); got != want {
-			t.Errorf("a Lease that says %d s lasts %s, want %s", said, got, want)
+		if got := effectiveLeaseDuration(regions.LeaseState{DurationSeconds: seconds}, request); got != want {
+			t.Errorf("a Lease that says %d s lasts %s, want %s", seconds, got, want)
 		}
 	}
 }
 
-func TestLeaseClockCountsFromOurSighting(t *testing.T) {
+func TestLeaseClockCountsFromFirstObservation(t *testing.T) {
 	var clock leaseClock
 	start := time.Unix(5000, 0)
 	lease := regions.LeaseState{Holder: "a", RenewTime: time.Unix(1, 0), Transitions: 1} // the holder's clock is far behind

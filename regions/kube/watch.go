@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// heartbeat is how often the API server is polled during a watch, because a dead connection looks like an idle one.
-const heartbeat = 5 * time.Second
+// watchHeartbeatInterval is how often the API server is polled during a watch, because a dead connection looks like an idle one.
+const watchHeartbeatInterval = 5 * time.Second
 
 // Snapshot is the latest state of a cluster, or the reason why it is unknown.
 type Snapshot struct {
@@ -28,32 +28,33 @@ type Snapshot struct {
 	Err error
 }
 
-// watcher watches a deployment in one cluster.
-type watcher struct {
+// stateWatcher watches a deployment in one cluster.
+type stateWatcher struct {
 	*connection
-	basics    basics
-	workloads workloads
+	info      clusterInfoReader
+	workloads workloadReader
 }
 
 // Watch sends the scope's complete state initially and after every change to its StatefulSets, revisions, pods or PVCs. An unread
 // snapshot is replaced, so a slow reader never blocks the watch. A lost connection is reported within about 20 s, even if it died
 // silently, and is re-established with fresh lists. The channel is closed when ctx is done.
-func (w watcher) Watch(ctx context.Context, scope Scope) <-chan Snapshot {
+func (w stateWatcher) Watch(ctx context.Context, scope Scope) <-chan Snapshot {
 	out := make(chan Snapshot, 1)
 	go func() {
 		defer close(out)
 		backoff := reconnectBackoff()
 		for ctx.Err() == nil {
-			spoke, err := w.session(ctx, scope, out)
+			synced, err := w.watchUntilFailure(ctx, scope, out)
 			if ctx.Err() != nil {
 				return
 			}
-			if spoke {
+			if synced {
 				backoff = reconnectBackoff()
 			}
-			offer(out, Snapshot{State: regions.ClusterState{Cluster: w.name, Region: scope.Region, Namespace: scope.Namespace}, Err: err})
+			replaceSnapshot(out, Snapshot{State: regions.ClusterState{Cluster: w.name, Region: scope.Region,
+				Namespace: scope.Namespace}, Err: err})
 			utilnet.CloseIdleConnectionsFor(w.http.Transport)
-			pause(ctx, backoff.Step())
+			sleepWithContext(ctx, backoff.Step())
 		}
 	}()
 	return out
@@ -63,7 +64,7 @@ func reconnectBackoff() wait.Backoff {
 	return wait.Backoff{Duration: 250 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 10, Cap: 5 * time.Second}
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleepWithContext(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -72,8 +73,8 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// offer replaces any unread snapshot in the channel. There must be only one sender.
-func offer(out chan Snapshot, snapshot Snapshot) {
+// replaceSnapshot replaces any unread snapshot in the channel. There must be only one sender.
+func replaceSnapshot(out chan Snapshot, snapshot Snapshot) {
 	select {
 	case <-out:
 	default:
@@ -81,103 +82,103 @@ func offer(out chan Snapshot, snapshot Snapshot) {
 	out <- snapshot
 }
 
-// session also reports whether it sent at least one state.
-func (w watcher) session(ctx context.Context, scope Scope, out chan Snapshot) (spoke bool, err error) {
-	facts, err := w.basics.facts(ctx, scope)
+// watchUntilFailure also reports whether it sent at least one state.
+func (w stateWatcher) watchUntilFailure(ctx context.Context, scope Scope, out chan Snapshot) (synced bool, err error) {
+	info, err := w.info.readClusterInfo(ctx, scope)
 	if err != nil {
 		return false, err
 	}
-	ctx, fail := context.WithCancelCause(w.logged(ctx))
+	ctx, fail := context.WithCancelCause(w.contextWithLogger(ctx))
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer fail(nil)
 
 	change := make(chan struct{}, 1)
-	mirrors := map[string]*mirror{}
-	for _, r := range w.workloads.resources(scope.Namespace) {
-		m := &mirror{changed: func() { signal(change) }}
-		mirrors[r.name] = m
-		reflector := w.reflector(r, m, fail)
+	caches := map[string]*watchCache{}
+	for _, r := range w.workloads.watchableResources(scope.Namespace) {
+		m := &watchCache{onChange: func() { notifyNonBlocking(change) }}
+		caches[r.name] = m
+		reflector := w.newReflector(r, m, fail)
 		tasks.Go(func() { reflector.RunWithContext(ctx) })
 	}
-	failures := &knownFailures{}
+	failures := &createFailureCache{}
 	tasks.Go(func() {
-		w.beat(ctx, fail, func(ctx context.Context) {
-			if failures.renew(ctx, func(ctx context.Context) map[string]string {
-				return w.workloads.createFailures(ctx, scope.Namespace)
+		w.runHeartbeat(ctx, fail, func(ctx context.Context) {
+			if failures.refresh(ctx, func(ctx context.Context) map[string]string {
+				return w.workloads.listCreateFailures(ctx, scope.Namespace)
 			}) {
-				signal(change)
+				notifyNonBlocking(change)
 			}
 		})
 	})
 	for {
 		select {
 		case <-ctx.Done():
-			return spoke, context.Cause(ctx)
+			return synced, context.Cause(ctx)
 		case <-change:
 		}
-		if state, complete := w.mirrored(scope, facts, mirrors); complete && ctx.Err() == nil {
-			failures.add(&state)
-			offer(out, Snapshot{State: state})
-			spoke = true
+		if state, complete := w.stateFromCaches(scope, info, caches); complete && ctx.Err() == nil {
+			failures.addToState(&state)
+			replaceSnapshot(out, Snapshot{State: state})
+			synced = true
 		}
 	}
 }
 
-func signal(change chan<- struct{}) {
+func notifyNonBlocking(change chan<- struct{}) {
 	select {
 	case change <- struct{}{}:
 	default:
 	}
 }
 
-// mirrored returns false until all caches have synced.
-func (w watcher) mirrored(scope Scope, f facts, mirrors map[string]*mirror) (regions.ClusterState, bool) {
-	l := listing{seen: map[string]string{}}
+// stateFromCaches returns false until all caches have synced.
+func (w stateWatcher) stateFromCaches(scope Scope, info clusterInfo, caches map[string]*watchCache) (regions.ClusterState, bool) {
+	l := workloadObjects{resourceVersions: map[string]string{}}
 	complete := true
-	for name, m := range mirrors {
-		complete = m.read(name, &l) && complete
+	for name, m := range caches {
+		complete = m.copyInto(name, &l) && complete
 	}
 	if !complete {
 		return regions.ClusterState{}, false
 	}
-	f.namespace = f.namespace || len(l.sets)+len(l.pods)+len(l.claims) > 0
-	return assemble(w.name, scope, f, l), true
+	info.namespaceExists = info.namespaceExists || len(l.statefulSets)+len(l.pods)+len(l.pvcs) > 0
+	return buildClusterState(w.name, scope, info, l), true
 }
 
-// reflector intercepts list and watch errors, which the reflector would otherwise retry silently forever.
-func (w watcher) reflector(r resource, m *mirror, fail context.CancelCauseFunc) *cache.Reflector {
-	logger := w.logger()
+// newReflector intercepts list and watch errors, which the reflector would otherwise retry silently forever.
+func (w stateWatcher) newReflector(r watchableResource, m *watchCache, fail context.CancelCauseFunc) *cache.Reflector {
+	logger := w.clientGoLogger()
 	source := &cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
 			list, err := r.list(ctx, opts)
-			w.report(ctx, "list "+r.name, err, fail)
+			w.failOnWatchError(ctx, "list "+r.name, err, fail)
 			return list, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 			events, err := r.watch(ctx, opts)
-			w.report(ctx, "watch "+r.name, err, fail)
+			w.failOnWatchError(ctx, "watch "+r.name, err, fail)
 			return events, err
 		},
 	}
 	return cache.NewReflectorWithOptions(source, r.sample, m, cache.ReflectorOptions{Name: r.name, Logger: &logger})
 }
 
-// report ignores the errors that the reflector handles by relisting: an expired resourceVersion, and a server without streaming lists
-// (KEP-3157).
-func (w watcher) report(ctx context.Context, attempt string, err error, fail context.CancelCauseFunc) {
+// failOnWatchError ignores the errors that the reflector handles by relisting: an expired resourceVersion, and a server without streaming
+// lists (KEP-3157).
+func (w stateWatcher) failOnWatchError(ctx context.Context, operation string, err error, fail context.CancelCauseFunc) {
 	if err == nil || ctx.Err() != nil || apierrors.IsResourceExpired(err) || apierrors.IsGone(err) || apierrors.IsInvalid(err) {
 		return
 	}
-	fail(w.explainRead(ctx, attempt, err))
+	fail(w.classifyReadError(ctx, operation, err))
 }
 
-// beat requests the server version at every interval, calls fail on errors, and then calls onTick.
-func (w watcher) beat(ctx context.Context, fail context.CancelCauseFunc, also func(context.Context)) {
+// runHeartbeat requests the server version at every interval, calls fail on errors, and then calls onTick.
+func (w stateWatcher) runHeartbeat(ctx context.Context, fail context.CancelCauseFunc, onTick func(context.Context)) {
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		if _, err := w.basics.version(ctx); err != nil && ctx.Err() == nil {
+		if _, err := w.info.serverVersion(ctx); err != nil && ctx.Err() == nil {
 			fail(err)
 		}
-		also(ctx)
-	}, heartbeat)
+		onTick(ctx)
+	}, watchHeartbeatInterval)
 }

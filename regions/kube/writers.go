@@ -7,12 +7,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// templateWriters returns the fields of a StatefulSet's pod template that managers other than quorate own.
-func templateWriters(managed []metav1.ManagedFieldsEntry) []regions.FieldConflict {
+// foreignPodTemplateFields returns the fields of a StatefulSet's pod template that managers other than quorate own.
+func foreignPodTemplateFields(managed []metav1.ManagedFieldsEntry) []regions.FieldConflict {
 	template := fieldpath.MakePathOrDie("spec", "template")
 	var fields []regions.FieldConflict
 	for _, entry := range managed {
-		set, ok := fieldSet(entry)
+		set, ok := parseFieldSet(entry)
 		if !ok || entry.Manager == ManagerQuorate || entry.Manager == ManagerRollout {
 			continue
 		}

@@ -9,70 +9,72 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// marks are the recommended labels by which Argo CD and Helm track their objects. quorate needs none of them on an existing object.
-var marks = []string{managedByLabel, "app.kubernetes.io/instance", "app.kubernetes.io/part-of"} //nolint:gochecknoglobals // constant
+// trackingLabels are the recommended labels by which Argo CD and Helm track their objects. quorate needs none of them on an existing
+// object.
+var trackingLabels = []string{managedByLabel, "app.kubernetes.io/instance",
+	"app.kubernetes.io/part-of"} //nolint:gochecknoglobals // constant
 
-// ours returns the object as ManagerQuorate applies it, without the fields of ManagerRollout and without foreign labels and annotations.
-// Unchanged quantities keep their live notation.
-func ours(object, live *unstructured.Unstructured) *unstructured.Unstructured {
-	object = withoutRollout(object, live)
+// fieldsToApply returns the object as ManagerQuorate applies it, without the fields of ManagerRollout and without foreign labels and
+// annotations. Unchanged quantities keep their live notation.
+func fieldsToApply(object, live *unstructured.Unstructured) *unstructured.Unstructured {
+	object = withoutRolloutFields(object, live)
 	if live != nil {
 		object = &unstructured.Unstructured{Object: regions.WithQuantitiesOf(object.Object, live.Object)}
 	}
-	left := leftToOthers(object, live)
-	if len(left) == 0 {
+	foreign := findForeignMetadata(object, live)
+	if len(foreign) == 0 {
 		return object
 	}
 	out := object.DeepCopy()
-	for _, l := range left {
+	for _, l := range foreign {
 		unstructured.RemoveNestedField(out.Object, "metadata", l.field, l.key)
 	}
 	return out
 }
 
-// leftField is a label or annotation that keeps the value set by another manager.
-type leftField struct {
+// foreignMetadataKey is a label or annotation that keeps the value set by another manager.
+type foreignMetadataKey struct {
 	field, key string // for example "labels" and "app.kubernetes.io/instance"
 	managers   []string
 }
 
-// leftToOthers returns the labels and annotations that other managers own with a different value and that quorate does not overwrite: all
-// of those on a Namespace, which is shared, and the tracking labels on any object.
-func leftToOthers(object, live *unstructured.Unstructured) []leftField {
+// findForeignMetadata returns the labels and annotations that other managers own with a different value and that quorate does not
+// overwrite: all of those on a Namespace, which is shared, and the tracking labels on any object.
+func findForeignMetadata(object, live *unstructured.Unstructured) []foreignMetadataKey {
 	if live == nil {
 		return nil
 	}
-	var out []leftField
+	var out []foreignMetadataKey
 	for _, field := range []string{"labels", "annotations"} {
 		wanted, _, _ := unstructured.NestedMap(object.Object, "metadata", field)
-		present, _, _ := unstructured.NestedMap(live.Object, "metadata", field)
+		current, _, _ := unstructured.NestedMap(live.Object, "metadata", field)
 		for key, value := range wanted {
-			if have, found := present[key]; !found || have == value || !isNamespace(object) && !slices.Contains(marks, key) {
+			if have, found := current[key]; !found || have == value || !isNamespace(object) && !slices.Contains(trackingLabels, key) {
 				continue
 			}
-			managers := owners(live.GetManagedFields(), fieldpath.MakePathOrDie("metadata", field, key))
+			managers := fieldOwners(live.GetManagedFields(), fieldpath.MakePathOrDie("metadata", field, key))
 			managers = slices.DeleteFunc(managers, func(m string) bool { return m == ManagerQuorate })
 			if len(managers) > 0 {
-				out = append(out, leftField{field, key, managers})
+				out = append(out, foreignMetadataKey{field, key, managers})
 			}
 		}
 	}
 	return out
 }
 
-// leftFields returns the foreign labels and annotations to report in a diff, which excludes the tracking labels.
-func leftFields(object, live *unstructured.Unstructured) []regions.FieldConflict {
+// foreignMetadataConflicts returns the foreign labels and annotations to report in a diff, which excludes the tracking labels.
+func foreignMetadataConflicts(object, live *unstructured.Unstructured) []regions.FieldConflict {
 	var out []regions.FieldConflict
-	for _, l := range leftToOthers(object, live) {
-		if slices.Contains(marks, l.key) {
+	for _, l := range findForeignMetadata(object, live) {
+		if slices.Contains(trackingLabels, l.key) {
 			continue
 		}
 		path := fieldpath.MakePathOrDie("metadata", l.field, l.key)
 		out = append(out, regions.FieldConflict{
-			Manager: l.managers[0], Field: path.String(), Time: writtenAt(live.GetManagedFields(), path, l.managers[0]),
+			Manager: l.managers[0], Field: path.String(), Time: fieldWriteTime(live.GetManagedFields(), path, l.managers[0]),
 		})
 	}
-	sortByManager(out)
+	sortConflictsByManager(out)
 	return out
 }
 

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// admits responds to a pod dry run like an API server that copies these labels from the node.
-func admits(t *testing.T, labels map[string]string) http.HandlerFunc {
+// admitPodWithLabels responds to a pod dry run like an API server that copies these labels from the node.
+func admitPodWithLabels(t *testing.T, labels map[string]string) http.HandlerFunc {
 	t.Helper()
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost || r.URL.Query().Get("dryRun") != "All" {
@@ -25,7 +25,7 @@ func admits(t *testing.T, labels map[string]string) http.HandlerFunc {
 		if !strings.HasPrefix(r.URL.Path, "/api/v1/namespaces/bank/pods") {
 			t.Errorf("it is asked of %s", r.URL.Path)
 		}
-		pod := zonePod("n2")
+		pod := newZoneCheckPod("n2")
 		pod.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
 		pod.Labels = labels
 		w.Header().Set("Content-Type", "application/json")
@@ -34,7 +34,7 @@ func admits(t *testing.T, labels map[string]string) http.HandlerFunc {
 	}
 }
 
-func zonedNode(name, zone string) corev1.Node {
+func newNodeInZone(name, zone string) corev1.Node {
 	node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	if zone != "" {
 		node.Labels = map[string]string{corev1.LabelTopologyZone: zone}
@@ -42,8 +42,8 @@ func zonedNode(name, zone string) corev1.Node {
 	return node
 }
 
-// replicaPod omits the zone label if zone is empty.
-func replicaPod(pool, zone string) *corev1.Pod {
+// newReplicaPod omits the zone label if zone is empty.
+func newReplicaPod(pool, zone string) *corev1.Pod {
 	yes := true
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 		Name: pool + "-0", Labels: map[string]string{},
@@ -57,78 +57,78 @@ func replicaPod(pool, zone string) *corev1.Pod {
 	return pod
 }
 
-func TestZoneCopy(t *testing.T) {
+func TestDetectZoneLabelCopy(t *testing.T) {
 	t.Parallel()
-	never := func(t *testing.T) http.HandlerFunc {
+	rejectAllRequests := func(t *testing.T) http.HandlerFunc {
 		return func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s is asked", r.URL) }
 	}
-	nodes := []corev1.Node{zonedNode("n1", ""), zonedNode("n2", "a")}
-	var said strings.Builder
+	nodes := []corev1.Node{newNodeInZone("n1", ""), newNodeInZone("n2", "a")}
+	var output strings.Builder
 	for _, tc := range []struct {
-		name    string
-		handler func(*testing.T) http.HandlerFunc
-		pods    []*corev1.Pod
-		nodes   []corev1.Node
-		seen    string
-		want    regions.ZoneCopy
+		name         string
+		handler      func(*testing.T) http.HandlerFunc
+		pods         []*corev1.Pod
+		nodes        []corev1.Node
+		nodesVersion string
+		want         regions.ZoneLabelCopy
 	}{
-		{"a replica shows it", never, []*corev1.Pod{replicaPod("bank", "a")}, nodes, "7", regions.ZoneCopied},
+		{"a replica shows it", rejectAllRequests, []*corev1.Pod{newReplicaPod("bank", "a")}, nodes, "7", regions.ZoneCopied},
 		{
 			"another's does not",
-			func(t *testing.T) http.HandlerFunc { return admits(t, nil) },
-			[]*corev1.Pod{replicaPod("vault", "a")},
+			func(t *testing.T) http.HandlerFunc { return admitPodWithLabels(t, nil) },
+			[]*corev1.Pod{newReplicaPod("vault", "a")},
 			nodes, "7", regions.ZoneNotCopied,
 		},
 		{
 			"an old replica does not",
 			func(t *testing.T) http.HandlerFunc {
-				return admits(t, map[string]string{corev1.LabelTopologyZone: "a"})
+				return admitPodWithLabels(t, map[string]string{corev1.LabelTopologyZone: "a"})
 			},
-			[]*corev1.Pod{replicaPod("bank", "")},
+			[]*corev1.Pod{newReplicaPod("bank", "")},
 			nodes, "7", regions.ZoneCopied,
 		},
 		{"a dry run without it", func(t *testing.T) http.HandlerFunc {
-			return admits(t, map[string]string{"app": "x"})
+			return admitPodWithLabels(t, map[string]string{"app": "x"})
 		}, nil, nodes, "7", regions.ZoneNotCopied},
 		{
 			"another zone's",
 			func(t *testing.T) http.HandlerFunc {
-				return admits(t, map[string]string{corev1.LabelTopologyZone: "b"})
+				return admitPodWithLabels(t, map[string]string{corev1.LabelTopologyZone: "b"})
 			}, nil, nodes, "7", regions.ZoneNotCopied,
 		},
 		{
 			"no right",
 			func(*testing.T) http.HandlerFunc {
-				return status(403, metav1.StatusReasonForbidden,
+				return apiStatusHandler(403, metav1.StatusReasonForbidden,
 					`pods is forbidden: User "x" cannot create resource "pods" in API group ""`)
 			}, nil, nodes, "7", "",
 		},
 		{
 			"a webhook with side effects",
 			func(*testing.T) http.HandlerFunc {
-				return status(400, metav1.StatusReasonBadRequest, `admission webhook "w" does not support dry run`)
+				return apiStatusHandler(400, metav1.StatusReasonBadRequest, `admission webhook "w" does not support dry run`)
 			}, nil, nodes, "7", "",
 		},
-		{"no labelled node", never, nil, nodes[:1], "7", ""},
-		{"no nodes seen", never, nil, nil, "", ""},
+		{"no labelled node", rejectAllRequests, nil, nodes[:1], "7", ""},
+		{"no nodes seen", rejectAllRequests, nil, nil, "", ""},
 	} {
-		c := openAt(t, serve(t, tc.handler(t)), Options{})
-		got, unknown := c.zoneCopy(t.Context(), Scope{Namespace: "bank", Pools: []string{"bank"}},
-			facts{namespace: true, nodes: tc.nodes, nodesSeen: tc.seen}, listing{pods: tc.pods})
+		c := openClusterAt(t, startTestServer(t, tc.handler(t)), Options{})
+		got, unknown := c.detectZoneLabelCopy(t.Context(), Scope{Namespace: "bank", Pools: []string{"bank"}},
+			clusterInfo{namespaceExists: true, nodes: tc.nodes, nodesResourceVersion: tc.nodesVersion}, workloadObjects{pods: tc.pods})
 		if got != tc.want || (unknown == "") != (got != "") {
 			t.Errorf("%s: it is %q, unknown for %q; want %q", tc.name, got, unknown, tc.want)
 		}
 		if unknown != "" {
-			fmt.Fprintf(&said, "%s: %s\n", tc.name, unknown)
+			fmt.Fprintf(&output, "%s: %s\n", tc.name, unknown)
 		}
 	}
-	golden.Assert(t, said.String(), "zone-copy-unknown.golden")
+	golden.Assert(t, output.String(), "zone-copy-unknown.golden")
 }
 
 // The dry run also works in a namespace with the restricted Pod Security level, and creates no pod.
-func TestZoneCopyOfAServer(t *testing.T) {
+func TestDetectZoneLabelCopyOnRealAPIServer(t *testing.T) {
 	t.Parallel()
-	c, namespace := sandboxCluster(t)
+	c, namespace := newSandboxNamespace(t)
 	restricted := map[string]any{
 		"apiVersion": "v1", "kind": "Namespace",
 		"metadata": map[string]any{"name": namespace, "labels": map[string]any{"pod-security.kubernetes.io/enforce": "restricted"}},
@@ -137,7 +137,7 @@ func TestZoneCopyOfAServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	var state regions.ClusterState
-	scope := dbScope(namespace)
+	scope := newTestScope(namespace)
 	scope.AskZoneCopy = true
 	eventually(t, "the namespace admits pods", func() bool { // the default ServiceAccount is created asynchronously
 		var err error

@@ -40,13 +40,13 @@ func Listen(ctx context.Context, ports []int, listening func()) error {
 	errs := make([]error, len(listeners))
 	var group sync.WaitGroup
 	for i, l := range listeners {
-		group.Go(func() { errs[i] = accept(ctx, l) })
+		group.Go(func() { errs[i] = acceptAndClose(ctx, l) })
 	}
 	group.Wait()
 	return errors.Join(errs...)
 }
 
-func accept(ctx context.Context, l net.Listener) error {
+func acceptAndClose(ctx context.Context, l net.Listener) error {
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -62,11 +62,11 @@ func accept(ctx context.Context, l net.Listener) error {
 // RoundTrip opens several TCP connections in sequence and returns the fastest handshake, which is one round trip (RFC 9293 section 3.5)
 // with the least queueing. address must be ip:port, or the DNS lookup would be timed too. If all attempts fail, it returns the last
 // error.
-func RoundTrip(ctx context.Context, address string, attempts int, limit time.Duration, now func() time.Time) (time.Duration, error) {
+func RoundTrip(ctx context.Context, address string, attempts int, timeout time.Duration, now func() time.Time) (time.Duration, error) {
 	var trips []time.Duration
 	var last error
 	for range attempts {
-		trip, err := handshake(ctx, address, limit, now)
+		trip, err := timeHandshake(ctx, address, timeout, now)
 		if err != nil {
 			last = err
 			if ctx.Err() != nil {
@@ -82,8 +82,8 @@ func RoundTrip(ctx context.Context, address string, attempts int, limit time.Dur
 	return slices.Min(trips), nil
 }
 
-func handshake(ctx context.Context, address string, limit time.Duration, now func() time.Time) (time.Duration, error) {
-	dialer := net.Dialer{Timeout: limit}
+func timeHandshake(ctx context.Context, address string, timeout time.Duration, now func() time.Time) (time.Duration, error) {
+	dialer := net.Dialer{Timeout: timeout}
 	before := now()
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {

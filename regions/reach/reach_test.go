@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func free(t *testing.T) int {
+func freePort(t *testing.T) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -21,8 +21,8 @@ func free(t *testing.T) int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-// deaf returns the local end of a connection, where nothing can start listening during the test.
-func deaf(t *testing.T) string {
+// refusingAddress returns the local end of a connection, where nothing can start listening during the test.
+func refusingAddress(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -37,15 +37,15 @@ func deaf(t *testing.T) string {
 	return conn.LocalAddr().String()
 }
 
-func TestRoundTripToAListener(t *testing.T) {
+func TestRoundTripToListener(t *testing.T) {
 	t.Parallel()
-	port := free(t)
+	port := freePort(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	open, ended := make(chan struct{}), make(chan error, 1)
-	go func() { ended <- Listen(ctx, []int{port}, func() { close(open) }) }()
+	open, done := make(chan struct{}), make(chan error, 1)
+	go func() { done <- Listen(ctx, []int{port}, func() { close(open) }) }()
 	select {
 	case <-open:
-	case err := <-ended:
+	case err := <-done:
 		t.Fatal(err)
 	}
 	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
@@ -59,15 +59,15 @@ func TestRoundTripToAListener(t *testing.T) {
 		t.Errorf("a port that is taken: %v", err)
 	}
 	cancel()
-	if err := <-ended; err != nil {
+	if err := <-done; err != nil {
 		t.Errorf("after the end: %v", err)
 	}
-	if _, err := RoundTrip(t.Context(), deaf(t), 2, time.Second, time.Now); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := RoundTrip(t.Context(), refusingAddress(t), 2, time.Second, time.Now); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("where nobody listens: %v", err)
 	}
 }
 
-func TestTheFastestCounts(t *testing.T) {
+func TestRoundTripReturnsFastestAttempt(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

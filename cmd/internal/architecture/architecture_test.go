@@ -16,31 +16,31 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-const repository = "../../.."
+const repoRoot = "../../.."
 
-// product returns the non-test files of the main module.
-func product(t *testing.T) []source {
+// scanProductFiles returns the non-test files of the main module.
+func scanProductFiles(t *testing.T) []sourceFile {
 	t.Helper()
-	return scanned(t, func(file string) bool {
+	return mustScanRepo(t, func(file string) bool {
 		return !strings.HasSuffix(file, "_test.go") && !strings.HasPrefix(file, "cmd/sandbox/")
 	})
 }
 
-// scanned returns the repository's Go files that keep accepts.
-func scanned(t *testing.T, keep func(file string) bool) []source {
+// mustScanRepo returns the repository's Go files that keep accepts.
+func mustScanRepo(t *testing.T, keep func(file string) bool) []sourceFile {
 	t.Helper()
-	sources, err := scan(os.DirFS(repository), keep)
+	sources, err := scanGoFiles(os.DirFS(repoRoot), keep)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return sources
 }
 
-func TestImportsPointDown(t *testing.T) {
-	sources := product(t)
+func TestImportsFollowLayerRules(t *testing.T) {
+	sources := scanProductFiles(t)
 	seen := map[string]bool{}
 	for _, s := range sources {
-		seen[s.pkg()] = true
+		seen[s.packageDir()] = true
 	}
 	for _, pkg := range []string{
 		"regions", "regions/kube", "kustomize", "kustomize/build", "dns", "dns/serve", "planner", "planner/rollout", "cmd/internal/cli",
@@ -49,25 +49,26 @@ func TestImportsPointDown(t *testing.T) {
 			t.Errorf("no file of package %s was scanned: the scan is broken, or the packages were reorganised", pkg)
 		}
 	}
-	for _, v := range violations(sources) {
+	for _, v := range findLayerViolations(sources) {
 		t.Error(v)
 	}
 }
 
-func TestPurePackagesStayPureInAllTheyImport(t *testing.T) {
-	var pureOnes []string
-	for _, s := range product(t) {
-		if row, ok := layerOf(layers(), s.pkg()); ok && row.kind == pure && !slices.Contains(pureOnes, "./"+s.pkg()) {
-			pureOnes = append(pureOnes, "./"+s.pkg())
+func TestPurePackagesHaveNoImpureTransitiveImports(t *testing.T) {
+	var purePackages []string
+	for _, s := range scanProductFiles(t) {
+		if row, ok := findLayerRule(layerRules(), s.packageDir()); ok && row.kind == layerPure && !slices.Contains(purePackages,
+			"./"+s.packageDir()) {
+			purePackages = append(purePackages, "./"+s.packageDir())
 		}
 	}
-	listed := goList(t, append([]string{"-deps", "-json=ImportPath,Imports"}, pureOnes...)...)
+	listed := goList(t, append([]string{"-deps", "-json=ImportPath,Imports"}, purePackages...)...)
 	for _, p := range listed {
-		for _, out := range []string{
+		for _, forbidden := range []string{
 			"k8s.io/client-go", "sigs.k8s.io/kustomize/api", "github.com/miekg/dns", "github.com/spf13/cobra", "github.com/spf13/viper",
 		} {
-			if below(out, p.ImportPath) {
-				t.Errorf("%s is a transitive import of %v, via %v", p.ImportPath, pureOnes, importers(listed, p.ImportPath))
+			if isWithinLibrary(forbidden, p.ImportPath) {
+				t.Errorf("%s is a transitive import of %v, via %v", p.ImportPath, purePackages, directImporters(listed, p.ImportPath))
 			}
 		}
 	}
@@ -77,9 +78,9 @@ func TestPurePackagesStayPureInAllTheyImport(t *testing.T) {
 }
 
 // Each of these files breaks a rule.
-func TestRulesNoticeWhatTheyForbid(t *testing.T) {
+func TestLayerRulesDetectViolations(t *testing.T) {
 	const own = modulePath + "/"
-	var said strings.Builder
+	var messages strings.Builder
 	for _, test := range []struct{ name, file, body string }{
 		{"up", "regions/a.go", `import _ "` + own + `dns"`},
 		{"sideways", "dns/a.go", `import _ "` + own + `kustomize"`},
@@ -108,16 +109,16 @@ func TestRulesNoticeWhatTheyForbid(t *testing.T) {
 		{"renamed clock", "planner/a.go", "import clock \"time\"\nfunc f() { clock.Sleep(1) }"},
 		{"lookup", "dns/a.go", "import \"net\"\nvar r = net.LookupHost"},
 	} {
-		found := violations(parsed(t, test.file, test.body))
+		found := findLayerViolations(mustScanSnippet(t, test.file, test.body))
 		if len(found) == 0 {
 			t.Errorf("%s: %s with %q is allowed", test.name, test.file, test.body)
 		}
-		fmt.Fprintf(&said, "%s:\n  %s\n", test.name, strings.Join(found, "\n  "))
+		fmt.Fprintf(&messages, "%s:\n  %s\n", test.name, strings.Join(found, "\n  "))
 	}
-	golden.Assert(t, said.String(), "violations.golden")
+	golden.Assert(t, messages.String(), "violations.golden")
 }
 
-func TestRulesAllowWhatTheDesignAllows(t *testing.T) {
+func TestLayerRulesAcceptAllowedImports(t *testing.T) {
 	const own = modulePath + "/"
 	for _, allowed := range [][2]string{
 		{"kustomize/a.go", `import _ "` + own + `regions"`},
@@ -131,17 +132,17 @@ func TestRulesAllowWhatTheDesignAllows(t *testing.T) {
 		{"cmd/internal/cli/plan.go", `import _ "` + own + `cmd/internal/view"`},
 		{"cmd/quorate/main.go", `import _ "` + own + `cmd/internal/cli"`},
 	} {
-		if found := violations(parsed(t, allowed[0], allowed[1])); len(found) > 0 {
+		if found := findLayerViolations(mustScanSnippet(t, allowed[0], allowed[1])); len(found) > 0 {
 			t.Errorf("%s with %q: %v", allowed[0], allowed[1], found)
 		}
 	}
 }
 
-// parsed scans a tree that consists of one file with the given body.
-func parsed(t *testing.T, file, body string) []source {
+// mustScanSnippet scans a tree that consists of one file with the given body.
+func mustScanSnippet(t *testing.T, file, body string) []sourceFile {
 	t.Helper()
 	data := "package " + path.Base(path.Dir(file)) + "\n" + body + "\n"
-	sources, err := scan(fstest.MapFS{file: {Data: []byte(data)}}, func(string) bool { return true })
+	sources, err := scanGoFiles(fstest.MapFS{file: {Data: []byte(data)}}, func(string) bool { return true })
 	if err != nil || len(sources) != 1 {
 		t.Fatalf("scan %s: %d files, %v", file, len(sources), err)
 	}
@@ -158,7 +159,7 @@ type listedPackage struct {
 func goList(t *testing.T, args ...string) []listedPackage {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)
-	cmd.Dir = repository
+	cmd.Dir = repoRoot
 	out, err := cmd.Output()
 	if err != nil {
 		if failed, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -178,7 +179,7 @@ func goList(t *testing.T, args ...string) []listedPackage {
 	}
 }
 
-func importers(listed []listedPackage, imported string) []string {
+func directImporters(listed []listedPackage, imported string) []string {
 	var found []string
 	for _, p := range listed {
 		if slices.Contains(p.Imports, imported) {

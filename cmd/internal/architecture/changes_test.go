@@ -10,15 +10,15 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// changing lists the functions that check and run a plan. A command that called them directly could omit a check.
-func changing() []string { return []string{"CheckRights", "CheckReceivers", "RunPlan"} }
+// planExecutionFuncs lists the functions that check and run a plan. A command that called them directly could omit a check.
+func planExecutionFuncs() []string { return []string{"CheckRights", "CheckReceivers", "RunPlan"} }
 
-// changedElsewhere reports files other than change.go that check or run a plan.
-func changedElsewhere(sources []source) []string {
+// findPlanExecutionOutsideChange reports files other than change.go that check or run a plan.
+func findPlanExecutionOutsideChange(sources []sourceFile) []string {
 	var found []string
 	for _, s := range sources {
-		for _, name := range changing() {
-			if slices.Contains(s.words, name) && path.Base(s.file) != "change.go" {
+		for _, name := range planExecutionFuncs() {
+			if slices.Contains(s.tokens, name) && path.Base(s.file) != "change.go" {
 				found = append(found, fmt.Sprintf("%s uses %s: pass a plan to app.change instead", s.file, name))
 			}
 		}
@@ -26,19 +26,19 @@ func changedElsewhere(sources []source) []string {
 	return found
 }
 
-func TestOnePlaceChangesClusters(t *testing.T) {
+func TestOnlyChangeFileExecutesPlans(t *testing.T) {
 	t.Parallel()
-	sources := scanned(t, func(file string) bool {
+	sources := mustScanRepo(t, func(file string) bool {
 		return path.Dir(file) == "cmd/internal/cli" && !strings.HasSuffix(file, "_test.go")
 	})
-	for _, v := range changedElsewhere(sources) {
+	for _, v := range findPlanExecutionOutsideChange(sources) {
 		t.Error(v)
 	}
-	at := slices.IndexFunc(sources, func(s source) bool { return path.Base(s.file) == "change.go" })
+	at := slices.IndexFunc(sources, func(s sourceFile) bool { return path.Base(s.file) == "change.go" })
 	assert.Assert(t, at >= 0)
-	for _, name := range changing() {
-		assert.Assert(t, slices.Contains(sources[at].words, name), "change.go does not use %s any more: was it renamed?", name)
+	for _, name := range planExecutionFuncs() {
+		assert.Assert(t, slices.Contains(sources[at].tokens, name), "change.go does not use %s any more: was it renamed?", name)
 	}
-	own := parsed(t, "cmd/internal/cli/adopt.go", "func f(a *app) { a.session.RunPlan() }")
-	assert.Equal(t, len(changedElsewhere(own)), 1)
+	own := mustScanSnippet(t, "cmd/internal/cli/adopt.go", "func f(a *app) { a.session.RunPlan() }")
+	assert.Equal(t, len(findPlanExecutionOutsideChange(own)), 1)
 }

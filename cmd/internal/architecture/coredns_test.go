@@ -11,16 +11,16 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// oldestCoreDNS fixes CVE-2026-86003 and CVE-2026-82399: older versions forward untrusted updates and can run out of memory.
-const oldestCoreDNS = "v1.14.7"
+// minCoreDNSVersion fixes CVE-2026-86003 and CVE-2026-82399: older versions forward untrusted updates and can run out of memory.
+const minCoreDNSVersion = "v1.14.7"
 
-// coreDNSVersion matches the version after a CoreDNS image or module name.
-var coreDNSVersion = regexp.MustCompile(`(?i)\bcoredns[:@ ]v?(1\.[0-9]+\.[0-9]+)\b`)
+// coreDNSVersionPattern matches the version after a CoreDNS image or module name.
+var coreDNSVersionPattern = regexp.MustCompile(`(?i)\bcoredns[:@ ]v?(1\.[0-9]+\.[0-9]+)\b`)
 
 // Users copy versions from manifests, examples and guides, and then run them for years.
-func TestNoOldCoreDNS(t *testing.T) {
+func TestNoVulnerableCoreDNSVersions(t *testing.T) {
 	found := 0
-	err := fs.WalkDir(os.DirFS(repository), ".", func(file string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(repoRoot), ".", func(file string, entry fs.DirEntry, err error) error {
 		switch name := path.Base(file); {
 		case err != nil:
 			return err
@@ -29,11 +29,11 @@ func TestNoOldCoreDNS(t *testing.T) {
 		case entry.IsDir() || !strings.Contains(".go .md .mod .yaml .txtar .golden", path.Ext(name)) || path.Ext(name) == "":
 			return nil
 		}
-		data, err := fs.ReadFile(os.DirFS(repository), file)
-		for _, match := range coreDNSVersion.FindAllSubmatch(data, -1) {
+		data, err := fs.ReadFile(os.DirFS(repoRoot), file)
+		for _, match := range coreDNSVersionPattern.FindAllSubmatch(data, -1) {
 			found++
-			if version := "v" + string(match[1]); semver.Compare(version, oldestCoreDNS) < 0 {
-				t.Errorf("%s mentions CoreDNS %s, but the oldest supported version is %s", file, version, oldestCoreDNS)
+			if version := "v" + string(match[1]); semver.Compare(version, minCoreDNSVersion) < 0 {
+				t.Errorf("%s mentions CoreDNS %s, but the oldest supported version is %s", file, version, minCoreDNSVersion)
 			}
 		}
 		return err

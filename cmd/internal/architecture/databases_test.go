@@ -10,10 +10,10 @@ import (
 // profilesDir has a directory for each database, and is the only package that may name them.
 const profilesDir = "kustomize/profiles"
 
-// databases returns the names of the database profiles, without a "db" suffix.
-func databases(t *testing.T) []string {
+// profileDatabaseNames returns the names of the database profiles, without a "db" suffix.
+func profileDatabaseNames(t *testing.T) []string {
 	t.Helper()
-	entries, err := os.ReadDir(repository + "/" + profilesDir)
+	entries, err := os.ReadDir(repoRoot + "/" + profilesDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,8 +26,8 @@ func databases(t *testing.T) []string {
 	return names
 }
 
-// mayName reports whether this mention of a database is an allowed exception.
-func mayName(s source, word string) bool {
+// mayNameDatabase reports whether this mention of a database is an allowed exception.
+func mayNameDatabase(s sourceFile, word string) bool {
 	switch s.file {
 	case "cmd/internal/cli/init.go":
 		return strings.Contains(word, "quorate init --name") // a usage example
@@ -36,18 +36,18 @@ func mayName(s source, word string) bool {
 	case "dns/stub/conflicts.go":
 		return word == `"etcd"` // a CoreDNS plugin
 	}
-	row, _ := layerOf(layers(), s.pkg())
-	return s.pkg() == profilesDir || row.kind == support ||
-		s.pkg() == "planner/fleet" // simulates the databases and their commands
+	row, _ := findLayerRule(layerRules(), s.packageDir())
+	return s.packageDir() == profilesDir || row.kind == layerTestSupport ||
+		s.packageDir() == "planner/fleet" // simulates the databases and their commands
 }
 
-// named reports each identifier or literal that names a database.
-func named(sources []source, databases []string) []string {
+// findDatabaseNames reports each identifier or literal that names a database.
+func findDatabaseNames(sources []sourceFile, databases []string) []string {
 	var found []string
 	for _, s := range sources {
-		for _, word := range s.words {
+		for _, word := range s.tokens {
 			for _, database := range databases {
-				if strings.Contains(strings.ToLower(word), database) && !mayName(s, word) {
+				if strings.Contains(strings.ToLower(word), database) && !mayNameDatabase(s, word) {
 					found = append(found, fmt.Sprintf("%s: %s names %s: database-specific code belongs in its profile, %s", s.file,
 						word, database, profilesDir))
 				}
@@ -58,16 +58,16 @@ func named(sources []source, databases []string) []string {
 }
 
 func TestOnlyProfilesNameDatabases(t *testing.T) {
-	names := databases(t)
+	names := profileDatabaseNames(t)
 	if len(names) < 2 {
 		t.Fatalf("only %v were found", names)
 	}
-	for _, v := range named(product(t), names) {
+	for _, v := range findDatabaseNames(scanProductFiles(t), names) {
 		t.Error(v)
 	}
 }
 
-func TestNamesOfDatabasesAreNoticed(t *testing.T) {
+func TestDatabaseNamesAreDetected(t *testing.T) {
 	for body, want := range map[string]int{
 		`const profile = "etcd"`:                   1,
 		`type cockroachNode struct{}`:              1,
@@ -75,7 +75,7 @@ func TestNamesOfDatabasesAreNoticed(t *testing.T) {
 		"// etcd elects a leader.\nvar leader int": 0,
 		`var database = "generic"`:                 0,
 	} {
-		if found := named(parsed(t, "regions/a.go", body), []string{"cockroach", "etcd"}); len(found) != want {
+		if found := findDatabaseNames(mustScanSnippet(t, "regions/a.go", body), []string{"cockroach", "etcd"}); len(found) != want {
 			t.Errorf("%q: %q, want %d", body, found, want)
 		}
 	}

@@ -12,16 +12,16 @@ import (
 )
 
 var (
-	fences   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
-	codes    = regexp.MustCompile("`[^`\n]*`")
-	links    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	headings = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
-	anchors  = regexp.MustCompile(`<a id="([^"]+)">`)
-	linked   = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
+	codeFencePattern  = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	inlineCodePattern = regexp.MustCompile("`[^`\n]*`")
+	linkTargetPattern = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	headingPattern    = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
+	htmlAnchorPattern = regexp.MustCompile(`<a id="([^"]+)">`)
+	linkTextPattern   = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
 )
 
-// documents returns the text of every Markdown file by path, without fenced code blocks.
-func documents(t *testing.T) map[string]string {
+// readMarkdownFiles returns the text of every Markdown file by path, without fenced code blocks.
+func readMarkdownFiles(t *testing.T) map[string]string {
 	t.Helper()
 	root, found, skipped := os.DirFS("../../.."), map[string]string{}, []string{"bin", "dist", "testdata"}
 	err := fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
@@ -34,7 +34,7 @@ func documents(t *testing.T) map[string]string {
 			return nil
 		}
 		text, err := fs.ReadFile(root, file)
-		found[file] = fences.ReplaceAllString(string(text), "")
+		found[file] = codeFencePattern.ReplaceAllString(string(text), "")
 		return err
 	})
 	if err != nil {
@@ -43,10 +43,10 @@ func documents(t *testing.T) map[string]string {
 	return found
 }
 
-// places returns a document's explicit anchors, and those that GitHub generates from its headings.
-func places(text string) map[string]bool {
+// markdownAnchors returns a document's explicit anchors, and those that GitHub generates from its headings.
+func markdownAnchors(text string) map[string]bool {
 	found := map[string]bool{"": true}
-	for _, heading := range headings.FindAllStringSubmatch(text, -1) {
+	for _, heading := range headingPattern.FindAllStringSubmatch(text, -1) {
 		slug := strings.Map(func(r rune) rune {
 			switch {
 			case r == ' ':
@@ -55,19 +55,19 @@ func places(text string) map[string]bool {
 				return unicode.ToLower(r)
 			}
 			return -1
-		}, linked.ReplaceAllString(strings.TrimSpace(heading[1]), "$1"))
+		}, linkTextPattern.ReplaceAllString(strings.TrimSpace(heading[1]), "$1"))
 		found[slug] = true
 	}
-	for _, anchor := range anchors.FindAllStringSubmatch(text, -1) {
+	for _, anchor := range htmlAnchorPattern.FindAllStringSubmatch(text, -1) {
 		found[anchor[1]] = true
 	}
 	return found
 }
 
-func misled(documents map[string]string, file string, there func(string) bool) []string {
+func findBrokenLinks(documents map[string]string, file string, exists func(string) bool) []string {
 	var found []string
-	for _, link := range links.FindAllStringSubmatch(codes.ReplaceAllString(documents[file], ""), -1) {
-		target, place, _ := strings.Cut(link[1], "#")
+	for _, link := range linkTargetPattern.FindAllStringSubmatch(inlineCodePattern.ReplaceAllString(documents[file], ""), -1) {
+		target, anchor, _ := strings.Cut(link[1], "#")
 		if strings.Contains(target, ":") {
 			continue // an external link
 		}
@@ -76,7 +76,7 @@ func misled(documents map[string]string, file string, there func(string) bool) [
 			to = path.Join(path.Dir(file), target)
 		}
 		text, isDocument := documents[to]
-		if there(to) && (!isDocument || places(text)[place]) {
+		if exists(to) && (!isDocument || markdownAnchors(text)[anchor]) {
 			continue
 		}
 		found = append(found, link[1])
@@ -84,29 +84,29 @@ func misled(documents map[string]string, file string, there func(string) bool) [
 	return found
 }
 
-func inRepository(file string) bool {
+func existsInRepo(file string) bool {
 	_, err := os.Stat("../../../" + file)
 	return err == nil
 }
 
-func TestLinksLeadSomewhere(t *testing.T) {
-	all := documents(t)
+func TestMarkdownLinksResolve(t *testing.T) {
+	all := readMarkdownFiles(t)
 	for file := range all {
-		for _, link := range misled(all, file, inRepository) {
+		for _, link := range findBrokenLinks(all, file, existsInRepo) {
 			t.Errorf("%s: broken link %s", file, link)
 		}
 	}
 	example := map[string]string{
 		"a.md": "[x](b/c.md#one-two) [x](#no) [x](b/none.md) [x](https://example.com) `[x](code)`", "b/c.md": "## One, `two`\n",
 	}
-	got := misled(example, "a.md", func(file string) bool { return example[file] != "" })
+	got := findBrokenLinks(example, "a.md", func(file string) bool { return example[file] != "" })
 	if !slices.Equal(got, []string{"#no", "b/none.md"}) {
 		t.Errorf("broken links: %v", got)
 	}
 }
 
-func TestGuidesAreListed(t *testing.T) {
-	all := documents(t)
+func TestReadmeListsAllGuides(t *testing.T) {
+	all := readMarkdownFiles(t)
 	for file := range all {
 		if path.Dir(file) == "docs/guides" && !strings.Contains(all["README.md"], "]("+file+")") {
 			t.Errorf("the README does not list %s", file)
@@ -114,7 +114,7 @@ func TestGuidesAreListed(t *testing.T) {
 	}
 }
 
-func TestRefusalsAreExplained(t *testing.T) {
+func TestRefusalCodesAreDocumented(t *testing.T) {
 	root := os.DirFS("../../..")
 	page, err := fs.ReadFile(root, "docs/reference/refusals.md")
 	if err != nil {

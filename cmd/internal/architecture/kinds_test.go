@@ -12,34 +12,34 @@ import (
 	"testing"
 )
 
-// tablesOfKinds lists the only files that may compare step kinds. Any other comparison would need a review for each new kind.
-func tablesOfKinds() []string { return []string{"planner/kinds.go", "planner/rollout/steps.go"} }
+// stepKindTableFiles lists the only files that may compare step kinds. Any other comparison would need a review for each new kind.
+func stepKindTableFiles() []string { return []string{"planner/kinds.go", "planner/rollout/steps.go"} }
 
-var aKind = regexp.MustCompile(`^(Kind|Hook)[A-Z]\w*$`)
+var stepKindConstPattern = regexp.MustCompile(`^(Kind|Hook)[A-Z]\w*$`)
 
-// comparedKinds reports uses of a step kind other than as a field value or a call argument.
-func comparedKinds(file, body string, kinds []string) []string {
-	places := token.NewFileSet()
-	parsed, err := parser.ParseFile(places, file, body, parser.SkipObjectResolution)
+// findStepKindComparisons reports uses of a step kind other than as a field value or a call argument.
+func findStepKindComparisons(file, body string, kinds []string) []string {
+	fset := token.NewFileSet()
+	parsed, err := parser.ParseFile(fset, file, body, parser.SkipObjectResolution)
 	if err != nil {
 		return []string{err.Error()}
 	}
-	made := map[ast.Node]bool{}
+	allowed := map[ast.Node]bool{}
 	var found []string
 	ast.Inspect(parsed, func(node ast.Node) bool {
 		switch n := node.(type) {
 		case *ast.KeyValueExpr: // Kind: KindSoak
-			made[n.Value] = true
+			allowed[n.Value] = true
 		case *ast.CallExpr: // plan.runs(HookHold)
 			for _, argument := range n.Args {
-				made[argument] = true
+				allowed[argument] = true
 			}
 		case *ast.SelectorExpr:
-			made[n.Sel] = made[n] || made[n.Sel]
+			allowed[n.Sel] = allowed[n] || allowed[n.Sel]
 		case *ast.Ident:
-			if slices.Contains(kinds, n.Name) && !made[n] {
+			if slices.Contains(kinds, n.Name) && !allowed[n] {
 				found = append(found, fmt.Sprintf("%s: compares %s: use the step's traits, defined in planner/kinds.go",
-					places.Position(n.Pos()), n.Name))
+					fset.Position(n.Pos()), n.Name))
 			}
 		}
 		return true
@@ -47,16 +47,16 @@ func comparedKinds(file, body string, kinds []string) []string {
 	return found
 }
 
-// stepKinds returns the names of the planner's step kind and hook constants.
-func stepKinds(t *testing.T) []string {
+// stepKindConstNames returns the names of the planner's step kind and hook constants.
+func stepKindConstNames(t *testing.T) []string {
 	t.Helper()
 	var found []string
-	parsed, err := parser.ParseFile(token.NewFileSet(), repository+"/"+tablesOfKinds()[0], nil, parser.SkipObjectResolution)
+	parsed, err := parser.ParseFile(token.NewFileSet(), repoRoot+"/"+stepKindTableFiles()[0], nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ast.Inspect(parsed, func(node ast.Node) bool {
-		if spec, ok := node.(*ast.ValueSpec); ok && aKind.MatchString(spec.Names[0].Name) {
+		if spec, ok := node.(*ast.ValueSpec); ok && stepKindConstPattern.MatchString(spec.Names[0].Name) {
 			found = append(found, spec.Names[0].Name)
 		}
 		return true
@@ -64,29 +64,30 @@ func stepKinds(t *testing.T) []string {
 	return found
 }
 
-func TestKindsOfStepsAreComparedInTheirTables(t *testing.T) {
-	kinds := stepKinds(t)
+func TestStepKindsAreComparedOnlyInTables(t *testing.T) {
+	kinds := stepKindConstNames(t)
 	if len(kinds) < 30 {
 		t.Fatalf("only %v were found", kinds)
 	}
-	for _, s := range product(t) {
-		if row, _ := layerOf(layers(), s.pkg()); row.kind == support || slices.Contains(tablesOfKinds(), s.file) {
+	for _, s := range scanProductFiles(t) {
+		if row, _ := findLayerRule(layerRules(), s.packageDir()); row.kind == layerTestSupport || slices.Contains(stepKindTableFiles(),
+			s.file) {
 			continue
 		}
-		body, err := os.ReadFile(repository + "/" + s.file)
+		body, err := os.ReadFile(repoRoot + "/" + s.file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(string(body), "Kind") && !strings.Contains(string(body), "Hook") {
 			continue
 		}
-		for _, v := range comparedKinds(s.file, string(body), kinds) {
+		for _, v := range findStepKindComparisons(s.file, string(body), kinds) {
 			t.Error(v)
 		}
 	}
 }
 
-func TestComparedKindsAreNoticed(t *testing.T) {
+func TestStepKindComparisonsAreDetected(t *testing.T) {
 	for body, want := range map[string]int{
 		"var _ = s.Kind == KindSoak":                            1,
 		"var _ = s.Payload.Hook != planner.HookHold":            1,
@@ -94,7 +95,7 @@ func TestComparedKindsAreNoticed(t *testing.T) {
 		"var _ = Step{Kind: planner.KindSoak}":                  0,
 		"var _ = p.runs(HookHold)":                              0,
 	} {
-		if found := comparedKinds("a.go", "package a\n"+body+"\n", []string{"KindSoak", "HookHold"}); len(found) != want {
+		if found := findStepKindComparisons("a.go", "package a\n"+body+"\n", []string{"KindSoak", "HookHold"}); len(found) != want {
 			t.Errorf("%q: %q, want %d", body, found, want)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// together lists the module files that are built on the same machine and so share a build cache. Older Kubernetes and etcd versions, and
-// tools with few common dependencies, keep their own requirements.
-func together() []string {
+// versionAlignedModFiles lists the module files that are built on the same machine and so share a build cache. Older Kubernetes and etcd
+// versions, and tools with few common dependencies, keep their own requirements.
+func versionAlignedModFiles() []string {
 	const components = "cmd/sandbox/components/"
 	return []string{
 		"go.mod", "cmd/sandbox/go.mod", "cmd/internal/e2e/certmanager/go.mod",
@@ -21,10 +21,10 @@ func together() []string {
 	}
 }
 
-// required returns a module's direct and indirect requirements, with replacements applied.
-func required(t *testing.T, name string) []module.Version {
+// readModRequirements returns a module's direct and indirect requirements, with replacements applied.
+func readModRequirements(t *testing.T, name string) []module.Version {
 	t.Helper()
-	file := filepath.Join(repository, name)
+	file := filepath.Join(repoRoot, name)
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -47,12 +47,12 @@ func required(t *testing.T, name string) []module.Version {
 }
 
 // One mismatched version causes all of client-go to be compiled twice, which adds minutes to a first build.
-func TestModulesAskForTheSameVersions(t *testing.T) {
+func TestModulesRequireSameVersions(t *testing.T) {
 	type first struct{ version, file string }
 	seen := map[string]first{}
-	for _, file := range together() {
+	for _, file := range versionAlignedModFiles() {
 		common := 0
-		for _, requirement := range required(t, file) {
+		for _, requirement := range readModRequirements(t, file) {
 			other, both := seen[requirement.Path]
 			if !both {
 				seen[requirement.Path] = first{requirement.Version, file}
@@ -64,7 +64,7 @@ func TestModulesAskForTheSameVersions(t *testing.T) {
 					slices.MaxFunc([]string{other.version, requirement.Version}, semver.Compare))
 			}
 		}
-		if common == 0 && file != together()[0] {
+		if common == 0 && file != versionAlignedModFiles()[0] {
 			t.Errorf("%s shares no requirement with the other modules: the files were parsed incorrectly", file)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Each row of the table in SECURITY.md names the tests that cover it.
-func TestSecurityIsTried(t *testing.T) {
+func TestSecurityDocNamesExistingTests(t *testing.T) {
 	t.Parallel()
 	root := os.DirFS("../../..")
 	page, err := fs.ReadFile(root, "SECURITY.md")
@@ -26,7 +26,7 @@ func TestSecurityIsTried(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && skipped(file):
+		case entry.IsDir() && isIgnoredDir(file):
 			return fs.SkipDir
 		case entry.IsDir() || !strings.HasSuffix(filepath.Base(file), "_test.go"):
 			return nil

@@ -3,7 +3,7 @@ package architecture
 import "testing"
 
 // These packages pull in dozens of others for little benefit, which slows down every build with a cold cache.
-func TestTheProductLeavesHeavyPackagesOut(t *testing.T) {
+func TestBinaryExcludesHeavyDependencies(t *testing.T) {
 	listed := goList(t, "-deps", "-json=ImportPath,Imports", "./cmd/quorate")
 	for _, p := range listed {
 		for heavy, instead := range map[string]string{
@@ -12,8 +12,8 @@ func TestTheProductLeavesHeavyPackagesOut(t *testing.T) {
 			"k8s.io/client-go/tools/leaderelection": "elect by regions/kube.Cluster.Elect",
 			"testing":                               "only tests know that they are tests",
 		} {
-			if below(heavy, p.ImportPath) {
-				t.Errorf("%s is linked into quorate via %v: %s", p.ImportPath, importers(listed, p.ImportPath), instead)
+			if isWithinLibrary(heavy, p.ImportPath) {
+				t.Errorf("%s is linked into quorate via %v: %s", p.ImportPath, directImporters(listed, p.ImportPath), instead)
 			}
 		}
 	}
@@ -24,9 +24,9 @@ func TestTheProductLeavesHeavyPackagesOut(t *testing.T) {
 
 // Calling methods by name through reflection, as text/template does, makes the linker keep every method of every type. The binary would
 // grow from 42 MB to 60 MB.
-func TestTheProductCallsNoMethodByItsName(t *testing.T) {
-	for _, s := range product(t) {
-		if row, _ := layerOf(layers(), s.pkg()); row.kind == support {
+func TestBinaryExcludesTemplatePackages(t *testing.T) {
+	for _, s := range scanProductFiles(t) {
+		if row, _ := findLayerRule(layerRules(), s.packageDir()); row.kind == layerTestSupport {
 			continue
 		}
 		for _, imported := range s.imports {

@@ -12,11 +12,11 @@ import (
 // maxColumns is the maximum line width, with a tab counted as four columns. Raw string literals are exempt.
 const maxColumns = 140
 
-func wide(places *token.FileSet, file *ast.File, data []byte) []int {
+func wideLineNumbers(fset *token.FileSet, file *ast.File, data []byte) []int {
 	quoted := map[int]bool{}
 	ast.Inspect(file, func(node ast.Node) bool {
 		if text, ok := node.(*ast.BasicLit); ok && strings.HasPrefix(text.Value, "`") {
-			for line := places.Position(text.Pos()).Line; line <= places.Position(text.End()).Line; line++ {
+			for line := fset.Position(text.Pos()).Line; line <= fset.Position(text.End()).Line; line++ {
 				quoted[line] = true
 			}
 		}
@@ -31,23 +31,23 @@ func wide(places *token.FileSet, file *ast.File, data []byte) []int {
 	return found
 }
 
-func tooWide(sources []source) []string {
+func findWideLines(sources []sourceFile) []string {
 	var found []string
 	for _, s := range sources {
-		for _, line := range s.wide {
+		for _, line := range s.wideLines {
 			found = append(found, fmt.Sprintf("%s:%d is wider than %d columns", s.file, line, maxColumns))
 		}
 	}
 	return found
 }
 
-func TestLinesFit(t *testing.T) {
-	for _, v := range tooWide(scanned(t, func(string) bool { return true })) {
+func TestLineWidthLimit(t *testing.T) {
+	for _, v := range findWideLines(mustScanRepo(t, func(string) bool { return true })) {
 		t.Error(v)
 	}
 	long := strings.Repeat("x", maxColumns)
 	for body, want := range map[string]int{"// " + long: 1, "var _ = `" + long + "\n" + long + "`": 0, "var _ = 1": 0} {
-		if found := tooWide(parsed(t, "regions/a.go", body)); len(found) != want {
+		if found := findWideLines(mustScanSnippet(t, "regions/a.go", body)); len(found) != want {
 			t.Errorf("%q: %v, want %d", body, found, want)
 		}
 	}

@@ -17,12 +17,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// builds compares rendering and building all overlays with in-process kustomize and with kubectl, for increasing numbers of clusters. The
-// outputs must be identical.
-func builds(ctx context.Context, b *bench) ([]row, error) {
-	var rows []row
+// benchmarkRenderAndBuild compares rendering and building all overlays with in-process kustomize and with kubectl, for increasing numbers
+// of clusters. The outputs must be identical.
+func benchmarkRenderAndBuild(ctx context.Context, b *benchRun) ([]resultRow, error) {
+	var rows []resultRow
 	for _, n := range []int{3, 30, 200} {
-		r, err := buildsOf(ctx, b, n)
+		r, err := measureRenderAndBuild(ctx, b, n)
 		if err != nil {
 			return nil, err
 		}
@@ -31,94 +31,95 @@ func builds(ctx context.Context, b *bench) ([]row, error) {
 	return rows, nil
 }
 
-func buildsOf(ctx context.Context, b *bench, n int) (row, error) {
-	text := many("bank", n, func(int) string { return "bank" }).topology()
-	times := 3
+func measureRenderAndBuild(ctx context.Context, b *benchRun, n int) (resultRow, error) {
+	text := manyClusterTopology("bank", n, func(int) string { return "bank" }).renderYAML()
+	rounds := 3
 	if n <= 30 {
-		times = 9
+		rounds = 9
 	}
-	var last made
-	all, err := repeat(times, func() (time.Duration, error) {
-		began := time.Now()
+	var last builtOverlays
+	all, err := measureRepeatedly(rounds, func() (time.Duration, error) {
+		start := time.Now()
 		var err error
-		last, err = makeAll(text)
-		return time.Since(began), err
+		last, err = renderAndBuildAll(text)
+		return time.Since(start), err
 	})
 	if err != nil {
-		return row{}, err
+		return resultRow{}, err
 	}
-	alone, err := sameByKustomize(last)
+	kustomizeTime, err := compareWithKustomize(last)
 	if err != nil {
-		return row{}, err
+		return resultRow{}, err
 	}
-	kubectl, err := b.sameByKubectl(ctx, last, fmt.Sprintf("rendered-%d", n))
+	kubectl, err := b.compareWithKubectl(ctx, last, fmt.Sprintf("rendered-%d", n))
 	if err != nil {
-		return row{}, err
+		return resultRow{}, err
 	}
-	each := median(all) / time.Duration(n)
-	return row{
-		what:    fmt.Sprintf("render and build %d clusters, per overlay", n),
-		ours:    milliseconds(each),
-		against: fmt.Sprintf("kustomize in-process %s, `kubectl kustomize` %s", milliseconds(alone), milliseconds(kubectl)),
-		ratio:   ratio(each, alone) + ", " + ratio(each, kubectl),
-		aim:     "identical output, faster than kustomize",
+	each := medianDuration(all) / time.Duration(n)
+	return resultRow{
+		name:   fmt.Sprintf("render and build %d clusters, per overlay", n),
+		result: formatMilliseconds(each),
+		baseline: fmt.Sprintf("kustomize in-process %s, `kubectl kustomize` %s", formatMilliseconds(kustomizeTime),
+			formatMilliseconds(kubectl)),
+		ratio:  formatRatio(each, kustomizeTime) + ", " + formatRatio(each, kubectl),
+		target: "identical output, faster than kustomize",
 	}, nil
 }
 
-type made struct {
+type builtOverlays struct {
 	rendering kustomize.Rendering
 	built     []build.Built
 }
 
-// makeAll turns a topology's text into the objects of every cluster, as every command does.
-func makeAll(text string) (made, error) {
+// renderAndBuildAll turns a topology's text into the objects of every cluster, as every command does.
+func renderAndBuildAll(text string) (builtOverlays, error) {
 	t, problems := regions.Parse([]byte(text), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
-		return made{}, problems
+		return builtOverlays{}, problems
 	}
 	profile, err := kustomize.LoadProfile(t.Spec.Profile)
 	if err != nil {
-		return made{}, err
+		return builtOverlays{}, err
 	}
 	r, err := kustomize.Render(t, profile, nil)
 	if err != nil {
-		return made{}, err
+		return builtOverlays{}, err
 	}
 	dirs := make([]string, len(r.Overlays))
 	for i, o := range r.Overlays {
 		dirs[i] = o.Dir
 	}
-	m := made{r, build.All(r.Files, dirs)}
-	for _, one := range m.built {
-		err = errors.Join(err, one.Err)
+	m := builtOverlays{r, build.All(r.Files, dirs)}
+	for _, overlay := range m.built {
+		err = errors.Join(err, overlay.Err)
 	}
 	return m, err
 }
 
-// sameByKustomize builds each overlay separately with kustomize, checks that the output matches, and returns the mean time.
-func sameByKustomize(m made) (time.Duration, error) {
-	base := below(m.rendering.Files, "base")
-	var took time.Duration
-	for _, one := range m.built {
-		files := below(m.rendering.Files, one.Dir)
+// compareWithKustomize builds each overlay separately with kustomize, checks that the output matches, and returns the mean time.
+func compareWithKustomize(m builtOverlays) (time.Duration, error) {
+	base := filesInDir(m.rendering.Files, "base")
+	var elapsed time.Duration
+	for _, overlay := range m.built {
+		files := filesInDir(m.rendering.Files, overlay.Dir)
 		maps.Copy(files, base)
-		began := time.Now()
-		want, err := build.Build(files, one.Dir)
+		start := time.Now()
+		want, err := build.Build(files, overlay.Dir)
 		if err == nil {
 			_, err = build.Objects(want)
 		}
-		took += time.Since(began)
+		elapsed += time.Since(start)
 		if err != nil {
 			return 0, err
 		}
-		if !bytes.Equal(one.YAML, want) {
-			return 0, fmt.Errorf("overlay %s differs from the output of kustomize", one.Dir)
+		if !bytes.Equal(overlay.YAML, want) {
+			return 0, fmt.Errorf("overlay %s differs from the output of kustomize", overlay.Dir)
 		}
 	}
-	return took / time.Duration(len(m.built)), nil
+	return elapsed / time.Duration(len(m.built)), nil
 }
 
-func below(files map[string][]byte, dir string) map[string][]byte {
+func filesInDir(files map[string][]byte, dir string) map[string][]byte {
 	out := map[string][]byte{}
 	for name, data := range files {
 		if strings.HasPrefix(name, dir+"/") {
@@ -128,16 +129,16 @@ func below(files map[string][]byte, dir string) map[string][]byte {
 	return out
 }
 
-// sameByKubectl builds a sample of the overlays with kubectl, checks that the output matches, and returns the median time.
-func (b *bench) sameByKubectl(ctx context.Context, m made, name string) (time.Duration, error) {
-	const most = 10
+// compareWithKubectl builds a sample of the overlays with kubectl, checks that the output matches, and returns the median time.
+func (b *benchRun) compareWithKubectl(ctx context.Context, m builtOverlays, name string) (time.Duration, error) {
+	const maxSamples = 10
 	root := filepath.Join(b.dir, name)
-	step := max(len(m.built)/most, 1)
-	files := below(m.rendering.Files, "base")
+	step := max(len(m.built)/maxSamples, 1)
+	files := filesInDir(m.rendering.Files, "base")
 	var sample []build.Built
 	for i := 0; i < len(m.built); i += step {
 		sample = append(sample, m.built[i])
-		maps.Copy(files, below(m.rendering.Files, m.built[i].Dir))
+		maps.Copy(files, filesInDir(m.rendering.Files, m.built[i].Dir))
 	}
 	for file, data := range files {
 		if err := os.MkdirAll(filepath.Join(root, path.Dir(file)), 0o700); err != nil {
@@ -148,17 +149,17 @@ func (b *bench) sameByKubectl(ctx context.Context, m made, name string) (time.Du
 		}
 	}
 	next := 0
-	all, err := repeat(len(sample), func() (time.Duration, error) {
-		one := sample[next]
+	all, err := measureRepeatedly(len(sample), func() (time.Duration, error) {
+		overlay := sample[next]
 		next++
-		f, err := b.exec(ctx, b.kubectl, "kustomize", filepath.Join(root, one.Dir))
-		if err == nil && f.stdout != string(one.YAML) {
-			err = fmt.Errorf("overlay %s differs from the output of kubectl kustomize", one.Dir)
+		f, err := b.runCommand(ctx, b.kubectl, "kustomize", filepath.Join(root, overlay.Dir))
+		if err == nil && f.stdout != string(overlay.YAML) {
+			err = fmt.Errorf("overlay %s differs from the output of kubectl kustomize", overlay.Dir)
 		}
-		return f.wall, err
+		return f.wallTime, err
 	})
 	if err != nil {
 		return 0, err
 	}
-	return median(all), nil
+	return medianDuration(all), nil
 }

@@ -9,13 +9,13 @@ import (
 )
 
 // The fake clock of synctest makes the delays exact.
-func TestWhatIsCarriedArrivesLaterInOrder(t *testing.T) {
+func TestCopyWithDelayPreservesOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const first, delay = 100 * time.Millisecond, 50 * time.Millisecond
 		sender, from := net.Pipe()
 		to, receiver := net.Pipe()
-		go carry(to, from, first, delay)
-		began := time.Now()
+		go copyWithDelay(to, from, first, delay)
+		start := time.Now()
 		go func() {
 			for _, text := range []string{"a", "b"} {
 				_, _ = sender.Write([]byte(text))
@@ -32,7 +32,7 @@ func TestWhatIsCarriedArrivesLaterInOrder(t *testing.T) {
 			if _, err := io.ReadFull(receiver, got); err != nil || string(got) != want.text {
 				t.Fatalf("%q, %v, want %q", got, err, want.text)
 			}
-			if at := time.Since(began); at != want.at {
+			if at := time.Since(start); at != want.at {
 				t.Errorf("%s arrived after %s, want %s", want.text, at, want.at)
 			}
 		}
@@ -42,7 +42,7 @@ func TestWhatIsCarriedArrivesLaterInOrder(t *testing.T) {
 	})
 }
 
-func TestAWayLeadsToItsTarget(t *testing.T) {
+func TestLatencyProxyForwardsToTarget(t *testing.T) {
 	t.Parallel()
 	server, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it ends with the test
 	if err != nil {
@@ -56,12 +56,12 @@ func TestAWayLeadsToItsTarget(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
-	w, err := newWay(t.Context(), server.Addr().String(), 2*time.Millisecond)
+	w, err := startLatencyProxy(t.Context(), server.Addr().String(), 2*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.close)
-	conn, err := net.Dial("tcp", w.address()) //nolint:noctx // as above
+	conn, err := net.Dial("tcp", w.listenAddress()) //nolint:noctx // as above
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,26 +17,26 @@ import (
 	"quorate.dev/quorate/dns/serve"
 )
 
-// child is quorate's DNS server in its own process, like the servers that it is compared with. It uses a fake API server, because no
-// sandbox can run this many pods. The fake's memory is not counted.
-type child struct {
-	server  *serve.Server
-	client  *fake.Clientset
-	address string
-	before  uint64 // heap bytes before the server started
-	moved   int
+// childDNSServer is quorate's DNS server in its own process, like the servers that it is compared with. It uses a fake API server,
+// because no sandbox can run this many pods. The fake's memory is not counted.
+type childDNSServer struct {
+	server         *serve.Server
+	client         *fake.Clientset
+	address        string
+	baselineHeap   uint64 // heap bytes before the server started
+	addressChanges int
 }
 
-// serveNames serves DNS until in is closed. When all replicas resolve, it prints its address and heap usage. For each input line, it
+// runChildDNSServer serves DNS until in is closed. When all replicas resolve, it prints its address and heap usage. For each input line, it
 // changes a pod's address and prints how long the DNS record took to update.
-func serveNames(ctx context.Context, replicas int, in io.Reader, out io.Writer) error {
+func runChildDNSServer(ctx context.Context, replicas int, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := child{client: fake.NewClientset(namesSlices(replicas)...)}
-	c.before = heap()
+	c := childDNSServer{client: fake.NewClientset(newEndpointSlices(replicas)...)}
+	c.baselineHeap = liveHeapBytes()
 	var err error
-	c.server, err = serve.New(ctx, serve.Config{Topology: namesTopology(replicas), Now: time.Now, Sources: []serve.Source{{
-		Cluster: namesCluster, Namespace: namesDeployment, Client: c.client, Services: map[string]string{namesDeployment: namesDeployment},
+	c.server, err = serve.New(ctx, serve.Config{Topology: dnsTopology(replicas), Now: time.Now, Sources: []serve.Source{{
+		Cluster: dnsCluster, Namespace: dnsDeployment, Client: c.client, Services: map[string]string{dnsDeployment: dnsDeployment},
 	}}})
 	if err != nil {
 		return err
@@ -44,24 +44,24 @@ func serveNames(ctx context.Context, replicas int, in io.Reader, out io.Writer) 
 	if c.address, err = c.server.Listen(ctx, "127.0.0.1:0"); err != nil {
 		return err
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- c.server.Run(ctx) }()
-	if err := c.answers(ctx, replicas-1, namesAddress(replicas-1, 0)); err != nil {
+	done := make(chan error, 1)
+	go func() { done <- c.server.Run(ctx) }()
+	if err := c.waitForAddress(ctx, replicas-1, replicaAddress(replicas-1, 0)); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s %d\n", c.address, heap()-c.before)
+	fmt.Fprintf(out, "%s %d\n", c.address, liveHeapBytes()-c.baselineHeap)
 	for lines := bufio.NewScanner(in); lines.Scan(); {
-		took, err := c.move(ctx)
+		elapsed, err := c.changePodAddress(ctx)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "%d\n", took)
+		fmt.Fprintf(out, "%d\n", elapsed)
 	}
 	cancel()
-	return <-ended
+	return <-done
 }
 
-func heap() uint64 {
+func liveHeapBytes() uint64 {
 	runtime.GC()
 	runtime.GC() // the second cycle frees pools and finalized objects
 	var m runtime.MemStats
@@ -69,32 +69,32 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// move gives the first pod a new address and returns the time until the server resolves it.
-func (c *child) move(ctx context.Context) (time.Duration, error) {
-	c.moved++
-	slice := namesSlice(0, perSlice, 0)
-	slice.Endpoints[0] = namesSlice(0, 1, c.moved).Endpoints[0]
-	began := time.Now()
-	if _, err := c.client.DiscoveryV1().EndpointSlices(namesDeployment).Update(ctx, slice, metav1.UpdateOptions{}); err != nil {
+// changePodAddress gives the first pod a new address and returns the time until the server resolves it.
+func (c *childDNSServer) changePodAddress(ctx context.Context) (time.Duration, error) {
+	c.addressChanges++
+	slice := newEndpointSlice(0, endpointsPerSlice, 0)
+	slice.Endpoints[0] = newEndpointSlice(0, 1, c.addressChanges).Endpoints[0]
+	start := time.Now()
+	if _, err := c.client.DiscoveryV1().EndpointSlices(dnsDeployment).Update(ctx, slice, metav1.UpdateOptions{}); err != nil {
 		return 0, err
 	}
-	err := c.answers(ctx, 0, namesAddress(0, c.moved))
-	return time.Since(began), err
+	err := c.waitForAddress(ctx, 0, replicaAddress(0, c.addressChanges))
+	return time.Since(start), err
 }
 
-// answers waits until a replica's name resolves to the address. It queries after each change of the DNS zone.
-func (c *child) answers(ctx context.Context, replica int, address string) error {
+// waitForAddress waits until a replica's name resolves to the address. It queries after each change of the DNS zone.
+func (c *childDNSServer) waitForAddress(ctx context.Context, replica int, address string) error {
 	want := netip.MustParseAddr(address)
 	for {
 		_, replaced := c.server.View()
-		answer, err := query.Client{}.LookupAddresses(ctx, c.address, replicaName(replica))
+		answer, err := query.Client{}.LookupAddresses(ctx, c.address, replicaDNSName(replica))
 		if err == nil && slices.Equal(answer.Addresses, []netip.Addr{want}) {
 			return nil
 		}
 		select {
 		case <-replaced:
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for %s to resolve to %s: %w", replicaName(replica), address, context.Cause(ctx))
+			return fmt.Errorf("waiting for %s to resolve to %s: %w", replicaDNSName(replica), address, context.Cause(ctx))
 		}
 	}
 }

@@ -15,59 +15,60 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-// updatedNames is the number of names that are created, updated and then deleted.
-const updatedNames = 2000
+// updatedNameCount is the number of names that are created, updated and then deleted.
+const updatedNameCount = 2000
 
-// updates compares quorate's updates to BIND with nsupdate, which does not verify its writes.
-func updates(ctx context.Context, b *bench) ([]row, error) {
-	steps, err := changes(updatedNames)
+// benchmarkDNSUpdates compares quorate's updates to BIND with nsupdate, which does not verify its writes.
+func benchmarkDNSUpdates(ctx context.Context, b *benchRun) ([]resultRow, error) {
+	steps, err := planUpdateChangeSets(updatedNameCount)
 	if err != nil {
 		return nil, err
 	}
-	primary, err := b.launch(ctx, servers.BIND, servers.Config{Zone: namesZone, Workers: runtime.NumCPU()})
+	primary, err := b.launchThirdPartyDNSServer(ctx, servers.BIND, servers.Config{Zone: dnsZone, Workers: runtime.NumCPU()})
 	if err != nil {
 		return nil, err
 	}
 	defer primary.Stop() //nolint:errcheck // its directory and process end with the run
-	batch, err := b.bestBatch(ctx, primary, steps)
+	batch, err := b.fastestNsupdateBatchSize(ctx, primary, steps)
 	if err != nil {
 		return nil, err
 	}
-	publisher, err := opened(primary)
+	publisher, err := openRFC2136Publisher(primary)
 	if err != nil {
 		return nil, err
 	}
-	ours := func() (time.Duration, error) { return published(ctx, publisher, steps) }
-	theirs := func() (time.Duration, error) { return b.nsupdated(ctx, primary, steps, batch) }
-	const times = 7
-	we, they, err := inTurn(times, ours, theirs)
+	ours := func() (time.Duration, error) { return measurePublisher(ctx, publisher, steps) }
+	baseline := func() (time.Duration, error) { return b.measureNsupdate(ctx, primary, steps, batch) }
+	const rounds = 7
+	ourTime, baselineTime, err := measureInterleaved(rounds, ours, baseline)
 	if err != nil {
 		return nil, err
 	}
-	rate := func(d time.Duration) float64 { return 2 * updatedNames / d.Seconds() } // each name is created and updated
-	return []row{{
-		what: "DNS names updated per second in BIND, with verification", ours: fmt.Sprintf("%.0f", rate(we)),
-		against: fmt.Sprintf("nsupdate, %d names per message: %.0f", batch, rate(they)), ratio: fmt.Sprintf("%.2f", rate(we)/rate(they)),
-		aim: "≥ 0.9",
+	rate := func(d time.Duration) float64 { return 2 * updatedNameCount / d.Seconds() } // each name is created and updated
+	return []resultRow{{
+		name: "DNS names updated per second in BIND, with verification", result: fmt.Sprintf("%.0f", rate(ourTime)),
+		baseline: fmt.Sprintf("nsupdate, %d names per message: %.0f", batch, rate(baselineTime)), ratio: fmt.Sprintf("%.2f",
+			rate(ourTime)/rate(baselineTime)),
+		target: "≥ 0.9",
 	}}, nil
 }
 
-func opened(primary *servers.Server) (*rfc2136.Publisher, error) {
+func openRFC2136Publisher(primary *servers.Server) (*rfc2136.Publisher, error) {
 	key := primary.Config.Key
 	k, err := rfc2136.NewKey(key.Name, key.Algorithm, key.Secret)
 	if err != nil {
 		return nil, err
 	}
-	return rfc2136.Open(rfc2136.Config{Server: primary.Address, Zone: namesZone, Key: k})
+	return rfc2136.Open(rfc2136.Config{Server: primary.Address, Zone: dnsZone, Key: k})
 }
 
-// changes returns three phases of change sets: create the names, change their addresses, and delete them.
-func changes(replicas int) ([][]dns.ChangeSet, error) {
+// planUpdateChangeSets returns three phases of change sets: create the names, change their addresses, and delete them.
+func planUpdateChangeSets(replicas int) ([][]dns.ChangeSet, error) {
 	var zone dns.Snapshot
 	var out [][]dns.ChangeSet
-	t := namesTopology(replicas)
+	t := dnsTopology(replicas)
 	for generation := range 2 {
-		wanted := dns.WantedOf(t, nil, namesEndpoints(replicas, generation), nil)
+		wanted := dns.NewDesiredZone(t, nil, replicaEndpoints(replicas, generation), nil)
 		// skip names with several addresses
 		wanted.Sets = slices.DeleteFunc(wanted.Sets, func(s dns.RecordSet) bool { return len(s.Values) != 1 })
 		r, err := dns.Reconcile(wanted, zone, dns.Options{})
@@ -85,11 +86,11 @@ func changes(replicas int) ([][]dns.ChangeSet, error) {
 		}
 		out = append(out, r.Sets)
 	}
-	return append(out, undone(out[1])), nil
+	return append(out, deletionChangeSets(out[1])), nil
 }
 
-// undone returns change sets that delete the records that sets write.
-func undone(sets []dns.ChangeSet) []dns.ChangeSet {
+// deletionChangeSets returns change sets that delete the records that sets write.
+func deletionChangeSets(sets []dns.ChangeSet) []dns.ChangeSet {
 	out := make([]dns.ChangeSet, len(sets))
 	for i, set := range sets {
 		out[i].Name = set.Name
@@ -102,13 +103,13 @@ func undone(sets []dns.ChangeSet) []dns.ChangeSet {
 	return out
 }
 
-// published applies all phases and returns their duration, excluding the final cleanup.
-func published(ctx context.Context, publisher *rfc2136.Publisher, steps [][]dns.ChangeSet) (took time.Duration, err error) {
+// measurePublisher applies all phases and returns their duration, excluding the final cleanup.
+func measurePublisher(ctx context.Context, publisher *rfc2136.Publisher, steps [][]dns.ChangeSet) (elapsed time.Duration, err error) {
 	for i, sets := range steps {
-		began := time.Now()
-		results, err := publisher.Apply(ctx, namesZone, sets)
+		start := time.Now()
+		results, err := publisher.Apply(ctx, dnsZone, sets)
 		if i < len(steps)-1 {
-			took += time.Since(began)
+			elapsed += time.Since(start)
 		}
 		for _, r := range results {
 			err = cmp.Or(err, r.Err) // keep the first error
@@ -117,48 +118,51 @@ func published(ctx context.Context, publisher *rfc2136.Publisher, steps [][]dns.
 			return 0, err
 		}
 	}
-	return took, nil
+	return elapsed, nil
 }
 
-// bestBatch returns the number of names per message at which nsupdate is fastest. At most 180 fit in 64 KiB.
-func (b *bench) bestBatch(ctx context.Context, primary *servers.Server, steps [][]dns.ChangeSet) (int, error) {
-	best, least := 0, time.Duration(0)
+// fastestNsupdateBatchSize returns the number of names per message at which nsupdate is fastest. At most 180 fit in 64 KiB.
+func (b *benchRun) fastestNsupdateBatchSize(ctx context.Context, primary *servers.Server, steps [][]dns.ChangeSet) (int, error) {
+	best, bestTime := 0, time.Duration(0)
 	for _, batch := range []int{10, 20, 50, 100, 180} {
-		all, err := repeat(3, func() (time.Duration, error) { return b.nsupdated(ctx, primary, steps, batch) }) //nolint:mnd // rounds
+		all, err := measureRepeatedly(3, func() (time.Duration, error) {
+			return b.measureNsupdate(ctx, primary, steps,
+				batch)
+		}) //nolint:mnd // rounds
 		if err != nil {
 			return 0, err
 		}
-		if best == 0 || median(all) < least {
-			best, least = batch, median(all)
+		if best == 0 || medianDuration(all) < bestTime {
+			best, bestTime = batch, medianDuration(all)
 		}
 	}
 	return best, nil
 }
 
-// nsupdated applies all phases with nsupdate over TCP and returns their duration, excluding the final cleanup.
-func (b *bench) nsupdated(
+// measureNsupdate applies all phases with nsupdate over TCP and returns their duration, excluding the final cleanup.
+func (b *benchRun) measureNsupdate(
 	ctx context.Context, primary *servers.Server, steps [][]dns.ChangeSet, batch int,
-) (took time.Duration, err error) {
+) (elapsed time.Duration, err error) {
 	host, port, _ := strings.Cut(primary.Address, ":")
 	for i, sets := range steps {
-		file, err := b.write(fmt.Sprintf("step-%d", i), script(host, port, sets, batch))
+		file, err := b.writeTempFile(fmt.Sprintf("step-%d", i), nsupdateScript(host, port, sets, batch))
 		if err != nil {
 			return 0, err
 		}
-		f, err := b.exec(ctx, "nsupdate", "-v", "-k", primary.KeyFile, file)
+		f, err := b.runCommand(ctx, "nsupdate", "-v", "-k", primary.KeyFile, file)
 		if err != nil {
 			return 0, err
 		}
 		if i < len(steps)-1 {
-			took += f.wall
+			elapsed += f.wallTime
 		}
 	}
-	return took, os.Remove(fmt.Sprintf("%s/step-%d", b.dir, len(steps)-1))
+	return elapsed, os.Remove(fmt.Sprintf("%s/step-%d", b.dir, len(steps)-1))
 }
 
-func script(host, port string, sets []dns.ChangeSet, batch int) string {
+func nsupdateScript(host, port string, sets []dns.ChangeSet, batch int) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "server %s %s\nzone %s\n", host, port, namesZone)
+	fmt.Fprintf(&text, "server %s %s\nzone %s\n", host, port, dnsZone)
 	for i, set := range sets {
 		for _, c := range set.Changes {
 			for _, value := range c.Before {

@@ -13,15 +13,15 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// plans measures a plan for many distant clusters. Each cluster of the topology is a namespace in one of the three control planes, with
-// its own context, connection and latency proxy.
-func plans(ctx context.Context, b *bench) ([]row, error) {
-	if err := b.up(ctx); err != nil {
+// benchmarkPlan measures a plan for many distant clusters. Each cluster of the topology is a namespace in one of the three control
+// planes, with its own context, connection and latency proxy.
+func benchmarkPlan(ctx context.Context, b *benchRun) ([]resultRow, error) {
+	if err := b.startSandbox(ctx); err != nil {
 		return nil, err
 	}
-	var rows []row
+	var rows []resultRow
 	for _, n := range []int{3, 30, 100} {
-		more, err := plansOver(ctx, b, n)
+		more, err := measurePlan(ctx, b, n)
 		if err != nil {
 			return nil, fmt.Errorf("%d clusters: %w", n, err)
 		}
@@ -30,153 +30,156 @@ func plans(ctx context.Context, b *bench) ([]row, error) {
 	return rows, nil
 }
 
-const roundTrip = 100 * time.Millisecond
+const simulatedRTT = 100 * time.Millisecond
 
-func plansOver(ctx context.Context, b *bench, n int) ([]row, error) {
-	namespace := func(i int) string { return fmt.Sprintf("far-%d", i/len(clusters)) }
-	file, err := b.write(fmt.Sprintf("far-%d.yaml", n), many("far", n, namespace).topology())
+func measurePlan(ctx context.Context, b *benchRun, n int) ([]resultRow, error) {
+	namespace := func(i int) string { return fmt.Sprintf("far-%d", i/len(sandboxClusters)) }
+	file, err := b.writeTempFile(fmt.Sprintf("far-%d.yaml", n), manyClusterTopology("far", n, namespace).renderYAML())
 	if err != nil {
 		return nil, err
 	}
-	if err := b.makeNamespaces(ctx, n, namespace); err != nil {
+	if err := b.createNamespaces(ctx, n, namespace); err != nil {
 		return nil, err
 	}
-	near, far, memory, err := b.planNearAndFar(ctx, n, file)
+	localTime, remoteTime, memory, err := b.timePlanWithAndWithoutLatency(ctx, n, file)
 	if err != nil {
 		return nil, err
 	}
-	trips := float64(far-near) / float64(roundTrip)
-	rows := []row{{
-		what: fmt.Sprintf("plan for %d clusters at 100 ms RTT", n),
-		ours: fmt.Sprintf("%s, %.1f round trips", seconds(far), trips), against: "without latency: " + seconds(near),
-		aim: "≤ 8 round trips",
+	trips := float64(remoteTime-localTime) / float64(simulatedRTT)
+	rows := []resultRow{{
+		name:   fmt.Sprintf("plan for %d clusters at 100 ms RTT", n),
+		result: fmt.Sprintf("%s, %.1f round trips", formatSeconds(remoteTime), trips), baseline: "without latency: " +
+			formatSeconds(localTime),
+		target: "≤ 8 round trips",
 	}}
-	const whole = 100
-	if n == whole {
-		rows = append(rows, row{what: "peak memory of the plan for 100 clusters", ours: megabytes(memory), aim: "≤ 200 MB"})
+	const memoryBenchmarkSize = 100
+	if n == memoryBenchmarkSize {
+		rows = append(rows, resultRow{name: "peak memory of the plan for 100 clusters", result: formatMegabytes(memory),
+			target: "≤ 200 MB"})
 	}
 	return rows, nil
 }
 
-// makeNamespaces creates the namespaces in every control plane, so that the server-side dry runs take place.
-func (b *bench) makeNamespaces(ctx context.Context, n int, name func(int) string) error {
+// createNamespaces creates the namespaces in every control plane, so that the server-side dry runs take place.
+func (b *benchRun) createNamespaces(ctx context.Context, n int, name func(int) string) error {
 	var text strings.Builder
-	for i := 0; i < n; i += len(clusters) {
+	for i := 0; i < n; i += len(sandboxClusters) {
 		fmt.Fprintf(&text, "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: %s}\n", name(i))
 	}
-	file, err := b.write("namespaces.yaml", text.String())
+	file, err := b.writeTempFile("namespaces.yaml", text.String())
 	if err != nil {
 		return err
 	}
-	for _, c := range clusters {
-		if _, err := b.exec(ctx, b.kubectl, "--context", c.name, "apply", "--server-side", "-f", file); err != nil {
+	for _, c := range sandboxClusters {
+		if _, err := b.runCommand(ctx, b.kubectl, "--context", c.name, "apply", "--server-side", "-f", file); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// planNearAndFar alternates plans without and with latency, and returns the best time of each and the lowest peak memory.
-func (b *bench) planNearAndFar(ctx context.Context, n int, file string) (near, far time.Duration, memory int64, err error) {
-	least := []time.Duration{0, 0}
+// timePlanWithAndWithoutLatency alternates plans without and with latency, and returns the best time of each and the lowest peak memory.
+func (b *benchRun) timePlanWithAndWithoutLatency(ctx context.Context, n int, file string) (localTime, remoteTime time.Duration,
+	memory int64, err error) {
+	fastest := []time.Duration{0, 0}
 	var kubeconfigs []string
-	for _, length := range []time.Duration{0, roundTrip} {
-		kubeconfig, end, err := b.farAway(ctx, n, length)
+	for _, rtt := range []time.Duration{0, simulatedRTT} {
+		kubeconfig, cleanup, err := b.writeProxiedKubeconfig(ctx, n, rtt)
 		if err != nil {
 			return 0, 0, 0, err
 		}
-		defer end()
+		defer cleanup()
 		kubeconfigs = append(kubeconfigs, kubeconfig)
 	}
-	const times = 5
-	for range times {
+	const rounds = 5
+	for range rounds {
 		for i, kubeconfig := range kubeconfigs {
-			f, err := b.exec(ctx, b.quorate, "plan", "-f", file, "--kubeconfig", kubeconfig)
+			f, err := b.runCommand(ctx, b.quorate, "plan", "-f", file, "--kubeconfig", kubeconfig)
 			if err != nil {
 				return 0, 0, 0, err
 			}
-			if least[i] == 0 || f.wall < least[i] {
-				least[i] = f.wall
+			if fastest[i] == 0 || f.wallTime < fastest[i] {
+				fastest[i] = f.wallTime
 			}
-			if memory == 0 || f.memory < memory {
-				memory = f.memory
+			if memory == 0 || f.peakMemory < memory {
+				memory = f.peakMemory
 			}
 		}
 	}
-	return least[0], least[1], memory, nil
+	return fastest[0], fastest[1], memory, nil
 }
 
-// farAway writes a kubeconfig with n contexts, assigned round-robin to the sandbox's clusters, each through its own proxy.
-func (b *bench) farAway(ctx context.Context, n int, length time.Duration) (file string, end func(), err error) {
+// writeProxiedKubeconfig writes a kubeconfig with n contexts, assigned round-robin to the sandbox's clusters, each through its own proxy.
+func (b *benchRun) writeProxiedKubeconfig(ctx context.Context, n int, rtt time.Duration) (file string, cleanup func(), err error) {
 	source, err := os.ReadFile(b.kubeconfig)
 	if err != nil {
 		return "", nil, err
 	}
-	var config kubeconfig
+	var config kubeconfigFile
 	if err := yaml.Unmarshal(source, &config); err != nil {
 		return "", nil, fmt.Errorf("read %s: %w", b.kubeconfig, err)
 	}
-	var ways []*way
-	end = func() {
-		for _, w := range ways {
+	var proxies []*latencyProxy
+	cleanup = func() {
+		for _, w := range proxies {
 			w.close()
 		}
 	}
-	out := kubeconfig{APIVersion: "v1", Kind: "Config", Users: config.Users}
+	out := kubeconfigFile{APIVersion: "v1", Kind: "Config", Users: config.Users}
 	for i := range n {
-		cluster, user, err := config.at(clusters[i%len(clusters)].name)
+		cluster, user, err := config.resolveContext(sandboxClusters[i%len(sandboxClusters)].name)
 		if err != nil {
-			end()
+			cleanup()
 			return "", nil, err
 		}
-		w, err := moved(ctx, cluster, length)
+		w, err := routeThroughProxy(ctx, cluster, rtt)
 		if err != nil {
-			end()
+			cleanup()
 			return "", nil, err
 		}
-		ways = append(ways, w)
+		proxies = append(proxies, w)
 		name := fmt.Sprintf("c%d", i)
-		out.Clusters = append(out.Clusters, entry{"name": name, "cluster": cluster})
-		out.Contexts = append(out.Contexts, entry{"name": name, "context": map[string]any{"cluster": name, "user": user}})
+		out.Clusters = append(out.Clusters, kubeconfigEntry{"name": name, "cluster": cluster})
+		out.Contexts = append(out.Contexts, kubeconfigEntry{"name": name, "context": map[string]any{"cluster": name, "user": user}})
 	}
 	data, err := json.Marshal(out)
 	if err != nil {
-		end()
+		cleanup()
 		return "", nil, err
 	}
-	file, err = b.write(fmt.Sprintf("kubeconfig-%s", length), string(data))
-	return file, end, err
+	file, err = b.writeTempFile(fmt.Sprintf("kubeconfig-%s", rtt), string(data))
+	return file, cleanup, err
 }
 
-// moved starts a proxy to a kubeconfig cluster's server and points the entry at it.
-func moved(ctx context.Context, cluster map[string]any, length time.Duration) (*way, error) {
+// routeThroughProxy starts a proxy to a kubeconfig cluster's server and points the entry at it.
+func routeThroughProxy(ctx context.Context, cluster map[string]any, rtt time.Duration) (*latencyProxy, error) {
 	server, err := url.Parse(fmt.Sprint(cluster["server"]))
 	if err != nil {
 		return nil, err
 	}
-	w, err := newWay(ctx, server.Host, length)
+	w, err := startLatencyProxy(ctx, server.Host, rtt)
 	if err != nil {
 		return nil, err
 	}
-	cluster["server"] = "https://" + w.address()
+	cluster["server"] = "https://" + w.listenAddress()
 	if _, named := cluster["tls-server-name"]; !named {
 		cluster["tls-server-name"] = server.Hostname()
 	}
 	return w, nil
 }
 
-type kubeconfig struct {
-	APIVersion string  `json:"apiVersion"`
-	Kind       string  `json:"kind"`
-	Clusters   []entry `json:"clusters"`
-	Contexts   []entry `json:"contexts"`
-	Users      []entry `json:"users"`
+type kubeconfigFile struct {
+	APIVersion string            `json:"apiVersion"`
+	Kind       string            `json:"kind"`
+	Clusters   []kubeconfigEntry `json:"clusters"`
+	Contexts   []kubeconfigEntry `json:"contexts"`
+	Users      []kubeconfigEntry `json:"users"`
 }
 
-type entry map[string]any
+type kubeconfigEntry map[string]any
 
-// at returns a copy of a context's cluster, and the name of its user.
-func (k kubeconfig) at(context string) (cluster map[string]any, user any, err error) {
+// resolveContext returns a copy of a context's cluster, and the name of its user.
+func (k kubeconfigFile) resolveContext(context string) (cluster map[string]any, user any, err error) {
 	for _, c := range k.Contexts {
 		if c["name"] != context {
 			continue

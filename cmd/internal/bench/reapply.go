@@ -6,50 +6,51 @@ import (
 	"time"
 )
 
-// reapply compares a no-op apply with a sequential kubectl apply of the same overlays. Each tool has its own deployment, to avoid field
-// ownership conflicts.
-func reapply(ctx context.Context, b *bench) ([]row, error) {
-	if err := b.up(ctx); err != nil {
+// benchmarkNoOpApply compares a no-op apply with a sequential kubectl apply of the same overlays. Each tool has its own deployment, to
+// avoid field ownership conflicts.
+func benchmarkNoOpApply(ctx context.Context, b *benchRun) ([]resultRow, error) {
+	if err := b.startSandbox(ctx); err != nil {
 		return nil, err
 	}
-	ours, err := b.write("again.yaml", three("again", "v25.4.1", ", gateInterval: 1s").topology())
+	ours, err := b.writeTempFile("again.yaml", threeClusterTopology("again", "v25.4.1", ", gateInterval: 1s").renderYAML())
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := b.write("plain.yaml", three("plain", "v25.4.1", "").topology())
+	baseline, err := b.writeTempFile("plain.yaml", threeClusterTopology("plain", "v25.4.1", "").renderYAML())
 	if err != nil {
 		return nil, err
 	}
 	rendered := filepath.Join(b.dir, "plain")
-	if _, err := b.exec(ctx, b.quorate, "render", "-f", theirs, "-o", rendered); err != nil {
+	if _, err := b.runCommand(ctx, b.quorate, "render", "-f", baseline, "-o", rendered); err != nil {
 		return nil, err
 	}
 	apply := func() (time.Duration, error) {
-		f, err := b.exec(ctx, b.quorate, "apply", "-f", ours, "--auto-approve")
-		return f.wall, err
+		f, err := b.runCommand(ctx, b.quorate, "apply", "-f", ours, "--auto-approve")
+		return f.wallTime, err
 	}
 	kubectl := func() (time.Duration, error) {
-		var took time.Duration
-		for _, c := range clusters {
-			f, err := b.exec(ctx, b.kubectl, "--context", c.name, "apply", "--server-side", "-k",
+		var elapsed time.Duration
+		for _, c := range sandboxClusters {
+			f, err := b.runCommand(ctx, b.kubectl, "--context", c.name, "apply", "--server-side", "-k",
 				filepath.Join(rendered, "overlays", c.name))
 			if err != nil {
 				return 0, err
 			}
-			took += f.wall
+			elapsed += f.wallTime
 		}
-		return took, nil
+		return elapsed, nil
 	}
-	if _, _, err := inTurn(2, apply, kubectl); err != nil { // install and warm up
+	if _, _, err := measureInterleaved(2, apply, kubectl); err != nil { // install and warm up
 		return nil, err
 	}
-	const times = 9
-	we, they, err := inTurn(times, apply, kubectl)
+	const rounds = 9
+	ourTime, baselineTime, err := measureInterleaved(rounds, apply, kubectl)
 	if err != nil {
 		return nil, err
 	}
-	return []row{{
-		what: "no-op apply to 3 clusters", ours: milliseconds(we),
-		against: "3 × `kubectl apply --server-side -k`: " + milliseconds(they), ratio: ratio(we, they), aim: "≤ 150 ms",
+	return []resultRow{{
+		name: "no-op apply to 3 clusters", result: formatMilliseconds(ourTime),
+		baseline: "3 × `kubectl apply --server-side -k`: " + formatMilliseconds(baselineTime), ratio: formatRatio(ourTime,
+			baselineTime), target: "≤ 150 ms",
 	}}, nil
 }

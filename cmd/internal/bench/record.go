@@ -9,27 +9,27 @@ import (
 
 // A run replaces the text between these two lines of the Markdown page.
 const (
-	tableBegins = "<!-- table: written by make bench RECORD=1 -->"
-	tableEnds   = "<!-- end of table -->"
+	resultsStartMarker = "<!-- table: written by make bench RECORD=1 -->"
+	resultsEndMarker   = "<!-- end of table -->"
 )
 
-func record(file string, t table, version string, now time.Time) error {
-	return rewrite(file, tableBegins, tableEnds, func(string) string {
-		return "Version " + version + ", " + now.UTC().Format(time.DateOnly) + ". " + t.text()
+func recordResults(file string, t resultTable, version string, now time.Time) error {
+	return replaceBetweenMarkers(file, resultsStartMarker, resultsEndMarker, func(string) string {
+		return "Version " + version + ", " + now.UTC().Format(time.DateOnly) + ". " + t.formatMarkdown()
 	})
 }
 
-// rewrite replaces the text between two marker lines with the result of change.
-func rewrite(file, begins, ends string, change func(string) string) error {
+// replaceBetweenMarkers replaces the text between two marker lines with the result of change.
+func replaceBetweenMarkers(file, startMarker, endMarker string, change func(string) string) error {
 	page, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	before, rest, begun := strings.Cut(string(page), begins+"\n")
-	part, after, ended := strings.Cut(rest, ends+"\n")
-	if !begun || !ended {
-		return fmt.Errorf("%s: cannot find the marker line %q followed by %q", file, begins, ends)
+	before, rest, hasStart := strings.Cut(string(page), startMarker+"\n")
+	part, after, hasEnd := strings.Cut(rest, endMarker+"\n")
+	if !hasStart || !hasEnd {
+		return fmt.Errorf("%s: cannot find the marker line %q followed by %q", file, startMarker, endMarker)
 	}
-	text := before + begins + "\n\n" + strings.TrimSpace(change(part)) + "\n\n" + ends + "\n" + after
+	text := before + startMarker + "\n\n" + strings.TrimSpace(change(part)) + "\n\n" + endMarker + "\n" + after
 	return os.WriteFile(file, []byte(text), 0o644) //nolint:gosec // a page of the documentation
 }

@@ -19,53 +19,55 @@ import (
 
 // The waits that the benchmark's topology configures.
 const (
-	soak         = 3 * time.Second
-	gateInterval = 3 * time.Second
+	soakDuration        = 3 * time.Second
+	healthCheckInterval = 3 * time.Second
 )
 
-// rolloutTime compares an update of nine replicas with its critical path. Replicas restart one at a time, so that path is the sum of the
-// soak periods, the health check intervals and each pod's time from the acknowledged write to Ready, as observed by an independent watch.
-func rolloutTime(ctx context.Context, b *bench) ([]row, error) {
-	if err := b.up(ctx); err != nil {
+// benchmarkRollingUpdate compares an update of nine replicas with its critical path. Replicas restart one at a time, so that path is the
+// sum of the soak periods, the health check intervals and each pod's time from the acknowledged write to Ready, as observed by an
+// independent watch.
+func benchmarkRollingUpdate(ctx context.Context, b *benchRun) ([]resultRow, error) {
+	if err := b.startSandbox(ctx); err != nil {
 		return nil, err
 	}
 	// Disable the simulated re-replication delay, which cannot be observed from outside.
-	if _, err := b.exec(ctx, b.sandbox, "db", "set", "--name", b.name, "--under-replicated-for", "0s"); err != nil {
+	if _, err := b.runCommand(ctx, b.sandbox, "db", "set", "--name", b.sandboxName, "--under-replicated-for", "0s"); err != nil {
 		return nil, err
 	}
-	pace := fmt.Sprintf(", soak: %s, canary: {replicas: 1, soak: %s}, gateInterval: %s", soak, soak, gateInterval)
-	if _, _, err := b.turn(ctx, "v25.4.0", pace); err != nil {
+	rolloutSettings := fmt.Sprintf(", soak: %s, canary: {replicas: 1, soak: %s}, gateInterval: %s", soakDuration, soakDuration,
+		healthCheckInterval)
+	if _, _, err := b.applyImage(ctx, "v25.4.0", rolloutSettings); err != nil {
 		return nil, err
 	}
 	watching, stop := context.WithCancel(ctx)
-	seen, err := b.watchPods(watching, "turn")
+	watch, err := b.watchPods(watching, "turn")
 	if err != nil {
 		stop()
 		return nil, err
 	}
-	events, entries, err := b.turn(ctx, "v25.4.1", pace)
+	events, entries, err := b.applyImage(ctx, "v25.4.1", rolloutSettings)
 	stop()
-	seen.ended.Wait()
+	watch.done.Wait()
 	if err != nil {
 		return nil, err
 	}
-	wall, path, err := criticalPath(events, entries, seen.ready)
+	wall, path, err := computeCriticalPath(events, entries, watch.firstReadyAfter)
 	if err != nil {
 		return nil, err
 	}
-	return []row{{
-		what: "rollout of 9 replicas, 3 s soak and health check interval", ours: seconds(wall),
-		against: "critical path: " + seconds(path), ratio: fmt.Sprintf("%.3f", wall.Seconds()/path.Seconds()), aim: "≤ 1.05",
+	return []resultRow{{
+		name: "rollout of 9 replicas, 3 s soak and health check interval", result: formatSeconds(wall),
+		baseline: "critical path: " + formatSeconds(path), ratio: fmt.Sprintf("%.3f", wall.Seconds()/path.Seconds()), target: "≤ 1.05",
 	}}, nil
 }
 
-// turn applies the deployment with an image tag, and returns the run's events and journal.
-func (b *bench) turn(ctx context.Context, image, pace string) ([]rollout.Event, []journal.Entry, error) {
-	file, err := b.write("turn.yaml", three("turn", image, pace).topology())
+// applyImage applies the deployment with an image tag, and returns the run's events and journal.
+func (b *benchRun) applyImage(ctx context.Context, image, rolloutSettings string) ([]rollout.Event, []journal.Entry, error) {
+	file, err := b.writeTempFile("turn.yaml", threeClusterTopology("turn", image, rolloutSettings).renderYAML())
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := b.exec(ctx, b.quorate, "apply", "-f", file, "--auto-approve", "--output", "json")
+	f, err := b.runCommand(ctx, b.quorate, "apply", "-f", file, "--auto-approve", "--output", "json")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -86,19 +88,19 @@ func (b *bench) turn(ctx context.Context, image, pace string) ([]rollout.Event, 
 		return nil, nil, err
 	}
 	entries, err := journal.Replay(last)
-	return events, entries, joined(err, last.Close())
+	return events, entries, firstError(err, last.Close())
 }
 
-func joined(a, b error) error {
+func firstError(a, b error) error {
 	if a != nil {
 		return a
 	}
 	return b
 }
 
-// criticalPath returns a run's duration, and the sum of its unavoidable waits. ready returns the first time after the given one at which
-// the pod cluster/name became ready.
-func criticalPath(
+// computeCriticalPath returns a run's duration, and the sum of its unavoidable waits. ready returns the first time after the given one at
+// which the pod cluster/name became ready.
+func computeCriticalPath(
 	events []rollout.Event, entries []journal.Entry, ready func(replica string, after time.Time) (time.Time, bool),
 ) (wall, path time.Duration, err error) {
 	wrote := map[string]journal.Entry{}
@@ -113,9 +115,9 @@ func criticalPath(
 			wall = e.Elapsed
 		case e.Type != rollout.EventStepDone:
 		case e.Kind == "soak":
-			path += soak
+			path += soakDuration
 		case e.Kind == "probe":
-			path += gateInterval
+			path += healthCheckInterval
 		case e.Kind == "partition" && strings.Contains(e.Step, "/partition/"):
 			replica := e.Cluster + "/" + e.Step[strings.LastIndexByte(e.Step, '/')+1:]
 			begun := wrote[e.Step].Time
@@ -132,18 +134,18 @@ func criticalPath(
 	return wall, path, nil
 }
 
-// podWatch records when pods become ready, using kubectl watches.
-type podWatch struct {
-	mu    sync.Mutex
-	times map[string][]time.Time // cluster/pod → each transition to Ready
-	ended sync.WaitGroup
+// podReadinessWatch records when pods become ready, using kubectl watches.
+type podReadinessWatch struct {
+	mu         sync.Mutex
+	readyTimes map[string][]time.Time // cluster/pod → each transition to Ready
+	done       sync.WaitGroup
 }
 
 // watchPods watches a namespace in every cluster until ctx is done.
-func (b *bench) watchPods(ctx context.Context, namespace string) (*podWatch, error) {
-	w := &podWatch{times: map[string][]time.Time{}}
+func (b *benchRun) watchPods(ctx context.Context, namespace string) (*podReadinessWatch, error) {
+	w := &podReadinessWatch{readyTimes: map[string][]time.Time{}}
 	const columns = `{.metadata.name} {.metadata.uid} {.metadata.deletionTimestamp}/{.status.conditions[?(@.type=="Ready")].status}{"\n"}`
-	for _, c := range clusters {
+	for _, c := range sandboxClusters {
 		cmd := exec.CommandContext(ctx, b.kubectl, "--kubeconfig", b.kubeconfig, "--context", c.name, "-n", namespace, "get", "pods",
 			"--watch", "-o", "jsonpath="+columns)
 		out, err := cmd.StdoutPipe()
@@ -153,10 +155,10 @@ func (b *bench) watchPods(ctx context.Context, namespace string) (*podWatch, err
 		if err := cmd.Start(); err != nil {
 			return nil, err
 		}
-		w.ended.Go(func() {
+		w.done.Go(func() {
 			ready := map[string]bool{}
 			for lines := bufio.NewScanner(out); lines.Scan(); {
-				w.line(c.name, lines.Text(), ready)
+				w.recordWatchLine(c.name, lines.Text(), ready)
 			}
 			_ = cmd.Wait() // killed by ctx
 		})
@@ -164,8 +166,8 @@ func (b *bench) watchPods(ctx context.Context, namespace string) (*podWatch, err
 	return w, nil
 }
 
-// line parses a pod's name, UID and status. The status is "/True" if the pod is ready and not terminating.
-func (w *podWatch) line(cluster, text string, ready map[string]bool) {
+// recordWatchLine parses a pod's name, UID and status. The status is "/True" if the pod is ready and not terminating.
+func (w *podReadinessWatch) recordWatchLine(cluster, text string, ready map[string]bool) {
 	fields := strings.Fields(text)
 	const wanted = 3
 	if len(fields) != wanted {
@@ -176,16 +178,16 @@ func (w *podWatch) line(cluster, text string, ready map[string]bool) {
 	if isReady && !ready[fields[1]] {
 		w.mu.Lock()
 		key := cluster + "/" + fields[0]
-		w.times[key] = append(w.times[key], now)
+		w.readyTimes[key] = append(w.readyTimes[key], now)
 		w.mu.Unlock()
 	}
 	ready[fields[1]] = isReady
 }
 
-func (w *podWatch) ready(replica string, after time.Time) (time.Time, bool) {
+func (w *podReadinessWatch) firstReadyAfter(replica string, after time.Time) (time.Time, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, at := range w.times[replica] {
+	for _, at := range w.readyTimes[replica] {
 		if at.After(after) {
 			return at, true
 		}

@@ -5,19 +5,20 @@ import (
 	"time"
 )
 
-// startUp measures the process `quorate version` from start to exit.
-func startUp(ctx context.Context, b *bench) ([]row, error) {
-	const times = 20
+// benchmarkStartup measures the process `quorate version` from start to exit.
+func benchmarkStartup(ctx context.Context, b *benchRun) ([]resultRow, error) {
+	const rounds = 20
 	var memory int64
-	all, err := repeat(times, func() (time.Duration, error) {
-		f, err := b.exec(ctx, b.quorate, "version")
-		memory = f.memory
-		return f.wall, err
+	all, err := measureRepeatedly(rounds, func() (time.Duration, error) {
+		f, err := b.runCommand(ctx, b.quorate, "version")
+		memory = f.peakMemory
+		return f.wallTime, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return []row{{
-		what: "start-up of `quorate version`, best of 20", ours: milliseconds(all[0]) + ", " + megabytes(memory), aim: "≤ 40 ms",
+	return []resultRow{{
+		name: "start-up of `quorate version`, best of 20", result: formatMilliseconds(all[0]) + ", " + formatMegabytes(memory),
+		target: "≤ 40 ms",
 	}}, nil
 }

@@ -10,26 +10,26 @@ import (
 	"unicode/utf8"
 )
 
-type row struct {
-	what, ours, against, ratio string
-	aim                        string
+type resultRow struct {
+	name, result, baseline, ratio string
+	target                        string
 }
 
-type table struct {
+type resultTable struct {
 	machine string
-	rows    []row
+	rows    []resultRow
 }
 
-func (t table) text() string {
+func (t resultTable) formatMarkdown() string {
 	cells := [][]string{{"Benchmark", "quorate", "Baseline", "Ratio", "Target"}}
 	for _, r := range t.rows {
-		cells = append(cells, []string{r.what, r.ours, r.against, r.ratio, r.aim})
+		cells = append(cells, []string{r.name, r.result, r.baseline, r.ratio, r.target})
 	}
-	return "Machine: " + t.machine + ".\n\n" + aligned(cells)
+	return "Machine: " + t.machine + ".\n\n" + formatMarkdownTable(cells)
 }
 
-// aligned formats cells with aligned columns. The first row is the header.
-func aligned(cells [][]string) string {
+// formatMarkdownTable formats cells with aligned columns. The first row is the header.
+func formatMarkdownTable(cells [][]string) string {
 	widths := make([]int, len(cells[0]))
 	for _, row := range cells {
 		for i, cell := range row {
@@ -53,38 +53,38 @@ func aligned(cells [][]string) string {
 	return b.String()
 }
 
-func milliseconds(d time.Duration) string {
+func formatMilliseconds(d time.Duration) string {
 	ms := float64(d) / float64(time.Millisecond)
-	const two = 10
-	if ms < two {
+	const twoDecimalsBelow = 10
+	if ms < twoDecimalsBelow {
 		return fmt.Sprintf("%.2f ms", ms)
 	}
 	return fmt.Sprintf("%.0f ms", ms)
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
 
-func megabytes(bytes int64) string {
+func formatMegabytes(bytes int64) string {
 	const mega = 1e6
 	return fmt.Sprintf("%.0f MB", float64(bytes)/mega)
 }
 
-func ratio(ours, theirs time.Duration) string {
-	return fmt.Sprintf("%.3f", ours.Seconds()/theirs.Seconds())
+func formatRatio(ours, baseline time.Duration) string {
+	return fmt.Sprintf("%.3f", ours.Seconds()/baseline.Seconds())
 }
 
-// machine returns the number of cores and the memory size.
-func machine() string {
+// describeMachine returns the number of cores and the memory size.
+func describeMachine() string {
 	text := fmt.Sprintf("%d cores", runtime.NumCPU())
-	if kib := field("/proc/meminfo", "MemTotal:"); kib > 0 {
+	if kib := readProcValue("/proc/meminfo", "MemTotal:"); kib > 0 {
 		const gibi = 1 << 20
 		text += fmt.Sprintf(", %.0f GB", kib/gibi)
 	}
 	return text
 }
 
-// loadAverage returns a suffix for the machine's description, or "" if the load cannot be read.
-func loadAverage() string {
+// describeLoadAverage returns a suffix for the machine's description, or "" if the load cannot be read.
+func describeLoadAverage() string {
 	data, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
 		return ""
@@ -93,8 +93,8 @@ func loadAverage() string {
 	return ", load average before the run " + load
 }
 
-// field returns the number after a label in a /proc file, or 0 if there is none.
-func field(file, label string) float64 {
+// readProcValue returns the number after a label in a /proc file, or 0 if there is none.
+func readProcValue(file, label string) float64 {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return 0

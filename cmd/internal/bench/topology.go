@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// shape holds the values that differ between the benchmarks' topologies.
-type shape struct {
+// topologyParams holds the values that differ between the benchmarks' topologies.
+type topologyParams struct {
 	name, image string
 	survive     string
 	rollout     string // additional spec.rollout fields
 	regions     []string
 }
 
-// topology returns the topology of a CockroachDB deployment.
-func (s shape) topology() string {
+// renderYAML returns the topology of a CockroachDB deployment.
+func (s topologyParams) renderYAML() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -33,19 +33,19 @@ spec:
 	return b.String()
 }
 
-// three spans the sandbox's clusters.
-func three(name, image, rollout string) shape {
-	s := shape{name: name, image: image, survive: "{failure: region, voters: 5}", rollout: rollout}
-	for _, c := range clusters {
+// threeClusterTopology spans the sandbox's clusters.
+func threeClusterTopology(name, image, rollout string) topologyParams {
+	s := topologyParams{name: name, image: image, survive: "{failure: region, voters: 5}", rollout: rollout}
+	for _, c := range sandboxClusters {
 		s.regions = append(s.regions, fmt.Sprintf("  - name: %s\n    clusters: [{name: %s, replicas: 3, zones: [%s-a, %s-b, %s-c]}]\n",
 			c.region, c.name, c.region, c.region, c.region))
 	}
 	return s
 }
 
-// many has n clusters. namespace maps a cluster's index to its namespace.
-func many(name string, n int, namespace func(int) string) shape {
-	s := shape{name: name, image: "v25.4.1", survive: "{failure: none}"}
+// manyClusterTopology has n clusters. namespace maps a cluster's index to its namespace.
+func manyClusterTopology(name string, n int, namespace func(int) string) topologyParams {
+	s := topologyParams{name: name, image: "v25.4.1", survive: "{failure: none}"}
 	for i := range n {
 		s.regions = append(s.regions, fmt.Sprintf("  - name: region-%d\n    clusters: [{name: c%d, namespace: %s, replicas: 3, zones: "+
 			"[zone-%d-a, zone-%d-b, zone-%d-c]}]\n",

@@ -18,54 +18,56 @@ import (
 	"time"
 )
 
-// wait is a development or CI command that is timed in a fresh clone.
-type wait struct {
-	what, when string // the first two cells, which identify the table row
-	command    []string
-	after      []string // not timed
-	changed    string   // package to modify before the command runs
+// buildScenario is a development or CI command that is timed in a fresh clone.
+type buildScenario struct {
+	title, condition string // the first two cells, which identify the table row
+	command          []string
+	cleanup          []string // not timed
+	modifiedPackage  string   // package to modify before the command runs
 }
 
-// waits returns the group of scenarios that `make bench-build WHAT=name` selects. They run in order and share caches, which start empty.
-func waits(name string) []wait {
+// buildScenarios returns the group of scenarios that `make bench-build WHAT=name` selects. They run in order and share caches, which
+// start empty.
+func buildScenarios(name string) []buildScenario {
 	demo, down, test, ci := []string{"make", "demo"}, []string{"make", "demo-down"}, []string{"make", "test"}, []string{".ci/run"}
 	switch name {
 	case "demo":
-		return []wait{
-			{what: "`make demo`", when: "cold cache", command: demo, after: down},
-			{what: "`make demo`", when: "warm cache", command: demo, after: down},
-			{what: "`make test`", when: "after `make demo`", command: test},
+		return []buildScenario{
+			{title: "`make demo`", condition: "cold cache", command: demo, cleanup: down},
+			{title: "`make demo`", condition: "warm cache", command: demo, cleanup: down},
+			{title: "`make test`", condition: "after `make demo`", command: test},
 		}
 	case "test":
-		return []wait{{what: "`make test`", when: "cold cache", command: test}, {what: "`make test`", when: "warm cache", command: test}}
+		return []buildScenario{{title: "`make test`", condition: "cold cache", command: test}, {title: "`make test`",
+			condition: "warm cache", command: test}}
 	case "ci":
-		return []wait{
-			{what: "`.ci/run`", when: "cold cache", command: ci},
-			{what: "`.ci/run`", when: "after a change to `planner`", command: ci, changed: "planner"},
-			{what: "`.ci/run`", when: "warm cache", command: ci},
+		return []buildScenario{
+			{title: "`.ci/run`", condition: "cold cache", command: ci},
+			{title: "`.ci/run`", condition: "after a change to `planner`", command: ci, modifiedPackage: "planner"},
+			{title: "`.ci/run`", condition: "warm cache", command: ci},
 		}
 	}
 	return nil
 }
 
-// measureWaits records each result immediately, because all scenarios together take hours.
-func measureWaits(o options, _, narration io.Writer) error {
+// measureBuildTimes records each result immediately, because all scenarios together take hours.
+func measureBuildTimes(o benchOptions, _, progress io.Writer) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	for name := range strings.FieldsSeq(o.waits) {
-		if waits(name) == nil {
+	for name := range strings.FieldsSeq(o.buildScenarios) {
+		if buildScenarios(name) == nil {
 			return fmt.Errorf("unknown -waits name %q; use demo, test or ci", name)
 		}
 	}
-	for name := range strings.FieldsSeq(o.waits) {
-		if err := o.wait(ctx, name, narration); err != nil {
+	for name := range strings.FieldsSeq(o.buildScenarios) {
+		if err := o.measureScenarioGroup(ctx, name, progress); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-func (o options) wait(ctx context.Context, name string, narration io.Writer) (err error) {
+func (o benchOptions) measureScenarioGroup(ctx context.Context, name string, progress io.Writer) (err error) {
 	dir, err := os.MkdirTemp("", "quorate-waits-")
 	if err != nil {
 		return err
@@ -79,43 +81,43 @@ func (o options) wait(ctx context.Context, name string, narration io.Writer) (er
 	cache := filepath.Join(dir, "cache")
 	env := append(os.Environ(), "XDG_CACHE_HOME="+cache, "GOCACHE="+filepath.Join(cache, "go-build"), "QUORATE_CACHE=", "MAKEFLAGS=",
 		"MAKELEVEL=")
-	if o.modules {
+	if o.downloadModules {
 		env = append(env, "GOMODCACHE="+filepath.Join(dir, "modules"))
 	}
 	var failed error // one failed test does not invalidate the timing
-	for _, w := range waits(name) {
-		fmt.Fprintf(narration, "bench: %s, %s\n", w.what, w.when)
-		if err := w.change(clone); err != nil {
+	for _, w := range buildScenarios(name) {
+		fmt.Fprintf(progress, "bench: %s, %s\n", w.title, w.condition)
+		if err := w.modifyPackage(clone); err != nil {
 			return err
 		}
-		before := machine() + loadAverage()
-		line, err := w.measure(ctx, clone, env, narration)
+		machineInfo := describeMachine() + describeLoadAverage()
+		line, err := w.timeCommand(ctx, clone, env, progress)
 		env = append(env, "TIMES=") // only the first scenario is profiled
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s, %s: %w", w.what, w.when, err))
+			failed = errors.Join(failed, fmt.Errorf("%s, %s: %w", w.title, w.condition, err))
 		}
 		if line == nil {
 			break
 		}
-		if err := recordWait(o.record, append(line, o.version+", "+before)); err != nil {
+		if err := recordBuildTime(o.recordFile, append(line, o.version+", "+machineInfo)); err != nil {
 			return err
 		}
 	}
 	return failed
 }
 
-// change adds a file to the package, which forces a rebuild of every binary that includes it.
-func (w wait) change(clone string) error {
-	if w.changed == "" {
+// modifyPackage adds a file to the package, which forces a rebuild of every binary that includes it.
+func (w buildScenario) modifyPackage(clone string) error {
+	if w.modifiedPackage == "" {
 		return nil
 	}
 	text := fmt.Sprintf("package %s\n\nimport \"strings\"\n\nvar changed = strings.Repeat(\"changed\", 2) "+
-		"//nolint:gochecknoglobals,unused // it is a change to be measured\n", filepath.Base(w.changed))
-	return os.WriteFile(filepath.Join(clone, w.changed, "changed.go"), []byte(text), 0o644) //nolint:gosec // others may read it
+		"//nolint:gochecknoglobals,unused // it is a change to be measured\n", filepath.Base(w.modifiedPackage))
+	return os.WriteFile(filepath.Join(clone, w.modifiedPackage, "changed.go"), []byte(text), 0o644) //nolint:gosec // others may read it
 }
 
-// measure runs the command and returns its table cells, even if it exited with an error.
-func (w wait) measure(ctx context.Context, dir string, env []string, narration io.Writer) ([]string, error) {
+// timeCommand runs the command and returns its table cells, even if it exited with an error.
+func (w buildScenario) timeCommand(ctx context.Context, dir string, env []string, progress io.Writer) ([]string, error) {
 	cmd := exec.CommandContext(ctx, w.command[0], w.command[1:]...)
 	cmd.Dir, cmd.Env = dir, env
 	// Signal the whole process group, or make's compilers would keep running.
@@ -126,85 +128,85 @@ func (w wait) measure(ctx context.Context, dir string, env []string, narration i
 		return nil, err
 	}
 	cmd.Stderr = cmd.Stdout
-	began := time.Now()
+	start := time.Now()
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	steps := follow(out, narration, func() time.Duration { return time.Since(began) })
+	steps := timeOutputSections(out, progress, func() time.Duration { return time.Since(start) })
 	err = cmd.Wait()
-	took := time.Since(began)
-	if w.after != nil {
-		after := exec.Command(w.after[0], w.after[1:]...) //nolint:noctx // also when the run was interrupted
+	elapsed := time.Since(start)
+	if w.cleanup != nil {
+		after := exec.Command(w.cleanup[0], w.cleanup[1:]...) //nolint:noctx // also when the run was interrupted
 		after.Dir, after.Env = dir, env
 		if out, err := after.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("%s: %w: %s", strings.Join(w.after, " "), err, out)
+			return nil, fmt.Errorf("%s: %w: %s", strings.Join(w.cleanup, " "), err, out)
 		}
 	}
 	if cmd.ProcessState == nil || ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())
 	}
-	worked, ended := cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), whole(took)
+	cpuTime, duration := cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), formatWholeSeconds(elapsed)
 	if err != nil {
-		ended += " (failed)"
+		duration += " (failed)"
 	}
-	return []string{w.what, w.when, ended, whole(worked), steps}, err
+	return []string{w.title, w.condition, duration, formatWholeSeconds(cpuTime), steps}, err
 }
 
-// follow copies a command's output and returns the duration of each section, from one heading to the next.
-func follow(out io.Reader, narration io.Writer, since func() time.Duration) string {
+// timeOutputSections copies a command's output and returns the duration of each section, from one heading to the next.
+func timeOutputSections(out io.Reader, progress io.Writer, since func() time.Duration) string {
 	var steps []string
 	name, from := "before the first heading", time.Duration(0)
-	end := func() {
+	endSection := func() {
 		now := since()
 		if now-from >= time.Second {
-			steps = append(steps, name+" "+whole(now-from))
+			steps = append(steps, name+" "+formatWholeSeconds(now-from))
 		}
 		from = now
 	}
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, 1<<20) //nolint:mnd // a mebibyte, for lines of JSON
 	for lines.Scan() {
-		fmt.Fprintln(narration, lines.Text())
-		if next, ok := heading(lines.Text()); ok {
-			end()
+		fmt.Fprintln(progress, lines.Text())
+		if next, ok := parseSectionHeading(lines.Text()); ok {
+			endSection()
 			name = next
 		}
 	}
-	end()
+	endSection()
 	return strings.Join(steps, " · ")
 }
 
-// ended matches the line that .ci/stages prints after a stage.
-var ended = regexp.MustCompile(`: \d+s$`)
+// stageEndPattern matches the line that .ci/stages prints after a stage.
+var stageEndPattern = regexp.MustCompile(`: \d+s$`)
 
-// heading recognises "== name" from .ci/stages and "── name" from a demo.
-func heading(line string) (string, bool) {
+// parseSectionHeading recognises "== name" from .ci/stages and "── name" from a demo.
+func parseSectionHeading(line string) (string, bool) {
 	for _, mark := range []string{"== ", "── "} {
 		if name, ok := strings.CutPrefix(line, mark); ok {
-			return strings.ReplaceAll(name, "|", "/"), !ended.MatchString(name)
+			return strings.ReplaceAll(name, "|", "/"), !stageEndPattern.MatchString(name)
 		}
 	}
 	return "", false
 }
 
-func whole(d time.Duration) string { return fmt.Sprintf("%.0f s", d.Seconds()) }
+func formatWholeSeconds(d time.Duration) string { return fmt.Sprintf("%.0f s", d.Seconds()) }
 
 // The table of build times is updated one row at a time.
 const (
-	waitsBegin = "<!-- table: written by make bench-build -->"
-	waitsEnd   = "<!-- end of that table -->"
+	buildTimesStartMarker = "<!-- table: written by make bench-build -->"
+	buildTimesEndMarker   = "<!-- end of that table -->"
 )
 
-var waitsHead = [...]string{ //nolint:gochecknoglobals // constant
+var buildTimesHeader = [...]string{ //nolint:gochecknoglobals // constant
 	"| Command | Scenario | Duration | CPU time | Steps | Version and machine |", "|---|---|---|---|---|---|",
 }
 
-// recordWait replaces the row of the same scenario, or appends a new row.
-func recordWait(file string, line []string) error {
-	return rewrite(file, waitsBegin, waitsEnd, func(part string) string {
+// recordBuildTime replaces the row of the same scenario, or appends a new row.
+func recordBuildTime(file string, line []string) error {
+	return replaceBetweenMarkers(file, buildTimesStartMarker, buildTimesEndMarker, func(part string) string {
 		rows := strings.Split(strings.TrimSpace(part), "\n")
-		if len(rows) < len(waitsHead) {
-			rows = waitsHead[:]
+		if len(rows) < len(buildTimesHeader) {
+			rows = buildTimesHeader[:]
 		}
 		row := "| " + strings.Join(line, " | ") + " |"
 		at := slices.IndexFunc(rows, func(old string) bool { return strings.HasPrefix(old, "| "+line[0]+" | "+line[1]+" |") })

@@ -13,109 +13,111 @@ import (
 	"strings"
 )
 
-// workTree returns the git work tree that contains dir, or "" if there is none. dir must have its symlinks resolved. The .git entry may
-// be a directory, or a file in a submodule or linked work tree.
-func workTree(dir string) string {
+// findGitWorkTree returns the git work tree that contains dir, or "" if there is none. dir must have its symlinks resolved. The .git
+// entry may be a directory, or a file in a submodule or linked work tree.
+func findGitWorkTree(dir string) string {
 	for {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
 			return dir
 		}
-		above := filepath.Dir(dir)
-		if above == dir {
+		parent := filepath.Dir(dir)
+		if parent == dir {
 			return ""
 		}
-		dir = above
+		dir = parent
 	}
 }
 
-// within returns name relative to dir, slash-separated, and whether it is inside dir. Both must have their symlinks resolved.
-func within(dir, name string) (string, bool) {
-	below, err := filepath.Rel(dir, name)
-	return filepath.ToSlash(below), err == nil && filepath.IsLocal(below)
+// relativeWithin returns name relative to dir, slash-separated, and whether it is inside dir. Both must have their symlinks resolved.
+func relativeWithin(dir, name string) (string, bool) {
+	rel, err := filepath.Rel(dir, name)
+	return filepath.ToSlash(rel), err == nil && filepath.IsLocal(rel)
 }
 
-// realPath returns an absolute path with all symlinks resolved.
-func realPath(name string) (string, error) {
-	real, err := filepath.EvalSymlinks(name)
+// resolveAbsPath returns an absolute path with all symlinks resolved.
+func resolveAbsPath(name string) (string, error) {
+	resolved, err := filepath.EvalSymlinks(name)
 	if err != nil {
 		return "", err
 	}
-	return filepath.Abs(real)
+	return filepath.Abs(resolved)
 }
 
-// Outside reports a path outside the git work tree that contains the topology.
-type Outside struct{ Tree string }
+// OutsideWorkTreeError reports a path outside the git work tree that contains the topology.
+type OutsideWorkTreeError struct{ WorkTree string }
 
 // Error implements error.
-func (e Outside) Error() string { return "resolves to a path outside the git work tree " + e.Tree }
+func (e OutsideWorkTreeError) Error() string {
+	return "resolves to a path outside the git work tree " + e.WorkTree
+}
 
-// borderOf returns the git work tree that contains the topology, or "" if there is none. For a piped topology, it uses the working
+// topologyWorkTree returns the git work tree that contains the topology, or "" if there is none. For a piped topology, it uses the working
 // directory.
-func borderOf(file string) (tree string, err error) {
-	home, err := realPath(filepath.Dir(file))
+func topologyWorkTree(file string) (tree string, err error) {
+	topologyDir, err := resolveAbsPath(filepath.Dir(file))
 	if err != nil {
 		return "", err
 	}
-	if tree := workTree(home); tree != "" || !isPiped(file, home) {
+	if tree := findGitWorkTree(topologyDir); tree != "" || !isPipeOrDescriptor(file, topologyDir) {
 		return tree, nil
 	}
-	here, err := realPath(".")
-	return workTree(here), err
+	cwd, err := resolveAbsPath(".")
+	return findGitWorkTree(cwd), err
 }
 
-// isPiped reports whether a file is a pipe or was opened by the shell. /dev/stdin and /dev/fd/3 can be regular files.
-func isPiped(file, home string) bool {
+// isPipeOrDescriptor reports whether a file is a pipe or was opened by the shell. /dev/stdin and /dev/fd/3 can be regular files.
+func isPipeOrDescriptor(file, topologyDir string) bool {
 	info, err := os.Stat(file)
-	opened := func(dir string) bool { return strings.HasPrefix(home+"/", dir) }
-	return err == nil && !info.Mode().IsRegular() || opened("/dev/") || opened("/proc/")
+	isUnder := func(dir string) bool { return strings.HasPrefix(topologyDir+"/", dir) }
+	return err == nil && !info.Mode().IsRegular() || isUnder("/dev/") || isUnder("/proc/")
 }
 
-// Beside returns a file system confined to the topology's directory. It fails if that directory is outside the work tree, as /dev is for
-// a piped topology.
-func Beside(file string) (fs.FS, error) {
-	beside := filepath.Dir(file)
-	if tree, err := borderOf(file); err == nil && tree != "" {
-		if real, err := realPath(beside); err == nil && workTree(real) == "" {
-			return nil, Outside{tree}
+// TopologyDirFS returns a file system confined to the topology's directory. It fails if that directory is outside the work tree, as /dev
+// is for a piped topology.
+func TopologyDirFS(file string) (fs.FS, error) {
+	fileDir := filepath.Dir(file)
+	if tree, err := topologyWorkTree(file); err == nil && tree != "" {
+		if resolved, err := resolveAbsPath(fileDir); err == nil && findGitWorkTree(resolved) == "" {
+			return nil, OutsideWorkTreeError{tree}
 		}
 	}
-	return enclosure{beside, "."}, nil
+	return rootedFS{fileDir, "."}, nil
 }
 
-// Ground returns a confined file system for a directory that the topology refers to, and the directory's path in it. It resolves symlinks
-// first, so that a path such as ../../base has the same meaning as in kustomize. allowedDirs are also readable.
-func Ground(file, named string, also []string) (fs.FS, string, error) {
-	tree, err := borderOf(file)
+// ReferencedDirFS returns a confined file system for a directory that the topology refers to, and the directory's path in it. It resolves
+// symlinks first, so that a path such as ../../base has the same meaning as in kustomize. allowedDirs are also readable.
+func ReferencedDirFS(file, dirPath string, allowedDirs []string) (fs.FS, string, error) {
+	tree, err := topologyWorkTree(file)
 	if err != nil {
 		return nil, "", err
 	}
-	real, err := realPath(named)
+	resolved, err := resolveAbsPath(dirPath)
 	if tree == "" {
 		if err != nil {
 			return nil, "", err
 		}
-		disk := filepath.VolumeName(real) + string(filepath.Separator)
-		dir, _ := within(disk, real)
-		return openGround{disk}, dir, nil
+		volumeRoot := filepath.VolumeName(resolved) + string(filepath.Separator)
+		dir, _ := relativeWithin(volumeRoot, resolved)
+		return volumeFS{volumeRoot}, dir, nil
 	}
 	if err != nil {
-		beside := filepath.Dir(file)
-		home, _ := realPath(beside) // already resolved by topologyWorkTree
-		plain, _ := filepath.Rel(beside, named)
-		return nil, "", unfound(tree, filepath.Join(home, plain))
+		fileDir := filepath.Dir(file)
+		topologyDir, _ := resolveAbsPath(fileDir) // already resolved by topologyWorkTree
+		relPath, _ := filepath.Rel(fileDir, dirPath)
+		return nil, "", missingDirError(tree, filepath.Join(topologyDir, relPath))
 	}
-	return newGrounds(tree, also).place(real)
+	return newMultiRootFS(tree, allowedDirs).fsForDir(resolved)
 }
 
-// unfound explains why a directory cannot be resolved, without revealing whether a path outside the work tree exists.
-func unfound(tree, named string) error {
-	dir, inside := within(tree, named)
+// missingDirError explains why a directory cannot be resolved, without revealing whether a path outside the work tree exists.
+func missingDirError(tree, named string) error {
+	dir, inside := relativeWithin(tree, named)
 	if !inside {
-		return Outside{tree}
+		return OutsideWorkTreeError{tree}
 	}
-	_, err := enclosure{tree, "."}.Stat(dir)
+	_, err := rootedFS{tree, "."}.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	return Outside{tree}
+	return OutsideWorkTreeError{tree}
 }

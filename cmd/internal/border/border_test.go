@@ -11,8 +11,8 @@ import (
 
 // The tests in cmd/internal/session cover the confinement of whole commands.
 
-// tree creates a work tree w, a file outside it, and symlinks to both.
-func tree(t *testing.T) string {
+// newWorkTreeWithSymlinks creates a work tree w, a file outside it, and symlinks to both.
+func newWorkTreeWithSymlinks(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	assert.NilError(t, err)
@@ -29,25 +29,25 @@ func tree(t *testing.T) string {
 	return dir
 }
 
-func TestLinked(t *testing.T) {
-	dir := tree(t)
+func TestCheckSymlinksRejectsEscapes(t *testing.T) {
+	dir := newWorkTreeWithSymlinks(t)
 	for file, refused := range map[string]bool{
 		"w/in": false, "w/stays": false, "w/stays too": false, "w/leaves": true, "to it": true, "free": false, "w/gone": true,
 		"w/none": false, // reading the file reports the error
 	} {
-		assert.Equal(t, Linked(filepath.Join(dir, file), nil) != nil, refused, file)
+		assert.Equal(t, CheckSymlinks(filepath.Join(dir, file), nil) != nil, refused, file)
 	}
-	assert.NilError(t, Linked(filepath.Join(dir, "w/leaves"), []string{dir}))
+	assert.NilError(t, CheckSymlinks(filepath.Join(dir, "w/leaves"), []string{dir}))
 }
 
-func TestBeside(t *testing.T) {
-	dir := tree(t)
-	beside, err := Beside(filepath.Join(dir, "w/in"))
+func TestTopologyDirFSConfinesReads(t *testing.T) {
+	dir := newWorkTreeWithSymlinks(t)
+	fileDir, err := TopologyDirFS(filepath.Join(dir, "w/in"))
 	assert.NilError(t, err)
 	for file, readable := range map[string]bool{
 		"in": true, "stays": true, "stays too": false, "leaves": false, "round": false, "git": false, ".git/config": false, "../out": false,
 	} {
-		_, err := fs.ReadFile(beside, file)
+		_, err := fs.ReadFile(fileDir, file)
 		assert.Equal(t, err == nil, readable, "%s: %v", file, err)
 	}
 }

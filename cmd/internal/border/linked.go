@@ -9,44 +9,44 @@ import (
 	"strings"
 )
 
-// Linked returns an error if the path to file includes a symlink from a git work tree to a target outside both that tree and allowedDirs.
-// The link's author could otherwise leak the first lines of any local file through a parse error. Symlinks outside any work tree are
-// trusted.
-func Linked(file string, also []string) error {
-	if link, tree := linkOut(file, also); link != "" {
-		return fmt.Errorf("%s is accessed through symlink %s, which %w", file, link, Outside{tree})
+// CheckSymlinks returns an error if the path to file includes a symlink from a git work tree to a target outside both that tree and
+// allowedDirs. The link's author could otherwise leak the first lines of any local file through a parse error. Symlinks outside any work
+// tree are trusted.
+func CheckSymlinks(file string, allowedDirs []string) error {
+	if link, tree := findEscapingSymlink(file, allowedDirs); link != "" {
+		return fmt.Errorf("%s is accessed through symlink %s, which %w", file, link, OutsideWorkTreeError{tree})
 	}
 	return nil
 }
 
-// linkOut returns the first symlink on the path that escapes its git work tree, and that tree, or "" if there is none. It resolves
-// symlinks one at a time, because each may be in a different tree.
+// findEscapingSymlink returns the first symlink on the path that escapes its git work tree, and that tree, or "" if there is none. It
+// resolves symlinks one at a time, because each may be in a different tree.
 //
 // The resolver in kustomize/base_symlinks.go cannot be reused: it rejects all absolute symlinks, which are valid here if they stay in the
 // work tree.
-func linkOut(file string, also []string) (link, tree string) {
+func findEscapingSymlink(file string, allowedDirs []string) (link, tree string) {
 	if !filepath.IsAbs(file) {
-		here, err := realPath(".")
+		cwd, err := resolveAbsPath(".")
 		if err != nil {
 			return "", ""
 		}
-		file = here + string(filepath.Separator) + file // not cleaned: .. depends on the preceding symlinks
+		file = cwd + string(filepath.Separator) + file // not cleaned: .. depends on the preceding symlinks
 	}
-	at, rest := topOf(file), partsOf(file)
-	const most = 255 // more indicates a loop
-	for links := 0; len(rest) > 0 && links < most; {
-		next := filepath.Join(at, rest[0])
+	current, rest := volumeRootOf(file), splitPathElements(file)
+	const maxSymlinks = 255 // more indicates a loop
+	for links := 0; len(rest) > 0 && links < maxSymlinks; {
+		next := filepath.Join(current, rest[0])
 		rest = rest[1:]
 		info, err := os.Lstat(next)
 		if err != nil {
 			return "", "" // reading the file reports the error
 		}
 		if info.Mode().Type() != fs.ModeSymlink {
-			at = next
+			current = next
 			continue
 		}
 		links++
-		if tree := workTree(at); tree != "" && leavesBy(next, tree, also) {
+		if tree := findGitWorkTree(current); tree != "" && escapesWorkTree(next, tree, allowedDirs) {
 			return next, tree
 		}
 		to, err := os.Readlink(next)
@@ -54,26 +54,26 @@ func linkOut(file string, also []string) (link, tree string) {
 			return "", ""
 		}
 		if filepath.IsAbs(to) {
-			at = topOf(to)
+			current = volumeRootOf(to)
 		}
-		rest = append(partsOf(to), rest...)
+		rest = append(splitPathElements(to), rest...)
 	}
 	return "", ""
 }
 
-func topOf(name string) string { return filepath.VolumeName(name) + string(filepath.Separator) }
+func volumeRootOf(name string) string { return filepath.VolumeName(name) + string(filepath.Separator) }
 
-// partsOf splits a path. The first element is empty if the path is absolute.
-func partsOf(name string) []string {
+// splitPathElements splits a path. The first element is empty if the path is absolute.
+func splitPathElements(name string) []string {
 	return strings.Split(filepath.ToSlash(strings.TrimPrefix(name, filepath.VolumeName(name))), "/")
 }
 
-// leavesBy reports whether a symlink's target is outside both its work tree and allowedDirs.
-func leavesBy(link, tree string, also []string) bool {
-	real, err := realPath(link)
+// escapesWorkTree reports whether a symlink's target is outside both its work tree and allowedDirs.
+func escapesWorkTree(link, tree string, allowedDirs []string) bool {
+	resolved, err := resolveAbsPath(link)
 	if err != nil {
-		return !errors.Is(unfound(tree, link), fs.ErrNotExist)
+		return !errors.Is(missingDirError(tree, link), fs.ErrNotExist)
 	}
-	_, _, err = newGrounds(tree, also).place(real)
+	_, _, err = newMultiRootFS(tree, allowedDirs).fsForDir(resolved)
 	return err != nil
 }

@@ -20,30 +20,30 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// formerManagers returns the field managers whose fields adopt always takes over: Helm, server-side `kubectl apply`, and the other
+// defaultAdoptedManagers returns the field managers whose fields adopt always takes over: Helm, server-side `kubectl apply`, and the other
 // kubectl commands, which use the name kubectl-<command>.
-func formerManagers() []string {
+func defaultAdoptedManagers() []string {
 	return []string{
 		"helm", "kubectl", "kubectl-annotate", "kubectl-client-side-apply", "kubectl-create", "kubectl-edit", "kubectl-label",
 		"kubectl-patch", "kubectl-replace", "kubectl-rollout", "kubectl-set",
 	}
 }
 
-type adoption struct {
-	clusters   []string // NAME=CONTEXT@REGION
-	namespaces []string // NAMESPACE or CLUSTER=NAMESPACE
-	takeFrom   []string
-	dir        string
-	options    adopt.Options
-	spreading
-	consent
+type adoptOptions struct {
+	clusters      []string // NAME=CONTEXT@REGION
+	namespaces    []string // NAMESPACE or CLUSTER=NAMESPACE
+	extraManagers []string
+	dir           string
+	options       adopt.Options
+	regionExpansionOptions
+	approvalOptions
 }
 
 type adoptCmd struct{ *app }
 
 func adoptCommand(a *app) *cobra.Command {
 	c := adoptCmd{a}
-	var o adoption
+	var o adoptOptions
 	cmd := &cobra.Command{
 		Use:   "adopt",
 		Short: "Manage an already running database, without restarting it",
@@ -77,45 +77,46 @@ func adoptCommand(a *app) *cobra.Command {
 		"run a plan, except in a sandbox")
 	flags.StringVar(&o.options.Model, "model", "", "quorum `model` of a database that has no built-in profile: \"quorum-group\" (all "+
 		"replicas vote in one group) or \"none\"")
-	flags.StringArrayVar(&o.takeFrom, "adopt-manager", nil, "also take ownership of the fields owned by this field `manager`; fields of "+
+	flags.StringArrayVar(&o.extraManagers, "adopt-manager", nil, "also take ownership of the fields owned by this field `manager`; "+
+		"fields of "+
 		"kubectl and Helm are always adopted (repeatable)")
 	flags.StringVarP(&o.dir, "output-dir", "o", "adopted", "`directory` in which to write topology.yaml and base/")
 	o.addFlags(cmd)
 	flags.BoolVar(&o.options.SkipDataVolumeChecks, "skip-data-volume-checks", false, "with --into: allow a data directory that is not "+
 		"on a PVC")
-	changeFlags(cmd, &o.consent)
-	dryRunShows(cmd, "write the files and show the plan, without changing the clusters")
+	addChangeFlags(cmd, &o.approvalOptions)
+	setDryRunUsage(cmd, "write the files and show the plan, without changing the clusters")
 	return cmd
 }
 
-func (a adoptCmd) adopt(ctx context.Context, o adoption) error {
-	result, err := a.describe(ctx, o)
+func (a adoptCmd) adopt(ctx context.Context, o adoptOptions) error {
+	result, err := a.generateFiles(ctx, o)
 	if err != nil {
 		return err
 	}
-	a.keepEarlierFiles(o.dir, result.Files)
-	if err := writeNew(o.dir, result.Files); err != nil {
-		return failure.Invalid(err)
+	a.acceptOlderVersionFiles(o.dir, result.Files)
+	if err := writeAdoptedFiles(o.dir, result.Files); err != nil {
+		return failure.InvalidInput(err)
 	}
 	file := filepath.Join(o.dir, "topology.yaml")
 	a.session.File = file
 	fmt.Fprintf(a.err, "generated %s and %s from the running database\n", file, filepath.Join(o.dir, "base"))
 	for _, note := range result.Notes {
-		fmt.Fprintln(a.err, "note: "+regions.OneLine(note))
+		fmt.Fprintln(a.err, "note: "+regions.SafeLine(note))
 	}
 	if len(o.into) > 0 && len(o.options.Authorities) > 0 {
 		fmt.Fprintf(a.err, "start the DNS server before adopting the database: quorate dns serve -f %s --listen %s\n",
-			filepath.Join(o.dir, adopt.SpreadFile), o.options.Authorities[0])
+			filepath.Join(o.dir, adopt.RegionExpansionFile), o.options.Authorities[0])
 	}
-	if err := a.takeOver(ctx, o, file); err != nil || len(o.into) == 0 {
+	if err := a.runAdoptionPlan(ctx, o, file); err != nil || len(o.into) == 0 {
 		return err
 	}
-	a.sayTheWay(o, result.ScaledDown)
+	a.printExpansionCommands(o, result.ScaledDown)
 	return nil
 }
 
-// keepEarlierFiles accepts files that an earlier version of quorate wrote, so that re-running adopt in their directory still works.
-func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
+// acceptOlderVersionFiles accepts files that an earlier version of quorate wrote, so that re-running adopt in their directory still works.
+func (a adoptCmd) acceptOlderVersionFiles(dir string, files map[string][]byte) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, name)
 		existing, err := os.ReadFile(path)
@@ -131,57 +132,59 @@ func (a adoptCmd) keepEarlierFiles(dir string, files map[string][]byte) {
 	}
 }
 
-// describe reads the running database from the clusters and returns the files to write.
-func (a adoptCmd) describe(ctx context.Context, o adoption) (adopt.Result, error) {
-	all, err := o.places()
-	sizes, wrong := o.sizes(all)
-	if err = multierror.Append(err, wrong...).ErrorOrNil(); err != nil {
-		return adopt.Result{}, failure.Invalid(err)
+// generateFiles reads the running database from the clusters and returns the files to write.
+func (a adoptCmd) generateFiles(ctx context.Context, o adoptOptions) (adopt.Result, error) {
+	all, err := o.parseClusters()
+	sizes, flagErrs := o.parseReplicaCounts(all)
+	if err = multierror.Append(err, flagErrs...).ErrorOrNil(); err != nil {
+		return adopt.Result{}, failure.InvalidInput(err)
 	}
-	if err := a.session.FindExisting(ctx, all); err != nil {
+	if err := a.session.ReadExistingObjects(ctx, all); err != nil {
 		return adopt.Result{}, err // lists every unreachable cluster
 	}
 	clusters := all[:len(o.clusters)]
-	result, err := adopt.Files(clusters, o.options)
+	result, err := adopt.GenerateFiles(clusters, o.options)
 	if err != nil {
-		return result, unadoptable(err)
+		return result, classifyAdoptError(err)
 	}
-	o.options.Unasked = a.session.Unasked(ctx, clusters, result.Files["topology.yaml"])
+	o.options.Unasked = a.session.DiagnoseProfileHooks(ctx, clusters, result.Files["topology.yaml"])
 	if len(o.into) > 0 {
-		if err := a.session.FindRoom(ctx, all); err != nil {
+		if err := a.session.SurveyExpansionClusters(ctx, all); err != nil {
 			return result, err
 		}
 		o.options.Into, o.options.Replicas = all[len(clusters):], sizes
 	}
-	if result, err = adopt.Files(clusters, o.options); err != nil {
-		return result, unadoptable(err)
+	if result, err = adopt.GenerateFiles(clusters, o.options); err != nil {
+		return result, classifyAdoptError(err)
 	}
 	if len(o.into) > 0 {
-		err = a.probe(ctx, o, all, result)
+		err = a.checkPodConnectivity(ctx, o, all, result)
 	}
 	return result, err
 }
 
-// takeOver shows the adoption plan and runs it after approval.
-func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
-	o.dryRun = o.dryRun || !o.approved && !a.inTerminal
+// runAdoptionPlan shows the adoption plan and runs it after approval.
+func (a adoptCmd) runAdoptionPlan(ctx context.Context, o adoptOptions, file string) error {
+	o.dryRun = o.dryRun || !o.autoApprove && !a.inTerminal
 	var plan *planner.Plan
-	err := a.change(ctx, change{
-		consent: o.consent, question: "Adopt this database? Only 'yes' is accepted: ", files: file + " has already been written",
-		plan: func(ctx context.Context) (planned, error) {
-			w, observed, err := a.session.LookTakingOver(ctx, slices.Concat(formerManagers(), o.takeFrom))
+	err := a.planAndRun(ctx, changeRequest{
+		approvalOptions: o.approvalOptions, prompt: "Adopt this database? Only 'yes' is accepted: ",
+		fileStatus: file + " has already been written",
+		buildPlan: func(ctx context.Context) (preparedPlan, error) {
+			w, observed, err := a.session.ObserveForAdoption(ctx, slices.Concat(defaultAdoptedManagers(), o.extraManagers))
 			if err != nil {
-				return planned{}, err
+				return preparedPlan{}, err
 			}
-			plan = planner.Build(w.Input(observed))
-			return planned{w, observed, plan}, nil
+			plan = planner.Build(w.PlanInput(observed))
+			return preparedPlan{w, observed, plan}, nil
 		},
-		check: func(context.Context, planned) error {
+		extraCheck: func(context.Context, preparedPlan) error {
 			n := plan.Summary.Disruptive
 			if n == 0 {
 				return nil
 			}
-			return failure.Advise(failure.Unsafe(fmt.Errorf("cannot adopt the database, because the plan would restart %d replicas and "+
+			return failure.WithHint(failure.UnsafePlan(fmt.Errorf("cannot adopt the database, because the plan would restart %d "+
+				"replicas and "+
 				"`quorate adopt` "+
 				"never restarts pods (nothing was changed)", n)),
 				fmt.Sprintf("to avoid the restarts, edit the files in directory %q to remove the differences shown above. If the "+
@@ -198,22 +201,23 @@ func (a adoptCmd) takeOver(ctx context.Context, o adoption, file string) error {
 	return err
 }
 
-// unadoptable selects the exit code: a database that must be fixed before adoption is an unsafe plan, and anything else is invalid input.
-func unadoptable(err error) error {
-	var unfit *adopt.Unfit
+// classifyAdoptError selects the exit code: a database that must be fixed before adoption is an unsafe plan, and anything else is invalid
+// input.
+func classifyAdoptError(err error) error {
+	var unfit *adopt.NotAdoptableError
 	if !errors.As(err, &unfit) {
-		return failure.Invalid(err)
+		return failure.InvalidInput(err)
 	}
 	var text strings.Builder
 	text.WriteString("cannot adopt the database in its current state (no file or cluster was changed):")
 	for _, problem := range unfit.Problems.Errors {
 		text.WriteString("\n  " + problem.Error())
 	}
-	return failure.Advise(failure.Unsafe(errors.New(text.String())), "fix these problems in the clusters, then re-run the command")
+	return failure.WithHint(failure.UnsafePlan(errors.New(text.String())), "fix these problems in the clusters, then re-run the command")
 }
 
-// places returns the clusters of --cluster, followed by those of --into, with their namespaces. It reports all problems together.
-func (o adoption) places() ([]adopt.Cluster, error) {
+// parseClusters returns the clusters of --cluster, followed by those of --into, with their namespaces. It reports all problems together.
+func (o adoptOptions) parseClusters() ([]adopt.Cluster, error) {
 	var out []adopt.Cluster
 	var problems *multierror.Error
 	for n, text := range slices.Concat(o.clusters, o.into) {
@@ -221,7 +225,7 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 		if n >= len(o.clusters) {
 			flag = "--into"
 		}
-		c, err := clusterOf(text, out)
+		c, err := parseClusterFlag(text, out)
 		if same := func(other adopt.Cluster) bool { return other.Context == c.Context }; err == nil && n >= len(o.clusters) &&
 			slices.ContainsFunc(out, same) {
 			err = errors.New("uses the same kubeconfig context as another cluster")
@@ -240,12 +244,12 @@ func (o adoption) places() ([]adopt.Cluster, error) {
 		problems = multierror.Append(problems, errors.New("--zone is required: specify a DNS zone that you control, such as "+
 			"bank.db.example.com, for the replicas' cross-cluster DNS names"))
 	}
-	problems = multierror.Append(problems, o.place(out)...)
+	problems = multierror.Append(problems, o.assignNamespaces(out)...)
 	return out, problems.ErrorOrNil()
 }
 
-// clusterOf parses NAME=CONTEXT@REGION, and rejects a name that is already in others.
-func clusterOf(text string, others []adopt.Cluster) (adopt.Cluster, error) {
+// parseClusterFlag parses NAME=CONTEXT@REGION, and rejects a name that is already in others.
+func parseClusterFlag(text string, others []adopt.Cluster) (adopt.Cluster, error) {
 	name, rest, named := strings.Cut(text, "=")
 	i := strings.LastIndex(rest, "@") // a context name may also contain an @
 	switch {
@@ -257,30 +261,31 @@ func clusterOf(text string, others []adopt.Cluster) (adopt.Cluster, error) {
 	return adopt.Cluster{Name: name, Context: rest[:i], Region: rest[i+1:]}, nil
 }
 
-// place applies --namespace. A per-cluster value takes precedence, and an --into cluster defaults to the namespace of the first cluster.
-func (o adoption) place(clusters []adopt.Cluster) []error {
+// assignNamespaces applies --namespace. A per-cluster value takes precedence, and an --into cluster defaults to the namespace of the
+// first cluster.
+func (o adoptOptions) assignNamespaces(clusters []adopt.Cluster) []error {
 	var errs []error
-	own := map[string]string{}
+	perCluster := map[string]string{}
 	for _, text := range o.namespaces {
-		cluster, namespace, one := strings.Cut(text, "=")
+		cluster, namespace, hasCluster := strings.Cut(text, "=")
 		known := slices.ContainsFunc(clusters, func(c adopt.Cluster) bool { return c.Name == cluster })
 		switch {
-		case !one:
+		case !hasCluster:
 			for i := range clusters {
 				clusters[i].Namespace = text
 			}
 		case !known:
 			errs = append(errs, fmt.Errorf("--namespace %q: cluster %s is not defined by any --cluster flag", text, cluster))
 		default:
-			own[cluster] = namespace
+			perCluster[cluster] = namespace
 		}
 	}
 	for i, c := range clusters {
-		usual := "default"
+		fallback := "default"
 		if i >= len(o.clusters) {
-			usual = cmp.Or(clusters[0].Namespace, usual)
+			fallback = cmp.Or(clusters[0].Namespace, fallback)
 		}
-		clusters[i].Namespace = cmp.Or(own[c.Name], c.Namespace, usual)
+		clusters[i].Namespace = cmp.Or(perCluster[c.Name], c.Namespace, fallback)
 	}
 	return errs
 }

@@ -17,34 +17,35 @@ import (
 	"quorate.dev/quorate/kustomize/adopt"
 )
 
-// spreading holds the flags of `quorate adopt` that prepare a multi-region expansion.
-type spreading struct {
+// regionExpansionOptions holds the flags of `quorate adopt` that prepare a multi-region expansion.
+type regionExpansionOptions struct {
 	into      []string // NAME=CONTEXT@REGION
 	replicas  []string // CLUSTER=N
 	probe     netcheck.Options
 	skipProbe bool
 }
 
-func (o *spreading) addFlags(cmd *cobra.Command) {
+func (o *regionExpansionOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&o.into, "into", nil, "new cluster to expand the database into, as `NAME=CONTEXT@REGION` (repeatable)")
 	flags.StringArrayVar(&o.replicas, "replicas", nil, "with --into: target replica count of a cluster, as `CLUSTER=N` (default: enough "+
 		"to tolerate the loss of one region)")
 	flags.StringVar(&o.probe.Image, "probe-image", "", "with --into: quorate `image` for the temporary pods that check connectivity "+
 		"between the clusters")
-	flags.DurationVar(&o.probe.Within, "probe-timeout", 45*time.Second, "how long to wait for the --probe-image pods to start")
+	flags.DurationVar(&o.probe.PodStartTimeout, "probe-timeout", 45*time.Second, "how long to wait for the --probe-image pods to start")
 	flags.BoolVar(&o.skipProbe, "skip-probe", false, "with --into: skip the check of pod connectivity between the clusters")
 	cmd.MarkFlagsMutuallyExclusive("probe-image", "skip-probe")
 }
 
-// sizes parses --replicas, and validates the other flags that require --into.
-func (o *spreading) sizes(clusters []adopt.Cluster) (map[string]int, []error) {
+// parseReplicaCounts parses --replicas, and validates the other flags that require --into.
+func (o *regionExpansionOptions) parseReplicaCounts(clusters []adopt.Cluster) (map[string]int, []error) {
 	var errs []error
 	if len(o.into) == 0 && (len(o.replicas) > 0 || o.probe.Image != "" || o.skipProbe) {
 		errs = append(errs, errors.New("--replicas, --probe-image and --skip-probe require --into"))
 	}
-	if o.probe.Within < time.Second || o.probe.Within > netcheck.Longest {
-		errs = append(errs, fmt.Errorf("--probe-timeout %s is out of range: must be between 1s and %s", o.probe.Within, netcheck.Longest))
+	if o.probe.PodStartTimeout < time.Second || o.probe.PodStartTimeout > netcheck.MaxPodStartTimeout {
+		errs = append(errs, fmt.Errorf("--probe-timeout %s is out of range: must be between 1s and %s", o.probe.PodStartTimeout,
+			netcheck.MaxPodStartTimeout))
 	}
 	out := map[string]int{}
 	for _, text := range o.replicas {
@@ -61,30 +62,31 @@ func (o *spreading) sizes(clusters []adopt.Cluster) (map[string]int, []error) {
 	return out, errs
 }
 
-// probe tests the pod network between all clusters, unless --skip-probe is set.
-func (a adoptCmd) probe(ctx context.Context, o adoption, clusters []adopt.Cluster, result adopt.Result) error {
+// checkPodConnectivity tests the pod network between all clusters, unless --skip-probe is set.
+func (a adoptCmd) checkPodConnectivity(ctx context.Context, o adoptOptions, clusters []adopt.Cluster, result adopt.Result) error {
 	switch {
 	case o.skipProbe:
 		fmt.Fprintf(a.err, "warning: pod connectivity between the clusters was not checked; to check it, run: quorate preflight -f %s "+
-			"--probe-image IMAGE\n", filepath.Join(o.dir, adopt.SpreadFile))
+			"--probe-image IMAGE\n", filepath.Join(o.dir, adopt.RegionExpansionFile))
 		return nil
 	case o.probe.Image == "":
-		return failure.Advise(failure.Invalid(errors.New("--probe-image is required with --into, to check pod connectivity between the "+
+		return failure.WithHint(failure.InvalidInput(errors.New("--probe-image is required with --into, to check pod connectivity "+
+			"between the "+
 			"clusters (no file or cluster was changed)")), "set --probe-image to a quorate image that all clusters can pull, or pass "+
 			"--skip-probe to skip the check")
 	}
-	return a.session.ProbeBetween(ctx, clusters, result.Files[adopt.SpreadFile], o.probe)
+	return a.session.ProbeClusterConnectivity(ctx, clusters, result.Files[adopt.RegionExpansionFile], o.probe)
 }
 
-func (a adoptCmd) sayTheWay(o adoption, scaledDown []string) {
-	now, then := filepath.Join(o.dir, "topology.yaml"), filepath.Join(o.dir, adopt.SpreadFile)
-	fmt.Fprintf(a.err, "%s describes the multi-region deployment. After adopting the database, expand it with:\n", then)
-	fmt.Fprintf(a.err, "  quorate dns stub -f %s  # show the DNS forwarding configuration for each cluster\n", then)
-	fmt.Fprintf(a.err, "  quorate rehearse --from %s -f %s\n", now, then)
-	apply := []string{"quorate apply -f", then}
+func (a adoptCmd) printExpansionCommands(o adoptOptions, scaledDown []string) {
+	current, expanded := filepath.Join(o.dir, "topology.yaml"), filepath.Join(o.dir, adopt.RegionExpansionFile)
+	fmt.Fprintf(a.err, "%s describes the multi-region deployment. After adopting the database, expand it with:\n", expanded)
+	fmt.Fprintf(a.err, "  quorate dns stub -f %s  # show the DNS forwarding configuration for each cluster\n", expanded)
+	fmt.Fprintf(a.err, "  quorate rehearse --from %s -f %s\n", current, expanded)
+	apply := []string{"quorate apply -f", expanded}
 	for _, cluster := range scaledDown {
 		apply = append(apply, "--allow-removal", cluster)
 	}
 	fmt.Fprintf(a.err, "  %s\n", strings.Join(apply, " "))
-	fmt.Fprintf(a.err, "  mv %s %s\n", then, now)
+	fmt.Fprintf(a.err, "  mv %s %s\n", expanded, current)
 }

@@ -18,20 +18,20 @@ import (
 // adopt writes scale-in protection, and still accepts a directory that an earlier version wrote without it.
 func TestAdoptWritesScaleInProtection(t *testing.T) {
 	t.Parallel()
-	server := serverOf(t, readerAPI{emptyAPI{"par1", "paris", "v1.35.0"}, &atomic.Int32{}})
-	kubeconfig, dir := kubeconfigOf(t, map[string]string{"par1": server}), t.TempDir()
+	server := startAPIServer(t, readOnlyAPIServer{emptyAPIServer{"par1", "paris", "v1.35.0"}, &atomic.Int32{}})
+	kubeconfig, dir := writeKubeconfig(t, map[string]string{"par1": server}), t.TempDir()
 	adopt := func(want int) {
 		t.Helper()
-		var said bytes.Buffer
+		var output bytes.Buffer
 		p := &process{
-			in: strings.NewReader(""), out: &said, err: &said, env: func(string) string { return "" }, now: time.Now,
-			random: strings.NewReader(strings.Repeat("x", 1<<10)), interrupts: &session.Interrupts{},
+			in: strings.NewReader(""), out: &output, err: &output, env: func(string) string { return "" }, now: time.Now,
+			random: strings.NewReader(strings.Repeat("x", 1<<10)), interrupts: &session.InterruptDispatcher{},
 		}
-		code := p.run(t.Context(), []string{
+		code := p.runCommandLine(t.Context(), []string{
 			"adopt", "--cluster", "par1=par1@paris", "--zone", "shop.db.example.com", "--authority", "127.0.0.1:1", "-o", dir, "--dry-run",
 			"--kubeconfig", kubeconfig, "--state-dir", t.TempDir(),
 		})
-		assert.Equal(t, code, want, "%s", &said)
+		assert.Equal(t, code, want, "%s", &output)
 	}
 	adopt(0)
 	path, field := filepath.Join(dir, "topology.yaml"), regexp.MustCompile("  #.*\n  scaleInProtection: enabled\n")

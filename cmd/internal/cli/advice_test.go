@@ -25,8 +25,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// silentKubeconfig has the contexts of the example topology, all of them unreachable.
-const silentKubeconfig = `apiVersion: v1
+// unreachableKubeconfig has the contexts of the example topology, all of them unreachable.
+const unreachableKubeconfig = `apiVersion: v1
 kind: Config
 clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]
 users: [{name: u, user: {}}]
@@ -36,17 +36,17 @@ contexts:
   - {name: euw1, context: {cluster: c, user: u}}
 `
 
-// said runs a command line, and returns its standard error and exit code.
-func said(t *testing.T, line string) (string, int) {
+// runForStderr runs a command line, and returns its standard error and exit code.
+func runForStderr(t *testing.T, line string) (string, int) {
 	t.Helper()
 	var out bytes.Buffer
 	p := &process{in: strings.NewReader(""), out: &bytes.Buffer{}, err: &out, env: func(string) string { return "" }, now: time.Now}
-	code := p.run(t.Context(), strings.Fields(line))
+	code := p.runCommandLine(t.Context(), strings.Fields(line))
 	return out.String(), code
 }
 
-// edited copies a file, replacing every occurrence of before with after.
-func edited(t *testing.T, from, to, before, after string) {
+// copyFileReplacing copies a file, replacing every occurrence of before with after.
+func copyFileReplacing(t *testing.T, from, to, before, after string) {
 	t.Helper()
 	data, err := os.ReadFile(from)
 	if err != nil {
@@ -62,18 +62,18 @@ func edited(t *testing.T, from, to, before, after string) {
 }
 
 // If a saved plan can never run again, the hint is to save a new one for the same topology, not to re-run the command.
-func TestAdviceOnSavedPlans(t *testing.T) {
+func TestHintsForUnusableSavedPlans(t *testing.T) {
 	here, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
 	}
-	inFixture(t)
-	if text, code := said(t, "plan --offline -o bank.plan"); code != ExitOK {
+	chdirToFixture(t)
+	if text, code := runForStderr(t, "plan --offline -o bank.plan"); code != ExitOK {
 		t.Fatalf("exit code %d:\n%s", code, text)
 	}
-	edited(t, "topology.yaml", "grown.yaml", "replicas: 3", "replicas: 5")
-	edited(t, "bank.plan", "edited.plan", "initialise", "overwrite")
-	if err := os.WriteFile("kubeconfig", []byte(silentKubeconfig), 0o600); err != nil {
+	copyFileReplacing(t, "topology.yaml", "grown.yaml", "replicas: 3", "replicas: 5")
+	copyFileReplacing(t, "bank.plan", "edited.plan", "initialise", "overwrite")
+	if err := os.WriteFile("kubeconfig", []byte(unreachableKubeconfig), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var next strings.Builder
@@ -81,13 +81,13 @@ func TestAdviceOnSavedPlans(t *testing.T) {
 		line string
 		code int
 	}{
-		{"apply --kubeconfig kubeconfig -f grown.yaml bank.plan", ExitStale},
+		{"apply --kubeconfig kubeconfig -f grown.yaml bank.plan", ExitStalePlan},
 		{"apply edited.plan", ExitInvalid},
 		{"apply missing.plan", ExitInvalid},
 		{"apply --force-manager helm bank.plan", ExitInvalid},
 		{"apply topology.yaml", ExitInvalid},
 	} {
-		text, code := said(t, test.line)
+		text, code := runForStderr(t, test.line)
 		if code != test.code {
 			t.Errorf("%s: exit code %d, want %d", test.line, code, test.code)
 		}
@@ -98,34 +98,35 @@ func TestAdviceOnSavedPlans(t *testing.T) {
 }
 
 // A plan that had refusals when it was saved stays refused, regardless of the clusters.
-func TestAdviceOnARefusedSavedPlan(t *testing.T) {
+func TestHintForRefusedSavedPlan(t *testing.T) {
 	a := &app{process: &process{out: &bytes.Buffer{}, err: &bytes.Buffer{}}, settings: viper.New()}
-	a.settings.Set("file", defaultTopology)
-	err := a.refusedWhenSaved("bank.plan", &planner.Plan{Refusals: []planner.Refusal{{Code: "quorum"}}})
-	if exitCode(err) != ExitUnsafe || !strings.HasSuffix(nextStep(err), "quorate plan -o bank.plan") {
-		t.Errorf("exit code %d, next: %s", exitCode(err), nextStep(err))
+	a.settings.Set("file", defaultTopologyFile)
+	err := a.reportRefusedSavedPlan("bank.plan", &planner.Plan{Refusals: []planner.Refusal{{Code: "quorum"}}})
+	if exitCode(err) != ExitUnsafe || !strings.HasSuffix(nextStepHint(err), "quorate plan -o bank.plan") {
+		t.Errorf("exit code %d, next: %s", exitCode(err), nextStepHint(err))
 	}
 }
 
 // The hint must not be to re-run init, which would refuse to overwrite the file.
-func TestAdviceOnAnIncompleteProposal(t *testing.T) {
+func TestHintForIncompleteInitTopology(t *testing.T) {
 	p := discover.Proposal{Problems: regions.Problems{{Severity: regions.SeverityError, Code: "missing-image"}}}
-	if next := nextStep(incomplete("bank.yaml", "bank.yaml", p)); !strings.Contains(next, "quorate validate -f bank.yaml") {
+	if next := nextStepHint(incompleteTopologyError("bank.yaml", "bank.yaml", p)); !strings.Contains(next,
+		"quorate validate -f bank.yaml") {
 		t.Errorf("next: %s", next)
 	}
 }
 
 // Each cause gets a different hint.
-func TestAdviceOnFilesAndAddresses(t *testing.T) {
+func TestHintsForPathAndListenErrors(t *testing.T) {
 	path := func(err error) error {
 		return fmt.Errorf("write: %w", &fs.PathError{Op: "open", Path: "/state/x", Err: err})
 	}
 	listen := func(err error) error { return &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", err)} }
 	next := map[string]bool{}
 	for _, text := range []string{
-		nextStep(path(fs.ErrNotExist)), nextStep(path(fs.ErrPermission)), nextStep(path(syscall.ENOSPC)),
-		nextForAddress(listen(syscall.EADDRINUSE), "--listen"), nextForAddress(listen(syscall.EACCES), "--listen"),
-		nextForAddress(listen(syscall.EADDRNOTAVAIL), "--listen"),
+		nextStepHint(path(fs.ErrNotExist)), nextStepHint(path(fs.ErrPermission)), nextStepHint(path(syscall.ENOSPC)),
+		hintForListenError(listen(syscall.EADDRINUSE), "--listen"), hintForListenError(listen(syscall.EACCES), "--listen"),
+		hintForListenError(listen(syscall.EADDRNOTAVAIL), "--listen"),
 	} {
 		if next[text] || !strings.Contains(text, "/state/x") && !strings.Contains(text, "--listen") {
 			t.Errorf("advice is unhelpful or duplicates another case: %s", text)
@@ -135,44 +136,45 @@ func TestAdviceOnFilesAndAddresses(t *testing.T) {
 }
 
 // The hint depends on the cause. A lost lock or an unreachable cluster needs no new plan.
-func TestAdviceOnStoppedRuns(t *testing.T) {
+func TestHintsForStoppedRuns(t *testing.T) {
 	a := &app{settings: viper.New()}
-	a.settings.Set("file", defaultTopology)
-	var said strings.Builder
+	a.settings.Set("file", defaultTopologyFile)
+	var hints strings.Builder
 	for _, test := range []struct {
-		name         string
-		cause        error
-		planNewAfter bool
+		name            string
+		cause           error
+		suggestsNewPlan bool
 	}{
 		{"another run", &kube.LeaseLost{Cluster: "use1", Lease: "bank/quorate-bank"}, false},
 		{"silent cluster", &kube.Unreachable{Cluster: "use1", Attempt: "list pods", Err: errors.New("EOF")}, false},
 		{"full disk", &fs.PathError{Op: "write", Path: "/state/x", Err: syscall.ENOSPC}, true},
 		{"anything else", errors.New("the database is ill"), true},
 	} {
-		err := error(&rollout.Stopped{Err: test.cause})
-		saved := nextStep(a.afterSavedRun("bank.plan", err))
-		if strings.Contains(saved, "quorate plan -o bank.plan") != test.planNewAfter {
+		err := error(&rollout.StoppedError{Err: test.cause})
+		saved := nextStepHint(a.addSavedPlanHint("bank.plan", err))
+		if strings.Contains(saved, "quorate plan -o bank.plan") != test.suggestsNewPlan {
 			t.Errorf("%s, of a saved plan: %s", test.name, saved)
 		}
-		fmt.Fprintf(&said, "%s: %s\n  of a saved plan: %s\n", test.name, nextStep(err), saved)
+		fmt.Fprintf(&hints, "%s: %s\n  of a saved plan: %s\n", test.name, nextStepHint(err), saved)
 	}
-	golden.Assert(t, said.String(), "next-stopped-runs.golden")
+	golden.Assert(t, hints.String(), "next-stopped-runs.golden")
 }
 
 // The message lists what changed, and leaves the next step to the hint.
-func TestStaleSaysWhatChanged(t *testing.T) {
-	moved := []planner.Moved{{Cluster: "use1", Code: "gone", Message: "StatefulSet bank is gone"}}
-	if text := view.Stale("bank.plan", moved); !strings.Contains(text, moved[0].Message) || strings.Contains(text, "quorate plan") {
+func TestStalePlanErrorListsDrift(t *testing.T) {
+	drift := []planner.Drift{{Cluster: "use1", Code: "gone", Message: "StatefulSet bank is gone"}}
+	if text := view.DescribeStalePlan("bank.plan", drift); !strings.Contains(text, drift[0].Message) || strings.Contains(text,
+		"quorate plan") {
 		t.Errorf("%s", text)
 	}
-	if !errors.As(error(failure.Advise(stalePlan{"bank.plan", moved}, "x")), new(stalePlan)) {
+	if !errors.As(error(failure.WithHint(stalePlanError{"bank.plan", drift}, "x")), new(stalePlanError)) {
 		t.Error("the advice hides the error's kind")
 	}
 }
 
 // Each error gets its own line, however deeply it is wrapped.
-func TestErrorsInsideOfOthersAreReadable(t *testing.T) {
+func TestNestedMultierrorFormatting(t *testing.T) {
 	inner := multierror.Append(nil, errors.New("a.yaml is not ours"), errors.New("b.yaml is not ours"))
 	err := fmt.Errorf("render: %w", multierror.Append(nil, fmt.Errorf("cluster use1: %w", inner)))
-	golden.Assert(t, reportOf(err), "errors-inside-of-others.golden")
+	golden.Assert(t, printedErrorText(err), "errors-inside-of-others.golden")
 }

@@ -14,8 +14,8 @@ type applyCmd struct{ *app }
 
 func applyCommand(a *app) *cobra.Command {
 	c := applyCmd{a}
-	var how consent
-	var unchecked bool
+	var approval approvalOptions
+	var skipPreflight bool
 	cmd := &cobra.Command{
 		Use: "apply [FILE]", SuggestFor: []string{"create", "up"},
 		Short: "Install, upgrade or change the database to match the topology",
@@ -34,83 +34,84 @@ func applyCommand(a *app) *cobra.Command {
 		Example: "  quorate apply\n\n  # Apply without a prompt, and print progress as JSON\n" +
 			"  quorate apply --auto-approve --output json\n\n  # Save a plan, then apply exactly that plan\n" +
 			"  quorate plan -o bank.plan && quorate apply bank.plan",
-		Args: atMostOne("one topology file or saved plan"),
+		Args: atMostOneArg("one topology file or saved plan"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 && !isTopology(args[0]) {
-				return c.applySaved(cmd.Context(), args[0], how.dryRun, unchecked)
+			if len(args) == 1 && !isTopologyFile(args[0]) {
+				return c.applySavedPlan(cmd.Context(), args[0], approval.dryRun, skipPreflight)
 			}
-			if err := a.namedTopology(cmd, args); err != nil {
+			if err := a.useTopologyArg(cmd, args); err != nil {
 				return err
 			}
-			return c.apply(cmd.Context(), how, unchecked)
+			return c.apply(cmd.Context(), approval, skipPreflight)
 		},
 	}
-	changeFlags(cmd, &how)
-	how.instead = "review the output of `quorate plan`, then re-run the command with --auto-approve. Alternatively, save the plan with " +
+	addChangeFlags(cmd, &approval)
+	approval.noTerminalHint = "review the output of `quorate plan`, then re-run the command with --auto-approve. Alternatively, save " +
+		"the plan with " +
 		"`quorate plan -o FILE` and run `quorate apply FILE`"
-	cmd.Flags().BoolVar(&unchecked, "skip-preflight", false, "skip the preflight checks before an installation")
-	planFlags(cmd, a)
+	cmd.Flags().BoolVar(&skipPreflight, "skip-preflight", false, "skip the preflight checks before an installation")
+	addPlanFlags(cmd, a)
 	return cmd
 }
 
-func (a applyCmd) apply(ctx context.Context, how consent, unchecked bool) error {
-	if err := a.checkWishes(false); err != nil {
+func (a applyCmd) apply(ctx context.Context, approval approvalOptions, skipPreflight bool) error {
+	if err := a.validatePlanOptions(false); err != nil {
 		return err
 	}
-	for left := losses; ; left-- {
-		err := a.applyOnce(ctx, how, unchecked, left > 0)
-		if left == 0 || !is[*rollout.Stopped](err) || exitCode(err) != ExitUnreachable {
+	for remaining := maxReplans; ; remaining-- {
+		err := a.applyOnce(ctx, approval, skipPreflight, remaining > 0)
+		if remaining == 0 || !hasErrorType[*rollout.StoppedError](err) || exitCode(err) != ExitUnreachable {
 			return err
 		}
 		fmt.Fprintf(a.err, "%v\nre-planning without the unreachable cluster\n", err)
 	}
 }
 
-// losses limits how often apply plans again after a cluster becomes unreachable.
-const losses = 3
+// maxReplans limits how often apply plans again after a cluster becomes unreachable.
+const maxReplans = 3
 
 // applyOnce builds one plan and runs it. If apply can re-plan without a prompt, the run stops early when a cluster becomes unreachable.
 // Otherwise it keeps waiting, because the user may not be there to approve the next plan.
-func (a applyCmd) applyOnce(ctx context.Context, how consent, unchecked, follows bool) error {
-	installs := ""
-	err := a.change(ctx, change{
-		consent: how,
-		plan: func(ctx context.Context) (planned, error) {
-			w, observed, err := a.session.Look(ctx, true, a.programs(!how.dryRun))
+func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipPreflight, canReplan bool) error {
+	clientUsage := ""
+	err := a.planAndRun(ctx, changeRequest{
+		approvalOptions: approval,
+		buildPlan: func(ctx context.Context) (preparedPlan, error) {
+			w, observed, err := a.session.LoadAndObserve(ctx, true, a.allowExternalPrograms(!approval.dryRun))
 			if err != nil {
-				return planned{}, err
+				return preparedPlan{}, err
 			}
-			if err := w.CheckWithout(observed); err != nil {
-				return planned{}, err
+			if err := w.ValidateExcludedRegions(observed); err != nil {
+				return preparedPlan{}, err
 			}
-			if !how.dryRun {
-				if observed, err = a.session.Outwait(ctx, w, observed); err != nil {
-					return planned{}, err
+			if !approval.dryRun {
+				if observed, err = a.session.WaitUntilSettled(ctx, w, observed); err != nil {
+					return preparedPlan{}, err
 				}
 			}
-			a.session.Showing(w, observed)
-			if way := a.session.CutOff(w, observed); way != nil {
-				return a.goOnBack(ctx, w, *way, how)
+			a.session.PinRebuiltClusters(w, observed)
+			if target := a.session.FindInterruptedRollback(w, observed); target != nil {
+				return a.resumeRollback(ctx, w, *target, approval)
 			}
-			plan := planner.Build(w.Input(observed))
-			a.noteWayOut(ctx, w, observed, plan)
-			if w.Profile.Client != nil && plan.Installs() {
-				installs = w.Profile.Client.Usage()
+			plan := planner.Build(w.PlanInput(observed))
+			a.addRollbackNote(ctx, w, observed, plan)
+			if w.Profile.Client != nil && plan.InstallsDatabase() {
+				clientUsage = w.Profile.Client.Usage()
 			}
-			w.GoesOn, w.ByHand = a.goesOn(w, planner.Build), !follows || !how.approved
-			return planned{w, observed, plan}, nil
+			w.CanContinueWithout, w.RequiresRerun = a.replanProgressCheck(w, planner.Build), !canReplan || !approval.autoApprove
+			return preparedPlan{w, observed, plan}, nil
 		},
-		check: a.clustersFit(unchecked),
+		extraCheck: a.preflightCheck(skipPreflight),
 	})
-	if err == nil && installs != "" && !how.dryRun {
-		fmt.Fprintf(a.err, "to connect to the database: %s\n", installs)
+	if err == nil && clientUsage != "" && !approval.dryRun {
+		fmt.Fprintf(a.err, "to connect to the database: %s\n", clientUsage)
 	}
 	return err
 }
 
-// clustersFit returns the check that the clusters can run a new installation.
-func (a applyCmd) clustersFit(unchecked bool) func(context.Context, planned) error {
-	return func(ctx context.Context, p planned) error {
-		return a.session.CheckClusters(ctx, p.w, p.observed, p.plan, unchecked)
+// preflightCheck returns the check that the clusters can run a new installation.
+func (a applyCmd) preflightCheck(skipPreflight bool) func(context.Context, preparedPlan) error {
+	return func(ctx context.Context, p preparedPlan) error {
+		return a.session.RunInstallPreflight(ctx, p.clusters, p.observed, p.plan, skipPreflight)
 	}
 }

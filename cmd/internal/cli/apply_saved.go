@@ -16,176 +16,180 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// stalePlan reports that the inputs of a saved plan have changed since it was saved.
-type stalePlan struct {
+// stalePlanError reports that the inputs of a saved plan have changed since it was saved.
+type stalePlanError struct {
 	file  string
-	moved []planner.Moved
+	drift []planner.Drift
 }
 
-func (e stalePlan) Error() string {
-	return view.Stale(e.file, e.moved)
+func (e stalePlanError) Error() string {
+	return view.DescribeStalePlan(e.file, e.drift)
 }
 
 // checkOverrides checks that the command line repeats the override flags of a saved plan, and copies the plan's values into the session.
 // It accepts and ignores --reapply if the plan was saved without it.
-func (a applyCmd) checkOverrides(file string, saved planner.Basis) error {
-	if len(a.wishes.Without) > 0 {
-		return failure.Advise(failure.Invalid(errors.New("--exclude-region cannot be used with a saved plan. To apply a saved plan, "+
+func (a applyCmd) checkOverrides(file string, saved planner.Baseline) error {
+	if len(a.planOptions.Without) > 0 {
+		return failure.WithHint(failure.InvalidInput(errors.New("--exclude-region cannot be used with a saved plan. To apply a saved "+
+			"plan, "+
 			"every region must take part in the deployment lock")),
 			"run `quorate apply --exclude-region REGION` without a plan file")
 	}
-	if err := a.checkWishes(false); err != nil {
+	if err := a.validatePlanOptions(false); err != nil {
 		return err
 	}
-	given := &a.session.Given
-	said := overrideFlags(planner.Basis{
+	given := &a.session.PlanOptions
+	passed := overrideFlags(planner.Baseline{
 		ForceManagers: given.ForceManagers, Again: given.Again && saved.Again, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
 		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims, NewDisks: given.NewDisks,
 		RestartToGrow: given.RestartToGrow, GitOpsSuspended: given.GitOpsSuspended, SkipDataVolumeChecks: given.SkipDataVolumeChecks,
 	})
 	all := overrideFlags(saved)
 	saved.AllowRemoval = nil // the planner checks that flag, because an approved removal resumes without it
-	wanted := overrideFlags(saved)
+	required := overrideFlags(saved)
 	isIn := func(list []string) func(string) bool {
 		return func(flag string) bool { return slices.Contains(list, flag) }
 	}
-	if other := slices.DeleteFunc(slices.Clone(said), isIn(wanted)); len(other) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("cannot use %s with plan %s: the plan was saved with different flags",
-			strings.Join(other,
+	if extra := slices.DeleteFunc(slices.Clone(passed), isIn(required)); len(extra) > 0 {
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("cannot use %s with plan %s: the plan was saved with different flags",
+			strings.Join(extra,
 				" "), file)), "pass only the flags that the plan was saved with. To use the new flags, save a new plan: "+
-			a.planAgain(file, said...))
+			a.savePlanHint(file, passed...))
 	}
-	if unsaid := slices.DeleteFunc(slices.Clone(wanted), isIn(said)); len(unsaid) > 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("plan %s was saved with %s, so the apply command needs the same flags (nothing "+
+	if missing := slices.DeleteFunc(slices.Clone(required), isIn(passed)); len(missing) > 0 {
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("plan %s was saved with %s, so the apply command needs the same flags "+
+			"(nothing "+
 			"was changed). Override flags must be repeated at apply time, so that a tampered plan file cannot set them", file,
-			strings.Join(unsaid, " "))),
-			"to confirm the overrides, run: "+a.applyFile(file, all))
+			strings.Join(missing, " "))),
+			"to confirm the overrides, run: "+a.applySavedPlanHint(file, all))
 	}
 	given.Again, given.Rebuilt = saved.Again, saved.Rebuilt
 	return nil
 }
 
-// applyFile returns the command line that applies a saved plan with the current topology file.
-func (a *app) applyFile(file string, overrides []string) string {
-	return strings.Join(append([]string{"quorate apply" + a.topologyFlag(), file}, overrides...), " ")
+// applySavedPlanHint returns the command line that applies a saved plan with the current topology file.
+func (a *app) applySavedPlanHint(file string, overrides []string) string {
+	return strings.Join(append([]string{"quorate apply" + a.formatTopologyFlag(), file}, overrides...), " ")
 }
 
-// applySaved runs a saved plan, or resumes an interrupted run of it. It does not prompt, because the plan was reviewed when it was saved.
-func (a applyCmd) applySaved(ctx context.Context, file string, dry, unchecked bool) error {
-	saved, err := readPlan(file)
+// applySavedPlan runs a saved plan, or resumes an interrupted run of it. It does not prompt, because the plan was reviewed when it was
+// saved.
+func (a applyCmd) applySavedPlan(ctx context.Context, file string, dryRun, skipPreflight bool) error {
+	saved, err := readSavedPlan(file)
 	if err != nil {
-		return failure.Advise(err, a.nextForPlan(file, err))
+		return failure.WithHint(err, a.unreadablePlanHint(file, err))
 	}
 	if err := a.checkOverrides(file, saved.Basis); err != nil {
 		return err
 	}
-	fits := a.clustersFit(unchecked)
-	err = a.change(ctx, change{
-		consent: consent{approved: true, dryRun: dry},
-		plan:    func(ctx context.Context) (planned, error) { return a.continueSaved(ctx, file, saved, dry) },
-		check: func(ctx context.Context, p planned) error {
-			err := fits(ctx, p)
-			if done := saved.Done(p.plan); err == nil && done > 0 {
+	checkClusters := a.preflightCheck(skipPreflight)
+	err = a.planAndRun(ctx, changeRequest{
+		approvalOptions: approvalOptions{autoApprove: true, dryRun: dryRun},
+		buildPlan:       func(ctx context.Context) (preparedPlan, error) { return a.resumeSavedPlan(ctx, file, saved, dryRun) },
+		extraCheck: func(ctx context.Context, p preparedPlan) error {
+			err := checkClusters(ctx, p)
+			if done := saved.CountCompletedSteps(p.plan); err == nil && done > 0 {
 				fmt.Fprintf(a.err, "resuming saved plan %s: %d of %d steps are already complete\n", file, done, len(saved.Steps))
 			}
 			return err
 		},
 	})
-	return a.afterSavedRun(file, err)
+	return a.addSavedPlanHint(file, err)
 }
 
-// continueSaved returns the remaining steps of a saved plan, or an error if the plan is stale.
-func (a applyCmd) continueSaved(ctx context.Context, file string, saved *planner.Saved, dry bool) (planned, error) {
-	w, err := a.savedDeployment(ctx, file, saved)
+// resumeSavedPlan returns the remaining steps of a saved plan, or an error if the plan is stale.
+func (a applyCmd) resumeSavedPlan(ctx context.Context, file string, saved *planner.SavedPlan, dryRun bool) (preparedPlan, error) {
+	w, err := a.connectForSavedPlan(ctx, file, saved)
 	if err != nil {
-		return planned{}, err
+		return preparedPlan{}, err
 	}
-	w.RunsPrograms = !dry
-	session.SeeLeavers(w)
-	observed, err := a.session.Settled(ctx, w)
+	w.AllowPrograms = !dryRun
+	session.IncludeRemovedClusters(w)
+	observed, err := a.session.ObserveUntilSettled(ctx, w)
 	if err != nil {
-		return planned{}, err
+		return preparedPlan{}, err
 	}
-	if way := a.session.CutOff(w, observed); way != nil {
-		return a.goOnBack(ctx, w, *way, consent{approved: true, dryRun: dry})
+	if target := a.session.FindInterruptedRollback(w, observed); target != nil {
+		return a.resumeRollback(ctx, w, *target, approvalOptions{autoApprove: true, dryRun: dryRun})
 	}
-	plan, moved := planner.Continue(saved, w.Input(observed))
-	if len(moved) > 0 {
-		return planned{}, a.stale(file, moved)
+	plan, drift := planner.ReplanSaved(saved, w.PlanInput(observed))
+	if len(drift) > 0 {
+		return preparedPlan{}, a.reportStalePlan(file, drift)
 	}
-	w.GoesOn, w.ByHand = a.savedGoesOn(w, saved), true
-	return planned{w, observed, plan}, nil
+	w.CanContinueWithout, w.RequiresRerun = a.savedPlanProgressCheck(w, saved), true
+	return preparedPlan{w, observed, plan}, nil
 }
 
-// afterSavedRun extends the hint for a failed run: a changed topology needs a new plan.
-func (a *app) afterSavedRun(file string, err error) error {
-	if !is[*rollout.Stopped](err) || exitCode(err) != ExitError {
+// addSavedPlanHint extends the hint for a failed run: a changed topology needs a new plan.
+func (a *app) addSavedPlanHint(file string, err error) error {
+	if !hasErrorType[*rollout.StoppedError](err) || exitCode(err) != ExitError {
 		return err // re-running the command is enough; the topology is not the cause
 	}
-	return failure.Advise(err, nextStep(err)+". If you change the topology, save a new plan first: "+a.planAgain(file))
+	return failure.WithHint(err, nextStepHint(err)+". If you change the topology, save a new plan first: "+a.savePlanHint(file))
 }
 
-// savedDeployment runs all offline checks of a saved plan, and returns the clients for its clusters.
-func (a applyCmd) savedDeployment(ctx context.Context, file string, saved *planner.Saved) (*session.Clusters, error) {
-	w, err := a.session.Open(ctx)
+// connectForSavedPlan runs all offline checks of a saved plan, and returns the clients for its clusters.
+func (a applyCmd) connectForSavedPlan(ctx context.Context, file string, saved *planner.SavedPlan) (*session.Clusters, error) {
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if name := w.Topology.Metadata.Name; saved.Deployment != name {
-		return nil, failure.Invalid(fmt.Errorf("%s is a plan for deployment \"%s\", but %s describes deployment \"%s\". Select the "+
+		return nil, failure.InvalidInput(fmt.Errorf("%s is a plan for deployment \"%s\", but %s describes deployment \"%s\". Select the "+
 			"matching topology file with -f", file, saved.Deployment, w.File, name))
 	}
-	if moved := saved.MovedOffline(w.Input(nil)); len(moved) > 0 {
-		return nil, a.stale(file, moved)
+	if drift := saved.OfflineDrift(w.PlanInput(nil)); len(drift) > 0 {
+		return nil, a.reportStalePlan(file, drift)
 	}
-	if w.NoEndpoints != nil {
-		return nil, failure.Invalid(w.NoEndpoints)
+	if w.EndpointsErr != nil {
+		return nil, failure.InvalidInput(w.EndpointsErr)
 	}
 	if len(saved.Refusals) > 0 {
-		return nil, a.refusedWhenSaved(file, saved.Plan)
+		return nil, a.reportRefusedSavedPlan(file, saved.Plan)
 	}
 	return w, nil
 }
 
-// refusedWhenSaved shows a plan that already had refusals when it was saved.
-func (a *app) refusedWhenSaved(file string, plan *planner.Plan) error {
-	a.reports.Plan(plan, nil)
-	if err := a.announce(plan); err != nil {
+// reportRefusedSavedPlan shows a plan that already had refusals when it was saved.
+func (a *app) reportRefusedSavedPlan(file string, plan *planner.Plan) error {
+	a.reports.RecordPlan(plan, nil)
+	if err := a.showPlan(plan); err != nil {
 		return err
 	}
-	return failure.Advise(session.Runnable(plan), "resolve the refusals listed above, then save a new plan: "+a.planAgain(file))
+	return failure.WithHint(session.CheckPlanRunnable(plan), "resolve the refusals listed above, then save a new plan: "+
+		a.savePlanHint(file))
 }
 
-// stale returns the error for a stale plan. With JSON output, it also prints the differences as one line.
-func (a *app) stale(file string, moved []planner.Moved) error {
-	if a.json() {
-		if err := view.StaleLine(a.out, file, moved); err != nil {
+// reportStalePlan returns the error for a stale plan. With JSON output, it also prints the differences as one line.
+func (a *app) reportStalePlan(file string, drift []planner.Drift) error {
+	if a.wantsJSON() {
+		if err := view.WriteStalePlanJSONLine(a.out, file, drift); err != nil {
 			return err
 		}
 	}
-	return failure.Advise(stalePlan{file, moved}, "save and review a new plan: "+a.planAgain(file))
+	return failure.WithHint(stalePlanError{file, drift}, "save and review a new plan: "+a.savePlanHint(file))
 }
 
-// nextForPlan returns the next step for a file that cannot be read as a saved plan.
-func (a applyCmd) nextForPlan(file string, err error) string {
+// unreadablePlanHint returns the next step for a file that cannot be read as a saved plan.
+func (a applyCmd) unreadablePlanHint(file string, err error) string {
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case missing && !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(file)):
-		return "save the plan first: " + a.planAgain(file)
-	case missing, errors.Is(err, errNotRegular), errors.Is(err, planner.ErrNotSaved):
+		return "save the plan first: " + a.savePlanHint(file)
+	case missing, errors.Is(err, errNotRegularFile), errors.Is(err, planner.ErrNotSaved):
 		return "specify a plan saved by `quorate plan -o FILE`, or a topology file (`kind: Topology`)"
 	}
-	return "save a new plan: " + a.planAgain(file)
+	return "save a new plan: " + a.savePlanHint(file)
 }
 
-// planAgain returns the command line that saves a new plan for the current topology file.
-func (a *app) planAgain(file string, flags ...string) string {
-	return strings.Join(append([]string{"quorate plan" + a.topologyFlag()}, append(flags, "-o", file)...), " ")
+// savePlanHint returns the command line that saves a new plan for the current topology file.
+func (a *app) savePlanHint(file string, flags ...string) string {
+	return strings.Join(append([]string{"quorate plan" + a.formatTopologyFlag()}, append(flags, "-o", file)...), " ")
 }
 
-// topologyFlag returns " -f FILE", or "" for the default topology file.
-func (a *app) topologyFlag() string {
-	if topology := a.settings.GetString("file"); topology != defaultTopology {
+// formatTopologyFlag returns " -f FILE", or "" for the default topology file.
+func (a *app) formatTopologyFlag() string {
+	if topology := a.settings.GetString("file"); topology != defaultTopologyFile {
 		return " -f " + topology
 	}
 	return ""

@@ -4,9 +4,9 @@ import "testing"
 
 // Until the override flags are repeated, no program named in the topology may run. For compatibility, `apply --again FILE` is accepted
 // even if the plan was saved without that flag.
-func TestSavedOverridesAreSaidAgain(t *testing.T) {
+func TestSavedPlanOverridesMustBeRepeated(t *testing.T) {
 	t.Parallel()
-	s := newStore(t)
+	s := newBackupCommandFixture(t)
 	for _, test := range []struct {
 		saved, applied string
 		code           int
@@ -28,13 +28,13 @@ func TestSavedOverridesAreSaidAgain(t *testing.T) {
 		{"", "--expect-nodes", ExitInvalid},
 		{"", "--again", ExitUnsafe},
 	} {
-		if code, _, said, _ := s.calls("plan -o DIR/db.plan " + test.saved); code != ExitOK {
-			t.Fatalf("plan %s: exit %d\n%s", test.saved, code, said)
+		if code, _, stderr, _ := s.runQuorate("plan -o DIR/db.plan " + test.saved); code != ExitOK {
+			t.Fatalf("plan %s: exit %d\n%s", test.saved, code, stderr)
 		}
-		code, out, said, ran := s.calls("apply DIR/db.plan " + test.applied)
+		code, out, stderr, ran := s.runQuorate("apply DIR/db.plan " + test.applied)
 		if code != test.code || ran != (code == ExitUnsafe) {
 			t.Errorf("saved with %q, applied with %q: exit %d, want %d; queried: %t\n%s%s", test.saved, test.applied, code, test.code,
-				ran, out, said)
+				ran, out, stderr)
 		}
 	}
 }

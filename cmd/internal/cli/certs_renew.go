@@ -14,7 +14,7 @@ import (
 
 func certsRenewCommand(a *app) *cobra.Command {
 	c := certsCmd{a}
-	var how consent
+	var approval approvalOptions
 	cmd := &cobra.Command{
 		Use:   "renew",
 		Short: "Renew replica certificates that expire soon",
@@ -25,29 +25,30 @@ func certsRenewCommand(a *app) *cobra.Command {
 			"trusted CAs only at startup. In that case they restart one at a time.",
 		Example: "  quorate certs renew\n  quorate certs renew --auto-approve",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renew(cmd.Context(), how) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renewCertificates(cmd.Context(), approval) },
 	}
-	changeFlags(cmd, &how)
+	addChangeFlags(cmd, &approval)
 	return cmd
 }
 
-func (a certsCmd) renew(ctx context.Context, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		w, observed, err := a.session.Look(ctx, true, a.programs(!how.dryRun))
+func (a certsCmd) renewCertificates(ctx context.Context, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		w, observed, err := a.session.LoadAndObserve(ctx, true, a.allowExternalPrograms(!approval.dryRun))
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
 		if !w.Topology.MountsCertificates() {
-			return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates for %s "+
+			return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("quorate does not manage the replica certificates "+
+				"for %s "+
 				"(spec.tls.mode is \"%s\")", w.File, w.Topology.Spec.TLS.Mode)), "use the tool that issued this database's certificates")
 		}
-		return planned{w, observed, planner.BuildRenewal(w.Input(observed))}, nil
+		return preparedPlan{w, observed, planner.BuildRenewal(w.PlanInput(observed))}, nil
 	}})
 }
 
 func certsScheduleCommand(a *app) *cobra.Command {
 	c := certsCmd{a}
-	var s scheduleOptions
+	var s cronJobOptions
 	cmd := &cobra.Command{
 		Use:   "schedule",
 		Short: "Print a CronJob that renews certificates on a schedule",
@@ -60,40 +61,41 @@ func certsScheduleCommand(a *app) *cobra.Command {
 			"-f -",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := multierror.Append(nil, s.check()).ErrorOrNil(); err != nil {
-				return failure.Invalid(err)
+			if err := multierror.Append(nil, s.validate()).ErrorOrNil(); err != nil {
+				return failure.InvalidInput(err)
 			}
-			return c.schedule(cmd.Context(), s)
+			return c.printRenewalCronJob(cmd.Context(), s)
 		},
 	}
-	s.flags(cmd, "quorate-certs-DEPLOYMENT", "quorate-certs")
+	s.addFlags(cmd, "quorate-certs-DEPLOYMENT", "quorate-certs")
 	return cmd
 }
 
-func (a certsCmd) schedule(ctx context.Context, s scheduleOptions) error {
-	read, err := a.session.Declare(ctx)
+func (a certsCmd) printRenewalCronJob(ctx context.Context, s cronJobOptions) error {
+	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
 		return err
 	}
 	switch {
-	case !read.Topology.MountsCertificates():
-		return failure.Invalid(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is \"%s\")",
-			read.Topology.Metadata.Name, read.Topology.Spec.TLS.Mode))
-	case read.Topology.Spec.Base != "":
-		return needsBase(read.Topology, "quorate certs renew")
+	case !declared.Topology.MountsCertificates():
+		return failure.InvalidInput(fmt.Errorf("quorate does not manage the replica certificates of deployment %s (spec.tls.mode is "+
+			"\"%s\")",
+			declared.Topology.Metadata.Name, declared.Topology.Spec.TLS.Mode))
+	case declared.Topology.Spec.Base != "":
+		return cronJobBaseDirError(declared.Topology, "quorate certs renew")
 	case s.name == "":
-		s.name = "quorate-certs-" + read.Topology.Metadata.Name
+		s.name = "quorate-certs-" + declared.Topology.Metadata.Name
 	}
-	run := scheduledRun{
+	run := cronJobCommand{
 		name: "certs", args: []any{"certs", "renew", "--auto-approve"},
-		files: map[string]any{"topology.yaml": string(regions.InUTF8(read.Data))},
+		files: map[string]any{"topology.yaml": string(regions.ToUTF8(declared.Data))},
 	}
-	return a.printSchedule(run, s, "Apply these manifests in one cluster, and re-apply them whenever the topology changes.")
+	return a.printCronJobManifests(run, s, "Apply these manifests in one cluster, and re-apply them whenever the topology changes.")
 }
 
-// needsBase returns the error for a topology with spec.base, because a ConfigMap cannot contain a directory.
-func needsBase(t *regions.Topology, command string) error {
-	return failure.Invalid(fmt.Errorf("cannot generate a CronJob, because the directory \"%s\" (spec.base) cannot be stored in a "+
+// cronJobBaseDirError returns the error for a topology with spec.base, because a ConfigMap cannot contain a directory.
+func cronJobBaseDirError(t *regions.Topology, command string) error {
+	return failure.InvalidInput(fmt.Errorf("cannot generate a CronJob, because the directory \"%s\" (spec.base) cannot be stored in a "+
 		"ConfigMap. Build your own image that contains the topology file and \"%s\", and run `%s` in that image", t.Spec.Base,
 		t.Spec.Base, command))
 }

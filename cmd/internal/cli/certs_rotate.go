@@ -15,9 +15,9 @@ import (
 )
 
 type rotateOptions struct {
-	consent
-	authority, finish bool
-	certificate, key  string // a user-provided CA
+	approvalOptions
+	rotateCA, finish      bool
+	caCertFile, caKeyFile string // a user-provided CA
 }
 
 func certsRotateCommand(a *app) *cobra.Command {
@@ -40,80 +40,81 @@ func certsRotateCommand(a *app) *cobra.Command {
 			"  quorate certs rotate --ca --ca-certificate ca.crt --ca-key ca.key\n" +
 			"  quorate certs rotate --finish",
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.rotate(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.rotateCertificates(cmd.Context(), o) },
 	}
-	cmd.Flags().BoolVar(&o.authority, "ca", false, "start a CA rotation")
+	cmd.Flags().BoolVar(&o.rotateCA, "ca", false, "start a CA rotation")
 	cmd.Flags().BoolVar(&o.finish, "finish", false, "finish a CA rotation, after every client has a new certificate")
-	cmd.Flags().StringVar(&o.certificate, "ca-certificate", "", "PEM `file` with the certificate of your own CA")
-	cmd.Flags().StringVar(&o.key, "ca-key", "", "PEM `file` with the unencrypted private key of your own CA")
-	changeFlags(cmd, &o.consent)
-	allowRemovalFlag(cmd, a)
-	gitOpsSuspendedFlag(cmd, a)
-	expectNodesFlag(cmd, a)
-	rebuiltFlag(cmd, a)
+	cmd.Flags().StringVar(&o.caCertFile, "ca-certificate", "", "PEM `file` with the certificate of your own CA")
+	cmd.Flags().StringVar(&o.caKeyFile, "ca-key", "", "PEM `file` with the unencrypted private key of your own CA")
+	addChangeFlags(cmd, &o.approvalOptions)
+	addAllowRemovalFlag(cmd, a)
+	addGitOpsSuspendedFlag(cmd, a)
+	addExpectNodesFlag(cmd, a)
+	addRebuiltFlag(cmd, a)
 	return cmd
 }
 
-func (o rotateOptions) rotation() (planner.Rotation, error) {
+func (o rotateOptions) requestedRotation() (planner.Rotation, error) {
 	switch {
-	case o.authority && o.finish:
-		return "", failure.Advise(failure.Invalid(errors.New("--ca and --finish cannot be used together")),
+	case o.rotateCA && o.finish:
+		return "", failure.WithHint(failure.InvalidInput(errors.New("--ca and --finish cannot be used together")),
 			"first run `quorate certs rotate --ca`. After every client has a new certificate, run `quorate certs rotate --finish`")
-	case (o.certificate == "") != (o.key == ""):
-		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key must be used together"))
-	case o.certificate != "" && !o.authority:
-		return "", failure.Invalid(errors.New("--ca-certificate and --ca-key require --ca"))
-	case o.authority:
-		return planner.RotateAuthority, nil
+	case (o.caCertFile == "") != (o.caKeyFile == ""):
+		return "", failure.InvalidInput(errors.New("--ca-certificate and --ca-key must be used together"))
+	case o.caCertFile != "" && !o.rotateCA:
+		return "", failure.InvalidInput(errors.New("--ca-certificate and --ca-key require --ca"))
+	case o.rotateCA:
+		return planner.RotateCA, nil
 	case o.finish:
 		return planner.RotateFinish, nil
 	}
 	return planner.RotateCertificates, nil
 }
 
-// next returns the CA from --ca-certificate and --ca-key, or nil if quorate should generate one.
-func (o rotateOptions) next() (*certificates.CA, error) {
-	if o.certificate == "" {
+// readUserProvidedCA returns the CA from --ca-certificate and --ca-key, or nil if quorate should generate one.
+func (o rotateOptions) readUserProvidedCA() (*certificates.CA, error) {
+	if o.caCertFile == "" {
 		return nil, nil
 	}
-	certificate, err := os.ReadFile(o.certificate)
+	certificate, err := os.ReadFile(o.caCertFile)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("cannot read the CA certificate: %w", err))
+		return nil, failure.InvalidInput(fmt.Errorf("cannot read the CA certificate: %w", err))
 	}
-	key, err := os.ReadFile(o.key)
+	key, err := os.ReadFile(o.caKeyFile)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("cannot read the CA private key: %w", err))
+		return nil, failure.InvalidInput(fmt.Errorf("cannot read the CA private key: %w", err))
 	}
 	ca, err := certificates.ReadCA(certificate, key)
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("cannot use certificate file %s and key file %s as a CA: %w", o.certificate, o.key, err))
+		return nil, failure.InvalidInput(fmt.Errorf("cannot use certificate file %s and key file %s as a CA: %w", o.caCertFile,
+			o.caKeyFile, err))
 	}
 	return ca, nil
 }
 
-func (a certsCmd) rotate(ctx context.Context, o rotateOptions) error {
-	rotation, err := o.rotation()
+func (a certsCmd) rotateCertificates(ctx context.Context, o rotateOptions) error {
+	rotation, err := o.requestedRotation()
 	if err != nil {
 		return err
 	}
-	next, err := o.next()
+	newCA, err := o.readUserProvidedCA()
 	if err != nil {
 		return err
 	}
-	return a.change(ctx, change{consent: o.consent, plan: func(ctx context.Context) (planned, error) {
-		w, observed, err := a.session.Look(ctx, true, session.AskCA, a.programs(!o.dryRun))
+	return a.planAndRun(ctx, changeRequest{approvalOptions: o.approvalOptions, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		w, observed, err := a.session.LoadAndObserve(ctx, true, session.EnableCADiscovery, a.allowExternalPrograms(!o.dryRun))
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		if err := issuesCertificates(w); err != nil {
-			return planned{}, err
+		if err := requireBuiltInCA(w); err != nil {
+			return preparedPlan{}, err
 		}
-		if refused := planner.RefuseRotation(w.Input(observed), rotation); refused != nil {
-			return planned{w, observed, refused}, nil
+		if refused := planner.CheckRotation(w.PlanInput(observed), rotation); refused != nil {
+			return preparedPlan{w, observed, refused}, nil
 		}
-		if observed, err = w.Rotate(ctx, rotation, next); err != nil {
-			return planned{}, err
+		if observed, err = w.RequestCertRotation(ctx, rotation, newCA); err != nil {
+			return preparedPlan{}, err
 		}
-		return planned{w, observed, planner.Build(w.Input(observed))}, nil
+		return preparedPlan{w, observed, planner.Build(w.PlanInput(observed))}, nil
 	}})
 }

@@ -15,18 +15,18 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// scaled runs `quorate scale` against one empty cluster, and returns the topology file before and after.
-func scaled(t *testing.T, code int, args ...string) (before, after, said string) {
+// runScaleCommand runs `quorate scale` against one empty cluster, and returns the topology file before and after.
+func runScaleCommand(t *testing.T, code int, args ...string) (before, after, stderr string) {
 	t.Helper()
-	kubeconfig := kubeconfigOf(t, map[string]string{"par1": serverOf(t, emptyAPI{"par1", "paris", "v1.35.0"})})
+	kubeconfig := writeKubeconfig(t, map[string]string{"par1": startAPIServer(t, emptyAPIServer{"par1", "paris", "v1.35.0"})})
 	before = strings.Replace(shopTopology, "publish:", `authorities: ["127.0.0.1:1"], publish:`, 1)
-	topology := fileOf(t, "topology.yaml", before)
+	topology := writeTempFile(t, "topology.yaml", before)
 	var out, problems bytes.Buffer
 	p := &process{
 		in: strings.NewReader(""), out: &out, err: &problems, env: func(string) string { return "" }, now: time.Now,
-		random: strings.NewReader(strings.Repeat("x", 1<<10)), interrupts: &session.Interrupts{},
+		random: strings.NewReader(strings.Repeat("x", 1<<10)), interrupts: &session.InterruptDispatcher{},
 	}
-	got := p.run(t.Context(), append([]string{
+	got := p.runCommandLine(t.Context(), append([]string{
 		"scale", "par1=4", "-f", topology, "--kubeconfig", kubeconfig, "--state-dir", t.TempDir(),
 	}, args...))
 	assert.Equal(t, got, code, "%s%s", &out, &problems)
@@ -35,10 +35,10 @@ func scaled(t *testing.T, code int, args ...string) (before, after, said string)
 	return before, string(text), problems.String()
 }
 
-func TestReportOfAChange(t *testing.T) {
+func TestReportIncludesPlan(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "report.json")
-	scaled(t, ExitOK, "--dry-run", "--report", file)
+	runScaleCommand(t, ExitOK, "--dry-run", "--report", file)
 	text, err := os.ReadFile(file)
 	assert.NilError(t, err)
 	var report struct {
@@ -49,16 +49,16 @@ func TestReportOfAChange(t *testing.T) {
 }
 
 // The error is reported before anything changes, including the topology file.
-func TestNobodyToNotify(t *testing.T) {
+func TestMissingNotifyCommandFailsEarly(t *testing.T) {
 	t.Parallel()
-	before, after, said := scaled(t, ExitInvalid, "--auto-approve", "--notify-command", filepath.Join(t.TempDir(), "missing"))
+	before, after, stderr := runScaleCommand(t, ExitInvalid, "--auto-approve", "--notify-command", filepath.Join(t.TempDir(), "missing"))
 	assert.Equal(t, before, after)
-	assert.Assert(t, strings.Contains(said, "--notify-command"), said)
+	assert.Assert(t, strings.Contains(stderr, "--notify-command"), stderr)
 }
 
-func TestNobodyIsRemovedUnasked(t *testing.T) {
+func TestAutomaticRollbackRemovesNoMembers(t *testing.T) {
 	t.Parallel()
-	assert.NilError(t, needsAPerson(&planner.Plan{Summary: planner.Summary{Disruptive: 3, Added: 1}}))
-	assert.Assert(t, needsAPerson(&planner.Plan{Summary: planner.Summary{Removed: 1}}) != nil)
-	assert.Assert(t, needsAPerson(&planner.Plan{Leavers: []planner.LeaverView{{Name: "use1"}}}) != nil)
+	assert.NilError(t, refuseUnattendedRemoval(&planner.Plan{Summary: planner.Summary{Disruptive: 3, Added: 1}}))
+	assert.Assert(t, refuseUnattendedRemoval(&planner.Plan{Summary: planner.Summary{Removed: 1}}) != nil)
+	assert.Assert(t, refuseUnattendedRemoval(&planner.Plan{Leavers: []planner.RemovedClusterView{{Name: "use1"}}}) != nil)
 }

@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 )
 
-// noSuchCluster returns the error for a flag that names a cluster that is not in the topology.
-func noSuchCluster(flag, name string, d *session.Deployment) error {
-	return fmt.Errorf("%s %s: cluster not found in %s; available clusters: %s", flag, name, d.File, strings.Join(d.Names(), ", "))
+// unknownClusterError returns the error for a flag that names a cluster that is not in the topology.
+func unknownClusterError(flag, name string, d *session.Deployment) error {
+	return fmt.Errorf("%s %s: cluster not found in %s; available clusters: %s", flag, name, d.File, strings.Join(d.ClusterNames(), ", "))
 }

@@ -24,10 +24,10 @@ func completionCommand(a *app) *cobra.Command {
 			"  quorate completion zsh > \"${fpath[1]}/_quorate\"\n" +
 			"  quorate completion fish > ~/.config/fish/completions/quorate.fish\n" +
 			"  quorate completion powershell | Out-String | Invoke-Expression",
-		ValidArgs: shells(),
-		Args:      oneShell,
+		ValidArgs: supportedShells(),
+		Args:      validateShellArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := completionScript(cmd.Root(), args[0], a.out); err != nil {
+			if err := writeCompletionScript(cmd.Root(), args[0], a.out); err != nil {
 				return fmt.Errorf("cannot print the completion script for %s: %w", args[0], err)
 			}
 			return nil
@@ -35,22 +35,24 @@ func completionCommand(a *app) *cobra.Command {
 	}
 }
 
-func shells() []cobra.Completion { return []cobra.Completion{"bash", "zsh", "fish", "powershell"} }
+func supportedShells() []cobra.Completion {
+	return []cobra.Completion{"bash", "zsh", "fish", "powershell"}
+}
 
-func oneShell(cmd *cobra.Command, args []string) error {
-	known := strings.Join(shells(), ", ")
+func validateShellArg(cmd *cobra.Command, args []string) error {
+	known := strings.Join(supportedShells(), ", ")
 	switch {
 	case len(args) != 1:
-		return failure.Advise(failure.Invalid(fmt.Errorf("`%s` expects one shell name, but got %d arguments", cmd.CommandPath(),
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("`%s` expects one shell name, but got %d arguments", cmd.CommandPath(),
 			len(args))),
 			"specify one of: "+known)
-	case !slices.Contains(shells(), args[0]):
-		return failure.Advise(failure.Invalid(fmt.Errorf("unsupported shell %q", args[0])), "specify one of: "+known)
+	case !slices.Contains(supportedShells(), args[0]):
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("unsupported shell %q", args[0])), "specify one of: "+known)
 	}
 	return nil
 }
 
-func completionScript(root *cobra.Command, shell string, out io.Writer) error {
+func writeCompletionScript(root *cobra.Command, shell string, out io.Writer) error {
 	switch shell {
 	case "bash":
 		return root.GenBashCompletionV2(out, true)

@@ -11,34 +11,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// addTo adds shell completion to cmd and its subcommands. Completions are derived from the help text, so a new command needs no extra
-// code: flag values from the placeholder in the usage (`cluster`, `region`, `file`, `directory`), and arguments from the use line
-// (REGION, CLUSTER, CLUSTER/POD, FILE, DIRECTORY). Completions that a command defines itself are kept.
-func (a completions) addTo(cmd *cobra.Command) {
-	complete := func(flag *pflag.Flag) { a.completeFlag(cmd, flag) }
+// registerCompletions adds shell completion to cmd and its subcommands. Completions are derived from the help text, so a new command
+// needs no extra code: flag values from the placeholder in the usage (`cluster`, `region`, `file`, `directory`), and arguments from the
+// use line (REGION, CLUSTER, CLUSTER/POD, FILE, DIRECTORY). Completions that a command defines itself are kept.
+func (a shellCompleter) registerCompletions(cmd *cobra.Command) {
+	complete := func(flag *pflag.Flag) { a.registerFlagCompletion(cmd, flag) }
 	cmd.LocalNonPersistentFlags().VisitAll(complete)
 	cmd.PersistentFlags().VisitAll(complete)
 	if cmd.ValidArgsFunction == nil && len(cmd.ValidArgs) == 0 && !cmd.HasSubCommands() {
 		cmd.ValidArgsFunction = a.argumentCompletion(cmd.Use)
 	}
 	for _, child := range cmd.Commands() {
-		a.addTo(child)
+		a.registerCompletions(child)
 	}
 }
 
-type completions struct{ *app }
+type shellCompleter struct{ *app }
 
-func (a completions) completeFlag(cmd *cobra.Command, flag *pflag.Flag) {
-	if _, own := cmd.GetFlagCompletionFunc(flag.Name); own || flag.NoOptDefVal != "" {
+func (a shellCompleter) registerFlagCompletion(cmd *cobra.Command, flag *pflag.Flag) {
+	if _, registered := cmd.GetFlagCompletionFunc(flag.Name); registered || flag.NoOptDefVal != "" {
 		return
 	}
-	if complete := a.valueCompletion(flag); complete != nil {
+	if complete := a.flagValueCompletion(flag); complete != nil {
 		_ = cmd.RegisterFlagCompletionFunc(flag.Name, complete) // fails only for an unknown or already registered flag
 	}
 }
 
-// valueCompletion returns nil for file names, which the shell completes by default.
-func (a completions) valueCompletion(flag *pflag.Flag) cobra.CompletionFunc {
+// flagValueCompletion returns nil for file names, which the shell completes by default.
+func (a shellCompleter) flagValueCompletion(flag *pflag.Flag) cobra.CompletionFunc {
 	switch flag.Name {
 	case "output":
 		return cobra.FixedCompletions([]cobra.Completion{"json", "text"}, cobra.ShellCompDirectiveNoFileComp)
@@ -46,21 +46,21 @@ func (a completions) valueCompletion(flag *pflag.Flag) cobra.CompletionFunc {
 		return cobra.FixedCompletions([]cobra.Completion{"debug", "info", "warn", "error"},
 			cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveKeepOrder)
 	case "lose":
-		return a.names(func(t *regions.Topology) (out []string) {
+		return a.completionFromTopology(func(t *regions.Topology) (out []string) {
 			for _, r := range t.Spec.Regions {
 				out = append(out, r.Name)
 			}
 			return append(out, replicaNames(t)...)
 		})
 	case "mode":
-		return cobra.FixedCompletions(strings.Split(modeNames(), ", "), cobra.ShellCompDirectiveNoFileComp)
+		return cobra.FixedCompletions(strings.Split(rbacModeNames(), ", "), cobra.ShellCompDirectiveNoFileComp)
 	}
 	value, _ := pflag.UnquoteUsage(flag)
 	return a.placeholderCompletion(value, "")
 }
 
 // argumentCompletion returns the completion for a use line such as `scale REGION|CLUSTER=N ...`.
-func (a completions) argumentCompletion(use string) cobra.CompletionFunc {
+func (a shellCompleter) argumentCompletion(use string) cobra.CompletionFunc {
 	var placeholder, suffix string
 	flagValue := false
 	for _, word := range strings.Fields(use)[1:] {
@@ -80,16 +80,16 @@ func (a completions) argumentCompletion(use string) cobra.CompletionFunc {
 
 // placeholderCompletion returns the completion for a placeholder, or nil for file names. The suffix, such as "=", is appended to region
 // and cluster names.
-func (a completions) placeholderCompletion(placeholder, suffix string) cobra.CompletionFunc {
+func (a shellCompleter) placeholderCompletion(placeholder, suffix string) cobra.CompletionFunc {
 	word := strings.Trim(strings.ToLower(placeholder), "[].")
-	clusters, areas := strings.Contains(word, "cluster"), strings.Contains(word, "region")
+	clusters, includeRegions := strings.Contains(word, "cluster"), strings.Contains(word, "region")
 	switch {
 	case word == "cluster/pod":
-		return a.oneReplica
-	case clusters || areas:
-		return a.topologyNames(areas, clusters, suffix)
+		return a.completeReplicaArg
+	case clusters || includeRegions:
+		return a.regionOrClusterCompletion(includeRegions, clusters, suffix)
 	case word == "run":
-		return a.names(a.runs)
+		return a.completionFromTopology(a.localRunIDs)
 	case strings.Contains(word, "file"):
 		return nil
 	case strings.Contains(word, "dir"):
@@ -98,9 +98,9 @@ func (a completions) placeholderCompletion(placeholder, suffix string) cobra.Com
 	return cobra.NoFileCompletions
 }
 
-// topologyNames completes region names, cluster names or both. It offers nothing if the topology cannot be read.
-func (a completions) topologyNames(areas, clusters bool, suffix string) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, given []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// regionOrClusterCompletion completes region names, cluster names or both. It offers nothing if the topology cannot be read.
+func (a shellCompleter) regionOrClusterCompletion(includeRegions, clusters bool, suffix string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		directive := cobra.ShellCompDirectiveNoFileComp
 		if suffix != "" {
 			directive |= cobra.ShellCompDirectiveNoSpace
@@ -112,12 +112,12 @@ func (a completions) topologyNames(areas, clusters bool, suffix string) cobra.Co
 		}
 		var out []cobra.Completion
 		offer := func(name, description string) {
-			if name != "" && !taken[name] && strings.HasPrefix(name+suffix, start) {
+			if name != "" && !taken[name] && strings.HasPrefix(name+suffix, prefix) {
 				out = append(out, cobra.CompletionWithDesc(name+suffix, description))
 			}
 		}
-		for _, region := range a.topology(cmd).Spec.Regions {
-			if areas {
+		for _, region := range a.loadPartialTopology(cmd).Spec.Regions {
+			if includeRegions {
 				offer(region.Name, "region")
 			}
 			for _, cluster := range region.Clusters {
@@ -130,12 +130,13 @@ func (a completions) topologyNames(areas, clusters bool, suffix string) cobra.Co
 	}
 }
 
-// oneReplica completes a command's only argument with the replicas in the topology.
-func (a completions) oneReplica(cmd *cobra.Command, given []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// completeReplicaArg completes a command's only argument with the replicas in the topology.
+func (a shellCompleter) completeReplicaArg(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
+	cobra.ShellCompDirective) {
 	if len(given) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.names(replicaNames)(cmd, given, start)
+	return a.completionFromTopology(replicaNames)(cmd, given, prefix)
 }
 
 func replicaNames(t *regions.Topology) (out []string) {
@@ -145,24 +146,27 @@ func replicaNames(t *regions.Topology) (out []string) {
 	return out
 }
 
-func (a completions) names(of func(*regions.Topology) []string) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, _ []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		return slices.DeleteFunc(of(a.topology(cmd)), func(name string) bool { return !strings.HasPrefix(name, start) }),
+func (a shellCompleter) completionFromTopology(candidates func(*regions.Topology) []string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return slices.DeleteFunc(candidates(a.loadPartialTopology(cmd)), func(name string) bool {
+				return !strings.HasPrefix(name,
+					prefix)
+			}),
 			cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// runs returns the deployment's runs that started on this machine.
-func (a completions) runs(t *regions.Topology) []string {
+// localRunIDs returns the deployment's runs that started on this machine.
+func (a shellCompleter) localRunIDs(t *regions.Topology) []string {
 	if a.session == nil || t.Metadata.Name == "" {
 		return nil
 	}
-	return a.session.RunsHere(t.Metadata.Name)
+	return a.session.ListLocalRuns(t.Metadata.Name)
 }
 
-// topology returns as much of the topology as can be parsed, because the user may still be editing the file.
-func (a completions) topology(cmd *cobra.Command) *regions.Topology {
-	if a.configure(cmd) != nil { // use the flags of the line being completed, not those of cobra's hidden command
+// loadPartialTopology returns as much of the topology as can be parsed, because the user may still be editing the file.
+func (a shellCompleter) loadPartialTopology(cmd *cobra.Command) *regions.Topology {
+	if a.loadSettings(cmd) != nil { // use the flags of the line being completed, not those of cobra's hidden command
 		return &regions.Topology{}
 	}
 	file := a.settings.GetString("file")

@@ -18,10 +18,10 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-type credentialsCmd struct{ *app }
+type dnsCredentialsCmd struct{ *app }
 
-func credentialsCommand(a *app) *cobra.Command {
-	c := credentialsCmd{a}
+func dnsCredentialsCommand(a *app) *cobra.Command {
+	c := dnsCredentialsCmd{a}
 	var all bool
 	var revoke string
 	cmd := &cobra.Command{
@@ -35,76 +35,78 @@ func credentialsCommand(a *app) *cobra.Command {
 			"cluster's DNS server. Then run the command without --revoke to issue new tokens.",
 		Example: "  quorate dns credentials\n  quorate dns credentials --all --output json\n  quorate dns credentials --revoke use1",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsCredentials(cmd.Context(), all, revoke) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.issueOrRevokeTokens(cmd.Context(), all, revoke) },
 	}
 	cmd.Flags().StringVar(&revoke, "revoke", "", "revoke the tokens that the DNS server in this `cluster` holds for all other clusters")
 	cmd.Flags().BoolVar(&all, "all", false, "reissue all tokens, including those not due for renewal")
-	dryRunFlag(cmd, a)
+	addDryRunFlag(cmd, a)
 	cmd.MarkFlagsMutuallyExclusive("all", "revoke")
 	return cmd
 }
 
-func (a credentialsCmd) dnsCredentials(ctx context.Context, all bool, revoke string) error {
-	w, err := a.session.Open(ctx)
+func (a dnsCredentialsCmd) issueOrRevokeTokens(ctx context.Context, all bool, revoke string) error {
+	w, err := a.session.OpenClusters(ctx)
 	if err == nil {
-		w.ReadSecrets()
+		w.EnableSecretReads()
 	}
 	switch {
 	case err != nil:
 		return err
-	case w.Topology.NameServerInCluster() == nil:
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s does not configure in-cluster DNS servers", w.File)),
-			session.SetInCluster)
+	case w.Topology.InClusterDNSServer() == nil:
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s does not configure in-cluster DNS servers", w.File)),
+			session.HintEnableInClusterDNS)
 	case revoke != "":
-		return a.revoke(ctx, w, revoke)
-	case w.NoEndpoints != nil:
-		return failure.Advise(failure.Invalid(w.NoEndpoints), session.NameEndpoints)
+		return a.revokeTokens(ctx, w, revoke)
+	case w.EndpointsErr != nil:
+		return failure.WithHint(failure.InvalidInput(w.EndpointsErr), session.HintSetAPIServers)
 	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil {
 		return err
 	}
-	if err := w.WrongClusters(observed); err != nil {
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return err
 	}
-	states := planner.States(observed)
-	due := planner.CredentialsDue(w.Topology, shared(states))
+	states := planner.ReachableStates(observed)
+	due := planner.DNSCredentialsUpdates(w.Topology, markSharedTokensDue(states))
 	if all {
-		due = everyCredential(w.Topology, states)
+		due = allCredentialsAsDue(w.Topology, states)
 	}
 	if a.dryRun {
-		return errors.Join(a.showCredentials(dueView(w, due)), unlooked(states), session.Silence(observed))
+		return errors.Join(a.showCredentials(dueCredentialsView(w, due)), unreadableCredentialsError(states),
+			session.UnreachableError(observed))
 	}
-	granted, issueErr := w.IssueAll(ctx, due)
+	granted, issueErr := w.IssueDNSCredentials(ctx, due)
 	err = a.showCredentials(credentialsView(w, states, granted))
-	return errors.Join(err, advise(issueErr, "fix the problems listed above, then re-run the command"), unlooked(states),
-		session.Silence(observed))
+	return errors.Join(err, withFallbackHint(issueErr, "fix the problems listed above, then re-run the command"),
+		unreadableCredentialsError(states),
+		session.UnreachableError(observed))
 }
 
-func (a credentialsCmd) showCredentials(c view.Credentials) error {
-	if a.json() {
-		return c.JSON(a.out)
+func (a dnsCredentialsCmd) showCredentials(c view.DNSCredentialList) error {
+	if a.wantsJSON() {
+		return c.WriteJSON(a.out)
 	}
-	c.Text(a.out)
+	c.WriteText(a.out)
 	return nil
 }
 
-// dueView lists the credentials that a dry run would issue.
-func dueView(w *session.Clusters, due []planner.DueCredentials) view.Credentials {
-	out := view.NewCredentials(w.Topology.Metadata.Name)
+// dueCredentialsView lists the credentials that a dry run would issue.
+func dueCredentialsView(w *session.Clusters, due []planner.DNSCredentialsUpdate) view.DNSCredentialList {
+	out := view.NewDNSCredentialList(w.Topology.Metadata.Name)
 	for _, d := range due {
 		for _, peer := range d.Peers {
-			out.Add(d.Cluster, peer, view.CredentialDue, time.Time{})
+			out.Add(d.Cluster, peer, view.CredentialWouldIssue, time.Time{})
 		}
 	}
 	return out
 }
 
-// unlooked returns the error for clusters whose token Secret the user is not permitted to read.
-func unlooked(states []regions.ClusterState) error {
+// unreadableCredentialsError returns the error for clusters whose token Secret the user is not permitted to read.
+func unreadableCredentialsError(states []regions.ClusterState) error {
 	var problems *multierror.Error
 	for _, s := range states {
-		if slices.Contains(s.NotLooked, regions.NotLookedCredentials) {
+		if slices.Contains(s.NotLooked, regions.UnreadDNSCredentials) {
 			problems = multierror.Append(problems, fmt.Errorf("cluster %s: cannot read the Secret with the DNS server's tokens. The "+
 				"kubeconfig user needs permission to get and patch that Secret", s.Cluster))
 		}
@@ -112,48 +114,48 @@ func unlooked(states []regions.ClusterState) error {
 	return problems.ErrorOrNil()
 }
 
-// shared marks the tokens of the ServiceAccount shared by all clusters as due, if the DNS server supports per-cluster ServiceAccounts.
-// Plans never do this on their own.
-func shared(states []regions.ClusterState) []regions.ClusterState {
+// markSharedTokensDue marks the tokens of the ServiceAccount shared by all clusters as due, if the DNS server supports per-cluster
+// ServiceAccounts. Plans never do this on their own.
+func markSharedTokensDue(states []regions.ClusterState) []regions.ClusterState {
 	out := slices.Clone(states)
 	for i, s := range out {
 		if s.Authority == nil || !s.Authority.OwnAccounts {
 			continue
 		}
-		nameServer := *s.Authority
-		nameServer.Credentials = slices.Clone(nameServer.Credentials)
-		for j, c := range nameServer.Credentials {
+		dnsServer := *s.Authority
+		dnsServer.Credentials = slices.Clone(dnsServer.Credentials)
+		for j, c := range dnsServer.Credentials {
 			if c.Due == "" && c.Own == "" && !c.Extra {
-				nameServer.Credentials[j].Due = "the DNS server's token belongs to a ServiceAccount that all clusters share, so the " +
+				dnsServer.Credentials[j].Due = "the DNS server's token belongs to a ServiceAccount that all clusters share, so the " +
 					"token cannot be revoked for one cluster only"
 			}
 		}
-		out[i].Authority = &nameServer
+		out[i].Authority = &dnsServer
 	}
 	return out
 }
 
-// everyCredential returns one due token for each reachable cluster and each of its peers.
-func everyCredential(t *regions.Topology, states []regions.ClusterState) []planner.DueCredentials {
-	anew := make([]regions.ClusterState, len(states))
+// allCredentialsAsDue returns one due token for each reachable cluster and each of its peers.
+func allCredentialsAsDue(t *regions.Topology, states []regions.ClusterState) []planner.DNSCredentialsUpdate {
+	withoutTokens := make([]regions.ClusterState, len(states))
 	for i, s := range states {
 		if s.Authority != nil {
-			forgotten := *s.Authority
-			forgotten.Credentials = nil
-			s.Authority = &forgotten
+			cleared := *s.Authority
+			cleared.Credentials = nil
+			s.Authority = &cleared
 		}
-		anew[i] = s
+		withoutTokens[i] = s
 	}
-	return planner.CredentialsDue(t, anew)
+	return planner.DNSCredentialsUpdates(t, withoutTokens)
 }
 
 // credentialsView lists the current credentials of every DNS server.
-func credentialsView(w *session.Clusters, states []regions.ClusterState, granted map[string][]kube.Grant) view.Credentials {
-	out := view.NewCredentials(w.Topology.Metadata.Name)
-	for _, cluster := range w.Names() {
+func credentialsView(w *session.Clusters, states []regions.ClusterState, granted map[string][]kube.TokenGrant) view.DNSCredentialList {
+	out := view.NewDNSCredentialList(w.Topology.Metadata.Name)
+	for _, cluster := range w.ClusterNames() {
 		state := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == cluster })
-		for _, peer := range w.Names() {
-			if peer == cluster || state < 0 || slices.Contains(states[state].NotLooked, regions.NotLookedCredentials) {
+		for _, peer := range w.ClusterNames() {
+			if peer == cluster || state < 0 || slices.Contains(states[state].NotLooked, regions.UnreadDNSCredentials) {
 				continue // the caller reports unreachable clusters and unreadable Secrets
 			}
 			expires, action := time.Time{}, view.CredentialMissing

@@ -12,7 +12,7 @@ import (
 )
 
 // Unknown fields from a newer version are logged and ignored. Other errors still fail.
-func TestDeclareInside(t *testing.T) {
+func TestInClusterServerIgnoresUnknownFields(t *testing.T) {
 	t.Parallel()
 	const topology = "apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: shop}\nspec:\n  profile: etcd\n  image: e:1\n" +
 		"  storage: {size: 1Gi, className: s, later: 1}\n  survive: {failure: none}\n  tls: {mode: disabled}\n  dns: {zone: " +
@@ -25,7 +25,7 @@ func TestDeclareInside(t *testing.T) {
 		}
 		var logged bytes.Buffer
 		a := &app{process: &process{}, session: &session.Session{File: file}, log: slog.New(slog.NewTextHandler(&logged, nil))}
-		got, err := a.declareInside(t.Context())
+		got, err := a.loadTopologyLeniently(t.Context())
 		if (err != nil) != fails {
 			t.Errorf("%v\n%s", err, text)
 		}

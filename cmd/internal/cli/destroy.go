@@ -15,7 +15,7 @@ type destroyCmd struct{ *app }
 
 func destroyCommand(a *app) *cobra.Command {
 	c := destroyCmd{a}
-	var how consent
+	var approval approvalOptions
 	var data string
 	cmd := &cobra.Command{
 		Use:   "destroy",
@@ -30,48 +30,49 @@ func destroyCommand(a *app) *cobra.Command {
 		Example: "  quorate destroy\n  quorate destroy --delete-data bank --auto-approve",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.destroy(cmd.Context(), data, cmd.Flags().Changed("delete-data"), how)
+			return c.destroy(cmd.Context(), data, cmd.Flags().Changed("delete-data"), approval)
 		},
 	}
 	cmd.Flags().StringVar(&data, "delete-data", "", "also delete all data permanently; `NAME` must be the name of the deployment")
-	changeFlags(cmd, &how)
-	rebuiltFlag(cmd, a)
+	addChangeFlags(cmd, &approval)
+	addRebuiltFlag(cmd, a)
 	return cmd
 }
 
-func (a destroyCmd) destroy(ctx context.Context, name string, data bool, how consent) error {
+func (a destroyCmd) destroy(ctx context.Context, name string, deleteData bool, approval approvalOptions) error {
 	var w *session.Clusters
-	err := a.change(ctx, change{
-		consent: how, question: "This uninstalls the database. To confirm, type the deployment name: ", named: true,
-		plan: func(ctx context.Context) (p planned, err error) {
-			if w, p.observed, err = a.session.Look(ctx, false, session.AsWritten); err != nil {
+	err := a.planAndRun(ctx, changeRequest{
+		approvalOptions: approval, prompt: "This uninstalls the database. To confirm, type the deployment name: ", confirmByName: true,
+		buildPlan: func(ctx context.Context) (p preparedPlan, err error) {
+			if w, p.observed, err = a.session.LoadAndObserve(ctx, false, session.IgnoreRemovedClusters); err != nil {
 				return p, err
 			}
-			if deployment := w.Topology.Metadata.Name; data && name != deployment {
-				return p, failure.Advise(failure.Invalid(fmt.Errorf("--delete-data %q does not match deployment %s in %s; nothing was "+
+			if deployment := w.Topology.Metadata.Name; deleteData && name != deployment {
+				return p, failure.WithHint(failure.InvalidInput(fmt.Errorf("--delete-data %q does not match deployment %s in %s; "+
+					"nothing was "+
 					"changed", name, deployment, w.File)), "to delete the data, pass the name of the deployment to --delete-data. To "+
 					"keep the data, omit the flag")
 			}
-			if !how.dryRun {
-				if p.observed, err = w.OutwaitDestroy(ctx, p.observed); err != nil {
+			if !approval.dryRun {
+				if p.observed, err = w.WaitUntilSettledForDestroy(ctx, p.observed); err != nil {
 					return p, err
 				}
 			}
-			if data {
+			if deleteData {
 				w.FindRetainedVolumes(ctx, p.observed)
 			}
-			w.Aside = true
-			p.w, p.plan = w, session.BuildPrechecked(ctx, w, p.observed, func(in planner.Input) *planner.Plan {
-				return planner.BuildDestroy(in, data)
+			w.IsMaintenance = true
+			p.clusters, p.plan = w, session.BuildPrecheckedPlan(ctx, w, p.observed, func(in planner.Input) *planner.Plan {
+				return planner.BuildDestroy(in, deleteData)
 			})
 			return p, nil
 		},
 	})
-	if err != nil || !data || how.dryRun {
+	if err != nil || !deleteData || approval.dryRun {
 		return err
 	}
-	stays, err := a.session.Forget(ctx, w)
-	for _, line := range stays {
+	leftovers, err := a.session.CleanUpAfterDestroy(ctx, w)
+	for _, line := range leftovers {
 		fmt.Fprintln(a.err, line)
 	}
 	return err

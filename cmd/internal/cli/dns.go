@@ -15,10 +15,10 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-type recordsCmd struct{ *app }
+type dnsRecordsCmd struct{ *app }
 
 func dnsCommand(a *app) *cobra.Command {
-	c := recordsCmd{a}
+	c := dnsRecordsCmd{a}
 	records := &cobra.Command{
 		Use:   "records",
 		Short: "Print the DNS records of the running pods",
@@ -28,55 +28,57 @@ func dnsCommand(a *app) *cobra.Command {
 			"records are omitted and the exit code is 17.",
 		Example: "  quorate dns records\n  quorate dns records --output json",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsRecords(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printDNSRecords(cmd.Context()) },
 	}
-	return groupCommand("dns", "Serve, publish and verify cross-cluster DNS records",
-		records, dnsPlanCommand(a), dnsApplyCommand(a), dnsSyncCommand(a), serveCommand(a), verifyCommand(a), credentialsCommand(a),
-		stubCommand(a))
+	return newGroupCommand("dns", "Serve, publish and verify cross-cluster DNS records",
+		records, dnsPlanCommand(a), dnsApplyCommand(a), dnsSyncCommand(a), dnsServeCommand(a), dnsVerifyCommand(a),
+		dnsCredentialsCommand(a),
+		dnsStubCommand(a))
 }
 
-// seedsOf configures whether the DNS server knows which replicas the seed DNS names point to, based on the observations.
-func seedsOf(observed []planner.Observation) nameservers.ServeOption {
+// seedsKnownOption configures whether the DNS server knows which replicas the seed DNS names point to, based on the observations.
+func seedsKnownOption(observed []planner.Observation) nameservers.ServeOption {
 	return func(c *serve.Config) {
-		c.SeedsUnknown = nameservers.SeedsKnown(observed, session.Silence(observed)) != nil
+		c.SeedsUnknown = nameservers.CheckSeedsKnown(observed, session.UnreachableError(observed)) != nil
 	}
 }
 
-// dnsRecords prints the records that a DNS server would serve after reading every cluster.
-func (a recordsCmd) dnsRecords(ctx context.Context) error {
-	w, observed, err := a.session.Look(ctx, false)
+// printDNSRecords prints the records that a DNS server would serve after reading every cluster.
+func (a dnsRecordsCmd) printDNSRecords(ctx context.Context) error {
+	w, observed, err := a.session.LoadAndObserve(ctx, false)
 	if err != nil {
 		return err
 	}
-	if err := w.WrongClusters(observed); err != nil {
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return err
 	}
-	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), planner.Answering(observed), seedsOf(observed))
+	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed),
+		seedsKnownOption(observed))
 	if err != nil {
 		return err
 	}
-	end, err := w.Zone().Begin(ctx, server)
+	stop, err := w.DNSZone().StartAndSync(ctx, server)
 	if err != nil {
 		return err
 	}
-	if err := end(); err != nil {
+	if err := stop(); err != nil {
 		return err
 	}
 	records := server.Zone().Records()
 	var text bytes.Buffer // buffered, so that an error prints no partial zone file
-	if a.json() {
-		err = view.RecordsJSON(&text, w.Topology.Spec.DNS.Zone, records, unread(observed))
+	if a.wantsJSON() {
+		err = view.WriteDNSRecordsJSON(&text, w.Topology.Spec.DNS.Zone, records, unreachableReasons(observed))
 	} else {
-		view.Records(&text, a.style(), w.Topology.Spec.DNS.Zone, records, unread(observed))
+		view.WriteDNSRecords(&text, a.stdoutStyle(), w.Topology.Spec.DNS.Zone, records, unreachableReasons(observed))
 	}
 	if _, writeErr := a.out.Write(text.Bytes()); err == nil && writeErr != nil {
 		err = fmt.Errorf("cannot print the DNS records: %w", writeErr)
 	}
-	return cmp.Or(err, session.Silence(observed))
+	return cmp.Or(err, session.UnreachableError(observed))
 }
 
-// unread maps each unreachable cluster to the reason.
-func unread(observed []planner.Observation) map[string]string {
+// unreachableReasons maps each unreachable cluster to the reason.
+func unreachableReasons(observed []planner.Observation) map[string]string {
 	out := map[string]string{}
 	for _, o := range observed {
 		if o.Unreachable != "" {

@@ -17,7 +17,7 @@ import (
 )
 
 func dnsApplyCommand(a *app) *cobra.Command {
-	c := publishCmd{a}
+	c := dnsPublishCmd{a}
 	var approved bool
 	var o dns.Options
 	cmd := &cobra.Command{
@@ -34,109 +34,109 @@ func dnsApplyCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsApply(cmd.Context(), o, approved) },
 	}
 	cmd.Flags().BoolVar(&approved, "auto-approve", false, "skip the approval prompt")
-	zoneFlags(cmd, &o)
-	dryRunFlag(cmd, a)
+	addZoneFlags(cmd, &o)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
-func (a publishCmd) dnsApply(ctx context.Context, o dns.Options, approved bool) error {
+func (a dnsPublishCmd) dnsApply(ctx context.Context, o dns.Options, approved bool) error {
 	if a.dryRun {
 		return a.dnsPlan(ctx, o, false)
 	}
 	if !approved && !a.inTerminal {
-		return failure.Advise(failure.Invalid(errors.New("dns apply requires approval, but standard input is not a terminal")),
+		return failure.WithHint(failure.InvalidInput(errors.New("dns apply requires approval, but standard input is not a terminal")),
 			"review the output of `quorate dns plan`, then re-run the command with --auto-approve")
 	}
-	p, err := a.publication(ctx, o)
+	p, err := a.buildUpdatePlan(ctx, o)
 	if err != nil {
 		return err
 	}
-	if a.json() {
-		err = view.ZonesLine(a.out, p.document())
+	if a.wantsJSON() {
+		err = view.WriteDNSPlanJSONLine(a.out, p.zonesDocument())
 	} else {
-		view.Zones(a.out, a.style(), p.document())
+		view.WriteDNSPlan(a.out, a.stdoutStyle(), p.zonesDocument())
 	}
 	if err != nil {
 		return err
 	}
-	trouble := p.trouble()
-	if is[failure.UnsafePlan](trouble) || p.changes() == 0 {
-		return errors.Join(trouble, p.obstructed())
+	planErr := p.planError()
+	if hasErrorType[failure.UnsafePlanError](planErr) || p.changeCount() == 0 {
+		return errors.Join(planErr, p.conflictError())
 	}
 	if !approved {
-		if p, err = a.approve(ctx, p, o); err != nil {
+		if p, err = a.promptAndReplan(ctx, p, o); err != nil {
 			return err
 		}
-		trouble = p.trouble() // report on the plan that is applied, not the one that was shown
+		planErr = p.planError() // report on the plan that is applied, not the one that was shown
 	}
-	failed, err := a.applyZones(ctx, p)
-	return errors.Join(err, failed, p.obstructed(), trouble)
+	failed, err := a.applyZoneChanges(ctx, p)
+	return errors.Join(err, failed, p.conflictError(), planErr)
 }
 
-// approve prompts for approval and then plans again, because an IP address may have moved to another pod in the meantime. It fails if the
-// changes differ.
-func (a publishCmd) approve(ctx context.Context, shown *publication, o dns.Options) (*publication, error) {
-	if err := a.ask(ctx, "Update these DNS zones? Only 'yes' is accepted: "); err != nil {
+// promptAndReplan prompts for approval and then plans again, because an IP address may have moved to another pod in the meantime. It
+// fails if the changes differ.
+func (a dnsPublishCmd) promptAndReplan(ctx context.Context, shown *dnsUpdatePlan, o dns.Options) (*dnsUpdatePlan, error) {
+	if err := a.confirmYes(ctx, "Update these DNS zones? Only 'yes' is accepted: "); err != nil {
 		return nil, err
 	}
-	now, err := publicationNow(ctx, shown.w, shown.targets, o)
+	current, err := planZoneUpdates(ctx, shown.clusters, shown.targets, o)
 	if err != nil {
 		return nil, err
 	}
-	if !now.changesAs(shown) {
-		return nil, failure.Advise(errors.New("the clusters or DNS zones changed after the plan was shown; no DNS record was written"),
+	if !current.hasSameChanges(shown) {
+		return nil, failure.WithHint(errors.New("the clusters or DNS zones changed after the plan was shown; no DNS record was written"),
 			"re-run the command to review the new plan")
 	}
-	return now, nil
+	return current, nil
 }
 
-func (p *publication) changesAs(other *publication) bool {
-	return slices.EqualFunc(p.zones(), other.zones(), func(a, b sync.ZonePlan) bool { return reflect.DeepEqual(a.Sets, b.Sets) })
+func (p *dnsUpdatePlan) hasSameChanges(other *dnsUpdatePlan) bool {
+	return slices.EqualFunc(p.zonePlans(), other.zonePlans(), func(a, b sync.ZonePlan) bool { return reflect.DeepEqual(a.Sets, b.Sets) })
 }
 
-// applyZones updates all DNS servers in parallel, and reports the outcome for each name.
-func (a publishCmd) applyZones(ctx context.Context, p *publication) (failed, err error) {
+// applyZoneChanges updates all DNS servers in parallel, and reports the outcome for each name.
+func (a dnsPublishCmd) applyZoneChanges(ctx context.Context, p *dnsUpdatePlan) (failed, err error) {
 	outcomes := make([][]sync.Outcome, len(p.targets))
 	var group gosync.WaitGroup
 	for i, t := range p.targets {
 		group.Go(func() { outcomes[i] = sync.Apply(ctx, t, p.plans[i]) })
 	}
 	group.Wait()
-	var results []view.NameResult
-	wrong := 0
+	var results []view.DNSUpdateResult
+	failures := 0
 	for _, o := range slices.Concat(outcomes...) {
-		r := view.NameResult{Server: o.Server, Zone: o.Zone, Name: o.Name}
+		r := view.DNSUpdateResult{Server: o.Server, Zone: o.Zone, Name: o.Name}
 		if o.Err != nil {
-			wrong++
+			failures++
 			r.Error = o.Err.Error()
 		}
 		results = append(results, r)
 	}
-	if a.json() {
-		err = view.NameResultsLines(a.out, results)
+	if a.wantsJSON() {
+		err = view.WriteDNSUpdateJSONLines(a.out, results)
 	} else {
-		view.NameResults(a.out, a.style(), results)
+		view.WriteDNSUpdateResults(a.out, a.stdoutStyle(), results)
 	}
-	if wrong > 0 {
-		failed = failure.Advise(fmt.Errorf("failed to update %d of %d DNS names; see the errors above", wrong, len(results)),
+	if failures > 0 {
+		failed = failure.WithHint(fmt.Errorf("failed to update %d of %d DNS names; see the errors above", failures, len(results)),
 			"fix these problems, then re-run the command")
 	}
 	return failed, err
 }
 
-// obstructed returns the error for names that cannot be published because of conflicting records.
-func (p *publication) obstructed() error {
+// conflictError returns the error for names that cannot be published because of conflicting records.
+func (p *dnsUpdatePlan) conflictError() error {
 	n := 0
-	for _, zone := range p.zones() {
+	for _, zone := range p.zonePlans() {
 		n += len(zone.Obstacles)
 	}
 	switch n {
 	case 0:
 		return nil
 	case 1:
-		return failure.Advise(errors.New("1 DNS name cannot be published; see the conflict above"),
+		return failure.WithHint(errors.New("1 DNS name cannot be published; see the conflict above"),
 			"remove the conflicting DNS records, or pass --overwrite NAME to replace them")
 	}
-	return failure.Advise(fmt.Errorf("%d DNS names cannot be published; see the conflicts above", n),
+	return failure.WithHint(fmt.Errorf("%d DNS names cannot be published; see the conflicts above", n),
 		"remove the conflicting DNS records, or replace them by passing --overwrite NAME for each DNS name")
 }

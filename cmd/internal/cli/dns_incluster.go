@@ -16,63 +16,64 @@ import (
 
 // inClusterOptions holds the flags of `dns serve --in-cluster`.
 type inClusterOptions struct {
-	cluster     string // the cluster in which this process runs
-	listen      string
-	health      string // host:port of the health endpoints; empty disables them
-	credentials string // credentials for the other clusters
-	services    map[string]string
-	standing    standingOptions
+	cluster        string // the cluster in which this process runs
+	listen         string
+	health         string // host:port of the health endpoints; empty disables them
+	credentialsDir string // credentialsDir for the other clusters
+	services       map[string]string
+	server         dnsServerOptions
 }
 
-// dnsServeInCluster runs the in-cluster DNS server until it is interrupted.
-func (a serveCmd) dnsServeInCluster(ctx context.Context, o inClusterOptions) error {
-	t, err := a.declareInside(ctx)
+// serveInCluster runs the in-cluster DNS server until it is interrupted.
+func (a dnsServeCmd) serveInCluster(ctx context.Context, o inClusterOptions) error {
+	t, err := a.loadTopologyLeniently(ctx)
 	if err != nil {
 		return err
 	}
-	if err := o.check(t, a.log); err != nil {
-		return failure.Advise(failure.Invalid(err), "fix the flags. To see a Deployment with the correct flags, run `quorate dns serve "+
+	if err := o.validate(t, a.log); err != nil {
+		return failure.WithHint(failure.InvalidInput(err), "fix the flags. To see a Deployment with the correct flags, run `quorate dns "+
+			"serve "+
 			"--manifests`")
 	}
 	if o.listen == "" {
-		o.listen = fmt.Sprintf("127.0.0.1:%d", regions.NameServerPort)
+		o.listen = fmt.Sprintf("127.0.0.1:%d", regions.DNSServerPort)
 	}
-	in, listeners, err := a.insider(ctx, t, o)
+	in, listeners, err := a.newInClusterServer(ctx, t, o)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(a.err, "serving %s at %s (UDP and TCP), inside cluster %s\n", dns.Canonical(t.Spec.DNS.Zone), listeners.address, o.cluster)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return in.Server.Run(ctx) })
-	group.Go(func() error { listeners.mounted.Run(ctx); return nil })
+	group.Go(func() error { listeners.credentials.Run(ctx); return nil })
 	group.Go(func() error { listeners.renewal.Run(ctx); return nil })
 	if listeners.health != nil {
-		group.Go(func() error { return serve.ServeHealth(ctx, listeners.health, in.Ready, in.Server.Metrics()) })
+		group.Go(func() error { return serve.ServeHealth(ctx, listeners.health, in.CheckReady, in.Server.Metrics()) })
 	}
-	group.Go(func() error { in.Slots.Follow(ctx); return nil })
+	group.Go(func() error { in.Seeds.PollStateConfigMaps(ctx); return nil })
 	return group.Wait()
 }
 
-// declareInside loads the topology and ignores unknown fields, because a newer version of quorate may have rendered it. They do not
+// loadTopologyLeniently loads the topology and ignores unknown fields, because a newer version of quorate may have rendered it. They do not
 // affect the names that this version serves, and refusing to start would cause a DNS outage.
-func (a *app) declareInside(ctx context.Context) (*regions.Topology, error) {
-	read, err := a.session.Declare(ctx)
+func (a *app) loadTopologyLeniently(ctx context.Context) (*regions.Topology, error) {
+	declared, err := a.session.ReadTopology(ctx)
 	if err == nil {
-		return read.Topology, nil
+		return declared.Topology, nil
 	}
-	if read.Topology == nil || !read.Problems.OnlyUnknownFields() {
+	if declared.Topology == nil || !declared.Problems.OnlyUnknownFields() {
 		return nil, err
 	}
-	for _, p := range read.Problems.Errors() {
+	for _, p := range declared.Problems.Errors() {
 		a.log.Warn("ignoring an unknown topology field; this image is older than the quorate version that rendered the overlay",
 			"problem", p.String())
 	}
-	return read.Topology, nil
+	return declared.Topology, nil
 }
 
-// check checks the flags against the topology. The mounted topology lists a new pool immediately, but a restarted pod with the previous
+// validate checks the flags against the topology. The mounted topology lists a new pool immediately, but a restarted pod with the previous
 // template has no --service flag for it. That is only logged, so that the other pools are still served.
-func (o inClusterOptions) check(t *regions.Topology, log *slog.Logger) error {
+func (o inClusterOptions) validate(t *regions.Topology, log *slog.Logger) error {
 	if _, ok := t.ClusterByName(o.cluster); !ok {
 		return fmt.Errorf("--in-cluster %s: cluster not found in the topology", o.cluster)
 	}

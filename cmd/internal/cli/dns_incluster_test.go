@@ -17,7 +17,7 @@ import (
 )
 
 // The in-cluster DNS server derives the profile's ports and its state file from its topology and flags alone.
-func TestInsiderKnowsThePorts(t *testing.T) {
+func TestInClusterServerAnswersSRVQueries(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		Profile: "cockroachdb", DNS: regions.DNS{Zone: "bank.db.example.com"},
 		Regions: []regions.Region{{Name: "us", Clusters: []regions.Cluster{{Name: "use1", Namespace: "bank", Replicas: 1}}}},
@@ -25,11 +25,11 @@ func TestInsiderKnowsThePorts(t *testing.T) {
 	use1 := topology.OrderedClusters()[0]
 	replica := regions.ReplicaID{Cluster: use1.Name, Pool: topology.Pools(use1)[0].Name, Ordinal: 0}
 	config := serve.Config{Topology: topology, Now: time.Now}
-	options := standingOptions{state: filepath.Join(t.TempDir(), "state.json")}
-	if err := options.configure(topology, slog.New(slog.DiscardHandler), &config); err != nil {
+	options := dnsServerOptions{stateFile: filepath.Join(t.TempDir(), "state.json")}
+	if err := options.configureInClusterServer(topology, slog.New(slog.DiscardHandler), &config); err != nil {
 		t.Fatal(err)
 	}
-	if config.State != serve.StateFile(options.state) {
+	if config.State != serve.StateFile(options.stateFile) {
 		t.Errorf("the state is stored in %v", config.State)
 	}
 	zone := serve.NewZone(serve.Contents{
@@ -44,7 +44,7 @@ func TestInsiderKnowsThePorts(t *testing.T) {
 
 // A pod with the previous flags does not know the Service of a new pool, and serves the other pools. If it knows no Service, it fails and
 // names the missing flags.
-func TestPodOfAFormerTemplate(t *testing.T) {
+func TestInClusterServerSkipsPoolWithoutService(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "shop"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "shop.db.example.com"},
 		Regions: []regions.Region{{Name: "r", Clusters: []regions.Cluster{
@@ -53,21 +53,22 @@ func TestPodOfAFormerTemplate(t *testing.T) {
 	}}
 	var logged bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&logged, nil))
-	former := inClusterOptions{cluster: "a", services: map[string]string{"shop": "shop"}}
-	if err := former.check(topology, log); err != nil {
+	previous := inClusterOptions{cluster: "a", services: map[string]string{"shop": "shop"}}
+	if err := previous.validate(topology, log); err != nil {
 		t.Errorf("failed to start: %v", err)
 	}
 	if strings.Count(logged.String(), "--service shop-large=") != 2 {
 		t.Errorf("said\n%s", logged.String())
 	}
-	sources := former.sources(topology, map[string]nameservers.Way{"a": nil, "b": nil})
+	sources := previous.endpointSources(topology, map[string]nameservers.ClusterConnector{"a": nil, "b": nil})
 	if len(sources) != 1 || sources[0].Cluster != "a" || len(sources[0].Services) != 1 {
 		t.Errorf("watched sources: %+v", sources)
 	}
 	if _, err := serve.New(t.Context(), serve.Config{Topology: topology, Sources: sources, Now: time.Now}); err != nil {
 		t.Error(err)
 	}
-	if err := (inClusterOptions{cluster: "a"}).check(topology, log); err == nil || !strings.Contains(err.Error(), "--service shop-large=") {
+	if err := (inClusterOptions{cluster: "a"}).validate(topology, log); err == nil || !strings.Contains(err.Error(),
+		"--service shop-large=") {
 		t.Errorf("without any Service: %v", err)
 	}
 }

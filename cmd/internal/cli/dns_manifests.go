@@ -12,24 +12,26 @@ import (
 	"quorate.dev/quorate/kustomize/build"
 )
 
-// dnsManifests prints the in-cluster DNS server's manifests from the overlay of one cluster, or of all clusters if cluster is empty.
-func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
-	if a.json() {
-		return failure.Advise(failure.Invalid(errors.New("--manifests prints YAML, not JSON")), "remove --output json")
+// printServerManifests prints the in-cluster DNS server's manifests from the overlay of one cluster, or of all clusters if cluster is
+// empty.
+func (a dnsServeCmd) printServerManifests(ctx context.Context, cluster string) error {
+	if a.wantsJSON() {
+		return failure.WithHint(failure.InvalidInput(errors.New("--manifests prints YAML, not JSON")), "remove --output json")
 	}
-	d, err := a.session.Load(ctx)
+	d, err := a.session.LoadDeployment(ctx)
 	if err != nil {
 		return err
 	}
-	if d.Topology.NameServerInCluster() == nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("%s does not configure in-cluster DNS servers", d.File)),
+	if d.Topology.InClusterDNSServer() == nil {
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s does not configure in-cluster DNS servers", d.File)),
 			"set spec.dns.publish.serve.inCluster in the topology")
 	}
 	overlays := d.Rendering.Overlays
 	if cluster != "" {
 		overlays = slices.DeleteFunc(slices.Clone(overlays), func(o kustomize.Overlay) bool { return o.Cluster != cluster })
 		if len(overlays) == 0 {
-			return failure.Advise(failure.Invalid(noSuchCluster("--cluster", cluster, d)), "specify one of the available clusters")
+			return failure.WithHint(failure.InvalidInput(unknownClusterError("--cluster", cluster, d)),
+				"specify one of the available clusters")
 		}
 	}
 	var out bytes.Buffer // buffered, so that an error prints no partial output
@@ -43,7 +45,7 @@ func (a serveCmd) dnsManifests(ctx context.Context, cluster string) error {
 		}
 		fmt.Fprintf(&out, "# cluster %s\n%s", overlay.Cluster, yaml)
 	}
-	if _, err := a.files.Write(out.Bytes()); err != nil {
+	if _, err := a.dataOut.Write(out.Bytes()); err != nil {
 		return fmt.Errorf("cannot print the manifests: %w", err)
 	}
 	return nil

@@ -19,11 +19,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// publishCmd implements `quorate dns plan` and `quorate dns apply`.
-type publishCmd struct{ *app }
+// dnsPublishCmd implements `quorate dns plan` and `quorate dns apply`.
+type dnsPublishCmd struct{ *app }
 
 func dnsPlanCommand(a *app) *cobra.Command {
-	c := publishCmd{a}
+	c := dnsPublishCmd{a}
 	var detailed bool
 	var o dns.Options
 	cmd := &cobra.Command{
@@ -39,12 +39,12 @@ func dnsPlanCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsPlan(cmd.Context(), o, detailed) },
 	}
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 2 if there are changes, and 0 if there are none")
-	zoneFlags(cmd, &o)
+	addZoneFlags(cmd, &o)
 	return cmd
 }
 
-// zoneFlags adds the flags shared by dns plan, dns apply and dns sync.
-func zoneFlags(cmd *cobra.Command, o *dns.Options) {
+// addZoneFlags adds the flags shared by dns plan, dns apply and dns sync.
+func addZoneFlags(cmd *cobra.Command, o *dns.Options) {
 	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow deleting more than %d%% of a cluster's DNS names",
 		dns.DeleteCapPercent))
 	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite the DNS records at this `name`, even if quorate does not own "+
@@ -53,99 +53,100 @@ func zoneFlags(cmd *cobra.Command, o *dns.Options) {
 		"this `name`, after its removal from the topology (repeatable)")
 }
 
-// publication holds the pending DNS zone changes and the inputs from which they were computed.
-type publication struct {
-	w        *session.Clusters
+// dnsUpdatePlan holds the pending DNS zone changes and the inputs from which they were computed.
+type dnsUpdatePlan struct {
+	clusters *session.Clusters
 	targets  []sync.Target
 	observed []planner.Observation
-	wanted   dns.Wanted
+	desired  dns.DesiredZone
 	plans    [][]sync.ZonePlan // indexed like targets
 }
 
-func (a publishCmd) dnsPlan(ctx context.Context, o dns.Options, detailed bool) error {
-	p, err := a.publication(ctx, o)
+func (a dnsPublishCmd) dnsPlan(ctx context.Context, o dns.Options, detailed bool) error {
+	p, err := a.buildUpdatePlan(ctx, o)
 	if err != nil {
 		return err
 	}
-	if a.json() {
-		err = view.ZonesJSON(a.out, p.document())
+	if a.wantsJSON() {
+		err = view.WriteDNSPlanJSON(a.out, p.zonesDocument())
 	} else {
-		view.Zones(a.out, a.style(), p.document())
+		view.WriteDNSPlan(a.out, a.stdoutStyle(), p.zonesDocument())
 	}
-	if err := errors.Join(err, p.trouble(), p.obstructed()); err != nil {
+	if err := errors.Join(err, p.planError(), p.conflictError()); err != nil {
 		return err
 	}
-	if detailed && p.changes() > 0 {
-		return pendingChanges{}
+	if detailed && p.changeCount() > 0 {
+		return changesPendingError{}
 	}
 	return nil
 }
 
-// publication validates the flags, and reads the clusters and DNS zones. Errors in individual zones are part of the result.
-func (a publishCmd) publication(ctx context.Context, o dns.Options) (*publication, error) {
-	w, targets, err := a.readyToPublish(ctx, 0)
+// buildUpdatePlan validates the flags, and reads the clusters and DNS zones. Errors in individual zones are part of the result.
+func (a dnsPublishCmd) buildUpdatePlan(ctx context.Context, o dns.Options) (*dnsUpdatePlan, error) {
+	w, targets, err := a.loadPublishTargets(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkForgotten(w.Topology, o.Forget); err != nil {
+	if err := validatePruneNames(w.Topology, o.Forget); err != nil {
 		return nil, err
 	}
-	session.Patiently(targets, w.Narration)
-	p, err := publicationNow(ctx, w, targets, o)
+	session.ReportSlowDNSServers(targets, w.Narration)
+	p, err := planZoneUpdates(ctx, w, targets, o)
 	if err != nil {
 		return nil, err
 	}
-	return p, checkTakenOver(targets, p.wanted, o.TakeOver)
+	return p, validateOverwriteNames(targets, p.desired, o.TakeOver)
 }
 
-// checkForgotten rejects --prune names that are still in the topology, because their records would not be deleted.
-func checkForgotten(t *regions.Topology, places []string) error {
-	has := append(dns.WantedOf(t, nil, nil, nil).Places, dns.Canonical(t.Spec.DNS.Zone))
-	for _, place := range places {
-		if slices.Contains(has, place) || slices.Contains(has, dns.Canonical(place)) {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--prune %s: cannot delete the DNS records, because %s is still in the "+
-				"topology", place, place)),
+// validatePruneNames rejects --prune names that are still in the topology, because their records would not be deleted.
+func validatePruneNames(t *regions.Topology, names []string) error {
+	inTopology := append(dns.NewDesiredZone(t, nil, nil, nil).Places, dns.Canonical(t.Spec.DNS.Zone))
+	for _, name := range names {
+		if slices.Contains(inTopology, name) || slices.Contains(inTopology, dns.Canonical(name)) {
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--prune %s: cannot delete the DNS records, because %s is still in "+
+				"the "+
+				"topology", name, name)),
 				"remove the region, cluster, pool or DNS zone from the topology first, or omit --prune")
 		}
 	}
 	return nil
 }
 
-// checkTakenOver rejects --overwrite names that the deployment does not publish, because a typo would leave the conflict unexplained. SRV
-// and PTR names depend on the running pods, so any are accepted while a cluster is unreachable.
-func checkTakenOver(targets []sync.Target, w dns.Wanted, names []string) error {
+// validateOverwriteNames rejects --overwrite names that the deployment does not publish, because a typo would leave the conflict
+// unexplained. SRV and PTR names depend on the running pods, so any are accepted while a cluster is unreachable.
+func validateOverwriteNames(targets []sync.Target, w dns.DesiredZone, names []string) error {
 	wanted := w.OwnerNames()
 	for _, t := range targets {
-		for _, reverse := range w.InReverse(t.Reverse) {
+		for _, reverse := range w.ForReverseZones(t.Reverse) {
 			wanted = append(wanted, reverse.OwnerNames()...)
 		}
 	}
-	var strange []string
+	var unknown []string
 	for _, name := range names {
-		passing := strings.HasPrefix(name, "_") || !dns.Within(name, w.Zone)
-		if !slices.Contains(wanted, dns.Canonical(name)) && (!passing || len(w.Unread) == 0) {
-			strange = append(strange, name)
+		dependsOnPods := strings.HasPrefix(name, "_") || !dns.IsInZone(name, w.Zone)
+		if !slices.Contains(wanted, dns.Canonical(name)) && (!dependsOnPods || len(w.Unread) == 0) {
+			unknown = append(unknown, name)
 		}
 	}
-	if len(strange) == 0 {
+	if len(unknown) == 0 {
 		return nil
 	}
-	return failure.Advise(failure.Invalid(fmt.Errorf("--overwrite %s: not a DNS name that this deployment publishes",
-		strings.Join(strange, ", "))), "copy the name from the conflicts listed by `quorate dns plan`")
+	return failure.WithHint(failure.InvalidInput(fmt.Errorf("--overwrite %s: not a DNS name that this deployment publishes",
+		strings.Join(unknown, ", "))), "copy the name from the conflicts listed by `quorate dns plan`")
 }
 
-// publicationNow reads the current state of the clusters and DNS zones, and computes the changes.
-func publicationNow(ctx context.Context, w *session.Clusters, targets []sync.Target, o dns.Options) (*publication, error) {
-	p := &publication{w: w, targets: targets, plans: make([][]sync.ZonePlan, len(targets))}
+// planZoneUpdates reads the current state of the clusters and DNS zones, and computes the changes.
+func planZoneUpdates(ctx context.Context, w *session.Clusters, targets []sync.Target, o dns.Options) (*dnsUpdatePlan, error) {
+	p := &dnsUpdatePlan{clusters: w, targets: targets, plans: make([][]sync.ZonePlan, len(targets))}
 	var err error
 	if p.observed, err = w.Observe(ctx, false); err != nil {
 		return nil, err
 	}
-	wanted, err := w.WantedNow(ctx, p.observed) // only to find the names to read
+	wanted, err := w.DesiredDNSRecords(ctx, p.observed) // only to find the names to read
 	if err != nil {
 		return nil, err
 	}
-	readings := make([]sync.Reading, len(targets))
+	readings := make([]sync.ObservedZones, len(targets))
 	var group gosync.WaitGroup
 	for i, t := range targets {
 		group.Go(func() { readings[i] = sync.Read(ctx, t, wanted) })
@@ -154,40 +155,40 @@ func publicationNow(ctx context.Context, w *session.Clusters, targets []sync.Tar
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if wanted, err = w.WantedNow(ctx, p.observed); err != nil {
+	if wanted, err = w.DesiredDNSRecords(ctx, p.observed); err != nil {
 		return nil, err
 	}
-	p.wanted = wanted
+	p.desired = wanted
 	for i, r := range readings {
 		p.plans[i] = r.Plan(wanted, o)
 	}
 	return p, nil
 }
 
-// readyToPublish loads the deployment, creates its clients and reads the TSIG keys (see [session.Clusters.Targets]). It makes no network
-// requests.
-func (a *app) readyToPublish(ctx context.Context, attempts int) (*session.Clusters, []sync.Target, error) {
-	w, err := a.session.Open(ctx)
+// loadPublishTargets loads the deployment, creates its clients and reads the TSIG keys (see [session.Clusters.DNSUpdateTargets]). It
+// makes no network requests.
+func (a *app) loadPublishTargets(ctx context.Context, attempts int) (*session.Clusters, []sync.Target, error) {
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	targets, err := w.Targets(a.env, attempts)
+	targets, err := w.DNSUpdateTargets(a.env, attempts)
 	if err != nil {
 		return nil, nil, err
 	}
 	if len(targets) == 0 {
-		return nil, nil, failure.Advise(
-			failure.Invalid(fmt.Errorf("%s does not configure a DNS server to update (no rfc2136 publisher)", w.File)),
+		return nil, nil, failure.WithHint(
+			failure.InvalidInput(fmt.Errorf("%s does not configure a DNS server to update (no rfc2136 publisher)", w.File)),
 			"add an rfc2136 entry to spec.dns.publish. If you have no DNS server of your own, use `quorate dns serve` instead")
 	}
 	return w, targets, nil
 }
 
-func (p *publication) zones() []sync.ZonePlan { return slices.Concat(p.plans...) }
+func (p *dnsUpdatePlan) zonePlans() []sync.ZonePlan { return slices.Concat(p.plans...) }
 
-func (p *publication) changes() int {
+func (p *dnsUpdatePlan) changeCount() int {
 	n := 0
-	for _, zone := range p.zones() {
+	for _, zone := range p.zonePlans() {
 		if zone.Err == nil {
 			n += len(zone.Sets)
 		}
@@ -195,12 +196,13 @@ func (p *publication) changes() int {
 	return n
 }
 
-func (p *publication) document() view.ZonesDocument {
-	doc := view.ZonesDocument{Deployment: p.w.Topology.Metadata.Name, Unread: unread(p.observed)}
-	for _, zone := range p.zones() {
-		z := view.ZoneChanges{
-			Server: zone.Server, Zone: zone.Zone, Serial: zone.Serial, Blind: zone.Blind,
-			Changes: zone.Changes(), Obstacles: zone.Obstacles, Edited: zone.Edited, Kept: zone.Kept, Ownership: ownershipOnly(zone.Sets),
+func (p *dnsUpdatePlan) zonesDocument() view.DNSPlan {
+	doc := view.DNSPlan{Deployment: p.clusters.Topology.Metadata.Name, Unreachable: unreachableReasons(p.observed)}
+	for _, zone := range p.zonePlans() {
+		z := view.DNSZoneChanges{
+			Server: zone.Server, Zone: zone.Zone, Serial: zone.Serial, UnreadNote: zone.Blind,
+			Changes: zone.Changes(), Obstacles: zone.Obstacles, Edited: zone.Edited, Kept: zone.Kept,
+			Ownership: countOwnershipOnlyChanges(zone.Sets),
 		}
 		if zone.Err != nil {
 			z.Changes, z.Ownership, z.Error = nil, 0, zone.Err.Error()
@@ -210,7 +212,7 @@ func (p *publication) document() view.ZonesDocument {
 	return doc
 }
 
-func ownershipOnly(sets []dns.ChangeSet) int {
+func countOwnershipOnlyChanges(sets []dns.ChangeSet) int {
 	n := 0
 	for _, s := range sets {
 		if len((dns.Reconciliation{Sets: []dns.ChangeSet{s}}).Changes()) == 0 {
@@ -220,40 +222,40 @@ func ownershipOnly(sets []dns.ChangeSet) int {
 	return n
 }
 
-// shown replaces the message of an error whose details were already printed.
-type shown struct {
+// summarizedError replaces the message of an error whose details were already printed.
+type summarizedError struct {
 	error
-	text string
+	summary string
 }
 
 // Error returns the summary.
-func (e shown) Error() string { return e.text }
+func (e summarizedError) Error() string { return e.summary }
 
 // Unwrap returns the original error.
-func (e shown) Unwrap() error { return e.error }
+func (e summarizedError) Unwrap() error { return e.error }
 
-// trouble returns the most important reason why the plan is incomplete or refused: refused deletions, then DNS server errors, then
+// planError returns the most important reason why the plan is incomplete or refused: refused deletions, then DNS server errors, then
 // unreachable clusters.
-func (p *publication) trouble() error {
+func (p *dnsUpdatePlan) planError() error {
 	var refused, failed []error
-	for _, zone := range p.zones() {
+	for _, zone := range p.zonePlans() {
 		switch {
-		case zone.Refused():
+		case zone.ExceedsDeleteCap():
 			refused = append(refused, zone.Err)
 		case zone.Err != nil:
 			failed = append(failed, zone.Err)
 		}
 	}
 	if len(refused) > 0 {
-		return failure.Advise(failure.Unsafe(shown{
+		return failure.WithHint(failure.UnsafePlan(summarizedError{
 			errors.Join(append(refused, failed...)...), "refusing to delete DNS records, because the number of deletions exceeds the " +
 				"safety limit; see the DNS zones listed above",
 		}), "check that you are using the correct topology file and clusters. If the deletions are intended, pass --allow-deletes")
 	}
 	if len(failed) > 0 {
-		return failure.Advise(shown{
+		return failure.WithHint(summarizedError{
 			errors.Join(failed...), "failed to read or plan some DNS zones; see the errors above",
 		}, "fix these problems, then re-run the command")
 	}
-	return session.SilenceShown(p.observed)
+	return session.BriefUnreachableError(p.observed)
 }

@@ -17,17 +17,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type serveOptions struct {
+type dnsServeOptions struct {
 	manifests bool
 	cluster   string // for --manifests; empty means all
 	inCluster inClusterOptions
 }
 
-type serveCmd struct{ *app }
+type dnsServeCmd struct{ *app }
 
-func serveCommand(a *app) *cobra.Command {
-	c := serveCmd{a}
-	var o serveOptions
+func dnsServeCommand(a *app) *cobra.Command {
+	c := dnsServeCmd{a}
+	var o dnsServeOptions
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run an authoritative DNS server for the deployment's zone",
@@ -40,19 +40,19 @@ func serveCommand(a *app) *cobra.Command {
 			"With --manifests, the command prints the manifests of the in-cluster DNS server, as they appear in the overlays, and exits.",
 		Example: "  quorate dns serve\n  quorate dns serve --listen 127.0.0.1:5300\n  quorate dns serve --manifests --cluster use1",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serve(cmd, o) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.runSelectedMode(cmd, o) },
 	}
 	flags := cmd.Flags()
 	in := &o.inCluster
 	flags.StringVar(&in.listen, "listen", "", fmt.Sprintf("`host:port` to listen on (default: spec.dns.publish.serve.listen, or "+
-		"127.0.0.1:%d with --in-cluster)", regions.NameServerPort))
+		"127.0.0.1:%d with --in-cluster)", regions.DNSServerPort))
 	flags.StringVar(&in.cluster, "in-cluster", "", "run as the in-cluster DNS server of this `cluster`")
-	flags.StringVar(&in.credentials, "credentials", regions.CredentialsDir,
+	flags.StringVar(&in.credentialsDir, "credentials", regions.CredentialsDir,
 		"with --in-cluster: `directory` with the credentials for the other clusters; may be empty at startup")
 	flags.StringVar(&in.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
 	flags.StringToStringVar(&in.services, "service", nil, "with --in-cluster: headless Service of each pool's StatefulSet, as "+
 		"`pool=service`")
-	in.standing.flags(flags)
+	in.server.addFlags(flags)
 	flags.BoolVar(&o.manifests, "manifests", false, "print the manifests of the in-cluster DNS server and exit")
 	flags.StringVar(&o.cluster, "cluster", "", "with --manifests: print only the manifests for this `cluster` (default: all)")
 	cmd.MarkFlagsMutuallyExclusive("manifests", "in-cluster")
@@ -60,68 +60,72 @@ func serveCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// serve rejects flags that would have no effect, and then prints the manifests or runs the in-cluster or standalone server.
-func (a serveCmd) serve(cmd *cobra.Command, o serveOptions) error {
+// runSelectedMode rejects flags that would have no effect, and then prints the manifests or runs the in-cluster or standalone server.
+func (a dnsServeCmd) runSelectedMode(cmd *cobra.Command, o dnsServeOptions) error {
 	needs := map[string]string{"cluster": "manifests", "credentials": "in-cluster", "service": "in-cluster"}
 	for _, flag := range []string{"cluster", "credentials", "service"} {
 		if cmd.Flags().Changed(flag) && !cmd.Flags().Changed(needs[flag]) {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--%s has no effect without --%s", flag, needs[flag])),
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--%s has no effect without --%s", flag, needs[flag])),
 				fmt.Sprintf("add --%s or remove --%s", needs[flag], flag))
 		}
 	}
-	if problem := o.inCluster.standing.useless(cmd.Flags(), o.manifests); problem != "" {
-		return failure.Advise(failure.Invalid(errors.New(problem)), "remove the flag; the generated manifests already configure the "+
+	if problem := o.inCluster.server.describeIneffectiveFlag(cmd.Flags(), o.manifests); problem != "" {
+		return failure.WithHint(failure.InvalidInput(errors.New(problem)), "remove the flag; the generated manifests already configure "+
+			"the "+
 			"in-cluster DNS server")
 	}
 	switch {
 	case o.manifests:
-		return a.dnsManifests(cmd.Context(), o.cluster)
+		return a.printServerManifests(cmd.Context(), o.cluster)
 	case cmd.Flags().Changed("in-cluster"):
-		return a.dnsServeInCluster(cmd.Context(), o.inCluster)
+		return a.serveInCluster(cmd.Context(), o.inCluster)
 	}
-	return a.dnsServe(cmd.Context(), o.inCluster)
+	return a.serveStandalone(cmd.Context(), o.inCluster)
 }
 
-func (a serveCmd) dnsServe(ctx context.Context, o inClusterOptions) error {
-	option, err := o.standing.option(a.log)
-	if err := errors.Join(o.flagProblems(), err); err != nil {
-		return failure.Advise(failure.Invalid(err), "fix the flags; see `quorate dns serve --help`")
+func (a dnsServeCmd) serveStandalone(ctx context.Context, o inClusterOptions) error {
+	option, err := o.server.buildServeOption(a.log)
+	if err := errors.Join(o.validateStandaloneFlags(), err); err != nil {
+		return failure.WithHint(failure.InvalidInput(err), "fix the flags; see `quorate dns serve --help`")
 	}
 	listening := func(c *serve.Config) {
 		if o.listen != "" {
-			c.Addresses = nameservers.Published(o.listen)
+			c.Addresses = nameservers.AdvertisedAddresses(o.listen)
 		}
 	}
-	w, err := a.session.Open(ctx)
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return err
 	}
-	observed, known, err := w.Recognise(ctx)
+	observed, known, err := w.ObserveAndVerify(ctx)
 	if err != nil {
 		return err
 	}
-	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), w.Names(), seedsOf(observed), known.Only, listening, option)
+	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), w.ClusterNames(), seedsKnownOption(observed),
+		known.RestrictDNSSources, listening, option)
 	if err != nil {
 		return err
 	}
-	names := cmp.Or(o.listen, nameservers.ListenAddress(w.Topology))
-	if names == "" {
-		return failure.Advise(failure.Invalid(errors.New("no listen address is configured for the DNS server")),
+	listenAddress := cmp.Or(o.listen, nameservers.ListenAddress(w.Topology))
+	if listenAddress == "" {
+		return failure.WithHint(failure.InvalidInput(errors.New("no listen address is configured for the DNS server")),
 			"set spec.dns.publish.serve.listen in the topology, or pass --listen")
 	}
-	address, health, err := listen(ctx, server, w.Topology.Spec.DNS.Zone, names, o.health)
+	address, health, err := bindDNSAndHealth(ctx, server, w.Topology.Spec.DNS.Zone, listenAddress, o.health)
 	if err != nil {
 		return err
 	}
-	tellSilent(a.err, observed, server.Status())
+	printUnreachableClusters(a.err, observed, server.Status())
 	fmt.Fprintf(a.err, "serving %s at %s (UDP and TCP)\n", dns.Canonical(w.Topology.Spec.DNS.Zone), address)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return server.Run(ctx) })
-	group.Go(func() error { known.Follow(ctx); return nil })
-	slots := nameservers.NewRecordedSlots(w.Topology, known.Way, server, w.Now, w.Log)
-	group.Go(func() error { slots.Follow(ctx); return nil })
+	group.Go(func() error { known.VerifyPendingClusters(ctx); return nil })
+	seeds := nameservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
+	group.Go(func() error { seeds.PollStateConfigMaps(ctx); return nil })
 	if health != nil {
-		group.Go(func() error { return serve.ServeHealth(ctx, health, anyKnown(server), server.Metrics()) })
+		group.Go(func() error {
+			return serve.ServeHealth(ctx, health, standaloneReadinessCheck(server), server.Metrics())
+		})
 	}
 	return group.Wait()
 }

@@ -11,17 +11,17 @@ import (
 	"strconv"
 )
 
-// flagProblems returns all problems with the flags of a standalone DNS server that can be found offline.
-func (o inClusterOptions) flagProblems() error {
+// validateStandaloneFlags returns all problems with the flags of a standalone DNS server that can be found offline.
+func (o inClusterOptions) validateStandaloneFlags() error {
 	return errors.Join(
-		hostPort("--listen", o.listen, "127.0.0.1:5300"),
-		hostPort("--health", o.health, "127.0.0.1:8080"),
-		o.standing.keeps(),
+		validateListenAddress("--listen", o.listen, "127.0.0.1:5300"),
+		validateListenAddress("--health", o.health, "127.0.0.1:8080"),
+		o.server.validateStateFile(),
 	)
 }
 
-// hostPort accepts host:port or an empty address.
-func hostPort(flag, address, example string) error {
+// validateListenAddress accepts host:port or an empty address.
+func validateListenAddress(flag, address, example string) error {
 	if address == "" {
 		return nil
 	}
@@ -35,35 +35,35 @@ func hostPort(flag, address, example string) error {
 	return nil
 }
 
-// stateBegins is the start of every file written for --state.
-const stateBegins = `{"format_version":`
+// stateFilePrefix is the start of every file written for --state.
+const stateFilePrefix = `{"format_version":`
 
-// keeps rejects a --state path whose directory does not exist, or that would overwrite an unrelated file.
-func (o standingOptions) keeps() error {
-	if o.state == "" {
+// validateStateFile rejects a --state path whose directory does not exist, or that would overwrite an unrelated file.
+func (o dnsServerOptions) validateStateFile() error {
+	if o.stateFile == "" {
 		return nil
 	}
-	if info, err := os.Stat(filepath.Dir(o.state)); err != nil || !info.IsDir() {
-		return fmt.Errorf("--state %s: the directory \"%s\" does not exist", o.state, filepath.Dir(o.state))
+	if info, err := os.Stat(filepath.Dir(o.stateFile)); err != nil || !info.IsDir() {
+		return fmt.Errorf("--state %s: the directory \"%s\" does not exist", o.stateFile, filepath.Dir(o.stateFile))
 	}
-	file, err := os.Open(o.state)
+	file, err := os.Open(o.stateFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return fmt.Errorf("--state %s: %w", o.state, err)
+		return fmt.Errorf("--state %s: %w", o.stateFile, err)
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	head := make([]byte, len(stateBegins))
+	head := make([]byte, len(stateFilePrefix))
 	n, err := io.ReadFull(file, head)
 	switch {
 	case errors.Is(err, io.EOF): // an empty file may be overwritten
 		return nil
 	case err != nil && n == 0:
-		return fmt.Errorf("--state %s: %w", o.state, err)
-	case string(head) != stateBegins:
+		return fmt.Errorf("--state %s: %w", o.stateFile, err)
+	case string(head) != stateFilePrefix:
 		return fmt.Errorf("--state %s: refusing to overwrite a file that is not a `quorate dns serve` state file. Choose another path",
-			o.state)
+			o.stateFile)
 	}
 	return nil
 }

@@ -28,39 +28,39 @@ spec:
 `
 
 // A cluster accepts connections but never responds. Both commands report the timeout and start without it.
-func TestStandingBeginsWithoutTheMute(t *testing.T) {
+func TestServeAndSyncStartDespiteHungCluster(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"dns", "serve", "--listen", "127.0.0.1:0"}, {"dns", "sync", "--no-lease"}} {
 		t.Run(args[1], func(t *testing.T) {
 			t.Parallel()
-			beginsWithoutTheMute(t, args)
+			assertStartsDespiteHungCluster(t, args)
 		})
 	}
 }
 
-func beginsWithoutTheMute(t *testing.T, args []string) {
+func assertStartsDespiteHungCluster(t *testing.T, args []string) {
 	t.Helper()
-	mute := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	kubeconfig := kubeconfigOf(t, map[string]string{"par1": serverOf(t, mute)})
-	topology := fileOf(t, "topology.yaml", strings.Replace(shopTopology, "publish: [",
+	hung := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	kubeconfig := writeKubeconfig(t, map[string]string{"par1": startAPIServer(t, hung)})
+	topology := writeTempFile(t, "topology.yaml", strings.Replace(shopTopology, "publish: [",
 		`publish: [{rfc2136: {server: "127.0.0.1:1", keyName: quorate., keyEnv: KEY}}, `, 1))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	said, narration := io.Pipe()
+	reader, writer := io.Pipe()
 	code := make(chan int, 1)
 	go func() {
-		p := &process{in: strings.NewReader(""), out: io.Discard, err: narration, env: func(name string) string {
+		p := &process{in: strings.NewReader(""), out: io.Discard, err: writer, env: func(name string) string {
 			return map[string]string{"KEY": "c2VjcmV0IG9mIHRoaXMgdGVzdCBhbG9uZQ=="}[name]
 		}, now: time.Now}
-		code <- p.run(ctx, append(args, "-f", topology, "--kubeconfig", kubeconfig))
-		_ = narration.Close()
+		code <- p.runCommandLine(ctx, append(args, "-f", topology, "--kubeconfig", kubeconfig))
+		_ = writer.Close()
 	}()
-	const begun = "shop.db.example.com." // both commands print the zone when they start
+	const startMarker = "shop.db.example.com." // both commands print the zone when they start
 	var all strings.Builder
 	for line := make([]byte, 4096); ; {
-		n, err := said.Read(line)
+		n, err := reader.Read(line)
 		all.Write(line[:n])
-		if strings.Contains(all.String(), begun) {
+		if strings.Contains(all.String(), startMarker) {
 			cancel()
 		}
 		if err != nil {
@@ -70,14 +70,14 @@ func beginsWithoutTheMute(t *testing.T, args []string) {
 	if got := <-code; got != ExitOK {
 		t.Errorf("exit code %d", got)
 	}
-	before, _, _ := strings.Cut(all.String(), begun)
+	before, _, _ := strings.Cut(all.String(), startMarker)
 	if strings.Count(before, "par1") < 2 || !strings.Contains(before, context.DeadlineExceeded.Error()) {
 		t.Errorf("expected a log of the awaited clusters, then a timeout for par1:\n%s", before)
 	}
 }
 
 // The hint names the flag that sets the address.
-func TestAdviceOnTakenAddresses(t *testing.T) {
+func TestHintForAddressInUse(t *testing.T) {
 	topology := &regions.Topology{
 		Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{DNS: regions.DNS{Zone: "bank.db.example.com"}},
 	}
@@ -92,9 +92,9 @@ func TestAdviceOnTakenAddresses(t *testing.T) {
 	defer func() { _ = taken.Close() }()
 	address := taken.Addr().String()
 	for flag, addresses := range map[string][2]string{"--listen": {address, "127.0.0.1:0"}, "--health": {"127.0.0.1:0", address}} {
-		_, _, err := listen(t.Context(), server, topology.Spec.DNS.Zone, addresses[0], addresses[1])
-		if err == nil || !strings.HasSuffix(nextStep(err), flag) {
-			t.Errorf("%s: %v; next: %s", flag, err, nextStep(err))
+		_, _, err := bindDNSAndHealth(t.Context(), server, topology.Spec.DNS.Zone, addresses[0], addresses[1])
+		if err == nil || !strings.HasSuffix(nextStepHint(err), flag) {
+			t.Errorf("%s: %v; next: %s", flag, err, nextStepHint(err))
 		}
 	}
 }

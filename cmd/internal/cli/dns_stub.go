@@ -15,27 +15,27 @@ import (
 	"quorate.dev/quorate/dns/stub"
 )
 
-type stubOptions struct {
-	flavour   string
-	clusters  []string
-	to        []string // DNS servers of the zone
-	chain     bool
-	addresses []string // CLUSTER=IP[:PORT] of each cluster's DNS
-	corefile  string   // a file to edit instead of the live ConfigMap
-	values    string   // a file with the configuration values of the EKS add-on
-	configMap string
-	apply     bool
-	remove    bool
-	check     bool
-	force     bool
-	approved  bool
+type dnsStubOptions struct {
+	flavour     string
+	clusters    []string
+	forwardTo   []string // DNS servers of the zone
+	chain       bool
+	addresses   []string // CLUSTER=IP[:PORT] of each cluster's DNS
+	corefile    string   // a file to edit instead of the live ConfigMap
+	values      string   // a file with the configuration values of the EKS add-on
+	configMap   string
+	apply       bool
+	remove      bool
+	check       bool
+	force       bool
+	autoApprove bool
 }
 
-type stubCmd struct{ *app }
+type dnsStubCmd struct{ *app }
 
-func stubCommand(a *app) *cobra.Command {
-	c := stubCmd{a}
-	var o stubOptions
+func dnsStubCommand(a *app) *cobra.Command {
+	c := dnsStubCmd{a}
+	var o dnsStubOptions
 	cmd := &cobra.Command{
 		Use:   "stub",
 		Short: "Configure cluster DNS to resolve the replicas' names",
@@ -55,12 +55,12 @@ func stubCommand(a *app) *cobra.Command {
 			"  quorate dns stub --chain \\\n    --dns-address use1=10.1.0.53 --dns-address euw1=10.2.0.53\n\n" +
 			"  # Add the entry to a local Corefile\n  quorate dns stub --cluster use1 --corefile Corefile > Corefile.new",
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.dnsStub(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.configureStubDomain(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.flavour, "flavour", "", "type of cluster DNS: "+flavourNames()+" (default: detected from the ConfigMaps)")
+	flags.StringVar(&o.flavour, "flavour", "", "type of cluster DNS: "+clusterDNSFlavourNames()+" (default: detected from the ConfigMaps)")
 	flags.StringSliceVar(&o.clusters, "cluster", nil, "only process this `cluster` (repeatable; default: all)")
-	flags.StringSliceVar(&o.to, "to", nil, "`IP[:PORT]` of a DNS server to forward the zone's queries to (repeatable)")
+	flags.StringSliceVar(&o.forwardTo, "to", nil, "`IP[:PORT]` of a DNS server to forward the zone's queries to (repeatable)")
 	flags.BoolVar(&o.chain, "chain", false, "forward queries for each cluster's replicas directly to that cluster's CoreDNS, without a "+
 		"separate DNS server")
 	flags.StringArrayVar(&o.addresses, "dns-address", nil, "with --chain: address at which other clusters reach a cluster's DNS, as "+
@@ -76,15 +76,15 @@ func stubCommand(a *app) *cobra.Command {
 	flags.BoolVar(&o.check, "check", false, "exit with code 1 if the stub domain entry is missing or incorrect in any cluster")
 	flags.BoolVar(&o.force, "force", false, "overwrite manual changes to the stub domain entry, and write the entry even if it hides "+
 		"existing DNS names in the zone")
-	flags.BoolVar(&o.approved, "auto-approve", false, "with --apply: skip the approval prompt")
-	dryRunFlag(cmd, a)
+	flags.BoolVar(&o.autoApprove, "auto-approve", false, "with --apply: skip the approval prompt")
+	addDryRunFlag(cmd, a)
 	cmd.MarkFlagsMutuallyExclusive("check", "apply")
 	cmd.MarkFlagsMutuallyExclusive("check", "remove")
 	cmd.MarkFlagsMutuallyExclusive("to", "chain")
 	return cmd
 }
 
-func flavourNames() string {
+func clusterDNSFlavourNames() string {
 	var names []string
 	for _, f := range stub.Flavours() {
 		names = append(names, string(f))
@@ -93,19 +93,20 @@ func flavourNames() string {
 }
 
 // validate rejects conflicting flags.
-func (o stubOptions) validate(inTerminal bool) error {
+func (o dnsStubOptions) validate(inTerminal bool) error {
 	offline := o.corefile != "" || o.values != ""
 	flavour := stub.Flavour(cmp.Or(o.flavour, string(stub.Corefile)))
 	if o.values != "" {
 		flavour = stub.Flavour(cmp.Or(o.flavour, string(stub.EKS)))
 	}
 	for _, rule := range []struct {
-		broken     bool
-		what, next string
+		violated      bool
+		message, hint string
 	}{
-		{!slices.Contains(stub.Flavours(), flavour), fmt.Sprintf("unknown --flavour %q", o.flavour), "specify one of: " + flavourNames()},
+		{!slices.Contains(stub.Flavours(), flavour), fmt.Sprintf("unknown --flavour %q", o.flavour),
+			"specify one of: " + clusterDNSFlavourNames()},
 		{len(o.addresses) > 0 && !o.chain, "--dns-address has no effect without --chain", "add --chain or remove --dns-address"},
-		{o.approved && !o.apply, "--auto-approve has no effect without --apply", "add --apply or remove --auto-approve"},
+		{o.autoApprove && !o.apply, "--auto-approve has no effect without --apply", "add --apply or remove --auto-approve"},
 		{
 			offline && (o.apply || o.check), "--corefile and --values work offline and cannot be combined with --apply or --check",
 			"remove --apply and --check",
@@ -117,67 +118,67 @@ func (o stubOptions) validate(inTerminal bool) error {
 				"with --corefile",
 		},
 		{
-			o.apply && !o.approved && !inTerminal, "dns stub requires approval, but standard input is not a terminal",
+			o.apply && !o.autoApprove && !inTerminal, "dns stub requires approval, but standard input is not a terminal",
 			"review the output of `quorate dns stub`, then re-run the command with --auto-approve",
 		},
 	} {
-		if rule.broken {
-			return failure.Advise(failure.Invalid(errors.New(rule.what)), rule.next)
+		if rule.violated {
+			return failure.WithHint(failure.InvalidInput(errors.New(rule.message)), rule.hint)
 		}
 	}
 	return nil
 }
 
-func (a stubCmd) dnsStub(ctx context.Context, o stubOptions) error {
+func (a dnsStubCmd) configureStubDomain(ctx context.Context, o dnsStubOptions) error {
 	if err := o.validate(a.inTerminal || a.dryRun); err != nil {
 		return err
 	}
 	o.apply = o.apply && !a.dryRun
 	if o.corefile != "" || o.values != "" {
-		return a.stubOffline(ctx, o)
+		return a.printEditedFile(ctx, o)
 	}
-	parts, err := a.stubParts(ctx, o)
+	edits, err := a.planStubEdits(ctx, o)
 	if err != nil {
 		return err
 	}
-	if err := parts.show(a.app, o); err != nil {
+	if err := edits.printEdits(a.app, o); err != nil {
 		return err
 	}
 	switch {
 	case o.check:
-		return errors.Join(parts.silent(), parts.unsettled())
+		return errors.Join(edits.unreachableError(), edits.incorrectEntriesError())
 	case !o.apply:
-		parts.next(a.app, o)
-		return errors.Join(parts.blocked(), parts.silent())
+		edits.printNextStep(a.app, o)
+		return errors.Join(edits.refusedEditsError(), edits.unreachableError())
 	}
-	return a.applyStub(ctx, parts, o)
+	return a.applyStubEdits(ctx, edits, o)
 }
 
-// applyStub writes the edits to all clusters, or to none if any edit is refused.
-func (a stubCmd) applyStub(ctx context.Context, parts stubParts, o stubOptions) error {
-	if err := parts.refused(); err != nil {
+// applyStubEdits writes the edits to all clusters, or to none if any edit is refused.
+func (a dnsStubCmd) applyStubEdits(ctx context.Context, edits stubEdits, o dnsStubOptions) error {
+	if err := edits.applyRefusal(); err != nil {
 		return err
 	}
-	if parts.verdict() == stub.Settled {
+	if edits.overallVerdict() == stub.VerdictUpToDate {
 		fmt.Fprintln(a.err, "the cluster DNS configuration is up to date; nothing to write")
-		return parts.silent()
+		return edits.unreachableError()
 	}
-	if !o.approved {
+	if !o.autoApprove {
 		fmt.Fprintln(a.err)
-		if err := a.ask(ctx, "Update the cluster DNS configuration? Only 'yes' is accepted: "); err != nil {
+		if err := a.confirmYes(ctx, "Update the cluster DNS configuration? Only 'yes' is accepted: "); err != nil {
 			return err
 		}
 	}
 	var problems error
-	for _, p := range parts.parts {
-		if !p.Changes() {
+	for _, p := range edits.parts {
+		if !p.HasChanges() {
 			continue
 		}
 		if err := p.Write(ctx); err != nil {
 			problems = errors.Join(problems, fmt.Errorf("%w (re-run the command to see the current configuration)", err))
 			continue
 		}
-		view.Lines(a.err, a.narrationStyle(), written(p))
+		view.WriteWrappedLines(a.err, a.stderrStyle(), describeWrittenEdit(p))
 	}
-	return errors.Join(problems, parts.silent())
+	return errors.Join(problems, edits.unreachableError())
 }

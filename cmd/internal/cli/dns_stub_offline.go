@@ -15,30 +15,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stubOffline prints the --corefile or --values file with one cluster's stub domain entry added or removed.
-func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
-	if a.json() {
-		return failure.Advise(failure.Invalid(errors.New("--corefile and --values print the edited file and do not support JSON output")),
+// printEditedFile prints the --corefile or --values file with one cluster's stub domain entry added or removed.
+func (a dnsStubCmd) printEditedFile(ctx context.Context, o dnsStubOptions) error {
+	if a.wantsJSON() {
+		return failure.WithHint(failure.InvalidInput(errors.New("--corefile and --values print the edited file and do not support JSON "+
+			"output")),
 			"remove --output json")
 	}
-	d, err := a.session.Load(ctx)
+	d, err := a.session.LoadDeployment(ctx)
 	if err != nil {
 		return err
 	}
-	wish, err := o.wish(d)
+	request, err := o.parseStubRequest(d)
 	if err != nil {
 		return err
 	}
-	if len(wish.Clusters) > 1 {
-		return failure.Advise(failure.Invalid(errors.New("--corefile and --values require exactly one cluster")),
-			"set --cluster to one of: "+strings.Join(wish.Clusters, ", "))
+	if len(request.Clusters) > 1 {
+		return failure.WithHint(failure.InvalidInput(errors.New("--corefile and --values require exactly one cluster")),
+			"set --cluster to one of: "+strings.Join(request.Clusters, ", "))
 	}
-	cluster := wish.Clusters[0]
-	entries, err := stubEntries(d, wish, planner.Slots(planner.Input{Topology: d.Topology}))
+	cluster := request.Clusters[0]
+	entries, err := desiredStubEntries(d, request, planner.SeedReplicas(planner.Input{Topology: d.Topology}))
 	if err != nil {
 		return err
 	}
-	edit, err := o.planFiles(ctx, wish, cluster, entries[cluster])
+	edit, err := o.planFileEdit(ctx, request, cluster, entries[cluster])
 	if err != nil {
 		return err
 	}
@@ -51,35 +52,36 @@ func (a stubCmd) stubOffline(ctx context.Context, o stubOptions) error {
 		fmt.Fprintf(a.err, "note: %s\n", note)
 	}
 	if edit.Refusal != nil {
-		return failure.Advise(failure.Unsafe(fmt.Errorf("refused: %w", edit.Refusal)),
+		return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refused: %w", edit.Refusal)),
 			"fix the problem in the file, then re-run the command")
 	}
-	if _, err := fmt.Fprint(a.files, edit.After); err != nil {
+	if _, err := fmt.Fprint(a.dataOut, edit.After); err != nil {
 		return fmt.Errorf("cannot print the result: %w", err)
 	}
 	return nil
 }
 
-// planFiles plans the edit of the local file. The edit's After field holds the whole file.
-func (o stubOptions) planFiles(ctx context.Context, wish clusterdns.Wish, cluster string, entry stub.Entry) (stub.Edit, error) {
+// planFileEdit plans the edit of the local file. The edit's After field holds the whole file.
+func (o dnsStubOptions) planFileEdit(ctx context.Context, request clusterdns.StubOptions, cluster string, entry stub.Entry) (stub.Edit,
+	error) {
 	in := stub.Input{
-		Flavour: stub.Corefile, Entry: entry, Remove: o.remove, Force: o.force, Own: wish.Servers[cluster],
+		Flavour: stub.Corefile, Entry: entry, Remove: o.remove, Force: o.force, Own: request.Servers[cluster],
 		Main: stub.Config{Object: cmp.Or(o.values, o.corefile), Data: map[string]string{}},
 	}
 	var notes []string
 	var file stub.File
 	if o.corefile != "" {
-		text, note, err := readStubFile(ctx, "corefile", o.corefile)
+		text, note, err := readFlagFileAsUTF8(ctx, "corefile", o.corefile)
 		if err != nil {
 			return stub.Edit{}, err
 		}
 		if file, err = stub.ReadFile(text, o.configMap); err != nil {
-			return stub.Edit{}, failure.Invalid(fmt.Errorf("%s: %w", o.corefile, err))
+			return stub.Edit{}, failure.InvalidInput(fmt.Errorf("%s: %w", o.corefile, err))
 		}
 		in.Main.Data[stub.CorefileKey], notes = file.Corefile, note
 	}
 	if o.values != "" {
-		text, note, err := readStubFile(ctx, "values", o.values)
+		text, note, err := readFlagFileAsUTF8(ctx, "values", o.values)
 		if err != nil {
 			return stub.Edit{}, err
 		}
@@ -87,22 +89,22 @@ func (o stubOptions) planFiles(ctx context.Context, wish clusterdns.Wish, cluste
 	}
 	edit, err := stub.Plan(in)
 	if err != nil {
-		return edit, failure.Invalid(err)
+		return edit, failure.InvalidInput(err)
 	}
 	edit.Notes = append(notes, edit.Notes...)
 	if o.values == "" && edit.Refusal == nil {
-		if edit.After, err = file.With(edit.After); err != nil {
-			return edit, failure.Invalid(fmt.Errorf("%s: %w", o.corefile, err))
+		if edit.After, err = file.WithCorefile(edit.After); err != nil {
+			return edit, failure.InvalidInput(fmt.Errorf("%s: %w", o.corefile, err))
 		}
 	}
 	return edit, nil
 }
 
-// readStubFile reads the file named by a flag, and converts it to UTF-8. Windows sometimes saves text as UTF-16.
-func readStubFile(ctx context.Context, flag, path string) (text string, notes []string, err error) {
+// readFlagFileAsUTF8 reads the file named by a flag, and converts it to UTF-8. Windows sometimes saves text as UTF-16.
+func readFlagFileAsUTF8(ctx context.Context, flag, path string) (text string, notes []string, err error) {
 	data, err := session.ReadFile(ctx, path)
 	if err != nil {
-		return "", nil, failure.Advise(failure.Invalid(fmt.Errorf("--%s: %w", flag, err)), "pass a readable file to --"+flag)
+		return "", nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("--%s: %w", flag, err)), "pass a readable file to --"+flag)
 	}
 	encoding := regions.DetectEncoding(data)
 	if encoding == (regions.Encoding{}) {

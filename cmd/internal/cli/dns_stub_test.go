@@ -15,12 +15,12 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-func TestStubWords(t *testing.T) {
+func TestStubMessagesAndExitCodes(t *testing.T) {
 	t.Parallel()
-	part := func(cluster string, flavour stub.Flavour, edit stub.Edit) *clusterdns.Part {
-		return &clusterdns.Part{
-			Part:   stub.Part{Cluster: cluster, Flavour: flavour, Edit: edit},
-			Config: kube.ConfigMap{Namespace: "kube-system", Name: "coredns"},
+	part := func(cluster string, flavour stub.Flavour, edit stub.Edit) *clusterdns.ConfigMapEdit {
+		return &clusterdns.ConfigMapEdit{
+			ClusterEdit: stub.ClusterEdit{Cluster: cluster, Flavour: flavour, Edit: edit},
+			Config:      kube.ConfigMap{Namespace: "kube-system", Name: "coredns"},
 		}
 	}
 	present := part("a", stub.Corefile, stub.Edit{State: stub.Present, Existed: true, Exists: true, Before: "x", After: "x"})
@@ -28,78 +28,79 @@ func TestStubWords(t *testing.T) {
 	foreign := part("c", stub.Corefile, stub.Edit{State: stub.Foreign, Refusal: errors.New("taken")})
 	addOn := part("d", stub.EKS, stub.Edit{State: stub.Absent, Exists: true, After: "x", Restart: true})
 	operator := part("f", stub.DNSOperator, stub.Edit{State: stub.Absent, Exists: true, After: "x"})
-	cloud := part("g", stub.CloudDNS, stub.Edit{State: stub.Unseen, Exists: true, After: "x"})
+	cloud := part("g", stub.CloudDNS, stub.Edit{State: stub.Unobservable, Exists: true, After: "x"})
 	cache := part("d", stub.Corefile, stub.Edit{State: stub.Absent, Exists: true, After: "x"})
 	cache.Config.Name = "node-local-dns"
-	silent := &clusterdns.Part{Part: stub.Part{Cluster: "e", Silent: errors.New("refused")}}
-	var said strings.Builder
+	unreachable := &clusterdns.ConfigMapEdit{ClusterEdit: stub.ClusterEdit{Cluster: "e", Silent: errors.New("refused")}}
+	var output strings.Builder
 	for _, tt := range []struct {
 		name  string
-		parts []*clusterdns.Part
+		parts []*clusterdns.ConfigMapEdit
 	}{
-		{"all stand", []*clusterdns.Part{present}},
-		{"one does not answer", []*clusterdns.Part{present, silent}},
-		{"one is to be written", []*clusterdns.Part{present, absent}},
-		{"one is taken", []*clusterdns.Part{absent, foreign}},
-		{"an add-on", []*clusterdns.Part{addOn}},
-		{"an add-on among others", []*clusterdns.Part{absent, addOn}},
-		{"an add-on behind a cache", []*clusterdns.Part{addOn, cache}},
-		{"an operator and a cloud", []*clusterdns.Part{operator, cloud}},
+		{"all stand", []*clusterdns.ConfigMapEdit{present}},
+		{"one does not answer", []*clusterdns.ConfigMapEdit{present, unreachable}},
+		{"one is to be written", []*clusterdns.ConfigMapEdit{present, absent}},
+		{"one is taken", []*clusterdns.ConfigMapEdit{absent, foreign}},
+		{"an add-on", []*clusterdns.ConfigMapEdit{addOn}},
+		{"an add-on among others", []*clusterdns.ConfigMapEdit{absent, addOn}},
+		{"an add-on behind a cache", []*clusterdns.ConfigMapEdit{addOn, cache}},
+		{"an operator and a cloud", []*clusterdns.ConfigMapEdit{operator, cloud}},
 	} {
-		s := stubParts{parts: tt.parts}
-		fmt.Fprintf(&said, "# %s\n", tt.name)
-		s.next(&app{process: &process{err: &said}}, stubOptions{})
-		for _, of := range []struct {
+		s := stubEdits{parts: tt.parts}
+		fmt.Fprintf(&output, "# %s\n", tt.name)
+		s.printNextStep(&app{process: &process{err: &output}}, dnsStubOptions{})
+		for _, mode := range []struct {
 			flags string
 			err   error
 		}{
-			{"without flags", errors.Join(s.blocked(), s.silent())},
-			{"--check", errors.Join(s.silent(), s.unsettled())},
-			{"--apply", s.refused()},
+			{"without flags", errors.Join(s.refusedEditsError(), s.unreachableError())},
+			{"--check", errors.Join(s.unreachableError(), s.incorrectEntriesError())},
+			{"--apply", s.applyRefusal()},
 		} {
-			if of.err != nil {
-				fmt.Fprintf(&said, "%s: exit %d: %v\n  Next: %s\n", of.flags, exitCode(of.err), of.err, nextStep(of.err))
+			if mode.err != nil {
+				fmt.Fprintf(&output, "%s: exit %d: %v\n  Next: %s\n", mode.flags, exitCode(mode.err), mode.err, nextStepHint(mode.err))
 			}
 		}
 	}
-	fmt.Fprintf(&said, "# what was written\n%s%s", written(absent), written(addOn))
-	golden.Assert(t, said.String(), "stub-words.golden")
+	fmt.Fprintf(&output, "# what was written\n%s%s", describeWrittenEdit(absent), describeWrittenEdit(addOn))
+	golden.Assert(t, output.String(), "stub-words.golden")
 }
 
-// runWithOneSilent runs a command against two clusters, one of which is unreachable.
-func runWithOneSilent(t *testing.T, args ...string) (stdout, stderr string, code int) {
+// runWithUnreachableCluster runs a command against two clusters, one of which is unreachable.
+func runWithUnreachableCluster(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	kubeconfig := kubeconfigOf(t, map[string]string{
-		"use1": serverOf(t, emptyAPI{"use1", "us-east1", "v1.35.0"}), "usw1": "http://127.0.0.1:1",
+	kubeconfig := writeKubeconfig(t, map[string]string{
+		"use1": startAPIServer(t, emptyAPIServer{"use1", "us-east1", "v1.35.0"}), "usw1": "http://127.0.0.1:1",
 	})
 	topology := strings.Replace(shopTopology, "[{name: paris, clusters: [{name: par1, replicas: 3}]}]",
 		"[{name: us-east1, clusters: [{name: use1, replicas: 2}]}, {name: us-west1, clusters: [{name: usw1, replicas: 1}]}]", 1)
-	cmd := exec.Command("quorate", append(args, "-f", fileOf(t, "topology.yaml", topology), "--kubeconfig", kubeconfig)...)
+	cmd := exec.Command("quorate", append(args, "-f", writeTempFile(t, "topology.yaml", topology), "--kubeconfig", kubeconfig)...)
 	cmd.Env = append(os.Environ(), "HOME="+t.TempDir())
-	var out, told strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &told
+	var out, errOut strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &errOut
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		t.Fatal(err)
 	}
-	return out.String(), told.String(), cmd.ProcessState.ExitCode()
+	return out.String(), errOut.String(), cmd.ProcessState.ExitCode()
 }
 
 // Without the state ConfigMap, the replicas behind the seed DNS names are unknown.
-func TestChainWantsTheRecord(t *testing.T) {
+func TestStubChainRequiresStateConfigMap(t *testing.T) {
 	t.Parallel()
-	out, told, code := runWithOneSilent(t, "dns", "stub", "--chain", "--dns-address", "use1=192.0.2.1", "--dns-address", "usw1=192.0.2.2")
+	out, stderr, code := runWithUnreachableCluster(t, "dns", "stub", "--chain", "--dns-address", "use1=192.0.2.1", "--dns-address",
+		"usw1=192.0.2.2")
 	if code != ExitUnreachable || out != "" {
-		t.Errorf("exit %d, with an entry for the reachable cluster:\n%s%s", code, out, told)
+		t.Errorf("exit %d, with an entry for the reachable cluster:\n%s%s", code, out, stderr)
 	}
 }
 
 // The reason is printed next to the cluster, and is not repeated in the error.
-func TestSilenceIsToldOnce(t *testing.T) {
+func TestUnreachableReasonPrintedOnce(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"status"}, {"dns", "stub", "--to", "192.0.2.53"}} {
-		out, told, _ := runWithOneSilent(t, args...)
-		if strings.Count(out+told, "connection refused") != 1 || !strings.Contains(told, ": usw1\n") {
-			t.Errorf("%s:\n%s%s", args, out, told)
+		out, stderr, _ := runWithUnreachableCluster(t, args...)
+		if strings.Count(out+stderr, "connection refused") != 1 || !strings.Contains(stderr, ": usw1\n") {
+			t.Errorf("%s:\n%s%s", args, out, stderr)
 		}
 	}
 }

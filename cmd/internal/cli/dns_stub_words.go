@@ -15,63 +15,63 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// stubParts holds the planned stub domain edits of the selected clusters, in rollout order.
-type stubParts struct {
+// stubEdits holds the planned stub domain edits of the selected clusters, in rollout order.
+type stubEdits struct {
 	deployment, zone string
-	parts            []*clusterdns.Part
+	parts            []*clusterdns.ConfigMapEdit
 }
 
-// stubParts reads the cluster DNS configurations and plans the edits.
-func (a stubCmd) stubParts(ctx context.Context, o stubOptions) (stubParts, error) {
-	w, observed, err := a.session.Look(ctx, false)
+// planStubEdits reads the cluster DNS configurations and plans the edits.
+func (a dnsStubCmd) planStubEdits(ctx context.Context, o dnsStubOptions) (stubEdits, error) {
+	w, observed, err := a.session.LoadAndObserve(ctx, false)
 	if err != nil {
-		return stubParts{}, err
+		return stubEdits{}, err
 	}
-	if err := w.WrongClusters(observed); err != nil {
-		return stubParts{}, err
+	if err := w.VerifyClusterIdentities(observed); err != nil {
+		return stubEdits{}, err
 	}
 	if o.chain && !o.remove {
-		if err := nameservers.SeedsKnown(observed, session.Silence(observed)); err != nil {
-			return stubParts{}, err
+		if err := nameservers.CheckSeedsKnown(observed, session.UnreachableError(observed)); err != nil {
+			return stubEdits{}, err
 		}
 	}
-	wish, err := o.wish(w.Deployment)
+	request, err := o.parseStubRequest(w.Deployment)
 	if err != nil {
-		return stubParts{}, err
+		return stubEdits{}, err
 	}
-	entries, err := stubEntries(w.Deployment, wish, planner.Slots(w.Input(observed)))
+	entries, err := desiredStubEntries(w.Deployment, request, planner.SeedReplicas(w.PlanInput(observed)))
 	if err != nil {
-		return stubParts{}, err
+		return stubEdits{}, err
 	}
-	return stubParts{w.Topology.Metadata.Name, w.Topology.Spec.DNS.Zone, clusterdns.Plan(ctx, w.ByName, wish, entries)}, ctx.Err()
+	return stubEdits{w.Topology.Metadata.Name, w.Topology.Spec.DNS.Zone, clusterdns.PlanEdits(ctx, w.ByName, request, entries)}, ctx.Err()
 }
 
-// named returns the clusters that have a matching edit, without duplicates.
-func (s stubParts) named(so func(stub.Part) bool) []string {
+// clustersMatching returns the clusters that have a matching edit, without duplicates.
+func (s stubEdits) clustersMatching(matches func(stub.ClusterEdit) bool) []string {
 	var names []string
 	for _, p := range s.parts {
-		if so(p.Part) && !slices.Contains(names, p.Cluster) {
+		if matches(p.ClusterEdit) && !slices.Contains(names, p.Cluster) {
 			names = append(names, p.Cluster)
 		}
 	}
 	return names
 }
 
-func (s stubParts) verdict() stub.Verdict {
-	var parts []stub.Part
+func (s stubEdits) overallVerdict() stub.Verdict {
+	var parts []stub.ClusterEdit
 	for _, p := range s.parts {
-		parts = append(parts, p.Part)
+		parts = append(parts, p.ClusterEdit)
 	}
-	return stub.Judge(parts)
+	return stub.CombinedVerdict(parts)
 }
 
-func (s stubParts) show(a *app, o stubOptions) error {
-	shown := view.NewStub(s.deployment, s.zone)
+func (s stubEdits) printEdits(a *app, o dnsStubOptions) error {
+	shown := view.NewStubDomainReport(s.deployment, s.zone)
 	for _, p := range s.parts {
-		c := view.StubCluster{
+		c := view.ClusterStubDomain{
 			Cluster: p.Cluster, Flavour: string(p.Flavour), Object: p.Edit.Object, Key: p.Edit.Key, State: string(p.Edit.State),
 			Why:     p.Edit.Why,
-			Changes: p.Edit.Changes() && !o.check, Notes: p.Edit.Notes, Whole: p.Flavour.IsPrinted(),
+			Changes: p.Edit.HasChanges() && !o.check, Notes: p.Edit.Notes, ShowFullText: p.Flavour.IsAppliedManually(),
 		}
 		if c.Changes {
 			c.Before, c.After = p.Edit.Before, p.Edit.After
@@ -81,15 +81,15 @@ func (s stubParts) show(a *app, o stubOptions) error {
 		}
 		shown.Clusters = append(shown.Clusters, c)
 	}
-	if a.json() {
-		return shown.JSON(a.out)
+	if a.wantsJSON() {
+		return shown.WriteJSON(a.out)
 	}
-	shown.Text(a.out, a.style())
+	shown.WriteText(a.out, a.stdoutStyle())
 	return nil
 }
 
-// written reports a completed write, and when the cluster DNS will load it.
-func written(p *clusterdns.Part) string {
+// describeWrittenEdit reports a completed write, and when the cluster DNS will load it.
+func describeWrittenEdit(p *clusterdns.ConfigMapEdit) string {
 	if p.Edit.Restart {
 		return fmt.Sprintf("%s: updated %s; restart the CoreDNS pods to load the change (the reload plugin is not enabled)\n",
 			p.Cluster, p.Config)
@@ -97,38 +97,42 @@ func written(p *clusterdns.Part) string {
 	return fmt.Sprintf("%s: updated %s; the cluster DNS loads the change within about two minutes\n", p.Cluster, p.Config)
 }
 
-// silent names the unreachable clusters. The view has already printed the reasons.
-func (s stubParts) silent() error {
-	names := s.named(func(p stub.Part) bool { return p.Silent != nil })
+// unreachableError names the unreachable clusters. The view has already printed the reasons.
+func (s stubEdits) unreachableError() error {
+	names := s.clustersMatching(func(p stub.ClusterEdit) bool { return p.Silent != nil })
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Silent(fmt.Errorf("the cluster DNS configuration was not checked in unreachable clusters: %s", strings.Join(names,
-		", ")))
+	return failure.UnreachableClusters(fmt.Errorf("the cluster DNS configuration was not checked in unreachable clusters: %s",
+		strings.Join(names,
+			", ")))
 }
 
-// refused returns the error for edits that --apply must not write, including those to provider-managed DNS.
-func (s stubParts) refused() error {
-	if s.verdict() != stub.AddOnWrites {
-		return s.blocked()
+// applyRefusal returns the error for edits that --apply must not write, including those to provider-managed DNS.
+func (s stubEdits) applyRefusal() error {
+	if s.overallVerdict() != stub.VerdictManualChange {
+		return s.refusedEditsError()
 	}
-	first := s.parts[slices.IndexFunc(s.parts, func(p *clusterdns.Part) bool { return p.ByAddOn() })]
-	words := carried(first.Flavour)
-	err := failure.Unsafe(fmt.Errorf("%s: %s (nothing was changed)", first.Cluster, words.why))
-	return failure.Advise(err, words.instead+s.others())
+	first := s.parts[slices.IndexFunc(s.parts, func(p *clusterdns.ConfigMapEdit) bool { return p.NeedsManualChange() })]
+	hints := hintsForManagedDNS(first.Flavour)
+	err := failure.UnsafePlan(fmt.Errorf("%s: %s (nothing was changed)", first.Cluster, hints.reason))
+	return failure.WithHint(err, hints.afterRefusal+s.otherClustersHint())
 }
 
-// others returns the commands that write the edits that are not provider-managed, or "" if there are none.
-func (s stubParts) others() string {
-	byAddOn := s.named(stub.Part.ByAddOn)
-	writable := func(p stub.Part) bool { return p.Changes() && !p.ByAddOn() }
+// otherClustersHint returns the commands that write the edits that are not provider-managed, or "" if there are none.
+func (s stubEdits) otherClustersHint() string {
+	byAddOn := s.clustersMatching(stub.ClusterEdit.NeedsManualChange)
+	writable := func(p stub.ClusterEdit) bool { return p.HasChanges() && !p.NeedsManualChange() }
 	var out strings.Builder
-	if names := s.named(func(p stub.Part) bool { return writable(p) && !slices.Contains(byAddOn, p.Cluster) }); len(names) > 0 {
+	if names := s.clustersMatching(func(p stub.ClusterEdit) bool {
+		return writable(p) && !slices.Contains(byAddOn,
+			p.Cluster)
+	}); len(names) > 0 {
 		out.WriteString(". To update the other clusters, run `quorate dns stub --apply --cluster " + strings.Join(names,
 			" --cluster ") + "`")
 	}
 	for _, p := range s.parts {
-		if writable(p.Part) && slices.Contains(byAddOn, p.Cluster) {
+		if writable(p.ClusterEdit) && slices.Contains(byAddOn, p.Cluster) {
 			fmt.Fprintf(&out, ". To update the node-local DNS cache, run `quorate dns stub --apply --cluster %s --config-map %s`",
 				p.Cluster, p.Config.Name)
 		}
@@ -136,63 +140,63 @@ func (s stubParts) others() string {
 	return out.String()
 }
 
-// blocked names the clusters in which the entry cannot be safely written or removed.
-func (s stubParts) blocked() error {
-	names := s.named(stub.Part.Refused)
+// refusedEditsError names the clusters in which the entry cannot be safely written or removed.
+func (s stubEdits) refusedEditsError() error {
+	names := s.clustersMatching(stub.ClusterEdit.IsRefused)
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Advise(failure.Unsafe(fmt.Errorf("refusing to write the stub domain entry in these clusters: %s. See the reasons "+
+	return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refusing to write the stub domain entry in these clusters: %s. See the reasons "+
 		"above (nothing was changed)", strings.Join(names, ", "))), "fix these problems, or select other clusters with --cluster")
 }
 
-// unsettled names the clusters in which the entry is missing or incorrect.
-func (s stubParts) unsettled() error {
-	names := s.named(stub.Part.Unsettled)
+// incorrectEntriesError names the clusters in which the entry is missing or incorrect.
+func (s stubEdits) incorrectEntriesError() error {
+	names := s.clustersMatching(stub.ClusterEdit.IsOutOfSync)
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.Advise(fmt.Errorf("the stub domain entry is missing or incorrect in these clusters: %s", strings.Join(names, ", ")),
+	return failure.WithHint(fmt.Errorf("the stub domain entry is missing or incorrect in these clusters: %s", strings.Join(names, ", ")),
 		"review `quorate dns stub`, then write the entry with `quorate dns stub --apply`")
 }
 
-func (s stubParts) next(a *app, o stubOptions) {
+func (s stubEdits) printNextStep(a *app, o dnsStubOptions) {
 	verb := "write"
 	if o.remove {
 		verb = "remove"
 	}
-	switch s.verdict() {
-	case stub.AddOnWrites:
-		var ways []string
+	switch s.overallVerdict() {
+	case stub.VerdictManualChange:
+		var hints []string
 		for _, p := range s.parts {
-			if way := carried(p.Flavour).next; p.ByAddOn() && !slices.Contains(ways, way) {
-				ways = append(ways, way)
+			if hint := hintsForManagedDNS(p.Flavour).afterPreview; p.NeedsManualChange() && !slices.Contains(hints, hint) {
+				hints = append(hints, hint)
 			}
 		}
-		fmt.Fprintln(a.err, "nothing was changed. To make the change, "+strings.Join(ways, ". Also ")+s.others())
-	case stub.Writable:
+		fmt.Fprintln(a.err, "nothing was changed. To make the change, "+strings.Join(hints, ". Also ")+s.otherClustersHint())
+	case stub.VerdictWritable:
 		fmt.Fprintf(a.err, "nothing was changed; re-run with --apply to %s the stub domain entry\n", verb)
-	case stub.Refused, stub.Settled: // the error has the hint, or there is nothing to do
+	case stub.VerdictRefused, stub.VerdictUpToDate: // the error has the hint, or there is nothing to do
 	}
 }
 
-// carriedWords holds the messages for a provider-managed cluster DNS, where the user must add the entry.
-type carriedWords struct{ why, instead, next string }
+// managedDNSHints holds the messages for a provider-managed cluster DNS, where the user must add the entry.
+type managedDNSHints struct{ reason, afterRefusal, afterPreview string }
 
-func carried(f stub.Flavour) carriedWords {
+func hintsForManagedDNS(f stub.Flavour) managedDNSHints {
 	switch f {
 	case stub.DNSOperator:
 		const edit = "add the configuration printed by `quorate dns stub` to the DNS operator's resource with `oc edit " +
 			"dns.operator/default`"
-		return carriedWords{"the OpenShift DNS operator manages the Corefile and would revert this change", edit, edit}
+		return managedDNSHints{"the OpenShift DNS operator manages the Corefile and would revert this change", edit, edit}
 	case stub.CloudDNS:
 		const run = "run the command printed by `quorate dns stub`, replacing NETWORK with your VPC network"
-		return carriedWords{"this cluster uses Cloud DNS, which is configured outside the cluster", run, run}
+		return managedDNSHints{"this cluster uses Cloud DNS, which is configured outside the cluster", run, run}
 	case stub.Route53:
 		const run = "run the `aws route53resolver` commands printed by `quorate dns stub`, filling in your own resource IDs"
-		return carriedWords{"EKS Auto Mode nodes run their own CoreDNS, which does not read ConfigMap coredns", run, run}
+		return managedDNSHints{"EKS Auto Mode nodes run their own CoreDNS, which does not read ConfigMap coredns", run, run}
 	default:
-		return carriedWords{
+		return managedDNSHints{
 			"the EKS add-on manages the Corefile and would revert this change",
 			"add the stub domain entry to the EKS add-on's configuration values. Generate the values with `quorate dns stub --values " +
 				"FILE`, then pass them to `aws eks update-addon --configuration-values`. If CoreDNS is not an EKS add-on, run " +

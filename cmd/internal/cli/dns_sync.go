@@ -21,18 +21,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type syncOptions struct {
-	alone  bool
-	home   string
-	health string
-	zones  dns.Options
+type dnsSyncOptions struct {
+	noLease      bool
+	leaseCluster string
+	health       string
+	zones        dns.Options
 }
 
-type syncCmd struct{ *app }
+type dnsSyncCmd struct{ *app }
 
 func dnsSyncCommand(a *app) *cobra.Command {
-	c := syncCmd{a}
-	var o syncOptions
+	c := dnsSyncCmd{a}
+	var o dnsSyncOptions
 	cmd := &cobra.Command{
 		Use:   "sync",
 		Short: "Continuously update the DNS records on your own DNS servers",
@@ -44,143 +44,146 @@ func dnsSyncCommand(a *app) *cobra.Command {
 			"each update is conditional on the records being unchanged since they were read.",
 		Example: "  quorate dns sync\n  quorate dns sync --lease-cluster use1 --health 127.0.0.1:8080\n  quorate dns sync --no-lease",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsSync(cmd.Context(), o) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.syncZones(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&o.alone, "no-lease", false, "disable leader election; use this if you run only one instance, or manage failover "+
+	flags.BoolVar(&o.noLease, "no-lease", false, "disable leader election; use this if you run only one instance, or manage failover "+
 		"yourself")
-	flags.StringVar(&o.home, "lease-cluster", "", "`cluster` that holds the leader election Lease (default: the first in rollout order)")
+	flags.StringVar(&o.leaseCluster, "lease-cluster", "", "`cluster` that holds the leader election Lease (default: the first in "+
+		"rollout order)")
 	flags.StringVar(&o.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
-	zoneFlags(cmd, &o.zones)
-	dryRunFlag(cmd, a)
+	addZoneFlags(cmd, &o.zones)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
-func (a syncCmd) dnsSync(ctx context.Context, o syncOptions) error {
-	if err := o.check(); err != nil {
+func (a dnsSyncCmd) syncZones(ctx context.Context, o dnsSyncOptions) error {
+	if err := o.validate(); err != nil {
 		return err
 	}
 	if a.dryRun {
-		return publishCmd(a).dnsPlan(ctx, o.zones, false)
+		return dnsPublishCmd(a).dnsPlan(ctx, o.zones, false)
 	}
-	w, targets, err := a.readyToPublish(ctx, nameservers.WriterAttempts)
+	w, targets, err := a.loadPublishTargets(ctx, nameservers.WriterMaxAttempts)
 	if err != nil {
 		return err
 	}
-	home, err := o.homeOf(w)
+	leaseCluster, err := o.selectLeaseCluster(w)
 	if err != nil {
 		return err
 	}
-	health, err := healthListener(ctx, o.health)
+	health, err := listenForHealthChecks(ctx, o.health)
 	if err != nil {
 		return err
 	}
-	observed, known, err := w.Recognise(ctx)
+	observed, known, err := w.ObserveAndVerify(ctx)
 	if err != nil {
 		return err
 	}
-	elector, err := a.elector(w, home, known, targets)
+	elector, err := a.newLeaderElector(w, leaseCluster, known, targets)
 	if err != nil {
 		return err
 	}
-	server, err := w.Zone().Server(ctx, nil, w.Names(), known.Only)
+	server, err := w.DNSZone().NewServer(ctx, nil, w.ClusterNames(), known.RestrictDNSSources)
 	if err != nil {
 		return err
 	}
-	slots := nameservers.NewRecordedSlots(w.Topology, known.Way, server, w.Now, w.Log)
-	followed := &nameservers.Followed{Zone: w.Zone(), Server: server, SlotsKnown: slots.Known}
-	writer, err := followed.Writer(targets, elector, o.zones)
+	seeds := nameservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
+	followed := &nameservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: seeds.CheckKnown}
+	writer, err := followed.NewZoneWriter(targets, elector, o.zones)
 	if err != nil {
 		return err
 	}
-	a.tellBegin(observed, elector, targets)
+	a.printStartupMessages(observed, elector, targets)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return server.Run(ctx) })
-	group.Go(func() error { known.Follow(ctx); return nil })
-	group.Go(func() error { slots.Follow(ctx); return nil })
+	group.Go(func() error { known.VerifyPendingClusters(ctx); return nil })
+	group.Go(func() error { seeds.PollStateConfigMaps(ctx); return nil })
 	group.Go(func() error { return writer.Run(ctx) })
 	if health != nil {
 		ready := func() error { return writer.Status().Waiting }
-		group.Go(func() error { return serve.ServeHealth(ctx, health, ready, writerMetrics(writer.Status)) })
+		group.Go(func() error { return serve.ServeHealth(ctx, health, ready, syncMetricsHandler(writer.Status)) })
 	}
 	return group.Wait()
 }
 
-// tellBegin lists the unreachable clusters and, if leader election is disabled, the zones being synced.
-func (a syncCmd) tellBegin(observed []planner.Observation, elector sync.Elector, targets []sync.Target) {
+// printStartupMessages lists the unreachable clusters and, if leader election is disabled, the zones being synced.
+func (a dnsSyncCmd) printStartupMessages(observed []planner.Observation, elector sync.Elector, targets []sync.Target) {
 	for _, o := range observed {
 		if o.Unreachable != "" {
 			fmt.Fprintf(a.err, "cluster %s is unreachable; its DNS records are left unchanged until it recovers: %s\n", o.Cluster,
-				regions.OneLine(o.Unreachable))
+				regions.SafeLine(o.Unreachable))
 		}
 	}
 	if elector == nil {
-		fmt.Fprintln(a.err, writes(targets))
+		fmt.Fprintln(a.err, describeSyncTargets(targets))
 	}
 }
 
-func (o syncOptions) check() error {
-	if o.alone && o.home != "" {
-		return failure.Advise(failure.Invalid(errors.New("--lease-cluster and --no-lease cannot be used together")),
+func (o dnsSyncOptions) validate() error {
+	if o.noLease && o.leaseCluster != "" {
+		return failure.WithHint(failure.InvalidInput(errors.New("--lease-cluster and --no-lease cannot be used together")),
 			"remove one of the two flags")
 	}
 	if _, port, err := net.SplitHostPort(o.health); o.health != "" && (err != nil || port == "") {
-		return failure.Advise(failure.Invalid(fmt.Errorf("--health %q is invalid: expected host:port", o.health)),
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--health %q is invalid: expected host:port", o.health)),
 			"use an address such as 127.0.0.1:8080")
 	}
 	return nil
 }
 
-// homeOf returns the cluster that holds the leader election Lease, or "" with --no-lease.
-func (o syncOptions) homeOf(w *session.Clusters) (string, error) {
-	if o.alone {
+// selectLeaseCluster returns the cluster that holds the leader election Lease, or "" with --no-lease.
+func (o dnsSyncOptions) selectLeaseCluster(w *session.Clusters) (string, error) {
+	if o.noLease {
 		return "", nil
 	}
-	home := cmp.Or(o.home, w.Names()[0])
-	if w.ByName[home] == nil {
-		return "", failure.Advise(failure.Invalid(fmt.Errorf("--lease-cluster %s: cluster not found in the topology", home)),
-			"specify one of: "+strings.Join(w.Names(), ", "))
+	leaseCluster := cmp.Or(o.leaseCluster, w.ClusterNames()[0])
+	if w.ByName[leaseCluster] == nil {
+		return "", failure.WithHint(failure.InvalidInput(fmt.Errorf("--lease-cluster %s: cluster not found in the topology", leaseCluster)),
+			"specify one of: "+strings.Join(w.ClusterNames(), ", "))
 	}
-	return home, nil
+	return leaseCluster, nil
 }
 
-// elector returns nil if leader election is disabled.
-func (a syncCmd) elector(w *session.Clusters, name string, known *session.Recognised, targets []sync.Target) (sync.Elector, error) {
+// newLeaderElector returns nil if leader election is disabled.
+func (a dnsSyncCmd) newLeaderElector(w *session.Clusters, name string, known *session.VerifiedClusters,
+	targets []sync.Target) (sync.Elector, error) {
 	if name == "" {
 		return nil, nil
 	}
-	id, err := a.session.RunID()
+	id, err := a.session.NewRunID()
 	if err != nil {
 		return nil, err
 	}
-	home := w.Zone().Home(name, known.Way(name), id)
-	lease := fmt.Sprintf("Lease %s/%s in %s", w.Scopes[name].Namespace, regions.WriterName(w.Topology.Metadata.Name), name)
-	return sync.Elected{Home: home, Tell: func(turn sync.Turn, leader string) {
-		fmt.Fprintln(a.err, turnText(turn, name, lease, leader, writes(targets)))
+	leaseCluster := w.DNSZone().LeaseCluster(name, known.ConnectorFor(name), id)
+	lease := fmt.Sprintf("Lease %s/%s in %s", w.Scopes[name].Namespace, regions.DNSSyncLeaseName(w.Topology.Metadata.Name), name)
+	return sync.LeaseElector{Home: leaseCluster, Tell: func(turn sync.ElectionEvent, leader string) {
+		fmt.Fprintln(a.err, describeElectionEvent(turn, name, lease, leader, describeSyncTargets(targets)))
 	}}, nil
 }
 
-func turnText(turn sync.Turn, home, lease, leader, writes string) string {
-	switch turn {
-	case sync.Runs:
+func describeElectionEvent(event sync.ElectionEvent, leaseCluster, lease, leader, syncing string) string {
+	switch event {
+	case sync.EventCampaigning:
 		return "starting leader election with " + lease + "; only the leader writes DNS records"
-	case sync.Leads:
-		return writes
-	case sync.Ends:
+	case sync.EventStartedLeading:
+		return syncing
+	case sync.EventStoppedLeading:
 		return "no longer the leader: stopped writing DNS records"
-	case sync.StandsBy:
-		return "standing by: " + regions.InLine(leader) + " is the leader and holds " + lease
-	case sync.HomeLost:
-		return "cluster " + home + " is unreachable, and it holds the leader election Lease. Until the cluster recovers, this process " +
-			"writes DNS records without leader election. Concurrent writers are safe\n" + writes
-	case sync.HomeBack:
-		return "cluster " + home + ", which holds the Lease, is reachable again: resuming leader election"
+	case sync.EventStandby:
+		return "standing by: " + regions.SafeValue(leader) + " is the leader and holds " + lease
+	case sync.EventHomeUnreachable:
+		return "cluster " + leaseCluster + " is unreachable, and it holds the leader election Lease. Until the cluster recovers, this " +
+			"process " +
+			"writes DNS records without leader election. Concurrent writers are safe\n" + syncing
+	case sync.EventHomeRecovered:
+		return "cluster " + leaseCluster + ", which holds the Lease, is reachable again: resuming leader election"
 	}
-	return string(turn)
+	return string(event)
 }
 
-// writes lists the DNS zones that are synced to each server.
-func writes(targets []sync.Target) string {
+// describeSyncTargets lists the DNS zones that are synced to each server.
+func describeSyncTargets(targets []sync.Target) string {
 	var lines []string
 	for _, t := range targets {
 		lines = append(lines, fmt.Sprintf("syncing %s to DNS server %s", strings.Join(t.Zones(), ", "), t.Server))

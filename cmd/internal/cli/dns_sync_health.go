@@ -10,41 +10,41 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// metric is a Prometheus metric with one value per DNS zone.
-type metric struct {
+// zoneMetric is a Prometheus metric with one value per DNS zone.
+type zoneMetric struct {
 	name, kind, help string
 	value            func(sync.ZoneStatus) float64
 }
 
-func seconds(t time.Time) float64 {
+func unixSeconds(t time.Time) float64 {
 	if t.IsZero() {
 		return 0
 	}
 	return float64(t.UnixMilli()) / 1000
 }
 
-func truth(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-func metrics() []metric {
-	return []metric{
+func zoneMetrics() []zoneMetric {
+	return []zoneMetric{
 		{"quorate_dns_zone_right", "gauge", "Whether the DNS zone is known to be in sync (1) or not (0).", func(z sync.ZoneStatus) float64 {
-			return truth(z.Err == nil && !z.LastRight.IsZero())
+			return boolToFloat(z.Err == nil && !z.LastRight.IsZero())
 		}},
 		{
 			"quorate_dns_zone_last_read_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last read.",
 			func(z sync.ZoneStatus) float64 {
-				return seconds(z.LastRead)
+				return unixSeconds(z.LastRead)
 			},
 		},
 		{
 			"quorate_dns_zone_last_right_timestamp_seconds", "gauge", "Unix time at which the DNS zone was last known to be in sync.",
 			func(z sync.ZoneStatus) float64 {
-				return seconds(z.LastRight)
+				return unixSeconds(z.LastRight)
 			},
 		},
 		{"quorate_dns_zone_changes_total", "counter", "Number of record sets written.", func(z sync.ZoneStatus) float64 {
@@ -77,19 +77,19 @@ func metrics() []metric {
 	}
 }
 
-// writerMetrics serves the sync status in the Prometheus text format, version 0.0.4.
-func writerMetrics(status func() sync.Status) http.Handler {
+// syncMetricsHandler serves the sync status in the Prometheus text format, version 0.0.4.
+func syncMetricsHandler(status func() sync.Status) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-		fmt.Fprint(w, metricsText(status()))
+		fmt.Fprint(w, formatSyncMetrics(status()))
 	})
 }
 
-func metricsText(status sync.Status) string {
+func formatSyncMetrics(status sync.Status) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "# HELP quorate_dns_writer_leading Whether this process is the active writer (1) or not (0).\n"+
-		"# TYPE quorate_dns_writer_leading gauge\nquorate_dns_writer_leading %g\n", truth(status.Leading))
-	for _, m := range metrics() {
+		"# TYPE quorate_dns_writer_leading gauge\nquorate_dns_writer_leading %g\n", boolToFloat(status.Leading))
+	for _, m := range zoneMetrics() {
 		fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s %s\n", m.name, m.help, m.name, m.kind)
 		for _, z := range status.Zones {
 			fmt.Fprintf(&out, "%s{server=%q,zone=%q} %s\n", m.name, z.Server, z.Zone, strconv.FormatFloat(m.value(z), 'f', -1, 64))

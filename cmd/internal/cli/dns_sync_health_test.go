@@ -13,25 +13,25 @@ import (
 )
 
 // Every documented metric exists, and the values distinguish a zone that is in sync from one that is not.
-func TestWriterMetrics(t *testing.T) {
+func TestDNSSyncMetrics(t *testing.T) {
 	t.Parallel()
 	status := sync.Status{Leading: true, Zones: []sync.ZoneStatus{
 		{Server: "ns1:53", Zone: "a.", LastRight: time.Unix(1_700_000_000, 0), Drift: 3},
 		{Server: "ns1:53", Zone: "b.", Err: errors.New("down"), Obstacles: 2, Withheld: 5},
 	}}
 	answer := httptest.NewRecorder()
-	writerMetrics(func() sync.Status {
+	syncMetricsHandler(func() sync.Status {
 		return status
 	}).ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), "GET", "/metrics", nil))
-	said := answer.Body.String()
+	body := answer.Body.String()
 	for _, line := range []string{
 		"quorate_dns_writer_leading 1",
 		`quorate_dns_zone_right{server="ns1:53",zone="a."} 1`, `quorate_dns_zone_right{server="ns1:53",zone="b."} 0`,
 		`quorate_dns_zone_obstacles{server="ns1:53",zone="b."} 2`, `quorate_dns_zone_withheld_deletes{server="ns1:53",zone="b."} 5`,
 		`quorate_dns_zone_drift_total{server="ns1:53",zone="a."} 3`,
 	} {
-		if !strings.Contains(said, line+"\n") {
-			t.Errorf("%s is missing in\n%s", line, said)
+		if !strings.Contains(body, line+"\n") {
+			t.Errorf("%s is missing in\n%s", line, body)
 		}
 	}
 	page, err := os.ReadFile("../../../docs/reference/metrics.md")
@@ -44,7 +44,7 @@ func TestWriterMetrics(t *testing.T) {
 		t.Error("the page names no metric")
 	}
 	for _, m := range named {
-		if !strings.Contains(said, "\n# TYPE "+m[1]+" ") {
+		if !strings.Contains(body, "\n# TYPE "+m[1]+" ") {
 			t.Errorf("the page lists %s, which is not exported", m[1])
 		}
 	}

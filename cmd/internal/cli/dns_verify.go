@@ -18,18 +18,18 @@ import (
 	"quorate.dev/quorate/dns/matrix"
 )
 
-type verifyOptions struct {
-	resolvers    []string
-	fromClusters bool
-	addresses    bool // check only A and AAAA records
-	wait         time.Duration
+type dnsVerifyOptions struct {
+	resolvers     []string
+	fromClusters  bool
+	addressesOnly bool // check only A and AAAA records
+	wait          time.Duration
 }
 
-type verifyCmd struct{ *app }
+type dnsVerifyCmd struct{ *app }
 
-func verifyCommand(a *app) *cobra.Command {
-	c := verifyCmd{a}
-	var o verifyOptions
+func dnsVerifyCommand(a *app) *cobra.Command {
+	c := dnsVerifyCmd{a}
+	var o dnsVerifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Check that DNS servers and resolvers return the right records",
@@ -44,34 +44,35 @@ func verifyCommand(a *app) *cobra.Command {
 			"  quorate dns verify --from-clusters --wait 30s\n" +
 			"  quorate dns verify --resolver 10.0.0.2:53 --output json",
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.dnsVerify(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.verifyRecords(cmd.Context(), o) },
 	}
 	cmd.Flags().StringArrayVar(&o.resolvers, "resolver", nil, "also query the resolver at `host:port` (repeatable)")
 	cmd.Flags().BoolVar(&o.fromClusters, "from-clusters", false, "also resolve the names from one replica in each cluster")
-	cmd.Flags().BoolVar(&o.addresses, "addresses", false, "check only A and AAAA records; use this if DNS was set up with \"quorate dns "+
+	cmd.Flags().BoolVar(&o.addressesOnly, "addresses", false, "check only A and AAAA records; use this if DNS was set up with \"quorate "+
+		"dns "+
 		"stub --chain\", which serves no SRV or PTR records")
 	cmd.Flags().DurationVar(&o.wait, "wait", 0, "how long to retry queries that return incorrect answers")
 	return cmd
 }
 
-func (o verifyOptions) check() error {
+func (o dnsVerifyOptions) validate() error {
 	for _, resolver := range o.resolvers {
 		if host, port, err := net.SplitHostPort(resolver); err != nil || host == "" || port == "" {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--resolver %q is invalid: expected host:port", resolver)),
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--resolver %q is invalid: expected host:port", resolver)),
 				"use an address such as 10.0.0.2:53 or [fd00::2]:53")
 		}
 	}
 	if o.wait < 0 {
-		return failure.Invalid(fmt.Errorf("--wait %s must not be negative", o.wait))
+		return failure.InvalidInput(fmt.Errorf("--wait %s must not be negative", o.wait))
 	}
 	return nil
 }
 
-func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
-	if err := o.check(); err != nil {
+func (a dnsVerifyCmd) verifyRecords(ctx context.Context, o dnsVerifyOptions) error {
+	if err := o.validate(); err != nil {
 		return err
 	}
-	w, err := a.session.Open(ctx)
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return err
 	}
@@ -80,75 +81,76 @@ func (a verifyCmd) dnsVerify(ctx context.Context, o verifyOptions) error {
 	if err != nil {
 		return err
 	}
-	asked := w.Zone().Vantages(observed, o.resolvers, o.fromClusters)
-	if len(asked) == 0 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("no DNS server to query: %s does not configure one", w.File)),
+	vantages := w.DNSZone().QuerySources(observed, o.resolvers, o.fromClusters)
+	if len(vantages) == 0 {
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("no DNS server to query: %s does not configure one", w.File)),
 			"add your DNS server to spec.dns.authorities in the topology. Alternatively, re-run the command with --resolver HOST:PORT "+
 				"or --from-clusters")
 	}
-	wanted, end, err := w.Follow(ctx, observed)
+	wanted, stop, err := w.WatchDesiredDNSRecords(ctx, observed)
 	if err != nil {
 		return err
 	}
-	m := matrix.New(w.Topology, wanted, w.Zone().ReverseZones(), asked)
-	if o.addresses {
-		m.AddressesAlone()
+	m := matrix.New(w.Topology, wanted, w.DNSZone().ReverseZones(), vantages)
+	if o.addressesOnly {
+		m.RestrictToAddresses()
 	}
-	m.Unread(unread(observed))
-	if err := errors.Join(session.AskAll(ctx, m, w.Narration, a.now, o.wait), end()); err != nil {
+	m.SetUnreachableClusters(unreachableReasons(observed))
+	if err := errors.Join(session.QueryDNSMatrix(ctx, m, w.Narration, a.now, o.wait), stop()); err != nil {
 		return err
 	}
 	doc := m.Document()
-	if a.json() {
-		err = view.MatrixJSON(a.out, doc)
+	if a.wantsJSON() {
+		err = view.WriteDNSMatrixJSON(a.out, doc)
 	} else {
-		view.Matrix(a.out, a.style(), doc)
+		view.WriteDNSMatrix(a.out, a.stdoutStyle(), doc)
 	}
 	if err != nil {
 		return err
 	}
 	if len(m.Names) == 0 {
-		return cmp.Or(session.SilenceShown(observed), error(failure.Advise(errors.New("no DNS record was checked, because no replica "+
+		return cmp.Or(session.BriefUnreachableError(observed), error(failure.WithHint(errors.New("no DNS record was checked, because no "+
+			"replica "+
 			"has an IP address"),
 			"run `quorate status` to check whether the replicas are running")))
 	}
-	if doc.Wrong() {
-		return notRight(doc, len(w.Topology.Updated()) > 0)
+	if doc.HasFailures() {
+		return verificationError(doc, len(w.Topology.RFC2136Publishers()) > 0)
 	}
-	return session.SilenceShown(observed)
+	return session.BriefUnreachableError(observed)
 }
 
-// notRight returns the error for incorrect answers or, if there are none, for servers and replicas that could not be queried. usesRFC2136
-// is true if quorate also updates zones on external DNS servers.
-func notRight(doc matrix.Document, updated bool) error {
-	what := "some DNS names do not resolve correctly; see the incorrect answers above"
+// verificationError returns the error for incorrect answers or, if there are none, for servers and replicas that could not be queried.
+// usesRFC2136 is true if quorate also updates zones on external DNS servers.
+func verificationError(doc matrix.Document, usesRFC2136 bool) error {
+	message := "some DNS names do not resolve correctly; see the incorrect answers above"
 	if len(doc.Holes) == 0 {
-		what = "the DNS check could not run on some DNS servers or replicas; see the errors above"
+		message = "the DNS check could not run on some DNS servers or replicas; see the errors above"
 	}
-	return failure.Advise(errors.New(what), mendHoles(doc, updated))
+	return failure.WithHint(errors.New(message), verificationHint(doc, usesRFC2136))
 }
 
-// mendHoles returns the next step after incorrect or missing answers.
-func mendHoles(doc matrix.Document, updated bool) string {
-	bare, dead := 0, 0
+// verificationHint returns the next step after incorrect or missing answers.
+func verificationHint(doc matrix.Document, usesRFC2136 bool) string {
+	noLookupTool, failed := 0, 0
 	for _, row := range doc.Rows {
 		switch {
-		case strings.Contains(row.Problem, nameservers.NoLookupTool):
-			bare++
+		case strings.Contains(row.Problem, nameservers.ReasonNoLookupTool):
+			noLookupTool++
 		case row.Problem != "":
-			dead++
+			failed++
 		}
 	}
 	var next []string
 	switch {
-	case len(doc.Holes) > 0 && updated:
+	case len(doc.Holes) > 0 && usesRFC2136:
 		next = append(next, "run `quorate dns plan` to see which records are out of date, and `quorate status` to see the pods")
 	case len(doc.Holes) > 0:
 		next = append(next, "run `quorate dns records` to see the expected records, and `quorate status` to see the pods")
-	case dead > 0:
+	case failed > 0:
 		next = append(next, "check that the DNS servers and replicas listed above are running and reachable from this machine")
 	}
-	if bare > 0 {
+	if noLookupTool > 0 {
 		next = append(next, "omit --from-clusters: it needs getent or nslookup, and the database image has neither. To test DNS from "+
 			"inside the clusters, run `quorate preflight --probe-image IMAGE`")
 	}

@@ -12,24 +12,25 @@ import (
 )
 
 // If the image has no DNS lookup tool, the hint must not be to re-run the same command.
-func TestNotRight(t *testing.T) {
+func TestDNSVerifyErrorHints(t *testing.T) {
 	t.Parallel()
 	row := func(problem string) matrix.Row { return matrix.Row{Problem: problem} }
-	bare, dead, hole := row("cannot be asked: "+nameservers.NoLookupTool), row("cannot be asked: refused"), []matrix.Hole{{Name: "a."}}
-	var said strings.Builder
+	noTool, refused, wrongAnswer := row("cannot be asked: "+nameservers.ReasonNoLookupTool), row("cannot be asked: refused"),
+		[]matrix.FailedLookup{{Name: "a."}}
+	var output strings.Builder
 	for _, tt := range []struct {
-		name    string
-		doc     matrix.Document
-		updated bool
+		name        string
+		doc         matrix.Document
+		usesRFC2136 bool
 	}{
-		{"no tool", matrix.Document{Rows: []matrix.Row{row(""), bare}}, true},
-		{"nobody answers", matrix.Document{Rows: []matrix.Row{dead}}, true},
-		{"both", matrix.Document{Rows: []matrix.Row{dead, bare}}, false},
-		{"a wrong answer, and no tool", matrix.Document{Rows: []matrix.Row{bare}, Holes: hole}, true},
-		{"a wrong answer of our own", matrix.Document{Holes: hole}, false},
+		{"no tool", matrix.Document{Rows: []matrix.Row{row(""), noTool}}, true},
+		{"nobody answers", matrix.Document{Rows: []matrix.Row{refused}}, true},
+		{"both", matrix.Document{Rows: []matrix.Row{refused, noTool}}, false},
+		{"a wrong answer, and no tool", matrix.Document{Rows: []matrix.Row{noTool}, Holes: wrongAnswer}, true},
+		{"a wrong answer of our own", matrix.Document{Holes: wrongAnswer}, false},
 	} {
-		err := notRight(tt.doc, tt.updated)
-		fmt.Fprintf(&said, "%s: %v\n  Next: %s\n", tt.name, err, nextStep(err))
+		err := verificationError(tt.doc, tt.usesRFC2136)
+		fmt.Fprintf(&output, "%s: %v\n  Next: %s\n", tt.name, err, nextStepHint(err))
 	}
-	golden.Assert(t, said.String(), "errors-not-right.golden")
+	golden.Assert(t, output.String(), "errors-not-right.golden")
 }

@@ -18,7 +18,7 @@ import (
 type drillCmd struct{ *app }
 
 func drillCommand(a *app) *cobra.Command {
-	return groupCommand("drill", "Inject a real failure and measure the downtime",
+	return newGroupCommand("drill", "Inject a real failure and measure the downtime",
 		drillRunCommand(a), drillRevertCommand(a), drillListCommand(a), drillReportCommand(a), drillScheduleCommand(a))
 }
 
@@ -33,27 +33,28 @@ func drillRevertCommand(a *app) *cobra.Command {
 			"If the drill left a region evacuated, revert reports that region. Restore it with `quorate region restore`.",
 		Example: "  quorate drill revert",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.revert(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.revertInjectedFailures(cmd.Context()) },
 	}
-	dryRunFlag(cmd, a)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
-func (a drillCmd) revert(ctx context.Context) error {
-	w, err := a.session.Open(ctx)
+func (a drillCmd) revertInjectedFailures(ctx context.Context) error {
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return err
 	}
-	left, failed := w.Revert(ctx, a.dryRun)
-	for _, cluster := range slices.Sorted(maps.Keys(left)) {
-		fmt.Fprintf(a.err, "Dry run: would delete %s in cluster %s\n", strings.Join(left[cluster], ", "), cluster)
+	remaining, failed := w.RevertDrillFaults(ctx, a.dryRun)
+	for _, cluster := range slices.Sorted(maps.Keys(remaining)) {
+		fmt.Fprintf(a.err, "Dry run: would delete %s in cluster %s\n", strings.Join(remaining[cluster], ", "), cluster)
 	}
 	var problems *multierror.Error
 	for _, cluster := range slices.Sorted(maps.Keys(failed)) {
 		problems = multierror.Append(problems, failed[cluster])
 	}
 	if err := problems.ErrorOrNil(); err != nil {
-		return failure.Advise(pendingRevert{err}, "re-run the command when the clusters are reachable. Any remaining injected failure "+
+		return failure.WithHint(revertIncompleteError{err}, "re-run the command when the clusters are reachable. Any remaining injected "+
+			"failure "+
 			"expires one minute after the drill's process exits")
 	}
 	observed, err := w.Observe(ctx, false)
@@ -63,17 +64,17 @@ func (a drillCmd) revert(ctx context.Context) error {
 	for _, c := range w.Topology.OrderedClusters() {
 		if e, evacuated := planner.EvacuationOf(c.Name, observed, a.now()); evacuated && !e.Until.IsZero() {
 			region := w.Topology.RegionOf(c.Name)
-			return failure.Advise(pendingRevert{fmt.Errorf("region %s is still evacuated by drill run %s", region, e.By)},
+			return failure.WithHint(revertIncompleteError{fmt.Errorf("region %s is still evacuated by drill run %s", region, e.By)},
 				"run `quorate region restore "+region+"`")
 		}
 	}
-	if len(left) == 0 {
+	if len(remaining) == 0 {
 		fmt.Fprintln(a.err, w.Topology.Metadata.Name+": no injected failures remain in any cluster")
 	}
-	return session.SilenceShown(observed)
+	return session.BriefUnreachableError(observed)
 }
 
-// pendingRevert reports that an injected failure could not be removed.
-type pendingRevert struct{ error }
+// revertIncompleteError reports that an injected failure could not be removed.
+type revertIncompleteError struct{ error }
 
-func (p pendingRevert) Unwrap() error { return p.error }
+func (p revertIncompleteError) Unwrap() error { return p.error }

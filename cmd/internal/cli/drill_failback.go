@@ -12,29 +12,29 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// failback restores the region that a drill evacuated, if the run failed before doing so. It returns the errors of both the run and the
-// restore.
-func (a drillCmd) failback(ctx context.Context, w *session.Clusters, plan *planner.Plan, region string, failed error) error {
-	if failed == nil || region == "" {
-		return failed
+// failBackIfAborted restores the region that a drill evacuated, if the run failed before doing so. It returns the errors of both the run
+// and the restore.
+func (a drillCmd) failBackIfAborted(ctx context.Context, w *session.Clusters, plan *planner.Plan, region string, runErr error) error {
+	if runErr == nil || region == "" {
+		return runErr
 	}
-	brought, err := a.bringBack(ctx, w, region, plan.Leaving())
-	if err == nil && brought { // the state described by the run's error no longer applies
-		if stopped, ok := errors.AsType[*rollout.Stopped](failed); ok {
-			failed = stopped.Err
+	restored, err := a.restoreRegion(ctx, w, region, plan.EvacuatedReplicas())
+	if err == nil && restored { // the state described by the run's error no longer applies
+		if stopped, ok := errors.AsType[*rollout.StoppedError](runErr); ok {
+			runErr = stopped.Err
 		}
-		return failure.Advise(fmt.Errorf("%w; region %s has been restored", failed, region), "re-run the command to start a new drill")
+		return failure.WithHint(fmt.Errorf("%w; region %s has been restored", runErr, region), "re-run the command to start a new drill")
 	}
 	if err == nil {
-		return failed
+		return runErr
 	}
-	return failure.Advise(fmt.Errorf("%w\nfailed to restore region %s: %w", failed, region, err),
+	return failure.WithHint(fmt.Errorf("%w\nfailed to restore region %s: %w", runErr, region, err),
 		"run `quorate region restore "+region+"` to finish restoring the region")
 }
 
-func (a drillCmd) bringBack(
+func (a drillCmd) restoreRegion(
 	ctx context.Context, w *session.Clusters, region string, replicas []regions.ReplicaID,
-) (brought bool, err error) {
+) (restored bool, err error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
@@ -42,13 +42,16 @@ func (a drillCmd) bringBack(
 	if err != nil {
 		return false, err
 	}
-	plan := planner.BuildFailback(w.Input(observed), region, replicas)
-	if err := session.Runnable(plan); err != nil || plan.Empty() {
+	plan := planner.BuildFailback(w.PlanInput(observed), region, replicas)
+	if err := session.CheckPlanRunnable(plan); err != nil || plan.Empty() {
 		return false, err
 	}
 	fmt.Fprintf(a.err, "the drill was aborted: restoring region %s\n", region)
-	w.Drilled = nil // the drill is over
-	return true, a.change(ctx, change{
-		consent: consent{approved: true}, plan: func(context.Context) (planned, error) { return planned{w, observed, plan}, nil },
+	w.Drill = nil // the drill is over
+	return true, a.planAndRun(ctx, changeRequest{
+		approvalOptions: approvalOptions{autoApprove: true}, buildPlan: func(context.Context) (preparedPlan,
+			error) {
+			return preparedPlan{w, observed, plan}, nil
+		},
 	})
 }

@@ -19,37 +19,37 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// drillNamed returns the drill type for an argument that is a type or a drill file. A file's fields set the flags that are not on the
+// resolveDrillArg returns the drill type for an argument that is a type or a drill file. A file's fields set the flags that are not on the
 // command line.
-func drillNamed(cmd *cobra.Command, argument string) (string, error) {
-	if slices.Contains(presetNames(), argument) {
+func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
+	if slices.Contains(drillTypeNames(), argument) {
 		return argument, nil
 	}
 	data, err := session.ReadFile(cmd.Context(), argument)
 	if err != nil {
-		return "", failure.Advise(fmt.Errorf("%q is neither a drill type (%s) nor a readable file", argument,
-			strings.Join(presetNames(), ", ")), "see `quorate drill run --help`")
+		return "", failure.WithHint(fmt.Errorf("%q is neither a drill type (%s) nor a readable file", argument,
+			strings.Join(drillTypeNames(), ", ")), "see `quorate drill run --help`")
 	}
-	data = regions.InUTF8(data)
-	name, err := readDrill(data, cmd.LocalNonPersistentFlags())
+	data = regions.ToUTF8(data)
+	name, err := parseDrillFile(data, cmd.LocalNonPersistentFlags())
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", argument, explainRejected(err, data))
+		return "", fmt.Errorf("%s: %w", argument, explainYAMLError(err, data))
 	}
-	warnInvisible(cmd.ErrOrStderr(), argument, data)
+	warnInvisibleCharacter(cmd.ErrOrStderr(), argument, data)
 	return name, nil
 }
 
-// asked returns the flags that control how a drill is run. They are not part of its definition.
-func asked() []string {
-	return []string{"auto-approve", "dry-run", "report", "notify-command", runBackupCommand, "help"}
+// flagsNotInDrillFile returns the flags that control how a drill is run. They are not part of its definition.
+func flagsNotInDrillFile() []string {
+	return []string{"auto-approve", "dry-run", "report", "notify-command", flagRunBackupCommand, "help"}
 }
 
-// readDrill sets flags from the fields of a drill file, and returns the drill type. It reports all problems together.
-func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
+// parseDrillFile sets flags from the fields of a drill file, and returns the drill type. It reports all problems together.
+func parseDrillFile(data []byte, flags *pflag.FlagSet) (string, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var fields map[string]yaml.Node
 	switch err := decoder.Decode(&fields); {
-	case is[*yaml.TypeError](err):
+	case hasErrorType[*yaml.TypeError](err):
 		return "", errors.New("not a drill file: expected a YAML mapping with fields such as `drill: region-loss`")
 	case err != nil && !errors.Is(err, io.EOF):
 		return "", err
@@ -59,8 +59,8 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 	}
 	known := []string{"drill"}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(asked(), f.Name) {
-			known = append(known, drillField(f.Name))
+		if !slices.Contains(flagsNotInDrillFile(), f.Name) {
+			known = append(known, drillFieldForFlag(f.Name))
 		}
 	})
 	var problems *multierror.Error
@@ -69,29 +69,29 @@ func readDrill(data []byte, flags *pflag.FlagSet) (string, error) {
 		value := fields[key]
 		var err error
 		switch {
-		case drillField(key) != key && slices.Contains(known, drillField(key)):
-			err = fmt.Errorf("unknown field %q: the drill file equivalent of --%s is the field %q", key, key, drillField(key))
+		case drillFieldForFlag(key) != key && slices.Contains(known, drillFieldForFlag(key)):
+			err = fmt.Errorf("unknown field %q: the drill file equivalent of --%s is the field %q", key, key, drillFieldForFlag(key))
 		case !slices.Contains(known, key):
-			err = fmt.Errorf("unknown field %q: %s", key, regions.Suggest(key, known))
+			err = fmt.Errorf("unknown field %q: %s", key, regions.SuggestName(key, known))
 		case key == "drill":
 			name = value.Value
-		case !flags.Changed(drillFlag(key)):
-			err = setFlag(flags, key, value)
+		case !flags.Changed(flagForDrillField(key)):
+			err = setFlagFromField(flags, key, value)
 		}
 		if err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("line %d: %w", value.Line, err))
 		}
 	}
-	if !slices.Contains(presetNames(), name) {
+	if !slices.Contains(drillTypeNames(), name) {
 		problems = multierror.Append(problems, fmt.Errorf("invalid drill type %q: field \"drill\" must be one of %s", name,
-			strings.Join(presetNames(), ", ")))
+			strings.Join(drillTypeNames(), ", ")))
 	}
 	return name, problems.ErrorOrNil()
 }
 
-// setFlag sets the flag for a drill file field. A repeatable flag accepts a list.
-func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
-	flag, values := flags.Lookup(drillFlag(name)), []*yaml.Node{&value}
+// setFlagFromField sets the flag for a drill file field. A repeatable flag accepts a list.
+func setFlagFromField(flags *pflag.FlagSet, name string, value yaml.Node) error {
+	flag, values := flags.Lookup(flagForDrillField(name)), []*yaml.Node{&value}
 	if _, repeats := flag.Value.(pflag.SliceValue); repeats && value.Kind == yaml.SequenceNode {
 		values = value.Content
 	}
@@ -100,14 +100,14 @@ func setFlag(flags *pflag.FlagSet, name string, value yaml.Node) error {
 			return fmt.Errorf("field %q must be a single value, not a list or mapping", name)
 		}
 		if err := flags.Set(flag.Name, v.Value); err != nil {
-			return fmt.Errorf("field %q has invalid value %q: %s", name, v.Value, rightValue(flag, v.Value))
+			return fmt.Errorf("field %q has invalid value %q: %s", name, v.Value, flagValueHint(flag, v.Value))
 		}
 	}
 	return nil
 }
 
-// rightValue describes the valid values of a flag that rejected value.
-func rightValue(flag *pflag.Flag, value string) string {
+// flagValueHint describes the valid values of a flag that rejected value.
+func flagValueHint(flag *pflag.Flag, value string) string {
 	switch flag.Value.Type() {
 	case "duration":
 		return regions.DurationHint(value)

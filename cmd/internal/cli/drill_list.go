@@ -18,8 +18,8 @@ func drillListCommand(a *app) *cobra.Command {
 		Example: "  quorate drill list\n  quorate drill list --output json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.recorded(cmd.Context(), func(t view.Terms, states []regions.ClusterState) {
-				view.Drills(t, regions.KnownDrills(states))
+			return c.showRecordedDrills(cmd.Context(), func(t view.OutputOptions, states []regions.ClusterState) {
+				view.WriteDrillHistory(t, regions.RecordedDrills(states))
 			})
 		},
 	}

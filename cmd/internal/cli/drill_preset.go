@@ -11,34 +11,34 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// preset defines a named drill, such as region-loss.
-type preset struct {
-	part  fleet.Part    // what fails: a region, a zone or a replica
-	fault planner.Fault // empty means graceful evacuation and restore
+// drillType defines a named drill, such as region-loss.
+type drillType struct {
+	scope fleet.FailureDomain // what fails: a region, a zone or a replica
+	fault planner.Fault       // empty means graceful evacuation and restore
 }
 
-func presets() map[string]preset {
-	return map[string]preset{
-		"region-loss":       {fleet.PartRegion, planner.FaultStop},
-		"zone-loss":         {fleet.PartZone, planner.FaultStop},
-		"partition":         {fleet.PartRegion, planner.FaultIsolate},
-		"dns-loss":          {fleet.PartRegion, planner.FaultNames},
-		"api-loss":          {fleet.PartRegion, planner.FaultAPI},
-		"replica-loss":      {fleet.PartReplica, planner.FaultRestart},
-		"failover-failback": {fleet.PartRegion, ""},
+func drillTypes() map[string]drillType {
+	return map[string]drillType{
+		"region-loss":       {fleet.DomainRegion, planner.FaultStop},
+		"zone-loss":         {fleet.DomainZone, planner.FaultStop},
+		"partition":         {fleet.DomainRegion, planner.FaultIsolate},
+		"dns-loss":          {fleet.DomainRegion, planner.FaultDNS},
+		"api-loss":          {fleet.DomainRegion, planner.FaultAPI},
+		"replica-loss":      {fleet.DomainReplica, planner.FaultRestart},
+		"failover-failback": {fleet.DomainRegion, ""},
 	}
 }
 
-func presetNames() []string { return slices.Sorted(maps.Keys(presets())) }
+func drillTypeNames() []string { return slices.Sorted(maps.Keys(drillTypes())) }
 
-func drillArgument() string {
-	return "one drill type (" + strings.Join(presetNames(), ", ") + ") or drill file"
+func drillArgUsage() string {
+	return "one drill type (" + strings.Join(drillTypeNames(), ", ") + ") or drill file"
 }
 
-func drillOf(p preset, loss fleet.Loss, o drillOptions) planner.Drill {
+func newDrillSpec(p drillType, loss fleet.Failure, o drillOptions) planner.Drill {
 	d := planner.Drill{
-		What: loss.Title(), Fault: p.fault, Replicas: loss.Replicas, Before: o.watch, Hold: o.lasts, After: o.watch,
-		Unavailable: o.unavailable,
+		What: loss.Title(), Fault: p.fault, Replicas: loss.Replicas, Before: o.observe, Hold: o.duration, After: o.observe,
+		Unavailable: o.expectUnavailable,
 	}
 	if p.fault == "" {
 		d.Evacuates = loss.Name
@@ -46,21 +46,21 @@ func drillOf(p preset, loss fleet.Loss, o drillOptions) planner.Drill {
 	return d
 }
 
-// lossFor resolves the --lose target for a drill type.
-func lossFor(t *regions.Topology, name, lost string) (fleet.Loss, error) {
-	part := presets()[name].part
+// findDrillTarget resolves the --lose target for a drill type.
+func findDrillTarget(t *regions.Topology, name, target string) (fleet.Failure, error) {
+	scope := drillTypes()[name].scope
 	var known []string
-	for _, l := range fleet.Losses(t) {
-		if l.Part != part {
+	for _, l := range fleet.PossibleFailures(t) {
+		if l.Part != scope {
 			continue
 		}
-		if l.Name == lost {
+		if l.Name == target {
 			return l, nil
 		}
 		known = append(known, l.Name)
 	}
-	if lost == "" {
-		return fleet.Loss{}, fmt.Errorf("drill type \"%s\" requires a target. Set --lose to one of: %s", name, strings.Join(known, ", "))
+	if target == "" {
+		return fleet.Failure{}, fmt.Errorf("drill type \"%s\" requires a target. Set --lose to one of: %s", name, strings.Join(known, ", "))
 	}
-	return fleet.Loss{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", lost, part, regions.Suggest(lost, known))
+	return fleet.Failure{}, fmt.Errorf("--lose %s: no such %s in the topology (%s)", target, scope, regions.SuggestName(target, known))
 }

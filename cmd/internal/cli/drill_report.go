@@ -23,26 +23,26 @@ func drillReportCommand(a *app) *cobra.Command {
 		Example: "  quorate drill report\n  quorate drill report --output json",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return c.recorded(cmd.Context(), func(t view.Terms, states []regions.ClusterState) {
-				known, sentence := regions.KnownDrills(states), ""
+			return c.showRecordedDrills(cmd.Context(), func(t view.OutputOptions, states []regions.ClusterState) {
+				known, sentence := regions.RecordedDrills(states), ""
 				if len(known) > 0 {
-					sentence = drill.Sentence(known[0], regions.DrillNoteOf(states, known[0].Run))
+					sentence = drill.FormatSummary(known[0], regions.FindDrillNote(states, known[0].Run))
 				}
-				view.DrillTrends(t, sentence, drill.Trends(known))
+				view.WriteDrillTrends(t, sentence, drill.Trends(known))
 			})
 		},
 	}
 }
 
-// recorded reads the state of the clusters and passes it to show.
-func (a drillCmd) recorded(ctx context.Context, show func(view.Terms, []regions.ClusterState)) error {
-	w, observed, err := a.session.Look(ctx, false)
+// showRecordedDrills reads the state of the clusters and passes it to show.
+func (a drillCmd) showRecordedDrills(ctx context.Context, show func(view.OutputOptions, []regions.ClusterState)) error {
+	w, observed, err := a.session.LoadAndObserve(ctx, false)
 	if err != nil {
 		return err
 	}
-	if err := w.WrongClusters(observed); err != nil {
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return err
 	}
-	show(view.Terms{Out: a.out, JSON: a.json(), Style: a.style()}, planner.States(observed))
-	return session.Silence(observed)
+	show(view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle()}, planner.ReachableStates(observed))
+	return session.UnreachableError(observed)
 }

@@ -20,55 +20,55 @@ import (
 )
 
 type drillOptions struct {
-	lose                   string
-	lasts, watch, recovers time.Duration
-	asks                   []string
-	most                   int // 0 means no limit
-	writes                 bool
-	writesLost             int
-	unavailable            bool
-	fromFile               bool
-	consent
+	target                             string
+	duration, observe, maxRecoveryTime time.Duration
+	probes                             []string
+	maxReplicas                        int // 0 means no limit
+	write                              bool
+	maxLostWrites                      int
+	expectUnavailable                  bool
+	fromFile                           bool
+	approvalOptions
 }
 
 // settingName names a flag in an error. If the drill comes from a file, it also names the file's field for that flag.
 func (o drillOptions) settingName(flag string) string {
 	if o.fromFile {
-		return fmt.Sprintf("--%s (field %q in the drill file)", flag, drillField(flag))
+		return fmt.Sprintf("--%s (field %q in the drill file)", flag, drillFieldForFlag(flag))
 	}
 	return "--" + flag
 }
 
-func (o drillOptions) check() error {
+func (o drillOptions) validate() error {
 	var problems *multierror.Error
 	for _, p := range []struct {
-		wrong bool
-		text  string
+		invalid bool
+		text    string
 	}{
 		{
-			o.lasts < 10*time.Second || o.lasts > longestDrill,
-			fmt.Sprintf("%s must be between 10s and %s, not %s", o.settingName("duration"), longestDrill, o.lasts),
+			o.duration < 10*time.Second || o.duration > maxDrillDuration,
+			fmt.Sprintf("%s must be between 10s and %s, not %s", o.settingName("duration"), maxDrillDuration, o.duration),
 		},
 		{
-			o.watch < 0 || o.watch > longestDrill,
-			fmt.Sprintf("%s must be between 0s and %s, not %s", o.settingName("observe"), longestDrill, o.watch),
+			o.observe < 0 || o.observe > maxDrillDuration,
+			fmt.Sprintf("%s must be between 0s and %s, not %s", o.settingName("observe"), maxDrillDuration, o.observe),
 		},
 		{
-			o.recovers < drills.ShortestAim, fmt.Sprintf("%s must be at least %s, because %s is too short to measure",
-				o.settingName("max-recovery-time"), drills.ShortestAim, o.recovers),
+			o.maxRecoveryTime < drills.MinRecoveryTimeObjective, fmt.Sprintf("%s must be at least %s, because %s is too short to measure",
+				o.settingName("max-recovery-time"), drills.MinRecoveryTimeObjective, o.maxRecoveryTime),
 		},
-		{o.most < 0, o.settingName("max-replicas") + " must not be negative"},
-		{o.writesLost < 0, o.settingName("max-lost-writes") + " must not be negative"},
-		{o.writesLost > 0 && !o.writes, o.settingName("max-lost-writes") + " requires --write"},
+		{o.maxReplicas < 0, o.settingName("max-replicas") + " must not be negative"},
+		{o.maxLostWrites < 0, o.settingName("max-lost-writes") + " must not be negative"},
+		{o.maxLostWrites > 0 && !o.write, o.settingName("max-lost-writes") + " requires --write"},
 	} {
-		if p.wrong {
+		if p.invalid {
 			problems = multierror.Append(problems, errors.New(p.text))
 		}
 	}
 	return problems.ErrorOrNil()
 }
 
-const longestDrill = 24 * time.Hour
+const maxDrillDuration = 24 * time.Hour
 
 func drillRunCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
@@ -98,126 +98,128 @@ func drillRunCommand(a *app) *cobra.Command {
 		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
 			"  quorate drill run failover-failback --lose eu --write\n  quorate drill run eu.drill.yaml --dry-run",
-		ValidArgsFunction: cobra.FixedCompletions(presetNames(), cobra.ShellCompDirectiveDefault),
-		Args:              exactlyOne(drillArgument()),
+		ValidArgsFunction: cobra.FixedCompletions(drillTypeNames(), cobra.ShellCompDirectiveDefault),
+		Args:              exactlyOneArg(drillArgUsage()),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, err := drillNamed(cmd, args[0])
+			name, err := resolveDrillArg(cmd, args[0])
 			if err == nil {
 				o.fromFile = name != args[0]
-				err = o.check()
+				err = o.validate()
 			}
 			if err != nil {
-				return failure.Invalid(err)
+				return failure.InvalidInput(err)
 			}
-			return c.run(cmd.Context(), name, o)
+			return c.runDrill(cmd.Context(), name, o)
 		},
 	}
-	o.flags(cmd)
-	changeFlags(cmd, &o.consent)
-	dryRunShows(cmd, "show the plan and the expected outcome without changing anything")
-	expectNodesFlag(cmd, a)
-	backupCommandFlag(cmd)
+	o.addFlags(cmd)
+	addChangeFlags(cmd, &o.approvalOptions)
+	setDryRunUsage(cmd, "show the plan and the expected outcome without changing anything")
+	addExpectNodesFlag(cmd, a)
+	addBackupCommandFlag(cmd)
 	return cmd
 }
 
-func (o *drillOptions) flags(cmd *cobra.Command) {
+func (o *drillOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&o.lose, "lose", "", "`target` of the failure: a region, an availability zone, or a replica such as use1/bank-0 "+
+	flags.StringVar(&o.target, "lose", "", "`target` of the failure: a region, an availability zone, or a replica such as use1/bank-0 "+
 		"(required)")
-	flags.DurationVar(&o.lasts, "duration", 5*time.Minute, "how long the injected failure lasts; ignored for drill type \"replica-loss\"")
-	flags.DurationVar(&o.watch, "observe", time.Minute, "how long to probe before the failure and after recovery")
-	flags.DurationVar(&o.recovers, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from the start of the "+
+	flags.DurationVar(&o.duration, "duration", 5*time.Minute, "how long the injected failure lasts; ignored for drill type "+
+		"\"replica-loss\"")
+	flags.DurationVar(&o.observe, "observe", time.Minute, "how long to probe before the failure and after recovery")
+	flags.DurationVar(&o.maxRecoveryTime, "max-recovery-time", time.Minute, "recovery time objective (RTO): maximum time from the start "+
+		"of the "+
 		"failure until all probes succeed again")
-	flags.StringArrayVar(&o.asks, "probe", nil, "additional `address` to probe (repeatable). These are probed from this machine: "+
+	flags.StringArrayVar(&o.probes, "probe", nil, "additional `address` to probe (repeatable). These are probed from this machine: "+
 		"http://…, https://…, tcp://host:port, dns://server/name and exec:command. pod:command runs in one replica of each unaffected "+
 		"region")
-	flags.IntVar(&o.most, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
-	flags.BoolVar(&o.writes, "write", false, "write to the database during the drill, and count lost acknowledged writes")
-	flags.IntVar(&o.writesLost, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")
-	flags.BoolVar(&o.unavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
+	flags.IntVar(&o.maxReplicas, "max-replicas", 0, "refuse a drill that affects more than `N` replicas; 0 means no limit")
+	flags.BoolVar(&o.write, "write", false, "write to the database during the drill, and count lost acknowledged writes")
+	flags.IntVar(&o.maxLostWrites, "max-lost-writes", 0, "number of acknowledged writes that may be lost without failing the drill")
+	flags.BoolVar(&o.expectUnavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
 }
 
-func (a drillCmd) run(ctx context.Context, name string, o drillOptions) error {
-	loss, err := a.loss(ctx, name, o)
+func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) error {
+	loss, err := a.resolveTarget(ctx, name, o)
 	if err != nil {
 		return err
 	}
-	var p planned
-	var found session.Drilled
+	var p preparedPlan
+	var result session.DrillMeasurement
 	var evacuates, expected string
-	err = a.change(ctx, change{
-		consent: o.consent, question: "Inject a real failure into " + loss.Title() + "? Only 'yes' is accepted: ",
-		plan: func(ctx context.Context) (_ planned, err error) {
-			if p.w, p.observed, err = a.session.Look(ctx, false, session.CountVoters); err != nil {
+	err = a.planAndRun(ctx, changeRequest{
+		approvalOptions: o.approvalOptions, prompt: "Inject a real failure into " + loss.Title() + "? Only 'yes' is accepted: ",
+		buildPlan: func(ctx context.Context) (_ preparedPlan, err error) {
+			if p.clusters, p.observed, err = a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery); err != nil {
 				return p, err
 			}
-			p.w.Aside, p.w.Drilled = true, &found
-			a.programs(!o.dryRun)(p.w)
-			if found.Probes, err = probesFor(p.w, loss, o); err != nil {
-				return p, failure.Invalid(err)
+			p.clusters.IsMaintenance, p.clusters.Drill = true, &result
+			a.allowExternalPrograms(!o.dryRun)(p.clusters)
+			if result.Probes, err = buildDrillProbes(p.clusters, loss, o); err != nil {
+				return p, failure.InvalidInput(err)
 			}
-			found.Audited = audited(p.w, loss, o)
-			wanted, err := p.w.PrepareDrill(ctx, drillOf(presets()[name], loss, o), p.observed)
+			result.WriteReplica = testWriteReplica(p.clusters, loss, o)
+			spec, err := p.clusters.PrepareDrill(ctx, newDrillSpec(drillTypes()[name], loss, o), p.observed)
 			if err != nil {
 				return p, err
 			}
-			evacuates, p.plan = wanted.Evacuates, planner.BuildDrill(p.w.Input(p.observed), wanted)
+			evacuates, p.plan = spec.Evacuates, planner.BuildDrill(p.clusters.PlanInput(p.observed), spec)
 			return p, nil
 		},
-		check: func(ctx context.Context, p planned) error {
-			expected = a.expect(ctx, p.w, presets()[name].fault, loss, o)
+		extraCheck: func(ctx context.Context, p preparedPlan) error {
+			expected = a.predictOutcome(ctx, p.clusters, drillTypes()[name].fault, loss, o)
 			return nil
 		},
 	})
-	if found.Run == "" {
+	if result.Run == "" {
 		return err // the run never started
 	}
-	err = a.failback(ctx, p.w, p.plan, evacuates, err)
-	if found.Times.Struck.IsZero() {
+	err = a.failBackIfAborted(ctx, p.clusters, p.plan, evacuates, err)
+	if result.Times.Struck.IsZero() {
 		return err // no failure was injected
 	}
-	return a.judge(ctx, p.w, name, expected, o, found, err)
+	return a.recordVerdict(ctx, p.clusters, name, expected, o, result, err)
 }
 
-// loss returns the failure to inject, and enforces --max-replicas.
-func (a drillCmd) loss(ctx context.Context, name string, o drillOptions) (fleet.Loss, error) {
-	read, err := a.session.Declare(ctx)
+// resolveTarget returns the failure to inject, and enforces --max-replicas.
+func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions) (fleet.Failure, error) {
+	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
-		return fleet.Loss{}, err
+		return fleet.Failure{}, err
 	}
-	loss, err := lossFor(read.Topology, name, o.lose)
-	if err == nil && o.most > 0 && len(loss.Replicas) > o.most {
+	loss, err := findDrillTarget(declared.Topology, name, o.target)
+	if err == nil && o.maxReplicas > 0 && len(loss.Replicas) > o.maxReplicas {
 		err = fmt.Errorf("this drill would affect %d replicas, but %s allows only %d", len(loss.Replicas), o.settingName("max-replicas"),
-			o.most)
+			o.maxReplicas)
 	}
 	if err != nil {
-		return loss, failure.Invalid(err)
+		return loss, failure.InvalidInput(err)
 	}
 	return loss, nil
 }
 
-// audited returns an unaffected replica through which to send test writes, or nil without --write.
-func audited(w *session.Clusters, loss fleet.Loss, o drillOptions) *regions.ReplicaID {
+// testWriteReplica returns an unaffected replica through which to send test writes, or nil without --write.
+func testWriteReplica(w *session.Clusters, loss fleet.Failure, o drillOptions) *regions.ReplicaID {
 	for _, r := range w.Topology.Replicas() {
-		if o.writes && !slices.Contains(loss.Replicas, r.ID) {
+		if o.write && !slices.Contains(loss.Replicas, r.ID) {
 			return &r.ID
 		}
 	}
 	return nil
 }
 
-// probesFor returns a database probe for each unaffected region, and the probes for the --probe addresses.
-func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.Probe, error) {
-	probes := w.Database().Probes(loss.Replicas, o.recovers)
+// buildDrillProbes returns a database probe for each unaffected region, and the probes for the --probe addresses.
+func buildDrillProbes(w *session.Clusters, loss fleet.Failure, o drillOptions) ([]drills.Probe, error) {
+	probes := w.DrillDatabase().DefaultProbes(loss.Replicas, o.maxRecoveryTime)
 	var problems *multierror.Error
-	for _, address := range o.asks {
-		more, err := w.Database().ProbesOf(loss.Replicas, address, o.recovers)
+	for _, address := range o.probes {
+		more, err := w.DrillDatabase().ProbesForAddress(loss.Replicas, address, o.maxRecoveryTime)
 		if err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("--probe: %w", err))
 		}
 		probes = append(probes, more...)
 	}
-	if o.writes && !w.Database().Audits() {
+	if o.write && !w.DrillDatabase().SupportsWriteAudit() {
 		problems = multierror.Append(problems, errors.New("--write is not supported: profile \""+w.Topology.Spec.Profile+
 			"\" does not define a test write"))
 	}
@@ -231,21 +233,21 @@ func probesFor(w *session.Clusters, loss fleet.Loss, o drillOptions) ([]drills.P
 	return probes, nil
 }
 
-// expect simulates the failure, and prints and returns the expected outcome. DNS and API faults are not simulated, because the replicas
-// keep running and can still reach each other.
-func (a drillCmd) expect(ctx context.Context, w *session.Clusters, fault planner.Fault, loss fleet.Loss, o drillOptions) string {
-	if fault == planner.FaultNames || fault == planner.FaultAPI {
+// predictOutcome simulates the failure, and prints and returns the expected outcome. DNS and API faults are not simulated, because the
+// replicas keep running and can still reach each other.
+func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault planner.Fault, loss fleet.Failure, o drillOptions) string {
+	if fault == planner.FaultDNS || fault == planner.FaultAPI {
 		const expected = "The replicas keep running, and clients are unaffected as long as no replica restarts."
 		fmt.Fprintln(a.err, "Expected: "+expected)
 		return expected
 	}
-	wanted := w.Wanted()
-	s := scene{wanted: wanted, before: &wanted, file: "the topology", restart: 30 * time.Second}
-	expected, err := try(ctx, s, fleet.Trial{Loss: loss, Away: o.lasts})
+	wanted := w.DesiredInput()
+	s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
+	expected, err := simulateFailure(ctx, s, fleet.FailureScenario{Loss: loss, Away: o.duration})
 	switch {
 	case err == nil:
-		view.Expected(a.err, a.narrationStyle(), expected)
-		return view.Service(expected)
+		view.WriteSimulatedFailure(a.err, a.stderrStyle(), expected)
+		return view.DescribeAvailability(expected)
 	case ctx.Err() == nil:
 		fmt.Fprintf(a.err, "note: the expected outcome is unknown, because simulating the drill failed: %v\n", err)
 	}

@@ -16,7 +16,7 @@ import (
 func drillScheduleCommand(a *app) *cobra.Command {
 	c := drillCmd{a}
 	var o drillOptions
-	var s scheduleOptions
+	var s cronJobOptions
 	cmd := &cobra.Command{
 		Use:   "schedule TYPE|FILE",
 		Short: "Print a CronJob that runs a drill on a schedule",
@@ -28,23 +28,23 @@ func drillScheduleCommand(a *app) *cobra.Command {
 		Example: "  quorate drill schedule region-loss --lose eu --cron @weekly \\\n    --image registry.example.com/quorate:1 | " +
 			"kubectl --context use1 apply -f -\n  quorate drill schedule eu.drill.yaml --cron @weekly \\\n    --image " +
 			"registry.example.com/quorate:1",
-		ValidArgsFunction: cobra.FixedCompletions(presetNames(), cobra.ShellCompDirectiveDefault),
-		Args:              exactlyOne(drillArgument()),
+		ValidArgsFunction: cobra.FixedCompletions(drillTypeNames(), cobra.ShellCompDirectiveDefault),
+		Args:              exactlyOneArg(drillArgUsage()),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, err := drillNamed(cmd, args[0])
+			name, err := resolveDrillArg(cmd, args[0])
 			if err == nil {
 				o.fromFile = name != args[0]
-				err = multierror.Append(nil, o.check(), s.check()).ErrorOrNil()
+				err = multierror.Append(nil, o.validate(), s.validate()).ErrorOrNil()
 			}
 			if err != nil {
-				return failure.Invalid(err)
+				return failure.InvalidInput(err)
 			}
-			return c.schedule(cmd.Context(), name, o.lose, drillFields(cmd.LocalNonPersistentFlags(), name), s)
+			return c.printDrillCronJob(cmd.Context(), name, o.target, drillFileFromFlags(cmd.LocalNonPersistentFlags(), name), s)
 		},
 	}
-	o.flags(cmd)
-	expectNodesFlag(cmd, a) // passed on to the scheduled runs
-	s.flags(cmd, "quorate-drill-DEPLOYMENT", "quorate-drills")
+	o.addFlags(cmd)
+	addExpectNodesFlag(cmd, a) // passed on to the scheduled runs
+	s.addFlags(cmd, "quorate-drill-DEPLOYMENT", "quorate-drills")
 	for _, name := range []string{"auto-approve", "dry-run"} {
 		cmd.Flags().Bool(name, false, "ignored: scheduled drills never prompt")
 		_ = cmd.Flags().MarkHidden(name)
@@ -52,43 +52,43 @@ func drillScheduleCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// drillFields converts the flags that are set to the fields of a drill file.
-func drillFields(flags *pflag.FlagSet, name string) map[string]any {
+// drillFileFromFlags converts the flags that are set to the fields of a drill file.
+func drillFileFromFlags(flags *pflag.FlagSet, name string) map[string]any {
 	out := map[string]any{"drill": name}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !f.Changed || slices.Contains(append(asked(), "cron", "time-zone", "name", "image", "namespace"), f.Name) {
+		if !f.Changed || slices.Contains(append(flagsNotInDrillFile(), "cron", "time-zone", "name", "image", "namespace"), f.Name) {
 			return
 		}
-		out[drillField(f.Name)] = f.Value.String()
+		out[drillFieldForFlag(f.Name)] = f.Value.String()
 		if list, ok := f.Value.(pflag.SliceValue); ok {
-			out[drillField(f.Name)] = list.GetSlice()
+			out[drillFieldForFlag(f.Name)] = list.GetSlice()
 		}
 	})
 	return out
 }
 
-func (a drillCmd) schedule(ctx context.Context, name, lose string, drill map[string]any, s scheduleOptions) error {
-	read, err := a.session.Declare(ctx)
+func (a drillCmd) printDrillCronJob(ctx context.Context, name, target string, drill map[string]any, s cronJobOptions) error {
+	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
 		return err
 	}
-	loss, err := lossFor(read.Topology, name, lose)
+	loss, err := findDrillTarget(declared.Topology, name, target)
 	if err != nil {
-		return failure.Invalid(err)
+		return failure.InvalidInput(err)
 	}
-	if read.Topology.Spec.Base != "" {
-		return needsBase(read.Topology, "quorate drill run")
+	if declared.Topology.Spec.Base != "" {
+		return cronJobBaseDirError(declared.Topology, "quorate drill run")
 	}
 	drillText, err := yaml.Marshal(drill)
 	if err != nil {
 		return err
 	}
 	if s.name == "" {
-		s.name = regions.DrillName(read.Topology.Metadata.Name)
+		s.name = regions.DrillObjectName(declared.Topology.Metadata.Name)
 	}
-	run := scheduledRun{
+	run := cronJobCommand{
 		name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"},
-		files: map[string]any{"topology.yaml": string(regions.InUTF8(read.Data)), "drill.yaml": string(drillText)},
+		files: map[string]any{"topology.yaml": string(regions.ToUTF8(declared.Data)), "drill.yaml": string(drillText)},
 	}
-	return a.printSchedule(run, s, "Apply these manifests in a cluster that is not affected by the loss of "+loss.Title()+".")
+	return a.printCronJobManifests(run, s, "Apply these manifests in a cluster that is not affected by the loss of "+loss.Title()+".")
 }

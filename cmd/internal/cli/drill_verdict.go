@@ -12,62 +12,63 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// judge evaluates a drill against its objectives, prints the verdict and records it in the clusters.
-func (a drillCmd) judge(
-	ctx context.Context, w *session.Clusters, name, expected string, o drillOptions, found session.Drilled, failed error,
+// recordVerdict evaluates a drill against its objectives, prints the verdict and records it in the clusters.
+func (a drillCmd) recordVerdict(
+	ctx context.Context, w *session.Clusters, name, expected string, o drillOptions, result session.DrillMeasurement, runErr error,
 ) error {
-	if failed != nil {
-		found.Aborted = failed.Error()
+	if runErr != nil {
+		result.Aborted = runErr.Error()
 	}
-	aims := drill.Objectives{Recover: o.recovers, Lost: o.writesLost, Lasts: o.lasts}
-	if presets()[name].fault == planner.FaultRestart {
-		aims.Lasts = 0
+	objectives := drill.Objectives{Recover: o.maxRecoveryTime, Lost: o.maxLostWrites, Lasts: o.duration}
+	if drillTypes()[name].fault == planner.FaultRestart {
+		objectives.Lasts = 0
 	}
-	verdict, reasons := drill.Judge(aims, found.Finding)
-	record, note := drillRecord(name, verdict, o, found), drillNote(a.session.Who(), o, found)
-	sentence := drill.Sentence(record, note)
-	a.reports.Drill(report.Drill{
-		Sentence: sentence, Drill: name, Run: found.Run, Who: note.Who, Lost: o.lose, Verdict: verdict, Reasons: reasons,
-		Expected: expected, Aim: o.recovers, Times: found.Times, Accounts: found.Accounts,
-		Writes: found.Writes,
+	verdict, reasons := drill.Evaluate(objectives, result.Measurements)
+	record, note := newDrillRecord(name, verdict, o, result), newDrillNote(a.session.CurrentUser(), o, result)
+	sentence := drill.FormatSummary(record, note)
+	a.reports.RecordDrill(report.DrillResult{
+		Summary: sentence, Drill: name, Run: result.Run, Who: note.Who, Lost: o.target, Verdict: verdict, Reasons: reasons,
+		Expected: expected, RecoveryTimeObjective: o.maxRecoveryTime, Times: result.Times, Accounts: result.Accounts,
+		Writes: result.Writes,
 	})
-	view.Drill(view.Terms{Out: a.out, JSON: a.json(), Style: a.style()}, sentence, verdict, reasons, found.Finding)
-	w.KeepDrill(context.WithoutCancel(ctx), record, note)
-	if failed != nil {
-		return failed
+	view.WriteDrillResult(view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle()}, sentence, verdict, reasons,
+		result.Measurements)
+	w.RecordDrill(context.WithoutCancel(ctx), record, note)
+	if runErr != nil {
+		return runErr
 	}
 	if verdict != drill.Passed {
-		return failure.Advise(failedDrill{verdict}, "review the downtime of each probe above. To simulate the failure with other "+
+		return failure.WithHint(drillFailedError{verdict}, "review the downtime of each probe above. To simulate the failure with other "+
 			"replica layouts, use `quorate rehearse --lose`")
 	}
 	return nil
 }
 
-func drillRecord(name string, verdict drill.Verdict, o drillOptions, found session.Drilled) regions.DrillRecord {
-	recovered := drill.Recovered(found.Accounts, found.Times)
+func newDrillRecord(name string, verdict drill.Verdict, o drillOptions, result session.DrillMeasurement) regions.DrillRecord {
+	recovered := drill.MeasureRecovery(result.Accounts, result.Times)
 	out := regions.DrillRecord{
-		Run: found.Run, Began: found.Times.Begun.UTC(), Drill: name, Lost: o.lose, Verdict: string(verdict),
-		Least: recovered.Least, Most: recovered.Most, Never: recovered.Never, Aim: o.recovers,
+		Run: result.Run, Began: result.Times.Begun.UTC(), Drill: name, Lost: o.target, Verdict: string(verdict),
+		Least: recovered.Least, Most: recovered.Most, Never: recovered.Never, Aim: o.maxRecoveryTime,
 	}
-	if found.Writes != nil && found.Writes.Unread == "" {
-		out.WritesLost = &found.Writes.Lost
-	}
-	return out
-}
-
-func drillNote(who string, o drillOptions, found session.Drilled) regions.DrillNote {
-	out := regions.DrillNote{Run: found.Run, Who: who, Asked: regions.AskedDatabase}
-	out.Gap, out.Failed = drill.Gap(found.Accounts, found.Times)
-	if len(o.asks) > 0 {
-		out.Asked = regions.AskedMore
-	}
-	if found.Writes != nil {
-		out.Audited, out.Acknowledged = true, found.Writes.Acknowledged
+	if result.Writes != nil && result.Writes.Unread == "" {
+		out.WritesLost = &result.Writes.Lost
 	}
 	return out
 }
 
-// failedDrill reports a drill that did not pass. The view has already printed the reasons.
-type failedDrill struct{ verdict drill.Verdict }
+func newDrillNote(user string, o drillOptions, result session.DrillMeasurement) regions.DrillNote {
+	out := regions.DrillNote{Run: result.Run, Who: user, Asked: regions.ProbedDatabaseOnly}
+	out.Gap, out.Failed = drill.MaxDowntime(result.Accounts, result.Times)
+	if len(o.probes) > 0 {
+		out.Asked = regions.ProbedExtraTargets
+	}
+	if result.Writes != nil {
+		out.Audited, out.Acknowledged = true, result.Writes.Acknowledged
+	}
+	return out
+}
 
-func (f failedDrill) Error() string { return "the drill " + f.verdict.String() }
+// drillFailedError reports a drill that did not pass. The view has already printed the reasons.
+type drillFailedError struct{ verdict drill.Verdict }
+
+func (f drillFailedError) Error() string { return "the drill " + f.verdict.String() }

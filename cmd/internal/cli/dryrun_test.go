@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// changesNothing maps each command without --dry-run to the reason why it needs none.
-func changesNothing() map[string]string {
+// commandsExemptFromDryRun maps each command without --dry-run to the reason why it needs none.
+func commandsExemptFromDryRun() map[string]string {
 	const (
 		reads  = "it only reads"
 		prints = "it only prints"
@@ -24,9 +24,9 @@ func changesNothing() map[string]string {
 }
 
 // A new command needs either --dry-run or an entry in commandsExemptFromDryRun.
-func TestCommandsThatChangeSomethingHaveADryRun(t *testing.T) {
-	reasons := changesNothing()
-	for _, cmd := range everyCommand(commandTree()) {
+func TestMutatingCommandsHaveDryRun(t *testing.T) {
+	reasons := commandsExemptFromDryRun()
+	for _, cmd := range allCommands(newCommandTree()) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "quorate ")
 		if !cmd.Runnable() || cmd.HasSubCommands() {
 			continue

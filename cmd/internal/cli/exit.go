@@ -13,49 +13,49 @@ import (
 
 // Exit codes. Existing values must never change.
 const (
-	ExitOK          = 0
-	ExitError       = 1
-	ExitPending     = 2  // changes pending, only with --detailed-exitcode
-	ExitInvalid     = 10 // invalid input
-	ExitLocked      = 11 // another run holds the lock
-	ExitUnsafe      = 12 // refused as unsafe
-	ExitDrill       = 13 // a drill did not pass
-	ExitAborted     = 14 // stopped or aborted by a signal
-	ExitRevert      = 15 // an injected failure could not be removed
-	ExitStale       = 16 // the inputs of a saved plan have changed
-	ExitUnreachable = 17 // a cluster is unreachable
-	ExitClient      = 18 // the database client failed
+	ExitOK             = 0
+	ExitError          = 1
+	ExitChangesPending = 2  // changes pending, only with --detailed-exitcode
+	ExitInvalid        = 10 // invalid input
+	ExitLocked         = 11 // another run holds the lock
+	ExitUnsafe         = 12 // refused as unsafe
+	ExitDrillFailed    = 13 // a drill did not pass
+	ExitAborted        = 14 // stopped or aborted by a signal
+	ExitRevertFailed   = 15 // an injected failure could not be removed
+	ExitStalePlan      = 16 // the inputs of a saved plan have changed
+	ExitUnreachable    = 17 // a cluster is unreachable
+	ExitClientFailed   = 18 // the database client failed
 )
 
-// pendingChanges is not a failure and is never printed. It only selects the exit code for --detailed-exitcode.
-type pendingChanges struct{}
+// changesPendingError is not a failure and is never printed. It only selects the exit code for --detailed-exitcode.
+type changesPendingError struct{}
 
-func (pendingChanges) Error() string { return "changes are pending" }
+func (changesPendingError) Error() string { return "changes are pending" }
 
 // exitCode returns the documented code for an error.
 func exitCode(err error) int {
 	var (
-		pending     pendingChanges
-		invalid     failure.InvalidInput
-		problems    regions.Problems
-		unsafe      failure.UnsafePlan
-		stale       stalePlan
-		silent      failure.UnreachableClusters
-		unreachable *kube.Unreachable
-		locked      *kube.Held
-		lost        *kube.LeaseLost
+		pending             changesPendingError
+		invalid             failure.InvalidInputError
+		problems            regions.Problems
+		unsafe              failure.UnsafePlanError
+		stale               stalePlanError
+		unreachableClusters failure.UnreachableClustersError
+		unreachable         *kube.Unreachable
+		locked              *kube.LeaseHeldError
+		lost                *kube.LeaseLost
 	)
 	switch {
 	case err == nil:
 		return ExitOK
-	case is[failedClient](err):
-		return ExitClient
-	case is[failedDrill](err):
-		return ExitDrill
-	case is[pendingRevert](err):
-		return ExitRevert
+	case hasErrorType[clientExitError](err):
+		return ExitClientFailed
+	case hasErrorType[drillFailedError](err):
+		return ExitDrillFailed
+	case hasErrorType[revertIncompleteError](err):
+		return ExitRevertFailed
 	case errors.As(err, &pending):
-		return ExitPending
+		return ExitChangesPending
 	case errors.As(err, &invalid), errors.As(err, &problems):
 		return ExitInvalid
 	case errors.As(err, &locked), errors.As(err, &lost):
@@ -63,11 +63,11 @@ func exitCode(err error) int {
 	case errors.As(err, &unsafe):
 		return ExitUnsafe
 	case errors.As(err, &stale):
-		return ExitStale
+		return ExitStalePlan
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, errNotApproved),
 		errors.Is(err, context.Canceled):
 		return ExitAborted
-	case errors.As(err, &silent), errors.As(err, &unreachable), errors.Is(err, rollout.ErrNoMajority):
+	case errors.As(err, &unreachableClusters), errors.As(err, &unreachable), errors.Is(err, rollout.ErrNoLockQuorum):
 		return ExitUnreachable
 	}
 	return ExitError

@@ -12,9 +12,9 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
-// replaceFile atomically replaces the content of a file, and fails if the content is no longer before. It follows symlinks, and preserves
-// the mode and, if permitted, the owner.
-func replaceFile(path string, before, after []byte) error {
+// replaceFileIfUnchanged atomically replaces the content of a file, and fails if the content is no longer before. It follows symlinks,
+// and preserves the mode and, if permitted, the owner.
+func replaceFileIfUnchanged(path string, before, after []byte) error {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return fmt.Errorf("cannot resolve the path %s: %w", path, err)
@@ -24,19 +24,19 @@ func replaceFile(path string, before, after []byte) error {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	pending, err := atomicfile.Prepare(target, after, func(f *os.File) error {
-		keepOwner(f, info)
+		preserveFileOwner(f, info)
 		return f.Chmod(info.Mode().Perm())
 	})
 	if err != nil {
 		return fmt.Errorf("cannot write %s (the file was not changed): %w", path, err)
 	}
 	defer pending.Discard() // a no-op after Replace
-	now, err := os.ReadFile(target)
+	current, err := os.ReadFile(target)
 	switch {
 	case err != nil:
 		return fmt.Errorf("cannot re-read %s (the file was not changed): %w", path, err)
-	case !bytes.Equal(now, before):
-		return failure.Invalid(fmt.Errorf("%s was modified after quorate read it. Review the file, then re-run the command", path))
+	case !bytes.Equal(current, before):
+		return failure.InvalidInput(fmt.Errorf("%s was modified after quorate read it. Review the file, then re-run the command", path))
 	}
 	if err := pending.Replace(target); err != nil {
 		return fmt.Errorf("cannot write %s (the file was not changed): %w", path, err)
@@ -44,18 +44,20 @@ func replaceFile(path string, before, after []byte) error {
 	return atomicfile.SyncDir(filepath.Dir(target))
 }
 
-// createFile creates a file with mode 0644, and never overwrites one.
-func createFile(path string, data []byte) error { return createFileAs(path, data, 0o644) }
+// createFileAtomically creates a file with mode 0644, and never overwrites one.
+func createFileAtomically(path string, data []byte) error {
+	return createFileWithMode(path, data, 0o644)
+}
 
-// createFileAs is createFileAtomically with a given mode. Until the file is complete, only its owner can read it.
-func createFileAs(path string, data []byte, mode fs.FileMode) error {
+// createFileWithMode is createFileAtomically with a given mode. Until the file is complete, only its owner can read it.
+func createFileWithMode(path string, data []byte, mode fs.FileMode) error {
 	pending, err := atomicfile.Prepare(path, data, func(f *os.File) error { return f.Chmod(mode) })
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	err = pending.Create(path)
 	if errors.Is(err, fs.ErrExist) {
-		return existingFile(path)
+		return fileExistsError(path)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
@@ -63,7 +65,7 @@ func createFileAs(path string, data []byte, mode fs.FileMode) error {
 	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
-func existingFile(path string) error {
-	return failure.Invalid(fmt.Errorf("%s already exists and will not be overwritten. Move the file, or choose another path with "+
+func fileExistsError(path string) error {
+	return failure.InvalidInput(fmt.Errorf("%s already exists and will not be overwritten. Move the file, or choose another path with "+
 		"--output-file", path))
 }

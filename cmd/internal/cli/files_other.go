@@ -7,5 +7,5 @@ import (
 	"os"
 )
 
-// keepOwner does nothing on systems without Unix file ownership.
-func keepOwner(*os.File, fs.FileInfo) {}
+// preserveFileOwner does nothing on systems without Unix file ownership.
+func preserveFileOwner(*os.File, fs.FileInfo) {}

@@ -12,7 +12,7 @@ type finalizeCmd struct{ *app }
 
 func finalizeCommand(a *app) *cobra.Command {
 	c := finalizeCmd{a}
-	var how consent
+	var approval approvalOptions
 	cmd := &cobra.Command{
 		Use:   "finalize",
 		Short: "Finalize a database upgrade, ending its rollback window",
@@ -23,20 +23,20 @@ func finalizeCommand(a *app) *cobra.Command {
 			"`quorate status` shows whether an upgrade can still be rolled back, and until when.",
 		Example: "  quorate finalize\n  quorate finalize --auto-approve",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.finalize(cmd.Context(), how) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.finalizeUpgrade(cmd.Context(), approval) },
 	}
-	changeFlags(cmd, &how)
+	addChangeFlags(cmd, &approval)
 	return cmd
 }
 
-func (a finalizeCmd) finalize(ctx context.Context, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		w, observed, err := a.session.Look(ctx, false)
+func (a finalizeCmd) finalizeUpgrade(ctx context.Context, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		w, observed, err := a.session.LoadAndObserve(ctx, false)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		w.Aside = true
-		w.AskDataVersion(ctx, observed)
-		return planned{w, observed, planner.BuildFinalize(w.Input(observed))}, nil
+		w.IsMaintenance = true
+		w.QueryDataVersion(ctx, observed)
+		return preparedPlan{w, observed, planner.BuildFinalize(w.PlanInput(observed))}, nil
 	}})
 }

@@ -49,8 +49,8 @@ func addFlagAliases(cmd *cobra.Command) {
 }
 
 // overrideFlags returns the override flags of a saved plan, with their values, under their current names.
-func overrideFlags(basis planner.Basis) []string {
-	flags := basis.Overrides()
+func overrideFlags(basis planner.Baseline) []string {
+	flags := basis.OverrideFlags()
 	for i, flag := range flags {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), " ")
 		if current, ok := renamedFlags()[name]; ok {
@@ -61,9 +61,9 @@ func overrideFlags(basis planner.Basis) []string {
 	return flags
 }
 
-// drillField returns the drill file field for a flag. Drill files use the previous names of renamed flags, because existing files
+// drillFieldForFlag returns the drill file field for a flag. Drill files use the previous names of renamed flags, because existing files
 // and scheduled drills contain them.
-func drillField(flag string) string {
+func drillFieldForFlag(flag string) string {
 	for previous, current := range renamedFlags() {
 		if current == flag {
 			return previous
@@ -72,8 +72,8 @@ func drillField(flag string) string {
 	return flag
 }
 
-// drillFlag is the inverse of drillField.
-func drillFlag(field string) string {
+// flagForDrillField is the inverse of drillFieldForFlag.
+func flagForDrillField(field string) string {
 	if current, ok := renamedFlags()[field]; ok {
 		return current
 	}
@@ -82,9 +82,9 @@ func drillFlag(field string) string {
 
 // explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
 func explainFlagGroup(err error) error {
-	_, set, found := strings.Cut(err.Error(), "none of the others can be; [")
-	set, _, _ = strings.Cut(set, "]")
-	names := strings.Fields(set)
+	_, sts, found := strings.Cut(err.Error(), "none of the others can be; [")
+	sts, _, _ = strings.Cut(sts, "]")
+	names := strings.Fields(sts)
 	if !found || len(names) < 2 {
 		return err
 	}

@@ -10,43 +10,43 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
-// firstExample matches the first command of an example, with its continuation lines.
-var firstExample = regexp.MustCompile(`(?m)^ +[^#\s](.*\\\n)*.*`)
+// firstExamplePattern matches the first command of an example, with its continuation lines.
+var firstExamplePattern = regexp.MustCompile(`(?m)^ +[^#\s](.*\\\n)*.*`)
 
-// describeGroup derives the description and examples of a command that only has subcommands. helpText adds the list of subcommands.
-func describeGroup(cmd *cobra.Command) {
+// setGroupHelp derives the description and examples of a command that only has subcommands. helpText adds the list of subcommands.
+func setGroupHelp(cmd *cobra.Command) {
 	cmd.Long = cmd.Short + "."
 	var examples []string
 	for _, child := range cmd.Commands() {
-		if first := firstExample.FindString(child.Example); first != "" {
+		if first := firstExamplePattern.FindString(child.Example); first != "" {
 			examples = append(examples, first)
 		}
 	}
 	cmd.Example = strings.Join(examples, "\n")
 }
 
-// unknownCommand returns the error for an unknown command, with a suggestion if there is one.
-func unknownCommand(cmd *cobra.Command, args []string) error {
-	err := failure.Invalid(fmt.Errorf("unknown command %q for \"%s\"", args[0], cmd.CommandPath()))
+// unknownCommandError returns the error for an unknown command, with a suggestion if there is one.
+func unknownCommandError(cmd *cobra.Command, args []string) error {
+	err := failure.InvalidInput(fmt.Errorf("unknown command %q for \"%s\"", args[0], cmd.CommandPath()))
 	next := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
 	if cmd.SuggestionsMinimumDistance <= 0 {
 		cmd.SuggestionsMinimumDistance = 2 // cobra sets this default only in its own lookup
 	}
-	near := cmd.SuggestionsFor(strings.Join(args[:min(2, len(args))], " ")) // try two words first, as in kubectl's "rollout undo"
-	if advice, ok := guessedCommands()[args[0]]; ok && !cmd.HasParent() && (len(args) == 1 || len(near) == 0) {
-		return failure.Advise(err, advice)
+	suggestions := cmd.SuggestionsFor(strings.Join(args[:min(2, len(args))], " ")) // try two words first, as in kubectl's "rollout undo"
+	if advice, ok := commandAlternatives()[args[0]]; ok && !cmd.HasParent() && (len(args) == 1 || len(suggestions) == 0) {
+		return failure.WithHint(err, advice)
 	}
-	if len(near) == 0 {
-		near = cmd.SuggestionsFor(args[0])
+	if len(suggestions) == 0 {
+		suggestions = cmd.SuggestionsFor(args[0])
 	}
-	if len(near) > 0 {
-		next = fmt.Sprintf("did you mean `%s %s`? Otherwise %s", cmd.CommandPath(), strings.Join(near, "` or `"), next)
+	if len(suggestions) > 0 {
+		next = fmt.Sprintf("did you mean `%s %s`? Otherwise %s", cmd.CommandPath(), strings.Join(suggestions, "` or `"), next)
 	}
-	return failure.Advise(err, next)
+	return failure.WithHint(err, next)
 }
 
-// guessedCommands maps top-level commands that users expect from other tools to advice on what to run instead.
-func guessedCommands() map[string]string {
+// commandAlternatives maps top-level commands that users expect from other tools to advice on what to run instead.
+func commandAlternatives() map[string]string {
 	const (
 		install = "to install the database, create a topology file with `quorate init`, then run `quorate apply`"
 		upgrade = "to upgrade the database, change spec.image in the topology file, then run `quorate plan` and `quorate apply`"

@@ -19,8 +19,8 @@ type commandGroup struct {
 	commands []string // in display order
 }
 
-// rootGroups returns the sections of `quorate --help`.
-func rootGroups() []commandGroup {
+// rootCommandGroups returns the sections of `quorate --help`.
+func rootCommandGroups() []commandGroup {
 	return []commandGroup{
 		{"Basic Commands", []string{"init", "plan", "apply", "status"}},
 		{"Deployment Commands", []string{"validate", "preflight", "adopt", "scale", "restart", "replace", "destroy"}},
@@ -32,15 +32,15 @@ func rootGroups() []commandGroup {
 	}
 }
 
-// setHelp makes every help page fit helpWidth, or the terminal if that is narrower. Descriptions and flags are wrapped. Usage
+// setHelpFunc makes every help page fit helpWidth, or the terminal if that is narrower. Descriptions and flags are wrapped. Usage
 // lines, examples and indented paragraphs are printed as written.
-func (a *app) setHelp(root *cobra.Command) {
+func (a *app) setHelpFunc(root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
-		style := a.style()
+		style := a.stdoutStyle()
 		if style.Width == 0 || style.Width > helpWidth {
 			style.Width = helpWidth
 		}
-		view.Help(cmd.OutOrStdout(), style, helpText(cmd))
+		view.WriteHelp(cmd.OutOrStdout(), style, helpText(cmd))
 	})
 }
 
@@ -62,7 +62,7 @@ func helpText(cmd *cobra.Command) string {
 		section("Aliases", "  "+cmd.NameAndAliases())
 	}
 	for _, group := range commandGroups(cmd) {
-		section(group.title, commandList(cmd, group.commands))
+		section(group.title, formatCommandList(cmd, group.commands))
 	}
 	section("Examples", cmd.Example)
 	section("Flags", cmd.LocalFlags().FlagUsages())
@@ -76,7 +76,7 @@ func helpText(cmd *cobra.Command) string {
 // commandGroups returns the sections in which the subcommands of cmd are listed.
 func commandGroups(cmd *cobra.Command) []commandGroup {
 	if !cmd.HasParent() {
-		return rootGroups()
+		return rootCommandGroups()
 	}
 	all := commandGroup{title: "Available Commands"}
 	for _, child := range cmd.Commands() {
@@ -87,8 +87,8 @@ func commandGroups(cmd *cobra.Command) []commandGroup {
 	return []commandGroup{all}
 }
 
-// commandList returns one line for each named subcommand.
-func commandList(parent *cobra.Command, names []string) string {
+// formatCommandList returns one line for each named subcommand.
+func formatCommandList(parent *cobra.Command, names []string) string {
 	var out strings.Builder
 	children := parent.Commands()
 	for _, name := range names {

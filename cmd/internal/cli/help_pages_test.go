@@ -17,20 +17,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// stdoutOf runs a command line that must succeed, and returns its standard output.
-func stdoutOf(t *testing.T, line string) string {
+// mustRunForStdout runs a command line that must succeed, and returns its standard output.
+func mustRunForStdout(t *testing.T, line string) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	p := &process{in: strings.NewReader(""), out: &stdout, err: &stderr, env: func(string) string { return "" }, now: time.Now}
-	assert.Equal(t, p.run(t.Context(), strings.Fields(line)), ExitOK, "%s: %s", line, &stderr)
+	assert.Equal(t, p.runCommandLine(t.Context(), strings.Fields(line)), ExitOK, "%s: %s", line, &stderr)
 	return stdout.String()
 }
 
 func TestEveryHelpPageFits80Columns(t *testing.T) {
-	root := commandTree()
+	root := newCommandTree()
 	root.InitDefaultHelpCmd()
-	for _, cmd := range everyCommand(root) {
-		page := stdoutOf(t, strings.TrimPrefix(cmd.CommandPath(), "quorate")+" --help")
+	for _, cmd := range allCommands(root) {
+		page := mustRunForStdout(t, strings.TrimPrefix(cmd.CommandPath(), "quorate")+" --help")
 		assert.Check(t, cmp.Contains(page, "Usage:\n  "+cmd.CommandPath()))
 		for line := range strings.SplitSeq(page, "\n") {
 			assert.Check(t, utf8.RuneCountInString(line) <= 80, "%s: %q", cmd.CommandPath(), line)
@@ -39,7 +39,7 @@ func TestEveryHelpPageFits80Columns(t *testing.T) {
 }
 
 func TestRootHelp(t *testing.T) {
-	page := stdoutOf(t, "--help")
+	page := mustRunForStdout(t, "--help")
 	first, _, _ := strings.Cut(page, "\n")
 	for _, term := range []string{"database", "Kubernetes clusters", "regions"} {
 		assert.Check(t, cmp.Contains(first, term))
@@ -51,7 +51,7 @@ func TestRootHelp(t *testing.T) {
 		listed = append(listed, match[1])
 	}
 	assert.DeepEqual(t, listed[:4], []string{"init", "plan", "apply", "status"})
-	root := commandTree()
+	root := newCommandTree()
 	root.InitDefaultHelpCmd()
 	for _, cmd := range root.Commands() {
 		if !cmd.Hidden {
@@ -63,7 +63,7 @@ func TestRootHelp(t *testing.T) {
 }
 
 func TestApplyHelpListsEveryOverrideFlag(t *testing.T) {
-	basis := planner.Basis{
+	basis := planner.Baseline{
 		AllowRemoval: []string{"a"}, ForceManagers: []string{"a"}, Rebuilt: map[string]string{"a": ""},
 		LoseDisk: regions.ReplicaID{Cluster: "a"},
 	}
@@ -72,7 +72,7 @@ func TestApplyHelpListsEveryOverrideFlag(t *testing.T) {
 			field.SetBool(true)
 		}
 	}
-	apply, _, err := commandTree().Find([]string{"apply"})
+	apply, _, err := newCommandTree().Find([]string{"apply"})
 	assert.NilError(t, err)
 	var want []string
 	for _, flag := range overrideFlags(basis) {
@@ -84,7 +84,7 @@ func TestApplyHelpListsEveryOverrideFlag(t *testing.T) {
 	assert.DeepEqual(t, regexp.MustCompile(`--[a-z-]+`).FindAllString(list, -1), want)
 }
 
-func TestGuessedCommands(t *testing.T) {
+func TestUnknownCommandsSuggestAlternatives(t *testing.T) {
 	for guess, want := range map[string]string{
 		"upgrade": "spec.image", "update": "quorate apply", "install": "quorate init", "deploy": "quorate apply",
 		"delete": "quorate destroy", "uninstall": "quorate destroy", "diff": "quorate plan", "get": "quorate status",
@@ -94,16 +94,16 @@ func TestGuessedCommands(t *testing.T) {
 		"decommission": "quorate scale", "restore": "quorate region restore", "rollout": "quorate apply",
 		"rollout status": "did you mean `quorate status`", "aply": "did you mean `quorate apply`",
 	} {
-		text, code := said(t, guess)
+		text, code := runForStderr(t, guess)
 		assert.Check(t, cmp.Equal(code, ExitInvalid), guess)
 		assert.Check(t, cmp.Contains(lastLine(text), want), guess)
 	}
-	for guess, advice := range guessedCommands() {
+	for guess, advice := range commandAlternatives() {
 		for _, match := range regexp.MustCompile("`quorate ([^`]+)`").FindAllStringSubmatch(advice, -1) {
-			cmd, _, err := commandTree().Find(strings.Fields(match[1]))
+			cmd, _, err := newCommandTree().Find(strings.Fields(match[1]))
 			assert.Check(t, err == nil && cmd.HasParent(), "%s points to %s", guess, match[0])
 		}
 	}
-	text, _ := said(t, "dns logs")
+	text, _ := runForStderr(t, "dns logs")
 	assert.Check(t, !strings.Contains(text, "kubectl logs"), "the advice applies only to top-level commands: %s", text)
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// commandTree returns a fresh tree, because parsing flags mutates it.
-func commandTree() *cobra.Command {
-	return newRoot(&process{in: strings.NewReader(""), out: io.Discard, err: io.Discard, env: func(string) string { return "" }})
+// newCommandTree returns a fresh tree, because parsing flags mutates it.
+func newCommandTree() *cobra.Command {
+	return newRootCommand(&process{in: strings.NewReader(""), out: io.Discard, err: io.Discard, env: func(string) string { return "" }})
 }
 
-// everyCommand returns cmd and all its descendants, including hidden ones.
-func everyCommand(cmd *cobra.Command) []*cobra.Command {
+// allCommands returns cmd and all its descendants, including hidden ones.
+func allCommands(cmd *cobra.Command) []*cobra.Command {
 	out := []*cobra.Command{cmd}
 	for _, child := range cmd.Commands() {
-		out = append(out, everyCommand(child)...)
+		out = append(out, allCommands(child)...)
 	}
 	return out
 }
 
-func TestEveryCommandIsExplained(t *testing.T) {
-	all := everyCommand(commandTree())
+func TestEveryCommandHasHelp(t *testing.T) {
+	all := allCommands(newCommandTree())
 	if len(all) < 12 {
 		t.Fatalf("only %d commands: the walk is broken", len(all))
 	}
@@ -41,15 +41,16 @@ func TestEveryCommandIsExplained(t *testing.T) {
 	}
 }
 
-func TestExamplesParse(t *testing.T) {
-	for _, cmd := range everyCommand(commandTree()) {
+func TestHelpExamplesParse(t *testing.T) {
+	for _, cmd := range allCommands(newCommandTree()) {
 		calls := 0
 		for line := range strings.Lines(strings.ReplaceAll(cmd.Example, "\\\n", "")) {
-			args, ok := quorateArguments(line)
+			args, ok := extractQuorateArgs(line)
 			if !ok {
 				continue
 			}
-			if called := parseExample(t, cmd.CommandPath(), line, args); called != nil && within(called.CommandPath(), cmd.CommandPath()) {
+			if called := assertExampleParses(t, cmd.CommandPath(), line, args); called != nil &&
+				isCommandOrDescendant(called.CommandPath(), cmd.CommandPath()) {
 				calls++
 			}
 		}
@@ -59,12 +60,14 @@ func TestExamplesParse(t *testing.T) {
 	}
 }
 
-func within(path, of string) bool { return path == of || strings.HasPrefix(path, of+" ") }
+func isCommandOrDescendant(path, parent string) bool {
+	return path == parent || strings.HasPrefix(path, parent+" ")
+}
 
-// parseExample returns the command that the example calls. If it does not parse, it fails the test and returns nil.
-func parseExample(t *testing.T, owner, line string, args []string) *cobra.Command {
+// assertExampleParses returns the command that the example calls. If it does not parse, it fails the test and returns nil.
+func assertExampleParses(t *testing.T, owner, line string, args []string) *cobra.Command {
 	t.Helper()
-	if called, problem := exampleProblem(args); problem != nil {
+	if called, problem := parseExampleArgs(args); problem != nil {
 		t.Errorf("%s: the example %q does not parse: %v", owner, strings.TrimSpace(line), problem)
 	} else {
 		return called
@@ -72,9 +75,9 @@ func parseExample(t *testing.T, owner, line string, args []string) *cobra.Comman
 	return nil
 }
 
-// exampleProblem returns the command that args select, and any flag or argument error.
-func exampleProblem(args []string) (*cobra.Command, error) {
-	called, rest, err := commandTree().Find(args)
+// parseExampleArgs returns the command that args select, and any flag or argument error.
+func parseExampleArgs(args []string) (*cobra.Command, error) {
+	called, rest, err := newCommandTree().Find(args)
 	if err != nil {
 		return nil, err
 	}
@@ -82,13 +85,13 @@ func exampleProblem(args []string) (*cobra.Command, error) {
 		return nil, err
 	}
 	if called.HasSubCommands() && called.Flags().NArg() > 0 {
-		return nil, unknownCommand(called, called.Flags().Args())
+		return nil, unknownCommandError(called, called.Flags().Args())
 	}
 	return called, errors.Join(called.ValidateArgs(called.Flags().Args()), called.ValidateRequiredFlags(), called.ValidateFlagGroups())
 }
 
-// quorateArguments returns quorate's arguments in a shell line, without comments, redirections, pipes and variable assignments.
-func quorateArguments(line string) ([]string, bool) {
+// extractQuorateArgs returns quorate's arguments in a shell line, without comments, redirections, pipes and variable assignments.
+func extractQuorateArgs(line string) ([]string, bool) {
 	line, _, _ = strings.Cut(line, " #")
 	var words []string
 	for word := range strings.FieldsSeq(strings.NewReplacer("(", " ( ", ")", " ) ", "'", "", `"`, "").Replace(line)) {
@@ -107,19 +110,19 @@ func quorateArguments(line string) ([]string, bool) {
 	return args, true
 }
 
-func TestWrongExamplesAreNoticed(t *testing.T) {
+func TestInvalidExamplesAreDetected(t *testing.T) {
 	for _, line := range []string{
 		"quorate nonsense", "quorate plan --nonsense", "quorate dns nonsense", "quorate version extra | cat", "quorate completion tcsh",
 		"quorate dns serve --manifests --listen 127.0.0.1:53", "quorate render -o",
 	} {
-		args, ok := quorateArguments(line)
+		args, ok := extractQuorateArgs(line)
 		if !ok {
 			t.Errorf("%q is not recognised as an invocation", line)
-		} else if _, problem := exampleProblem(args); problem == nil {
+		} else if _, problem := parseExampleArgs(args); problem == nil {
 			t.Errorf("%q parses", line)
 		}
 	}
-	if _, ok := quorateArguments("kubectl kustomize rendered"); ok {
+	if _, ok := extractQuorateArgs("kubectl kustomize rendered"); ok {
 		t.Error("a kubectl invocation is mistaken for quorate")
 	}
 }

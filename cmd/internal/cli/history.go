@@ -33,53 +33,54 @@ func historyCommand(a *app) *cobra.Command {
 			"  quorate history 20260302T100000Z-0a1b2c\n" +
 			"  quorate history 20260302T100000Z-0a1b2c --topology > topology.yaml\n" +
 			"  quorate history --output json",
-		Args: atMostOne("at most one run ID"),
+		Args: atMostOneArg("at most one run ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if topology {
-				return c.topology(cmd.Context(), args)
+				return c.printRunTopology(cmd.Context(), args)
 			}
-			return c.history(cmd.Context(), args)
+			return c.printHistory(cmd.Context(), args)
 		},
 	}
 	cmd.Flags().BoolVar(&topology, "topology", false, "print the topology file that RUN used")
 	return cmd
 }
 
-func (a historyCmd) topology(ctx context.Context, run []string) error {
+func (a historyCmd) printRunTopology(ctx context.Context, run []string) error {
 	if len(run) == 0 {
-		return failure.Advise(failure.Invalid(errors.New("--topology requires a run ID")), "pass a run ID from `quorate history`")
+		return failure.WithHint(failure.InvalidInput(errors.New("--topology requires a run ID")), "pass a run ID from `quorate history`")
 	}
-	text, err := a.session.TopologyOf(ctx, run[0])
+	text, err := a.session.ReadRecordedTopology(ctx, run[0])
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(a.files, text)
+	_, err = io.WriteString(a.dataOut, text)
 	return err
 }
 
-func (a historyCmd) history(ctx context.Context, wanted []string) error {
-	known, err := a.session.History(ctx)
+func (a historyCmd) printHistory(ctx context.Context, runIDs []string) error {
+	known, err := a.session.ReadHistory(ctx)
 	if err != nil {
 		return err
 	}
 	runs := known.Runs
-	for _, id := range wanted {
+	for _, id := range runIDs {
 		runs = slices.DeleteFunc(runs, func(r regions.KnownRun) bool { return r.ID != id })
 		if len(runs) == 0 {
-			return failure.Advise(failure.Invalid(fmt.Errorf("run %q not found in the history of deployment %s", id, known.Deployment)),
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("run %q not found in the history of deployment %s", id,
+				known.Deployment)),
 				"run `quorate history` to list the recorded runs")
 		}
 	}
-	out := view.NewHistory(known.Deployment, known.Silent, runs, a.now(), func(run string) string {
-		return a.session.JournalOf(known.Deployment, run)
+	out := view.NewHistory(known.Deployment, known.Unreachable, runs, a.now(), func(run string) string {
+		return a.session.JournalPath(known.Deployment, run)
 	})
 	switch {
-	case a.json():
-		return out.JSON(a.out)
-	case len(wanted) > 0:
-		out.Runs[0].Detail(a.out, a.style())
+	case a.wantsJSON():
+		return out.WriteJSON(a.out)
+	case len(runIDs) > 0:
+		out.Runs[0].WriteDetails(a.out, a.stdoutStyle())
 	default:
-		out.Text(a.out, a.style())
+		out.WriteText(a.out, a.stdoutStyle())
 	}
 	return nil
 }

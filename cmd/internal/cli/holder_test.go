@@ -10,7 +10,7 @@ import (
 )
 
 // For example, a run started by scale must not be reported as an apply.
-func TestHolderNamesTheCommand(t *testing.T) {
+func TestLockHolderIncludesCommandName(t *testing.T) {
 	for _, want := range []string{"quorate apply", "quorate scale", "quorate release", "quorate adopt"} {
 		t.Run(want, func(t *testing.T) {
 			p := &process{
@@ -22,7 +22,7 @@ func TestHolderNamesTheCommand(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := a.configure(cmd); err != nil {
+			if err := a.loadSettings(cmd); err != nil {
 				t.Fatal(err)
 			}
 			if got := a.session.Command; got != want {

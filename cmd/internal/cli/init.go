@@ -17,19 +17,19 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-type initFlags struct {
+type initOptions struct {
 	discover.Choices
 	contexts []string
 	output   string // the file to write; - for standard output
-	// registryGiven is true if --registry was passed, even with an empty value.
-	registryGiven bool
+	// registrySet is true if --registry was passed, even with an empty value.
+	registrySet bool
 }
 
 type initCmd struct{ *app }
 
 func initCommand(a *app) *cobra.Command {
 	c := initCmd{a}
-	var f initFlags
+	var f initOptions
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Generate a topology file from the clusters in your kubeconfig",
@@ -47,8 +47,8 @@ func initCommand(a *app) *cobra.Command {
 			"  quorate init --context prod-us --context prod-eu --output-file -",
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			f.registryGiven = cmd.Flags().Changed("registry")
-			return c.init(cmd.Context(), f)
+			f.registrySet = cmd.Flags().Changed("registry")
+			return c.generateTopology(cmd.Context(), f)
 		},
 	}
 	flags := cmd.Flags()
@@ -74,79 +74,81 @@ func initCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-func (a initCmd) init(ctx context.Context, f initFlags) error {
+func (a initCmd) generateTopology(ctx context.Context, f initOptions) error {
 	if f.output == "" {
 		f.output = a.settings.GetString("file")
 	}
 	if _, err := os.Lstat(f.output); err == nil && f.output != "-" {
-		return existingFile(f.output)
+		return fileExistsError(f.output)
 	}
-	if f.output == "-" && a.json() {
-		return failure.Invalid(errors.New("\"--output-file -\" and \"--output json\" both write to standard output. Pass a file name to " +
+	if f.output == "-" && a.wantsJSON() {
+		return failure.InvalidInput(errors.New("\"--output-file -\" and \"--output json\" both write to standard output. Pass a file " +
+			"name to " +
 			"--output-file"))
 	}
 	if !slices.Contains(regions.ProfileNames(), f.Profile) {
-		return failure.Invalid(fmt.Errorf("--profile: unknown built-in profile %q (%s)", f.Profile, regions.Suggest(f.Profile,
+		return failure.InvalidInput(fmt.Errorf("--profile: unknown built-in profile %q (%s)", f.Profile, regions.SuggestName(f.Profile,
 			regions.ProfileNames())))
 	}
 	if f.Issuer != "" && f.Profile == "generic" {
-		return failure.Invalid(errors.New("--issuer is not supported with --profile generic, because that profile does not configure " +
+		return failure.InvalidInput(errors.New("--issuer is not supported with --profile generic, because that profile does not " +
+			"configure " +
 			"TLS certificates for the replicas"))
 	}
-	contexts, err := a.session.Contexts(f.contexts)
+	contexts, err := a.session.ResolveContexts(f.contexts)
 	if err != nil {
 		return err
 	}
-	if err := a.complete(ctx, &f.Choices); err != nil {
+	if err := a.promptForMissingValues(ctx, &f.Choices); err != nil {
 		return err
 	}
-	if err := a.chooseRegistry(ctx, &f); err != nil {
+	if err := a.resolveRegistry(ctx, &f); err != nil {
 		return err
 	}
-	facts, silent, err := a.session.Discover(ctx, contexts, f.Registry != "")
+	facts, unreachable, err := a.session.DiscoverClusters(ctx, contexts, f.Registry != "")
 	if err != nil {
 		return err
 	}
-	proposal := discover.Propose(f.Choices, facts, silent)
+	proposal := discover.Propose(f.Choices, facts, unreachable)
 	if len(facts) == 0 {
-		return failure.Silent(fmt.Errorf("cannot read any cluster in the kubeconfig (contexts: %s); no file was written",
+		return failure.UnreachableClusters(fmt.Errorf("cannot read any cluster in the kubeconfig (contexts: %s); no file was written",
 			strings.Join(contexts, ", ")))
 	}
 	if len(proposal.Clusters) == 0 {
-		return failure.Invalid(fmt.Errorf("none of the clusters can be used in a topology; no file was written:\n"+
-			"%s", view.LeftOutText(proposal.LeftOut)))
+		return failure.InvalidInput(fmt.Errorf("none of the clusters can be used in a topology; no file was written:\n"+
+			"%s", view.FormatSkippedContexts(proposal.LeftOut)))
 	}
-	return a.writeProposal(f.output, proposal)
+	return a.writeTopology(f.output, proposal)
 }
 
-// writeProposal writes the generated topology and prints a summary. An invalid topology is also written, so that the user can complete
+// writeTopology writes the generated topology and prints a summary. An invalid topology is also written, so that the user can complete
 // it; the command then exits with code 10.
-func (a initCmd) writeProposal(path string, p discover.Proposal) error {
+func (a initCmd) writeTopology(path string, p discover.Proposal) error {
 	if path == "-" {
-		if _, err := a.files.Write(p.Text); err != nil {
+		if _, err := a.dataOut.Write(p.Text); err != nil {
 			return err
 		}
-		view.ProposalText(a.err, view.Style{}, "", p)
-		return incomplete("the topology", "FILE", p)
+		view.WriteTopologyProposal(a.err, view.Style{}, "", p)
+		return incompleteTopologyError("the topology", "FILE", p)
 	}
-	if err := createFile(path, p.Text); err != nil {
+	if err := createFileAtomically(path, p.Text); err != nil {
 		return err
 	}
-	if a.json() {
-		if err := view.ProposalJSON(a.out, path, p); err != nil {
+	if a.wantsJSON() {
+		if err := view.WriteTopologyProposalJSON(a.out, path, p); err != nil {
 			return err
 		}
-		return incomplete(path, path, p)
+		return incompleteTopologyError(path, path, p)
 	}
-	view.ProposalText(a.out, a.style(), path, p)
-	return incomplete(path, path, p)
+	view.WriteTopologyProposal(a.out, a.stdoutStyle(), path, p)
+	return incompleteTopologyError(path, path, p)
 }
 
-// incomplete returns an error if the generated topology is not valid yet. file is the name to use in the suggested command.
-func incomplete(what, file string, p discover.Proposal) error {
+// incompleteTopologyError returns an error if the generated topology is not valid yet. file is the name to use in the suggested command.
+func incompleteTopologyError(what, file string, p discover.Proposal) error {
 	if n := len(p.Problems.Errors()); n > 0 {
-		err := failure.Invalid(fmt.Errorf("%s was written, but is not valid yet", what))
-		return failure.Advise(err, fmt.Sprintf("fix the problems listed above, then run `quorate validate -f %s`", file))
+		err := failure.InvalidInput(fmt.Errorf("%s was written, but is not valid yet", what))
+		return failure.WithHint(err, fmt.Sprintf("fix the problems listed above, then run `quorate validate -f %s`", file))
 	}
 	return nil
 }

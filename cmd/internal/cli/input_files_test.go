@@ -47,8 +47,8 @@ spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: db}}
 	inputComponent = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
 )
 
-// inputFiles returns one valid YAML file of each kind.
-func inputFiles(t *testing.T) map[string]string {
+// validInputFiles returns one valid YAML file of each kind.
+func validInputFiles(t *testing.T) map[string]string {
 	t.Helper()
 	bank, err := os.ReadFile("../../../docs/examples/bank/topology.yaml")
 	assert.NilError(t, err)
@@ -81,11 +81,11 @@ func runWithFiles(t *testing.T, files map[string]string, line string) (output st
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "DIR", dir)
 	}
-	code = p.run(t.Context(), args)
+	code = p.runCommandLine(t.Context(), args)
 	return strings.ReplaceAll(out.String(), dir, "DIR"), code
 }
 
-func commandReading(file string) string {
+func commandThatReadsFile(file string) string {
 	if file == "drill.yaml" || file == "bank.yaml" {
 		return "drill schedule DIR/drill.yaml --cron @daily --image q:1 -f DIR/bank.yaml"
 	}
@@ -93,8 +93,8 @@ func commandReading(file string) string {
 }
 
 func TestEveryYAMLFileInEveryEncoding(t *testing.T) {
-	for file := range inputFiles(t) {
-		want, code := runWithFiles(t, inputFiles(t), commandReading(file))
+	for file := range validInputFiles(t) {
+		want, code := runWithFiles(t, validInputFiles(t), commandThatReadsFile(file))
 		assert.Equal(t, code, 0, want)
 		for name, e := range map[string]encoding.Encoding{
 			"UTF-8 with BOM":       unicode.UTF8BOM,
@@ -103,11 +103,11 @@ func TestEveryYAMLFileInEveryEncoding(t *testing.T) {
 			"UTF-32LE":             utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
 		} {
 			t.Run(file+" in "+name, func(t *testing.T) {
-				files := inputFiles(t)
+				files := validInputFiles(t)
 				var err error
 				files[file], err = e.NewEncoder().String(files[file])
 				assert.NilError(t, err)
-				got, _ := runWithFiles(t, files, commandReading(file))
+				got, _ := runWithFiles(t, files, commandThatReadsFile(file))
 				assert.Equal(t, got, want)
 			})
 		}
@@ -115,8 +115,8 @@ func TestEveryYAMLFileInEveryEncoding(t *testing.T) {
 }
 
 func TestEveryYAMLFileGetsTheSameDiagnosis(t *testing.T) {
-	valid := inputFiles(t)
-	valid["kubeconfig"] = silentKubeconfig
+	valid := validInputFiles(t)
+	valid["kubeconfig"] = unreachableKubeconfig
 	valid["coredns.yaml"] = "apiVersion: v1\nkind: ConfigMap\ndata: {Corefile: \".:53 {\\n}\"}\n"
 	commands := map[string]string{
 		"kubeconfig":   "status --kubeconfig DIR/kubeconfig -f DIR/bank.yaml",
@@ -137,7 +137,7 @@ func TestEveryYAMLFileGetsTheSameDiagnosis(t *testing.T) {
 				assert.Assert(t, found)
 				command, special := commands[file]
 				if !special {
-					command = commandReading(file)
+					command = commandThatReadsFile(file)
 				}
 				output, code := runWithFiles(t, files, command)
 				assert.Equal(t, code, 10, output)
@@ -162,16 +162,16 @@ func TestZeroWidthSpaceInValidYAML(t *testing.T) {
 		{"base/db.yaml", "metadata", 10},
 		{"extra/kustomization.yaml", "resources", 10},
 	} {
-		files := inputFiles(t)
+		files := validInputFiles(t)
 		files[test.file] = strings.Replace(files[test.file], test.before, "\u200b"+test.before, 1)
-		output, code := runWithFiles(t, files, commandReading(test.file))
+		output, code := runWithFiles(t, files, commandThatReadsFile(test.file))
 		assert.Equal(t, code, test.code, output)
 		assert.Assert(t, strings.Contains(output, "U+200B"), "%s: %s", test.file, output)
 	}
 }
 
 func TestPatchInFlowStyleAfterByteOrderMark(t *testing.T) {
-	files := inputFiles(t)
+	files := validInputFiles(t)
 	files["extra/kustomization.yaml"] = inputComponent + "patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n"
 	files["extra/p.yaml"] = "\ufeff[{op: add, path: /spec/minReadySeconds, value: 5}]\n"
 	errs := validationProblems(t, files).Errors()
@@ -187,7 +187,7 @@ func validationProblems(t *testing.T, files map[string]string) regions.Problems 
 	return result.Problems
 }
 
-func TestHelmChartsAreAnsweredWithHelmTemplate(t *testing.T) {
+func TestHelmChartErrorsSuggestHelmTemplate(t *testing.T) {
 	const (
 		base, component = "base/kustomization.yaml", "extra/kustomization.yaml"
 		charts          = "helmCharts: [{name: db, repo: \"https://charts.example.com\"}]\n"
@@ -218,7 +218,7 @@ func TestHelmChartsAreAnsweredWithHelmTemplate(t *testing.T) {
 		"rendered in place":    {map[string]string{"base/Chart.yaml": "name: db\n"}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			files := inputFiles(t)
+			files := validInputFiles(t)
 			maps.Copy(files, test.files)
 			maps.DeleteFunc(files, func(_, text string) bool { return text == "" })
 			errs := validationProblems(t, files).Errors()

@@ -18,26 +18,27 @@ import (
 )
 
 // The command exits immediately, with the documented exit code.
-func TestInterruptedWhileAsking(t *testing.T) {
+func TestInterruptWhileWaitingForCluster(t *testing.T) {
 	for _, args := range [][]string{{"plan"}, {"status"}, {"dns", "records"}, {"apply", "--auto-approve"}} {
 		t.Run(strings.Join(args, " "), func(t *testing.T) {
 			t.Parallel()
-			address, asked := silentServer(t)
-			kubeconfig := kubeconfigOf(t, map[string]string{
+			address, connected := startHungServer(t)
+			kubeconfig := writeKubeconfig(t, map[string]string{
 				"usw1": "https://" + address, "use1": "https://" + address, "euw1": "https://" + address,
 			})
 			signals := make(chan os.Signal, 1)
 			var stderr bytes.Buffer
 			p := &process{
 				in: strings.NewReader(""), out: io.Discard, err: &stderr, env: func(string) string { return "" },
-				interrupts: &session.Interrupts{Signals: signals}, now: time.Now, random: strings.NewReader("123456"),
+				interrupts: &session.InterruptDispatcher{Signals: signals}, now: time.Now, random: strings.NewReader("123456"),
 			}
 			code := make(chan int, 1)
 			go func() {
-				code <- p.run(context.Background(), append(args, "-f", "../../../docs/examples/bank/topology.yaml", "--kubeconfig",
+				code <- p.runCommandLine(context.Background(), append(args, "-f", "../../../docs/examples/bank/topology.yaml",
+					"--kubeconfig",
 					kubeconfig))
 			}()
-			<-asked
+			<-connected
 			signals <- os.Interrupt
 			select {
 			case got := <-code:
@@ -54,30 +55,30 @@ func TestInterruptedWhileAsking(t *testing.T) {
 // The message says that the simulation stopped, not that a real run would.
 func TestInterruptedRehearsal(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	var said bytes.Buffer
+	var output bytes.Buffer
 	p := &process{
-		in: strings.NewReader(""), out: endsWhenHeard{&said, cancel}, err: &said, env: func(string) string { return "" },
+		in: strings.NewReader(""), out: cancelOnWrite{&output, cancel}, err: &output, env: func(string) string { return "" },
 		now: time.Now, random: strings.NewReader("123456"),
 	}
-	if code := p.run(ctx, []string{"rehearse", "-f", "../../../docs/examples/bank/topology.yaml"}); code != ExitAborted {
+	if code := p.runCommandLine(ctx, []string{"rehearse", "-f", "../../../docs/examples/bank/topology.yaml"}); code != ExitAborted {
 		t.Errorf("exit %d, want %d", code, ExitAborted)
 	}
-	golden.Assert(t, said.String(), "interrupted-rehearsal.golden")
+	golden.Assert(t, output.String(), "interrupted-rehearsal.golden")
 }
 
-// endsWhenHeard cancels a command as soon as it prints anything.
-type endsWhenHeard struct {
+// cancelOnWrite cancels a command as soon as it prints anything.
+type cancelOnWrite struct {
 	io.Writer
-	end func()
+	cancel func()
 }
 
-func (w endsWhenHeard) Write(text []byte) (int, error) {
-	w.end()
+func (w cancelOnWrite) Write(text []byte) (int, error) {
+	w.cancel()
 	return w.Writer.Write(text)
 }
 
-// silentServer accepts connections and never responds.
-func silentServer(t *testing.T) (address string, asked <-chan struct{}) {
+// startHungServer accepts connections and never responds.
+func startHungServer(t *testing.T) (address string, connected <-chan struct{}) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -102,7 +103,7 @@ func silentServer(t *testing.T) (address string, asked <-chan struct{}) {
 }
 
 // An interrupt also stops a command that is blocked reading its topology from a pipe.
-func TestInterruptedWhileReading(t *testing.T) {
+func TestInterruptWhileReadingTopology(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "topology.yaml")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
@@ -111,10 +112,10 @@ func TestInterruptedWhileReading(t *testing.T) {
 	var stderr bytes.Buffer
 	p := &process{
 		in: strings.NewReader(""), out: io.Discard, err: &stderr, env: func(string) string { return "" },
-		interrupts: &session.Interrupts{Signals: signals}, now: time.Now, random: strings.NewReader("123456"),
+		interrupts: &session.InterruptDispatcher{Signals: signals}, now: time.Now, random: strings.NewReader("123456"),
 	}
 	signals <- os.Interrupt
-	if code := p.run(context.Background(), []string{"validate", "-f", pipe}); code != ExitAborted {
+	if code := p.runCommandLine(context.Background(), []string{"validate", "-f", pipe}); code != ExitAborted {
 		t.Errorf("exit %d, want %d\n%s", code, ExitAborted, stderr.String())
 	}
 	// Opening the pipe for writing unblocks the read.

@@ -15,7 +15,7 @@ func TestMutuallyExclusiveFlagsAreNamed(t *testing.T) {
 		"rbac --user a --group b":                       "--group and --user cannot be used together",
 		"rbac --user a --group b --service-account c/d": "--group, --service-account and --user cannot be used together",
 	} {
-		assert.Check(t, cmp.Error(explainFlagGroup(parsed(t, line).ValidateFlagGroups()), want), line)
+		assert.Check(t, cmp.Error(explainFlagGroup(mustParseCommandLine(t, line).ValidateFlagGroups()), want), line)
 	}
 	assert.Equal(t, explainFlagGroup(os.ErrClosed), os.ErrClosed)
 }
@@ -28,7 +28,7 @@ func TestInvalidQueriesAreDescribedWithoutGoTypes(t *testing.T) {
 		`{"topology": 1}`:  "every value must be a string, but found a JSON number",
 		`{"topology": {}}`: "every value must be a string, but found a JSON object",
 	} {
-		_, err := readQuery(strings.NewReader(query))
+		_, err := readTerraformQuery(strings.NewReader(query))
 		assert.Check(t, cmp.ErrorContains(err, want), query)
 	}
 }
@@ -38,5 +38,5 @@ func TestCreateDirNamesTheFileInTheWay(t *testing.T) {
 	assert.NilError(t, os.WriteFile(file, nil, 0o600))
 	err := createDir(filepath.Join(file, "pages"))
 	assert.ErrorContains(t, err, "cannot create directory "+file+": ")
-	assert.Check(t, cmp.Contains(nextStep(err), "a file where a directory is expected"))
+	assert.Check(t, cmp.Contains(nextStepHint(err), "a file where a directory is expected"))
 }

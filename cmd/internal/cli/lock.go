@@ -27,22 +27,22 @@ func lockCommand(a *app) *cobra.Command {
 			"run expires within 30 seconds. A new run on the same machine takes it over immediately.",
 		Example: "  quorate lock\n  quorate lock --output json",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.show(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.showLock(cmd.Context()) },
 	}
 }
 
-func (a lockCmd) show(ctx context.Context) error {
-	w, observed, err := a.session.Look(ctx, false)
+func (a lockCmd) showLock(ctx context.Context) error {
+	w, observed, err := a.session.LoadAndObserve(ctx, false)
 	if err != nil {
 		return err
 	}
-	lock := view.NewLock(w.Topology.Metadata.Name, planner.States(observed))
-	if a.json() {
-		err = lock.JSON(a.out)
+	lock := view.NewLockReport(w.Topology.Metadata.Name, planner.ReachableStates(observed))
+	if a.wantsJSON() {
+		err = lock.WriteJSON(a.out)
 	} else {
-		lock.Text(a.out, a.session.Now())
+		lock.WriteText(a.out, a.session.Now())
 	}
-	return errors.Join(err, session.Silence(observed))
+	return errors.Join(err, session.UnreachableError(observed))
 }
 
 func unlockCommand(a *app) *cobra.Command {
@@ -54,16 +54,16 @@ func unlockCommand(a *app) *cobra.Command {
 			"shows the run ID.\n\nunlock first watches the lock for a few seconds. If the run is still renewing it, unlock changes " +
 			"nothing and exits with code 11.",
 		Example: "  quorate unlock 20261220T124016Z-df9659",
-		Args:    oneRun,
+		Args:    validateRunIDArg,
 		RunE:    func(cmd *cobra.Command, args []string) error { return c.unlock(cmd.Context(), args[0]) },
 	}
-	dryRunFlag(cmd, a)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
-func oneRun(_ *cobra.Command, args []string) error {
+func validateRunIDArg(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return failure.Advise(failure.Invalid(fmt.Errorf("expected one run ID, got %d arguments", len(args))),
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("expected one run ID, got %d arguments", len(args))),
 			"pass the run ID shown by `quorate lock`")
 	}
 	return nil

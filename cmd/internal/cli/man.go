@@ -28,9 +28,9 @@ func manCommand() *cobra.Command {
 			"With --markdown, the command writes Markdown instead, and removes the pages of commands that no longer exist. The output " +
 			"is reproducible: the pages contain no date or version.",
 		Example: "  quorate man /usr/local/share/man/man1\n  quorate man --markdown docs/reference/commands",
-		Args:    oneDirectory,
+		Args:    validateDirectoryArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := writePages(cmd.Root(), args[0], markdown); err != nil {
+			if err := writeReferencePages(cmd.Root(), args[0], markdown); err != nil {
 				return fmt.Errorf("cannot write the command reference to directory \"%s\": %w", args[0], err)
 			}
 			return nil
@@ -40,26 +40,26 @@ func manCommand() *cobra.Command {
 	return cmd
 }
 
-func oneDirectory(cmd *cobra.Command, args []string) error {
+func validateDirectoryArg(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return failure.Invalid(fmt.Errorf("`%s` expects one directory, but got %d arguments", cmd.CommandPath(), len(args)))
+		return failure.InvalidInput(fmt.Errorf("`%s` expects one directory, but got %d arguments", cmd.CommandPath(), len(args)))
 	}
 	return nil
 }
 
-func writePages(root *cobra.Command, dir string, markdown bool) error {
+func writeReferencePages(root *cobra.Command, dir string, markdown bool) error {
 	if err := createDir(dir); err != nil {
 		return err
 	}
 	if markdown {
-		if err := removePages(dir); err != nil {
+		if err := removeMarkdownPages(dir); err != nil {
 			return err
 		}
 	}
-	for _, cmd := range documented(root) {
-		page, name, err := manPage, strings.ReplaceAll(cmd.CommandPath(), " ", "-")+".1", error(nil)
+	for _, cmd := range visibleCommands(root) {
+		page, name, err := renderManPage, strings.ReplaceAll(cmd.CommandPath(), " ", "-")+".1", error(nil)
 		if markdown {
-			page, name = markdownPage, strings.ReplaceAll(cmd.CommandPath(), " ", "_")+".md"
+			page, name = renderMarkdownPage, strings.ReplaceAll(cmd.CommandPath(), " ", "_")+".md"
 		}
 		cmd.DisableAutoGenTag = true
 		content, err := page(cmd)
@@ -73,8 +73,8 @@ func writePages(root *cobra.Command, dir string, markdown bool) error {
 	return nil
 }
 
-// removePages removes previously generated pages, which are the only files named quorate*.md.
-func removePages(dir string) error {
+// removeMarkdownPages removes previously generated pages, which are the only files named quorate*.md.
+func removeMarkdownPages(dir string) error {
 	old, err := filepath.Glob(filepath.Join(dir, "quorate*.md"))
 	if err != nil {
 		return err
@@ -86,18 +86,18 @@ func removePages(dir string) error {
 	return errors.Join(errs...)
 }
 
-// documented returns cmd and all its descendants that `--help` lists.
-func documented(cmd *cobra.Command) []*cobra.Command {
+// visibleCommands returns cmd and all its descendants that `--help` lists.
+func visibleCommands(cmd *cobra.Command) []*cobra.Command {
 	out := []*cobra.Command{cmd}
 	for _, child := range cmd.Commands() {
 		if child.IsAvailableCommand() && !child.IsAdditionalHelpTopicCommand() {
-			out = append(out, documented(child)...)
+			out = append(out, visibleCommands(child)...)
 		}
 	}
 	return out
 }
 
-func markdownPage(cmd *cobra.Command) ([]byte, error) {
+func renderMarkdownPage(cmd *cobra.Command) ([]byte, error) {
 	var out bytes.Buffer
 	if err := doc.GenMarkdown(cmd, &out); err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ func markdownPage(cmd *cobra.Command) ([]byte, error) {
 	return append(bytes.TrimRight(out.Bytes(), "\n"), '\n'), nil
 }
 
-// manPage returns a section 1 page. The generator requires a date, which is removed to keep the output reproducible.
-func manPage(cmd *cobra.Command) ([]byte, error) {
+// renderManPage returns a section 1 page. The generator requires a date, which is removed to keep the output reproducible.
+func renderManPage(cmd *cobra.Command) ([]byte, error) {
 	var out bytes.Buffer
 	var none time.Time
 	header := &doc.GenManHeader{Section: "1", Source: "quorate", Manual: "quorate", Date: &none}

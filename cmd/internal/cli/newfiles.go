@@ -14,26 +14,26 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// writeNew writes files under dir without overwriting any. If an existing file has different content, nothing is written. Other files are
-// ignored, except for manifests in base/, which would become part of the deployment.
-func writeNew(dir string, files map[string][]byte) error {
+// writeAdoptedFiles writes files under dir without overwriting any. If an existing file has different content, nothing is written. Other
+// files are ignored, except for manifests in base/, which would become part of the deployment.
+func writeAdoptedFiles(dir string, files map[string][]byte) error {
 	var problems *multierror.Error
 	var missing []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, filepath.FromSlash(name))
-		there, err := os.ReadFile(path)
+		existing, err := os.ReadFile(path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			missing = append(missing, name)
 		case err != nil:
 			problems = multierror.Append(problems, err)
-		case !bytes.Equal(there, files[name]):
+		case !bytes.Equal(existing, files[name]):
 			problems = multierror.Append(problems, fmt.Errorf("%s already exists and does not match the running database. Move the "+
 				"file, or choose another --output-dir. To change the database to match the file instead, run `quorate apply -f %s`",
 				path, filepath.Join(dir, "topology.yaml")))
 		}
 	}
-	problems = multierror.Append(problems, strangers(filepath.Join(dir, "base"), files)...)
+	problems = multierror.Append(problems, checkUnexpectedBaseFiles(filepath.Join(dir, "base"), files)...)
 	if err := problems.ErrorOrNil(); err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func writeNew(dir string, files map[string][]byte) error {
 		if err := createDir(filepath.Dir(path)); err != nil {
 			return fmt.Errorf("cannot write %s: %w", path, err)
 		}
-		if err := writeFile(path, files[name]); err != nil {
+		if err := createAndSyncFile(path, files[name]); err != nil {
 			return err
 		}
 	}
@@ -58,8 +58,8 @@ func createDir(dir string) error {
 	return err
 }
 
-// writeFile creates a file that must not exist yet, and fsyncs it.
-func writeFile(path string, data []byte) error {
+// createAndSyncFile creates a file that must not exist yet, and fsyncs it.
+func createAndSyncFile(path string, data []byte) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
@@ -71,15 +71,15 @@ func writeFile(path string, data []byte) error {
 	return nil
 }
 
-// strangers returns an error for each YAML file in base that adopt did not generate.
-func strangers(base string, files map[string][]byte) []error {
+// checkUnexpectedBaseFiles returns an error for each YAML file in base that adopt did not generate.
+func checkUnexpectedBaseFiles(base string, files map[string][]byte) []error {
 	var errs []error
 	err := filepath.WalkDir(base, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
 		relative, err := filepath.Rel(filepath.Dir(base), path)
-		if _, ours := files[filepath.ToSlash(relative)]; !ours && strings.HasSuffix(path, ".yaml") {
+		if _, generated := files[filepath.ToSlash(relative)]; !generated && strings.HasSuffix(path, ".yaml") {
 			errs = append(errs, fmt.Errorf("%s already exists and is not part of the running database's manifests. Move the file, or "+
 				"choose another --output-dir", path))
 		}

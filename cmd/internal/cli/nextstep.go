@@ -13,74 +13,74 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// advise attaches a next step to err, unless its kind already has one.
-func advise(err error, next string) error {
-	if err == nil || nextByKind(err) != "" {
+// withFallbackHint attaches a next step to err, unless its kind already has one.
+func withFallbackHint(err error, next string) error {
+	if err == nil || hintForErrorKind(err) != "" {
 		return err
 	}
-	return failure.Advise(err, next)
+	return failure.WithHint(err, next)
 }
 
-// withNextStep appends the "Next:" line to an error message.
-func withNextStep(text string, err error) string {
-	return text + "\nNext: " + nextStep(err)
+// appendNextStep appends the "Next:" line to an error message.
+func appendNextStep(text string, err error) string {
+	return text + "\nNext: " + nextStepHint(err)
 }
 
-// nextStep returns the hint attached to err, or else the default for its kind.
-func nextStep(err error) string {
-	if own, ok := errors.AsType[failure.Advised](err); ok {
-		return own.Next
+// nextStepHint returns the hint attached to err, or else the default for its kind.
+func nextStepHint(err error) string {
+	if advised, ok := errors.AsType[failure.HintedError](err); ok {
+		return advised.Hint
 	}
-	stopped, run := errors.AsType[*rollout.Stopped](err)
-	if run && stopped.Next != "" {
+	stopped, isRunErr := errors.AsType[*rollout.StoppedError](err)
+	if isRunErr && stopped.Next != "" {
 		return stopped.Next
 	}
-	if next := nextByKind(err); next != "" {
+	if next := hintForErrorKind(err); next != "" {
 		return next
 	}
-	if run {
+	if isRunErr {
 		return "fix the cause shown above, then re-run the command. The new run skips the completed steps and continues from the " +
 			"current state of the clusters"
 	}
 	return "re-run the command; add --log-level debug for more details"
 }
 
-// nextByKind checks the more specific kinds first, because err may join several errors.
-func nextByKind(err error) string {
+// hintForErrorKind checks the more specific kinds first, because err may join several errors.
+func hintForErrorKind(err error) string {
 	switch {
 	case errors.Is(err, errNotApproved):
 		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
-	case is[*kube.Held](err):
+	case hasErrorType[*kube.LeaseHeldError](err):
 		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. If the other run " +
 			"is paused, or is waiting for a maintenance window or an approval, you can safely interrupt it"
-	case is[*kube.LeaseLost](err):
+	case hasErrorType[*kube.LeaseLost](err):
 		return "another run now holds the lock (see `quorate status`). Wait for that run to finish, then re-run the command"
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, session.ErrInterrupted), errors.Is(err, context.Canceled):
 		return "re-run the command to resume"
-	case is[failure.UnsafePlan](err):
+	case hasErrorType[failure.UnsafePlanError](err):
 		return "follow the advice under each refusal above, then re-run the command to create a new plan"
-	case is[failure.UnreachableClusters](err), is[*kube.Unreachable](err):
+	case hasErrorType[failure.UnreachableClustersError](err), hasErrorType[*kube.Unreachable](err):
 		return "check that each cluster listed above is reachable (`kubectl --context CONTEXT get --raw /readyz`) and that you have " +
 			"read access. Then re-run the command"
 	}
-	return nextForInput(err)
+	return hintForInputError(err)
 }
 
-func nextForInput(err error) string {
-	var topology session.InvalidTopology
+func hintForInputError(err error) string {
+	var topology session.InvalidTopologyError
 	var path *fs.PathError
 	switch {
 	case errors.As(err, &topology):
 		return fmt.Sprintf("fix %s, then check it with `quorate validate -f %s`", topology.File, topology.File)
-	case is[failure.InvalidInput](err):
+	case hasErrorType[failure.InvalidInputError](err):
 		return "fix the error above, then re-run the command"
 	case errors.As(err, &path):
-		return nextForPath(path)
+		return hintForPathError(path)
 	}
 	return ""
 }
 
-func nextForPath(err *fs.PathError) string {
+func hintForPathError(err *fs.PathError) string {
 	check := "that %q is accessible and its disk has free space"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -93,8 +93,8 @@ func nextForPath(err *fs.PathError) string {
 	return fmt.Sprintf("check "+check+", then re-run the command", err.Path)
 }
 
-// nextForAddress returns the next step after a failure to listen on the address that flag sets.
-func nextForAddress(err error, flag string) string {
+// hintForListenError returns the next step after a failure to listen on the address that flag sets.
+func hintForListenError(err error, flag string) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return "stop the program that uses this address, or choose another address with " + flag
@@ -104,7 +104,7 @@ func nextForAddress(err error, flag string) string {
 	return "set " + flag + " to a local address of this machine"
 }
 
-func is[T error](err error) bool {
+func hasErrorType[T error](err error) bool {
 	_, found := errors.AsType[T](err)
 	return found
 }

@@ -21,9 +21,9 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-func reportOf(err error) string {
+func printedErrorText(err error) string {
 	var out bytes.Buffer
-	(&process{err: &out}).report(err)
+	(&process{err: &out}).printError(err)
 	return out.String()
 }
 
@@ -32,53 +32,54 @@ func lastLine(text string) string {
 	return text[strings.LastIndex(text, "\n")+1:]
 }
 
-func TestErrorsEndWithWhatToDo(t *testing.T) {
-	locked := &kube.Held{Cluster: "use1", Lease: "bank/quorate-bank", Holder: "run-1", Expires: time.Unix(0, 0)}
-	invalid := session.InvalidTopology{
+func TestEveryErrorKindHasHintAndExitCode(t *testing.T) {
+	locked := &kube.LeaseHeldError{Cluster: "use1", Lease: "bank/quorate-bank", Holder: "run-1", Expires: time.Unix(0, 0)}
+	invalid := session.InvalidTopologyError{
 		File: "topology.yaml", Problems: regions.Problems{{Severity: regions.SeverityError, Code: "x", Path: "spec", Message: "bad"}},
 	}
-	var said strings.Builder
+	var hints strings.Builder
 	for _, test := range []struct {
 		name string
 		err  error
 		code int
 	}{
-		{"advised", failure.Advise(failure.Invalid(errors.New("bad")), "do that"), ExitInvalid},
-		{"advised, wrapped", fmt.Errorf("plan: %w", failure.Advise(errors.New("bad"), "do that")), ExitError},
-		{"advised of no kind", advise(errors.New("bad"), "do that"), ExitError},
-		{"advised of a kind", advise(&kube.Unreachable{Cluster: "use1", Err: errors.New("EOF")}, "do that"), ExitUnreachable},
+		{"advised", failure.WithHint(failure.InvalidInput(errors.New("bad")), "do that"), ExitInvalid},
+		{"advised, wrapped", fmt.Errorf("plan: %w", failure.WithHint(errors.New("bad"), "do that")), ExitError},
+		{"advised of no kind", withFallbackHint(errors.New("bad"), "do that"), ExitError},
+		{"advised of a kind", withFallbackHint(&kube.Unreachable{Cluster: "use1", Err: errors.New("EOF")}, "do that"), ExitUnreachable},
 		{"invalid topology", invalid, ExitInvalid},
-		{"invalid input", failure.Invalid(errors.New("bad")), ExitInvalid},
-		{"refused", failure.Unsafe(errors.New("refused: quorum")), ExitUnsafe},
+		{"invalid input", failure.InvalidInput(errors.New("bad")), ExitInvalid},
+		{"refused", failure.UnsafePlan(errors.New("refused: quorum")), ExitUnsafe},
 		{"not approved", errNotApproved, ExitAborted},
 		{"locked", fmt.Errorf("lock: %w", locked), ExitLocked},
 		{"lock lost", &kube.LeaseLost{Cluster: "use1", Lease: "bank/quorate-bank"}, ExitLocked},
 		{"interrupted", errors.Join(session.ErrInterrupted, context.Canceled), ExitAborted},
-		{"silent clusters", failure.Silent(errors.New("did not answer: use1")), ExitUnreachable},
+		{"silent clusters", failure.UnreachableClusters(errors.New("did not answer: use1")), ExitUnreachable},
 		{"one silent cluster", &kube.Unreachable{Cluster: "use1", Attempt: "list pods", Err: errors.New("EOF")}, ExitUnreachable},
 		{"a disk", fmt.Errorf("journal: %w", &fs.PathError{Op: "open", Path: "/state/x", Err: fs.ErrPermission}), ExitError},
 		{
-			"stopped as asked", &rollout.Stopped{
+			"stopped as asked", &rollout.StoppedError{
 				Err: rollout.ErrStopped, Where: []string{"  use1: fine"}, Next: "run the same command again to go on",
 			}, ExitAborted,
 		},
-		{"stopped by an error", &rollout.Stopped{Err: failure.Invalid(errors.New("bad")), Next: "correct the cause"}, ExitInvalid},
+		{"stopped by an error", &rollout.StoppedError{Err: failure.InvalidInput(errors.New("bad")), Next: "correct the cause"},
+			ExitInvalid},
 		{"anything else", errors.New("odd"), ExitError},
 	} {
-		text := reportOf(test.err)
+		text := printedErrorText(test.err)
 		if first, _, _ := strings.Cut(test.err.Error(), "\n"); !strings.Contains(text, first) {
 			t.Errorf("%s: the error %q is lost:\n%s", test.name, first, text)
 		}
 		if got := exitCode(test.err); got != test.code {
 			t.Errorf("%s: exit code %d, want %d", test.name, got, test.code)
 		}
-		fmt.Fprintf(&said, "%s: %s\n", test.name, lastLine(text))
+		fmt.Fprintf(&hints, "%s: %s\n", test.name, lastLine(text))
 	}
-	golden.Assert(t, said.String(), "next-by-kind.golden")
+	golden.Assert(t, hints.String(), "next-by-kind.golden")
 }
 
 // These command lines fail before any cluster is contacted.
-func TestFailingCommandsEndWithWhatToDo(t *testing.T) {
+func TestInvalidCommandLinesEndWithHint(t *testing.T) {
 	var next strings.Builder
 	for _, line := range []string{
 		"validate --nonsense",
@@ -104,8 +105,8 @@ func TestFailingCommandsEndWithWhatToDo(t *testing.T) {
 		"scale use1=0 usw1=0 euw1=0 --plan-only", // the topology file itself is valid
 	} {
 		t.Run(line, func(t *testing.T) {
-			inFixture(t)
-			text, code := said(t, line)
+			chdirToFixture(t)
+			text, code := runForStderr(t, line)
 			if code != ExitInvalid {
 				t.Errorf("exit code %d, want %d", code, ExitInvalid)
 			}
@@ -115,8 +116,8 @@ func TestFailingCommandsEndWithWhatToDo(t *testing.T) {
 	golden.Assert(t, next.String(), "next-of-failing-commands.golden")
 }
 
-// inFixture changes to a temporary directory with a valid topology and several invalid files.
-func inFixture(t *testing.T) {
+// chdirToFixture changes to a temporary directory with a valid topology and several invalid files.
+func chdirToFixture(t *testing.T) {
 	t.Helper()
 	good, err := os.ReadFile("../../../docs/examples/bank/topology.yaml")
 	if err != nil {

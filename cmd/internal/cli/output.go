@@ -8,17 +8,17 @@ import (
 	"syscall"
 )
 
-// output remembers the first write error, so that a command with incomplete output does not exit successfully. A closed pipe (EPIPE) is
-// not an error.
-type output struct {
+// stdoutWriter remembers the first write error, so that a command with incomplete output does not exit successfully. A closed pipe
+// (EPIPE) is not an error.
+type stdoutWriter struct {
 	to io.Writer
 
-	mu   sync.Mutex // guards firstErr
-	lost error
+	mu       sync.Mutex // guards firstErr
+	firstErr error
 }
 
 // Write writes text, or discards it if the pipe is closed.
-func (o *output) Write(text []byte) (int, error) {
+func (o *stdoutWriter) Write(text []byte) (int, error) {
 	n, err := o.to.Write(text)
 	if err == nil {
 		return n, nil
@@ -28,18 +28,18 @@ func (o *output) Write(text []byte) (int, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.lost == nil {
-		o.lost = err
+	if o.firstErr == nil {
+		o.firstErr = err
 	}
 	return n, err
 }
 
-// incomplete returns the first write error, or nil.
-func (o *output) incomplete() error {
+// writeError returns the first write error, or nil.
+func (o *stdoutWriter) writeError() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.lost == nil {
+	if o.firstErr == nil {
 		return nil
 	}
-	return fmt.Errorf("failed to write to standard output: %w", o.lost)
+	return fmt.Errorf("failed to write to standard output: %w", o.firstErr)
 }

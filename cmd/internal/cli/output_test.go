@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-type broken struct{ err syscall.Errno }
+type failingWriter struct{ err syscall.Errno }
 
-func (b broken) Write([]byte) (int, error) {
+func (b failingWriter) Write([]byte) (int, error) {
 	return 0, &fs.PathError{Op: "write", Path: "/dev/stdout", Err: b.err}
 }
 
 // A write error is reported once and never exits with code 0, except for a closed pipe.
-func TestOutputThatIsLost(t *testing.T) {
-	tests := map[string]struct{ full, gone int }{
+func TestStdoutWriteErrors(t *testing.T) {
+	tests := map[string]struct{ diskFull, closedPipe int }{
 		"version":                   {ExitError, 0},
 		"version --output json":     {ExitError, 0},
 		"validate -f topology.yaml": {ExitError, 0},
@@ -29,33 +29,33 @@ func TestOutputThatIsLost(t *testing.T) {
 	}
 	for line, want := range tests {
 		t.Run(line, func(t *testing.T) {
-			inFixture(t)
-			run := func(why syscall.Errno) (int, string) {
-				var said bytes.Buffer
-				p := &process{in: strings.NewReader(""), out: broken{why}, err: &said, env: func(string) string {
+			chdirToFixture(t)
+			run := func(errno syscall.Errno) (int, string) {
+				var stderr bytes.Buffer
+				p := &process{in: strings.NewReader(""), out: failingWriter{errno}, err: &stderr, env: func(string) string {
 					return ""
 				}, now: time.Now}
-				return p.run(t.Context(), strings.Fields(line)), said.String()
+				return p.runCommandLine(t.Context(), strings.Fields(line)), stderr.String()
 			}
-			code, said := run(syscall.ENOSPC)
-			if n := strings.Count(said, "no space left on device"); code != want.full || n > 1 || n == 0 && code == ExitError {
-				t.Errorf("with a full disk: exit %d, want %d:\n%s", code, want.full, said)
+			code, stderr := run(syscall.ENOSPC)
+			if n := strings.Count(stderr, "no space left on device"); code != want.diskFull || n > 1 || n == 0 && code == ExitError {
+				t.Errorf("with a full disk: exit %d, want %d:\n%s", code, want.diskFull, stderr)
 			}
-			if code, said := run(syscall.EPIPE); code != want.gone || strings.Contains(said, "pipe") {
-				t.Errorf("with a closed pipe: exit %d, want %d:\n%s", code, want.gone, said)
+			if code, stderr := run(syscall.EPIPE); code != want.closedPipe || strings.Contains(stderr, "pipe") {
+				t.Errorf("with a closed pipe: exit %d, want %d:\n%s", code, want.closedPipe, stderr)
 			}
 		})
 	}
 }
 
 // If the plan could not be printed, the command fails instead of reporting pending changes.
-func TestLostOutputIsAnErrorOfItsOwn(t *testing.T) {
-	o := &output{to: broken{syscall.ENOSPC}}
+func TestStdoutErrorOverridesDetailedExitCode(t *testing.T) {
+	o := &stdoutWriter{to: failingWriter{syscall.ENOSPC}}
 	if _, err := o.Write([]byte("plan")); err == nil {
 		t.Fatal("written")
 	}
 	p := &process{err: new(bytes.Buffer)}
-	if code := p.reportLost(o.incomplete(), pendingChanges{}); code != ExitError {
+	if code := p.handleOutputError(o.writeError(), changesPendingError{}); code != ExitError {
 		t.Errorf("exit %d, want %d", code, ExitError)
 	}
 }

@@ -12,33 +12,33 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// peopleCmd implements `quorate pause`, `quorate resume` and `quorate approve`.
-type peopleCmd struct{ *app }
+// rolloutControlCmd implements `quorate pause`, `quorate resume` and `quorate approve`.
+type rolloutControlCmd struct{ *app }
 
-// pauseAndRemovals explains how a pause affects a run that removes or replaces members.
-const pauseAndRemovals = "A run that removes or replaces replicas exits (code 14) instead of waiting, and releases the lock.\n" +
+// pauseDuringRemovalHelp explains how a pause affects a run that removes or replaces members.
+const pauseDuringRemovalHelp = "A run that removes or replaces replicas exits (code 14) instead of waiting, and releases the lock.\n" +
 	"It first finishes any replacement that has started, and any removal that can no longer be cancelled.\n" +
 	"To cancel a removal: (1) restore the replica count or the cluster in the topology file,\n" +
 	"(2) run `quorate apply` while still paused, (3) run `quorate resume`."
 
 func pauseCommand(a *app) *cobra.Command {
-	c := peopleCmd{a}
+	c := rolloutControlCmd{a}
 	cmd := &cobra.Command{
 		Use: "pause", SuggestFor: []string{"rollout pause"},
 		Short: "Pause rollouts before the next replica is changed",
 		Long: "Pause the current run and all later runs of the deployment.\n\n" +
 			"Steps in progress finish first. After that, no run stops or adds a replica until you run `quorate resume`. A paused run " +
-			"waits for up to seven days.\n\n" + pauseAndRemovals,
+			"waits for up to seven days.\n\n" + pauseDuringRemovalHelp,
 		Example: "  quorate pause",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.pause(cmd.Context(), true) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.setPaused(cmd.Context(), true) },
 	}
-	dryRunFlag(cmd, a)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
 func resumeCommand(a *app) *cobra.Command {
-	c := peopleCmd{a}
+	c := rolloutControlCmd{a}
 	cmd := &cobra.Command{
 		Use: "resume", SuggestFor: []string{"rollout resume"},
 		Short: "Resume paused rollouts",
@@ -46,30 +46,30 @@ func resumeCommand(a *app) *cobra.Command {
 			"it. A waiting run continues within a few seconds.",
 		Example: "  quorate resume",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.pause(cmd.Context(), false) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.setPaused(cmd.Context(), false) },
 	}
-	dryRunFlag(cmd, a)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
-func (a peopleCmd) pause(ctx context.Context, on bool) error {
-	heard, err := a.session.Pause(ctx, on)
-	if len(heard) == 0 {
+func (a rolloutControlCmd) setPaused(ctx context.Context, paused bool) error {
+	clusters, err := a.session.Pause(ctx, paused)
+	if len(clusters) == 0 {
 		return err
 	}
 	text := "Resumed: paused runs will continue."
-	if on {
-		text = "Paused: no run will stop or add a replica until you run `quorate resume`.\n" + pauseAndRemovals
+	if paused {
+		text = "Paused: no run will stop or add a replica until you run `quorate resume`.\n" + pauseDuringRemovalHelp
 	}
 	if a.session.DryRun {
-		text = wouldHear(heard, text)
+		text = describeDryRun(clusters, text)
 	}
-	_, unsaid := fmt.Fprintln(a.out, text)
-	return errors.Join(err, unsaid)
+	_, writeErr := fmt.Fprintln(a.out, text)
+	return errors.Join(err, writeErr)
 }
 
 func approveCommand(a *app) *cobra.Command {
-	c := peopleCmd{a}
+	c := rolloutControlCmd{a}
 	cmd := &cobra.Command{
 		Use:   "approve REGION...",
 		Short: "Approve the current rollout for a region",
@@ -80,35 +80,36 @@ func approveCommand(a *app) *cobra.Command {
 		Example: "  quorate approve eu-central",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return failure.Advise(failure.Invalid(errors.New("no region specified")), "specify a region listed in rollout.approve")
+				return failure.WithHint(failure.InvalidInput(errors.New("no region specified")),
+					"specify a region listed in rollout.approve")
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return c.approve(cmd.Context(), args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return c.approveRegions(cmd.Context(), args) },
 	}
-	dryRunFlag(cmd, a)
+	addDryRunFlag(cmd, a)
 	return cmd
 }
 
-func (a peopleCmd) approve(ctx context.Context, names []string) error {
-	run, heard, err := a.session.Approve(ctx, names)
-	if len(heard) == 0 {
+func (a rolloutControlCmd) approveRegions(ctx context.Context, names []string) error {
+	run, clusters, err := a.session.Approve(ctx, names)
+	if len(clusters) == 0 {
 		return err
 	}
-	text := fmt.Sprintf("Run %s is approved to proceed in %s.", regions.InLine(run), strings.Join(names, ", "))
+	text := fmt.Sprintf("Run %s is approved to proceed in %s.", regions.SafeValue(run), strings.Join(names, ", "))
 	if a.session.DryRun {
-		text = wouldHear(heard, text)
+		text = describeDryRun(clusters, text)
 	}
-	_, unsaid := fmt.Fprintln(a.out, text)
-	return errors.Join(err, unsaid)
+	_, writeErr := fmt.Fprintln(a.out, text)
+	return errors.Join(err, writeErr)
 }
 
-// dryRunFlag adds --dry-run to a command that builds no plan.
-func dryRunFlag(cmd *cobra.Command, a *app) {
+// addDryRunFlag adds --dry-run to a command that builds no plan.
+func addDryRunFlag(cmd *cobra.Command, a *app) {
 	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "show what would change without changing anything")
 }
 
-func wouldHear(clusters []string, text string) string {
+func describeDryRun(clusters []string, text string) string {
 	return fmt.Sprintf("Dry run: nothing was changed in %s. Without --dry-run, the result would be:\n%s", strings.Join(clusters, ", "),
 		text)
 }

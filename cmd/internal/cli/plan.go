@@ -19,7 +19,7 @@ type planCmd struct{ *app }
 
 func planCommand(a *app) *cobra.Command {
 	c := planCmd{a}
-	var o planOptions
+	var o planCommandOptions
 	cmd := &cobra.Command{
 		Use:   "plan [FILE]",
 		Short: "Show the changes that apply would make, step by step",
@@ -30,108 +30,109 @@ func planCommand(a *app) *cobra.Command {
 			"  # Save the plan for review; run it with `quorate apply bank.plan`\n  quorate plan -o bank.plan\n\n" +
 			"  # Plan with read-only permissions; the plan lists what was not checked\n  quorate plan --read-only\n\n" +
 			"  # Exit with code 2 if there are changes\n  quorate plan --detailed-exitcode --output json",
-		Args: atMostOne("at most one topology file"),
+		Args: atMostOneArg("at most one topology file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.namedTopology(cmd, args); err != nil {
+			if err := a.useTopologyArg(cmd, args); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("out") {
-				if err := checkPlanName(o.save); err != nil {
-					return failure.Invalid(err)
+				if err := validatePlanFileName(o.outFile); err != nil {
+					return failure.InvalidInput(err)
 				}
 			}
 			return c.plan(cmd.Context(), o)
 		},
 	}
 	cmd.Flags().BoolVar(&o.offline, "offline", false, "plan a first installation without contacting any cluster")
-	cmd.Flags().BoolVar(&o.detailed, "detailed-exitcode", false, "exit with code 2 if there are changes, and 0 if there are none")
-	cmd.Flags().BoolVar(&a.wishes.ReadOnly, "read-only", false, "use only GET requests, without dry runs; the plan is less complete and "+
+	cmd.Flags().BoolVar(&o.detailedExitCode, "detailed-exitcode", false, "exit with code 2 if there are changes, and 0 if there are none")
+	cmd.Flags().BoolVar(&a.planOptions.ReadOnly, "read-only", false, "use only GET requests, without dry runs; the plan is less "+
+		"complete and "+
 		"cannot be applied")
-	planFlags(cmd, a)
-	backupCommandFlag(cmd)
-	reportFlag(cmd)
-	cmd.Flags().StringVarP(&o.save, "out", "o", "", "save the plan to this `file` (mode 0600), to run with quorate apply FILE")
+	addPlanFlags(cmd, a)
+	addBackupCommandFlag(cmd)
+	addReportFlag(cmd)
+	cmd.Flags().StringVarP(&o.outFile, "out", "o", "", "save the plan to this `file` (mode 0600), to run with quorate apply FILE")
 	return cmd
 }
 
-// planOptions holds the flags that only `quorate plan` has.
-type planOptions struct {
-	offline, detailed bool
-	save              string // empty means that the plan is not saved
+// planCommandOptions holds the flags that only `quorate plan` has.
+type planCommandOptions struct {
+	offline, detailedExitCode bool
+	outFile                   string // empty means that the plan is not saved
 }
 
-func (a planCmd) check(o planOptions) error {
+func (a planCmd) validateFlags(o planCommandOptions) error {
 	switch {
-	case a.wishes.ReadOnly && o.offline:
-		return failure.Invalid(errors.New("--read-only and --offline cannot be used together"))
-	case a.wishes.ReadOnly && o.save != "":
-		return failure.Invalid(errors.New("a plan made with --read-only cannot be saved or applied. Remove either --read-only or -o"))
+	case a.planOptions.ReadOnly && o.offline:
+		return failure.InvalidInput(errors.New("--read-only and --offline cannot be used together"))
+	case a.planOptions.ReadOnly && o.outFile != "":
+		return failure.InvalidInput(errors.New("a plan made with --read-only cannot be saved or applied. Remove either --read-only or -o"))
 	}
-	if o.save != "" {
-		if err := mayWritePlan(o.save); err != nil {
+	if o.outFile != "" {
+		if err := checkPlanFileWritable(o.outFile); err != nil {
 			return err
 		}
 	}
-	return a.checkWishes(o.offline)
+	return a.validatePlanOptions(o.offline)
 }
 
-func (a planCmd) plan(ctx context.Context, o planOptions) error {
-	if err := a.check(o); err != nil {
+func (a planCmd) plan(ctx context.Context, o planCommandOptions) error {
+	if err := a.validateFlags(o); err != nil {
 		return err
 	}
-	plan, in, err := a.makePlan(ctx, o)
+	plan, in, err := a.buildPlan(ctx, o)
 	if err != nil {
 		return err
 	}
-	a.reports.Plan(plan, rollout.HealthAtFirst(in, plan))
+	a.reports.RecordPlan(plan, rollout.InitialHealth(in, plan))
 	if err := a.printPlan(plan); err != nil {
 		return err
 	}
-	if o.save != "" {
+	if o.outFile != "" {
 		saved := planner.Save(plan, in)
-		if err := writePlan(o.save, saved); err != nil {
+		if err := writeSavedPlan(o.outFile, saved); err != nil {
 			return err
 		}
-		if session.Runnable(plan) == nil {
-			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", a.applyFile(o.save, overrideFlags(saved.Basis)))
+		if session.CheckPlanRunnable(plan) == nil {
+			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", a.applySavedPlanHint(o.outFile, overrideFlags(saved.Basis)))
 		}
 	}
-	if err := cmp.Or(session.Runnable(plan), session.LeftOut(plan)); err != nil {
+	if err := cmp.Or(session.CheckPlanRunnable(plan), session.DeferredStepsError(plan)); err != nil {
 		return err
 	}
-	if o.detailed && !plan.Empty() {
-		return pendingChanges{}
+	if o.detailedExitCode && !plan.Empty() {
+		return changesPendingError{}
 	}
 	return nil
 }
 
-// makePlan returns the plan and the planner input from which it was built.
-func (a planCmd) makePlan(ctx context.Context, o planOptions) (*planner.Plan, planner.Input, error) {
+// buildPlan returns the plan and the planner input from which it was built.
+func (a planCmd) buildPlan(ctx context.Context, o planCommandOptions) (*planner.Plan, planner.Input, error) {
 	if o.offline {
-		d, err := a.session.Load(ctx)
+		d, err := a.session.LoadDeployment(ctx)
 		if err != nil {
 			return nil, planner.Input{}, err
 		}
-		in := d.WantedWith(a.session.Given)
+		in := d.DesiredInputWith(a.session.PlanOptions)
 		in.Offline = true
 		return planner.Build(in), in, nil
 	}
-	w, observed, err := a.session.Look(ctx, true, a.programs(false))
+	w, observed, err := a.session.LoadAndObserve(ctx, true, a.allowExternalPrograms(false))
 	if err != nil {
 		return nil, planner.Input{}, err
 	}
-	if err := w.CheckWithout(observed); err != nil {
+	if err := w.ValidateExcludedRegions(observed); err != nil {
 		return nil, planner.Input{}, err
 	}
-	in := w.Input(observed)
+	in := w.PlanInput(observed)
 	plan := planner.Build(in)
-	a.noteWayOut(ctx, w, observed, plan)
-	return plan, in, a.session.NoteMissingRights(ctx, w, observed, plan)
+	a.addRollbackNote(ctx, w, observed, plan)
+	return plan, in, a.session.WarnMissingPermissions(ctx, w, observed, plan)
 }
 
 func (a planCmd) printPlan(plan *planner.Plan) error {
-	if !a.json() {
-		view.Plan(a.out, a.style(), plan)
+	if !a.wantsJSON() {
+		view.WritePlan(a.out, a.stdoutStyle(), plan)
 		return nil
 	}
 	data, err := planner.Encode(plan)

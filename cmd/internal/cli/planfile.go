@@ -13,20 +13,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// planLimit is far more than a plan for a thousand clusters needs.
-const planLimit = 256 << 20
+// maxPlanFileSize is far more than a plan for a thousand clusters needs.
+const maxPlanFileSize = 256 << 20
 
-var errNotRegular = errors.New("not a regular file")
+var errNotRegularFile = errors.New("not a regular file")
 
-// readPlan reports every error as invalid input.
-func readPlan(file string) (*planner.Saved, error) {
+// readSavedPlan reports every error as invalid input.
+func readSavedPlan(file string) (*planner.SavedPlan, error) {
 	data, err := readPlanFile(file)
 	if err != nil {
-		return nil, failure.Invalid(err)
+		return nil, failure.InvalidInput(err)
 	}
-	saved, err := planner.DecodeSaved(regions.InUTF8(data))
+	saved, err := planner.DecodeSaved(regions.ToUTF8(data))
 	if err != nil {
-		return nil, failure.Invalid(fmt.Errorf("%s: %w", file, err))
+		return nil, failure.InvalidInput(fmt.Errorf("%s: %w", file, err))
 	}
 	return saved, nil
 }
@@ -39,8 +39,8 @@ func readPlanFile(file string) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("cannot read the saved plan: %w", err)
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("cannot read saved plan %s: %w", file, errNotRegular)
-	case info.Size() > planLimit:
+		return nil, fmt.Errorf("cannot read saved plan %s: %w", file, errNotRegularFile)
+	case info.Size() > maxPlanFileSize:
 		return nil, fmt.Errorf("%s is too large to be a saved plan (%d bytes). Specify a file saved by `quorate plan -o`", file,
 			info.Size())
 	}
@@ -51,9 +51,9 @@ func readPlanFile(file string) ([]byte, error) {
 	return data, nil
 }
 
-// checkPlanName rejects values that are probably not meant as a file name: an empty string (an unset variable in a script), "-", and the
-// output formats that -o selects in other tools.
-func checkPlanName(file string) error {
+// validatePlanFileName rejects values that are probably not meant as a file name: an empty string (an unset variable in a script), "-",
+// and the output formats that -o selects in other tools.
+func validatePlanFileName(file string) error {
 	switch file {
 	case "":
 		return errors.New("-o requires a file name for the saved plan. Specify a file name, or remove -o")
@@ -67,36 +67,37 @@ func checkPlanName(file string) error {
 	return nil
 }
 
-// mayWritePlan refuses to overwrite anything but a saved plan. It also runs before the clusters are read, so that the command fails
-// early.
-func mayWritePlan(file string) error {
+// checkPlanFileWritable refuses to overwrite anything but a saved plan. It also runs before the clusters are read, so that the command
+// fails early.
+func checkPlanFileWritable(file string) error {
 	info, err := os.Lstat(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Dir(file)); errors.Is(err, fs.ErrNotExist) {
-			return failure.Invalid(fmt.Errorf("cannot save the plan: directory \"%s\" does not exist", filepath.Dir(file)))
+			return failure.InvalidInput(fmt.Errorf("cannot save the plan: directory \"%s\" does not exist", filepath.Dir(file)))
 		} else if err != nil {
-			return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
+			return failure.InvalidInput(fmt.Errorf("cannot save the plan: %w", err))
 		}
 		return nil
 	case err != nil:
-		return failure.Invalid(fmt.Errorf("cannot save the plan: %w", err))
+		return failure.InvalidInput(fmt.Errorf("cannot save the plan: %w", err))
 	case !info.Mode().IsRegular():
-		return failure.Invalid(fmt.Errorf("\"%s\" is not a regular file; choose another path with -o", file))
+		return failure.InvalidInput(fmt.Errorf("\"%s\" is not a regular file; choose another path with -o", file))
 	}
-	if _, err := readPlan(file); errors.Is(err, planner.ErrNotSaved) || info.Size() > planLimit {
-		return failure.Invalid(fmt.Errorf("\"%s\" already exists and is not a saved plan; remove it, or choose another path with -o", file))
+	if _, err := readSavedPlan(file); errors.Is(err, planner.ErrNotSaved) || info.Size() > maxPlanFileSize {
+		return failure.InvalidInput(fmt.Errorf("\"%s\" already exists and is not a saved plan; remove it, or choose another path with "+
+			"-o", file))
 	}
 	return nil
 }
 
-// writePlan writes the plan atomically, readable only by its owner.
-func writePlan(file string, saved *planner.Saved) error {
+// writeSavedPlan writes the plan atomically, readable only by its owner.
+func writeSavedPlan(file string, saved *planner.SavedPlan) error {
 	data, err := planner.EncodeSaved(saved)
 	if err != nil {
 		return err
 	}
-	if err := mayWritePlan(file); err != nil {
+	if err := checkPlanFileWritable(file); err != nil {
 		return err
 	}
 	pending, err := atomicfile.Prepare(file, data, nil)

@@ -44,55 +44,55 @@ func preflightCommand(a *app) *cobra.Command {
 			"  quorate preflight --probe-image registry.example.com/quorate:v1.0.0\n" +
 			"  quorate preflight --probe-replicas",
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.preflight(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.runPreflightChecks(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation for which to check your permissions: "+modeNames())
+	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation for which to check your permissions: "+rbacModeNames())
 	flags.StringVar(&o.probe.Image, "probe-image", "", "test the network from a temporary pod in each cluster, using this quorate `image`")
-	flags.BoolVar(&o.probe.Replicas, "probe-replicas", false, "test the network from a running replica in each cluster")
-	flags.DurationVar(&o.probe.Within, "probe-timeout", time.Minute, "maximum run time of the --probe-image pods")
+	flags.BoolVar(&o.probe.FromReplicas, "probe-replicas", false, "test the network from a running replica in each cluster")
+	flags.DurationVar(&o.probe.PodStartTimeout, "probe-timeout", time.Minute, "maximum run time of the --probe-image pods")
 	cmd.MarkFlagsMutuallyExclusive("probe-image", "probe-replicas")
 	return cmd
 }
 
-func (a preflightCmd) preflight(ctx context.Context, o preflightOptions) error {
+func (a preflightCmd) runPreflightChecks(ctx context.Context, o preflightOptions) error {
 	mode := access.Mode(o.mode)
 	if !slices.Contains(access.Modes(), mode) {
-		return failure.Invalid(fmt.Errorf("unknown --mode %q; valid modes: %s", mode, modeNames()))
+		return failure.InvalidInput(fmt.Errorf("unknown --mode %q; valid modes: %s", mode, rbacModeNames()))
 	}
-	if o.probe.Within < time.Second || o.probe.Within > netcheck.Longest {
-		return failure.Invalid(fmt.Errorf("--probe-timeout %s is out of range: must be between 1s and %s", o.probe.Within,
-			netcheck.Longest))
+	if o.probe.PodStartTimeout < time.Second || o.probe.PodStartTimeout > netcheck.MaxPodStartTimeout {
+		return failure.InvalidInput(fmt.Errorf("--probe-timeout %s is out of range: must be between 1s and %s", o.probe.PodStartTimeout,
+			netcheck.MaxPodStartTimeout))
 	}
-	w, err := a.session.Open(ctx)
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return err
 	}
-	w.Surveys = true
+	w.RunOptionalChecks = true
 	observed, err := w.Observe(ctx, false)
 	if err != nil {
 		return err
 	}
-	sites, err := w.Survey(ctx, mode, observed)
+	clusters, err := w.GatherPreflightFacts(ctx, mode, observed)
 	if err != nil {
 		return err
 	}
-	if err := a.session.Probe(ctx, w, o.probe, observed, sites); err != nil {
+	if err := a.session.ProbeNetwork(ctx, w, o.probe, observed, clusters); err != nil {
 		return err
 	}
-	found := preflight.Judge(w.PreflightSettings(), sites)
-	if a.json() {
-		err = view.PreflightJSON(a.out, w.Topology.Metadata.Name, found, preflight.Paths(sites))
+	findings := preflight.RunChecks(w.PreflightSettings(), clusters)
+	if a.wantsJSON() {
+		err = view.WritePreflightJSON(a.out, w.Topology.Metadata.Name, findings, preflight.NetworkPaths(clusters))
 	} else {
-		view.Preflight(a.out, a.style(), found)
+		view.WritePreflight(a.out, a.stdoutStyle(), findings)
 	}
 	switch {
 	case err != nil:
 		return err
-	case session.Silence(observed) != nil:
-		return session.Silence(observed)
-	case preflight.Worst(found) == preflight.Failed:
-		return failure.Advise(failure.Unsafe(errors.New("preflight failed: the clusters cannot run the deployment; see the failed "+
+	case session.UnreachableError(observed) != nil:
+		return session.UnreachableError(observed)
+	case preflight.WorstLevel(findings) == preflight.Failed:
+		return failure.WithHint(failure.UnsafePlan(errors.New("preflight failed: the clusters cannot run the deployment; see the failed "+
 			"checks above (nothing was changed)")), "fix the failed checks, then re-run `quorate preflight`")
 	}
 	return nil

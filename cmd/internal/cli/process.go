@@ -37,21 +37,21 @@ var Version = "devel" //nolint:gochecknoglobals // the linker writes it (-X)
 type process struct {
 	in       io.Reader
 	out, err io.Writer
-	// files is standard output for content that may be redirected to a file. Unlike out, it is sanitised only on a terminal.
-	files io.Writer
-	// bare is standard output without sanitising, for a program that controls the terminal.
-	bare io.Writer
+	// dataOut is standard output for content that may be redirected to a file. Unlike out, it is sanitised only on a terminal.
+	dataOut io.Writer
+	// rawOut is standard output without sanitising, for a program that controls the terminal.
+	rawOut io.Writer
 	// inTerminal and outTerminal report whether standard input and standard output are terminals.
 	inTerminal, outTerminal bool
 	// errScreen and outScreen write to standard error and standard output, and are nil if that stream is not a terminal. termWidth
 	// returns 0 if the width is unknown.
-	screen, outScreen *view.Screen
-	columns           func() int
-	env               func(string) string
-	interrupts        *session.Interrupts
-	reports           reports
-	now               func() time.Time
-	random            io.Reader
+	errScreen, outScreen *view.Screen
+	termWidth            func() int
+	env                  func(string) string
+	interrupts           *session.InterruptDispatcher
+	reports              reportFiles
+	now                  func() time.Time
+	random               io.Reader
 }
 
 // Main runs the command line of this process and returns its exit code.
@@ -64,27 +64,28 @@ func Main() int {
 	p := &process{
 		in: os.Stdin, out: os.Stdout, err: os.Stderr,
 		inTerminal: term.IsTerminal(int(os.Stdin.Fd())), outTerminal: term.IsTerminal(int(os.Stdout.Fd())),
-		env: os.Getenv, interrupts: &session.Interrupts{Signals: signals}, now: time.Now, random: rand.Reader, columns: columns,
+		env: os.Getenv, interrupts: &session.InterruptDispatcher{Signals: signals}, now: time.Now, random: rand.Reader,
+		termWidth: terminalWidth,
 	}
 	if p.outTerminal {
 		p.outScreen = view.NewScreen(os.Stdout)
 	}
 	if term.IsTerminal(int(os.Stderr.Fd())) {
-		p.screen = view.NewScreen(os.Stderr)
-		p.err = p.screen
+		p.errScreen = view.NewScreen(os.Stderr)
+		p.err = p.errScreen
 	}
-	libraries(view.NewDoor(p.err))
-	return p.run(context.Background(), os.Args[1:])
+	redirectLibraryLogs(view.NewSanitizingWriter(p.err))
+	return p.runCommandLine(context.Background(), os.Args[1:])
 }
 
-// libraries sends the global logs of libraries through the sanitising writer, because they may contain server responses.
-func libraries(to io.Writer) {
+// redirectLibraryLogs sends the global logs of libraries through the sanitising writer, because they may contain server responses.
+func redirectLibraryLogs(to io.Writer) {
 	log.SetOutput(to)
 	klog.SetSlogLogger(slog.New(slog.NewTextHandler(to, &slog.HandlerOptions{Level: slog.LevelWarn})))
 }
 
-// columns returns the width of the terminal on standard output or standard error, or 0 if there is none.
-func columns() int {
+// terminalWidth returns the width of the terminal on standard output or standard error, or 0 if there is none.
+func terminalWidth() int {
 	for _, file := range []*os.File{os.Stdout, os.Stderr} {
 		if width, _, err := term.GetSize(int(file.Fd())); err == nil {
 			return width
@@ -93,44 +94,44 @@ func columns() int {
 	return 0
 }
 
-// run executes one command line and returns its exit code.
-func (p *process) run(ctx context.Context, args []string) int {
+// runCommandLine executes one command line and returns its exit code.
+func (p *process) runCommandLine(ctx context.Context, args []string) int {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer p.interrupts.Follow(func() { cancel(session.ErrInterrupted) })()
-	out := &output{to: p.out}
-	p.out, p.err, p.bare = view.NewDoor(out), view.NewDoor(p.err), out
-	if p.files = out; p.outTerminal {
-		p.files = p.out
+	defer p.interrupts.Listen(func() { cancel(session.ErrInterrupted) })()
+	out := &stdoutWriter{to: p.out}
+	p.out, p.err, p.rawOut = view.NewSanitizingWriter(out), view.NewSanitizingWriter(p.err), out
+	if p.dataOut = out; p.outTerminal {
+		p.dataOut = p.out
 	}
-	root := newRoot(p) //nolint:contextcheck // commands get ctx from ExecuteContext, when they run
+	root := newRootCommand(p) //nolint:contextcheck // commands get ctx from ExecuteContext, when they run
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), session.ErrInterrupted) && !errors.Is(err, rollout.ErrStopped) &&
 		!errors.Is(err, session.ErrInterrupted) {
 		err = errors.Join(session.ErrInterrupted, err)
 	}
-	var pending pendingChanges
-	var printed alreadyReported
+	var pending changesPendingError
+	var printed alreadyPrintedError
 	if err != nil && !errors.As(err, &pending) && !errors.As(err, &printed) {
-		p.report(err)
+		p.printError(err)
 	}
-	if unwritten := p.endReport(err); unwritten != nil {
-		return p.reportLost(unwritten, err)
+	if reportErr := p.saveFinalReport(err); reportErr != nil {
+		return p.handleOutputError(reportErr, err)
 	}
-	if lost := out.incomplete(); lost != nil {
-		return p.reportLost(lost, err)
+	if writeErr := out.writeError(); writeErr != nil {
+		return p.handleOutputError(writeErr, err)
 	}
 	return exitCode(err)
 }
 
-// reportLost prints an error in writing the output or the report, unless the command's own error includes it. It returns the exit code,
-// which is never success.
-func (p *process) reportLost(lost, err error) int {
-	var pending pendingChanges
-	said := errors.Is(err, errors.Unwrap(lost))
-	if !said {
-		p.report(lost)
+// handleOutputError prints an error in writing the output or the report, unless the command's own error includes it. It returns the exit
+// code, which is never success.
+func (p *process) handleOutputError(writeErr, err error) int {
+	var pending changesPendingError
+	reported := errors.Is(err, errors.Unwrap(writeErr))
+	if !reported {
+		p.printError(writeErr)
 	}
 	if err == nil || errors.As(err, &pending) {
 		return ExitError
@@ -138,8 +139,8 @@ func (p *process) reportLost(lost, err error) int {
 	return exitCode(err)
 }
 
-// eachProblem formats a single error as is, and several errors one per line.
-func eachProblem(errs []error) string {
+// formatErrorList formats a single error as is, and several errors one per line.
+func formatErrorList(errs []error) string {
 	if len(errs) == 1 {
 		return errs[0].Error()
 	}
@@ -151,32 +152,32 @@ func eachProblem(errs []error) string {
 	return text.String()
 }
 
-// readable converts text from multierror.ListFormatFunc to the format of formatErrorList.
-func readable(text string) string {
+// reformatMultierrorText converts text from multierror.ListFormatFunc to the format of formatErrorList.
+func reformatMultierrorText(text string) string {
 	text = strings.ReplaceAll(text, "1 error occurred:\n\t* ", "")
 	text = regexp.MustCompile(`(\d+) errors occurred:`).ReplaceAllString(text, "$1 problems:")
 	text = strings.ReplaceAll(text, "\n\t* ", "\n  ")
 	return strings.TrimSpace(regexp.MustCompile(`\n\s*\n`).ReplaceAllString(text, "\n"))
 }
 
-func problem(err error) string {
-	var account interface{ Account() string }
-	var several *multierror.Error
-	if errors.As(err, &several) && several.ErrorFormat == nil {
-		several.ErrorFormat = eachProblem
+func formatError(err error) string {
+	var detailed interface{ Report() string }
+	var multi *multierror.Error
+	if errors.As(err, &multi) && multi.ErrorFormat == nil {
+		multi.ErrorFormat = formatErrorList
 	}
-	if errors.As(err, &account) {
-		return readable(account.Account())
+	if errors.As(err, &detailed) {
+		return reformatMultierrorText(detailed.Report())
 	}
-	return readable(err.Error())
+	return reformatMultierrorText(err.Error())
 }
 
-// report prints err and the suggested next step to standard error.
-func (p *process) report(err error) {
-	text := withNextStep(problem(err), err)
+// printError prints err and the suggested next step to standard error.
+func (p *process) printError(err error) {
+	text := appendNextStep(formatError(err), err)
 	style := view.Style{}
-	if p.screen != nil && p.columns != nil {
-		style.Width = p.columns()
+	if p.errScreen != nil && p.termWidth != nil {
+		style.Width = p.termWidth()
 	}
-	view.Lines(p.err, style, "quorate: "+text)
+	view.WriteWrappedLines(p.err, style, "quorate: "+text)
 }

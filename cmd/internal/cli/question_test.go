@@ -9,11 +9,11 @@ import (
 )
 
 // If a name is expected, the prompt is repeated once after "yes", but not after any other answer.
-func TestAskFor(t *testing.T) {
+func TestConfirmationPromptAnswers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		typed, wanted string
-		agreed        bool
+		confirmed     bool
 	}{
 		{"bank\n", "bank", true},
 		{"yes\nbank\n", "bank", true},
@@ -24,6 +24,6 @@ func TestAskFor(t *testing.T) {
 		{"", "bank", false},
 	} {
 		a := &app{process: &process{in: strings.NewReader(c.typed), err: io.Discard}}
-		assert.Equal(t, a.askFor(t.Context(), "Which? ", c.wanted) == nil, c.agreed, "%q for %q", c.typed, c.wanted)
+		assert.Equal(t, a.confirmAnswer(t.Context(), "Which? ", c.wanted) == nil, c.confirmed, "%q for %q", c.typed, c.wanted)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type rbacOptions struct{ mode, cluster, user, group, account string }
+type rbacOptions struct{ mode, cluster, user, group, serviceAccount string }
 
 type rbacCmd struct{ *app }
 
@@ -41,19 +41,19 @@ func rbacCommand(a *app) *cobra.Command {
 		Example: "  quorate rbac --mode read-only --group watchers\n  quorate rbac --mode apply --service-account ci:deployer --cluster " +
 			"use1\n  quorate rbac --mode apply --cluster use1 --user jane \\\n    | kubectl --context use1 apply -f -",
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.rbac(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.printRBACManifests(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation to grant permissions for: "+modeNames())
+	flags.StringVar(&o.mode, "mode", string(access.Apply), "operation to grant permissions for: "+rbacModeNames())
 	flags.StringVar(&o.cluster, "cluster", "", "print only the manifests for this `cluster` (default: all)")
 	flags.StringVar(&o.user, "user", "", "`name` of the Kubernetes user to grant the permissions to")
 	flags.StringVar(&o.group, "group", "", "`name` of the group to grant the permissions to")
-	flags.StringVar(&o.account, "service-account", "", "ServiceAccount to grant the permissions to, as `namespace:name`")
+	flags.StringVar(&o.serviceAccount, "service-account", "", "ServiceAccount to grant the permissions to, as `namespace:name`")
 	cmd.MarkFlagsMutuallyExclusive("user", "group", "service-account")
 	return cmd
 }
 
-func modeNames() string {
+func rbacModeNames() string {
 	var names []string
 	for _, m := range access.Modes() {
 		names = append(names, string(m))
@@ -61,19 +61,19 @@ func modeNames() string {
 	return strings.Join(names, ", ")
 }
 
-func (a rbacCmd) rbac(ctx context.Context, o rbacOptions) error {
+func (a rbacCmd) printRBACManifests(ctx context.Context, o rbacOptions) error {
 	mode := access.Mode(o.mode)
 	if !slices.Contains(access.Modes(), mode) {
-		return failure.Invalid(fmt.Errorf("unknown --mode %q; valid modes: %s", o.mode, modeNames()))
+		return failure.InvalidInput(fmt.Errorf("unknown --mode %q; valid modes: %s", o.mode, rbacModeNames()))
 	}
-	subject, err := o.subject()
+	subject, err := o.parseSubject()
 	if err != nil {
-		return failure.Invalid(err)
+		return failure.InvalidInput(err)
 	}
-	if a.json() {
-		return failure.Invalid(errors.New("rbac prints only YAML: remove --output json"))
+	if a.wantsJSON() {
+		return failure.InvalidInput(errors.New("rbac prints only YAML: remove --output json"))
 	}
-	d, err := a.session.Load(ctx)
+	d, err := a.session.LoadDeployment(ctx)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (a rbacCmd) rbac(ctx context.Context, o rbacOptions) error {
 	if o.cluster != "" {
 		clusters = slices.DeleteFunc(slices.Clone(clusters), func(c regions.Cluster) bool { return c.Name != o.cluster })
 		if len(clusters) == 0 {
-			return failure.Invalid(noSuchCluster("--cluster", o.cluster, d))
+			return failure.InvalidInput(unknownClusterError("--cluster", o.cluster, d))
 		}
 	}
 	var out bytes.Buffer
@@ -89,25 +89,25 @@ func (a rbacCmd) rbac(ctx context.Context, o rbacOptions) error {
 		if i > 0 {
 			out.WriteString("---\n")
 		}
-		site := d.Site(c)
-		fmt.Fprintf(&out, "# cluster %s\n%s", c.Name, access.Manifest(mode, site, access.Needs(mode, site), subject))
+		target := d.PermissionContext(c)
+		fmt.Fprintf(&out, "# cluster %s\n%s", c.Name, access.Manifest(mode, target, access.Requirements(mode, target), subject))
 	}
-	if _, err := a.files.Write(out.Bytes()); err != nil {
+	if _, err := a.dataOut.Write(out.Bytes()); err != nil {
 		return fmt.Errorf("cannot print the RBAC manifests: %w", err)
 	}
 	return nil
 }
 
-func (o rbacOptions) subject() (access.Subject, error) {
+func (o rbacOptions) parseSubject() (access.Subject, error) {
 	switch {
 	case o.user != "":
 		return access.Subject{Kind: "User", Name: o.user}, nil
 	case o.group != "":
 		return access.Subject{Kind: "Group", Name: o.group}, nil
-	case o.account != "":
-		namespace, name, ok := strings.Cut(o.account, ":")
+	case o.serviceAccount != "":
+		namespace, name, ok := strings.Cut(o.serviceAccount, ":")
 		if !ok || namespace == "" || name == "" {
-			return access.Subject{}, fmt.Errorf("--service-account %q is invalid: expected namespace:name", o.account)
+			return access.Subject{}, fmt.Errorf("--service-account %q is invalid: expected namespace:name", o.serviceAccount)
 		}
 		return access.Subject{Kind: "ServiceAccount", Name: name, Namespace: namespace}, nil
 	}

@@ -19,12 +19,12 @@ import (
 type regionCmd struct{ *app }
 
 func regionCommand(a *app) *cobra.Command {
-	return groupCommand("region", "Evacuate or restore a region", regionEvacuateCommand(a), regionRestoreCommand(a))
+	return newGroupCommand("region", "Evacuate or restore a region", regionEvacuateCommand(a), regionRestoreCommand(a))
 }
 
 type evacuateOptions struct {
-	consent
-	unavailable bool
+	approvalOptions
+	expectUnavailable bool
 }
 
 func regionEvacuateCommand(a *app) *cobra.Command {
@@ -39,18 +39,18 @@ func regionEvacuateCommand(a *app) *cobra.Command {
 			"No command starts replicas in the region until you run `quorate region restore REGION`. `quorate apply` still updates the " +
 			"other regions, as far as the quorum allows. After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate region evacuate eu --dry-run\n  quorate region evacuate eu",
-		Args:    exactlyOne("exactly one region name"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return c.evacuate(cmd.Context(), args[0], o) },
+		Args:    exactlyOneArg("exactly one region name"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return c.evacuateRegion(cmd.Context(), args[0], o) },
 	}
-	changeFlags(cmd, &o.consent)
-	dryRunShows(cmd, "show the plan and its simulated outcome without changing anything")
-	cmd.Flags().BoolVar(&o.unavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
+	addChangeFlags(cmd, &o.approvalOptions)
+	setDryRunUsage(cmd, "show the plan and its simulated outcome without changing anything")
+	cmd.Flags().BoolVar(&o.expectUnavailable, "expect-unavailable", false, "proceed even if the database is expected to become unavailable")
 	return cmd
 }
 
 func regionRestoreCommand(a *app) *cobra.Command {
 	c := applyCmd{a}
-	var how consent
+	var approval approvalOptions
 	cmd := &cobra.Command{
 		Use:   "restore REGION",
 		Short: "Start the replicas of an evacuated region again",
@@ -58,74 +58,74 @@ func regionRestoreCommand(a *app) *cobra.Command {
 			"restore is an apply that includes the region, so it also rolls out the changes made in other regions since the evacuation. " +
 			"After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate region restore eu\n  quorate region restore eu --auto-approve",
-		Args:    exactlyOne("exactly one region name"),
+		Args:    exactlyOneArg("exactly one region name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkRegion(cmd.Context(), c.app, args[0]); err != nil {
+			if err := checkRegionExists(cmd.Context(), c.app, args[0]); err != nil {
 				return err
 			}
-			a.session.Given.Returns = args
-			return c.apply(cmd.Context(), how, false)
+			a.session.PlanOptions.Returns = args
+			return c.apply(cmd.Context(), approval, false)
 		},
 	}
-	changeFlags(cmd, &how)
-	expectNodesFlag(cmd, a)
-	rebuiltFlag(cmd, a)
+	addChangeFlags(cmd, &approval)
+	addExpectNodesFlag(cmd, a)
+	addRebuiltFlag(cmd, a)
 	return cmd
 }
 
-func checkRegion(ctx context.Context, a *app, name string) error {
-	read, err := a.session.Declare(ctx)
+func checkRegionExists(ctx context.Context, a *app, name string) error {
+	declared, err := a.session.ReadTopology(ctx)
 	if err != nil {
 		return err
 	}
 	var known []string
-	for _, r := range read.Topology.Spec.Regions {
+	for _, r := range declared.Topology.Spec.Regions {
 		known = append(known, r.Name)
 	}
 	if !slices.Contains(known, name) {
-		return failure.Invalid(fmt.Errorf("region %q not found in the topology (%s)", name, regions.Suggest(name, known)))
+		return failure.InvalidInput(fmt.Errorf("region %q not found in the topology (%s)", name, regions.SuggestName(name, known)))
 	}
 	return nil
 }
 
-func (a regionCmd) evacuate(ctx context.Context, region string, o evacuateOptions) error {
-	wish := planner.Evacuation{Region: region, Unavailable: o.unavailable}
-	return a.change(ctx, change{
-		consent: o.consent,
-		plan: func(ctx context.Context) (planned, error) {
-			if err := checkRegion(ctx, a.app, region); err != nil {
-				return planned{}, err
+func (a regionCmd) evacuateRegion(ctx context.Context, region string, o evacuateOptions) error {
+	evacuation := planner.Evacuation{Region: region, Unavailable: o.expectUnavailable}
+	return a.planAndRun(ctx, changeRequest{
+		approvalOptions: o.approvalOptions,
+		buildPlan: func(ctx context.Context) (preparedPlan, error) {
+			if err := checkRegionExists(ctx, a.app, region); err != nil {
+				return preparedPlan{}, err
 			}
-			a.session.Given.Returns = []string{region}
-			w, observed, err := a.session.Look(ctx, false, session.CountVoters)
+			a.session.PlanOptions.Returns = []string{region}
+			w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
 			if err != nil {
-				return planned{}, err
+				return preparedPlan{}, err
 			}
-			w.Aside = true
-			w.AskRoom(ctx, observed)
-			return planned{w, observed, planner.BuildEvacuate(w.Input(observed), wish)}, nil
+			w.IsMaintenance = true
+			w.QueryDiskHeadroom(ctx, observed)
+			return preparedPlan{w, observed, planner.BuildEvacuate(w.PlanInput(observed), evacuation)}, nil
 		},
-		check: func(ctx context.Context, p planned) error {
+		extraCheck: func(ctx context.Context, p preparedPlan) error {
 			if !o.dryRun {
 				return nil
 			}
-			return a.rehearseEvacuation(ctx, p.w, wish)
+			return a.rehearseEvacuation(ctx, p.clusters, evacuation)
 		},
 	})
 }
 
 // rehearseEvacuation simulates the evacuation and prints the outcome.
-func (a regionCmd) rehearseEvacuation(ctx context.Context, w *session.Clusters, wish planner.Evacuation) error {
-	wanted := w.Wanted()
-	s := scene{wanted: wanted, before: &wanted, file: "the topology", restart: 30 * time.Second}
-	model, in, _, err := s.start(ctx)
+func (a regionCmd) rehearseEvacuation(ctx context.Context, w *session.Clusters, evacuation planner.Evacuation) error {
+	wanted := w.DesiredInput()
+	s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
+	sim, in, _, err := s.newSimulation(ctx)
 	if err != nil {
 		return err
 	}
-	course, err := model.Course(ctx, in, planner.BuildEvacuate(in, wish))
+	course, err := sim.MeasureRun(ctx, in, planner.BuildEvacuate(in, evacuation))
 	if ctx.Err() != nil {
-		return notEnded(ctx)
+		return simulationAbortedError(ctx)
 	}
-	view.Course(a.err, a.narrationStyle(), course)
-	return errors.Join(err, faults(model))
+	view.WriteSimulatedRun(a.err, a.stderrStyle(), course)
+	return errors.Join(err, invariantViolationError(sim))
 }

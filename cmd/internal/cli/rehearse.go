@@ -20,18 +20,18 @@ import (
 )
 
 type rehearseOptions struct {
-	from      string // a topology file; empty means empty clusters
-	replace   string // CLUSTER/POD; empty simulates an apply
-	restart   time.Duration
-	lose      string // LOSS[@STEP]; empty injects no failure
-	everyLoss bool
-	away      time.Duration
+	from           string // a topology file; empty means empty clusters
+	replace        string // CLUSTER/POD; empty simulates an apply
+	restartTime    time.Duration
+	lose           string // LOSS[@STEP]; empty injects no failure
+	everyLoss      bool
+	outageDuration time.Duration
 }
 
-func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
+func (o rehearseOptions) validate(cmd *cobra.Command, args []string) error {
 	switch {
-	case o.restart < time.Second || o.restart > time.Hour:
-		return fmt.Errorf("--restart-time %s is out of range: must be between 1s and 1h", o.restart)
+	case o.restartTime < time.Second || o.restartTime > time.Hour:
+		return fmt.Errorf("--restart-time %s is out of range: must be between 1s and 1h", o.restartTime)
 	case cmd.Flags().Changed("replace") && !strings.Contains(o.replace, "/"):
 		return errors.New("--replace requires one replica as CLUSTER/POD, such as use1/bank-2")
 	case o.replace != "" && (cmd.Flags().Changed("from") || len(args) > 0):
@@ -42,10 +42,10 @@ func (o rehearseOptions) check(cmd *cobra.Command, args []string) error {
 	case cmd.Flags().Changed("from") && o.from == "":
 		return errors.New("--from is empty: specify a topology file, or omit the flag to start from empty clusters")
 	}
-	return o.checkLoss(cmd)
+	return o.validateFailureFlags(cmd)
 }
 
-func (o rehearseOptions) checkLoss(cmd *cobra.Command) error {
+func (o rehearseOptions) validateFailureFlags(cmd *cobra.Command) error {
 	switch {
 	case cmd.Flags().Changed("lose") && o.lose == "":
 		return errors.New("--lose is empty: specify a region, an availability zone, a replica, or \"quorate\" (the machine that runs " +
@@ -54,13 +54,13 @@ func (o rehearseOptions) checkLoss(cmd *cobra.Command) error {
 		return errors.New("--lose and --every-loss cannot be used together")
 	case cmd.Flags().Changed("outage-duration") && o.lose == "" && !o.everyLoss:
 		return errors.New("--outage-duration requires --lose or --every-loss")
-	case o.away < time.Second || o.away > longestLoss:
-		return fmt.Errorf("--outage-duration %s is out of range: must be between 1s and %s", o.away, longestLoss)
+	case o.outageDuration < time.Second || o.outageDuration > maxOutageDuration:
+		return fmt.Errorf("--outage-duration %s is out of range: must be between 1s and %s", o.outageDuration, maxOutageDuration)
 	}
 	return nil
 }
 
-const longestLoss = 7 * 24 * time.Hour
+const maxOutageDuration = 7 * 24 * time.Hour
 
 type rehearseCmd struct{ *app }
 
@@ -88,111 +88,112 @@ func rehearseCommand(a *app) *cobra.Command {
 			"  quorate rehearse --from before.yaml --lose eu\n\n  # Simulate a saved plan\n  quorate rehearse bank.plan\n\n" +
 			"  # Simulate replacing a replica that has lost its volume\n  quorate rehearse --replace use1/bank-2\n\n" +
 			"  # Simulate every failure in steady state\n  quorate rehearse --from topology.yaml --every-loss",
-		Args: atMostOne("at most one saved plan"),
+		Args: atMostOneArg("at most one saved plan"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(losses) > 1 {
-				return failure.Invalid(errors.New("--lose can be specified only once: each simulation injects one failure"))
+				return failure.InvalidInput(errors.New("--lose can be specified only once: each simulation injects one failure"))
 			}
 			o.lose = strings.Join(losses, "")
-			if err := o.check(cmd, args); err != nil {
-				return failure.Invalid(err)
+			if err := o.validate(cmd, args); err != nil {
+				return failure.InvalidInput(err)
 			}
-			return afterRehearsal(c.rehearse(cmd.Context(), o, strings.Join(args, "")))
+			return addRehearsalHint(c.rehearse(cmd.Context(), o, strings.Join(args, "")))
 		},
 	}
 	cmd.Flags().StringVar(&o.from, "from", "", "start from the state that this topology `FILE` describes")
 	cmd.Flags().StringVar(&o.replace, "replace", "", "simulate replacing replica `CLUSTER/POD` after it loses its volume")
-	cmd.Flags().DurationVar(&o.restart, "restart-time", 30*time.Second, "simulated time that a replica takes to restart")
+	cmd.Flags().DurationVar(&o.restartTime, "restart-time", 30*time.Second, "simulated time that a replica takes to restart")
 	cmd.Flags().StringArrayVar(&losses, "lose", nil, "failure to simulate, as `LOSS[@STEP]`. LOSS is a region, an availability zone, a "+
 		"replica, a replica's node, or \"quorate\" (the machine that runs quorate). STEP is the plan step at which the failure occurs")
 	cmd.Flags().BoolVar(&o.everyLoss, "every-loss", false, "simulate every failure at every step, and show the worst case of each")
-	cmd.Flags().DurationVar(&o.away, "outage-duration", 10*time.Minute, "simulated duration of a region, zone or node outage")
-	skipDataVolumeChecksFlag(cmd, a)
+	cmd.Flags().DurationVar(&o.outageDuration, "outage-duration", 10*time.Minute, "simulated duration of a region, zone or node outage")
+	addSkipDataVolumeChecksFlag(cmd, a)
 	return cmd
 }
 
-// modelStart is fixed, so that the output of a rehearsal is reproducible.
-func modelStart() time.Time { return time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC) }
+// simulationStartTime is fixed, so that the output of a rehearsal is reproducible.
+func simulationStartTime() time.Time { return time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC) }
 
-// roomForGarbage is the GOGC value during a rehearsal. The simulator has a small heap and allocates heavily, so four times the default
+// simulationGCPercent is the GOGC value during a rehearsal. The simulator has a small heap and allocates heavily, so four times the default
 // halves its run time.
-const roomForGarbage = 400
+const simulationGCPercent = 400
 
 func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile string) error {
-	defer debug.SetGCPercent(debug.SetGCPercent(roomForGarbage))
-	scene, err := a.scene(ctx, o, planFile)
+	defer debug.SetGCPercent(debug.SetGCPercent(simulationGCPercent))
+	scenario, err := a.loadScenario(ctx, o, planFile)
 	if err != nil {
 		return err
 	}
-	model, in, plan, err := scene.start(ctx)
+	sim, in, plan, err := scenario.newSimulation(ctx)
 	if err != nil {
 		return err
 	}
-	losing := o.lose != "" || o.everyLoss
-	if err := session.Runnable(plan); err != nil || plan.Empty() && !losing {
-		return errors.Join(a.announce(plan), err)
+	injectsFailure := o.lose != "" || o.everyLoss
+	if err := session.CheckPlanRunnable(plan); err != nil || plan.Empty() && !injectsFailure {
+		return errors.Join(a.showPlan(plan), err)
 	}
-	if a.json() {
-		if err := a.announce(plan); err != nil {
+	if a.wantsJSON() {
+		if err := a.showPlan(plan); err != nil {
 			return err
 		}
 	}
-	if losing {
-		return a.lose(ctx, scene, plan, o)
+	if injectsFailure {
+		return a.rehearseFailures(ctx, scenario, plan, o)
 	}
-	narrator := a.narrator(model, plan, o)
-	err = model.Run(ctx, in, plan, "rehearsal", narrator.Event)
+	printer := a.newRehearsalPrinter(sim, plan, o)
+	err = sim.Run(ctx, in, plan, "rehearsal", printer.Event)
 	if ctx.Err() != nil { // the state of an interrupted simulation is meaningless
-		return notEnded(ctx)
+		return simulationAbortedError(ctx)
 	}
-	narrator.End(err)
-	return errors.Join(err, faults(model))
+	printer.End(err)
+	return errors.Join(err, invariantViolationError(sim))
 }
 
-func notEnded(ctx context.Context) error {
+func simulationAbortedError(ctx context.Context) error {
 	return fmt.Errorf("the simulation did not finish: %w", context.Cause(ctx))
 }
 
-func (a rehearseCmd) narrator(model *fleet.Fleet, plan *planner.Plan, o rehearseOptions) *view.Rehearsal {
-	return view.NewRehearsal(view.Terms{Out: a.out, JSON: a.json(), Style: a.style(), Now: model.Now}, plan, o.restart)
+func (a rehearseCmd) newRehearsalPrinter(sim *fleet.Simulator, plan *planner.Plan, o rehearseOptions) *view.RehearsalPrinter {
+	return view.NewRehearsalPrinter(view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle(), Now: sim.Now}, plan,
+		o.restartTime)
 }
 
-// modelled removes the Kubernetes version and sandbox flag from a plan, because they describe only the simulator.
-func modelled(plan *planner.Plan) *planner.Plan {
+// clearSimulatedClusterInfo removes the Kubernetes version and sandbox flag from a plan, because they describe only the simulator.
+func clearSimulatedClusterInfo(plan *planner.Plan) *planner.Plan {
 	for i := range plan.Clusters {
 		plan.Clusters[i].Version, plan.Clusters[i].Sandbox = "", false
 	}
 	return plan
 }
 
-// noteNameServer adds a note if real clusters would have no DNS server. The simulator hides that problem by providing its own.
-func noteNameServer(plan *planner.Plan, topology *regions.Topology) {
-	if refusal, missing := planner.NoNameServer(topology); missing {
+// noteMissingDNSServer adds a note if real clusters would have no DNS server. The simulator hides that problem by providing its own.
+func noteMissingDNSServer(plan *planner.Plan, topology *regions.Topology) {
+	if refusal, missing := planner.MissingDNSServerRefusal(topology); missing {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("on real clusters this plan would be refused (%s), because no DNS server is "+
 			"configured for the replicas' host names. The simulation continues with a simulated DNS server. Before you apply the plan, "+
 			"%s", refusal.Code, refusal.Hint))
 	}
 }
 
-// afterRehearsal replaces the hint for a stopped rehearsal, which, unlike a real run, cannot be resumed.
-func afterRehearsal(err error) error {
+// addRehearsalHint replaces the hint for a stopped rehearsal, which, unlike a real run, cannot be resumed.
+func addRehearsalHint(err error) error {
 	switch {
 	case exitCode(err) == ExitAborted:
-		return failure.Advise(err, "re-run the command; the simulation restarts from the beginning")
-	case !is[*rollout.Stopped](err):
+		return failure.WithHint(err, "re-run the command; the simulation restarts from the beginning")
+	case !hasErrorType[*rollout.StoppedError](err):
 		return err
 	}
-	return failure.Advise(err, "this was only a simulation, so no cluster was changed. Fix the topology, then re-run the command to "+
+	return failure.WithHint(err, "this was only a simulation, so no cluster was changed. Fix the topology, then re-run the command to "+
 		"simulate from the beginning. If the step timed out, the simulated replicas may start too slowly: set --restart-time to the "+
 		"time that your replicas really take")
 }
 
-// faults returns an error that lists the safety rules that the engine violated in the simulation, or nil.
-func faults(model *fleet.Fleet) error {
-	broken := model.Broken()
-	if len(broken) == 0 {
+// invariantViolationError returns an error that lists the safety rules that the engine violated in the simulation, or nil.
+func invariantViolationError(sim *fleet.Simulator) error {
+	violations := sim.Violations()
+	if len(violations) == 0 {
 		return nil
 	}
 	return fmt.Errorf("quorate violated one of its safety rules in this simulation: %s. Do not apply this plan. Report this bug, and "+
-		"include your topology file", strings.Join(broken, "; "))
+		"include your topology file", strings.Join(violations, "; "))
 }

@@ -12,56 +12,56 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// different drops failures that affect the same replicas as a larger one: the only zone of a region, and the node of a zone's only
+// distinctFailures drops failures that affect the same replicas as a larger one: the only zone of a region, and the node of a zone's only
 // replica.
-func different(losses []fleet.Loss) []fleet.Loss {
+func distinctFailures(losses []fleet.Failure) []fleet.Failure {
 	seen := map[string]bool{}
-	return slices.DeleteFunc(losses, func(l fleet.Loss) bool {
-		key := fmt.Sprint(l.Part == fleet.PartReplica, l.Replicas, l.Clusters)
+	return slices.DeleteFunc(losses, func(l fleet.Failure) bool {
+		key := fmt.Sprint(l.Part == fleet.DomainReplica, l.Replicas, l.Clusters)
 		known := seen[key]
 		seen[key] = true
 		return known
 	})
 }
 
-// course is the timing of a plan when no failure is injected.
-type course struct {
-	took   time.Duration
-	begins map[string]time.Time // by step ID
+// baselineTimeline is the timing of a plan when no failure is injected.
+type baselineTimeline struct {
+	duration   time.Duration
+	stepStarts map[string]time.Time // by step ID
 }
 
-func usualCourse(ctx context.Context, s scene) (course, error) {
-	c := course{begins: map[string]time.Time{}}
-	model, in, plan, err := s.start(ctx)
+func simulateBaseline(ctx context.Context, s rehearsalScenario) (baselineTimeline, error) {
+	c := baselineTimeline{stepStarts: map[string]time.Time{}}
+	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil || plan.Empty() {
 		return c, err
 	}
-	began := model.Now()
-	err = model.Run(ctx, in, plan, "rehearsal", func(e rollout.Event) {
+	began := sim.Now()
+	err = sim.Run(ctx, in, plan, "rehearsal", func(e rollout.Event) {
 		if e.Type == rollout.EventStepStart || e.Type == rollout.EventStepSkip {
-			c.begins[e.Step] = e.Time
+			c.stepStarts[e.Step] = e.Time
 		}
 	})
-	c.took = model.Now().Sub(began)
+	c.duration = sim.Now().Sub(began)
 	if ctx.Err() != nil {
-		return c, notEnded(ctx)
+		return c, simulationAbortedError(ctx)
 	}
-	return c, errors.Join(err, faults(model))
+	return c, errors.Join(err, invariantViolationError(sim))
 }
 
-// sameMoment is shorter than any restart.
-const sameMoment = time.Second
+// minStepDuration is shorter than any restart.
+const minStepDuration = time.Second
 
-// moments returns one trial of a failure for each step, or a single trial if the plan is empty. It skips non-disruptive steps shorter
+// trialsPerStep returns one trial of a failure for each step, or a single trial if the plan is empty. It skips non-disruptive steps shorter
 // than minStepDuration, which are equivalent to the next step.
-func (c course) moments(plan *planner.Plan, trial fleet.Trial) []fleet.Trial {
+func (c baselineTimeline) trialsPerStep(plan *planner.Plan, trial fleet.FailureScenario) []fleet.FailureScenario {
 	if plan.Empty() {
-		return []fleet.Trial{trial}
+		return []fleet.FailureScenario{trial}
 	}
-	var out []fleet.Trial
+	var out []fleet.FailureScenario
 	for i, step := range plan.Steps {
 		last := i == len(plan.Steps)-1
-		if !last && !step.Disruptive() && c.begins[plan.Steps[i+1].ID].Sub(c.begins[step.ID]).Abs() < sameMoment {
+		if !last && !step.Disruptive() && c.stepStarts[plan.Steps[i+1].ID].Sub(c.stepStarts[step.ID]).Abs() < minStepDuration {
 			continue
 		}
 		trial.Step = step.ID

@@ -18,121 +18,123 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// lose implements --lose and --every-loss.
-func (a rehearseCmd) lose(ctx context.Context, s scene, plan *planner.Plan, o rehearseOptions) error {
+// rehearseFailures implements --lose and --every-loss.
+func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, plan *planner.Plan, o rehearseOptions) error {
 	if o.everyLoss {
-		return a.everyLoss(ctx, s, plan, o)
+		return a.rehearseEveryFailure(ctx, s, plan, o)
 	}
-	usual, err := usualCourse(ctx, s)
+	baseline, err := simulateBaseline(ctx, s)
 	if err != nil {
 		return err
 	}
-	trial := fleet.Trial{Away: o.away, Usual: usual.took, Replaces: s.replace}
+	trial := fleet.FailureScenario{Away: o.outageDuration, Usual: baseline.duration, Replaces: s.replace}
 	name, step, atStep := strings.Cut(o.lose, "@")
-	loss, err := fleet.LossNamed(s.losable(), name)
+	loss, err := fleet.ParseFailure(s.topologyWithAllReplicas(), name)
 	if err == nil && atStep {
-		trial.Step, err = stepNamed(plan, step)
+		trial.Step, err = resolveStepID(plan, step)
 	}
 	if err != nil {
-		return failure.Invalid(fmt.Errorf("--lose %s: %w", o.lose, err))
+		return failure.InvalidInput(fmt.Errorf("--lose %s: %w", o.lose, err))
 	}
 	trial.Loss = loss
 	if !atStep && !plan.Empty() {
-		worst, err := worstOf(ctx, s, usual.moments(plan, trial))
+		worst, err := findWorstOutcomes(ctx, s, baseline.trialsPerStep(plan, trial))
 		if err != nil {
 			return err
 		}
 		trial.Step = worst[0].Step
 	}
-	return a.loseOnce(ctx, s, trial, o)
+	return a.rehearseOneFailure(ctx, s, trial, o)
 }
 
-// loseOnce simulates one failure and prints its events.
-func (a rehearseCmd) loseOnce(ctx context.Context, s scene, trial fleet.Trial, o rehearseOptions) error {
-	model, in, plan, err := s.start(ctx)
+// rehearseOneFailure simulates one failure and prints its events.
+func (a rehearseCmd) rehearseOneFailure(ctx context.Context, s rehearsalScenario, trial fleet.FailureScenario, o rehearseOptions) error {
+	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil {
 		return err
 	}
-	narrator := view.NewLoss(a.narrator(model, plan, o))
-	outcome, err := model.Lose(ctx, in, plan, trial, narrator.Event)
+	printer := view.NewFailureRehearsal(a.newRehearsalPrinter(sim, plan, o))
+	outcome, err := sim.RunWithFailure(ctx, in, plan, trial, printer.Event)
 	if ctx.Err() != nil {
-		return notEnded(ctx)
+		return simulationAbortedError(ctx)
 	}
 	if err != nil {
-		return errors.Join(err, faults(model))
+		return errors.Join(err, invariantViolationError(sim))
 	}
-	narrator.End(plan, outcome)
-	return errors.Join(stuck(outcome), faults(model))
+	printer.WriteOutcome(plan, outcome)
+	return errors.Join(stuckRolloutError(outcome), invariantViolationError(sim))
 }
 
-// everyLoss simulates each failure at each step.
-func (a rehearseCmd) everyLoss(ctx context.Context, s scene, plan *planner.Plan, o rehearseOptions) error {
-	usual, err := usualCourse(ctx, s)
+// rehearseEveryFailure simulates each failure at each step.
+func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenario, plan *planner.Plan, o rehearseOptions) error {
+	baseline, err := simulateBaseline(ctx, s)
 	if err != nil {
 		return err
 	}
-	var trials []fleet.Trial
-	for _, loss := range different(fleet.Losses(s.losable())) {
-		trials = append(trials, usual.moments(plan, fleet.Trial{Loss: loss, Away: o.away, Usual: usual.took, Replaces: s.replace})...)
+	var trials []fleet.FailureScenario
+	for _, loss := range distinctFailures(fleet.PossibleFailures(s.topologyWithAllReplicas())) {
+		trials = append(trials, baseline.trialsPerStep(plan, fleet.FailureScenario{Loss: loss, Away: o.outageDuration,
+			Usual: baseline.duration, Replaces: s.replace})...)
 	}
-	outcomes, err := worstOf(ctx, s, trials)
+	outcomes, err := findWorstOutcomes(ctx, s, trials)
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(outcomes, fleet.Outcome.Worse)
-	terms := view.Terms{Out: a.out, JSON: a.json(), Style: a.style()}
-	view.Losses(terms, plan, outcomes, len(trials))
-	return stuck(outcomes...)
+	slices.SortStableFunc(outcomes, fleet.ScenarioOutcome.CompareSeverity)
+	terms := view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle()}
+	view.WriteFailureScenarios(terms, plan, outcomes, len(trials))
+	return stuckRolloutError(outcomes...)
 }
 
-// worstOf runs the trials in parallel, and returns the worst outcome of each failure. Trials of the same failure must be adjacent.
-func worstOf(ctx context.Context, s scene, trials []fleet.Trial) ([]fleet.Outcome, error) {
-	outcomes := make([]fleet.Outcome, len(trials))
+// findWorstOutcomes runs the trials in parallel, and returns the worst outcome of each failure. Trials of the same failure must be
+// adjacent.
+func findWorstOutcomes(ctx context.Context, s rehearsalScenario, trials []fleet.FailureScenario) ([]fleet.ScenarioOutcome, error) {
+	outcomes := make([]fleet.ScenarioOutcome, len(trials))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i, trial := range trials {
 		group.Go(func() (err error) {
-			outcomes[i], err = try(ctx, s, trial)
+			outcomes[i], err = simulateFailure(ctx, s, trial)
 			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	var worst []fleet.Outcome
+	var worst []fleet.ScenarioOutcome
 	for _, o := range outcomes {
 		last := len(worst) - 1
 		switch {
 		case last < 0 || worst[last].Loss.String() != o.Loss.String():
 			worst = append(worst, o)
-		case o.Worse(worst[last]) < 0:
+		case o.CompareSeverity(worst[last]) < 0:
 			worst[last] = o
 		}
 	}
 	return worst, nil
 }
 
-// try runs one trial without printing anything.
-func try(ctx context.Context, s scene, trial fleet.Trial) (fleet.Outcome, error) {
-	model, in, plan, err := s.start(ctx)
+// simulateFailure runs one trial without printing anything.
+func simulateFailure(ctx context.Context, s rehearsalScenario, trial fleet.FailureScenario) (fleet.ScenarioOutcome, error) {
+	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil {
-		return fleet.Outcome{}, err
+		return fleet.ScenarioOutcome{}, err
 	}
-	outcome, err := model.Lose(ctx, in, plan, trial, func(rollout.Event) {})
+	outcome, err := sim.RunWithFailure(ctx, in, plan, trial, func(rollout.Event) {})
 	switch {
 	case ctx.Err() != nil:
-		return outcome, notEnded(ctx)
+		return outcome, simulationAbortedError(ctx)
 	case err != nil:
 		return outcome, err
 	}
-	if err := faults(model); err != nil {
+	if err := invariantViolationError(sim); err != nil {
 		return outcome, fmt.Errorf("--lose %s@%s: %w", trial.Loss, trial.Step, err)
 	}
 	return outcome, nil
 }
 
-// stuck returns the error for failures after which re-running the command did not finish the rollout.
-func stuck(outcomes ...fleet.Outcome) error {
+// stuckRolloutError returns the error for failures after which re-running the command did not finish the rollout.
+func stuckRolloutError(outcomes ...fleet.ScenarioOutcome) error {
 	var errs []error
 	for _, o := range outcomes {
 		if o.Stuck != "" {
@@ -143,8 +145,8 @@ func stuck(outcomes ...fleet.Outcome) error {
 	return errors.Join(errs...)
 }
 
-// stepNamed finds a step by its ID or by its number in the plan.
-func stepNamed(plan *planner.Plan, name string) (string, error) {
+// resolveStepID finds a step by its ID or by its number in the plan.
+func resolveStepID(plan *planner.Plan, name string) (string, error) {
 	if n, err := strconv.Atoi(name); err == nil && n >= 1 && n <= len(plan.Steps) {
 		return plan.Steps[n-1].ID, nil
 	}

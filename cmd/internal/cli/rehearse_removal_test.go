@@ -29,23 +29,24 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			load := func(regions string) (string, planner.Input) {
-				file := fileOf(t, "topology.yaml", strings.NewReplacer("{name: paris, clusters: [{name: par1, replicas: 3}]}", regions,
+				file := writeTempFile(t, "topology.yaml", strings.NewReplacer("{name: paris, clusters: [{name: par1, replicas: 3}]}",
+					regions,
 					"zone: none", "zone: "+test.locality).Replace(shopTopology))
 				s := &session.Session{}
 				s.File = file
-				d, err := s.Load(t.Context())
+				d, err := s.LoadDeployment(t.Context())
 				assert.NilError(t, err)
-				return file, d.Wanted()
+				return file, d.DesiredInput()
 			}
 			_, before := load(remaining + removed)
 			topology, wanted := load(remaining)
-			model := fleet.New(before.Topology, fleet.Assumptions{Start: modelStart(), Restart: time.Second})
-			assert.NilError(t, bring(t.Context(), model, before, "before"))
+			sim := fleet.New(before.Topology, fleet.Assumptions{Start: simulationStartTime(), Restart: time.Second})
+			assert.NilError(t, installInitialState(t.Context(), sim, before, "before"))
 			if test.lost {
-				fleet.LoseClusters(t.Context(), model, []string{"nic1"})
+				fleet.LoseClusters(t.Context(), sim, []string{"nic1"})
 				wanted.Without = []string{"nice"}
 			}
-			in := model.Observe(wanted)
+			in := sim.Observe(wanted)
 			plan := planner.Build(in)
 			assert.Assert(t, len(plan.Leavers) == 1 && len(plan.Refusals) == 0, "%+v", plan.Refusals)
 			saved, err := planner.EncodeSaved(planner.Save(plan, in))
@@ -55,7 +56,8 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 			p := &process{
 				in: strings.NewReader(""), out: &out, err: &out, env: func(string) string { return "" }, now: time.Now, random: rand.Reader,
 			}
-			code := p.run(t.Context(), []string{"rehearse", "-f", topology, "--output", "json", fileOf(t, "plan", string(saved))})
+			code := p.runCommandLine(t.Context(), []string{"rehearse", "-f", topology, "--output", "json", writeTempFile(t, "plan",
+				string(saved))})
 			assert.Equal(t, code, ExitOK, out.String())
 		})
 	}

@@ -18,8 +18,8 @@ type releaseCmd struct{ *app }
 
 func releaseCommand(a *app) *cobra.Command {
 	c := releaseCmd{a}
-	var how consent
-	var takeBack bool
+	var approval approvalOptions
+	var undo bool
 	cmd := &cobra.Command{
 		Use:   "release [CLUSTER|REGION]...",
 		Short: "Hand rolling updates over to the StatefulSet controllers",
@@ -31,36 +31,38 @@ func releaseCommand(a *app) *cobra.Command {
 			"or until a plan changes that StatefulSet.",
 		Example: "  quorate release use1\n  quorate release --undo us-east1 --auto-approve",
 		Args:    cobra.ArbitraryArgs,
-		RunE:    func(cmd *cobra.Command, args []string) error { return c.release(cmd.Context(), args, takeBack, how) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.releasePartitions(cmd.Context(), args, undo, approval)
+		},
 	}
-	cmd.Flags().BoolVar(&takeBack, "undo", false, "pin the rolling-update partition again, so that pod template changes no longer "+
+	cmd.Flags().BoolVar(&undo, "undo", false, "pin the rolling-update partition again, so that pod template changes no longer "+
 		"restart pods automatically")
-	changeFlags(cmd, &how)
+	addChangeFlags(cmd, &approval)
 	return cmd
 }
 
-func (a releaseCmd) release(ctx context.Context, names []string, takeBack bool, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		w, err := a.session.Open(ctx)
+func (a releaseCmd) releasePartitions(ctx context.Context, names []string, undo bool, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		w, err := a.session.OpenClusters(ctx)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		clusters, err := clustersNamed(w.Topology, names)
+		clusters, err := resolveClusterNames(w.Topology, names)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		w.Aside = true
+		w.IsMaintenance = true
 		observed, err := w.Observe(ctx, false)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		return planned{w, observed, planner.BuildRelease(w.Input(observed), clusters, takeBack)}, nil
+		return preparedPlan{w, observed, planner.BuildRelease(w.PlanInput(observed), clusters, undo)}, nil
 	}})
 }
 
-// clustersNamed expands cluster and region names to clusters, in rollout order. Without names, it returns all clusters. It reports all
-// unknown names together.
-func clustersNamed(t *regions.Topology, names []string) ([]string, error) {
+// resolveClusterNames expands cluster and region names to clusters, in rollout order. Without names, it returns all clusters. It reports
+// all unknown names together.
+func resolveClusterNames(t *regions.Topology, names []string) ([]string, error) {
 	var out, known []string
 	found := map[string]bool{}
 	for _, c := range t.OrderedClusters() {
@@ -80,7 +82,7 @@ func clustersNamed(t *regions.Topology, names []string) ([]string, error) {
 		}
 	}
 	if err := problems.ErrorOrNil(); err != nil {
-		return nil, failure.Invalid(err)
+		return nil, failure.InvalidInput(err)
 	}
 	return out, nil
 }

@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TestReleasedBytes compares the current output with that of commit 94c3d5b9 (see testdata/released/README.md).
-func TestReleasedBytes(t *testing.T) {
+// TestOutputMatchesReleasedVersion compares the current output with that of commit 94c3d5b9 (see testdata/released/README.md).
+func TestOutputMatchesReleasedVersion(t *testing.T) {
 	t.Parallel()
 	topologies, err := filepath.Glob("testdata/released/*.yaml")
 	assert.NilError(t, err)
@@ -27,12 +27,12 @@ func TestReleasedBytes(t *testing.T) {
 		name := strings.TrimSuffix(file, ".yaml")
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			t.Parallel()
-			d, err := (&session.Session{File: file, Env: os.Getenv}).Load(t.Context())
+			d, err := (&session.Session{File: file, Env: os.Getenv}).LoadDeployment(t.Context())
 			assert.NilError(t, err)
-			in := d.Wanted()
+			in := d.DesiredInput()
 			in.Offline = true
 
-			canonical, err := regions.Canonical(d.Topology)
+			canonical, err := regions.CanonicalYAML(d.Topology)
 			assert.NilError(t, err)
 			built, err := json.MarshalIndent(map[string]any{"objects": d.Desired, "canonical": string(canonical)}, "", " ")
 			assert.NilError(t, err)
@@ -40,11 +40,11 @@ func TestReleasedBytes(t *testing.T) {
 
 			saved, err := planner.DecodeSaved([]byte(readFixture(t, name+".plan.json.gz")))
 			assert.NilError(t, err)
-			plan, stale := planner.Continue(saved, in)
+			plan, stale := planner.ReplanSaved(saved, in)
 			assert.Equal(t, len(stale), 0, "%v", stale)
-			assert.Equal(t, saved.Done(plan), 0, "steps of the saved plan are missing")
+			assert.Equal(t, saved.CountCompletedSteps(plan), 0, "steps of the saved plan are missing")
 
-			assert.Equal(t, externalAnswer(in, plan)["wanted"]+"\n", readFixture(t, name+".wanted"))
+			assert.Equal(t, terraformResult(in, plan)["wanted"]+"\n", readFixture(t, name+".wanted"))
 
 			entry, err := exec.CommandContext(t.Context(), "quorate", "dns", "stub", "-f", file, "--cluster", saved.Clusters[0].Name,
 				"--corefile", "testdata/released/Corefile", "--to", "192.0.2.53").Output()

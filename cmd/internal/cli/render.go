@@ -29,35 +29,36 @@ func renderCommand(a *app) *cobra.Command {
 			"it generated. It refuses to write to a directory that contains other files, or generated files that were edited manually.",
 		Example: "  quorate render -o rendered\n  kubectl kustomize rendered/overlays/use1",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.render(cmd.Context(), dir, force) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.renderManifests(cmd.Context(), dir, force) },
 	}
 	cmd.Flags().StringVarP(&dir, "out", "o", "rendered", "output `directory`")
 	cmd.Flags().BoolVar(&force, "force", false, "overwrite generated files that were edited manually")
 	return cmd
 }
 
-func (a renderCmd) render(ctx context.Context, dir string, force bool) error {
-	d, err := a.session.Load(ctx)
+func (a renderCmd) renderManifests(ctx context.Context, dir string, force bool) error {
+	d, err := a.session.LoadDeployment(ctx)
 	if err != nil {
 		return err
 	}
-	if err := session.WritesOut(dir); err != nil {
+	if err := session.CheckOutputDir(dir); err != nil {
 		return err
 	}
 	if err := tree.Write(dir, d.Rendering, tree.Options{Force: force}); err != nil {
 		err = fmt.Errorf("deployment %s (-o %s): %w", d.Topology.Metadata.Name, dir, err)
-		if _, disk := errors.AsType[*fs.PathError](err); disk {
+		if _, isPathErr := errors.AsType[*fs.PathError](err); isPathErr {
 			return err // a file system error, not invalid input
 		}
-		return failure.Advise(failure.Invalid(err), "resolve the problem with each file listed above, or choose another directory with -o")
+		return failure.WithHint(failure.InvalidInput(err), "resolve the problem with each file listed above, or choose another "+
+			"directory with -o")
 	}
-	view.Problems(a.err, a.narrationStyle(), d.File, d.Problems.Warnings())
+	view.WriteProblems(a.err, a.stderrStyle(), d.File, d.Problems.Warnings())
 	directories := map[string]string{}
 	for _, overlay := range d.Rendering.Overlays {
 		directories[overlay.Cluster] = filepath.ToSlash(filepath.Join(dir, overlay.Dir))
 	}
-	if a.json() {
-		return view.RenderedJSON(a.out, directories)
+	if a.wantsJSON() {
+		return view.WriteOverlayDirsJSON(a.out, directories)
 	}
 	for _, overlay := range d.Rendering.Overlays {
 		fmt.Fprintln(a.out, directories[overlay.Cluster])

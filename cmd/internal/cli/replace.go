@@ -16,7 +16,7 @@ type replaceCmd struct{ *app }
 
 func replaceCommand(a *app) *cobra.Command {
 	c := replaceCmd{a}
-	var how consent
+	var approval approvalOptions
 	var all bool
 	var declaredLost string
 	cmd := &cobra.Command{
@@ -33,79 +33,81 @@ func replaceCommand(a *app) *cobra.Command {
 			if all && len(args) == 0 || !all && len(args) == 1 && strings.Contains(args[0], "/") {
 				return nil
 			}
-			return failure.Invalid(fmt.Errorf("`%s` requires either --all or one replica as CLUSTER/POD, such as use1/bank-2",
+			return failure.InvalidInput(fmt.Errorf("`%s` requires either --all or one replica as CLUSTER/POD, such as use1/bank-2",
 				cmd.CommandPath()))
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if all {
-				return c.change(cmd.Context(), change{consent: how, plan: c.planAll})
+				return c.planAndRun(cmd.Context(), changeRequest{approvalOptions: approval, buildPlan: c.planReplaceAll})
 			}
-			return c.replace(cmd.Context(), args, declaredLost, how)
+			return c.replaceReplica(cmd.Context(), args, declaredLost, approval)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "replace every replica whose StorageClass or volume size differs from the topology")
 	cmd.Flags().StringVar(&declaredLost, "declare-lost", "", "declare the data of `CLUSTER/POD` lost, so that the replica can be "+
 		"replaced while the database has no quorum. Not all databases support this. The PV is retained")
 	cmd.MarkFlagsMutuallyExclusive("all", "declare-lost")
-	cmd.Flags().BoolVar(&a.wishes.SkipControllerChecks, "skip-controller-checks", false, "skip the server-side dry run of the new pod "+
-		"and PVC; use this if an admission policy lets only the StatefulSet controller create them")
-	changeFlags(cmd, &how)
-	expectNodesFlag(cmd, a)
-	leaveClaimsFlag(cmd, a)
+	cmd.Flags().BoolVar(&a.planOptions.SkipControllerChecks, "skip-controller-checks", false,
+		"skip the server-side dry run of the new pod "+
+			"and PVC; use this if an admission policy lets only the StatefulSet controller create them")
+	addChangeFlags(cmd, &approval)
+	addExpectNodesFlag(cmd, a)
+	addKeepPVCNamesFlag(cmd, a)
 	cmd.MarkFlagsMutuallyExclusive("all", "keep-pvc-names")
 	return cmd
 }
 
-// planAll builds the plan that migrates all replicas to the topology's StorageClass and volume size.
-func (a replaceCmd) planAll(ctx context.Context) (planned, error) {
-	w, observed, err := a.session.Look(ctx, false, session.CountVoters)
+// planReplaceAll builds the plan that migrates all replicas to the topology's StorageClass and volume size.
+func (a replaceCmd) planReplaceAll(ctx context.Context) (preparedPlan, error) {
+	w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
 	if err != nil {
-		return planned{}, err
+		return preparedPlan{}, err
 	}
-	w.Aside, w.Given.NewDisks = true, true
-	observed = w.AskMembers(ctx, observed)
-	w.AskVolumeRights(ctx, w.Names())
-	w.AskStorage(ctx, observed)
-	w.AskRoom(ctx, observed)
+	w.IsMaintenance, w.PartialInput.NewDisks = true, true
+	observed = w.QueryMembers(ctx, observed)
+	w.CheckVolumePermissions(ctx, w.ClusterNames())
+	w.QueryStorageCapabilities(ctx, observed)
+	w.QueryDiskHeadroom(ctx, observed)
 	if all := w.Topology.Replicas(); len(all) > 0 {
-		w.CheckRemoval(ctx, observed, all[0].ID) // one member is enough to verify the removal command
+		w.DryRunMemberRemoval(ctx, observed, all[0].ID) // one member is enough to verify the removal command
 	}
-	return planned{w, observed, session.BuildPrechecked(ctx, w, observed, planner.BuildReplaceAll)}, nil
+	return preparedPlan{w, observed, session.BuildPrecheckedPlan(ctx, w, observed, planner.BuildReplaceAll)}, nil
 }
 
-func (a replaceCmd) replace(ctx context.Context, args []string, declaredLost string, how consent) error {
+func (a replaceCmd) replaceReplica(ctx context.Context, args []string, declaredLost string, approval approvalOptions) error {
 	if declaredLost != "" && declaredLost != args[0] {
-		return failure.Advise(failure.Invalid(fmt.Errorf("--declare-lost %q does not match the replica to replace, %q", declaredLost,
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--declare-lost %q does not match the replica to replace, %q", declaredLost,
 			args[0])),
 			"pass the same replica as the argument and to --declare-lost")
 	}
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		read, err := a.session.Declare(ctx)
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		declared, err := a.session.ReadTopology(ctx)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		named, err := toRestart(read.Topology, args)
+		target, err := parseRestartTarget(declared.Topology, args)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		w, observed, err := a.session.Look(ctx, false, session.CountVoters)
+		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		w.Aside = true
+		w.IsMaintenance = true
 		if declaredLost != "" {
-			w.Given.DeclaredLost = named.Replica
+			w.PartialInput.DeclaredLost = target.Replica
 		}
-		observed = w.AskMembers(ctx, observed)
-		w.AskVolumeRights(ctx, []string{named.Cluster})
-		w.CheckRemoval(ctx, observed, named.Replica)
-		build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, named.Replica) }
-		return planned{w, observed, session.BuildPrechecked(ctx, w, observed, build)}, nil
+		observed = w.QueryMembers(ctx, observed)
+		w.CheckVolumePermissions(ctx, []string{target.Cluster})
+		w.DryRunMemberRemoval(ctx, observed, target.Replica)
+		build := func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, target.Replica) }
+		return preparedPlan{w, observed, session.BuildPrecheckedPlan(ctx, w, observed, build)}, nil
 	}})
 }
 
-// leaveClaimsFlag is for commands that may retain PVCs.
-func leaveClaimsFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.wishes.LeaveClaims, "keep-pvc-names", false, "keep the original name of a removed replica's PVC if quorate "+
+// addKeepPVCNamesFlag is for commands that may retain PVCs.
+func addKeepPVCNamesFlag(cmd *cobra.Command, a *app) {
+	cmd.Flags().BoolVar(&a.planOptions.LeaveClaims, "keep-pvc-names", false, "keep the original name of a removed replica's PVC if "+
+		"quorate "+
 		"cannot move its PV to a new PVC named kept-* (for example, because RBAC or a quota prevents it)")
 }

@@ -21,14 +21,14 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// reportFlag is for commands that build a plan.
-func reportFlag(cmd *cobra.Command) {
+// addReportFlag is for commands that build a plan.
+func addReportFlag(cmd *cobra.Command) {
 	cmd.Flags().StringArray("report", nil, "write a report of the plan and its result to `FILE`: .html, .json, or .xml for JUnit "+
 		"(repeatable)")
 }
 
-// reports holds a command's report and the files to write it to.
-type reports struct {
+// reportFiles holds a command's report and the files to write it to.
+type reportFiles struct {
 	*report.Recorder // nil without --report
 	files            []string
 }
@@ -44,19 +44,19 @@ func (a *app) beginReport(cmd *cobra.Command) error {
 	}
 	var problems *multierror.Error
 	for _, file := range files {
-		problems = multierror.Append(problems, tryReport(file))
+		problems = multierror.Append(problems, checkReportWritable(file))
 	}
 	if err := problems.ErrorOrNil(); err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("--report: %w", err)),
-			"choose a file in an existing directory, with one of the extensions "+strings.Join(report.Endings(), ", "))
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--report: %w", err)),
+			"choose a file in an existing directory, with one of the extensions "+strings.Join(report.FileExtensions(), ", "))
 	}
-	a.reports = reports{report.New(cmd.CommandPath(), Version, a.now), files}
+	a.reports = reportFiles{report.NewRecorder(cmd.CommandPath(), Version, a.now), files}
 	return nil
 }
 
-func tryReport(file string) error {
-	if !slices.Contains(report.Endings(), ending(file)) {
-		return fmt.Errorf("%q has an unsupported file extension; supported: %s", file, strings.Join(report.Endings(), ", "))
+func checkReportWritable(file string) error {
+	if !slices.Contains(report.FileExtensions(), fileExtension(file)) {
+		return fmt.Errorf("%q has an unsupported file extension; supported: %s", file, strings.Join(report.FileExtensions(), ", "))
 	}
 	pending, err := atomicfile.Prepare(file, nil, nil)
 	if err != nil {
@@ -69,16 +69,16 @@ func tryReport(file string) error {
 	return nil
 }
 
-func ending(file string) string { return strings.ToLower(filepath.Ext(file)) }
+func fileExtension(file string) string { return strings.ToLower(filepath.Ext(file)) }
 
-// save writes the report so far, replacing each file atomically.
-func (r reports) save() error {
+// writeAll writes the report so far, replacing each file atomically.
+func (r reportFiles) writeAll() error {
 	var problems *multierror.Error
 	for _, file := range r.files {
 		var text bytes.Buffer
-		err := r.Write(view.NewDoor(&text), ending(file))
+		err := r.Write(view.NewSanitizingWriter(&text), fileExtension(file))
 		if err == nil {
-			err = replaceReport(file, text.Bytes())
+			err = writeReportFile(file, text.Bytes())
 		}
 		if err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("cannot write the report %s: %w", file, err))
@@ -87,7 +87,7 @@ func (r reports) save() error {
 	return problems.ErrorOrNil()
 }
 
-func replaceReport(file string, text []byte) error {
+func writeReportFile(file string, text []byte) error {
 	pending, err := atomicfile.Prepare(file, text, func(f *os.File) error { return f.Chmod(0o644) }) // other users need to read it
 	if err != nil {
 		return err
@@ -95,31 +95,31 @@ func replaceReport(file string, text []byte) error {
 	return pending.Replace(file)
 }
 
-// saveReport writes the report in case the run is killed. A failure only prints a note, because saveFinalReport reports it.
-func (a *app) saveReport() {
-	if err := a.reports.save(); err != nil {
+// saveInterimReport writes the report in case the run is killed. A failure only prints a note, because saveFinalReport reports it.
+func (a *app) saveInterimReport() {
+	if err := a.reports.writeAll(); err != nil {
 		fmt.Fprintf(a.err, "note: %v; the run continues\n", err)
 	}
 }
 
-func (p *process) endReport(err error) error {
-	ending := report.Ending{Exit: exitCode(err)}
-	var pending pendingChanges
+func (p *process) saveFinalReport(err error) error {
+	ending := report.CommandResult{ExitCode: exitCode(err)}
+	var pending changesPendingError
 	if err != nil && !errors.As(err, &pending) {
-		ending.Error, ending.Next = problem(err), nextStep(err)
+		ending.Error, ending.Next = formatError(err), nextStepHint(err)
 	}
-	p.reports.End(ending)
-	return p.reports.save()
+	p.reports.RecordResult(ending)
+	return p.reports.writeAll()
 }
 
-// minuted displays a run's events and also records them in the report.
-type minuted struct {
+// recordingReporter displays a run's events and also records them in the report.
+type recordingReporter struct {
 	recorder *report.Recorder
-	session.Audience
+	session.RunListener
 }
 
 // Event records and displays e.
-func (r minuted) Event(e rollout.Event) {
-	r.recorder.Event(e)
-	r.Audience.Event(e)
+func (r recordingReporter) Event(e rollout.Event) {
+	r.recorder.RecordEvent(e)
+	r.RunListener.Event(e)
 }

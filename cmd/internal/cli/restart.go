@@ -18,8 +18,8 @@ type restartCmd struct{ *app }
 
 func restartCommand(a *app) *cobra.Command {
 	c := restartCmd{a}
-	var how consent
-	var instead bool
+	var approval approvalOptions
+	var abandonPrevious bool
 	cmd := &cobra.Command{
 		Use: "restart [CLUSTER[/POD]]", SuggestFor: []string{"rollout restart"},
 		Short: "Perform a rolling restart of the replicas",
@@ -28,38 +28,41 @@ func restartCommand(a *app) *cobra.Command {
 			"healthy before it restarts the next replica. After an interruption or crash, re-run the command: replicas that have " +
 			"already restarted are skipped.",
 		Example: "  quorate restart\n  quorate restart use1 --dry-run\n  quorate restart use1/bank-2",
-		Args:    atMostOne("at most one cluster or replica name"),
-		RunE:    func(cmd *cobra.Command, args []string) error { return c.restart(cmd.Context(), args, instead, how) },
+		Args:    atMostOneArg("at most one cluster or replica name"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.restartReplicas(cmd.Context(), args, abandonPrevious, approval)
+		},
 	}
-	changeFlags(cmd, &how)
-	cmd.Flags().BoolVar(&instead, "abandon-previous", false, "abandon an earlier restart that did not finish, and start the requested "+
+	addChangeFlags(cmd, &approval)
+	cmd.Flags().BoolVar(&abandonPrevious, "abandon-previous", false, "abandon an earlier restart that did not finish, and start the "+
+		"requested "+
 		"restart instead")
-	expectNodesFlag(cmd, a)
+	addExpectNodesFlag(cmd, a)
 	return cmd
 }
 
-func (a restartCmd) restart(ctx context.Context, args []string, instead bool, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		read, err := a.session.Declare(ctx)
+func (a restartCmd) restartReplicas(ctx context.Context, args []string, abandonPrevious bool, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		declared, err := a.session.ReadTopology(ctx)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		wish, err := toRestart(read.Topology, args)
+		request, err := parseRestartTarget(declared.Topology, args)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		wish.Instead = instead
-		w, observed, err := a.session.Look(ctx, false, session.CountVoters) // fault tolerance depends on the voters
+		request.Instead = abandonPrevious
+		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery) // fault tolerance depends on the voters
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		w.Aside = true
-		return planned{w, observed, planner.BuildRestart(w.Input(observed), wish)}, nil
+		w.IsMaintenance = true
+		return preparedPlan{w, observed, planner.BuildRestart(w.PlanInput(observed), request)}, nil
 	}})
 }
 
-// toRestart parses an optional CLUSTER or CLUSTER/POD argument. No argument selects all replicas.
-func toRestart(t *regions.Topology, args []string) (planner.Restart, error) {
+// parseRestartTarget parses an optional CLUSTER or CLUSTER/POD argument. No argument selects all replicas.
+func parseRestartTarget(t *regions.Topology, args []string) (planner.Restart, error) {
 	if len(args) == 0 {
 		return planner.Restart{}, nil
 	}
@@ -67,12 +70,12 @@ func toRestart(t *regions.Topology, args []string) (planner.Restart, error) {
 	for _, c := range t.OrderedClusters() {
 		clusters = append(clusters, c.Name)
 	}
-	name, _, one := strings.Cut(args[0], "/")
+	name, _, hasPod := strings.Cut(args[0], "/")
 	if !slices.Contains(clusters, name) {
-		return planner.Restart{}, failure.Invalid(fmt.Errorf("cluster %q not found in the topology; available clusters: %s", name,
+		return planner.Restart{}, failure.InvalidInput(fmt.Errorf("cluster %q not found in the topology; available clusters: %s", name,
 			strings.Join(clusters, ", ")))
 	}
-	if !one {
+	if !hasPod {
 		return planner.Restart{Cluster: name}, nil
 	}
 	for _, r := range t.Replicas() {
@@ -83,6 +86,6 @@ func toRestart(t *regions.Topology, args []string) (planner.Restart, error) {
 			replicas = append(replicas, r.ID.String())
 		}
 	}
-	return planner.Restart{}, failure.Invalid(fmt.Errorf("replica %q not found in the topology; replicas in cluster %s: %s", args[0],
+	return planner.Restart{}, failure.InvalidInput(fmt.Errorf("replica %q not found in the topology; replicas in cluster %s: %s", args[0],
 		name, strings.Join(replicas, ", ")))
 }

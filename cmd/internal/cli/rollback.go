@@ -22,7 +22,7 @@ type rollbackCmd struct{ *app }
 func rollbackCommand(a *app) *cobra.Command {
 	c := rollbackCmd{a}
 	var run string
-	var how consent
+	var approval approvalOptions
 	cmd := &cobra.Command{
 		Use: "rollback", SuggestFor: []string{"undo", "rollout undo"},
 		Short: "Roll back to the topology of an earlier run",
@@ -37,154 +37,166 @@ func rollbackCommand(a *app) *cobra.Command {
 			"out the same change again. To retry the change, run `quorate apply --reapply`.",
 		Example: "  quorate rollback\n  quorate rollback --to 20260302T100000Z-0a1b2c --auto-approve",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.rollback(cmd.Context(), run, how) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.rollback(cmd.Context(), run, approval) },
 	}
 	cmd.Flags().StringVar(&run, "to", "", "ID of the `RUN` to roll back to")
-	changeFlags(cmd, &how)
-	expectNodesFlag(cmd, a)
-	leaveClaimsFlag(cmd, a)
-	allowRemovalFlag(cmd, a)
-	rebuiltFlag(cmd, a)
-	skipDataVolumeChecksFlag(cmd, a)
+	addChangeFlags(cmd, &approval)
+	addExpectNodesFlag(cmd, a)
+	addKeepPVCNamesFlag(cmd, a)
+	addAllowRemovalFlag(cmd, a)
+	addRebuiltFlag(cmd, a)
+	addSkipDataVolumeChecksFlag(cmd, a)
 	return cmd
 }
 
-func (a rollbackCmd) rollback(ctx context.Context, run string, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		w, observed, way, err := a.session.Back(ctx, run, func(way regions.WayBack) error { return a.doubted(ctx, way, how.approved) })
+func (a rollbackCmd) rollback(ctx context.Context, run string, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		w, observed, target, err := a.session.PrepareRollback(ctx, run, func(target regions.RollbackTarget) error {
+			return a.confirmUnverifiedRun(ctx, target, approval.autoApprove)
+		})
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		return a.planBack(w, observed, way), nil
+		return a.buildRollbackPlan(w, observed, target), nil
 	}})
 }
 
-func (a *app) planBack(w *session.Clusters, observed []planner.Observation, way regions.WayBack) planned {
-	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", regions.InLine(way.To.ID),
-		way.To.Started.UTC().Format(time.RFC3339))
-	plan := planner.Build(w.Input(observed))
-	for _, cluster := range w.LeftAlone {
+func (a *app) buildRollbackPlan(w *session.Clusters, observed []planner.Observation, target regions.RollbackTarget) preparedPlan {
+	fmt.Fprintf(a.err, "rolling back to the topology of run %s (started %s)\n", regions.SafeValue(target.To.ID),
+		target.To.Started.UTC().Format(time.RFC3339))
+	plan := planner.Build(w.PlanInput(observed))
+	for _, cluster := range w.SkippedClusters {
 		plan.Notes = append(plan.Notes, "the rollback skips cluster "+cluster+", because that cluster is no longer in the topology file")
 	}
 	for _, l := range plan.Leavers {
 		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run that you are rolling back to. Remove "+l.Name+
 			" from the topology file too")
 	}
-	if len(w.Resized) > 0 {
+	if len(w.ReplicaChanges) > 0 {
 		plan.Notes = append(plan.Notes, "the topology file has different replica counts than the run that you are rolling back to, so "+
-			"the next `quorate apply` would scale the database again. To update the file, run `quorate scale "+strings.Join(w.Resized,
-			" ")+"`")
+			"the next `quorate apply` would scale the database again. To update the file, run `quorate scale "+
+			strings.Join(w.ReplicaChanges,
+				" ")+"`")
 	}
-	return planned{w, observed, plan}
+	return preparedPlan{w, observed, plan}
 }
 
-// doubted prompts before a rollback to a run that too few clusters have recorded. Anyone with write access to one namespace could forge a
-// run in its state ConfigMap.
-func (a *app) doubted(ctx context.Context, way regions.WayBack, approved bool) error {
-	run := regions.InLine(way.To.ID)
+// confirmUnverifiedRun prompts before a rollback to a run that too few clusters have recorded. Anyone with write access to one namespace
+// could forge a run in its state ConfigMap.
+func (a *app) confirmUnverifiedRun(ctx context.Context, target regions.RollbackTarget, approved bool) error {
+	run := regions.SafeValue(target.To.ID)
 	if approved || !a.inTerminal {
-		return failure.Advise(failure.Unsafe(fmt.Errorf("cannot verify that the recorded run %s is authentic: %s", run, way.Doubt)),
+		return failure.WithHint(failure.UnsafePlan(fmt.Errorf("cannot verify that the recorded run %s is authentic: %s", run,
+			target.Doubt)),
 			"review the run's topology with `quorate history "+run+" --topology`. If the topology is correct, run `quorate rollback "+
 				"--to "+run+"` in a terminal, without --auto-approve")
 	}
 	fmt.Fprintf(a.err, "Cannot verify run %s (started %s by %s): %s. Review its topology with `quorate history %s --topology`.\n", run,
-		way.To.Started.UTC().Format(time.RFC3339), regions.InLine(way.To.Who), way.Doubt, run)
-	err := a.askFor(ctx, "To roll back to this run anyway, type its ID: ", way.To.ID)
+		target.To.Started.UTC().Format(time.RFC3339), regions.SafeValue(target.To.Who), target.Doubt, run)
+	err := a.confirmAnswer(ctx, "To roll back to this run anyway, type its ID: ", target.To.ID)
 	if errors.Is(err, errNotApproved) {
-		return failure.Advise(err, "to roll back to another run, pass its ID from `quorate history` to --to")
+		return failure.WithHint(err, "to roll back to another run, pass its ID from `quorate history` to --to")
 	}
 	return err
 }
 
-// answered applies rollout.onFailure after a failed run, and returns the combined outcome. It does not roll back if the same pod
-// templates have worked before, as when a repair or a certificate renewal fails.
-func (a *app) answered(ctx context.Context, w *session.Clusters, plan *planner.Plan, stopped error) error {
-	if !is[*rollout.Stopped](stopped) || exitCode(stopped) != ExitError || w.TakesBack != "" || plan.Summary.Disruptive == 0 {
-		return stopped
+// applyOnFailurePolicy applies rollout.onFailure after a failed run, and returns the combined outcome. It does not roll back if the same
+// pod templates have worked before, as when a repair or a certificate renewal fails.
+func (a *app) applyOnFailurePolicy(ctx context.Context, w *session.Clusters, plan *planner.Plan, runErr error) error {
+	if !hasErrorType[*rollout.StoppedError](runErr) || exitCode(runErr) != ExitError || w.RollbackFrom != "" ||
+		plan.Summary.Disruptive == 0 {
+		return runErr
 	}
-	if w.Back == nil || w.Back.Way.Worked {
-		return a.adviseWayOut(ctx, w, stopped)
+	if w.AutoRollback == nil || w.AutoRollback.Target.Worked {
+		return a.addRollbackHint(ctx, w, runErr)
 	}
-	a.report(stopped)
+	a.printError(runErr)
 	fmt.Fprintln(a.err, "rolling back automatically, as configured in rollout.onFailure")
-	err := w.Back.Missing
+	err := w.AutoRollback.Err
 	if err != nil {
-		err = failure.Advise(err, "review `quorate history`, then roll back manually with `quorate rollback`")
+		err = failure.WithHint(err, "review `quorate history`, then roll back manually with `quorate rollback`")
 	} else {
-		err = goBackUnasked(ctx, a, w, w.Back.Way)
+		err = runAutomaticRollback(ctx, a, w, w.AutoRollback.Target)
 	}
 	if err != nil {
-		next := nextStep(err)
-		if is[*rollout.Stopped](err) { // apply now refuses the topology that was rolled back
+		next := nextStepHint(err)
+		if hasErrorType[*rollout.StoppedError](err) { // apply now refuses the topology that was rolled back
 			next = "fix the cause shown above, then run `quorate rollback` to finish the remaining steps of the rollback"
 		}
-		return failure.Advise(errors.New("the run failed, and the automatic rollback also failed: "+err.Error()),
+		return failure.WithHint(errors.New("the run failed, and the automatic rollback also failed: "+err.Error()),
 			next) // not wrapped, so the exit code is that of the failed run
 	}
-	return failure.Advise(errRolledBack, retry)
+	return failure.WithHint(errRolledBack, hintAfterRollback)
 }
 
-// adviseWayOut suggests a rollback after a failed run, if one is possible.
-func (a *app) adviseWayOut(ctx context.Context, w *session.Clusters, stopped error) error {
-	if w.Aside {
-		return stopped
+// addRollbackHint suggests a rollback after a failed run, if one is possible.
+func (a *app) addRollbackHint(ctx context.Context, w *session.Clusters, runErr error) error {
+	if w.IsMaintenance {
+		return runErr
 	}
 	observed, err := w.Observe(ctx, false)
-	if err != nil || a.session.WayOut(ctx, w, observed) == nil {
-		return stopped
+	if err != nil || a.session.SuggestRollback(ctx, w, observed) == nil {
+		return runErr
 	}
-	return failure.Advise(stopped, nextStep(stopped)+". To revert the change instead, run `quorate rollback`")
+	return failure.WithHint(runErr, nextStepHint(runErr)+". To revert the change instead, run `quorate rollback`")
 }
 
-// noteWayOut adds the same suggestion to a new plan.
-func (a *app) noteWayOut(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) {
-	if out := a.session.WayOut(ctx, w, observed); out != nil {
-		plan.Notes = append(plan.Notes, "run "+regions.InLine(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
+// addRollbackNote adds the same suggestion to a new plan.
+func (a *app) addRollbackNote(ctx context.Context, w *session.Clusters, observed []planner.Observation, plan *planner.Plan) {
+	if out := a.session.SuggestRollback(ctx, w, observed); out != nil {
+		plan.Notes = append(plan.Notes, "run "+regions.SafeValue(out.Failed)+" failed; to revert its changes, run `quorate rollback`")
 	}
 }
 
-func (a *app) goBackTo(ctx context.Context, w *session.Clusters, way regions.WayBack, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) { return a.wayBack(ctx, w, way) }})
-}
-
-// goBackUnasked rolls back without a prompt, for rollout.onFailure.
-func goBackUnasked(ctx context.Context, a *app, w *session.Clusters, way regions.WayBack) error {
-	return a.change(ctx, change{consent: consent{approved: true}, plan: func(ctx context.Context) (planned, error) {
-		p, err := a.wayBack(ctx, w, way)
-		if err != nil {
-			return p, err
-		}
-		return p, needsAPerson(p.plan)
+func (a *app) runRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan,
+		error) {
+		return a.observeAndPlanRollback(ctx, w, target)
 	}})
 }
 
-// needsAPerson rejects an automatic rollback that removes replicas, because removal is irreversible and the plan was not reviewed.
-func needsAPerson(plan *planner.Plan) error {
+// runAutomaticRollback rolls back without a prompt, for rollout.onFailure.
+func runAutomaticRollback(ctx context.Context, a *app, w *session.Clusters, target regions.RollbackTarget) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approvalOptions{autoApprove: true},
+		buildPlan: func(ctx context.Context) (preparedPlan, error) {
+			p, err := a.observeAndPlanRollback(ctx, w, target)
+			if err != nil {
+				return p, err
+			}
+			return p, refuseUnattendedRemoval(p.plan)
+		}})
+}
+
+// refuseUnattendedRemoval rejects an automatic rollback that removes replicas, because removal is irreversible and the plan was not
+// reviewed.
+func refuseUnattendedRemoval(plan *planner.Plan) error {
 	if plan.Summary.Removed+len(plan.Leavers) == 0 {
 		return nil
 	}
-	return failure.Advise(errors.New("the rollback needs manual approval, because it would remove newly added replicas"),
+	return failure.WithHint(errors.New("the rollback needs manual approval, because it would remove newly added replicas"),
 		"run `quorate rollback` to review and approve the plan")
 }
 
-func (a *app) wayBack(ctx context.Context, w *session.Clusters, way regions.WayBack) (planned, error) {
-	back, observed, err := a.session.BackTo(ctx, w, way)
+func (a *app) observeAndPlanRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget) (preparedPlan, error) {
+	back, observed, err := a.session.ObserveForRollback(ctx, w, target)
 	if err != nil {
-		return planned{}, err
+		return preparedPlan{}, err
 	}
-	return a.planBack(back, observed, way), nil
+	return a.buildRollbackPlan(back, observed, target), nil
 }
 
-// goOnBack finishes an interrupted automatic rollback, and returns errRolledBack if that succeeds. In a dry run, it returns the plan
+// resumeRollback finishes an interrupted automatic rollback, and returns errRolledBack if that succeeds. In a dry run, it returns the plan
 // instead.
-func (a *app) goOnBack(ctx context.Context, w *session.Clusters, way regions.WayBack, how consent) (planned, error) {
-	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n", regions.InLine(way.To.ID))
-	if how.dryRun {
-		return a.wayBack(ctx, w, way)
+func (a *app) resumeRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget,
+	approval approvalOptions) (preparedPlan, error) {
+	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n",
+		regions.SafeValue(target.To.ID))
+	if approval.dryRun {
+		return a.observeAndPlanRollback(ctx, w, target)
 	}
-	return planned{}, cmp.Or(a.goBackTo(ctx, w, way, how), failure.Advise(errRolledBack, retry))
+	return preparedPlan{}, cmp.Or(a.runRollback(ctx, w, target, approval), failure.WithHint(errRolledBack, hintAfterRollback))
 }
 
-const retry = "fix the topology, then run `quorate apply`. To retry the same change instead, run `quorate apply --reapply`"
+const hintAfterRollback = "fix the topology, then run `quorate apply`. To retry the same change instead, run `quorate apply --reapply`"
 
 var errRolledBack = errors.New("the run failed and was rolled back")

@@ -21,15 +21,15 @@ import (
 // app is the state of one invocation: the process, its settings and its session.
 type app struct {
 	*process
-	settings *viper.Viper
-	log      *slog.Logger
-	session  *session.Session // nil until the settings are loaded
-	wishes   wishes
-	dryRun   bool // for commands that build no plan
+	settings    *viper.Viper
+	log         *slog.Logger
+	session     *session.Session // nil until the settings are loaded
+	planOptions planOptions
+	dryRun      bool // for commands that build no plan
 }
 
-// newRoot builds the command tree.
-func newRoot(p *process) *cobra.Command {
+// newRootCommand builds the command tree.
+func newRootCommand(p *process) *cobra.Command {
 	a := &app{process: p, settings: viper.New()}
 	return a.rootCommand()
 }
@@ -45,35 +45,35 @@ func (a *app) rootCommand() *cobra.Command {
 		Example: "  # Install a database\n  quorate init\n  quorate plan\n  quorate apply\n  quorate status\n\n" +
 			"  # Upgrade it, after changing spec.image in topology.yaml\n  quorate plan\n  quorate apply",
 		SilenceUsage: true, SilenceErrors: true,
-		Args: cobra.ArbitraryArgs, RunE: helpOrUnknown,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.configure(cmd) },
+		Args: cobra.ArbitraryArgs, RunE: showHelpOrRejectUnknown,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.loadSettings(cmd) },
 	}
 	root.Version = Version // for --version
 	root.SetVersionTemplate(versionLine())
 	root.SetIn(p.in)
 	root.SetOut(p.out)
 	root.SetErr(p.err)
-	a.setHelp(root)
+	a.setHelpFunc(root)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
-			return unknownCommand(cmd, cmd.Flags().Args()) // the flag belongs to an unknown command
+			return unknownCommandError(cmd, cmd.Flags().Args()) // the flag belongs to an unknown command
 		}
 		advice := fmt.Sprintf("see `%s --help`", cmd.CommandPath())
-		if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok && wrong.GetFlag().Value.Type() == "duration" {
-			advice = regions.DurationHint(wrong.GetValue())
-			err = fmt.Errorf("--%s: %q is not a valid duration", wrong.GetFlag().Name, wrong.GetValue())
+		if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "duration" {
+			advice = regions.DurationHint(invalid.GetValue())
+			err = fmt.Errorf("--%s: %q is not a valid duration", invalid.GetFlag().Name, invalid.GetValue())
 		}
-		return failure.Advise(failure.Invalid(err), advice)
+		return failure.WithHint(failure.InvalidInput(err), advice)
 	})
 	flags := root.PersistentFlags()
-	flags.StringP("file", "f", defaultTopology, "topology `file`")
+	flags.StringP("file", "f", defaultTopologyFile, "topology `file`")
 	flags.String("kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, else ~/.kube/config)")
 	flags.StringP("output", "o", "text", "output `format`: text or json")
 	flags.Bool("no-color", false, "disable coloured output (or set NO_COLOR)")
 	flags.String("log-level", "warn", "log `level` on standard error: debug, info, warn or error")
 	flags.String("config", "", "YAML settings `file` with defaults for the global flags; QUORATE_* environment variables take precedence")
 	flags.String("state-dir", "", "`directory` for run journals (default: $XDG_STATE_HOME/quorate, else ~/.local/state/quorate)")
-	alsoReadFlag(flags)
+	addAlsoReadFlag(flags)
 	root.AddCommand(
 		validateCommand(a), renderCommand(a), planCommand(a), applyCommand(a), statusCommand(a), dnsCommand(a),
 		versionCommand(a), initCommand(a), scaleCommand(a), releaseCommand(a), finalizeCommand(a), adoptCommand(a), lockCommand(a),
@@ -84,15 +84,15 @@ func (a *app) rootCommand() *cobra.Command {
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
 	addFlagAliases(root)
-	completions{a}.addTo(root)
+	shellCompleter{a}.registerCompletions(root)
 	return root
 }
 
-// configure loads the settings and creates the logger and session. Flags take precedence over QUORATE_* variables, which take precedence
+// loadSettings loads the settings and creates the logger and session. Flags take precedence over QUORATE_* variables, which take precedence
 // over the settings file.
-func (a *app) configure(cmd *cobra.Command) error {
+func (a *app) loadSettings(cmd *cobra.Command) error {
 	if err := cmd.ValidateFlagGroups(); err != nil {
-		return failure.Advise(failure.Invalid(explainFlagGroup(err)),
+		return failure.WithHint(failure.InvalidInput(explainFlagGroup(err)),
 			fmt.Sprintf("pass only one of these flags; see `%s --help`", cmd.CommandPath()))
 	}
 	a.settings.SetEnvPrefix("QUORATE")
@@ -101,115 +101,115 @@ func (a *app) configure(cmd *cobra.Command) error {
 	if err := a.settings.BindPFlags(cmd.Flags()); err != nil {
 		return fmt.Errorf("cannot bind the flags of %s: %w", cmd.Name(), err)
 	}
-	if err := a.readSettings(cmd.Root().PersistentFlags()); err != nil {
+	if err := a.readSettingsFile(cmd.Root().PersistentFlags()); err != nil {
 		return err
 	}
 	if out := a.settings.GetString("output"); out != "text" && out != "json" {
-		return failure.Advise(failure.Invalid(fmt.Errorf("invalid --output %q: must be text or json", out)),
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("invalid --output %q: must be text or json", out)),
 			"pass --output text or --output json. If you did not pass --output, check QUORATE_OUTPUT and the settings file")
 	}
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(a.settings.GetString("log-level"))); err != nil {
 		err := fmt.Errorf("invalid --log-level %q: must be debug, info, warn or error", a.settings.GetString("log-level"))
-		return failure.Advise(failure.Invalid(err), "pass a valid level to --log-level. If you did not pass --log-level, check "+
+		return failure.WithHint(failure.InvalidInput(err), "pass a valid level to --log-level. If you did not pass --log-level, check "+
 			"QUORATE_LOG_LEVEL and the settings file")
 	}
-	a.log = slog.New(a.logHandler(cmd, level))
+	a.log = slog.New(a.newLogHandler(cmd, level))
 	a.session = a.newSession(cmd.CommandPath())
-	a.session.AlsoRead = a.alsoRead(cmd.Flags())
+	a.session.AlsoRead = a.extraReadableDirs(cmd.Flags())
 	return a.beginReport(cmd)
 }
 
 func (a *app) newSession(command string) *session.Session {
-	path := func(setting string) string { return homePath(a.settings.GetString(setting), a.env) }
+	path := func(setting string) string { return expandHomeDir(a.settings.GetString(setting), a.env) }
 	return &session.Session{
 		File: path("file"), Kubeconfig: path("kubeconfig"), StateDir: path("state-dir"),
 		Command: command, Version: Version, Narration: a.err, Log: a.log, Env: a.env, Now: a.now, Random: a.random,
-		Interrupts: a.interrupts,
-		Notify:     session.Notify{Command: a.settings.GetString("notify-command"), URL: a.env(session.NotifyVariable)},
-		Given:      a.wishes.given(), DryRun: a.dryRun,
+		Interrupts:  a.interrupts,
+		Notify:      session.NotifyConfig{Command: a.settings.GetString("notify-command"), URL: a.env(session.EnvNotifyURL)},
+		PlanOptions: a.planOptions.plannerInput(), DryRun: a.dryRun,
 	}
 }
 
-const defaultTopology = "topology.yaml"
+const defaultTopologyFile = "topology.yaml"
 
-func (a *app) readSettings(known *pflag.FlagSet) error {
-	path := homePath(a.settings.GetString("config"), a.env)
+func (a *app) readSettingsFile(known *pflag.FlagSet) error {
+	path := expandHomeDir(a.settings.GetString("config"), a.env)
 	if path == "" {
 		return nil
 	}
 	file := viper.New()
 	file.SetConfigType("yaml")
 	invalid := func(err error, advice string) error {
-		return failure.Advise(failure.Invalid(fmt.Errorf("settings file %s: %w", path, err)), advice)
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("settings file %s: %w", path, err)), advice)
 	}
-	const correct = "fix the settings file, or select another with --config or QUORATE_CONFIG"
+	const fixHint = "fix the settings file, or select another with --config or QUORATE_CONFIG"
 	data, err := os.ReadFile(path)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // the message already has the path
 		}
-		return invalid(err, correct)
+		return invalid(err, fixHint)
 	}
-	data = regions.InUTF8(data)
+	data = regions.ToUTF8(data)
 	if err := file.ReadConfig(bytes.NewReader(data)); err != nil {
-		return invalid(explainRejected(err, data), correct)
+		return invalid(explainYAMLError(err, data), fixHint)
 	}
 	for _, key := range file.AllKeys() {
-		if known.Lookup(key) == nil || key == alsoRead {
-			return invalid(explainRejected(fmt.Errorf("unknown setting %q", key), data),
+		if known.Lookup(key) == nil || key == flagAlsoRead {
+			return invalid(explainYAMLError(fmt.Errorf("unknown setting %q", key), data),
 				"remove the setting from the settings file. That file accepts only the global flags listed by `quorate --help`, except "+
 					"--also-read")
 		}
 	}
-	warnInvisible(a.err, path, data)
+	warnInvisibleCharacter(a.err, path, data)
 	return a.settings.MergeConfigMap(file.AllSettings())
 }
 
-func (a *app) json() bool { return a.settings.GetString("output") == "json" }
+func (a *app) wantsJSON() bool { return a.settings.GetString("output") == "json" }
 
 // noArguments is like cobra.NoArgs, but exits with the code for invalid input.
 func noArguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		err := fmt.Errorf("`%s` takes no arguments, but got %q", cmd.CommandPath(), strings.Join(args, " "))
-		return failure.Advise(failure.Invalid(err), fmt.Sprintf("remove the arguments, or see `%s --help`", cmd.CommandPath()))
+		return failure.WithHint(failure.InvalidInput(err), fmt.Sprintf("remove the arguments, or see `%s --help`", cmd.CommandPath()))
 	}
 	return nil
 }
 
-// atMostOne rejects more than one argument as invalid input. what describes the expected argument.
-func atMostOne(what string) cobra.PositionalArgs {
+// atMostOneArg rejects more than one argument as invalid input. what describes the expected argument.
+func atMostOneArg(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 1 {
-			return failure.Invalid(fmt.Errorf("`%s` takes %s, but got %q", cmd.CommandPath(), what, strings.Join(args, " ")))
+			return failure.InvalidInput(fmt.Errorf("`%s` takes %s, but got %q", cmd.CommandPath(), what, strings.Join(args, " ")))
 		}
 		return nil
 	}
 }
 
-// exactlyOne requires one non-empty argument. what describes it.
-func exactlyOne(what string) cobra.PositionalArgs {
+// exactlyOneArg requires one non-empty argument. what describes it.
+func exactlyOneArg(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {
-			return failure.Advise(failure.Invalid(fmt.Errorf("`%s` takes %s", cmd.CommandPath(), what)),
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("`%s` takes %s", cmd.CommandPath(), what)),
 				fmt.Sprintf("see `%s --help`", cmd.CommandPath()))
 		}
 		return nil
 	}
 }
 
-// groupCommand returns a command that only has subcommands.
-func groupCommand(use, short string, children ...*cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ArbitraryArgs, RunE: helpOrUnknown}
+// newGroupCommand returns a command that only has subcommands.
+func newGroupCommand(use, short string, children ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ArbitraryArgs, RunE: showHelpOrRejectUnknown}
 	cmd.AddCommand(children...)
-	describeGroup(cmd)
+	setGroupHelp(cmd)
 	return cmd
 }
 
-// helpOrUnknown is the action of a command that only has subcommands.
-func helpOrUnknown(cmd *cobra.Command, args []string) error {
+// showHelpOrRejectUnknown is the action of a command that only has subcommands.
+func showHelpOrRejectUnknown(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return cmd.Help()
 	}
-	return unknownCommand(cmd, args)
+	return unknownCommandError(cmd, args)
 }

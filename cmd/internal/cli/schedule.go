@@ -16,17 +16,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scheduleOptions holds the flags shared by `certs schedule` and `drill schedule`.
-type scheduleOptions struct{ cron, timeZone, name, image, namespace string }
+// cronJobOptions holds the flags shared by `certs schedule` and `drill schedule`.
+type cronJobOptions struct{ cron, timeZone, name, image, namespace string }
 
-// scheduledRun is the quorate command that a CronJob runs.
-type scheduledRun struct {
+// cronJobCommand is the quorate command that a CronJob runs.
+type cronJobCommand struct {
 	name  string // names the ConfigMap volume and its mount path
 	args  []any
 	files map[string]any // by file name, including topology.yaml
 }
 
-func (s *scheduleOptions) flags(cmd *cobra.Command, name, namespace string) {
+func (s *cronJobOptions) addFlags(cmd *cobra.Command, name, namespace string) {
 	cmd.Flags().StringVar(&s.cron, "cron", "", "CronJob `schedule`, such as '0 9 * * 1' for Mondays at 09:00 (required)")
 	cmd.Flags().StringVar(&s.timeZone, "time-zone", "", "time `zone` for --cron, such as Europe/Berlin (default: the "+
 		"kube-controller-manager's, usually UTC)")
@@ -36,12 +36,12 @@ func (s *scheduleOptions) flags(cmd *cobra.Command, name, namespace string) {
 	cmd.Flags().StringVar(&s.namespace, "namespace", namespace, "`namespace` of the CronJob")
 }
 
-// longestCronJob leaves room for the 11 characters that the CronJob controller appends to each Job name.
-const longestCronJob = 52
+// maxCronJobNameLength leaves room for the 11 characters that the CronJob controller appends to each Job name.
+const maxCronJobNameLength = 52
 
-func (s scheduleOptions) check() error {
-	problems := multierror.Append(nil, checkTimeZone(s.timeZone))
-	if err := regions.CheckTimetable(s.cron); err != nil {
+func (s cronJobOptions) validate() error {
+	problems := multierror.Append(nil, validateTimeZone(s.timeZone))
+	if err := regions.ValidateCronSchedule(s.cron); err != nil {
 		problems = multierror.Append(problems, fmt.Errorf("--cron: %w", err))
 	}
 	if s.image == "" {
@@ -54,27 +54,27 @@ func (s scheduleOptions) check() error {
 		problems = multierror.Append(problems, fmt.Errorf("--namespace %q is not a valid namespace name: use lower-case letters, digits "+
 			"and hyphens", s.namespace))
 	}
-	if s.name != "" && (len(validation.IsDNS1123Label(s.name)) > 0 || len(s.name) > longestCronJob) {
+	if s.name != "" && (len(validation.IsDNS1123Label(s.name)) > 0 || len(s.name) > maxCronJobNameLength) {
 		problems = multierror.Append(problems, fmt.Errorf("--name %q is not a valid CronJob name: use at most %d lower-case letters, "+
-			"digits and hyphens", s.name, longestCronJob))
+			"digits and hyphens", s.name, maxCronJobNameLength))
 	}
 	return problems.ErrorOrNil()
 }
 
-func checkTimeZone(zone string) error {
-	if _, err := time.LoadLocation(zone); err != nil || regions.IsLocalZone(zone) {
+func validateTimeZone(zone string) error {
+	if _, err := time.LoadLocation(zone); err != nil || regions.IsLocalTimeZone(zone) {
 		return fmt.Errorf("--time-zone %q is not a valid CronJob time zone: use an IANA name such as Europe/Berlin", zone)
 	}
 	return nil
 }
 
-// printSchedule prints the objects as YAML, preceded by instructions for applying them.
-func (a *app) printSchedule(run scheduledRun, s scheduleOptions, where string) error {
+// printCronJobManifests prints the objects as YAML, preceded by instructions for applying them.
+func (a *app) printCronJobManifests(run cronJobCommand, s cronJobOptions, header string) error {
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", where)
+	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", header)
 	fmt.Fprintf(&out, "#   kubectl -n %s create secret generic %s --from-file=config=KUBECONFIG\n", s.namespace, s.name)
 	fmt.Fprintf(&out, "# Applying this replaces an existing schedule with the same name; use --name to keep both.\n")
-	for i, object := range scheduled(run, s) {
+	for i, object := range cronJobObjects(run, s) {
 		text, err := yaml.Marshal(object)
 		if err != nil {
 			return err
@@ -84,13 +84,13 @@ func (a *app) printSchedule(run scheduledRun, s scheduleOptions, where string) e
 		}
 		out.Write(text)
 	}
-	_, err := a.files.Write(out.Bytes())
+	_, err := a.dataOut.Write(out.Bytes())
 	return err
 }
 
-// scheduled returns the Namespace, ConfigMap and CronJob. The pod meets the restricted Pod Security Standard and has no ServiceAccount
+// cronJobObjects returns the Namespace, ConfigMap and CronJob. The pod meets the restricted Pod Security Standard and has no ServiceAccount
 // token.
-func scheduled(run scheduledRun, s scheduleOptions) []map[string]any {
+func cronJobObjects(run cronJobCommand, s cronJobOptions) []map[string]any {
 	name, dir := s.name, "/"+run.name
 	meta := map[string]any{"name": name, "namespace": s.namespace}
 	mount := func(name, path string) map[string]any {

@@ -19,25 +19,25 @@ import (
 	"quorate.dev/quorate/internal/sampling"
 )
 
-// hurried disables the race detector's one-second sleep at exit, because the tests run hundreds of commands.
-const hurried = "atexit_sleep_ms=0"
+// raceNoExitSleep disables the race detector's one-second sleep at exit, because the tests run hundreds of commands.
+const raceNoExitSleep = "atexit_sleep_ms=0"
 
 func TestMain(m *testing.M) {
-	if err := os.Setenv("GORACE", hurried); err != nil {
+	if err := os.Setenv("GORACE", raceNoExitSleep); err != nil {
 		panic(err)
 	}
 	testscript.Main(m, map[string]func(){"quorate": func() { os.Exit(Main()) }})
 }
 
-// TestScripts runs each script in testdata/script with the real commands, in a fresh directory. `exits CODE quorate …` checks the exit
-// code. Each script's standard error is compared with a golden file in testdata/said. Use -update to regenerate the golden files, and
-// review the diff.
-func TestScripts(t *testing.T) {
+// TestCommandLineScripts runs each script in testdata/script with the real commands, in a fresh directory. `exits CODE quorate …` checks
+// the exit code. Each script's standard error is compared with a golden file in testdata/said. Use -update to regenerate the golden
+// files, and review the diff.
+func TestCommandLineScripts(t *testing.T) {
 	var mu sync.Mutex
-	said := map[string]*strings.Builder{}
+	transcripts := map[string]*strings.Builder{}
 	t.Cleanup(func() { // runs after all scripts have finished
-		for _, script := range slices.Sorted(maps.Keys(said)) {
-			assert.Check(t, golden.String(said[script].String(), filepath.Join("said", script+".golden")))
+		for _, script := range slices.Sorted(maps.Keys(transcripts)) {
+			assert.Check(t, golden.String(transcripts[script].String(), filepath.Join("said", script+".golden")))
 		}
 	})
 	example, err := filepath.Abs("../../../docs/examples/bank")
@@ -56,14 +56,14 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		UpdateScripts:       golden.FlagUpdate(),
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": assertExitAndRecordStderr},
 		Setup: func(env *testscript.Env) error {
 			mu.Lock()
 			defer mu.Unlock()
-			heard := &strings.Builder{}
-			said[strings.TrimPrefix(filepath.Base(env.WorkDir), "script-")], env.Values[transcript{}] = heard, heard
+			log := &strings.Builder{}
+			transcripts[strings.TrimPrefix(filepath.Base(env.WorkDir), "script-")], env.Values[transcriptKey{}] = log, log
 			env.Setenv("EXAMPLE", example)
-			env.Setenv("GORACE", hurried)
+			env.Setenv("GORACE", raceNoExitSleep)
 			env.Setenv("GOGC", os.Getenv("GOGC")) // the Makefile raises it to save CPU time
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("KUBECONFIG", filepath.Join(env.WorkDir, "kubeconfig"))
@@ -72,22 +72,22 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// transcript is the key for a script's recorded standard error.
-type transcript struct{}
+// transcriptKey is the key for a script's recorded standard error.
+type transcriptKey struct{}
 
-// exits wraps [subprocess.Exits] and also records standard error.
-func exits(ts *testscript.TestScript, neg bool, args []string) {
-	subprocess.Exits(ts, neg, args)
-	heard := ts.Value(transcript{}).(*strings.Builder)
-	places := strings.NewReplacer(ts.Getenv("WORK"), "$WORK", ts.Getenv("EXAMPLE"), "$EXAMPLE")
-	fmt.Fprintf(heard, "$ %s\n", places.Replace(strings.Join(args[1:], " ")))
+// assertExitAndRecordStderr wraps [subprocess.AssertExitCode] and also records standard error.
+func assertExitAndRecordStderr(ts *testscript.TestScript, neg bool, args []string) {
+	subprocess.AssertExitCode(ts, neg, args)
+	log := ts.Value(transcriptKey{}).(*strings.Builder)
+	paths := strings.NewReplacer(ts.Getenv("WORK"), "$WORK", ts.Getenv("EXAMPLE"), "$EXAMPLE")
+	fmt.Fprintf(log, "$ %s\n", paths.Replace(strings.Join(args[1:], " ")))
 	for line := range strings.Lines(ts.ReadFile("stderr")) {
 		// Log lines contain timestamps, and "waiting for" messages appear only on a slow machine.
 		if !strings.HasPrefix(line, "time=") && !strings.HasPrefix(line, "waiting for ") {
-			heard.WriteString(places.Replace(firstFailure.ReplaceAllString(line, "$1…")))
+			log.WriteString(paths.Replace(connectionRefusedPattern.ReplaceAllString(line, "$1…")))
 		}
 	}
 }
 
-// firstFailure matches the first failed request to an unreachable cluster, which varies because requests run in parallel.
-var firstFailure = regexp.MustCompile(`(is unreachable: |\()[^(]*?connection refused`)
+// connectionRefusedPattern matches the first failed request to an unreachable cluster, which varies because requests run in parallel.
+var connectionRefusedPattern = regexp.MustCompile(`(is unreachable: |\()[^(]*?connection refused`)

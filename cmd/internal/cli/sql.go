@@ -22,9 +22,9 @@ type sqlCmd struct{ *app }
 
 type sqlOptions struct {
 	cluster, replica, statement string
-	// states is true if --execute was passed, even with an empty value, such as an unset variable in a script.
-	states bool
-	names  bool // the same for --replica
+	// statementSet is true if --execute was passed, even with an empty value, such as an unset variable in a script.
+	statementSet     bool
+	replicaSpecified bool // the same for --replica
 }
 
 func sqlCommand(a *app) *cobra.Command {
@@ -45,8 +45,8 @@ func sqlCommand(a *app) *cobra.Command {
 			"  quorate client -- put greeting hello",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.states, o.names = cmd.Flags().Changed("execute"), cmd.Flags().Changed("replica")
-			return c.work(cmd.Context(), o, args)
+			o.statementSet, o.replicaSpecified = cmd.Flags().Changed("execute"), cmd.Flags().Changed("replica")
+			return c.runDatabaseClient(cmd.Context(), o, args)
 		},
 	}
 	cmd.Flags().StringVarP(&o.statement, "execute", "e", "", "run this `statement` and exit")
@@ -55,91 +55,91 @@ func sqlCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// failedClient reports a non-zero exit code of the database client, which has printed its own error.
-type failedClient struct{ code int }
+// clientExitError reports a non-zero exit code of the database client, which has printed its own error.
+type clientExitError struct{ code int }
 
-func (f failedClient) Error() string {
+func (f clientExitError) Error() string {
 	if f.code < 0 {
 		return "the database client failed"
 	}
 	return fmt.Sprintf("the database client exited with code %d", f.code)
 }
 
-func (a sqlCmd) work(ctx context.Context, o sqlOptions, words []string) error {
-	w, err := a.session.Open(ctx)
+func (a sqlCmd) runDatabaseClient(ctx context.Context, o sqlOptions, args []string) error {
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return err
 	}
-	named, err := o.place(w)
+	replica, err := o.validateTarget(w)
 	if err != nil {
 		return err
 	}
-	if words, err = o.arguments(w, words); err != nil {
+	if args, err = o.clientArgs(w, args); err != nil {
 		return err
 	}
-	seat, err := o.seat(ctx, w, named)
+	target, err := o.selectReplica(ctx, w, replica)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(a.err, "using replica "+seat.ID.String())
-	code, err := a.attached(ctx, func(ctx context.Context, streams kube.Streams) (int, error) {
-		if o.states && streams.Sizes == nil {
+	fmt.Fprintln(a.err, "using replica "+target.ID.String())
+	code, err := a.runWithStdio(ctx, func(ctx context.Context, streams kube.Streams) (int, error) {
+		if o.statementSet && streams.Sizes == nil {
 			streams.In = nil // do not consume the input of a calling shell loop
 		}
-		return w.Work(ctx, seat, streams, words...)
+		return w.RunDatabaseClient(ctx, target, streams, args...)
 	})
 	if err == nil && code != 0 {
-		return failure.Advise(failedClient{code}, "see the client's error message above")
+		return failure.WithHint(clientExitError{code}, "see the client's error message above")
 	}
 	return err
 }
 
-// place checks --cluster and --replica, and returns the replica if one is specified.
-func (o sqlOptions) place(w *session.Clusters) (regions.ReplicaID, error) {
+// validateTarget checks --cluster and --replica, and returns the replica if one is specified.
+func (o sqlOptions) validateTarget(w *session.Clusters) (regions.ReplicaID, error) {
 	var none regions.ReplicaID
 	names := replicaNames(w.Topology)
 	switch {
-	case o.cluster != "" && !slices.Contains(w.Names(), o.cluster):
-		return none, failure.Invalid(noSuchCluster("--cluster", o.cluster, w.Deployment))
-	case !o.names:
+	case o.cluster != "" && !slices.Contains(w.ClusterNames(), o.cluster):
+		return none, failure.InvalidInput(unknownClusterError("--cluster", o.cluster, w.Deployment))
+	case !o.replicaSpecified:
 		return none, nil
 	case o.cluster != "":
-		return none, failure.Invalid(errors.New("--replica already includes the cluster: remove --cluster"))
+		return none, failure.InvalidInput(errors.New("--replica already includes the cluster: remove --cluster"))
 	case !slices.Contains(names, o.replica):
-		return none, failure.Advise(failure.Invalid(fmt.Errorf("--replica %s: replica not found in %s", regions.InLine(o.replica),
+		return none, failure.WithHint(failure.InvalidInput(fmt.Errorf("--replica %s: replica not found in %s", regions.SafeValue(o.replica),
 			w.File)), "specify the replica as CLUSTER/POD, as shown by `quorate status`")
 	}
 	return regions.ParseReplicaID(o.replica)
 }
 
-func (o sqlOptions) seat(ctx context.Context, w *session.Clusters, named regions.ReplicaID) (session.Seat, error) {
-	if o.names {
-		return w.SeatOf(ctx, named)
+func (o sqlOptions) selectReplica(ctx context.Context, w *session.Clusters, replica regions.ReplicaID) (session.ExecTarget, error) {
+	if o.replicaSpecified {
+		return w.ExecTargetForReplica(ctx, replica)
 	}
-	return w.FindSeat(ctx, o.cluster)
+	return w.FindExecTarget(ctx, o.cluster)
 }
 
-// arguments returns the arguments to append to the profile's client command.
-func (o sqlOptions) arguments(w *session.Clusters, words []string) ([]string, error) {
+// clientArgs returns the arguments to append to the profile's client command.
+func (o sqlOptions) clientArgs(w *session.Clusters, args []string) ([]string, error) {
 	client := w.Profile.Client
 	switch {
 	case client == nil:
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("profile \"%s\" does not define a database client for deployment %s",
-			w.Profile.Name, w.Topology.Metadata.Name)), "run the client manually: "+byHand(w, o.cluster))
-	case o.states && client.Statement == "":
-		return nil, failure.Advise(failure.Invalid(errors.New("--execute is not supported by this database's client")),
+		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("profile \"%s\" does not define a database client for deployment %s",
+			w.Profile.Name, w.Topology.Metadata.Name)), "run the client manually: "+kubectlExecHint(w, o.cluster))
+	case o.statementSet && client.Statement == "":
+		return nil, failure.WithHint(failure.InvalidInput(errors.New("--execute is not supported by this database's client")),
 			"pass arguments to the client instead: "+client.Usage())
-	case o.states:
-		return append(slices.Clone(words), client.Statement+o.statement), nil
-	case len(words) == 0 && !client.Shell:
-		return nil, failure.Advise(failure.Invalid(errors.New("this database's client has no interactive shell")),
+	case o.statementSet:
+		return append(slices.Clone(args), client.Statement+o.statement), nil
+	case len(args) == 0 && !client.Shell:
+		return nil, failure.WithHint(failure.InvalidInput(errors.New("this database's client has no interactive shell")),
 			"pass a command to the client: "+client.Usage())
 	}
-	return words, nil
+	return args, nil
 }
 
-// byHand returns the equivalent kubectl command line.
-func byHand(w *session.Clusters, cluster string) string {
+// kubectlExecHint returns the equivalent kubectl command line.
+func kubectlExecHint(w *session.Clusters, cluster string) string {
 	for _, r := range w.Topology.Replicas() {
 		c, _ := w.Topology.ClusterByName(r.ID.Cluster)
 		if cluster != "" && cluster != c.Name {
@@ -149,18 +149,19 @@ func byHand(w *session.Clusters, cluster string) string {
 		if container != "" {
 			container = " --container " + container
 		}
-		return fmt.Sprintf("kubectl --context %s --namespace %s exec --stdin --tty %s%s -- CLIENT", regions.InLine(c.Context), c.Namespace,
+		return fmt.Sprintf("kubectl --context %s --namespace %s exec --stdin --tty %s%s -- CLIENT", regions.SafeValue(c.Context),
+			c.Namespace,
 			r.ID.Pod(), container)
 	}
 	return "kubectl exec"
 }
 
-// attached calls run with the standard streams. If both input and output are a terminal, it switches to raw mode, so that run receives
+// runWithStdio calls run with the standard streams. If both input and output are a terminal, it switches to raw mode, so that run receives
 // every key, including Ctrl-C. The terminal is always restored afterwards.
-func (a sqlCmd) attached(ctx context.Context, run func(context.Context, kube.Streams) (int, error)) (int, error) {
+func (a sqlCmd) runWithStdio(ctx context.Context, run func(context.Context, kube.Streams) (int, error)) (int, error) {
 	file, isFile := a.in.(*os.File)
 	if !a.inTerminal || !a.outTerminal || !isFile {
-		streams := kube.Streams{In: a.in, Out: a.files, Err: a.err}
+		streams := kube.Streams{In: a.in, Out: a.dataOut, Err: a.err}
 		if a.inTerminal {
 			streams.In = nil // the user sees no prompt, so do not wait for input
 		}
@@ -173,27 +174,27 @@ func (a sqlCmd) attached(ctx context.Context, run func(context.Context, kube.Str
 	defer func() { _ = term.Restore(int(file.Fd()), before) }() // fails only if the terminal is gone
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return run(ctx, kube.Streams{In: file, Out: a.bare, Sizes: terminalSizes(ctx, file)})
+	return run(ctx, kube.Streams{In: file, Out: a.rawOut, Sizes: watchTerminalSize(ctx, file)})
 }
 
-// sizeLook is needed because not every platform signals a terminal resize.
-const sizeLook = 200 * time.Millisecond
+// terminalSizePollInterval is needed because not every platform signals a terminal resize.
+const terminalSizePollInterval = 200 * time.Millisecond
 
-// terminalSizes sends the current size and every change, until ctx is done.
-func terminalSizes(ctx context.Context, file *os.File) <-chan remotecommand.TerminalSize {
+// watchTerminalSize sends the current size and every change, until ctx is done.
+func watchTerminalSize(ctx context.Context, file *os.File) <-chan remotecommand.TerminalSize {
 	out := make(chan remotecommand.TerminalSize)
 	go func() {
 		defer close(out)
-		tick := time.NewTicker(sizeLook)
+		tick := time.NewTicker(terminalSizePollInterval)
 		defer tick.Stop()
 		var last remotecommand.TerminalSize
 		for {
 			width, height, err := term.GetSize(int(file.Fd()))
-			now := remotecommand.TerminalSize{Width: uint16(width), Height: uint16(height)} //nolint:gosec // no terminal is that big
-			if err == nil && now != last {
+			size := remotecommand.TerminalSize{Width: uint16(width), Height: uint16(height)} //nolint:gosec // no terminal is that big
+			if err == nil && size != last {
 				select {
-				case out <- now:
-					last = now
+				case out <- size:
+					last = size
 				case <-ctx.Done():
 					return
 				}

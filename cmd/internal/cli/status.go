@@ -35,81 +35,81 @@ func statusCommand(a *app) *cobra.Command {
 			if watch {
 				return c.watchStatus(cmd.Context())
 			}
-			return c.status(cmd.Context())
+			return c.printStatus(cmd.Context())
 		},
 	}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the status after every change, until interrupted")
 	return cmd
 }
 
-func (a statusCmd) status(ctx context.Context) error {
-	w, observed, err := a.session.Look(ctx, false, session.CountVoters, session.MissCertificates)
+func (a statusCmd) printStatus(ctx context.Context) error {
+	w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery, session.EnableCertMountChecks)
 	if err != nil {
 		return err
 	}
 	// cloned, so that a mismatched cluster in an evacuated region is not marked unreachable
-	wrong := w.WrongClusters(slices.Clone(observed))
-	status := a.seen(ctx, w, observed, wrong)
-	status.WayOut = a.session.WayOut(ctx, w, observed)
-	nameErr := a.nameStatus(ctx, w, observed, status)
-	if a.json() {
-		if err := status.JSON(a.out); err != nil {
+	mismatchErr := w.VerifyClusterIdentities(slices.Clone(observed))
+	status := a.collectStatus(ctx, w, observed, mismatchErr)
+	status.Rollback = a.session.SuggestRollback(ctx, w, observed)
+	dnsErr := a.addDNSStatus(ctx, w, observed, status)
+	if a.wantsJSON() {
+		if err := status.WriteJSON(a.out); err != nil {
 			return err
 		}
 	} else {
-		status.Text(a.out, a.style())
+		status.WriteText(a.out, a.stdoutStyle())
 	}
-	silence := session.SilenceShown(observed)
-	if silence != nil {
-		silence = session.RestoreFirst(silence, status.Restorable(), nextStep(silence))
+	unreachableErr := session.BriefUnreachableError(observed)
+	if unreachableErr != nil {
+		unreachableErr = session.AdviseRestoreFirst(unreachableErr, status.RestorableRegions(), nextStepHint(unreachableErr))
 	}
-	return cmp.Or(wrong, silence, nameErr)
+	return cmp.Or(mismatchErr, unreachableErr, dnsErr)
 }
 
-// seen builds the status from the observations and database queries. mismatchErr reports clusters whose UID differs from the recorded
-// one.
-func (a statusCmd) seen(ctx context.Context, w *session.Clusters, observed []planner.Observation, wrong error) *view.Status {
-	full := make(chan *fullness.Report, 1)
-	go func(observed []planner.Observation) { full <- w.AskFullness(ctx, observed) }(observed)
-	if in := w.Input(observed); planner.AsksMembers(in) || planner.ChecksCorruption(in) {
-		observed = w.AskMembers(ctx, observed)
+// collectStatus builds the status from the observations and database queries. mismatchErr reports clusters whose UID differs from the
+// recorded one.
+func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, observed []planner.Observation, mismatchErr error) *view.Status {
+	usage := make(chan *fullness.Report, 1)
+	go func(observed []planner.Observation) { usage <- w.QueryDiskUsage(ctx, observed) }(observed)
+	if in := w.PlanInput(observed); planner.NeedsMemberList(in) || planner.CanDetectCorruption(in) {
+		observed = w.QueryMembers(ctx, observed)
 	}
-	status := view.NewStatus(w.Topology, observed, a.now(), w.Rules(ctx, observed)...)
-	if wrong != nil {
-		status.Wrong = wrong.Error()
+	status := view.NewStatus(w.Topology, observed, a.now(), w.EffectiveReplicationRules(ctx, observed)...)
+	if mismatchErr != nil {
+		status.WrongClusterError = mismatchErr.Error()
 	}
-	status.Wanted, status.Removes = planner.SetsDigest(w.Desired), w.Profile.Members.CanRemove()
-	if file := a.settings.GetString("file"); filepath.Base(file) != defaultTopology {
+	status.DesiredDigest, status.CanRemoveMembers = planner.StatefulSetsDigest(w.Desired), w.Profile.Members.CanRemove()
+	if file := a.settings.GetString("file"); filepath.Base(file) != defaultTopologyFile {
 		status.File = file
 	}
-	unwell, asked := w.Unwell(ctx, observed)
-	status.Unwell, status.Unasked = unwell, !asked
-	status.Corruption = planner.FindCorruption(w.Input(observed))
+	unhealthy, checked := w.CheckDatabaseHealth(ctx, observed)
+	status.HealthProblems, status.HealthUnchecked = unhealthy, !checked
+	status.Corruption = planner.FindCorruption(w.PlanInput(observed))
 	status.CompareVolumes(w.Desired)
-	status.Fullness = <-full
-	status.Died = func(run string) bool { return a.session.Died(w.Topology.Metadata.Name, run) }
+	status.DiskUsage = <-usage
+	status.HasRunExited = func(run string) bool { return a.session.HasLocalRunExited(w.Topology.Metadata.Name, run) }
 	return status
 }
 
-// nameStatus looks up the DNS names of all replicas. If no DNS server is configured, this process serves the names itself in a sandbox,
+// addDNSStatus looks up the DNS names of all replicas. If no DNS server is configured, this process serves the names itself in a sandbox,
 // and skips the check elsewhere.
-func (a statusCmd) nameStatus(ctx context.Context, w *session.Clusters, observed []planner.Observation, status *view.Status) error {
-	if !canAsk(w, observed) {
-		status.Authority = "DNS records were not checked: the topology does not configure a DNS server to query"
+func (a statusCmd) addDNSStatus(ctx context.Context, w *session.Clusters, observed []planner.Observation, status *view.Status) error {
+	if !canQueryDNS(w, observed) {
+		status.DNSCheckNote = "DNS records were not checked: the topology does not configure a DNS server to query"
 		return nil
 	}
-	nameServer, where, end, err := w.Authority(ctx, observed)
+	dnsServer, where, stop, err := w.OpenDNSClient(ctx, observed)
 	if err != nil {
-		status.Authority = err.Error()
+		status.DNSCheckNote = err.Error()
 		return nil
 	}
-	status.Authority = where
-	status.AskNames(func(name string) ([]string, error) { return nameServer.Lookup(ctx, name) })
-	return end()
+	status.DNSCheckNote = where
+	status.CheckDNSRecords(func(name string) ([]string, error) { return dnsServer.Lookup(ctx, name) })
+	return stop()
 }
 
-func canAsk(w *session.Clusters, observed []planner.Observation) bool {
-	if _, _, standing := w.Zone().Standing(planner.Answering(observed)); standing {
+func canQueryDNS(w *session.Clusters, observed []planner.Observation) bool {
+	if _, _, configured := w.DNSZone().ClientForTopology(planner.ReachableClusters(observed)); configured {
 		return true
 	}
 	for _, o := range observed {

@@ -9,38 +9,38 @@ import (
 	"quorate.dev/quorate/cmd/internal/view"
 )
 
-func (a *app) style() view.Style { return a.styleOf(a.outTerminal) }
+func (a *app) stdoutStyle() view.Style { return a.detectStyle(a.outTerminal) }
 
-func (a *app) narrationStyle() view.Style { return a.styleOf(a.screen != nil) }
+func (a *app) stderrStyle() view.Style { return a.detectStyle(a.errScreen != nil) }
 
-// styleOf selects the colour, width and character set. Colour is used only on a terminal, and respects https://no-color.org.
-func (a *app) styleOf(terminal bool) view.Style {
+// detectStyle selects the colour, width and character set. Colour is used only on a terminal, and respects https://no-color.org.
+func (a *app) detectStyle(terminal bool) view.Style {
 	if !terminal {
 		return view.Style{}
 	}
-	plain := a.settings.GetBool("no-color") || a.env("NO_COLOR") != "" || a.dumb()
-	style := view.Style{Colour: !plain, ASCII: !a.unicode()}
-	if a.columns != nil {
-		style.Width = a.columns()
+	plain := a.settings.GetBool("no-color") || a.env("NO_COLOR") != "" || a.isDumbTerminal()
+	style := view.Style{Colour: !plain, ASCII: !a.isUTF8Locale()}
+	if a.termWidth != nil {
+		style.Width = a.termWidth()
 	}
 	return style
 }
 
-// logHandler returns a handler that prints log entries to standard error as plain notes. It uses key=value format for log levels below
+// newLogHandler returns a handler that prints log entries to standard error as plain notes. It uses key=value format for log levels below
 // warn, with JSON output, and for the long-running DNS commands, whose logs are collected.
-func (a *app) logHandler(cmd *cobra.Command, level slog.Level) slog.Handler {
-	serves := cmd.CommandPath() == "quorate dns serve" || cmd.CommandPath() == "quorate dns sync"
-	if serves || a.json() || level < slog.LevelWarn {
+func (a *app) newLogHandler(cmd *cobra.Command, level slog.Level) slog.Handler {
+	isServer := cmd.CommandPath() == "quorate dns serve" || cmd.CommandPath() == "quorate dns sync"
+	if isServer || a.wantsJSON() || level < slog.LevelWarn {
 		return slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: level})
 	}
-	return view.NewNotes(a.err, a.narrationStyle(), level)
+	return view.NewNoteLogHandler(a.err, a.stderrStyle(), level)
 }
 
-// dumb reports whether the terminal cannot move its cursor (terminfo(5)).
-func (a *app) dumb() bool { return a.env("TERM") == "dumb" }
+// isDumbTerminal reports whether the terminal cannot move its cursor (terminfo(5)).
+func (a *app) isDumbTerminal() bool { return a.env("TERM") == "dumb" }
 
-// unicode checks LC_ALL, LC_CTYPE and LANG, in that order (POSIX, "Internationalization Variables"). If none is set, it assumes UTF-8.
-func (a *app) unicode() bool {
+// isUTF8Locale checks LC_ALL, LC_CTYPE and LANG, in that order (POSIX, "Internationalization Variables"). If none is set, it assumes UTF-8.
+func (a *app) isUTF8Locale() bool {
 	for _, name := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
 		if value := a.env(name); value != "" {
 			value = strings.ToLower(value)
@@ -50,10 +50,10 @@ func (a *app) unicode() bool {
 	return true
 }
 
-// display returns the terminal for a run's live progress display, or nil if there is no suitable one.
-func (a *app) display() *view.Screen {
-	if a.json() || a.dumb() {
+// progressScreen returns the terminal for a run's live progress display, or nil if there is no suitable one.
+func (a *app) progressScreen() *view.Screen {
+	if a.wantsJSON() || a.isDumbTerminal() {
 		return nil
 	}
-	return a.screen
+	return a.errScreen
 }

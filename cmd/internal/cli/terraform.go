@@ -24,7 +24,7 @@ import (
 type terraformCmd struct{ *app }
 
 func terraformCommand(a *app) *cobra.Command {
-	return groupCommand("terraform", "Integrate with Terraform and OpenTofu", terraformExternalCommand(a))
+	return newGroupCommand("terraform", "Integrate with Terraform and OpenTofu", terraformExternalCommand(a))
 }
 
 func terraformExternalCommand(a *app) *cobra.Command {
@@ -46,58 +46,59 @@ func terraformExternalCommand(a *app) *cobra.Command {
 			"    refused         why apply would be refused now; empty if it would run\n    summary         one-line summary of the plan",
 		Example: "  echo '{\"topology\": \"topology.yaml\"}' | quorate terraform external",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.external(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.runExternalDataSource(cmd.Context()) },
 	}
 }
 
-// longestQuery is far more than two paths need.
-const longestQuery = 1 << 20
+// maxTerraformQuerySize is far more than two paths need.
+const maxTerraformQuerySize = 1 << 20
 
-// externalPatience is short, because Terraform runs the data source for every plan.
-const externalPatience = 4 * time.Second
+// terraformClusterTimeout is short, because Terraform runs the data source for every plan.
+const terraformClusterTimeout = 4 * time.Second
 
-func (a terraformCmd) external(ctx context.Context) error {
+func (a terraformCmd) runExternalDataSource(ctx context.Context) error {
 	if a.inTerminal {
-		return failure.Advise(failure.Invalid(errors.New("expected a JSON query on standard input, but standard input is a terminal")),
+		return failure.WithHint(failure.InvalidInput(errors.New("expected a JSON query on standard input, but standard input is a "+
+			"terminal")),
 			"pipe the query to the command: echo '{\"topology\": \"topology.yaml\"}' | quorate terraform external")
 	}
-	query, err := readQuery(a.in)
+	query, err := readTerraformQuery(a.in)
 	if err != nil {
-		return failure.Advise(failure.Invalid(fmt.Errorf("invalid query on standard input: %w", err)),
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("invalid query on standard input: %w", err)),
 			"pass a JSON object with string values, such as {\"topology\": \"topology.yaml\"}")
 	}
 	if query["topology"] != "" {
-		a.session.File = homePath(query["topology"], a.env)
+		a.session.File = expandHomeDir(query["topology"], a.env)
 	}
 	if query["kubeconfig"] != "" {
-		a.session.Kubeconfig = homePath(query["kubeconfig"], a.env)
+		a.session.Kubeconfig = expandHomeDir(query["kubeconfig"], a.env)
 	}
-	a.session.Given.ReadOnly = true
-	w, observed, err := a.session.Look(ctx, true, func(w *session.Clusters) { w.Patience = externalPatience })
+	a.session.PlanOptions.ReadOnly = true
+	w, observed, err := a.session.LoadAndObserve(ctx, true, func(w *session.Clusters) { w.Timeout = terraformClusterTimeout })
 	if err != nil {
 		return err
 	}
-	in := w.Input(observed)
-	return json.NewEncoder(a.out).Encode(externalAnswer(in, planner.Build(in)))
+	in := w.PlanInput(observed)
+	return json.NewEncoder(a.out).Encode(terraformResult(in, planner.Build(in)))
 }
 
-// readQuery reads all of the input, as the external data source protocol requires. A null value counts as unset.
-func readQuery(in io.Reader) (map[string]string, error) {
-	text, err := io.ReadAll(io.LimitReader(in, longestQuery+1))
+// readTerraformQuery reads all of the input, as the external data source protocol requires. A null value counts as unset.
+func readTerraformQuery(in io.Reader) (map[string]string, error) {
+	text, err := io.ReadAll(io.LimitReader(in, maxTerraformQuerySize+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case len(text) > longestQuery:
-		return nil, fmt.Errorf("larger than %d bytes", longestQuery)
+	case len(text) > maxTerraformQuerySize:
+		return nil, fmt.Errorf("larger than %d bytes", maxTerraformQuerySize)
 	}
 	query := map[string]string{}
-	if err := json.Unmarshal(regions.InUTF8(text), &query); err != nil {
+	if err := json.Unmarshal(regions.ToUTF8(text), &query); err != nil {
 		return nil, explainQuery(err, text)
 	}
 	known := []string{"kubeconfig", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
 		if !slices.Contains(known, key) {
-			return nil, fmt.Errorf("unknown key %q: %s", key, regions.Suggest(key, known))
+			return nil, fmt.Errorf("unknown key %q: %s", key, regions.SuggestName(key, known))
 		}
 	}
 	return query, nil
@@ -117,20 +118,21 @@ func explainQuery(err error, text []byte) error {
 	return fmt.Errorf("expected a JSON object, but found a JSON %s", mismatch.Value)
 }
 
-func externalAnswer(in planner.Input, plan *planner.Plan) map[string]string {
+func terraformResult(in planner.Input, plan *planner.Plan) map[string]string {
 	wanted := planner.Build(planner.Input{Topology: in.Topology, Profile: in.Profile, Desired: in.Desired, Offline: true})
-	silent := plan.Unreachable()
-	change := strconv.FormatBool(!plan.Empty())
-	if len(silent) > 0 {
-		change = "unknown"
+	unreachable := plan.UnreachableOrTerminating()
+	needsChange := strconv.FormatBool(!plan.Empty())
+	if len(unreachable) > 0 {
+		needsChange = "unknown"
 	}
 	var refused []string
 	for _, r := range plan.Refusals {
 		refused = append(refused, r.Message)
 	}
 	return map[string]string{
-		"schema_version": "1", "deployment": plan.Deployment, "wanted": wanted.Digest, "needs_change": change,
-		"survives": string(plan.Promise.Now.Strongest()), "silent": strings.Join(silent, ","), "refused": strings.Join(refused, "; "),
-		"summary": plan.Brief(),
+		"schema_version": "1", "deployment": plan.Deployment, "wanted": wanted.Digest, "needs_change": needsChange,
+		"survives": string(plan.Promise.Now.LargestTolerated()), "silent": strings.Join(unreachable, ","),
+		"refused": strings.Join(refused, "; "),
+		"summary": plan.SummaryLine(),
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// homePath expands a leading ~ as a shell would. Settings files, CI variables and Terraform queries bypass the shell, and shells do not
-// expand --flag=~.
-func homePath(path string, env func(string) string) string {
+// expandHomeDir expands a leading ~ as a shell would. Settings files, CI variables and Terraform queries bypass the shell, and shells do
+// not expand --flag=~.
+func expandHomeDir(path string, env func(string) string) string {
 	rest, ok := strings.CutPrefix(path, "~")
 	if home := env("HOME"); ok && home != "" && (rest == "" || rest[0] == '/') {
 		return filepath.Join(home, rest)

@@ -12,36 +12,36 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// namedTopology treats the command's optional argument as the value of -f.
-func (a *app) namedTopology(cmd *cobra.Command, args []string) error {
+// useTopologyArg treats the command's optional argument as the value of -f.
+func (a *app) useTopologyArg(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
 	if cmd.Flags().Changed("file") {
-		return failure.Advise(failure.Invalid(fmt.Errorf("two topology files were specified: %s as an argument, and %s with -f",
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("two topology files were specified: %s as an argument, and %s with -f",
 			args[0], a.settings.GetString("file"))), "specify only one topology file")
 	}
 	a.settings.Set("file", args[0])
-	a.session.File = homePath(args[0], a.env)
+	a.session.File = expandHomeDir(args[0], a.env)
 	return nil
 }
 
-// topologyHead recognises a topology file even if it is not valid YAML. A saved plan is JSON and never matches.
-var topologyHead = regexp.MustCompile(`(?m)^(kind:[\pZ\p{Cf}]*["']?Topology\b|apiVersion:[\pZ\p{Cf}]*["']?quorate\.dev/)`)
+// topologyHeaderPattern recognises a topology file even if it is not valid YAML. A saved plan is JSON and never matches.
+var topologyHeaderPattern = regexp.MustCompile(`(?m)^(kind:[\pZ\p{Cf}]*["']?Topology\b|apiVersion:[\pZ\p{Cf}]*["']?quorate\.dev/)`)
 
-// isTopology distinguishes a topology file from a saved plan. It returns false for an unreadable or unrecognised file.
-func isTopology(file string) bool {
+// isTopologyFile distinguishes a topology file from a saved plan. It returns false for an unreadable or unrecognised file.
+func isTopologyFile(file string) bool {
 	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() || info.Size() > planLimit {
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxPlanFileSize {
 		return false
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return false
 	}
-	data = regions.InUTF8(data)
+	data = regions.ToUTF8(data)
 	var head struct {
 		Kind string `yaml:"kind"`
 	}
-	return topologyHead.Match(data) || yaml.Unmarshal(data, &head) == nil && head.Kind == "Topology"
+	return topologyHeaderPattern.Match(data) || yaml.Unmarshal(data, &head) == nil && head.Kind == "Topology"
 }

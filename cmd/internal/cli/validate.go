@@ -25,80 +25,81 @@ func validateCommand(a *app) *cobra.Command {
 			"All problems are reported at once, each with its line number and a suggested fix. The exit code is 10 if there are errors.",
 		Example: "  quorate validate topology.yaml\n" +
 			"  quorate validate --output json",
-		Args: atMostOne("at most one topology file"),
+		Args: atMostOneArg("at most one topology file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.namedTopology(cmd, args); err != nil {
+			if err := a.useTopologyArg(cmd, args); err != nil {
 				return err
 			}
-			return c.validate(cmd.Context())
+			return c.validateTopology(cmd.Context())
 		},
 	}
 }
 
-// validate prints all problems, and exits with code 10 if any of them is an error.
-func (a validateCmd) validate(ctx context.Context) error {
-	read, err := a.session.Declare(ctx)
-	var guaranteed *planner.Guarantee
+// validateTopology prints all problems, and exits with code 10 if any of them is an error.
+func (a validateCmd) validateTopology(ctx context.Context) error {
+	declared, err := a.session.ReadTopology(ctx)
+	var guarantee *planner.SchedulingGuarantee
 	if err == nil {
-		read.Problems, guaranteed, err = a.checkOverlays(read)
+		declared.Problems, guarantee, err = a.checkOverlays(declared)
 	}
-	var invalid session.InvalidTopology
+	var invalid session.InvalidTopologyError
 	if err != nil && !errors.As(err, &invalid) {
 		return err
 	}
-	if a.json() {
-		if printErr := view.ValidationJSON(a.out, read.Problems); printErr != nil {
+	if a.wantsJSON() {
+		if printErr := view.WriteValidationJSON(a.out, declared.Problems); printErr != nil {
 			return printErr
 		}
-		return reported(err)
+		return markAsPrinted(err)
 	}
-	view.Validation(a.out, a.style(), read.File, read.Topology, read.Problems, guaranteed)
-	return reported(err)
+	view.WriteValidation(a.out, a.stdoutStyle(), declared.File, declared.Topology, declared.Problems, guarantee)
+	return markAsPrinted(err)
 }
 
 // checkOverlays builds the overlays, and reports a missing or invalid base as a problem of the topology.
-func (a validateCmd) checkOverlays(read session.Declaration) (regions.Problems, *planner.Guarantee, error) {
-	built, err := a.session.Build(read)
-	var invalid session.InvalidTopology
+func (a validateCmd) checkOverlays(declared session.TopologyFile) (regions.Problems, *planner.SchedulingGuarantee, error) {
+	built, err := a.session.BuildDeployment(declared)
+	var invalid session.InvalidTopologyError
 	switch {
 	case err == nil:
-		return built.Problems, planner.GuaranteeOf(built.Topology, built.Desired), nil
+		return built.Problems, planner.SchedulingGuaranteeOf(built.Topology, built.Desired), nil
 	case errors.As(err, &invalid):
-		return slices.Concat(read.Problems, invalid.Problems), nil, err
+		return slices.Concat(declared.Problems, invalid.Problems), nil, err
 	}
 	path := "spec.base"
-	if read.Topology.Spec.Base == "" {
+	if declared.Topology.Spec.Base == "" {
 		path = "spec.profile"
 	}
-	problems := slices.Clone(read.Problems)
-	for _, line := range lines(err) {
+	problems := slices.Clone(declared.Problems)
+	for _, line := range flattenErrorMessages(err) {
 		problems = append(problems, regions.Problem{
-			Severity: regions.SeverityError, Code: regions.CodeOverlay, Path: path, Line: regions.LineOf(read.Data, read.File, path),
+			Severity: regions.SeverityError, Code: regions.CodeOverlay, Path: path, Line: regions.LineOfPath(declared.Data,
+				declared.File, path),
 			Message: line, Hint: "fix this error, then re-run `quorate validate`",
 		})
 	}
-	return problems, nil, session.InvalidTopology{File: read.File, Problems: problems}
+	return problems, nil, session.InvalidTopologyError{File: declared.File, Problems: problems}
 }
 
-func lines(err error) []string {
-	if several, ok := errors.AsType[*multierror.Error](err); ok {
+func flattenErrorMessages(err error) []string {
+	if multi, ok := errors.AsType[*multierror.Error](err); ok {
 		var out []string
-		for _, one := range several.Errors {
-			out = append(out, lines(one)...)
+		for _, nested := range multi.Errors {
+			out = append(out, flattenErrorMessages(nested)...)
 		}
 		return out
 	}
 	return []string{err.Error()}
 }
 
-// reported keeps the exit code of err but suppresses its message, which a view has already printed.
-func reported(err error) error {
+// markAsPrinted keeps the exit code of err but suppresses its message, which a view has already printed.
+func markAsPrinted(err error) error {
 	if err == nil {
 		return nil
 	}
-	return alreadyReported{err}
+	return alreadyPrintedError{err}
 }
 
-type alreadyReported struct{ error }
+type alreadyPrintedError struct{ error }
 
-func (e alreadyReported) Unwrap() error { return e.error }
+func (e alreadyPrintedError) Unwrap() error { return e.error }

@@ -23,7 +23,7 @@ func versionCommand(a *app) *cobra.Command {
 		Example: "  quorate version\n  quorate version --output json",
 		Args:    noArguments,
 		RunE: func(*cobra.Command, []string) error {
-			if !a.json() {
+			if !a.wantsJSON() {
 				_, err := fmt.Fprint(a.out, versionLine())
 				return err
 			}

@@ -39,9 +39,9 @@ func volumesCommand(a *app) *cobra.Command {
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return unknownCommand(cmd, args)
+				return unknownCommandError(cmd, args)
 			}
-			return c.list(cmd.Context())
+			return c.listRetainedPVCs(cmd.Context())
 		},
 	}
 	cmd.AddCommand(volumesDeleteCommand(c))
@@ -49,7 +49,7 @@ func volumesCommand(a *app) *cobra.Command {
 }
 
 func volumesDeleteCommand(c volumesCmd) *cobra.Command {
-	var how consent
+	var approval approvalOptions
 	cmd := &cobra.Command{
 		Use: "delete NAME...", SuggestFor: []string{"rm", "remove"},
 		Short: "Delete retained PVCs and their data",
@@ -58,95 +58,98 @@ func volumesDeleteCommand(c volumesCmd) *cobra.Command {
 			"until the PV is deleted. If the policy is Retain, it reports which disk remains at the storage provider. It refuses to " +
 			"delete a PVC that belongs to a current replica. After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate volumes delete use1/kept-data-bank-3-v5f0c21d7 --dry-run\n  quorate volumes delete kept-data-bank-3-v5f0c21d7",
-		Args:    diskNames, ValidArgsFunction: c.complete,
-		RunE: func(cmd *cobra.Command, args []string) error { return c.delete(cmd.Context(), args, how) },
+		Args:    validatePVCNameArgs, ValidArgsFunction: c.completeRetainedPVCs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.deleteRetainedPVCs(cmd.Context(), args, approval)
+		},
 	}
-	changeFlags(cmd, &how)
+	addChangeFlags(cmd, &approval)
 	return cmd
 }
 
-func diskNames(cmd *cobra.Command, args []string) error {
+func validatePVCNameArgs(cmd *cobra.Command, args []string) error {
 	malformed := func(name string) bool {
 		parts := strings.Split(name, "/")
 		return len(parts) > 2 || slices.Contains(parts, "")
 	}
 	if len(args) == 0 || slices.ContainsFunc(args, malformed) {
-		return failure.Advise(failure.Invalid(fmt.Errorf("`%s` requires one or more retained PVCs, each as NAME or CLUSTER/NAME",
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("`%s` requires one or more retained PVCs, each as NAME or CLUSTER/NAME",
 			cmd.CommandPath())),
 			"run `quorate volumes` to list the retained PVCs")
 	}
 	return nil
 }
 
-func (a volumesCmd) list(ctx context.Context) error {
-	w, observed, err := a.session.Look(ctx, false)
+func (a volumesCmd) listRetainedPVCs(ctx context.Context) error {
+	w, observed, err := a.session.LoadAndObserve(ctx, false)
 	if err != nil {
 		return err
 	}
-	if err := w.WrongClusters(observed); err != nil {
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return err
 	}
 	w.FindRetainedVolumes(ctx, observed)
-	volumes := view.NewVolumes(w.Topology.Metadata.Name, observed)
+	volumes := view.NewRetainedVolumeList(w.Topology.Metadata.Name, observed)
 	for _, removed := range a.session.ReadRemovedClusters(ctx, w, observed) {
-		volumes.AddRemoved(removed.Cluster, removed.Disks, removed.Unchecked)
+		volumes.AddRemovedCluster(removed.Cluster, removed.Disks, removed.ReadErr)
 	}
-	if a.json() {
-		err = volumes.JSON(a.out)
+	if a.wantsJSON() {
+		err = volumes.WriteJSON(a.out)
 	} else {
-		volumes.Text(a.out, a.style())
+		volumes.WriteText(a.out, a.stdoutStyle())
 	}
-	return errors.Join(err, session.Silence(observed))
+	return errors.Join(err, session.UnreachableError(observed))
 }
 
-func (a volumesCmd) delete(ctx context.Context, names []string, how consent) error {
-	return a.change(ctx, change{consent: how, plan: func(ctx context.Context) (planned, error) {
-		read, err := a.session.Declare(ctx)
+func (a volumesCmd) deleteRetainedPVCs(ctx context.Context, names []string, approval approvalOptions) error {
+	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan, error) {
+		declared, err := a.session.ReadTopology(ctx)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
-		clusters := regions.ClusterNames(read.Topology)
+		clusters := regions.ClusterNames(declared.Topology)
 		for _, name := range names {
-			if cluster, _, placed := strings.Cut(name, "/"); placed && !slices.Contains(clusters, cluster) {
-				return planned{}, failure.Advise(failure.Invalid(fmt.Errorf("%q: cluster %q not found in the topology", name, cluster)),
+			if cluster, _, qualified := strings.Cut(name, "/"); qualified && !slices.Contains(clusters, cluster) {
+				return preparedPlan{}, failure.WithHint(failure.InvalidInput(fmt.Errorf("%q: cluster %q not found in the topology",
+					name, cluster)),
 					"specify one of these clusters: "+strings.Join(clusters, ", ")+". If the PVC is in a removed cluster, run `quorate "+
 						"volumes` to see the kubectl commands that delete it")
 			}
 		}
-		w, observed, err := a.session.Look(ctx, false)
+		w, observed, err := a.session.LoadAndObserve(ctx, false)
 		if err != nil {
-			return planned{}, err
+			return preparedPlan{}, err
 		}
 		w.FindRetainedVolumes(ctx, observed)
-		w.Aside = true
-		build := func(in planner.Input) *planner.Plan { return planner.BuildDiscard(in, names) }
-		return planned{w, observed, session.BuildPrechecked(ctx, w, observed, build)}, nil
+		w.IsMaintenance = true
+		build := func(in planner.Input) *planner.Plan { return planner.BuildDeleteRetainedPVCs(in, names) }
+		return preparedPlan{w, observed, session.BuildPrecheckedPlan(ctx, w, observed, build)}, nil
 	}})
 }
 
-// completionPatience is how long shell completion waits for a cluster.
-const completionPatience = 3 * time.Second
+// completionTimeout is how long shell completion waits for a cluster.
+const completionTimeout = 3 * time.Second
 
-// complete offers the retained PVCs of reachable clusters, except those already on the command line.
-func (a volumesCmd) complete(cmd *cobra.Command, given []string, start string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// completeRetainedPVCs offers the retained PVCs of reachable clusters, except those already on the command line.
+func (a volumesCmd) completeRetainedPVCs(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var out []cobra.Completion
-	if a.configure(cmd) != nil {
+	if a.loadSettings(cmd) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	w, observed, _ := a.session.Look(cmd.Context(), false, func(w *session.Clusters) { w.Patience = completionPatience })
-	ctx, cancel := context.WithTimeout(cmd.Context(), completionPatience)
+	w, observed, _ := a.session.LoadAndObserve(cmd.Context(), false, func(w *session.Clusters) { w.Timeout = completionTimeout })
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	w.FindRetainedVolumes(ctx, observed)
-	for _, state := range planner.States(observed) {
-		for _, disk := range regions.Aside(state) {
-			name := disk.Name()
-			if start != "" && strings.HasPrefix(disk.Claim, start) {
-				name = disk.Claim
+	for _, state := range planner.ReachableStates(observed) {
+		for _, pvc := range regions.UnusedVolumes(state) {
+			name := pvc.Name()
+			if prefix != "" && strings.HasPrefix(pvc.Claim, prefix) {
+				name = pvc.Claim
 			}
-			named := slices.Contains(given, disk.Name()) || slices.Contains(given, disk.Claim)
-			valid := len(validation.IsDNS1123Subdomain(disk.Claim)) == 0 // recorded names are untrusted
-			if valid && !named && strings.HasPrefix(name, start) {
-				out = append(out, cobra.CompletionWithDesc(name, "retained from "+regions.InLine(disk.Replica.String())))
+			alreadyGiven := slices.Contains(given, pvc.Name()) || slices.Contains(given, pvc.Claim)
+			valid := len(validation.IsDNS1123Subdomain(pvc.Claim)) == 0 // recorded names are untrusted
+			if valid && !alreadyGiven && strings.HasPrefix(name, prefix) {
+				out = append(out, cobra.CompletionWithDesc(name, "retained from "+regions.SafeValue(pvc.Replica.String())))
 			}
 		}
 	}

@@ -12,66 +12,66 @@ import (
 )
 
 const (
-	// watchCalm is how long to collect a burst of changes before refreshing.
-	watchCalm = 500 * time.Millisecond
-	// watchPatience is the longest time between refreshes, because DNS records cannot be watched.
-	watchPatience = 10 * time.Second
+	// watchDebounce is how long to collect a burst of changes before refreshing.
+	watchDebounce = 500 * time.Millisecond
+	// watchPollInterval is the longest time between refreshes, because DNS records cannot be watched.
+	watchPollInterval = 10 * time.Second
 )
 
 // watchStatus prints the status after every change, until it is interrupted. An interrupt is not an error.
 func (a statusCmd) watchStatus(ctx context.Context) error {
-	w, err := a.session.Open(ctx)
+	w, err := a.session.OpenClusters(ctx)
 	if err != nil {
 		return err
 	}
-	session.SeeLeavers(w)
-	session.CountVoters(w)
-	session.MissCertificates(w)
+	session.IncludeRemovedClusters(w)
+	session.EnableVoterQuery(w)
+	session.EnableCertMountChecks(w)
 	w.Narration = io.Discard // progress messages would repeat and corrupt the live display
 	display := a.outScreen
-	if a.dumb() {
+	if a.isDumbTerminal() {
 		display = nil
 	}
-	watching := view.NewWatching(a.out, display, a.style(), a.json())
+	watching := view.NewStatusWatcher(a.out, display, a.stdoutStyle(), a.wantsJSON())
 	defer watching.Close()
-	changed := w.Changes(ctx)
+	changed := w.WatchChanges(ctx)
 	for {
-		err := a.lookAndShow(ctx, w, watching)
+		err := a.refreshStatus(ctx, w, watching)
 		if errors.Is(context.Cause(ctx), session.ErrInterrupted) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		settle(ctx, changed)
+		waitForNextRefresh(ctx, changed)
 	}
 }
 
-func (a statusCmd) lookAndShow(ctx context.Context, w *session.Clusters, watching *view.Watching) error {
+func (a statusCmd) refreshStatus(ctx context.Context, w *session.Clusters, watching *view.StatusWatcher) error {
 	observed, err := w.Observe(ctx, false)
 	if err != nil {
 		return err
 	}
-	status := a.seen(ctx, w, observed, w.WrongClusters(slices.Clone(observed)))
-	if err := a.nameStatus(ctx, w, observed, status); err != nil {
+	status := a.collectStatus(ctx, w, observed, w.VerifyClusterIdentities(slices.Clone(observed)))
+	if err := a.addDNSStatus(ctx, w, observed, status); err != nil {
 		return err
 	}
-	return watching.Show(status)
+	return watching.ShowStatus(status)
 }
 
-// settle returns watchDebounce after the first change, and after watchPollInterval at the latest.
-func settle(ctx context.Context, changed <-chan struct{}) {
-	patience, calm := time.NewTimer(watchPatience), (<-chan time.Time)(nil)
-	defer patience.Stop()
+// waitForNextRefresh returns watchDebounce after the first change, and after watchPollInterval at the latest.
+func waitForNextRefresh(ctx context.Context, changed <-chan struct{}) {
+	poll, debounce := time.NewTimer(watchPollInterval), (<-chan time.Time)(nil)
+	defer poll.Stop()
 	for {
 		select {
 		case <-changed:
-			if calm == nil {
-				calm = time.After(watchCalm)
+			if debounce == nil {
+				debounce = time.After(watchDebounce)
 			}
-		case <-calm:
+		case <-debounce:
 			return
-		case <-patience.C:
+		case <-poll.C:
 			return
 		case <-ctx.Done():
 			return

@@ -21,15 +21,15 @@ import (
 
 const (
 	// probeAttempts is the number of connection attempts. The fastest one is reported.
-	probeAttempts = 3
-	probeAttempt  = 3 * time.Second
+	probeAttempts       = 3
+	probeAttemptTimeout = 3 * time.Second
 )
 
 type probeCmd struct{ *app }
 
 // probeCommand returns the command that `preflight --probe-image` runs inside the clusters.
 func probeCommand(a *app) *cobra.Command {
-	cmd := groupCommand("probe", "Network tests that `quorate preflight` runs in pods", probeListenCommand(a), probeReachCommand(a))
+	cmd := newGroupCommand("probe", "Network tests that `quorate preflight` runs in pods", probeListenCommand(a), probeReachCommand(a))
 	cmd.Hidden = true
 	return cmd
 }
@@ -45,7 +45,7 @@ func probeListenCommand(a *app) *cobra.Command {
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(ports) == 0 {
-				return failure.Invalid(errors.New("--port is required: specify the ports to listen on"))
+				return failure.InvalidInput(errors.New("--port is required: specify the ports to listen on"))
 			}
 			return reach.Listen(cmd.Context(), ports, func() { fmt.Fprintf(a.err, "listening on %v\n", ports) })
 		},
@@ -66,27 +66,27 @@ func probeReachCommand(a *app) *cobra.Command {
 		Example: "  quorate probe reach tcp=10.1.0.4:26257 name=kubernetes.default.svc \\\n    " +
 			"authority=10.0.0.53:53/join-0.bank.db.example.com",
 		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error { return c.reach(cmd.Context(), args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return c.runReachabilityTests(cmd.Context(), args) },
 	}
 }
 
-func (a probeCmd) reach(ctx context.Context, questions []string) error {
-	ctx, cancel := context.WithTimeout(ctx, (probeAttempts+1)*probeAttempt)
+func (a probeCmd) runReachabilityTests(ctx context.Context, tests []string) error {
+	ctx, cancel := context.WithTimeout(ctx, (probeAttempts+1)*probeAttemptTimeout)
 	defer cancel()
-	answers := make([]preflight.Answer, len(questions))
+	answers := make([]preflight.ProbeResult, len(tests))
 	var group sync.WaitGroup
-	for i, question := range questions {
-		kind, target, _ := strings.Cut(question, "=")
+	for i, test := range tests {
+		kind, target, _ := strings.Cut(test, "=")
 		group.Go(func() {
-			answers[i] = preflight.Answer{Kind: kind, Target: target}
+			answers[i] = preflight.ProbeResult{Kind: kind, Target: target}
 			var err error
 			switch kind {
-			case preflight.AskTCP:
-				answers[i].RTT, err = reach.RoundTrip(ctx, target, probeAttempts, probeAttempt, a.now)
-			case preflight.AskName:
+			case preflight.QueryTCP:
+				answers[i].RTT, err = reach.RoundTrip(ctx, target, probeAttempts, probeAttemptTimeout, a.now)
+			case preflight.QueryResolver:
 				_, err = net.DefaultResolver.LookupHost(ctx, target)
-			case preflight.AskAuthority:
-				err = speaksFor(ctx, target)
+			case preflight.QueryDNSServer:
+				err = checkDNSServerAuthoritative(ctx, target)
 			default:
 				err = fmt.Errorf("unknown test kind %q: arguments must start with tcp=, name= or authority=", kind)
 			}
@@ -104,16 +104,16 @@ func (a probeCmd) reach(ctx context.Context, questions []string) error {
 	return nil
 }
 
-// speaksFor queries a DNS server over UDP, and checks that its answer is authoritative. target is HOST:PORT/NAME; the name need not
-// exist.
-func speaksFor(ctx context.Context, target string) error {
+// checkDNSServerAuthoritative queries a DNS server over UDP, and checks that its answer is authoritative. target is HOST:PORT/NAME; the
+// name need not exist.
+func checkDNSServerAuthoritative(ctx context.Context, target string) error {
 	server, name, _ := strings.Cut(target, "/")
-	ctx, cancel := context.WithTimeout(ctx, probeAttempt)
+	ctx, cancel := context.WithTimeout(ctx, probeAttemptTimeout)
 	defer cancel()
 	answer, err := query.Client{}.LookupAddresses(ctx, server, dns.Canonical(name))
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("timed out after %s", probeAttempt)
+		return fmt.Errorf("timed out after %s", probeAttemptTimeout)
 	case err != nil:
 		return err
 	case answer.Authoritative:

@@ -23,33 +23,36 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// standingOptions holds the flags shared by the standalone and in-cluster DNS servers.
-type standingOptions struct {
-	state  string
-	allow  []string // CIDRs or IP addresses
-	keys   []string // TSIG keys
-	notify []string // address:port, or key@address:port
-	rate   int
+// dnsServerOptions holds the flags shared by the standalone and in-cluster DNS servers.
+type dnsServerOptions struct {
+	stateFile        string
+	transferTo       []string // CIDRs or IP addresses
+	keyFiles         []string // TSIG keys
+	notify           []string // address:port, or key@address:port
+	queriesPerSecond int
 
 	addresses []string // published as the DNS server's own addresses
 }
 
-func (o *standingOptions) flags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.state, "state", "", "`file` in which to cache DNS records, so that they can be served if a cluster is "+
+func (o *dnsServerOptions) addFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&o.stateFile, "state", "", "`file` in which to cache DNS records, so that they can be served if a cluster is "+
 		"unreachable at startup (default: no cache)")
-	flags.StringSliceVar(&o.allow, "transfer-to", nil, "IP `address` or CIDR that is allowed to transfer the zone (repeatable; default: "+
+	flags.StringSliceVar(&o.transferTo, "transfer-to", nil, "IP `address` or CIDR that is allowed to transfer the zone (repeatable; "+
+		"default: "+
 		"none)")
-	flags.StringSliceVar(&o.keys, "transfer-key", nil, "`file` with a TSIG key that authorises zone transfers, in tsig-keygen or keymgr "+
+	flags.StringSliceVar(&o.keyFiles, "transfer-key", nil, "`file` with a TSIG key that authorises zone transfers, in tsig-keygen or "+
+		"keymgr "+
 		"format (repeatable)")
 	flags.StringSliceVar(&o.notify, "notify", nil, "`[key@]address:port` of a secondary DNS server to notify of every change (repeatable)")
 	flags.StringSliceVar(&o.addresses, "address", nil, "`IP` at which clients reach this server, published as ns1.<zone> (repeatable; "+
 		"default: the --listen address, if routable)")
-	flags.IntVar(&o.rate, "queries-per-second", 0, "maximum sustained rate of UDP `queries` per second from one client; -1 means no "+
+	flags.IntVar(&o.queriesPerSecond, "queries-per-second", 0, "maximum sustained rate of UDP `queries` per second from one client; -1 "+
+		"means no "+
 		"limit (default 5000)")
 }
 
-// useless returns a message for the first flag that has no effect with --manifests, or "".
-func (*standingOptions) useless(flags *pflag.FlagSet, manifests bool) string {
+// describeIneffectiveFlag returns a message for the first flag that has no effect with --manifests, or "".
+func (*dnsServerOptions) describeIneffectiveFlag(flags *pflag.FlagSet, manifests bool) string {
 	for _, name := range []string{"state", "transfer-to", "transfer-key", "notify", "queries-per-second", "address", "health"} {
 		if manifests && flags.Changed(name) {
 			return "--" + name + " has no effect with --manifests"
@@ -58,13 +61,13 @@ func (*standingOptions) useless(flags *pflag.FlagSet, manifests bool) string {
 	return ""
 }
 
-// option converts the flags to a server option, and reports all invalid values together.
-func (o *standingOptions) option(log *slog.Logger) (nameservers.ServeOption, error) {
+// buildServeOption converts the flags to a server option, and reports all invalid values together.
+func (o *dnsServerOptions) buildServeOption(log *slog.Logger) (nameservers.ServeOption, error) {
 	var transfers serve.Transfers
 	var problems []error
-	transfers.AllowPrefixes, problems = o.allowed()
-	for _, file := range o.keys {
-		key, warnings, err := nameservers.ReadKeyFile(file, "")
+	transfers.AllowPrefixes, problems = o.parseTransferPrefixes()
+	for _, file := range o.keyFiles {
+		key, warnings, err := nameservers.ReadTSIGKeyFile(file, "")
 		if err != nil {
 			problems = append(problems, fmt.Errorf("--transfer-key %s: %w", file, err))
 			continue
@@ -79,33 +82,34 @@ func (o *standingOptions) option(log *slog.Logger) (nameservers.ServeOption, err
 		if key, address, signed := strings.Cut(text, "@"); signed {
 			target = serve.NotifyTarget{Address: address, Key: key}
 		}
-		if err := notified(target, transfers.Keys); err != nil {
+		if err := validateNotifyTarget(target, transfers.Keys); err != nil {
 			problems = append(problems, fmt.Errorf("--notify %s: %w", text, err))
 		}
 		transfers.NotifyTo = append(transfers.NotifyTo, target)
 	}
-	addresses, wrong := o.ownAddresses()
-	problems = append(problems, wrong...)
-	if o.rate < -1 {
-		problems = append(problems, fmt.Errorf("--queries-per-second %d is out of range: must be -1 (no limit) or higher", o.rate))
+	addresses, addressErrs := o.parsePublishedAddresses()
+	problems = append(problems, addressErrs...)
+	if o.queriesPerSecond < -1 {
+		problems = append(problems, fmt.Errorf("--queries-per-second %d is out of range: must be -1 (no limit) or higher",
+			o.queriesPerSecond))
 	}
 	return func(c *serve.Config) {
 		c.Transfers = transfers
-		c.Limits.QueriesPerSecond = o.rate
+		c.Limits.QueriesPerSecond = o.queriesPerSecond
 		if len(addresses) > 0 {
 			c.Addresses = addresses
 		}
-		if o.state != "" {
-			c.State = serve.StateFile(o.state)
+		if o.stateFile != "" {
+			c.State = serve.StateFile(o.stateFile)
 		}
 	}, errors.Join(problems...)
 }
 
-// allowed parses --transfer-to.
-func (o *standingOptions) allowed() (prefixes []netip.Prefix, problems []error) {
-	for _, text := range o.allow {
+// parseTransferPrefixes parses --transfer-to.
+func (o *dnsServerOptions) parseTransferPrefixes() (prefixes []netip.Prefix, problems []error) {
+	for _, text := range o.transferTo {
 		prefix, err := netip.ParsePrefix(text)
-		if address, plain := netip.ParseAddr(text); plain == nil {
+		if address, addrErr := netip.ParseAddr(text); addrErr == nil {
 			prefix, err = address.Prefix(address.BitLen())
 		}
 		if err != nil {
@@ -117,11 +121,11 @@ func (o *standingOptions) allowed() (prefixes []netip.Prefix, problems []error) 
 	return prefixes, problems
 }
 
-// ownAddresses parses --address.
-func (o *standingOptions) ownAddresses() (addresses []netip.Addr, problems []error) {
+// parsePublishedAddresses parses --address.
+func (o *dnsServerOptions) parsePublishedAddresses() (addresses []netip.Addr, problems []error) {
 	for _, text := range o.addresses {
 		address, err := netip.ParseAddr(text)
-		if err != nil || !nameservers.Reachable(address) {
+		if err != nil || !nameservers.IsRemotelyReachable(address) {
 			problems = append(problems, fmt.Errorf("--address %s is invalid: expected an IP address that other hosts can reach, such as "+
 				"10.0.0.53", text))
 		}
@@ -130,8 +134,8 @@ func (o *standingOptions) ownAddresses() (addresses []netip.Addr, problems []err
 	return addresses, problems
 }
 
-// notified checks the address and TSIG key of a secondary DNS server.
-func notified(target serve.NotifyTarget, keys []serve.Key) error {
+// validateNotifyTarget checks the address and TSIG key of a secondary DNS server.
+func validateNotifyTarget(target serve.NotifyTarget, keys []serve.Key) error {
 	if _, err := netip.ParseAddrPort(target.Address); err != nil {
 		return errors.New("expected address:port, such as 10.0.0.53:53, or KEY@address:port for TSIG-signed notifications")
 	}
@@ -146,51 +150,53 @@ func notified(target serve.NotifyTarget, keys []serve.Key) error {
 	return nil
 }
 
-// configure applies the flags and the profile's ports to c. The in-cluster server knows only the built-in profiles.
-func (o *standingOptions) configure(t *regions.Topology, log *slog.Logger, c *serve.Config) error {
+// configureInClusterServer applies the flags and the profile's ports to c. The in-cluster server knows only the built-in profiles.
+func (o *dnsServerOptions) configureInClusterServer(t *regions.Topology, log *slog.Logger, c *serve.Config) error {
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil {
-		return failure.Invalid(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err))
+		return failure.InvalidInput(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err))
 	}
-	c.Ports = nameservers.PortsOf(profile)
-	option, err := o.option(log)
+	c.Ports = nameservers.SRVPorts(profile)
+	option, err := o.buildServeOption(log)
 	if err != nil {
-		return failure.Advise(failure.Invalid(err), "fix the flags; see `quorate dns serve --help`")
+		return failure.WithHint(failure.InvalidInput(err), "fix the flags; see `quorate dns serve --help`")
 	}
 	option(c)
 	return nil
 }
 
-// healthListener binds the address of the health endpoints. It returns nil if address is empty.
-func healthListener(ctx context.Context, address string) (net.Listener, error) {
+// listenForHealthChecks binds the address of the health endpoints. It returns nil if address is empty.
+func listenForHealthChecks(ctx context.Context, address string) (net.Listener, error) {
 	if address == "" {
 		return nil, nil
 	}
 	listener, err := serve.ListenHealth(ctx, address)
 	if err != nil {
-		return nil, failure.Advise(err, nextForAddress(err, "--health"))
+		return nil, failure.WithHint(err, hintForListenError(err, "--health"))
 	}
 	return listener, nil
 }
 
-func listen(ctx context.Context, server *serve.Server, zone, names, probes string) (address string, health net.Listener, err error) {
-	if health, err = healthListener(ctx, probes); err != nil {
+func bindDNSAndHealth(ctx context.Context, server *serve.Server, zone, dnsAddr, healthAddr string) (address string, health net.Listener,
+	err error) {
+	if health, err = listenForHealthChecks(ctx, healthAddr); err != nil {
 		return "", nil, err
 	}
-	if address, err = server.Listen(ctx, names); err == nil {
+	if address, err = server.Listen(ctx, dnsAddr); err == nil {
 		return address, health, nil
 	}
-	next := nextForAddress(err, "--listen")
+	next := hintForListenError(err, "--listen")
 	if health != nil {
 		err = errors.Join(err, health.Close())
 	}
-	return "", nil, failure.Advise(fmt.Errorf("cannot serve zone %s: %w", zone, err), next)
+	return "", nil, failure.WithHint(fmt.Errorf("cannot serve zone %s: %w", zone, err), next)
 }
 
-// anyKnown reports a standalone DNS server as ready once it has records for any cluster, because partial answers are better than none.
-func anyKnown(server *serve.Server) func() error {
+// standaloneReadinessCheck reports a standalone DNS server as ready once it has records for any cluster, because partial answers are
+// better than none.
+func standaloneReadinessCheck(server *serve.Server) func() error {
 	return func() error {
-		if !server.Settled() {
+		if !server.IsServing() {
 			return errors.New("the DNS server is still checking that its last known DNS records match the clusters")
 		}
 		for _, s := range server.Status() {
@@ -202,8 +208,8 @@ func anyKnown(server *serve.Server) func() error {
 	}
 }
 
-// tellSilent lists the unreachable clusters, and how the DNS server answers queries for each.
-func tellSilent(to io.Writer, observed []planner.Observation, statuses []serve.SourceStatus) {
+// printUnreachableClusters lists the unreachable clusters, and how the DNS server answers queries for each.
+func printUnreachableClusters(to io.Writer, observed []planner.Observation, statuses []serve.SourceStatus) {
 	restored := map[string]time.Time{}
 	for _, s := range statuses {
 		restored[s.Cluster] = s.Restored
@@ -212,10 +218,10 @@ func tellSilent(to io.Writer, observed []planner.Observation, statuses []serve.S
 		if o.Unreachable == "" {
 			continue
 		}
-		meanwhile := "until it recovers, queries for its DNS names return SERVFAIL"
+		effect := "until it recovers, queries for its DNS names return SERVFAIL"
 		if at := restored[o.Cluster]; !at.IsZero() {
-			meanwhile = "until it recovers, its last known DNS records from " + at.UTC().Format(time.RFC3339) + " are served"
+			effect = "until it recovers, its last known DNS records from " + at.UTC().Format(time.RFC3339) + " are served"
 		}
-		fmt.Fprintf(to, "cluster %s is unreachable; %s: %s\n", o.Cluster, meanwhile, regions.OneLine(o.Unreachable))
+		fmt.Fprintf(to, "cluster %s is unreachable; %s: %s\n", o.Cluster, effect, regions.SafeLine(o.Unreachable))
 	}
 }

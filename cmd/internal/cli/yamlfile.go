@@ -7,11 +7,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// explainRejected adds the likely cause to the error for a drill or settings file, if that is its encoding, a Markdown code fence or an
-// invisible character. For invalid YAML it returns the same diagnosis as for a topology. text is the result of regions.InUTF8.
-func explainRejected(err error, text []byte) error {
-	if syntax := regions.CheckYAML(text); syntax != nil {
-		return fmt.Errorf("invalid YAML: %w", regions.ExplainYAML(syntax, text))
+// explainYAMLError adds the likely cause to the error for a drill or settings file, if that is its encoding, a Markdown code fence or an
+// invisible character. For invalid YAML it returns the same diagnosis as for a topology. text is the result of regions.ToUTF8.
+func explainYAMLError(err error, text []byte) error {
+	if syntax := regions.CheckYAMLSyntax(text); syntax != nil {
+		return fmt.Errorf("invalid YAML: %w", regions.ExplainYAMLError(syntax, text))
 	}
 	if found, ok := regions.DiagnoseText(text, 0); ok {
 		return fmt.Errorf("%s: %w", found.Hint, err)
@@ -19,10 +19,10 @@ func explainRejected(err error, text []byte) error {
 	return err
 }
 
-// warnInvisible reports an invisible character in a value of an accepted file. Such a value is only used later, for example as a path
-// or a region, where the error would show a name that looks correct.
-func warnInvisible(w io.Writer, file string, text []byte) {
+// warnInvisibleCharacter reports an invisible character in a value of an accepted file. Such a value is only used later, for example as a
+// path or a region, where the error would show a name that looks correct.
+func warnInvisibleCharacter(w io.Writer, file string, text []byte) {
 	if found, ok := regions.DiagnoseText(text, 0); ok {
-		fmt.Fprintf(w, "warning: %s: %s\n", regions.InLine(file), found.Hint)
+		fmt.Fprintf(w, "warning: %s: %s\n", regions.SafeValue(file), found.Hint)
 	}
 }

@@ -13,46 +13,46 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-type looker interface {
+type dnsConfigReader interface {
 	ReadSystemConfigMap(ctx context.Context, name string) (kube.ConfigMap, error)
 	ReadOperatorConfigMap(ctx context.Context) (kube.ConfigMap, error)
 	DNSPlatform(ctx context.Context) (kube.DNSPlatform, error)
 }
 
-// configMaps holds the ConfigMaps that can contain the entry, and the platform facts that determine the pods' resolver.
-type configMaps struct {
+// observedDNSConfig holds the ConfigMaps that can contain the entry, and the platform facts that determine the pods' resolver.
+type observedDNSConfig struct {
 	coredns, custom, kubeDNS kube.ConfigMap
-	cache                    kube.ConfigMap // NodeLocal DNSCache
+	nodeLocalCache           kube.ConfigMap // NodeLocal DNSCache
 	operator                 kube.ConfigMap // OpenShift's DNS operator
 	platform                 kube.DNSPlatform
-	unseen                   error // set if reading the cache's ConfigMap is forbidden
+	cacheReadErr             error // set if reading the cache's ConfigMap is forbidden
 }
 
-// lookAt reads a cluster's DNS configuration. If configMap names a ConfigMap in kube-system, it skips detection.
-func lookAt(ctx context.Context, cluster looker, configMap string) (configMaps, error) {
-	var out configMaps
+// readDNSConfig reads a cluster's DNS configuration. If configMap names a ConfigMap in kube-system, it skips detection.
+func readDNSConfig(ctx context.Context, cluster dnsConfigReader, configMap string) (observedDNSConfig, error) {
+	var out observedDNSConfig
 	var err error
-	for _, of := range []struct {
+	for _, target := range []struct {
 		name string
 		to   *kube.ConfigMap
 	}{{cmp.Or(configMap, "coredns"), &out.coredns}, {"coredns-custom", &out.custom}, {cmp.Or(configMap, "kube-dns"), &out.kubeDNS}} {
-		if *of.to, err = cluster.ReadSystemConfigMap(ctx, of.name); err != nil {
+		if *target.to, err = cluster.ReadSystemConfigMap(ctx, target.name); err != nil {
 			return out, err
 		}
 	}
 	if configMap != "" {
 		return out, nil
 	}
-	for _, name := range stub.CacheNames() {
+	for _, name := range stub.NodeLocalDNSConfigMapNames() {
 		found, err := cluster.ReadSystemConfigMap(ctx, name)
 		_, forbidden := errors.AsType[*kube.Forbidden](err)
 		switch {
 		case forbidden:
-			out.unseen = err
+			out.cacheReadErr = err
 		case err != nil:
 			return out, err
 		case found.Exists:
-			out.cache = found
+			out.nodeLocalCache = found
 		}
 	}
 	if !out.coredns.Exists && !out.kubeDNS.Exists {
@@ -65,19 +65,19 @@ func lookAt(ctx context.Context, cluster looker, configMap string) (configMaps, 
 	return out, err
 }
 
-// around returns the cache and platform features that affect the pods' DNS queries.
-func (c configMaps) around() stub.Surroundings {
-	return stub.Surroundings{
-		Cache: configOf(c.cache), GKE: c.platform.GKE, Autopilot: c.platform.Autopilot, LocalDNS: c.platform.LocalDNS,
+// dnsEnvironment returns the cache and platform features that affect the pods' DNS queries.
+func (c observedDNSConfig) dnsEnvironment() stub.Platform {
+	return stub.Platform{
+		Cache: toStubConfig(c.nodeLocalCache), GKE: c.platform.GKE, Autopilot: c.platform.Autopilot, LocalDNS: c.platform.LocalDNS,
 		EKSAutoMode: c.platform.EKSAutoMode,
 	}
 }
 
-// flavour returns the flavour set in the options, or detects it from the cluster's configuration.
-func (w Wish) flavour(configs configMaps) (stub.Flavour, error) {
+// detectFlavour returns the flavour set in the options, or detects it from the cluster's configuration.
+func (w StubOptions) detectFlavour(configs observedDNSConfig) (stub.Flavour, error) {
 	switch {
 	case w.ConfigMap != "" && !configs.coredns.Exists && w.Flavour != stub.KubeDNS:
-		return "", noConfigMap{configs.coredns}
+		return "", configMapNotFoundError{configs.coredns}
 	case w.Flavour != "":
 		return w.Flavour, nil
 	case configs.platform.EKSAutoMode: // a CoreDNS add-on serves only the other nodes
@@ -87,25 +87,25 @@ func (w Wish) flavour(configs configMaps) (stub.Flavour, error) {
 	case configs.platform.Autopilot && !configs.coredns.Exists:
 		return stub.CloudDNS, nil
 	}
-	return stub.Detect(configOf(configs.coredns), configs.coredns.Labels, configs.kubeDNS.Exists)
+	return stub.DetectFlavour(toStubConfig(configs.coredns), configs.coredns.Labels, configs.kubeDNS.Exists)
 }
 
-// Of identifies a cluster's DNS service. It returns nil if the service is not recognised and no stub domain is required.
-func Of(ctx context.Context, cluster looker, t *regions.Topology) *preflight.ClusterDNS {
-	inside := t.NameServerInCluster()
-	needed := inside != nil && inside.PodDNS == "stubDomain"
-	out := &preflight.ClusterDNS{Direct: inside != nil && !needed}
-	configs, err := lookAt(ctx, cluster, "")
+// DetectService identifies a cluster's DNS service. It returns nil if the service is not recognised and no stub domain is required.
+func DetectService(ctx context.Context, cluster dnsConfigReader, t *regions.Topology) *preflight.ClusterDNS {
+	inCluster := t.InClusterDNSServer()
+	needed := inCluster != nil && inCluster.PodDNS == "stubDomain"
+	out := &preflight.ClusterDNS{Direct: inCluster != nil && !needed}
+	configs, err := readDNSConfig(ctx, cluster, "")
 	if err != nil {
 		out.Unknown = err.Error()
 		return out
 	}
-	flavour, err := Wish{}.flavour(configs)
+	flavour, err := StubOptions{}.detectFlavour(configs)
 	if err != nil && !needed {
 		return nil
 	}
 	if err == nil {
-		out.Program = configs.around().Program(flavour)
+		out.Program = configs.dnsEnvironment().DescribeResolver(flavour)
 	}
 	return out
 }

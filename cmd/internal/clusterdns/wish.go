@@ -9,10 +9,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Wish describes the desired stub domain configuration.
-type Wish struct {
+// StubOptions describes the desired stub domain configuration.
+type StubOptions struct {
 	Clusters  []string                    // in rollout order
-	To        []netip.AddrPort            // the zone's DNS servers; defaults to those in the topology
+	ForwardTo []netip.AddrPort            // the zone's DNS servers; defaults to those in the topology
 	Chain     bool                        // no DNS servers: each cluster's DNS resolves its own replicas
 	Servers   map[string][]netip.AddrPort // with Chain: each cluster's DNS address, as other clusters reach it
 	Flavour   stub.Flavour                // detected if empty
@@ -21,33 +21,34 @@ type Wish struct {
 	Force     bool
 }
 
-// Entry returns the stub domain entry for one cluster. services maps each pool to its governing Service, and seeds are the replicas that
-// the seed DNS names point to.
-func (w Wish) Entry(t *regions.Topology, services map[string]string, slots []regions.ReplicaID, cluster string) (stub.Entry, error) {
+// DesiredEntry returns the stub domain entry for one cluster. services maps each pool to its governing Service, and seeds are the
+// replicas that the seed DNS names point to.
+func (w StubOptions) DesiredEntry(t *regions.Topology, services map[string]string, seeds []regions.ReplicaID,
+	cluster string) (stub.Entry, error) {
 	if w.Remove { // removal needs no forwarding targets
 		return stub.Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}, nil
 	}
 	if w.Chain {
-		return stub.Chain(stub.ChainInput{Topology: t, Slots: slots, Services: services, Servers: w.Servers}, cluster)
+		return stub.Chain(stub.ChainInput{Topology: t, Slots: seeds, Services: services, Servers: w.Servers}, cluster)
 	}
-	servers := w.To
+	servers := w.ForwardTo
 	if len(servers) == 0 {
 		var err error
-		if servers, err = nameServersFor(t, cluster); err != nil {
+		if servers, err = dnsServersForCluster(t, cluster); err != nil {
 			return stub.Entry{}, err
 		}
 	}
 	return stub.Delegation(t, servers)
 }
 
-// nameServersFor returns the in-cluster DNS server or, if there is none, the topology's authoritative DNS servers.
-func nameServersFor(t *regions.Topology, name string) ([]netip.AddrPort, error) {
-	texts := t.Spec.DNS.Authorities
-	if c, _ := t.ClusterByName(name); t.NameServerInCluster() != nil {
-		texts = c.DNSServers
+// dnsServersForCluster returns the in-cluster DNS server or, if there is none, the topology's authoritative DNS servers.
+func dnsServersForCluster(t *regions.Topology, name string) ([]netip.AddrPort, error) {
+	addresses := t.Spec.DNS.Authorities
+	if c, _ := t.ClusterByName(name); t.InClusterDNSServer() != nil {
+		addresses = c.DNSServers
 	}
 	var out []netip.AddrPort
-	for _, text := range texts {
+	for _, text := range addresses {
 		server, err := stub.ParseServer(text)
 		if err != nil {
 			return nil, fmt.Errorf("cluster %s: %w", name, err)

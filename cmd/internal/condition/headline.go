@@ -2,28 +2,33 @@ package condition
 
 // Labels that several states share.
 const (
-	critical  = "Critical"
-	degraded  = "Degraded"
-	warning   = "Warning"
-	outOfSync = "OutOfSync"
-	scaling   = "Scaling"
+	labelCritical  = "Critical"
+	labelDegraded  = "Degraded"
+	labelWarning   = "Warning"
+	labelOutOfSync = "OutOfSync"
+	labelScaling   = "Scaling"
 )
 
-// Word returns the word that starts a status summary. Unlike the code, it is meant for humans and may change.
-func Word(code Code, tone Tone) string {
-	if code == Certificates && tone == Bad {
-		return critical
+// StatusLabel returns the word that starts a status summary. Unlike the code, it is meant for humans and may change.
+func StatusLabel(code Code, severity Severity) string {
+	if code == CertificateProblem && severity == SeverityCritical {
+		return labelCritical
 	}
 	return map[Code]string{
 		WrongCluster: "Misconfigured", Unknown: "Unknown", NotInstalled: "NotInstalled", Corrupt: "Corrupt", NoQuorum: "Unavailable",
-		DataGoes: critical, NoSpace: "ReadOnly", Exposed: degraded, SilentOnes: degraded, Certificates: warning,
-		ToReplace: degraded, Unfinished: "Incomplete", MemberList: critical, ReplicasDown: degraded, EvacuatedOne: "Evacuated",
-		Attention: warning, OtherVolumes: outOfSync, Filling: warning, UpgradeOpen: "Unfinalized", Paused: "Paused",
-		Outdated: outOfSync, Unseen: "Ready", Well: "Healthy",
+		PendingDataLoss: labelCritical, NoSpace: "ReadOnly", SurvivalGoalNotMet: labelDegraded, ClustersUnreachable: labelDegraded,
+		CertificateProblem: labelWarning,
+		NeedsReplacement:   labelDegraded, RunIncomplete: "Incomplete", MemberListInvalid: labelCritical, ReplicasDown: labelDegraded,
+		RegionEvacuated: "Evacuated",
+		NeedsAttention:  labelWarning, VolumesOutOfSync: labelOutOfSync, HighDiskUsage: labelWarning, UpgradeUnfinalized: "Unfinalized",
+		Paused:           "Paused",
+		ReplicasOutdated: labelOutOfSync, ChecksSkipped: "Ready", Healthy: "Healthy",
 
-		Code(Installing): "Installing", Code(Updating): "Updating", Code(Adding): scaling, Code(Shrinking): scaling,
-		Code(Replacing): "Replacing", Code(Resizing): "Resizing", Code(Restarting): "Restarting", Code(Renewing): "Renewing",
-		Code(Evacuating): "Evacuating", Code(Restoring): "Restoring", Code(Drilling): "Drilling", Code(Removing): "Uninstalling",
-		Code(Changing): "Applying",
+		Code(Installing): "Installing", Code(Updating): "Updating", Code(ScalingUp): labelScaling, Code(ScalingDown): labelScaling,
+		Code(Replacing): "Replacing", Code(ChangingVolumes): "Resizing", Code(Restarting): "Restarting",
+		Code(RenewingCertificates): "Renewing",
+		Code(Evacuating):           "Evacuating", Code(RestoringRegion): "Restoring", Code(RunningDrill): "Drilling",
+		Code(Uninstalling): "Uninstalling",
+		Code(Applying):     "Applying",
 	}[code]
 }

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// stalled is the multiple of the average time per replica after which a run counts as stalled.
-const stalled = 3
+// stalledReplicaFactor is the multiple of the average time per replica after which a run counts as stalled.
+const stalledReplicaFactor = 3
 
-// left extrapolates from the replicas that are done. It returns false if fewer than two are done or the run is stalled.
-func (r Run) left(now time.Time) (time.Duration, bool) {
-	if len(r.Ready) < 2 || r.Done >= r.Total {
+// estimateRemaining extrapolates from the replicas that are done. It returns false if fewer than two are done or the run is stalled.
+func (r RunProgress) estimateRemaining(now time.Time) (time.Duration, bool) {
+	if len(r.ReadyTimes) < 2 || r.Done >= r.Total {
 		return 0, false
 	}
-	first, last := slices.MinFunc(r.Ready, time.Time.Compare), slices.MaxFunc(r.Ready, time.Time.Compare)
-	each, since := last.Sub(first)/time.Duration(len(r.Ready)-1), now.Sub(last)
-	if each <= 0 || since < 0 || since > stalled*each {
+	first, last := slices.MinFunc(r.ReadyTimes, time.Time.Compare), slices.MaxFunc(r.ReadyTimes, time.Time.Compare)
+	perReplica, since := last.Sub(first)/time.Duration(len(r.ReadyTimes)-1), now.Sub(last)
+	if perReplica <= 0 || since < 0 || since > stalledReplicaFactor*perReplica {
 		return 0, false
 	}
-	return time.Duration(r.Total-r.Done)*each - min(since, each), true
+	return time.Duration(r.Total-r.Done)*perReplica - min(since, perReplica), true
 }
 
-func roughly(d time.Duration) string {
+func formatApproxDuration(d time.Duration) string {
 	switch minutes := int(d.Round(time.Minute) / time.Minute); {
 	case minutes < 1:
 		return "less than a minute"
@@ -34,8 +34,8 @@ func roughly(d time.Duration) string {
 	return fmt.Sprintf("about %d hours", int(d.Round(time.Hour)/time.Hour))
 }
 
-// When formats a time in UTC, and omits the date if it is today.
-func When(at, now time.Time) string {
+// FormatTime formats a time in UTC, and omits the date if it is today.
+func FormatTime(at, now time.Time) string {
 	at, now = at.UTC(), now.UTC()
 	if at.Format(time.DateOnly) == now.Format(time.DateOnly) {
 		return at.Format("15:04 UTC")

@@ -7,93 +7,107 @@ type Code string
 
 // The state codes. A run in progress uses its [Operation] as the code.
 const (
-	WrongCluster Code = "wrong-cluster"
-	Unknown      Code = "unknown"
-	NotInstalled Code = "not-installed"
-	Corrupt      Code = "corrupt"
-	NoQuorum     Code = "no-quorum"
-	DataGoes     Code = "data-goes"
-	NoSpace      Code = "no-space"
-	Exposed      Code = "exposed"
-	SilentOnes   Code = "silent"
-	Certificates Code = "certificates"
-	Unfinished   Code = "unfinished"
-	ToReplace    Code = "to-replace"
-	MemberList   Code = "member-list"
-	ReplicasDown Code = "replicas-down"
-	EvacuatedOne Code = "evacuated"
-	Attention    Code = "attention"
-	OtherVolumes Code = "volumes"
-	Filling      Code = "filling"
-	UpgradeOpen  Code = "upgrade-open"
-	Paused       Code = "paused"
-	Outdated     Code = "outdated"
-	Unseen       Code = "unseen"
-	Well         Code = "well"
+	WrongCluster        Code = "wrong-cluster"
+	Unknown             Code = "unknown"
+	NotInstalled        Code = "not-installed"
+	Corrupt             Code = "corrupt"
+	NoQuorum            Code = "no-quorum"
+	PendingDataLoss     Code = "data-goes"
+	NoSpace             Code = "no-space"
+	SurvivalGoalNotMet  Code = "exposed"
+	ClustersUnreachable Code = "silent"
+	CertificateProblem  Code = "certificates"
+	RunIncomplete       Code = "unfinished"
+	NeedsReplacement    Code = "to-replace"
+	MemberListInvalid   Code = "member-list"
+	ReplicasDown        Code = "replicas-down"
+	RegionEvacuated     Code = "evacuated"
+	NeedsAttention      Code = "attention"
+	VolumesOutOfSync    Code = "volumes"
+	HighDiskUsage       Code = "filling"
+	UpgradeUnfinalized  Code = "upgrade-open"
+	Paused              Code = "paused"
+	ReplicasOutdated    Code = "outdated"
+	ChecksSkipped       Code = "unseen"
+	Healthy             Code = "well"
 )
 
-// Tone says how serious a state is.
-type Tone int
+// Severity says how serious a state is.
+type Severity int
 
 // The severities, in increasing order.
 const (
-	Good Tone = iota
-	Fair
-	Bad
+	SeverityOK Severity = iota
+	SeverityWarning
+	SeverityCritical
 )
 
-type state struct {
-	code Code
-	tone Tone
-	is   func(Facts) bool
-	// say returns the summary and the next step, if there is one.
-	say func(Facts) (what, next string)
+type stateRule struct {
+	code     Code
+	severity Severity
+	matches  func(Facts) bool
+	// describe returns the summary and the next step, if there is one.
+	describe func(Facts) (summary, next string)
 }
 
-// states lists the states, most important first: actual or imminent unavailability, reduced fault tolerance, runs in progress, incomplete
-// runs, and finally problems that are not urgent.
-func states() []state {
-	return []state{
-		{WrongCluster, Bad, func(f Facts) bool { return f.Wrong != "" }, sayWrong},
-		{Unknown, Bad, func(f Facts) bool { return f.Answering == 0 }, sayUnknown},
-		{NotInstalled, Fair, func(f Facts) bool { return f.Nothing && f.Run == nil }, sayNotInstalled},
-		{Code(Removing), Fair, func(f Facts) bool { return f.runs(Removing) }, sayRun},
-		{Corrupt, Bad, func(f Facts) bool { return f.Corrupt != nil }, sayCorrupt}, // no pod is ready despite quorum
-		{NoQuorum, Bad, func(f Facts) bool { return f.HasData && !f.Certain.Available() && !f.runs(Installing) }, sayNoQuorum},
-		{DataGoes, Bad, func(f Facts) bool { return f.Lost != "" }, sayDataGoes},
-		{NoSpace, Bad, func(f Facts) bool { return f.NoSpace != nil }, sayNoSpace},
-		{Exposed, Bad, Facts.exposed, sayExposed},
-		{SilentOnes, Bad, func(f Facts) bool { return len(f.Silent) > 0 }, saySilent},
-		{Certificates, Bad, func(f Facts) bool { return f.Ended != "" }, func(f Facts) (string, string) { return f.Ended, "" }},
-		{"", Fair, func(f Facts) bool { return f.Run != nil }, sayRun}, // the code is the run's operation
-		{ToReplace, Bad, Facts.replacing, sayReplace},
-		{Unfinished, Fair, func(f Facts) bool { return f.Left != nil }, sayLeft},
-		{MemberList, Bad, func(f Facts) bool { return f.List != nil }, sayList},
-		{ReplicasDown, Fair, func(f Facts) bool { return len(f.Down) > 0 }, sayDown},
-		{EvacuatedOne, Fair, func(f Facts) bool { return len(f.Evacuated) > 0 }, sayEvacuated},
-		{Attention, Fair, func(f Facts) bool { return f.Other != "" }, sayOther},
-		{OtherVolumes, Fair, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.Waits }, sayVolumes},
-		{Filling, Fair, func(f Facts) bool { return f.Filling != nil }, sayFilling},
-		{Certificates, Fair, func(f Facts) bool { return f.Ending != "" }, func(f Facts) (string, string) { return f.Ending, "" }},
-		{UpgradeOpen, Fair, func(f Facts) bool { return f.Open != "" }, func(f Facts) (string, string) { return f.Open, "" }},
-		{Paused, Fair, func(f Facts) bool { return f.Paused != "" }, sayPaused},
-		{Outdated, Fair, func(f Facts) bool { return f.Outdated+len(f.Missing) > 0 || f.Ready < f.Wanted }, sayOutdated},
-		{OtherVolumes, Fair, func(f Facts) bool { return f.Volumes != nil }, sayVolumes},
-		{Unseen, Fair, func(f Facts) bool { return f.NotLookedAt != "" }, sayUnseen},
-		{Well, Good, func(Facts) bool { return true }, sayWell},
+// statesByPriority lists the states, most important first: actual or imminent unavailability, reduced fault tolerance, runs in progress,
+// incomplete runs, and finally problems that are not urgent.
+func statesByPriority() []stateRule {
+	return []stateRule{
+		{WrongCluster, SeverityCritical, func(f Facts) bool { return f.ClusterMismatch != "" }, describeClusterMismatch},
+		{Unknown, SeverityCritical, func(f Facts) bool { return f.ReachableClusters == 0 }, describeAllUnreachable},
+		{NotInstalled, SeverityWarning, func(f Facts) bool { return f.NotInstalled && f.ActiveRun == nil }, describeNotInstalled},
+		{Code(Uninstalling), SeverityWarning, func(f Facts) bool { return f.hasActiveRun(Uninstalling) }, describeActiveRun},
+		{Corrupt, SeverityCritical, func(f Facts) bool { return f.Corrupt != nil }, describeCorruption}, // no pod is ready despite quorum
+		{NoQuorum, SeverityCritical, func(f Facts) bool {
+			return f.Initialised && !f.BestCaseTolerance.HasQuorum() && !f.hasActiveRun(Installing)
+		}, describeNoQuorum},
+		{PendingDataLoss, SeverityCritical, func(f Facts) bool { return f.PendingDataLoss != "" }, describePendingDataLoss},
+		{NoSpace, SeverityCritical, func(f Facts) bool { return f.NoSpace != nil }, describeNoSpace},
+		{SurvivalGoalNotMet, SeverityCritical, Facts.violatesSurvivalGoal, describeSurvivalGoalNotMet},
+		{ClustersUnreachable, SeverityCritical, func(f Facts) bool { return len(f.Unreachable) > 0 }, describeUnreachableClusters},
+		{CertificateProblem, SeverityCritical, func(f Facts) bool { return f.CertificateError != "" }, func(f Facts) (string,
+			string) {
+			return f.CertificateError, ""
+		}},
+		{"", SeverityWarning, func(f Facts) bool { return f.ActiveRun != nil }, describeActiveRun}, // the code is the run's operation
+		{NeedsReplacement, SeverityCritical, Facts.canReplaceReplica, describeNeedsReplacement},
+		{RunIncomplete, SeverityWarning, func(f Facts) bool { return f.IncompleteRun != nil }, describeIncompleteRun},
+		{MemberListInvalid, SeverityCritical, func(f Facts) bool { return f.MemberList != nil }, describeMemberListProblem},
+		{ReplicasDown, SeverityWarning, func(f Facts) bool { return len(f.Down) > 0 }, describeReplicasDown},
+		{RegionEvacuated, SeverityWarning, func(f Facts) bool { return len(f.Evacuated) > 0 }, describeEvacuatedRegion},
+		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.OtherProblem != "" }, describeOtherProblem},
+		{VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.LowPriority },
+			describeVolumeMismatch},
+		{HighDiskUsage, SeverityWarning, func(f Facts) bool { return f.HighUsage != nil }, describeHighDiskUsage},
+		{CertificateProblem, SeverityWarning, func(f Facts) bool { return f.CertificateWarning != "" }, func(f Facts) (string,
+			string) {
+			return f.CertificateWarning, ""
+		}},
+		{UpgradeUnfinalized, SeverityWarning, func(f Facts) bool { return f.UnfinalizedUpgrade != "" }, func(f Facts) (string,
+			string) {
+			return f.UnfinalizedUpgrade, ""
+		}},
+		{Paused, SeverityWarning, func(f Facts) bool { return f.Paused != "" }, describePaused},
+		{ReplicasOutdated, SeverityWarning, func(f Facts) bool { return f.Outdated+len(f.Missing) > 0 || f.Ready < f.Desired },
+			describeOutdated},
+		{VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil }, describeVolumeMismatch},
+		{ChecksSkipped, SeverityWarning, func(f Facts) bool { return f.SkippedChecks != "" }, describeChecksSkipped},
+		{Healthy, SeverityOK, func(Facts) bool { return true }, describeHealthy},
 	}
 }
 
-// Codes lists all codes, most important first.
-func Codes() []Code {
+// CodesByPriority lists all codes, most important first.
+func CodesByPriority() []Code {
 	var out []Code
-	for _, s := range states() {
+	for _, s := range statesByPriority() {
 		if s.code != "" {
 			out = append(out, s.code)
 			continue
 		}
-		for _, w := range []Work{
-			Installing, Updating, Adding, Shrinking, Replacing, Resizing, Restarting, Renewing, Evacuating, Restoring, Drilling, Changing,
+		for _, w := range []Operation{
+			Installing, Updating, ScalingUp, ScalingDown, Replacing, ChangingVolumes, Restarting, RenewingCertificates, Evacuating,
+			RestoringRegion, RunningDrill, Applying,
 		} {
 			out = append(out, Code(w))
 		}
@@ -101,56 +115,56 @@ func Codes() []Code {
 	return out
 }
 
-// Of returns the deployment's most important state.
-func Of(f Facts) (Code, Tone) {
-	s := f.state()
+// Classify returns the deployment's most important state.
+func Classify(f Facts) (Code, Severity) {
+	s := f.firstMatchingState()
 	if s.code == "" {
-		return Code(f.Run.Work), s.tone
+		return Code(f.ActiveRun.Operation), s.severity
 	}
-	return s.code, s.tone
+	return s.code, s.severity
 }
 
-// Say returns a one-sentence summary that starts with the status label, and the next step, which may be empty.
-func Say(f Facts) (summary, next string) {
-	what, next := f.state().say(f)
+// Describe returns a one-sentence summary that starts with the status label, and the next step, which may be empty.
+func Describe(f Facts) (summary, next string) {
+	text, next := f.firstMatchingState().describe(f)
 	if next != "" {
-		next = regions.OneLine("Next: " + next + ".")
+		next = regions.SafeLine("Next: " + next + ".")
 	}
-	return regions.OneLine(Word(Of(f)) + ": " + what + "."), next
+	return regions.SafeLine(StatusLabel(Classify(f)) + ": " + text + "."), next
 }
 
-func (f Facts) state() state {
-	for _, s := range states() {
-		if s.is(f) {
+func (f Facts) firstMatchingState() stateRule {
+	for _, s := range statesByPriority() {
+		if s.matches(f) {
 			return s
 		}
 	}
-	return state{}
+	return stateRule{}
 }
 
-// runs reports whether a run with one of these operations is in progress.
-func (f Facts) runs(work ...Work) bool {
-	for _, w := range work {
-		if f.Run != nil && f.Run.Work == w {
+// hasActiveRun reports whether a run with one of these operations is in progress.
+func (f Facts) hasActiveRun(operations ...Operation) bool {
+	for _, w := range operations {
+		if f.ActiveRun != nil && f.ActiveRun.Operation == w {
 			return true
 		}
 	}
 	return false
 }
 
-// exposed reports whether the fault tolerance is below the current survival goal. During a run the whileUpdating goal applies, and an
-// evacuated region alone is not a violation.
-func (f Facts) exposed() bool {
-	promise := f.Promise
+// violatesSurvivalGoal reports whether the fault tolerance is below the current survival goal. During a run the whileUpdating goal
+// applies, and an evacuated region alone is not a violation.
+func (f Facts) violatesSurvivalGoal() bool {
+	goal := f.SurvivalGoal
 	switch {
-	case !f.HasData, f.runs(Installing):
+	case !f.Initialised, f.hasActiveRun(Installing):
 		return false
-	case f.runs(Evacuating, Restoring, Drilling, Replacing), f.Run != nil && len(f.Evacuated) > 0:
+	case f.hasActiveRun(Evacuating, RestoringRegion, RunningDrill, Replacing), f.ActiveRun != nil && len(f.Evacuated) > 0:
 		return false // a higher-priority state checks quorum
-	case f.Run != nil:
-		promise = f.WhileUpdating
+	case f.ActiveRun != nil:
+		goal = f.WhileUpdating
 	case len(f.Evacuated) > 0 && len(f.Down)+len(f.Missing) == 0:
 		return false
 	}
-	return promise != regions.FailureNone && promise != "" && !f.Certain.Survives[promise]
+	return goal != regions.FailureNone && goal != "" && !f.BestCaseTolerance.Survives[goal]
 }

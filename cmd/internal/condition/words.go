@@ -9,162 +9,167 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func sayWrong(f Facts) (what, next string) {
-	return "this status may describe the wrong clusters or database: " + strings.TrimSuffix(f.Wrong, "."), ""
+func describeClusterMismatch(f Facts) (summary, next string) {
+	return "this status may describe the wrong clusters or database: " + strings.TrimSuffix(f.ClusterMismatch, "."), ""
 }
 
-func sayUnknown(f Facts) (what, next string) {
-	return "all clusters are unreachable", reach(f)
+func describeAllUnreachable(f Facts) (summary, next string) {
+	return "all clusters are unreachable", apiServerCheckHint(f)
 }
 
-func reach(f Facts) string {
-	return "check the API server with `kubectl --context " + f.Silent[0].Context + " get --raw /readyz`"
+func apiServerCheckHint(f Facts) string {
+	return "check the API server with `kubectl --context " + f.Unreachable[0].Context + " get --raw /readyz`"
 }
 
-func sayNotInstalled(Facts) (what, next string) {
+func describeNotInstalled(Facts) (summary, next string) {
 	return "the database is not installed in any cluster", "run `quorate apply` to install it"
 }
 
-func sayNoQuorum(f Facts) (what, next string) {
+func describeNoQuorum(f Facts) (summary, next string) {
 	if f.NoWorkloads {
 		return "the database is not running: its StatefulSets and pods were deleted in all clusters, for example by `quorate destroy`",
 			"run `quorate plan` to see how to start it again, or `quorate destroy --delete-data NAME` to delete its data too"
 	}
-	return "the database has no quorum: " + f.reasons(), f.remedy()
+	return "the database has no quorum: " + f.formatDegradationCauses(), f.recoveryHint()
 }
 
-func sayDataGoes(f Facts) (what, next string) {
-	return f.Lost, "run `quorate plan` for recovery steps"
+func describePendingDataLoss(f Facts) (summary, next string) {
+	return f.PendingDataLoss, "run `quorate plan` for recovery steps"
 }
 
-func sayExposed(f Facts) (what, next string) {
-	promise := f.Promise
-	if f.Run != nil {
-		promise = f.WhileUpdating
+func describeSurvivalGoalNotMet(f Facts) (summary, next string) {
+	goal := f.SurvivalGoal
+	if f.ActiveRun != nil {
+		goal = f.WhileUpdating
 	}
-	text := fmt.Sprintf("the database no longer tolerates the loss of a %s: %s", promise, f.reasons())
-	if len(f.Down)+len(f.Replace)+len(f.Evacuated) == 0 { // nothing has failed, so the goal may never have been met
-		text = fmt.Sprintf("the database does not tolerate the loss of a %s: %s", promise, f.reasons())
+	text := fmt.Sprintf("the database no longer tolerates the loss of a %s: %s", goal, f.formatDegradationCauses())
+	if len(f.Down)+len(f.NeedReplacement)+len(f.Evacuated) == 0 { // nothing has failed, so the goal may never have been met
+		text = fmt.Sprintf("the database does not tolerate the loss of a %s: %s", goal, f.formatDegradationCauses())
 	}
-	if f.Run != nil {
+	if f.ActiveRun != nil {
 		text += "; the current run is waiting for fault tolerance to recover"
 	}
-	return text, f.remedy()
+	return text, f.recoveryHint()
 }
 
-func saySilent(f Facts) (what, next string) {
+func describeUnreachableClusters(f Facts) (summary, next string) {
 	var names []string
-	n, whose, noun := 0, "its", "cluster "
-	for _, s := range f.Silent {
+	n, possessive, noun := 0, "its", "cluster "
+	for _, s := range f.Unreachable {
 		names, n = append(names, s.Cluster), n+s.Replicas
 	}
 	if len(names) > 1 {
-		whose, noun = "their", "clusters "
+		possessive, noun = "their", "clusters "
 	}
-	text := noun + enumerate(names, "is unreachable", "are unreachable")
+	text := noun + joinNamesWithVerb(names, "is unreachable", "are unreachable")
 	switch {
-	case !f.HasData:
-		return text, reach(f)
-	case !f.MayFail.Available():
-		text += fmt.Sprintf("; with %s counted as down, the database has no quorum", replicas(whose, n))
+	case !f.Initialised:
+		return text, apiServerCheckHint(f)
+	case !f.FaultTolerance.HasQuorum():
+		text += fmt.Sprintf("; with %s counted as down, the database has no quorum", formatReplicaCount(possessive, n))
 	default:
-		text += fmt.Sprintf("; with %s counted as down, the database %s", replicas(whose, n), tolerance(f.MayFail))
+		text += fmt.Sprintf("; with %s counted as down, the database %s", formatReplicaCount(possessive, n),
+			formatFaultTolerance(f.FaultTolerance))
 	}
 	if len(f.Down) > 0 {
-		text += "; " + f.down()
+		text += "; " + f.formatDownReplicas()
 	}
-	if f.Restorations != "" {
-		return text, f.restore()
+	if f.RestoreCommands != "" {
+		return text, f.restoreRegionHint()
 	}
-	return text, reach(f)
+	return text, apiServerCheckHint(f)
 }
 
-func sayDown(f Facts) (what, next string) {
-	return f.down() + "; the database " + tolerance(f.MayFail), f.remedy()
+func describeReplicasDown(f Facts) (summary, next string) {
+	return f.formatDownReplicas() + "; the database " + formatFaultTolerance(f.FaultTolerance), f.recoveryHint()
 }
 
-func sayEvacuated(f Facts) (what, next string) {
+func describeEvacuatedRegion(f Facts) (summary, next string) {
 	e := f.Evacuated[0]
-	text := fmt.Sprintf("region %s was evacuated at %s", e.Region, When(e.Since, f.Now))
-	if f.HasData {
-		text += "; the database " + tolerance(f.MayFail)
+	text := fmt.Sprintf("region %s was evacuated at %s", e.Region, FormatTime(e.Since, f.Now))
+	if f.Initialised {
+		text += "; the database " + formatFaultTolerance(f.FaultTolerance)
 	}
 	return text, "run `quorate region restore " + e.Region + "` to start its replicas again"
 }
 
-func sayOther(f Facts) (what, next string) {
-	return fmt.Sprintf("%s, but %s", f.ready(), f.Other), ""
+func describeOtherProblem(f Facts) (summary, next string) {
+	return fmt.Sprintf("%s, but %s", f.formatReadyCount(), f.OtherProblem), ""
 }
 
-func sayPaused(f Facts) (what, next string) {
-	return f.ready() + "; " + f.Paused, "run `quorate resume` to let runs continue"
+func describePaused(f Facts) (summary, next string) {
+	return f.formatReadyCount() + "; " + f.Paused, "run `quorate resume` to let runs continue"
 }
 
-func sayOutdated(f Facts) (what, next string) {
+func describeOutdated(f Facts) (summary, next string) {
 	switch {
 	case f.Outdated > 0:
-		return fmt.Sprintf("%d/%d replicas run an outdated pod template", f.Outdated, f.Wanted), "run `quorate apply` to update them"
+		return fmt.Sprintf("%d/%d replicas run an outdated pod template", f.Outdated, f.Desired), "run `quorate apply` to update them"
 	case len(f.Missing) > 0:
-		return f.missing(), "run `quorate apply` to start the missing replicas"
+		return f.formatMissingReplicas(), "run `quorate apply` to start the missing replicas"
 	}
-	return f.ready(), "run `quorate plan` to see the pending changes"
+	return f.formatReadyCount(), "run `quorate plan` to see the pending changes"
 }
 
-func sayUnseen(f Facts) (what, next string) {
-	return f.ready() + "; " + tolerance(f.MayFail) + "; " + f.NotLookedAt, ""
+func describeChecksSkipped(f Facts) (summary, next string) {
+	return f.formatReadyCount() + "; " + formatFaultTolerance(f.FaultTolerance) + "; " + f.SkippedChecks, ""
 }
 
-func sayWell(f Facts) (what, next string) {
-	text := f.ready()
-	if f.MayFail.Strongest() != regions.FailureNone {
-		text += "; " + tolerance(f.MayFail)
+func describeHealthy(f Facts) (summary, next string) {
+	text := f.formatReadyCount()
+	if f.FaultTolerance.LargestTolerated() != regions.FailureNone {
+		text += "; " + formatFaultTolerance(f.FaultTolerance)
 	}
 	return text, ""
 }
 
-func (f Facts) ready() string { return fmt.Sprintf("%d/%d replicas ready", f.Ready, f.Wanted) }
+func (f Facts) formatReadyCount() string {
+	return fmt.Sprintf("%d/%d replicas ready", f.Ready, f.Desired)
+}
 
-// tolerance returns a verb phrase for the largest failure that the database tolerates.
-func tolerance(e regions.Exposure) string {
-	if strongest := e.Strongest(); strongest != regions.FailureNone {
+// formatFaultTolerance returns a verb phrase for the largest failure that the database tolerates.
+func formatFaultTolerance(e regions.FaultTolerance) string {
+	if strongest := e.LargestTolerated(); strongest != regions.FailureNone {
 		return "tolerates the loss of one " + string(strongest)
 	}
 	return "tolerates no further failure"
 }
 
-func (f Facts) restore() string { return "restore the evacuated replicas with " + f.Restorations }
+func (f Facts) restoreRegionHint() string {
+	return "restore the evacuated replicas with " + f.RestoreCommands
+}
 
-// reasons explains why the fault tolerance is reduced.
-func (f Facts) reasons() string {
+// formatDegradationCauses explains why the fault tolerance is reduced.
+func (f Facts) formatDegradationCauses() string {
 	var out []string
 	for _, e := range f.Evacuated {
 		out = append(out, "region "+e.Region+" is evacuated")
 	}
 	if len(f.Missing) > 0 {
-		out = append(out, f.missing())
+		out = append(out, f.formatMissingReplicas())
 	}
 	if len(f.Down) > 0 {
-		out = append(out, f.down())
+		out = append(out, f.formatDownReplicas())
 	}
-	for _, r := range []*Run{f.Run, f.Left} {
-		if r != nil && r.Now != "" {
-			out = append(out, r.Now)
+	for _, r := range []*RunProgress{f.ActiveRun, f.IncompleteRun} {
+		if r != nil && r.MembershipProgress != "" {
+			out = append(out, r.MembershipProgress)
 		}
 	}
 	if len(out) > 0 {
 		return strings.Join(out, ", and ")
 	}
 	text := "all replicas are ready, but they are spread over too few nodes, zones or regions"
-	if f.Rule != "" {
-		text += " (based on " + f.Rule + ")"
+	if f.ReplicationRule != "" {
+		text += " (based on " + f.ReplicationRule + ")"
 	}
 	return text
 }
 
-const shownDown = 2
+const maxListedNames = 2
 
-// down names the replicas that are down, with the time and reason if they are known.
-func (f Facts) down() string {
+// formatDownReplicas names the replicas that are down, with the time and reason if they are known.
+func (f Facts) formatDownReplicas() string {
 	var names []string
 	first := time.Time{}
 	for _, d := range f.Down {
@@ -173,78 +178,78 @@ func (f Facts) down() string {
 			first = d.Since
 		}
 	}
-	if more := len(names) - shownDown; more > 1 {
-		names = append(names[:shownDown], fmt.Sprintf("%d more", more))
+	if more := len(names) - maxListedNames; more > 1 {
+		names = append(names[:maxListedNames], fmt.Sprintf("%d more", more))
 	}
-	text := enumerate(names, "is down", "are down")
+	text := joinNamesWithVerb(names, "is down", "are down")
 	if !first.IsZero() {
-		text = enumerate(names, "has", "have") + " been down since " + When(first, f.Now)
+		text = joinNamesWithVerb(names, "has", "have") + " been down since " + FormatTime(first, f.Now)
 	}
-	if why := f.Down[0].Why; len(f.Down) == 1 && why != "" {
-		text += " (" + regions.InLine(why) + ")"
+	if why := f.Down[0].Reason; len(f.Down) == 1 && why != "" {
+		text += " (" + regions.SafeValue(why) + ")"
 	}
 	return text
 }
 
-func (f Facts) missing() string {
+func (f Facts) formatMissingReplicas() string {
 	var out []string
 	for _, m := range f.Missing {
-		out = append(out, fmt.Sprintf("%s has %d of %d replicas", m.Cluster, m.Have, m.Wanted))
+		out = append(out, fmt.Sprintf("%s has %d of %d replicas", m.Cluster, m.Current, m.Desired))
 	}
-	if more := len(out) - shownDown; more > 1 {
-		out = append(out[:shownDown], fmt.Sprintf("%d more clusters are missing replicas", more))
+	if more := len(out) - maxListedNames; more > 1 {
+		out = append(out[:maxListedNames], fmt.Sprintf("%d more clusters are missing replicas", more))
 	}
 	return strings.Join(out, ", ")
 }
 
-// remedy returns the next step for replicas that are down.
-func (f Facts) remedy() string {
+// recoveryHint returns the next step for replicas that are down.
+func (f Facts) recoveryHint() string {
 	switch {
-	case f.Run != nil:
+	case f.ActiveRun != nil:
 		return "" // the run waits until it can continue
-	case f.Restorations != "":
-		return f.restore()
-	case f.List != nil && f.List.Missing:
+	case f.RestoreCommands != "":
+		return f.restoreRegionHint()
+	case f.MemberList != nil && f.MemberList.Missing:
 		return "run `quorate apply` to recreate the missing member list ConfigMap"
-	case f.replacing():
-		return f.Replace[0].Next
-	case f.Left != nil && f.Left.Moves:
-		return f.Left.next()
-	case f.leftVolumes():
+	case f.canReplaceReplica():
+		return f.NeedReplacement[0].Next
+	case f.IncompleteRun != nil && f.IncompleteRun.ChangesMembership:
+		return f.IncompleteRun.resumeHint()
+	case f.hasIncompleteVolumeChange():
 		return f.Volumes.Next
-	case f.WayBack:
-		return "run `quorate rollback` to revert the failed run. To continue instead, fix the cause and " + f.Left.next()
-	case f.Left != nil:
-		return "fix the cause, then " + f.Left.next()
-	case len(f.Down) == 1 && f.Down[0].Hangs:
+	case f.CanRollBack:
+		return "run `quorate rollback` to revert the failed run. To continue instead, fix the cause and " + f.IncompleteRun.resumeHint()
+	case f.IncompleteRun != nil:
+		return "fix the cause, then " + f.IncompleteRun.resumeHint()
+	case len(f.Down) == 1 && f.Down[0].RunningNotReady:
 		return "if the replica is stuck, run `quorate restart " + f.Down[0].Replica + "`"
 	}
-	if look := f.look(); look != "" {
-		return "find the cause with `" + look + "`"
+	if command := f.diagnosticCommand(); command != "" {
+		return "find the cause with `" + command + "`"
 	}
 	return "run `quorate plan` to see the proposed repair"
 }
 
-// look returns a command that shows why replicas are down, unless some are missing or outdated, which a run can fix. It prefers a replica
-// that is not running, because that may be why the others are not ready.
-func (f Facts) look() string {
+// diagnosticCommand returns a command that shows why replicas are down, unless some are missing or outdated, which a run can fix. It
+// prefers a replica that is not running, because that may be why the others are not ready.
+func (f Facts) diagnosticCommand() string {
 	if len(f.Missing)+f.Outdated > 0 || len(f.Down) == 0 {
 		return ""
 	}
-	return f.Down[max(0, slices.IndexFunc(f.Down, func(d Down) bool { return !d.Hangs }))].Look
+	return f.Down[max(0, slices.IndexFunc(f.Down, func(d DownReplica) bool { return !d.RunningNotReady }))].DiagnosticCommand
 }
 
-func enumerate(names []string, one, more string) string {
+func joinNamesWithVerb(names []string, singular, plural string) string {
 	if len(names) == 1 {
-		return names[0] + " " + one
+		return names[0] + " " + singular
 	}
 	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last] + " " + more
+	return strings.Join(names[:last], ", ") + " and " + names[last] + " " + plural
 }
 
-func replicas(whose string, n int) string {
+func formatReplicaCount(possessive string, n int) string {
 	if n == 1 {
-		return whose + " replica"
+		return possessive + " replica"
 	}
-	return fmt.Sprintf("%s %d replicas", whose, n)
+	return fmt.Sprintf("%s %d replicas", possessive, n)
 }

@@ -8,91 +8,92 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// workNouns names each operation. {about} is a placeholder for its target.
-func workNouns() map[Work]string {
-	return map[Work]string{
-		Installing: "installation",
-		Updating:   "rolling update",
-		Adding:     "scale-up",
-		Shrinking:  "scale-down",
-		Replacing:  "replacement{about}",
-		Resizing:   "volume change",
-		Restarting: "restart{about}",
-		Renewing:   "certificate renewal",
-		Evacuating: "evacuation{about}",
-		Restoring:  "restoration{about}",
-		Drilling:   "drill{about}",
-		Removing:   "removal of the deployment",
-		Changing:   "run",
+// operationNouns names each operation. {about} is a placeholder for its target.
+func operationNouns() map[Operation]string {
+	return map[Operation]string{
+		Installing:           "installation",
+		Updating:             "rolling update",
+		ScalingUp:            "scale-up",
+		ScalingDown:          "scale-down",
+		Replacing:            "replacement{about}",
+		ChangingVolumes:      "volume change",
+		Restarting:           "restart{about}",
+		RenewingCertificates: "certificate renewal",
+		Evacuating:           "evacuation{about}",
+		RestoringRegion:      "restoration{about}",
+		RunningDrill:         "drill{about}",
+		Uninstalling:         "removal of the deployment",
+		Applying:             "run",
 	}
 }
 
-func (r Run) title() string {
+func (r RunProgress) formatTitle() string {
 	about := ""
 	switch {
-	case r.Where == "":
-	case r.Work == Drilling:
-		about = ` "` + regions.InLine(r.Where) + `"`
+	case r.Target == "":
+	case r.Operation == RunningDrill:
+		about = ` "` + regions.SafeValue(r.Target) + `"`
 	default:
-		about = " of " + regions.InLine(r.Where)
+		about = " of " + regions.SafeValue(r.Target)
 	}
-	return strings.Replace(cmp.Or(workNouns()[r.Work], workNouns()[Changing]), "{about}", about, 1)
+	return strings.Replace(cmp.Or(operationNouns()[r.Operation], operationNouns()[Applying]), "{about}", about, 1)
 }
 
-// far returns the number of finished replicas after prefix, or "" if progress cannot be observed.
-func (r Run) far(before string) string {
+// formatProgress returns the number of finished replicas after prefix, or "" if progress cannot be observed.
+func (r RunProgress) formatProgress(prefix string) string {
 	if r.Total == 0 {
 		return ""
 	}
-	return before + fmt.Sprintf("%d/%d replicas done", r.Done, r.Total)
+	return prefix + fmt.Sprintf("%d/%d replicas done", r.Done, r.Total)
 }
 
-func sayRun(f Facts) (what, next string) {
-	r := *f.Run
-	text := r.title() + " in progress"
-	if r.Who != "" {
-		text += " (started by " + regions.InLine(r.Who) + ")"
+func describeActiveRun(f Facts) (summary, next string) {
+	r := *f.ActiveRun
+	text := r.formatTitle() + " in progress"
+	if r.StartedBy != "" {
+		text += " (started by " + regions.SafeValue(r.StartedBy) + ")"
 	}
-	text += r.far("; ")
-	if r.Now != "" {
-		text += "; " + r.Now
+	text += r.formatProgress("; ")
+	if r.MembershipProgress != "" {
+		text += "; " + r.MembershipProgress
 	}
 	if f.Paused != "" {
 		return text + "; the run is waiting because " + f.Paused, "run `quorate resume` to continue"
 	}
-	if left, known := r.left(f.Now); known {
-		text += ", " + roughly(left) + " left"
+	if remaining, known := r.estimateRemaining(f.Now); known {
+		text += ", " + formatApproxDuration(remaining) + " left"
 	}
 	return text, ""
 }
 
-func sayLeft(f Facts) (what, next string) {
-	r := *f.Left
-	text := "the " + r.title() + " " + r.How
-	if !r.Ended.IsZero() {
-		text += " at " + When(r.Ended, f.Now)
+func describeIncompleteRun(f Facts) (summary, next string) {
+	r := *f.IncompleteRun
+	text := "the " + r.formatTitle() + " " + r.Outcome
+	if !r.StoppedAt.IsZero() {
+		text += " at " + FormatTime(r.StoppedAt, f.Now)
 	}
-	if r.Now != "" {
-		text += "; " + r.Now
+	if r.MembershipProgress != "" {
+		text += "; " + r.MembershipProgress
 	}
-	if text += r.far("; "); len(f.Down) > 0 {
-		text += "; " + f.down()
+	if text += r.formatProgress("; "); len(f.Down) > 0 {
+		text += "; " + f.formatDownReplicas()
 	}
-	if f.leftVolumes() { // a rollback would not change the volumes
-		return text + "; " + f.Volumes.What, f.Volumes.Next
+	if f.hasIncompleteVolumeChange() { // a rollback would not change the volumes
+		return text + "; " + f.Volumes.Summary, f.Volumes.Next
 	}
-	if f.WayBack {
-		return text, f.remedy()
+	if f.CanRollBack {
+		return text, f.recoveryHint()
 	}
-	if r.OnlyLock != "" {
-		return text, r.next() + ". If that command reports no changes, release the lock with `quorate unlock " + r.OnlyLock + "`"
+	if r.StaleLockRunID != "" {
+		return text, r.resumeHint() + ". If that command reports no changes, release the lock with `quorate unlock " +
+			r.StaleLockRunID + "`"
 	}
-	return text, r.next()
+	return text, r.resumeHint()
 }
 
-func (r *Run) next() string {
-	if r == nil || r.Next == "" {
+func (r *RunProgress) resumeHint() string {
+	if r == nil || r.ResumeCommand == "" {
 		return "run `quorate apply` to resume"
 	}
-	return "run `" + r.Next + "` to resume"
+	return "run `" + r.ResumeCommand + "` to resume"
 }

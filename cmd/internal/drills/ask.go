@@ -17,29 +17,29 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-type asker func(address string, u *url.URL) (drill.Question, error)
+type probeFactory func(address string, u *url.URL) (drill.ProbeFunc, error)
 
-func askers() map[string]asker {
-	return map[string]asker{"http": webQuestion, "https": webQuestion, "tcp": connectionQuestion, "dns": nameQuestion}
+func probeFactoriesByScheme() map[string]probeFactory {
+	return map[string]probeFactory{"http": newHTTPProbe, "https": newHTTPProbe, "tcp": newTCPProbe, "dns": newDNSProbe}
 }
 
-// AddressProbe returns a probe that runs on this machine. The address determines what counts as success:
+// NewAddressProbe returns a probe that runs on this machine. The address determines what counts as success:
 //   - http:// or https://: a status below 400
 //   - tcp://host:port: an accepted connection
 //   - dns://server/name: at least one address
 //   - exec:command: exit code 0; secretEnvVars are removed from the command's environment
-func AddressProbe(address string, aim time.Duration, secrets ...string) (Probe, error) {
-	p := Probe{Name: address, Interval: addressInterval(aim), Timeout: drillTimeout}
-	if command, runs := strings.CutPrefix(address, "exec:"); runs {
-		ask, err := commandQuestion(command, secrets)
-		p.Ask = ask
+func NewAddressProbe(address string, rto time.Duration, secretEnvVars ...string) (Probe, error) {
+	p := Probe{Name: address, Interval: addressProbeInterval(rto), Timeout: probeTimeout}
+	if command, isCommand := strings.CutPrefix(address, "exec:"); isCommand {
+		probe, err := newCommandProbe(command, secretEnvVars)
+		p.Check = probe
 		return p, err
 	}
 	u, err := url.Parse(address)
 	if err != nil {
 		return p, fmt.Errorf("%q is not a valid URL: %w", address, err)
 	}
-	ask, known := askers()[u.Scheme]
+	probe, known := probeFactoriesByScheme()[u.Scheme]
 	if !known {
 		return p, fmt.Errorf("%q has no supported scheme: a probe must start with exec:, pod:, http://, https://, tcp:// or dns://",
 			address)
@@ -47,39 +47,39 @@ func AddressProbe(address string, aim time.Duration, secrets ...string) (Probe, 
 	if u.User != nil {
 		p.Name = u.Redacted()
 	}
-	p.Ask, err = ask(address, u)
+	p.Check, err = probe(address, u)
 	return p, err
 }
 
-func webQuestion(address string, u *url.URL) (drill.Question, error) {
+func newHTTPProbe(address string, u *url.URL) (drill.ProbeFunc, error) {
 	if u.Host == "" {
 		return nil, fmt.Errorf("URL %q has no host", address)
 	}
-	return func(ctx context.Context, _ int) error { return askHTTP(ctx, address) }, nil
+	return func(ctx context.Context, _ int) error { return probeHTTP(ctx, address) }, nil
 }
 
-// askHTTP opens a new connection each time, because a reused one would hide that new connections fail.
-func askHTTP(ctx context.Context, address string) error {
+// probeHTTP opens a new connection each time, because a reused one would hide that new connections fail.
+func probeHTTP(ctx context.Context, address string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return err
 	}
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment}}
-	answer, err := client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		if failed, ok := errors.AsType[*url.Error](err); ok { // its message includes the URL, which may contain secrets
 			err = failed.Err
 		}
 		return err
 	}
-	defer func() { _ = answer.Body.Close() }()
-	if answer.StatusCode >= http.StatusBadRequest {
-		return errors.New(answer.Status)
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode >= http.StatusBadRequest {
+		return errors.New(response.Status)
 	}
 	return nil
 }
 
-func connectionQuestion(address string, u *url.URL) (drill.Question, error) {
+func newTCPProbe(address string, u *url.URL) (drill.ProbeFunc, error) {
 	if _, _, err := net.SplitHostPort(u.Host); err != nil {
 		return nil, fmt.Errorf("%q must have the form tcp://host:port", address)
 	}
@@ -92,8 +92,8 @@ func connectionQuestion(address string, u *url.URL) (drill.Question, error) {
 	}, nil
 }
 
-// nameQuestion queries the server in the URL or, if there is none, the system resolver.
-func nameQuestion(address string, u *url.URL) (drill.Question, error) {
+// newDNSProbe queries the server in the URL or, if there is none, the system resolver.
+func newDNSProbe(address string, u *url.URL) (drill.ProbeFunc, error) {
 	name := strings.Trim(u.Path, "/")
 	if name == "" {
 		return nil, fmt.Errorf("%q must have the form dns://server/name, or dns:///name to use the system resolver", address)
@@ -117,8 +117,8 @@ func nameQuestion(address string, u *url.URL) (drill.Question, error) {
 	}, nil
 }
 
-// commandQuestion runs a command without a shell.
-func commandQuestion(command string, secrets []string) (drill.Question, error) {
+// newCommandProbe runs a command without a shell.
+func newCommandProbe(command string, secrets []string) (drill.ProbeFunc, error) {
 	argv := strings.Fields(command)
 	if len(argv) == 0 {
 		return nil, errors.New("exec: must be followed by a command")
@@ -128,10 +128,10 @@ func commandQuestion(command string, secrets []string) (drill.Question, error) {
 	}
 	return func(ctx context.Context, _ int) error {
 		cmd := programs.Command(ctx, "", secrets, argv...)
-		var said programs.Ending
-		cmd.Stdout, cmd.Stderr = &said, &said
+		var output programs.OutputTail
+		cmd.Stdout, cmd.Stderr = &output, &output
 		if err := cmd.Run(); err != nil {
-			return errors.New(cmp.Or(strings.ToValidUTF8(programs.LastLine(string(said)), ""), err.Error()))
+			return errors.New(cmp.Or(strings.ToValidUTF8(programs.LastLine(string(output)), ""), err.Error()))
 		}
 		return nil
 	}, nil

@@ -28,52 +28,52 @@ func TestAddressProbe(t *testing.T) {
 	assert.NilError(t, err)
 	assert.NilError(t, closed.Close())
 	t.Cleanup(func() { _ = listener.Close() })
-	for address, answers := range map[string]bool{
+	for address, succeeds := range map[string]bool{
 		"tcp://" + open: true, "tcp://" + closed.Addr().String(): false, "http://" + closed.Addr().String(): false,
 		"dns:///localhost": true,
 		"exec:test 1 = 1":  true, "exec:test 1 = 2": false,
 	} {
-		p, err := AddressProbe(address, time.Minute)
+		p, err := NewAddressProbe(address, time.Minute)
 		assert.NilError(t, err)
-		assert.Equal(t, p.Ask(t.Context(), 0) == nil, answers, address)
+		assert.Equal(t, p.Check(t.Context(), 0) == nil, succeeds, address)
 	}
 	for _, address := range []string{
 		"", "shop", "ftp://shop", "http://", "tcp://shop", "dns://10.0.0.1", "exec:", "exec:no-such-program-anywhere",
 	} {
-		_, err := AddressProbe(address, time.Minute)
+		_, err := NewAddressProbe(address, time.Minute)
 		assert.Assert(t, err != nil, "%q", address)
 	}
-	secret, err := AddressProbe("https://user:secret@shop.example.com/", time.Minute)
+	secret, err := NewAddressProbe("https://user:secret@shop.example.com/", time.Minute)
 	assert.NilError(t, err)
 	assert.Equal(t, secret.Name, "https://user:xxxxx@shop.example.com/")
 }
 
-func TestCommandProbe(t *testing.T) {
+func TestCommandProbeKillsChildrenAndTruncatesOutput(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	child := filepath.Join(dir, "child")
-	subprocess.Program(t, filepath.Join(dir, "hangs"), "sleep 600 & echo $! > "+child+"; wait")
-	subprocess.Program(t, filepath.Join(dir, "talks"), "head -c 100000 /dev/zero | tr '\\0' x; exit 1")
-	hangs, err := AddressProbe("exec:"+filepath.Join(dir, "hangs"), time.Minute)
+	subprocess.WriteShellScript(t, filepath.Join(dir, "hangs"), "sleep 600 & echo $! > "+child+"; wait")
+	subprocess.WriteShellScript(t, filepath.Join(dir, "talks"), "head -c 100000 /dev/zero | tr '\\0' x; exit 1")
+	hangs, err := NewAddressProbe("exec:"+filepath.Join(dir, "hangs"), time.Minute)
 	assert.NilError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	group := errgroup.Group{}
-	group.Go(func() error { return hangs.Ask(ctx, 0) })
+	group.Go(func() error { return hangs.Check(ctx, 0) })
 	pid := 0
-	await(t, func() bool {
+	waitUntil(t, func() bool {
 		text, _ := os.ReadFile(child)
 		pid, _ = strconv.Atoi(strings.TrimSpace(string(text)))
 		return pid > 0
 	})
 	cancel()
 	assert.Assert(t, group.Wait() != nil)
-	await(t, func() bool { return syscall.Kill(pid, 0) != nil })
-	talks, err := AddressProbe("exec:"+filepath.Join(dir, "talks"), time.Minute)
+	waitUntil(t, func() bool { return syscall.Kill(pid, 0) != nil })
+	talks, err := NewAddressProbe("exec:"+filepath.Join(dir, "talks"), time.Minute)
 	assert.NilError(t, err)
-	assert.Equal(t, len(talks.Ask(t.Context(), 0).Error()), programs.Longest)
+	assert.Equal(t, len(talks.Check(t.Context(), 0).Error()), programs.MaxTailBytes)
 }
 
-func await(t *testing.T, done func() bool) {
+func waitUntil(t *testing.T, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
 		assert.Assert(t, time.Now().Before(deadline), "timed out after one minute")

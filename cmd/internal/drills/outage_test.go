@@ -14,14 +14,14 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-// realOutage is an outage of a local server. Its start and its end each lie between two timestamps.
-type realOutage struct {
-	lasts        time.Duration
+// httpServerOutage is an outage of a local server. Its start and its end each lie between two timestamps.
+type httpServerOutage struct {
+	duration     time.Duration
 	began, ended [2]time.Time
 	samples      []drill.Sample
 }
 
-func (r *realOutage) happens(ctx context.Context) error {
+func (r *httpServerOutage) injectAndProbe(ctx context.Context) error {
 	var down atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if down.Load() {
@@ -29,48 +29,49 @@ func (r *realOutage) happens(ctx context.Context) error {
 		}
 	}))
 	defer server.Close()
-	probe, err := AddressProbe(server.URL, ShortestAim)
+	probe, err := NewAddressProbe(server.URL, MinRecoveryTimeObjective)
 	if err != nil {
 		return err
 	}
-	p := &drill.Prober{Interval: probe.Interval, Timeout: probe.Timeout, Ask: probe.Ask}
+	p := &drill.Prober{Interval: probe.Interval, Timeout: probe.Timeout, Ask: probe.Check}
 	ctx, cancel := context.WithCancel(ctx)
-	var asking sync.WaitGroup
-	asking.Go(func() { p.Run(ctx) })
+	var probing sync.WaitGroup
+	probing.Go(func() { p.Run(ctx) })
 	time.Sleep(time.Second)
-	r.began = between(func() { down.Store(true) })
-	time.Sleep(r.lasts)
-	r.ended = between(func() { down.Store(false) })
+	r.began = timestampsAround(func() { down.Store(true) })
+	time.Sleep(r.duration)
+	r.ended = timestampsAround(func() { down.Store(false) })
 	time.Sleep(time.Second)
 	cancel()
-	asking.Wait()
+	probing.Wait()
 	r.samples = p.Samples()
 	return nil
 }
 
-func between(do func()) [2]time.Time {
+func timestampsAround(do func()) [2]time.Time {
 	before := time.Now()
 	do()
 	return [2]time.Time{before, time.Now()}
 }
 
 // This test uses the real clock: the reported bounds must contain the actual outage however slow the machine is.
-func TestRealOutages(t *testing.T) {
+func TestMeasuredBoundsContainRealOutage(t *testing.T) {
 	t.Parallel()
-	happened := make([]realOutage, 10)
-	errs := make([]error, len(happened))
+	injected := make([]httpServerOutage, 10)
+	errs := make([]error, len(injected))
 	var group sync.WaitGroup
-	for i := range happened {
-		happened[i].lasts = time.Duration(100+i*200) * time.Millisecond
-		group.Go(func() { errs[i] = happened[i].happens(t.Context()) })
+	for i := range injected {
+		injected[i].duration = time.Duration(100+i*200) * time.Millisecond
+		group.Go(func() { errs[i] = injected[i].injectAndProbe(t.Context()) })
 	}
 	group.Wait()
-	for i, r := range happened {
+	for i, r := range injected {
 		assert.NilError(t, errs[i])
 		assert.Assert(t, len(r.samples) > 0)
-		outages := drill.Outages(r.samples)
+		outages := drill.FindOutages(r.samples)
 		if len(outages) == 0 {
-			assert.Assert(t, r.ended[0].Sub(r.began[1]) <= drill.Unseen(r.samples), "%s: the outage was not detected", r.lasts)
+			assert.Assert(t, r.ended[0].Sub(r.began[1]) <= drill.MeasurementResolution(r.samples), "%s: the outage was not detected",
+				r.duration)
 			continue
 		}
 		o := outages[0]

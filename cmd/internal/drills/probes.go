@@ -25,107 +25,107 @@ type Database struct {
 	Topology *regions.Topology
 	Profile  kustomize.Profile
 	// Exec runs a command in a replica.
-	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
-	Secrets   []string // removed from the environment of external commands
-	Narration io.Writer
-	// HostNow returns the host name by which the database knows a replica. If it is nil, the topology's name is used.
-	HostNow func(context.Context, regions.ReplicaID) string
+	Exec          func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
+	SecretEnvVars []string // removed from the environment of external commands
+	Progress      io.Writer
+	// AdvertisedHost returns the host name by which the database knows a replica. If it is nil, the topology's name is used.
+	AdvertisedHost func(context.Context, regions.ReplicaID) string
 }
 
-func (d Database) host(ctx context.Context, id regions.ReplicaID) string {
-	if d.HostNow == nil {
-		return planner.Host(d.Topology, id)
+func (d Database) advertisedHost(ctx context.Context, id regions.ReplicaID) string {
+	if d.AdvertisedHost == nil {
+		return planner.Hostname(d.Topology, id)
 	}
-	return d.HostNow(ctx, id)
+	return d.AdvertisedHost(ctx, id)
 }
 
 // Probe is a check that a drill repeats at a fixed interval. From is the region that runs it, or empty for this machine.
 type Probe struct {
 	Name, From        string
 	Interval, Timeout time.Duration
-	Ask               drill.Question
+	Check             drill.ProbeFunc
 }
 
-// ShortestAim is the shortest recovery time that a drill can measure reliably.
-const ShortestAim = 2 * time.Second
+// MinRecoveryTimeObjective is the shortest recovery time that a drill can measure reliably.
+const MinRecoveryTimeObjective = 2 * time.Second
 
-const drillTimeout = 5 * time.Second
+const probeTimeout = 5 * time.Second
 
-const notInImage = 127
+const exitCodeCommandNotFound = 127
 
-// replicaInterval is longer than addressProbeInterval, because an exec can use a second of CPU time in the replica.
-func replicaInterval(aim time.Duration) time.Duration {
-	return min(max(aim/5, 500*time.Millisecond), 2*time.Second)
+// replicaProbeInterval is longer than addressProbeInterval, because an exec can use a second of CPU time in the replica.
+func replicaProbeInterval(rto time.Duration) time.Duration {
+	return min(max(rto/5, 500*time.Millisecond), 2*time.Second)
 }
 
-func addressInterval(aim time.Duration) time.Duration {
-	return min(max(aim/10, 200*time.Millisecond), 500*time.Millisecond)
+func addressProbeInterval(rto time.Duration) time.Duration {
+	return min(max(rto/10, 200*time.Millisecond), 500*time.Millisecond)
 }
 
-// Probes returns a database probe for each region with a surviving replica, or nil if the profile defines no probe. A shorter recovery
-// time objective increases the probe rate.
-func (d Database) Probes(lost []regions.ReplicaID, aim time.Duration) []Probe {
+// DefaultProbes returns a database probe for each region with a surviving replica, or nil if the profile defines no probe. A shorter
+// recovery time objective increases the probe rate.
+func (d Database) DefaultProbes(lost []regions.ReplicaID, rto time.Duration) []Probe {
 	hook := d.Profile.Hooks.Serves
 	if hook == nil {
 		return nil
 	}
-	return d.probesInside(lost, aim, "the database", func(ctx context.Context, id regions.ReplicaID) []string {
-		return hook.Command(d.host(ctx, id), d.Profile.SeedPort)
+	return d.perRegionExecProbes(lost, rto, "the database", func(ctx context.Context, id regions.ReplicaID) []string {
+		return hook.Command(d.advertisedHost(ctx, id), d.Profile.SeedPort)
 	})
 }
 
-const commandInside = "pod:"
+const podCommandPrefix = "pod:"
 
-// ProbesOf returns the probes for an address. pod:command runs in each region with a surviving replica; any other address is probed from
-// this machine.
-func (d Database) ProbesOf(lost []regions.ReplicaID, address string, aim time.Duration) ([]Probe, error) {
-	command, inside := strings.CutPrefix(address, commandInside)
-	if !inside {
-		p, err := AddressProbe(address, aim, d.Secrets...)
+// ProbesForAddress returns the probes for an address. pod:command runs in each region with a surviving replica; any other address is
+// probed from this machine.
+func (d Database) ProbesForAddress(lost []regions.ReplicaID, address string, rto time.Duration) ([]Probe, error) {
+	command, isPodCommand := strings.CutPrefix(address, podCommandPrefix)
+	if !isPodCommand {
+		p, err := NewAddressProbe(address, rto, d.SecretEnvVars...)
 		return []Probe{p}, err
 	}
 	argv := strings.Fields(command)
 	if len(argv) == 0 {
-		return nil, fmt.Errorf("%s must be followed by a command", commandInside)
+		return nil, fmt.Errorf("%s must be followed by a command", podCommandPrefix)
 	}
-	return d.probesInside(lost, aim, address, func(context.Context, regions.ReplicaID) []string { return argv }), nil
+	return d.perRegionExecProbes(lost, rto, address, func(context.Context, regions.ReplicaID) []string { return argv }), nil
 }
 
-// probesInside returns probes that run a command in one surviving replica of each region.
-func (d Database) probesInside(
-	lost []regions.ReplicaID, aim time.Duration, name string, argv func(context.Context, regions.ReplicaID) []string,
+// perRegionExecProbes returns probes that run a command in one surviving replica of each region.
+func (d Database) perRegionExecProbes(
+	lost []regions.ReplicaID, rto time.Duration, name string, argv func(context.Context, regions.ReplicaID) []string,
 ) []Probe {
 	var out []Probe
-	asked := map[string]bool{}
+	covered := map[string]bool{}
 	for _, r := range d.Topology.Replicas() {
-		if asked[r.Region] || slices.Contains(lost, r.ID) {
+		if covered[r.Region] || slices.Contains(lost, r.ID) {
 			continue
 		}
-		asked[r.Region] = true
+		covered[r.Region] = true
 		out = append(out, Probe{
-			Name: name, From: r.Region, Interval: replicaInterval(aim), Timeout: drillTimeout,
-			Ask: func(ctx context.Context, _ int) error { return d.serves(ctx, r.ID, argv(ctx, r.ID)) },
+			Name: name, From: r.Region, Interval: replicaProbeInterval(rto), Timeout: probeTimeout,
+			Check: func(ctx context.Context, _ int) error { return d.probeReplica(ctx, r.ID, argv(ctx, r.ID)) },
 		})
 	}
 	return out
 }
 
-// serves distinguishes a database failure from a probe that could not run, because exec failed or the image lacks the command.
-func (d Database) serves(ctx context.Context, id regions.ReplicaID, argv []string) error {
+// probeReplica distinguishes a database failure from a probe that could not run, because exec failed or the image lacks the command.
+func (d Database) probeReplica(ctx context.Context, id regions.ReplicaID, argv []string) error {
 	result, err := d.Exec(ctx, id, argv)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		return drill.Unasked{Err: err}
-	case result.ExitCode == notInImage:
-		return drill.Unasked{Err: errors.New(said(result))}
+		return drill.ProbeSkippedError{Err: err}
+	case result.ExitCode == exitCodeCommandNotFound:
+		return drill.ProbeSkippedError{Err: errors.New(describeExecFailure(result))}
 	case result.ExitCode != 0:
-		return errors.New(said(result))
+		return errors.New(describeExecFailure(result))
 	}
 	return nil
 }
 
-func said(result rollout.ExecResult) string {
+func describeExecFailure(result rollout.ExecResult) string {
 	return cmp.Or(programs.LastLine(strings.TrimSpace(result.Stderr+result.Stdout)), fmt.Sprintf("exit code %d", result.ExitCode))
 }

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-const tolerationPolicy = `apiVersion: admissionregistration.k8s.io/v1
+const tolerationPolicyManifest = `apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: {name: tolerate-spot}
 spec:
@@ -37,15 +37,15 @@ spec: {policyName: tolerate-spot}
 
 // All nodes of one cluster have a taint that pods tolerate only through a MutatingAdmissionPolicy.
 func TestTolerationsAddedAtAdmission(t *testing.T) {
-	h := sandbox(t, "stopped") // tests in the other sandboxes need untainted nodes
+	h := sharedSandbox(t, "stopped") // tests in the other sandboxes need untainted nodes
 	t.Parallel()
-	h.reserve(t)
-	h.kubectl(t, tolerationPolicy, "--context", "usw1", "apply", "-f", "-")
-	defer h.kubectl(t, tolerationPolicy, "--context", "usw1", "delete", "-f", "-")
+	h.reserveForTest(t)
+	h.kubectl(t, tolerationPolicyManifest, "--context", "usw1", "apply", "-f", "-")
+	defer h.kubectl(t, tolerationPolicyManifest, "--context", "usw1", "delete", "-f", "-")
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "probe"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "c"}}},
 	}
-	assert.NilError(t, wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, patience, true,
+	assert.NilError(t, wait.PollUntilContextTimeout(t.Context(), 100*time.Millisecond, waitTimeout, true,
 		func(ctx context.Context) (bool, error) {
 			admitted, err := h.clients["usw1"].CoreV1().Pods("default").Create(ctx, pod, metav1.CreateOptions{DryRun: []string{"All"}})
 			return err == nil && admitted.Spec.Tolerations[len(admitted.Spec.Tolerations)-1].Key == "spot", nil
@@ -53,15 +53,15 @@ func TestTolerationsAddedAtAdmission(t *testing.T) {
 	h.kubectl(t, "", "--context", "usw1", "taint", "nodes", "--all", "spot=true:NoSchedule")
 	defer h.kubectl(t, "", "--context", "usw1", "taint", "nodes", "--all", "spot-")
 
-	b := newBank(t, h, "admitted")
-	b.apply() // includes the preflight checks, before the namespace exists
-	b.expect(0, "preflight")
-	recorded, journaled := podwatch.Record(t, h.clients, "admitted"), len(b.journals())
-	b.write(func(s *settings) { s.Image = "v25.4.1" })
-	notes := strings.Join(b.plan().Notes, "\n")
+	d := newTestDeployment(t, h, "admitted")
+	d.mustApply() // includes the preflight checks, before the namespace exists
+	d.expectExit(0, "preflight")
+	podEvents, journalOffset := podwatch.StartRecording(t, h.clients, "admitted"), len(d.journalEntries())
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	notes := strings.Join(d.mustPlan().Notes, "\n")
 	assert.Assert(t, !strings.Contains(notes, "spot=true"), notes)
-	b.apply()
-	b.expectSettled()
-	recorded.Close()
-	recorded.Judge(t, b.journals()[journaled:])
+	d.mustApply()
+	d.expectSteadyState()
+	podEvents.Close()
+	podEvents.AssertOneDownAtATime(t, d.journalEntries()[journalOffset:])
 }

@@ -21,25 +21,27 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// apiProxy proxies the API servers of a sandbox. It injects its fault once for each kind of request, and forwards all other requests.
-type apiProxy struct {
+// faultInjectingProxy proxies the API servers of a sandbox. It injects its fault once for each kind of request, and forwards all other
+// requests.
+type faultInjectingProxy struct {
 	t          *testing.T
 	kubeconfig string
 	servers    map[string]*httputil.ReverseProxy // by cluster
 
-	mu    sync.Mutex
-	fault apiFault // nil: none
-	had   map[string]bool
-	never func(cluster string, r *http.Request) bool // selects requests that always get a 403; may be nil
+	mu           sync.Mutex
+	fault        apiFault // nil: none
+	faultedKinds map[string]bool
+	shouldForbid func(cluster string, r *http.Request) bool // selects requests that always get a 403; may be nil
 }
 
 // apiFault handles a request in place of the API server. It can still forward the request through p.servers.
-type apiFault func(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request)
+type apiFault func(p *faultInjectingProxy, cluster string, w http.ResponseWriter, r *http.Request)
 
-func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
+func newFaultInjectingProxy(t *testing.T, h *sandboxHandle) *faultInjectingProxy {
 	t.Helper()
-	p := &apiProxy{
-		t: t, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig"), servers: map[string]*httputil.ReverseProxy{}, had: map[string]bool{},
+	p := &faultInjectingProxy{
+		t: t, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig"), servers: map[string]*httputil.ReverseProxy{},
+		faultedKinds: map[string]bool{},
 	}
 	out := clientcmdapi.NewConfig()
 	for _, cluster := range clusterNames {
@@ -60,9 +62,10 @@ func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
 		}
 		p.servers[cluster] = &httputil.ReverseProxy{
 			Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(upstream) }, Transport: transport, FlushInterval: -1,
-			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { reset(w) }, // the client or the server disconnected
+			// the client or the server disconnected
+			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { resetConnection(w) },
 		}
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(cluster, w, r) }))
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serveRequest(cluster, w, r) }))
 		t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
 		out.Clusters[cluster] = &clientcmdapi.Cluster{Server: server.URL}
 		out.AuthInfos[cluster] = &clientcmdapi.AuthInfo{}
@@ -74,36 +77,36 @@ func newAPIProxy(t *testing.T, h *sandboxHandle) *apiProxy {
 	return p
 }
 
-// gives sets the fault for subsequent requests. nil disables it.
-func (p *apiProxy) gives(fault apiFault) {
+// setFault sets the fault for subsequent requests. nil disables it.
+func (p *faultInjectingProxy) setFault(fault apiFault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fault = fault
 }
 
-func (p *apiProxy) refuses(never func(cluster string, r *http.Request) bool) {
+func (p *faultInjectingProxy) forbidRequests(shouldForbid func(cluster string, r *http.Request) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.never = never
+	p.shouldForbid = shouldForbid
 }
 
-// faulty returns the kinds of requests that got the fault, sorted.
-func (p *apiProxy) faulty() []string {
+// faultedRequestKinds returns the kinds of requests that got the fault, sorted.
+func (p *faultInjectingProxy) faultedRequestKinds() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Sorted(maps.Keys(p.had))
+	return slices.Sorted(maps.Keys(p.faultedKinds))
 }
 
-func (p *apiProxy) serve(cluster string, w http.ResponseWriter, r *http.Request) {
+func (p *faultInjectingProxy) serveRequest(cluster string, w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	kind, fault := requestKind(r), p.fault
-	if p.never != nil && p.never(cluster, r) {
-		kind, fault = "", answers(http.StatusForbidden, "Forbidden")
-	} else if fault != nil && p.had[kind] {
+	if p.shouldForbid != nil && p.shouldForbid(cluster, r) {
+		kind, fault = "", respondWithStatus(http.StatusForbidden, "Forbidden")
+	} else if fault != nil && p.faultedKinds[kind] {
 		fault = nil
 	}
 	if fault != nil && kind != "" {
-		p.had[kind] = true
+		p.faultedKinds[kind] = true
 	}
 	p.mu.Unlock()
 	if fault == nil {
@@ -138,9 +141,9 @@ func requestKind(r *http.Request) string {
 	return verb + " " + parts[0]
 }
 
-// answers returns a fault that responds with a Kubernetes Status error.
-func answers(code int, reason string, headers ...string) apiFault {
-	return func(_ *apiProxy, _ string, w http.ResponseWriter, _ *http.Request) {
+// respondWithStatus returns a fault that responds with a Kubernetes Status error.
+func respondWithStatus(code int, reason string, headers ...string) apiFault {
+	return func(_ *faultInjectingProxy, _ string, w http.ResponseWriter, _ *http.Request) {
 		for i := 0; i+1 < len(headers); i += 2 {
 			w.Header().Set(headers[i], headers[i+1])
 		}
@@ -153,8 +156,8 @@ func answers(code int, reason string, headers ...string) apiFault {
 	}
 }
 
-// reset sends a TCP RST, as a firewall or a crashing server does.
-func reset(w http.ResponseWriter) {
+// resetConnection sends a TCP RST, as a firewall or a crashing server does.
+func resetConnection(w http.ResponseWriter) {
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
 		return
@@ -169,56 +172,58 @@ func reset(w http.ResponseWriter) {
 	_ = conn.Close()
 }
 
-func breaks(_ *apiProxy, _ string, w http.ResponseWriter, _ *http.Request) { reset(w) }
-
-func silences(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
-	p.carryOut(cluster, r)
-	reset(w)
+func resetBeforeForwarding(_ *faultInjectingProxy, _ string, w http.ResponseWriter, _ *http.Request) {
+	resetConnection(w)
 }
 
-// hangs forwards the request and withholds the response until the client gives up.
-func hangs(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
-	p.carryOut(cluster, r)
+func forwardThenReset(p *faultInjectingProxy, cluster string, w http.ResponseWriter, r *http.Request) {
+	p.forwardAndDiscardResponse(cluster, r)
+	resetConnection(w)
+}
+
+// forwardThenHang forwards the request and withholds the response until the client gives up.
+func forwardThenHang(p *faultInjectingProxy, cluster string, w http.ResponseWriter, r *http.Request) {
+	p.forwardAndDiscardResponse(cluster, r)
 	<-r.Context().Done()
-	reset(w)
+	resetConnection(w)
 }
 
-// carryOut does not forward watches and upgraded connections, because they never finish.
-func (p *apiProxy) carryOut(cluster string, r *http.Request) {
+// forwardAndDiscardResponse does not forward watches and upgraded connections, because they never finish.
+func (p *faultInjectingProxy) forwardAndDiscardResponse(cluster string, r *http.Request) {
 	if r.URL.Query().Get("watch") != "" || r.Header.Get("Upgrade") != "" {
 		return
 	}
 	p.servers[cluster].ServeHTTP(httptest.NewRecorder(), r)
 }
 
-func lags(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
+func delayWatchEvents(p *faultInjectingProxy, cluster string, w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Get("watch") == "" {
 		p.servers[cluster].ServeHTTP(w, r)
 		return
 	}
 	slow := *p.servers[cluster]
-	slow.ModifyResponse = func(r *http.Response) error { r.Body = lagging{r.Body}; return nil }
+	slow.ModifyResponse = func(r *http.Response) error { r.Body = slowReader{r.Body}; return nil }
 	slow.ServeHTTP(w, r)
 }
 
-type lagging struct{ io.ReadCloser }
+type slowReader struct{ io.ReadCloser }
 
-func (l lagging) Read(into []byte) (int, error) {
+func (l slowReader) Read(into []byte) (int, error) {
 	n, err := l.ReadCloser.Read(into)
 	time.Sleep(2 * time.Second)
 	return n, err
 }
 
-// mixesUp simulates an API server address that was reassigned to another cluster.
-func mixesUp(p *apiProxy, cluster string, w http.ResponseWriter, r *http.Request) {
+// forwardToWrongCluster simulates an API server address that was reassigned to another cluster.
+func forwardToWrongCluster(p *faultInjectingProxy, cluster string, w http.ResponseWriter, r *http.Request) {
 	next := clusterNames[(slices.Index(clusterNames, cluster)+1)%len(clusterNames)]
 	p.servers[next].ServeHTTP(w, r)
 }
 
-// proxied makes quorate connect to the clusters through a new proxy.
-func (b *bank) proxied() *apiProxy {
-	b.t.Helper()
-	p := newAPIProxy(b.t, b.sandbox)
-	b.kubeconfig = p.kubeconfig
+// routeThroughProxy makes quorate connect to the clusters through a new proxy.
+func (d *testDeployment) routeThroughProxy() *faultInjectingProxy {
+	d.t.Helper()
+	p := newFaultInjectingProxy(d.t, d.sandbox)
+	d.kubeconfig = p.kubeconfig
 	return p
 }

@@ -20,18 +20,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// bank is a quorate deployment in its own namespace of a sandbox.
-type bank struct {
+// testDeployment is a quorate deployment in its own namespace of a sandbox.
+type testDeployment struct {
 	t        *testing.T
 	sandbox  *sandboxHandle
 	dir      string
-	settings settings
+	settings topologySettings
 	// kubeconfig overrides the sandbox's kubeconfig, if set.
 	kubeconfig string
 }
 
-// settings holds the values for topologyTemplate.
-type settings struct {
+// topologySettings holds the values for topologyTemplate.
+type topologySettings struct {
 	Name, Image, Timeout, Soak, CanarySoak string
 	Authorities, Publish                   string // YAML lists
 	Locality                               string // locality.zone
@@ -45,7 +45,7 @@ type settings struct {
 	Replicas                               map[string]int
 }
 
-const topology = `apiVersion: quorate.dev/v1alpha1
+const topologyTemplate = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: {{.Name}}}
 spec:
@@ -85,145 +85,149 @@ spec:
       clusters: [{name: euw1, replicas: {{.Replicas.euw1}}, zones: [europe-west1-a, europe-west1-b, europe-west1-c]{{if .PodRanges}}, podCIDRs: [10.66.0.0/16]{{end}}}]
 `
 
-// patient is for steps that must not time out, even on a slow machine.
-const patient = "5m"
+// longStepTimeout is for steps that must not time out, even on a slow machine.
+const longStepTimeout = "5m"
 
-// each returns the same replica count for every cluster. The duration of an upgrade is proportional to it.
-func each(replicas int) map[string]int {
+// replicasPerCluster returns the same replica count for every cluster. The duration of an upgrade is proportional to it.
+func replicasPerCluster(replicas int) map[string]int {
 	return map[string]int{"usw1": replicas, "use1": replicas, "euw1": replicas}
 }
 
-func newBank(t *testing.T, h *sandboxHandle, name string) *bank {
+func newTestDeployment(t *testing.T, h *sandboxHandle, name string) *testDeployment {
 	t.Helper()
-	h.claim(t, name)
-	b := &bank{t: t, sandbox: h, dir: t.TempDir(), settings: settings{
-		Name: name, Image: "v25.4.0", Timeout: patient, Soak: "100ms", CanarySoak: "200ms", Authorities: "[]", Locality: h.locality(),
+	h.registerDeploymentName(t, name)
+	d := &testDeployment{t: t, sandbox: h, dir: t.TempDir(), settings: topologySettings{
+		Name: name, Image: "v25.4.0", Timeout: longStepTimeout, Soak: "100ms", CanarySoak: "200ms", Authorities: "[]",
+		Locality: h.defaultZoneLocality(),
 		TLS:      "disabled",
 		Publish:  `[{serve: {listen: "127.0.0.1:5300"}}]`,
-		Replicas: each(2),
+		Replicas: replicasPerCluster(2),
 	}}
-	b.write(func(*settings) {})
-	b.keepsNoKeys()
-	return b
+	d.writeTopology(func(*topologySettings) {})
+	d.checkNoKeyLeaksOnCleanup()
+	return d
 }
 
-// write applies change to the settings and rewrites the topology file.
-func (b *bank) write(change func(*settings)) {
-	b.t.Helper()
-	change(&b.settings)
+// writeTopology applies change to the settings and rewrites the topology file.
+func (d *testDeployment) writeTopology(change func(*topologySettings)) {
+	d.t.Helper()
+	change(&d.settings)
 	var text bytes.Buffer
-	if err := template.Must(template.New("topology").Parse(topology)).Execute(&text, b.settings); err != nil {
-		b.t.Fatal(err)
+	if err := template.Must(template.New("topology").Parse(topologyTemplate)).Execute(&text, d.settings); err != nil {
+		d.t.Fatal(err)
 	}
-	if err := os.WriteFile(b.file(), text.Bytes(), 0o600); err != nil {
-		b.t.Fatal(err)
+	if err := os.WriteFile(d.topologyPath(), text.Bytes(), 0o600); err != nil {
+		d.t.Fatal(err)
 	}
 }
 
-func (b *bank) file() string { return filepath.Join(b.dir, "topology.yaml") }
+func (d *testDeployment) topologyPath() string { return filepath.Join(d.dir, "topology.yaml") }
 
-type result struct {
+type commandResult struct {
 	stdout, stderr string
 	code           int
 }
 
-func (b *bank) command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, shared.quorate, append(args, "-f", b.file(), "--kubeconfig",
-		cmp.Or(b.kubeconfig, b.sandbox.kubeconfig))...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+filepath.Join(b.dir, "state"))
+func (d *testDeployment) quorateCommand(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, testEnv.quorate, append(args, "-f", d.topologyPath(), "--kubeconfig",
+		cmp.Or(d.kubeconfig, d.sandbox.kubeconfig))...)
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+filepath.Join(d.dir, "state"))
 	return cmd
 }
 
-func (b *bank) quorate(args ...string) result {
-	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Minute)
+func (d *testDeployment) runQuorate(args ...string) commandResult {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(d.t.Context(), 10*time.Minute)
 	defer cancel()
-	cmd := b.command(ctx, args...)
+	cmd := d.quorateCommand(ctx, args...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
-		b.t.Fatalf("quorate %s: %v", strings.Join(args, " "), err)
+		d.t.Fatalf("quorate %s: %v", strings.Join(args, " "), err)
 	}
-	if holdsKey(stdout.Bytes()) || holdsKey(stderr.Bytes()) {
-		b.t.Errorf("quorate %s prints a private key", strings.Join(args, " "))
+	if containsPrivateKey(stdout.Bytes()) || containsPrivateKey(stderr.Bytes()) {
+		d.t.Errorf("quorate %s prints a private key", strings.Join(args, " "))
 	}
-	return result{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
+	return commandResult{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 }
 
-// expect runs quorate and fails the test unless it exits with code.
-func (b *bank) expect(code int, args ...string) result {
-	b.t.Helper()
-	r := b.quorate(args...)
+// expectExit runs quorate and fails the test unless it exits with code.
+func (d *testDeployment) expectExit(code int, args ...string) commandResult {
+	d.t.Helper()
+	r := d.runQuorate(args...)
 	if r.code != code {
-		b.t.Fatalf("quorate %s: exit %d, want %d\nstdout:\n%s\nstderr:\n%s", strings.Join(args, " "), r.code, code, r.stdout, r.stderr)
+		d.t.Fatalf("quorate %s: exit %d, want %d\nstdout:\n%s\nstderr:\n%s", strings.Join(args, " "), r.code, code, r.stdout, r.stderr)
 	}
 	return r
 }
 
-func (b *bank) apply() result { b.t.Helper(); return b.expect(0, "apply", "--auto-approve") }
-
-func (b *bank) expectEmpty() {
-	b.t.Helper()
-	b.expect(0, "plan", "--detailed-exitcode") // exits 2 if there are changes
+func (d *testDeployment) mustApply() commandResult {
+	d.t.Helper()
+	return d.expectExit(0, "apply", "--auto-approve")
 }
 
-func (b *bank) plan() *planner.Plan { b.t.Helper(); return b.planned(0) }
+func (d *testDeployment) expectEmptyPlan() {
+	d.t.Helper()
+	d.expectExit(0, "plan", "--detailed-exitcode") // exits 2 if there are changes
+}
 
-func (b *bank) planned(code int) *planner.Plan {
-	b.t.Helper()
-	p, err := planner.Decode([]byte(b.expect(code, "plan", "--output", "json").stdout))
+func (d *testDeployment) mustPlan() *planner.Plan { d.t.Helper(); return d.planWithExitCode(0) }
+
+func (d *testDeployment) planWithExitCode(code int) *planner.Plan {
+	d.t.Helper()
+	p, err := planner.Decode([]byte(d.expectExit(code, "plan", "--output", "json").stdout))
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	return p
 }
 
-// countsVoters checks that a command's plan evaluates the survival goal with the voter count that the database reports.
-func (b *bank) countsVoters(args ...string) {
-	b.t.Helper()
+// expectPlanQueriesVoters checks that a command's plan evaluates the survival goal with the voter count that the database reports.
+func (d *testDeployment) expectPlanQueriesVoters(args ...string) {
+	d.t.Helper()
 	var line struct{ Plan planner.Plan }
-	b.document(&line, 0, append(args, "--dry-run")...)
+	d.runForJSON(&line, 0, append(args, "--dry-run")...)
 	if len(line.Plan.Promise.Replication) == 0 {
-		b.t.Errorf("quorate %s did not query the database for its voters", strings.Join(args, " "))
+		d.t.Errorf("quorate %s did not query the database for its voters", strings.Join(args, " "))
 	}
 }
 
-// document runs quorate with --output json, expects the exit code and decodes the output.
-func (b *bank) document(into any, code int, args ...string) result {
-	b.t.Helper()
-	r := b.expect(code, append(args, "--output", "json")...)
+// runForJSON runs quorate with --output json, expects the exit code and decodes the output.
+func (d *testDeployment) runForJSON(into any, code int, args ...string) commandResult {
+	d.t.Helper()
+	r := d.expectExit(code, append(args, "--output", "json")...)
 	if err := json.Unmarshal([]byte(r.stdout), into); err != nil {
-		b.t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, r.stdout)
+		d.t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, r.stdout)
 	}
 	return r
 }
 
-// journals returns the entries of all runs so far, oldest run first.
-func (b *bank) journals() []journal.Entry {
-	b.t.Helper()
-	files, err := filepath.Glob(filepath.Join(b.dir, "state", "quorate", b.settings.Name, "*.jsonl"))
+// journalEntries returns the entries of all runs so far, oldest run first.
+func (d *testDeployment) journalEntries() []journal.Entry {
+	d.t.Helper()
+	files, err := filepath.Glob(filepath.Join(d.dir, "state", "quorate", d.settings.Name, "*.jsonl"))
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	var out []journal.Entry
 	for _, path := range files {
 		f, err := os.Open(path)
 		if err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
 		entries, err := journal.Replay(f)
 		if err := errors.Join(err, f.Close()); err != nil {
-			b.t.Fatalf("%s: %v", path, err)
+			d.t.Fatalf("%s: %v", path, err)
 		}
 		out = append(out, entries...)
 	}
 	return out
 }
 
-// statusDocument is the part of `quorate status --output json` that tests read.
-type statusDocument struct {
+// statusOutput is the part of `quorate status --output json` that tests read.
+type statusOutput struct {
 	Clusters []struct {
 		Name      string `json:"name"`
 		Reachable bool   `json:"reachable"`
@@ -247,38 +251,38 @@ type statusDocument struct {
 		From  string    `json:"from"`
 		Until time.Time `json:"until"`
 	} `json:"upgrade"`
-	WayOut      *regions.WayOut       `json:"way_out"`
-	Replication []regions.Replication `json:"replication"`
-	Fullness    fullness.Report       `json:"fullness"`
+	WayOut      *regions.RollbackSuggestion `json:"way_out"`
+	Replication []regions.ReplicationRule   `json:"replication"`
+	Fullness    fullness.Report             `json:"fullness"`
 	Exposure    struct {
 		Survives map[string]bool `json:"survives"`
 		Slack    int             `json:"slack"`
 	} `json:"exposure"`
 }
 
-func (b *bank) status(code int) statusDocument {
-	b.t.Helper()
-	var doc statusDocument
-	b.document(&doc, code, "status")
+func (d *testDeployment) readStatus(code int) statusOutput {
+	d.t.Helper()
+	var doc statusOutput
+	d.runForJSON(&doc, code, "status")
 	return doc
 }
 
-// expectSettled checks that every replica is ready, runs the desired image and has a correct DNS record, that all partitions are pinned,
-// and that the Leases are released.
-func (b *bank) expectSettled() {
-	b.t.Helper()
-	for _, c := range b.status(0).Clusters {
+// expectSteadyState checks that every replica is ready, runs the desired image and has a correct DNS record, that all partitions are
+// pinned, and that the Leases are released.
+func (d *testDeployment) expectSteadyState() {
+	d.t.Helper()
+	for _, c := range d.readStatus(0).Clusters {
 		p := c.Pools[0]
-		if p.Replicas != b.settings.Replicas[c.Name] || len(p.Members) != p.Replicas || p.Hold != "held" {
-			b.t.Errorf("%s: %d replicas, %s; want %d, partition pinned", c.Name, p.Replicas, p.Hold, b.settings.Replicas[c.Name])
+		if p.Replicas != d.settings.Replicas[c.Name] || len(p.Members) != p.Replicas || p.Hold != "held" {
+			d.t.Errorf("%s: %d replicas, %s; want %d, partition pinned", c.Name, p.Replicas, p.Hold, d.settings.Replicas[c.Name])
 		}
 		for _, m := range p.Members {
-			if !m.Ready || m.State != "right" || !strings.HasSuffix(m.Image, ":"+b.settings.Image) || m.Zone == "" {
-				b.t.Errorf("%s is not settled at %s: %+v", m.ID, b.settings.Image, m)
+			if !m.Ready || m.State != "right" || !strings.HasSuffix(m.Image, ":"+d.settings.Image) || m.Zone == "" {
+				d.t.Errorf("%s is not settled at %s: %+v", m.ID, d.settings.Image, m)
 			}
 		}
 		if c.Lease == nil || c.Lease.Held {
-			b.t.Errorf("%s: the Lease was not released", c.Name)
+			d.t.Errorf("%s: the Lease was not released", c.Name)
 		}
 	}
 }

@@ -8,24 +8,24 @@ import (
 )
 
 // If only the PVCs of a database remain, a new CA requires --new-ca, which must be repeated when a saved plan is applied.
-func TestOnlyDisksAreLeft(t *testing.T) {
+func TestNewCARequiresFlagWhenOnlyPVCsRemain(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "disksleft")
-	b.write(func(s *settings) {
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "disksleft")
+	d.writeTopology(func(s *topologySettings) {
 		s.TLS = ""
 	})
-	b.apply()
+	d.mustApply()
 	for _, cluster := range clusterNames {
-		b.sandbox.kubectl(t, "", "--context", cluster, "-n", b.settings.Name, "delete", "statefulset", b.settings.Name,
+		d.sandbox.kubectl(t, "", "--context", cluster, "-n", d.settings.Name, "delete", "statefulset", d.settings.Name,
 			"--cascade=foreground")
 	}
-	b.losesAuthority(true)
-	b.refusesNewAuthority("ca-gone")
-	file := filepath.Join(b.dir, "new.plan")
-	b.expect(0, "plan", "--new-ca", "-o", file)
-	b.expect(10, "apply", file)
-	b.expect(0, "apply", file, "--new-ca")
-	b.expect(0, "certs", "check")
-	b.expectSettled()
-	b.expectEmpty()
+	d.deleteCASecrets(true)
+	d.expectNewCARefused("ca-gone")
+	file := filepath.Join(d.dir, "new.plan")
+	d.expectExit(0, "plan", "--new-ca", "-o", file)
+	d.expectExit(10, "apply", file)
+	d.expectExit(0, "apply", file, "--new-ca")
+	d.expectExit(0, "certs", "check")
+	d.expectSteadyState()
+	d.expectEmptyPlan()
 }

@@ -17,107 +17,107 @@ import (
 )
 
 // Unusable certificates are refused before a replica starts, and renewed ones are loaded without a restart.
-func TestBroughtCertificates(t *testing.T) {
+func TestUserProvidedCertificates(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "brought")
-	b.write(func(s *settings) {
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "brought")
+	d.writeTopology(func(s *topologySettings) {
 		s.TLS = "secret"
 	})
-	b.refusesCertificates("euw1", "use1", "usw1")
+	d.expectCertificatesRefused("euw1", "use1", "usw1")
 
 	ca, err := certificates.NewCA("ours", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, cluster := range clusterNames {
-		b.bringsCertificates(ca, cluster)
+		d.provideCertificates(ca, cluster)
 	}
 	other, err := certificates.NewCA("theirs", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.bringsCertificates(other, "use1")
-	b.refusesCertificates("euw1", "use1", "usw1") // use1 and the other clusters do not trust each other
-	b.bringsCertificates(ca, "use1")
-	b.apply()
-	b.expectEmpty()
-	b.expect(0, "certs", "check")
+	d.provideCertificates(other, "use1")
+	d.expectCertificatesRefused("euw1", "use1", "usw1") // use1 and the other clusters do not trust each other
+	d.provideCertificates(ca, "use1")
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.expectExit(0, "certs", "check")
 
 	for _, cluster := range clusterNames { // replicas would reject each other until the last one has reloaded
-		b.bringsCertificates(other, cluster)
+		d.provideCertificates(other, cluster)
 	}
-	b.refusesCertificates("euw1", "use1", "usw1")
+	d.expectCertificatesRefused("euw1", "use1", "usw1")
 	for _, cluster := range clusterNames {
-		b.bringsCertificates(ca, cluster)
+		d.provideCertificates(ca, cluster)
 	}
-	b.apply()
-	b.expectEmpty()
-	b.sandbox.kubectl(t, "", "--context", "use1", "-n", b.settings.Name, "patch", "secret", regions.CertificatesName(b.settings.Name),
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.sandbox.kubectl(t, "", "--context", "use1", "-n", d.settings.Name, "patch", "secret", regions.CertificatesName(d.settings.Name),
 		"--type=json", "-p", `[{"op": "remove", "path": "/data/node.key"}]`)
-	b.refusesCertificates("use1")
-	b.bringsCertificates(ca, "use1")
-	b.apply()
+	d.expectCertificatesRefused("use1")
+	d.provideCertificates(ca, "use1")
+	d.mustApply()
 
-	b.bringsCertificates(ca, "euw1")
-	plan := b.plan()
+	d.provideCertificates(ca, "euw1")
+	plan := d.mustPlan()
 	if len(plan.Steps) != 1 || plan.Steps[0].Cluster != "euw1" || plan.Steps[0].Disruptive() {
 		t.Errorf("new certificates for one cluster are planned as %+v", plan.Steps)
 	}
-	b.apply()
-	b.expectEmpty()
-	b.expectSettled()
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.expectSteadyState()
 }
 
-// refusesCertificates checks that the plan refuses the certificates of exactly these clusters, which must be sorted.
-func (b *bank) refusesCertificates(clusters ...string) {
-	b.t.Helper()
+// expectCertificatesRefused checks that the plan refuses the certificates of exactly these clusters, which must be sorted.
+func (d *testDeployment) expectCertificatesRefused(clusters ...string) {
+	d.t.Helper()
 	var refused []string
-	for _, r := range b.planned(12).Refusals {
+	for _, r := range d.planWithExitCode(12).Refusals {
 		if r.Code != "certificates-unfit" {
-			b.t.Errorf("refused with %+v", r)
+			d.t.Errorf("refused with %+v", r)
 		}
 		refused = append(refused, r.Cluster)
 	}
 	slices.Sort(refused)
 	if refused = slices.Compact(refused); !slices.Equal(refused, clusters) {
-		b.t.Errorf("the certificates of %v are refused, want %v", refused, clusters)
+		d.t.Errorf("the certificates of %v are refused, want %v", refused, clusters)
 	}
 }
 
-// bringsCertificates replaces the certificate Secret of a cluster with certificates issued by ca.
-func (b *bank) bringsCertificates(ca *certificates.CA, cluster string) {
-	b.t.Helper()
-	text, err := os.ReadFile(b.file())
+// provideCertificates replaces the certificate Secret of a cluster with certificates issued by ca.
+func (d *testDeployment) provideCertificates(ca *certificates.CA, cluster string) {
+	d.t.Helper()
+	text, err := os.ReadFile(d.topologyPath())
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	t, problems := regions.Parse(text, b.file())
+	t, problems := regions.Parse(text, d.topologyPath())
 	if errs := problems.Errors(); len(errs) > 0 {
-		b.t.Fatal(errs)
+		d.t.Fatal(errs)
 	}
 	facts, _ := profiles.Of(t.Spec.Profile)
 	c, _ := t.ClusterByName(cluster)
 	secret := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Name: regions.CertificatesName(b.settings.Name)}, Data: map[string][]byte{"ca.crt": ca.Certificate()},
+		ObjectMeta: metav1.ObjectMeta{Name: regions.CertificatesName(d.settings.Name)}, Data: map[string][]byte{"ca.crt": ca.Certificate()},
 	}
-	for _, want := range certificates.For(t, c, facts.Certificates) {
+	for _, want := range certificates.RequiredForCluster(t, c, facts.Certificates) {
 		pair, err := ca.Issue(want, time.Now(), rand.Reader)
 		if err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
 		secret.Data[want.File+".crt"], secret.Data[want.File+".key"] = pair.Certificate, pair.Key()
 	}
-	client := b.sandbox.clients[cluster].CoreV1()
-	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.settings.Name}}
-	if _, err := client.Namespaces().Create(b.t.Context(), namespace, metav1.CreateOptions{}); err != nil &&
+	client := d.sandbox.clients[cluster].CoreV1()
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: d.settings.Name}}
+	if _, err := client.Namespaces().Create(d.t.Context(), namespace, metav1.CreateOptions{}); err != nil &&
 		!apierrors.IsAlreadyExists(err) {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	secrets := client.Secrets(b.settings.Name)
-	if err := secrets.Delete(b.t.Context(), secret.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		b.t.Fatal(err)
+	secrets := client.Secrets(d.settings.Name)
+	if err := secrets.Delete(d.t.Context(), secret.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
+		d.t.Fatal(err)
 	}
-	if _, err := secrets.Create(b.t.Context(), secret, metav1.CreateOptions{}); err != nil {
-		b.t.Fatal(err)
+	if _, err := secrets.Create(d.t.Context(), secret, metav1.CreateOptions{}); err != nil {
+		d.t.Fatal(err)
 	}
 }

@@ -14,41 +14,42 @@ import (
 
 // The pods mount the Secrets that cert-manager writes. All Secrets exist and every cluster trusts all CAs before the first replica
 // starts. A renewed certificate is loaded without a restart.
-func TestCertManagerMounted(t *testing.T) {
+func TestCertManagerSecretsMountedDirectly(t *testing.T) {
 	t.Parallel()
-	b := newManagedBank(t, "mounted", "{name: ours, kind: Issuer}")
+	d := installWithCertManager(t, "mounted", "{name: ours, kind: Issuer}")
 	var shown struct {
 		Certificates struct {
 			Warning string `json:"warning"`
 		} `json:"certificates"`
 	}
-	if b.document(&shown, 0, "status"); shown.Certificates.Warning == "" {
+	if d.runForJSON(&shown, 0, "status"); shown.Certificates.Warning == "" {
 		t.Error("no warning about a CA that renews automatically")
 	}
 
-	secret := regions.IssuedName(b.settings.Name, "node")
-	if err := b.sandbox.clients["use1"].CoreV1().Secrets(b.settings.Name).Delete(t.Context(), secret, metav1.DeleteOptions{}); err != nil {
+	secret := regions.IssuedSecretName(d.settings.Name, "node")
+	if err := d.sandbox.clients["use1"].CoreV1().Secrets(d.settings.Name).Delete(t.Context(), secret, metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	b.apply()
-	b.expectEmpty()
-	b.expect(0, "certs", "check")
-	b.expectSettled()
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.expectExit(0, "certs", "check")
+	d.expectSteadyState()
 
-	pods := b.podUIDs()
+	pods := d.podUIDs()
 	for _, cluster := range clusterNames {
-		b.sandbox.kubectl(t, strings.ReplaceAll(authority, "ours", "next"), "--context", cluster, "-n", b.settings.Name, "apply", "-f", "-")
+		d.sandbox.kubectl(t, strings.ReplaceAll(caIssuerManifests, "ours", "next"), "--context", cluster, "-n", d.settings.Name,
+			"apply", "-f", "-")
 	}
 	// Enable distribution by quorate, switch to another CA, and disable distribution again.
 	for _, issuer := range []string{
 		"{name: ours, kind: Issuer}, handOn: enabled", "{name: next, kind: Issuer}, handOn: enabled", "{name: next, kind: Issuer}",
 	} {
-		b.write(func(s *settings) { s.Issuer = issuer })
-		b.apply()
-		b.expectEmpty()
-		b.expect(0, "certs", "check")
+		d.writeTopology(func(s *topologySettings) { s.Issuer = issuer })
+		d.mustApply()
+		d.expectEmptyPlan()
+		d.expectExit(0, "certs", "check")
 	}
-	if got := b.podUIDs(); !maps.Equal(got, pods) {
+	if got := d.podUIDs(); !maps.Equal(got, pods) {
 		t.Errorf("pods were replaced: %v, %v", pods, got)
 	}
 }

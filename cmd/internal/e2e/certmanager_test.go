@@ -23,16 +23,16 @@ import (
 // Real cert-manager controllers issue the certificates from a different CA in each cluster, and renew each CA with a new key, as they do
 // by default. The replicas keep their certificates until a user with only the printed permissions distributes the new ones, and then load
 // them without a restart. Destroying the deployment deletes all its keys.
-func TestCertManager(t *testing.T) {
+func TestCertManagerRenewalIsDistributed(t *testing.T) {
 	t.Parallel()
-	b := newManagedBank(t, "managed", "{name: ours, kind: Issuer}, handOn: enabled")
+	d := installWithCertManager(t, "managed", "{name: ours, kind: Issuer}, handOn: enabled")
 
-	mounted, filled := regions.IssuedName("managed", "node"), regions.FilledName("managed", "node")
-	before, pods := b.certificateIn("use1", mounted), b.podUIDs()
-	b.renewsInTurn("ours", "ours")
-	b.renewsInTurn(mounted, filled)
-	b.renewsInTurn(regions.IssuedName("managed", "client.root"), regions.FilledName("managed", "client.root"))
-	if b.certificateIn("use1", mounted) != before {
+	mounted, issued := regions.IssuedSecretName("managed", "node"), regions.StagingSecretName("managed", "node")
+	before, pods := d.certificateFromSecret("use1", mounted), d.podUIDs()
+	d.forceCertManagerRenewal("ours", "ours")
+	d.forceCertManagerRenewal(mounted, issued)
+	d.forceCertManagerRenewal(regions.IssuedSecretName("managed", "client.root"), regions.StagingSecretName("managed", "client.root"))
+	if d.certificateFromSecret("use1", mounted) != before {
 		t.Error("the replicas got a certificate from a CA that is not trusted yet")
 	}
 	var checked struct {
@@ -40,37 +40,37 @@ func TestCertManager(t *testing.T) {
 			Cluster string `json:"cluster"`
 		} `json:"waiting"`
 	}
-	b.document(&checked, 0, "certs", "check")
+	d.runForJSON(&checked, 0, "certs", "check")
 	if len(checked.Waiting) != len(clusterNames) {
 		t.Errorf("pending certificates: %+v", checked.Waiting)
 	}
-	b.grant("apply", "rights-renew")
-	operator := *b
-	operator.sandbox, _ = b.sandbox.as(t, "rights-renew")
-	operator.expect(0, "certs", "renew", "--auto-approve")
-	if got := b.certificateIn("use1", mounted); got == before || got != b.certificateIn("use1", filled) {
+	d.grantRBACMode("apply", "rights-renew")
+	operator := *d
+	operator.sandbox, _ = d.sandbox.impersonateUser(t, "rights-renew")
+	operator.expectExit(0, "certs", "renew", "--auto-approve")
+	if got := d.certificateFromSecret("use1", mounted); got == before || got != d.certificateFromSecret("use1", issued) {
 		t.Error("the replicas did not get the certificates that cert-manager issued")
 	}
-	b.expectEmpty()
-	b.expect(0, "certs", "check")
-	b.expectSettled()
-	if got := b.podUIDs(); !maps.Equal(got, pods) {
+	d.expectEmptyPlan()
+	d.expectExit(0, "certs", "check")
+	d.expectSteadyState()
+	if got := d.podUIDs(); !maps.Equal(got, pods) {
 		t.Errorf("pods were replaced: %v, %v", pods, got)
 	}
 
-	if err := b.sandbox.clients["use1"].CoreV1().Secrets("managed").Delete(t.Context(), mounted, metav1.DeleteOptions{}); err != nil {
+	if err := d.sandbox.clients["use1"].CoreV1().Secrets("managed").Delete(t.Context(), mounted, metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	b.expect(1, "certs", "check") // a restarted replica would wait for the Secret
-	if said := b.expect(0, "status").stdout; !strings.Contains(said, mounted+" is missing") {
-		t.Errorf("status does not report it:\n%s", said)
+	d.expectExit(1, "certs", "check") // a restarted replica would wait for the Secret
+	if output := d.expectExit(0, "status").stdout; !strings.Contains(output, mounted+" is missing") {
+		t.Errorf("status does not report it:\n%s", output)
 	}
-	b.expect(0, "certs", "renew", "--auto-approve")
-	b.expect(0, "certs", "check")
+	d.expectExit(0, "certs", "renew", "--auto-approve")
+	d.expectExit(0, "certs", "check")
 
-	b.expect(0, "destroy", "--delete-data", "managed", "--auto-approve")
+	d.expectExit(0, "destroy", "--delete-data", "managed", "--auto-approve")
 	for _, cluster := range clusterNames {
-		secrets, err := b.sandbox.clients[cluster].CoreV1().Secrets("managed").List(t.Context(), metav1.ListOptions{})
+		secrets, err := d.sandbox.clients[cluster].CoreV1().Secrets("managed").List(t.Context(), metav1.ListOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,33 +82,35 @@ func TestCertManager(t *testing.T) {
 	}
 }
 
-func newManagedBank(t *testing.T, name, issuer string) *bank {
+func installWithCertManager(t *testing.T, name, issuer string) *testDeployment {
 	t.Helper()
-	b := newBank(t, sandbox(t, "gate-on"), name)
-	b.write(func(s *settings) { s.TLS, s.Issuer, s.Soak, s.CanarySoak = "cert-manager", issuer, "100ms", "100ms" })
-	b.startsCertManager()
-	b.apply()
-	b.expectEmpty()
-	b.expect(0, "certs", "check")
-	return b
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), name)
+	d.writeTopology(func(s *topologySettings) {
+		s.TLS, s.Issuer, s.Soak, s.CanarySoak = "cert-manager", issuer, "100ms", "100ms"
+	})
+	d.startCertManager()
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.expectExit(0, "certs", "check")
+	return d
 }
 
-func (b *bank) certificateIn(cluster, secret string) string {
-	b.t.Helper()
-	found, err := b.sandbox.clients[cluster].CoreV1().Secrets(b.settings.Name).Get(b.t.Context(), secret, metav1.GetOptions{})
+func (d *testDeployment) certificateFromSecret(cluster, secret string) string {
+	d.t.Helper()
+	found, err := d.sandbox.clients[cluster].CoreV1().Secrets(d.settings.Name).Get(d.t.Context(), secret, metav1.GetOptions{})
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	return string(found.Data[corev1.TLSCertKey])
 }
 
-func (b *bank) podUIDs() map[types.UID]bool {
-	b.t.Helper()
+func (d *testDeployment) podUIDs() map[types.UID]bool {
+	d.t.Helper()
 	out := map[types.UID]bool{}
 	for _, cluster := range clusterNames {
-		pods, err := b.sandbox.clients[cluster].CoreV1().Pods(b.settings.Name).List(b.t.Context(), metav1.ListOptions{})
+		pods, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).List(d.t.Context(), metav1.ListOptions{})
 		if err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
 		for _, pod := range pods.Items {
 			out[pod.UID] = true
@@ -117,19 +119,19 @@ func (b *bank) podUIDs() map[types.UID]bool {
 	return out
 }
 
-// renewsInTurn renews a Certificate in every cluster, as `cmctl renew` does, and waits for its Secret to change.
-func (b *bank) renewsInTurn(certificate, secret string) {
-	b.t.Helper()
+// forceCertManagerRenewal renews a Certificate in every cluster, as `cmctl renew` does, and waits for its Secret to change.
+func (d *testDeployment) forceCertManagerRenewal(certificate, secret string) {
+	d.t.Helper()
 	before := map[string]string{}
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":"Issuing","status":"True","reason":"ManuallyTriggered","message":"by hand","lastTransitionTime":%q}]}}`, time.Now().UTC().Format(time.RFC3339))
 	for _, cluster := range clusterNames {
-		before[cluster] = b.certificateIn(cluster, secret)
-		b.sandbox.kubectl(b.t, "", "--context", cluster, "-n", b.settings.Name, "patch", "certificate", certificate, "--subresource=status",
+		before[cluster] = d.certificateFromSecret(cluster, secret)
+		d.sandbox.kubectl(d.t, "", "--context", cluster, "-n", d.settings.Name, "patch", "certificate", certificate, "--subresource=status",
 			"--type=merge", "-p", patch)
 	}
 	for _, cluster := range clusterNames {
-		eventually(b.t, "Certificate "+certificate+" of "+cluster+" is renewed", func() string {
-			if b.certificateIn(cluster, secret) == before[cluster] {
+		eventually(d.t, "Certificate "+certificate+" of "+cluster+" is renewed", func() string {
+			if d.certificateFromSecret(cluster, secret) == before[cluster] {
 				return "the same certificate"
 			}
 			return ""
@@ -137,8 +139,8 @@ func (b *bank) renewsInTurn(certificate, secret string) {
 	}
 }
 
-// authority defines a self-signed CA that cert-manager renews, and an Issuer for it.
-const authority = `apiVersion: cert-manager.io/v1
+// caIssuerManifests defines a self-signed CA that cert-manager renews, and an Issuer for it.
+const caIssuerManifests = `apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata: {name: itself}
 spec: {selfSigned: {}}
@@ -154,40 +156,40 @@ metadata: {name: ours}
 spec: {ca: {secretName: ours}}
 `
 
-// startsCertManager runs cert-manager for each cluster, with an Issuer in the deployment's namespace.
-func (b *bank) startsCertManager() {
-	b.t.Helper()
+// startCertManager runs cert-manager for each cluster, with an Issuer in the deployment's namespace.
+func (d *testDeployment) startCertManager() {
+	d.t.Helper()
 	const module = "certmanager"
-	binary := filepath.Join(b.t.TempDir(), "certmanager")
-	build := exec.CommandContext(b.t.Context(), "go", "build", "-o", binary, ".")
+	binary := filepath.Join(d.t.TempDir(), "certmanager")
+	build := exec.CommandContext(d.t.Context(), "go", "build", "-o", binary, ".")
 	build.Dir, build.Env = module, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
-		b.t.Fatalf("build cert-manager: %v\n%s", err, out)
+		d.t.Fatalf("build cert-manager: %v\n%s", err, out)
 	}
-	find := exec.CommandContext(b.t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/cert-manager/cert-manager")
+	find := exec.CommandContext(d.t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/cert-manager/cert-manager")
 	find.Dir = module
 	source, err := subprocess.Output(find)
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	for _, cluster := range clusterNames {
-		b.sandbox.kubectl(b.t, "", "--context", cluster, "apply", "--server-side", "-f",
+		d.sandbox.kubectl(d.t, "", "--context", cluster, "apply", "--server-side", "-f",
 			filepath.Join(strings.TrimSpace(source), "deploy", "crds"))
-		b.servesCertManager(cluster)
-		core := b.sandbox.clients[cluster].CoreV1()
-		if _, err := core.Namespaces().Create(b.t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.settings.Name}},
+		d.waitForCertManagerCRDs(cluster)
+		core := d.sandbox.clients[cluster].CoreV1()
+		if _, err := core.Namespaces().Create(d.t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: d.settings.Name}},
 			metav1.CreateOptions{}); err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
-		b.sandbox.kubectl(b.t, authority, "--context", cluster, "-n", b.settings.Name, "apply", "-f", "-")
+		d.sandbox.kubectl(d.t, caIssuerManifests, "--context", cluster, "-n", d.settings.Name, "apply", "-f", "-")
 		kubeconfig := filepath.Join(filepath.Dir(binary), cluster)
-		text := b.sandbox.kubectl(b.t, "", "config", "view", "--minify", "--flatten", "--context", cluster)
+		text := d.sandbox.kubectl(d.t, "", "config", "view", "--minify", "--flatten", "--context", cluster)
 		if err := os.WriteFile(kubeconfig, []byte(text), 0o600); err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
-		manager := subprocess.Start(b.t, exec.CommandContext(b.t.Context(), binary, kubeconfig))
-		b.t.Cleanup(func() {
-			if !manager.Ended() {
+		manager := subprocess.Start(d.t, exec.CommandContext(d.t.Context(), binary, kubeconfig))
+		d.t.Cleanup(func() {
+			if !manager.HasExited() {
 				_ = manager.Signal(syscall.SIGTERM) // it may have exited in the meantime
 				manager.Wait()
 			}
@@ -195,11 +197,11 @@ func (b *bank) startsCertManager() {
 	}
 }
 
-// servesCertManager polls discovery, because `kubectl wait` fails on a CRD that has no conditions yet.
-func (b *bank) servesCertManager(cluster string) {
-	b.t.Helper()
-	eventually(b.t, cluster+" serves the cert-manager CRDs", func() string {
-		served, err := b.sandbox.clients[cluster].Discovery().ServerResourcesForGroupVersion("cert-manager.io/v1")
+// waitForCertManagerCRDs polls discovery, because `kubectl wait` fails on a CRD that has no conditions yet.
+func (d *testDeployment) waitForCertManagerCRDs(cluster string) {
+	d.t.Helper()
+	eventually(d.t, cluster+" serves the cert-manager CRDs", func() string {
+		served, err := d.sandbox.clients[cluster].Discovery().ServerResourcesForGroupVersion("cert-manager.io/v1")
 		if err != nil {
 			return err.Error()
 		}

@@ -18,77 +18,77 @@ import (
 
 // Three clusters all use the domain cluster.local. Each has its own CoreDNS with the kubernetes plugin, and there is no quorate DNS
 // server. After `dns stub --chain`, every CoreDNS resolves the replicas of all clusters.
-func TestChainedClusters(t *testing.T) {
-	servers.Needed(t)
+func TestChainedCoreDNSResolvesAllClusters(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "chained")
-	b.apply()
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "chained")
+	d.mustApply()
 	const config = "coredns-chained"
 	address, args := map[string]string{}, []string{"dns", "stub", "--chain", "--config-map", config, "--apply", "--auto-approve"}
 	for _, cluster := range clusterNames {
 		address[cluster] = servers.FreeAddress(t)
-		b.systemConfig(cluster, config, map[string]string{"Corefile": b.clusterDNS(cluster, address[cluster])})
+		d.createKubeSystemConfigMap(cluster, config, map[string]string{"Corefile": d.loopbackCorefile(cluster, address[cluster])})
 		args = append(args, "--dns-address", cluster+"="+address[cluster])
 	}
-	b.expect(0, args...)
+	d.expectExit(0, args...)
 	pods := map[string]netip.Addr{}
 	for _, cluster := range clusterNames {
-		b.runs(cluster, b.system(cluster, config, "Corefile"))
-		pod, err := b.sandbox.clients[cluster].CoreV1().Pods("chained").Get(t.Context(), "chained-0", metav1.GetOptions{})
+		d.startCoreDNS(cluster, d.kubeSystemConfigValue(cluster, config, "Corefile"))
+		pod, err := d.sandbox.clients[cluster].CoreV1().Pods("chained").Get(t.Context(), "chained-0", metav1.GetOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		pods[cluster] = netip.MustParseAddr(pod.Status.PodIP)
 	}
-	for _, asked := range clusterNames {
-		b.resolves(address[asked], "chained-0.chained.chained.svc.cluster.local.", pods[asked])
-		for _, of := range clusterNames {
-			b.resolves(address[asked], fmt.Sprintf("chained-0.%s.chained.db.example.com.", of), pods[of])
+	for _, resolver := range clusterNames {
+		d.waitForResolution(address[resolver], "chained-0.chained.chained.svc.cluster.local.", pods[resolver])
+		for _, target := range clusterNames {
+			d.waitForResolution(address[resolver], fmt.Sprintf("chained-0.%s.chained.db.example.com.", target), pods[target])
 		}
 	}
 }
 
-// clusterDNS returns the Corefile for a cluster's DNS service on a loopback port.
-func (b *bank) clusterDNS(cluster, address string) string {
+// loopbackCorefile returns the Corefile for a cluster's DNS service on a loopback port.
+func (d *testDeployment) loopbackCorefile(cluster, address string) string {
 	return fmt.Sprintf(".:%d {\n    bind 127.0.0.1\n    errors\n    kubernetes cluster.local {\n        kubeconfig %s %s\n        ttl "+
 		"1\n    }\n}\n",
-		netip.MustParseAddrPort(address).Port(), b.sandbox.kubeconfig, cluster)
+		netip.MustParseAddrPort(address).Port(), d.sandbox.kubeconfig, cluster)
 }
 
-// runs runs CoreDNS until the test finishes.
-func (b *bank) runs(cluster, corefile string) {
-	b.t.Helper()
-	file := filepath.Join(b.dir, "Corefile."+cluster)
+// startCoreDNS runs CoreDNS until the test finishes.
+func (d *testDeployment) startCoreDNS(cluster, corefile string) {
+	d.t.Helper()
+	file := filepath.Join(d.dir, "Corefile."+cluster)
 	if err := os.WriteFile(file, []byte(corefile), 0o600); err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	command := exec.CommandContext(ctx, os.Getenv(servers.CoreDNSVariable), "-conf", file)
-	command.Stdout, command.Stderr = b.t.Output(), b.t.Output()
+	command := exec.CommandContext(ctx, os.Getenv(servers.CoreDNSEnvVar), "-conf", file)
+	command.Stdout, command.Stderr = d.t.Output(), d.t.Output()
 	if err := command.Start(); err != nil {
 		cancel()
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	b.t.Cleanup(func() {
+	d.t.Cleanup(func() {
 		cancel()
 		_ = command.Wait() // it was killed
 	})
 }
 
-// resolves polls a DNS server until it resolves name to want.
-func (b *bank) resolves(server, name string, want netip.Addr) {
-	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
+// waitForResolution polls a DNS server until it resolves name to want.
+func (d *testDeployment) waitForResolution(server, name string, want netip.Addr) {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(d.t.Context(), waitTimeout)
 	defer cancel()
 	for {
-		answer, err := query.Client{Recursive: true}.LookupAddresses(ctx, server, name)
-		if err == nil && len(answer.Addresses) == 1 && answer.Addresses[0] == want {
+		response, err := query.Client{Recursive: true}.LookupAddresses(ctx, server, name)
+		if err == nil && len(response.Addresses) == 1 && response.Addresses[0] == want {
 			return
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			b.t.Fatalf("%s answers %s with %v (%v), want %v", server, name, answer, err, want)
+			d.t.Fatalf("%s answers %s with %v (%v), want %v", server, name, response, err, want)
 		}
 	}
 }

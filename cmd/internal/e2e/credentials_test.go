@@ -18,46 +18,46 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// putInside edits the topology to run a DNS server in every cluster, at a free address of the Service CIDR.
-func (b *bank) putInside() {
-	b.t.Helper()
-	data, err := os.ReadFile(b.file())
+// enableInClusterDNS edits the topology to run a DNS server in every cluster, at a free address of the Service CIDR.
+func (d *testDeployment) enableInClusterDNS() {
+	d.t.Helper()
+	data, err := os.ReadFile(d.topologyPath())
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	text := strings.Replace(string(data), `publish: [{serve: {listen: "127.0.0.1:5300"}}]`,
 		`publish: [{serve: {inCluster: {image: "quorate.test/quorate:dev", forwarder: "quorate.test/coredns:v1.15.0"}}}]`, 1)
 	for i, cluster := range clusterNames {
-		first, err := b.sandbox.clients[cluster].CoreV1().Services("default").Get(b.t.Context(), "kubernetes", metav1.GetOptions{})
+		first, err := d.sandbox.clients[cluster].CoreV1().Services("default").Get(d.t.Context(), "kubernetes", metav1.GetOptions{})
 		if err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
 		server := strings.TrimSuffix(first.Spec.ClusterIP, ".1") + ".53"
 		text = strings.Replace(text, "{name: "+cluster+", ", fmt.Sprintf("{name: %s, dnsServers: [%s], podCIDRs: [10.%d.0.0/16], ", cluster,
 			server, 64+i), 1)
 	}
-	if err := os.WriteFile(b.file(), []byte(text), 0o600); err != nil {
-		b.t.Fatal(err)
+	if err := os.WriteFile(d.topologyPath(), []byte(text), 0o600); err != nil {
+		d.t.Fatal(err)
 	}
 }
 
-// seesFromInside runs preflight with probes from pods, and checks that the network and pod DNS checks pass.
-func (b *bank) seesFromInside(from ...string) {
-	b.t.Helper()
-	failed, doubtful := b.preflight(0, append([]string{"--mode", "preflight"}, from...)...)
-	if slices.ContainsFunc(append(failed, doubtful...), func(check string) bool {
+// expectNetworkProbesPass runs preflight with probes from pods, and checks that the network and pod DNS checks pass.
+func (d *testDeployment) expectNetworkProbesPass(probeFlags ...string) {
+	d.t.Helper()
+	failed, warnings := d.runPreflight(0, append([]string{"--mode", "preflight"}, probeFlags...)...)
+	if slices.ContainsFunc(append(failed, warnings...), func(check string) bool {
 		return strings.HasSuffix(check, "/network") || strings.HasSuffix(check, "/pod-dns")
 	}) {
-		b.t.Errorf("%v: %q failed, and %q is inconclusive", from, failed, doubtful)
+		d.t.Errorf("%v: %q failed, and %q is inconclusive", probeFlags, failed, warnings)
 	}
 }
 
-// tokens returns the tokens in the credentials Secrets of all clusters.
-func (b *bank) tokens() []string {
-	b.t.Helper()
+// dnsServerTokens returns the tokens in the credentials Secrets of all clusters.
+func (d *testDeployment) dnsServerTokens() []string {
+	d.t.Helper()
 	var out []string
 	for _, cluster := range clusterNames {
-		secret := b.credentials(cluster)
+		secret := d.credentialsSecret(cluster)
 		for key, value := range secret.Data {
 			if strings.HasSuffix(key, ".token") {
 				out = append(out, string(value))
@@ -67,26 +67,26 @@ func (b *bank) tokens() []string {
 	return out
 }
 
-func (b *bank) credentials(cluster string) *corev1.Secret {
-	b.t.Helper()
-	return b.credentialsOf(cluster, b.settings.Name)
+func (d *testDeployment) credentialsSecret(cluster string) *corev1.Secret {
+	d.t.Helper()
+	return d.credentialsSecretOf(cluster, d.settings.Name)
 }
 
-func (b *bank) credentialsOf(cluster, deployment string) *corev1.Secret {
-	b.t.Helper()
-	secret, err := b.sandbox.clients[cluster].CoreV1().Secrets(deployment).Get(b.t.Context(), regions.CredentialsName(deployment),
+func (d *testDeployment) credentialsSecretOf(cluster, deployment string) *corev1.Secret {
+	d.t.Helper()
+	secret, err := d.sandbox.clients[cluster].CoreV1().Secrets(deployment).Get(d.t.Context(), regions.CredentialsSecretName(deployment),
 		metav1.GetOptions{})
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	return secret
 }
 
-// kept returns the concatenated contents of all files that runs wrote on this machine.
-func (b *bank) kept() string {
-	b.t.Helper()
+// readStateDirFiles returns the concatenated contents of all files that runs wrote on this machine.
+func (d *testDeployment) readStateDirFiles() string {
+	d.t.Helper()
 	var out strings.Builder
-	err := filepath.WalkDir(filepath.Join(b.dir, "state"), func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join(d.dir, "state"), func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -95,20 +95,20 @@ func (b *bank) kept() string {
 		return err
 	})
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	return out.String()
 }
 
 // `apply` and `dns credentials` write tokens directly to the clusters' Secrets, and never to output, logs or journals.
-func TestCredentials(t *testing.T) {
+func TestDNSTokensAreStoredOnlyInSecrets(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "tokens")
-	b.write(func(*settings) {})
-	b.putInside()
-	said := map[string]result{"early": b.expect(1, "dns", "credentials")}
-	said["plan"] = b.expect(0, "plan", "--output", "json")
-	plan, err := planner.Decode([]byte(said["plan"].stdout))
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "tokens")
+	d.writeTopology(func(*topologySettings) {})
+	d.enableInClusterDNS()
+	outputs := map[string]commandResult{"early": d.expectExit(1, "dns", "credentials")}
+	outputs["plan"] = d.expectExit(0, "plan", "--output", "json")
+	plan, err := planner.Decode([]byte(outputs["plan"].stdout))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,43 +119,43 @@ func TestCredentials(t *testing.T) {
 	if peers != 6 {
 		t.Errorf("%d credentials are planned, want 6", peers)
 	}
-	b.seesFromInside("--probe-image", "quorate.test/quorate:dev")
-	said["apply"] = b.expect(0, "apply", "--auto-approve", "--output", "json", "--log-level", "debug")
-	b.seesFromInside("--probe-image", "quorate.test/quorate:dev")
-	b.seesFromInside("--probe-replicas")
-	b.expect(0, "dns", "verify", "--from-clusters")
-	before := b.tokens()
+	d.expectNetworkProbesPass("--probe-image", "quorate.test/quorate:dev")
+	outputs["apply"] = d.expectExit(0, "apply", "--auto-approve", "--output", "json", "--log-level", "debug")
+	d.expectNetworkProbesPass("--probe-image", "quorate.test/quorate:dev")
+	d.expectNetworkProbesPass("--probe-replicas")
+	d.expectExit(0, "dns", "verify", "--from-clusters")
+	before := d.dnsServerTokens()
 	if len(before) != 6 {
 		t.Fatalf("%d tokens, want 6", len(before))
 	}
-	said["kept"] = b.expect(0, "dns", "credentials")
-	said["kept as JSON"] = b.expect(0, "dns", "credentials", "--output", "json")
-	said["issued"] = b.expect(0, "dns", "credentials", "--all", "--output", "json", "--log-level", "debug")
-	said["status"] = b.quorate("status", "--output", "json")
-	said["journals"] = result{stdout: b.kept()}
-	if n := strings.Count(said["kept as JSON"].stdout, `"action": "kept"`); n != 6 {
-		t.Errorf("%d of 6 credentials kept:\n%s", n, said["kept as JSON"].stdout)
+	outputs["kept"] = d.expectExit(0, "dns", "credentials")
+	outputs["kept as JSON"] = d.expectExit(0, "dns", "credentials", "--output", "json")
+	outputs["issued"] = d.expectExit(0, "dns", "credentials", "--all", "--output", "json", "--log-level", "debug")
+	outputs["status"] = d.runQuorate("status", "--output", "json")
+	outputs["journals"] = commandResult{stdout: d.readStateDirFiles()}
+	if n := strings.Count(outputs["kept as JSON"].stdout, `"action": "kept"`); n != 6 {
+		t.Errorf("%d of 6 credentials kept:\n%s", n, outputs["kept as JSON"].stdout)
 	}
-	if n := strings.Count(said["issued"].stdout, `"action": "issued"`); n != 6 {
-		t.Errorf("%d of 6 credentials issued:\n%s", n, said["issued"].stdout)
+	if n := strings.Count(outputs["issued"].stdout, `"action": "issued"`); n != 6 {
+		t.Errorf("%d of 6 credentials issued:\n%s", n, outputs["issued"].stdout)
 	}
-	if !slices.ContainsFunc(b.journals(), func(e journal.Entry) bool { return e.Kind == string(planner.KindCredentials) }) {
+	if !slices.ContainsFunc(d.journalEntries(), func(e journal.Entry) bool { return e.Kind == string(planner.KindCredentials) }) {
 		t.Error("the journal does not mention the credentials")
 	}
-	for _, token := range append(before, b.tokens()...) {
+	for _, token := range append(before, d.dnsServerTokens()...) {
 		if len(token) < 200 {
 			t.Fatalf("a token of %d bytes", len(token))
 		}
-		for name, r := range said {
-			if shows(r.stdout+r.stderr, token) {
+		for name, r := range outputs {
+			if leaksToken(r.stdout+r.stderr, token) {
 				t.Errorf("a token appears in the output of %q", name)
 			}
 		}
 	}
 }
 
-// shows reports whether text contains a substantial part of a token, either verbatim or base64-encoded as in a Secret.
-func shows(text, token string) bool {
+// leaksToken reports whether text contains a substantial part of a token, either verbatim or base64-encoded as in a Secret.
+func leaksToken(text, token string) bool {
 	parts := strings.Split(token, ".")
 	encoded := base64.StdEncoding.EncodeToString([]byte(token))
 	// All tokens of an issuer share the JWT header, so only the claims and the signature are compared.

@@ -14,53 +14,53 @@ import (
 
 // A switch to smaller volumes of another StorageClass recreates the StatefulSets without deleting a pod. The replicas are then replaced
 // one at a time.
-func TestDisksOfAnotherClass(t *testing.T) {
+func TestMigrationToAnotherStorageClass(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, formerSandbox(t), "moves")
-	b.write(func(s *settings) { s.Storage = "8Gi" })
-	b.apply()
-	recorded, journaled := podwatch.Record(t, b.sandbox.clients, "moves"), len(b.journals())
-	b.write(func(s *settings) { s.Class, s.Storage = "fast-ssd", "4Gi" })
-	b.awaitRefusal("other-disks", clusterNames...)
-	b.expect(0, "apply", "--auto-approve", "--new-volumes-only")
-	assert.DeepEqual(t, remade(recorded), []string(nil))
-	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"8Gi of 8Gi": 6})
+	d := newTestDeployment(t, reserveLegacySandbox(t), "moves")
+	d.writeTopology(func(s *topologySettings) { s.Storage = "8Gi" })
+	d.mustApply()
+	podEvents, journalOffset := podwatch.StartRecording(t, d.sandbox.clients, "moves"), len(d.journalEntries())
+	d.writeTopology(func(s *topologySettings) { s.Class, s.Storage = "fast-ssd", "4Gi" })
+	d.waitForRefusalInClusters("other-disks", clusterNames...)
+	d.expectExit(0, "apply", "--auto-approve", "--new-volumes-only")
+	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string(nil))
+	assert.DeepEqual(t, countBySize(d.pvcSizes()), map[string]int{"8Gi of 8Gi": 6})
 
-	b.expect(0, "replace", "--all", "--auto-approve")
-	recorded.Close()
-	assert.Equal(t, len(recorded.Judge(t, b.journals()[journaled:])), 6)
-	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"4Gi of 4Gi": 6, "8Gi of 8Gi": 6}) // the previous volumes are retained
-	for _, client := range b.sandbox.clients {
+	d.expectExit(0, "replace", "--all", "--auto-approve")
+	podEvents.Close()
+	assert.Equal(t, len(podEvents.AssertOneDownAtATime(t, d.journalEntries()[journalOffset:])), 6)
+	assert.DeepEqual(t, countBySize(d.pvcSizes()), map[string]int{"4Gi of 4Gi": 6, "8Gi of 8Gi": 6}) // the previous volumes are retained
+	for _, client := range d.sandbox.clients {
 		for _, name := range []string{"datadir-moves-0", "datadir-moves-1"} {
-			claim, err := client.CoreV1().PersistentVolumeClaims("moves").Get(t.Context(), name, metav1.GetOptions{})
+			pvc, err := client.CoreV1().PersistentVolumeClaims("moves").Get(t.Context(), name, metav1.GetOptions{})
 			assert.NilError(t, err)
-			assert.Equal(t, *claim.Spec.StorageClassName, "fast-ssd")
+			assert.Equal(t, *pvc.Spec.StorageClassName, "fast-ssd")
 		}
 	}
-	b.expectSettled()
-	b.expectEmpty()
+	d.expectSteadyState()
+	d.expectEmptyPlan()
 }
 
 // A run that detaches a volume is killed while the StatefulSet is deleted, and again while a pod is deleted too. Only that replica may
 // restart twice, because the next run recreates its pod before the resizer's backoff has elapsed.
-func TestDisksGrowDetachedThoughKilled(t *testing.T) {
+func TestOfflinePVCExpansionResumesAfterKill(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "detaches")
-	b.makesClass("detaches")
-	b.write(func(s *settings) { s.Replicas, s.Class = each(3), "detaches" })
-	b.apply()
-	recorded, sets := podwatch.Record(t, b.sandbox.clients, "detaches"), b.setUIDs()
-	b.drivesAs("usw1", "resize", "detached")
-	b.write(func(s *settings) { s.Storage = "2Gi" })
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "detaches")
+	d.createStorageClass("detaches")
+	d.writeTopology(func(s *topologySettings) { s.Replicas, s.Class = replicasPerCluster(3), "detaches" })
+	d.mustApply()
+	podEvents, sets := podwatch.StartRecording(t, d.sandbox.clients, "detaches"), d.statefulSetUIDs()
+	d.configureSimulatedCSIDriver("usw1", "resize", "detached")
+	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
 	command := []string{"apply", "--auto-approve", "--restart-to-expand"}
-	b.killedAfter("DELETE statefulsets", http.StatusOK, command...)
-	b.killedAfter("DELETE pods", http.StatusOK, command...)
-	b.killedAfter("PATCH statefulsets", http.StatusCreated, command...)
-	b.expect(0, command...)
-	b.expectGrown("2Gi", sets)
-	recorded.Close()
-	assert.DeepEqual(t, remade(recorded), []string{"usw1/detaches-0", "usw1/detaches-1", "usw1/detaches-2"})
-	for replica, pods := range recorded.Born() {
+	d.runAndKillAfterRequest("DELETE statefulsets", http.StatusOK, command...)
+	d.runAndKillAfterRequest("DELETE pods", http.StatusOK, command...)
+	d.runAndKillAfterRequest("PATCH statefulsets", http.StatusCreated, command...)
+	d.expectExit(0, command...)
+	d.expectPVCsExpanded("2Gi", sets)
+	podEvents.Close()
+	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string{"usw1/detaches-0", "usw1/detaches-1", "usw1/detaches-2"})
+	for replica, pods := range podEvents.PodCountsByReplica() {
 		assert.Check(t, pods <= 2 || pods == 3 && replica == "usw1/detaches-0", "%s had %d pods", replica, pods)
 	}
 }

@@ -20,141 +20,147 @@ import (
 
 // Nine PVCs are expanded with the printed permissions, with different CSI driver behaviours and with runs killed at several points. A pod
 // restarts only if its driver requires it and the user has allowed it.
-func TestDisksGrow(t *testing.T) {
+func TestPVCExpansion(t *testing.T) {
 	t.Parallel()
 	const user = "grows-operator"
-	admin := newBank(t, sandbox(t, "gate-on"), "grows")
-	admin.makesClass("grows")
-	admin.write(func(s *settings) { s.Replicas, s.Class = each(3), "grows" })
-	admin.makesNamespaces()
-	admin.grant("apply", user)
-	b := *admin
-	var record *recorder
-	b.sandbox, record = admin.sandbox.as(t, user)
-	b.apply()
-	recorded, sets := podwatch.Record(t, b.sandbox.clients, "grows"), b.setUIDs()
+	admin := newTestDeployment(t, sharedSandbox(t, "gate-on"), "grows")
+	admin.createStorageClass("grows")
+	admin.writeTopology(func(s *topologySettings) { s.Replicas, s.Class = replicasPerCluster(3), "grows" })
+	admin.createNamespaces()
+	admin.grantRBACMode("apply", user)
+	d := *admin
+	var usage *permissionRecorder
+	d.sandbox, usage = admin.sandbox.impersonateUser(t, user)
+	d.mustApply()
+	podEvents, sets := podwatch.StartRecording(t, d.sandbox.clients, "grows"), d.statefulSetUIDs()
 
-	wrote := record.writes()
-	b.write(func(s *settings) { s.Storage = "2Gi" })
-	assert.Assert(t, strings.Contains(b.expect(12, "apply", "--auto-approve").stderr, "quorate rbac --mode resize --cluster use1"))
-	admin.grant("resize", user)
-	b.refusesToGrow()
-	assert.DeepEqual(t, record.writes(), wrote)
+	wrote := usage.writeRequests()
+	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
+	assert.Assert(t, strings.Contains(d.expectExit(12, "apply", "--auto-approve").stderr, "quorate rbac --mode resize --cluster use1"))
+	admin.grantRBACMode("resize", user)
+	d.checkExpansionRefusals()
+	assert.DeepEqual(t, usage.writeRequests(), wrote)
 
-	b.stopsAtTheFifth()
-	assert.DeepEqual(t, b.setUIDs(), sets)
-	b.growsThoughKilled()
-	b.expectGrown("2Gi", sets)
-	assert.DeepEqual(t, remade(recorded), []string(nil))
+	d.checkExpansionStopsAtFailedPVC()
+	assert.DeepEqual(t, d.statefulSetUIDs(), sets)
+	d.checkExpansionResumesAfterKill()
+	d.expectPVCsExpanded("2Gi", sets)
+	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string(nil))
 
-	b.takesUpWhatGrewByHand()
-	assert.DeepEqual(t, remade(recorded), []string(nil))
-	b.restartsToGrow(recorded)
-	recorded.Close()
+	d.checkManualExpansionIsAdopted()
+	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string(nil))
+	d.checkExpansionWithRestart(podEvents)
+	podEvents.Close()
 
-	b.expect(0, "scale", "use1=4", "--auto-approve")
-	assert.Equal(t, b.claimSizes()["use1/datadir-grows-3"], "4Gi of 4Gi")
-	b.makesAnewWhatIsBeingDeleted()
+	d.expectExit(0, "scale", "use1=4", "--auto-approve")
+	assert.Equal(t, d.pvcSizes()["use1/datadir-grows-3"], "4Gi of 4Gi")
+	d.checkTerminatingServiceIsRecreated()
 }
 
-// makesAnewWhatIsBeingDeleted covers an object that a finalizer holds. As with a terminating StatefulSet, a dry run shows no diff for it.
-func (b *bank) makesAnewWhatIsBeingDeleted() {
-	b.t.Helper()
-	services := b.sandbox.clients["euw1"].CoreV1().Services(b.settings.Name)
-	b.keeps("euw1", "services")
-	assert.NilError(b.t, services.Delete(b.t.Context(), b.settings.Name, metav1.DeleteOptions{}))
-	b.outlasts("euw1", "services", "apply", "--auto-approve")
-	_, err := services.Get(b.t.Context(), b.settings.Name, metav1.GetOptions{})
-	assert.NilError(b.t, err)
+// checkTerminatingServiceIsRecreated covers an object that a finalizer holds. As with a terminating StatefulSet, a dry run shows no diff
+// for it.
+func (d *testDeployment) checkTerminatingServiceIsRecreated() {
+	d.t.Helper()
+	services := d.sandbox.clients["euw1"].CoreV1().Services(d.settings.Name)
+	d.addFinalizer("euw1", "services")
+	assert.NilError(d.t, services.Delete(d.t.Context(), d.settings.Name, metav1.DeleteOptions{}))
+	d.expectWaitsForFinalizer("euw1", "services", "apply", "--auto-approve")
+	_, err := services.Get(d.t.Context(), d.settings.Name, metav1.GetOptions{})
+	assert.NilError(d.t, err)
 }
 
-// refusesToGrow covers a StorageClass that forbids expansion, a quota with capacity for only one of three PVCs, and a smaller size.
-func (b *bank) refusesToGrow() {
-	b.t.Helper()
-	b.changesClass("euw1", `{"allowVolumeExpansion": false}`)
-	b.awaitRefusal("cannot-grow", "euw1")
-	b.changesClass("euw1", `{"allowVolumeExpansion": true}`)
+// checkExpansionRefusals covers a StorageClass that forbids expansion, a quota with capacity for only one of three PVCs, and a smaller
+// size.
+func (d *testDeployment) checkExpansionRefusals() {
+	d.t.Helper()
+	d.patchStorageClass("euw1", `{"allowVolumeExpansion": false}`)
+	d.waitForRefusalInClusters("cannot-grow", "euw1")
+	d.patchStorageClass("euw1", `{"allowVolumeExpansion": true}`)
 
-	quotas := b.sandbox.clients["use1"].CoreV1().ResourceQuotas(b.settings.Name)
-	_, err := quotas.Create(b.t.Context(), &corev1.ResourceQuota{
+	quotas := d.sandbox.clients["use1"].CoreV1().ResourceQuotas(d.settings.Name)
+	_, err := quotas.Create(d.t.Context(), &corev1.ResourceQuota{
 		ObjectMeta: metav1.ObjectMeta{Name: "disks"},
 		Spec:       corev1.ResourceQuotaSpec{Hard: corev1.ResourceList{corev1.ResourceRequestsStorage: resource.MustParse("4Gi")}},
 	}, metav1.CreateOptions{})
-	assert.NilError(b.t, err)
-	b.await("the quota's usage", func(ctx context.Context) (bool, error) {
+	assert.NilError(d.t, err)
+	d.waitForCondition("the quota's usage", func(ctx context.Context) (bool, error) {
 		quota, err := quotas.Get(ctx, "disks", metav1.GetOptions{})
 		return err == nil && len(quota.Status.Used) > 0, err
 	})
-	b.awaitRefusal("cannot-grow", "use1")
-	assert.NilError(b.t, quotas.Delete(b.t.Context(), "disks", metav1.DeleteOptions{}))
+	d.waitForRefusalInClusters("cannot-grow", "use1")
+	assert.NilError(d.t, quotas.Delete(d.t.Context(), "disks", metav1.DeleteOptions{}))
 
-	b.write(func(s *settings) { s.Storage = "512Mi" })
-	b.awaitRefusal("other-disks", clusterNames...)
-	b.write(func(s *settings) { s.Storage = "2Gi" })
+	d.writeTopology(func(s *topologySettings) { s.Storage = "512Mi" })
+	d.waitForRefusalInClusters("other-disks", clusterNames...)
+	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
 }
 
-// stopsAtTheFifth fails the fifth resize. Four PVCs stay expanded, the last four are untouched, and status shows the driver's error.
-func (b *bank) stopsAtTheFifth() {
-	b.t.Helper()
-	b.drivesAs("use1", "resize-fails", "datadir-grows-1")
-	b.write(func(s *settings) { s.Timeout = "15s" }) // how long the driver may keep failing
-	assert.Assert(b.t, strings.Contains(b.expect(exitFailed, "apply", "--auto-approve").stderr, "the storage pool has no room"))
-	b.write(func(s *settings) { s.Timeout = patient })
-	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{"2Gi of 2Gi": 4, "1Gi of 2Gi": 1, "1Gi of 1Gi": 4})
-	said := b.quorate("status").stdout
-	assert.Check(b.t, strings.Contains(said, "use1/datadir-grows-1") && strings.Contains(said, "the storage pool has no room"), said)
-	b.drivesAs("use1", "resize-fails", "")
+// checkExpansionStopsAtFailedPVC fails the fifth resize. Four PVCs stay expanded, the last four are untouched, and status shows the
+// driver's error.
+func (d *testDeployment) checkExpansionStopsAtFailedPVC() {
+	d.t.Helper()
+	d.configureSimulatedCSIDriver("use1", "resize-fails", "datadir-grows-1")
+	d.writeTopology(func(s *topologySettings) { s.Timeout = "15s" }) // how long the driver may keep failing
+	assert.Assert(d.t, strings.Contains(d.expectExit(exitStepFailed, "apply", "--auto-approve").stderr, "the storage pool has no room"))
+	d.writeTopology(func(s *topologySettings) { s.Timeout = longStepTimeout })
+	assert.DeepEqual(d.t, countBySize(d.pvcSizes()), map[string]int{"2Gi of 2Gi": 4, "1Gi of 2Gi": 1, "1Gi of 1Gi": 4})
+	output := d.runQuorate("status").stdout
+	assert.Check(d.t, strings.Contains(output, "use1/datadir-grows-1") && strings.Contains(output, "the storage pool has no room"), output)
+	d.configureSimulatedCSIDriver("use1", "resize-fails", "")
 }
 
-// growsThoughKilled kills the expansion after a PVC patch, a StatefulSet deletion and a StatefulSet creation. The last run starts while a
-// deleted StatefulSet is still terminating.
-func (b *bank) growsThoughKilled() {
-	b.t.Helper()
-	saved := filepath.Join(b.dir, "grow.json")
-	b.expect(0, "plan", "-o", saved)
-	b.killedAfter("PATCH persistentvolumeclaims", http.StatusOK, "apply", saved, "--auto-approve")
-	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", "--auto-approve")
-	b.killedAfter("PATCH statefulsets", http.StatusCreated, "apply", saved, "--auto-approve")
-	b.keeps("use1", "statefulsets")
-	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", saved, "--auto-approve")
-	b.outlasts("use1", "statefulsets", "apply", saved, "--auto-approve")
+// checkExpansionResumesAfterKill kills the expansion after a PVC patch, a StatefulSet deletion and a StatefulSet creation. The last run
+// starts while a deleted StatefulSet is still terminating.
+func (d *testDeployment) checkExpansionResumesAfterKill() {
+	d.t.Helper()
+	saved := filepath.Join(d.dir, "grow.json")
+	d.expectExit(0, "plan", "-o", saved)
+	d.runAndKillAfterRequest("PATCH persistentvolumeclaims", http.StatusOK, "apply", saved, "--auto-approve")
+	d.runAndKillAfterRequest("DELETE statefulsets", http.StatusOK, "apply", "--auto-approve")
+	d.runAndKillAfterRequest("PATCH statefulsets", http.StatusCreated, "apply", saved, "--auto-approve")
+	d.addFinalizer("use1", "statefulsets")
+	d.runAndKillAfterRequest("DELETE statefulsets", http.StatusOK, "apply", saved, "--auto-approve")
+	d.expectWaitsForFinalizer("use1", "statefulsets", "apply", saved, "--auto-approve")
 }
 
-// takesUpWhatGrewByHand checks that the plan suggests the new size for the topology file, and then only recreates the StatefulSets.
-func (b *bank) takesUpWhatGrewByHand() {
-	b.t.Helper()
-	sets := b.setUIDs()
-	for name := range b.claimSizes() {
-		b.enlarges(name, "3Gi")
+// checkManualExpansionIsAdopted checks that the plan suggests the new size for the topology file, and then only recreates the StatefulSets.
+func (d *testDeployment) checkManualExpansionIsAdopted() {
+	d.t.Helper()
+	sets := d.statefulSetUIDs()
+	for name := range d.pvcSizes() {
+		d.expandPVCManually(name, "3Gi")
 	}
-	b.await("nine expanded volumes", func(context.Context) (bool, error) { return tally(b.claimSizes())["3Gi of 3Gi"] == 9, nil })
-	said := b.quorate("plan").stdout
-	assert.Assert(b.t, strings.Contains(said, "size: 3Gi"), said)
-	b.write(func(s *settings) { s.Storage = "3Gi" })
-	assert.Assert(b.t, !slices.ContainsFunc(b.plan().Steps, func(s planner.Step) bool { return s.Kind == planner.KindGrow }))
-	b.apply()
-	b.expectGrown("3Gi", sets)
+	d.waitForCondition("nine expanded volumes", func(context.Context) (bool, error) {
+		return countBySize(d.pvcSizes())["3Gi of "+
+			"3Gi"] == 9, nil
+	})
+	output := d.runQuorate("plan").stdout
+	assert.Assert(d.t, strings.Contains(output, "size: 3Gi"), output)
+	d.writeTopology(func(s *topologySettings) { s.Storage = "3Gi" })
+	assert.Assert(d.t, !slices.ContainsFunc(d.mustPlan().Steps, func(s planner.Step) bool { return s.Kind == planner.KindExpandPVC }))
+	d.mustApply()
+	d.expectPVCsExpanded("3Gi", sets)
 }
 
-// restartsToGrow uses drivers that cannot expand an attached volume (usw1) or a mounted file system (use1). The replicas in euw1 must not
-// restart.
-func (b *bank) restartsToGrow(recorded *podwatch.Recorder) {
-	b.t.Helper()
-	sets, journaled := b.setUIDs(), len(b.journals())
-	b.drivesAs("usw1", "resize", "detached")
-	b.drivesAs("use1", "resize", "at-mount")
-	b.write(func(s *settings) { s.Storage = "4Gi" })
-	assert.Assert(b.t, strings.Contains(b.expect(exitFailed, "apply", "--auto-approve").stderr, "--restart-to-expand"))
-	assert.DeepEqual(b.t, tally(b.claimSizes()), map[string]int{"3Gi of 4Gi": 1, "3Gi of 3Gi": 8})
-	b.awaitRefusal("volume-in-use", "usw1")
-	assert.DeepEqual(b.t, remade(recorded), []string(nil))
+// checkExpansionWithRestart uses drivers that cannot expand an attached volume (usw1) or a mounted file system (use1). The replicas in
+// euw1 must not restart.
+func (d *testDeployment) checkExpansionWithRestart(podEvents *podwatch.Recorder) {
+	d.t.Helper()
+	sets, journalOffset := d.statefulSetUIDs(), len(d.journalEntries())
+	d.configureSimulatedCSIDriver("usw1", "resize", "detached")
+	d.configureSimulatedCSIDriver("use1", "resize", "at-mount")
+	d.writeTopology(func(s *topologySettings) { s.Storage = "4Gi" })
+	assert.Assert(d.t, strings.Contains(d.expectExit(exitStepFailed, "apply", "--auto-approve").stderr, "--restart-to-expand"))
+	assert.DeepEqual(d.t, countBySize(d.pvcSizes()), map[string]int{"3Gi of 4Gi": 1, "3Gi of 3Gi": 8})
+	d.waitForRefusalInClusters("volume-in-use", "usw1")
+	assert.DeepEqual(d.t, replicasWithRecreatedPods(podEvents), []string(nil))
 
-	b.write(func(s *settings) { s.Timeout = "90s" }) // half of it is spent waiting for the kubelet of use1
-	b.expect(0, "apply", "--auto-approve", "--restart-to-expand")
-	b.write(func(s *settings) { s.Timeout = patient })
-	b.expectGrown("4Gi", sets)
+	d.writeTopology(func(s *topologySettings) { s.Timeout = "90s" }) // half of it is spent waiting for the kubelet of use1
+	d.expectExit(0, "apply", "--auto-approve", "--restart-to-expand")
+	d.writeTopology(func(s *topologySettings) { s.Timeout = longStepTimeout })
+	d.expectPVCsExpanded("4Gi", sets)
 	restarted := []string{"use1/grows-0", "use1/grows-1", "use1/grows-2", "usw1/grows-0", "usw1/grows-1", "usw1/grows-2"}
-	assert.DeepEqual(b.t, remade(recorded), restarted)
-	assert.DeepEqual(b.t, slices.Sorted(slices.Values(recorded.Judge(b.t, b.journals()[journaled:]))), restarted)
-	assert.Equal(b.t, slices.Max(slices.Collect(maps.Values(recorded.Born()))), 2)
+	assert.DeepEqual(d.t, replicasWithRecreatedPods(podEvents), restarted)
+	assert.DeepEqual(d.t, slices.Sorted(slices.Values(podEvents.AssertOneDownAtATime(d.t, d.journalEntries()[journalOffset:]))), restarted)
+	assert.Equal(d.t, slices.Max(slices.Collect(maps.Values(podEvents.PodCountsByReplica()))), 2)
 }

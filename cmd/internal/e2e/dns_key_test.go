@@ -7,24 +7,24 @@ import (
 )
 
 // A running `dns sync` recovers when the key file is replaced with the primary server's current key.
-func TestSyncTakesANewKey(t *testing.T) {
+func TestDNSSyncReloadsTSIGKey(t *testing.T) {
 	t.Parallel()
-	n := newNamed(t, sandbox(t, "gate-on"), "rekeyed", 2)
-	right, err := os.ReadFile(n.primary.KeyFile)
+	n := newBINDDeployment(t, sharedSandbox(t, "gate-on"), "rekeyed", 2)
+	validKey, err := os.ReadFile(n.primary.KeyFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(n.dir, "tsig.key")
-	place := func(text string) {
+	writeKey := func(text string) {
 		t.Helper()
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	place("key \"" + n.primary.Key.Name + "\" { algorithm hmac-sha256; secret \"b2Ygb2xkLCBhbmQgbm90IG9mIGFueSB1c2Ugbm93\"; };\n")
-	n.write(func(s *settings) { s.Publish = publishing(n.primary, file) })
-	run := n.follow("--no-lease")
-	run.WaitFor(t, "", "failed to sync zones on DNS server")
-	place(string(right))
-	run.WaitFor(t, "", "zones on DNS server are in sync again")
+	writeKey("key \"" + n.primary.Key.Name + "\" { algorithm hmac-sha256; secret \"b2Ygb2xkLCBhbmQgbm90IG9mIGFueSB1c2Ugbm93\"; };\n")
+	n.writeTopology(func(s *topologySettings) { s.Publish = rfc2136PublishYAML(n.primary, file) })
+	run := n.startDNSSync("--no-lease")
+	run.WaitForOutput(t, "", "failed to sync zones on DNS server")
+	writeKey(string(validKey))
+	run.WaitForOutput(t, "", "zones on DNS server are in sync again")
 }

@@ -22,97 +22,100 @@ import (
 )
 
 // The deployment's only DNS server is a BIND primary, which quorate updates.
-func TestNamesInBIND(t *testing.T) {
+func TestDNSRecordsPublishedToBIND(t *testing.T) {
 	t.Parallel()
-	n := newNamed(t, sandbox(t, "gate-on"), "bind", 4)
-	if r := n.apply(); !strings.Contains(r.stderr, n.primary.Address) {
+	n := newBINDDeployment(t, sharedSandbox(t, "gate-on"), "bind", 4)
+	if r := n.mustApply(); !strings.Contains(r.stderr, n.primary.Address) {
 		t.Errorf("the run does not report where it writes DNS records:\n%s", r.stderr)
 	}
-	n.expectSettled()
-	n.expectEmpty()
-	n.judge(n.truths(), []string{n.primary.Address})
-	n.verified()
-	n.mended()
-	n.muted()
-	n.approved()
-	n.capped()
-	n.blindOfOne()
-	n.podsComeBack()
+	n.expectSteadyState()
+	n.expectEmptyPlan()
+	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
+	n.checkDNSVerify()
+	n.checkDriftIsRepaired()
+	n.checkUnresponsiveServerIsReported()
+	n.checkStaleApprovalIsRejected()
+	n.checkMassDeletionNeedsFlag()
+	n.checkUnreachableClusterKeepsRecords()
+	n.checkRecordsFollowRecreatedPods()
 }
 
-// verified checks that `dns verify` passes, and that it reports records that were deleted externally.
-func (n *named) verified() {
+// checkDNSVerify checks that `dns verify` passes, and that it reports records that were deleted externally.
+func (n *bindDeployment) checkDNSVerify() {
 	n.t.Helper()
-	asked := n.matrix(0)
+	report := n.runDNSVerify(0)
 	for _, column := range append([]string{"regions", "seeds"}, clusterNames...) {
-		if len(asked.Rows) != 1 || asked.Rows[0].Kind != matrix.FromAuthority || asked.Rows[0].Cells[column].Asked == 0 {
-			n.t.Errorf("expected only BIND to be queried for the records of %s: %+v", column, asked.Rows)
+		if len(report.Rows) != 1 || report.Rows[0].Kind != matrix.FromAuthority || report.Rows[0].Cells[column].Asked == 0 {
+			n.t.Errorf("expected only BIND to be queried for the records of %s: %+v", column, report.Rows)
 		}
 	}
 	// The sandbox's containers have no lookup tool, so the check from each cluster is reported as a failure.
-	rows := n.matrix(1, "--from-clusters").Rows
+	rows := n.runDNSVerify(1, "--from-clusters").Rows
 	for _, cluster := range clusterNames {
 		if !slices.ContainsFunc(rows, func(r matrix.Row) bool {
 			return r.Kind == matrix.FromReplica && strings.Contains(r.From, cluster+" (bind-0)") &&
-				strings.Contains(r.Problem, nameservers.NoLookupTool)
+				strings.Contains(r.Problem, nameservers.ReasonNoLookupTool)
 		}) {
 			n.t.Errorf("queried in %s: %+v", cluster, rows)
 		}
 	}
-	gone, service := n.replica("use1", 1), "_grpc._tcp."+n.zone()
-	n.nsupdate("update delete "+gone+" A", "update delete "+service+" SRV")
+	deleted, service := n.replicaDNSName("use1", 1), "_grpc._tcp."+n.dnsZone()
+	n.runNsupdate("update delete "+deleted+" A", "update delete "+service+" SRV")
 	var wrong []string
-	for _, hole := range n.matrix(1).Holes {
+	for _, hole := range n.runDNSVerify(1).Holes {
 		if len(hole.Got) > 0 {
 			n.t.Errorf("a deleted name still resolves: %+v", hole)
 		}
 		wrong = append(wrong, hole.Name)
 	}
-	if want := []string{gone, service}; !slices.Equal(slices.Sorted(slices.Values(wrong)), slices.Sorted(slices.Values(want))) {
+	if want := []string{deleted, service}; !slices.Equal(slices.Sorted(slices.Values(wrong)), slices.Sorted(slices.Values(want))) {
 		n.t.Errorf("incorrect records: %q, want %q", wrong, want)
 	}
 }
 
-func (n *named) matrix(code int, args ...string) matrix.Document {
+func (n *bindDeployment) runDNSVerify(code int, args ...string) matrix.Document {
 	n.t.Helper()
 	var doc matrix.Document
-	n.document(&doc, code, append([]string{"dns", "verify"}, args...)...)
+	n.runForJSON(&doc, code, append([]string{"dns", "verify"}, args...)...)
 	return doc
 }
 
-// mended checks that `dns plan` shows wrong records without changing the zone, and that `dns apply` fixes them.
-func (n *named) mended() {
+// checkDriftIsRepaired checks that `dns plan` shows wrong records without changing the zone, and that `dns apply` fixes them.
+func (n *bindDeployment) checkDriftIsRepaired() {
 	n.t.Helper()
-	n.nsupdate("update delete "+n.replica("euw1", 0)+" A", "update add "+n.replica("euw1", 0)+" 60 A 192.0.2.1")
-	before := n.serial()
-	r := n.expect(2, "dns", "plan", "--detailed-exitcode")
-	for _, name := range []string{n.replica("use1", 1), n.replica("euw1", 0)} {
+	n.runNsupdate("update delete "+n.replicaDNSName("euw1", 0)+" A", "update add "+n.replicaDNSName("euw1", 0)+" 60 A 192.0.2.1")
+	before := n.zoneSerial()
+	r := n.expectExit(2, "dns", "plan", "--detailed-exitcode")
+	for _, name := range []string{n.replicaDNSName("use1", 1), n.replicaDNSName("euw1", 0)} {
 		if !strings.Contains(r.stdout, strings.TrimSuffix(name, ".")) {
 			n.t.Errorf("the plan does not name %s:\n%s", name, r.stdout)
 		}
 	}
-	n.expect(10, "dns", "apply")
-	if n.serial() != before {
+	n.expectExit(10, "dns", "apply")
+	if n.zoneSerial() != before {
 		n.t.Error("a plan, or an apply without approval, changed the zone")
 	}
-	n.expect(0, "dns", "apply", "--auto-approve")
-	n.expect(0, "dns", "plan", "--detailed-exitcode")
-	n.expect(0, "dns", "verify")
-	n.judge(n.truths(), []string{n.primary.Address})
+	n.expectExit(0, "dns", "apply", "--auto-approve")
+	n.expectExit(0, "dns", "plan", "--detailed-exitcode")
+	n.expectExit(0, "dns", "verify")
+	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
 }
 
-// muted uses a server that accepts connections but never responds. It must be named after a delay, and no plan may be printed meanwhile.
-func (n *named) muted() {
+// checkUnresponsiveServerIsReported uses a server that accepts connections but never responds. It must be named after a delay, and no
+// plan may be printed meanwhile.
+func (n *bindDeployment) checkUnresponsiveServerIsReported() {
 	n.t.Helper()
-	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	defer mute.Close() //nolint:errcheck // nobody spoke over it
+	defer listener.Close() //nolint:errcheck // nobody spoke over it
 	publish := n.settings.Publish
-	n.write(func(s *settings) { s.Publish = strings.ReplaceAll(publish, n.primary.Address, mute.Addr().String()) })
-	run := n.start("dns", "plan", "--output", "json")
-	run.WaitFor(n.t, mute.Addr().String(), n.zone()+"\n")
+	n.writeTopology(func(s *topologySettings) {
+		s.Publish = strings.ReplaceAll(publish, n.primary.Address, listener.Addr().String())
+	})
+	run := n.startQuorate("dns", "plan", "--output", "json")
+	run.WaitForOutput(n.t, listener.Addr().String(), n.dnsZone()+"\n")
 	if strings.Contains(run.Output(), "{") {
 		n.t.Errorf("a plan is printed before the server has answered:\n%s", run.Output())
 	}
@@ -122,67 +125,67 @@ func (n *named) muted() {
 	if code := run.Wait(); code != 14 {
 		n.t.Errorf("exit %d after an interrupt:\n%s", code, run.Output())
 	}
-	n.write(func(s *settings) { s.Publish = publish })
+	n.writeTopology(func(s *topologySettings) { s.Publish = publish })
 }
 
-// approved checks that `dns apply` fails if the plan has changed by the time it is approved.
-func (n *named) approved() {
+// checkStaleApprovalIsRejected checks that `dns apply` fails if the plan has changed by the time it is approved.
+func (n *bindDeployment) checkStaleApprovalIsRejected() {
 	n.t.Helper()
-	first, second := n.replica("use1", 0), n.replica("euw1", 1)
-	n.nsupdate("update delete " + first + " A")
+	first, second := n.replicaDNSName("use1", 0), n.replicaDNSName("euw1", 1)
+	n.runNsupdate("update delete " + first + " A")
 	run := n.startOnTerminal("", "dns", "apply")
-	run.WaitFor(n.t, "", "'yes'")
-	n.nsupdate("update delete " + second + " A")
-	before := n.serial()
-	run.Type(n.t, "yes\n")
-	if code := run.Wait(); code != 1 || n.serial() != before {
+	run.WaitForOutput(n.t, "", "'yes'")
+	n.runNsupdate("update delete " + second + " A")
+	before := n.zoneSerial()
+	run.SendInput(n.t, "yes\n")
+	if code := run.Wait(); code != 1 || n.zoneSerial() != before {
 		n.t.Errorf("exit %d after the plan grew before approval:\n%s", code, run.Output())
 	}
 	run = n.startOnTerminal("yes\n", "dns", "apply")
 	if code := run.Wait(); code != 0 {
 		n.t.Errorf("exit %d after approval:\n%s", code, run.Output())
 	}
-	n.judge(n.truths(), []string{n.primary.Address})
+	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
 }
 
-// capped removes most replicas of a cluster, and checks that deleting their records requires --allow-deletes.
-func (n *named) capped() {
+// checkMassDeletionNeedsFlag removes most replicas of a cluster, and checks that deleting their records requires --allow-deletes.
+func (n *bindDeployment) checkMassDeletionNeedsFlag() {
 	n.t.Helper()
-	n.write(func(s *settings) { s.Replicas["euw1"] = 15 })
-	extra := &played{n: n, cluster: "euw1", pods: make([]playedPod, 15)}
+	n.writeTopology(func(s *topologySettings) { s.Replicas["euw1"] = 15 })
+	extra := &fakeEndpoints{deployment: n, cluster: "euw1", pods: make([]fakePod, 15)}
 	for ordinal := 4; ordinal < 15; ordinal++ {
-		extra.renew(ordinal)
+		extra.assignNewPod(ordinal)
 	}
 	api := n.sandbox.clients["euw1"].DiscoveryV1().EndpointSlices(n.settings.Name)
-	for i := range slicesOfCluster {
-		if _, err := api.Create(n.t.Context(), extra.slice(i), metav1.CreateOptions{}); err != nil {
+	for i := range endpointSlicesPerCluster {
+		if _, err := api.Create(n.t.Context(), extra.buildEndpointSlice(i), metav1.CreateOptions{}); err != nil {
 			n.t.Fatal(err)
 		}
 	}
-	n.expect(0, "dns", "apply", "--auto-approve")
-	n.judge(n.truths(), []string{n.primary.Address})
-	for i := range slicesOfCluster {
-		if err := api.Delete(n.t.Context(), extra.slice(i).Name, metav1.DeleteOptions{}); err != nil {
+	n.expectExit(0, "dns", "apply", "--auto-approve")
+	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
+	for i := range endpointSlicesPerCluster {
+		if err := api.Delete(n.t.Context(), extra.buildEndpointSlice(i).Name, metav1.DeleteOptions{}); err != nil {
 			n.t.Fatal(err)
 		}
 	}
-	n.write(func(s *settings) { s.Replicas["euw1"] = 4 })
-	before := n.serial()
+	n.writeTopology(func(s *topologySettings) { s.Replicas["euw1"] = 4 })
+	before := n.zoneSerial()
 	for _, command := range [][]string{{"dns", "plan"}, {"dns", "apply", "--auto-approve"}} {
-		r := n.expect(12, command...)
+		r := n.expectExit(12, command...)
 		if !strings.Contains(r.stdout+r.stderr, " 11 of ") || !strings.Contains(r.stderr, "--allow-deletes") {
 			n.t.Errorf("%v:\n%s%s", command, r.stdout, r.stderr)
 		}
 	}
-	if n.serial() != before {
+	if n.zoneSerial() != before {
 		n.t.Error("a refused apply changed other records")
 	}
-	n.expect(0, "dns", "apply", "--auto-approve", "--allow-deletes")
-	n.judge(n.truths(), []string{n.primary.Address})
+	n.expectExit(0, "dns", "apply", "--auto-approve", "--allow-deletes")
+	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
 }
 
-// blindOfOne also checks that the records of the reachable clusters are still repaired.
-func (n *named) blindOfOne() {
+// checkUnreachableClusterKeepsRecords also checks that the records of the reachable clusters are still repaired.
+func (n *bindDeployment) checkUnreachableClusterKeepsRecords() {
 	n.t.Helper()
 	config, err := clientcmd.LoadFromFile(n.sandbox.kubeconfig)
 	if err != nil {
@@ -193,64 +196,68 @@ func (n *named) blindOfOne() {
 	if err := clientcmd.WriteToFile(*config, file); err != nil {
 		n.t.Fatal(err)
 	}
-	seeing := n.sandbox
-	n.sandbox = &sandboxHandle{name: seeing.name, kubeconfig: file, clients: seeing.clients}
-	n.nsupdate("update delete " + n.replica("usw1", 2) + " A")
-	var doc view.ZonesDocument
-	r := n.document(&doc, 17, "dns", "plan")
+	original := n.sandbox
+	n.sandbox = &sandboxHandle{name: original.name, kubeconfig: file, clients: original.clients}
+	n.runNsupdate("update delete " + n.replicaDNSName("usw1", 2) + " A")
+	var doc view.DNSPlan
+	r := n.runForJSON(&doc, 17, "dns", "plan")
 	var changes []dns.Change
 	for _, zone := range doc.Zones {
 		changes = append(changes, zone.Changes...)
 	}
-	if doc.Unread["euw1"] == "" || len(changes) != 1 || changes[0].Action != dns.Create || changes[0].Name != n.replica("usw1", 2) {
+	if doc.Unreachable["euw1"] == "" || len(changes) != 1 || changes[0].Action != dns.Create ||
+		changes[0].Name != n.replicaDNSName("usw1", 2) {
 		n.t.Errorf("plan with euw1 unreachable:\n%s%s", r.stdout, r.stderr)
 	}
-	n.expect(17, "dns", "apply", "--auto-approve")
-	n.expect(17, "dns", "verify")
-	n.sandbox = seeing
-	n.judge(n.truths(), []string{n.primary.Address})
-	n.expect(0, "dns", "plan", "--detailed-exitcode")
+	n.expectExit(17, "dns", "apply", "--auto-approve")
+	n.expectExit(17, "dns", "verify")
+	n.sandbox = original
+	n.expectZoneMatches(n.expectedZoneRecords(), []string{n.primary.Address})
+	n.expectExit(0, "dns", "plan", "--detailed-exitcode")
 }
 
-// podsComeBack deletes real pods, and checks that both `dns serve` and BIND return the addresses of their replacements.
-func (n *named) podsComeBack() {
+// checkRecordsFollowRecreatedPods deletes real pods, and checks that both `dns serve` and BIND return the addresses of their replacements.
+func (n *bindDeployment) checkRecordsFollowRecreatedPods() {
 	n.t.Helper()
-	both := n.followers()
-	for i := range both {
-		both[i].what = "pods deleted, " + both[i].what
+	targets := n.startDNSServeAndSync()
+	for i := range targets {
+		targets[i].label = "pods deleted, " + targets[i].label
 	}
 	for i := range 3 {
 		for _, cluster := range clusterNames {
-			n.deleted(cluster, i, both)
+			n.deletePodAndMeasureLatency(cluster, i, targets)
 		}
 	}
-	for _, f := range both {
-		f.report()
+	for _, f := range targets {
+		f.reportAndCheckMedian()
 	}
-	n.waitReachable()
-	n.expectSettled()
-	addresses := []string{both[0].address, both[1].address}
-	eventually(n.t, "DNS records after pods were recreated", func() string { return n.differs(n.truths(), addresses...) })
-	n.judge(n.truths(), addresses)
+	n.waitUntilReachableAndReady()
+	n.expectSteadyState()
+	addresses := []string{targets[0].address, targets[1].address}
+	eventually(n.t, "DNS records after pods were recreated", func() string {
+		return n.diffServedRecords(n.expectedZoneRecords(),
+			addresses...)
+	})
+	n.expectZoneMatches(n.expectedZoneRecords(), addresses)
 }
 
-// deleted measures from the EndpointSlice event that carries the new pod's address.
-func (n *named) deleted(cluster string, ordinal int, both []follower) {
+// deletePodAndMeasureLatency measures from the EndpointSlice event that carries the new pod's address.
+func (n *bindDeployment) deletePodAndMeasureLatency(cluster string, ordinal int, targets []measuredDNSServer) {
 	n.t.Helper()
-	name := n.replica(cluster, ordinal)
-	before := n.truth(cluster)[name]
-	events := n.addressesSeen(cluster, name)
+	name := n.replicaDNSName(cluster, ordinal)
+	before := n.expectedReplicaRecords(cluster)[name]
+	events := n.watchReplicaAddress(cluster, name)
 	pod, _, _ := strings.Cut(name, ".")
 	if err := n.sandbox.clients[cluster].CoreV1().Pods(n.settings.Name).Delete(n.t.Context(), pod, metav1.DeleteOptions{}); err != nil {
 		n.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(n.t.Context(), waitTimeout)
 	defer cancel()
 	for {
 		select {
 		case e := <-events:
 			if e.address != "" && e.address != before {
-				n.timed(e, name, both)
+				n.recordLatencySinceEvent(e, name, targets)
 				return
 			}
 		case <-ctx.Done():
@@ -259,21 +266,21 @@ func (n *named) deleted(cluster string, ordinal int, both []follower) {
 	}
 }
 
-// addressSeen is a replica's address and the time at which a watch delivered it.
-type addressSeen struct {
+// addressEvent is a replica's address and the time at which a watch delivered it.
+type addressEvent struct {
 	when    time.Time
 	address string
 }
 
-// addressesSeen streams a replica's addresses from EndpointSlice events until the test finishes.
-func (n *named) addressesSeen(cluster, name string) <-chan addressSeen {
+// watchReplicaAddress streams a replica's addresses from EndpointSlice events until the test finishes.
+func (n *bindDeployment) watchReplicaAddress(cluster, name string) <-chan addressEvent {
 	n.t.Helper()
 	stream, err := n.sandbox.clients[cluster].DiscoveryV1().EndpointSlices(n.settings.Name).Watch(n.t.Context(), metav1.ListOptions{})
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	n.t.Cleanup(stream.Stop)
-	out := make(chan addressSeen, 100)
+	out := make(chan addressEvent, 100)
 	go func() {
 		for event := range stream.ResultChan() {
 			s, ok := event.Object.(*discoveryv1.EndpointSlice)
@@ -281,9 +288,9 @@ func (n *named) addressesSeen(cluster, name string) <-chan addressSeen {
 				continue
 			}
 			for _, e := range s.Endpoints {
-				ends := e.Conditions.Terminating != nil && *e.Conditions.Terminating
-				if e.Hostname != nil && strings.HasPrefix(name, *e.Hostname+".") && !ends && len(out) < cap(out) {
-					out <- addressSeen{time.Now(), e.Addresses[0]}
+				terminating := e.Conditions.Terminating != nil && *e.Conditions.Terminating
+				if e.Hostname != nil && strings.HasPrefix(name, *e.Hostname+".") && !terminating && len(out) < cap(out) {
+					out <- addressEvent{time.Now(), e.Addresses[0]}
 				}
 			}
 		}
@@ -291,15 +298,15 @@ func (n *named) addressesSeen(cluster, name string) <-chan addressSeen {
 	return out
 }
 
-// timed records how long each server takes to return the event's address.
-func (n *named) timed(e addressSeen, name string, all []follower) {
+// recordLatencySinceEvent records how long each server takes to return the event's address.
+func (n *bindDeployment) recordLatencySinceEvent(e addressEvent, name string, all []measuredDNSServer) {
 	n.t.Helper()
 	for _, f := range all {
-		right, err := answered(n.t.Context(), f.address, name, e.address)
+		resolvedAt, err := waitUntilResolved(n.t.Context(), f.address, name, e.address)
 		if err != nil {
 			n.t.Error(err)
 			continue
 		}
-		f.add(right.Sub(e.when))
+		f.addSample(resolvedAt.Sub(e.when))
 	}
 }

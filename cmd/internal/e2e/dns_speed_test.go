@@ -22,41 +22,41 @@ import (
 )
 
 const (
-	changesMeasured = 300 // across all clusters
-	serveAim        = 50 * time.Millisecond
-	syncAim         = 300 * time.Millisecond
-	// looseness allows for the load of the tests that run in parallel.
-	looseness = 10
+	measuredAddressChanges = 300 // across all clusters
+	dnsServeLatencyTarget  = 50 * time.Millisecond
+	dnsSyncLatencyTarget   = 300 * time.Millisecond
+	// latencyToleranceFactor allows for the load of the tests that run in parallel.
+	latencyToleranceFactor = 10
 )
 
-type figures struct {
-	mu    sync.Mutex
-	took  []time.Duration
-	what  string
-	aim   time.Duration
-	tests testing.TB
+type latencyStats struct {
+	mu      sync.Mutex
+	samples []time.Duration
+	label   string
+	target  time.Duration
+	tb      testing.TB
 }
 
-func (f *figures) add(d time.Duration) {
+func (f *latencyStats) addSample(d time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.took = append(f.took, max(d, 0))
+	f.samples = append(f.samples, max(d, 0))
 }
 
-// report writes the percentiles to the log and to the file named by QUORATE_FIGURES. It fails the test if the median exceeds the target
-// times latencyToleranceFactor.
-func (f *figures) report() {
-	f.tests.Helper()
-	if len(f.took) == 0 {
-		f.tests.Fatalf("%s: nothing was measured", f.what)
+// reportAndCheckMedian writes the percentiles to the log and to the file named by QUORATE_FIGURES. It fails the test if the median
+// exceeds the target times latencyToleranceFactor.
+func (f *latencyStats) reportAndCheckMedian() {
+	f.tb.Helper()
+	if len(f.samples) == 0 {
+		f.tb.Fatalf("%s: nothing was measured", f.label)
 	}
-	slices.Sort(f.took)
-	at := func(percent int) time.Duration { return f.took[(len(f.took)-1)*percent/100] }
-	line := fmt.Sprintf("%s: %d changes, p50 %s, p99 %s (target: p50 at most %s)", f.what, len(f.took),
-		at(50).Round(100*time.Microsecond), at(99).Round(100*time.Microsecond), f.aim)
-	f.tests.Log(line)
-	if at(50) > looseness*f.aim {
-		f.tests.Errorf("%s: the median is more than %d times the target", f.what, looseness)
+	slices.Sort(f.samples)
+	at := func(percent int) time.Duration { return f.samples[(len(f.samples)-1)*percent/100] }
+	line := fmt.Sprintf("%s: %d changes, p50 %s, p99 %s (target: p50 at most %s)", f.label, len(f.samples),
+		at(50).Round(100*time.Microsecond), at(99).Round(100*time.Microsecond), f.target)
+	f.tb.Log(line)
+	if at(50) > latencyToleranceFactor*f.target {
+		f.tb.Errorf("%s: the median is more than %d times the target", f.label, latencyToleranceFactor)
 	}
 	path := os.Getenv("QUORATE_FIGURES")
 	if path == "" {
@@ -64,23 +64,23 @@ func (f *figures) report() {
 	}
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		f.tests.Fatal(err)
+		f.tb.Fatal(err)
 	}
 	_, err = io.WriteString(file, line+"\n")
 	if err := errors.Join(err, file.Close()); err != nil {
-		f.tests.Fatal(err)
+		f.tb.Fatal(err)
 	}
 }
 
-// seen records when a watch delivered each resourceVersion of a cluster's EndpointSlices.
-type seen struct {
+// watchEventTimes records when a watch delivered each resourceVersion of a cluster's EndpointSlices.
+type watchEventTimes struct {
 	mu    sync.Mutex
 	times map[string]time.Time
 }
 
-func (n *named) watches(cluster string) *seen {
+func (n *bindDeployment) watchEndpointSlices(cluster string) *watchEventTimes {
 	n.t.Helper()
-	s := &seen{times: map[string]time.Time{}}
+	s := &watchEventTimes{times: map[string]time.Time{}}
 	stream, err := n.sandbox.clients[cluster].DiscoveryV1().EndpointSlices(n.settings.Name).Watch(n.t.Context(), metav1.ListOptions{})
 	if err != nil {
 		n.t.Fatal(err)
@@ -98,10 +98,10 @@ func (n *named) watches(cluster string) *seen {
 	return s
 }
 
-// at waits until the watch has delivered a resourceVersion, and returns when that happened.
-func (s *seen) at(t *testing.T, version string) (when time.Time) {
+// arrivalTime waits until the watch has delivered a resourceVersion, and returns when that happened.
+func (s *watchEventTimes) arrivalTime(t *testing.T, version string) (when time.Time) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for when.IsZero() && !t.Failed() {
 		s.mu.Lock()
 		when = s.times[version]
@@ -114,14 +114,14 @@ func (s *seen) at(t *testing.T, version string) (when time.Time) {
 	return when
 }
 
-// answered waits until a server resolves name to exactly this address, and returns the time.
-func answered(ctx context.Context, server, name, address string) (time.Time, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// waitUntilResolved waits until a server resolves name to exactly this address, and returns the time.
+func waitUntilResolved(ctx context.Context, server, name, address string) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for {
-		if got, err := told(ctx, server, name); err == nil && got == address {
+		if got, err := lookupAddresses(ctx, server, name); err == nil && got == address {
 			return time.Now(), nil
 		}
 		select {
@@ -132,76 +132,80 @@ func answered(ctx context.Context, server, name, address string) (time.Time, err
 	}
 }
 
-// follower is a DNS server and its propagation latencies.
-type follower struct {
+// measuredDNSServer is a DNS server and its propagation latencies.
+type measuredDNSServer struct {
 	address string
-	*figures
+	*latencyStats
 }
 
-func (n *named) followers() []follower {
-	server := n.start("dns", "serve", "--listen", "127.0.0.1:0")
-	address := server.Find(n.t, regexp.MustCompile(`serving \S+ at (\S+) `))
-	n.follow()
-	return []follower{
-		{address, &figures{what: "dns serve, from the event to the answer", aim: serveAim, tests: n.t}},
-		{n.primary.Address, &figures{what: "dns sync into BIND, from the event to the answer", aim: syncAim, tests: n.t}},
+func (n *bindDeployment) startDNSServeAndSync() []measuredDNSServer {
+	server := n.startQuorate("dns", "serve", "--listen", "127.0.0.1:0")
+	address := server.WaitForSubmatch(n.t, regexp.MustCompile(`serving \S+ at (\S+) `))
+	n.startDNSSync()
+	return []measuredDNSServer{
+		{address, &latencyStats{label: "dns serve, from the event to the answer", target: dnsServeLatencyTarget, tb: n.t}},
+		{n.primary.Address, &latencyStats{label: "dns sync into BIND, from the event to the answer", target: dnsSyncLatencyTarget,
+			tb: n.t}},
 	}
 }
 
 // Latency is measured from the EndpointSlice event to the first correct answer, both for `dns serve` and for BIND behind `dns sync`.
-func TestNamesFollowFast(t *testing.T) {
+func TestDNSPropagationLatency(t *testing.T) {
 	t.Parallel()
-	n := newNamed(t, sandbox(t, "gate-on"), "fast", 6)
-	clusters := n.plays()
-	both := n.followers()
-	eventually(t, "DNS records on both servers", func() string { return n.differs(n.truths(), both[0].address, both[1].address) })
+	n := newBINDDeployment(t, sharedSandbox(t, "gate-on"), "fast", 6)
+	clusters := n.createFakeEndpoints()
+	targets := n.startDNSServeAndSync()
+	eventually(t, "DNS records on both servers", func() string {
+		return n.diffServedRecords(n.expectedZoneRecords(), targets[0].address, targets[1].address)
+	})
 	var group sync.WaitGroup
 	for _, p := range clusters {
-		events := n.watches(p.cluster)
+		events := n.watchEndpointSlices(p.cluster)
 		group.Go(func() {
-			for i := range changesMeasured / len(clusters) {
+			for i := range measuredAddressChanges / len(clusters) {
 				ordinal := i % len(p.pods)
-				version, address := p.moves(ordinal)
-				n.measure(events, version, n.replica(p.cluster, ordinal), address, both)
+				version, address := p.replacePod(ordinal)
+				n.measurePropagation(events, version, n.replicaDNSName(p.cluster, ordinal), address, targets)
 			}
 		})
 	}
 	group.Wait()
-	for _, f := range both {
-		f.report()
+	for _, f := range targets {
+		f.reportAndCheckMedian()
 	}
 }
 
-// measure records how long each server takes to return the new address.
-func (n *named) measure(events *seen, version, name, address string, all []follower) {
+// measurePropagation records how long each server takes to return the new address.
+func (n *bindDeployment) measurePropagation(events *watchEventTimes, version, name, address string, all []measuredDNSServer) {
 	var group sync.WaitGroup
 	for _, f := range all {
 		group.Go(func() {
-			right, err := answered(n.t.Context(), f.address, name, address)
+			resolvedAt, err := waitUntilResolved(n.t.Context(), f.address, name, address)
 			if err != nil {
 				n.t.Error(err)
 				return
 			}
-			f.add(right.Sub(events.at(n.t, version))) // negative if the server answered before the test's own watch saw the event
+			// negative if the server answered before the test's own watch saw the event
+			f.addSample(resolvedAt.Sub(events.arrivalTime(n.t, version)))
 		})
 	}
 	group.Wait()
 }
 
-// differs describes how the servers' answers differ from want. It returns "" if they match.
-func (n *named) differs(want map[string]string, addresses ...string) string {
+// diffServedRecords describes how the servers' answers differ from want. It returns "" if they match.
+func (n *bindDeployment) diffServedRecords(want map[string]string, addresses ...string) string {
 	n.t.Helper()
 	var out []string
 	for _, address := range addresses {
 		got := map[string]string{}
 		for name := range want {
-			text, err := told(n.t.Context(), address, name)
+			text, err := lookupAddresses(n.t.Context(), address, name)
 			if err != nil {
 				return err.Error()
 			}
 			got[name] = text
 		}
-		if d := differences(want, got); d != "" {
+		if d := diffRecords(want, got); d != "" {
 			out = append(out, "at "+address+":\n"+d)
 		}
 	}
@@ -210,15 +214,15 @@ func (n *named) differs(want map[string]string, addresses ...string) string {
 
 // Two `dns sync` processes run without leader election. Each address is written once, no stale address returns, and the zone is stable
 // afterwards.
-func TestTwoWriters(t *testing.T) {
+func TestConcurrentDNSSyncsConverge(t *testing.T) {
 	t.Parallel()
-	n := newNamed(t, sandbox(t, "gate-on"), "writers", 4)
-	clusters := n.plays()
-	n.follow("--no-lease")
-	n.follow("--no-lease")
-	right := func() string { return n.differs(n.truths(), n.primary.Address) }
-	eventually(t, "DNS records", right)
-	before := n.serial()
+	n := newBINDDeployment(t, sharedSandbox(t, "gate-on"), "writers", 4)
+	clusters := n.createFakeEndpoints()
+	n.startDNSSync("--no-lease")
+	n.startDNSSync("--no-lease")
+	diff := func() string { return n.diffServedRecords(n.expectedZoneRecords(), n.primary.Address) }
+	eventually(t, "DNS records", diff)
+	before := n.zoneSerial()
 	const changes = 40 // per cluster
 	var group sync.WaitGroup
 	for _, p := range clusters {
@@ -226,27 +230,27 @@ func TestTwoWriters(t *testing.T) {
 			tick := time.NewTicker(60 * time.Millisecond)
 			defer tick.Stop()
 			for i := range changes {
-				p.moves(i % len(p.pods))
+				p.replacePod(i % len(p.pods))
 				<-tick.C
 			}
 		})
 	}
 	group.Wait()
-	eventually(t, "DNS records after all changes", right)
-	after := n.serial()
+	eventually(t, "DNS records after all changes", diff)
+	after := n.zoneSerial()
 	// A change affects a replica, its cluster, its region and at most five seeds, with at most one update message each.
-	if moved, most := after-before, uint32(len(clusters)*changes*8); moved > most {
-		t.Errorf("the serial increased by %d; for %d changes, want at most %d", moved, len(clusters)*changes, most)
+	if moved, limit := after-before, uint32(len(clusters)*changes*8); moved > limit {
+		t.Errorf("the serial increased by %d; for %d changes, want at most %d", moved, len(clusters)*changes, limit)
 	}
 	t.Logf("the serial moved by %d for %d changes", after-before, len(clusters)*changes)
 	time.Sleep(2 * time.Second) // the absence of changes produces no event to wait for
-	if rest := n.serial(); rest != after {
+	if rest := n.zoneSerial(); rest != after {
 		t.Errorf("the serial moved from %d to %d although nothing changed: the writers undo each other", after, rest)
 	}
-	n.writtenOnce()
+	n.expectAddressesWrittenOnce()
 }
 
-func (n *named) serial() uint32 {
+func (n *bindDeployment) zoneSerial() uint32 {
 	n.t.Helper()
 	serial, err := n.primary.Serial(n.t.Context())
 	if err != nil {
@@ -255,8 +259,8 @@ func (n *named) serial() uint32 {
 	return serial
 }
 
-// writtenOnce checks in BIND's journal that no replica record was added twice with the same address.
-func (n *named) writtenOnce() {
+// expectAddressesWrittenOnce checks in BIND's journal that no replica record was added twice with the same address.
+func (n *bindDeployment) expectAddressesWrittenOnce() {
 	n.t.Helper()
 	cmd := exec.CommandContext(n.t.Context(), "named-journalprint", "zone0.jnl")
 	cmd.Dir = n.primary.Dir

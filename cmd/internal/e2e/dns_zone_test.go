@@ -15,20 +15,20 @@ import (
 	"quorate.dev/quorate/dns/query"
 )
 
-// named is a deployment whose DNS records are published to a real BIND primary.
-type named struct {
-	*bank
+// bindDeployment is a deployment whose DNS records are published to a real BIND primary.
+type bindDeployment struct {
+	*testDeployment
 	primary *servers.Primary
 }
 
-// newNamed starts BIND with an empty zone, and makes it the topology's only publisher.
-func newNamed(t *testing.T, h *sandboxHandle, name string, replicas int) *named {
+// newBINDDeployment starts BIND with an empty zone, and makes it the topology's only publisher.
+func newBINDDeployment(t *testing.T, h *sandboxHandle, name string, replicas int) *bindDeployment {
 	t.Helper()
-	servers.Needed(t)
-	n := &named{bank: newBank(t, h, name)}
-	n.primary = servers.Start(t, servers.BIND, servers.Config{Zone: n.zone()})
-	n.write(func(s *settings) {
-		s.Publish = publishing(n.primary, n.primary.KeyFile)
+	servers.SkipUnlessEnabled(t)
+	n := &bindDeployment{testDeployment: newTestDeployment(t, h, name)}
+	n.primary = servers.Start(t, servers.BIND, servers.Config{Zone: n.dnsZone()})
+	n.writeTopology(func(s *topologySettings) {
+		s.Publish = rfc2136PublishYAML(n.primary, n.primary.KeyFile)
 		for _, cluster := range clusterNames {
 			s.Replicas[cluster] = replicas
 		}
@@ -36,24 +36,26 @@ func newNamed(t *testing.T, h *sandboxHandle, name string, replicas int) *named 
 	return n
 }
 
-// publishing returns the value of spec.dns.publish for one primary server and its TSIG key file.
-func publishing(p *servers.Primary, keyFile string) string {
+// rfc2136PublishYAML returns the value of spec.dns.publish for one primary server and its TSIG key file.
+func rfc2136PublishYAML(p *servers.Primary, keyFile string) string {
 	return fmt.Sprintf("[{rfc2136: {server: %q, keyName: %q, keyFile: %q}}]", p.Address, p.Key.Name, keyFile)
 }
 
-func (n *named) zone() string { return n.settings.Name + ".db.example.com." }
+func (n *bindDeployment) dnsZone() string { return n.settings.Name + ".db.example.com." }
 
-func (n *named) replica(cluster string, ordinal int) string {
-	return fmt.Sprintf("%s-%d.%s.%s", n.settings.Name, ordinal, cluster, n.zone())
+func (n *bindDeployment) replicaDNSName(cluster string, ordinal int) string {
+	return fmt.Sprintf("%s-%d.%s.%s", n.settings.Name, ordinal, cluster, n.dnsZone())
 }
 
-var regionOf = map[string]string{"usw1": "us-west1", "use1": "us-east1", "euw1": "europe-west1"}
+var regionByCluster = map[string]string{"usw1": "us-west1", "use1": "us-east1", "euw1": "europe-west1"}
 
-// listed returns the A records and the other records of the primary's zone by name. It omits SOA, NS, TSIG and the TXT ownership records.
-func (n *named) listed() (addresses, others map[string][]string) {
+// transferZone returns the A records and the other records of the primary's zone by name. It omits SOA, NS, TSIG and the TXT ownership
+// records.
+func (n *bindDeployment) transferZone() (addresses, others map[string][]string) {
 	n.t.Helper()
 	host, port, _ := strings.Cut(n.primary.Address, ":")
-	out, err := subprocess.Output(exec.CommandContext(n.t.Context(), "dig", "@"+host, "-p", port, "-k", n.primary.KeyFile, n.zone(), "AXFR",
+	out, err := subprocess.Output(exec.CommandContext(n.t.Context(), "dig", "@"+host, "-p", port, "-k", n.primary.KeyFile, n.dnsZone(),
+		"AXFR",
 		"+noall", "+answer"))
 	if err != nil {
 		n.t.Fatal(err)
@@ -75,8 +77,8 @@ func (n *named) listed() (addresses, others map[string][]string) {
 	return addresses, others
 }
 
-// told returns the addresses that a server has for a name, sorted and separated by spaces.
-func told(ctx context.Context, address, name string) (string, error) {
+// lookupAddresses returns the addresses that a server has for a name, sorted and separated by spaces.
+func lookupAddresses(ctx context.Context, address, name string) (string, error) {
 	answer, err := query.Client{}.LookupAddresses(ctx, address, name)
 	if err != nil {
 		return "", err
@@ -89,19 +91,19 @@ func told(ctx context.Context, address, name string) (string, error) {
 	return strings.Join(out, " "), nil
 }
 
-func (n *named) seeds() []string {
+func (n *bindDeployment) seedDNSNames() []string {
 	var out []string
 	for i := range 5 {
-		out = append(out, fmt.Sprintf("join-%d.%s", i, n.zone()))
+		out = append(out, fmt.Sprintf("join-%d.%s", i, n.dnsZone()))
 	}
 	return out
 }
 
-// nsupdate changes the zone as an administrator would.
-func (n *named) nsupdate(lines ...string) {
+// runNsupdate changes the zone as an administrator would.
+func (n *bindDeployment) runNsupdate(lines ...string) {
 	n.t.Helper()
 	host, port, _ := strings.Cut(n.primary.Address, ":")
-	script := fmt.Sprintf("server %s %s\nzone %s\n%s\nsend\n", host, port, n.zone(), strings.Join(lines, "\n"))
+	script := fmt.Sprintf("server %s %s\nzone %s\n%s\nsend\n", host, port, n.dnsZone(), strings.Join(lines, "\n"))
 	cmd := exec.CommandContext(n.t.Context(), "nsupdate", "-k", n.primary.KeyFile)
 	cmd.Stdin = strings.NewReader(script)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -109,37 +111,37 @@ func (n *named) nsupdate(lines ...string) {
 	}
 }
 
-// follow runs `quorate dns sync` until the test finishes.
-func (n *named) follow(args ...string) running {
+// startDNSSync runs `quorate dns sync` until the test finishes.
+func (n *bindDeployment) startDNSSync(args ...string) quorateProcess {
 	n.t.Helper()
-	run := n.start(append([]string{"dns", "sync"}, args...)...)
-	run.WaitFor(n.t, "", "syncing "+n.zone())
+	run := n.startQuorate(append([]string{"dns", "sync"}, args...)...)
+	run.WaitForOutput(n.t, "", "syncing "+n.dnsZone())
 	return run
 }
 
-// patience only keeps a test from hanging. It is generous because a busy machine can be ten times slower than an idle one.
-const patience = 3 * time.Minute
+// waitTimeout only keeps a test from hanging. It is generous because a busy machine can be ten times slower than an idle one.
+const waitTimeout = 3 * time.Minute
 
 // eventually polls check until it returns "", and fails the test after waitTimeout.
-func eventually(t *testing.T, what string, wrong func() string) {
+func eventually(t *testing.T, what string, check func() string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	for {
-		left := wrong()
-		if left == "" {
+		problem := check()
+		if problem == "" {
 			return
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s: timed out after %s:\n%s", what, patience, left)
+			t.Fatalf("%s: timed out after %s:\n%s", what, waitTimeout, problem)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
 
-// differences returns one line for each name whose addresses differ.
-func differences(want, got map[string]string) string {
+// diffRecords returns one line for each name whose addresses differ.
+func diffRecords(want, got map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if got[name] != want[name] {
@@ -154,24 +156,24 @@ func differences(want, got map[string]string) string {
 	return strings.Join(out, "\n")
 }
 
-// judge checks that the zone contains the wanted records, valid seed and SRV records, and nothing else.
-func (n *named) judge(want map[string]string, addresses []string) {
+// expectZoneMatches checks that the zone contains the wanted records, valid seed and SRV records, and nothing else.
+func (n *bindDeployment) expectZoneMatches(want map[string]string, addresses []string) {
 	n.t.Helper()
-	listed, others := n.listed()
+	listed, others := n.transferZone()
 	got := map[string]string{}
 	for name, values := range listed {
 		got[name] = strings.Join(values, " ")
 	}
-	for _, seed := range n.seeds() {
-		if !isReplica(want, n.settings.Name, got[seed]) {
+	for _, seed := range n.seedDNSNames() {
+		if !isReplicaAddress(want, n.settings.Name, got[seed]) {
 			n.t.Errorf("%s is %q, which belongs to no replica", seed, got[seed])
 		}
-		if other, err := told(n.t.Context(), addresses[0], seed); err != nil || other != got[seed] {
+		if other, err := lookupAddresses(n.t.Context(), addresses[0], seed); err != nil || other != got[seed] {
 			n.t.Errorf("%s is %q on one DNS server and %q on the other (%v)", seed, other, got[seed], err)
 		}
 		delete(got, seed)
 	}
-	if d := differences(want, got); d != "" {
+	if d := diffRecords(want, got); d != "" {
 		n.t.Errorf("the zone:\n%s", d)
 	}
 	for name, values := range others {
@@ -182,12 +184,13 @@ func (n *named) judge(want map[string]string, addresses []string) {
 			}
 		}
 	}
-	if gone := n.differs(map[string]string{n.replica("use1", 6): "", n.replica("euw1", 99): ""}, addresses...); gone != "" {
+	if gone := n.diffServedRecords(map[string]string{n.replicaDNSName("use1", 6): "", n.replicaDNSName("euw1", 99): ""},
+		addresses...); gone != "" {
 		n.t.Errorf("stale names: %s", gone)
 	}
 }
 
-func isReplica(want map[string]string, deployment, address string) bool {
+func isReplicaAddress(want map[string]string, deployment, address string) bool {
 	for name, value := range want {
 		if strings.HasPrefix(name, deployment+"-") && value == address {
 			return true

@@ -20,69 +20,70 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// drills runs drills against a deployment whose clusters enforce NetworkPolicies.
-type drills struct {
-	*bank
-	shop   *httptest.Server // an application that the drill probes continuously
-	closed atomic.Int64     // probeTarget returns 503 until this Unix time in nanoseconds
+// drillRunner runs drills against a deployment whose clusters enforce NetworkPolicies.
+type drillRunner struct {
+	*testDeployment
+	probeTarget *httptest.Server // an application that the drill probes continuously
+	downUntil   atomic.Int64     // probeTarget returns 503 until this Unix time in nanoseconds
 }
 
-func newDrills(b *bank) *drills {
-	d := &drills{bank: b}
-	d.shop = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if time.Now().UnixNano() < d.closed.Load() {
+func newDrillRunner(d *testDeployment) *drillRunner {
+	runner := &drillRunner{testDeployment: d}
+	runner.probeTarget = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if time.Now().UnixNano() < runner.downUntil.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}))
-	b.t.Cleanup(d.shop.Close)
-	return d
+	d.t.Cleanup(runner.probeTarget.Close)
+	return runner
 }
 
-// runs runs a drill, calls onInjected once the failure is injected, and checks the exit code.
-func (d *drills) runs(code int, struck func(running), args ...string) {
+// runDrill runs a drill, calls onInjected once the failure is injected, and checks the exit code.
+func (d *drillRunner) runDrill(code int, onInjected func(quorateProcess), args ...string) {
 	d.t.Helper()
-	run := d.start(append([]string{"drill", "run", "--auto-approve", "--observe", "1s", "--write", "--probe", d.shop.URL}, args...)...)
+	run := d.startQuorate(append([]string{"drill", "run", "--auto-approve", "--observe", "1s", "--write", "--probe", d.probeTarget.URL},
+		args...)...)
 	fault := "injecting failure: "
 	if args[0] == "failover-failback" {
 		fault = "starting evacuation: "
 	}
-	run.narrates(d.t, fault)
-	struck(run)
+	run.waitForProgress(d.t, fault)
+	onInjected(run)
 	if got := run.Wait(); got != code {
 		d.t.Errorf("%s: exit %d, want %d\n%s", strings.Join(args, " "), got, code, run.Output())
 	}
 }
 
-// ended checks the verdict that the clusters recorded for the last drill, and that no writes were lost.
-func (d *drills) ended(verdict drill.Verdict) {
+// expectRecordedVerdict checks the verdict that the clusters recorded for the last drill, and that no writes were lost.
+func (d *drillRunner) expectRecordedVerdict(verdict drill.Verdict) {
 	d.t.Helper()
-	var told struct{ Drills []regions.DrillRecord }
-	d.document(&told, 0, "drill", "list")
-	assert.Equal(d.t, drill.Verdict(told.Drills[0].Verdict), verdict)
-	lost := told.Drills[0].WritesLost
-	assert.Assert(d.t, verdict == drill.Aborted || lost != nil && *lost == 0, "%+v", told.Drills[0])
+	var list struct{ Drills []regions.DrillRecord }
+	d.runForJSON(&list, 0, "drill", "list")
+	assert.Equal(d.t, drill.Verdict(list.Drills[0].Verdict), verdict)
+	lost := list.Drills[0].WritesLost
+	assert.Assert(d.t, verdict == drill.Aborted || lost != nil && *lost == 0, "%+v", list.Drills[0])
 }
 
 // Each drill runs three times: it passes, it fails because the probe target exceeds the recovery time, and it is aborted by an interrupt.
 // The deployment returns to steady state afterwards.
-func TestDrill(t *testing.T) {
+func TestDrillPassesFailsAndAborts(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "drilled")
-	b.expect(12, "drill", "run", "region-loss", "--lose", "us-east1", "--dry-run") // nothing is installed yet
-	b.apply()
-	b.expect(10, "drill", "run", "region-loss", "--lose", "mars", "--dry-run")
-	b.expect(12, "drill", "run", "partition", "--lose", "us-east1", "--dry-run") // the pod CIDRs are unknown
-	b.write(func(s *settings) { s.PodRanges = true })
-	b.countsVoters("drill", "run", "partition", "--lose", "us-east1")
-	printed := b.grant("drill", "rights-drill")
-	operator := *b // has exactly the printed permissions
-	var record *recorder
-	operator.sandbox, record = b.sandbox.as(t, "rights-drill")
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "drilled")
+	d.expectExit(12, "drill", "run", "region-loss", "--lose", "us-east1", "--dry-run") // nothing is installed yet
+	d.mustApply()
+	d.expectExit(10, "drill", "run", "region-loss", "--lose", "mars", "--dry-run")
+	d.expectExit(12, "drill", "run", "partition", "--lose", "us-east1", "--dry-run") // the pod CIDRs are unknown
+	d.writeTopology(func(s *topologySettings) { s.PodRanges = true })
+	d.expectPlanQueriesVoters("drill", "run", "partition", "--lose", "us-east1")
+	printed := d.grantRBACMode("drill", "rights-drill")
+	operator := *d // has exactly the printed permissions
+	var usage *permissionRecorder
+	operator.sandbox, usage = d.sandbox.impersonateUser(t, "rights-drill")
 
-	seen := filepath.Join(t.TempDir(), "drill.json")
+	reportFile := filepath.Join(t.TempDir(), "drill.json")
 	all := [][]string{
 		// The duration is long enough that the injected failure must be renewed.
-		{"region-loss", "--lose", "us-east1", "--duration", "22s", "--probe", "pod:cockroach version", "--report", seen},
+		{"region-loss", "--lose", "us-east1", "--duration", "22s", "--probe", "pod:cockroach version", "--report", reportFile},
 		{"zone-loss", "--lose", "us-east1-a", "--lasts", "10s"}, // the alias of --duration
 		{"replica-loss", "--lose", "use1/drilled-0"},
 		{"partition", "--lose", "us-east1", "--duration", "10s"},
@@ -94,34 +95,34 @@ func TestDrill(t *testing.T) {
 		all = all[:1] // the container tests cover most of the others
 	}
 	for _, args := range all {
-		who := &operator
+		actor := &operator
 		if args[0] == "failover-failback" {
-			who = b // needs the permissions of apply
+			actor = d // needs the permissions of apply
 		}
-		d := newDrills(who)
-		d.runs(0, func(running) {}, args...)
-		d.ended(drill.Passed)
-		d.runs(13, func(running) { d.closed.Store(time.Now().Add(5 * time.Second).UnixNano()) },
+		runner := newDrillRunner(actor)
+		runner.runDrill(0, func(quorateProcess) {}, args...)
+		runner.expectRecordedVerdict(drill.Passed)
+		runner.runDrill(13, func(quorateProcess) { runner.downUntil.Store(time.Now().Add(5 * time.Second).UnixNano()) },
 			append(args, "--max-recovery-time", "2s")...)
-		d.ended(drill.Failed)
-		d.runs(14, func(r running) { assert.NilError(t, r.Signal(syscall.SIGINT)) }, args...)
-		d.ended(drill.Aborted)
-		b.apply() // runs the pending database health check
-		b.expectSettled()
+		runner.expectRecordedVerdict(drill.Failed)
+		runner.runDrill(14, func(r quorateProcess) { assert.NilError(t, r.Signal(syscall.SIGINT)) }, args...)
+		runner.expectRecordedVerdict(drill.Aborted)
+		d.mustApply() // runs the pending database health check
+		d.expectSteadyState()
 	}
-	var whole report.Report
-	text, err := os.ReadFile(seen)
+	var drillReport report.Report
+	text, err := os.ReadFile(reportFile)
 	assert.NilError(t, err)
-	assert.NilError(t, json.Unmarshal(text, &whole))
-	assert.Equal(t, len(whole.Drill.Accounts), 5) // the database and the command in both surviving regions, and the probe target
-	var told struct{ Trends []drill.Trend }
-	b.document(&told, 0, "drill", "report")
-	assert.Equal(t, len(told.Trends), len(all)) // one per kind of drill, latest first
-	first := told.Trends[len(all)-1]
+	assert.NilError(t, json.Unmarshal(text, &drillReport))
+	assert.Equal(t, len(drillReport.Drill.Accounts), 5) // the database and the command in both surviving regions, and the probe target
+	var summary struct{ Trends []drill.Trend }
+	d.runForJSON(&summary, 0, "drill", "report")
+	assert.Equal(t, len(summary.Trends), len(all)) // one per kind of drill, latest first
+	first := summary.Trends[len(all)-1]
 	assert.Equal(t, first.Drill, "region-loss")
 	assert.Equal(t, first.Passed, 1)
-	if left := record.unused("use1", printed["use1"].rights()); variants.All && len(left) > 0 {
-		t.Errorf("permissions printed but never used:\n  %s", strings.Join(left, "\n  "))
+	if unused := usage.unusedPermissions("use1", printed["use1"].listPermissions()); variants.All && len(unused) > 0 {
+		t.Errorf("permissions printed but never used:\n  %s", strings.Join(unused, "\n  "))
 	}
-	b.expectEmpty()
+	d.expectEmptyPlan()
 }

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-func ready(doc statusDocument) int {
+func countReadyReplicas(doc statusOutput) int {
 	n := 0
 	for _, c := range doc.Clusters {
 		for _, m := range c.Pools[0].Members {
@@ -29,71 +29,71 @@ func ready(doc statusDocument) int {
 }
 
 // Of two concurrent applies, one proceeds. The other names the lock holder and exits 11.
-func TestTwoApplies(t *testing.T) {
+func TestConcurrentApplyIsLockedOut(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "twice")
-	b.write(func(s *settings) { s.Soak = "1s"; s.CanarySoak = "15s" })
-	b.apply()
-	b.write(func(s *settings) { s.Image = "v25.4.1" })
-	first := b.start("apply", "--auto-approve")
-	first.narrates(t, "usw1/twice-1")
-	second := b.expect(11, "apply", "--auto-approve")
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "twice")
+	d.writeTopology(func(s *topologySettings) { s.Soak = "1s"; s.CanarySoak = "15s" })
+	d.mustApply()
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	first := d.startQuorate("apply", "--auto-approve")
+	first.waitForProgress(t, "usw1/twice-1")
+	second := d.expectExit(11, "apply", "--auto-approve")
 	if !strings.Contains(second.stderr, "quorate apply on ") {
 		t.Errorf("the second run does not say who holds the lock:\n%s", second.stderr)
 	}
-	b.expect(11, "unlock", b.lockedBy())
-	b.expect(0, "pause")
-	first.narrates(t, "`quorate resume`")
-	b.expect(0, "resume")
+	d.expectExit(11, "unlock", d.lockHolderRunID())
+	d.expectExit(0, "pause")
+	first.waitForProgress(t, "`quorate resume`")
+	d.expectExit(0, "resume")
 	if code := first.Wait(); code != 0 {
 		t.Fatalf("the first run: exit %d\n%s", code, first.Output())
 	}
-	b.expectSettled()
+	d.expectSteadyState()
 }
 
-// lockedBy returns the run that holds the lock in every cluster.
-func (b *bank) lockedBy() string {
-	b.t.Helper()
+// lockHolderRunID returns the run that holds the lock in every cluster.
+func (d *testDeployment) lockHolderRunID() string {
+	d.t.Helper()
 	var lock struct {
 		Clusters []struct{ Cluster, Run string }
 	}
-	if err := json.Unmarshal([]byte(b.expect(0, "lock", "--output", "json").stdout), &lock); err != nil {
-		b.t.Fatal(err)
+	if err := json.Unmarshal([]byte(d.expectExit(0, "lock", "--output", "json").stdout), &lock); err != nil {
+		d.t.Fatal(err)
 	}
 	for _, c := range lock.Clusters {
 		if c.Run == "" || c.Run != lock.Clusters[0].Run {
-			b.t.Fatalf("the lock is %+v", lock.Clusters)
+			d.t.Fatalf("the lock is %+v", lock.Clusters)
 		}
 	}
 	return lock.Clusters[0].Run
 }
 
 // An upgrade from a saved plan is killed with SIGKILL. After an unlock, the same plan is accepted again and completes.
-func TestKilled(t *testing.T) {
+func TestSavedPlanResumesAfterKill(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "killed")
-	b.apply()
-	recorded := podwatch.Record(t, b.sandbox.clients, "killed")
-	before := len(b.journals())
-	b.write(func(s *settings) { s.Image = "v25.4.1" })
-	file := filepath.Join(b.dir, "killed.plan")
-	b.expect(0, "plan", "-o", file)
-	run := b.start("apply", file)
-	run.narrates(t, "use1/killed-1")
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "killed")
+	d.mustApply()
+	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "killed")
+	before := len(d.journalEntries())
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	file := filepath.Join(d.dir, "killed.plan")
+	d.expectExit(0, "plan", "-o", file)
+	run := d.startQuorate("apply", file)
+	run.waitForProgress(t, "use1/killed-1")
 	if err := run.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	run.Wait()
-	b.history("dead", "done") // reported immediately, although its Leases have not expired
-	dead := b.lockedBy()
-	b.expect(0, "unlock", dead, "--state-dir", t.TempDir()) // as if from another machine
-	b.expect(10, "unlock", dead)
-	r := b.expect(0, "apply", file)
+	d.expectRunHistory("dead", "done") // reported immediately, although its Leases have not expired
+	dead := d.lockHolderRunID()
+	d.expectExit(0, "unlock", dead, "--state-dir", t.TempDir()) // as if from another machine
+	d.expectExit(10, "unlock", dead)
+	r := d.expectExit(0, "apply", file)
 	if !strings.Contains(r.stderr, file) {
 		t.Errorf("the second run does not say that it continues the saved plan:\n%s", r.stderr)
 	}
-	recorded.Close()
-	order := recorded.Judge(t, b.journals()[before:])
+	podEvents.Close()
+	order := podEvents.AssertOneDownAtATime(t, d.journalEntries()[before:])
 	for i, target := range order {
 		for _, earlier := range order[:i] {
 			if earlier == target && target != "use1/killed-1" {
@@ -101,52 +101,53 @@ func TestKilled(t *testing.T) {
 			}
 		}
 	}
-	b.tellsOfTheDead("use1/partition/killed-1")
-	b.expectSettled()
-	b.expectEmpty()
+	d.expectKilledRunRecorded("use1/partition/killed-1")
+	d.expectSteadyState()
+	d.expectEmptyPlan()
 }
 
-// history checks the states of the recorded runs, newest first, and returns the runs.
-func (b *bank) history(states ...string) []view.Run {
-	b.t.Helper()
-	var told view.History
-	b.document(&told, 0, "history")
+// expectRunHistory checks the states of the recorded runs, newest first, and returns the runs.
+func (d *testDeployment) expectRunHistory(states ...string) []view.RecordedRun {
+	d.t.Helper()
+	var history view.History
+	d.runForJSON(&history, 0, "history")
 	var found []string
-	for _, run := range told.Runs {
+	for _, run := range history.Runs {
 		found = append(found, run.State)
 	}
 	if !slices.Equal(found, states) {
-		b.t.Fatalf("the runs are %v, want %v:\n%+v", found, states, told)
+		d.t.Fatalf("the runs are %v, want %v:\n%+v", found, states, history)
 	}
-	return told.Runs
+	return history.Runs
 }
 
-// tellsOfTheDead checks the history of a run that was killed as step began. It must name that step or the last update that the run wrote,
-// and the next run must have finished.
-func (b *bank) tellsOfTheDead(step string) {
-	b.t.Helper()
-	dead, taken := b.history("done", "dead", "done")[1], ""
-	for _, e := range b.journals() {
+// expectKilledRunRecorded checks the history of a run that was killed as step began. It must name that step or the last update that the
+// run wrote, and the next run must have finished.
+func (d *testDeployment) expectKilledRunRecorded(step string) {
+	d.t.Helper()
+	dead, lastUpdateStep := d.expectRunHistory("done", "dead", "done")[1], ""
+	for _, e := range d.journalEntries() {
 		if e.Run == dead.ID && e.Event == journal.StepWrote && strings.Contains(e.Step, "/partition/") {
-			taken = e.Step
+			lastUpdateStep = e.Step
 		}
 	}
-	if dead.Step != taken && dead.Step != step || dead.Done == 0 || dead.Done >= dead.Steps || dead.Journal == "" || dead.Seconds <= 0 {
-		b.t.Errorf("run killed in step %s after %s is recorded as %+v", step, taken, dead)
+	if dead.Step != lastUpdateStep && dead.Step != step || dead.Done == 0 || dead.Done >= dead.Steps || dead.Journal == "" ||
+		dead.Seconds <= 0 {
+		d.t.Errorf("run killed in step %s after %s is recorded as %+v", step, lastUpdateStep, dead)
 	}
 }
 
-func (b *bank) waitReachable() {
-	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
+func (d *testDeployment) waitUntilReachableAndReady() {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(d.t.Context(), waitTimeout)
 	defer cancel()
 	for {
-		if r := b.quorate("status", "--output", "json"); r.code == 0 && !bytes.Contains([]byte(r.stdout), []byte(`"ready": false`)) {
+		if r := d.runQuorate("status", "--output", "json"); r.code == 0 && !bytes.Contains([]byte(r.stdout), []byte(`"ready": false`)) {
 			return
 		}
 		select {
 		case <-ctx.Done():
-			b.t.Fatal("the clusters did not become reachable")
+			d.t.Fatal("the clusters did not become reachable")
 		case <-time.After(500 * time.Millisecond):
 		}
 	}

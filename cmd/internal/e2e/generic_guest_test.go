@@ -17,13 +17,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// guest deploys an upstream example with the generic profile.
-type guest struct {
-	*bank
-	bundle bundle
+// genericDeployment deploys an upstream example with the generic profile.
+type genericDeployment struct {
+	*testDeployment
+	example upstreamExample
 }
 
-const guestTopology = `apiVersion: quorate.dev/v1alpha1
+const genericTopologyTemplate = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: {{.Name}}}
 spec:
@@ -41,15 +41,16 @@ spec:
     - {name: europe-west1, clusters: [{name: euw1, pools: { {{.Pool}}: {{.Replicas.euw1}} }}]}
 `
 
-// newGuest copies the example's manifests unchanged into a kustomize base.
-func newGuest(t *testing.T, b bundle, module string) *guest {
+// newGenericDeployment copies the example's manifests unchanged into a kustomize base.
+func newGenericDeployment(t *testing.T, example upstreamExample, module string) *genericDeployment {
 	t.Helper()
-	g := &guest{bundle: b, bank: &bank{t: t, sandbox: sandbox(t, "gate-on"), dir: t.TempDir(), settings: settings{
-		Name: "guest-" + b.name, Image: b.tag, Replicas: maps.Clone(b.first),
-	}}}
-	manifests, err := filepath.Glob(filepath.Join(module, "test/e2e/testing-manifests/statefulset", b.name, "*.yaml"))
+	g := &genericDeployment{example: example, testDeployment: &testDeployment{t: t, sandbox: sharedSandbox(t, "gate-on"),
+		dir: t.TempDir(), settings: topologySettings{
+			Name: "guest-" + example.name, Image: example.tag, Replicas: maps.Clone(example.initialReplicas),
+		}}}
+	manifests, err := filepath.Glob(filepath.Join(module, "test/e2e/testing-manifests/statefulset", example.name, "*.yaml"))
 	if err != nil || len(manifests) < 2 {
-		t.Fatalf("the module's manifests of %s: %v, %v", b.name, manifests, err)
+		t.Fatalf("the module's manifests of %s: %v, %v", example.name, manifests, err)
 	}
 	if err := os.Mkdir(filepath.Join(g.dir, "base"), 0o700); err != nil {
 		t.Fatal(err)
@@ -59,22 +60,22 @@ func newGuest(t *testing.T, b bundle, module string) *guest {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g.put(filepath.Base(manifest), text)
+		g.writeBaseFile(filepath.Base(manifest), text)
 	}
-	g.kustomization("")
-	g.write(func(*settings) {})
+	g.writeKustomization("")
+	g.writeTopology(func(*topologySettings) {})
 	return g
 }
 
-func (g *guest) put(name string, text []byte) {
+func (g *genericDeployment) writeBaseFile(name string, text []byte) {
 	g.t.Helper()
 	if err := os.WriteFile(filepath.Join(g.dir, "base", name), text, 0o600); err != nil {
 		g.t.Fatal(err)
 	}
 }
 
-// kustomization lists all manifests of the base, and appends change.
-func (g *guest) kustomization(change string) {
+// writeKustomization lists all manifests of the base, and appends change.
+func (g *genericDeployment) writeKustomization(change string) {
 	g.t.Helper()
 	files, err := filepath.Glob(filepath.Join(g.dir, "base", "*.yaml"))
 	if err != nil {
@@ -86,42 +87,42 @@ func (g *guest) kustomization(change string) {
 			text += "- " + name + "\n"
 		}
 	}
-	g.put("kustomization.yaml", []byte(text+change))
+	g.writeBaseFile("kustomization.yaml", []byte(text+change))
 }
 
-func (g *guest) write(change func(*settings)) {
+func (g *genericDeployment) writeTopology(change func(*topologySettings)) {
 	g.t.Helper()
 	change(&g.settings)
 	var text bytes.Buffer
-	err := template.Must(template.New("topology").Parse(guestTopology)).Execute(&text, struct {
-		settings
+	err := template.Must(template.New("topology").Parse(genericTopologyTemplate)).Execute(&text, struct {
+		topologySettings
 		Repository, Model, Pool string
-	}{g.settings, g.bundle.image, g.bundle.model, g.bundle.pool})
+	}{g.settings, g.example.image, g.example.model, g.example.pool})
 	if err == nil {
-		err = os.WriteFile(g.file(), text.Bytes(), 0o600)
+		err = os.WriteFile(g.topologyPath(), text.Bytes(), 0o600)
 	}
 	if err != nil {
 		g.t.Fatal(err)
 	}
 }
 
-func (g *guest) replicas() []string {
+func (g *genericDeployment) replicasInUpdateOrder() []string {
 	var out []string
 	for _, cluster := range clusterNames {
 		for ordinal := g.settings.Replicas[cluster] - 1; ordinal >= 0; ordinal-- {
-			out = append(out, cluster+"/"+g.bundle.pool+"-"+strconv.Itoa(ordinal))
+			out = append(out, cluster+"/"+g.example.pool+"-"+strconv.Itoa(ordinal))
 		}
 	}
 	return out
 }
 
-// quiet includes the pods of Deployments, for which no step waits.
-func (g *guest) quiet() {
+// waitForAllPodsReady includes the pods of Deployments, for which no step waits.
+func (g *genericDeployment) waitForAllPodsReady() {
 	g.t.Helper()
-	err := wait.PollUntilContextTimeout(g.t.Context(), 100*time.Millisecond, patience, true, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(g.t.Context(), 100*time.Millisecond, waitTimeout, true, func(ctx context.Context) (bool, error) {
 		for _, client := range g.sandbox.clients {
 			pods, err := client.CoreV1().Pods(g.settings.Name).List(ctx, metav1.ListOptions{})
-			if err != nil || slices.ContainsFunc(pods.Items, unsettled) {
+			if err != nil || slices.ContainsFunc(pods.Items, isUnreadyOrTerminating) {
 				return false, err
 			}
 		}
@@ -132,7 +133,7 @@ func (g *guest) quiet() {
 	}
 }
 
-func unsettled(pod corev1.Pod) bool {
+func isUnreadyOrTerminating(pod corev1.Pod) bool {
 	return pod.DeletionTimestamp != nil || !slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})

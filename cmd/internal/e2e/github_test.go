@@ -16,10 +16,10 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// gh implements the `gh` commands that the workflow uses, following its manual. The pull request has at most one comment from the
-// workflow. That comment and the artifacts are files, and the file `merged` names the merged commit. A run's ID is its commit. Without a
-// run ID, the newest artifact of any run is downloaded.
-const gh = `case "$*" in
+// fakeGitHubCLIScript implements the `gh` commands that the workflow uses, following its manual. The pull request has at most one comment
+// from the workflow. That comment and the artifacts are files, and the file `merged` names the merged commit. A run's ID is its commit.
+// Without a run ID, the newest artifact of any run is downloaded.
+const fakeGitHubCLIScript = `case "$*" in
 "api --paginate repos/$GITHUB_REPOSITORY/issues/7/comments --jq "*) [ ! -e "$GITHUB/comment" ] || echo 1 ;;
 "api --silent --method POST repos/$GITHUB_REPOSITORY/issues/7/comments --field body=@"*) [ ! -e "$GITHUB/comment" ] && cp "${7#body=@}" "$GITHUB/comment" ;;
 "api --silent --method PATCH repos/$GITHUB_REPOSITORY/issues/comments/1 --field body=@"*) cp "${7#body=@}" "$GITHUB/comment" ;;
@@ -29,45 +29,45 @@ const gh = `case "$*" in
 *) exit 1 ;;
 esac`
 
-// pipeline runs the scripts of a GitHub Actions workflow, and simulates its actions.
-type pipeline struct {
-	t      *testing.T
-	dir    string
-	github string // the fake GitHub's state and executables
-	temp   string // RUNNER_TEMP; keeps the files of earlier jobs
-	commit string // identifies the head commit of the pull request
-	env    []string
+// workflowRunner runs the scripts of a GitHub Actions workflow, and simulates its actions.
+type workflowRunner struct {
+	t             *testing.T
+	checkoutDir   string
+	githubDir     string // the fake GitHub's state and executables
+	runnerTempDir string // RUNNER_TEMP; keeps the files of earlier jobs
+	commit        string // identifies the head commit of the pull request
+	env           []string
 	// expressions holds the values of ${{ … }} expressions.
 	expressions map[string]string
-	jobs        map[string]struct{ Steps []pipelineStep }
+	jobs        map[string]struct{ Steps []workflowStep }
 }
 
-type pipelineStep struct {
+type workflowStep struct {
 	ID, If, Uses, Run string
 	Env, With         map[string]string
 }
 
-func newPipeline(t *testing.T, file string) *pipeline {
+func newWorkflowRunner(t *testing.T, file string) *workflowRunner {
 	t.Helper()
-	p := &pipeline{t: t, dir: t.TempDir(), github: t.TempDir(), temp: t.TempDir(), commit: "reviewed"}
-	p.expressions = map[string]string{"github.token": "token", "github.event.number": "7", "runner.temp": p.temp}
-	p.env = append(os.Environ(), "PATH="+p.github+":"+os.Getenv("PATH"), "GITHUB="+p.github,
-		"GITHUB_STEP_SUMMARY="+filepath.Join(p.github, "summary"), "GITHUB_OUTPUT="+filepath.Join(p.github, "output"),
-		"GITHUB_REPOSITORY=example/databases", "GITHUB_SHA=merge", "RUNNER_TEMP="+p.temp)
+	p := &workflowRunner{t: t, checkoutDir: t.TempDir(), githubDir: t.TempDir(), runnerTempDir: t.TempDir(), commit: "reviewed"}
+	p.expressions = map[string]string{"github.token": "token", "github.event.number": "7", "runner.temp": p.runnerTempDir}
+	p.env = append(os.Environ(), "PATH="+p.githubDir+":"+os.Getenv("PATH"), "GITHUB="+p.githubDir,
+		"GITHUB_STEP_SUMMARY="+filepath.Join(p.githubDir, "summary"), "GITHUB_OUTPUT="+filepath.Join(p.githubDir, "output"),
+		"GITHUB_REPOSITORY=example/databases", "GITHUB_SHA=merge", "RUNNER_TEMP="+p.runnerTempDir)
 	data, err := os.ReadFile("../../../docs/examples/pipelines/" + file)
 	assert.NilError(t, err)
 	var workflow struct{ Jobs yaml.Node }
 	assert.NilError(t, yaml.Unmarshal(data, &workflow))
 	assert.NilError(t, workflow.Jobs.Decode(&p.jobs))
-	subprocess.Program(t, filepath.Join(p.github, "gh"), gh)
-	p.git("init", "--quiet")
+	subprocess.WriteShellScript(t, filepath.Join(p.githubDir, "gh"), fakeGitHubCLIScript)
+	p.runGit("init", "--quiet")
 	return p
 }
 
-func (p *pipeline) git(args ...string) (said string) {
+func (p *workflowRunner) runGit(args ...string) (output string) {
 	p.t.Helper()
 	cmd := exec.CommandContext(p.t.Context(), "git", append([]string{
-		"-C", p.dir, "-c", "user.name=author", "-c", "user.email=author@example.com",
+		"-C", p.checkoutDir, "-c", "user.name=author", "-c", "user.email=author@example.com",
 	}, args...)...)
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null")
 	r := subprocess.Run(p.t, cmd)
@@ -75,104 +75,104 @@ func (p *pipeline) git(args ...string) (said string) {
 	return r.Stdout
 }
 
-// commits writes a file into the checkout, and commits it with all other changes.
-func (p *pipeline) commits(file, text string) {
+// commitFile writes a file into the checkout, and commits it with all other changes.
+func (p *workflowRunner) commitFile(file, text string) {
 	p.t.Helper()
-	file = filepath.Join(p.dir, file)
+	file = filepath.Join(p.checkoutDir, file)
 	assert.NilError(p.t, os.MkdirAll(filepath.Dir(file), 0o700))
 	assert.NilError(p.t, os.WriteFile(file, []byte(text), 0o600))
-	p.git("add", "--all")
-	p.git("commit", "--quiet", "--allow-empty", "--message", file)
+	p.runGit("add", "--all")
+	p.runGit("commit", "--quiet", "--allow-empty", "--message", file)
 }
 
-// runs returns a job's exit code and output, and checks that it did not modify the checkout.
-func (p *pipeline) runs(job string) (code int, said string) {
+// runJob returns a job's exit code and output, and checks that it did not modify the checkout.
+func (p *workflowRunner) runJob(job string) (code int, output string) {
 	p.t.Helper()
 	maps.DeleteFunc(p.expressions, func(name, _ string) bool { return strings.HasPrefix(name, "steps.") })
 	for _, step := range p.jobs[job].Steps {
 		switch {
-		case !p.goesOn(step.If, code):
+		case !p.shouldRunStep(step.If, code):
 		case strings.HasPrefix(step.Uses, "actions/upload-artifact@"):
-			p.uploads(step.With)
+			p.uploadArtifact(step.With)
 		case step.Run != "":
-			r := p.script(step)
-			said += r.Stdout + r.Stderr
+			r := p.runStepScript(step)
+			output += r.Stdout + r.Stderr
 			if code == 0 {
 				code = r.Code
 			}
 		}
 	}
-	assert.Equal(p.t, p.git("status", "--porcelain", "--ignored"), "", said)
-	return code, said
+	assert.Equal(p.t, p.runGit("status", "--porcelain", "--ignored"), "", output)
+	return code, output
 }
 
-// goesOn evaluates a step's `if` condition. After a failure, only steps with always() or !cancelled() run.
-func (p *pipeline) goesOn(condition string, code int) bool {
-	goes := code == 0
+// shouldRunStep evaluates a step's `if` condition. After a failure, only steps with always() or !cancelled() run.
+func (p *workflowRunner) shouldRunStep(condition string, code int) bool {
+	shouldRun := code == 0
 	for term := range strings.SplitSeq(condition, " && ") {
 		switch {
 		case term == "!cancelled()", term == "always()":
-			goes = true
+			shouldRun = true
 		case term != "" && p.expressions[term] == "":
 			return false
 		}
 	}
-	return goes
+	return shouldRun
 }
 
-func (p *pipeline) script(step pipelineStep) subprocess.Result {
+func (p *workflowRunner) runStepScript(step workflowStep) subprocess.Result {
 	p.t.Helper()
 	cmd := exec.CommandContext(p.t.Context(), "bash", "-e", "-c", step.Run)
-	cmd.Dir, cmd.Env = p.dir, p.env
+	cmd.Dir, cmd.Env = p.checkoutDir, p.env
 	for name, value := range step.Env {
-		cmd.Env = append(cmd.Env, name+"="+p.filledIn(value))
+		cmd.Env = append(cmd.Env, name+"="+p.expandExpressions(value))
 	}
-	output := filepath.Join(p.github, "output")
+	output := filepath.Join(p.githubDir, "output")
 	assert.NilError(p.t, os.WriteFile(output, nil, 0o600))
 	r := subprocess.Run(p.t, cmd)
-	for lines := bufio.NewScanner(strings.NewReader(contentOf(p.t, output))); lines.Scan(); {
+	for lines := bufio.NewScanner(strings.NewReader(mustReadFile(p.t, output))); lines.Scan(); {
 		name, value, _ := strings.Cut(lines.Text(), "=")
 		p.expressions["steps."+step.ID+".outputs."+name] = value
 	}
 	return r
 }
 
-var expression = regexp.MustCompile(`\$\{\{ (.*?) \}\}`)
+var workflowExpressionPattern = regexp.MustCompile(`\$\{\{ (.*?) \}\}`)
 
-func (p *pipeline) filledIn(value string) string {
+func (p *workflowRunner) expandExpressions(value string) string {
 	p.t.Helper()
-	return expression.ReplaceAllStringFunc(value, func(one string) string {
-		text, known := p.expressions[expression.FindStringSubmatch(one)[1]]
+	return workflowExpressionPattern.ReplaceAllStringFunc(value, func(one string) string {
+		text, known := p.expressions[workflowExpressionPattern.FindStringSubmatch(one)[1]]
 		assert.Assert(p.t, known, "no value for %s", one)
 		return text
 	})
 }
 
-// uploads simulates actions/upload-artifact.
-func (p *pipeline) uploads(with map[string]string) {
+// uploadArtifact simulates actions/upload-artifact.
+func (p *workflowRunner) uploadArtifact(with map[string]string) {
 	p.t.Helper()
-	file := p.filledIn(with["path"])
+	file := p.expandExpressions(with["path"])
 	if _, err := os.Stat(file); err != nil && with["if-no-files-found"] != "error" {
 		return
 	}
-	p.holds(p.commit, with["name"], filepath.Base(file), contentOf(p.t, file))
+	p.storeArtifactFile(p.commit, with["name"], filepath.Base(file), mustReadFile(p.t, file))
 }
 
-func (p *pipeline) holds(run, artifact, file, text string) {
+func (p *workflowRunner) storeArtifactFile(run, artifact, file, text string) {
 	p.t.Helper()
-	dir := filepath.Join(p.github, "runs", run, artifact)
+	dir := filepath.Join(p.githubDir, "runs", run, artifact)
 	assert.NilError(p.t, os.MkdirAll(dir, 0o700))
 	assert.NilError(p.t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
 }
 
-// merges takes "" for a push that is not a merge.
-func (p *pipeline) merges(commit string) {
+// setMergedCommit takes "" for a push that is not a merge.
+func (p *workflowRunner) setMergedCommit(commit string) {
 	p.t.Helper()
-	assert.NilError(p.t, os.WriteFile(filepath.Join(p.github, "merged"), []byte(commit), 0o600))
+	assert.NilError(p.t, os.WriteFile(filepath.Join(p.githubDir, "merged"), []byte(commit), 0o600))
 }
 
-// comment returns "" if there is no comment.
-func (p *pipeline) comment() string {
-	text, _ := os.ReadFile(filepath.Join(p.github, "comment"))
+// pullRequestComment returns "" if there is no comment.
+func (p *workflowRunner) pullRequestComment() string {
+	text, _ := os.ReadFile(filepath.Join(p.githubDir, "comment"))
 	return string(text)
 }

@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// published reads a file from the zip of module@version, because the module may require a newer Go version to build.
-func published(t *testing.T, module, file string) string {
+// readGoModuleFile reads a file from the zip of module@version, because the module may require a newer Go version to build.
+func readGoModuleFile(t *testing.T, module, file string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", module)
 	cmd.Dir = t.TempDir() // outside any module
@@ -34,9 +34,9 @@ func published(t *testing.T, module, file string) string {
 }
 
 // The examples have no unknown fields and all required ones.
-func TestExamplesForOthers(t *testing.T) {
+func TestArgoCDAndFluxExamplesMatchCRDs(t *testing.T) {
 	t.Parallel()
-	h := sandbox(t, "gate-on")
+	h := sharedSandbox(t, "gate-on")
 	for name, other := range map[string]struct{ module, definition, resource, namespace string }{
 		"argocd": {
 			"github.com/argoproj/argo-cd/v3@v3.6.6", "manifests/crds/applicationset-crd.yaml", "applicationsets.argoproj.io", "argocd",
@@ -48,7 +48,7 @@ func TestExamplesForOthers(t *testing.T) {
 	} {
 		example, err := os.ReadFile(filepath.Join("../../../docs/examples/pipelines", name+".yaml"))
 		assert.NilError(t, err)
-		h.kubectl(t, published(t, other.module, other.definition), "--context", "use1", "create", "-f", "-")
+		h.kubectl(t, readGoModuleFile(t, other.module, other.definition), "--context", "use1", "create", "-f", "-")
 		plural, _, _ := strings.Cut(other.resource, ".")
 		// `kubectl wait` fails while a CRD has no conditions. They appear together with the accepted names.
 		for _, known := range []string{"jsonpath={.status.acceptedNames.plural}=" + plural, "condition=Established"} {

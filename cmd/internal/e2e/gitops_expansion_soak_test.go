@@ -16,91 +16,91 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
 )
 
-func (b *bank) setProtectedSize(size string) {
-	b.t.Helper()
-	b.write(func(s *settings) { s.Storage = size })
-	text, err := os.ReadFile(b.file())
-	assert.NilError(b.t, err)
-	assert.NilError(b.t, os.WriteFile(b.file(), append(text, "  scaleInProtection: enabled\n"...), 0o600))
+func (d *testDeployment) writeSizeWithScaleInProtection(size string) {
+	d.t.Helper()
+	d.writeTopology(func(s *topologySettings) { s.Storage = size })
+	text, err := os.ReadFile(d.topologyPath())
+	assert.NilError(d.t, err)
+	assert.NilError(d.t, os.WriteFile(d.topologyPath(), append(text, "  scaleInProtection: enabled\n"...), 0o600))
 }
 
-// gitOpsSync renders the topology, and returns a function that applies a cluster's overlay the way the example of a controller does.
-func (b *bank) gitOpsSync(example, manager, cluster string) func() {
-	b.t.Helper()
-	rendered := filepath.Join(b.dir, "rendered")
-	b.expect(0, "render", "-o", rendered)
-	dir := b.asExample(example, filepath.Join(rendered, "overlays", cluster))
+// newGitOpsSyncFunc renders the topology, and returns a function that applies a cluster's overlay the way the example of a controller does.
+func (d *testDeployment) newGitOpsSyncFunc(example, manager, cluster string) func() {
+	d.t.Helper()
+	rendered := filepath.Join(d.dir, "rendered")
+	d.expectExit(0, "render", "-o", rendered)
+	dir := d.writeGitOpsKustomization(example, filepath.Join(rendered, "overlays", cluster))
 	return func() {
-		b.sandbox.kubectl(b.t, "", "--context", cluster, "apply", "-k", dir, "--server-side", "--force-conflicts",
+		d.sandbox.kubectl(d.t, "", "--context", cluster, "apply", "-k", dir, "--server-side", "--force-conflicts",
 			"--field-manager", manager)
 	}
 }
 
 // With kubectl standing in for Argo CD and Flux: an expansion is refused until reconciliation is suspended, a StatefulSet that a killed
 // run left missing is created without the flag, and the controllers resume without restarting a pod.
-func TestExpansionUnderGitOps(t *testing.T) {
+func TestPVCExpansionUnderGitOps(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "synced")
-	b.makesClass("synced")
-	b.write(func(s *settings) { s.Replicas, s.Class = each(3), "synced" })
-	b.apply()
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "synced")
+	d.createStorageClass("synced")
+	d.writeTopology(func(s *topologySettings) { s.Replicas, s.Class = replicasPerCluster(3), "synced" })
+	d.mustApply()
 	syncAll := func() {
-		b.gitOpsSync("argocd", "argocd-controller", "usw1")()
-		b.gitOpsSync("flux", "kustomize-controller", "use1")()
+		d.newGitOpsSyncFunc("argocd", "argocd-controller", "usw1")()
+		d.newGitOpsSyncFunc("flux", "kustomize-controller", "use1")()
 	}
 	syncAll()
-	recorded, sets := podwatch.Record(t, b.sandbox.clients, "synced"), b.setUIDs()
+	podEvents, sets := podwatch.StartRecording(t, d.sandbox.clients, "synced"), d.statefulSetUIDs()
 
-	b.write(func(s *settings) { s.Storage = "2Gi" })
-	notes := strings.Join(b.plan().Notes, "\n")
+	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
+	notes := strings.Join(d.mustPlan().Notes, "\n")
 	assert.Check(t, strings.Contains(notes, "Argo CD") && strings.Contains(notes, "Flux"), notes)
-	b.setProtectedSize("2Gi")
-	b.awaitRefusal("gitops-not-suspended", "usw1", "use1")
-	b.expect(12, "apply", "--auto-approve")
-	saved := filepath.Join(b.dir, "expand.json")
-	b.expect(0, "plan", "--gitops-suspended", "-o", saved)
-	assert.Check(t, b.quorate("apply", saved).code != 0)
-	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"1Gi of 1Gi": 9})
+	d.writeSizeWithScaleInProtection("2Gi")
+	d.waitForRefusalInClusters("gitops-not-suspended", "usw1", "use1")
+	d.expectExit(12, "apply", "--auto-approve")
+	saved := filepath.Join(d.dir, "expand.json")
+	d.expectExit(0, "plan", "--gitops-suspended", "-o", saved)
+	assert.Check(t, d.runQuorate("apply", saved).code != 0)
+	assert.DeepEqual(t, countBySize(d.pvcSizes()), map[string]int{"1Gi of 1Gi": 9})
 
-	b.killedAfter("DELETE statefulsets", http.StatusOK, "apply", saved, "--gitops-suspended")
-	assert.Check(t, strings.Contains(b.expect(17, "apply", "--auto-approve").stderr, "--gitops-suspended"))
-	assert.Check(t, b.statefulSet("usw1").UID != sets["usw1"] && b.statefulSet("use1").UID == sets["use1"])
-	b.expect(0, "apply", "--auto-approve", "--gitops-suspended")
-	b.expectGrown("2Gi", sets)
+	d.runAndKillAfterRequest("DELETE statefulsets", http.StatusOK, "apply", saved, "--gitops-suspended")
+	assert.Check(t, strings.Contains(d.expectExit(17, "apply", "--auto-approve").stderr, "--gitops-suspended"))
+	assert.Check(t, d.getStatefulSet("usw1").UID != sets["usw1"] && d.getStatefulSet("use1").UID == sets["use1"])
+	d.expectExit(0, "apply", "--auto-approve", "--gitops-suspended")
+	d.expectPVCsExpanded("2Gi", sets)
 
-	b.setProtectedSize("3Gi") // the recreated StatefulSets have no field manager of a controller
-	b.awaitRefusal("gitops-not-suspended", "usw1", "use1")
-	b.setProtectedSize("2Gi")
+	d.writeSizeWithScaleInProtection("3Gi") // the recreated StatefulSets have no field manager of a controller
+	d.waitForRefusalInClusters("gitops-not-suspended", "usw1", "use1")
+	d.writeSizeWithScaleInProtection("2Gi")
 	syncAll()
-	b.apply() // as after every first sync, this only takes over field ownership
-	b.expectEmpty()
-	recorded.Close()
-	assert.DeepEqual(t, remade(recorded), []string(nil))
+	d.mustApply() // as after every first sync, this only takes over field ownership
+	d.expectEmptyPlan()
+	podEvents.Close()
+	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string(nil))
 }
 
 // The controller was not suspended after all, and recreates the StatefulSet first. That terminates two replicas; a re-run restores them.
 func TestGitOpsControllerRecreatesStatefulSetFirst(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "raced")
-	b.makesClass("raced")
-	b.write(func(s *settings) { s.Replicas, s.Class = each(3), "raced" })
-	b.apply()
-	sync, sets := b.gitOpsSync("argocd", "argocd-controller", "usw1"), b.setUIDs()
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "raced")
+	d.createStorageClass("raced")
+	d.writeTopology(func(s *topologySettings) { s.Replicas, s.Class = replicasPerCluster(3), "raced" })
+	d.mustApply()
+	sync, sets := d.newGitOpsSyncFunc("argocd", "argocd-controller", "usw1"), d.statefulSetUIDs()
 	sync()
-	b.setProtectedSize("2Gi")
+	d.writeSizeWithScaleInProtection("2Gi")
 	command := []string{"apply", "--auto-approve", "--gitops-suspended"}
-	b.killedAfter("DELETE statefulsets", http.StatusOK, command...)
-	b.sandbox.kubectl(t, "", "--context", "usw1", "-n", "raced", "wait", "--for=delete", "statefulset/raced", "--timeout=2m")
+	d.runAndKillAfterRequest("DELETE statefulsets", http.StatusOK, command...)
+	d.sandbox.kubectl(t, "", "--context", "usw1", "-n", "raced", "wait", "--for=delete", "statefulset/raced", "--timeout=2m")
 	sync()
-	b.await("one pod in usw1", func(context.Context) (bool, error) {
-		pods := b.sandbox.kubectl(t, "", "--context", "usw1", "-n", "raced", "get", "pods", "-o", "name")
+	d.waitForCondition("one pod in usw1", func(context.Context) (bool, error) {
+		pods := d.sandbox.kubectl(t, "", "--context", "usw1", "-n", "raced", "get", "pods", "-o", "name")
 		return slices.Equal(strings.Fields(pods), []string{"pod/raced-0"}), nil
 	})
-	b.expect(0, command...)
-	b.expectGrown("2Gi", sets)
+	d.expectExit(0, command...)
+	d.expectPVCsExpanded("2Gi", sets)
 }
 
-const denyLastPVC = `apiVersion: admissionregistration.k8s.io/v1
+const denyLastPVCPolicy = `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: policed}
 spec:
@@ -121,20 +121,20 @@ spec: {policyName: policed, validationActions: [Deny]}
 // succeeds under a quota that allows exactly one StatefulSet.
 func TestExpansionChecksEveryPVCFirst(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "policed")
-	b.makesClass("policed")
-	b.write(func(s *settings) { s.Replicas, s.Class = each(3), "policed" })
-	b.apply()
-	sets := b.setUIDs()
-	b.sandbox.kubectl(t, "", "--context", "usw1", "-n", "policed", "create", "quota", "sets", "--hard=count/statefulsets.apps=1")
-	b.sandbox.kubectl(t, denyLastPVC, "--context", "euw1", "create", "-f", "-")
-	b.write(func(s *settings) { s.Storage = "2Gi" })
-	b.awaitRefusal("cannot-grow", "euw1")
-	b.expect(12, "apply", "--auto-approve")
-	assert.DeepEqual(t, tally(b.claimSizes()), map[string]int{"1Gi of 1Gi": 9})
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "policed")
+	d.createStorageClass("policed")
+	d.writeTopology(func(s *topologySettings) { s.Replicas, s.Class = replicasPerCluster(3), "policed" })
+	d.mustApply()
+	sets := d.statefulSetUIDs()
+	d.sandbox.kubectl(t, "", "--context", "usw1", "-n", "policed", "create", "quota", "sets", "--hard=count/statefulsets.apps=1")
+	d.sandbox.kubectl(t, denyLastPVCPolicy, "--context", "euw1", "create", "-f", "-")
+	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
+	d.waitForRefusalInClusters("cannot-grow", "euw1")
+	d.expectExit(12, "apply", "--auto-approve")
+	assert.DeepEqual(t, countBySize(d.pvcSizes()), map[string]int{"1Gi of 1Gi": 9})
 
-	b.sandbox.kubectl(t, denyLastPVC, "--context", "euw1", "delete", "-f", "-")
-	b.await("the policy to be unloaded", func(context.Context) (bool, error) { return b.quorate("plan").code == 0, nil })
-	b.apply()
-	b.expectGrown("2Gi", sets)
+	d.sandbox.kubectl(t, denyLastPVCPolicy, "--context", "euw1", "delete", "-f", "-")
+	d.waitForCondition("the policy to be unloaded", func(context.Context) (bool, error) { return d.runQuorate("plan").code == 0, nil })
+	d.mustApply()
+	d.expectPVCsExpanded("2Gi", sets)
 }

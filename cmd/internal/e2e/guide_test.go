@@ -15,10 +15,10 @@ import (
 
 // A real API server accepts the guide's examples, including those for each cloud. The container tests cover the dual-stack example, which
 // needs a dual-stack cluster.
-func TestGuideOnAServer(t *testing.T) {
+func TestCustomizingGuideExamplesPassDryRun(t *testing.T) {
 	t.Parallel()
 	const name = "guided"
-	b := newBank(t, sandbox(t, "gate-on"), name)
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), name)
 	guide, err := os.ReadFile("../../../docs/guides/customizing.md")
 	if err != nil {
 		t.Fatal(err)
@@ -29,61 +29,61 @@ func TestGuideOnAServer(t *testing.T) {
 		"patches/sidecar.yaml": "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: guided}\nspec: {template: {spec: {containers: " +
 			"[{name: sidecar, image: 'a:1'}]}}}\n",
 	} {
-		if err := os.MkdirAll(filepath.Dir(filepath.Join(b.dir, file)), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(d.dir, file)), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(b.dir, file), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(d.dir, file), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b.sandbox.kubectl(t, "", "--context", "use1", "create", "namespace", name)
-	taken := 0
+	d.sandbox.kubectl(t, "", "--context", "use1", "create", "namespace", name)
+	accepted := 0
 	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(guide), -1) {
 		if strings.Contains(block[1], "RequireDualStack") {
 			continue
 		}
-		b.write(func(*settings) {})
-		b.layOver(block[1])
+		d.writeTopology(func(*topologySettings) {})
+		d.mergeIntoTopologySpec(block[1])
 		rendered := filepath.Join(t.TempDir(), "rendered")
-		b.expect(0, "render", "-o", rendered)
+		d.expectExit(0, "render", "-o", rendered)
 		overlays, err := os.ReadDir(filepath.Join(rendered, "overlays"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, overlay := range overlays {
-			b.sandbox.kubectl(t, "", "--context", "use1", "apply", "--server-side", "--dry-run=server", "-k",
+			d.sandbox.kubectl(t, "", "--context", "use1", "apply", "--server-side", "--dry-run=server", "-k",
 				filepath.Join(rendered, "overlays", overlay.Name()))
-			taken++
+			accepted++
 		}
 	}
-	if taken < 10 {
-		t.Errorf("only %d overlays were sent to the server", taken)
+	if accepted < 10 {
+		t.Errorf("only %d overlays were sent to the server", accepted)
 	}
 }
 
-// layOver overwrites fields of the topology file's spec with those of a YAML fragment.
-func (b *bank) layOver(part string) {
-	b.t.Helper()
-	text, err := os.ReadFile(b.file())
+// mergeIntoTopologySpec overwrites fields of the topology file's spec with those of a YAML fragment.
+func (d *testDeployment) mergeIntoTopologySpec(fragment string) {
+	d.t.Helper()
+	text, err := os.ReadFile(d.topologyPath())
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	var whole map[string]any
 	var over struct{ Spec map[string]any }
 	if err := yaml.Unmarshal(text, &whole); err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	if err := yaml.Unmarshal([]byte(part), &over); err != nil {
-		b.t.Fatal(err)
+	if err := yaml.Unmarshal([]byte(fragment), &over); err != nil {
+		d.t.Fatal(err)
 	}
 	spec := whole["spec"].(map[string]any)
 	delete(spec, "rollout") // the fragment may define other regions
 	delete(spec, "survive")
 	maps.Copy(spec, over.Spec)
 	if text, err = yaml.Marshal(whole); err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	if err := os.WriteFile(b.file(), text, 0o600); err != nil {
-		b.t.Fatal(err)
+	if err := os.WriteFile(d.topologyPath(), text, 0o600); err != nil {
+		d.t.Fatal(err)
 	}
 }

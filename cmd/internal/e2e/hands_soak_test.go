@@ -12,15 +12,15 @@ import (
 
 // An image that is set externally in a cluster that the upgrade has not reached is not rolled out. The run pins that StatefulSet's
 // partition, stops and names the field manager. The next apply requires --force-manager.
-func TestForeignImageDuringAnUpgrade(t *testing.T) {
+func TestExternalImageChangeStopsUpgrade(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "planned")
-	b.apply()
-	b.write(func(s *settings) { s.Image = "v25.4.1" })
-	run := b.start("apply", "--auto-approve")
-	run.narrates(t, "usw1/planned-1")
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "planned")
+	d.mustApply()
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	run := d.startQuorate("apply", "--auto-approve")
+	run.waitForProgress(t, "usw1/planned-1")
 	patch := `{"spec":{"template":{"spec":{"containers":[{"name":"cockroachdb","image":"cockroachdb/cockroach:v9"}]}}}}`
-	_, err := b.sandbox.clients["euw1"].AppsV1().StatefulSets("planned").Patch(t.Context(), "planned", types.StrategicMergePatchType,
+	_, err := d.sandbox.clients["euw1"].AppsV1().StatefulSets("planned").Patch(t.Context(), "planned", types.StrategicMergePatchType,
 		[]byte(patch), metav1.PatchOptions{FieldManager: "kubectl-set"})
 	if err != nil {
 		t.Fatal(err)
@@ -33,11 +33,11 @@ func TestForeignImageDuringAnUpgrade(t *testing.T) {
 			t.Errorf("the run does not name %s:\n%s", fact, run.Output())
 		}
 	}
-	if set := b.statefulSet("euw1"); *set.Spec.UpdateStrategy.RollingUpdate.Partition < *set.Spec.Replicas {
-		t.Errorf("the partition of euw1 is not pinned: %d", *set.Spec.UpdateStrategy.RollingUpdate.Partition)
+	if sts := d.getStatefulSet("euw1"); *sts.Spec.UpdateStrategy.RollingUpdate.Partition < *sts.Spec.Replicas {
+		t.Errorf("the partition of euw1 is not pinned: %d", *sts.Spec.UpdateStrategy.RollingUpdate.Partition)
 	}
-	b.expect(12, "apply", "--auto-approve")
-	b.expect(0, "apply", "--auto-approve", "--force-manager", "kubectl-set")
-	b.expectSettled()
-	b.expectEmpty()
+	d.expectExit(12, "apply", "--auto-approve")
+	d.expectExit(0, "apply", "--auto-approve", "--force-manager", "kubectl-set")
+	d.expectSteadyState()
+	d.expectEmptyPlan()
 }

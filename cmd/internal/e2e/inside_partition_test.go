@@ -17,26 +17,26 @@ import (
 
 // The DNS server detects a network that silently drops packets within 15 seconds, and keeps its last known records. It serves a change
 // from that period within 5 seconds after the partition heals.
-func TestNameServerInPartition(t *testing.T) {
+func TestInClusterDNSDuringNetworkPartition(t *testing.T) {
 	t.Parallel()
-	in := newInsider(t, "apart", 13)
-	in.slice("use1", "apart-1", "10.245.0.7")
-	w := in.wireTo("use1")
-	in.run()
-	in.answers("apart-1.use1", "NOERROR [10.245.0.7]")
-	w.cut()
+	in := newInClusterDNSServer(t, "apart", 13)
+	in.writeEndpointSlice("use1", "apart-1", "10.245.0.7")
+	w := in.connectThroughBlackholeProxy("use1")
+	in.startServer()
+	in.waitForAnswer("apart-1.use1", "NOERROR [10.245.0.7]")
+	w.startPartition()
 	began := time.Now()
-	in.process.WaitFor(t, "cannot watch cluster", "cluster=use1")
+	in.process.WaitForOutput(t, "cannot watch cluster", "cluster=use1")
 	if took := time.Since(began); took > 15*time.Second {
 		t.Errorf("the partition was noticed after %v", took)
 	} else {
 		t.Logf("the partition was noticed after %v", took)
 	}
-	in.slice("use1", "apart-1", "10.245.0.8")
-	in.answers("apart-1.use1", "NOERROR [10.245.0.7]")
-	w.heal()
+	in.writeEndpointSlice("use1", "apart-1", "10.245.0.8")
+	in.waitForAnswer("apart-1.use1", "NOERROR [10.245.0.7]")
+	w.healPartition()
 	began = time.Now()
-	in.answers("apart-1.use1", "NOERROR [10.245.0.8]")
+	in.waitForAnswer("apart-1.use1", "NOERROR [10.245.0.8]")
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("recovery took %v after the partition healed", took)
 	} else {
@@ -44,18 +44,18 @@ func TestNameServerInPartition(t *testing.T) {
 	}
 }
 
-// wire is a TCP proxy to an API server that can simulate a network partition by discarding all traffic.
-type wire struct {
+// blackholeProxy is a TCP proxy to an API server that can simulate a network partition by discarding all traffic.
+type blackholeProxy struct {
 	t               *testing.T
 	address, target string
 
-	mu       sync.Mutex
-	severed  chan struct{} // closed during a partition
-	listener net.Listener
+	mu          sync.Mutex
+	partitioned chan struct{} // closed during a partition
+	listener    net.Listener
 }
 
-// wireTo issues credentials with which the DNS server reaches another cluster through a new proxy.
-func (in *insider) wireTo(cluster string) *wire {
+// connectThroughBlackholeProxy issues credentials with which the DNS server reaches another cluster through a new proxy.
+func (in *inClusterDNSServer) connectThroughBlackholeProxy(cluster string) *blackholeProxy {
 	in.t.Helper()
 	all, err := clientcmd.LoadFromFile(in.sandbox.kubeconfig)
 	if err != nil {
@@ -65,52 +65,52 @@ func (in *insider) wireTo(cluster string) *wire {
 	if err != nil {
 		in.t.Fatal(err)
 	}
-	w := newWire(in.t, server.Host)
-	in.issue(cluster, "https://"+w.address)
+	w := newBlackholeProxy(in.t, server.Host)
+	in.issueCredentials(cluster, "https://"+w.address)
 	return w
 }
 
-func newWire(t *testing.T, target string) *wire {
-	w := &wire{t: t, address: servers.FreeAddress(t), target: target, severed: make(chan struct{})}
-	w.listen()
+func newBlackholeProxy(t *testing.T, target string) *blackholeProxy {
+	w := &blackholeProxy{t: t, address: servers.FreeAddress(t), target: target, partitioned: make(chan struct{})}
+	w.startListening()
 	t.Cleanup(func() { _ = w.listener.Close() })
 	return w
 }
 
-func (w *wire) listen() {
+func (w *blackholeProxy) startListening() {
 	w.t.Helper()
 	var err error
 	if w.listener, err = net.Listen("tcp", w.address); err != nil {
 		w.t.Fatal(err)
 	}
 	w.address = w.listener.Addr().String()
-	go w.accept(w.listener, w.severed)
+	go w.acceptConnections(w.listener, w.partitioned)
 }
 
-func (w *wire) accept(listener net.Listener, severed <-chan struct{}) {
+func (w *blackholeProxy) acceptConnections(listener net.Listener, partitioned <-chan struct{}) {
 	for {
-		near, err := listener.Accept()
+		client, err := listener.Accept()
 		if err != nil {
 			return
 		}
-		far, err := (&net.Dialer{}).DialContext(w.t.Context(), "tcp", w.target)
+		server, err := (&net.Dialer{}).DialContext(w.t.Context(), "tcp", w.target)
 		if err != nil {
-			_ = near.Close()
+			_ = client.Close()
 			continue
 		}
-		context.AfterFunc(w.t.Context(), func() { _ = near.Close(); _ = far.Close() })
-		go pump(near, far, severed)
-		go pump(far, near, severed)
+		context.AfterFunc(w.t.Context(), func() { _ = client.Close(); _ = server.Close() })
+		go copyUntilPartitioned(client, server, partitioned)
+		go copyUntilPartitioned(server, client, partitioned)
 	}
 }
 
-// pump keeps reading after the partition starts, and discards the data.
-func pump(from, to net.Conn, severed <-chan struct{}) {
+// copyUntilPartitioned keeps reading after the partition starts, and discards the data.
+func copyUntilPartitioned(from, to net.Conn, partitioned <-chan struct{}) {
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
 		select {
-		case <-severed:
+		case <-partitioned:
 			if err != nil {
 				return
 			}
@@ -127,18 +127,18 @@ func pump(from, to net.Conn, severed <-chan struct{}) {
 	}
 }
 
-// cut discards all traffic on existing connections, and stops accepting new ones.
-func (w *wire) cut() {
+// startPartition discards all traffic on existing connections, and stops accepting new ones.
+func (w *blackholeProxy) startPartition() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	close(w.severed)
+	close(w.partitioned)
 	_ = w.listener.Close()
 }
 
-// heal accepts new connections again. Connections from before the partition stay dead.
-func (w *wire) heal() {
+// healPartition accepts new connections again. Connections from before the partition stay dead.
+func (w *blackholeProxy) healPartition() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.severed = make(chan struct{})
-	w.listen()
+	w.partitioned = make(chan struct{})
+	w.startListening()
 }

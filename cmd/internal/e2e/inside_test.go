@@ -32,8 +32,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// insideTopology runs a DNS server in each of two clusters.
-const insideTopology = `apiVersion: quorate.dev/v1alpha1
+// inClusterDNSTopology runs a DNS server in each of two clusters.
+const inClusterDNSTopology = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: %[1]s}
 spec:
@@ -52,76 +52,77 @@ spec:
       clusters: [{name: use1, replicas: 2, dnsServers: [%[3]s], podCIDRs: [10.245.0.0/16]}]
 `
 
-// insider is the DNS server of cluster usw1. It runs as a local process with the permissions that its manifests grant.
-type insider struct {
-	*bank
-	name        string
-	tail        byte // of the Service IPs
-	credentials string
-	address     string
-	health      string
-	process     *subprocess.Process
+// inClusterDNSServer is the DNS server of cluster usw1. It runs as a local process with the permissions that its manifests grant.
+type inClusterDNSServer struct {
+	*testDeployment
+	name           string
+	lastOctet      byte // of the Service IPs
+	credentialsDir string
+	address        string
+	healthAddress  string
+	process        *subprocess.Process
 }
 
 // Real API servers accept the DNS server's manifests. With only the permissions that these grant, it serves its own cluster immediately,
 // and the other cluster as soon as it has credentials.
-func TestNameServerInside(t *testing.T) {
+func TestInClusterDNSWithManifestPermissions(t *testing.T) {
 	t.Parallel()
-	in := newInsider(t, "inside", 9)
-	in.slice("usw1", "inside-0", "10.244.0.7")
-	in.slice("use1", "inside-1", "10.245.0.7")
-	in.run()
-	in.answers("inside-0.usw1", "NOERROR [10.244.0.7]")
-	in.answers("inside-1.use1", "SERVFAIL []")
-	in.readyAfter("200 ok")
-	in.issue("use1", "")
-	in.answers("inside-1.use1", "NOERROR [10.245.0.7]")
-	in.slice("use1", "inside-1", "10.245.0.8")
-	in.answers("inside-1.use1", "NOERROR [10.245.0.8]")
-	in.answers("join-0", "NOERROR [10.244.0.7]")
-	in.record("use1", `{"slots": ["use1/inside-1", "usw1/inside-0", "use1/inside-0", "usw1/inside-0", "use1/inside-1"]}`)
-	in.answers("join-0", "NOERROR [10.245.0.8]")
-	in.mayDoNoMore("use1")
+	in := newInClusterDNSServer(t, "inside", 9)
+	in.writeEndpointSlice("usw1", "inside-0", "10.244.0.7")
+	in.writeEndpointSlice("use1", "inside-1", "10.245.0.7")
+	in.startServer()
+	in.waitForAnswer("inside-0.usw1", "NOERROR [10.244.0.7]")
+	in.waitForAnswer("inside-1.use1", "SERVFAIL []")
+	in.waitForReadyzResponse("200 ok")
+	in.issueCredentials("use1", "")
+	in.waitForAnswer("inside-1.use1", "NOERROR [10.245.0.7]")
+	in.writeEndpointSlice("use1", "inside-1", "10.245.0.8")
+	in.waitForAnswer("inside-1.use1", "NOERROR [10.245.0.8]")
+	in.waitForAnswer("join-0", "NOERROR [10.244.0.7]")
+	in.createStateConfigMap("use1", `{"slots": ["use1/inside-1", "usw1/inside-0", "use1/inside-0", "usw1/inside-0", "use1/inside-1"]}`)
+	in.waitForAnswer("join-0", "NOERROR [10.245.0.8]")
+	in.expectLeastPrivilege("use1")
 }
 
-// newInsider applies the manifests in both clusters, but issues no cross-cluster credentials yet.
-func newInsider(t *testing.T, name string, tail byte) *insider {
-	in := &insider{name: name, tail: tail, bank: &bank{t: t, sandbox: sandbox(t, "gate-on"), dir: t.TempDir()}}
-	in.credentials = filepath.Join(in.dir, "credentials")
-	text := fmt.Sprintf(insideTopology, name, in.serviceAddress("usw1"), in.serviceAddress("use1"))
-	if err := os.WriteFile(in.file(), []byte(text), 0o600); err != nil {
+// newInClusterDNSServer applies the manifests in both clusters, but issues no cross-cluster credentials yet.
+func newInClusterDNSServer(t *testing.T, name string, lastOctet byte) *inClusterDNSServer {
+	in := &inClusterDNSServer{name: name, lastOctet: lastOctet, testDeployment: &testDeployment{t: t, sandbox: sharedSandbox(t,
+		"gate-on"), dir: t.TempDir()}}
+	in.credentialsDir = filepath.Join(in.dir, "credentials")
+	text := fmt.Sprintf(inClusterDNSTopology, name, in.staticServiceIP("usw1"), in.staticServiceIP("use1"))
+	if err := os.WriteFile(in.topologyPath(), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, cluster := range []string{"usw1", "use1"} {
-		in.applyNameServer(cluster)
-		in.endPods(cluster)
+		in.applyServerManifests(cluster)
+		in.scaleDeploymentToZero(cluster)
 	}
 	return in
 }
 
-// endPods ensures that the test's process is the only DNS server.
-func (in *insider) endPods(cluster string) {
+// scaleDeploymentToZero ensures that the test's process is the only DNS server.
+func (in *inClusterDNSServer) scaleDeploymentToZero(cluster string) {
 	in.t.Helper()
-	_, err := in.sandbox.clients[cluster].AppsV1().Deployments(in.name).Patch(in.t.Context(), regions.NameServerName(in.name),
+	_, err := in.sandbox.clients[cluster].AppsV1().Deployments(in.name).Patch(in.t.Context(), regions.DNSServerName(in.name),
 		types.MergePatchType, []byte(`{"spec": {"replicas": 0}}`), metav1.PatchOptions{})
 	if err != nil {
 		in.t.Fatal(err)
 	}
 }
 
-// serviceAddress returns the address in the cluster's Service CIDR that ends in lastOctet.
-func (in *insider) serviceAddress(cluster string) string {
+// staticServiceIP returns the address in the cluster's Service CIDR that ends in lastOctet.
+func (in *inClusterDNSServer) staticServiceIP(cluster string) string {
 	in.t.Helper()
 	api, err := in.sandbox.clients[cluster].CoreV1().Services("default").Get(in.t.Context(), "kubernetes", metav1.GetOptions{})
 	if err != nil {
 		in.t.Fatal(err)
 	}
 	ip := net.ParseIP(api.Spec.ClusterIP).To4()
-	return net.IPv4(ip[0], ip[1], ip[2], in.tail).String() // the low end of the range is reserved for static addresses (KEP-3070)
+	return net.IPv4(ip[0], ip[1], ip[2], in.lastOctet).String() // the low end of the range is reserved for static addresses (KEP-3070)
 }
 
-// applyNameServer applies the output of `dns serve --manifests`, and checks that applying it again would change nothing.
-func (in *insider) applyNameServer(cluster string) {
+// applyServerManifests applies the output of `dns serve --manifests`, and checks that applying it again would change nothing.
+func (in *inClusterDNSServer) applyServerManifests(cluster string) {
 	in.t.Helper()
 	clusters, err := kube.Open(in.sandbox.kubeconfig, map[string]string{cluster: cluster}, kube.Options{Version: "test"})
 	if err != nil {
@@ -131,7 +132,7 @@ func (in *insider) applyNameServer(cluster string) {
 	if _, err := clusters[cluster].EnsureNamespace(in.t.Context(), namespace); err != nil {
 		in.t.Fatal(err)
 	}
-	objects, err := build.Objects([]byte(in.expect(0, "dns", "serve", "--manifests", "--cluster", cluster).stdout))
+	objects, err := build.Objects([]byte(in.expectExit(0, "dns", "serve", "--manifests", "--cluster", cluster).stdout))
 	if err != nil {
 		in.t.Fatal(err)
 	}
@@ -153,8 +154,8 @@ func (in *insider) applyNameServer(cluster string) {
 	}
 }
 
-// slice makes one pod the only endpoint of the headless Service.
-func (in *insider) slice(cluster, pod, ip string) {
+// writeEndpointSlice makes one pod the only endpoint of the headless Service.
+func (in *inClusterDNSServer) writeEndpointSlice(cluster, pod, ip string) {
 	in.t.Helper()
 	api := in.sandbox.clients[cluster].DiscoveryV1().EndpointSlices(in.name)
 	slice := &discoveryv1.EndpointSlice{
@@ -173,11 +174,11 @@ func (in *insider) slice(cluster, pod, ip string) {
 	}
 }
 
-// record writes only the key that the DNS server reads.
-func (in *insider) record(cluster, database string) {
+// createStateConfigMap writes only the key that the DNS server reads.
+func (in *inClusterDNSServer) createStateConfigMap(cluster, database string) {
 	in.t.Helper()
 	config := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Name: regions.RecordName(in.name)}, Data: map[string]string{"database.json": database},
+		ObjectMeta: metav1.ObjectMeta{Name: regions.StateConfigMapName(in.name)}, Data: map[string]string{"database.json": database},
 	}
 	if _, err := in.sandbox.clients[cluster].CoreV1().ConfigMaps(in.name).Create(in.t.Context(), config,
 		metav1.CreateOptions{}); err != nil {
@@ -185,14 +186,14 @@ func (in *insider) record(cluster, database string) {
 	}
 }
 
-// way returns a kubeconfig for one cluster, with a token of the DNS server's ServiceAccount.
-func (in *insider) way(cluster, tokenFile string) *clientcmdapi.Config {
+// watcherKubeconfig returns a kubeconfig for one cluster, with a token of the DNS server's ServiceAccount.
+func (in *inClusterDNSServer) watcherKubeconfig(cluster, tokenFile string) *clientcmdapi.Config {
 	in.t.Helper()
-	return in.wayOf(regions.NameServerName(in.name), cluster, tokenFile)
+	return in.serviceAccountKubeconfig(regions.DNSServerName(in.name), cluster, tokenFile)
 }
 
-// wayOf returns a kubeconfig for one cluster, and writes the account's token to tokenFile.
-func (in *insider) wayOf(account, cluster, tokenFile string) *clientcmdapi.Config {
+// serviceAccountKubeconfig returns a kubeconfig for one cluster, and writes the account's token to tokenFile.
+func (in *inClusterDNSServer) serviceAccountKubeconfig(account, cluster, tokenFile string) *clientcmdapi.Config {
 	in.t.Helper()
 	all, err := clientcmd.LoadFromFile(in.sandbox.kubeconfig)
 	if err != nil {
@@ -221,22 +222,24 @@ func (in *insider) wayOf(account, cluster, tokenFile string) *clientcmdapi.Confi
 	return out
 }
 
-// run starts the DNS server of usw1. A kubeconfig with its token replaces the in-cluster configuration.
-func (in *insider) run() {
+// startServer starts the DNS server of usw1. A kubeconfig with its token replaces the in-cluster configuration.
+func (in *inClusterDNSServer) startServer() {
 	in.t.Helper()
 	own := filepath.Join(in.dir, "own.kubeconfig")
-	if err := clientcmd.WriteToFile(*in.wayOf(regions.NameServerPodAccount(in.name), "usw1", filepath.Join(in.dir, "own.token")),
+	if err := clientcmd.WriteToFile(*in.serviceAccountKubeconfig(regions.DNSServerPodAccount(in.name), "usw1", filepath.Join(in.dir,
+		"own.token")),
 		own); err != nil {
 		in.t.Fatal(err)
 	}
-	in.health = servers.FreeAddress(in.t)
-	cmd := exec.CommandContext(in.t.Context(), shared.quorate, "dns", "serve", "--in-cluster", "usw1", "-f", in.file(), "--kubeconfig", own,
-		"--credentials", in.credentials, "--listen", "127.0.0.1:0", "--health", in.health, "--service", in.name+"="+in.name,
+	in.healthAddress = servers.FreeAddress(in.t)
+	cmd := exec.CommandContext(in.t.Context(), testEnv.quorate, "dns", "serve", "--in-cluster", "usw1", "-f", in.topologyPath(),
+		"--kubeconfig", own,
+		"--credentials", in.credentialsDir, "--listen", "127.0.0.1:0", "--health", in.healthAddress, "--service", in.name+"="+in.name,
 		"--log-level", "info")
 	cmd.Env = append(os.Environ(), "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5") // as in the manifests
 	process := subprocess.Start(in.t, cmd)
 	in.process = process
-	in.address = process.Find(in.t, regexp.MustCompile(`serving \S+ at (\S+) `))
+	in.address = process.WaitForSubmatch(in.t, regexp.MustCompile(`serving \S+ at (\S+) `))
 	in.t.Cleanup(func() {
 		if in.t.Failed() {
 			in.t.Log(process.Output())
@@ -244,25 +247,25 @@ func (in *insider) run() {
 	})
 }
 
-// issue writes credentials for a cluster to the Secret's mount path. A non-empty server overrides the API server's URL.
-func (in *insider) issue(cluster, server string) {
+// issueCredentials writes credentials for a cluster to the Secret's mount path. A non-empty server overrides the API server's URL.
+func (in *inClusterDNSServer) issueCredentials(cluster, server string) {
 	in.t.Helper()
-	if err := os.MkdirAll(in.credentials, 0o700); err != nil {
+	if err := os.MkdirAll(in.credentialsDir, 0o700); err != nil {
 		in.t.Fatal(err)
 	}
-	config := in.way(cluster, filepath.Join(in.credentials, regions.CredentialsToken(cluster)))
+	config := in.watcherKubeconfig(cluster, filepath.Join(in.credentialsDir, regions.CredentialsTokenKey(cluster)))
 	if server != "" {
 		config.Clusters[cluster].Server = server
 	}
-	if err := clientcmd.WriteToFile(*config, filepath.Join(in.credentials, regions.CredentialsKubeconfig)); err != nil {
+	if err := clientcmd.WriteToFile(*config, filepath.Join(in.credentialsDir, regions.CredentialsKubeconfigKey)); err != nil {
 		in.t.Fatal(err)
 	}
 }
 
-// answers waits until the response code and addresses for name equal want.
-func (in *insider) answers(name, want string) {
+// waitForAnswer waits until the response code and addresses for name equal want.
+func (in *inClusterDNSServer) waitForAnswer(name, want string) {
 	in.t.Helper()
-	ctx, cancel := context.WithTimeout(in.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(in.t.Context(), waitTimeout)
 	defer cancel()
 	var got string
 	for ctx.Err() == nil {
@@ -273,27 +276,27 @@ func (in *insider) answers(name, want string) {
 		if got = fmt.Sprint(answer.Rcode, " ", answer.Addresses); got == want {
 			return
 		}
-		pause(ctx)
+		sleepBetweenPolls(ctx)
 	}
 	in.t.Fatalf("%s resolves to %s, want %s", name, got, want)
 }
 
-func (in *insider) readyAfter(want string) {
+func (in *inClusterDNSServer) waitForReadyzResponse(want string) {
 	in.t.Helper()
-	ctx, cancel := context.WithTimeout(in.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(in.t.Context(), waitTimeout)
 	defer cancel()
 	var got string
 	for ctx.Err() == nil {
-		if got = in.probe(ctx); got == want {
+		if got = in.getReadyz(ctx); got == want {
 			return
 		}
-		pause(ctx)
+		sleepBetweenPolls(ctx)
 	}
 	in.t.Fatalf("/readyz returns %q, want %q", got, want)
 }
 
-func (in *insider) probe(ctx context.Context) string {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+in.health+"/readyz", nil)
+func (in *inClusterDNSServer) getReadyz(ctx context.Context) string {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+in.healthAddress+"/readyz", nil)
 	if err != nil {
 		in.t.Fatal(err)
 	}
@@ -307,17 +310,17 @@ func (in *insider) probe(ctx context.Context) string {
 	return fmt.Sprint(response.StatusCode, " ", strings.TrimSpace(string(body[:n])))
 }
 
-func pause(ctx context.Context) {
+func sleepBetweenPolls(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(20 * time.Millisecond):
 	}
 }
 
-// mayDoNoMore checks that the token cannot read Secrets, pods, other ConfigMaps or other namespaces.
-func (in *insider) mayDoNoMore(cluster string) {
+// expectLeastPrivilege checks that the token cannot read Secrets, pods, other ConfigMaps or other namespaces.
+func (in *inClusterDNSServer) expectLeastPrivilege(cluster string) {
 	in.t.Helper()
-	config, err := clientcmd.NewDefaultClientConfig(*in.way(cluster, filepath.Join(in.dir, "probe.token")),
+	config, err := clientcmd.NewDefaultClientConfig(*in.watcherKubeconfig(cluster, filepath.Join(in.dir, "probe.token")),
 		&clientcmd.ConfigOverrides{CurrentContext: cluster}).ClientConfig()
 	if err != nil {
 		in.t.Fatal(err)

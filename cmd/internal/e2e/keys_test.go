@@ -14,8 +14,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// holdsKey detects PEM, and base64-encoded PEM as in a Secret.
-func holdsKey(text []byte) bool {
+// containsPrivateKey detects PEM, and base64-encoded PEM as in a Secret.
+func containsPrivateKey(text []byte) bool {
 	for _, mark := range []string{
 		"PRIVATE KEY-----", "LS0tLS1CRUdJTiBQUklWQVRF", "LS0tLS1CRUdJTiBFQyBQUklWQVRF", "LS0tLS1CRUdJTiBSU0EgUFJJVkFU",
 	} {
@@ -26,17 +26,17 @@ func holdsKey(text []byte) bool {
 	return false
 }
 
-// keepsNoKeys checks at the end of the test that no plan, journal or report contains a private key. Requested client key files are
-// exempt.
-func (b *bank) keepsNoKeys() {
-	b.t.Cleanup(func() {
-		for _, path := range filesWithKeys(b.dir) {
-			b.t.Errorf("%s has a private key", path)
+// checkNoKeyLeaksOnCleanup checks at the end of the test that no plan, journal or report contains a private key. Requested client key
+// files are exempt.
+func (d *testDeployment) checkNoKeyLeaksOnCleanup() {
+	d.t.Cleanup(func() {
+		for _, path := range filesWithPrivateKeys(d.dir) {
+			d.t.Errorf("%s has a private key", path)
 		}
 	})
 }
 
-func filesWithKeys(dir string) []string {
+func filesWithPrivateKeys(dir string) []string {
 	var found []string
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error { // deleted files can be ignored
 		if name := filepath.Base(path); err != nil || !entry.Type().IsRegular() ||
@@ -44,7 +44,7 @@ func filesWithKeys(dir string) []string {
 			return nil
 		}
 		// Skip the test's own kubeconfigs.
-		if text, err := os.ReadFile(path); err == nil && holdsKey(text) && !bytes.Contains(text, []byte("client-key-data:")) {
+		if text, err := os.ReadFile(path); err == nil && containsPrivateKey(text) && !bytes.Contains(text, []byte("client-key-data:")) {
 			found = append(found, path)
 		}
 		return nil
@@ -52,8 +52,8 @@ func filesWithKeys(dir string) []string {
 	return found
 }
 
-// leaks searches all ConfigMaps and the control plane logs after the tests have finished.
-func (w *world) leaks(ctx context.Context) []string {
+// findLeakedPrivateKeys searches all ConfigMaps and the control plane logs after the tests have finished.
+func (w *testEnvironment) findLeakedPrivateKeys(ctx context.Context) []string {
 	var found []string
 	for _, h := range w.started {
 		for cluster, client := range h.clients {
@@ -63,22 +63,22 @@ func (w *world) leaks(ctx context.Context) []string {
 				continue
 			}
 			for _, m := range maps.Items {
-				if text, err := json.Marshal(m); err != nil || holdsKey(text) {
+				if text, err := json.Marshal(m); err != nil || containsPrivateKey(text) {
 					found = append(found, cluster+"/"+m.Namespace+"/"+m.Name)
 				}
 			}
 		}
 		logs, _ := filepath.Glob(filepath.Join(filepath.Dir(h.kubeconfig), "*", "*", "logs")) // the pattern is valid
 		for _, dir := range logs {
-			found = append(found, filesWithKeys(dir)...)
+			found = append(found, filesWithPrivateKeys(dir)...)
 		}
 	}
 	return found
 }
 
-// watchArguments polls the command lines of all processes. The returned function stops it, and returns those that contained a private
-// key.
-func watchArguments() func() []string {
+// watchProcessArgsForKeys polls the command lines of all processes. The returned function stops it, and returns those that contained a
+// private key.
+func watchProcessArgsForKeys() func() []string {
 	stop, out := make(chan struct{}), make(chan []string)
 	go func() {
 		var found []string
@@ -87,7 +87,7 @@ func watchArguments() func() []string {
 		for {
 			commands, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
 			for _, path := range commands {
-				if text, err := os.ReadFile(path); err == nil && holdsKey(text) {
+				if text, err := os.ReadFile(path); err == nil && containsPrivateKey(text) {
 					found = append(found, "arguments of "+string(text[:min(len(text), 40)]))
 				}
 			}
@@ -102,7 +102,7 @@ func watchArguments() func() []string {
 	return func() []string { close(stop); return <-out }
 }
 
-func TestAKeyIsNoticed(t *testing.T) {
+func TestPrivateKeyDetection(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"plan": "-----BEGIN EC PRIVATE KEY-----\n", "journal": `{"data": "LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0t"}`,
@@ -112,7 +112,7 @@ func TestAKeyIsNoticed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if found := filesWithKeys(dir); len(found) != 2 {
+	if found := filesWithPrivateKeys(dir); len(found) != 2 {
 		t.Errorf("keys were found in %v", found)
 	}
 }

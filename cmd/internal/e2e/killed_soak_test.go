@@ -15,40 +15,40 @@ import (
 )
 
 // Whenever a drill is killed, it leaves no objects in the clusters, and the replicas recover.
-func TestKilledDrills(t *testing.T) {
+func TestDrillKilledAtRandomTimes(t *testing.T) {
 	t.Parallel()
 	const kills, within = 10, 90 * time.Second
-	h := sandbox(t, "gate-on")
+	h := sharedSandbox(t, "gate-on")
 	for i := range kills {
 		moment := time.Duration(rand.New(rand.NewPCG(uint64(i), 19)).Int64N(int64(15 * time.Second)))
 		t.Run(fmt.Sprint(moment), func(t *testing.T) {
 			t.Parallel()
-			b := newBank(t, h, fmt.Sprintf("killed%d", i))
-			b.apply()
-			run := b.start("drill", "run", "region-loss", "--lose", "us-east1", "--observe", "0s", "--auto-approve")
+			d := newTestDeployment(t, h, fmt.Sprintf("killed%d", i))
+			d.mustApply()
+			run := d.startQuorate("drill", "run", "region-loss", "--lose", "us-east1", "--observe", "0s", "--auto-approve")
 			time.Sleep(moment)
 			assert.NilError(t, run.Signal(syscall.SIGKILL))
 			run.Wait()
 			ctx, cancel := context.WithTimeout(t.Context(), within)
 			defer cancel()
-			for b.broken(ctx) {
+			for d.hasDrillObjects(ctx) {
 				time.Sleep(time.Second)
 			}
-			b.awaitUp("use1", b.settings.Name+"-0", true)
-			b.apply()
-			b.expectSettled()
-			b.expectEmpty()
+			d.waitForPodReadiness("use1", d.settings.Name+"-0", true)
+			d.mustApply()
+			d.expectSteadyState()
+			d.expectEmptyPlan()
 		})
 	}
 }
 
-// broken reports whether use1 still has a Job or ResourceQuota of a drill.
-func (b *bank) broken(ctx context.Context) bool {
-	b.t.Helper()
-	client, those := b.sandbox.clients["use1"], metav1.ListOptions{LabelSelector: "quorate.dev/drill"}
-	jobs, err := client.BatchV1().Jobs(b.settings.Name).List(ctx, those)
-	assert.NilError(b.t, err)
-	quotas, err := client.CoreV1().ResourceQuotas(b.settings.Name).List(ctx, those)
-	assert.NilError(b.t, err)
+// hasDrillObjects reports whether use1 still has a Job or ResourceQuota of a drill.
+func (d *testDeployment) hasDrillObjects(ctx context.Context) bool {
+	d.t.Helper()
+	client, selector := d.sandbox.clients["use1"], metav1.ListOptions{LabelSelector: "quorate.dev/drill"}
+	jobs, err := client.BatchV1().Jobs(d.settings.Name).List(ctx, selector)
+	assert.NilError(d.t, err)
+	quotas, err := client.CoreV1().ResourceQuotas(d.settings.Name).List(ctx, selector)
+	assert.NilError(d.t, err)
 	return len(jobs.Items)+len(quotas.Items) > 0
 }

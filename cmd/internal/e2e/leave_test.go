@@ -14,26 +14,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// inEurope writes a topology with in-cluster DNS servers, with or without europe-west1.
-func (b *bank) inEurope(there bool) {
-	b.t.Helper()
-	b.write(func(s *settings) { s.TLS, s.Replicas = "builtin", map[string]int{"usw1": 2, "use1": 1, "euw1": 1} })
-	b.putInside()
-	data, err := os.ReadFile(b.file())
-	assert.NilError(b.t, err)
+// writeTopologyWithEurope writes a topology with in-cluster DNS servers, with or without europe-west1.
+func (d *testDeployment) writeTopologyWithEurope(includeEurope bool) {
+	d.t.Helper()
+	d.writeTopology(func(s *topologySettings) {
+		s.TLS, s.Replicas = "builtin", map[string]int{"usw1": 2, "use1": 1, "euw1": 1}
+	})
+	d.enableInClusterDNS()
+	data, err := os.ReadFile(d.topologyPath())
+	assert.NilError(d.t, err)
 	text := strings.NewReplacer("failure: region, voters: 5", "failure: node, voters: 3", ".53]", ".57]").Replace(string(data))
-	if !there {
+	if !includeEurope {
 		text, _, _ = strings.Cut(strings.Replace(text, ", europe-west1]", "]", 1), "    - name: europe-west1")
 	}
-	assert.NilError(b.t, os.WriteFile(b.file(), []byte(text), 0o600))
+	assert.NilError(d.t, os.WriteFile(d.topologyPath(), []byte(text), 0o600))
 }
 
-func (b *bank) stayingUIDs() []string {
-	b.t.Helper()
+func (d *testDeployment) remainingClusterPodUIDs() []string {
+	d.t.Helper()
 	var out []string
 	for _, cluster := range []string{"usw1", "use1"} {
-		pod, err := b.sandbox.clients[cluster].CoreV1().Pods(b.settings.Name).Get(b.t.Context(), b.settings.Name+"-0", metav1.GetOptions{})
-		assert.NilError(b.t, err)
+		pod, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.settings.Name+"-0", metav1.GetOptions{})
+		assert.NilError(d.t, err)
 		out = append(out, string(pod.UID))
 	}
 	return out
@@ -41,57 +43,57 @@ func (b *bank) stayingUIDs() []string {
 
 // A region is added and removed without restarting a replica elsewhere, even if the removal is killed. Only its retained PVC remains, and
 // the other clusters keep no credentials for it.
-func TestRegionLeaves(t *testing.T) {
+func TestAddAndRemoveRegion(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "parting")
-	b.inEurope(false)
-	b.apply()
-	before := b.stayingUIDs()
-	b.inEurope(true)
-	b.apply()
-	assert.Equal(t, len(b.tokens()), 6)
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "parting")
+	d.writeTopologyWithEurope(false)
+	d.mustApply()
+	before := d.remainingClusterPodUIDs()
+	d.writeTopologyWithEurope(true)
+	d.mustApply()
+	assert.Equal(t, len(d.dnsServerTokens()), 6)
 
-	b.inEurope(false)
+	d.writeTopologyWithEurope(false)
 	var status struct{ Clusters []struct{ Leaves bool } }
-	b.document(&status, 0, "status")
+	d.runForJSON(&status, 0, "status")
 	assert.Assert(t, len(status.Clusters) == 3 && status.Clusters[2].Leaves)
-	plan := b.plan()
+	plan := d.mustPlan()
 	assert.Assert(t, len(plan.Leavers) == 1 && plan.Leavers[0].Context == "euw1" && plan.Summary.Removed == 1)
-	b.expect(12, "restart", "--dry-run")
-	run := b.start("apply", "--auto-approve")
-	run.narrates(t, "objects from euw1")
+	d.expectExit(12, "restart", "--dry-run")
+	run := d.startQuorate("apply", "--auto-approve")
+	run.waitForProgress(t, "objects from euw1")
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
-	b.apply()
-	b.expectEmpty()
-	b.expectSettled()
-	assert.DeepEqual(t, b.stayingUIDs(), before)
-	b.expectOnlyDisks("euw1", 1)
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.expectSteadyState()
+	assert.DeepEqual(t, d.remainingClusterPodUIDs(), before)
+	d.expectOnlyRetainedPVCs("euw1", 1)
 	for _, cluster := range []string{"usw1", "use1"} {
-		_, token := b.credentials(cluster).Data[regions.CredentialsToken("euw1")]
-		account := regions.NameServerAccount("parting", "euw1")
-		_, err := b.sandbox.clients[cluster].CoreV1().ServiceAccounts("parting").Get(t.Context(), account, metav1.GetOptions{})
+		_, token := d.credentialsSecret(cluster).Data[regions.CredentialsTokenKey("euw1")]
+		account := regions.DNSServerWatchAccount("parting", "euw1")
+		_, err := d.sandbox.clients[cluster].CoreV1().ServiceAccounts("parting").Get(t.Context(), account, metav1.GetOptions{})
 		assert.Assert(t, !token && apierrors.IsNotFound(err), "%s: token %t, account %v", cluster, token, err)
 	}
 	var history struct {
 		Runs []struct{ Changes []regions.Change }
 	}
-	b.document(&history, 0, "history")
-	assert.Assert(t, slices.Contains(history.Runs[0].Changes, regions.Change{Kind: regions.ChangeLeft, Where: "euw1"}), history)
+	d.runForJSON(&history, 0, "history")
+	assert.Assert(t, slices.Contains(history.Runs[0].Changes, regions.Change{Kind: regions.ChangeClusterRemoved, Where: "euw1"}), history)
 }
 
-// expectOnlyDisks checks that count retained PVCs are all that remains of the deployment in a cluster.
-func (b *bank) expectOnlyDisks(cluster string, kept int) {
-	b.t.Helper()
+// expectOnlyRetainedPVCs checks that count retained PVCs are all that remains of the deployment in a cluster.
+func (d *testDeployment) expectOnlyRetainedPVCs(cluster string, count int) {
+	d.t.Helper()
 	const kinds = "statefulsets,deployments,services,configmaps,secrets,serviceaccounts,roles,rolebindings,leases,poddisruptionbudgets," +
 		"networkpolicies,persistentvolumeclaims"
-	left := strings.Fields(b.sandbox.kubectl(b.t, "", "--context", cluster, "-n", b.settings.Name, "get", kinds, "-o", "name"))
-	left = slices.DeleteFunc(left, func(name string) bool {
+	remaining := strings.Fields(d.sandbox.kubectl(d.t, "", "--context", cluster, "-n", d.settings.Name, "get", kinds, "-o", "name"))
+	remaining = slices.DeleteFunc(remaining, func(name string) bool {
 		return name == "serviceaccount/default" || name == "configmap/kube-root-ca.crt"
 	})
 	other := func(name string) bool { return !strings.HasPrefix(name, "persistentvolumeclaim/kept-") }
-	assert.Assert(b.t, len(left) == kept && !slices.ContainsFunc(left, other), left)
-	ca := regions.CAName(b.settings.Name)
-	_, err := b.sandbox.clients[cluster].CoreV1().Secrets(ca).Get(b.t.Context(), ca, metav1.GetOptions{})
-	assert.Assert(b.t, apierrors.IsNotFound(err), "the CA key: %v", err)
+	assert.Assert(d.t, len(remaining) == count && !slices.ContainsFunc(remaining, other), remaining)
+	ca := regions.CASecretName(d.settings.Name)
+	_, err := d.sandbox.clients[cluster].CoreV1().Secrets(ca).Get(d.t.Context(), ca, metav1.GetOptions{})
+	assert.Assert(d.t, apierrors.IsNotFound(err), "the CA key: %v", err)
 }

@@ -11,45 +11,45 @@ import (
 	"time"
 )
 
-// world holds the binaries and sandboxes that all tests share.
-type world struct {
+// testEnvironment holds the binaries and sandboxes that all tests share.
+type testEnvironment struct {
 	quorate, sandbox string
 	mu               sync.Mutex
 	started          map[string]*sandboxHandle
 }
 
-var shared = &world{started: map[string]*sandboxHandle{}}
+var testEnv = &testEnvironment{started: map[string]*sandboxHandle{}}
 
 func TestMain(m *testing.M) {
-	shared.sandbox = os.Getenv("QUORATE_SANDBOX")
-	if shared.sandbox == "" {
+	testEnv.sandbox = os.Getenv("QUORATE_SANDBOX")
+	if testEnv.sandbox == "" {
 		fmt.Println("skipped: the end-to-end tests need QUORATE_SANDBOX, the sandbox binary; `make test` builds and sets it")
 		os.Exit(0)
 	}
-	os.Exit(run(m))
+	os.Exit(buildAndRunTests(m))
 }
 
-func run(m *testing.M) int {
+func buildAndRunTests(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "quorate-e2e-")
 	if err != nil {
 		fmt.Println(err)
 		return 1
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	shared.quorate = filepath.Join(dir, "quorate")
-	build := exec.Command("go", "build", "-o", shared.quorate, "quorate.dev/quorate/cmd/quorate")
+	testEnv.quorate = filepath.Join(dir, "quorate")
+	build := exec.Command("go", "build", "-o", testEnv.quorate, "quorate.dev/quorate/cmd/quorate")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // same as `make build`, to reuse its build cache
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Printf("build quorate: %v\n%s", err, out)
 		return 1
 	}
-	defer shared.downAll()
-	arguments := watchArguments()
+	defer testEnv.stopAllSandboxes()
+	stopWatchingArgs := watchProcessArgsForKeys()
 	code := m.Run()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	for _, place := range append(arguments(), shared.leaks(ctx)...) {
-		fmt.Println("--- FAIL: a private key leaked: " + place)
+	for _, location := range append(stopWatchingArgs(), testEnv.findLeakedPrivateKeys(ctx)...) {
+		fmt.Println("--- FAIL: a private key leaked: " + location)
 		code = 1
 	}
 	return code

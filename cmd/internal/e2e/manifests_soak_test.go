@@ -10,23 +10,23 @@ import (
 )
 
 // The running templates come from real ControllerRevisions, with the API server's defaults.
-func TestManifestChecksOfAnUpdate(t *testing.T) {
+func TestUpdateRefusesDataVolumeChanges(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "manifests")
-	b.apply()
-	plain, err := os.ReadFile(b.file())
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "manifests")
+	d.mustApply()
+	plain, err := os.ReadFile(d.topologyPath())
 	assert.NilError(t, err)
 	add := func(path, value string) {
 		patch := "  patches: [{target: {kind: StatefulSet}, patch: '- {op: add, path: /spec/" + path + ", value: " + value + "}'}]\n"
-		assert.NilError(t, os.WriteFile(b.file(), []byte(string(plain)+patch), 0o600))
+		assert.NilError(t, os.WriteFile(d.topologyPath(), []byte(string(plain)+patch), 0o600))
 	}
 	add("volumeClaimTemplates/0/spec/resources/requests/storage", "2Gi")
-	b.expectRefusal("storage-overridden", "apply")
+	d.expectCommandRefused("storage-overridden", "apply")
 	add("template/spec/containers/0/volumeMounts/0/subPath", "data")
-	b.expectRefusal("data-volume-changed", "apply")
+	d.expectCommandRefused("data-volume-changed", "apply")
 
-	b.expect(0, "apply", "--auto-approve", "--skip-data-volume-checks")
-	b.expect(0, "restart", "use1", "--dry-run")
-	b.expectRefusal("data-volume-changed", "rollback")
-	b.expect(0, "rollback", "--auto-approve", "--skip-data-volume-checks")
+	d.expectExit(0, "apply", "--auto-approve", "--skip-data-volume-checks")
+	d.expectExit(0, "restart", "use1", "--dry-run")
+	d.expectCommandRefused("data-volume-changed", "rollback")
+	d.expectExit(0, "rollback", "--auto-approve", "--skip-data-volume-checks")
 }

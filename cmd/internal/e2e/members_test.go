@@ -14,76 +14,77 @@ import (
 
 // One node is decommissioned although the command is killed while its data moves, and another node gets a new volume. No other replica
 // restarts, and both old volumes are retained until they are deleted.
-func TestMembersGo(t *testing.T) {
+func TestDecommissionAndReplaceMembers(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, formerSandbox(t), "fewer")
-	b.apply()
-	before, journaled := b.volumes("euw1"), len(b.journals())
-	recorded := podwatch.Record(t, b.sandbox.clients, "fewer")
+	d := newTestDeployment(t, reserveLegacySandbox(t), "fewer")
+	d.mustApply()
+	before, journalOffset := d.boundPVNames("euw1"), len(d.journalEntries())
+	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "fewer")
 
-	handsOver := func(within string) {
-		b.sandbox.must(t, "db", "set", "--name", b.sandbox.name, "--hand-over-for", within)
+	setTransferDuration := func(duration string) {
+		d.sandbox.mustRunSandboxCLI(t, "db", "set", "--name", d.sandbox.name, "--hand-over-for", duration)
 	}
-	handsOver("1h")
-	t.Cleanup(func() { handsOver("1s") })
-	run := b.start("scale", "euw1=1", "--auto-approve")
-	b.awaitUp("euw1", "fewer-1", false)
+	setTransferDuration("1h")
+	t.Cleanup(func() { setTransferDuration("1s") })
+	run := d.startQuorate("scale", "euw1=1", "--auto-approve")
+	d.waitForPodReadiness("euw1", "fewer-1", false)
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
-	assert.DeepEqual(t, b.memberships("euw1", "fewer-1"), []string{"decommissioning"})
-	b.expect(12, "restart", "--dry-run")
-	handsOver("1s")
-	b.expect(0, "scale", "euw1=1", "--auto-approve")
-	b.settings.Replicas["euw1"] = 1
-	assert.DeepEqual(t, b.memberships("euw1", "fewer-1"), []string{"decommissioned"})
+	assert.DeepEqual(t, d.membershipStates("euw1", "fewer-1"), []string{"decommissioning"})
+	d.expectExit(12, "restart", "--dry-run")
+	setTransferDuration("1s")
+	d.expectExit(0, "scale", "euw1=1", "--auto-approve")
+	d.settings.Replicas["euw1"] = 1
+	assert.DeepEqual(t, d.membershipStates("euw1", "fewer-1"), []string{"decommissioned"})
 
-	b.expect(0, "replace", "euw1/fewer-0", "--auto-approve")
-	assert.DeepEqual(t, b.memberships("euw1", "fewer-0"), []string{"decommissioned", "active"})
-	recorded.Close()
-	assert.DeepEqual(t, recorded.Judge(t, b.journals()[journaled:]), []string{"euw1/fewer-1", "euw1/fewer-0"})
-	assert.DeepEqual(t, recorded.Born(), map[string]int{
+	d.expectExit(0, "replace", "euw1/fewer-0", "--auto-approve")
+	assert.DeepEqual(t, d.membershipStates("euw1", "fewer-0"), []string{"decommissioned", "active"})
+	podEvents.Close()
+	assert.DeepEqual(t, podEvents.AssertOneDownAtATime(t, d.journalEntries()[journalOffset:]), []string{"euw1/fewer-1", "euw1/fewer-0"})
+	assert.DeepEqual(t, podEvents.PodCountsByReplica(), map[string]int{
 		"usw1/fewer-0": 1, "usw1/fewer-1": 1, "use1/fewer-0": 1, "use1/fewer-1": 1, "euw1/fewer-0": 2, "euw1/fewer-1": 1,
 	})
-	b.expectSettled()
-	b.expectEmpty()
-	b.deletesKept("euw1", before)
+	d.expectSteadyState()
+	d.expectEmptyPlan()
+	d.checkRetainedVolumeDeletion("euw1", before)
 }
 
-// deletesKept checks that exactly these PVs are retained, and that `volumes delete` removes them by PVC name.
-func (b *bank) deletesKept(cluster string, volumes []string) {
-	b.t.Helper()
+// checkRetainedVolumeDeletion checks that exactly these PVs are retained, and that `volumes delete` removes them by PVC name.
+func (d *testDeployment) checkRetainedVolumeDeletion(cluster string, volumes []string) {
+	d.t.Helper()
 	var listed struct {
 		Volumes []struct{ Claim, Volume string }
 	}
-	b.document(&listed, 0, "volumes")
+	d.runForJSON(&listed, 0, "volumes")
 	command := []string{"volumes", "delete", "--auto-approve"}
-	var kept []string
+	var retained []string
 	for _, v := range listed.Volumes {
-		command, kept = append(command, v.Claim), append(kept, v.Volume)
+		command, retained = append(command, v.Claim), append(retained, v.Volume)
 	}
-	assert.DeepEqual(b.t, slices.Sorted(slices.Values(kept)), slices.Sorted(slices.Values(volumes)))
-	b.expect(0, command...)
-	left, err := b.sandbox.clients[cluster].CoreV1().PersistentVolumes().List(b.t.Context(), metav1.ListOptions{})
-	assert.NilError(b.t, err)
-	for _, volume := range left.Items {
-		assert.Assert(b.t, !slices.Contains(volumes, volume.Name), "%s is still there", volume.Name)
+	assert.DeepEqual(d.t, slices.Sorted(slices.Values(retained)), slices.Sorted(slices.Values(volumes)))
+	d.expectExit(0, command...)
+	remaining, err := d.sandbox.clients[cluster].CoreV1().PersistentVolumes().List(d.t.Context(), metav1.ListOptions{})
+	assert.NilError(d.t, err)
+	for _, volume := range remaining.Items {
+		assert.Assert(d.t, !slices.Contains(volumes, volume.Name), "%s is still there", volume.Name)
 	}
-	assert.Equal(b.t, len(b.volumes(cluster)), b.settings.Replicas[cluster])
+	assert.Equal(d.t, len(d.boundPVNames(cluster)), d.settings.Replicas[cluster])
 }
 
-// memberships returns the simulated database's membership state of every node that has run in a pod, oldest first.
-func (b *bank) memberships(cluster, pod string) []string {
-	b.t.Helper()
-	var world struct {
+// membershipStates returns the simulated database's membership state of every node that has run in a pod, oldest first.
+func (d *testDeployment) membershipStates(cluster, pod string) []string {
+	d.t.Helper()
+	var state struct {
 		Databases []struct {
 			Nodes []struct{ Cluster, Namespace, Pod, Membership string }
 		}
 	}
-	assert.NilError(b.t, json.Unmarshal([]byte(b.sandbox.must(b.t, "db", "state", "--name", b.sandbox.name, "--output", "json")), &world))
+	assert.NilError(d.t, json.Unmarshal([]byte(d.sandbox.mustRunSandboxCLI(d.t, "db", "state", "--name", d.sandbox.name, "--output",
+		"json")), &state))
 	var out []string
-	for _, db := range world.Databases {
+	for _, db := range state.Databases {
 		for _, n := range db.Nodes {
-			if n.Cluster == cluster && n.Namespace == b.settings.Name && n.Pod == pod {
+			if n.Cluster == cluster && n.Namespace == d.settings.Name && n.Pod == pod {
 				out = append(out, n.Membership)
 			}
 		}

@@ -16,44 +16,44 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// preflight returns the checks that failed and those with warnings, as sorted cluster/check strings.
-func (b *bank) preflight(code int, args ...string) (failed, doubtful []string) {
-	b.t.Helper()
+// runPreflight returns the checks that failed and those with warnings, as sorted cluster/check strings.
+func (d *testDeployment) runPreflight(code int, args ...string) (failed, warnings []string) {
+	d.t.Helper()
 	var document struct {
 		Format   string `json:"format_version"`
 		Findings []struct{ Cluster, Check, Level, Message, Hint string }
 	}
-	r := b.expect(code, append([]string{"preflight", "--output", "json"}, args...)...)
+	r := d.expectExit(code, append([]string{"preflight", "--output", "json"}, args...)...)
 	if err := json.Unmarshal([]byte(r.stdout), &document); err != nil || document.Format != "1.0" {
-		b.t.Fatalf("%v, format %q:\n%s", err, document.Format, r.stdout)
+		d.t.Fatalf("%v, format %q:\n%s", err, document.Format, r.stdout)
 	}
 	for _, f := range document.Findings {
 		switch f.Level {
 		case "failed":
 			failed = append(failed, f.Cluster+"/"+f.Check)
 		case "warning":
-			doubtful = append(doubtful, f.Cluster+"/"+f.Check)
+			warnings = append(warnings, f.Cluster+"/"+f.Check)
 		}
 	}
 	slices.Sort(failed)
-	slices.Sort(doubtful)
-	return slices.Compact(failed), slices.Compact(doubtful)
+	slices.Sort(warnings)
+	return slices.Compact(failed), slices.Compact(warnings)
 }
 
 // Preflight finds the problems that would block an installation, warns about checks that it lacks permissions for, and changes nothing.
-func TestPreflight(t *testing.T) {
+func TestPreflightFindsInstallBlockers(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "preflight")
-	b.write(func(s *settings) { s.Replicas = each(3) })
-	failed, doubtful := b.preflight(0)
-	if len(failed)+len(doubtful) > 0 {
-		t.Errorf("in a complete sandbox, %q failed and %q is inconclusive", failed, doubtful)
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "preflight")
+	d.writeTopology(func(s *topologySettings) { s.Replicas = replicasPerCluster(3) })
+	failed, warnings := d.runPreflight(0)
+	if len(failed)+len(warnings) > 0 {
+		t.Errorf("in a complete sandbox, %q failed and %q is inconclusive", failed, warnings)
 	}
-	written, err := os.ReadFile(b.file())
+	written, err := os.ReadFile(d.topologyPath())
 	if err != nil {
 		t.Fatal(err)
 	}
-	use1 := b.sandbox.clients["use1"].CoreV1()
+	use1 := d.sandbox.clients["use1"].CoreV1()
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "preflight"}}
 	if _, err := use1.Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
@@ -73,63 +73,63 @@ func TestPreflight(t *testing.T) {
 	} {
 		text = strings.Replace(text, old, new, 1)
 	}
-	if err := os.WriteFile(b.file(), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(d.topologyPath(), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if r := b.expect(12, "apply", "--auto-approve"); !strings.Contains(r.stderr, "ResourceQuota small") ||
+	if r := d.expectExit(12, "apply", "--auto-approve"); !strings.Contains(r.stderr, "ResourceQuota small") ||
 		!strings.Contains(r.stderr, "250m") || !strings.Contains(r.stderr, "--skip-preflight") {
 		t.Errorf("an installation that does not fit the clusters is not refused with a reason:\n%s", r.stderr)
 	}
-	if sets, err := b.sandbox.clients["use1"].AppsV1().StatefulSets("preflight").List(t.Context(), metav1.ListOptions{}); err != nil ||
+	if sets, err := d.sandbox.clients["use1"].AppsV1().StatefulSets("preflight").List(t.Context(), metav1.ListOptions{}); err != nil ||
 		len(sets.Items) > 0 {
 		t.Errorf("something was installed: %v, %v", sets.Items, err)
 	}
-	failed, _ = b.preflight(12)
+	failed, _ = d.runPreflight(12)
 	want := []string{"euw1/storage-class", "euw1/zones", "use1/quota", "use1/storage-class", "usw1/storage-class"}
 	if !slices.Equal(failed, want) {
 		t.Errorf("failed: %q, want %q", failed, want)
 	}
-	b.preflightWithout(written)
-	b.probeEnds()
+	d.checkPreflightPermissions(written)
+	d.checkProbeCleanup()
 }
 
-// probeEnds checks that probe pods are deleted after a failed image pull, an interrupt or a denied exec, and that a probe that could not
-// run never counts as a success.
-func (b *bank) probeEnds() {
-	b.t.Helper()
-	b.grant("probe", "preflight-probes")
+// checkProbeCleanup checks that probe pods are deleted after a failed image pull, an interrupt or a denied exec, and that a probe that
+// could not run never counts as a success.
+func (d *testDeployment) checkProbeCleanup() {
+	d.t.Helper()
+	d.grantRBACMode("probe", "preflight-probes")
 	for _, user := range []string{"preflight-probes", "preflight-looks"} {
-		as := *b
-		as.sandbox, _ = b.sandbox.as(b.t, user)
-		failed, _ := as.preflight(12, "--mode", "preflight", "--probe-image", "quorate.test/quorate:broken", "--probe-timeout", "1s")
+		asUser := *d
+		asUser.sandbox, _ = d.sandbox.impersonateUser(d.t, user)
+		failed, _ := asUser.runPreflight(12, "--mode", "preflight", "--probe-image", "quorate.test/quorate:broken", "--probe-timeout", "1s")
 		for _, cluster := range clusterNames {
 			if !slices.Contains(failed, cluster+"/network") {
-				b.t.Errorf("%s: the skipped network check of %s is not reported: %q", user, cluster, failed)
+				d.t.Errorf("%s: the skipped network check of %s is not reported: %q", user, cluster, failed)
 			}
 		}
-		b.noProbes()
+		d.expectNoProbeObjects()
 	}
-	p := b.start("preflight", "--probe-image", "quorate.test/quorate:broken")
-	b.waitForProbes()
+	p := d.startQuorate("preflight", "--probe-image", "quorate.test/quorate:broken")
+	d.waitForProbePods()
 	if err := p.Signal(syscall.SIGINT); err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	if code := p.Wait(); code != 14 {
-		b.t.Errorf("interrupted: exit %d, want 14\n%s", code, p.Output())
+		d.t.Errorf("interrupted: exit %d, want 14\n%s", code, p.Output())
 	}
-	b.noProbes()
+	d.expectNoProbeObjects()
 }
 
-// probes returns the Jobs and pods of probes in all clusters and namespaces.
-func (b *bank) probes(ctx context.Context) (names []string, err error) {
-	chosen := metav1.ListOptions{LabelSelector: "quorate.dev/preflight=" + b.settings.Name}
+// listProbeObjects returns the Jobs and pods of probes in all clusters and namespaces.
+func (d *testDeployment) listProbeObjects(ctx context.Context) (names []string, err error) {
+	selector := metav1.ListOptions{LabelSelector: "quorate.dev/preflight=" + d.settings.Name}
 	for _, cluster := range clusterNames {
-		client := b.sandbox.clients[cluster]
-		jobs, err := client.BatchV1().Jobs("").List(ctx, chosen)
+		client := d.sandbox.clients[cluster]
+		jobs, err := client.BatchV1().Jobs("").List(ctx, selector)
 		if err != nil {
 			return nil, err
 		}
-		pods, err := client.CoreV1().Pods("").List(ctx, chosen)
+		pods, err := client.CoreV1().Pods("").List(ctx, selector)
 		if err != nil {
 			return nil, err
 		}
@@ -143,60 +143,62 @@ func (b *bank) probes(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-func (b *bank) noProbes() {
-	b.t.Helper()
-	if left, err := b.probes(b.t.Context()); err != nil || len(left) > 0 {
-		b.t.Errorf("leftover probe objects: %q, %v", left, err)
+func (d *testDeployment) expectNoProbeObjects() {
+	d.t.Helper()
+	if remaining, err := d.listProbeObjects(d.t.Context()); err != nil || len(remaining) > 0 {
+		d.t.Errorf("leftover probe objects: %q, %v", remaining, err)
 	}
 }
 
-// waitForProbes waits until every cluster has a probe Job and its pod.
-func (b *bank) waitForProbes() {
-	b.t.Helper()
-	var there []string
-	err := wait.PollUntilContextTimeout(b.t.Context(), 100*time.Millisecond, patience, true, func(ctx context.Context) (_ bool, err error) {
-		there, err = b.probes(ctx)
-		return len(there) == 2*len(clusterNames), err
+// waitForProbePods waits until every cluster has a probe Job and its pod.
+func (d *testDeployment) waitForProbePods() {
+	d.t.Helper()
+	var names []string
+	err := wait.PollUntilContextTimeout(d.t.Context(), 100*time.Millisecond, waitTimeout, true, func(ctx context.Context) (_ bool,
+		err error) {
+		names, err = d.listProbeObjects(ctx)
+		return len(names) == 2*len(clusterNames), err
 	})
 	if err != nil {
-		b.t.Fatalf("waiting for the probe pods: %v; found %q", err, there)
+		d.t.Fatalf("waiting for the probe pods: %v; found %q", err, names)
 	}
 }
 
-// preflightWithout runs preflight with exactly the permissions of its mode, and with too few.
-func (b *bank) preflightWithout(good []byte) {
-	b.t.Helper()
-	if err := os.WriteFile(b.file(), good, 0o600); err != nil {
-		b.t.Fatal(err)
+// checkPreflightPermissions runs preflight with exactly the permissions of its mode, and with too few.
+func (d *testDeployment) checkPreflightPermissions(validTopology []byte) {
+	d.t.Helper()
+	if err := os.WriteFile(d.topologyPath(), validTopology, 0o600); err != nil {
+		d.t.Fatal(err)
 	}
 	for _, cluster := range []string{"usw1", "euw1"} {
 		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "preflight"}}
-		if _, err := b.sandbox.clients[cluster].CoreV1().Namespaces().Create(b.t.Context(), namespace, metav1.CreateOptions{}); err != nil {
-			b.t.Fatal(err)
+		if _, err := d.sandbox.clients[cluster].CoreV1().Namespaces().Create(d.t.Context(), namespace, metav1.CreateOptions{}); err != nil {
+			d.t.Fatal(err)
 		}
 	}
-	printed := b.grant("preflight", "preflight-looks")
-	b.grant("read-only", "preflight-reads")
-	looker, reader := *b, *b
-	var record *recorder
-	looker.sandbox, record = b.sandbox.as(b.t, "preflight-looks")
-	reader.sandbox, _ = b.sandbox.as(b.t, "preflight-reads")
-	if failed, _ := looker.preflight(12, "--mode", "preflight"); !slices.Equal(failed, []string{"use1/quota"}) {
-		b.t.Errorf("failed with preflight permissions: %q, want only the quota", failed)
+	printed := d.grantRBACMode("preflight", "preflight-looks")
+	d.grantRBACMode("read-only", "preflight-reads")
+	preflightUser, readOnlyUser := *d, *d
+	var usage *permissionRecorder
+	preflightUser.sandbox, usage = d.sandbox.impersonateUser(d.t, "preflight-looks")
+	readOnlyUser.sandbox, _ = d.sandbox.impersonateUser(d.t, "preflight-reads")
+	if failed, _ := preflightUser.runPreflight(12, "--mode", "preflight"); !slices.Equal(failed, []string{"use1/quota"}) {
+		d.t.Errorf("failed with preflight permissions: %q, want only the quota", failed)
 	}
 	for _, cluster := range clusterNames {
-		if left := record.unused(cluster, printed[cluster].rights()); len(left) > 0 || len(record.writes()) > 0 {
-			b.t.Errorf("%s: permissions printed but never used: %q; writes: %q", cluster, left, record.writes())
+		if unused := usage.unusedPermissions(cluster, printed[cluster].listPermissions()); len(unused) > 0 ||
+			len(usage.writeRequests()) > 0 {
+			d.t.Errorf("%s: permissions printed but never used: %q; writes: %q", cluster, unused, usage.writeRequests())
 		}
 	}
-	failed, doubtful := reader.preflight(12)
+	failed, warnings := readOnlyUser.runPreflight(12)
 	for _, cluster := range clusterNames {
 		if !slices.Contains(failed, cluster+"/rights") {
-			b.t.Errorf("%s: missing permissions were not detected: %q", cluster, failed)
+			d.t.Errorf("%s: missing permissions were not detected: %q", cluster, failed)
 		}
 		for _, check := range []string{"storage-class", "capacity", "quota", "limit-range"} {
-			if !slices.Contains(doubtful, cluster+"/"+check) {
-				b.t.Errorf("%s: the skipped check %s is not reported: %q", cluster, check, doubtful)
+			if !slices.Contains(warnings, cluster+"/"+check) {
+				d.t.Errorf("%s: the skipped check %s is not reported: %q", cluster, check, warnings)
 			}
 		}
 	}

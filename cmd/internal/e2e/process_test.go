@@ -6,23 +6,23 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-type running struct{ *subprocess.Process }
+type quorateProcess struct{ *subprocess.Process }
 
-func (b *bank) start(args ...string) running {
-	b.t.Helper()
-	return running{subprocess.Start(b.t, b.command(b.t.Context(), args...))}
+func (d *testDeployment) startQuorate(args ...string) quorateProcess {
+	d.t.Helper()
+	return quorateProcess{subprocess.Start(d.t, d.quorateCommand(d.t.Context(), args...))}
 }
 
 // startOnTerminal starts quorate on a pseudo-terminal and types the given input.
-func (b *bank) startOnTerminal(typed string, args ...string) running {
-	b.t.Helper()
-	cmd := b.command(b.t.Context(), args...)
+func (d *testDeployment) startOnTerminal(typed string, args ...string) quorateProcess {
+	d.t.Helper()
+	cmd := d.quorateCommand(d.t.Context(), args...)
 	cmd.Env = append(cmd.Env, "TERM=xterm")
-	return running{subprocess.OnTerminal(b.t, cmd, typed)}
+	return quorateProcess{subprocess.StartOnTerminal(d.t, cmd, typed)}
 }
 
-// narrates waits for text in the progress output, which starts with the path of the journal.
-func (r running) narrates(t *testing.T, text string) {
+// waitForProgress waits for text in the progress output, which starts with the path of the journal.
+func (r quorateProcess) waitForProgress(t *testing.T, text string) {
 	t.Helper()
-	r.WaitFor(t, ".jsonl", text)
+	r.WaitForOutput(t, ".jsonl", text)
 }

@@ -16,19 +16,19 @@ import (
 
 // Two clusters lose their StatefulSets and pods, and quorate queries the surviving replicas. If exec into one of them is denied, the
 // missing replicas start one at a time. If all report that quorum is lost, they start together. No survivor restarts.
-func TestDatabaseWithoutAQuorum(t *testing.T) {
+func TestRepairAfterQuorumLoss(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "stands")
-	b.apply()
-	left := b.podsIn("use1")
-	proxy := b.proxied()
-	for _, refuses := range []bool{true, false} {
-		b.deletesSets("usw1", "euw1")
-		proxy.refuses(func(cluster string, r *http.Request) bool {
-			return refuses && cluster == "use1" && strings.HasSuffix(r.URL.Path, "/pods/stands-1/exec")
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "stands")
+	d.mustApply()
+	survivors := d.replicaPodUIDs("use1")
+	proxy := d.routeThroughProxy()
+	for _, execDenied := range []bool{true, false} {
+		d.deleteStatefulSetsWithPods("usw1", "euw1")
+		proxy.forbidRequests(func(cluster string, r *http.Request) bool {
+			return execDenied && cluster == "use1" && strings.HasSuffix(r.URL.Path, "/pods/stands-1/exec")
 		})
 		together, missing := 0, 0
-		for _, s := range b.plan().Steps {
+		for _, s := range d.mustPlan().Steps {
 			if s.Kind != planner.KindScale {
 				continue
 			}
@@ -37,25 +37,25 @@ func TestDatabaseWithoutAQuorum(t *testing.T) {
 				together++
 			}
 		}
-		if want := map[bool]int{true: 0, false: 2}[refuses]; missing != 4 || together != want {
-			t.Errorf("a command is refused: %t: %d replicas are started, in %d steps all at once", refuses, missing, together)
+		if want := map[bool]int{true: 0, false: 2}[execDenied]; missing != 4 || together != want {
+			t.Errorf("a command is refused: %t: %d replicas are started, in %d steps all at once", execDenied, missing, together)
 		}
-		b.apply()
-		b.expectSettled()
-		b.expectEmpty()
+		d.mustApply()
+		d.expectSteadyState()
+		d.expectEmptyPlan()
 	}
-	if now := b.podsIn("use1"); !maps.Equal(now, left) {
-		t.Errorf("surviving replicas were replaced: %v, then %v", left, now)
+	if now := d.replicaPodUIDs("use1"); !maps.Equal(now, survivors) {
+		t.Errorf("surviving replicas were replaced: %v, then %v", survivors, now)
 	}
 }
 
-// podsIn returns the UIDs of a cluster's replica pods, by name.
-func (b *bank) podsIn(cluster string) map[string]types.UID {
-	b.t.Helper()
-	selector := "app.kubernetes.io/component=database,app.kubernetes.io/instance=" + b.settings.Name
-	pods, err := b.sandbox.clients[cluster].CoreV1().Pods(b.settings.Name).List(b.t.Context(), metav1.ListOptions{LabelSelector: selector})
+// replicaPodUIDs returns the UIDs of a cluster's replica pods, by name.
+func (d *testDeployment) replicaPodUIDs(cluster string) map[string]types.UID {
+	d.t.Helper()
+	selector := "app.kubernetes.io/component=database,app.kubernetes.io/instance=" + d.settings.Name
+	pods, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).List(d.t.Context(), metav1.ListOptions{LabelSelector: selector})
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	out := map[string]types.UID{}
 	for _, pod := range pods.Items {
@@ -64,22 +64,22 @@ func (b *bank) podsIn(cluster string) map[string]types.UID {
 	return out
 }
 
-// deletesSets waits until the pods have terminated.
-func (b *bank) deletesSets(clusters ...string) {
-	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
+// deleteStatefulSetsWithPods waits until the pods have terminated.
+func (d *testDeployment) deleteStatefulSetsWithPods(clusters ...string) {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(d.t.Context(), waitTimeout)
 	defer cancel()
 	foreground := metav1.DeletePropagationForeground
 	for _, cluster := range clusters {
-		if err := b.sandbox.clients[cluster].AppsV1().StatefulSets(b.settings.Name).Delete(ctx, b.settings.Name,
+		if err := d.sandbox.clients[cluster].AppsV1().StatefulSets(d.settings.Name).Delete(ctx, d.settings.Name,
 			metav1.DeleteOptions{PropagationPolicy: &foreground}); err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
 	}
 	for _, cluster := range clusters {
-		for len(b.podsIn(cluster)) > 0 {
+		for len(d.replicaPodUIDs(cluster)) > 0 {
 			if ctx.Err() != nil {
-				b.t.Fatalf("the pods of %s do not terminate", cluster)
+				d.t.Fatalf("the pods of %s do not terminate", cluster)
 			}
 			time.Sleep(200 * time.Millisecond)
 		}

@@ -12,77 +12,77 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// rebuild replaces a cluster with an empty one that has the same name and context, but a new CA. No other test may use the sandbox
+// rebuildCluster replaces a cluster with an empty one that has the same name and context, but a new CA. No other test may use the sandbox
 // meanwhile.
-func (h *sandboxHandle) rebuild(t *testing.T, cluster string) {
+func (h *sandboxHandle) rebuildCluster(t *testing.T, cluster string) {
 	t.Helper()
-	h.must(t, "rebuild", cluster, "--name", h.name)
-	assert.NilError(t, h.connect())
+	h.mustRunSandboxCLI(t, "rebuild", cluster, "--name", h.name)
+	assert.NilError(t, h.createClients())
 }
 
 // A rebuilt cluster rejoins only with --rebuilt, whether its region was evacuated first or lost. No other replica goes down.
-func TestRebuiltClusters(t *testing.T) {
+func TestRebuiltClustersRejoin(t *testing.T) {
 	t.Parallel()
-	h := formerSandbox(t)
-	h.forgetsAfter(t, "20s")
-	b := newBank(t, h, "remade")
-	b.write(func(s *settings) { s.TLS = "" })
-	b.apply()
+	h := reserveLegacySandbox(t)
+	h.setDeadNodeTimeout(t, "20s")
+	d := newTestDeployment(t, h, "remade")
+	d.writeTopology(func(s *topologySettings) { s.TLS = "" })
+	d.mustApply()
 
-	b.expect(0, "region", "evacuate", "us-east1", "--auto-approve")
-	h.rebuild(t, "use1")
-	recorded := podwatch.Record(t, h.clients, b.settings.Name)
-	b.apply() // the other clusters still work
-	b.expect(17, "pause")
-	b.expect(17, "resume")
-	b.expect(12, "region", "restore", "us-east1", "--auto-approve")
-	run := b.start("region", "restore", "us-east1", "--rebuilt", "use1", "--auto-approve")
-	run.narrates(t, "Recover use1/remade-0")
+	d.expectExit(0, "region", "evacuate", "us-east1", "--auto-approve")
+	h.rebuildCluster(t, "use1")
+	podEvents := podwatch.StartRecording(t, h.clients, d.settings.Name)
+	d.mustApply() // the other clusters still work
+	d.expectExit(17, "pause")
+	d.expectExit(17, "resume")
+	d.expectExit(12, "region", "restore", "us-east1", "--auto-approve")
+	run := d.startQuorate("region", "restore", "us-east1", "--rebuilt", "use1", "--auto-approve")
+	run.waitForProgress(t, "Recover use1/remade-0")
 	assert.NilError(t, run.Signal(syscall.SIGKILL))
 	run.Wait()
-	b.expect(0, "region", "restore", "us-east1", "--auto-approve")
-	b.expectSettled()
-	b.expectEmpty()
-	b.knowsAll()
-	recorded.Close()
+	d.expectExit(0, "region", "restore", "us-east1", "--auto-approve")
+	d.expectSteadyState()
+	d.expectEmptyPlan()
+	d.expectClusterUIDsRecorded()
+	podEvents.Close()
 	for _, cluster := range []string{"usw1", "euw1"} {
-		for _, e := range recorded.Events(cluster) {
-			if !e.Up {
+		for _, e := range podEvents.Events(cluster) {
+			if !e.Ready {
 				t.Errorf("%s/%s went down", cluster, e.Pod)
 			}
 		}
 	}
 
-	h.rebuild(t, "euw1")
-	refused := b.planned(12)
+	h.rebuildCluster(t, "euw1")
+	refused := d.planWithExitCode(12)
 	if r := refused.Refusals[0]; r.Code != "wrong-cluster" || r.Stranger == nil || !r.Stranger.Empty || r.Stranger.APIServer == "" ||
 		r.Stranger.Regions[0] != "europe-west1" {
 		t.Errorf("refused with %+v (%+v)", r, r.Stranger)
 	}
-	b.expect(12, "apply", "--auto-approve")
-	b.expect(12, "apply", "--auto-approve", "--rebuilt", "usw1")
-	b.expect(0, "apply", "--auto-approve", "--rebuilt", "euw1")
-	b.expectSettled()
-	b.expectEmpty()
-	b.knowsAll()
-	b.expect(0, "certs", "check")
+	d.expectExit(12, "apply", "--auto-approve")
+	d.expectExit(12, "apply", "--auto-approve", "--rebuilt", "usw1")
+	d.expectExit(0, "apply", "--auto-approve", "--rebuilt", "euw1")
+	d.expectSteadyState()
+	d.expectEmptyPlan()
+	d.expectClusterUIDsRecorded()
+	d.expectExit(0, "certs", "check")
 }
 
-// knowsAll checks that every state ConfigMap has the current UIDs of all clusters.
-func (b *bank) knowsAll() {
-	b.t.Helper()
+// expectClusterUIDsRecorded checks that every state ConfigMap has the current UIDs of all clusters.
+func (d *testDeployment) expectClusterUIDsRecorded() {
+	d.t.Helper()
 	uids := map[string]string{}
 	for _, cluster := range clusterNames {
-		system, err := b.sandbox.clients[cluster].CoreV1().Namespaces().Get(b.t.Context(), metav1.NamespaceSystem, metav1.GetOptions{})
-		assert.NilError(b.t, err)
+		system, err := d.sandbox.clients[cluster].CoreV1().Namespaces().Get(d.t.Context(), metav1.NamespaceSystem, metav1.GetOptions{})
+		assert.NilError(d.t, err)
 		uids[cluster] = string(system.UID)
 	}
 	for _, cluster := range clusterNames {
-		record, err := b.sandbox.clients[cluster].CoreV1().ConfigMaps(b.settings.Name).Get(b.t.Context(),
-			regions.RecordName(b.settings.Name), metav1.GetOptions{})
-		assert.NilError(b.t, err)
+		stateConfigMap, err := d.sandbox.clients[cluster].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(),
+			regions.StateConfigMapName(d.settings.Name), metav1.GetOptions{})
+		assert.NilError(d.t, err)
 		known := map[string]string{}
-		assert.NilError(b.t, json.Unmarshal([]byte(record.Data["clusters.json"]), &known))
-		assert.DeepEqual(b.t, known, uids)
+		assert.NilError(d.t, json.Unmarshal([]byte(stateConfigMap.Data["clusters.json"]), &known))
+		assert.DeepEqual(d.t, known, uids)
 	}
 }

@@ -18,39 +18,39 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// recorder proxies the API servers of a sandbox, impersonates one user, and records the RBAC permissions that the requests use.
-type recorder struct {
-	mu    sync.Mutex
-	done  map[string]map[regions.Right]bool // by cluster
-	wrote []string
+// permissionRecorder proxies the API servers of a sandbox, impersonates one user, and records the RBAC permissions that the requests use.
+type permissionRecorder struct {
+	mu     sync.Mutex
+	used   map[string]map[regions.Permission]bool // by cluster
+	writes []string
 }
 
-// writes returns the requests so far that could have changed an object. It is safe for concurrent use.
-func (r *recorder) writes() []string {
+// writeRequests returns the requests so far that could have changed an object. It is safe for concurrent use.
+func (r *permissionRecorder) writeRequests() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.wrote)
+	return slices.Clone(r.writes)
 }
 
-func (r *recorder) made(cluster, verb, resource string) bool {
+func (r *permissionRecorder) wasUsed(cluster, verb, resource string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for done := range r.done[cluster] {
-		if done.Verb == verb && done.Resource == resource {
+	for permission := range r.used[cluster] {
+		if permission.Verb == verb && permission.Resource == resource {
 			return true
 		}
 	}
 	return false
 }
 
-// as returns a handle whose kubeconfig acts as user, and the recorder of its requests.
-func (h *sandboxHandle) as(t *testing.T, user string) (*sandboxHandle, *recorder) {
+// impersonateUser returns a handle whose kubeconfig acts as user, and the recorder of its requests.
+func (h *sandboxHandle) impersonateUser(t *testing.T, user string) (*sandboxHandle, *permissionRecorder) {
 	t.Helper()
-	r := &recorder{done: map[string]map[regions.Right]bool{}}
+	r := &permissionRecorder{used: map[string]map[regions.Permission]bool{}}
 	out := clientcmdapi.NewConfig()
 	for _, cluster := range clusterNames {
-		r.done[cluster] = map[regions.Right]bool{}
-		out.Clusters[cluster] = &clientcmdapi.Cluster{Server: r.stand(t, h, cluster, user)}
+		r.used[cluster] = map[regions.Permission]bool{}
+		out.Clusters[cluster] = &clientcmdapi.Cluster{Server: r.startProxy(t, h, cluster, user)}
 		out.AuthInfos[cluster] = &clientcmdapi.AuthInfo{}
 		out.Contexts[cluster] = &clientcmdapi.Context{Cluster: cluster, AuthInfo: cluster}
 	}
@@ -61,8 +61,8 @@ func (h *sandboxHandle) as(t *testing.T, user string) (*sandboxHandle, *recorder
 	return &sandboxHandle{name: h.name, kubeconfig: path, clients: h.clients}, r
 }
 
-// stand starts the proxy for one cluster and returns its URL.
-func (r *recorder) stand(t *testing.T, h *sandboxHandle, cluster, user string) string {
+// startProxy starts the proxy for one cluster and returns its URL.
+func (r *permissionRecorder) startProxy(t *testing.T, h *sandboxHandle, cluster, user string) string {
 	t.Helper()
 	rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: h.kubeconfig}
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules,
@@ -83,8 +83,8 @@ func (r *recorder) stand(t *testing.T, h *sandboxHandle, cluster, user string) s
 	proxy := &httputil.ReverseProxy{
 		Transport: transport, FlushInterval: -1,
 		Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(target) },
-		ModifyResponse: func(answer *http.Response) error {
-			r.note(cluster, answer)
+		ModifyResponse: func(response *http.Response) error {
+			r.recordResponse(cluster, response)
 			return nil
 		},
 	}
@@ -93,55 +93,57 @@ func (r *recorder) stand(t *testing.T, h *sandboxHandle, cluster, user string) s
 	return server.URL
 }
 
-func (r *recorder) note(cluster string, answer *http.Response) {
-	right, ok := rightOf(answer.Request)
-	if !ok || answer.StatusCode == http.StatusForbidden {
+func (r *permissionRecorder) recordResponse(cluster string, response *http.Response) {
+	permission, ok := requiredPermission(response.Request)
+	if !ok || response.StatusCode == http.StatusForbidden {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.done[cluster][right] = true
-	if right.Verb == "patch" && answer.StatusCode == http.StatusCreated { // the API server also authorizes it as a create
-		right.Verb = "create"
-		r.done[cluster][right] = true
+	r.used[cluster][permission] = true
+	if permission.Verb == "patch" && response.StatusCode == http.StatusCreated { // the API server also authorizes it as a create
+		permission.Verb = "create"
+		r.used[cluster][permission] = true
 	}
-	reads := right.Verb == "get" || right.Verb == "list" || right.Verb == "watch" || right.Group == "authorization.k8s.io"
-	if !reads && answer.Request.URL.Query().Get("dryRun") == "" {
-		r.wrote = append(r.wrote, right.String())
+	reads := permission.Verb == "get" || permission.Verb == "list" || permission.Verb == "watch" ||
+		permission.Group == "authorization.k8s.io"
+	if !reads && response.Request.URL.Query().Get("dryRun") == "" {
+		r.writes = append(r.writes, permission.String())
 	}
 }
 
-// rightOf parses a request as the API server does (k8s.io/apiserver, endpoints/request/requestinfo.go).
-func rightOf(request *http.Request) (regions.Right, bool) {
+// requiredPermission parses a request as the API server does (k8s.io/apiserver, endpoints/request/requestinfo.go).
+func requiredPermission(request *http.Request) (regions.Permission, bool) {
 	parts := strings.Split(strings.Trim(request.URL.Path, "/"), "/")
-	var right regions.Right
+	var permission regions.Permission
 	switch {
 	case len(parts) > 2 && parts[0] == "api":
 		parts = parts[2:]
 	case len(parts) > 3 && parts[0] == "apis":
-		right.Group, parts = parts[1], parts[3:]
+		permission.Group, parts = parts[1], parts[3:]
 	default:
-		return right, false
+		return permission, false
 	}
 	if parts[0] == "namespaces" && len(parts) > 1 {
-		right.Namespace = parts[1]
+		permission.Namespace = parts[1]
 		if len(parts) > 2 {
 			parts = parts[2:]
 		}
 	}
-	right.Resource = parts[0]
+	permission.Resource = parts[0]
 	if len(parts) > 1 {
-		right.Name = parts[1]
+		permission.Name = parts[1]
 	}
 	if len(parts) > 2 {
-		right.Resource += "/" + parts[2]
+		permission.Resource += "/" + parts[2]
 	}
-	right.Verb = map[string]string{"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}[request.Method]
-	if right.Verb == "get" && right.Name == "" {
-		right.Verb = "list"
+	permission.Verb = map[string]string{"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch",
+		"DELETE": "delete"}[request.Method]
+	if permission.Verb == "get" && permission.Name == "" {
+		permission.Verb = "list"
 		if request.URL.Query().Get("watch") != "" {
-			right.Verb = "watch"
+			permission.Verb = "watch"
 		}
 	}
-	return right, true
+	return permission, true
 }

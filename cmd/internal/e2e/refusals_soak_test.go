@@ -11,11 +11,11 @@ import (
 )
 
 // Each edit is refused and changes nothing in the clusters.
-func TestRefusals(t *testing.T) {
+func TestUnsafeTopologyEditsAreRefused(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "refused")
-	b.apply()
-	written, err := os.ReadFile(b.file())
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "refused")
+	d.mustApply()
+	written, err := os.ReadFile(d.topologyPath())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,22 +40,22 @@ func TestRefusals(t *testing.T) {
 		if text == string(written) {
 			t.Fatalf("%s: nothing was edited", name)
 		}
-		if err := os.WriteFile(b.file(), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(d.topologyPath(), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		want := 12
 		if edit.code == "context-in-two-regions" || edit.code == "update-promise-not-kept" {
 			want = 10 // validation of the topology alone detects it
 		}
-		if r := b.expect(want, "plan"); !strings.Contains(r.stdout+r.stderr, edit.code) {
+		if r := d.expectExit(want, "plan"); !strings.Contains(r.stdout+r.stderr, edit.code) {
 			t.Errorf("%s: refusal %s is not reported:\n%s%s", name, edit.code, r.stdout, r.stderr)
 		}
-		b.expect(want, "apply", "--auto-approve")
+		d.expectExit(want, "apply", "--auto-approve")
 	}
-	b.write(func(*settings) {})
-	b.expectSettled()
-	b.expectEmpty()
-	pods, err := b.sandbox.clients["use1"].CoreV1().Pods("").List(t.Context(),
+	d.writeTopology(func(*topologySettings) {})
+	d.expectSteadyState()
+	d.expectEmptyPlan()
+	pods, err := d.sandbox.clients["use1"].CoreV1().Pods("").List(t.Context(),
 		metav1.ListOptions{LabelSelector: "app.kubernetes.io/instance in (renamed)"})
 	if err != nil || len(pods.Items) != 0 {
 		t.Errorf("%d pods of a refused plan, %v", len(pods.Items), err)

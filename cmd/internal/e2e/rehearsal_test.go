@@ -13,16 +13,16 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// course summarises the JSON events of a run or a rehearsal.
-type course struct {
+// runOutcome summarises the JSON events of a run or a rehearsal.
+type runOutcome struct {
 	Steps    []string // completed or skipped steps, sorted
 	Restarts []string // the steps that update a replica, in execution order
 	End      *rollout.Health
 }
 
-func readCourse(t *testing.T, events string) course {
+func parseRunOutcome(t *testing.T, events string) runOutcome {
 	t.Helper()
-	var c course
+	var c runOutcome
 	for line := range strings.Lines(events) {
 		var e rollout.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
@@ -43,34 +43,34 @@ func readCourse(t *testing.T, events string) course {
 	return c
 }
 
-// applyAsRehearsed checks that the run and its rehearsal have the same steps, restart order and final health. from is the previously
-// applied topology file, if any.
-func (b *bank) applyAsRehearsed(from string) {
-	b.t.Helper()
+// applyAndCompareWithRehearsal checks that the run and its rehearsal have the same steps, restart order and final health. from is the
+// previously applied topology file, if any.
+func (d *testDeployment) applyAndCompareWithRehearsal(from string) {
+	d.t.Helper()
 	args := []string{"rehearse", "--output", "json"}
 	if from != "" {
 		args = append(args, "--from", from)
 	}
-	rehearsed := readCourse(b.t, b.expect(0, args...).stdout)
-	applied := readCourse(b.t, b.expect(0, "apply", "--auto-approve", "--output", "json").stdout)
+	rehearsed := parseRunOutcome(d.t, d.expectExit(0, args...).stdout)
+	applied := parseRunOutcome(d.t, d.expectExit(0, "apply", "--auto-approve", "--output", "json").stdout)
 	if len(applied.Steps) == 0 || applied.End == nil {
-		b.t.Fatalf("the run reported no steps or no replicas: %+v", applied)
+		d.t.Fatalf("the run reported no steps or no replicas: %+v", applied)
 	}
 	if !reflect.DeepEqual(rehearsed, applied) {
-		b.t.Errorf("the rehearsal was\n%+v\nand the run\n%+v", rehearsed, applied)
+		d.t.Errorf("the rehearsal was\n%+v\nand the run\n%+v", rehearsed, applied)
 	}
 }
 
-// former copies the current topology for `rehearse --from`, and returns the path.
-func (b *bank) former() string {
-	b.t.Helper()
-	data, err := os.ReadFile(b.file())
+// saveTopologyCopy copies the current topology for `rehearse --from`, and returns the path.
+func (d *testDeployment) saveTopologyCopy() string {
+	d.t.Helper()
+	data, err := os.ReadFile(d.topologyPath())
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	file := filepath.Join(b.dir, "former.yaml")
+	file := filepath.Join(d.dir, "former.yaml")
 	if err := os.WriteFile(file, data, 0o600); err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	return file
 }

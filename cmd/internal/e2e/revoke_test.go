@@ -15,39 +15,39 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (b *bank) opens(token []byte, cluster string) bool {
-	b.t.Helper()
-	review, err := b.sandbox.clients[cluster].AuthenticationV1().TokenReviews().Create(b.t.Context(),
+func (d *testDeployment) isTokenValidIn(token []byte, cluster string) bool {
+	d.t.Helper()
+	review, err := d.sandbox.clients[cluster].AuthenticationV1().TokenReviews().Create(d.t.Context(),
 		&authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: string(token)}}, metav1.CreateOptions{})
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	return review.Status.Authenticated
 }
 
-// elsewhere avoids a conflict with the DNS servers of another deployment in the same clusters.
-func (b *bank) elsewhere() {
-	b.t.Helper()
-	data, err := os.ReadFile(b.file())
+// useAlternateDNSServiceIPs avoids a conflict with the DNS servers of another deployment in the same clusters.
+func (d *testDeployment) useAlternateDNSServiceIPs() {
+	d.t.Helper()
+	data, err := os.ReadFile(d.topologyPath())
 	if err == nil {
-		err = os.WriteFile(b.file(), []byte(strings.ReplaceAll(string(data), ".53]", ".54]")), 0o600)
+		err = os.WriteFile(d.topologyPath(), []byte(strings.ReplaceAll(string(data), ".53]", ".54]")), 0o600)
 	}
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 }
 
-// became converts the JSON output of `dns credentials` to sorted "cluster watched-cluster: action" lines.
-func became(t *testing.T, document string) []string {
+// parseCredentialActions converts the JSON output of `dns credentials` to sorted "cluster watched-cluster: action" lines.
+func parseCredentialActions(t *testing.T, document string) []string {
 	t.Helper()
-	var said struct {
+	var output struct {
 		Credentials []struct{ Cluster, Watches, Action string }
 	}
-	if err := json.Unmarshal([]byte(document), &said); err != nil {
+	if err := json.Unmarshal([]byte(document), &output); err != nil {
 		t.Fatalf("%v:\n%s", err, document)
 	}
 	var out []string
-	for _, c := range said.Credentials {
+	for _, c := range output.Credentials {
 		out = append(out, fmt.Sprintf("%s %s: %s", c.Cluster, c.Watches, c.Action))
 	}
 	slices.Sort(out)
@@ -55,41 +55,41 @@ func became(t *testing.T, document string) []string {
 }
 
 // Revocation invalidates the tokens that one cluster holds. The tokens of other clusters stay valid, and new ones can be issued.
-func TestRevokedCredentials(t *testing.T) {
+func TestRevokeDNSCredentialsOfOneCluster(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "leaked")
-	b.write(func(*settings) {})
-	b.putInside()
-	b.elsewhere()
-	b.expect(0, "apply", "--auto-approve")
-	stolen := b.credentials("use1").Data[regions.CredentialsToken("usw1")]
-	others := b.credentials("euw1").Data[regions.CredentialsToken("usw1")]
-	if !b.opens(stolen, "usw1") || !b.opens(others, "usw1") {
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "leaked")
+	d.writeTopology(func(*topologySettings) {})
+	d.enableInClusterDNS()
+	d.useAlternateDNSServiceIPs()
+	d.expectExit(0, "apply", "--auto-approve")
+	stolen := d.credentialsSecret("use1").Data[regions.CredentialsTokenKey("usw1")]
+	others := d.credentialsSecret("euw1").Data[regions.CredentialsTokenKey("usw1")]
+	if !d.isTokenValidIn(stolen, "usw1") || !d.isTokenValidIn(others, "usw1") {
 		t.Fatal("the tokens do not grant access to usw1")
 	}
-	if got, want := became(t, b.expect(0, "dns", "credentials", "--revoke", "use1", "--output", "json").stdout),
+	if got, want := parseCredentialActions(t, d.expectExit(0, "dns", "credentials", "--revoke", "use1", "--output", "json").stdout),
 		[]string{"use1 euw1: revoked", "use1 usw1: revoked"}; !slices.Equal(got, want) {
 		t.Errorf("revoked: %q, want %q", got, want)
 	}
-	for deadline := time.Now().Add(time.Minute); b.opens(stolen, "usw1"); pause(t.Context()) {
+	for deadline := time.Now().Add(time.Minute); d.isTokenValidIn(stolen, "usw1"); sleepBetweenPolls(t.Context()) {
 		if time.Now().After(deadline) {
 			t.Fatal("the token still grants access to usw1")
 		}
 	}
-	if !b.opens(others, "usw1") {
+	if !d.isTokenValidIn(others, "usw1") {
 		t.Error("the token of another cluster was also revoked")
 	}
-	if got, want := became(t, b.expect(0, "dns", "credentials", "--revoke", "use1", "--output", "json").stdout),
+	if got, want := parseCredentialActions(t, d.expectExit(0, "dns", "credentials", "--revoke", "use1", "--output", "json").stdout),
 		[]string{"use1 euw1: missing", "use1 usw1: missing"}; !slices.Equal(got, want) {
 		t.Errorf("again: %q, want %q", got, want)
 	}
-	issued := became(t, b.expect(0, "dns", "credentials", "--output", "json").stdout)
+	issued := parseCredentialActions(t, d.expectExit(0, "dns", "credentials", "--output", "json").stdout)
 	if text := strings.Join(issued, "\n"); strings.Count(text, "issued") != 2 || strings.Count(text, "kept") != 4 ||
 		!slices.Contains(issued, "use1 usw1: issued") {
 		t.Errorf("reissued: %q", issued)
 	}
-	if !b.opens(b.credentials("use1").Data[regions.CredentialsToken("usw1")], "usw1") {
+	if !d.isTokenValidIn(d.credentialsSecret("use1").Data[regions.CredentialsTokenKey("usw1")], "usw1") {
 		t.Error("the new token does not grant access to usw1")
 	}
-	b.expect(10, "dns", "credentials", "--revoke", "nowhere")
+	d.expectExit(10, "dns", "credentials", "--revoke", "nowhere")
 }

@@ -18,35 +18,35 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// grants holds the roles that `quorate rbac` printed for one cluster.
-type grants struct {
+// grantedRoles holds the roles that `quorate rbac` printed for one cluster.
+type grantedRoles struct {
 	roles        []*rbacv1.Role
 	clusterRoles []*rbacv1.ClusterRole
 }
 
-// grant creates the objects that `quorate rbac` prints for a user, in all clusters.
-func (b *bank) grant(mode, user string) map[string]*grants {
-	b.t.Helper()
-	out := map[string]*grants{}
+// grantRBACMode creates the objects that `quorate rbac` prints for a user, in all clusters.
+func (d *testDeployment) grantRBACMode(mode, user string) map[string]*grantedRoles {
+	d.t.Helper()
+	out := map[string]*grantedRoles{}
 	for _, cluster := range clusterNames {
-		out[cluster] = &grants{}
-		printed := b.expect(0, "rbac", "--mode", mode, "--user", user, "--cluster", cluster).stdout
+		out[cluster] = &grantedRoles{}
+		printed := d.expectExit(0, "rbac", "--mode", mode, "--user", user, "--cluster", cluster).stdout
 		for document := range strings.SplitSeq(printed, "---\n") {
-			b.create(cluster, document, out[cluster])
+			d.createRBACObject(cluster, document, out[cluster])
 		}
 	}
 	for _, cluster := range clusterNames {
-		b.awaitRights(cluster, user, true, out[cluster].rights()...)
+		d.waitForPermissions(cluster, user, true, out[cluster].listPermissions()...)
 	}
 	return out
 }
 
-// awaitRights waits until the API server allows or denies all the permissions. Its authorizer sees RBAC changes asynchronously.
-func (b *bank) awaitRights(cluster, user string, allowed bool, rights ...regions.Right) {
-	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
+// waitForPermissions waits until the API server allows or denies all the permissions. Its authorizer sees RBAC changes asynchronously.
+func (d *testDeployment) waitForPermissions(cluster, user string, allowed bool, permissions ...regions.Permission) {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(d.t.Context(), waitTimeout)
 	defer cancel()
-	for _, r := range rights {
+	for _, r := range permissions {
 		resource, subresource, _ := strings.Cut(r.Resource, "/")
 		review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
 			User: user,
@@ -55,37 +55,37 @@ func (b *bank) awaitRights(cluster, user string, allowed bool, rights ...regions
 			},
 		}}
 		err := wait.PollUntilContextCancel(ctx, 20*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-			got, err := b.sandbox.clients[cluster].AuthorizationV1().SubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
+			got, err := d.sandbox.clients[cluster].AuthorizationV1().SubjectAccessReviews().Create(ctx, review, metav1.CreateOptions{})
 			return err == nil && got.Status.Allowed == allowed, err
 		})
 		if err != nil {
-			b.t.Fatalf("cluster %s: permission of %s to %s: want %t: %v", cluster, user, r, allowed, err)
+			d.t.Fatalf("cluster %s: permission of %s to %s: want %t: %v", cluster, user, r, allowed, err)
 		}
 	}
 }
 
-// makesNamespaces creates the deployment's namespace in every cluster, which must exist before Roles are created in it.
-func (b *bank) makesNamespaces() {
-	b.t.Helper()
+// createNamespaces creates the deployment's namespace in every cluster, which must exist before Roles are created in it.
+func (d *testDeployment) createNamespaces() {
+	d.t.Helper()
 	for _, cluster := range clusterNames {
-		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.settings.Name}}
-		if _, err := b.sandbox.clients[cluster].CoreV1().Namespaces().Create(b.t.Context(), namespace, metav1.CreateOptions{}); err != nil {
-			b.t.Fatal(err)
+		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: d.settings.Name}}
+		if _, err := d.sandbox.clients[cluster].CoreV1().Namespaces().Create(d.t.Context(), namespace, metav1.CreateOptions{}); err != nil {
+			d.t.Fatal(err)
 		}
 	}
 }
 
-func (b *bank) create(cluster, document string, into *grants) {
-	b.t.Helper()
+func (d *testDeployment) createRBACObject(cluster, document string, into *grantedRoles) {
+	d.t.Helper()
 	var head metav1.TypeMeta
-	api, ctx := b.sandbox.clients[cluster].RbacV1(), b.t.Context()
+	api, ctx := d.sandbox.clients[cluster].RbacV1(), d.t.Context()
 	read := func(object any) {
 		if err := yaml.UnmarshalStrict([]byte(document), object); err != nil {
-			b.t.Fatalf("%v:\n%s", err, document)
+			d.t.Fatalf("%v:\n%s", err, document)
 		}
 	}
 	if err := yaml.Unmarshal([]byte(document), &head); err != nil {
-		b.t.Fatalf("%v:\n%s", err, document)
+		d.t.Fatalf("%v:\n%s", err, document)
 	}
 	var err error
 	switch head.Kind {
@@ -108,15 +108,15 @@ func (b *bank) create(cluster, document string, into *grants) {
 		read(&object)
 		_, err = api.ClusterRoleBindings().Create(ctx, &object, metav1.CreateOptions{})
 	default:
-		b.t.Fatalf("unexpected document:\n%s", document)
+		d.t.Fatalf("unexpected document:\n%s", document)
 	}
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 }
 
-func (g *grants) rights() []regions.Right {
-	var out []regions.Right
+func (g *grantedRoles) listPermissions() []regions.Permission {
+	var out []regions.Permission
 	add := func(namespace string, rules []rbacv1.PolicyRule) {
 		for _, rule := range rules {
 			names := rule.ResourceNames
@@ -125,7 +125,7 @@ func (g *grants) rights() []regions.Right {
 			}
 			for _, name := range names {
 				for _, verb := range rule.Verbs {
-					out = append(out, regions.Right{
+					out = append(out, regions.Permission{
 						Verb: verb, Group: rule.APIGroups[0], Resource: rule.Resources[0], Namespace: namespace, Name: name,
 					})
 				}
@@ -141,8 +141,8 @@ func (g *grants) rights() []regions.Right {
 	return out
 }
 
-// unused returns the printed permissions that no request used. It omits those that only other scenarios need.
-func (r *recorder) unused(cluster string, printed []regions.Right) []string {
+// unusedPermissions returns the printed permissions that no request used. It omits those that only other scenarios need.
+func (r *permissionRecorder) unusedPermissions(cluster string, printed []regions.Permission) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var out []string
@@ -156,7 +156,7 @@ func (r *recorder) unused(cluster string, printed []regions.Right) []string {
 			p.Resource == "pods" && p.Verb == "create" || // a drill's dry run, which must be denied
 			p.Resource == "endpointslices" && p.Verb == "list" || // API servers without streaming lists
 			p.Resource == "namespaces" && p.Verb == "patch" // dry runs and labels
-		for d := range r.done[cluster] {
+		for d := range r.used[cluster] {
 			used = used || d.Verb == p.Verb && d.Group == p.Group && d.Resource == p.Resource &&
 				(p.Namespace == "" || d.Namespace == p.Namespace) && (p.Name == "" || p.Name == d.Name)
 		}
@@ -168,152 +168,153 @@ func (r *recorder) unused(cluster string, printed []regions.Right) []string {
 }
 
 // Every mode works with exactly its printed permissions and uses each of them. A missing permission is reported before anything changes.
-func TestExactlyThePrintedRights(t *testing.T) {
+func TestPrintedRBACIsSufficientAndMinimal(t *testing.T) {
 	t.Parallel()
-	admin := newBank(t, sandbox(t, "gate-on"), "rights")
-	admin.write(func(s *settings) {
+	admin := newTestDeployment(t, sharedSandbox(t, "gate-on"), "rights")
+	admin.writeTopology(func(s *topologySettings) {
 		s.TLS = ""
 	})
-	admin.makesNamespaces()
-	printed := admin.grant("apply", "rights-apply")
+	admin.createNamespaces()
+	printed := admin.grantRBACMode("apply", "rights-apply")
 	operator := *admin
-	var record *recorder
-	operator.sandbox, record = admin.sandbox.as(t, "rights-apply")
-	operator.refusedWithout(record, printed["use1"].roles[0])
-	operator.apply()
-	operator.certified(admin)
-	operator.write(func(s *settings) { s.Image = "v25.4.1" })
-	operator.apply()
-	operator.expectSettled()
-	operator.expectEmpty()
+	var usage *permissionRecorder
+	operator.sandbox, usage = admin.sandbox.impersonateUser(t, "rights-apply")
+	operator.checkMissingPermissionRefusesApply(usage, printed["use1"].roles[0])
+	operator.mustApply()
+	operator.checkCertificatesAreReissued(admin)
+	operator.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	operator.mustApply()
+	operator.expectSteadyState()
+	operator.expectEmptyPlan()
 	for _, cluster := range clusterNames {
-		if left := record.unused(cluster, printed[cluster].rights()); len(left) > 0 {
-			t.Errorf("%s: permissions printed but never used:\n  %s", cluster, strings.Join(left, "\n  "))
+		if unused := usage.unusedPermissions(cluster, printed[cluster].listPermissions()); len(unused) > 0 {
+			t.Errorf("%s: permissions printed but never used:\n  %s", cluster, strings.Join(unused, "\n  "))
 		}
 	}
-	operator.updatesWithout(printed["use1"].roles[0])
+	operator.checkUpgradeWithoutPDBPermissions(printed["use1"].roles[0])
 	admin.settings = operator.settings
-	admin.watchers()
+	admin.checkReadOnlyAndPlanModes()
 }
 
-// certified checks that lost certificates are reissued while the replicas run, even if another field manager owns the Secret's fields
-// after a restore.
-func (b *bank) certified(admin *bank) {
-	b.t.Helper()
-	secrets := admin.sandbox.clients["use1"].CoreV1().Secrets(b.settings.Name)
-	secret, err := secrets.Get(b.t.Context(), regions.CertificatesName(b.settings.Name), metav1.GetOptions{})
+// checkCertificatesAreReissued checks that lost certificates are reissued while the replicas run, even if another field manager owns the
+// Secret's fields after a restore.
+func (d *testDeployment) checkCertificatesAreReissued(admin *testDeployment) {
+	d.t.Helper()
+	secrets := admin.sandbox.clients["use1"].CoreV1().Secrets(d.settings.Name)
+	secret, err := secrets.Get(d.t.Context(), regions.CertificatesName(d.settings.Name), metav1.GetOptions{})
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
 	secret.Data["ca.crt"] = append(secret.Data["ca.crt"], '\n')
-	if _, err := secrets.Update(b.t.Context(), secret, metav1.UpdateOptions{FieldManager: "kubectl-client-side-apply"}); err != nil {
-		b.t.Fatal(err)
+	if _, err := secrets.Update(d.t.Context(), secret, metav1.UpdateOptions{FieldManager: "kubectl-client-side-apply"}); err != nil {
+		d.t.Fatal(err)
 	}
 	for _, cluster := range clusterNames {
-		err := admin.sandbox.clients[cluster].CoreV1().ConfigMaps(b.settings.Name).Delete(b.t.Context(),
-			regions.CertificatesName(b.settings.Name), metav1.DeleteOptions{})
+		err := admin.sandbox.clients[cluster].CoreV1().ConfigMaps(d.settings.Name).Delete(d.t.Context(),
+			regions.CertificatesName(d.settings.Name), metav1.DeleteOptions{})
 		if err != nil {
-			b.t.Fatal(err)
+			d.t.Fatal(err)
 		}
 	}
-	b.apply()
-	b.expect(0, "certs", "check")
+	d.mustApply()
+	d.expectExit(0, "certs", "check")
 }
 
-// refusedWithout revokes one permission, checks the refusal and restores the permission.
-func (b *bank) refusedWithout(record *recorder, role *rbacv1.Role) {
-	b.t.Helper()
-	roles := b.sandbox.clients["use1"].RbacV1().Roles(role.Namespace)
-	less := role.DeepCopy()
-	for i, rule := range less.Rules {
+// checkMissingPermissionRefusesApply revokes one permission, checks the refusal and restores the permission.
+func (d *testDeployment) checkMissingPermissionRefusesApply(usage *permissionRecorder, role *rbacv1.Role) {
+	d.t.Helper()
+	roles := d.sandbox.clients["use1"].RbacV1().Roles(role.Namespace)
+	reduced := role.DeepCopy()
+	for i, rule := range reduced.Rules {
 		if rule.Resources[0] == "leases" && len(rule.ResourceNames) > 0 {
-			less.Rules[i].Verbs = []string{"get"}
+			reduced.Rules[i].Verbs = []string{"get"}
 		}
 	}
-	if _, err := roles.Update(b.t.Context(), less, metav1.UpdateOptions{}); err != nil {
-		b.t.Fatal(err)
+	if _, err := roles.Update(d.t.Context(), reduced, metav1.UpdateOptions{}); err != nil {
+		d.t.Fatal(err)
 	}
-	b.awaitRights("use1", "rights-apply", false, regions.Right{
+	d.waitForPermissions("use1", "rights-apply", false, regions.Permission{
 		Verb: "update", Group: "coordination.k8s.io", Resource: "leases", Namespace: role.Namespace, Name: "quorate-rights",
 	})
-	r := b.expect(12, "apply", "--auto-approve")
+	r := d.expectExit(12, "apply", "--auto-approve")
 	for _, want := range []string{
 		"cluster use1", "update leases.coordination.k8s.io quorate-rights in namespace rights", "quorate rbac --mode apply --cluster use1",
 	} {
 		if !strings.Contains(r.stderr, want) {
-			b.t.Errorf("the refusal does not say %q:\n%s", want, r.stderr)
+			d.t.Errorf("the refusal does not say %q:\n%s", want, r.stderr)
 		}
 	}
 	if strings.Contains(r.stderr, "cluster usw1") || strings.Count(r.stderr, " in namespace ") != 1 {
-		b.t.Errorf("the refusal lists more than the missing permissions:\n%s", r.stderr)
+		d.t.Errorf("the refusal lists more than the missing permissions:\n%s", r.stderr)
 	}
-	if len(record.writes()) > 0 {
-		b.t.Errorf("something was written before the refusal: %q", record.writes())
+	if len(usage.writeRequests()) > 0 {
+		d.t.Errorf("something was written before the refusal: %q", usage.writeRequests())
 	}
-	if _, err := roles.Update(b.t.Context(), role, metav1.UpdateOptions{}); err != nil {
-		b.t.Fatal(err)
+	if _, err := roles.Update(d.t.Context(), role, metav1.UpdateOptions{}); err != nil {
+		d.t.Fatal(err)
 	}
-	b.awaitRights("use1", "rights-apply", true, (&grants{roles: []*rbacv1.Role{role}}).rights()...)
+	d.waitForPermissions("use1", "rights-apply", true, (&grantedRoles{roles: []*rbacv1.Role{role}}).listPermissions()...)
 }
 
-// updatesWithout upgrades with an older Role that cannot block evictions. The run must succeed and warn once.
-func (b *bank) updatesWithout(role *rbacv1.Role) {
-	b.t.Helper()
-	less := role.DeepCopy()
-	less.Rules = slices.DeleteFunc(less.Rules, func(rule rbacv1.PolicyRule) bool {
+// checkUpgradeWithoutPDBPermissions upgrades with an older Role that cannot block evictions. The run must succeed and warn once.
+func (d *testDeployment) checkUpgradeWithoutPDBPermissions(role *rbacv1.Role) {
+	d.t.Helper()
+	reduced := role.DeepCopy()
+	reduced.Rules = slices.DeleteFunc(reduced.Rules, func(rule rbacv1.PolicyRule) bool {
 		return strings.HasPrefix(rule.Resources[0], "poddisruptionbudgets") && len(rule.ResourceNames) == 0
 	})
-	if len(less.Rules) != len(role.Rules)-2 {
-		b.t.Fatalf("%d of %d rules are left", len(less.Rules), len(role.Rules))
+	if len(reduced.Rules) != len(role.Rules)-2 {
+		d.t.Fatalf("%d of %d rules are left", len(reduced.Rules), len(role.Rules))
 	}
-	if _, err := b.sandbox.clients["use1"].RbacV1().Roles(role.Namespace).Update(b.t.Context(), less, metav1.UpdateOptions{}); err != nil {
-		b.t.Fatal(err)
+	if _, err := d.sandbox.clients["use1"].RbacV1().Roles(role.Namespace).Update(d.t.Context(), reduced,
+		metav1.UpdateOptions{}); err != nil {
+		d.t.Fatal(err)
 	}
-	b.awaitRights("use1", "rights-apply", false, regions.Right{
+	d.waitForPermissions("use1", "rights-apply", false, regions.Permission{
 		Verb: "list", Group: "policy", Resource: "poddisruptionbudgets", Namespace: role.Namespace,
 	})
-	b.write(func(s *settings) { s.Image = "v25.4.2" })
-	if r := b.expect(0, "apply", "--auto-approve"); strings.Count(r.stderr, "list poddisruptionbudgets in namespace rights") != 1 {
-		b.t.Errorf("expected the missing permission to be reported once:\n%s", r.stderr)
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.2" })
+	if r := d.expectExit(0, "apply", "--auto-approve"); strings.Count(r.stderr, "list poddisruptionbudgets in namespace rights") != 1 {
+		d.t.Errorf("expected the missing permission to be reported once:\n%s", r.stderr)
 	}
-	b.expectSettled()
+	d.expectSteadyState()
 }
 
-func (b *bank) watchers() {
-	b.t.Helper()
+func (d *testDeployment) checkReadOnlyAndPlanModes() {
+	d.t.Helper()
 	for _, mode := range []string{"read-only", "plan"} {
-		printed := b.grant(mode, "rights-"+mode)
-		watcher := *b
-		var record *recorder
-		watcher.sandbox, record = b.sandbox.as(b.t, "rights-"+mode)
-		if full := watcher.status(0).Fullness; mode == "read-only" && (len(full.Disks) > 0 || len(full.Unknown) != 1) {
-			b.t.Errorf("disk usage in the status without query permissions: %+v", full)
+		printed := d.grantRBACMode(mode, "rights-"+mode)
+		watcher := *d
+		var usage *permissionRecorder
+		watcher.sandbox, usage = d.sandbox.impersonateUser(d.t, "rights-"+mode)
+		if diskUsage := watcher.readStatus(0).Fullness; mode == "read-only" && (len(diskUsage.Disks) > 0 || len(diskUsage.Unknown) != 1) {
+			d.t.Errorf("disk usage in the status without query permissions: %+v", diskUsage)
 		}
-		watcher.write(func(s *settings) { s.Image = "v25.4.3" })
-		r := watcher.expect(2, "plan", "--detailed-exitcode")
-		objects := watcher.plan().Objects
+		watcher.writeTopology(func(s *topologySettings) { s.Image = "v25.4.3" })
+		r := watcher.expectExit(2, "plan", "--detailed-exitcode")
+		objects := watcher.mustPlan().Objects
 		if dry := !slices.ContainsFunc(objects, func(o planner.ObjectChange) bool { return o.Note != "" }); dry != (mode == "plan") {
-			b.t.Errorf("%s: a dry run was made: %t\n%+v", mode, dry, objects)
+			d.t.Errorf("%s: a dry run was made: %t\n%+v", mode, dry, objects)
 		}
 		if !strings.Contains(r.stderr, "update leases") {
-			b.t.Errorf("%s: the permissions that apply lacks are not listed:\n%s", mode, r.stderr)
+			d.t.Errorf("%s: the permissions that apply lacks are not listed:\n%s", mode, r.stderr)
 		}
-		if r := watcher.expect(2, "plan", "--read-only", "--detailed-exitcode"); strings.Contains(r.stderr, "update leases") {
-			b.t.Errorf("%s: plan --read-only reviewed permissions, which is not a GET:\n%s", mode, r.stderr)
+		if r := watcher.expectExit(2, "plan", "--read-only", "--detailed-exitcode"); strings.Contains(r.stderr, "update leases") {
+			d.t.Errorf("%s: plan --read-only reviewed permissions, which is not a GET:\n%s", mode, r.stderr)
 		}
-		watcher.expect(12, "apply", "--auto-approve")
-		if len(record.writes()) > 0 {
-			b.t.Errorf("%s wrote: %q", mode, record.writes())
+		watcher.expectExit(12, "apply", "--auto-approve")
+		if len(usage.writeRequests()) > 0 {
+			d.t.Errorf("%s wrote: %q", mode, usage.writeRequests())
 		}
 		for _, cluster := range clusterNames {
-			var left []string
-			for _, text := range record.unused(cluster, printed[cluster].rights()) {
+			var unused []string
+			for _, text := range usage.unusedPermissions(cluster, printed[cluster].listPermissions()) {
 				if !strings.HasPrefix(text, "create ") { // all objects already exist
-					left = append(left, text)
+					unused = append(unused, text)
 				}
 			}
-			if len(left) > 0 {
-				b.t.Errorf("%s in %s: permissions printed but never used:\n  %s", mode, cluster, strings.Join(left, "\n  "))
+			if len(unused) > 0 {
+				d.t.Errorf("%s in %s: permissions printed but never used:\n  %s", mode, cluster, strings.Join(unused, "\n  "))
 			}
 		}
 	}

@@ -17,94 +17,95 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (b *bank) refusals() []string {
-	b.t.Helper()
+func (d *testDeployment) planRefusalCodes() []string {
+	d.t.Helper()
 	var codes []string
-	for _, r := range b.planned(12).Refusals {
+	for _, r := range d.planWithExitCode(12).Refusals {
 		codes = append(codes, r.Code)
 	}
 	return codes
 }
 
-// script writes an executable script to the deployment's directory and returns its path.
-func (b *bank) script(name, text string) string {
-	b.t.Helper()
-	path := filepath.Join(b.dir, name)
-	subprocess.Program(b.t, path, text)
+// writeScript writes an executable script to the deployment's directory and returns its path.
+func (d *testDeployment) writeScript(name, text string) string {
+	d.t.Helper()
+	path := filepath.Join(d.dir, name)
+	subprocess.WriteShellScript(d.t, path, text)
 	return path
 }
 
 // With onFailure: rollback, a failed upgrade is rolled back, and both events are notified. The same topology is then refused. A fixed one
 // is applied, and can be rolled back manually.
-func TestRollback(t *testing.T) {
+func TestAutomaticAndManualRollback(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "back")
-	b.write(func(s *settings) { s.Rollout = "onFailure: rollback" })
-	b.apply()
-	heard := filepath.Join(b.dir, "heard.jsonl")
-	tell := b.script("tell", "cat >> "+heard)
-	b.write(func(s *settings) { s.Image, s.Timeout = "broken", "20s" })
-	b.killedOnItsWayBack("apply", "--auto-approve", "--notify-command", tell)
-	b.expect(1, "apply", "--auto-approve", "--notify-command", tell) // resumes the rollback
-	assert.DeepEqual(t, heardOf(t, heard), []session.Happening{session.HappeningFailed, session.HappeningDone})
-	assert.DeepEqual(t, b.refusals(), []string{"taken-back"})
-	b.expect(12, "apply", "--auto-approve")
-	b.expect(0, "release", "--auto-approve", "use1")                // does not apply the topology file
-	b.expect(0, "release", "--auto-approve", "use1", "--take-back") // the alias of --undo
-	assert.DeepEqual(t, b.refusals(), []string{"taken-back"})
-	b.settings.Image = "v25.4.0" // the original image
-	b.expectSettled()
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "back")
+	d.writeTopology(func(s *topologySettings) { s.Rollout = "onFailure: rollback" })
+	d.mustApply()
+	notificationsFile := filepath.Join(d.dir, "heard.jsonl")
+	notifyScript := d.writeScript("tell", "cat >> "+notificationsFile)
+	d.writeTopology(func(s *topologySettings) { s.Image, s.Timeout = "broken", "20s" })
+	d.runAndKillDuringRollback("apply", "--auto-approve", "--notify-command", notifyScript)
+	d.expectExit(1, "apply", "--auto-approve", "--notify-command", notifyScript) // resumes the rollback
+	assert.DeepEqual(t, readNotifiedEvents(t, notificationsFile), []session.NotificationEvent{session.NotifyFailed, session.NotifyDone})
+	assert.DeepEqual(t, d.planRefusalCodes(), []string{"taken-back"})
+	d.expectExit(12, "apply", "--auto-approve")
+	d.expectExit(0, "release", "--auto-approve", "use1")                // does not apply the topology file
+	d.expectExit(0, "release", "--auto-approve", "use1", "--take-back") // the alias of --undo
+	assert.DeepEqual(t, d.planRefusalCodes(), []string{"taken-back"})
+	d.settings.Image = "v25.4.0" // the original image
+	d.expectSteadyState()
 
-	b.write(func(s *settings) { s.Image, s.Timeout = "v25.4.1", patient })
-	b.apply()
-	runs := b.history("done", "done", "done", "done", "dead", "failed", "done")
-	assert.Assert(t, !strings.Contains(b.expect(0, "history", runs[6].ID, "--topology").stdout, "broken"))
-	b.expect(0, "rollback", "--auto-approve")
-	b.settings.Image = "v25.4.0"
-	b.expectSettled()
-	b.expect(0, "rollback", "--auto-approve") // repeating the command does not roll back further
-	b.expectSettled()
-	b.expect(10, "rollback", "--auto-approve", "--to", "nothing")
-	b.expect(0, "apply", "--auto-approve", "--reapply")
-	b.settings.Image = "v25.4.1"
-	b.expectSettled()
-	b.expectEmpty()
+	d.writeTopology(func(s *topologySettings) { s.Image, s.Timeout = "v25.4.1", longStepTimeout })
+	d.mustApply()
+	runs := d.expectRunHistory("done", "done", "done", "done", "dead", "failed", "done")
+	assert.Assert(t, !strings.Contains(d.expectExit(0, "history", runs[6].ID, "--topology").stdout, "broken"))
+	d.expectExit(0, "rollback", "--auto-approve")
+	d.settings.Image = "v25.4.0"
+	d.expectSteadyState()
+	d.expectExit(0, "rollback", "--auto-approve") // repeating the command does not roll back further
+	d.expectSteadyState()
+	d.expectExit(10, "rollback", "--auto-approve", "--to", "nothing")
+	d.expectExit(0, "apply", "--auto-approve", "--reapply")
+	d.settings.Image = "v25.4.1"
+	d.expectSteadyState()
+	d.expectEmptyPlan()
 }
 
-// killedOnItsWayBack kills a command as soon as all clusters have recorded its rollback run.
-func (b *bank) killedOnItsWayBack(args ...string) {
-	b.t.Helper()
-	run := b.start(args...)
-	for cluster, client := range b.sandbox.clients {
+// runAndKillDuringRollback kills a command as soon as all clusters have recorded its rollback run.
+func (d *testDeployment) runAndKillDuringRollback(args ...string) {
+	d.t.Helper()
+	run := d.startQuorate(args...)
+	for cluster, client := range d.sandbox.clients {
 		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
-			record, err := client.CoreV1().ConfigMaps(b.settings.Name).Get(b.t.Context(), regions.RecordName(b.settings.Name),
+			stateConfigMap, err := client.CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(),
+				regions.StateConfigMapName(d.settings.Name),
 				metav1.GetOptions{})
-			assert.NilError(b.t, err)
-			if strings.Contains(record.Data["runs.json"], `"takes_back"`) {
+			assert.NilError(d.t, err)
+			if strings.Contains(stateConfigMap.Data["runs.json"], `"takes_back"`) {
 				break
 			}
-			assert.Assert(b.t, time.Now().Before(deadline), "%s has no record of the rollback:\n%s", cluster, run.Output())
+			assert.Assert(d.t, time.Now().Before(deadline), "%s has no record of the rollback:\n%s", cluster, run.Output())
 		}
 	}
-	assert.NilError(b.t, run.Signal(syscall.SIGKILL))
+	assert.NilError(d.t, run.Signal(syscall.SIGKILL))
 	run.Wait()
 }
 
-func heardOf(t *testing.T, file string) []session.Happening {
+func readNotifiedEvents(t *testing.T, file string) []session.NotificationEvent {
 	t.Helper()
 	data, err := os.ReadFile(file)
 	assert.NilError(t, err)
-	var out []session.Happening
+	var out []session.NotificationEvent
 	for line := range strings.Lines(string(data)) {
-		var m session.Message
+		var m session.Notification
 		assert.NilError(t, json.Unmarshal([]byte(line), &m), line)
 		out = append(out, m.Event)
 	}
 	return out
 }
 
-func (b *bank) backsUp() {
-	b.t.Helper()
-	b.sandbox.kubectl(b.t, "", "--context", "use1", "-n", b.settings.Name, "exec", b.settings.Name+"-0", "--",
+func (d *testDeployment) takeBackup() {
+	d.t.Helper()
+	d.sandbox.kubectl(d.t, "", "--context", "use1", "-n", d.settings.Name, "exec", d.settings.Name+"-0", "--",
 		"cockroach", "sql", "--insecure", "--host=localhost", "--execute=BACKUP INTO 'nodelocal://1/daily'")
 }

@@ -19,47 +19,47 @@ import (
 // volume is touched.
 func TestRemovalSafeguards(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, formerSandbox(t), "safeguards")
-	b.enableScaleInProtection()
-	b.apply()
-	b.expectEmpty()
+	d := newTestDeployment(t, reserveLegacySandbox(t), "safeguards")
+	d.enableScaleInProtection()
+	d.mustApply()
+	d.expectEmptyPlan()
 
-	b.write(func(s *settings) { s.Replicas["euw1"] = 1 }) // this file lacks the field
-	b.expectRefusal("removal-not-allowed", "apply")
-	b.expect(12, "apply", "--auto-approve", "--allow-removal", "use1")
-	assert.DeepEqual(t, b.planned(12).Removal.Replicas, []regions.ReplicaID{{Cluster: "euw1", Pool: "safeguards", Ordinal: 1}})
-	saved := filepath.Join(b.dir, "saved.json")
-	b.expect(0, "plan", "-o", saved, "--allow-removal", "euw1")
-	b.expect(12, "apply", saved)
-	assert.Equal(t, b.startOnTerminal("yes\nyes\n", "apply").Wait(), 14)
+	d.writeTopology(func(s *topologySettings) { s.Replicas["euw1"] = 1 }) // this file lacks the field
+	d.expectCommandRefused("removal-not-allowed", "apply")
+	d.expectExit(12, "apply", "--auto-approve", "--allow-removal", "use1")
+	assert.DeepEqual(t, d.planWithExitCode(12).Removal.Replicas, []regions.ReplicaID{{Cluster: "euw1", Pool: "safeguards", Ordinal: 1}})
+	saved := filepath.Join(d.dir, "saved.json")
+	d.expectExit(0, "plan", "-o", saved, "--allow-removal", "euw1")
+	d.expectExit(12, "apply", saved)
+	assert.Equal(t, d.startOnTerminal("yes\nyes\n", "apply").Wait(), 14)
 
-	b.sandbox.kubectl(t, "", "--context", "use1", "-n", "safeguards", "create", "quota", "storage", "--hard=persistentvolumeclaims=2")
-	b.expectRefusal("no-room", "replace", "use1/safeguards-1")
-	b.denyByPolicy("euw1", "DELETE", "", "persistentvolumeclaims")
-	b.expectRefusal("write-denied", "scale", "euw1=1")
-	b.expectRefusal("write-denied", "destroy", "--delete-data", "safeguards")
-	assert.DeepEqual(t, b.memberships("euw1", "safeguards-1"), []string{"active"})
+	d.sandbox.kubectl(t, "", "--context", "use1", "-n", "safeguards", "create", "quota", "storage", "--hard=persistentvolumeclaims=2")
+	d.expectCommandRefused("no-room", "replace", "use1/safeguards-1")
+	d.denyWithAdmissionPolicy("euw1", "DELETE", "", "persistentvolumeclaims")
+	d.expectCommandRefused("write-denied", "scale", "euw1=1")
+	d.expectCommandRefused("write-denied", "destroy", "--delete-data", "safeguards")
+	assert.DeepEqual(t, d.membershipStates("euw1", "safeguards-1"), []string{"active"})
 
-	run := b.startOnTerminal("euw1\nyes\n", "apply", "--keep-pvc-names")
+	run := d.startOnTerminal("euw1\nyes\n", "apply", "--keep-pvc-names")
 	assert.Equal(t, run.Wait(), 0, run.Output())
-	assert.DeepEqual(t, b.memberships("euw1", "safeguards-1"), []string{"decommissioned"})
-	b.expectEmpty()
+	assert.DeepEqual(t, d.membershipStates("euw1", "safeguards-1"), []string{"decommissioned"})
+	d.expectEmptyPlan()
 }
 
-func (b *bank) enableScaleInProtection() {
-	b.t.Helper()
-	text, err := os.ReadFile(b.file())
-	assert.NilError(b.t, err)
-	assert.NilError(b.t, os.WriteFile(b.file(), append(text, "  scaleInProtection: enabled\n"...), 0o600))
+func (d *testDeployment) enableScaleInProtection() {
+	d.t.Helper()
+	text, err := os.ReadFile(d.topologyPath())
+	assert.NilError(d.t, err)
+	assert.NilError(d.t, os.WriteFile(d.topologyPath(), append(text, "  scaleInProtection: enabled\n"...), 0o600))
 }
 
-// expectRefusal waits until a command's plan is refused with this code, since admission learns of policies and quotas by a watch. Then
-// it checks that the command exits 12 under --auto-approve.
-func (b *bank) expectRefusal(code string, command ...string) {
-	b.t.Helper()
-	b.await(fmt.Sprint("refusal ", code, " of ", command), func(context.Context) (bool, error) {
+// expectCommandRefused waits until a command's plan is refused with this code, since admission learns of policies and quotas by a watch.
+// Then it checks that the command exits 12 under --auto-approve.
+func (d *testDeployment) expectCommandRefused(code string, command ...string) {
+	d.t.Helper()
+	d.waitForCondition(fmt.Sprint("refusal ", code, " of ", command), func(context.Context) (bool, error) {
 		var shown struct{ Plan planner.Plan }
-		r := b.quorate(append(command, "--dry-run", "--output", "json")...)
+		r := d.runQuorate(append(command, "--dry-run", "--output", "json")...)
 		if err := json.Unmarshal([]byte(r.stdout), &shown); err != nil {
 			return false, fmt.Errorf("%w: %s", err, r.stderr)
 		}
@@ -69,12 +69,12 @@ func (b *bank) expectRefusal(code string, command ...string) {
 		}
 		return len(refusals) > 0, nil
 	})
-	b.expect(12, append(command, "--auto-approve")...)
+	d.expectExit(12, append(command, "--auto-approve")...)
 }
 
-// denyByPolicy installs a ValidatingAdmissionPolicy that denies an operation in the deployment's namespace.
-func (b *bank) denyByPolicy(cluster, operation, group, resource string) {
-	b.t.Helper()
+// denyWithAdmissionPolicy installs a ValidatingAdmissionPolicy that denies an operation in the deployment's namespace.
+func (d *testDeployment) denyWithAdmissionPolicy(cluster, operation, group, resource string) {
+	d.t.Helper()
 	policy := fmt.Sprintf(`apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: %[1]s-%[4]s}
@@ -86,6 +86,6 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata: {name: %[1]s-%[4]s}
 spec: {policyName: %[1]s-%[4]s, validationActions: [Deny]}
-`, b.settings.Name, operation, group, resource)
-	b.sandbox.kubectl(b.t, policy, "--context", cluster, "apply", "-f", "-")
+`, d.settings.Name, operation, group, resource)
+	d.sandbox.kubectl(d.t, policy, "--context", cluster, "apply", "-f", "-")
 }

@@ -21,34 +21,34 @@ var clusterNames = []string{"usw1", "use1", "euw1"}
 
 // sandboxHandle is one running sandbox of three clusters.
 type sandboxHandle struct {
-	name       string
-	kubeconfig string
-	clients    map[string]kubernetes.Interface
-	once       sync.Once
-	err        error
-	reserved   sync.Mutex
-	names      sync.Map // deployment name → test name
+	name             string
+	kubeconfig       string
+	clients          map[string]kubernetes.Interface
+	once             sync.Once
+	err              error
+	reserved         sync.Mutex
+	deploymentOwners sync.Map // deployment name → test name
 }
 
-// claim fails the test if another test uses the same deployment name, and therefore the same namespaces, in this sandbox.
-func (h *sandboxHandle) claim(t *testing.T, deployment string) {
+// registerDeploymentName fails the test if another test uses the same deployment name, and therefore the same namespaces, in this sandbox.
+func (h *sandboxHandle) registerDeploymentName(t *testing.T, deployment string) {
 	t.Helper()
-	if other, taken := h.names.LoadOrStore(deployment, t.Name()); taken && other != t.Name() {
+	if other, taken := h.deploymentOwners.LoadOrStore(deployment, t.Name()); taken && other != t.Name() {
 		t.Fatalf("deployment %s of this sandbox is used by %s: choose another name", deployment, other)
 	}
 }
 
-// sandbox returns the named sandbox, and starts it on first use.
-func sandbox(t *testing.T, name string, args ...string) *sandboxHandle {
+// sharedSandbox returns the named sandbox, and starts it on first use.
+func sharedSandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 	t.Helper()
-	shared.mu.Lock()
-	h := shared.started[name]
+	testEnv.mu.Lock()
+	h := testEnv.started[name]
 	if h == nil {
 		h = &sandboxHandle{name: fmt.Sprintf("e2e-%s-%d", name, os.Getpid())}
-		shared.started[name] = h
+		testEnv.started[name] = h
 	}
-	shared.mu.Unlock()
-	h.once.Do(func() { h.err = h.up(args) })
+	testEnv.mu.Unlock()
+	h.once.Do(func() { h.err = h.startClusters(args) })
 	if h.err != nil {
 		t.Fatalf("sandbox %s: %v", name, h.err)
 	}
@@ -58,64 +58,65 @@ func sandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 // kubernetesVersion is the value for `sandbox up --kubernetes`. Empty means the newest version.
 var kubernetesVersion = os.Getenv("QUORATE_KUBERNETES")
 
-// formerSandbox gives the test exclusive use of a sandbox that behaves like older Kubernetes. It enforces no NetworkPolicies, and
+// reserveLegacySandbox gives the test exclusive use of a sandbox that behaves like older Kubernetes. It enforces no NetworkPolicies, and
 // disables the feature gates that are on by default since 1.35 and 1.37. The zone label gate is omitted for older versions, where it is
 // either off or unknown and would prevent startup.
-func formerSandbox(t *testing.T) *sandboxHandle {
+func reserveLegacySandbox(t *testing.T) *sandboxHandle {
 	t.Helper()
 	gates := "MaxUnavailableStatefulSet=false"
-	if !regions.IsBeforeZoneCopy(kubernetesVersion) {
+	if !regions.PredatesZoneLabelCopy(kubernetesVersion) {
 		gates += ",PodTopologyLabelsAdmission=false"
 	}
-	h := sandbox(t, "gate-off", "--network-policies=false", "--feature-gates", gates)
-	h.reserve(t)
+	h := sharedSandbox(t, "gate-off", "--network-policies=false", "--feature-gates", gates)
+	h.reserveForTest(t)
 	return h
 }
 
-// reserve blocks other tests that reserve the sandbox until this test finishes.
-func (h *sandboxHandle) reserve(t *testing.T) {
+// reserveForTest blocks other tests that reserve the sandbox until this test finishes.
+func (h *sandboxHandle) reserveForTest(t *testing.T) {
 	t.Helper()
 	h.reserved.Lock()
 	t.Cleanup(h.reserved.Unlock)
 }
 
-// forgetsAfter sets how long a replica can be down before the simulated database re-replicates its data, until the test finishes.
-func (h *sandboxHandle) forgetsAfter(t *testing.T, long string) {
+// setDeadNodeTimeout sets how long a replica can be down before the simulated database re-replicates its data, until the test finishes.
+func (h *sandboxHandle) setDeadNodeTimeout(t *testing.T, timeout string) {
 	t.Helper()
-	h.must(t, "db", "set", "--name", h.name, "--dead-after", long)
-	t.Cleanup(func() { h.must(t, "db", "set", "--name", h.name, "--dead-after", "5m") })
+	h.mustRunSandboxCLI(t, "db", "set", "--name", h.name, "--dead-after", timeout)
+	t.Cleanup(func() { h.mustRunSandboxCLI(t, "db", "set", "--name", h.name, "--dead-after", "5m") })
 }
 
-// locality returns the value of locality.zone that this sandbox supports.
-func (h *sandboxHandle) locality() string {
-	if strings.Contains(h.name, "gate-off") || regions.IsBeforeZoneCopy(kubernetesVersion) {
+// defaultZoneLocality returns the value of locality.zone that this sandbox supports.
+func (h *sandboxHandle) defaultZoneLocality() string {
+	if strings.Contains(h.name, "gate-off") || regions.PredatesZoneLabelCopy(kubernetesVersion) {
 		return "none"
 	}
 	return "podLabel"
 }
 
-func (h *sandboxHandle) up(args []string) error {
+func (h *sandboxHandle) startClusters(args []string) error {
 	up := append([]string{
-		"up", "--name", h.name, "--kubernetes", kubernetesVersion, "--quorate", shared.quorate,
+		"up", "--name", h.name, "--kubernetes", kubernetesVersion, "--quorate", testEnv.quorate,
 		"--cluster", "usw1=us-west1", "--cluster", "use1=us-east1", "--cluster", "euw1=europe-west1", "--network-policies",
 	}, args...)
-	if _, err := h.command(up...); err != nil {
+	if _, err := h.runSandboxCLI(up...); err != nil {
 		return err
 	}
 	// Keep the simulated delays short.
-	if _, err := h.command("db", "set", "--name", h.name, "--start-delay", "50ms", "--termination-delay", "50ms", "--under-replicated-for",
+	if _, err := h.runSandboxCLI("db", "set", "--name", h.name, "--start-delay", "50ms", "--termination-delay", "50ms",
+		"--under-replicated-for",
 		"100ms"); err != nil {
 		return err
 	}
-	path, err := h.command("kubeconfig", "--name", h.name)
+	path, err := h.runSandboxCLI("kubeconfig", "--name", h.name)
 	if err != nil {
 		return err
 	}
 	h.kubeconfig = strings.TrimSpace(path)
-	return h.connect()
+	return h.createClients()
 }
 
-func (h *sandboxHandle) connect() error {
+func (h *sandboxHandle) createClients() error {
 	h.clients = map[string]kubernetes.Interface{}
 	for _, cluster := range clusterNames {
 		rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: h.kubeconfig}
@@ -132,33 +133,33 @@ func (h *sandboxHandle) connect() error {
 	return nil
 }
 
-// command returns the command's standard output.
-func (h *sandboxHandle) command(args ...string) (string, error) {
-	return subprocess.Output(exec.Command(shared.sandbox, args...))
+// runSandboxCLI returns the command's standard output.
+func (h *sandboxHandle) runSandboxCLI(args ...string) (string, error) {
+	return subprocess.Output(exec.Command(testEnv.sandbox, args...))
 }
 
-func (h *sandboxHandle) must(t *testing.T, args ...string) string {
+func (h *sandboxHandle) mustRunSandboxCLI(t *testing.T, args ...string) string {
 	t.Helper()
-	out, err := h.command(args...)
+	out, err := h.runSandboxCLI(args...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return out
 }
 
-func (w *world) downAll() {
+func (w *testEnvironment) stopAllSandboxes() {
 	for _, h := range w.started {
-		if _, err := h.command("down", "--name", h.name); err != nil {
+		if _, err := h.runSandboxCLI("down", "--name", h.name); err != nil {
 			fmt.Println(err)
 		}
 	}
 }
 
-// inits returns the replicas (cluster/namespace/pod) that accepted an init command, across all databases ever bootstrapped in the
-// namespace.
-func (h *sandboxHandle) inits(t *testing.T, namespace string) []string {
+// databaseInitTargets returns the replicas (cluster/namespace/pod) that accepted an init command, across all databases ever bootstrapped
+// in the namespace.
+func (h *sandboxHandle) databaseInitTargets(t *testing.T, namespace string) []string {
 	t.Helper()
-	var world struct {
+	var state struct {
 		Databases []struct {
 			Inits []struct {
 				Target   string `json:"target"`
@@ -166,12 +167,12 @@ func (h *sandboxHandle) inits(t *testing.T, namespace string) []string {
 			} `json:"inits"`
 		} `json:"databases"`
 	}
-	out := h.must(t, "db", "state", "--name", h.name, "--output", "json")
-	if err := json.Unmarshal([]byte(out), &world); err != nil {
+	out := h.mustRunSandboxCLI(t, "db", "state", "--name", h.name, "--output", "json")
+	if err := json.Unmarshal([]byte(out), &state); err != nil {
 		t.Fatalf("sandbox db state: %v\n%s", err, out)
 	}
 	var targets []string
-	for _, db := range world.Databases {
+	for _, db := range state.Databases {
 		for _, i := range db.Inits {
 			if i.Accepted && strings.Contains(i.Target, "/"+namespace+"/") {
 				targets = append(targets, i.Target)

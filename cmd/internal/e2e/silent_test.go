@@ -10,70 +10,70 @@ import (
 
 // While a cluster is unreachable, non-disruptive steps run once in the others, and updates are deferred because they would lose quorum.
 // When the cluster returns, the same command finishes the upgrade, even if a second outage interrupts it.
-func TestClusterStopped(t *testing.T) {
+func TestUpgradeWithUnreachableCluster(t *testing.T) {
 	t.Parallel()
-	h := formerSandbox(t)
-	b := newBank(t, h, "silent")
-	b.apply()
-	h.must(t, "stop", "euw1", "--name", h.name)
-	b.write(func(s *settings) { s.Image = "v25.4.1" })
+	h := reserveLegacySandbox(t)
+	d := newTestDeployment(t, h, "silent")
+	d.mustApply()
+	h.mustRunSandboxCLI(t, "stop", "euw1", "--name", h.name)
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	for _, command := range [][]string{{"plan"}, {"status"}, {"apply", "--auto-approve"}} {
-		r := b.expect(17, command...)
+		r := d.expectExit(17, command...)
 		if !strings.Contains(r.stdout+r.stderr, "euw1") || !strings.Contains(r.stdout, "usw1") {
 			t.Errorf("%v does not name both the unreachable cluster and the others:\n%s%s", command, r.stdout, r.stderr)
 		}
 	}
 	for _, c := range [][2]string{{"pause", "Paused"}, {"resume", "Resumed: "}} {
-		if r := b.expect(17, c[0]); !strings.Contains(r.stdout, c[1]) {
+		if r := d.expectExit(17, c[0]); !strings.Contains(r.stdout, c[1]) {
 			t.Errorf("%s does not report that the other clusters recorded it:\n%s%s", c[0], r.stdout, r.stderr)
 		}
 	}
-	plan := b.planned(17)
+	plan := d.planWithExitCode(17)
 	if len(plan.Steps) > 0 || len(plan.Held) != 4 {
 		t.Errorf("%d steps remain, and %d are deferred: %+v", len(plan.Steps), len(plan.Held), plan.Steps)
 	}
-	h.must(t, "start", "euw1", "--name", h.name)
-	b.waitReachable()
-	run := b.start("apply", "--auto-approve")
-	run.narrates(t, "usw1/silent-1")
-	h.must(t, "stop", "euw1", "--name", h.name)
-	run.narrates(t, "cluster euw1 to become reachable")
-	before := countWrites(b.journals())
-	h.must(t, "start", "euw1", "--name", h.name)
+	h.mustRunSandboxCLI(t, "start", "euw1", "--name", h.name)
+	d.waitUntilReachableAndReady()
+	run := d.startQuorate("apply", "--auto-approve")
+	run.waitForProgress(t, "usw1/silent-1")
+	h.mustRunSandboxCLI(t, "stop", "euw1", "--name", h.name)
+	run.waitForProgress(t, "cluster euw1 to become reachable")
+	before := countJournaledWrites(d.journalEntries())
+	h.mustRunSandboxCLI(t, "start", "euw1", "--name", h.name)
 	if code := run.Wait(); code != 0 {
 		t.Fatalf("exit %d after the cluster came back\n%s", code, run.Output())
 	}
-	if countWrites(b.journals()) == before {
+	if countJournaledWrites(d.journalEntries()) == before {
 		t.Error("nothing was written after the cluster came back")
 	}
-	b.expectSettled()
+	d.expectSteadyState()
 	if variants.All {
-		b.goesOnWithout(h, "euw1")
+		d.checkRunContinuesWithoutCluster(h, "euw1")
 	}
 }
 
-// goesOnWithout keeps a cluster unreachable beyond the timeout. The command must then start a second run for the steps that do not need
-// it.
-func (b *bank) goesOnWithout(h *sandboxHandle, cluster string) {
-	b.t.Helper()
-	b.write(func(s *settings) { s.Image, s.Timeout = "v25.4.2", "20s" })
-	runs := b.begun()
-	run := b.start("apply", "--auto-approve")
-	run.narrates(b.t, "usw1/silent-1")
-	h.must(b.t, "stop", cluster, "--name", h.name)
-	if code := run.Wait(); code != 17 || b.begun() != runs+2 {
-		b.t.Errorf("exit %d after %d runs\n%s", code, b.begun()-runs, run.Output())
+// checkRunContinuesWithoutCluster keeps a cluster unreachable beyond the timeout. The command must then start a second run for the steps
+// that do not need it.
+func (d *testDeployment) checkRunContinuesWithoutCluster(h *sandboxHandle, cluster string) {
+	d.t.Helper()
+	d.writeTopology(func(s *topologySettings) { s.Image, s.Timeout = "v25.4.2", "20s" })
+	runs := d.countStartedRuns()
+	run := d.startQuorate("apply", "--auto-approve")
+	run.waitForProgress(d.t, "usw1/silent-1")
+	h.mustRunSandboxCLI(d.t, "stop", cluster, "--name", h.name)
+	if code := run.Wait(); code != 17 || d.countStartedRuns() != runs+2 {
+		d.t.Errorf("exit %d after %d runs\n%s", code, d.countStartedRuns()-runs, run.Output())
 	}
-	h.must(b.t, "start", cluster, "--name", h.name)
-	b.waitReachable()
-	b.write(func(s *settings) { s.Timeout = patient })
-	b.apply()
-	b.expectSettled()
+	h.mustRunSandboxCLI(d.t, "start", cluster, "--name", h.name)
+	d.waitUntilReachableAndReady()
+	d.writeTopology(func(s *topologySettings) { s.Timeout = longStepTimeout })
+	d.mustApply()
+	d.expectSteadyState()
 }
 
-func (b *bank) begun() int {
+func (d *testDeployment) countStartedRuns() int {
 	n := 0
-	for _, e := range b.journals() {
+	for _, e := range d.journalEntries() {
 		if e.Event == journal.RunStarted {
 			n++
 		}
@@ -81,7 +81,7 @@ func (b *bank) begun() int {
 	return n
 }
 
-func countWrites(entries []journal.Entry) int {
+func countJournaledWrites(entries []journal.Entry) int {
 	n := 0
 	for _, e := range entries {
 		if e.Event == journal.StepWrote {

@@ -16,59 +16,59 @@ import (
 
 // quorate takes full ownership of objects that were applied or recreated with kubectl, or restored from a backup. This restarts no pod,
 // and later updates need no flag.
-func TestTakeoverIsWhole(t *testing.T) {
+func TestFieldOwnershipIsFullyAdopted(t *testing.T) {
 	t.Parallel()
-	b := newBank(t, sandbox(t, "gate-on"), "whole")
-	b.write(func(s *settings) { s.Replicas = each(3) })
-	b.apply()
-	recorded := podwatch.Record(t, b.sandbox.clients, "whole")
-	b.writtenByOthers()
-	b.plansToTakeOver(map[string]string{"use1": "kubectl-client-side-apply", "usw1": "kubectl", "euw1": "velero-server"})
-	b.apply()
-	b.expectEmpty()
+	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "whole")
+	d.writeTopology(func(s *topologySettings) { s.Replicas = replicasPerCluster(3) })
+	d.mustApply()
+	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "whole")
+	d.rewriteWithOtherFieldManagers()
+	d.expectOwnershipTransferPlan(map[string]string{"use1": "kubectl-client-side-apply", "usw1": "kubectl", "euw1": "velero-server"})
+	d.mustApply()
+	d.expectEmptyPlan()
 	for _, cluster := range clusterNames {
-		for _, e := range recorded.Events(cluster) {
-			if !e.Up {
+		for _, e := range podEvents.Events(cluster) {
+			if !e.Ready {
 				t.Errorf("%s/%s went down", cluster, e.Pod)
 			}
 		}
 	}
-	before := len(b.journals())
+	before := len(d.journalEntries())
 	own := []string{"configmap/quorate-whole", "lease/quorate-whole"}
-	written := b.saves("euw1", own...)
-	b.write(func(s *settings) { s.Image = "v25.4.1" })
-	b.apply()
-	b.restores("euw1", written, own...) // makes the state in that cluster stale
-	b.expect(0, "plan")
-	b.moreMemory()
-	b.apply()
-	recorded.Close()
-	if order := recorded.Judge(t, b.journals()[before:]); len(order) != 18 {
+	written := d.backUpObjects("euw1", own...)
+	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
+	d.mustApply()
+	d.restoreObjects("euw1", written, own...) // makes the state in that cluster stale
+	d.expectExit(0, "plan")
+	d.increaseMemory()
+	d.mustApply()
+	podEvents.Close()
+	if order := podEvents.AssertOneDownAtATime(t, d.journalEntries()[before:]); len(order) != 18 {
 		t.Errorf("updated replicas: %v", order)
 	}
-	b.expectSettled()
-	b.expectEmpty()
+	d.expectSteadyState()
+	d.expectEmptyPlan()
 }
 
-// writtenByOthers orphan-deletes the objects and applies them client-side in use1, applies them server-side in usw1, and restores them
-// from a backup in euw1.
-func (b *bank) writtenByOthers() {
-	b.t.Helper()
-	rendered := filepath.Join(b.dir, "rendered")
-	b.expect(0, "render", "-o", rendered)
+// rewriteWithOtherFieldManagers orphan-deletes the objects and applies them client-side in use1, applies them server-side in usw1, and
+// restores them from a backup in euw1.
+func (d *testDeployment) rewriteWithOtherFieldManagers() {
+	d.t.Helper()
+	rendered := filepath.Join(d.dir, "rendered")
+	d.expectExit(0, "render", "-o", rendered)
 	objects := []string{"statefulset,service,poddisruptionbudget,serviceaccount", "-l", "app.kubernetes.io/name=cockroachdb"}
-	b.byKubectl("use1", "", append([]string{"delete", "--cascade=orphan", "-n", b.settings.Name}, objects...)...)
-	b.byKubectl("use1", "", "apply", "-k", filepath.Join(rendered, "overlays", "use1"))
-	b.byKubectl("usw1", "", "apply", "--server-side", "--force-conflicts", "-k", filepath.Join(rendered, "overlays", "usw1"))
-	b.restores("euw1", b.saves("euw1", objects...), objects...)
+	d.kubectlInCluster("use1", "", append([]string{"delete", "--cascade=orphan", "-n", d.settings.Name}, objects...)...)
+	d.kubectlInCluster("use1", "", "apply", "-k", filepath.Join(rendered, "overlays", "use1"))
+	d.kubectlInCluster("usw1", "", "apply", "--server-side", "--force-conflicts", "-k", filepath.Join(rendered, "overlays", "usw1"))
+	d.restoreObjects("euw1", d.backUpObjects("euw1", objects...), objects...)
 }
 
-// plansToTakeOver checks that the plan only transfers field ownership, and names the previous manager in each cluster.
-func (b *bank) plansToTakeOver(from map[string]string) {
-	b.t.Helper()
-	plan := b.plan()
+// expectOwnershipTransferPlan checks that the plan only transfers field ownership, and names the previous manager in each cluster.
+func (d *testDeployment) expectOwnershipTransferPlan(from map[string]string) {
+	d.t.Helper()
+	plan := d.mustPlan()
 	if len(plan.Refusals) > 0 || plan.Summary != (planner.Summary{}) {
-		b.t.Errorf("the plan has %+v, refusals %v", plan.Summary, plan.Refusals)
+		d.t.Errorf("the plan has %+v, refusals %v", plan.Summary, plan.Refusals)
 	}
 	for cluster, manager := range from {
 		for _, kind := range []string{"StatefulSet", "Service", "PodDisruptionBudget"} {
@@ -76,42 +76,44 @@ func (b *bank) plansToTakeOver(from map[string]string) {
 				return o.Cluster == cluster && o.Object.Kind == kind && o.Action == planner.ActionTakeOver &&
 					strings.Contains(o.Note, manager)
 			}) {
-				b.t.Errorf("%s: the plan does not adopt the %s from %s", cluster, kind, manager)
+				d.t.Errorf("%s: the plan does not adopt the %s from %s", cluster, kind, manager)
 			}
 		}
 	}
 }
 
-func (b *bank) moreMemory() {
-	b.t.Helper()
-	topology, err := os.ReadFile(b.file())
+func (d *testDeployment) increaseMemory() {
+	d.t.Helper()
+	topology, err := os.ReadFile(d.topologyPath())
 	if err != nil {
-		b.t.Fatal(err)
+		d.t.Fatal(err)
 	}
-	if err := os.WriteFile(b.file(), []byte(strings.ReplaceAll(string(topology), "memory: 64Mi", "memory: 96Mi")), 0o600); err != nil {
-		b.t.Fatal(err)
+	if err := os.WriteFile(d.topologyPath(), []byte(strings.ReplaceAll(string(topology), "memory: 64Mi", "memory: 96Mi")),
+		0o600); err != nil {
+		d.t.Fatal(err)
 	}
 }
 
-func (b *bank) saves(cluster string, objects ...string) string {
-	b.t.Helper()
-	return restorable(b.t, b.byKubectl(cluster, "", append([]string{"get", "-o", "json", "-n", b.settings.Name}, objects...)...))
+func (d *testDeployment) backUpObjects(cluster string, objects ...string) string {
+	d.t.Helper()
+	return toRestoredObjects(d.t, d.kubectlInCluster(cluster, "", append([]string{"get", "-o", "json", "-n", d.settings.Name},
+		objects...)...))
 }
 
-// restores deletes objects with --cascade=orphan and recreates them from a backup.
-func (b *bank) restores(cluster, backup string, objects ...string) {
-	b.t.Helper()
-	b.byKubectl(cluster, "", append([]string{"delete", "--cascade=orphan", "-n", b.settings.Name}, objects...)...)
-	b.byKubectl(cluster, backup, "create", "--field-manager", "velero-server", "-f", "-")
+// restoreObjects deletes objects with --cascade=orphan and recreates them from a backup.
+func (d *testDeployment) restoreObjects(cluster, backup string, objects ...string) {
+	d.t.Helper()
+	d.kubectlInCluster(cluster, "", append([]string{"delete", "--cascade=orphan", "-n", d.settings.Name}, objects...)...)
+	d.kubectlInCluster(cluster, backup, "create", "--field-manager", "velero-server", "-f", "-")
 }
 
-func (b *bank) byKubectl(cluster, stdin string, args ...string) string {
-	b.t.Helper()
-	return b.sandbox.kubectl(b.t, stdin, append([]string{"--context", cluster}, args...)...)
+func (d *testDeployment) kubectlInCluster(cluster, stdin string, args ...string) string {
+	d.t.Helper()
+	return d.sandbox.kubectl(d.t, stdin, append([]string{"--context", cluster}, args...)...)
 }
 
-// restorable strips status and server-set metadata from a JSON list of objects and adds a backup label, as Velero does.
-func restorable(t *testing.T, list string) string {
+// toRestoredObjects strips status and server-set metadata from a JSON list of objects and adds a backup label, as Velero does.
+func toRestoredObjects(t *testing.T, list string) string {
 	t.Helper()
 	var objects map[string]any
 	if err := json.Unmarshal([]byte(list), &objects); err != nil {

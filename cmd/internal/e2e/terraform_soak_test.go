@@ -13,22 +13,22 @@ import (
 )
 
 // One configuration installs and destroys two deployments concurrently in the same clusters.
-func TestTerraformInParallel(t *testing.T) {
+func TestTerraformParallelDeployments(t *testing.T) {
 	t.Parallel()
 	program := os.Getenv("QUORATE_TERRAFORM")
 	if program == "" {
 		t.Skip("needs Terraform or OpenTofu: make test-integration")
 	}
-	h := sandbox(t, "gate-on")
-	one, other := newBank(t, h, "onehalf"), newBank(t, h, "otherhalf")
-	tf := newTerraform(one, program)
-	second := strings.Replace(fmt.Sprintf(root, other.file(), h.kubeconfig, shared.quorate), `"bank"`, `"other"`, 1)
+	h := sharedSandbox(t, "gate-on")
+	one, other := newTestDeployment(t, h, "onehalf"), newTestDeployment(t, h, "otherhalf")
+	tf := newTerraformWorkspace(one, program)
+	second := strings.Replace(fmt.Sprintf(terraformRootModule, other.topologyPath(), h.kubeconfig, testEnv.quorate), `"bank"`, `"other"`, 1)
 	assert.NilError(t, os.WriteFile(filepath.Join(tf.dir, "other.tf"), []byte(second), 0o600))
-	tf.must("init")
-	tf.must("apply", "-auto-approve")
-	for _, b := range []*bank{one, other} {
-		b.expectSettled()
-		b.expectEmpty()
+	tf.mustRun("init")
+	tf.mustRun("apply", "-auto-approve")
+	for _, d := range []*testDeployment{one, other} {
+		d.expectSteadyState()
+		d.expectEmptyPlan()
 	}
-	tf.must("destroy", "-auto-approve")
+	tf.mustRun("destroy", "-auto-approve")
 }

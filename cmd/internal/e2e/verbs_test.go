@@ -18,24 +18,24 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// requestCount counts the requests to a sandbox's API servers, by method.
-type requestCount struct {
+// requestCounter counts the requests to a sandbox's API servers, by method.
+type requestCounter struct {
 	sandbox *sandboxHandle // the same sandbox, reached through the proxies
 
 	mu     sync.Mutex
 	counts map[string]int
 }
 
-// countRequests runs a counting proxy for every API server until the test finishes.
-func countRequests(t *testing.T, h *sandboxHandle) *requestCount {
+// newRequestCounter runs a counting proxy for every API server until the test finishes.
+func newRequestCounter(t *testing.T, h *sandboxHandle) *requestCounter {
 	t.Helper()
-	c := &requestCount{counts: map[string]int{}}
+	c := &requestCounter{counts: map[string]int{}}
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	config := clientcmdapi.NewConfig()
 	config.AuthInfos["counted"] = clientcmdapi.NewAuthInfo()
 	for _, name := range clusterNames {
 		server := clientcmdapi.NewCluster()
-		server.Server = c.before(t, h.kubeconfig, name)
+		server.Server = c.startProxy(t, h.kubeconfig, name)
 		config.Clusters[name] = server
 		config.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: "counted"}
 	}
@@ -46,16 +46,16 @@ func countRequests(t *testing.T, h *sandboxHandle) *requestCount {
 	return c
 }
 
-// verb returns the HTTP method. Self-subject access reviews get their own value, because they are POSTs that store nothing.
-func verb(r *http.Request) string {
+// requestVerb returns the HTTP method. Self-subject access reviews get their own value, because they are POSTs that store nothing.
+func requestVerb(r *http.Request) string {
 	if r.Method == http.MethodPost && strings.HasPrefix(path.Base(r.URL.Path), "selfsubject") {
 		return "may I"
 	}
 	return r.Method
 }
 
-// before proxies one API server on loopback with the sandbox's credentials, and returns the URL.
-func (c *requestCount) before(t *testing.T, kubeconfig, cluster string) string {
+// startProxy proxies one API server on loopback with the sandbox's credentials, and returns the URL.
+func (c *requestCounter) startProxy(t *testing.T, kubeconfig, cluster string) string {
 	t.Helper()
 	rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: kubeconfig}
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules,
@@ -74,7 +74,7 @@ func (c *requestCount) before(t *testing.T, kubeconfig, cluster string) string {
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }, Transport: transport}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.mu.Lock()
-		c.counts[verb(r)]++
+		c.counts[requestVerb(r)]++
 		c.mu.Unlock()
 		proxy.ServeHTTP(w, r)
 	}))
@@ -82,8 +82,8 @@ func (c *requestCount) before(t *testing.T, kubeconfig, cluster string) string {
 	return server.URL
 }
 
-// verbs returns the verbs of all requests so far, sorted.
-func (c *requestCount) verbs() []string {
+// observedVerbs returns the verbs of all requests so far, sorted.
+func (c *requestCounter) observedVerbs() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Sorted(maps.Keys(c.counts))

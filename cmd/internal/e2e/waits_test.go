@@ -9,21 +9,21 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// awaitUp waits until a pod's readiness equals ready. A missing or terminating pod counts as not ready.
-func (b *bank) awaitUp(cluster, name string, up bool) {
-	b.t.Helper()
-	b.await(name+" of "+cluster, func(ctx context.Context) (bool, error) {
-		pod, err := b.sandbox.clients[cluster].CoreV1().Pods(b.settings.Name).Get(ctx, name, metav1.GetOptions{})
+// waitForPodReadiness waits until a pod's readiness equals ready. A missing or terminating pod counts as not ready.
+func (d *testDeployment) waitForPodReadiness(cluster, name string, ready bool) {
+	d.t.Helper()
+	d.waitForCondition(name+" of "+cluster, func(ctx context.Context) (bool, error) {
+		pod, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
-			return !up, nil
+			return !ready, nil
 		}
-		return err == nil && unsettled(*pod) != up, err
+		return err == nil && isUnreadyOrTerminating(*pod) != ready, err
 	})
 }
 
-func (b *bank) await(what string, holds func(context.Context) (bool, error)) {
-	b.t.Helper()
-	if err := wait.PollUntilContextTimeout(b.t.Context(), 20*time.Millisecond, patience, true, holds); err != nil {
-		b.t.Fatalf("%s: %v", what, err)
+func (d *testDeployment) waitForCondition(what string, condition func(context.Context) (bool, error)) {
+	d.t.Helper()
+	if err := wait.PollUntilContextTimeout(d.t.Context(), 20*time.Millisecond, waitTimeout, true, condition); err != nil {
+		d.t.Fatalf("%s: %v", what, err)
 	}
 }

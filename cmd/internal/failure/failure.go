@@ -2,47 +2,47 @@
 // [UnreachableClustersError]. [WithHint] attaches a next step to an error.
 package failure
 
-// InvalidInput reports invalid usage, an invalid topology or an invalid base.
-type InvalidInput struct{ err error }
+// InvalidInputError reports invalid usage, an invalid topology or an invalid base.
+type InvalidInputError struct{ err error }
 
 // Error implements error.
-func (e InvalidInput) Error() string { return e.err.Error() }
+func (e InvalidInputError) Error() string { return e.err.Error() }
 
 // Unwrap returns the cause.
-func (e InvalidInput) Unwrap() error { return e.err }
+func (e InvalidInputError) Unwrap() error { return e.err }
 
-// UnsafePlan reports a refused plan. The view has already printed the reasons.
-type UnsafePlan struct{ err error }
-
-// Error implements error.
-func (e UnsafePlan) Error() string { return e.err.Error() }
-
-// UnreachableClusters reports unreachable clusters. The view has already named them.
-type UnreachableClusters struct{ err error }
+// UnsafePlanError reports a refused plan. The view has already printed the reasons.
+type UnsafePlanError struct{ err error }
 
 // Error implements error.
-func (e UnreachableClusters) Error() string { return e.err.Error() }
+func (e UnsafePlanError) Error() string { return e.err.Error() }
 
-// Advised carries a next step that replaces the default hint for its kind of error.
-type Advised struct {
+// UnreachableClustersError reports unreachable clusters. The view has already named them.
+type UnreachableClustersError struct{ err error }
+
+// Error implements error.
+func (e UnreachableClustersError) Error() string { return e.err.Error() }
+
+// HintedError carries a next step that replaces the default hint for its kind of error.
+type HintedError struct {
 	err  error
-	Next string // an imperative, without a full stop
+	Hint string // an imperative, without a full stop
 }
 
 // Error implements error.
-func (e Advised) Error() string { return e.err.Error() }
+func (e HintedError) Error() string { return e.err.Error() }
 
 // Unwrap returns the cause.
-func (e Advised) Unwrap() error { return e.err }
+func (e HintedError) Unwrap() error { return e.err }
 
-// Invalid marks an error as caused by invalid usage, an invalid topology or an invalid base.
-func Invalid(err error) error { return InvalidInput{err} }
+// InvalidInput marks an error as caused by invalid usage, an invalid topology or an invalid base.
+func InvalidInput(err error) error { return InvalidInputError{err} }
 
-// Unsafe marks an error as a refused plan or an unmet precondition for running it.
-func Unsafe(err error) error { return UnsafePlan{err} }
+// UnsafePlan marks an error as a refused plan or an unmet precondition for running it.
+func UnsafePlan(err error) error { return UnsafePlanError{err} }
 
-// Silent marks an error as caused by unreachable clusters.
-func Silent(err error) error { return UnreachableClusters{err} }
+// UnreachableClusters marks an error as caused by unreachable clusters.
+func UnreachableClusters(err error) error { return UnreachableClustersError{err} }
 
-// Advise attaches a next step to an error. hint is an imperative without a full stop.
-func Advise(err error, next string) error { return Advised{err, next} }
+// WithHint attaches a next step to an error. hint is an imperative without a full stop.
+func WithHint(err error, hint string) error { return HintedError{err, hint} }

@@ -10,47 +10,47 @@ import (
 )
 
 //go:embed changes.yaml
-var changesFile []byte
+var changesYAML []byte
 
-// change describes the effect of changing a field of a running deployment. changes.yaml documents its keys.
-type change struct {
+// fieldChange describes the effect of changing a field of a running deployment. changes.yaml documents its keys.
+type fieldChange struct {
 	To    any
 	From  yaml.Node
 	With  map[string]any
-	Later later
+	Later mutability
 	But   string
 }
 
-// later says whether a field can be changed after installation.
-type later string
+// mutability says whether a field can be changed after installation.
+type mutability string
 
 const (
-	never    later = "never"
-	restarts later = "restarts"
-	free     later = "free"
+	immutable             mutability = "never"
+	mutableWithRestart    mutability = "restarts"
+	mutableWithoutRestart mutability = "free"
 )
 
-func (l later) text() string {
-	return map[later]string{never: "no", restarts: "yes, restarts replicas", free: "yes"}[l]
+func (l mutability) displayText() string {
+	return map[mutability]string{immutable: "no", mutableWithRestart: "yes, restarts replicas", mutableWithoutRestart: "yes"}[l]
 }
 
-func readChanges() (map[string]change, error) {
-	changes := map[string]change{}
-	decoder := yaml.NewDecoder(bytes.NewReader(changesFile))
+func readFieldChanges() (map[string]fieldChange, error) {
+	changes := map[string]fieldChange{}
+	decoder := yaml.NewDecoder(bytes.NewReader(changesYAML))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&changes); err != nil {
 		return nil, fmt.Errorf("read changes.yaml: %w", err)
 	}
 	for path, c := range changes {
-		if c.Later.text() == "" {
+		if c.Later.displayText() == "" {
 			return nil, fmt.Errorf("changes.yaml: %s: later must be never, restarts or free, not %q", path, c.Later)
 		}
 	}
 	return changes, nil
 }
 
-// changeOf returns the entry for a field, or for its nearest ancestor that has one.
-func changeOf(changes map[string]change, path string) (change, bool) {
+// findFieldChange returns the entry for a field, or for its nearest ancestor that has one.
+func findFieldChange(changes map[string]fieldChange, path string) (fieldChange, bool) {
 	for rest := path; rest != ""; {
 		if c, found := changes[rest]; found {
 			return c, true
@@ -61,5 +61,5 @@ func changeOf(changes map[string]change, path string) (change, bool) {
 		}
 		rest = rest[:max(cut, 0)]
 	}
-	return change{}, false
+	return fieldChange{}, false
 }

@@ -1,7 +1,7 @@
 package main
 
-// examples returns values for the fields that have no example in the schema or in changes.yaml.
-func examples() map[string]any {
+// fallbackExamples returns values for the fields that have no example in the schema or in changes.yaml.
+func fallbackExamples() map[string]any {
 	return map[string]any{
 		"spec.advertised":                          "{pod}.db.{namespace}.svc.{domain}",
 		"spec.dns.publish[].rfc2136.zone":          "db.internal",

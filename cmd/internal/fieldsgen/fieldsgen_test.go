@@ -20,17 +20,17 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// asQuorate makes the test binary run as quorate.
-const asQuorate = "FIELDSGEN_RUNS_QUORATE"
+// envRunAsQuorate makes the test binary run as quorate.
+const envRunAsQuorate = "FIELDSGEN_RUNS_QUORATE"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asQuorate) != "" {
+	if os.Getenv(envRunAsQuorate) != "" {
 		os.Exit(cli.Main())
 	}
 	os.Exit(m.Run())
 }
 
-func TestFresh(t *testing.T) {
+func TestReferencePageIsUpToDate(t *testing.T) {
 	t.Parallel()
 	fresh := filepath.Join(t.TempDir(), "topology.md")
 	if err := run([]string{fresh}); err != nil {
@@ -46,29 +46,29 @@ func TestFresh(t *testing.T) {
 }
 
 // Each schema field, or one of its ancestors, has an entry in changes.yaml, and there are no other entries.
-func TestEveryFieldSaysWhetherItCanChange(t *testing.T) {
+func TestEveryFieldHasMutability(t *testing.T) {
 	t.Parallel()
-	changes, err := readChanges()
+	changes, err := readFieldChanges()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var root field
+	var root schemaField
 	if err := json.Unmarshal([]byte(schema.Topology()), &root); err != nil {
 		t.Fatal(err)
 	}
 	unused := maps.Clone(changes)
-	var walk func(path string, f *field)
-	walk = func(path string, f *field) {
+	var walk func(path string, f *schemaField)
+	walk = func(path string, f *schemaField) {
 		delete(unused, path)
 		if f.Items != nil {
 			walk(path+"[]", f.Items)
 			return
 		}
 		for name, child := range f.Properties {
-			walk(join(path, name), child)
+			walk(joinFieldPath(path, name), child)
 		}
-		only := path == "spec.network.mode" || f.Const != nil
-		if _, found := changeOf(changes, path); !found && !only && len(f.Properties) == 0 {
+		singleValued := path == "spec.network.mode" || f.Const != nil
+		if _, found := findFieldChange(changes, path); !found && !singleValued && len(f.Properties) == 0 {
 			t.Errorf("%s: changes.yaml does not say what a change does", path)
 		}
 	}
@@ -79,7 +79,7 @@ func TestEveryFieldSaysWhetherItCanChange(t *testing.T) {
 }
 
 // Each row shows a default, an example or its enum values, and every fallback example is used.
-func TestEveryFieldShowsAValue(t *testing.T) {
+func TestEveryFieldHasExampleOrDefault(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../../docs/reference/topology.md")
 	if err != nil {
@@ -90,21 +90,21 @@ func TestEveryFieldShowsAValue(t *testing.T) {
 			t.Errorf("add an example to examples.go for %s", row)
 		}
 	}
-	for path, value := range examples() {
-		if !bytes.Contains(text, []byte("| "+code(value)+" |")) {
+	for path, value := range fallbackExamples() {
+		if !bytes.Contains(text, []byte("| "+formatInlineYAML(value)+" |")) {
 			t.Errorf("the page does not show the example of %s", path)
 		}
 	}
 }
 
 // For each entry of changes.yaml, simulate an installation followed by the change.
-func TestChangesDoWhatThePageSays(t *testing.T) {
+func TestDocumentedMutabilityMatchesRehearsal(t *testing.T) {
 	t.Parallel()
-	changes, err := readChanges()
+	changes, err := readFieldChanges()
 	if err != nil {
 		t.Fatal(err)
 	}
-	rehearsed, pathsByOutcome := 0, map[later][]string{}
+	rehearsed, pathsByOutcome := 0, map[mutability][]string{}
 	for _, path := range slices.Sorted(maps.Keys(changes)) {
 		if c := changes[path]; c.To != nil {
 			rehearsed++
@@ -115,7 +115,7 @@ func TestChangesDoWhatThePageSays(t *testing.T) {
 		for _, path := range sampling.Subset(t, 3, paths) {
 			t.Run(path, func(t *testing.T) {
 				t.Parallel()
-				if got := rehearse(t, path, changes[path]); got != want {
+				if got := rehearseFieldChange(t, path, changes[path]); got != want {
 					t.Errorf("a change is %s, and the page says %s", got, want)
 				}
 			})
@@ -126,8 +126,8 @@ func TestChangesDoWhatThePageSays(t *testing.T) {
 	}
 }
 
-// rehearse returns the mutability that the simulation shows.
-func rehearse(t *testing.T, path string, c change) later {
+// rehearseFieldChange returns the mutability that the simulation shows.
+func rehearseFieldChange(t *testing.T, path string, c fieldChange) mutability {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
@@ -142,12 +142,12 @@ func rehearse(t *testing.T, path string, c change) later {
 		}
 		values[path] = before
 	}
-	write(t, filepath.Join(dir, "before.yaml"), values)
+	writeTopologyWithValues(t, filepath.Join(dir, "before.yaml"), values)
 	values[path] = c.To
-	write(t, filepath.Join(dir, "after.yaml"), values)
+	writeTopologyWithValues(t, filepath.Join(dir, "after.yaml"), values)
 
 	quorate := exec.Command(os.Args[0], "rehearse", "--from", "before.yaml", "-f", "after.yaml", "--output", "json")
-	quorate.Dir, quorate.Env = dir, append(os.Environ(), asQuorate+"=1", "XDG_STATE_HOME="+dir)
+	quorate.Dir, quorate.Env = dir, append(os.Environ(), envRunAsQuorate+"=1", "XDG_STATE_HOME="+dir)
 	var out, errs bytes.Buffer
 	quorate.Stdout, quorate.Stderr = &out, &errs
 	err := quorate.Run()
@@ -156,7 +156,7 @@ func rehearse(t *testing.T, path string, c change) later {
 		if exit.ExitCode() != 12 && !otherDeployment {
 			t.Fatalf("exit code %d: %s", exit.ExitCode(), errs.String())
 		}
-		return never
+		return immutable
 	} else if err != nil {
 		t.Fatal(err)
 	}
@@ -165,13 +165,13 @@ func rehearse(t *testing.T, path string, c change) later {
 		t.Fatal(err)
 	}
 	if first.Plan.Summary.Disruptive > 0 {
-		return restarts
+		return mutableWithRestart
 	}
-	return free
+	return mutableWithoutRestart
 }
 
-// write writes the test topology with some fields overridden. A nil value removes the field.
-func write(t *testing.T, file string, values map[string]any) {
+// writeTopologyWithValues writes the test topology with some fields overridden. A nil value removes the field.
+func writeTopologyWithValues(t *testing.T, file string, values map[string]any) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/topology.yaml")
 	if err != nil {
@@ -182,7 +182,7 @@ func write(t *testing.T, file string, values map[string]any) {
 		t.Fatal(err)
 	}
 	for _, path := range slices.Sorted(maps.Keys(values)) { // parents before their children
-		set(topology, regexp.MustCompile(`[^.\[\]]+|\[\]`).FindAllString(path, -1), values[path])
+		setNestedField(topology, regexp.MustCompile(`[^.\[\]]+|\[\]`).FindAllString(path, -1), values[path])
 	}
 	if text, err = yaml.Marshal(topology); err != nil {
 		t.Fatal(err)
@@ -192,7 +192,7 @@ func write(t *testing.T, file string, values map[string]any) {
 	}
 }
 
-func set(in map[string]any, path []string, value any) {
+func setNestedField(in map[string]any, path []string, value any) {
 	name, rest := path[0], path[1:]
 	switch {
 	case len(rest) == 0 && value == nil:
@@ -200,13 +200,13 @@ func set(in map[string]any, path []string, value any) {
 	case len(rest) == 0:
 		in[name] = value
 	case rest[0] == "[]":
-		set(in[name].([]any)[0].(map[string]any), rest[1:], value)
+		setNestedField(in[name].([]any)[0].(map[string]any), rest[1:], value)
 	default:
 		child, _ := in[name].(map[string]any)
 		if child == nil {
 			child = map[string]any{}
 			in[name] = child
 		}
-		set(child, rest, value)
+		setNestedField(child, rest, value)
 	}
 }

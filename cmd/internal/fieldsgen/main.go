@@ -21,11 +21,11 @@ func run(args []string) error {
 	if len(args) != 1 {
 		return errors.New("usage: fieldsgen OUT.md")
 	}
-	changes, err := readChanges()
+	changes, err := readFieldChanges()
 	if err != nil {
 		return err
 	}
-	text, err := page(schema.Topology(), changes)
+	text, err := renderReferencePage(schema.Topology(), changes)
 	if err != nil {
 		return err
 	}

@@ -11,19 +11,19 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-type field struct {
+type schemaField struct {
 	Description          string
 	Default              any
 	Enum                 []string
 	Examples             []any
 	Const                any
 	Required             []string
-	Properties           map[string]*field
-	Items                *field
+	Properties           map[string]*schemaField
+	Items                *schemaField
 	AdditionalProperties json.RawMessage
 }
 
-const head = `# Topology reference
+const pageHeader = `# Topology reference
 
 A topology is a single file, ` + "`topology.yaml`" + ` by default. ` + "`quorate init`" + ` generates one with a comment for each choice,
 ` + "`quorate validate`" + ` checks it, and the [JSON Schema](../schema/README.md) provides completion in editors. In field paths, [] stands
@@ -36,79 +36,83 @@ The *Mutable* column shows whether a field can be changed after installation:
 - *no*: ` + "`quorate plan`" + ` refuses the change, and explains why and what to do instead.
 `
 
-// page returns the page, with a section for each object.
-func page(schema string, changes map[string]change) (string, error) {
-	var root field
+// renderReferencePage returns the page, with a section for each object.
+func renderReferencePage(schema string, changes map[string]fieldChange) (string, error) {
+	var root schemaField
 	if err := json.Unmarshal([]byte(schema), &root); err != nil {
 		return "", fmt.Errorf("read the schema: %w", err)
 	}
-	w := writer{changes: changes, written: map[string]string{}}
-	w.out.WriteString(head)
-	w.section("", &root)
+	w := pageWriter{changes: changes, sectionByFields: map[string]string{}}
+	w.out.WriteString(pageHeader)
+	w.writeSection("", &root)
 	return w.out.String(), nil
 }
 
-// writer builds the page. An object type that several fields share gets one section, under the first of them.
-type writer struct {
-	out     strings.Builder
-	changes map[string]change
-	written map[string]string // an object's field names → the path of its section
+// pageWriter builds the page. An object type that several fields share gets one section, under the first of them.
+type pageWriter struct {
+	out             strings.Builder
+	changes         map[string]fieldChange
+	sectionByFields map[string]string // an object's field names → the path of its section
 }
 
-// section writes the table of an object's fields, followed by the sections of its nested objects.
-func (w *writer) section(path string, object *field) {
+// writeSection writes the table of an object's fields, followed by the sections of its nested objects.
+func (w *pageWriter) writeSection(path string, object *schemaField) {
 	if path != "" {
-		fmt.Fprintf(&w.out, "\n## %s\n\n%s\n", path, inYAML(object, sentence(last(path), object.Description)))
+		fmt.Fprintf(&w.out, "\n## %s\n\n%s\n", path, replaceGoNamesWithYAML(object, docCommentToSentence(lastPathElement(path),
+			object.Description)))
 	}
 	w.out.WriteString("\n| Field | Description | Default | Example | Mutable |\n|---|---|---|---|---|\n")
-	names := order(object)
-	var below []func()
+	names := sortedFieldNames(object)
+	var subsections []func()
 	for _, name := range names {
-		f, at := object.Properties[name], join(path, name)
+		f, fieldPath := object.Properties[name], joinFieldPath(path, name)
 		if f.Items != nil && len(f.Items.Properties) > 0 {
-			f, at = f.Items, at+"[]"
+			f, fieldPath = f.Items, fieldPath+"[]"
 		}
 		if len(f.Properties) == 0 {
-			w.row(at, name, object)
+			w.writeFieldRow(fieldPath, name, object)
 			continue
 		}
-		what, _, _ := strings.Cut(inYAML(object, sentence(name, object.Properties[name].Description)), ". ")
-		known := strings.Join(slices.Sorted(maps.Keys(f.Properties)), " ")
-		section, found := w.written[known]
+		description, _, _ := strings.Cut(replaceGoNamesWithYAML(object, docCommentToSentence(name,
+			object.Properties[name].Description)), ". ")
+		fieldNames := strings.Join(slices.Sorted(maps.Keys(f.Properties)), " ")
+		section, found := w.sectionByFields[fieldNames]
 		if !found {
-			section, w.written[known] = at, at
-			below = append(below, func() { w.section(at, f) })
+			section, w.sectionByFields[fieldNames] = fieldPath, fieldPath
+			subsections = append(subsections, func() { w.writeSection(fieldPath, f) })
 		}
-		fmt.Fprintf(&w.out, "| `%s` | %s. | | | [%s](#%s) |\n", name, cell(strings.TrimSuffix(what, ".")), section, anchor(section))
+		fmt.Fprintf(&w.out, "| `%s` | %s. | | | [%s](#%s) |\n", name, escapeTableCell(strings.TrimSuffix(description, ".")), section,
+			headingAnchor(section))
 	}
-	for _, write := range below {
+	for _, write := range subsections {
 		write()
 	}
 }
 
-func (w *writer) row(path, name string, object *field) {
+func (w *pageWriter) writeFieldRow(path, name string, object *schemaField) {
 	f := object.Properties[name]
-	what := inYAML(object, sentence(name, f.Description))
+	description := replaceGoNamesWithYAML(object, docCommentToSentence(name, f.Description))
 	if len(f.Enum) > 0 {
-		what += " One of: " + strings.Join(f.Enum, ", ") + "."
+		description += " One of: " + strings.Join(f.Enum, ", ") + "."
 	}
-	otherwise := ""
+	defaultValue := ""
 	switch {
 	case slices.Contains(object.Required, name):
-		otherwise = "required"
+		defaultValue = "required"
 	case f.Default != nil:
-		otherwise = code(f.Default)
+		defaultValue = formatInlineYAML(f.Default)
 	}
-	c, _ := changeOf(w.changes, path)
-	later := c.Later.text()
+	c, _ := findFieldChange(w.changes, path)
+	mutable := c.Later.displayText()
 	if c.But != "" {
-		later += ", " + c.But
+		mutable += ", " + c.But
 	}
-	fmt.Fprintf(&w.out, "| `%s` | %s | %s | %s | %s |\n", name, cell(what), otherwise, code(example(path, f, w.changes)), later)
+	fmt.Fprintf(&w.out, "| `%s` | %s | %s | %s | %s |\n", name, escapeTableCell(description), defaultValue,
+		formatInlineYAML(exampleValue(path, f, w.changes)), mutable)
 }
 
-// example returns a field's example, or nil if its default or its enum values are sufficient.
-func example(path string, f *field, changes map[string]change) any {
+// exampleValue returns a field's example, or nil if its default or its enum values are sufficient.
+func exampleValue(path string, f *schemaField, changes map[string]fieldChange) any {
 	if f.Const != nil || len(f.Enum) > 0 {
 		return f.Const
 	}
@@ -121,11 +125,11 @@ func example(path string, f *field, changes map[string]change) any {
 	if f.Items != nil && len(f.Items.Examples) > 0 {
 		return []any{f.Items.Examples[0]}
 	}
-	return examples()[path]
+	return fallbackExamples()[path]
 }
 
-// order puts scalar fields before nested objects, and regions and clusters last.
-func order(object *field) []string {
+// sortedFieldNames puts scalar fields before nested objects, and regions and clusters last.
+func sortedFieldNames(object *schemaField) []string {
 	rank := func(name string) int {
 		f := object.Properties[name]
 		switch {
@@ -143,10 +147,10 @@ func order(object *field) []string {
 	return names
 }
 
-// sentence removes the leading identifier from a Go doc comment and returns the rest as a sentence.
-func sentence(name, comment string) string {
+// docCommentToSentence removes the leading identifier from a Go doc comment and returns the rest as a sentence.
+func docCommentToSentence(name, comment string) string {
 	first, rest, _ := strings.Cut(comment, " ")
-	if strings.EqualFold(strings.TrimSuffix(first, ":"), name) || isType(first, rest) {
+	if strings.EqualFold(strings.TrimSuffix(first, ":"), name) || startsWithTypeName(first, rest) {
 		verb, after, _ := strings.Cut(rest, " ")
 		if verb == "is" || verb == "are" {
 			rest = after
@@ -161,8 +165,8 @@ func sentence(name, comment string) string {
 	return strings.TrimSuffix(string(runes), ".") + "."
 }
 
-// inYAML replaces the Go names of an object's fields in text with their YAML names.
-func inYAML(object *field, text string) string {
+// replaceGoNamesWithYAML replaces the Go names of an object's fields in text with their YAML names.
+func replaceGoNamesWithYAML(object *schemaField, text string) string {
 	words := strings.Split(text, " ")
 	for i, word := range words[min(1, len(words)):] {
 		bare := strings.Trim(word, ".,;:")
@@ -175,20 +179,20 @@ func inYAML(object *field, text string) string {
 	return strings.Join(words, " ")
 }
 
-func isType(first, rest string) bool {
+func startsWithTypeName(first, rest string) bool {
 	capitals := strings.IndexFunc(first, unicode.IsUpper) == 0
 	verb, _, _ := strings.Cut(rest, " ")
 	return capitals && (verb == "is" || verb == "are" || strings.HasSuffix(verb, "s"))
 }
 
-func join(path, name string) string { return strings.TrimPrefix(path+"."+name, ".") }
+func joinFieldPath(path, name string) string { return strings.TrimPrefix(path+"."+name, ".") }
 
-func last(path string) string {
+func lastPathElement(path string) string {
 	return strings.TrimSuffix(path[strings.LastIndexByte(path, '.')+1:], "[]")
 }
 
-// anchor returns the anchor that GitHub generates for a heading.
-func anchor(heading string) string {
+// headingAnchor returns the anchor that GitHub generates for a heading.
+func headingAnchor(heading string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' {
 			return unicode.ToLower(r)
@@ -197,10 +201,10 @@ func anchor(heading string) string {
 	}, heading)
 }
 
-func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
+func escapeTableCell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 
-// code formats a value as single-line YAML in a Markdown code span.
-func code(value any) string {
+// formatInlineYAML formats a value as single-line YAML in a Markdown code span.
+func formatInlineYAML(value any) string {
 	if value == nil {
 		return ""
 	}
@@ -213,5 +217,5 @@ func code(value any) string {
 	if err != nil {
 		return ""
 	}
-	return "`" + cell(strings.TrimSpace(string(text))) + "`"
+	return "`" + escapeTableCell(strings.TrimSpace(string(text))) + "`"
 }

@@ -17,16 +17,16 @@ func reportWithContainer(t *testing.T, container string) *Report {
 	t.Helper()
 	var template map[string]any
 	assert.NilError(t, yaml.Unmarshal([]byte("spec: {containers: [{name: etcd, "+container+"}]}"), &template))
-	topology, hooks, heard := three(t, "etcd")
-	for i := range heard {
-		state := &heard[i].State
+	topology, hooks, observations := newThreeClusterFixture(t, "etcd")
+	for i := range observations {
+		state := &observations[i].State
 		state.Pods[0].Revision = "r1"
 		state.StatefulSets = []regions.StatefulSetState{{
 			Name: "store", Replicas: 1, UpdateRevision: "r1", Revisions: []regions.Revision{{Name: "r1", Template: template}},
 		}}
-		heard[i].Members = []answers.Space{{Host: "store-0." + state.Cluster + ".store.internal", Size: 3 << 30, Alarm: true}}
+		observations[i].Members = []answers.QuotaUsage{{Host: "store-0." + state.Cluster + ".store.internal", Size: 3 << 30, Alarm: true}}
 	}
-	return Of(topology, hooks, heard, nil)
+	return BuildReport(topology, hooks, observations, nil)
 }
 
 func TestQuotaFromPodTemplate(t *testing.T) {
@@ -47,7 +47,7 @@ func TestQuotaFromPodTemplate(t *testing.T) {
 	} {
 		var got int64
 		if quotas := reportWithContainer(t, container).Quotas; len(quotas) > 0 {
-			got = quotas[0].Of
+			got = quotas[0].Capacity
 		}
 		assert.Equal(t, got, want, container)
 	}
@@ -62,20 +62,21 @@ func TestLivenessProbeLimitsDefragmentation(t *testing.T) {
 		`{tcpSocket: {port: 2379}}`: 0,
 		`null`:                      0,
 	} {
-		assert.Equal(t, reportWithContainer(t, "command: [etcd], livenessProbe: "+probe).Way.LivenessSeconds, want, probe)
+		assert.Equal(t, reportWithContainer(t, "command: [etcd], livenessProbe: "+probe).Remediation.LivenessSeconds, want, probe)
 	}
 }
 
 // spec.dataQuota is rejected in a topology with a base, so it must not be recommended there.
 func TestQuotaAdviceWithBase(t *testing.T) {
 	t.Parallel()
-	topology, _, heard := three(t, "etcd")
+	topology, _, observations := newThreeClusterFixture(t, "etcd")
 	topology.Spec.Base = "./base"
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
-	for i := range heard {
-		heard[i].Members = []answers.Space{{Host: planner.Host(topology, heard[i].State.Pods[0].ID), Size: 100, Quota: 100, Alarm: true}}
+	for i := range observations {
+		observations[i].Members = []answers.QuotaUsage{{Host: planner.Hostname(topology, observations[i].State.Pods[0].ID), Size: 100,
+			Quota: 100, Alarm: true}}
 	}
-	field := Of(topology, profile.Hooks, heard, nil).Way.Field
+	field := BuildReport(topology, profile.Hooks, observations, nil).Remediation.Field
 	assert.Assert(t, field != "spec.dataQuota" && field == profile.Hooks.Space.WayOut.BaseField, field)
 }

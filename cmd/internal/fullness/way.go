@@ -11,20 +11,20 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Need is the action that brings all members below [WarningPercent] of their quota.
-type Need string
+// RequiredAction is the action that brings all members below [WarningPercent] of their quota.
+type RequiredAction string
 
 // The required actions.
 const (
-	NeedsRoom         Need = "room"            // too much data is in use
-	NeedsDefragment   Need = "defragmentation" // defragmentation is sufficient
-	MayNeedRoom       Need = "either"          // the members disagree, or none reported its usage
-	NeedsOnlyToDisarm Need = "disarming"       // all members are below the threshold again
+	NeedsCapacity    RequiredAction = "room"            // too much data is in use
+	NeedsDefragment  RequiredAction = "defragmentation" // defragmentation is sufficient
+	MayNeedCapacity  RequiredAction = "either"          // the members disagree, or none reported its usage
+	NeedsAlarmDisarm RequiredAction = "disarming"       // all members are below the threshold again
 )
 
-// Way holds the commands that free space within the database's quota. Commands that would not help are empty.
-type Way struct {
-	Needs Need `json:"needs"`
+// QuotaRemediation holds the commands that free space within the database's quota. Commands that would not help are empty.
+type QuotaRemediation struct {
+	Needs RequiredAction `json:"needs"`
 	// Field is the topology field that raises the quota. The alternative is to run the following commands in order.
 	Field      string   `json:"field"`
 	Delete     string   `json:"delete,omitempty"`
@@ -35,56 +35,58 @@ type Way struct {
 	LivenessSeconds int `json:"liveness_seconds,omitempty"`
 }
 
-// advise sets the alarm and the remediation. clusterSamples holds the response of one member per cluster.
-func (r *Report) advise(out kustomize.WayOut, all []regions.ReplicaID, words []answers.Space) {
-	raised := slices.DeleteFunc(slices.Clone(words), func(m answers.Space) bool { return !m.Alarm })
-	if 2*len(raised) > len(words) {
-		r.Alarm = out.Alarm
+// addRemediation sets the alarm and the remediation. clusterSamples holds the response of one member per cluster.
+func (r *Report) addRemediation(commands kustomize.QuotaRecoveryAdvice, all []regions.ReplicaID, clusterSamples []answers.QuotaUsage) {
+	raised := slices.DeleteFunc(slices.Clone(clusterSamples), func(m answers.QuotaUsage) bool { return !m.Alarm })
+	if 2*len(raised) > len(clusterSamples) {
+		r.Alarm = commands.Alarm
 	}
-	if r.Alarm == "" && (len(r.Quotas) == 0 || r.Quotas[0].Percent < Urgent) {
+	if r.Alarm == "" && (len(r.Quotas) == 0 || r.Quotas[0].Percent < WarningPercent) {
 		return
 	}
-	large := slices.DeleteFunc(slices.Clone(all), func(id regions.ReplicaID) bool {
-		return slices.ContainsFunc(r.Quotas, func(f Figure) bool { return f.ID == id && f.Percent < Urgent })
+	oversized := slices.DeleteFunc(slices.Clone(all), func(id regions.ReplicaID) bool {
+		return slices.ContainsFunc(r.Quotas, func(f ReplicaUsage) bool { return f.ID == id && f.Percent < WarningPercent })
 	})
-	r.Way = &Way{Needs: r.needs(large), Field: out.Field}
-	if r.Alarm == "" && r.Way.Needs != NeedsDefragment {
+	r.Remediation = &QuotaRemediation{Needs: r.requiredAction(oversized), Field: commands.Field}
+	if r.Alarm == "" && r.Remediation.Needs != NeedsDefragment {
 		return
 	}
 	const client = "quorate client -- "
-	for _, id := range large {
-		r.Way.Defragment = append(r.Way.Defragment, "quorate client --replica "+regions.InLine(id.String())+" -- "+out.Defragment)
+	for _, id := range oversized {
+		r.Remediation.Defragment = append(r.Remediation.Defragment, "quorate client --replica "+regions.SafeValue(id.String())+" -- "+
+			commands.Defragment)
 	}
 	if r.Alarm == "" {
 		return
 	}
-	r.Way.Disarm = client + out.Disarm
-	if r.Way.Needs == NeedsRoom || r.Way.Needs == MayNeedRoom {
+	r.Remediation.Disarm = client + commands.Disarm
+	if r.Remediation.Needs == NeedsCapacity || r.Remediation.Needs == MayNeedCapacity {
 		// Use the median, so that no single cluster decides how much history is discarded.
-		slices.SortFunc(words, func(a, b answers.Space) int { return cmp.Compare(a.Revision, b.Revision) })
-		revision := strconv.FormatInt(words[(len(words)-1)/2].Revision, 10)
-		r.Way.Delete, r.Way.Compact = client+out.Delete, client+strings.ReplaceAll(out.Compact, "{revision}", revision)
+		slices.SortFunc(clusterSamples, func(a, b answers.QuotaUsage) int { return cmp.Compare(a.Revision, b.Revision) })
+		revision := strconv.FormatInt(clusterSamples[(len(clusterSamples)-1)/2].Revision, 10)
+		r.Remediation.Delete, r.Remediation.Compact = client+commands.Delete, client+strings.ReplaceAll(commands.Compact, "{revision}",
+			revision)
 	}
 }
 
-// needs decides by the members' in-use sizes. All members hold the same data, but each updates this size only when it writes, so an idle
-// member still reports its size from before a compaction.
-func (r *Report) needs(large []regions.ReplicaID) Need {
-	crowded := 0
+// requiredAction decides by the members' in-use sizes. All members hold the same data, but each updates this size only when it writes, so
+// an idle member still reports its size from before a compaction.
+func (r *Report) requiredAction(oversized []regions.ReplicaID) RequiredAction {
+	nearQuota := 0
 	for _, f := range r.Quotas {
-		if percent(f.InUse, f.Of) >= Urgent {
-			crowded++
+		if cappedPercent(f.InUse, f.Capacity) >= WarningPercent {
+			nearQuota++
 		}
 	}
 	switch {
-	case len(large) == 0:
-		return NeedsOnlyToDisarm
+	case len(oversized) == 0:
+		return NeedsAlarmDisarm
 	case len(r.Quotas) == 0:
-		return MayNeedRoom
-	case crowded == len(r.Quotas):
-		return NeedsRoom
-	case crowded == 0:
+		return MayNeedCapacity
+	case nearQuota == len(r.Quotas):
+		return NeedsCapacity
+	case nearQuota == 0:
 		return NeedsDefragment
 	}
-	return MayNeedRoom
+	return MayNeedCapacity
 }

@@ -22,71 +22,72 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-type keptIn struct {
+type fakeCertificateStore struct {
 	ca     map[string][]byte
-	told   regions.CertificatesState
+	state  regions.CertificatesState
 	issued []kube.Certificate
 	writes int
 	// trusted is the CA bundle that the replicas last received, even if the cluster's copy was deleted since.
-	trusted string
-	silent  bool
+	trusted     string
+	unreachable bool
 }
 
-func (k *keptIn) ReadCA(context.Context, string) (map[string][]byte, error) {
-	if k.silent {
+func (k *fakeCertificateStore) ReadCA(context.Context, string) (map[string][]byte, error) {
+	if k.unreachable {
 		return nil, &kube.Unreachable{Err: errors.New("no answer")}
 	}
 	return k.ca, nil
 }
 
-func (k *keptIn) KeepCA(_ context.Context, _ string, content map[string][]byte) error {
+func (k *fakeCertificateStore) StoreCA(_ context.Context, _ string, content map[string][]byte) error {
 	k.ca, k.writes = content, k.writes+1
 	return nil
 }
 
-func (k *keptIn) ToldCertificates(context.Context, kube.Scope) (regions.CertificatesState, error) {
-	return k.told, nil
+func (k *fakeCertificateStore) PublishedCertificates(context.Context, kube.Scope) (regions.CertificatesState, error) {
+	return k.state, nil
 }
 
-func (k *keptIn) TellCertificates(context.Context, kube.Scope, regions.CertificatesState) error {
+func (k *fakeCertificateStore) PublishCertificates(context.Context, kube.Scope, regions.CertificatesState) error {
 	return nil
 }
 
-func (k *keptIn) HandOn(context.Context, kube.Scope, regions.CertificatesState) error {
+func (k *fakeCertificateStore) DistributeCertificates(context.Context, kube.Scope, regions.CertificatesState) error {
 	return errors.New("not brought")
 }
 
-func (k *keptIn) EraseIssued(context.Context, kube.Scope, string) (string, error) {
+func (k *fakeCertificateStore) DeleteIssuedSecret(context.Context, kube.Scope, string) (string, error) {
 	return "", errors.New("not brought")
 }
 
-func (k *keptIn) BroughtCertificates(context.Context, kube.Scope) (*regions.CertificatesState, error) {
+func (k *fakeCertificateStore) UserProvidedCertificates(context.Context, kube.Scope) (*regions.CertificatesState, error) {
 	return nil, nil
 }
 
-func (k *keptIn) StoreCertificates(_ context.Context, _ kube.Scope, generation int, trusted []byte, issued []kube.Certificate) error {
-	k.told = regions.CertificatesState{Trusted: string(trusted), Generation: generation, Chains: map[string]string{}}
+func (k *fakeCertificateStore) StoreCertificates(_ context.Context, _ kube.Scope, generation int, trusted []byte,
+	issued []kube.Certificate) error {
+	k.state = regions.CertificatesState{Trusted: string(trusted), Generation: generation, Chains: map[string]string{}}
 	for _, c := range issued {
-		k.told.Chains[c.File] = string(c.Chain)
+		k.state.Chains[c.File] = string(c.Chain)
 	}
 	k.issued, k.writes, k.trusted = issued, k.writes+1, string(trusted)
 	return nil
 }
 
-func (k *keptIn) PresentCertificates(context.Context, kube.Scope) ([]kube.Certificate, error) {
+func (k *fakeCertificateStore) MountedCertificates(context.Context, kube.Scope) ([]kube.Certificate, error) {
 	return k.issued, nil
 }
 
-// world has four clusters in three regions. Three of the clusters store the CA.
-type world struct {
-	Certificates
-	t        *testing.T
-	clusters map[string]*keptIn
-	database played
-	given    planner.Input
+// testDeployment has four clusters in three regions. Three of the clusters store the CA.
+type testDeployment struct {
+	Issuer
+	t         *testing.T
+	clusters  map[string]*fakeCertificateStore
+	database  fakeDatabase
+	baseInput planner.Input
 }
 
-func certified(t *testing.T) *world {
+func newTestDeployment(t *testing.T) *testDeployment {
 	t.Helper()
 	topology, problems := regions.Parse([]byte(`
 apiVersion: quorate.dev/v1alpha1
@@ -109,21 +110,22 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, clusters: map[string]*keptIn{}}
+	w := &testDeployment{t: t, clusters: map[string]*fakeCertificateStore{}}
 	w.Deployment = Deployment{
-		Topology: topology, Profile: profile, Now: time.Now, Keepers: map[string]Keeper{}, Look: w.observed, Input: w.input,
-		Authority: &Authority{},
+		Topology: topology, Profile: profile, Now: time.Now, Stores: map[string]CertificateStore{}, Observe: w.observeClusters,
+		PlanInput: w.planInput,
+		CA:        &SharedCAState{},
 	}
-	w.asks = w.testimony
+	w.queryTrust = w.fakeTrustReport
 	for _, c := range topology.OrderedClusters() {
-		w.clusters[c.Name] = &keptIn{}
-		w.Keepers[c.Name] = w.clusters[c.Name]
+		w.clusters[c.Name] = &fakeCertificateStore{}
+		w.Stores[c.Name] = w.clusters[c.Name]
 	}
 	return w
 }
 
-// issue issues certificates of a generation in every cluster.
-func (w *world) issue(generation int) {
+// mustIssueAll issues certificates of a generation in every cluster.
+func (w *testDeployment) mustIssueAll(generation int) {
 	w.t.Helper()
 	for _, cluster := range regions.ClusterNames(w.Topology) {
 		if err := w.Issue(w.t.Context(), cluster, generation); err != nil {
@@ -132,7 +134,7 @@ func (w *world) issue(generation int) {
 	}
 }
 
-func (w *world) keeping() []string {
+func (w *testDeployment) clustersWithCA() []string {
 	var out []string
 	for name, c := range w.clusters {
 		if len(c.ca) > 0 {
@@ -143,27 +145,28 @@ func (w *world) keeping() []string {
 	return out
 }
 
-// trusting checks that every cluster accepts the certificates of every other.
-func (w *world) trusting() {
+// assertMutualTrust checks that every cluster accepts the certificates of every other.
+func (w *testDeployment) assertMutualTrust() {
 	w.t.Helper()
-	for of, c := range w.clusters {
-		for by, other := range w.clusters {
-			declared, _ := w.Topology.ClusterByName(of)
-			for _, want := range certificates.For(w.Topology, declared, w.Profile.Certificates) {
-				if why := (certificates.Held{Trusted: other.told.Trusted, Chains: c.told.Chains}).Problem(want, nil, w.Now()); why != "" {
-					w.t.Errorf("%s does not accept %s of %s: it %s", by, want.File, of, why)
+	for owner, c := range w.clusters {
+		for verifier, other := range w.clusters {
+			declared, _ := w.Topology.ClusterByName(owner)
+			for _, want := range certificates.RequiredForCluster(w.Topology, declared, w.Profile.Certificates) {
+				if reason := (certificates.ClusterFiles{Trusted: other.state.Trusted, Chains: c.state.Chains}).DescribeProblem(want,
+					nil, w.Now()); reason != "" {
+					w.t.Errorf("%s does not accept %s of %s: it %s", verifier, want.File, owner, reason)
 				}
 			}
 		}
 	}
 }
 
-func TestOneAuthorityInEveryRegion(t *testing.T) {
+func TestSameCAIsStoredInEveryRegion(t *testing.T) {
 	t.Parallel()
-	w := certified(t)
-	w.issue(0)
-	w.trusting()
-	if got := w.keeping(); !slices.Equal(got, []string{"euw1", "use1", "usw1"}) {
+	w := newTestDeployment(t)
+	w.mustIssueAll(0)
+	w.assertMutualTrust()
+	if got := w.clustersWithCA(); !slices.Equal(got, []string{"euw1", "use1", "usw1"}) {
 		t.Errorf("the CA is stored in %v", got)
 	}
 
@@ -171,18 +174,18 @@ func TestOneAuthorityInEveryRegion(t *testing.T) {
 	region := &w.Topology.Spec.Regions[0]
 	slices.Reverse(region.Clusters)
 	before := w.clusters["usw1"].ca
-	w.issue(0)
-	w.trusting()
-	if got := w.keeping(); len(got) != 4 || !maps.EqualFunc(w.clusters["use2"].ca, before, slices.Equal) {
+	w.mustIssueAll(0)
+	w.assertMutualTrust()
+	if got := w.clustersWithCA(); len(got) != 4 || !maps.EqualFunc(w.clusters["use2"].ca, before, slices.Equal) {
 		t.Errorf("after reordering, the CA is stored in %v", got)
 	}
 }
 
-func TestForeignAuthority(t *testing.T) {
+func TestIssueRefusesConflictingCAs(t *testing.T) {
 	t.Parallel()
-	w, other := certified(t), certified(t)
-	w.issue(0)
-	other.issue(0)
+	w, other := newTestDeployment(t), newTestDeployment(t)
+	w.mustIssueAll(0)
+	other.mustIssueAll(0)
 	w.clusters["usw1"].ca = other.clusters["usw1"].ca
 	if err := w.Issue(t.Context(), "use1", 0); err == nil {
 		t.Error("certificates are issued although two clusters store different CAs")
@@ -191,112 +194,113 @@ func TestForeignAuthority(t *testing.T) {
 
 // Issuing a client certificate modifies no cluster, and the certificate is valid in all clusters in every phase of a CA rotation. One
 // that is issued after the first phase stays valid to the end.
-func TestIssueClient(t *testing.T) {
+func TestClientCertificatesStayValidDuringCARotation(t *testing.T) {
 	t.Parallel()
-	w := certified(t)
-	if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
+	w := newTestDeployment(t)
+	if _, _, err := w.IssueClientCertificate(t.Context(), "shop"); err == nil {
 		t.Error("a certificate is issued before a CA exists")
 	}
-	lasting := map[string]string{}
+	longLived := map[string]string{}
 	for generation := range 5 {
-		w.issue(generation)
-		w.trusting()
-		writes := w.writes()
-		client, trusted, err := w.IssueClient(t.Context(), "shop")
-		if err != nil || w.writes() != writes {
-			t.Fatalf("generation %d: %v, and %d writes", generation, err, w.writes()-writes)
+		w.mustIssueAll(generation)
+		w.assertMutualTrust()
+		writes := w.totalWrites()
+		client, trusted, err := w.IssueClientCertificate(t.Context(), "shop")
+		if err != nil || w.totalWrites() != writes {
+			t.Fatalf("generation %d: %v, and %d writes", generation, err, w.totalWrites()-writes)
 		}
 		if generation > 0 && generation < 4 {
-			lasting["client.shop"] = string(client.Certificate)
+			longLived["client.shop"] = string(client.Certificate)
 		}
 		for name, c := range w.clusters {
-			files := certificates.Held{Trusted: c.told.Trusted, Chains: map[string]string{"client.shop": string(client.Certificate)}}
-			want := certificates.Wanted{File: "client.shop", User: "shop", Client: true}
-			if why := files.Problem(want, nil, w.Now()); why != "" {
-				t.Errorf("generation %d: in %s a new client's certificate %s", generation, name, why)
+			files := certificates.ClusterFiles{Trusted: c.state.Trusted,
+				Chains: map[string]string{"client.shop": string(client.Certificate)}}
+			want := certificates.Requirement{File: "client.shop", User: "shop", Client: true}
+			if reason := files.DescribeProblem(want, nil, w.Now()); reason != "" {
+				t.Errorf("generation %d: in %s a new client's certificate %s", generation, name, reason)
 			}
-			files.Chains = lasting
-			if why := files.Problem(want, nil, w.Now()); generation > 0 && why != "" {
-				t.Errorf("generation %d: in %s a client's certificate %s", generation, name, why)
+			files.Chains = longLived
+			if reason := files.DescribeProblem(want, nil, w.Now()); generation > 0 && reason != "" {
+				t.Errorf("generation %d: in %s a client's certificate %s", generation, name, reason)
 			}
-			shown := certificates.Held{Trusted: string(trusted), Chains: c.told.Chains}
-			if why := shown.Problem(certificates.Wanted{File: "node", User: "node", Server: true},
-				[]string{"bank-0." + name + ".bank.db.example.com"}, w.Now()); why != "" {
-				t.Errorf("generation %d: a client that connects to %s finds that its certificate %s", generation, name, why)
+			served := certificates.ClusterFiles{Trusted: string(trusted), Chains: c.state.Chains}
+			if reason := served.DescribeProblem(certificates.Requirement{File: "node", User: "node", Server: true},
+				[]string{"bank-0." + name + ".bank.db.example.com"}, w.Now()); reason != "" {
+				t.Errorf("generation %d: a client that connects to %s finds that its certificate %s", generation, name, reason)
 			}
 		}
 	}
 }
 
 // Certificates expire with their CA, and are not due for renewal if a new one would not last longer. A CA rotation restores mutual trust.
-func TestEndedAuthority(t *testing.T) {
+func TestExpiredCA(t *testing.T) {
 	t.Parallel()
-	w := certified(t)
-	w.issue(0)
+	w := newTestDeployment(t)
+	w.mustIssueAll(0)
 	states := func() []regions.ClusterState {
 		var out []regions.ClusterState
 		for name, c := range w.clusters {
-			out = append(out, regions.ClusterState{Cluster: name, Certificates: &c.told})
+			out = append(out, regions.ClusterState{Cluster: name, Certificates: &c.state})
 		}
 		return out
 	}
-	ends := certificates.AuthorityEnds(states())
-	w.Now = func() time.Time { return ends.Add(-time.Hour) }
-	w.issue(0)
-	if why := certificates.DueIn(w.Topology, "use1", &w.clusters["use1"].told, w.Now()); why != "" {
-		t.Errorf("a new certificate is due for renewal: %s", why)
+	expiry := certificates.EarliestCAExpiry(states())
+	w.Now = func() time.Time { return expiry.Add(-time.Hour) }
+	w.mustIssueAll(0)
+	if reason := certificates.ClusterRenewalReason(w.Topology, "use1", &w.clusters["use1"].state, w.Now()); reason != "" {
+		t.Errorf("a new certificate is due for renewal: %s", reason)
 	}
-	w.Now = func() time.Time { return ends.Add(time.Hour) }
+	w.Now = func() time.Time { return expiry.Add(time.Hour) }
 	if w.Issue(t.Context(), "use1", 0) == nil {
 		t.Error("an expired CA issues certificates")
 	}
-	if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
+	if _, _, err := w.IssueClientCertificate(t.Context(), "shop"); err == nil {
 		t.Error("a client gets a certificate from an expired CA")
 	}
 	for generation := 1; generation <= 3; generation++ {
-		w.issue(generation)
-		w.trusting()
+		w.mustIssueAll(generation)
+		w.assertMutualTrust()
 	}
 }
 
 // A certificate from the current CA would become invalid when the rotation finishes.
-func TestLastingClients(t *testing.T) {
+func TestNoClientCertificateUntilNewCAIsTrusted(t *testing.T) {
 	t.Parallel()
-	w := certified(t)
-	w.issue(0)
+	w := newTestDeployment(t)
+	w.mustIssueAll(0)
 	if err := w.Issue(t.Context(), "use1", 1); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := w.IssueClient(t.Context(), "shop"); err == nil {
+	if _, _, err := w.IssueClientCertificate(t.Context(), "shop"); err == nil {
 		t.Error("a client gets a certificate during the rotation")
 	}
 }
 
 // The clusters can lose their certificate state after a CA rotation.
-func TestForgottenCertificates(t *testing.T) {
+func TestGenerationIsRecoveredAfterStateLoss(t *testing.T) {
 	t.Parallel()
-	w := certified(t)
+	w := newTestDeployment(t)
 	for generation := range 4 {
-		w.issue(generation)
+		w.mustIssueAll(generation)
 	}
 	for _, c := range w.clusters {
-		c.told = regions.CertificatesState{}
+		c.state = regions.CertificatesState{}
 	}
-	w.issue(0)
-	w.trusting()
-	if got := w.clusters["use1"].told.Generation; got != 3 {
+	w.mustIssueAll(0)
+	w.assertMutualTrust()
+	if got := w.clusters["use1"].state.Generation; got != 3 {
 		t.Errorf("the certificates are of generation %d", got)
 	}
 }
 
-func (w *world) writes() (n int) {
+func (w *testDeployment) totalWrites() (n int) {
 	for _, c := range w.clusters {
 		n += c.writes
 	}
 	return n
 }
 
-func TestLimitedAuthority(t *testing.T) {
+func TestNameConstrainedCAIsRefused(t *testing.T) {
 	t.Parallel()
 	key, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
 	if err != nil {
@@ -314,7 +318,7 @@ func TestLimitedAuthority(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := certified(t)
+	w := newTestDeployment(t)
 	w.clusters["use1"].ca = map[string][]byte{
 		"tls.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}),
 		"tls.key": slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "EC PARAMETERS"}),
@@ -322,37 +326,37 @@ func TestLimitedAuthority(t *testing.T) {
 	}
 	if err := w.Issue(t.Context(), "use1", 0); err == nil || len(w.clusters["use1"].issued) > 0 {
 		t.Errorf("%d certificates were issued by a CA that may not sign them", len(w.clusters["use1"].issued))
-	} else if len(w.keeping()) != 3 {
+	} else if len(w.clustersWithCA()) != 3 {
 		t.Errorf("the CA was not read: %v", err)
 	}
 }
 
 // The user's CA becomes the next CA, and no other CA can replace it during the rotation.
-func TestBroughtAuthority(t *testing.T) {
+func TestRotationToUserProvidedCA(t *testing.T) {
 	t.Parallel()
-	w := certified(t)
-	w.issue(0)
+	w := newTestDeployment(t)
+	w.mustIssueAll(0)
 	own, err := certificates.NewCA("ours", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Authority.Next = own
+	w.CA.Next = own
 	for generation := 1; generation <= 3; generation++ {
-		w.issue(generation)
+		w.mustIssueAll(generation)
 	}
 	for name, c := range w.clusters {
-		if c.told.Trusted != string(own.Certificate()) {
+		if c.state.Trusted != string(own.Certificate()) {
 			t.Errorf("%s ends up trusting another CA", name)
 		}
 	}
-	w.Authority.Next, err = certificates.NewCA("others", time.Now(), rand.Reader)
+	w.CA.Next, err = certificates.NewCA("others", time.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Issue(t.Context(), "use1", 4); err != nil {
 		t.Fatal(err)
 	}
-	if w.Authority.Next = own; w.Issue(t.Context(), "usw1", 4) == nil {
+	if w.CA.Next = own; w.Issue(t.Context(), "usw1", 4) == nil {
 		t.Error("a second pending CA replaces the first")
 	}
 }

@@ -7,38 +7,39 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// take makes a cluster's replicas use externally issued certificates and, with cert-manager, trust the CAs of all clusters.
-func (p Certificates) take(ctx context.Context, cluster string) error {
+// useExternalCertificates makes a cluster's replicas use externally issued certificates and, with cert-manager, trust the CAs of all
+// clusters.
+func (p Issuer) useExternalCertificates(ctx context.Context, cluster string) error {
 	names := regions.ClusterNames(p.Topology)
-	states, err := p.told(ctx, names)
+	states, err := p.readCertificateStates(ctx, names)
 	if err != nil {
 		return err
 	}
-	brought, err := inAll(ctx, names, func(ctx context.Context, cluster string) (*regions.CertificatesState, error) {
-		return p.Keepers[cluster].BroughtCertificates(ctx, p.Scopes[cluster])
+	userProvided, err := queryClustersInParallel(ctx, names, func(ctx context.Context, cluster string) (*regions.CertificatesState, error) {
+		return p.Stores[cluster].UserProvidedCertificates(ctx, p.Scopes[cluster])
 	})
 	if err != nil {
 		return err
 	}
 	for i := range states {
-		states[i].Certificates.Brought = brought[i]
+		states[i].Certificates.Brought = userProvided[i]
 	}
-	given := *certificates.Offered(p.Topology, cluster, states)
-	given.Generation = certificates.GenerationOffered(p.Topology, cluster, states)
-	return p.Keepers[cluster].TellCertificates(ctx, p.Scopes[cluster], given)
+	desired := *certificates.ExternallyIssued(p.Topology, cluster, states)
+	desired.Generation = certificates.ExternalGeneration(p.Topology, cluster, states)
+	return p.Stores[cluster].PublishCertificates(ctx, p.Scopes[cluster], desired)
 }
 
 // Trust sets the CA bundle of a cluster's replicas without changing their certificates.
-func (p Certificates) Trust(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	return p.Keepers[cluster].TellCertificates(ctx, p.Scopes[cluster], given)
+func (p Issuer) Trust(ctx context.Context, cluster string, desired regions.CertificatesState) error {
+	return p.Stores[cluster].PublishCertificates(ctx, p.Scopes[cluster], desired)
 }
 
 // HandOn distributes the certificates that cert-manager issued to a cluster's replicas.
-func (p Certificates) HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	return p.Keepers[cluster].HandOn(ctx, p.Scopes[cluster], given)
+func (p Issuer) HandOn(ctx context.Context, cluster string, desired regions.CertificatesState) error {
+	return p.Stores[cluster].DistributeCertificates(ctx, p.Scopes[cluster], desired)
 }
 
 // EraseIssued deletes a Secret that cert-manager populated.
-func (p Certificates) EraseIssued(ctx context.Context, cluster, name string) (string, error) {
-	return p.Keepers[cluster].EraseIssued(ctx, p.Scopes[cluster], name)
+func (p Issuer) EraseIssued(ctx context.Context, cluster, name string) (string, error) {
+	return p.Stores[cluster].DeleteIssuedSecret(ctx, p.Scopes[cluster], name)
 }

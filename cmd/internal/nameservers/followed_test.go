@@ -13,7 +13,7 @@ import (
 )
 
 // The DNS records of an unreachable cluster remain until a run removes that cluster.
-func TestNamesOfALostClusterGo(t *testing.T) {
+func TestRecordsOfRemovedUnreachableClusterAreDeleted(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "bank.db.example.com"},
 		Regions: []regions.Region{{Name: "us", Clusters: []regions.Cluster{
@@ -24,21 +24,21 @@ func TestNamesOfALostClusterGo(t *testing.T) {
 		{Cluster: "use1", Namespace: "bank", Client: fake.NewClientset(), Services: map[string]string{"bank": "bank"}},
 	}})
 	assert.NilError(t, err)
-	f := Followed{
-		Zone: Zone{Topology: topology, Narration: io.Discard}, Server: server,
-		SlotsKnown: func() (<-chan struct{}, error) { return nil, nil },
+	f := RecordSource{
+		Zone: Zone{Topology: topology, Progress: io.Discard}, Server: server,
+		SeedsKnown: func() (<-chan struct{}, error) { return nil, nil },
 	}
-	end, err := f.Zone.Begin(t.Context(), server)
+	stop, err := f.Zone.StartAndSync(t.Context(), server)
 	assert.NilError(t, err)
-	defer func() { assert.NilError(t, end()) }()
+	defer func() { assert.NilError(t, stop()) }()
 
 	wanted, _, err := f.Wanted(nil)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, wanted.Unread, []string{"usw1"})
-	f.Out, f.Retired = []string{"usw1"}, []regions.ReplicaID{{Cluster: "usw1", Pool: "bank"}}
+	f.RemovedClusters, f.Retired = []string{"usw1"}, []regions.ReplicaID{{Cluster: "usw1", Pool: "bank"}}
 	wanted, _, err = f.Wanted(nil)
 	assert.NilError(t, err)
 	assert.Equal(t, len(wanted.Unread), 0)
-	assert.DeepEqual(t, wanted.Leaving, f.Out)
+	assert.DeepEqual(t, wanted.Leaving, f.RemovedClusters)
 	assert.DeepEqual(t, wanted.Retired, f.Retired)
 }

@@ -19,31 +19,31 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-const insideZone = "bank.example.com"
+const testDNSZone = "bank.example.com"
 
-// pods simulates DNS server pods, each at the end of a pipe.
-type pods struct {
+// fakeDNSPods simulates DNS server pods, each at the end of a pipe.
+type fakeDNSPods struct {
 	t  *testing.T
 	mu sync.Mutex
 	// handlers is keyed by cluster and pod. A nil handler never responds.
-	handlers map[string]map[string]mdns.HandlerFunc
-	errs     map[string]error // pod list errors, by cluster
-	lists    int
+	handlers  map[string]map[string]mdns.HandlerFunc
+	errs      map[string]error // pod list errors, by cluster
+	listCalls int
 }
 
-func (p *pods) ReadyNameServers(_ context.Context, cluster string) ([]kube.NameServerPod, error) {
+func (p *fakeDNSPods) ListReadyDNSPods(_ context.Context, cluster string) ([]kube.DNSServerPod, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lists++
-	var out []kube.NameServerPod
+	p.listCalls++
+	var out []kube.DNSServerPod
 	for name := range p.handlers[cluster] {
-		out = append(out, kube.NameServerPod{Name: name})
+		out = append(out, kube.DNSServerPod{Name: name})
 	}
-	slices.SortFunc(out, func(a, b kube.NameServerPod) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(out, func(a, b kube.DNSServerPod) int { return strings.Compare(a.Name, b.Name) })
 	return out, p.errs[cluster]
 }
 
-func (p *pods) DialNameServer(_ context.Context, cluster string, pod kube.NameServerPod) (net.Conn, error) {
+func (p *fakeDNSPods) DialDNSPod(_ context.Context, cluster string, pod kube.DNSServerPod) (net.Conn, error) {
 	p.mu.Lock()
 	handler, exists := p.handlers[cluster][pod.Name]
 	p.mu.Unlock()
@@ -51,11 +51,11 @@ func (p *pods) DialNameServer(_ context.Context, cluster string, pod kube.NameSe
 		return nil, errors.New("pod not found")
 	}
 	near, far := net.Pipe()
-	go serveOne(far, handler)
+	go serveDNSOnStream(far, handler)
 	return near, nil
 }
 
-func serveOne(stream net.Conn, handler mdns.HandlerFunc) {
+func serveDNSOnStream(stream net.Conn, handler mdns.HandlerFunc) {
 	conn := &mdns.Conn{Conn: stream}
 	defer conn.Close() //nolint:errcheck // the other end is gone
 	for {
@@ -64,25 +64,25 @@ func serveOne(stream net.Conn, handler mdns.HandlerFunc) {
 			return
 		}
 		if handler != nil {
-			handler(replyTo{conn}, query)
+			handler(streamResponseWriter{conn}, query)
 		}
 	}
 }
 
-type replyTo struct{ *mdns.Conn }
+type streamResponseWriter struct{ *mdns.Conn }
 
-func (r replyTo) Hijack()             {}
-func (r replyTo) TsigStatus() error   { return nil }
-func (r replyTo) TsigTimersOnly(bool) {}
+func (r streamResponseWriter) Hijack()             {}
+func (r streamResponseWriter) TsigStatus() error   { return nil }
+func (r streamResponseWriter) TsigTimersOnly(bool) {}
 
-// gives serves the given addresses and the SOA record, and returns SERVFAIL for names in unread clusters.
-func gives(addresses map[string]string, unread ...string) mdns.HandlerFunc {
+// newAuthoritativeHandler serves the given addresses and the SOA record, and returns SERVFAIL for names in unread clusters.
+func newAuthoritativeHandler(addresses map[string]string, unread ...string) mdns.HandlerFunc {
 	return func(w mdns.ResponseWriter, q *mdns.Msg) {
 		reply := new(mdns.Msg).SetReply(q)
 		reply.Authoritative = true
 		name := q.Question[0].Name
 		switch {
-		case slices.ContainsFunc(unread, func(c string) bool { return strings.HasSuffix(name, c+"."+insideZone+".") }):
+		case slices.ContainsFunc(unread, func(c string) bool { return strings.HasSuffix(name, c+"."+testDNSZone+".") }):
 			reply.Authoritative, reply.Rcode = false, mdns.RcodeServerFailure
 		case q.Question[0].Qtype == mdns.TypeSOA:
 			rr, _ := mdns.NewRR(name + " 5 SOA ns1." + name + " h." + name + " 1 2 3 4 5")
@@ -99,146 +99,151 @@ func gives(addresses map[string]string, unread ...string) mdns.HandlerFunc {
 	}
 }
 
-func newPods(t *testing.T) *pods {
-	right := gives(map[string]string{"bank-0.use1.bank.example.com.": "10.1.0.4"})
-	return &pods{t: t, errs: map[string]error{}, handlers: map[string]map[string]mdns.HandlerFunc{
-		"use1": {"a": right, "b": right}, "eu1": {"a": right, "b": right},
+func newFakeDNSPods(t *testing.T) *fakeDNSPods {
+	correct := newAuthoritativeHandler(map[string]string{"bank-0.use1.bank.example.com.": "10.1.0.4"})
+	return &fakeDNSPods{t: t, errs: map[string]error{}, handlers: map[string]map[string]mdns.HandlerFunc{
+		"use1": {"a": correct, "b": correct}, "eu1": {"a": correct, "b": correct},
 	}}
 }
 
-func (p *pods) nameServer(now func() time.Time) Client {
+func (p *fakeDNSPods) newClient(now func() time.Time) Client {
 	topology := &regions.Topology{}
-	topology.Spec.DNS.Zone = insideZone
-	return Client{inside: newInside(topology, []string{"use1", "eu1"}, p, now)}
+	topology.Spec.DNS.Zone = testDNSZone
+	return Client{inCluster: newInClusterClient(topology, []string{"use1", "eu1"}, p, now)}
 }
 
-func TestLookupInside(t *testing.T) {
+func TestInClusterLookup(t *testing.T) {
 	const name = "bank-0.use1.bank.example.com."
 	unreachable := &kube.Unreachable{Cluster: "eu1", Attempt: "list pods", Err: errors.New("connection refused")}
-	var said strings.Builder
+	var output strings.Builder
 	for _, c := range []struct {
 		name   string
-		change func(*pods)
+		change func(*fakeDNSPods)
 		agree  bool
 	}{
-		{"all agree", func(*pods) {}, true},
-		{"one cluster is unreachable", func(p *pods) { p.errs["eu1"] = unreachable }, true},
-		{"none answers", func(p *pods) {
+		{"all agree", func(*fakeDNSPods) {}, true},
+		{"one cluster is unreachable", func(p *fakeDNSPods) { p.errs["eu1"] = unreachable }, true},
+		{"none answers", func(p *fakeDNSPods) {
 			p.errs["eu1"], p.errs["use1"] = unreachable, &kube.Unreachable{
 				Cluster: "use1", Attempt: "list pods", Err: errors.New("connection refused"),
 			}
 		}, false},
-		{"a cluster refuses", func(p *pods) {
+		{"a cluster refuses", func(p *fakeDNSPods) {
 			p.errs["eu1"] = &kube.Forbidden{Cluster: "eu1", Attempt: "list pods", Err: errors.New("no")}
 		}, false},
-		{"no replica is ready", func(p *pods) { p.handlers["eu1"] = nil }, false},
-		{"one differs", func(p *pods) { p.handlers["eu1"]["b"] = gives(map[string]string{name: "10.1.0.9"}) }, false},
-		{"one knows nothing", func(p *pods) { p.handlers["use1"]["a"] = gives(nil) }, false},
-		{"one has not read the others", func(p *pods) { p.handlers["eu1"]["a"] = gives(nil, "use1") }, false},
+		{"no replica is ready", func(p *fakeDNSPods) { p.handlers["eu1"] = nil }, false},
+		{"one differs", func(p *fakeDNSPods) {
+			p.handlers["eu1"]["b"] = newAuthoritativeHandler(map[string]string{name: "10.1.0.9"})
+		}, false},
+		{"one knows nothing", func(p *fakeDNSPods) { p.handlers["use1"]["a"] = newAuthoritativeHandler(nil) }, false},
+		{"one has not read the others", func(p *fakeDNSPods) { p.handlers["eu1"]["a"] = newAuthoritativeHandler(nil, "use1") }, false},
 	} {
-		p := newPods(t)
+		p := newFakeDNSPods(t)
 		c.change(p)
-		got, err := p.nameServer(time.Now).Lookup(t.Context(), name)
+		got, err := p.newClient(time.Now).Lookup(t.Context(), name)
 		if c.agree != (err == nil) || c.agree && !slices.Equal(got, []string{"10.1.0.4"}) {
 			t.Errorf("%s: got %v, %v", c.name, got, err)
 		}
 		if err != nil {
-			fmt.Fprintf(&said, "%s: %v\n", c.name, err)
+			fmt.Fprintf(&output, "%s: %v\n", c.name, err)
 		}
 	}
-	golden.Assert(t, said.String(), "errors-lookup-inside.golden")
+	golden.Assert(t, output.String(), "errors-lookup-inside.golden")
 }
 
-func TestLookupInsideSilentPod(t *testing.T) {
-	p := newPods(t)
+func TestInClusterLookupTimesOutOnUnresponsivePod(t *testing.T) {
+	p := newFakeDNSPods(t)
 	p.handlers["eu1"]["b"] = nil
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	_, err := p.nameServer(time.Now).Lookup(ctx, "bank-0.use1.bank.example.com.")
+	_, err := p.newClient(time.Now).Lookup(ctx, "bank-0.use1.bank.example.com.")
 	if err == nil || !strings.Contains(err.Error(), "eu1/b") {
 		t.Errorf("error %v", err)
 	}
 }
 
 // The pods are listed once per second, and again after a failure.
-func TestLookupInsideLooksAnew(t *testing.T) {
-	p := newPods(t)
+func TestInClusterLookupRefreshesPodList(t *testing.T) {
+	p := newFakeDNSPods(t)
 	now := time.Unix(1e9, 0)
-	a := p.nameServer(func() time.Time { return now })
-	look := func() error {
+	a := p.newClient(func() time.Time { return now })
+	lookup := func() error {
 		_, err := a.Lookup(t.Context(), "bank-0.use1.bank.example.com.")
 		return err
 	}
 	for range 5 {
-		if err := look(); err != nil {
+		if err := lookup(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if p.lists != 2 {
-		t.Errorf("%d list requests to two clusters in quick succession", p.lists)
+	if p.listCalls != 2 {
+		t.Errorf("%d list requests to two clusters in quick succession", p.listCalls)
 	}
-	now = now.Add(podsFresh)
-	if err := look(); err != nil || p.lists != 4 {
-		t.Errorf("%d lists a second later, %v", p.lists, err)
+	now = now.Add(podListCacheTTL)
+	if err := lookup(); err != nil || p.listCalls != 4 {
+		t.Errorf("%d lists a second later, %v", p.listCalls, err)
 	}
-	right := p.handlers["eu1"]["a"]
-	p.handlers["eu1"] = map[string]mdns.HandlerFunc{"c": right} // the cached pods were replaced
-	if err := look(); err == nil {
+	correct := p.handlers["eu1"]["a"]
+	p.handlers["eu1"] = map[string]mdns.HandlerFunc{"c": correct} // the cached pods were replaced
+	if err := lookup(); err == nil {
 		t.Error("a deleted pod was queried")
 	}
-	if err := look(); err != nil {
+	if err := lookup(); err != nil {
 		t.Errorf("pods are not listed again after a failure: %v", err)
 	}
 }
 
-func TestLookupBoth(t *testing.T) {
-	all := []Answer{{"10.0.0.53:53", []string{"10.1.0.4"}}, {"the name server use1/a", []string{"10.1.0.4"}}}
-	if got, err := agreed(all); err != nil || !slices.Equal(got, []string{"10.1.0.4"}) {
+func TestExternalAndInClusterServersMustAgree(t *testing.T) {
+	all := []ServerAnswer{{"10.0.0.53:53", []string{"10.1.0.4"}}, {"the name server use1/a", []string{"10.1.0.4"}}}
+	if got, err := unanimousAddresses(all); err != nil || !slices.Equal(got, []string{"10.1.0.4"}) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	all[1].addresses = nil
-	_, err := agreed(all)
+	_, err := unanimousAddresses(all)
 	for _, fact := range []string{all[0].server, "10.1.0.4", all[1].server} {
 		if err == nil || !strings.Contains(err.Error(), fact) {
 			t.Errorf("the error does not mention %s: %v", fact, err)
 		}
 	}
-	if _, err := agreed(nil); err == nil {
+	if _, err := unanimousAddresses(nil); err == nil {
 		t.Error("agreement is reported although no server was queried")
 	}
 }
 
-func TestAnswersInside(t *testing.T) {
-	var said strings.Builder
+func TestInClusterServerSyncCheck(t *testing.T) {
+	var output strings.Builder
 	for _, c := range []struct {
 		name   string
-		change func(*pods)
-		stands bool
+		change func(*fakeDNSPods)
+		synced bool
 	}{
-		{"server is ready", func(*pods) {}, true},
-		{"other clusters are unreachable", func(p *pods) { p.errs["use1"] = errors.New("none of its business") }, true},
-		{"it has not read use1", func(p *pods) { p.handlers["eu1"]["b"] = gives(nil, "use1") }, false},
-		{"no replica is ready", func(p *pods) { p.handlers["eu1"] = nil }, false},
-		{"it is of another zone", func(p *pods) { p.handlers["eu1"]["a"] = refusing }, false},
-		{"both replicas are told", func(p *pods) { p.handlers["eu1"]["a"], p.handlers["eu1"]["b"] = refusing, refusing }, false},
+		{"server is ready", func(*fakeDNSPods) {}, true},
+		{"other clusters are unreachable", func(p *fakeDNSPods) { p.errs["use1"] = errors.New("none of its business") }, true},
+		{"it has not read use1", func(p *fakeDNSPods) { p.handlers["eu1"]["b"] = newAuthoritativeHandler(nil, "use1") }, false},
+		{"no replica is ready", func(p *fakeDNSPods) { p.handlers["eu1"] = nil }, false},
+		{"it is of another zone", func(p *fakeDNSPods) { p.handlers["eu1"]["a"] = respondRefused }, false},
+		{"both replicas are told", func(p *fakeDNSPods) {
+			p.handlers["eu1"]["a"], p.handlers["eu1"]["b"] = respondRefused,
+				respondRefused
+		}, false},
 	} {
-		p := newPods(t)
+		p := newFakeDNSPods(t)
 		c.change(p)
-		err := p.nameServer(time.Now).Answers(t.Context(), "eu1")
-		if (err == nil) != c.stands {
+		err := p.newClient(time.Now).Answers(t.Context(), "eu1")
+		if (err == nil) != c.synced {
 			t.Errorf("%s: %v", c.name, err)
 		}
 		if err != nil {
-			fmt.Fprintf(&said, "%s: %v\n", c.name, err)
+			fmt.Fprintf(&output, "%s: %v\n", c.name, err)
 		}
 	}
-	golden.Assert(t, said.String(), "errors-answers-inside.golden")
+	golden.Assert(t, output.String(), "errors-answers-inside.golden")
 	if err := (Client{}).Answers(t.Context(), "eu1"); err == nil {
 		t.Error("a nonexistent DNS server responds")
 	}
 }
 
-func refusing(w mdns.ResponseWriter, q *mdns.Msg) {
+func respondRefused(w mdns.ResponseWriter, q *mdns.Msg) {
 	reply := new(mdns.Msg).SetReply(q)
 	reply.Rcode = mdns.RcodeRefused
 	_ = w.WriteMsg(reply)

@@ -16,14 +16,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type noWay struct{}
+type failingConnector struct{}
 
-func (noWay) Client() (kubernetes.Interface, <-chan struct{}, error) {
+func (failingConnector) Client() (kubernetes.Interface, <-chan struct{}, error) {
 	return nil, nil, errors.New("no client in this test")
 }
 
 // The server becomes ready when the local cluster has synced, after a grace period for other reachable clusters, and stays ready.
-func TestInsiderReady(t *testing.T) {
+func TestInClusterServerReadiness(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "bank.db.example.com"},
 		Regions: []regions.Region{{Name: "us", Clusters: []regions.Cluster{
@@ -33,34 +33,34 @@ func TestInsiderReady(t *testing.T) {
 	services := map[string]string{"bank": "bank"}
 	server, err := serve.New(t.Context(), serve.Config{Topology: topology, Now: time.Now, Sources: []serve.Source{
 		{Cluster: "use1", Namespace: "bank", Client: fake.NewClientset(), Services: services},
-		{Cluster: "usw1", Namespace: "bank", Connector: noWay{}, Services: services},
+		{Cluster: "usw1", Namespace: "bank", Connector: failingConnector{}, Services: services},
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	now := time.Unix(1_700_000_000, 0)
 	otherErr := errors.New("there are no credentials yet")
-	in := &Insider{
-		Topology: topology, Own: "use1", Server: server, Slots: NewRecordedSlots(topology, nil, server, nil, nil),
+	in := &InClusterServer{
+		Topology: topology, LocalCluster: "use1", Server: server, Seeds: NewSeedTracker(topology, nil, server, nil, nil),
 		Now: func() time.Time { return now },
-		Ways: map[string]Way{
-			"use1": func() (NameSource, <-chan struct{}, error) { return nil, nil, nil },
-			"usw1": func() (NameSource, <-chan struct{}, error) { return nil, nil, otherErr },
+		Connectors: map[string]ClusterConnector{
+			"use1": func() (ClusterClient, <-chan struct{}, error) { return nil, nil, nil },
+			"usw1": func() (ClusterClient, <-chan struct{}, error) { return nil, nil, otherErr },
 		},
 	}
-	var said strings.Builder
+	var output strings.Builder
 	expect := func(when string, ready bool) {
 		t.Helper()
-		err := in.Ready()
+		err := in.CheckReady()
 		if (err == nil) != ready {
 			t.Errorf("%s: %v", when, err)
 		}
 		if err != nil {
-			fmt.Fprintf(&said, "%s: %v\n", when, err)
+			fmt.Fprintf(&output, "%s: %v\n", when, err)
 		}
 	}
 	expect("nothing was read", false)
-	in.Slots.read.Store("use1", regions.Record{})
+	in.Seeds.lastState.Store("use1", regions.StateConfigMap{})
 	expect("the own record was read", false)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -71,11 +71,11 @@ func TestInsiderReady(t *testing.T) {
 	expect("the other cluster has no connection", true)
 	otherErr = nil
 	expect("connection added after becoming ready", true)
-	in.settled, in.ownRead = false, time.Time{}
+	in.wasReady, in.localSyncedAt = false, time.Time{}
 	expect("there is one from the beginning", false)
-	now = now.Add(othersGrace)
+	now = now.Add(remoteSyncGracePeriod)
 	expect("the other cluster times out", true)
-	golden.Assert(t, said.String(), "errors-not-ready.golden")
+	golden.Assert(t, output.String(), "errors-not-ready.golden")
 	cancel()
 	if err := <-done; err != nil {
 		t.Error(err)

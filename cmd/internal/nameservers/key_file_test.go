@@ -28,11 +28,11 @@ func TestKeyFileIncludes(t *testing.T) {
 		}
 	}
 	for _, file := range []string{"bind/absolute.conf", filepath.Join(dir, "bind/above.conf")} {
-		if key, _, err := ReadKeyFile(file, "bank"); err != nil || key.Name != "bank." {
+		if key, _, err := ReadTSIGKeyFile(file, "bank"); err != nil || key.Name != "bank." {
 			t.Errorf("%s: %q, %v", file, key.Name, err)
 		}
 	}
-	_, _, err := ReadKeyFile("bind/missing.conf", "bank")
+	_, _, err := ReadTSIGKeyFile("bind/missing.conf", "bank")
 	if !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), dir+"/bind/missing.conf:1:") ||
 		!strings.Contains(err.Error(), dir+"/keys/nothing.key") {
 		t.Errorf("got %v", err)
@@ -40,17 +40,17 @@ func TestKeyFileIncludes(t *testing.T) {
 }
 
 // Other files, such as the pipe of `<(command)`, may be readable only once.
-func TestRenewableKeys(t *testing.T) {
+func TestOnlyRegularKeyFilesAreReloadable(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "tsig.key"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	z := Zone{File: filepath.Join(dir, "topology.yaml")}
-	if !z.renewable("tsig.key", "") || !z.renewable("", "") {
+	z := Zone{TopologyFile: filepath.Join(dir, "topology.yaml")}
+	if !z.canReloadKeyFiles("tsig.key", "") || !z.canReloadKeyFiles("", "") {
 		t.Error("a file next to the topology cannot be re-read")
 	}
-	if z.renewable("tsig.key", os.DevNull) {
+	if z.canReloadKeyFiles("tsig.key", os.DevNull) {
 		t.Error("a device can be read again")
 	}
 }

@@ -15,39 +15,40 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// NoLookupTool explains a permanent failure to run DNS lookups in a replica.
-const NoLookupTool = "the image has neither getent nor nslookup"
+// ReasonNoLookupTool explains a permanent failure to run DNS lookups in a replica.
+const ReasonNoLookupTool = "the image has neither getent nor nslookup"
 
 const (
 	// execTimeout exceeds a resolver's timeout for one DNS server: two attempts of 5 s (resolv.conf(5)).
-	execTimeout    = 15 * time.Second
-	notFoundGetent = 2 // getent(1): a key could not be found
-	noSuchCommand  = 127
+	execTimeout             = 15 * time.Second
+	exitCodeGetentNotFound  = 2 // getent(1): a key could not be found
+	exitCodeCommandNotFound = 127
 )
 
-// replicaVantage runs lookups in the first ready replica of a cluster.
-func (z Zone) replicaVantage(o planner.Observation) matrix.Vantage {
-	addresses := func(q matrix.Question) bool { return q.Kind == matrix.ForAddresses } // the tools in images only resolve addresses
-	v := matrix.Vantage{Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: lookupsAtOnce, Asks: addresses}
+// replicaQuerySource runs lookups in the first ready replica of a cluster.
+func (z Zone) replicaQuerySource(o planner.Observation) matrix.VantagePoint {
+	isAddressQuery := func(q matrix.Question) bool { return q.Kind == matrix.KindAddress } // the tools in images only resolve addresses
+	v := matrix.VantagePoint{Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: maxConcurrentPodQueries,
+		Asks: isAddressQuery}
 	for _, pod := range o.State.Pods {
-		if pod.Up() {
+		if pod.IsUp() {
 			v.Label += " (" + pod.ID.Pod() + ")"
-			ask := z.askReplica(pod.ID)
+			lookup := z.replicaLookupFunc(pod.ID)
 			v.Ask = func(ctx context.Context, q matrix.Question) ([]string, error) {
-				got, err := ask(ctx, q)
-				return q.SeenBy(pod.IPs, got), err
+				got, err := lookup(ctx, q)
+				return q.AddFilteredAddresses(pod.IPs, got), err
 			}
 			return v
 		}
 	}
 	v.Ask = func(context.Context, matrix.Question) ([]string, error) {
-		return nil, fmt.Errorf("%w: the cluster has no ready replica to run DNS lookups from", matrix.ErrCannotAsk)
+		return nil, fmt.Errorf("%w: the cluster has no ready replica to run DNS lookups from", matrix.ErrQueryFailed)
 	}
 	return v
 }
 
-// askReplica resolves names without a shell. It prefers getent, which uses the system resolver, and falls back to nslookup.
-func (z Zone) askReplica(id regions.ReplicaID) func(context.Context, matrix.Question) ([]string, error) {
+// replicaLookupFunc resolves names without a shell. It prefers getent, which uses the system resolver, and falls back to nslookup.
+func (z Zone) replicaLookupFunc(id regions.ReplicaID) func(context.Context, matrix.Question) ([]string, error) {
 	var noGetent atomic.Bool // each exec attempt costs the node as much as a small pod
 	return func(ctx context.Context, q matrix.Question) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, execTimeout)
@@ -55,46 +56,46 @@ func (z Zone) askReplica(id regions.ReplicaID) func(context.Context, matrix.Ques
 		bare := strings.TrimSuffix(q.Name, ".") // the form that the database uses
 		if !noGetent.Load() {
 			result, err := z.Exec(ctx, id, []string{"getent", "ahosts", bare})
-			if !lacks(err, result.ExitCode) {
-				return toldByGetent(result, err)
+			if !isCommandMissing(err, result.ExitCode) {
+				return interpretGetentResult(result, err)
 			}
 			noGetent.Store(true)
 		}
 		result, err := z.Exec(ctx, id, []string{"nslookup", bare})
-		if lacks(err, result.ExitCode) {
-			return nil, fmt.Errorf("%w: %s", matrix.ErrCannotAsk, NoLookupTool)
+		if isCommandMissing(err, result.ExitCode) {
+			return nil, fmt.Errorf("%w: %s", matrix.ErrQueryFailed, ReasonNoLookupTool)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", matrix.ErrCannotAsk, err)
+			return nil, fmt.Errorf("%w: %w", matrix.ErrQueryFailed, err)
 		}
-		return toldByNslookup(result)
+		return interpretNslookupResult(result)
 	}
 }
 
-func toldByGetent(result rollout.ExecResult, err error) ([]string, error) {
+func interpretGetentResult(result rollout.ExecResult, err error) ([]string, error) {
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", matrix.ErrCannotAsk, err)
+		return nil, fmt.Errorf("%w: %w", matrix.ErrQueryFailed, err)
 	case result.ExitCode == 0:
-		return addressesOfGetent(result.Stdout), nil
-	case result.ExitCode == notFoundGetent:
+		return parseGetentAddresses(result.Stdout), nil
+	case result.ExitCode == exitCodeGetentNotFound:
 		return nil, nil
 	default:
-		return nil, fmt.Errorf("%w: getent exited with code %d: %s", matrix.ErrCannotAsk, result.ExitCode,
-			regions.OneLine(strings.TrimSpace(result.Stderr)))
+		return nil, fmt.Errorf("%w: getent exited with code %d: %s", matrix.ErrQueryFailed, result.ExitCode,
+			regions.SafeLine(strings.TrimSpace(result.Stderr)))
 	}
 }
 
-// toldByNslookup distinguishes a nonexistent name, a failed lookup and an unreachable server by nslookup's output, because the exit code
-// is the same for all three.
-func toldByNslookup(result rollout.ExecResult) ([]string, error) {
-	addresses, said := addressesOfNslookup(result.Stdout), result.Stdout+result.Stderr
-	if result.ExitCode == 0 || len(addresses) > 0 || containsAny(said, "NXDOMAIN", "No answer", "No such", "can't resolve") {
+// interpretNslookupResult distinguishes a nonexistent name, a failed lookup and an unreachable server by nslookup's output, because the
+// exit code is the same for all three.
+func interpretNslookupResult(result rollout.ExecResult) ([]string, error) {
+	addresses, output := parseNslookupAddresses(result.Stdout), result.Stdout+result.Stderr
+	if result.ExitCode == 0 || len(addresses) > 0 || containsAny(output, "NXDOMAIN", "No answer", "No such", "can't resolve") {
 		return addresses, nil
 	}
-	err := fmt.Errorf("nslookup exited with code %d: %s", result.ExitCode, strings.Join(strings.Fields(said), " "))
-	if containsAny(said, "timed out", "no servers could be reached", "refused") && !strings.Contains(said, "REFUSED") {
-		return nil, matrix.CannotAsk(err)
+	err := fmt.Errorf("nslookup exited with code %d: %s", result.ExitCode, strings.Join(strings.Fields(output), " "))
+	if containsAny(output, "timed out", "no servers could be reached", "refused") && !strings.Contains(output, "REFUSED") {
+		return nil, matrix.WrapQueryFailed(err)
 	}
 	return nil, err
 }
@@ -103,51 +104,53 @@ func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// lacks recognises a shell's exit code 127, and the messages of runc ("executable file not found in $PATH") and crun ("executable file
-// `getent` not found in $PATH").
-func lacks(err error, code int) bool {
+// isCommandMissing recognises a shell's exit code 127, and the messages of runc ("executable file not found in $PATH") and crun
+// ("executable file `getent` not found in $PATH").
+func isCommandMissing(err error, code int) bool {
 	if err == nil {
-		return code == noSuchCommand
+		return code == exitCodeCommandNotFound
 	}
-	said := err.Error()
-	return strings.Contains(said, "executable file") && strings.Contains(said, "not found")
+	output := err.Error()
+	return strings.Contains(output, "executable file") && strings.Contains(output, "not found")
 }
 
-// addressesOfGetent parses the output of `getent ahosts NAME`: an address and a socket type on each line.
-func addressesOfGetent(text string) []string {
+// parseGetentAddresses parses the output of `getent ahosts NAME`: an address and a socket type on each line.
+func parseGetentAddresses(text string) []string {
 	var out []netip.Addr
 	for line := range strings.Lines(text) {
 		if fields := strings.Fields(line); len(fields) > 0 {
-			out = appendAddress(out, fields[0])
+			out = appendIfValidAddress(out, fields[0])
 		}
 	}
-	return sortedTexts(out)
+	return uniqueAddressStrings(out)
 }
 
-// addressesOfNslookup parses the output of BIND's or BusyBox's `nslookup NAME`: the server, the name, and then a line "Address: …" or
+// parseNslookupAddresses parses the output of BIND's or BusyBox's `nslookup NAME`: the server, the name, and then a line "Address: …" or
 // "Address 1: …" for each address.
-func addressesOfNslookup(text string) []string {
+func parseNslookupAddresses(text string) []string {
 	var out []netip.Addr
-	named := false
+	afterName := false
 	for line := range strings.Lines(text) {
 		key, value, ok := strings.Cut(strings.TrimSpace(line), ":")
 		fields := strings.Fields(value)
 		switch {
 		case !ok || len(fields) == 0:
 		case key == "Name":
-			named = true
-		case named && strings.HasPrefix(key, "Address"):
-			out = appendAddress(out, fields[0])
+			afterName = true
+		case afterName && strings.HasPrefix(key, "Address"):
+			out = appendIfValidAddress(out, fields[0])
 		}
 	}
-	return sortedTexts(out)
+	return uniqueAddressStrings(out)
 }
 
-func appendAddress(out []netip.Addr, text string) []netip.Addr {
+func appendIfValidAddress(out []netip.Addr, text string) []netip.Addr {
 	if ip, err := netip.ParseAddr(text); err == nil {
 		out = append(out, ip.Unmap())
 	}
 	return out
 }
 
-func sortedTexts(ips []netip.Addr) []string { return slices.Compact(texts(ips)) }
+func uniqueAddressStrings(ips []netip.Addr) []string {
+	return slices.Compact(sortedAddressStrings(ips))
+}

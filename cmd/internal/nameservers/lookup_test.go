@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-func TestAddressesOfTools(t *testing.T) {
+func TestParseGetentAndNslookupAddresses(t *testing.T) {
 	tests := []struct {
 		name string
 		read func(string) []string
@@ -19,32 +19,33 @@ func TestAddressesOfTools(t *testing.T) {
 		want []string
 	}{
 		{
-			"getent of glibc", addressesOfGetent, "10.1.0.4        STREAM bank-0.use1.bank.example.com\n10.1.0.4        DGRAM  " +
+			"getent of glibc", parseGetentAddresses, "10.1.0.4        STREAM bank-0.use1.bank.example.com\n10.1.0.4        DGRAM  " +
 				"\n10.1.0.4        RAW    \n", []string{"10.1.0.4"},
 		},
 		{
-			"getent, both families", addressesOfGetent, "fd00::4  STREAM a\nfd00::4 DGRAM\n10.1.0.4 STREAM\n",
+			"getent, both families", parseGetentAddresses, "fd00::4  STREAM a\nfd00::4 DGRAM\n10.1.0.4 STREAM\n",
 			[]string{"10.1.0.4", "fd00::4"},
 		},
-		{"getent, mapped", addressesOfGetent, "::ffff:10.1.0.4 STREAM a\n", []string{"10.1.0.4"}},
-		{"getent of musl", addressesOfGetent, "10.1.0.5 bank-1.use1 bank-1.use1\n10.1.0.4 bank-1.use1\n", []string{"10.1.0.4", "10.1.0.5"}},
-		{"nothing", addressesOfGetent, "", nil},
+		{"getent, mapped", parseGetentAddresses, "::ffff:10.1.0.4 STREAM a\n", []string{"10.1.0.4"}},
+		{"getent of musl", parseGetentAddresses, "10.1.0.5 bank-1.use1 bank-1.use1\n10.1.0.4 bank-1.use1\n", []string{"10.1.0.4",
+			"10.1.0.5"}},
+		{"nothing", parseGetentAddresses, "", nil},
 		{
-			"nslookup of BIND", addressesOfNslookup,
+			"nslookup of BIND", parseNslookupAddresses,
 			"Server:\t\t10.96.0.10\nAddress:\t10.96.0.10#53\n\nName:\tbank-0.use1.bank.example.com\nAddress: " +
 				"10.1.0.4\nName:\tbank-0.use1.bank.example.com\nAddress: fd00::4\n",
 			[]string{"10.1.0.4", "fd00::4"},
 		},
 		{
-			"nslookup of busybox", addressesOfNslookup, "Server:\t\t10.96.0.10\nAddress:\t10.96.0.10:53\n\nNon-authoritative " +
+			"nslookup of busybox", parseNslookupAddresses, "Server:\t\t10.96.0.10\nAddress:\t10.96.0.10:53\n\nNon-authoritative " +
 				"answer:\nName:\tbank-0.use1\nAddress: 10.1.0.4\n\n", []string{"10.1.0.4"},
 		},
 		{
-			"nslookup of an old busybox", addressesOfNslookup, "Server:    10.96.0.10\nAddress 1: 10.96.0.10 kube-dns\n\nName:      " +
+			"nslookup of an old busybox", parseNslookupAddresses, "Server:    10.96.0.10\nAddress 1: 10.96.0.10 kube-dns\n\nName:      " +
 				"bank-0.use1\nAddress 1: 10.1.0.4 bank-0\nAddress 2: fd00::4\n", []string{"10.1.0.4", "fd00::4"},
 		},
 		{
-			"nslookup finds nothing", addressesOfNslookup, "Server:\t\t10.96.0.10\nAddress:\t10.96.0.10:53\n\n** server can't find " +
+			"nslookup finds nothing", parseNslookupAddresses, "Server:\t\t10.96.0.10\nAddress:\t10.96.0.10:53\n\n** server can't find " +
 				"bank-0: NXDOMAIN\n", nil,
 		},
 	}
@@ -55,13 +56,13 @@ func TestAddressesOfTools(t *testing.T) {
 	}
 }
 
-func TestNslookupTellsSilenceFromDenial(t *testing.T) {
+func TestNslookupDistinguishesTimeoutFromNXDOMAIN(t *testing.T) {
 	tests := []struct {
-		name   string
-		result rollout.ExecResult
-		want   []string
-		err    string // a substring of the error
-		silent bool
+		name        string
+		result      rollout.ExecResult
+		want        []string
+		err         string // a substring of the error
+		unreachable bool
 	}{
 		{
 			"one family has no address", rollout.ExecResult{
@@ -88,15 +89,15 @@ func TestNslookupTellsSilenceFromDenial(t *testing.T) {
 		},
 	}
 	for _, tt := range tests {
-		got, err := toldByNslookup(tt.result)
+		got, err := interpretNslookupResult(tt.result)
 		if !slices.Equal(got, tt.want) || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) ||
-			errors.Is(err, matrix.ErrCannotAsk) != tt.silent {
+			errors.Is(err, matrix.ErrQueryFailed) != tt.unreachable {
 			t.Errorf("%s: %v %v", tt.name, got, err)
 		}
 	}
 }
 
-func TestLacks(t *testing.T) {
+func TestIsCommandMissing(t *testing.T) {
 	for _, tt := range []struct {
 		err  error
 		code int
@@ -110,7 +111,7 @@ func TestLacks(t *testing.T) {
 		{errors.New("command error: executable file `getent` not found in $PATH: No such file or directory"), 0, true},
 		{errors.New(`pods "bank-0" not found`), 0, false},
 	} {
-		if got := lacks(tt.err, tt.code); got != tt.want {
+		if got := isCommandMissing(tt.err, tt.code); got != tt.want {
 			t.Errorf("%v, %d: %t", tt.err, tt.code, got)
 		}
 	}
@@ -120,7 +121,7 @@ func TestLacks(t *testing.T) {
 func FuzzAddressesOfTools(f *testing.F) {
 	f.Add("10.1.0.4 STREAM a\n", "Name: a\nAddress 1: fd00::4 x\n")
 	f.Fuzz(func(t *testing.T, getent, nslookup string) {
-		for _, ip := range append(addressesOfGetent(getent), addressesOfNslookup(nslookup)...) {
+		for _, ip := range append(parseGetentAddresses(getent), parseNslookupAddresses(nslookup)...) {
 			if _, err := netip.ParseAddr(ip); err != nil {
 				t.Errorf("%q: %v", ip, err)
 			}

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	recordEvery = 10 * time.Second
-	// recordRetry applies while the targets of the seed DNS names are unknown.
-	recordRetry = 2 * time.Second
+	statePollInterval = 10 * time.Second
+	// stateRetryInterval applies while the targets of the seed DNS names are unknown.
+	stateRetryInterval = 2 * time.Second
 )
 
-// SeedsKnown returns an error if some clusters are unreachable and none of the others records the targets of the seed DNS names. A new
+// CheckSeedsKnown returns an error if some clusters are unreachable and none of the others records the targets of the seed DNS names. A new
 // cluster has no state ConfigMap, and computing the targets without one could select other replicas than before.
-func SeedsKnown(observed []planner.Observation, missing error) error {
+func CheckSeedsKnown(observed []planner.Observation, missing error) error {
 	if missing == nil {
 		return nil
 	}
@@ -34,28 +34,28 @@ func SeedsKnown(observed []planner.Observation, missing error) error {
 		"target replicas in its state ConfigMap: %w", missing)
 }
 
-// RecordedSlots keeps a long-running server's seed DNS names pointed at the replicas that the state ConfigMaps record.
-type RecordedSlots struct {
-	topology *regions.Topology
-	way      func(cluster string) Way
-	server   *serve.Server
-	now      func() time.Time
-	log      *slog.Logger
+// SeedTracker keeps a long-running server's seed DNS names pointed at the replicas that the state ConfigMaps record.
+type SeedTracker struct {
+	topology     *regions.Topology
+	connectorFor func(cluster string) ClusterConnector
+	server       *serve.Server
+	now          func() time.Time
+	log          *slog.Logger
 
-	known chan struct{} // closed when the seed targets are known
-	once  gosync.Once
-	read  gosync.Map // cluster → the state that was last read
+	known     chan struct{} // closed when the seed targets are known
+	once      gosync.Once
+	lastState gosync.Map // cluster → the state that was last read
 }
 
-// NewRecordedSlots returns a tracker that has not read any state yet.
-func NewRecordedSlots(
-	t *regions.Topology, way func(string) Way, server *serve.Server, now func() time.Time, log *slog.Logger,
-) *RecordedSlots {
-	return &RecordedSlots{topology: t, way: way, server: server, now: now, log: log, known: make(chan struct{})}
+// NewSeedTracker returns a tracker that has not read any state yet.
+func NewSeedTracker(
+	t *regions.Topology, connectorFor func(string) ClusterConnector, server *serve.Server, now func() time.Time, log *slog.Logger,
+) *SeedTracker {
+	return &SeedTracker{topology: t, connectorFor: connectorFor, server: server, now: now, log: log, known: make(chan struct{})}
 }
 
-// Known returns an error until the seed targets are known, and a channel that is closed when they are.
-func (r *RecordedSlots) Known() (<-chan struct{}, error) {
+// CheckKnown returns an error until the seed targets are known, and a channel that is closed when they are.
+func (r *SeedTracker) CheckKnown() (<-chan struct{}, error) {
 	select {
 	case <-r.known:
 		return r.known, nil
@@ -65,23 +65,23 @@ func (r *RecordedSlots) Known() (<-chan struct{}, error) {
 	}
 }
 
-// HasRead reports whether a cluster's state ConfigMap has been read.
-func (r *RecordedSlots) HasRead(cluster string) bool {
-	_, read := r.read.Load(cluster)
+// HasReadState reports whether a cluster's state ConfigMap has been read.
+func (r *SeedTracker) HasReadState(cluster string) bool {
+	_, read := r.lastState.Load(cluster)
 	return read
 }
 
-// Follow updates the seed targets until ctx is done. A failed read leaves them unchanged.
-func (r *RecordedSlots) Follow(ctx context.Context) {
-	var told serve.Told
+// PollStateConfigMaps updates the seed targets until ctx is done. A failed read leaves them unchanged.
+func (r *SeedTracker) PollStateConfigMaps(ctx context.Context) {
+	var throttle serve.FailureLogThrottle
 	for ctx.Err() == nil {
-		next := recordEvery
-		err := r.look(ctx)
+		next := statePollInterval
+		err := r.refreshSeeds(ctx)
 		if err != nil {
-			next = recordRetry
+			next = stateRetryInterval
 		}
 		if ctx.Err() == nil {
-			r.tell(&told, err)
+			r.logRefreshResult(&throttle, err)
 		}
 		select {
 		case <-time.After(next):
@@ -90,35 +90,35 @@ func (r *RecordedSlots) Follow(ctx context.Context) {
 	}
 }
 
-func (r *RecordedSlots) look(ctx context.Context) error {
-	observed, missing := r.records(ctx)
-	if err := SeedsKnown(observed, missing); err != nil {
+func (r *SeedTracker) refreshSeeds(ctx context.Context) error {
+	observed, missing := r.readAllStateConfigMaps(ctx)
+	if err := CheckSeedsKnown(observed, missing); err != nil {
 		return err
 	}
-	if err := r.server.SetSlots(planner.Slots(planner.Input{Topology: r.topology, Observed: observed})); err != nil {
+	if err := r.server.SetSeeds(planner.SeedReplicas(planner.Input{Topology: r.topology, Observed: observed})); err != nil {
 		return err
 	}
 	r.once.Do(func() { close(r.known) })
 	return nil
 }
 
-// records reads the clusters in parallel, and returns the last known state of each with the errors of failed reads. It keeps an
-// unreachable cluster's state, which may be newer than that of the others.
-func (r *RecordedSlots) records(ctx context.Context) (observed []planner.Observation, missing error) {
+// readAllStateConfigMaps reads the clusters in parallel, and returns the last known state of each with the errors of failed reads. It
+// keeps an unreachable cluster's state, which may be newer than that of the others.
+func (r *SeedTracker) readAllStateConfigMaps(ctx context.Context) (observed []planner.Observation, missing error) {
 	clusters := r.topology.OrderedClusters()
 	errs := make([]error, len(clusters))
 	var group gosync.WaitGroup
 	for i, c := range clusters {
-		group.Go(func() { errs[i] = r.readRecord(ctx, c) })
+		group.Go(func() { errs[i] = r.readStateConfigMap(ctx, c) })
 	}
 	group.Wait()
-	var unread unreadRecords
+	var unread stateReadErrors
 	for i, c := range clusters {
 		if errs[i] != nil {
-			unread = append(unread, unreadRecord{c.Name, errs[i]})
+			unread = append(unread, stateReadFailure{c.Name, errs[i]})
 		}
-		last, _ := r.read.Load(c.Name)
-		if record, ok := last.(regions.Record); ok {
+		last, _ := r.lastState.Load(c.Name)
+		if record, ok := last.(regions.StateConfigMap); ok {
 			observed = append(observed, planner.Observation{Cluster: c.Name, State: regions.ClusterState{Cluster: c.Name, Record: record}})
 		}
 	}
@@ -128,17 +128,17 @@ func (r *RecordedSlots) records(ctx context.Context) (observed []planner.Observa
 	return observed, missing
 }
 
-func (r *RecordedSlots) readRecord(ctx context.Context, c regions.Cluster) error {
-	cluster, _, err := r.way(c.Name)()
+func (r *SeedTracker) readStateConfigMap(ctx context.Context, c regions.Cluster) error {
+	cluster, _, err := r.connectorFor(c.Name)()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, silentTimeout)
+	ctx, cancel := context.WithTimeout(ctx, apiServerTimeout)
 	defer cancel()
-	record, err := cluster.ReadRecord(ctx, c.Namespace, r.topology.Metadata.Name)
+	record, err := cluster.ReadState(ctx, c.Namespace, r.topology.Metadata.Name)
 	if err != nil {
 		return err
 	}
-	r.read.Store(c.Name, record)
+	r.lastState.Store(c.Name, record)
 	return nil
 }

@@ -18,11 +18,11 @@ import (
 )
 
 // A new cluster without a state ConfigMap is not enough to determine the seed targets.
-func TestSeedsKnown(t *testing.T) {
+func TestCheckSeedsKnown(t *testing.T) {
 	recorded := planner.Observation{Cluster: "use1"}
 	recorded.State.Record.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
 	fresh := planner.Observation{Cluster: "euw1"}
-	silent := errors.New("use1 does not answer")
+	unreachable := errors.New("use1 does not answer")
 	tests := map[string]struct {
 		observed []planner.Observation
 		missing  error
@@ -30,40 +30,40 @@ func TestSeedsKnown(t *testing.T) {
 	}{
 		"all clusters are reachable":                 {[]planner.Observation{recorded, fresh}, nil, true},
 		"nothing is installed":                       {[]planner.Observation{fresh}, nil, true},
-		"a cluster with recorded seeds is reachable": {[]planner.Observation{recorded}, silent, true},
-		"only a cluster without state is reachable":  {[]planner.Observation{fresh}, silent, false},
-		"nobody answers":                             {nil, silent, false},
+		"a cluster with recorded seeds is reachable": {[]planner.Observation{recorded}, unreachable, true},
+		"only a cluster without state is reachable":  {[]planner.Observation{fresh}, unreachable, false},
+		"nobody answers":                             {nil, unreachable, false},
 	}
 	for name, test := range tests {
-		if err := SeedsKnown(test.observed, test.missing); (err == nil) != test.known || err != nil && !errors.Is(err, silent) {
+		if err := CheckSeedsKnown(test.observed, test.missing); (err == nil) != test.known || err != nil && !errors.Is(err, unreachable) {
 			t.Errorf("%s: got %v, known: %v", name, err, test.known)
 		}
 	}
 }
 
-type recordOf struct {
+type fakeStateCluster struct {
 	cluster string
-	regions.Record
-	silent atomic.Bool
+	regions.StateConfigMap
+	unreachable atomic.Bool
 }
 
-var errAway = errors.New("away")
+var errFakeUnreachable = errors.New("away")
 
-func (*recordOf) Clientset() kubernetes.Interface { return nil }
+func (*fakeStateCluster) Clientset() kubernetes.Interface { return nil }
 
-func (r *recordOf) ReadRecord(context.Context, string, string) (regions.Record, error) {
-	if r.silent.Load() {
-		return regions.Record{}, &kube.Unreachable{Cluster: r.cluster, Err: errAway}
+func (r *fakeStateCluster) ReadState(context.Context, string, string) (regions.StateConfigMap, error) {
+	if r.unreachable.Load() {
+		return regions.StateConfigMap{}, &kube.Unreachable{Cluster: r.cluster, Err: errFakeUnreachable}
 	}
-	return r.Record, nil
+	return r.StateConfigMap, nil
 }
 
 // The seed targets stay unknown while only a new cluster, which has no state ConfigMap, is reachable.
-func TestSeedsAfterAClusterWasAdded(t *testing.T) {
+func TestNewClusterDoesNotDetermineSeeds(t *testing.T) {
 	t.Parallel()
-	added, settled := &recordOf{cluster: "par2"}, &recordOf{cluster: "par1"}
-	settled.Database.Slots = []regions.ReplicaID{{Cluster: "par1", Pool: "shop", Ordinal: 1}, {Cluster: "par1", Pool: "shop"}}
-	settled.silent.Store(true)
+	added, existing := &fakeStateCluster{cluster: "par2"}, &fakeStateCluster{cluster: "par1"}
+	existing.Database.Slots = []regions.ReplicaID{{Cluster: "par1", Pool: "shop", Ordinal: 1}, {Cluster: "par1", Pool: "shop"}}
+	existing.unreachable.Store(true)
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "shop"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "shop.db.example.com"},
 		Regions: []regions.Region{{Name: "paris", Clusters: []regions.Cluster{
@@ -71,31 +71,32 @@ func TestSeedsAfterAClusterWasAdded(t *testing.T) {
 		}}},
 	}}
 	server, err := serve.New(t.Context(), serve.Config{
-		Topology: topology, Slots: regions.Slots(topology, nil), SeedsUnknown: true, Now: time.Now,
+		Topology: topology, Slots: regions.AssignSeeds(topology, nil), SeedsUnknown: true, Now: time.Now,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	way := func(name string) Way {
-		return func() (NameSource, <-chan struct{}, error) {
-			return map[string]*recordOf{"par1": settled, "par2": added}[name], nil, nil
+	connect := func(name string) ClusterConnector {
+		return func() (ClusterClient, <-chan struct{}, error) {
+			return map[string]*fakeStateCluster{"par1": existing, "par2": added}[name], nil, nil
 		}
 	}
-	slots := NewRecordedSlots(topology, way, server, time.Now, slog.New(slog.DiscardHandler))
-	if err := slots.look(t.Context()); !errors.Is(err, errAway) || !slots.HasRead("par2") || slots.HasRead("par1") {
+	seeds := NewSeedTracker(topology, connect, server, time.Now, slog.New(slog.DiscardHandler))
+	if err := seeds.refreshSeeds(t.Context()); !errors.Is(err, errFakeUnreachable) || !seeds.HasReadState("par2") ||
+		seeds.HasReadState("par1") {
 		t.Errorf("a new cluster alone: %v", err)
 	}
-	if _, err := slots.Known(); err == nil {
+	if _, err := seeds.CheckKnown(); err == nil {
 		t.Error("its state ConfigMap lists the seeds")
 	}
 	if view, _ := server.View(); len(view.Slots) > 0 {
 		t.Errorf("seeds were invented: %v", view.Slots)
 	}
-	settled.silent.Store(false)
-	if err := slots.look(t.Context()); err != nil {
+	existing.unreachable.Store(false)
+	if err := seeds.refreshSeeds(t.Context()); err != nil {
 		t.Error(err)
 	}
-	_, err = slots.Known()
+	_, err = seeds.CheckKnown()
 	if view, _ := server.View(); err != nil || !slices.Equal(view.Slots[:2], []regions.ReplicaID{
 		{Cluster: "par1", Pool: "shop", Ordinal: 1}, {Cluster: "par1", Pool: "shop"},
 	}) {
@@ -104,18 +105,18 @@ func TestSeedsAfterAClusterWasAdded(t *testing.T) {
 }
 
 // Otherwise a cluster with an older state ConfigMap would revert the seed DNS names.
-func TestRecordsOutliveTheirCluster(t *testing.T) {
+func TestStateOfUnreachableClusterIsKept(t *testing.T) {
 	topology := &regions.Topology{Spec: regions.Spec{Regions: []regions.Region{{
 		Name: "us", Clusters: []regions.Cluster{{Name: "use1", Replicas: 1}, {Name: "usw1", Replicas: 1}},
 	}}}}
-	silent := func(string) Way {
-		return func() (NameSource, <-chan struct{}, error) { return nil, nil, errAway }
+	unreachable := func(string) ClusterConnector {
+		return func() (ClusterClient, <-chan struct{}, error) { return nil, nil, errFakeUnreachable }
 	}
-	slots := NewRecordedSlots(topology, silent, nil, nil, nil)
-	var record regions.Record
+	seeds := NewSeedTracker(topology, unreachable, nil, nil, nil)
+	var record regions.StateConfigMap
 	record.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
-	slots.read.Store("use1", record)
-	observed, missing := slots.records(t.Context())
+	seeds.lastState.Store("use1", record)
+	observed, missing := seeds.readAllStateConfigMaps(t.Context())
 	if len(observed) != 1 || len(observed[0].State.Record.Database.Slots) != 1 || missing == nil {
 		t.Errorf("cluster that was read and is now unreachable: %+v, missing %v", observed, missing)
 	}

@@ -8,20 +8,20 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-type unreadRecord struct {
+type stateReadFailure struct {
 	cluster string
 	err     error
 }
 
-// unreadRecords lists the clusters whose state ConfigMap cannot be read, in rollout order.
-type unreadRecords []unreadRecord
+// stateReadErrors lists the clusters whose state ConfigMap cannot be read, in rollout order.
+type stateReadErrors []stateReadFailure
 
-func (u unreadRecords) Error() string {
-	return u.list("; ", func(r unreadRecord) string { return r.cluster + ": " + r.err.Error() })
+func (u stateReadErrors) Error() string {
+	return u.joinFormatted("; ", func(r stateReadFailure) string { return r.cluster + ": " + r.err.Error() })
 }
 
 // Unwrap returns the clusters' errors.
-func (u unreadRecords) Unwrap() []error {
+func (u stateReadErrors) Unwrap() []error {
 	var errs []error
 	for _, r := range u {
 		errs = append(errs, r.err)
@@ -29,7 +29,7 @@ func (u unreadRecords) Unwrap() []error {
 	return errs
 }
 
-func (u unreadRecords) list(separator string, describe func(unreadRecord) string) string {
+func (u stateReadErrors) joinFormatted(separator string, describe func(stateReadFailure) string) string {
 	var out []string
 	for _, r := range u {
 		out = append(out, describe(r))
@@ -37,28 +37,28 @@ func (u unreadRecords) list(separator string, describe func(unreadRecord) string
 	return strings.Join(out, separator)
 }
 
-// tell logs when the seed targets become unknown or known again, with periodic reminders. A failure counts as new only if the affected
-// clusters or the kind of error change, because the details differ between attempts.
-func (r *RecordedSlots) tell(told *serve.Told, err error) {
+// logRefreshResult logs when the seed targets become unknown or known again, with periodic reminders. A failure counts as new only if the
+// affected clusters or the kind of error change, because the details differ between attempts.
+func (r *SeedTracker) logRefreshResult(throttle *serve.FailureLogThrottle, err error) {
 	if err == nil {
-		if *told != (serve.Told{}) {
+		if *throttle != (serve.FailureLogThrottle{}) {
 			r.log.Warn("a state ConfigMap is readable again; resuming updates of the seed DNS names (join " +
 				"addresses)") // same level as the failure
 		}
-		*told = serve.Told{}
+		*throttle = serve.FailureLogThrottle{}
 		return
 	}
-	unread, _ := errors.AsType[unreadRecords](err)
-	why := unread.list(", ", func(r unreadRecord) string { return r.cluster + ": " + kube.Brief(r.err) })
-	switch whole, brief, lasts := told.Next(why, r.now()); {
-	case whole:
+	unread, _ := errors.AsType[stateReadErrors](err)
+	reason := unread.joinFormatted(", ", func(r stateReadFailure) string { return r.cluster + ": " + kube.ShortErrorReason(r.err) })
+	switch logFull, logReminder, duration := throttle.Next(reason, r.now()); {
+	case logFull:
 		r.log.Warn("cannot read any cluster's state ConfigMap, so the DNS records of the join addresses (seed DNS names) are left "+
 			"unchanged",
 			"error", err)
-	case brief:
-		clusters := unread.list(", ", func(r unreadRecord) string { return r.cluster })
+	case logReminder:
+		clusters := unread.joinFormatted(", ", func(r stateReadFailure) string { return r.cluster })
 		r.log.Warn("still cannot read any cluster's state ConfigMap, so the DNS records of the join addresses (seed DNS names) are left "+
 			"unchanged", "unread", clusters,
-			"for", lasts)
+			"for", duration)
 	}
 }

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	askTimeout    = 3 * time.Second
-	asksAtOnce    = 16
-	lookupsAtOnce = 4
+	serverQueryTimeout         = 3 * time.Second
+	maxConcurrentServerQueries = 16
+	maxConcurrentPodQueries    = 4
 )
 
-// Vantages returns the locations to resolve names from: the topology's DNS servers, the given resolvers and, if fromClusters is set, a
+// QuerySources returns the locations to resolve names from: the topology's DNS servers, the given resolvers and, if fromClusters is set, a
 // replica in each cluster.
-func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.Vantage {
-	var out []matrix.Vantage
+func (z Zone) QuerySources(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.VantagePoint {
+	var out []matrix.VantagePoint
 	reverse := map[string][]string{}
 	servers := slices.Clone(z.Topology.Spec.DNS.Authorities)
-	for _, p := range z.Topology.Updated() {
+	for _, p := range z.Topology.RFC2136Publishers() {
 		if !slices.Contains(servers, p.Server) {
 			servers = append(servers, p.Server)
 		}
@@ -35,25 +35,25 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 		}
 	}
 	for _, server := range servers {
-		speaks := func(q matrix.Question) bool { return q.Zone == "" || slices.Contains(reverse[server], q.Zone) }
-		proven := func(name string, answer query.Records) error {
-			return proves(server, name, answer.Authoritative, answer.Rcode)
+		servesZone := func(q matrix.Question) bool { return q.Zone == "" || slices.Contains(reverse[server], q.Zone) }
+		validate := func(name string, answer query.Records) error {
+			return checkAuthoritative(server, name, answer.Authoritative, answer.Rcode)
 		}
-		ask := askServer(query.Client{}, server, proven)
-		out = append(out, matrix.Vantage{
-			Kind: matrix.FromAuthority, Label: "DNS server " + server, Parallel: asksAtOnce, Ask: ask, Asks: speaks,
+		lookup := serverQueryFunc(query.Client{}, server, validate)
+		out = append(out, matrix.VantagePoint{
+			Kind: matrix.FromAuthority, Label: "DNS server " + server, Parallel: maxConcurrentServerQueries, Ask: lookup, Asks: servesZone,
 		})
 	}
-	if z.Topology.NameServerInCluster() != nil {
-		inside := z.inside(z.names())
+	if z.Topology.InClusterDNSServer() != nil {
+		inCluster := z.inClusterClientFor(z.clusterNames())
 		for _, o := range observed {
 			if o.Unreachable != "" {
 				continue
 			}
-			speaks := func(q matrix.Question) bool { return q.Zone == "" }
-			out = append(out, matrix.Vantage{
-				Kind: matrix.FromAuthority, Label: "DNS server in " + o.Cluster, Parallel: lookupsAtOnce, Asks: speaks,
-				Ask: askInside(inside, o.Cluster),
+			servesZone := func(q matrix.Question) bool { return q.Zone == "" }
+			out = append(out, matrix.VantagePoint{
+				Kind: matrix.FromAuthority, Label: "DNS server in " + o.Cluster, Parallel: maxConcurrentPodQueries, Asks: servesZone,
+				Ask: inClusterQueryFunc(inCluster, o.Cluster),
 			})
 		}
 	}
@@ -61,9 +61,9 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 		if slices.Contains(resolvers[:i], server) {
 			continue
 		}
-		out = append(out, matrix.Vantage{
-			Kind: matrix.FromResolver, Label: "resolver " + server, Parallel: asksAtOnce,
-			Ask: askServer(query.Client{Recursive: true}, server, resolves),
+		out = append(out, matrix.VantagePoint{
+			Kind: matrix.FromResolver, Label: "resolver " + server, Parallel: maxConcurrentServerQueries,
+			Ask: serverQueryFunc(query.Client{Recursive: true}, server, checkResolverRcode),
 		})
 	}
 	if !fromClusters {
@@ -71,7 +71,7 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 	}
 	for _, o := range observed {
 		if o.Unreachable == "" {
-			out = append(out, z.replicaVantage(o))
+			out = append(out, z.replicaQuerySource(o))
 		}
 	}
 	return out
@@ -80,73 +80,73 @@ func (z Zone) Vantages(observed []planner.Observation, resolvers []string, fromC
 // ReverseZones returns the DNS zones in which the primary servers hold PTR records.
 func (z Zone) ReverseZones() []string {
 	var out []string
-	for _, p := range z.Topology.Updated() {
+	for _, p := range z.Topology.RFC2136Publishers() {
 		out = append(out, p.ReverseZones...)
 	}
 	return out
 }
 
-// askServer returns a function that queries a DNS server. validate rejects inconclusive responses.
-func askServer(
-	client query.Client, server string, wrong func(name string, answer query.Records) error,
+// serverQueryFunc returns a function that queries a DNS server. validate rejects inconclusive responses.
+func serverQueryFunc(
+	client query.Client, server string, validate func(name string, answer query.Records) error,
 ) func(context.Context, matrix.Question) ([]string, error) {
 	return func(ctx context.Context, q matrix.Question) ([]string, error) {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		ctx, cancel := context.WithTimeout(ctx, serverQueryTimeout)
 		defer cancel()
 		var answer query.Records
 		var err error
-		if q.Kind == matrix.ForAddresses {
+		if q.Kind == matrix.KindAddress {
 			var found query.Answer
 			found, err = client.LookupAddresses(ctx, server, q.Name)
-			answer = query.Records{Rcode: found.Rcode, Authoritative: found.Authoritative, Values: texts(found.Addresses)}
+			answer = query.Records{Rcode: found.Rcode, Authoritative: found.Authoritative, Values: sortedAddressStrings(found.Addresses)}
 		} else {
 			answer, err = client.LookupRecords(ctx, server, q.Name, q.Kind)
 		}
 		if err != nil {
-			return nil, matrix.CannotAsk(err)
+			return nil, matrix.WrapQueryFailed(err)
 		}
-		if err := wrong(q.Name, answer); err != nil {
+		if err := validate(q.Name, answer); err != nil {
 			return nil, err
 		}
 		return answer.Values, nil
 	}
 }
 
-// askInside returns a function that queries all ready DNS server pods of a cluster, which must agree. A failure without a response is
-// attributed to the server instead of the queried name.
-func askInside(in *inside, cluster string) func(context.Context, matrix.Question) ([]string, error) {
+// inClusterQueryFunc returns a function that queries all ready DNS server pods of a cluster, which must agree. A failure without a
+// response is attributed to the server instead of the queried name.
+func inClusterQueryFunc(in *inClusterClient, cluster string) func(context.Context, matrix.Question) ([]string, error) {
 	return func(ctx context.Context, q matrix.Question) ([]string, error) {
-		ctx, cancel := context.WithTimeout(ctx, insideTimeout)
+		ctx, cancel := context.WithTimeout(ctx, inClusterQueryTimeout)
 		defer cancel()
-		all, err := in.askEach(ctx, cluster, func(stream net.Conn, label string) (Answer, error) {
-			return askStream(ctx, stream, label, q)
+		all, err := in.queryEachPod(ctx, cluster, func(stream net.Conn, label string) (ServerAnswer, error) {
+			return queryOverStream(ctx, stream, label, q)
 		})
-		if _, answered := errors.AsType[provesNothing](err); answered {
+		if _, answered := errors.AsType[inconclusiveAnswerError](err); answered {
 			return nil, err
 		}
 		if err != nil {
-			return nil, matrix.CannotAsk(err)
+			return nil, matrix.WrapQueryFailed(err)
 		}
-		return agreed(all)
+		return unanimousAddresses(all)
 	}
 }
 
-func askStream(ctx context.Context, stream net.Conn, label string, q matrix.Question) (Answer, error) {
-	if q.Kind == matrix.ForAddresses {
+func queryOverStream(ctx context.Context, stream net.Conn, label string, q matrix.Question) (ServerAnswer, error) {
+	if q.Kind == matrix.KindAddress {
 		answer, err := query.LookupAddressesOver(ctx, stream, q.Name)
 		if err != nil {
-			return Answer{}, fmt.Errorf("%s: %w", label, err)
+			return ServerAnswer{}, fmt.Errorf("%s: %w", label, err)
 		}
-		return authoritative(label, q.Name, answer)
+		return toAuthoritativeAnswer(label, q.Name, answer)
 	}
 	answer, err := query.LookupRecordsOver(ctx, stream, q.Name, q.Kind)
 	if err != nil {
-		return Answer{}, fmt.Errorf("%s: %w", label, err)
+		return ServerAnswer{}, fmt.Errorf("%s: %w", label, err)
 	}
-	return Answer{label, answer.Values}, proves(label, q.Name, answer.Authoritative, answer.Rcode)
+	return ServerAnswer{label, answer.Values}, checkAuthoritative(label, q.Name, answer.Authoritative, answer.Rcode)
 }
 
-func resolves(_ string, answer query.Records) error {
+func checkResolverRcode(_ string, answer query.Records) error {
 	if answer.Rcode != "NOERROR" && answer.Rcode != "NXDOMAIN" {
 		return fmt.Errorf("the resolver returned %s", answer.Rcode)
 	}

@@ -9,19 +9,19 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// NameSource reads a cluster whose DNS records are served.
-type NameSource interface {
+// ClusterClient reads a cluster whose DNS records are served.
+type ClusterClient interface {
 	Clientset() kubernetes.Interface
-	ReadRecord(ctx context.Context, namespace, deployment string) (regions.Record, error)
+	ReadState(ctx context.Context, namespace, deployment string) (regions.StateConfigMap, error)
 }
 
-// Way returns a cluster's current client, or why there is none. The channel is closed when the client is replaced.
-type Way func() (NameSource, <-chan struct{}, error)
+// ClusterConnector returns a cluster's current client, or why there is none. The channel is closed when the client is replaced.
+type ClusterConnector func() (ClusterClient, <-chan struct{}, error)
 
-var _ serve.Connector = Way(nil)
+var _ serve.Connector = ClusterConnector(nil)
 
 // Client returns the current clientset.
-func (w Way) Client() (kubernetes.Interface, <-chan struct{}, error) {
+func (w ClusterConnector) Client() (kubernetes.Interface, <-chan struct{}, error) {
 	cluster, replaced, err := w()
 	if err != nil {
 		return nil, replaced, err

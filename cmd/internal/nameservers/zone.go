@@ -22,20 +22,20 @@ import (
 
 // Zone holds the deployment's configuration that DNS servers and their clients need.
 type Zone struct {
-	Topology *regions.Topology
-	File     string                                 // key file paths are relative to its directory
-	Ports    []dns.Port                             // published in SRV records
-	Services func(cluster string) map[string]string // pool → governing Service
-	Clusters map[string]*kube.Cluster
+	Topology     *regions.Topology
+	TopologyFile string                                 // key file paths are relative to its directory
+	Ports        []dns.Port                             // published in SRV records
+	Services     func(cluster string) map[string]string // pool → governing Service
+	Clusters     map[string]*kube.Cluster
 	// Exec runs a command in a replica.
-	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
-	Now       func() time.Time
-	Log       *slog.Logger
-	Narration io.Writer // receives progress messages
+	Exec     func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
+	Now      func() time.Time
+	Log      *slog.Logger
+	Progress io.Writer // receives progress messages
 }
 
-// PortsOf returns the ports of the profile's Services, which are published in SRV records.
-func PortsOf(profile kustomize.Profile) []dns.Port {
+// SRVPorts returns the ports of the profile's Services, which are published in SRV records.
+func SRVPorts(profile kustomize.Profile) []dns.Port {
 	var out []dns.Port
 	for name, number := range profile.Ports {
 		out = append(out, dns.Port{Name: name, Number: number})
@@ -44,10 +44,10 @@ func PortsOf(profile kustomize.Profile) []dns.Port {
 	return out
 }
 
-// names returns the clusters in rollout order.
-func (z Zone) names() []string { return regions.ClusterNames(z.Topology) }
+// clusterNames returns the clusters in rollout order.
+func (z Zone) clusterNames() []string { return regions.ClusterNames(z.Topology) }
 
-func (z Zone) namespace(cluster string) string {
+func (z Zone) namespaceIn(cluster string) string {
 	c, _ := z.Topology.ClusterByName(cluster)
 	return c.Namespace
 }
@@ -55,54 +55,55 @@ func (z Zone) namespace(cluster string) string {
 // ServeOption modifies the configuration of an in-process DNS server.
 type ServeOption func(*serve.Config)
 
-// Server returns an in-process DNS server for the zone that watches the given clusters.
-func (z Zone) Server(ctx context.Context, slots []regions.ReplicaID, clusters []string, more ...ServeOption) (*serve.Server, error) {
+// NewServer returns an in-process DNS server for the zone that watches the given clusters.
+func (z Zone) NewServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string, options ...ServeOption) (*serve.Server, error) {
 	config := serve.Config{
-		Topology: z.Topology, Slots: slots, Ports: z.Ports, Addresses: Published(ListenAddress(z.Topology)), Now: z.Now, Log: z.Log,
+		Topology: z.Topology, Slots: seeds, Ports: z.Ports, Addresses: AdvertisedAddresses(ListenAddress(z.Topology)), Now: z.Now,
+		Log: z.Log,
 	}
 	for _, name := range clusters {
 		config.Sources = append(config.Sources, serve.Source{
-			Cluster: name, Namespace: z.namespace(name), Client: z.Clusters[name].Clientset(), Services: z.Services(name),
+			Cluster: name, Namespace: z.namespaceIn(name), Client: z.Clusters[name].Clientset(), Services: z.Services(name),
 		})
 	}
-	for _, option := range more {
+	for _, option := range options {
 		option(&config)
 	}
 	return serve.New(ctx, config)
 }
 
 const (
-	syncTimeout = 30 * time.Second
-	// syncQuiet is how long the initial sync may take before a progress message is printed.
-	syncQuiet = 2 * time.Second
+	initialSyncTimeout = 30 * time.Second
+	// syncMessageDelay is how long the initial sync may take before a progress message is printed.
+	syncMessageDelay = 2 * time.Second
 )
 
-// Begin runs a server until stop is called. It returns when the server has synced with every cluster.
-func (z Zone) Begin(ctx context.Context, server *serve.Server) (end func() error, err error) {
+// StartAndSync runs a server until stop is called. It returns when the server has synced with every cluster.
+func (z Zone) StartAndSync(ctx context.Context, server *serve.Server) (stop func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	go func() { ended <- server.Run(ctx) }()
-	end = func() error { cancel(); return <-ended }
-	if err := z.waitSynced(ctx, server); err != nil {
-		return nil, errors.Join(err, end())
+	done := make(chan error, 1)
+	go func() { done <- server.Run(ctx) }()
+	stop = func() error { cancel(); return <-done }
+	if err := z.waitForSync(ctx, server); err != nil {
+		return nil, errors.Join(err, stop())
 	}
-	return end, nil
+	return stop, nil
 }
 
-func (z Zone) waitSynced(ctx context.Context, server *serve.Server) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+func (z Zone) waitForSync(ctx context.Context, server *serve.Server) error {
+	ctx, cancel := context.WithTimeout(ctx, initialSyncTimeout)
 	defer cancel()
-	quiet := time.AfterFunc(syncQuiet, func() {
-		fmt.Fprintf(z.Narration, "waiting up to %s for the endpoints of all clusters to sync\n", syncTimeout)
+	timer := time.AfterFunc(syncMessageDelay, func() {
+		fmt.Fprintf(z.Progress, "waiting up to %s for the endpoints of all clusters to sync\n", initialSyncTimeout)
 	})
-	defer quiet.Stop()
+	defer timer.Stop()
 	return server.WaitSynced(ctx)
 }
 
-// Published returns the IP of a listen address if other hosts can use it, and otherwise nil.
-func Published(listen string) []netip.Addr {
+// AdvertisedAddresses returns the IP of a listen address if other hosts can use it, and otherwise nil.
+func AdvertisedAddresses(listen string) []netip.Addr {
 	address, err := netip.ParseAddrPort(listen)
-	if err != nil || !Reachable(address.Addr()) {
+	if err != nil || !IsRemotelyReachable(address.Addr()) {
 		return nil
 	}
 	return []netip.Addr{address.Addr()}
@@ -118,7 +119,7 @@ func ListenAddress(t *regions.Topology) string {
 	return ""
 }
 
-// Reachable reports whether other hosts could reach this machine at the address.
-func Reachable(a netip.Addr) bool {
+// IsRemotelyReachable reports whether other hosts could reach this machine at the address.
+func IsRemotelyReachable(a netip.Addr) bool {
 	return !a.IsUnspecified() && !a.IsLoopback() && !a.IsMulticast() && a.Zone() == ""
 }

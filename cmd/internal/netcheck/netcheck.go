@@ -25,49 +25,49 @@ import (
 )
 
 const (
-	// Longest is the upper limit for Options.PodStartTimeout.
-	Longest = 15 * time.Minute
-	// asksFor limits all checks in one pod.
-	asksFor = 30 * time.Second
-	// listensAfter is how long to wait for a running pod to become ready. The checks then run anyway, because a network that blocks the
-	// kubelet's probes may still allow pod-to-pod traffic.
-	listensAfter = 10 * time.Second
-	endsWithin   = 30 * time.Second
+	// MaxPodStartTimeout is the upper limit for Options.PodStartTimeout.
+	MaxPodStartTimeout = 15 * time.Minute
+	// checkTimeout limits all checks in one pod.
+	checkTimeout = 30 * time.Second
+	// readinessGracePeriod is how long to wait for a running pod to become ready. The checks then run anyway, because a network that
+	// blocks the kubelet's probes may still allow pod-to-pod traffic.
+	readinessGracePeriod = 10 * time.Second
+	podDeletionTimeout   = 30 * time.Second
 )
 
-// Network checks the network between a deployment's clusters.
-type Network struct {
+// Checker checks the network between a deployment's clusters.
+type Checker struct {
 	Topology *regions.Topology
 	Clusters map[string]*kube.Cluster
 	Desired  map[string][]map[string]any // overlay objects by cluster
 	// Exec runs a command in a replica.
-	Exec      func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
-	Now       func() time.Time
-	Random    io.Reader
-	Narration io.Writer
+	Exec     func(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error)
+	Now      func() time.Time
+	Random   io.Reader
+	Progress io.Writer
 }
 
 // Options selects where the checks run: in probe pods that use Image, or in replicas.
 type Options struct {
-	Image    string
-	Replicas bool
-	Within   time.Duration
-	// PathsOnly omits the DNS checks in probe pods, for when the DNS server is not running yet.
-	PathsOnly bool
+	Image           string
+	FromReplicas    bool
+	PodStartTimeout time.Duration
+	// SkipDNS omits the DNS checks in probe pods, for when the DNS server is not running yet.
+	SkipDNS bool
 }
 
 // Check runs the checks from inside the clusters and stores the results in sites. It returns an error only if it is interrupted.
-func (n Network) Check(ctx context.Context, o Options, observed []planner.Observation, sites []preflight.Site) error {
-	p := &prober{Network: n, observed: map[string]planner.Observation{}, refused: map[string]bool{}}
+func (n Checker) Check(ctx context.Context, o Options, observed []planner.Observation, sites []preflight.TargetCluster) error {
+	p := &networkProber{Checker: n, observed: map[string]planner.Observation{}, jobForbidden: map[string]bool{}}
 	for _, o := range observed {
 		p.observed[o.Cluster] = o
 	}
-	var found map[string]*preflight.Probe
+	var found map[string]*preflight.ProbeReport
 	var err error
-	if o.Replicas {
-		found = p.fromReplicas(ctx)
+	if o.FromReplicas {
+		found = p.checkFromReplicas(ctx)
 	} else {
-		found, err = p.fromPods(ctx, o)
+		found, err = p.checkFromProbePods(ctx, o)
 	}
 	for i := range sites {
 		sites[i].Probe = found[sites[i].Cluster]
@@ -76,21 +76,21 @@ func (n Network) Check(ctx context.Context, o Options, observed []planner.Observ
 		return cmp.Or(err, context.Cause(ctx))
 	}
 	if err != nil { // the results are still valid
-		fmt.Fprintln(n.Narration, err)
+		fmt.Fprintln(n.Progress, err)
 	}
 	return nil
 }
 
-// prober holds the state of one network check.
-type prober struct {
-	Network
-	observed map[string]planner.Observation
-	mu       sync.Mutex
-	refused  map[string]bool // clusters in which the Job was certainly not created
+// networkProber holds the state of one network check.
+type networkProber struct {
+	Checker
+	observed     map[string]planner.Observation
+	mu           sync.Mutex
+	jobForbidden map[string]bool // clusters in which the Job was certainly not created
 }
 
-// answered returns the reachable clusters in rollout order.
-func (p *prober) answered() []string {
+// reachableClusters returns the reachable clusters in rollout order.
+func (p *networkProber) reachableClusters() []string {
 	var out []string
 	for _, c := range p.Topology.OrderedClusters() {
 		if o, known := p.observed[c.Name]; known && o.Unreachable == "" {
@@ -100,12 +100,12 @@ func (p *prober) answered() []string {
 	return out
 }
 
-// each calls do in parallel and collects the non-nil results.
-func (p *prober) each(do func(cluster string) *preflight.Probe) map[string]*preflight.Probe {
-	out := map[string]*preflight.Probe{}
+// forEachReachableCluster calls do in parallel and collects the non-nil results.
+func (p *networkProber) forEachReachableCluster(do func(cluster string) *preflight.ProbeReport) map[string]*preflight.ProbeReport {
+	out := map[string]*preflight.ProbeReport{}
 	var mu sync.Mutex
 	var group sync.WaitGroup
-	for _, cluster := range p.answered() {
+	for _, cluster := range p.reachableClusters() {
 		group.Go(func() {
 			if found := do(cluster); found != nil {
 				mu.Lock()
@@ -118,19 +118,20 @@ func (p *prober) each(do func(cluster string) *preflight.Probe) map[string]*pref
 	return out
 }
 
-// fromPods starts a pod in every cluster, waits until all listen, runs the checks, and always deletes the pods.
-func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*preflight.Probe, err error) {
+// checkFromProbePods starts a pod in every cluster, waits until all listen, runs the checks, and always deletes the pods.
+func (p *networkProber) checkFromProbePods(ctx context.Context, o Options) (found map[string]*preflight.ProbeReport, err error) {
 	id := make([]byte, 4)
 	if _, err := io.ReadFull(p.Random, id); err != nil {
 		return nil, fmt.Errorf("cannot generate a name for the probe Job: %w", err)
 	}
 	name := "quorate-preflight-" + hex.EncodeToString(id)
-	defer func() { err = errors.Join(err, p.end(ctx, name)) }()
-	fmt.Fprintf(p.Narration, "starting a network probe pod in every cluster (image %s, Job %s, timeout %s)\n", o.Image, name, o.Within)
+	defer func() { err = errors.Join(err, p.deleteProbeJobs(ctx, name)) }()
+	fmt.Fprintf(p.Progress, "starting a network probe pod in every cluster (image %s, Job %s, timeout %s)\n", o.Image, name,
+		o.PodStartTimeout)
 	var mu sync.Mutex
 	running := map[string]kube.ProbeState{}
-	found = p.each(func(cluster string) *preflight.Probe {
-		state, problem := p.start(ctx, cluster, p.job(cluster, name, o), o)
+	found = p.forEachReachableCluster(func(cluster string) *preflight.ProbeReport {
+		state, problem := p.startProbePod(ctx, cluster, p.probeJobSpec(cluster, name, o), o)
 		if problem == nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -143,42 +144,43 @@ func (p *prober) fromPods(ctx context.Context, o Options) (found map[string]*pre
 	}
 	targets := map[string][]string{}
 	for cluster, state := range running {
-		for _, port := range p.ports(cluster) {
+		for _, port := range p.probePorts(cluster) {
 			targets[cluster] = append(targets[cluster], net.JoinHostPort(state.Address, strconv.Itoa(port)))
 		}
 	}
-	maps.Copy(found, p.each(func(cluster string) *preflight.Probe {
-		state, runs := running[cluster]
-		if !runs {
+	maps.Copy(found, p.forEachReachableCluster(func(cluster string) *preflight.ProbeReport {
+		state, isRunning := running[cluster]
+		if !isRunning {
 			return nil
 		}
-		var names []preflight.Question
-		if !o.PathsOnly {
-			names = p.outside(cluster)
+		var names []preflight.ProbeQuery
+		if !o.SkipDNS {
+			names = p.probePodDNSChecks(cluster)
 		}
-		return p.ask(ctx, cluster, p.job(cluster, name, o), state.Pod, p.questions(cluster, targets, names))
+		return p.checkFromProbePod(ctx, cluster, p.probeJobSpec(cluster, name, o), state.Pod, p.buildChecks(cluster, targets, names))
 	}))
 	return found, nil
 }
 
-func (p *prober) job(cluster, name string, o Options) kube.Probe {
+func (p *networkProber) probeJobSpec(cluster, name string, o Options) kube.Probe {
 	namespace := "default" // the deployment's namespace does not exist before installation
 	if p.observed[cluster].State.NamespaceExists {
 		c, _ := p.Topology.ClusterByName(cluster)
 		namespace = c.Namespace
 	}
 	return kube.Probe{
-		Deployment: p.Topology.Metadata.Name, Namespace: namespace, Name: name, Image: o.Image, Ports: p.ports(cluster),
-		Lasts:         o.Within + 2*asksFor,
+		Deployment: p.Topology.Metadata.Name, Namespace: namespace, Name: name, Image: o.Image, Ports: p.probePorts(cluster),
+		Lasts:         o.PodStartTimeout + 2*checkTimeout,
 		NamespaceUser: p.Topology.Spec.PodSecurity == regions.PodSecurityOpenShift,
 	}
 }
 
-// start creates a cluster's probe Job and waits until its pod listens. On failure, the second result describes the problem.
-func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Options) (kube.ProbeState, *preflight.Probe) {
+// startProbePod creates a cluster's probe Job and waits until its pod listens. On failure, the second result describes the problem.
+func (p *networkProber) startProbePod(ctx context.Context, name string, job kube.Probe, o Options) (kube.ProbeState,
+	*preflight.ProbeReport) {
 	cluster := p.Clusters[name]
-	problem := func(format string, args ...any) *preflight.Probe {
-		return &preflight.Probe{
+	problem := func(format string, args ...any) *preflight.ProbeReport {
+		return &preflight.ProbeReport{
 			Problem: fmt.Sprintf(format, args...),
 			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + job.Namespace + ". To see the required " +
 				"permissions, run `quorate rbac --mode probe`",
@@ -188,80 +190,81 @@ func (p *prober) start(ctx context.Context, name string, job kube.Probe, o Optio
 		var forbidden *kube.Forbidden
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.refused[name] = errors.As(err, &forbidden)
+		p.jobForbidden[name] = errors.As(err, &forbidden)
 		return kube.ProbeState{}, problem("could not start the network probe pod: %v", err)
 	}
-	state, err := p.listening(ctx, cluster, job, o.Within)
+	state, err := p.waitForProbePod(ctx, cluster, job, o.PodStartTimeout)
 	switch {
 	case state.Ended != "":
 		return state, problem("the network probe pod exited immediately: %s", state.Ended)
 	case state.Address != "" && ctx.Err() == nil:
 		return state, nil
 	case err != nil && state.Waits != "":
-		return state, problem("the network probe pod is not running after %s: %s", o.Within, state.Waits)
+		return state, problem("the network probe pod is not running after %s: %s", o.PodStartTimeout, state.Waits)
 	case err != nil:
 		return state, problem("the network probe pod is not running: %v", err)
 	}
 	return state, nil
 }
 
-// listening waits until the pod is ready, has exited, or has been running for readinessGracePeriod.
-func (p *prober) listening(
-	ctx context.Context, cluster *kube.Cluster, job kube.Probe, within time.Duration,
+// waitForProbePod waits until the pod is ready, has exited, or has been running for readinessGracePeriod.
+func (p *networkProber) waitForProbePod(
+	ctx context.Context, cluster *kube.Cluster, job kube.Probe, timeout time.Duration,
 ) (state kube.ProbeState, err error) {
-	var runs time.Time
-	err = wait.PollUntilContextTimeout(ctx, 300*time.Millisecond, within, true, func(ctx context.Context) (bool, error) {
-		now, err := cluster.ProbeState(ctx, job)
+	var runningSince time.Time
+	err = wait.PollUntilContextTimeout(ctx, 300*time.Millisecond, timeout, true, func(ctx context.Context) (bool, error) {
+		current, err := cluster.ProbeState(ctx, job)
 		if err != nil {
 			return false, err
 		}
-		state = now
+		state = current
 		if state.Address == "" {
 			return state.Ended != "", nil
 		}
-		if runs.IsZero() {
-			runs = p.Now()
+		if runningSince.IsZero() {
+			runningSince = p.Now()
 		}
-		return state.Listens || p.Now().Sub(runs) >= listensAfter, nil
+		return state.Listens || p.Now().Sub(runningSince) >= readinessGracePeriod, nil
 	})
 	return state, err
 }
 
-func (p *prober) ask(ctx context.Context, cluster string, job kube.Probe, pod string, asked []preflight.Question) *preflight.Probe {
-	ctx, cancel := context.WithTimeout(ctx, asksFor)
+func (p *networkProber) checkFromProbePod(ctx context.Context, cluster string, job kube.Probe, pod string,
+	checks []preflight.ProbeQuery) *preflight.ProbeReport {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	args := []string{"probe", "reach"}
-	for _, q := range asked {
+	for _, q := range checks {
 		args = append(args, q.Argument())
 	}
 	out, err := p.Clusters[cluster].ExecProbe(ctx, job, pod, args)
 	if err != nil {
-		return &preflight.Probe{
+		return &preflight.ProbeReport{
 			Problem: "could not run the network check from the probe pod: " + err.Error(),
 			Mend: "set --probe-image to an image of this quorate version. Also check that you have the permissions printed by " +
 				"`quorate rbac --mode probe`",
 		}
 	}
-	return preflight.Learned(cluster, "pod "+pod, asked, preflight.ReadAnswers(out))
+	return preflight.NewProbeReport(cluster, "pod "+pod, checks, preflight.ParseProbeResults(out))
 }
 
-// end deletes the Jobs in all clusters and waits until their pods are gone, even after an interrupt.
-func (p *prober) end(ctx context.Context, name string) error {
-	fmt.Fprintln(p.Narration, "deleting the network probe pods")
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endsWithin)
+// deleteProbeJobs deletes the Jobs in all clusters and waits until their pods are gone, even after an interrupt.
+func (p *networkProber) deleteProbeJobs(ctx context.Context, name string) error {
+	fmt.Fprintln(p.Progress, "deleting the network probe pods")
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), podDeletionTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var errs []error
-	p.each(func(cluster string) *preflight.Probe {
-		if p.refused[cluster] {
+	p.forEachReachableCluster(func(cluster string) *preflight.ProbeReport {
+		if p.jobForbidden[cluster] {
 			return nil
 		}
-		job := p.job(cluster, name, Options{})
-		err := p.Clusters[cluster].EndProbe(ctx, job)
+		job := p.probeJobSpec(cluster, name, Options{})
+		err := p.Clusters[cluster].DeleteProbe(ctx, job)
 		if err == nil {
 			err = wait.PollUntilContextCancel(ctx, 300*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-				left, err := p.Clusters[cluster].ProbeLeft(ctx, job)
-				return left == 0, err
+				remaining, err := p.Clusters[cluster].CountProbePods(ctx, job)
+				return remaining == 0, err
 			})
 		}
 		if err != nil {
@@ -269,14 +272,14 @@ func (p *prober) end(ctx context.Context, name string) error {
 			defer mu.Unlock()
 			errs = append(errs, fmt.Errorf("cluster %s: could not confirm that the network probe pod was deleted: %w. Kubernetes will "+
 				"delete the pod automatically. To delete it now, run: kubectl --context %s -n %s delete job %s", cluster, err,
-				p.contextOf(cluster), job.Namespace, name))
+				p.kubeContextOf(cluster), job.Namespace, name))
 		}
 		return nil
 	})
 	return errors.Join(errs...)
 }
 
-func (p *prober) contextOf(cluster string) string {
+func (p *networkProber) kubeContextOf(cluster string) string {
 	c, _ := p.Topology.ClusterByName(cluster)
 	return c.Context
 }

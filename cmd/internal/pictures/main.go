@@ -13,16 +13,16 @@ import (
 func main() {
 	command := flag.String("command", "", "command to show in the first line of the image")
 	flag.Parse()
-	if err := draw(os.Stdout, os.Stdin, *command); err != nil {
+	if err := convertCaptureToSVG(os.Stdout, os.Stdin, *command); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func draw(out io.Writer, in io.Reader, command string) error {
+func convertCaptureToSVG(out io.Writer, in io.Reader, command string) error {
 	text, err := io.ReadAll(in)
 	if err != nil {
 		return fmt.Errorf("read the terminal capture: %w", err)
 	}
-	_, err = io.WriteString(out, picture(command, string(text)))
+	_, err = io.WriteString(out, renderSVG(command, string(text)))
 	return err
 }

@@ -10,27 +10,27 @@ import (
 
 // Dimensions in SVG user units, and colours.
 const (
-	cellWidth  = 8.4
-	lineHeight = 19
-	margin     = 20
-	fontSize   = 14
-	background = "#1e2227"
-	plainInk   = "#dfe3e8"
-	dimInk     = "#8b929b"
+	cellWidth        = 8.4
+	lineHeight       = 19
+	imageMargin      = 20
+	fontSize         = 14
+	backgroundColor  = "#1e2227"
+	defaultTextColor = "#dfe3e8"
+	dimTextColor     = "#8b929b"
 )
 
-// rendition matches a Select Graphic Rendition escape sequence (ECMA-48 section 8.3.117).
-var rendition = regexp.MustCompile(`\x1b\[([0-9;]*)m`)
+// sgrEscapePattern matches a Select Graphic Rendition escape sequence (ECMA-48 section 8.3.117).
+var sgrEscapePattern = regexp.MustCompile(`\x1b\[([0-9;]*)m`)
 
-type pen struct {
-	ink       string
+type textStyle struct {
+	color     string
 	bold, dim bool
 }
 
-// picture draws the captured lines, without trailing empty ones. The text style carries over from one line to the next.
-func picture(command, text string) string {
+// renderSVG draws the captured lines, without trailing empty ones. The text style carries over from one line to the next.
+func renderSVG(command, text string) string {
 	lines := strings.Split(text, "\n")
-	for len(lines) > 0 && strings.TrimSpace(rendition.ReplaceAllString(lines[len(lines)-1], "")) == "" {
+	for len(lines) > 0 && strings.TrimSpace(sgrEscapePattern.ReplaceAllString(lines[len(lines)-1], "")) == "" {
 		lines = lines[:len(lines)-1]
 	}
 	if command != "" {
@@ -38,35 +38,35 @@ func picture(command, text string) string {
 	}
 	columns := 0
 	for _, line := range lines {
-		columns = max(columns, utf8.RuneCountInString(strings.TrimRight(rendition.ReplaceAllString(line, ""), " ")))
+		columns = max(columns, utf8.RuneCountInString(strings.TrimRight(sgrEscapePattern.ReplaceAllString(line, ""), " ")))
 	}
-	width, height := int(float64(columns)*cellWidth)+2*margin, len(lines)*lineHeight+2*margin
+	width, height := int(float64(columns)*cellWidth)+2*imageMargin, len(lines)*lineHeight+2*imageMargin
 	var out strings.Builder
 	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" `, width, height, width, height)
 	fmt.Fprintf(&out, `font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, DejaVu Sans Mono, monospace" font-size="%d">`+"\n",
 		fontSize)
-	fmt.Fprintf(&out, `<rect width="100%%" height="100%%" rx="8" fill="%s"/>`+"\n", background)
-	var p pen
+	fmt.Fprintf(&out, `<rect width="100%%" height="100%%" rx="8" fill="%s"/>`+"\n", backgroundColor)
+	var p textStyle
 	for i, line := range lines {
-		p = drawLine(&out, p, line, margin+10+i*lineHeight)
+		p = drawLine(&out, p, line, imageMargin+10+i*lineHeight)
 	}
 	out.WriteString("</svg>\n")
 	return out.String()
 }
 
 // drawLine draws one line at y and returns the style at its end.
-func drawLine(out *strings.Builder, p pen, line string, y int) pen {
-	x, at := float64(margin), 0
+func drawLine(out *strings.Builder, p textStyle, line string, y int) textStyle {
+	x, at := float64(imageMargin), 0
 	draw := func(text string) {
 		if strings.TrimSpace(text) != "" {
-			p.write(out, text, x, y)
+			p.writeTextElement(out, text, x, y)
 		}
 		x += float64(utf8.RuneCountInString(text)) * cellWidth
 	}
-	for _, found := range rendition.FindAllStringSubmatchIndex(line, -1) {
+	for _, found := range sgrEscapePattern.FindAllStringSubmatchIndex(line, -1) {
 		draw(line[at:found[0]])
 		for parameter := range strings.SplitSeq(line[found[2]:found[3]], ";") {
-			p = p.rendered(parameter)
+			p = p.applySGRParameter(parameter)
 		}
 		at = found[1]
 	}
@@ -74,12 +74,12 @@ func drawLine(out *strings.Builder, p pen, line string, y int) pen {
 	return p
 }
 
-// rendered ignores parameters that the documented programs do not use.
-func (p pen) rendered(parameter string) pen {
-	inks := map[string]string{"31": "#e06c75", "32": "#7fbf7f", "33": "#d7b45f", "36": "#6fb3c0", "39": ""}
+// applySGRParameter ignores parameters that the documented programs do not use.
+func (p textStyle) applySGRParameter(parameter string) textStyle {
+	colors := map[string]string{"31": "#e06c75", "32": "#7fbf7f", "33": "#d7b45f", "36": "#6fb3c0", "39": ""}
 	switch parameter {
 	case "", "0":
-		return pen{}
+		return textStyle{}
 	case "1":
 		p.bold = true
 	case "2":
@@ -87,27 +87,27 @@ func (p pen) rendered(parameter string) pen {
 	case "22":
 		p.bold, p.dim = false, false
 	default:
-		if ink, known := inks[parameter]; known {
-			p.ink = ink
+		if color, known := colors[parameter]; known {
+			p.color = color
 		}
 	}
 	return p
 }
 
-// write draws text at x. textLength keeps the columns aligned if the viewer substitutes the font.
-func (p pen) write(out *strings.Builder, text string, x float64, y int) {
-	ink := p.ink
+// writeTextElement draws text at x. textLength keeps the columns aligned if the viewer substitutes the font.
+func (p textStyle) writeTextElement(out *strings.Builder, text string, x float64, y int) {
+	color := p.color
 	switch {
-	case ink == "" && p.dim:
-		ink = dimInk
-	case ink == "":
-		ink = plainInk
+	case color == "" && p.dim:
+		color = dimTextColor
+	case color == "":
+		color = defaultTextColor
 	}
 	weight := ""
 	if p.bold {
 		weight = ` font-weight="bold"`
 	}
-	fmt.Fprintf(out, `<text x="%.1f" y="%d" fill="%s"%s xml:space="preserve" textLength="%.1f">`, x, y, ink, weight,
+	fmt.Fprintf(out, `<text x="%.1f" y="%d" fill="%s"%s xml:space="preserve" textLength="%.1f">`, x, y, color, weight,
 		float64(utf8.RuneCountInString(text))*cellWidth)
 	_ = xml.EscapeText(out, []byte(text)) // writing to a strings.Builder cannot fail
 	out.WriteString("</text>\n")

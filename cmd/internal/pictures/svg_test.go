@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-func TestPicture(t *testing.T) {
+func TestRenderSVG(t *testing.T) {
 	t.Parallel()
-	got := picture("quorate plan", "\x1b[1mClusters\x1b[0m <3>\n  \x1b[2mdim\x1b[0m\x1b[32m+ create\x1b[39m it\n\x1b[31mstands\nstill "+
+	got := renderSVG("quorate plan", "\x1b[1mClusters\x1b[0m <3>\n  \x1b[2mdim\x1b[0m\x1b[32m+ create\x1b[39m it\n\x1b[31mstands\nstill "+
 		"red\x1b[0m\n\n  \n")
 	for _, want := range []string{
 		`>$</text>`, `> quorate plan</text>`,

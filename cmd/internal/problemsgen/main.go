@@ -21,13 +21,13 @@ func run(args []string) error {
 	if len(args) != 1 {
 		return errors.New("usage: problemsgen OUT.md")
 	}
-	if err := os.WriteFile(args[0], []byte(page()), 0o644); err != nil {
+	if err := os.WriteFile(args[0], []byte(renderProblemsPage()), 0o644); err != nil {
 		return fmt.Errorf("write the problems: %w", err)
 	}
 	return nil
 }
 
-const head = `# Validation problems
+const pageHeader = `# Validation problems
 
 This page lists the problems that ` + "`quorate validate`" +
 	` reports, by code. Codes are stable, so scripts can match on them, including in
@@ -38,11 +38,11 @@ such as a computed default. Each problem is reported with its line number, its f
 |---|---|---|
 `
 
-// page lists the problems in the order of [regions.Codes].
-func page() string {
+// renderProblemsPage lists the problems in the order of [regions.ProblemCodes].
+func renderProblemsPage() string {
 	var out strings.Builder
-	out.WriteString(head)
-	for _, c := range regions.Codes() {
+	out.WriteString(pageHeader)
+	for _, c := range regions.ProblemCodes() {
 		fmt.Fprintf(&out, "| `%s` | %s | %s |\n", c.Code, c.Severity, strings.ReplaceAll(c.Meaning, "|", `\|`))
 	}
 	return out.String()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestFresh(t *testing.T) {
+func TestProblemsPageIsUpToDate(t *testing.T) {
 	fresh := filepath.Join(t.TempDir(), "problems.md")
 	if err := run([]string{fresh}); err != nil {
 		t.Fatal(err)

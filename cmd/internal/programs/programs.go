@@ -13,34 +13,34 @@ import (
 // Command prepares an external program to run in dir, or in the working directory if dir is empty. Cancelling ctx kills the program and,
 // on Unix, its process group. secretEnvVars are removed from its environment to prevent accidental leaks. This is not a security
 // boundary, because the program runs as the same user.
-func Command(ctx context.Context, dir string, secrets []string, argv ...string) *exec.Cmd {
+func Command(ctx context.Context, dir string, secretEnvVars []string, argv ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...) //nolint:gosec // the operator names it, or the topology, as its owner wants
 	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		// Ignore case, as Windows does.
-		return name != "" && slices.ContainsFunc(secrets, func(secret string) bool { return strings.EqualFold(secret, name) })
+		return name != "" && slices.ContainsFunc(secretEnvVars, func(secret string) bool { return strings.EqualFold(secret, name) })
 	})
 	cmd.WaitDelay = time.Second // a background child may keep the output open
-	endTogether(cmd)
+	killProcessGroupOnCancel(cmd)
 	return cmd
 }
 
-// Ending is an io.Writer that keeps only the last [MaxTailBytes] of a program's output.
-type Ending []byte
+// OutputTail is an io.Writer that keeps only the last [MaxTailBytes] of a program's output.
+type OutputTail []byte
 
-// Longest is the capacity of an [OutputTail].
-const Longest = 400
+// MaxTailBytes is the capacity of an [OutputTail].
+const MaxTailBytes = 400
 
 // Write implements io.Writer.
-func (e *Ending) Write(p []byte) (int, error) {
-	*e = append(*e, p[max(0, len(p)-Longest):]...)
-	*e = slices.Delete(*e, 0, max(0, len(*e)-Longest))
+func (e *OutputTail) Write(p []byte) (int, error) {
+	*e = append(*e, p[max(0, len(p)-MaxTailBytes):]...)
+	*e = slices.Delete(*e, 0, max(0, len(*e)-MaxTailBytes))
 	return len(p), nil
 }
 
-// Reason returns ": " and the last line of output, or "" if there was no output.
-func (e *Ending) Reason() string {
+// ErrorSuffix returns ": " and the last line of output, or "" if there was no output.
+func (e *OutputTail) ErrorSuffix() string {
 	if line := LastLine(string(*e)); line != "" {
 		return ": " + strings.ToValidUTF8(line, "")
 	}

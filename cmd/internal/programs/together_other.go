@@ -4,5 +4,5 @@ package programs
 
 import "os/exec"
 
-// endTogether does nothing, because process groups are specific to Unix.
-func endTogether(*exec.Cmd) {}
+// killProcessGroupOnCancel does nothing, because process groups are specific to Unix.
+func killProcessGroupOnCancel(*exec.Cmd) {}

@@ -8,44 +8,49 @@ import (
 	"quorate.dev/quorate/planner/drill"
 )
 
-// drilled renders a drill's measurements, or nothing if there was no drill.
-func drilled(r Report) markup {
+// renderDrillSection renders a drill's measurements, or nothing if there was no drill.
+func renderDrillSection(r Report) safeHTML {
 	d := r.Drill
 	if d == nil {
 		return ""
 	}
-	when := scale{d.Times.Begun, d.Times.Whole}
-	when.upTo(r.Ended)
-	marks, legend := moments(d.Times, when)
-	return section("drill", "Downtime",
-		factList(
-			fact{"Drill", d.Drill}, fact{"Target", d.Lost}, fact{"Recovery time objective", d.Aim.String()},
-			fact{"Measured recovery time", recovered(*d)}, fact{"Writes", view.Writes(d.Writes)},
-			fact{"Predicted by simulation", d.Expected},
+	timeline := timeScale{d.Times.Begun, d.Times.Whole}
+	timeline.extendTo(r.Ended)
+	marks, legend := renderDrillEvents(d.Times, timeline)
+	return htmlSection("drill", "Downtime",
+		renderDefinitionList(
+			labeledValue{"Drill", d.Drill}, labeledValue{"Target", d.Lost}, labeledValue{"Recovery time objective",
+				d.RecoveryTimeObjective.String()},
+			labeledValue{"Measured recovery time", describeRecoveryTime(*d)}, labeledValue{"Writes", view.DescribeWriteLoss(d.Writes)},
+			labeledValue{"Predicted by simulation", d.Expected},
 		),
-		tag("ul", "legend soft", legend),
-		tag("ul", "legend soft", tag("li", "", key(bad), "Down"), tag("li", "", key(possible), "Possibly down (between two probes)"),
-			tag("li", "", key(""), "No downtime observed")),
-		tag("ul", "probes", each(d.Accounts, func(a drill.Account) markup { return asked(a, when, marks) })),
+		htmlElement("ul", "legend soft", legend),
+		htmlElement("ul", "legend soft", htmlElement("li", "", renderLegendSwatch(styleBad), "Down"), htmlElement("li", "",
+			renderLegendSwatch(stylePossiblyDown), "Possibly down (between two probes)"),
+			htmlElement("li", "", renderLegendSwatch(""), "No downtime observed")),
+		htmlElement("ul", "probes", renderEach(d.Accounts, func(a drill.ProbeReport) safeHTML {
+			return renderProbeResult(a, timeline,
+				marks)
+		})),
 	)
 }
 
-// moments renders a drill's events as timeline markers and as legend entries.
-func moments(at drill.Times, when scale) (marks, legend markup) {
+// renderDrillEvents renders a drill's events as timeline markers and as legend entries.
+func renderDrillEvents(at drill.Timeline, timeline timeScale) (marks, legend safeHTML) {
 	for _, m := range []struct {
-		at           time.Time
-		symbol, what string
+		at            time.Time
+		symbol, label string
 	}{{at.Struck, "▼", "Failure injected"}, {at.Ended, "▽", "Failure reverted"}, {at.Whole, "◆", "All replicas recovered"}} {
 		if !m.at.IsZero() {
-			marks += when.mark(m.at, m.symbol)
-			legend += tag("li", "", textf("%s %s at %s", m.symbol, m.what, view.Briefly(m.at.Sub(at.Begun))))
+			marks += timeline.renderMarker(m.at, m.symbol)
+			legend += htmlElement("li", "", escapeTextf("%s %s at %s", m.symbol, m.label, view.FormatDuration(m.at.Sub(at.Begun))))
 		}
 	}
 	return `<div class="events" aria-hidden="true">` + marks + "</div>\n", legend
 }
 
-func recovered(d Drill) string {
-	r := drill.Recovered(d.Accounts, d.Times)
+func describeRecoveryTime(d DrillResult) string {
+	r := drill.MeasureRecovery(d.Accounts, d.Times)
 	switch {
 	case d.Times.Struck.IsZero():
 		return ""
@@ -54,31 +59,32 @@ func recovered(d Drill) string {
 	case r.Most == 0:
 		return "no downtime observed"
 	}
-	return fmt.Sprintf("%s to %s", view.AtLeast(r.Least), view.AtMost(r.Most))
+	return fmt.Sprintf("%s to %s", view.FormatLowerBound(r.Least), view.FormatUpperBound(r.Most))
 }
 
-func asked(a drill.Account, when scale, marks markup) markup {
-	var spans, said markup
+func renderProbeResult(a drill.ProbeReport, timeline timeScale, marks safeHTML) safeHTML {
+	var spans, details safeHTML
 	for _, o := range a.Outages {
 		began, ended := o.After, o.Before
 		if began.IsZero() {
-			began = when.from
+			began = timeline.from
 		}
 		if ended.IsZero() {
-			ended = when.to
+			ended = timeline.to
 		}
-		spans += when.span(began, ended, possible) + when.span(o.Failed, o.Failing, bad)
-		said += tag("li", "", "Downtime: ", tag("b", "bad", text(view.Lasted(o))), " ", tag("small", "", text(o.Error)))
+		spans += timeline.renderSpan(began, ended, stylePossiblyDown) + timeline.renderSpan(o.Failed, o.Failing, styleBad)
+		details += htmlElement("li", "", "Downtime: ", htmlElement("b", "bad", escapeText(view.DescribeOutageDuration(o))), " ",
+			htmlElement("small", "", escapeText(o.Error)))
 	}
 	if len(a.Outages) == 0 {
-		said = tag("li", "", text("Downtime: "+view.Unseen(a)))
+		details = htmlElement("li", "", escapeText("Downtime: "+view.DescribeNoDowntime(a)))
 	}
 	if a.Blind > 0 {
-		said += tag("li", "", textf("Not measured for %s: the probe could not run", view.Briefly(a.Blind)))
+		details += htmlElement("li", "", escapeTextf("Not measured for %s: the probe could not run", view.FormatDuration(a.Blind)))
 	}
-	return tag("li", "",
-		tag("h3", "", text(a.Probe), unless(a.From, " "+tag("small", "", text("from "+a.From)))),
-		marks, strip(spans), when.axis(),
-		tag("ul", "", said, tag("li", "soft", textf("%d samples", a.Samples))),
+	return htmlElement("li", "",
+		htmlElement("h3", "", escapeText(a.Probe), omitIfEmpty(a.From, " "+htmlElement("small", "", escapeText("from "+a.From)))),
+		marks, renderTimelineBar(spans), timeline.renderAxis(),
+		htmlElement("ul", "", details, htmlElement("li", "soft", escapeTextf("%d samples", a.Samples))),
 	)
 }

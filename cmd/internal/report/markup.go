@@ -6,56 +6,60 @@ import (
 	"strings"
 )
 
-// markup is an HTML fragment. Untrusted text must be converted with escapeText.
-type markup string
+// safeHTML is an HTML fragment. Untrusted text must be converted with escapeText.
+type safeHTML string
 
-func text(s string) markup { return markup(html.EscapeString(s)) }
+func escapeText(s string) safeHTML { return safeHTML(html.EscapeString(s)) }
 
-func textf(format string, args ...any) markup { return text(fmt.Sprintf(format, args...)) }
+func escapeTextf(format string, args ...any) safeHTML {
+	return escapeText(fmt.Sprintf(format, args...))
+}
 
-// tag renders an element. It omits the class attribute if class is empty.
-func tag(name, class string, inner ...markup) markup {
+// htmlElement renders an element. It omits the class attribute if class is empty.
+func htmlElement(name, class string, inner ...safeHTML) safeHTML {
 	if class != "" {
 		class = ` class="` + html.EscapeString(class) + `"`
 	}
-	return markup("<"+name+class+">") + join(inner...) + markup("</"+name+">\n")
+	return safeHTML("<"+name+class+">") + concatHTML(inner...) + safeHTML("</"+name+">\n")
 }
 
-// unless returns m, or nothing if value is empty.
-func unless(empty string, m markup) markup {
-	if empty == "" {
+// omitIfEmpty returns m, or nothing if value is empty.
+func omitIfEmpty(value string, m safeHTML) safeHTML {
+	if value == "" {
 		return ""
 	}
 	return m
 }
 
-func join(parts ...markup) markup {
+func concatHTML(parts ...safeHTML) safeHTML {
 	var out strings.Builder
 	for _, p := range parts {
 		out.WriteString(string(p))
 	}
-	return markup(out.String())
+	return safeHTML(out.String())
 }
 
-func each[T any](list []T, show func(T) markup) markup {
-	parts := make([]markup, len(list))
+func renderEach[T any](list []T, render func(T) safeHTML) safeHTML {
+	parts := make([]safeHTML, len(list))
 	for i, item := range list {
-		parts[i] = show(item)
+		parts[i] = render(item)
 	}
-	return join(parts...)
+	return concatHTML(parts...)
 }
 
-// section renders a section that is labelled by its heading.
-func section(id, heading string, inner ...markup) markup {
+// htmlSection renders a section that is labelled by its heading.
+func htmlSection(id, heading string, inner ...safeHTML) safeHTML {
 	id = html.EscapeString(id)
-	return markup(`<section aria-labelledby="`+id+`"><h2 id="`+id+`">`) + text(heading) + "</h2>\n" + join(inner...) + "</section>\n"
+	return safeHTML(`<section aria-labelledby="`+id+`"><h2 id="`+id+`">`) + escapeText(heading) + "</h2>\n" + concatHTML(inner...) +
+		"</section>\n"
 }
 
-type fact struct{ name, text string }
+type labeledValue struct{ name, text string }
 
-// factList omits entries without a value.
-func factList(facts ...fact) markup {
-	return tag("dl", "facts", each(facts, func(f fact) markup {
-		return unless(f.text, tag("div", "", tag("dt", "", text(f.name)), tag("dd", "", text(f.text))))
+// renderDefinitionList omits entries without a value.
+func renderDefinitionList(facts ...labeledValue) safeHTML {
+	return htmlElement("dl", "facts", renderEach(facts, func(f labeledValue) safeHTML {
+		return omitIfEmpty(f.text, htmlElement("div", "", htmlElement("dt", "", escapeText(f.name)), htmlElement("dd", "",
+			escapeText(f.text))))
 	}))
 }

@@ -12,14 +12,14 @@ import (
 )
 
 //go:embed page.css
-var sheet string
+var stylesheet string
 
-// policy makes browsers block any request from the page.
-const policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
+// contentSecurityPolicy makes browsers block any request from the page.
+const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
 
-// page writes the report as a self-contained HTML page.
-func page(w io.Writer, r Report) error {
-	headline, tone := headline(r)
+// writeHTMLPage writes the report as a self-contained HTML page.
+func writeHTMLPage(w io.Writer, r Report) error {
+	headline, style := describeOutcome(r)
 	_, err := fmt.Fprintf(w, `<!DOCTYPE html>
 <html lang="en">
 <head>
@@ -36,81 +36,84 @@ func page(w io.Writer, r Report) error {
 %s</main>
 </body>
 </html>
-`, policy, text(strings.TrimPrefix(r.deployment()+": "+headline, ": ")), sheet, join(top(r, headline, tone), drilled(r), parts(r)))
+`, contentSecurityPolicy, escapeText(strings.TrimPrefix(r.deploymentName()+": "+headline, ": ")), stylesheet, concatHTML(renderHeader(r,
+		headline, style), renderDrillSection(r), renderAllPlans(r)))
 	return err
 }
 
-func (r Report) deployment() string {
+func (r Report) deploymentName() string {
 	if len(r.Parts) == 0 {
 		return ""
 	}
 	return r.Parts[0].Plan.Deployment
 }
 
-// top renders the outcome, the command's details and its timing.
-func top(r Report, headline string, colour tone) markup {
-	detail, sentence, took, code := r.Error, "", "", ""
+// renderHeader renders the outcome, the command's details and its timing.
+func renderHeader(r Report, headline string, style styleClass) safeHTML {
+	detail, sentence, duration, code := r.Error, "", "", ""
 	if r.Drill != nil {
-		detail, sentence = strings.Join(r.Drill.Reasons, "; "), r.Drill.Sentence
+		detail, sentence = strings.Join(r.Drill.Reasons, "; "), r.Drill.Summary
 	}
 	if !r.Ended.IsZero() {
-		took, code = view.Briefly(r.Ended.Sub(r.Began)), fmt.Sprint(r.Exit)
+		duration, code = view.FormatDuration(r.Ended.Sub(r.Began)), fmt.Sprint(r.Exit)
 	}
-	facts := []fact{
-		{"Deployment", r.deployment()},
+	facts := []labeledValue{
+		{"Deployment", r.deploymentName()},
 		{"Command", r.Command},
 		{"Run by", r.author},
 		{"Started", r.Began.UTC().Format(time.DateTime + " UTC")},
-		{"Duration", took},
+		{"Duration", duration},
 		{"Exit code", code},
 	}
 	for _, p := range r.Parts {
 		if p.Run != nil {
-			facts = append(facts, fact{"Run ID", p.Run.ID})
+			facts = append(facts, labeledValue{"Run ID", p.Run.ID})
 		}
 	}
-	return tag("header", string(colour),
-		unless(sentence, tag("p", "sentence", text(sentence))),
-		tag("h1", "", text(headline)),
-		each(imageChanges(r), func(c imageChange) markup { return tag("p", "", textf("Image: %s → %s", c.before, c.after)) }),
-		unless(detail, tag("p", "detail", text(detail))),
-		unless(r.Next, tag("p", "", tag("b", "plain", "Next:"), " ", text(r.Next))),
-	) + factList(append(facts, fact{"quorate version", r.Version})...)
+	return htmlElement("header", string(style),
+		omitIfEmpty(sentence, htmlElement("p", "sentence", escapeText(sentence))),
+		htmlElement("h1", "", escapeText(headline)),
+		renderEach(findImageChanges(r), func(c imageChange) safeHTML {
+			return htmlElement("p", "", escapeTextf("Image: %s → %s", c.before, c.after))
+		}),
+		omitIfEmpty(detail, htmlElement("p", "detail", escapeText(detail))),
+		omitIfEmpty(r.Next, htmlElement("p", "", htmlElement("b", "plain", "Next:"), " ", escapeText(r.Next))),
+	) + renderDefinitionList(append(facts, labeledValue{"quorate version", r.Version})...)
 }
 
-func headline(r Report) (string, tone) {
-	var last Part
+func describeOutcome(r Report) (string, styleClass) {
+	var last PlanRecord
 	if len(r.Parts) > 0 {
 		last = *r.Parts[len(r.Parts)-1]
 	}
 	switch {
 	case r.Drill != nil:
-		return "The drill " + r.Drill.Verdict.String(), drillTone(r.Drill.Verdict)
+		return "The drill " + r.Drill.Verdict.String(), drillVerdictStyle(r.Drill.Verdict)
 	case last.Plan != nil && len(last.Plan.Refusals) > 0:
-		return "Plan refused", bad
+		return "Plan refused", styleBad
 	case r.Ended.IsZero():
-		return operation(r) + " in progress (or the process was killed)", fair
+		return operationTitle(r) + " in progress (or the process was killed)", styleWarning
 	case r.Error != "" && last.Run != nil:
-		return operation(r) + " did not complete", bad
+		return operationTitle(r) + " did not complete", styleBad
 	case r.Error != "":
-		return "Stopped before making any changes", bad
+		return "Stopped before making any changes", styleBad
 	case last.Plan == nil:
-		return "No plan was created", plain
+		return "No plan was created", stylePlain
 	case last.Plan.Empty():
-		return "No changes", good
+		return "No changes", styleGood
 	case last.Run != nil:
-		return operation(r) + " complete", good
+		return operationTitle(r) + " complete", styleGood
 	}
-	return operation(r) + " planned", plain
+	return operationTitle(r) + " planned", stylePlain
 }
 
-func drillTone(v drill.Verdict) tone {
+func drillVerdictStyle(v drill.Verdict) styleClass {
 	switch v {
 	case drill.Passed:
-		return good
+		return styleGood
 	case drill.Failed:
-		return bad
+		return styleBad
 	case drill.Aborted, drill.Inconclusive:
 	}
-	return fair
+	return styleWarning
 }

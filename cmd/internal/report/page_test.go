@@ -13,13 +13,14 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestTitle(t *testing.T) {
+func TestPageTitleAndAuthor(t *testing.T) {
 	t.Parallel()
-	all := samples(t)
+	all := sampleReports(t)
 	rollback, scale := all["update"], all["update"]
 	rollback.Command = "quorate rollback"
-	scale.Parts = []*Part{{Run: &Run{}, Plan: &planner.Plan{
-		Promise: planner.Promise{InForce: true}, Summary: planner.Summary{Removed: 1}, Steps: []planner.Step{{Kind: planner.KindRemove}},
+	scale.Parts = []*PlanRecord{{Run: &RunRecord{}, Plan: &planner.Plan{
+		Promise: planner.SurvivalGoal{InForce: true}, Summary: planner.Summary{Removed: 1},
+		Steps: []planner.Step{{Kind: planner.KindDecommission}},
 	}}}
 	for want, r := range map[string]Report{
 		"Installation planned":                      all["plan"],
@@ -30,31 +31,31 @@ func TestTitle(t *testing.T) {
 		"Scale-down complete":                       scale,
 		"The drill failed":                          all["drill"],
 	} {
-		page := string(written(t, r, ".html"))
+		page := string(mustWriteReport(t, r, ".html"))
 		assert.Check(t, cmp.Contains(page, "<h1>"+want+"</h1>"))
 		assert.Check(t, cmp.Contains(page, "<dd>ana@laptop</dd>"), want)
 	}
-	assert.Check(t, cmp.Contains(New("quorate apply", "v1", time.Now).report.author, "@"))
+	assert.Check(t, cmp.Contains(NewRecorder("quorate apply", "v1", time.Now).report.author, "@"))
 }
 
-func TestVersions(t *testing.T) {
+func TestDescribeImageVersions(t *testing.T) {
 	t.Parallel()
 	for change, want := range map[imageChange]string{
 		{"host:5000/db:v1", "host:5000/db:v2@sha256:ab"}: "from v1 to v2",
 		{"db:v1", "mirror/db:v1"}:                        "from db:v1 to mirror/db:v1",
 		{"host:5000/db", "db:v2"}:                        "from host:5000/db to db:v2",
 	} {
-		assert.Equal(t, change.versions(), want)
+		assert.Equal(t, change.describeVersions(), want)
 	}
 }
 
-func TestToleranceLevelsDiffer(t *testing.T) {
+func TestFaultToleranceLevelsHaveDistinctStyles(t *testing.T) {
 	t.Parallel()
-	seen := map[tone]bool{}
-	for _, f := range append(regions.Failures(), regions.FailureNone) {
-		level := exposureTone(&rollout.Health{Exposure: regions.Exposure{Survives: map[regions.Failure]bool{f: true}}}, true)
+	seen := map[styleClass]bool{}
+	for _, f := range append(regions.FailureKinds(), regions.FailureNone) {
+		level := faultToleranceStyle(&rollout.Health{Exposure: regions.FaultTolerance{Survives: map[regions.Failure]bool{f: true}}}, true)
 		assert.Check(t, !seen[level], f)
-		assert.Check(t, cmp.Contains(sheet, "i."+string(level)+" {"))
+		assert.Check(t, cmp.Contains(stylesheet, "i."+string(level)+" {"))
 		seen[level] = true
 	}
 }
@@ -62,21 +63,21 @@ func TestToleranceLevelsDiffer(t *testing.T) {
 // Every probe's timeline has an axis, and events are drawn outside the bar.
 func TestDrillTimeline(t *testing.T) {
 	t.Parallel()
-	r := samples(t)["drill"]
-	section := string(drilled(r))
+	r := sampleReports(t)["drill"]
+	section := string(renderDrillSection(r))
 	assert.Equal(t, strings.Count(section, `class="axis"`), len(r.Drill.Accounts))
 	assert.Check(t, cmp.Contains(section, `<span style="left:33.33%">1m</span>`))
 	assert.Check(t, cmp.Contains(section, `<span style="left:33.33%">▼</span>`))
 	assert.Check(t, cmp.Contains(section, `<div class="strip" aria-hidden="true"></div>`), "a probe without downtime has an empty strip")
 }
 
-func TestTicks(t *testing.T) {
+func TestAxisTickLabels(t *testing.T) {
 	t.Parallel()
-	for whole, want := range map[time.Duration]string{
+	for total, want := range map[time.Duration]string{
 		time.Millisecond: "1s", 40 * time.Second: "10s", 3 * time.Minute: "1m", 2 * time.Hour: "30m", 3 * time.Hour: "1h",
 		49 * time.Hour: "10h",
 	} {
-		assert.Equal(t, tickLabel(tickInterval(whole)), want)
+		assert.Equal(t, tickLabel(tickInterval(total)), want)
 	}
-	assert.Equal(t, scale{start, start}.axis(), markup(""))
+	assert.Equal(t, timeScale{testStartTime, testStartTime}.renderAxis(), safeHTML(""))
 }

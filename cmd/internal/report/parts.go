@@ -13,244 +13,252 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func parts(r Report) markup {
-	var out markup
+func renderAllPlans(r Report) safeHTML {
+	var out safeHTML
 	for i, p := range r.Parts {
 		if len(r.Parts) > 1 {
-			out += tag("h2", "", textf("Plan %d of %d", i+1, len(r.Parts)))
+			out += htmlElement("h2", "", escapeTextf("Plan %d of %d", i+1, len(r.Parts)))
 		}
-		out += part(*p, fmt.Sprintf("-%d", i+1))
+		out += renderPlan(*p, fmt.Sprintf("-%d", i+1))
 	}
 	return out
 }
 
-func part(p Part, id string) markup {
-	var out markup
+func renderPlan(p PlanRecord, id string) safeHTML {
+	var out safeHTML
 	if !p.Plan.Empty() {
-		out = tag("p", "", text(p.Plan.Brief()))
+		out = htmlElement("p", "", escapeText(p.Plan.SummaryLine()))
 	}
 	if removal := p.Plan.Removal; removal != nil {
-		var facts []fact
-		for _, f := range view.RemovalFacts(removal) {
-			facts = append(facts, fact{f[0], f[1]})
+		var facts []labeledValue
+		for _, f := range view.DescribeRemoval(removal) {
+			facts = append(facts, labeledValue{f[0], f[1]})
 		}
-		out += factList(facts...)
+		out += renderDefinitionList(facts...)
 	}
 	if p.Run == nil {
-		out += outlook(p.Plan)
+		out += renderPlanEstimate(p.Plan)
 	}
 	if len(p.Plan.Refusals) > 0 {
-		out += section("refused"+id, "Why the plan was refused", tag("ul", "", each(p.Plan.Refusals, refusal)))
+		out += htmlSection("refused"+id, "Why the plan was refused", htmlElement("ul", "", renderEach(p.Plan.Refusals, renderRefusal)))
 	}
-	out += section("where"+id, "Clusters and replicas", tag("ul", "places", places(p)))
+	out += htmlSection("where"+id, "Clusters and replicas", htmlElement("ul", "places", renderClustersByRegion(p)))
 	if !p.Plan.Destroys {
-		out += section("exposed"+id, "Fault tolerance", exposed(p))
+		out += htmlSection("exposed"+id, "Fault tolerance", renderFaultTolerance(p))
 	}
 	if len(p.Plan.Steps) > 0 {
-		out += section("steps"+id, "Steps", tag("ol", "steps", steps(p)))
+		out += htmlSection("steps"+id, "Steps", htmlElement("ol", "steps", renderSteps(p)))
 	}
 	if len(p.Plan.Objects) > 0 {
-		out += section("changes"+id, "Object changes", each(view.GroupChanges(p.Plan.Objects), change))
+		out += htmlSection("changes"+id, "Object changes", renderEach(view.GroupChanges(p.Plan.Objects), renderObjectChange))
 	}
 	notes := slices.Clone(p.Plan.Notes)
 	if p.Run != nil {
 		notes = append(notes, p.Run.Notes...)
 	}
 	if len(notes) > 0 {
-		out += section("notes"+id, "Notes", tag("ul", "", each(notes, func(n string) markup {
-			return tag("li", "", tag("p", "", text(n)))
+		out += htmlSection("notes"+id, "Notes", htmlElement("ul", "", renderEach(notes, func(n string) safeHTML {
+			return htmlElement("li", "", htmlElement("p", "", escapeText(n)))
 		})))
 	}
 	return out
 }
 
-// outlook renders how long a plan takes, when it waits, and how to undo it.
-func outlook(p *planner.Plan) markup {
-	var facts []fact
+// renderPlanEstimate renders how long a plan takes, when it waits, and how to undo it.
+func renderPlanEstimate(p *planner.Plan) safeHTML {
+	var facts []labeledValue
 	for _, line := range view.OutlookLines(p.Outlook) {
-		facts = append(facts, fact{line.About, line.Text})
+		facts = append(facts, labeledValue{line.Label, line.Text})
 	}
 	if len(facts) == 0 {
 		return ""
 	}
-	return factList(facts...)
+	return renderDefinitionList(facts...)
 }
 
-func refusal(r planner.Refusal) markup {
-	return tag("li", "", tag("p", "", tag("b", "bad", text(r.Code)), " ", text(r.Message),
-		unless(r.Hint, "<br>"+tag("small", "", text(r.Hint)))))
+func renderRefusal(r planner.Refusal) safeHTML {
+	return htmlElement("li", "", htmlElement("p", "", htmlElement("b", "bad", escapeText(r.Code)), " ", escapeText(r.Message),
+		omitIfEmpty(r.Hint, "<br>"+htmlElement("small", "", escapeText(r.Hint)))))
 }
 
-// latest returns the last known state of the replicas, or nil if they were never observed.
-func (p Part) latest() *rollout.Health {
-	if p.Run == nil || len(p.Run.Changes) == 0 {
-		return p.First
+// latestHealth returns the last known state of the replicas, or nil if they were never observed.
+func (p PlanRecord) latestHealth() *rollout.Health {
+	if p.Run == nil || len(p.Run.HealthChanges) == 0 {
+		return p.InitialHealth
 	}
-	return p.Run.Changes[len(p.Run.Changes)-1].Health
+	return p.Run.HealthChanges[len(p.Run.HealthChanges)-1].Health
 }
 
-func places(p Part) markup {
-	var out, region markup
+func renderClustersByRegion(p PlanRecord) safeHTML {
+	var out, region safeHTML
 	for i, c := range p.Plan.Clusters {
-		region += cluster(c, p.latest())
+		region += renderCluster(c, p.latestHealth())
 		if last := i == len(p.Plan.Clusters)-1; last || p.Plan.Clusters[i+1].Region != c.Region {
-			out += tag("li", "", tag("h3", "", text(c.Region)), region)
+			out += htmlElement("li", "", htmlElement("h3", "", escapeText(c.Region)), region)
 			region = ""
 		}
 	}
 	return out
 }
 
-func cluster(c planner.ClusterView, seen *rollout.Health) markup {
-	var replicas markup
-	if seen != nil {
-		for _, r := range seen.Replicas {
+func renderCluster(c planner.ClusterView, health *rollout.Health) safeHTML {
+	var replicas safeHTML
+	if health != nil {
+		for _, r := range health.Replicas {
 			if r.ID.Cluster == c.Name {
-				replicas += tag("li", string(toneOf(r.State)), text(r.ID.Pod()), " ", tag("b", "", text(stateLabel(r.State))),
-					unless(r.Why, " "+tag("small", "", text(r.Why))))
+				replicas += htmlElement("li", string(replicaStateStyle(r.State)), escapeText(r.ID.Pod()), " ", htmlElement("b", "",
+					escapeText(replicaStateLabel(r.State))),
+					omitIfEmpty(r.Why, " "+htmlElement("small", "", escapeText(r.Why))))
 			}
 		}
 	}
-	return tag("div", "cluster", text(c.Name), " ", unless(c.Version, tag("small", "", text("Kubernetes "+c.Version))),
-		unless(c.Error, tag("b", "bad", "unreachable")+" "+tag("small", "", text(c.Error))), tag("ul", "", replicas))
+	return htmlElement("div", "cluster", escapeText(c.Name), " ", omitIfEmpty(c.Version, htmlElement("small", "",
+		escapeText("Kubernetes "+c.Version))),
+		omitIfEmpty(c.Error, htmlElement("b", "bad", "unreachable")+" "+htmlElement("small", "", escapeText(c.Error))),
+		htmlElement("ul", "", replicas))
 }
 
-// stateLabel returns the display name of a replica state. JSON uses the raw value.
-func stateLabel(s rollout.ReplicaState) string {
+// replicaStateLabel returns the display name of a replica state. JSON uses the raw value.
+func replicaStateLabel(s rollout.ReplicaState) string {
 	return cmp.Or(map[rollout.ReplicaState]string{
 		rollout.ReplicaServing: "ready", rollout.ReplicaStopping: "terminating", rollout.ReplicaLeaving: "decommissioning",
-		rollout.ReplicaAbsent: "no pod", rollout.ReplicaUnseen: "unreachable",
+		rollout.ReplicaAbsent: "no pod", rollout.ReplicaUnreachable: "unreachable",
 	}[s], string(s))
 }
 
-func toneOf(s rollout.ReplicaState) tone {
+func replicaStateStyle(s rollout.ReplicaState) styleClass {
 	switch s {
 	case rollout.ReplicaServing:
-		return good
-	case rollout.ReplicaStarting, rollout.ReplicaStopping, rollout.ReplicaLeaving, rollout.ReplicaUnseen:
-		return fair
+		return styleGood
+	case rollout.ReplicaStarting, rollout.ReplicaStopping, rollout.ReplicaLeaving, rollout.ReplicaUnreachable:
+		return styleWarning
 	case rollout.ReplicaFailing, rollout.ReplicaAbsent:
 	}
-	return bad
+	return styleBad
 }
 
-// exposed renders the fault tolerance in steady state, now, after the plan and during the run.
-func exposed(p Part) markup {
+// renderFaultTolerance renders the fault tolerance in steady state, now, after the plan and during the run.
+func renderFaultTolerance(p PlanRecord) safeHTML {
 	now := p.Plan.Promise.Now.String()
-	if seen := p.latest(); seen != nil {
-		now = exposure(seen)
+	if health := p.latestHealth(); health != nil {
+		now = describeFaultTolerance(health)
 	}
-	facts := []fact{{"In steady state", p.Plan.Promise.AtRest.String()}, {"Last observed", now}}
-	if after := view.Afterwards(p.Plan); after != "" {
-		facts = append(facts, fact{"After this plan", after})
+	facts := []labeledValue{{"In steady state", p.Plan.Promise.AtRest.String()}, {"Last observed", now}}
+	if after := view.DescribeFinalFaultTolerance(p.Plan); after != "" {
+		facts = append(facts, labeledValue{"After this plan", after})
 	}
-	out := factList(facts...)
-	if p.Run == nil || len(p.Run.Changes) == 0 {
+	out := renderDefinitionList(facts...)
+	if p.Run == nil || len(p.Run.HealthChanges) == 0 {
 		return out
 	}
-	when, spans := p.Run.scale(), markup("")
-	var kinds []string
-	lasted, colours := map[string]time.Duration{}, map[string]tone{}
-	for i, c := range p.Run.Changes {
-		end := when.to
-		if i+1 < len(p.Run.Changes) {
-			end = p.Run.Changes[i+1].At
+	timeline, spans := p.Run.timeRange(), safeHTML("")
+	var levels []string
+	durations, styles := map[string]time.Duration{}, map[string]styleClass{}
+	for i, c := range p.Run.HealthChanges {
+		end := timeline.to
+		if i+1 < len(p.Run.HealthChanges) {
+			end = p.Run.HealthChanges[i+1].At
 		}
-		kind := exposure(c.Health)
-		if colours[kind] == "" {
-			kinds, colours[kind] = append(kinds, kind), exposureTone(c.Health, p.Plan.Promise.InForce)
+		level := describeFaultTolerance(c.Health)
+		if styles[level] == "" {
+			levels, styles[level] = append(levels, level), faultToleranceStyle(c.Health, p.Plan.Promise.InForce)
 		}
-		lasted[kind] += end.Sub(c.At)
-		spans += when.span(c.At, end, colours[kind])
+		durations[level] += end.Sub(c.At)
+		spans += timeline.renderSpan(c.At, end, styles[level])
 	}
-	return out + tag("p", "soft", "Fault tolerance during the run, and the total time at each level:") +
-		tag("div", "levels", strip(spans), when.axis(), tag("ul", "", each(kinds, func(kind string) markup {
-			return tag("li", "", key(colours[kind]), textf("%s: %s", kind, view.Briefly(lasted[kind])))
-		})))
+	return out + htmlElement("p", "soft", "Fault tolerance during the run, and the total time at each level:") +
+		htmlElement("div", "levels", renderTimelineBar(spans), timeline.renderAxis(), htmlElement("ul", "", renderEach(levels,
+			func(level string) safeHTML {
+				return htmlElement("li", "", renderLegendSwatch(styles[level]), escapeTextf("%s: %s", level,
+					view.FormatDuration(durations[level])))
+			})))
 }
 
-func exposure(h *rollout.Health) string {
+func describeFaultTolerance(h *rollout.Health) string {
 	if h.Unsure {
 		return "unknown (full replication not yet confirmed by the database)"
 	}
 	return h.Exposure.String()
 }
 
-// exposureTone returns the style for a level of fault tolerance. Unavailability during installation is not shown as an error.
-func exposureTone(h *rollout.Health, promised bool) tone {
+// faultToleranceStyle returns the style for a level of fault tolerance. Unavailability during installation is not shown as an error.
+func faultToleranceStyle(h *rollout.Health, goalInForce bool) styleClass {
 	e := h.Exposure
 	switch {
-	case h.Unsure, !promised && !e.Available():
-		return plain
-	case !e.Available():
-		return bad
-	case e.Strongest() == regions.FailureNone:
-		return toleratesNothing
-	case e.Strongest() == regions.FailureNode:
-		return toleratesNode
-	case e.Strongest() == regions.FailureZone:
-		return toleratesZone
+	case h.Unsure, !goalInForce && !e.HasQuorum():
+		return stylePlain
+	case !e.HasQuorum():
+		return styleBad
+	case e.LargestTolerated() == regions.FailureNone:
+		return styleToleratesNothing
+	case e.LargestTolerated() == regions.FailureNode:
+		return styleToleratesNode
+	case e.LargestTolerated() == regions.FailureZone:
+		return styleToleratesZone
 	}
-	return toleratesRegion
+	return styleToleratesRegion
 }
 
-func steps(p Part) markup {
-	var out markup
+func renderSteps(p PlanRecord) safeHTML {
+	var out safeHTML
 	for i, s := range p.Plan.Steps {
-		how, said, bar := went(p.Run, s)
-		fails := view.MayFail(s)
-		out += tag("li", "",
-			tag("span", "number", textf("%d", i+1)),
-			tag("div", "", text(s.Summary), unless(s.Why, "<br>"+tag("small", "", text(s.Why))),
-				unless(said, "<br>"+tag("small", "", text(said)))), tag("div", "fails soft", how, unless(fails, "<br>"+text(fails))), bar)
+		status, message, bar := renderStepOutcome(p.Run, s)
+		tolerance := view.DescribeStepFaultTolerance(s)
+		out += htmlElement("li", "",
+			htmlElement("span", "number", escapeTextf("%d", i+1)),
+			htmlElement("div", "", escapeText(s.Summary), omitIfEmpty(s.Why, "<br>"+htmlElement("small", "", escapeText(s.Why))),
+				omitIfEmpty(message, "<br>"+htmlElement("small", "", escapeText(message)))), htmlElement("div", "fails soft", status,
+				omitIfEmpty(tolerance, "<br>"+escapeText(tolerance))), bar)
 	}
 	return out
 }
 
-// went returns a step's status, last message and timeline bar, or nothing if the step never started.
-func went(r *Run, planned planner.Step) (how markup, said string, bar markup) {
+// renderStepOutcome returns a step's status, last message and timeline bar, or nothing if the step never started.
+func renderStepOutcome(r *RunRecord, planned planner.Step) (status safeHTML, message string, bar safeHTML) {
 	if r == nil {
 		return "", "", ""
 	}
-	at := slices.IndexFunc(r.Steps, func(s Step) bool { return s.ID == planned.ID })
+	at := slices.IndexFunc(r.Steps, func(s StepRecord) bool { return s.ID == planned.ID })
 	if at < 0 {
 		return "", "", ""
 	}
-	s, when := r.Steps[at], r.scale()
+	s, timeline := r.Steps[at], r.timeRange()
 	end := s.Ended
 	if end.IsZero() {
-		end = when.to
+		end = timeline.to
 	}
-	colour, word := plain, map[State]tone{Running: fair, Failed: bad, Done: good, Skipped: good}[s.State]
+	style, statusStyle := stylePlain, map[StepState]styleClass{StepRunning: styleWarning, StepFailed: styleBad, StepDone: styleGood,
+		StepSkipped: styleGood}[s.State]
 	switch {
-	case s.State == Failed:
-		colour = bad
+	case s.State == StepFailed:
+		style = styleBad
 	case planned.Disruptive():
-		colour = fair
+		style = styleWarning
 	}
-	return tag("b", string(word), text(string(s.State))) + textf(" in %s", view.Briefly(end.Sub(s.Began))), s.Said,
-		strip(when.span(s.Began, end, colour))
+	return htmlElement("b", string(statusStyle), escapeText(string(s.State))) + escapeTextf(" in %s",
+			view.FormatDuration(end.Sub(s.Began))), s.Message,
+		renderTimelineBar(timeline.renderSpan(s.Began, end, style))
 }
 
-func change(g view.ChangeGroup) markup {
-	summary := tag("summary", "", textf("%s %s/%s ", g.Change.Action, g.Change.Object.Kind, g.Change.Object.Name),
-		tag("small", "", text(strings.Join(g.Clusters, ", "))))
+func renderObjectChange(g view.ChangeGroup) safeHTML {
+	summary := htmlElement("summary", "", escapeTextf("%s %s/%s ", g.Change.Action, g.Change.Object.Kind, g.Change.Object.Name),
+		htmlElement("small", "", escapeText(strings.Join(g.Clusters, ", "))))
 	if len(g.Change.Fields) == 0 {
 		return "<details open>" + summary + "</details>\n"
 	}
-	return tag("details", "", summary, tag("ul", "", each(g.Change.Fields, func(f planner.FieldChange) markup {
-		return tag("li", "", text(f.String()))
+	return htmlElement("details", "", summary, htmlElement("ul", "", renderEach(g.Change.Fields, func(f planner.FieldChange) safeHTML {
+		return htmlElement("li", "", escapeText(f.String()))
 	})))
 }
 
-// scale returns the period that the run is known to cover.
-func (r Run) scale() scale {
-	s := scale{r.Began, r.Ended}
-	for _, c := range r.Changes {
-		s.upTo(c.At)
+// timeRange returns the period that the run is known to cover.
+func (r RunRecord) timeRange() timeScale {
+	s := timeScale{r.Began, r.Ended}
+	for _, c := range r.HealthChanges {
+		s.extendTo(c.At)
 	}
 	for _, step := range r.Steps {
-		s.upTo(step.Ended)
+		s.extendTo(step.Ended)
 	}
 	return s
 }

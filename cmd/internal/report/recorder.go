@@ -20,26 +20,26 @@ type Recorder struct {
 	report Report
 }
 
-// New returns a Recorder for a command that starts now.
-func New(command, version string, now func() time.Time) *Recorder {
+// NewRecorder returns a Recorder for a command that starts now.
+func NewRecorder(command, version string, now func() time.Time) *Recorder {
 	return &Recorder{now: now, report: Report{
-		FormatVersion: FormatVersion, Type: "report", Command: command, Version: version, Began: now().UTC(), Parts: []*Part{},
-		author: (&session.Session{Env: os.Getenv}).Who(),
+		FormatVersion: FormatVersion, Type: "report", Command: command, Version: version, Began: now().UTC(), Parts: []*PlanRecord{},
+		author: (&session.Session{Env: os.Getenv}).CurrentUser(),
 	}}
 }
 
-// Plan records a plan and the replica health that it was built from, which is nil if it was not observed.
-func (c *Recorder) Plan(p *planner.Plan, first *rollout.Health) {
+// RecordPlan records a plan and the replica health that it was built from, which is nil if it was not observed.
+func (c *Recorder) RecordPlan(p *planner.Plan, initialHealth *rollout.Health) {
 	if c == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.report.Parts = append(c.report.Parts, &Part{Plan: p, First: first})
+	c.report.Parts = append(c.report.Parts, &PlanRecord{Plan: p, InitialHealth: initialHealth})
 }
 
-// Drill records a drill's measurements.
-func (c *Recorder) Drill(d Drill) {
+// RecordDrill records a drill's measurements.
+func (c *Recorder) RecordDrill(d DrillResult) {
 	if c == nil {
 		return
 	}
@@ -48,8 +48,8 @@ func (c *Recorder) Drill(d Drill) {
 	c.report.Drill = &d
 }
 
-// Event records an event of the latest plan's run.
-func (c *Recorder) Event(e rollout.Event) {
+// RecordEvent records an event of the latest plan's run.
+func (c *Recorder) RecordEvent(e rollout.Event) {
 	if c == nil {
 		return
 	}
@@ -60,68 +60,68 @@ func (c *Recorder) Event(e rollout.Event) {
 	}
 	part := c.report.Parts[len(c.report.Parts)-1]
 	if part.Run == nil {
-		part.Run = &Run{ID: e.Run, Began: e.Time, Steps: []Step{}, Changes: []Change{}}
+		part.Run = &RunRecord{ID: e.Run, Began: e.Time, Steps: []StepRecord{}, HealthChanges: []HealthChange{}}
 	}
-	part.Run.take(e)
+	part.Run.applyEvent(e)
 }
 
-func (r *Run) take(e rollout.Event) {
+func (r *RunRecord) applyEvent(e rollout.Event) {
 	switch e.Type {
 	case rollout.EventStepStart:
-		r.Steps = append(r.Steps, Step{ID: e.Step, State: Running, Began: e.Time})
+		r.Steps = append(r.Steps, StepRecord{ID: e.Step, State: StepRunning, Began: e.Time})
 	case rollout.EventStepWait:
-		r.step(e).Said = e.Message
+		r.stepForEvent(e).Message = e.Message
 	case rollout.EventStepDone:
-		r.end(e, Done)
+		r.finishStep(e, StepDone)
 	case rollout.EventStepSkip:
-		r.end(e, Skipped)
+		r.finishStep(e, StepSkipped)
 	case rollout.EventStepFail:
-		r.end(e, Failed)
-		r.step(e).Said = e.Message
+		r.finishStep(e, StepFailed)
+		r.stepForEvent(e).Message = e.Message
 	case rollout.EventNote:
 		r.Notes = append(r.Notes, e.Message)
 	case rollout.EventHealth:
-		r.Changes = append(r.Changes, Change{e.Time, e.Health})
+		r.HealthChanges = append(r.HealthChanges, HealthChange{e.Time, e.Health})
 	case rollout.EventRunEnd:
 		r.Ended, r.Result = e.Time, e.Message
 	case rollout.EventRunStart, rollout.EventFault:
 	}
 }
 
-// step returns the event's step, adding it if necessary: a step that was already done has no start event.
-func (r *Run) step(e rollout.Event) *Step {
-	i := slices.IndexFunc(r.Steps, func(s Step) bool { return s.ID == e.Step })
+// stepForEvent returns the event's step, adding it if necessary: a step that was already done has no start event.
+func (r *RunRecord) stepForEvent(e rollout.Event) *StepRecord {
+	i := slices.IndexFunc(r.Steps, func(s StepRecord) bool { return s.ID == e.Step })
 	if i < 0 {
-		r.Steps = append(r.Steps, Step{ID: e.Step, Began: e.Time})
+		r.Steps = append(r.Steps, StepRecord{ID: e.Step, Began: e.Time})
 		i = len(r.Steps) - 1
 	}
 	return &r.Steps[i]
 }
 
-func (r *Run) end(e rollout.Event, as State) {
-	s := r.step(e)
-	s.State, s.Ended, s.Said = as, e.Time, ""
+func (r *RunRecord) finishStep(e rollout.Event, state StepState) {
+	s := r.stepForEvent(e)
+	s.State, s.Ended, s.Message = state, e.Time, ""
 }
 
-// Ending is a command's exit code, error message and next step.
-type Ending struct {
-	Exit        int
+// CommandResult is a command's exit code, error message and next step.
+type CommandResult struct {
+	ExitCode    int
 	Error, Next string
 }
 
-// End records that the command has finished.
-func (c *Recorder) End(e Ending) {
+// RecordResult records that the command has finished.
+func (c *Recorder) RecordResult(e CommandResult) {
 	if c == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.report.Ended, c.report.Exit, c.report.Error, c.report.Next = c.now().UTC(), e.Exit, e.Error, e.Next
+	c.report.Ended, c.report.Exit, c.report.Error, c.report.Next = c.now().UTC(), e.ExitCode, e.Error, e.Next
 }
 
 // Write writes the report so far, in the format that the file extension selects.
-func (c *Recorder) Write(w io.Writer, ending string) error {
+func (c *Recorder) Write(w io.Writer, extension string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.report.write(w, ending)
+	return c.report.writeFormat(w, extension)
 }

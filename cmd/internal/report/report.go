@@ -29,88 +29,88 @@ type Report struct {
 	Error         string    `json:"error,omitempty"`
 	Next          string    `json:"next,omitempty"` // the suggested next step
 	// Parts lists the command's plans in order. After the loss of a cluster, a run continues with a new plan.
-	Parts []*Part `json:"parts"`
-	Drill *Drill  `json:"drill,omitempty"`
+	Parts []*PlanRecord `json:"parts"`
+	Drill *DrillResult  `json:"drill,omitempty"`
 
 	author string // user@host; only the HTML page shows it
 }
 
-// Part is a plan and, if it was executed, its run.
-type Part struct {
-	Plan  *planner.Plan   `json:"plan"`
-	First *rollout.Health `json:"first,omitempty"` // replica health when the plan was built
-	Run   *Run            `json:"run,omitempty"`
+// PlanRecord is a plan and, if it was executed, its run.
+type PlanRecord struct {
+	Plan          *planner.Plan   `json:"plan"`
+	InitialHealth *rollout.Health `json:"first,omitempty"` // replica health when the plan was built
+	Run           *RunRecord      `json:"run,omitempty"`
 }
 
-// Run is the record of a plan's execution.
-type Run struct {
-	ID      string    `json:"id"`
-	Began   time.Time `json:"began"`
-	Ended   time.Time `json:"ended,omitzero"`
-	Result  string    `json:"result,omitempty"` // "done", or why the run stopped early
-	Steps   []Step    `json:"steps"`            // in start order
-	Notes   []string  `json:"notes,omitempty"`
-	Changes []Change  `json:"changes"` // as reported by the clusters
+// RunRecord is the record of a plan's execution.
+type RunRecord struct {
+	ID            string         `json:"id"`
+	Began         time.Time      `json:"began"`
+	Ended         time.Time      `json:"ended,omitzero"`
+	Result        string         `json:"result,omitempty"` // "done", or why the run stopped early
+	Steps         []StepRecord   `json:"steps"`            // in start order
+	Notes         []string       `json:"notes,omitempty"`
+	HealthChanges []HealthChange `json:"changes"` // as reported by the clusters
 }
 
-// State is the status of a step.
-type State string
+// StepState is the status of a step.
+type StepState string
 
 // The states of a step.
 const (
-	Running State = "running"
-	Done    State = "done"
-	Skipped State = "skipped" // was already done
-	Failed  State = "failed"
+	StepRunning StepState = "running"
+	StepDone    StepState = "done"
+	StepSkipped StepState = "skipped" // was already done
+	StepFailed  StepState = "failed"
 )
 
-// Step is the record of one step's execution.
-type Step struct {
-	ID    string    `json:"id"`
-	State State     `json:"state"`
-	Began time.Time `json:"began"`
-	Ended time.Time `json:"ended,omitzero"`
-	Said  string    `json:"said,omitempty"` // the last wait message, or the error
+// StepRecord is the record of one step's execution.
+type StepRecord struct {
+	ID      string    `json:"id"`
+	State   StepState `json:"state"`
+	Began   time.Time `json:"began"`
+	Ended   time.Time `json:"ended,omitzero"`
+	Message string    `json:"said,omitempty"` // the last wait message, or the error
 }
 
-// Change is the replicas' health from a point in time onwards.
-type Change struct {
+// HealthChange is the replicas' health from a point in time onwards.
+type HealthChange struct {
 	At     time.Time       `json:"at"`
 	Health *rollout.Health `json:"health"`
 }
 
-// Drill holds a drill's measurements and verdict.
-type Drill struct {
-	Sentence string          `json:"sentence,omitempty"` // the result in one sentence
-	Drill    string          `json:"drill,omitempty"`    // such as region-loss
-	Run      string          `json:"run,omitempty"`
-	Who      string          `json:"who,omitempty"`
-	Lost     string          `json:"lost"`
-	Verdict  drill.Verdict   `json:"verdict"`
-	Reasons  []string        `json:"reasons,omitempty"`
-	Expected string          `json:"expected,omitempty"` // the simulator's prediction for the same failure
-	Aim      time.Duration   `json:"aim_ns"`
-	Times    drill.Times     `json:"times"`
-	Accounts []drill.Account `json:"accounts"`
-	Writes   *drill.Writes   `json:"writes,omitempty"` // nil if writes were not audited
+// DrillResult holds a drill's measurements and verdict.
+type DrillResult struct {
+	Summary               string              `json:"sentence,omitempty"` // the result in one sentence
+	Drill                 string              `json:"drill,omitempty"`    // such as region-loss
+	Run                   string              `json:"run,omitempty"`
+	Who                   string              `json:"who,omitempty"`
+	Lost                  string              `json:"lost"`
+	Verdict               drill.Verdict       `json:"verdict"`
+	Reasons               []string            `json:"reasons,omitempty"`
+	Expected              string              `json:"expected,omitempty"` // the simulator's prediction for the same failure
+	RecoveryTimeObjective time.Duration       `json:"aim_ns"`
+	Times                 drill.Timeline      `json:"times"`
+	Accounts              []drill.ProbeReport `json:"accounts"`
+	Writes                *drill.WriteAudit   `json:"writes,omitempty"` // nil if writes were not audited
 }
 
-// Endings returns the extensions of the supported report formats.
-func Endings() []string { return []string{".html", ".json", ".xml"} }
+// FileExtensions returns the extensions of the supported report formats.
+func FileExtensions() []string { return []string{".html", ".json", ".xml"} }
 
-func (r Report) write(w io.Writer, ending string) error {
-	switch ending {
+func (r Report) writeFormat(w io.Writer, extension string) error {
+	switch extension {
 	case ".html":
-		return page(w, r)
+		return writeHTMLPage(w, r)
 	case ".json":
-		return document(w, r)
+		return writeJSON(w, r)
 	case ".xml":
-		return junit(w, r)
+		return writeJUnit(w, r)
 	}
-	return fmt.Errorf("unsupported report format %q: use one of %s", ending, strings.Join(Endings(), ", "))
+	return fmt.Errorf("unsupported report format %q: use one of %s", extension, strings.Join(FileExtensions(), ", "))
 }
 
-func document(w io.Writer, r Report) error {
+func writeJSON(w io.Writer, r Report) error {
 	encoded, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err

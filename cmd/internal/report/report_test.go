@@ -24,71 +24,74 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const hostile = "</style></p><script>alert(1)</script><img src=http://other.example/x> \u202egnp.exe\x1b[31m"
+const maliciousText = "</style></p><script>alert(1)</script><img src=http://other.example/x> \u202egnp.exe\x1b[31m"
 
-var start = time.Date(2026, time.March, 1, 3, 0, 0, 0, time.UTC)
+var testStartTime = time.Date(2026, time.March, 1, 3, 0, 0, 0, time.UTC)
 
-// samples returns reports of simulated runs and of a drill, by name.
-func samples(t *testing.T) map[string]Report {
+// sampleReports returns reports of simulated runs and of a drill, by name.
+func sampleReports(t *testing.T) map[string]Report {
 	t.Helper()
 	s := session.Session{File: "../../../docs/examples/bank/topology.yaml"}
-	d, err := s.Load(t.Context())
+	d, err := s.LoadDeployment(t.Context())
 	assert.NilError(t, err)
-	model := fleet.New(d.Topology, fleet.Assumptions{Start: start, Restart: 30 * time.Second})
+	simulator := fleet.New(d.Topology, fleet.Assumptions{Start: testStartTime, Restart: 30 * time.Second})
 	planned := &Recorder{
-		now: model.Now, report: Report{
+		now: simulator.Now, report: Report{
 			FormatVersion: FormatVersion, Type: "report", Command: "quorate plan", Version: "v1",
-			Began: start, author: "ana@laptop",
+			Began: testStartTime, author: "ana@laptop",
 		},
 	}
-	ran := &Recorder{now: model.Now, report: planned.report}
-	ran.report.Command = "quorate apply"
-	in := model.Observe(d.Wanted())
+	applied := &Recorder{now: simulator.Now, report: planned.report}
+	applied.report.Command = "quorate apply"
+	in := simulator.Observe(d.DesiredInput())
 	plan := planner.Build(in)
-	planned.Plan(plan, rollout.HealthAtFirst(in, plan))
-	ran.Plan(plan, rollout.HealthAtFirst(in, plan))
-	assert.NilError(t, model.Run(context.Background(), in, plan, "20260301T030000Z-abc", ran.Event))
-	ran.Event(rollout.Event{Type: rollout.EventNote, Message: hostile})
-	planned.End(Ending{})
-	ran.End(Ending{})
-	stopped := ran.report
-	stopped.Exit, stopped.Error, stopped.Next = 1, "update use1/bank-1: gave up: "+hostile, "run the same command again"
-	drilled := ran.report
-	drilled.Ended = start.Add(3 * time.Minute)
-	drilled.Command, drilled.Exit, drilled.Error, drilled.Drill = "quorate drill run", 13, "the drill failed", sampleDrill(drilled)
+	planned.RecordPlan(plan, rollout.InitialHealth(in, plan))
+	applied.RecordPlan(plan, rollout.InitialHealth(in, plan))
+	assert.NilError(t, simulator.Run(context.Background(), in, plan, "20260301T030000Z-abc", applied.RecordEvent))
+	applied.RecordEvent(rollout.Event{Type: rollout.EventNote, Message: maliciousText})
+	planned.RecordResult(CommandResult{})
+	applied.RecordResult(CommandResult{})
+	stopped := applied.report
+	stopped.Exit, stopped.Error, stopped.Next = 1, "update use1/bank-1: gave up: "+maliciousText, "run the same command again"
+	drillReport := applied.report
+	drillReport.Ended = testStartTime.Add(3 * time.Minute)
+	drillReport.Command, drillReport.Exit, drillReport.Error, drillReport.Drill = "quorate drill run", 13, "the drill failed",
+		sampleDrillResult(drillReport)
 	return map[string]Report{
-		"plan": planned.report, "run": ran.report, "stopped": stopped, "drill": drilled, "update": sampleUpdate(t, model, s.File),
+		"plan": planned.report, "run": applied.report, "stopped": stopped, "drill": drillReport, "update": sampleUpdateReport(t,
+			simulator, s.File),
 	}
 }
 
-// sampleUpdate returns the report of an image update of the deployment that is installed in the simulator.
-func sampleUpdate(t *testing.T, model *fleet.Fleet, topology string) Report {
+// sampleUpdateReport returns the report of an image update of the deployment that is installed in the simulator.
+func sampleUpdateReport(t *testing.T, simulator *fleet.Simulator, topology string) Report {
 	t.Helper()
 	installed, err := os.ReadFile(topology)
 	assert.NilError(t, err)
 	s := session.Session{File: filepath.Join(t.TempDir(), "topology.yaml")}
 	assert.NilError(t, os.WriteFile(s.File, bytes.Replace(installed, []byte(":v25.4.0"), []byte(":v25.4.1"), 1), 0o600))
-	d, err := s.Load(t.Context())
+	d, err := s.LoadDeployment(t.Context())
 	assert.NilError(t, err)
-	r := New("quorate apply", "v1", model.Now)
+	r := NewRecorder("quorate apply", "v1", simulator.Now)
 	r.report.author = "ana@laptop"
-	in := model.Observe(d.Wanted())
+	in := simulator.Observe(d.DesiredInput())
 	plan := planner.Build(in)
-	r.Plan(plan, rollout.HealthAtFirst(in, plan))
-	assert.NilError(t, model.Run(t.Context(), in, plan, "20260301T040000Z-def", r.Event))
-	r.End(Ending{})
+	r.RecordPlan(plan, rollout.InitialHealth(in, plan))
+	assert.NilError(t, simulator.Run(t.Context(), in, plan, "20260301T040000Z-def", r.RecordEvent))
+	r.RecordResult(CommandResult{})
 	return r.report
 }
 
-func sampleDrill(r Report) *Drill {
+func sampleDrillResult(r Report) *DrillResult {
 	at := func(seconds int) time.Time { return r.Began.Add(time.Duration(seconds) * time.Second) }
-	out := drill.Outage{After: at(60), Failed: at(61), Failing: at(95), Before: at(97), Samples: 70, Error: "503 " + hostile}
-	return &Drill{
+	out := drill.Outage{After: at(60), Failed: at(61), Failing: at(95), Before: at(97), Samples: 70, Error: "503 " + maliciousText}
+	return &DrillResult{
 		Lost: "eu", Verdict: drill.Failed, Reasons: []string{"recovery took at least 35s, which exceeds the recovery time objective of " +
 			"30s"},
-		Aim:      30 * time.Second,
-		Expected: "The database kept its quorum.", Times: drill.Times{Begun: r.Began, Struck: at(60), Ended: at(120), Whole: at(150)},
-		Accounts: []drill.Account{
+		RecoveryTimeObjective: 30 * time.Second,
+		Expected:              "The database kept its quorum.", Times: drill.Timeline{Begun: r.Began, Struck: at(60), Ended: at(120),
+			Whole: at(150)},
+		Accounts: []drill.ProbeReport{
 			{Probe: "the database", From: "us-east1", Interval: time.Second, Samples: 200, Unseen: time.Second},
 			{
 				Probe: "https://shop.example.com/healthz", Interval: 500 * time.Millisecond, Samples: 400, Outages: []drill.Outage{out},
@@ -98,17 +101,17 @@ func sampleDrill(r Report) *Drill {
 	}
 }
 
-func written(t *testing.T, r Report, ending string) []byte {
+func mustWriteReport(t *testing.T, r Report, extension string) []byte {
 	t.Helper()
 	var text bytes.Buffer
-	assert.NilError(t, r.write(view.NewDoor(&text), ending))
+	assert.NilError(t, r.writeFormat(view.NewSanitizingWriter(&text), extension))
 	return text.Bytes()
 }
 
-func TestPage(t *testing.T) {
+func TestHTMLIsSelfContainedAndEscaped(t *testing.T) {
 	t.Parallel()
-	for name, r := range samples(t) {
-		document, err := html.Parse(strings.NewReader(string(written(t, r, ".html"))))
+	for name, r := range sampleReports(t) {
+		document, err := html.Parse(strings.NewReader(string(mustWriteReport(t, r, ".html"))))
 		assert.NilError(t, err)
 		var texts strings.Builder
 		headings := 0
@@ -130,53 +133,54 @@ func TestPage(t *testing.T) {
 		}
 		assert.Equal(t, headings, 1, name)
 		assert.Assert(t, !strings.ContainsAny(texts.String(), "\u202e\x1b"), "%s contains control characters", name)
-		foreseen := strings.Contains(texts.String(), "\nUndo\n")
-		assert.Equal(t, foreseen, name == "plan", "%s: only a plan should have an Undo section", name)
+		hasUndoHint := strings.Contains(texts.String(), "\nUndo\n")
+		assert.Equal(t, hasUndoHint, name == "plan", "%s: only a plan should have an Undo section", name)
 		if name != "plan" && name != "update" {
 			assert.Assert(t, strings.Contains(texts.String(), "<script>alert(1)</script>"), "%s does not show the untrusted text", name)
 		}
 	}
 }
 
-func TestDocument(t *testing.T) {
+func TestJSONReportRoundTrip(t *testing.T) {
 	t.Parallel()
-	r := samples(t)["run"]
+	r := sampleReports(t)["run"]
 	var back Report
-	assert.NilError(t, json.Unmarshal(written(t, r, ".json"), &back))
+	assert.NilError(t, json.Unmarshal(mustWriteReport(t, r, ".json"), &back))
 	assert.Equal(t, back.FormatVersion, FormatVersion)
 	run := back.Parts[0].Run
 	assert.Equal(t, len(run.Steps), len(back.Parts[0].Plan.Steps))
 	for _, s := range run.Steps {
-		assert.Assert(t, s.State == Done || s.State == Skipped, "%s is %s", s.ID, s.State)
+		assert.Assert(t, s.State == StepDone || s.State == StepSkipped, "%s is %s", s.ID, s.State)
 		assert.Assert(t, !s.Ended.Before(s.Began))
 	}
-	assert.Assert(t, len(run.Changes) > 1)
+	assert.Assert(t, len(run.HealthChanges) > 1)
 }
 
 // Some tools show only one test of each name, and some show a failure's content instead of its attribute.
-func TestJUnitOfRefusals(t *testing.T) {
+func TestJUnitReportsEachRefusal(t *testing.T) {
 	t.Parallel()
 	plan := planner.Plan{
 		Deployment: "bank", Refusals: []planner.Refusal{
 			{Code: "certificates-unfit", Message: "one"}, {Code: "certificates-unfit", Message: "two"},
 		},
 	}
-	var got suites
-	assert.NilError(t, xml.Unmarshal(written(t, Report{Command: "quorate plan", Parts: []*Part{{Plan: &plan}}}, ".xml"), &got))
+	var got junitTestSuites
+	assert.NilError(t, xml.Unmarshal(mustWriteReport(t, Report{Command: "quorate plan", Parts: []*PlanRecord{{Plan: &plan}}}, ".xml"),
+		&got))
 	cases := got.Suites[0].Cases
 	assert.Equal(t, len(cases), 2)
 	assert.Assert(t, cases[0].Name != cases[1].Name)
-	assert.DeepEqual(t, *cases[1].Failure, problem{"two", "two"})
+	assert.DeepEqual(t, *cases[1].Failure, junitProblem{"two", "two"})
 }
 
-func TestJUnit(t *testing.T) {
+func TestJUnitCountsMatchTestCases(t *testing.T) {
 	t.Parallel()
-	all := samples(t)
+	all := sampleReports(t)
 	for name, want := range map[string]struct{ failures, errors, skipped int }{
 		"plan": {}, "run": {}, "stopped": {failures: 1}, "drill": {failures: 1},
 	} {
-		var got suites
-		assert.NilError(t, xml.Unmarshal(written(t, all[name], ".xml"), &got))
+		var got junitTestSuites
+		assert.NilError(t, xml.Unmarshal(mustWriteReport(t, all[name], ".xml"), &got))
 		failures, broken, skipped := 0, 0, 0
 		for _, s := range got.Suites {
 			assert.Equal(t, s.Tests, len(s.Cases))
@@ -186,11 +190,13 @@ func TestJUnit(t *testing.T) {
 	}
 }
 
-func TestWhatMayFailAfterwards(t *testing.T) {
+func TestShowsFaultToleranceAfterMembershipChange(t *testing.T) {
 	t.Parallel()
-	after := regions.Exposure{Survives: map[regions.Failure]bool{regions.FailureNode: true}, Slack: 7}
-	step := planner.Step{Kind: planner.KindRemove, Exposure: &after}
-	assert.Assert(t, strings.Contains(string(exposed(Part{Plan: &planner.Plan{Steps: []planner.Step{step}}})), after.String()))
+	after := regions.FaultTolerance{Survives: map[regions.Failure]bool{regions.FailureNode: true}, Slack: 7}
+	step := planner.Step{Kind: planner.KindDecommission, Exposure: &after}
+	assert.Assert(t, strings.Contains(string(renderFaultTolerance(PlanRecord{Plan: &planner.Plan{Steps: []planner.Step{step}}})),
+		after.String()))
 	step.Payload.Replaces = true
-	assert.Assert(t, !strings.Contains(string(exposed(Part{Plan: &planner.Plan{Steps: []planner.Step{step}}})), after.String()))
+	assert.Assert(t, !strings.Contains(string(renderFaultTolerance(PlanRecord{Plan: &planner.Plan{Steps: []planner.Step{step}}})),
+		after.String()))
 }

@@ -7,26 +7,26 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// operation names what the command did or planned, as a capitalised noun phrase: "Update from v1 to v2".
-func operation(r Report) string {
+// operationTitle names what the command did or planned, as a capitalised noun phrase: "Update from v1 to v2".
+func operationTitle(r Report) string {
 	name, known := map[string]string{
 		"adopt": "Adoption", "certs renew": "Certificate renewal", "certs rotate": "Certificate rotation", "destroy": "Uninstallation",
 		"drill run": "Drill", "evacuate": "Region evacuation", "finalize": "Upgrade finalization", "release": "Partition release",
 		"replace": "Replica replacement", "restart": "Restart", "restore": "Region restore", "rollback": "Rollback",
 		"volumes delete": "Deletion of retained volumes",
 	}[strings.TrimPrefix(r.Command, "quorate ")]
-	changes := imageChanges(r)
+	changes := findImageChanges(r)
 	if !known {
-		name = plannedOperation(r, len(changes) > 0)
+		name = operationTitleFromSteps(r, len(changes) > 0)
 	}
 	if len(changes) == 1 {
-		return name + " " + changes[0].versions()
+		return name + " " + changes[0].describeVersions()
 	}
 	return name
 }
 
-// plannedOperation names the operation by its steps, for commands such as apply that can do many things.
-func plannedOperation(r Report, newImage bool) string {
+// operationTitleFromSteps names the operation by its steps, for commands such as apply that can do many things.
+func operationTitleFromSteps(r Report, newImage bool) string {
 	var steps []planner.Step
 	var added, removed bool
 	for _, p := range r.Parts {
@@ -49,7 +49,7 @@ func plannedOperation(r Report, newImage bool) string {
 	}{
 		{"scale-up", added},
 		{"scale-down", removed},
-		{"volume expansion", has(planner.KindGrow) || has(planner.KindRemount)},
+		{"volume expansion", has(planner.KindExpandPVC) || has(planner.KindRemount)},
 		{"update", newImage || slices.ContainsFunc(steps, updatesReplica)}, // last, because the versions follow it
 	} {
 		if o.applies {
@@ -67,8 +67,8 @@ func updatesReplica(s planner.Step) bool { return s.Traits().Renews && s.Disrupt
 
 type imageChange struct{ before, after string }
 
-// imageChanges returns the distinct image changes in the StatefulSets of all plans.
-func imageChanges(r Report) []imageChange {
+// findImageChanges returns the distinct image changes in the StatefulSets of all plans.
+func findImageChanges(r Report) []imageChange {
 	var out []imageChange
 	for _, p := range r.Parts {
 		for _, o := range p.Plan.Objects {
@@ -85,8 +85,8 @@ func imageChanges(r Report) []imageChange {
 	return out
 }
 
-// versions describes the change by its tags, or by the full image names if the tags do not tell them apart.
-func (c imageChange) versions() string {
+// describeVersions describes the change by its tags, or by the full image names if the tags do not tell them apart.
+func (c imageChange) describeVersions() string {
 	if before, after := imageTag(c.before), imageTag(c.after); before != "" && after != "" && before != after {
 		return "from " + before + " to " + after
 	}

@@ -27,11 +27,11 @@ func run(args []string) error {
 	}
 	comments := map[string]string{}
 	for _, file := range args[1:] {
-		if err := addComments(comments, file); err != nil {
+		if err := collectTypeComments(comments, file); err != nil {
 			return err
 		}
 	}
-	out, err := regions.Schema(func(typeName, fieldName string) string { return comments[typeName+"."+fieldName] })
+	out, err := regions.JSONSchema(func(typeName, fieldName string) string { return comments[typeName+"."+fieldName] })
 	if err != nil {
 		return err
 	}
@@ -41,8 +41,8 @@ func run(args []string) error {
 	return nil
 }
 
-// addComments adds the comments of a file's types (key "Type.") and fields (key "Type.Field") to out.
-func addComments(out map[string]string, file string) error {
+// collectTypeComments adds the comments of a file's types (key "Type.") and fields (key "Type.Field") to out.
+func collectTypeComments(out map[string]string, file string) error {
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
 	if err != nil {
 		return fmt.Errorf("read the types: %w", err)
@@ -54,30 +54,30 @@ func addComments(out map[string]string, file string) error {
 		}
 		for _, spec := range general.Specs {
 			if named, ok := spec.(*ast.TypeSpec); ok {
-				out[named.Name.Name+"."] = oneLine(general.Doc)
-				addFields(out, named)
+				out[named.Name.Name+"."] = flattenComment(general.Doc)
+				collectFieldComments(out, named)
 			}
 		}
 	}
 	return nil
 }
 
-func addFields(out map[string]string, named *ast.TypeSpec) {
+func collectFieldComments(out map[string]string, named *ast.TypeSpec) {
 	structure, ok := named.Type.(*ast.StructType)
 	if !ok {
 		return
 	}
 	for _, f := range structure.Fields.List {
 		for _, name := range f.Names {
-			text := oneLine(f.Doc)
+			text := flattenComment(f.Doc)
 			if text == "" {
-				text = oneLine(f.Comment)
+				text = flattenComment(f.Comment)
 			}
 			out[named.Name.Name+"."+name.Name] = text
 		}
 	}
 }
 
-func oneLine(comment *ast.CommentGroup) string {
+func flattenComment(comment *ast.CommentGroup) string {
 	return strings.Join(strings.Fields(comment.Text()), " ")
 }

@@ -8,13 +8,13 @@
   tests: [planner/fleet]
 - bug: a write does not ask for the lock
   file: planner/rollout/lock.go
-  was: "\tif l.electorate.Carries(l.fresh) {"
-  is: "\tif l.ended == nil {"
+  was: "\tif l.quorum.HasMajority(l.isLeaseFresh) {"
+  is: "\tif l.done == nil {"
   tests: [planner/fleet]
 - bug: a lost lock is not lost for good
   file: planner/rollout/lock.go
-  was: "\t\tl.ended = errors.Join(slices.Collect(maps.Values(l.taken))...)"
-  is: "\t\tl.ended = nil"
+  was: "\t\tl.lostErr = errors.Join(slices.Collect(maps.Values(l.lostLeases))...)"
+  is: "\t\tl.lostErr = nil"
   tests: [planner/fleet]
 - bug: half of the regions are a majority
   file: regions/electorate.go
@@ -23,13 +23,13 @@
   tests: [regions]
 - bug: while the electorate changes, the new voters decide alone
   file: regions/electorate.go
-  was: "\treturn majority(e.Voters, has) && (len(e.Former) == 0 || majority(e.Former, has))"
-  is: "\treturn majority(e.Voters, has)"
+  was: "\treturn isMajority(e.Voters, has) && (len(e.Former) == 0 || isMajority(e.Former, has))"
+  is: "\treturn isMajority(e.Voters, has)"
   tests: [regions, planner/fleet]
 - bug: the electorate changes in one move
   file: regions/electorate.go
-  was: "\treturn Electorate{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false"
-  is: "\treturn Electorate{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters}, false"
+  was: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false"
+  is: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters}, false"
   tests: [regions, planner/fleet]
 - bug: of two electorates the older one counts
   file: regions/electorate.go
@@ -38,13 +38,13 @@
   tests: [regions, planner/fleet]
 - bug: a Lease that alone names its cluster as the only voter decides
   file: regions/standing.go
-  was: "return Standing{Electorate: newest, Beside: &file, By: by}"
-  is: "return Standing{Electorate: newest}"
+  was: "return EffectiveLockQuorum{Electorate: newest, Beside: &fromTopology, By: by}"
+  is: "return EffectiveLockQuorum{Electorate: newest}"
   tests: [regions]
 - bug: what any cluster tells counts in all
   file: regions/votes.go
   was: "\t\tif 2*len(clusters) > c.voters {"
-  is: "\t\tif len(clusters) > 0 && (word != \"\" || len(c.by) == 1) {"
+  is: "\t\tif len(clusters) > 0 && (key != \"\" || len(c.clustersByValue) == 1) {"
   tests: [regions]
 - bug: two runs have the same epoch
   file: planner/rollout/fence.go
@@ -58,17 +58,17 @@
   tests: [regions/kube]
 - bug: no StatefulSet is marked
   file: planner/rollout/fence.go
-  was: "\treturn c.markSets(ctx, epoch)"
+  was: "\treturn c.fenceStatefulSets(ctx, epoch)"
   is: "\treturn nil"
   tests: [planner/fleet]
 - bug: a run that was overtaken does not notice
   file: planner/rollout/fence.go
-  was: "\t\t\tif regions.LaterEpoch(set.Epoch, l.epoch()) {"
-  is: "\t\t\tif set.Epoch < 0 {"
+  was: "\t\t\tif regions.IsLaterEpoch(sts.Epoch, l.currentEpoch()) {"
+  is: "\t\t\tif sts.Epoch < 0 {"
   tests: [planner/fleet]
 - bug: a run without a majority changes who decides
   file: planner/rollout/fence.go
-  was: "\t\tif err != nil || len(c.givenUp()) > 0 {"
+  was: "\t\tif err != nil || len(c.excludedRegions()) > 0 {"
   is: "\t\tif err != nil {"
   tests: [planner/fleet]
 - bug: replicas that are down elsewhere are not counted
@@ -78,18 +78,18 @@
   tests: [planner/fleet]
 - bug: the promise is not held against live health
   file: planner/rollout/guard.go
-  was: "\tif reason := planner.BreaksPromise(exposure, b.plan.PromisedMeanwhile()); reason != \"\" {"
-  is: "\tif reason := planner.BreaksPromise(exposure, b.plan.PromisedMeanwhile()); reason == \"never\" {"
+  was: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason != \"\" {"
+  is: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason == \"never\" {"
   tests: [planner/fleet]
 - bug: a controller that is behind is not waited for
   file: planner/rollout/guard.go
-  was: "\t\t\tif set.ObservedGeneration < set.Generation {"
-  is: "\t\t\tif set.ObservedGeneration < 0 {"
+  was: "\t\t\tif sts.ObservedGeneration < sts.Generation {"
+  is: "\t\t\tif sts.ObservedGeneration < 0 {"
   tests: [planner/fleet]
 - bug: a silent cluster does not stop an act
   file: planner/rollout/guard.go
-  was: "\tmissing := fresh.silent(g.clusters())"
-  is: "\tmissing := fresh.silent(nil)"
+  was: "\tmissing := fresh.describeUnreachable(g.activeClusters())"
+  is: "\tmissing := fresh.describeUnreachable(nil)"
   tests: [planner/fleet]
 - bug: every replica counts as beyond help
   file: planner/rollout/guard.go
@@ -98,8 +98,8 @@
   tests: [planner/fleet]
 - bug: the database is not asked before a replica is taken down
   file: planner/rollout/guard.go
-  was: "\tasks := len(targets) > 0 && g.asksGate(fresh, targets)"
-  is: "\tasks := false"
+  was: "\tchecksHealth := len(targets) > 0 && g.needsHealthCheck(fresh, targets)"
+  is: "\tchecksHealth := false"
   tests: [planner/fleet]
 - bug: a replica that is about to be replaced counts as up
   file: planner/rollout/unhealthy.go
@@ -108,28 +108,28 @@
   tests: [planner/fleet]
 - bug: a partition is moved whatever happened since the look
   file: planner/rollout/pools.go
-  was: "SetRollout(ctx, p.step.Cluster, set.Name, replicas, partition, set.ResourceVersion)"
-  is: "SetRollout(ctx, p.step.Cluster, set.Name, replicas, partition, \"\")"
+  was: "SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, sts.ResourceVersion)"
+  is: "SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, \"\")"
   tests: [planner/fleet]
 - bug: somebody else's pod template is rolled out
   file: planner/rollout/planned.go
-  was: "\tif changed := planner.Changed(cluster, *set, x.plannedTemplate(cluster, set)); changed != nil {"
-  is: "\tif changed := planner.Changed(cluster, *set, x.plannedTemplate(cluster, set)); changed != nil && x.plan == nil {"
+  was: "\tif changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil {"
+  is: "\tif changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil && x.plan == nil {"
   tests: [planner/fleet]
 - bug: a paused run goes on
   file: planner/rollout/permission.go
-  was: "\tif by := g.paused(v); by != \"\" && !g.policy.ignorePause {"
-  is: "\tif by := g.paused(v); by != \"\" && g.Run == \"\" {"
+  was: "\tif by := g.describePause(v); by != \"\" && !g.policy.ignorePause {"
+  is: "\tif by := g.describePause(v); by != \"\" && g.Run == \"\" {"
   tests: [planner/fleet]
 - bug: one approval is enough for all regions
   file: planner/rollout/permission.go
-  was: "\tif slices.Contains(rollout.Approve, region) && !regions.Approved(states, region, g.Run) {"
-  is: "\tif slices.Contains(rollout.Approve, region) && !regions.Approved(states, rollout.Approve[0], g.Run) {"
+  was: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.Run) {"
+  is: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, rollout.Approve[0], g.Run) {"
   tests: [planner/fleet]
 - bug: windows are not waited for
   file: planner/rollout/permission.go
-  was: "\tif opens := rollout.Opens(g.Now()); !opens.IsZero() {"
-  is: "\tif opens := rollout.Opens(g.Now()); opens.Year() == 1 && region == \"-\" {"
+  was: "\tif opens := rollout.NextWindowStart(g.Now()); !opens.IsZero() {"
+  is: "\tif opens := rollout.NextWindowStart(g.Now()); opens.Year() == 1 && region == \"-\" {"
   tests: [planner/fleet]
 - bug: a write is not in the journal before it is made
   file: planner/rollout/step.go
@@ -138,12 +138,12 @@
   tests: [planner/fleet]
 - bug: a run that owes a look at the database does not say so
   file: planner/rollout/verified.go
-  was: "\tif !x.owesCheck() {\n\t\treturn nil\n\t}\n\treturn x.recordAll(ctx, \"unverified\""
-  is: "\tif x.plan != nil {\n\t\treturn nil\n\t}\n\treturn x.recordAll(ctx, \"unverified\""
+  was: "\tif !x.needsVerification() {\n\t\treturn nil\n\t}\n\treturn x.setUnverifiedEverywhere(ctx, \"unverified\""
+  is: "\tif x.plan != nil {\n\t\treturn nil\n\t}\n\treturn x.setUnverifiedEverywhere(ctx, \"unverified\""
   tests: [planner/fleet]
 - bug: the intent to initialise is not on record
   file: planner/rollout/step_database.go
-  was: "\t\td.IntentRun, d.IntentReplica = i.Run, i.target().String()"
+  was: "\t\td.IntentRun, d.IntentReplica = i.Run, i.targetReplica().String()"
   is: "\t\td.IntentRun = \"\""
   tests: [planner/fleet]
 - bug: a second database is initialised beside the first
@@ -158,8 +158,8 @@
   tests: [regions/kube]
 - bug: a record of a later format is overwritten
   file: regions/runs.go
-  was: "\tif _, later := errors.AsType[laterFormat](err); later {\n\t\treturn r, err"
-  is: "\tif _, later := errors.AsType[laterFormat](err); later && r == \"\" {\n\t\treturn r, err"
+  was: "\tif _, later := errors.AsType[unsupportedFormatError](err); later {\n\t\treturn r, err"
+  is: "\tif _, later := errors.AsType[unsupportedFormatError](err); later && r == \"\" {\n\t\treturn r, err"
   tests: [regions]
 - bug: the cluster that knows least of a run is believed
   file: regions/runs.go
@@ -168,11 +168,11 @@
   tests: [regions]
 - bug: an upgrade that was rolled back starts again by itself
   file: planner/refuse_back.go
-  was: "\tcase pic.Again:"
-  is: "\tcase pic.Topology != nil:"
+  was: "\tcase ps.Again:"
+  is: "\tcase ps.Topology != nil:"
   tests: [planner/fleet]
 - bug: looking at a topology starts the program that it names
   file: cmd/internal/session/backup.go
-  was: "\tcase len(command) > 0 && !w.RunsPrograms:"
-  is: "\tcase len(command) > 0 && w.Given.ReadOnly:"
+  was: "\tcase len(command) > 0 && !w.AllowPrograms:"
+  is: "\tcase len(command) > 0 && w.PartialInput.ReadOnly:"
   tests: [cmd/internal/session]

@@ -14,8 +14,8 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// bug is an entry of bugs.yaml: it replaces the text Was with Is in File.
-type bug struct {
+// seededBug is an entry of bugs.yaml: it replaces the text Was with Is in File.
+type seededBug struct {
 	Bug   string   `yaml:"bug"`
 	File  string   `yaml:"file"`
 	Was   string   `yaml:"was"`
@@ -23,56 +23,56 @@ type bug struct {
 	Tests []string `yaml:"tests"` // packages
 }
 
-const root = "../../.."
+const repoRoot = "../../.."
 
-func bugs(t *testing.T) []bug {
+func loadSeededBugs(t *testing.T) []seededBug {
 	t.Helper()
 	data, err := os.ReadFile("bugs.yaml")
 	assert.NilError(t, err)
-	var out []bug
+	var out []seededBug
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
 	assert.NilError(t, decoder.Decode(&out))
 	return out
 }
 
-func (b bug) with(t *testing.T) []byte {
+func (b seededBug) mutatedSource(t *testing.T) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(root, b.File))
+	data, err := os.ReadFile(filepath.Join(repoRoot, b.File))
 	assert.NilError(t, err)
 	assert.Equal(t, strings.Count(string(data), b.Was), 1, "%s: the original code (%s) must appear exactly once in %s", b.Bug, b.Was,
 		b.File)
 	return []byte(strings.Replace(string(data), b.Was, b.Is, 1))
 }
 
-func TestBugsFit(t *testing.T) {
+func TestSeededBugsApplyToSource(t *testing.T) {
 	t.Parallel()
-	for _, b := range bugs(t) {
+	for _, b := range loadSeededBugs(t) {
 		assert.Assert(t, b.Was != b.Is && len(b.Tests) > 0, b.Bug)
-		b.with(t)
+		b.mutatedSource(t)
 	}
 }
 
 // Each bug must make a test fail. Compiling is slow, so QUORATE_BUGS sets the size of an evenly spaced sample.
-func TestBugsAreFound(t *testing.T) {
-	most, _ := strconv.Atoi(os.Getenv("QUORATE_BUGS"))
-	if most == 0 {
+func TestSeededBugsAreCaught(t *testing.T) {
+	limit, _ := strconv.Atoi(os.Getenv("QUORATE_BUGS"))
+	if limit == 0 {
 		t.Skip("set QUORATE_BUGS to the number of bugs to try; make soak tries all")
 	}
-	all := bugs(t)
-	distance := max(1, len(all)/most)
-	for i := distance / 2; i < len(all); i += distance {
-		t.Run(all[i].Bug, func(t *testing.T) { all[i].isFound(t) })
+	all := loadSeededBugs(t)
+	stride := max(1, len(all)/limit)
+	for i := stride / 2; i < len(all); i += stride {
+		t.Run(all[i].Bug, func(t *testing.T) { all[i].assertCaughtByTests(t) })
 	}
 }
 
-func (b bug) isFound(t *testing.T) {
+func (b seededBug) assertCaughtByTests(t *testing.T) {
 	t.Helper()
 	dir := t.TempDir()
-	file, err := filepath.Abs(filepath.Join(root, b.File))
+	file, err := filepath.Abs(filepath.Join(repoRoot, b.File))
 	assert.NilError(t, err)
 	mutated := filepath.Join(dir, "mutated.go")
-	assert.NilError(t, os.WriteFile(mutated, b.with(t), 0o600))
+	assert.NilError(t, os.WriteFile(mutated, b.mutatedSource(t), 0o600))
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {file: mutated}})
 	assert.NilError(t, err)
 	assert.NilError(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600))
@@ -83,7 +83,7 @@ func (b bug) isFound(t *testing.T) {
 	var out []byte
 	for _, sample := range []string{"quick", "wide"} { // the wide sample runs only if the quick one misses the bug
 		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Dir, cmd.Env = root, append(os.Environ(), "QUORATE_SAMPLE="+sample, "QUORATE_SEEDS=", "QUORATE_BUGS=")
+		cmd.Dir, cmd.Env = repoRoot, append(os.Environ(), "QUORATE_SAMPLE="+sample, "QUORATE_SEEDS=", "QUORATE_BUGS=")
 		if out, err = cmd.CombinedOutput(); err != nil {
 			break
 		}

@@ -12,7 +12,7 @@ import (
 	"gotest.tools/v3/golden"
 )
 
-const added = `apiVersion: quorate.dev/v1alpha1
+const patchedTopologyYAML = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: shop}
 spec:
@@ -29,8 +29,8 @@ spec:
     - {target: {kind: StatefulSet}, patch: "- {op: add, path: /spec/template/spec/priorityClassName, value: databases}"}
 `
 
-// built builds a topology in a temporary directory. files alternates between names and contents.
-func built(t *testing.T, topology string, files ...string) (*Deployment, error) {
+// buildDeployment builds a topology in a temporary directory. files alternates between names and contents.
+func buildDeployment(t *testing.T, topology string, files ...string) (*Deployment, error) {
 	t.Helper()
 	dir := t.TempDir()
 	for i := 0; i < len(files); i += 2 {
@@ -38,16 +38,16 @@ func built(t *testing.T, topology string, files ...string) (*Deployment, error) 
 		assert.NilError(t, os.MkdirAll(filepath.Dir(name), 0o755))
 		assert.NilError(t, os.WriteFile(name, []byte(files[i+1]), 0o600))
 	}
-	read, err := Parse([]byte(topology), filepath.Join(dir, "topology.yaml"))
+	parsed, err := ParseTopology([]byte(topology), filepath.Join(dir, "topology.yaml"))
 	if err != nil {
 		return nil, err
 	}
-	return (&Session{}).Build(read)
+	return (&Session{}).BuildDeployment(parsed)
 }
 
-func TestAdditionsReachEveryCluster(t *testing.T) {
+func TestPatchesAndComponentsApplyToEveryCluster(t *testing.T) {
 	component := "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\ncommonAnnotations: {team: shop}\n"
-	d, err := built(t, added+"  components: [./parts/team]\n", "parts/team/kustomization.yaml", component)
+	d, err := buildDeployment(t, patchedTopologyYAML+"  components: [./parts/team]\n", "parts/team/kustomization.yaml", component)
 	assert.NilError(t, err)
 	for _, cluster := range []string{"e1", "w1"} {
 		text := fmt.Sprint(d.Desired[cluster])
@@ -56,13 +56,13 @@ func TestAdditionsReachEveryCluster(t *testing.T) {
 }
 
 // Each error is reported once for all clusters.
-func TestFaultsAreToldAtTheLineOfTheirPatch(t *testing.T) {
+func TestPatchErrorsReportTheirLine(t *testing.T) {
 	patch := func(operations string) string {
 		return `    - {target: {kind: StatefulSet}, patch: "- ` + operations + `"}` + "\n"
 	}
 	const container = "/spec/template/spec/containers/0"
 	component := "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		name, more string
 		files      []string
@@ -83,19 +83,19 @@ func TestFaultsAreToldAtTheLineOfTheirPatch(t *testing.T) {
 		{"no component", "  components: [./none]\n", nil},
 		{"a component that renames", "  components: [./parts]\n", []string{"parts/kustomization.yaml", component + "namePrefix: x-\n"}},
 	} {
-		_, err := built(t, added+test.more, test.files...)
+		_, err := buildDeployment(t, patchedTopologyYAML+test.more, test.files...)
 		assert.Assert(t, err != nil, test.name)
 		text := err.Error()
 		if at := strings.Index(text, "topology.yaml"); at >= 0 {
 			text = text[at:]
 		}
-		fmt.Fprintf(&said, "%s:\n%s\n\n", test.name, text)
+		fmt.Fprintf(&output, "%s:\n%s\n\n", test.name, text)
 	}
-	golden.Assert(t, said.String(), "errors-additions.golden")
+	golden.Assert(t, output.String(), "errors-additions.golden")
 }
 
 // The error points to the inline patch, and contains no Secret value from the patch or the base.
-func TestWrongPatchesShowNoSecret(t *testing.T) {
+func TestInvalidPatchErrorsHideSecretValues(t *testing.T) {
 	for name, data := range map[string]string{
 		"a block":             "stringData: |\n  hunter2\n  more",
 		"an escaped text":     `stringData: "hunter2\nb"`,
@@ -104,16 +104,16 @@ func TestWrongPatchesShowNoSecret(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			patch := "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\n" + data
-			topology := strings.Replace(ownStore, "BASE", "k", 1) + "  patches:\n    - patch: |-\n        " +
+			topology := strings.Replace(customBaseTopologyYAML, "BASE", "k", 1) + "  patches:\n    - patch: |-\n        " +
 				strings.ReplaceAll(patch, "\n", "\n        ") + "\n"
-			_, said, err := placed(t, "t.yaml", map[string]string{
-				"t.yaml": topology, "k/kustomization.yaml": "resources: [db.yaml, s.yaml]\n", "k/db.yaml": ownSet,
+			_, output, err := loadFromFileTree(t, "t.yaml", map[string]string{
+				"t.yaml": topology, "k/kustomization.yaml": "resources: [db.yaml, s.yaml]\n", "k/db.yaml": statefulSetYAML,
 				"k/s.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {password: hunter2}\n",
 			})
-			invalid, isInvalid := errors.AsType[InvalidTopology](err)
-			assert.Assert(t, isInvalid, said)
+			invalid, isInvalid := errors.AsType[InvalidTopologyError](err)
+			assert.Assert(t, isInvalid, output)
 			assert.Equal(t, invalid.Problems[0].Path, "spec.patches[0]")
-			assert.Assert(t, !strings.Contains(said, hidden), said)
+			assert.Assert(t, !strings.Contains(output, secretMarker), output)
 		})
 	}
 }

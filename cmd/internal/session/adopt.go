@@ -21,11 +21,11 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// FindExisting reads the objects in each cluster's namespace, in parallel. The error names every cluster that failed.
-func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) error {
-	return s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
-		there, err := opened.Existing(ctx, c.Namespace)
-		c.Objects, c.Pods, c.NodeZones, c.Domain = there.Objects, there.Pods, there.Zones, clusterDomain(ctx, opened)
+// ReadExistingObjects reads the objects in each cluster's namespace, in parallel. The error names every cluster that failed.
+func (s *Session) ReadExistingObjects(ctx context.Context, clusters []adopt.Cluster) error {
+	return s.forEachCluster(clusters, func(c *adopt.Cluster, opened *kube.Cluster) error {
+		existing, err := opened.ReadNamespaceObjects(ctx, c.Namespace)
+		c.Objects, c.Pods, c.NodeZones, c.Domain = existing.Objects, existing.Pods, existing.Zones, readClusterDomain(ctx, opened)
 		if err != nil {
 			return err
 		}
@@ -37,29 +37,29 @@ func (s *Session) FindExisting(ctx context.Context, clusters []adopt.Cluster) er
 	})
 }
 
-// openAll creates clients for clusters that are not in a topology yet.
-func (s *Session) openAll(clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
+// openClusterClients creates clients for clusters that are not in a topology yet.
+func (s *Session) openClusterClients(clusters []adopt.Cluster) (map[string]*kube.Cluster, error) {
 	contexts := map[string]string{}
 	for _, c := range clusters {
 		contexts[c.Name] = c.Context
 	}
 	opened, err := kube.Open(s.Kubeconfig, contexts, kube.Options{Version: s.Version, Logger: s.Log})
 	if err != nil {
-		return nil, failure.Invalid(err)
+		return nil, failure.InvalidInput(err)
 	}
 	return opened, nil
 }
 
-// askEach queries all clusters in parallel and joins their errors.
-func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *kube.Cluster) error) error {
-	opened, err := s.openAll(clusters)
+// forEachCluster queries all clusters in parallel and joins their errors.
+func (s *Session) forEachCluster(clusters []adopt.Cluster, query func(*adopt.Cluster, *kube.Cluster) error) error {
+	opened, err := s.openClusterClients(clusters)
 	if err != nil {
 		return err
 	}
 	errs := make([]error, len(clusters))
 	var group sync.WaitGroup
 	for i := range clusters {
-		group.Go(func() { errs[i] = ask(&clusters[i], opened[clusters[i].Name]) })
+		group.Go(func() { errs[i] = query(&clusters[i], opened[clusters[i].Name]) })
 	}
 	group.Wait()
 	var all *multierror.Error
@@ -69,8 +69,8 @@ func (s *Session) askEach(clusters []adopt.Cluster, ask func(*adopt.Cluster, *ku
 	return all.ErrorOrNil()
 }
 
-// clusterDomain returns the cluster domain from the CoreDNS configuration, or "" if it is missing or unreadable.
-func clusterDomain(ctx context.Context, c *kube.Cluster) string {
+// readClusterDomain returns the cluster domain from the CoreDNS configuration, or "" if it is missing or unreadable.
+func readClusterDomain(ctx context.Context, c *kube.Cluster) string {
 	config, err := c.ReadSystemConfigMap(ctx, "coredns")
 	if err != nil {
 		return ""
@@ -78,48 +78,48 @@ func clusterDomain(ctx context.Context, c *kube.Cluster) string {
 	return stub.ClusterDomain(config.Data["Corefile"])
 }
 
-// Unasked explains why the profile's commands fail in a database that is being adopted: its container may lack the client or a client
-// certificate. It returns "" if they work, or if the database binary is the client and needs no certificate.
-func (s *Session) Unasked(ctx context.Context, clusters []adopt.Cluster, topology []byte) string {
+// DiagnoseProfileHooks explains why the profile's commands fail in a database that is being adopted: its container may lack the client or
+// a client certificate. It returns "" if they work, or if the database binary is the client and needs no certificate.
+func (s *Session) DiagnoseProfileHooks(ctx context.Context, clusters []adopt.Cluster, topology []byte) string {
 	t, problems := regions.Parse(topology, "topology.yaml")
-	if len(problems.Errors()) > 0 || t.Spec.TLS.Mode != regions.TLSSecret && !t.ListsMembers() {
+	if len(problems.Errors()) > 0 || t.Spec.TLS.Mode != regions.TLSSecret && !t.UsesMemberList() {
 		return ""
 	}
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil || profile.Hooks.ClusterID == nil {
 		return ""
 	}
-	id := readyReplica(clusters[0], t.Pools(t.OrderedClusters()[0])[0])
-	opened, err := s.openAll(clusters[:1])
+	id := firstReadyReplica(clusters[0], t.Pools(t.OrderedClusters()[0])[0])
+	opened, err := s.openClusterClients(clusters[:1])
 	if err != nil {
 		return ""
 	}
-	return tryHooks(ctx, opened[id.Cluster].Exec, t, profile, id)
+	return tryReadOnlyHooks(ctx, opened[id.Cluster].Exec, t, profile, id)
 }
 
-// tryHooks runs the profile's read-only commands in a replica and describes the first failure.
-func tryHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile kustomize.Profile, id regions.ReplicaID) string {
+// tryReadOnlyHooks runs the profile's read-only commands in a replica and describes the first failure.
+func tryReadOnlyHooks(ctx context.Context, exec execFunc, t *regions.Topology, profile kustomize.Profile, id regions.ReplicaID) string {
 	cluster, _ := t.ClusterByName(id.Cluster)
 	hooks := []*kustomize.Hook{profile.Hooks.ClusterID}
-	if t.ListsMembers() && profile.Hooks.Serves != nil { // reading the cluster ID needs no login, but reading data may
+	if t.UsesMemberList() && profile.Hooks.Serves != nil { // reading the cluster ID needs no login, but reading data may
 		hooks = append(hooks, profile.Hooks.Serves)
 	}
 	for _, hook := range hooks {
 		ctx, cancel := context.WithTimeout(ctx, profile.Hooks.ClusterID.TimeoutDuration())
-		result, _, err := unshadowed(ctx, exec, profile.Shadowing, kube.ExecRequest{
+		result, _, err := execDroppingShadowedFlags(ctx, exec, profile.Shadowing, kube.ExecRequest{
 			Namespace: cluster.Namespace, Pod: id.Pod(), Container: cmp.Or(t.Spec.Container, profile.Container),
-			Argv: hook.Command(planner.Host(t, id), profile.SeedPort),
+			Argv: hook.Command(planner.Hostname(t, id), profile.SeedPort),
 		})
 		cancel()
-		if why := whyUnasked(t, id, hook.Argv[0], result, err); why != "" {
+		if why := describeHookFailure(t, id, hook.Argv[0], result, err); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-// readyReplica falls back to ordinal 0 if no replica of the pool is ready.
-func readyReplica(c adopt.Cluster, pool regions.PoolSize) regions.ReplicaID {
+// firstReadyReplica falls back to ordinal 0 if no replica of the pool is ready.
+func firstReadyReplica(c adopt.Cluster, pool regions.PoolSize) regions.ReplicaID {
 	for ordinal := range pool.Replicas {
 		id := regions.ReplicaID{Cluster: c.Name, Pool: pool.Name, Ordinal: ordinal}
 		if slices.ContainsFunc(c.Pods, func(object map[string]any) bool {
@@ -135,10 +135,10 @@ func readyReplica(c adopt.Cluster, pool regions.PoolSize) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: c.Name, Pool: pool.Name}
 }
 
-// whyUnasked returns "" if the command succeeded.
-func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, result kube.ExecResult, err error) string {
-	said := strings.TrimSpace(result.Stderr + result.Stdout)
-	last := said[strings.LastIndexByte(said, '\n')+1:]
+// describeHookFailure returns "" if the command succeeded.
+func describeHookFailure(t *regions.Topology, id regions.ReplicaID, program string, result kube.ExecResult, err error) string {
+	output := strings.TrimSpace(result.Stderr + result.Stdout)
+	last := output[strings.LastIndexByte(output, '\n')+1:]
 	switch {
 	case err == nil && result.ExitCode == 0:
 		return ""
@@ -154,9 +154,9 @@ func whyUnasked(t *regions.Topology, id regions.ReplicaID, program string, resul
 		"to 127.0.0.1 without authentication"
 }
 
-// LookTakingOver loads the generated topology and observes its clusters, treating the fields of the given field managers as adoptable.
-func (s *Session) LookTakingOver(ctx context.Context, managers []string) (*Clusters, []planner.Observation, error) {
-	return s.Look(ctx, true, func(w *Clusters) {
+// ObserveForAdoption loads the generated topology and observes its clusters, treating the fields of the given field managers as adoptable.
+func (s *Session) ObserveForAdoption(ctx context.Context, managers []string) (*Clusters, []planner.Observation, error) {
+	return s.LoadAndObserve(ctx, true, func(w *Clusters) {
 		for name, scope := range w.Scopes {
 			scope.TakeFrom = managers
 			w.Scopes[name] = scope

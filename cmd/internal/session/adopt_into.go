@@ -16,10 +16,10 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// FindRoom reads the resources of the clusters of a multi-region expansion, and refuses overlapping pod CIDRs.
-func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error {
+// SurveyExpansionClusters reads the resources of the clusters of a multi-region expansion, and refuses overlapping pod CIDRs.
+func (s *Session) SurveyExpansionClusters(ctx context.Context, clusters []adopt.Cluster) error {
 	classes := adopt.ReferencedClasses(clusters)
-	err := s.askEach(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
+	err := s.forEachCluster(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
 		if c.HasClass, err = lookUpClasses(ctx, opened, classes); err != nil {
 			return err
 		}
@@ -31,14 +31,14 @@ func (s *Session) FindRoom(ctx context.Context, clusters []adopt.Cluster) error 
 	if err != nil {
 		return err
 	}
-	sites := make([]preflight.Site, len(clusters))
+	sites := make([]preflight.TargetCluster, len(clusters))
 	for i, c := range clusters {
-		sites[i] = preflight.Site{Cluster: c.Name, Ground: c.Offers}
+		sites[i] = preflight.TargetCluster{Cluster: c.Name, Ground: c.Offers}
 		if slices.Contains(c.Offers.NotLooked, "nodes") {
 			fmt.Fprintf(s.Narration, "warning: no permission to list nodes in %s, so its pod CIDR was not checked for overlaps\n", c.Name)
 		}
 	}
-	return s.judgeNetwork(sites, "pod-addresses")
+	return s.reportNetworkFindings(sites, "pod-addresses")
 }
 
 // lookUpClasses reports which classes exist in a cluster. It omits those that the user may not read.
@@ -56,14 +56,14 @@ func lookUpClasses(ctx context.Context, c *kube.Cluster, classes []adopt.ClassRe
 	return out, nil
 }
 
-// ProbeBetween starts a temporary pod in each cluster of a topology that is not saved yet, and tests the connections between them on the
-// database's ports.
-func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
-	t, problems := regions.Parse(topology, adopt.SpreadFile)
+// ProbeClusterConnectivity starts a temporary pod in each cluster of a topology that is not saved yet, and tests the connections between
+// them on the database's ports.
+func (s *Session) ProbeClusterConnectivity(ctx context.Context, clusters []adopt.Cluster, topology []byte, o netcheck.Options) error {
+	t, problems := regions.Parse(topology, adopt.RegionExpansionFile)
 	if errs := problems.Errors(); len(errs) > 0 {
 		return errs
 	}
-	opened, err := s.openAll(clusters)
+	opened, err := s.openClusterClients(clusters)
 	if err != nil {
 		return err
 	}
@@ -72,37 +72,38 @@ func (s *Session) ProbeBetween(ctx context.Context, clusters []adopt.Cluster, to
 		metadata, _ := o["metadata"].(map[string]any)
 		return metadata["name"] != pool
 	})
-	network := netcheck.Network{
-		Topology: t, Clusters: opened, Desired: map[string][]map[string]any{}, Now: time.Now, Random: s.Random, Narration: s.Narration,
+	network := netcheck.Checker{
+		Topology: t, Clusters: opened, Desired: map[string][]map[string]any{}, Now: time.Now, Random: s.Random, Progress: s.Narration,
 	}
-	observed, sites := make([]planner.Observation, len(clusters)), make([]preflight.Site, len(clusters))
+	observed, sites := make([]planner.Observation, len(clusters)), make([]preflight.TargetCluster, len(clusters))
 	for i, c := range clusters {
 		network.Desired[c.Name], observed[i].Cluster, sites[i].Cluster = database, c.Name, c.Name
 		observed[i].State.NamespaceExists = len(c.Objects) > 0 // every namespace has a ServiceAccount
 	}
-	o.PathsOnly = true
+	o.SkipDNS = true
 	if err := network.Check(ctx, o, observed, sites); err != nil {
 		return err
 	}
-	return s.judgeNetwork(sites, "network")
+	return s.reportNetworkFindings(sites, "network")
 }
 
-// judgeNetwork returns an error if any check failed, and otherwise prints the findings of the named check.
-func (s *Session) judgeNetwork(sites []preflight.Site, check string) error {
-	found := preflight.JudgeNetwork(sites)
-	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures("the network check failed (nothing was written or changed). Pods in "+
+// reportNetworkFindings returns an error if any check failed, and otherwise prints the findings of the named check.
+func (s *Session) reportNetworkFindings(sites []preflight.TargetCluster, check string) error {
+	found := preflight.RunNetworkChecks(sites)
+	if preflight.WorstLevel(found) == preflight.Failed {
+		return failure.WithHint(failure.UnsafePlan(errors.New(describeFailedChecks("the network check failed (nothing was written or "+
+			"changed). Pods in "+
 			"these clusters must be able to reach each other by IP address", found))), "fix the failed checks, then re-run the command")
 	}
 	for _, f := range found {
 		switch {
 		case f.Check != check:
 		case f.Level == preflight.Warning:
-			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.OneLine(f.Message), regions.OneLine(f.Hint))
+			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.SafeLine(f.Message), regions.SafeLine(f.Hint))
 		case f.Cluster != "":
-			fmt.Fprintf(s.Narration, "network: %s %s\n", f.Cluster, regions.OneLine(f.Message))
+			fmt.Fprintf(s.Narration, "network: %s %s\n", f.Cluster, regions.SafeLine(f.Message))
 		default:
-			fmt.Fprintf(s.Narration, "network: %s\n", regions.OneLine(f.Message))
+			fmt.Fprintf(s.Narration, "network: %s\n", regions.SafeLine(f.Message))
 		}
 	}
 	return nil

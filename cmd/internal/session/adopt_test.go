@@ -16,20 +16,20 @@ import (
 )
 
 // An adopted etcd gets its profile only if a ready member accepts the profile's commands, including reads of data.
-func TestWhatAnEtcdOfOthersMustAnswer(t *testing.T) {
+func TestAdoptedEtcdMustAcceptProfileHooks(t *testing.T) {
 	top, problems := regions.Parse([]byte(`{apiVersion: quorate.dev/v1alpha1, kind: Topology, metadata: {name: db}, spec: {
   profile: etcd, base: ./base, advertised: "{pod}.db", tls: {mode: disabled}, dns: {zone: db.example.com},
   regions: [{name: r, clusters: [{name: c, replicas: 3}]}]}}`), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, problems)
 	profile, err := kustomize.ProfileOf(top)
 	assert.NilError(t, err)
-	id := readyReplica(adopt.Cluster{Name: "c", Pods: []map[string]any{{"metadata": map[string]any{"name": "db-0"}}, {
+	id := firstReadyReplica(adopt.Cluster{Name: "c", Pods: []map[string]any{{"metadata": map[string]any{"name": "db-0"}}, {
 		"metadata": map[string]any{"name": "db-1"},
 		"status":   map[string]any{"conditions": []any{map[string]any{"type": "Ready", "status": "True"}}},
 	}}}, regions.PoolSize{Name: "db", Replicas: 3})
 	assert.Equal(t, id.Pod(), "db-1")
-	assert.Equal(t, tryHooks(t.Context(), etcdctlWith("ETCDCTL_ENDPOINTS"), top, profile, id), "")
-	for names, exec := range map[string]execFunc{
+	assert.Equal(t, tryReadOnlyHooks(t.Context(), fakeEtcdctl("ETCDCTL_ENDPOINTS"), top, profile, id), "")
+	for wantInError, exec := range map[string]execFunc{
 		"/usr/local/bin/etcdctl": func(context.Context, kube.ExecRequest) (kube.ExecResult, error) {
 			return kube.ExecResult{}, errors.New("no such file or directory")
 		},
@@ -40,7 +40,7 @@ func TestWhatAnEtcdOfOthersMustAnswer(t *testing.T) {
 			return kube.ExecResult{}, nil
 		},
 	} {
-		why := tryHooks(t.Context(), exec, top, profile, id)
-		assert.Check(t, strings.Contains(why, names), why)
+		why := tryReadOnlyHooks(t.Context(), exec, top, profile, id)
+		assert.Check(t, strings.Contains(why, wantInError), why)
 	}
 }

@@ -10,25 +10,25 @@ import (
 )
 
 // A run counts as exited only if its process is gone and it is certain to have run on this machine.
-func TestDiedHere(t *testing.T) {
+func TestLocalRunExitIsDetected(t *testing.T) {
 	state := t.TempDir()
 	s := &Session{StateDir: state, Now: time.Now}
 	dir := filepath.Join(state, "bank")
 	if os.Getenv("QUORATE_TEST_ALIVE") != "" { // the child process, which runs until it is killed
-		if _, err := (&Session{}).markAlive(os.Getenv("QUORATE_TEST_ALIVE"), "one"); err != nil {
+		if _, err := (&Session{}).lockLivenessFile(os.Getenv("QUORATE_TEST_ALIVE"), "one"); err != nil {
 			t.Fatal(err)
 		}
 		_, _ = os.Stdout.WriteString("alive")
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		return
 	}
-	if s.machine() == "" {
+	if s.machineBootID() == "" {
 		t.Skip("this system has no machine identifier") // the Leases must expire there
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	run := exec.Command(os.Args[0], "-test.run=^TestDiedHere$")
+	run := exec.Command(os.Args[0], "-test.run=^TestLocalRunExitIsDetected$")
 	run.Env = append(os.Environ(), "QUORATE_TEST_ALIVE="+dir)
 	stdin, err := run.StdinPipe()
 	if err != nil {
@@ -45,42 +45,42 @@ func TestDiedHere(t *testing.T) {
 	if _, err := io.ReadFull(stdout, make([]byte, len("alive"))); err != nil {
 		t.Fatal(err)
 	}
-	if s.Died("bank", "one") || s.Died("bank", "two") {
+	if s.HasLocalRunExited("bank", "one") || s.HasLocalRunExited("bank", "two") {
 		t.Error("a live run, or a run on another machine, counts as dead")
 	}
 	if err := run.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = run.Wait() // killed
-	if !s.Died("bank", "one") {
+	if !s.HasLocalRunExited("bank", "one") {
 		t.Error("a run whose process was killed does not count as dead")
 	}
-	if s.Died("bank", "../bank/one") {
+	if s.HasLocalRunExited("bank", "../bank/one") {
 		t.Error("a holder name resolved to a file outside the directory")
 	}
-	elsewhere := filepath.Join(dir, "elsewhere"+aliveSuffix)
+	elsewhere := filepath.Join(dir, "elsewhere"+livenessFileSuffix)
 	if err := os.WriteFile(elsewhere, []byte("another machine\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s.Died("bank", "elsewhere") {
+	if s.HasLocalRunExited("bank", "elsewhere") {
 		t.Error("a run of another machine counts as dead")
 	}
-	ends := func(run string) {
+	runToCompletion := func(run string) {
 		t.Helper()
-		end, err := s.markAlive(dir, run)
+		unlock, err := s.lockLivenessFile(dir, run)
 		if err == nil {
-			err = end()
+			err = unlock()
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if ends("next"); !s.Died("bank", "next") {
+	if runToCompletion("next"); !s.HasLocalRunExited("bank", "next") {
 		t.Error("a finished run does not count as finished, although it may have left a Lease in an unreachable region")
 	}
-	s.Now = func() time.Time { return time.Now().Add(aliveKept + time.Minute) }
-	ends("last")
-	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) != 1 {
-		t.Errorf("leftover files: %v", left)
+	s.Now = func() time.Time { return time.Now().Add(livenessFileRetention + time.Minute) }
+	runToCompletion("last")
+	if remaining, _ := filepath.Glob(filepath.Join(dir, "*")); len(remaining) != 1 {
+		t.Errorf("leftover files: %v", remaining)
 	}
 }

@@ -16,72 +16,72 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Seat is a replica in whose container the user can run the database client.
-type Seat struct {
+// ExecTarget is a replica in whose container the user can run the database client.
+type ExecTarget struct {
 	ID      regions.ReplicaID
 	Profile kustomize.Profile // adapted to the commands that this replica can run
 	ready   bool
 }
 
-// FindSeat returns a ready replica from the cluster that responds first, which is usually the nearest. Without permission to read pods,
-// it returns a replica of unknown readiness. If cluster is set, only that cluster is searched.
-func (w *Clusters) FindSeat(ctx context.Context, cluster string) (Seat, error) {
+// FindExecTarget returns a ready replica from the cluster that responds first, which is usually the nearest. Without permission to read
+// pods, it returns a replica of unknown readiness. If cluster is set, only that cluster is searched.
+func (w *Clusters) FindExecTarget(ctx context.Context, cluster string) (ExecTarget, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
-		seat Seat
-		err  error
+		target ExecTarget
+		err    error
 	}
-	var asked []string
-	for _, name := range w.Names() {
+	var candidates []string
+	for _, name := range w.ClusterNames() {
 		if cluster == "" || cluster == name {
-			asked = append(asked, name)
+			candidates = append(candidates, name)
 		}
 	}
-	answers := make(chan answer, len(asked))
-	for _, name := range asked {
+	answers := make(chan answer, len(candidates))
+	for _, name := range candidates {
 		go func() {
-			seat, err := w.seatIn(ctx, name)
-			answers <- answer{seat, err}
+			target, err := w.findExecTargetIn(ctx, name)
+			answers <- answer{target, err}
 		}()
 	}
-	var unseen Seat
+	var unverified ExecTarget
 	var problems *multierror.Error
-	for range asked {
+	for range candidates {
 		switch a := <-answers; {
-		case a.seat.ready:
-			return a.seat, nil
+		case a.target.ready:
+			return a.target, nil
 		case a.err != nil:
 			problems = multierror.Append(problems, a.err)
 		default:
-			unseen = a.seat
+			unverified = a.target
 		}
 	}
-	if unseen.ID != (regions.ReplicaID{}) {
-		return unseen, nil
+	if unverified.ID != (regions.ReplicaID{}) {
+		return unverified, nil
 	}
 	if ctx.Err() != nil {
-		return Seat{}, context.Cause(ctx)
+		return ExecTarget{}, context.Cause(ctx)
 	}
-	return Seat{}, failure.Advise(problems.ErrorOrNil(), "see `quorate status`")
+	return ExecTarget{}, failure.WithHint(problems.ErrorOrNil(), "see `quorate status`")
 }
 
-// SeatOf returns the given replica, even if it is not ready.
-func (w *Clusters) SeatOf(ctx context.Context, id regions.ReplicaID) (Seat, error) {
-	c, scope := w.at(id.Cluster)
+// ExecTargetForReplica returns the given replica, even if it is not ready.
+func (w *Clusters) ExecTargetForReplica(ctx context.Context, id regions.ReplicaID) (ExecTarget, error) {
+	c, scope := w.clientAndScope(id.Cluster)
 	pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod())
 	switch {
-	case mayNotAsk(err):
-		return Seat{ID: id, Profile: w.Profile}, nil
+	case isForbidden(err):
+		return ExecTarget{ID: id, Profile: w.Profile}, nil
 	case err != nil:
-		return Seat{}, failure.Advise(err, "see `quorate status`")
+		return ExecTarget{}, failure.WithHint(err, "see `quorate status`")
 	}
-	return Seat{ID: id, Profile: planner.CommandsIn(w.Topology, w.Profile, pod)}, nil
+	return ExecTarget{ID: id, Profile: planner.EffectiveProfileForPod(w.Topology, w.Profile, pod)}, nil
 }
 
-// seatIn returns the first ready replica of a cluster.
-func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
-	c, scope := w.at(name)
+// findExecTargetIn returns the first ready replica of a cluster.
+func (w *Clusters) findExecTargetIn(ctx context.Context, name string) (ExecTarget, error) {
+	c, scope := w.clientAndScope(name)
 	var missing []string
 	for _, r := range w.Topology.Replicas() {
 		if r.ID.Cluster != name {
@@ -90,29 +90,29 @@ func (w *Clusters) seatIn(ctx context.Context, name string) (Seat, error) {
 		pod, ready, err := c.ReadPod(ctx, scope.Namespace, r.ID.Pod())
 		switch {
 		case ready:
-			return Seat{ID: r.ID, Profile: planner.CommandsIn(w.Topology, w.Profile, pod), ready: true}, nil
-		case mayNotAsk(err):
-			return Seat{ID: r.ID, Profile: w.Profile}, nil
+			return ExecTarget{ID: r.ID, Profile: planner.EffectiveProfileForPod(w.Topology, w.Profile, pod), ready: true}, nil
+		case isForbidden(err):
+			return ExecTarget{ID: r.ID, Profile: w.Profile}, nil
 		case err != nil && !apierrors.IsNotFound(err):
-			return Seat{}, err
+			return ExecTarget{}, err
 		}
 		missing = append(missing, r.ID.Pod())
 	}
-	return Seat{}, fmt.Errorf("%s: no replica is ready (%s)", name, strings.Join(missing, ", "))
+	return ExecTarget{}, fmt.Errorf("%s: no replica is ready (%s)", name, strings.Join(missing, ", "))
 }
 
-// Work runs the database client in a replica's container and returns its exit code.
-func (w *Clusters) Work(ctx context.Context, seat Seat, streams kube.Streams, words ...string) (int, error) {
-	c, scope := w.at(seat.ID.Cluster)
-	argv := seat.Profile.Client.Command(w.hostNow(ctx, seat.ID), seat.Profile.SeedPort, words...)
-	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: seat.ID.Pod(), Container: scope.Container, Argv: argv}
+// RunDatabaseClient runs the database client in a replica's container and returns its exit code.
+func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, streams kube.Streams, args ...string) (int, error) {
+	c, scope := w.clientAndScope(target.ID.Cluster)
+	argv := target.Profile.Client.Command(w.currentAdvertisedHost(ctx, target.ID), target.Profile.SeedPort, args...)
+	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: target.ID.Pod(), Container: scope.Container, Argv: argv}
 	if w.Topology.Spec.Base != "" {
-		request.Argv = unshadowedClient(ctx, c.Exec, seat.Profile, planner.Host(w.Topology, seat.ID), request)
+		request.Argv = clientArgvWithoutShadowedFlags(ctx, c.Exec, target.Profile, planner.Hostname(w.Topology, target.ID), request)
 	}
 	code, err := c.Attach(ctx, request, streams)
-	if mayNotAsk(err) {
-		err = failure.Advise(err, fmt.Sprintf("ask a cluster administrator to grant the permissions printed by `quorate rbac --mode %s "+
-			"--cluster %s --user NAME`", access.SQL, seat.ID.Cluster))
+	if isForbidden(err) {
+		err = failure.WithHint(err, fmt.Sprintf("ask a cluster administrator to grant the permissions printed by `quorate rbac --mode %s "+
+			"--cluster %s --user NAME`", access.SQL, target.ID.Cluster))
 	}
 	return code, err
 }

@@ -19,9 +19,10 @@ import (
 // discoverTimeout is short because a kubeconfig often lists clusters that no longer exist.
 const discoverTimeout = 5 * time.Second
 
-// Discover queries the clusters of the contexts in parallel, without changing them. Failed clusters are returned as unreachable and cause
-// no error. If services is set, it also finds the Service CIDR, which takes a dry run in older clusters.
-func (s *Session) Discover(ctx context.Context, contexts []string, services bool) ([]discover.Facts, []discover.Silent, error) {
+// DiscoverClusters queries the clusters of the contexts in parallel, without changing them. Failed clusters are returned as unreachable
+// and cause no error. If services is set, it also finds the Service CIDR, which takes a dry run in older clusters.
+func (s *Session) DiscoverClusters(ctx context.Context, contexts []string, services bool) ([]discover.Facts,
+	[]discover.UnreachableContext, error) {
 	targets := map[string]string{}
 	for _, name := range contexts {
 		targets[name] = name
@@ -29,20 +30,21 @@ func (s *Session) Discover(ctx context.Context, contexts []string, services bool
 	clusters, openErr := kube.Open(s.Kubeconfig, targets,
 		kube.Options{Version: s.Version, Logger: s.Log, RequestTimeout: discoverTimeout})
 	if len(clusters) == 0 && openErr != nil {
-		return nil, nil, failure.Advise(failure.Invalid(openErr), "correct the kubeconfig, or specify a different file with --kubeconfig")
+		return nil, nil, failure.WithHint(failure.InvalidInput(openErr), "correct the kubeconfig, or specify a different file with "+
+			"--kubeconfig")
 	}
 	if openErr != nil {
 		fmt.Fprintf(s.Narration, "%v\n", openErr)
 	}
 	fmt.Fprintf(s.Narration, "querying the clusters of %d kubeconfig contexts (timeout %s per request)\n", len(clusters), discoverTimeout)
 	facts, errs := make([]discover.Facts, len(contexts)), make([]error, len(contexts))
-	taken := make([]*addresses.Services, len(contexts))
+	serviceRanges := make([]*addresses.Services, len(contexts))
 	var group sync.WaitGroup
 	for i, name := range contexts {
 		if cluster := clusters[name]; cluster != nil {
 			group.Go(func() { facts[i], errs[i] = cluster.Discover(ctx) })
 			if services {
-				group.Go(func() { taken[i] = s.serviceAddresses(ctx, cluster) })
+				group.Go(func() { serviceRanges[i] = s.readServiceAddresses(ctx, cluster) })
 			}
 		}
 	}
@@ -50,25 +52,25 @@ func (s *Session) Discover(ctx context.Context, contexts []string, services bool
 	if ctx.Err() != nil {
 		return nil, nil, context.Cause(ctx)
 	}
-	var answered []discover.Facts
-	var silent []discover.Silent
+	var reachable []discover.Facts
+	var unreachable []discover.UnreachableContext
 	for i, name := range contexts {
 		switch {
 		case clusters[name] == nil:
-			silent = append(silent, discover.Silent{Context: name, Reason: "invalid kubeconfig entry"})
+			unreachable = append(unreachable, discover.UnreachableContext{Context: name, Reason: "invalid kubeconfig entry"})
 		case errs[i] != nil:
 			fmt.Fprintf(s.Narration, "%v\n", errs[i])
-			silent = append(silent, discover.Silent{Context: name, Reason: kube.Brief(errs[i])})
+			unreachable = append(unreachable, discover.UnreachableContext{Context: name, Reason: kube.ShortErrorReason(errs[i])})
 		default:
-			facts[i].Services = taken[i]
-			answered = append(answered, facts[i])
+			facts[i].Services = serviceRanges[i]
+			reachable = append(reachable, facts[i])
 		}
 	}
-	return answered, silent, nil
+	return reachable, unreachable, nil
 }
 
-// serviceAddresses returns nil on failure; the generated topology then notes what is missing.
-func (s *Session) serviceAddresses(ctx context.Context, cluster *kube.Cluster) *addresses.Services {
+// readServiceAddresses returns nil on failure; the generated topology then notes what is missing.
+func (s *Session) readServiceAddresses(ctx context.Context, cluster *kube.Cluster) *addresses.Services {
 	found, err := cluster.ServiceAddresses(ctx)
 	if err != nil {
 		s.Log.DebugContext(ctx, "could not determine the Service CIDR", "cluster", cluster.Name(), "err", err)
@@ -77,11 +79,11 @@ func (s *Session) serviceAddresses(ctx context.Context, cluster *kube.Cluster) *
 	return &found
 }
 
-// Contexts validates and deduplicates the named contexts, keeping their order. Without names, it returns all contexts.
-func (s *Session) Contexts(named []string) ([]string, error) {
+// ResolveContexts validates and deduplicates the named contexts, keeping their order. Without names, it returns all contexts.
+func (s *Session) ResolveContexts(named []string) ([]string, error) {
 	all, err := kube.Contexts(s.Kubeconfig)
 	if err != nil {
-		return nil, failure.Invalid(err)
+		return nil, failure.InvalidInput(err)
 	}
 	if len(named) == 0 {
 		return all, nil
@@ -89,14 +91,15 @@ func (s *Session) Contexts(named []string) ([]string, error) {
 	var out, unknown []string
 	for _, name := range named {
 		if !slices.Contains(all, name) {
-			unknown = append(unknown, fmt.Sprintf("--context %s: no such context in the kubeconfig (%s)", name, regions.Suggest(name, all)))
+			unknown = append(unknown, fmt.Sprintf("--context %s: no such context in the kubeconfig (%s)", name,
+				regions.SuggestName(name, all)))
 		}
 		if !slices.Contains(out, name) {
 			out = append(out, name)
 		}
 	}
 	if len(unknown) > 0 {
-		return nil, failure.Invalid(errors.New(strings.Join(unknown, "\n")))
+		return nil, failure.InvalidInput(errors.New(strings.Join(unknown, "\n")))
 	}
 	return out, nil
 }

@@ -13,87 +13,89 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Drilled holds the probes of a drill and, after the run, their results.
-type Drilled struct {
+// DrillMeasurement holds the probes of a drill and, after the run, their results.
+type DrillMeasurement struct {
 	Probes []drills.Probe
-	// Audited is the replica through which the drill writes to the database, or nil if it does not write.
-	Audited *regions.ReplicaID
-	Run     string
-	drill.Finding
+	// WriteReplica is the replica through which the drill writes to the database, or nil if it does not write.
+	WriteReplica *regions.ReplicaID
+	Run          string
+	drill.Measurements
 }
 
-// Database returns what a drill needs to query the deployment's database.
-func (w *Clusters) Database() drills.Database {
+// DrillDatabase returns what a drill needs to query the deployment's database.
+func (w *Clusters) DrillDatabase() drills.Database {
 	return drills.Database{
-		Topology: w.Topology, Profile: w.Profile, Exec: PodsPort{w}.Exec, Secrets: secretVariables(w.Topology), Narration: w.Narration,
-		HostNow: func(ctx context.Context, id regions.ReplicaID) string { return w.hostNow(ctx, id) },
+		Topology: w.Topology, Profile: w.Profile, Exec: PodsPort{w}.Exec, SecretEnvVars: secretEnvVars(w.Topology), Progress: w.Narration,
+		AdvertisedHost: func(ctx context.Context, id regions.ReplicaID) string { return w.currentAdvertisedHost(ctx, id) },
 	}
 }
 
-// during probes until the returned function is called. It wraps newListener to see the run's events first. It does nothing if d is nil.
-func (d *Drilled) during(ctx context.Context, w *Clusters, plan *planner.Plan, begins *func(lines string) Audience) (end func()) {
+// startProbes probes until the returned function is called. It wraps newListener to see the run's events first. It does nothing if d is
+// nil.
+func (d *DrillMeasurement) startProbes(ctx context.Context, w *Clusters, plan *planner.Plan,
+	newListener *func(banner string) RunListener) (finish func()) {
 	if d == nil {
 		return func() {}
 	}
-	asking, stop := context.WithCancel(context.WithoutCancel(ctx))
-	told := &timed{plan: plan, locked: make(chan struct{})}
+	probeCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	recorder := &drillTimeRecorder{plan: plan, locked: make(chan struct{})}
 	probers := make([]*drill.Prober, len(d.Probes))
 	var group sync.WaitGroup
 	for i, p := range d.Probes {
-		probers[i] = &drill.Prober{Interval: p.Interval, Timeout: p.Timeout, Ask: p.Ask}
-		group.Go(func() { probers[i].Run(asking) })
+		probers[i] = &drill.Prober{Interval: p.Interval, Timeout: p.Timeout, Ask: p.Check}
+		group.Go(func() { probers[i].Run(probeCtx) })
 	}
-	if d.Audited != nil {
+	if d.WriteReplica != nil {
 		group.Go(func() {
-			d.Writes = w.Database().Audit(asking, *d.Audited, told.locked)
+			d.Writes = w.DrillDatabase().AuditWrites(probeCtx, *d.WriteReplica, recorder.locked)
 		})
 	}
-	audience := *begins
-	*begins = func(lines string) Audience {
-		told.Audience = audience(lines)
-		return told
+	newInner := *newListener
+	*newListener = func(banner string) RunListener {
+		recorder.RunListener = newInner(banner)
+		return recorder
 	}
 	return func() {
 		stop()
 		group.Wait()
 		for i, p := range d.Probes {
-			d.Accounts = append(d.Accounts, drill.NewAccount(p.Name, p.From, p.Interval, probers[i].Samples()))
+			d.Accounts = append(d.Accounts, drill.NewProbeReport(p.Name, p.From, p.Interval, probers[i].Samples()))
 		}
-		d.Run, d.Times = told.run, told.at
+		d.Run, d.Times = recorder.run, recorder.times
 	}
 }
 
-// timed records the timestamps of a drill and forwards all events.
-type timed struct {
-	Audience
-	plan   *planner.Plan
-	run    string
-	at     drill.Times
-	locked chan struct{} // closed once the run holds the lock
-	begun  bool
+// drillTimeRecorder records the timestamps of a drill and forwards all events.
+type drillTimeRecorder struct {
+	RunListener
+	plan    *planner.Plan
+	run     string
+	times   drill.Timeline
+	locked  chan struct{} // closed once the run holds the lock
+	started bool
 }
 
 // Event records when the fault was injected, when it was removed, and when recovery finished. Events arrive sequentially.
-func (t *timed) Event(e rollout.Event) {
+func (t *drillTimeRecorder) Event(e rollout.Event) {
 	starts := e.Type == rollout.EventStepStart
-	if starts && !t.begun { // the lock is acquired before the first step
-		t.begun = true
+	if starts && !t.started { // the lock is acquired before the first step
+		t.started = true
 		close(t.locked)
 	}
 	switch {
 	case e.Type == rollout.EventRunStart:
-		t.run, t.at.Begun = e.Run, e.Time
+		t.run, t.times.Begun = e.Run, e.Time
 	case e.Type == rollout.EventFault: // the last one counts: a network partition may take two attempts
-		t.at.Struck = e.Time
-	case starts && t.step(e).BringsBack:
-		t.at.Ended = e.Time
-	case e.Type == rollout.EventStepDone && t.step(e).Whole:
-		t.at.Whole = e.Time
+		t.times.Struck = e.Time
+	case starts && t.stepTraits(e).BringsBack:
+		t.times.Ended = e.Time
+	case e.Type == rollout.EventStepDone && t.stepTraits(e).Whole:
+		t.times.Whole = e.Time
 	}
-	t.Audience.Event(e)
+	t.RunListener.Event(e)
 }
 
-func (t *timed) step(e rollout.Event) planner.Traits {
+func (t *drillTimeRecorder) stepTraits(e rollout.Event) planner.Traits {
 	i := slices.IndexFunc(t.plan.Steps, func(s planner.Step) bool { return s.ID == e.Step })
 	if i < 0 {
 		return planner.Traits{}
@@ -101,11 +103,11 @@ func (t *timed) step(e rollout.Event) planner.Traits {
 	return t.plan.Steps[i].Traits()
 }
 
-// KeepDrill writes a drill to every cluster's state ConfigMap. A failed write only prints a note, since other clusters have a copy.
-func (w *Clusters) KeepDrill(ctx context.Context, d regions.DrillRecord, n regions.DrillNote) {
-	for _, cluster := range w.Names() {
-		err := recordsPort{w}.Update(ctx, cluster, func(r *regions.Record) error {
-			r.Drills, r.DrillNotes = regions.WithDrill(r.Drills, d), regions.WithDrillNote(r.DrillNotes, n)
+// RecordDrill writes a drill to every cluster's state ConfigMap. A failed write only prints a note, since other clusters have a copy.
+func (w *Clusters) RecordDrill(ctx context.Context, d regions.DrillRecord, n regions.DrillNote) {
+	for _, cluster := range w.ClusterNames() {
+		err := stateConfigMapPort{w}.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+			r.Drills, r.DrillNotes = regions.AppendDrill(r.Drills, d), regions.AppendDrillNote(r.DrillNotes, n)
 			return nil
 		})
 		if err != nil {

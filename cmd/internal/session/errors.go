@@ -7,16 +7,16 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const mendOverlays = "fix the profile or base referenced by the topology; run `quorate validate` to list the remaining problems"
+const hintFixOverlays = "fix the profile or base referenced by the topology; run `quorate validate` to list the remaining problems"
 
-// InvalidTopology reports a topology that failed validation.
-type InvalidTopology struct {
+// InvalidTopologyError reports a topology that failed validation.
+type InvalidTopologyError struct {
 	File     string
 	Problems regions.Problems
 }
 
 // Error lists the validation errors.
-func (e InvalidTopology) Error() string {
+func (e InvalidTopologyError) Error() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s is invalid:", e.File)
 	for _, p := range e.Problems.Errors() {
@@ -26,4 +26,4 @@ func (e InvalidTopology) Error() string {
 }
 
 // Unwrap returns the problems.
-func (e InvalidTopology) Unwrap() error { return e.Problems }
+func (e InvalidTopologyError) Unwrap() error { return e.Problems }

@@ -9,11 +9,11 @@ import (
 type evictionsPort struct{ w *Clusters }
 
 func (p evictionsPort) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
-	c, scope := p.w.at(cluster)
-	return c.HoldEvictions(ctx, scope, p.w.Now)
+	c, scope := p.w.clientAndScope(cluster)
+	return c.BlockEvictions(ctx, scope, p.w.Now)
 }
 
 func (p evictionsPort) Release(ctx context.Context, cluster string) error {
-	c, scope := p.w.at(cluster)
-	return c.ReleaseEvictions(ctx, scope)
+	c, scope := p.w.clientAndScope(cluster)
+	return c.UnblockEvictions(ctx, scope)
 }

@@ -12,45 +12,45 @@ import (
 )
 
 type faultsPort struct {
-	w     *Clusters
-	begun *sync.Map // activeFault by cluster
+	w      *Clusters
+	active *sync.Map // activeFault by cluster
 }
 
-// begunFault is an injected fault with its start time, by the local clock.
-type begunFault struct {
+// activeFault is an injected fault with its start time, by the local clock.
+type activeFault struct {
 	kube.Fault
-	at time.Time
+	started time.Time
 }
 
-// faultOutlives is how long a fault lasts unless quorate renews it: three renewal intervals.
-const faultOutlives = time.Minute
+// faultTTL is how long a fault lasts unless quorate renews it: three renewal intervals.
+const faultTTL = time.Minute
 
-func (p faultsPort) in(cluster string) (*kube.Cluster, kube.Fault) {
+func (p faultsPort) baseFault(cluster string) (*kube.Cluster, kube.Fault) {
 	scope := p.w.Scopes[cluster]
 	return p.w.ByName[cluster], kube.Fault{
-		Deployment: scope.Deployment, Namespace: scope.Namespace, Sets: scope.Pools, Image: p.w.Topology.Spec.Image, Lasts: faultOutlives,
+		Deployment: scope.Deployment, Namespace: scope.Namespace, Sets: scope.Pools, Image: p.w.Topology.Spec.Image, Lasts: faultTTL,
 	}
 }
 
 func (p faultsPort) Begin(ctx context.Context, cluster string, fault planner.Fault, replicas []regions.ReplicaID) error {
-	c, f := p.in(cluster)
+	c, f := p.baseFault(cluster)
 	f.Stay = fault == planner.FaultStop
 	for _, id := range replicas {
 		f.Pods = append(f.Pods, id.Pod())
 	}
-	p.begun.LoadOrStore(cluster, begunFault{f, p.w.Now()}) // a restart may be part of a longer fault
+	p.active.LoadOrStore(cluster, activeFault{f, p.w.Now()}) // a restart may be part of a longer fault
 	return c.BeginFault(ctx, f)
 }
 
-func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault, beyond []string) error {
-	c, f := p.whole(cluster)
-	p.begun.Store(cluster, begunFault{f, p.w.Now()})
-	return c.IsolateFault(ctx, f, isolation(fault, beyond))
+func (p faultsPort) Cut(ctx context.Context, cluster string, fault planner.Fault, blockedCIDRs []string) error {
+	c, f := p.clusterWideFault(cluster)
+	p.active.Store(cluster, activeFault{f, p.w.Now()})
+	return c.IsolatePods(ctx, f, isolationForFault(fault, blockedCIDRs))
 }
 
-// whole returns a lasting fault that affects all replicas of a cluster.
-func (p faultsPort) whole(cluster string) (*kube.Cluster, kube.Fault) {
-	c, f := p.in(cluster)
+// clusterWideFault returns a lasting fault that affects all replicas of a cluster.
+func (p faultsPort) clusterWideFault(cluster string) (*kube.Cluster, kube.Fault) {
+	c, f := p.baseFault(cluster)
 	f.Stay = true
 	declared, _ := p.w.Topology.ClusterByName(cluster)
 	for _, pool := range p.w.Topology.Pools(declared) {
@@ -61,77 +61,79 @@ func (p faultsPort) whole(cluster string) (*kube.Cluster, kube.Fault) {
 	return c, f
 }
 
-func isolation(fault planner.Fault, beyond []string) kube.Isolation {
+func isolationForFault(fault planner.Fault, blockedCIDRs []string) kube.Isolation {
 	switch fault {
-	case planner.FaultNames:
+	case planner.FaultDNS:
 		return kube.Isolation{Names: true}
 	case planner.FaultAPI:
 		return kube.Isolation{API: true}
 	default:
-		return kube.Isolation{Ranges: beyond}
+		return kube.Isolation{Ranges: blockedCIDRs}
 	}
 }
 
 // PrepareDrill gathers a drill's preconditions: the latest backup, the free space on the remaining volumes, and the traffic that
 // NetworkPolicies allow.
 func (w *Clusters) PrepareDrill(ctx context.Context, d planner.Drill, observed []planner.Observation) (planner.Drill, error) {
-	w.askBackupForDrill(ctx, observed)
-	if d.TakesAway() {
-		w.AskRoom(ctx, observed)
+	w.checkBackupForDrill(ctx, observed)
+	if d.KeepsReplicasDown() {
+		w.QueryDiskHeadroom(ctx, observed)
 	}
 	var err error
-	d.Openings, err = w.openings(ctx, d, observed)
+	d.Openings, err = w.findNetworkPolicyLeaks(ctx, d, observed)
 	return d, err
 }
 
-// openings finds the NetworkPolicies in reachable clusters that would allow traffic across a drill's network partition.
-func (w *Clusters) openings(ctx context.Context, d planner.Drill, observed []planner.Observation) (map[string]planner.Opening, error) {
-	if !d.Fault.Cuts() {
+// findNetworkPolicyLeaks finds the NetworkPolicies in reachable clusters that would allow traffic across a drill's network partition.
+func (w *Clusters) findNetworkPolicyLeaks(ctx context.Context, d planner.Drill,
+	observed []planner.Observation) (map[string]planner.AllowingPolicies, error) {
+	if !d.Fault.IsNetworkPartition() {
 		return nil, nil
 	}
-	out, struck := map[string]planner.Opening{}, planner.ClustersWith(d.Replicas)
+	out, affected := map[string]planner.AllowingPolicies{}, planner.ClustersOfReplicas(d.Replicas)
 	for i := range observed {
 		cluster := observed[i].Cluster
-		if observed[i].Unreachable != "" || d.Fault != planner.FaultIsolate && !slices.Contains(struck, cluster) {
+		if observed[i].Unreachable != "" || d.Fault != planner.FaultIsolate && !slices.Contains(affected, cluster) {
 			continue
 		}
-		c, f := (faultsPort{w, &sync.Map{}}).whole(cluster)
-		outward, inward, err := c.Openings(ctx, f, isolation(d.Fault, planner.Beyond(w.Topology, struck, cluster)))
+		c, f := (faultsPort{w, &sync.Map{}}).clusterWideFault(cluster)
+		outward, inward, err := c.PoliciesBypassingIsolation(ctx, f, isolationForFault(d.Fault, planner.BlockedPodCIDRs(w.Topology,
+			affected, cluster)))
 		if err != nil {
 			return nil, err
 		}
-		out[cluster] = planner.Opening{Out: outward, In: inward}
+		out[cluster] = planner.AllowingPolicies{Out: outward, In: inward}
 	}
 	return out, nil
 }
 
 func (p faultsPort) Renew(ctx context.Context, cluster string) error {
-	begun, known := p.begun.Load(cluster)
+	stored, known := p.active.Load(cluster)
 	if !known {
 		return nil // the fault is about to start
 	}
-	f := begun.(begunFault)
-	c, _ := p.in(cluster)
-	return c.RenewFault(ctx, f.Fault, p.w.Now().Sub(f.at))
+	f := stored.(activeFault)
+	c, _ := p.baseFault(cluster)
+	return c.RenewFault(ctx, f.Fault, p.w.Now().Sub(f.started))
 }
 
 func (p faultsPort) End(ctx context.Context, cluster string) error {
-	c, f := p.in(cluster)
+	c, f := p.baseFault(cluster)
 	return c.EndFault(ctx, f)
 }
 
-// Revert removes all injected faults, in all clusters in parallel, and returns the errors by cluster. A dry run only returns the drill's
-// leftover objects by cluster.
-func (w *Clusters) Revert(ctx context.Context, dry bool) (left map[string][]string, failed map[string]error) {
-	left, failed = map[string][]string{}, map[string]error{}
+// RevertDrillFaults removes all injected faults, in all clusters in parallel, and returns the errors by cluster. A dry run only returns
+// the drill's leftover objects by cluster.
+func (w *Clusters) RevertDrillFaults(ctx context.Context, dryRun bool) (leftovers map[string][]string, failed map[string]error) {
+	leftovers, failed = map[string][]string{}, map[string]error{}
 	var mu sync.Mutex
 	var group sync.WaitGroup
-	for _, name := range w.Names() {
+	for _, name := range w.ClusterNames() {
 		group.Go(func() {
 			var objects []string
 			var err error
-			if c, f := (faultsPort{w: w}).in(name); dry {
-				objects, err = c.FaultLeft(ctx, f)
+			if c, f := (faultsPort{w: w}).baseFault(name); dryRun {
+				objects, err = c.RemainingFaultObjects(ctx, f)
 			} else {
 				err = c.EndFault(ctx, f)
 			}
@@ -140,10 +142,10 @@ func (w *Clusters) Revert(ctx context.Context, dry bool) (left map[string][]stri
 			if err != nil {
 				failed[name] = err
 			} else if len(objects) > 0 {
-				left[name] = objects
+				leftovers[name] = objects
 			}
 		})
 	}
 	group.Wait()
-	return left, failed
+	return leftovers, failed
 }

@@ -13,8 +13,8 @@ var _ rollout.Fence = fencePort{}
 type fencePort struct{ leasesPort }
 
 func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Term, error) {
-	c, scope := p.w.at(cluster)
-	state, err := c.RenewLease(ctx, scope.Namespace, p.name(), p.request(holder), p.w.Now)
+	c, scope := p.w.clientAndScope(cluster)
+	state, err := c.RenewLease(ctx, scope.Namespace, p.leaseName(), p.leaseRequest(holder), p.w.Now)
 	if err != nil || state.Term == nil {
 		return regions.Term{}, err
 	}
@@ -22,14 +22,14 @@ func (p fencePort) Term(ctx context.Context, cluster, holder string) (regions.Te
 }
 
 func (p fencePort) SetTerm(ctx context.Context, cluster, holder string, term regions.Term) error {
-	c, scope := p.w.at(cluster)
-	request := p.request(holder)
+	c, scope := p.w.clientAndScope(cluster)
+	request := p.leaseRequest(holder)
 	request.Term = &term
-	_, err := c.RenewLease(ctx, scope.Namespace, p.name(), request, p.w.Now)
+	_, err := c.RenewLease(ctx, scope.Namespace, p.leaseName(), request, p.w.Now)
 	return err
 }
 
 func (p fencePort) Mark(ctx context.Context, cluster, pool string, epoch int) error {
-	c, scope := p.w.at(cluster)
-	return c.MarkStatefulSet(ctx, scope.Namespace, pool, epoch)
+	c, scope := p.w.clientAndScope(cluster)
+	return c.FenceStatefulSet(ctx, scope.Namespace, pool, epoch)
 }

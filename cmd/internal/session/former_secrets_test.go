@@ -13,9 +13,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// keys returns a topology that patches the password into a component's Secret, and the component's files.
-func keys(password string) (topology string, files []string) {
-	return added + "    - {patch: '{apiVersion: v1, kind: Secret, metadata: {name: keys}, stringData: {password: " + password +
+// topologyWithSecretPatch returns a topology that patches the password into a component's Secret, and the component's files.
+func topologyWithSecretPatch(password string) (topology string, files []string) {
+	return patchedTopologyYAML + "    - {patch: '{apiVersion: v1, kind: Secret, metadata: {name: keys}, stringData: {password: " +
+			password +
 			"}}'}\n  components: [./keys]\n",
 		[]string{
 			"keys/kustomization.yaml", "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nresources: [secret.yaml]\n",
@@ -24,40 +25,41 @@ func keys(password string) (topology string, files []string) {
 }
 
 // Without the values the rollback is refused, and no placeholder is ever built into an overlay.
-func TestFormerTopologyGetsTodaysSecrets(t *testing.T) {
-	topology, files := keys("hunter2")
-	was, err := built(t, topology, files...)
+func TestRollbackUsesCurrentSecretValues(t *testing.T) {
+	topology, files := topologyWithSecretPatch("hunter2")
+	previous, err := buildDeployment(t, topology, files...)
 	assert.NilError(t, err)
-	kept, some, err := regions.WithoutSecrets(topology)
+	redacted, hadSecrets, err := regions.RedactSecrets(topology)
 	assert.NilError(t, err)
-	assert.Assert(t, some && !strings.Contains(kept, "hunter2"))
-	way := regions.WayBack{Text: kept, To: regions.KnownRun{RunRecord: regions.RunRecord{ID: "r1", Sets: planner.SetsDigest(was.Desired)}}}
+	assert.Assert(t, hadSecrets && !strings.Contains(redacted, "hunter2"))
+	target := regions.RollbackTarget{Text: redacted, To: regions.KnownRun{RunRecord: regions.RunRecord{ID: "r1",
+		Sets: planner.StatefulSetsDigest(previous.Desired)}}}
 
-	topology, files = keys("hunter3")
-	now, err := built(t, topology, files...)
+	topology, files = topologyWithSecretPatch("hunter3")
+	current, err := buildDeployment(t, topology, files...)
 	assert.NilError(t, err)
-	back, err := (&Session{}).former(&Clusters{Deployment: now}, way)
+	rollback, err := (&Session{}).buildPreviousDeployment(&Clusters{Deployment: current}, target)
 	assert.NilError(t, err)
-	assert.Assert(t, strings.Contains(fmt.Sprint(back.Desired), "hunter3") &&
-		!strings.Contains(fmt.Sprint(back.Desired), regions.HiddenValue))
+	assert.Assert(t, strings.Contains(fmt.Sprint(rollback.Desired), "hunter3") &&
+		!strings.Contains(fmt.Sprint(rollback.Desired), regions.RedactedValue))
 
-	without, err := built(t, added)
+	without, err := buildDeployment(t, patchedTopologyYAML)
 	assert.NilError(t, err)
-	_, err = (&Session{}).former(&Clusters{Deployment: without}, way)
-	_, invalid := errors.AsType[failure.InvalidInput](err)
-	_, advised := errors.AsType[failure.Advised](err)
+	_, err = (&Session{}).buildPreviousDeployment(&Clusters{Deployment: without}, target)
+	_, invalid := errors.AsType[failure.InvalidInputError](err)
+	_, advised := errors.AsType[failure.HintedError](err)
 	assert.Assert(t, invalid && advised, "%v", err)
 	assert.Assert(t, strings.Contains(err.Error(), "keys stringData/password"), err)
 
-	now.read.Data = []byte(strings.ReplaceAll(topology, "password", "other")) // orphaned pods can still be adopted
-	back, err = (&Session{}).former(&Clusters{Deployment: now}, now.withoutValues(way))
+	current.topologyFile.Data = []byte(strings.ReplaceAll(topology, "password", "other")) // orphaned pods can still be adopted
+	rollback, err = (&Session{}).buildPreviousDeployment(&Clusters{Deployment: current}, current.restoreSecretValuesIfPresent(target))
 	assert.NilError(t, err)
-	assert.Equal(t, planner.SetsDigest(back.Desired), way.To.Sets)
+	assert.Equal(t, planner.StatefulSetsDigest(rollback.Desired), target.To.Sets)
 }
 
 // kustomize may quote a patch in its errors.
-func TestFaultsOfPatchesDoNotTellSecrets(t *testing.T) {
-	_, files := keys("x")
+func TestKustomizeErrorsHideSecretValues(t *testing.T) {
+	_, files := topologyWithSecretPatch("x")
 	for _, patch := range []string{
 		"{apiVersion: v1, kind: Secret, metadata: {name: keys}, stringData: hunter2}",
 		"{apiVersion: v1, kind: Secret, metadata: {name: keys}, stringData: {password: [hunter2]}}",
@@ -67,7 +69,7 @@ func TestFaultsOfPatchesDoNotTellSecrets(t *testing.T) {
 		"{apiVersion: v1, kind: Secret, metadata: {name: keys}, type: [hunter2]}",
 		"{apiVersion: v1, kind: Secret, metadata: {name: keys}, stringData: {password: 'hunter2}}",
 	} {
-		_, err := built(t, added+"    - {patch: \""+patch+"\"}\n  components: [./keys]\n", files...)
+		_, err := buildDeployment(t, patchedTopologyYAML+"    - {patch: \""+patch+"\"}\n  components: [./keys]\n", files...)
 		assert.Check(t, err == nil || !strings.Contains(err.Error(), "hunter2"), patch)
 	}
 }

@@ -19,66 +19,66 @@ import (
 )
 
 const (
-	// kubeletPatience is the time limit for all kubelets of a cluster together.
-	kubeletPatience = 2 * time.Second
-	kubeletsAtOnce  = 16
-	// kubeletAge also applies to failures. Kubelets do not measure more often (--volume-stats-agg-period).
-	kubeletAge = time.Minute
+	// kubeletTimeout is the time limit for all kubelets of a cluster together.
+	kubeletTimeout              = 2 * time.Second
+	maxConcurrentKubeletQueries = 16
+	// kubeletCacheTTL also applies to failures. Kubelets do not measure more often (--volume-stats-agg-period).
+	kubeletCacheTTL = time.Minute
 )
 
-type kubeletAnswer struct {
-	fullness.Node
+type kubeletResponse struct {
+	fullness.KubeletStats
 	at time.Time
 }
 
-// AskFullness queries disk usage from the database in every cluster and, where permitted, from the kubelets, all in parallel.
-func (w *Clusters) AskFullness(ctx context.Context, observed []planner.Observation) *fullness.Report {
-	states, hooks := planner.States(observed), w.Input(observed).Commands().Hooks
-	if !regions.HoldsData(w.Topology, states) {
+// QueryDiskUsage queries disk usage from the database in every cluster and, where permitted, from the kubelets, all in parallel.
+func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observation) *fullness.Report {
+	states, hooks := planner.ReachableStates(observed), w.PlanInput(observed).EffectiveProfile().Hooks
+	if !regions.DatabaseHasData(w.Topology, states) {
 		return nil
 	}
-	heard := make([]fullness.Heard, len(states))
+	readings := make([]fullness.ClusterObservation, len(states))
 	var group sync.WaitGroup
 	for i, state := range states {
-		heard[i].State = state
-		group.Go(func() { heard[i].Nodes = w.askKubelets(ctx, state) })
+		readings[i].State = state
+		group.Go(func() { readings[i].Nodes = w.queryKubelets(ctx, state) })
 		group.Go(func() {
-			if err := w.askSizes(ctx, hooks, &heard[i]); err != nil {
-				heard[i].DatabaseProblem = err.Error()
+			if err := w.queryDatabaseSizes(ctx, hooks, &readings[i]); err != nil {
+				readings[i].DatabaseProblem = err.Error()
 			}
 		})
 	}
 	group.Wait()
-	var silent []string
+	var unreachable []string
 	for _, o := range observed {
 		if _, evacuated := planner.EvacuationOf(o.Cluster, observed, w.Now()); o.Unreachable != "" && !evacuated {
-			silent = append(silent, o.Cluster)
+			unreachable = append(unreachable, o.Cluster)
 		}
 	}
-	return fullness.Of(w.Topology, hooks, heard, silent)
+	return fullness.BuildReport(w.Topology, hooks, readings, unreachable)
 }
 
-// askSizes queries one cluster's replica for the database's disk and quota usage.
-func (w *Clusters) askSizes(ctx context.Context, hooks kustomize.Hooks, into *fullness.Heard) error {
+// queryDatabaseSizes queries one cluster's replica for the database's disk and quota usage.
+func (w *Clusters) queryDatabaseSizes(ctx context.Context, hooks kustomize.Hooks, into *fullness.ClusterObservation) error {
 	var disksErr, membersErr error
-	if how := hooks.Stores; how != nil {
-		disksErr = w.database().StorageUsage(ctx, into.State, how.Show, func(stdout string) (err error) {
-			into.Disks, err = answers.ReadDisks(*how, stdout)
+	if spec := hooks.Stores; spec != nil {
+		disksErr = w.database().StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
+			into.Disks, err = answers.ReadDisks(*spec, stdout)
 			return err
 		})
 	}
-	if how := hooks.Space; how != nil {
-		membersErr = w.database().StorageUsage(ctx, into.State, how.Show, func(stdout string) (err error) {
-			into.Members, err = answers.ReadSpace(*how, stdout)
+	if spec := hooks.Space; spec != nil {
+		membersErr = w.database().StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
+			into.Members, err = answers.ReadQuotaUsage(*spec, stdout)
 			return err
 		})
 	}
 	return errors.Join(disksErr, membersErr)
 }
 
-// askKubelets queries each node that runs a replica once, and stops after the first permission error.
-func (w *Clusters) askKubelets(ctx context.Context, state regions.ClusterState) map[string]fullness.Node {
-	ctx, cancel := context.WithTimeout(ctx, kubeletPatience)
+// queryKubelets queries each node that runs a replica once, and stops after the first permission error.
+func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState) map[string]fullness.KubeletStats {
+	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
 	defer cancel()
 	var nodes []string
 	for _, pod := range state.Pods {
@@ -86,47 +86,48 @@ func (w *Clusters) askKubelets(ctx context.Context, state regions.ClusterState) 
 			nodes = append(nodes, pod.Node)
 		}
 	}
-	said, now := make([]fullness.Node, len(nodes)), w.Now()
+	results, now := make([]fullness.KubeletStats, len(nodes)), w.Now()
 	var denied atomic.Bool
 	var group errgroup.Group
-	group.SetLimit(kubeletsAtOnce)
+	group.SetLimit(maxConcurrentKubeletQueries)
 	for i, node := range nodes {
 		group.Go(func() error {
 			key := [2]string{state.Cluster, node}
-			stored, _ := w.kubelets.Load(key)
-			answer, known := stored.(kubeletAnswer)
-			if !known || now.Sub(answer.at) >= kubeletAge {
-				answer = kubeletAnswer{w.askKubelet(ctx, state, node, &denied), now}
-				w.kubelets.Store(key, answer)
+			stored, _ := w.kubeletCache.Load(key)
+			answer, known := stored.(kubeletResponse)
+			if !known || now.Sub(answer.at) >= kubeletCacheTTL {
+				answer = kubeletResponse{w.queryKubeletVolumeStats(ctx, state, node, &denied), now}
+				w.kubeletCache.Store(key, answer)
 			}
-			said[i] = answer.Node
+			results[i] = answer.KubeletStats
 			return nil
 		})
 	}
 	_ = group.Wait() // no goroutine returns an error
-	out := map[string]fullness.Node{}
+	out := map[string]fullness.KubeletStats{}
 	for i, node := range nodes {
-		out[node] = said[i]
+		out[node] = results[i]
 	}
 	return out
 }
 
-func (w *Clusters) askKubelet(ctx context.Context, state regions.ClusterState, node string, denied *atomic.Bool) fullness.Node {
+func (w *Clusters) queryKubeletVolumeStats(ctx context.Context, state regions.ClusterState, node string,
+	denied *atomic.Bool) fullness.KubeletStats {
 	switch {
 	case denied.Load():
-		return fullness.Node{Problem: kube.ErrKubeletsDenied.Error()}
+		return fullness.KubeletStats{Problem: kube.ErrKubeletsDenied.Error()}
 	case slices.ContainsFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == node && !n.Ready }):
-		return fullness.Node{Problem: "the node is not ready"}
+		return fullness.KubeletStats{Problem: "the node is not ready"}
 	}
-	c, scope := w.at(state.Cluster)
-	claims, err := c.VolumeUse(ctx, node, scope.Namespace)
+	c, scope := w.clientAndScope(state.Cluster)
+	pvcs, err := c.VolumeUse(ctx, node, scope.Namespace)
 	switch {
 	case err == nil:
-		return fullness.Node{Claims: claims}
+		return fullness.KubeletStats{PVCs: pvcs}
 	case errors.Is(err, kube.ErrKubeletsDenied):
 		denied.Store(true)
 	case ctx.Err() != nil:
-		return fullness.Node{Problem: "the kubelet request timed out after " + kubeletPatience.String()}
+		return fullness.KubeletStats{Problem: "the kubelet request timed out after " + kubeletTimeout.String()}
 	}
-	return fullness.Node{Problem: err.Error()}
+	return fullness.KubeletStats{Problem: err.Error()}
 }

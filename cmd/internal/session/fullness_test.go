@@ -17,25 +17,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// summaryText has the relevant fields of a kubelet's summary (k8s.io/kubelet/pkg/apis/stats/v1alpha1), and a PVC of the same name in
+// kubeletSummaryJSON has the relevant fields of a kubelet's summary (k8s.io/kubelet/pkg/apis/stats/v1alpha1), and a PVC of the same name in
 // another namespace.
-const summaryText = `{"node":{"nodeName":"n0"},"pods":[
+const kubeletSummaryJSON = `{"node":{"nodeName":"n0"},"pods":[
  {"volume":[{"name":"tmp","capacityBytes":10,"availableBytes":0},
   {"name":"data","capacityBytes":1000,"availableBytes":150,"usedBytes":800,"pvcRef":{"name":"data-bank-1","namespace":"bank"}},
   {"name":"raw","pvcRef":{"name":"data-bank-0","namespace":"bank"}}]},
  {"volume":[{"name":"data","capacityBytes":1000,"availableBytes":0,"pvcRef":{"name":"data-bank-1","namespace":"other"}}]}]}`
 
-// withKubelets returns one cluster with two running replicas per node, in which exec is forbidden.
-func withKubelets(t *testing.T, nodes int, kubelet http.HandlerFunc) (*Clusters, []planner.Observation, *atomic.Int64) {
+// newClusterWithFakeKubelets returns one cluster with two running replicas per node, in which exec is forbidden.
+func newClusterWithFakeKubelets(t *testing.T, nodes int, kubelet http.HandlerFunc) (*Clusters, []planner.Observation, *atomic.Int64) {
 	t.Helper()
-	var asked atomic.Int64
-	pods := podsOf(t, nil).Config.Handler
+	var requests atomic.Int64
+	pods := newFakeExecServer(t, nil).Config.Handler
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/exec") {
 			pods.ServeHTTP(w, r)
 			return
 		}
-		asked.Add(1)
+		requests.Add(1)
 		kubelet(w, r)
 	}))
 	t.Cleanup(server.Close)
@@ -44,60 +44,64 @@ func withKubelets(t *testing.T, nodes int, kubelet http.HandlerFunc) (*Clusters,
 	for n := range 2 * nodes {
 		id := regions.ReplicaID{Cluster: "one", Pool: "bank", Ordinal: n}
 		state.Pods = append(state.Pods, regions.PodState{ID: id, Phase: "Running", Ready: true, Node: fmt.Sprint("n", n/2)})
-		state.Claims = append(state.Claims, regions.ClaimState{Name: "data-" + id.Pod()})
+		state.Claims = append(state.Claims, regions.PVCState{Name: "data-" + id.Pod()})
 	}
-	return clustersAt(t, server), []planner.Observation{{Cluster: "one", State: state}}, &asked
+	return newClustersForServer(t, server), []planner.Observation{{Cluster: "one", State: state}}, &requests
 }
 
-func TestEachKubeletIsAskedOnce(t *testing.T) {
+func TestKubeletResponsesAreCached(t *testing.T) {
 	t.Parallel()
-	w, observed, asked := withKubelets(t, 3, func(w http.ResponseWriter, r *http.Request) {
+	w, observed, requests := newClusterWithFakeKubelets(t, 3, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/api/v1/nodes/n0/proxy/stats/summary" {
 			w.Header().Set("Retry-After", "0")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		_, _ = io.WriteString(w, summaryText)
+		_, _ = io.WriteString(w, kubeletSummaryJSON)
 	})
 	observed[0].State.Nodes = []regions.NodeState{{Name: "n0", Ready: true}, {Name: "n2"}}
 	now := time.Now()
 	w.Now = func() time.Time { return now }
-	for _, look := range []struct {
-		after time.Duration
-		asked int64
-	}{{0, 2}, {time.Second, 2}, {kubeletAge, 4}} {
-		now = now.Add(look.after)
-		assert.DeepEqual(t, w.AskFullness(t.Context(), observed).Disks, []fullness.Figure{
-			{ID: observed[0].State.Pods[1].ID, Claim: "data-bank-1", Used: 850, Of: 1000, Percent: 85},
+	for _, step := range []struct {
+		after    time.Duration
+		requests int64
+	}{{0, 2}, {time.Second, 2}, {kubeletCacheTTL, 4}} {
+		now = now.Add(step.after)
+		assert.DeepEqual(t, w.QueryDiskUsage(t.Context(), observed).Disks, []fullness.ReplicaUsage{
+			{ID: observed[0].State.Pods[1].ID, PVC: "data-bank-1", Used: 850, Capacity: 1000, Percent: 85},
 		})
-		assert.Equal(t, asked.Load(), look.asked)
+		assert.Equal(t, requests.Load(), step.requests)
 	}
 }
 
-func TestWithoutRightsNothingIsKnown(t *testing.T) {
+func TestDiskUsageIsUnknownWithoutPermissions(t *testing.T) {
 	t.Parallel()
-	w, observed, asked := withKubelets(t, 100, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
-	r := w.AskFullness(t.Context(), observed)
+	w, observed, requests := newClusterWithFakeKubelets(t, 100, func(w http.ResponseWriter,
+		_ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+	})
+	r := w.QueryDiskUsage(t.Context(), observed)
 	assert.Assert(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && len(r.Unknown[0].Replicas) == 200, "%+v", r)
-	assert.Assert(t, strings.Contains(r.Unknown[0].Why, "pods/exec") && strings.Contains(r.Unknown[0].Why, "nodes/proxy"), r.Unknown[0].Why)
-	assert.Assert(t, asked.Load() <= kubeletsAtOnce, asked.Load())
+	assert.Assert(t, strings.Contains(r.Unknown[0].Reason, "pods/exec") && strings.Contains(r.Unknown[0].Reason, "nodes/proxy"),
+		r.Unknown[0].Reason)
+	assert.Assert(t, requests.Load() <= maxConcurrentKubeletQueries, requests.Load())
 }
 
 // A bad response does not block the query, and redirects are not followed.
-func TestKubeletsThatAnswerBadly(t *testing.T) {
+func TestBadKubeletResponsesAreTolerated(t *testing.T) {
 	t.Parallel()
 	for name, kubelet := range map[string]http.HandlerFunc{
 		"never": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"too much": func(w http.ResponseWriter, _ *http.Request) {
-			_, _ = io.WriteString(w, strings.Repeat(" ", 8<<20)+summaryText)
+			_, _ = io.WriteString(w, strings.Repeat(" ", 8<<20)+kubeletSummaryJSON)
 		},
 		"no JSON":  func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") },
 		"redirect": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/elsewhere", http.StatusFound) },
 	} {
-		w, observed, asked := withKubelets(t, 1, kubelet)
+		w, observed, requests := newClusterWithFakeKubelets(t, 1, kubelet)
 		began := time.Now()
-		r := w.AskFullness(t.Context(), observed)
-		assert.Check(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && asked.Load() == 1, "%s: %+v", name, r)
-		assert.Check(t, time.Since(began) < 4*kubeletPatience, name)
+		r := w.QueryDiskUsage(t.Context(), observed)
+		assert.Check(t, len(r.Disks) == 0 && len(r.Unknown) == 1 && requests.Load() == 1, "%s: %+v", name, r)
+		assert.Check(t, time.Since(began) < 4*kubeletTimeout, name)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const threeMembers = `apiVersion: quorate.dev/v1alpha1
+const etcdTopologyYAML = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: db}
 spec:
@@ -25,8 +25,8 @@ spec:
   regions: [{name: east, clusters: [{name: e1, replicas: 3}]}]
 `
 
-// etcdSays describes two healthy members, plus the given rows in the endpoint and member tables.
-func etcdSays(endpoints, members string, exit int) []answers.Answer {
+// fakeEtcdHealthResponses describes two healthy members, plus the given rows in the endpoint and member tables.
+func fakeEtcdHealthResponses(endpoints, members string, exit int) []answers.HealthResponse {
 	var health, list, states []string
 	for n := range 2 {
 		url := fmt.Sprintf("http://db-%d.e1.db.example.com:2379", n)
@@ -34,7 +34,7 @@ func etcdSays(endpoints, members string, exit int) []answers.Answer {
 		list = append(list, fmt.Sprintf(`{"ID":%d,"name":"db-%d.e1","peerURLs":["p"],"clientURLs":[%q]}`, n+1, n, url))
 		states = append(states, fmt.Sprintf(`{"Endpoint":%q,"Status":{"header":{"cluster_id":7},"leader":1,"raftTerm":2}}`, url))
 	}
-	return []answers.Answer{{Cluster: "e1", Outputs: []answers.Output{
+	return []answers.HealthResponse{{Cluster: "e1", Outputs: []answers.Output{
 		{Stdout: "[" + strings.Join(health, ",") + endpoints + "]", ExitCode: exit},
 		{Stdout: `{"members":[` + strings.Join(list, ",") + members + "]}"},
 		{Stdout: "[" + strings.Join(states, ",") + "]", ExitCode: exit},
@@ -42,20 +42,20 @@ func etcdSays(endpoints, members string, exit int) []answers.Answer {
 }
 
 // A joining or leaving member is a health problem only if no run recorded the change.
-func TestAMovingMemberIsNoFault(t *testing.T) {
+func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 	t.Parallel()
-	d, err := built(t, threeMembers)
+	d, err := buildDeployment(t, etcdTopologyYAML)
 	assert.NilError(t, err)
 	const url = `"http://db-2.e1.db.example.com:2379"`
 	for name, c := range map[string]struct {
-		kind  regions.MoveKind
-		heard []answers.Answer
+		kind      regions.MembershipChangeKind
+		responses []answers.HealthResponse
 	}{
-		"expected": {regions.MoveJoins, etcdSays("", `,{"ID":3,"peerURLs":["p"],"isLearner":true}`, 0)},
-		"learning": {regions.MoveJoins, etcdSays(`,{"endpoint":`+url+`,"health":false}`,
+		"expected": {regions.MemberJoining, fakeEtcdHealthResponses("", `,{"ID":3,"peerURLs":["p"],"isLearner":true}`, 0)},
+		"learning": {regions.MemberJoining, fakeEtcdHealthResponses(`,{"endpoint":`+url+`,"health":false}`,
 			`,{"ID":3,"name":"db-2.e1","peerURLs":["p"],"clientURLs":[`+url+`],"isLearner":true}`, 1)},
-		"replaced": {regions.MoveReplaced, etcdSays("", `,{"ID":3,"peerURLs":["p"],"isLearner":true}`, 0)},
-		"gone":     {regions.MoveLeaves, etcdSays("", "", 0)},
+		"replaced": {regions.MemberBeingReplaced, fakeEtcdHealthResponses("", `,{"ID":3,"peerURLs":["p"],"isLearner":true}`, 0)},
+		"gone":     {regions.MemberLeaving, fakeEtcdHealthResponses("", "", 0)},
 	} {
 		state := regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{{Name: "db", Replicas: 3}}}
 		for n := range 3 {
@@ -64,10 +64,11 @@ func TestAMovingMemberIsNoFault(t *testing.T) {
 			})
 		}
 		problems := func() []string {
-			return judge(d.Topology, *d.Wanted().Commands().Hooks.Gate, d.Profile.SeedPort, []regions.ClusterState{state}, c.heard)
+			return evaluateHealth(d.Topology, *d.DesiredInput().EffectiveProfile().Hooks.Gate, d.Profile.SeedPort,
+				[]regions.ClusterState{state}, c.responses)
 		}
 		assert.Check(t, len(problems()) > 0, name)
-		state.Record.SetMove(regions.Move{Replica: state.Pods[2].ID, Kind: c.kind})
+		state.Record.SetMembershipChange(regions.MembershipChange{Replica: state.Pods[2].ID, Kind: c.kind})
 		assert.Check(t, len(problems()) == 0, "%s: %v", name, problems())
 	}
 }

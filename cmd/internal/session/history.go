@@ -15,47 +15,47 @@ import (
 
 // History lists a deployment's recent runs, newest first, as recorded in the reachable clusters.
 type History struct {
-	Deployment string
-	Runs       []regions.KnownRun
-	Silent     []string
+	Deployment  string
+	Runs        []regions.KnownRun
+	Unreachable []string
 }
 
-// History reads the recorded runs from every cluster. Unreachable clusters are an error only if no cluster is reachable.
-func (s *Session) History(ctx context.Context) (History, error) {
-	w, observed, err := s.Look(ctx, false)
+// ReadHistory reads the recorded runs from every cluster. Unreachable clusters are an error only if no cluster is reachable.
+func (s *Session) ReadHistory(ctx context.Context) (History, error) {
+	w, observed, err := s.LoadAndObserve(ctx, false)
 	if err != nil {
 		return History{}, err
 	}
-	if err := w.WrongClusters(observed); err != nil {
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return History{}, err
 	}
 	out := History{Deployment: w.Topology.Metadata.Name}
 	for _, o := range observed {
 		if o.Unreachable != "" {
-			out.Silent = append(out.Silent, o.Cluster)
+			out.Unreachable = append(out.Unreachable, o.Cluster)
 		}
 	}
-	silence := Silence(observed)
-	if len(out.Silent) == len(observed) {
-		return out, silence
+	unreachableErr := UnreachableError(observed)
+	if len(out.Unreachable) == len(observed) {
+		return out, unreachableErr
 	}
-	if silence != nil {
-		fmt.Fprintf(s.Narration, "%v; showing the history recorded in the other clusters\n", silence)
+	if unreachableErr != nil {
+		fmt.Fprintf(s.Narration, "%v; showing the history recorded in the other clusters\n", unreachableErr)
 	}
-	out.Runs, err = w.votesIn().Runs(planner.States(observed), s.Now())
+	out.Runs, err = w.votingClusters().RecordedRuns(planner.ReachableStates(observed), s.Now())
 	if err != nil {
 		fmt.Fprintf(s.Narration, "some recorded runs could not be read:\n%v\n", err)
 	}
-	regions.Recall(planner.States(observed), out.Runs)
+	regions.FillRunChanges(planner.ReachableStates(observed), out.Runs)
 	for i := range out.Runs { // its Lease may not have expired yet
-		out.Runs[i].Alive = out.Runs[i].Alive && !s.Died(out.Deployment, out.Runs[i].ID)
+		out.Runs[i].Alive = out.Runs[i].Alive && !s.HasLocalRunExited(out.Deployment, out.Runs[i].ID)
 	}
 	return out, nil
 }
 
-// JournalOf returns the path of a run's journal, or "" if it is not on this machine.
-func (s *Session) JournalOf(deployment, run string) string {
-	state, err := s.journals()
+// JournalPath returns the path of a run's journal, or "" if it is not on this machine.
+func (s *Session) JournalPath(deployment, run string) string {
+	state, err := s.journalDir()
 	if err != nil || !filepath.IsLocal(run) || strings.ContainsAny(run, `/\`) {
 		return ""
 	}
@@ -66,9 +66,9 @@ func (s *Session) JournalOf(deployment, run string) string {
 	return path
 }
 
-// RunsHere lists the runs that have a journal on this machine, newest first.
-func (s *Session) RunsHere(deployment string) []string {
-	state, err := s.journals()
+// ListLocalRuns lists the runs that have a journal on this machine, newest first.
+func (s *Session) ListLocalRuns(deployment string) []string {
+	state, err := s.journalDir()
 	if err != nil {
 		return nil
 	}
@@ -80,11 +80,11 @@ func (s *Session) RunsHere(deployment string) []string {
 	return journals
 }
 
-// Who returns the local user as user@host.
-func (s *Session) Who() string { return s.runner().Who }
+// CurrentUser returns the local user as user@host.
+func (s *Session) CurrentUser() string { return s.newRunRecord().Who }
 
-// runner returns a run record with the user, command and version.
-func (s *Session) runner() regions.RunRecord {
+// newRunRecord returns a run record with the user, command and version.
+func (s *Session) newRunRecord() regions.RunRecord {
 	name := s.Env("USER")
 	if u, err := user.Current(); err == nil {
 		name = u.Username

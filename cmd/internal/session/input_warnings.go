@@ -14,5 +14,5 @@ func (s *Session) inputWarnings(d *Deployment) regions.Problems {
 	if s.Now != nil {
 		now = s.Now()
 	}
-	return d.read.located(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings()))
+	return d.topologyFile.withLineNumbers(slices.Concat(regions.CheckAlsoTrust(d.Topology, now), d.Rendering.CheckEncodings()))
 }

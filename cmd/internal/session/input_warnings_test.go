@@ -24,10 +24,10 @@ func TestBuildChecksAlsoTrustWithTheSessionClock(t *testing.T) {
 	example, err := os.ReadFile("../../../docs/examples/bank/topology.yaml")
 	assert.NilError(t, err)
 	text := fmt.Sprintf("%s  tls: {mode: %s, issuer: {name: ca}, alsoTrust: %q}\n", example, regions.TLSCertManager, ca.Certificate())
-	read, err := Parse([]byte(text), "topology.yaml")
+	parsed, err := ParseTopology([]byte(text), "topology.yaml")
 	assert.NilError(t, err)
 	for years, code := range map[int]string{-1: regions.CodeTrustedNotYetValid, 0: "", 100: regions.CodeTrustedExpired} {
-		d, err := (&Session{Now: func() time.Time { return created.AddDate(years, 0, 0) }}).Build(read)
+		d, err := (&Session{Now: func() time.Time { return created.AddDate(years, 0, 0) }}).BuildDeployment(parsed)
 		assert.NilError(t, err)
 		got := ""
 		for _, p := range d.Problems.Warnings() {
@@ -39,7 +39,7 @@ func TestBuildChecksAlsoTrustWithTheSessionClock(t *testing.T) {
 }
 
 // Earlier versions built only the first document of these files. The objects must stay the same, with a warning.
-func TestUTF16AdditionsKeepTheirObjects(t *testing.T) {
+func TestUTF16PatchesBuildOnlyFirstDocument(t *testing.T) {
 	example, err := os.ReadFile("../../../docs/examples/bank/topology.yaml")
 	assert.NilError(t, err)
 	const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s}\n---\n"
@@ -64,7 +64,7 @@ func TestUTF16AdditionsKeepTheirObjects(t *testing.T) {
 			} {
 				assert.NilError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 			}
-			d, err := (&Session{File: filepath.Join(dir, "topology.yaml")}).Load(t.Context())
+			d, err := (&Session{File: filepath.Join(dir, "topology.yaml")}).LoadDeployment(t.Context())
 			assert.NilError(t, err)
 			built := fmt.Sprint(d.Desired["use1"])
 			assert.Assert(t, strings.Contains(built, "first-document") && !strings.Contains(built, "second-document"), test.field)

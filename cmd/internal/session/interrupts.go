@@ -9,35 +9,35 @@ import (
 // ErrInterrupted is returned by a command that was interrupted.
 var ErrInterrupted = errors.New("interrupted")
 
-// Interrupts passes each interrupt to the current handler: initially one that cancels the command, and during a run the run's own.
-type Interrupts struct {
+// InterruptDispatcher passes each interrupt to the current handler: initially one that cancels the command, and during a run the run's own.
+type InterruptDispatcher struct {
 	Signals <-chan os.Signal
 	mu      sync.Mutex
 	handle  func()
 }
 
-// Follow delivers interrupts to a handler until the returned function is called.
-func (i *Interrupts) Follow(handle func()) (stop func()) {
+// Listen delivers interrupts to a handler until the returned function is called.
+func (i *InterruptDispatcher) Listen(handle func()) (stop func()) {
 	if i == nil {
 		return func() {}
 	}
-	i.take(handle)
-	ended := make(chan struct{})
+	i.swapHandler(handle)
+	stopped := make(chan struct{})
 	go func() {
 		for {
 			select {
 			case <-i.Signals:
-				i.deliver()
-			case <-ended:
+				i.callHandler()
+			case <-stopped:
 				return
 			}
 		}
 	}()
-	return func() { close(ended) }
+	return func() { close(stopped) }
 }
 
-// take installs a handler and returns the previous one.
-func (i *Interrupts) take(handle func()) func() {
+// swapHandler installs a handler and returns the previous one.
+func (i *InterruptDispatcher) swapHandler(handle func()) func() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	before := i.handle
@@ -45,7 +45,7 @@ func (i *Interrupts) take(handle func()) func() {
 	return before
 }
 
-func (i *Interrupts) deliver() {
+func (i *InterruptDispatcher) callHandler() {
 	i.mu.Lock()
 	handle := i.handle
 	i.mu.Unlock()

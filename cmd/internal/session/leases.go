@@ -11,55 +11,59 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-type leaseTerms struct {
-	info string // a human-readable description of the run
-	ttl  time.Duration
-	died func(holder string) bool // reports whether a run is known to have finished
+type leaseOptions struct {
+	holderInfo  string // a human-readable description of the run
+	ttl         time.Duration
+	hasFinished func(holder string) bool // reports whether a run is known to have finished
 }
 
 type leasesPort struct {
 	w *Clusters
-	leaseTerms
+	leaseOptions
 }
 
-const leasePoll = time.Second
+const leasePollInterval = time.Second
 
 // Acquire takes a free Lease immediately. If another run holds it, Acquire fails when that run renews it, and otherwise waits for it to
 // expire.
-func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
-	c, scope := p.w.at(cluster)
-	return p.outlast(ctx, cluster, waiting, func(ended string) error {
-		request := p.request(holder)
-		request.Ended = ended
-		_, err := c.AcquireLease(ctx, scope.Namespace, p.name(), request, p.w.Now)
+func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, reportWait func(string)) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return p.retryUntilLeaseFree(ctx, cluster, reportWait, func(finishedRun string) error {
+		request := p.leaseRequest(holder)
+		request.Ended = finishedRun
+		_, err := c.AcquireLease(ctx, scope.Namespace, p.leaseName(), request, p.w.Now)
 		return err
 	})
 }
 
-// outlast calls try until the Lease's holder is known to have finished or the Lease expires. It fails if the holder renews the Lease.
-func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(string), try func(ended string) error) error {
-	tick := time.NewTicker(leasePoll)
+// retryUntilLeaseFree calls try until the Lease's holder is known to have finished or the Lease expires. It fails if the holder renews
+// the Lease.
+func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, reportWait func(string),
+	try func(finishedRun string) error) error {
+	tick := time.NewTicker(leasePollInterval)
 	defer tick.Stop()
-	var first *kube.Held
-	ended := ""
+	var first *kube.LeaseHeldError
+	finishedRun := ""
 	for {
-		err := try(ended)
-		var taken *kube.Held
-		if !errors.As(err, &taken) {
+		err := try(finishedRun)
+		var held *kube.LeaseHeldError
+		if !errors.As(err, &held) {
 			return err
 		}
-		if ended != taken.Holder && t.died(taken.Holder) {
-			waiting(fmt.Sprintf("%s was locked by %s, which exited without releasing the lock; taking over the lock", cluster, who(taken)))
-			ended = taken.Holder
+		if finishedRun != held.Holder && t.hasFinished(held.Holder) {
+			reportWait(fmt.Sprintf("%s was locked by %s, which exited without releasing the lock; taking over the lock", cluster,
+				describeLeaseHolder(held)))
+			finishedRun = held.Holder
 			continue
 		}
 		if first == nil {
-			first = taken
-			waiting(fmt.Sprintf("%s is locked by %s. If that run has crashed, the lock expires at %s", cluster, who(taken),
-				taken.Expires.Format(time.TimeOnly)))
+			first = held
+			reportWait(fmt.Sprintf("%s is locked by %s. If that run has crashed, the lock expires at %s", cluster,
+				describeLeaseHolder(held),
+				held.Expires.Format(time.TimeOnly)))
 		}
-		if taken.Holder != first.Holder || taken.Expires.After(first.Expires) {
-			return taken // renewed, or acquired by another run
+		if held.Holder != first.Holder || held.Expires.After(first.Expires) {
+			return held // renewed, or acquired by another run
 		}
 		select {
 		case <-tick.C:
@@ -69,33 +73,35 @@ func (t leaseTerms) outlast(ctx context.Context, cluster string, waiting func(st
 	}
 }
 
-func who(taken *kube.Held) string { return regions.InLine(cmp.Or(taken.Info, taken.Holder)) }
+func describeLeaseHolder(held *kube.LeaseHeldError) string {
+	return regions.SafeValue(cmp.Or(held.Info, held.Holder))
+}
 
 func (p leasesPort) Renew(ctx context.Context, cluster, holder string) error {
-	c, scope := p.w.at(cluster)
-	_, err := c.RenewLease(ctx, scope.Namespace, p.name(), p.request(holder), p.w.Now)
+	c, scope := p.w.clientAndScope(cluster)
+	_, err := c.RenewLease(ctx, scope.Namespace, p.leaseName(), p.leaseRequest(holder), p.w.Now)
 	if lost, ok := errors.AsType[*kube.LeaseLost](err); ok {
-		return takenLease{err, lost.Holder}
+		return leaseLostError{err, lost.Holder}
 	}
 	return err
 }
 
 func (p leasesPort) Release(ctx context.Context, cluster, holder string) error {
-	c, scope := p.w.at(cluster)
-	return c.ReleaseLease(ctx, scope.Namespace, p.name(), holder, p.w.Now)
+	c, scope := p.w.clientAndScope(cluster)
+	return c.ReleaseLease(ctx, scope.Namespace, p.leaseName(), holder, p.w.Now)
 }
 
-func (p leasesPort) name() string { return regions.RecordName(p.w.Topology.Metadata.Name) }
+func (p leasesPort) leaseName() string { return regions.StateConfigMapName(p.w.Topology.Metadata.Name) }
 
-func (p leasesPort) request(holder string) kube.LeaseRequest {
-	return kube.LeaseRequest{Holder: holder, Info: p.info, Duration: p.ttl}
+func (p leasesPort) leaseRequest(holder string) kube.LeaseRequest {
+	return kube.LeaseRequest{Holder: holder, Info: p.holderInfo, Duration: p.ttl}
 }
 
-// takenLease tells the engine to stop renewing.
-type takenLease struct {
+// leaseLostError tells the engine to stop renewing.
+type leaseLostError struct {
 	error
 	holder string
 }
 
-func (t takenLease) HeldBy() string { return t.holder }
-func (t takenLease) Unwrap() error  { return t.error }
+func (t leaseLostError) HeldBy() string { return t.holder }
+func (t leaseLostError) Unwrap() error  { return t.error }

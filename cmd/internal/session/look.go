@@ -14,35 +14,35 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Look loads the deployment and observes every cluster. The overlays are built concurrently, and only the diff waits for them. A build
-// error cancels the observation and takes precedence over other errors.
-func (s *Session) Look(ctx context.Context, compare bool, wishes ...func(*Clusters)) (*Clusters, []planner.Observation, error) {
-	read, err := s.Declare(ctx)
+// LoadAndObserve loads the deployment and observes every cluster. The overlays are built concurrently, and only the diff waits for them.
+// A build error cancels the observation and takes precedence over other errors.
+func (s *Session) LoadAndObserve(ctx context.Context, compare bool, options ...func(*Clusters)) (*Clusters, []planner.Observation, error) {
+	parsed, err := s.ReadTopology(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	d, err := s.rendered(read)
+	d, err := s.renderOverlays(parsed)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer s.collecting(len(read.Topology.OrderedClusters()))()
+	defer s.tuneGarbageCollector(len(parsed.Topology.OrderedClusters()))()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	built := make(chan struct{})
 	var buildErr error
 	build := func() {
 		defer close(built)
-		if buildErr = d.build(); buildErr != nil {
+		if buildErr = d.buildOverlays(); buildErr != nil {
 			cancel()
 		}
 	}
-	if len(read.Topology.OrderedClusters()) > fewClusters {
+	if len(parsed.Topology.OrderedClusters()) > manyClustersThreshold {
 		build() // with many clusters, peak memory matters more than latency
 	} else {
 		go build()
 	}
-	waits := func(w *Clusters) { w.built = func() bool { <-built; return buildErr == nil } }
-	w, observed, err := s.LookAt(ctx, d, compare, append([]func(*Clusters){waits}, wishes...)...)
+	awaitBuild := func(w *Clusters) { w.waitForBuild = func() bool { <-built; return buildErr == nil } }
+	w, observed, err := s.ConnectAndObserve(ctx, d, compare, append([]func(*Clusters){awaitBuild}, options...)...)
 	<-built
 	if buildErr != nil {
 		return nil, nil, buildErr
@@ -50,52 +50,52 @@ func (s *Session) Look(ctx context.Context, compare bool, wishes ...func(*Cluste
 	return w, observed, err
 }
 
-// fewClusters is the number of clusters above which observation is tuned to save memory.
-const fewClusters = 10
+// manyClustersThreshold is the number of clusters above which observation is tuned to save memory.
+const manyClustersThreshold = 10
 
-// collecting sets the GC percentage until the returned function is called, unless GOGC is set. With few clusters, the default spends a
-// quarter of the CPU time on GC, so the heap may triple; a larger heap is slower again, because new pages are expensive in virtual
-// machines. With many clusters, it collects earlier than the default to save memory.
-func (s *Session) collecting(clusters int) (end func()) {
+// tuneGarbageCollector sets the GC percentage until the returned function is called, unless GOGC is set. With few clusters, the default
+// spends a quarter of the CPU time on GC, so the heap may triple; a larger heap is slower again, because new pages are expensive in
+// virtual machines. With many clusters, it collects earlier than the default to save memory.
+func (s *Session) tuneGarbageCollector(clusters int) (restore func()) {
 	const rarely, often = 200, 50
 	if s.Env("GOGC") != "" {
 		return func() {}
 	}
 	percent := rarely
-	if clusters > fewClusters {
+	if clusters > manyClustersThreshold {
 		percent = often
 	}
 	before := debug.SetGCPercent(percent)
 	return func() { debug.SetGCPercent(before) }
 }
 
-// LookAt creates the clients of a deployment and observes every cluster.
-func (s *Session) LookAt(
-	ctx context.Context, d *Deployment, compare bool, wishes ...func(*Clusters),
+// ConnectAndObserve creates the clients of a deployment and observes every cluster.
+func (s *Session) ConnectAndObserve(
+	ctx context.Context, d *Deployment, compare bool, options ...func(*Clusters),
 ) (*Clusters, []planner.Observation, error) {
-	w, err := s.connect(d)
+	w, err := s.createClusterClients(d)
 	if err != nil {
 		return nil, nil, err
 	}
-	SeeLeavers(w)
-	for _, wish := range wishes {
-		wish(w)
+	IncludeRemovedClusters(w)
+	for _, option := range options {
+		option(w)
 	}
-	if compare && w.NoEndpoints != nil {
-		return nil, nil, failure.Advise(failure.Invalid(w.NoEndpoints), NameEndpoints)
+	if compare && w.EndpointsErr != nil {
+		return nil, nil, failure.WithHint(failure.InvalidInput(w.EndpointsErr), HintSetAPIServers)
 	}
 	observed, err := w.Observe(ctx, compare)
 	if err == nil && compare {
-		s.recallFormer(ctx, w, observed)
+		s.recoverPreviousTemplates(ctx, w, observed)
 	}
 	return w, observed, err
 }
 
-// Changes signals changes in any cluster. Signals are coalesced until they are received.
-func (w *Clusters) Changes(ctx context.Context) <-chan struct{} {
+// WatchChanges signals changes in any cluster. Signals are coalesced until they are received.
+func (w *Clusters) WatchChanges(ctx context.Context) <-chan struct{} {
 	out := make(chan struct{}, 1)
-	for _, name := range w.Names() {
-		c, scope := w.at(name)
+	for _, name := range w.ClusterNames() {
+		c, scope := w.clientAndScope(name)
 		go func() {
 			for range c.Watch(ctx, scope) {
 				select {
@@ -111,91 +111,91 @@ func (w *Clusters) Changes(ctx context.Context) <-chan struct{} {
 // Observe reads all clusters in parallel. If compare is set, it also diffs them against the overlays and runs the queries that a plan
 // needs. Unreachable clusters are part of the result, with the reason, and cause no error.
 func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observation, error) {
-	if compare && !w.Given.ReadOnly {
-		w.ReadSecrets() // the plan may be applied
+	if compare && !w.PartialInput.ReadOnly {
+		w.EnableSecretReads() // the plan may be applied
 	}
-	out, err := w.observeAll(ctx, compare)
+	out, err := w.observeAllClusters(ctx, compare)
 	if err != nil || !compare {
 		return out, err
 	}
-	if out, err = w.outlast(ctx, out); err != nil {
+	if out, err = w.waitForTerminatingObjects(ctx, out); err != nil {
 		return nil, err
 	}
-	w.askCA(ctx, out)
-	if planner.MarkTrust(planner.Staying(w.Input(out))) {
+	w.discoverCAIfNeeded(ctx, out)
+	if planner.SetTrustAnnotation(planner.WithoutRemovedClusters(w.PlanInput(out))) {
 		return w.Observe(ctx, compare) // the pod templates include the number of CA changes, which is known only now
 	}
-	out = w.askMoves(ctx, out)
+	out = w.queryForMembershipChanges(ctx, out)
 	w.queryForPlan(ctx, out)
-	w.askOwnSecrets(ctx, out)
+	w.checkUserProvidedSecrets(ctx, out)
 	w.readConfigMaps(ctx, out)
-	w.askBackup(ctx, out)
-	w.AskStorage(ctx, out)
-	if w.Given.Prechecks = nil; planner.NeedsPrecheck(w.Input(out)) {
+	w.checkBackupIfRequired(ctx, out)
+	w.QueryStorageCapabilities(ctx, out)
+	if w.PartialInput.Prechecks = nil; planner.NeedsPrecheck(w.PlanInput(out)) {
 		w.runPrechecks(ctx, out, planner.Build)
 	}
 	return out, nil
 }
 
-// observeAll includes the clusters that are being removed.
-func (w *Clusters) observeAll(ctx context.Context, compare bool) ([]planner.Observation, error) {
-	out, err := w.observeLeavers(ctx, w.observeEach(ctx, regions.ClusterNames(regions.Staying(w.Topology)), compare))
+// observeAllClusters includes the clusters that are being removed.
+func (w *Clusters) observeAllClusters(ctx context.Context, compare bool) ([]planner.Observation, error) {
+	out, err := w.observeLeavers(ctx, w.observeClusters(ctx, regions.ClusterNames(regions.WithoutRemovedClusters(w.Topology)), compare))
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return planner.Heard(w.Topology, w.Given.Without, out), nil
+	return planner.MajorityView(w.Topology, w.PartialInput.Without, out), nil
 }
 
-// observeEach observes the named clusters in parallel.
-func (w *Clusters) observeEach(ctx context.Context, names []string, compare bool) []planner.Observation {
+// observeClusters observes the named clusters in parallel.
+func (w *Clusters) observeClusters(ctx context.Context, names []string, compare bool) []planner.Observation {
 	out := make([]planner.Observation, len(names))
-	answered := make([]atomic.Bool, len(names))
-	defer (&notices{out: w.Narration}).once(func() string { return looksAt(names, answered) })()
+	responded := make([]atomic.Bool, len(names))
+	defer (&noticePrinter{out: w.Narration}).printFuncIfSlow(func() string { return describePendingClusters(names, responded) })()
 	var group sync.WaitGroup
 	for i, name := range names {
 		group.Go(func() {
-			out[i] = w.ObserveOne(ctx, name, compare)
-			answered[i].Store(true)
+			out[i] = w.ObserveCluster(ctx, name, compare)
+			responded[i].Store(true)
 		})
 	}
 	group.Wait()
 	return out
 }
 
-// looksAt returns "" if all clusters have responded.
-func looksAt(names []string, answered []atomic.Bool) string {
-	var left []string
+// describePendingClusters returns "" if all clusters have responded.
+func describePendingClusters(names []string, responded []atomic.Bool) string {
+	var pending []string
 	for i, name := range names {
-		if !answered[i].Load() {
-			left = append(left, name)
+		if !responded[i].Load() {
+			pending = append(pending, name)
 		}
 	}
-	if len(left) == 0 {
+	if len(pending) == 0 {
 		return ""
 	}
-	return "waiting for a response from " + strings.Join(left, ", ")
+	return "waiting for a response from " + strings.Join(pending, ", ")
 }
 
-// overlay returns nil if the overlays cannot be built.
-func (w *Clusters) overlay(cluster string) []map[string]any {
-	if w.built != nil && !w.built() {
+// waitForDesiredObjects returns nil if the overlays cannot be built.
+func (w *Clusters) waitForDesiredObjects(cluster string) []map[string]any {
+	if w.waitForBuild != nil && !w.waitForBuild() {
 		return nil
 	}
 	return w.Desired[cluster]
 }
 
-func (w *Clusters) asksVoters(cluster string, compare bool) bool {
-	return (compare || w.countsVoters) && !w.Given.ReadOnly && !regions.Leaves(w.Topology, cluster)
+func (w *Clusters) shouldQueryVoters(cluster string, compare bool) bool {
+	return (compare || w.alwaysQueryVoters) && !w.PartialInput.ReadOnly && !regions.IsClusterBeingRemoved(w.Topology, cluster)
 }
 
-// ObserveOne observes one cluster.
-func (w *Clusters) ObserveOne(ctx context.Context, name string, compare bool) planner.Observation {
-	if w.Patience > 0 {
+// ObserveCluster observes one cluster.
+func (w *Clusters) ObserveCluster(ctx context.Context, name string, compare bool) planner.Observation {
+	if w.Timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, w.Patience)
+		ctx, cancel = context.WithTimeout(ctx, w.Timeout)
 		defer cancel()
 	}
 	cluster := w.ByName[name]
@@ -203,39 +203,39 @@ func (w *Clusters) ObserveOne(ctx context.Context, name string, compare bool) pl
 	var observeErr, compareErr error
 	var group sync.WaitGroup
 	scope := w.Scopes[name]
-	scope.AskZoneCopy = (compare || w.Surveys) && !w.Given.ReadOnly && w.Topology.Spec.Locality.Zone == "podLabel"
+	scope.AskZoneCopy = (compare || w.RunOptionalChecks) && !w.PartialInput.ReadOnly && w.Topology.Spec.Locality.Zone == "podLabel"
 	if compare {
-		scope.Wanted = func() []map[string]any { return w.overlay(name) }
+		scope.Wanted = func() []map[string]any { return w.waitForDesiredObjects(name) }
 	}
 	group.Go(func() {
 		o.State, observeErr = cluster.Observe(ctx, scope)
-		if observeErr == nil && w.asksVoters(name, compare) {
-			w.askReplication(ctx, o.State)
+		if observeErr == nil && w.shouldQueryVoters(name, compare) {
+			w.queryReplicationRules(ctx, o.State)
 		}
 	})
 	if compare {
 		compare := cluster.Compare
-		if w.Given.ReadOnly {
+		if w.PartialInput.ReadOnly {
 			compare = cluster.CompareReadOnly
 		}
 		group.Go(func() {
-			if wanted := w.overlay(name); wanted != nil {
-				o.Objects, compareErr = compare(ctx, w.Scopes[name], wanted)
+			if desired := w.waitForDesiredObjects(name); desired != nil {
+				o.Objects, compareErr = compare(ctx, w.Scopes[name], desired)
 			}
 		})
 	}
 	group.Wait()
 	if err := cmp.Or(observeErr, compareErr); err != nil {
-		o.Unreachable = kube.Unnamed(err).Error()
+		o.Unreachable = kube.WithoutClusterName(err).Error()
 	}
-	if why := cmp.Or(w.leavers.disowns(o), o.Unreachable); why != "" {
+	if why := cmp.Or(w.removedClusters.describeIdentityProblem(o), o.Unreachable); why != "" {
 		return planner.Observation{
 			Cluster: name, Unreachable: why,
 			State: regions.ClusterState{Cluster: name, Region: w.Scopes[name].Region, Namespace: w.Scopes[name].Namespace},
 		}
 	}
 	if o.State.Lease != nil {
-		cluster.SightLease(w.Scopes[name].Namespace, regions.RecordName(w.Topology.Metadata.Name), *o.State.Lease, w.Now())
+		cluster.ObserveLease(w.Scopes[name].Namespace, regions.StateConfigMapName(w.Topology.Metadata.Name), *o.State.Lease, w.Now())
 	}
 	return o
 }

@@ -28,12 +28,12 @@ func (d *Deployment) checkManifests() {
 	lines := map[string]int{}
 	for _, overlay := range d.Rendering.Overlays {
 		c, _ := d.Topology.ClusterByName(overlay.Cluster)
-		for _, f := range slices.Concat(d.traceFindings(c, reported), d.misdirectedPatches(c, overlay)) {
+		for _, f := range slices.Concat(d.traceFindingSources(c, reported), d.findMisdirectedPatches(c, overlay)) {
 			if _, known := lines[f.source]; !known {
-				lines[f.source] = regions.LineOf(d.read.Data, d.File, f.source)
+				lines[f.source] = regions.LineOfPath(d.topologyFile.Data, d.File, f.source)
 			}
 			d.findingSources[f.Key(c.Name)] = fmt.Sprintf("%s at %s:%d", f.source, d.File, lines[f.source])
-			repeats := func(r sourcedFinding) bool { return r.source == f.source && d.isRepeat(f.Finding, r.Finding) }
+			repeats := func(r sourcedFinding) bool { return r.source == f.source && d.isDuplicateFinding(f.Finding, r.Finding) }
 			if slices.ContainsFunc(reported, repeats) {
 				continue
 			}
@@ -49,50 +49,50 @@ func (d *Deployment) checkManifests() {
 	}
 }
 
-const basePath = "spec.base"
+const specBaseField = "spec.base"
 
 // isReportedElsewhere reports whether a finding in a user's base needs no warning of its own. Missing scheduling rules show in the
 // survival goal, and kustomize.CheckPitfalls warns about a StatefulSet that mounts no persistent volume at all.
 func (d *Deployment) isReportedElsewhere(c regions.Cluster, f sourcedFinding) bool {
-	if f.source != basePath {
+	if f.source != specBaseField {
 		return false
 	}
 	return f.Code == regions.CodePlacementWeakened ||
 		f.Code == regions.CodeDataNotOnPVC && slices.ContainsFunc(d.Desired[c.Name], func(set map[string]any) bool {
 			ref := planner.RefOf(set)
-			return ref.Is(f.Kind) && ref.Name == f.Name && !manifest.MountsPersistentVolume(set)
+			return ref.IsBuiltinKind(f.Kind) && ref.Name == f.Name && !manifest.MountsPersistentVolume(set)
 		})
 }
 
-// isRepeat reports whether two findings are one fault. The StatefulSets of different zones come from one manifest.
-func (d *Deployment) isRepeat(a, b manifest.Finding) bool {
-	return a.SameFault(b) && (a.Name == b.Name || d.Topology.SetPerZone())
+// isDuplicateFinding reports whether two findings are one fault. The StatefulSets of different zones come from one manifest.
+func (d *Deployment) isDuplicateFinding(a, b manifest.Finding) bool {
+	return a.IsSameProblem(b) && (a.Name == b.Name || d.Topology.HasStatefulSetPerZone())
 }
 
-// traceFindings returns a cluster's faults with their sources, found by removing additions from last to first until the fault disappears.
-// known holds the findings of other clusters, which are reused if this cluster has only shared additions.
-func (d *Deployment) traceFindings(c regions.Cluster, known []sourcedFinding) []sourcedFinding {
-	additions := d.Topology.AdditionsOf(c.Name)
+// traceFindingSources returns a cluster's faults with their sources, found by removing additions from last to first until the fault
+// disappears. known holds the findings of other clusters, which are reused if this cluster has only shared additions.
+func (d *Deployment) traceFindingSources(c regions.Cluster, known []sourcedFinding) []sourcedFinding {
+	additions := d.Topology.CustomizationsOf(c.Name)
 	isShared := func(source string) bool { return !strings.HasPrefix(source, "spec.regions") }
-	onlyShared := !slices.ContainsFunc(additions, func(a regions.Addition) bool { return !isShared(a.Path) })
+	onlyShared := !slices.ContainsFunc(additions, func(a regions.Customization) bool { return !isShared(a.Path) })
 	without := map[int][]manifest.Finding{} // by the number of remaining additions
 	var out []sourcedFinding
 	for _, f := range manifest.Check(d.Topology, c, d.Desired[c.Name]) {
-		at := slices.IndexFunc(known, func(k sourcedFinding) bool { return isShared(k.source) && d.isRepeat(f, k.Finding) })
+		at := slices.IndexFunc(known, func(k sourcedFinding) bool { return isShared(k.source) && d.isDuplicateFinding(f, k.Finding) })
 		if at >= 0 && onlyShared {
 			out = append(out, sourcedFinding{f, known[at].source})
 			continue
 		}
-		source := basePath
+		source := specBaseField
 		if d.Topology.Spec.Base == "" {
 			source = "spec.profile"
 		}
 		for n, addition := range slices.Backward(additions) {
 			if _, done := without[n]; !done {
-				_, built, _ := d.buildWith(c.Name, additions[:n]) // a build that fails has no findings
+				_, built, _ := d.buildOverlayWith(c.Name, additions[:n]) // a build that fails has no findings
 				without[n] = manifest.Check(d.Topology, c, built.Objects)
 			}
-			if !f.In(without[n]) {
+			if !f.IsListedIn(without[n]) {
 				source = addition.Path
 				break
 			}
@@ -102,11 +102,11 @@ func (d *Deployment) traceFindings(c regions.Cluster, known []sourcedFinding) []
 	return out
 }
 
-// misdirectedPatches checks the JSON patches of a cluster's additions and of the user's base.
-func (d *Deployment) misdirectedPatches(c regions.Cluster, overlay kustomize.Overlay) []sourcedFinding {
+// findMisdirectedPatches checks the JSON patches of a cluster's additions and of the user's base.
+func (d *Deployment) findMisdirectedPatches(c regions.Cluster, overlay kustomize.Overlay) []sourcedFinding {
 	var out []sourcedFinding
 	check := func(source string, file []byte) {
-		for _, f := range manifest.MisdirectedPatches(d.Topology, c, file, d.Desired[c.Name]) {
+		for _, f := range manifest.CheckPatchTargets(d.Topology, c, file, d.Desired[c.Name]) {
 			out = append(out, sourcedFinding{f, source})
 		}
 	}
@@ -118,10 +118,10 @@ func (d *Deployment) misdirectedPatches(c regions.Cluster, overlay kustomize.Ove
 		}
 	}
 	if d.Topology.Spec.Base != "" {
-		checkDir(basePath, "base")
+		checkDir(specBaseField, "base")
 	}
 	const copies = "topology" // the directory to which Rendering.AddNamed copies components and patch files
-	for _, a := range d.Topology.AdditionsOf(c.Name) {
+	for _, a := range d.Topology.CustomizationsOf(c.Name) {
 		switch {
 		case a.Component != "":
 			checkDir(a.Path, path.Join(copies, a.Component))
@@ -140,9 +140,9 @@ func (w *Clusters) readConfigMaps(ctx context.Context, observed []planner.Observ
 	found := map[string][]map[string]any{}
 	var group sync.WaitGroup
 	var mu sync.Mutex
-	for cluster, names := range planner.ConfigMapsToRead(w.Input(observed)) {
+	for cluster, names := range planner.ConfigMapsToRead(w.PlanInput(observed)) {
 		group.Go(func() {
-			c, scope := w.at(cluster)
+			c, scope := w.clientAndScope(cluster)
 			for _, name := range names {
 				read, err := c.ReadConfigMap(ctx, scope.Namespace, name)
 				if err != nil || !read.Exists {
@@ -162,5 +162,5 @@ func (w *Clusters) readConfigMaps(ctx context.Context, observed []planner.Observ
 		})
 	}
 	group.Wait()
-	w.Given.ConfigMaps = found
+	w.PartialInput.ConfigMaps = found
 }

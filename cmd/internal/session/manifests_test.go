@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	podSpec    = "/spec/template/spec"
-	container0 = podSpec + "/containers/0"
+	podSpecPath        = "/spec/template/spec"
+	firstContainerPath = podSpecPath + "/containers/0"
 	// firstPatchLine is the line of spec.patches[0] in the result of topologyWithPatches.
 	firstPatchLine = 14
 )
 
-// withPatches returns a topology with three replicas in each of three regions, or one for etcd.
-func withPatches(profile string, patches ...string) string {
+// topologyWithPatches returns a topology with three replicas in each of three regions, or one for etcd.
+func topologyWithPatches(profile string, patches ...string) string {
 	image, replicas := "cockroachdb/cockroach:v25.4.1", 3
 	if profile == "etcd" {
 		image, replicas = "quay.io/coreos/etcd:v3.6.16", 1
@@ -48,26 +48,29 @@ spec:
 	return text
 }
 
-func addAt(path, value string) string {
+func jsonPatchAdd(path, value string) string {
 	return "- {op: add, path: " + path + ", value: " + value + "}\n"
 }
-func addArg(arg string) string { return addAt(container0+"/args/-", "'"+arg+"'") }
-func addEnv(name, value string) string {
-	return addAt(container0+"/env/-", "{name: "+name+", value: '"+value+"'}")
+func addArgPatch(arg string) string { return jsonPatchAdd(firstContainerPath+"/args/-", "'"+arg+"'") }
+func addEnvPatch(name, value string) string {
+	return jsonPatchAdd(firstContainerPath+"/env/-", "{name: "+name+", value: '"+value+"'}")
 }
 
-func mountEmptyDir(path string) string {
-	return addAt(podSpec+"/volumes", "[{name: tmp, emptyDir: {}}]") +
-		addAt(container0+"/volumeMounts/-", "{name: tmp, mountPath: "+path+"}")
+func mountEmptyDirPatch(path string) string {
+	return jsonPatchAdd(podSpecPath+"/volumes", "[{name: tmp, emptyDir: {}}]") +
+		jsonPatchAdd(firstContainerPath+"/volumeMounts/-", "{name: tmp, mountPath: "+path+"}")
 }
 
-func mergeSpec(spec string) string {
+func statefulSetMergePatch(spec string) string {
 	return "{kind: StatefulSet, metadata: {name: any}, spec: " + spec + "}"
 }
-func mergePod(spec string) string { return mergeSpec("{template: {spec: " + spec + "}}") }
+func podSpecMergePatch(spec string) string {
+	return statefulSetMergePatch("{template: {spec: " + spec + "}}")
+}
 
-func claimTemplate(spec string) string {
-	return mergeSpec("{volumeClaimTemplates: [{metadata: {name: datadir}, spec: {accessModes: [ReadWriteOnce], " + spec + "}}]}")
+func volumeClaimTemplatePatch(spec string) string {
+	return statefulSetMergePatch("{volumeClaimTemplates: [{metadata: {name: datadir}, spec: {accessModes: [ReadWriteOnce], " + spec +
+		"}}]}")
 }
 
 func refusalCodes(plan *planner.Plan) []string {
@@ -80,7 +83,7 @@ func refusalCodes(plan *planner.Plan) []string {
 }
 
 func installationPlan(d *Deployment) *planner.Plan {
-	in := d.Wanted()
+	in := d.DesiredInput()
 	in.Offline = true
 	return planner.Build(in)
 }
@@ -92,30 +95,32 @@ type manifestCase struct {
 	onlyWarns     bool
 }
 
-func dataCases() []manifestCase {
+func dataVolumeCases() []manifestCase {
 	const crdb, code = "cockroachdb", regions.CodeDataNotOnPVC
 	one := func(patch string) []string { return []string{patch} }
 	return []manifestCase{
-		{"replaced volumeMounts", crdb, one(addAt(container0+"/volumeMounts", "[]")), code, false},
-		{"another mountPath", crdb, one(addAt(container0+"/volumeMounts/0/mountPath", "/data")), code, false},
-		{"only a string prefix", "etcd", one(addAt(container0+"/volumeMounts/0/mountPath", "/var/lib/etcd/dat")), code, false},
-		{"second store", crdb, one(addArg("--store=path=/mnt/two,attrs=ssd")), code, false},
-		{"second store, short flag", crdb, one(addArg("-s") + addArg("/mnt/two")), code, false},
-		{"second store, attached value", crdb, one(addArg("-s/mnt/two")), code, false},
-		{"read-only mount", crdb, one(addAt(container0+"/volumeMounts/0/readOnly", "true")), code, false},
-		{"relative store", crdb, one(addArg("--store=two")), code, false},
-		{"store in memory", crdb, one(addArg("--store=type=mem,size=1GiB")), code, false},
-		{"WAL failover", crdb, one(mountEmptyDir("/wal") + addArg("--wal-failover=path=/wal")), code, false},
-		{"WAL failover by variable", crdb, one(addEnv("COCKROACH_WAL_FAILOVER", "path=/wal")), code, false},
-		{"WAL on an emptyDir", "etcd", one(mountEmptyDir("/wal") + addArg("--wal-dir=/wal")), code, false},
-		{"WAL by variable", "etcd", one(addEnv("ETCD_WAL_DIR", "/wal")), code, false},
-		{"emptyDir over the data", "etcd", one(mountEmptyDir("/var/lib/etcd/data")), code, false},
-		{"emptyDir over a part of the data", "etcd", one(mountEmptyDir("/var/lib/etcd/data/member")), code, false},
-		{"emptyDir elsewhere", crdb, one(mountEmptyDir("/tmp")), "", false},
-		{"emptyDir for logs", crdb, one(mountEmptyDir("/cockroach/cockroach-data/logs")), "", false},
-		{"trailing slash", crdb, one(addAt(container0+"/volumeMounts/0/mountPath", "/cockroach/cockroach-data/")), "", false},
-		{"WAL failover among stores", crdb, one(addArg("--wal-failover=among-stores")), "", false},
-		{"WAL on the PVC", "etcd", one(addArg("--wal-dir=/var/lib/etcd/wal")), "", false},
+		{"replaced volumeMounts", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts", "[]")), code, false},
+		{"another mountPath", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/data")), code, false},
+		{"only a string prefix", "etcd", one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/var/lib/etcd/dat")), code,
+			false},
+		{"second store", crdb, one(addArgPatch("--store=path=/mnt/two,attrs=ssd")), code, false},
+		{"second store, short flag", crdb, one(addArgPatch("-s") + addArgPatch("/mnt/two")), code, false},
+		{"second store, attached value", crdb, one(addArgPatch("-s/mnt/two")), code, false},
+		{"read-only mount", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/readOnly", "true")), code, false},
+		{"relative store", crdb, one(addArgPatch("--store=two")), code, false},
+		{"store in memory", crdb, one(addArgPatch("--store=type=mem,size=1GiB")), code, false},
+		{"WAL failover", crdb, one(mountEmptyDirPatch("/wal") + addArgPatch("--wal-failover=path=/wal")), code, false},
+		{"WAL failover by variable", crdb, one(addEnvPatch("COCKROACH_WAL_FAILOVER", "path=/wal")), code, false},
+		{"WAL on an emptyDir", "etcd", one(mountEmptyDirPatch("/wal") + addArgPatch("--wal-dir=/wal")), code, false},
+		{"WAL by variable", "etcd", one(addEnvPatch("ETCD_WAL_DIR", "/wal")), code, false},
+		{"emptyDir over the data", "etcd", one(mountEmptyDirPatch("/var/lib/etcd/data")), code, false},
+		{"emptyDir over a part of the data", "etcd", one(mountEmptyDirPatch("/var/lib/etcd/data/member")), code, false},
+		{"emptyDir elsewhere", crdb, one(mountEmptyDirPatch("/tmp")), "", false},
+		{"emptyDir for logs", crdb, one(mountEmptyDirPatch("/cockroach/cockroach-data/logs")), "", false},
+		{"trailing slash", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/cockroach/cockroach-data/")), "",
+			false},
+		{"WAL failover among stores", crdb, one(addArgPatch("--wal-failover=among-stores")), "", false},
+		{"WAL on the PVC", "etcd", one(addArgPatch("--wal-dir=/var/lib/etcd/wal")), "", false},
 	}
 }
 
@@ -123,55 +128,55 @@ func flagCases() []manifestCase {
 	etcd := func(name, patch, code string) manifestCase {
 		return manifestCase{name, "etcd", []string{patch}, code, false}
 	}
-	fromSecret := addAt(container0+"/env/-", "{name: ETCD_FORCE_NEW_CLUSTER, valueFrom: {secretKeyRef: {name: s, key: k}}}")
+	fromSecret := jsonPatchAdd(firstContainerPath+"/env/-", "{name: ETCD_FORCE_NEW_CLUSTER, valueFrom: {secretKeyRef: {name: s, key: k}}}")
 	return []manifestCase{
-		etcd("force-new-cluster", addArg("--force-new-cluster"), regions.CodeDestructiveFlag),
-		etcd("with one dash", addArg("-force-new-cluster=true"), regions.CodeDestructiveFlag),
-		etcd("by variable", addEnv("ETCD_FORCE_NEW_CLUSTER", "1"), regions.CodeDestructiveFlag),
-		etcd("turned off", addArg("--force-new-cluster=false"), ""),
-		etcd("turned off again", addArg("--force-new-cluster")+addArg("--force-new-cluster=false"), ""),
+		etcd("force-new-cluster", addArgPatch("--force-new-cluster"), regions.CodeDestructiveFlag),
+		etcd("with one dash", addArgPatch("-force-new-cluster=true"), regions.CodeDestructiveFlag),
+		etcd("by variable", addEnvPatch("ETCD_FORCE_NEW_CLUSTER", "1"), regions.CodeDestructiveFlag),
+		etcd("turned off", addArgPatch("--force-new-cluster=false"), ""),
+		etcd("turned off again", addArgPatch("--force-new-cluster")+addArgPatch("--force-new-cluster=false"), ""),
 		etcd("with an unknown value", fromSecret, regions.CodeUnsafeFlag),
-		etcd("no fsync", addArg("--unsafe-no-fsync"), regions.CodeUnsafeFlag),
-		etcd("quota twice", addEnv("ETCD_QUOTA_BACKEND_BYTES", "8589934592"), regions.CodeFlagAndVariable),
-		etcd("retention twice", addEnv("ETCD_AUTO_COMPACTION_RETENTION", "5m"), regions.CodeFlagAndVariable),
-		etcd("data directory twice", addEnv("ETCD_DATA_DIR", "/var/lib/etcd/data"), regions.CodeFlagAndVariable),
-		etcd("empty variable", addEnv("ETCD_NAME", ""), regions.CodeFlagAndVariable),
-		etcd("variable without a flag", addEnv("ETCD_LOG_LEVEL", "warn"), ""),
-		etcd("quota with a unit", addArg("--quota-backend-bytes=8G"), regions.CodeInvalidArgument),
-		etcd("duration without a unit", addEnv("ETCD_GRPC_KEEPALIVE_TIMEOUT", "20"), regions.CodeInvalidArgument),
-		etcd("value as the next argument", addArg("--snapshot-count")+addArg("5000"), ""),
-		{"flag and value as one argument", "cockroachdb", []string{addArg("--cache 35%")}, regions.CodeInvalidArgument, false},
-		{"flag and variable where the flag wins", "cockroachdb", []string{addEnv("COCKROACH_INSECURE", "true")}, "", false},
+		etcd("no fsync", addArgPatch("--unsafe-no-fsync"), regions.CodeUnsafeFlag),
+		etcd("quota twice", addEnvPatch("ETCD_QUOTA_BACKEND_BYTES", "8589934592"), regions.CodeFlagAndVariable),
+		etcd("retention twice", addEnvPatch("ETCD_AUTO_COMPACTION_RETENTION", "5m"), regions.CodeFlagAndVariable),
+		etcd("data directory twice", addEnvPatch("ETCD_DATA_DIR", "/var/lib/etcd/data"), regions.CodeFlagAndVariable),
+		etcd("empty variable", addEnvPatch("ETCD_NAME", ""), regions.CodeFlagAndVariable),
+		etcd("variable without a flag", addEnvPatch("ETCD_LOG_LEVEL", "warn"), ""),
+		etcd("quota with a unit", addArgPatch("--quota-backend-bytes=8G"), regions.CodeInvalidArgument),
+		etcd("duration without a unit", addEnvPatch("ETCD_GRPC_KEEPALIVE_TIMEOUT", "20"), regions.CodeInvalidArgument),
+		etcd("value as the next argument", addArgPatch("--snapshot-count")+addArgPatch("5000"), ""),
+		{"flag and value as one argument", "cockroachdb", []string{addArgPatch("--cache 35%")}, regions.CodeInvalidArgument, false},
+		{"flag and variable where the flag wins", "cockroachdb", []string{addEnvPatch("COCKROACH_INSECURE", "true")}, "", false},
 	}
 }
 
-func topologyCases() []manifestCase {
+func topologyOverrideCases() []manifestCase {
 	crdb := func(name, patch, code string) manifestCase {
 		return manifestCase{name, "cockroachdb", []string{patch}, code, false}
 	}
 	const storage, placement = regions.CodeStorageOverridden, regions.CodePlacementWeakened
-	const zone, spread = "topology.kubernetes.io/zone", podSpec + "/topologySpreadConstraints"
+	const zone, spread = "topology.kubernetes.io/zone", podSpecPath + "/topologySpreadConstraints"
 	nodeAffinity := "{requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [%s]}]}}"
 	return []manifestCase{
-		crdb("replaced claim template", claimTemplate("resources: {requests: {storage: 10Gi}}"), storage),
-		crdb("another class", addAt("/spec/volumeClaimTemplates/0/spec/storageClassName", "slow"), storage),
+		crdb("replaced claim template", volumeClaimTemplatePatch("resources: {requests: {storage: 10Gi}}"), storage),
+		crdb("another class", jsonPatchAdd("/spec/volumeClaimTemplates/0/spec/storageClassName", "slow"), storage),
 		crdb("class by annotation",
-			addAt("/spec/volumeClaimTemplates/0/metadata/annotations", "{volume.beta.kubernetes.io/storage-class: slow}"), storage),
-		{"anti-affinity in another namespace", "etcd", []string{addAt(
-			podSpec+"/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution/0/namespaces", "[other]",
+			jsonPatchAdd("/spec/volumeClaimTemplates/0/metadata/annotations", "{volume.beta.kubernetes.io/storage-class: slow}"), storage),
+		{"anti-affinity in another namespace", "etcd", []string{jsonPatchAdd(
+			podSpecPath+"/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution/0/namespaces", "[other]",
 		)}, placement, true},
-		crdb("equal size", claimTemplate("storageClassName: fast, resources: {requests: {storage: 102400Mi}}"), ""),
-		crdb("label on the claim", addAt("/spec/volumeClaimTemplates/0/metadata/labels", "{backup: daily}"), ""),
+		crdb("equal size", volumeClaimTemplatePatch("storageClassName: fast, resources: {requests: {storage: 102400Mi}}"), ""),
+		crdb("label on the claim", jsonPatchAdd("/spec/volumeClaimTemplates/0/metadata/labels", "{backup: daily}"), ""),
 		// With a zone each, three replicas cannot share a node.
-		{"replaced affinity", "cockroachdb", []string{addAt(podSpec+"/affinity", "{}")}, placement, true},
-		{"single replicas need no spread", "etcd", []string{addAt(spread, "[]")}, placement, true},
-		crdb("replaced zone spread", addAt(spread, "[]"), placement),
-		crdb("best-effort zone spread", addAt(spread+"/0/whenUnsatisfiable", "ScheduleAnyway"), placement),
-		crdb("larger skew", addAt(spread+"/0/maxSkew", "3"), placement),
-		crdb("nodeSelector for one zone", addAt(podSpec+"/nodeSelector", "{"+zone+": a1}"), placement),
-		crdb("node affinity against a zone", addAt(podSpec+"/affinity/nodeAffinity",
+		{"replaced affinity", "cockroachdb", []string{jsonPatchAdd(podSpecPath+"/affinity", "{}")}, placement, true},
+		{"single replicas need no spread", "etcd", []string{jsonPatchAdd(spread, "[]")}, placement, true},
+		crdb("replaced zone spread", jsonPatchAdd(spread, "[]"), placement),
+		crdb("best-effort zone spread", jsonPatchAdd(spread+"/0/whenUnsatisfiable", "ScheduleAnyway"), placement),
+		crdb("larger skew", jsonPatchAdd(spread+"/0/maxSkew", "3"), placement),
+		crdb("nodeSelector for one zone", jsonPatchAdd(podSpecPath+"/nodeSelector", "{"+zone+": a1}"), placement),
+		crdb("node affinity against a zone", jsonPatchAdd(podSpecPath+"/affinity/nodeAffinity",
 			fmt.Sprintf(nodeAffinity, "{key: "+zone+", operator: NotIn, values: [a1, a2]}")), placement),
-		crdb("node affinity for a pool", addAt(podSpec+"/affinity/nodeAffinity",
+		crdb("node affinity for a pool", jsonPatchAdd(podSpecPath+"/affinity/nodeAffinity",
 			fmt.Sprintf(nodeAffinity, "{key: pool, operator: In, values: [db]}")), ""),
 	}
 }
@@ -181,33 +186,35 @@ func schemaCases() []manifestCase {
 		onlyWarns := code == regions.CodePatchTargetsSidecar || code == regions.CodeUndefinedVariable
 		return manifestCase{name, "cockroachdb", patches, code, onlyWarns}
 	}
-	sidecar := mergePod("{containers: [{name: agent, image: 'agent:1', args: [-v]}]}")
-	testName := func(name string) string { return "- {op: test, path: " + container0 + "/name, value: " + name + "}\n" }
+	sidecar := podSpecMergePatch("{containers: [{name: agent, image: 'agent:1', args: [-v]}]}")
+	testName := func(name string) string {
+		return "- {op: test, path: " + firstContainerPath + "/name, value: " + name + "}\n"
+	}
 	return []manifestCase{
-		crdb("misplaced field", regions.CodeUnknownManifestField, addAt("/spec/tolerations", "[]")),
-		crdb("misspelt field", regions.CodeUnknownManifestField, addAt(container0+"/Resources", "{}")),
-		crdb("duplicate variable", regions.CodeDuplicateEntry, addEnv("TZ", "UTC")+addEnv("TZ", "CET")),
-		crdb("duplicate port", regions.CodeDuplicateEntry, addAt(container0+"/ports/-", "{containerPort: 8080}")),
-		crdb("same port, other protocol", "", addAt(container0+"/ports/-", "{containerPort: 8080, protocol: UDP}")),
-		crdb("toleration effect", regions.CodeInvalidEnum, addAt(podSpec+"/tolerations", "[{key: a, effect: noSchedule}]")),
-		crdb("access mode", regions.CodeInvalidEnum, addAt("/spec/volumeClaimTemplates/0/spec/accessModes", "[RWO]")),
-		crdb("index after a sidecar", regions.CodePatchTargetsSidecar, sidecar, addArg("--cache=35%")),
-		crdb("new field after a sidecar", regions.CodePatchTargetsSidecar, sidecar, addAt(container0+"/workingDir", "/x")),
-		crdb("index before a sidecar", "", addArg("--cache=35%"), sidecar),
-		crdb("index with a test", "", sidecar, testName("agent")+addArg("--cache=35%")),
+		crdb("misplaced field", regions.CodeUnknownManifestField, jsonPatchAdd("/spec/tolerations", "[]")),
+		crdb("misspelt field", regions.CodeUnknownManifestField, jsonPatchAdd(firstContainerPath+"/Resources", "{}")),
+		crdb("duplicate variable", regions.CodeDuplicateEntry, addEnvPatch("TZ", "UTC")+addEnvPatch("TZ", "CET")),
+		crdb("duplicate port", regions.CodeDuplicateEntry, jsonPatchAdd(firstContainerPath+"/ports/-", "{containerPort: 8080}")),
+		crdb("same port, other protocol", "", jsonPatchAdd(firstContainerPath+"/ports/-", "{containerPort: 8080, protocol: UDP}")),
+		crdb("toleration effect", regions.CodeInvalidEnum, jsonPatchAdd(podSpecPath+"/tolerations", "[{key: a, effect: noSchedule}]")),
+		crdb("access mode", regions.CodeInvalidEnum, jsonPatchAdd("/spec/volumeClaimTemplates/0/spec/accessModes", "[RWO]")),
+		crdb("index after a sidecar", regions.CodePatchTargetsSidecar, sidecar, addArgPatch("--cache=35%")),
+		crdb("new field after a sidecar", regions.CodePatchTargetsSidecar, sidecar, jsonPatchAdd(firstContainerPath+"/workingDir", "/x")),
+		crdb("index before a sidecar", "", addArgPatch("--cache=35%"), sidecar),
+		crdb("index with a test", "", sidecar, testName("agent")+addArgPatch("--cache=35%")),
 		crdb("variable inserted first", regions.CodeUndefinedVariable,
-			mergePod("{containers: [{name: cockroachdb, env: [{name: LOG, value: /$(POD_NAME)}]}]}")),
-		crdb("undefined variable", regions.CodeUndefinedVariable, addArg("--attrs=$(RACK)")),
-		crdb("variable appended", "", addEnv("LOG", "/$(POD_NAME)")),
-		crdb("escaped reference", "", addEnv("LOG", "$$(RACK)")),
+			podSpecMergePatch("{containers: [{name: cockroachdb, env: [{name: LOG, value: /$(POD_NAME)}]}]}")),
+		crdb("undefined variable", regions.CodeUndefinedVariable, addArgPatch("--attrs=$(RACK)")),
+		crdb("variable appended", "", addEnvPatch("LOG", "/$(POD_NAME)")),
+		crdb("escaped reference", "", addEnvPatch("LOG", "$$(RACK)")),
 	}
 }
 
 // Every fault is a warning at the line of its patch, and an installation that has it is refused with the same code.
 func TestManifestWarnings(t *testing.T) {
-	for _, test := range slices.Concat(dataCases(), flagCases(), topologyCases(), schemaCases()) {
+	for _, test := range slices.Concat(dataVolumeCases(), flagCases(), topologyOverrideCases(), schemaCases()) {
 		t.Run(test.name, func(t *testing.T) {
-			d, err := built(t, withPatches(test.profile, test.patches...))
+			d, err := buildDeployment(t, topologyWithPatches(test.profile, test.patches...))
 			assert.NilError(t, err)
 			warnings, last := d.Problems.Warnings(), len(test.patches)-1
 			assert.Equal(t, len(warnings) > 0, test.code != "", "%v", warnings)
@@ -226,12 +233,13 @@ func TestManifestWarnings(t *testing.T) {
 	}
 }
 
-func TestFaultIsReportedOnceAtItsSource(t *testing.T) {
+func TestManifestFaultIsReportedOnceAtItsSource(t *testing.T) {
 	component := "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\npatches: [{target: {kind: StatefulSet}, path: p.yaml}]\n"
-	topology := withPatches("etcd", addEnv("TZ", "UTC")) + "  components: [./part]\n"
+	topology := topologyWithPatches("etcd", addEnvPatch("TZ", "UTC")) + "  components: [./part]\n"
 	topology = strings.Replace(topology, "name: two,", "name: two, patches: [{target: {kind: StatefulSet}, path: two.yaml}],", 1)
-	d, err := built(t, topology, "part/kustomization.yaml", component, "part/p.yaml", addEnv("ETCD_QUOTA_BACKEND_BYTES", "1"),
-		"two.yaml", addArg("--force-new-cluster"))
+	d, err := buildDeployment(t, topology, "part/kustomization.yaml", component, "part/p.yaml", addEnvPatch("ETCD_QUOTA_BACKEND_BYTES",
+		"1"),
+		"two.yaml", addArgPatch("--force-new-cluster"))
 	assert.NilError(t, err)
 	var got []string
 	for _, w := range d.Problems.Warnings() {
@@ -245,19 +253,20 @@ func TestFaultIsReportedOnceAtItsSource(t *testing.T) {
 }
 
 func TestSurvivalGoalIsNotClaimedWithoutSchedulingRules(t *testing.T) {
-	noSpread, noAffinity := addAt(podSpec+"/topologySpreadConstraints", "[]"), addAt(podSpec+"/affinity", "{}")
-	for patch, want := range map[string]*planner.Guarantee{
+	noSpread, noAffinity := jsonPatchAdd(podSpecPath+"/topologySpreadConstraints", "[]"), jsonPatchAdd(podSpecPath+"/affinity", "{}")
+	for patch, want := range map[string]*planner.SchedulingGuarantee{
 		noAffinity:            nil,
 		noSpread:              {Failure: regions.FailureRegion, WhileUpdating: regions.FailureNode},
 		noSpread + noAffinity: {Failure: regions.FailureRegion, WhileUpdating: regions.FailureNone},
 	} {
-		topology := withPatches("cockroachdb", patch)
-		d, err := built(t, topology)
+		topology := topologyWithPatches("cockroachdb", patch)
+		d, err := buildDeployment(t, topology)
 		assert.NilError(t, err)
-		assert.DeepEqual(t, planner.GuaranteeOf(d.Topology, d.Desired), want)
+		assert.DeepEqual(t, planner.SchedulingGuaranteeOf(d.Topology, d.Desired), want)
 		assert.DeepEqual(t, installationPlan(d).Promise.Guaranteed, want)
 		if want != nil { // lowering the goal, as the hint suggests, avoids the refusal
-			d, err = built(t, topology+fmt.Sprintf("  survive: {failure: %s, whileUpdating: %s}\n", want.Failure, want.WhileUpdating))
+			d, err = buildDeployment(t, topology+fmt.Sprintf("  survive: {failure: %s, whileUpdating: %s}\n", want.Failure,
+				want.WhileUpdating))
 			assert.NilError(t, err)
 			assert.Equal(t, len(installationPlan(d).Refusals), 0)
 		}
@@ -271,14 +280,14 @@ func TestPatchesInHintsWork(t *testing.T) {
 		"livenessProbe": "{exec: {command: [UTC]}}",
 		"affinity":      "{nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 77}]}}",
 	} {
-		_, problems := regions.Parse([]byte(withPatches("cockroachdb")+"  "+field+": x\n"), "topology.yaml")
+		_, problems := regions.Parse([]byte(topologyWithPatches("cockroachdb")+"  "+field+": x\n"), "topology.yaml")
 		_, patches, _ := strings.Cut(problems.Errors()[0].Hint, "patches: ")
-		plain, err := built(t, withPatches("cockroachdb"))
+		plain, err := buildDeployment(t, topologyWithPatches("cockroachdb"))
 		assert.NilError(t, err)
-		d, err := built(t, withPatches("cockroachdb")+"  patches: "+strings.Replace(patches, "…", value, 1)+"\n")
+		d, err := buildDeployment(t, topologyWithPatches("cockroachdb")+"  patches: "+strings.Replace(patches, "…", value, 1)+"\n")
 		assert.NilError(t, err, field)
 		assert.Equal(t, len(d.Problems.Warnings()), 0, "%v", d.Problems)
-		assert.Assert(t, planner.SetsDigest(d.Desired) != planner.SetsDigest(plain.Desired), field)
+		assert.Assert(t, planner.StatefulSetsDigest(d.Desired) != planner.StatefulSetsDigest(plain.Desired), field)
 	}
 }
 
@@ -287,7 +296,7 @@ func TestExamplesAndReleasedTopologiesHaveNoManifestWarnings(t *testing.T) {
 	released, _ := filepath.Glob("../cli/testdata/released/*.yaml")
 	assert.Assert(t, len(examples) > 0 && len(released) > 0)
 	for _, file := range slices.Concat(examples, released) {
-		d, err := (&Session{File: file}).Load(t.Context())
+		d, err := (&Session{File: file}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
 		assert.Check(t, len(d.findings) == 0, "%s: %v", file, d.findings)
 	}

@@ -8,28 +8,28 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AskMembers adds the database's member list to the observations, if a majority of the responding clusters agree on it.
-func (w *Clusters) AskMembers(ctx context.Context, observed []planner.Observation) []planner.Observation {
-	return w.database().Members(ctx, w.Input(observed))
+// QueryMembers adds the database's member list to the observations, if a majority of the responding clusters agree on it.
+func (w *Clusters) QueryMembers(ctx context.Context, observed []planner.Observation) []planner.Observation {
+	return w.database().Members(ctx, w.PlanInput(observed))
 }
 
-// askMoves runs the queries that a plan needs to add or remove members.
-func (w *Clusters) askMoves(ctx context.Context, observed []planner.Observation) []planner.Observation {
-	if planner.AsksMembers(w.Input(observed)) {
-		observed = w.AskMembers(ctx, observed)
+// queryForMembershipChanges runs the queries that a plan needs to add or remove members.
+func (w *Clusters) queryForMembershipChanges(ctx context.Context, observed []planner.Observation) []planner.Observation {
+	if planner.NeedsMemberList(w.PlanInput(observed)) {
+		observed = w.QueryMembers(ctx, observed)
 	}
-	if leaving := planner.Departing(w.Input(observed)); len(leaving) > 0 && !w.Given.ReadOnly {
-		w.AskRoom(ctx, observed)
-		w.AskVolumeRights(ctx, planner.ClustersWith(leaving))
+	if departing := planner.ReplicasToRemove(w.PlanInput(observed)); len(departing) > 0 && !w.PartialInput.ReadOnly {
+		w.QueryDiskHeadroom(ctx, observed)
+		w.CheckVolumePermissions(ctx, planner.ClustersOfReplicas(departing))
 	}
 	return observed
 }
 
-var _ rollout.MemberLists = listsPort{}
+var _ rollout.MemberLists = memberListsPort{}
 
-type listsPort struct{ w *Clusters }
+type memberListsPort struct{ w *Clusters }
 
-func (p listsPort) Write(ctx context.Context, cluster string, list regions.MemberList) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.WriteMemberList(ctx, scope.Namespace, scope.Deployment, list))
+func (p memberListsPort) Write(ctx context.Context, cluster string, list regions.MemberList) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.WriteMemberList(ctx, scope.Namespace, scope.Deployment, list))
 }

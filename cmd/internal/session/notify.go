@@ -19,17 +19,17 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Notify configures the notifications sent when a run needs the user or finishes. The webhook URL is a secret.
-type Notify struct {
+// NotifyConfig configures the notifications sent when a run needs the user or finishes. The webhook URL is a secret.
+type NotifyConfig struct {
 	Command string // an optional program that receives each message on standard input
 	URL     string // an optional webhook that receives each message in a POST
 }
 
 // CheckReceivers rejects a command that is not executable and a URL that is not HTTP or HTTPS.
-func (n Notify) CheckReceivers() error {
+func (n NotifyConfig) CheckReceivers() error {
 	if n.Command != "" {
 		if _, err := exec.LookPath(n.Command); err != nil {
-			return failure.Advise(failure.Invalid(fmt.Errorf("--notify-command: %w", err)),
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--notify-command: %w", err)),
 				"specify an executable, without arguments")
 		}
 	}
@@ -37,108 +37,108 @@ func (n Notify) CheckReceivers() error {
 		return nil
 	}
 	if at, err := url.Parse(n.URL); err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" {
-		return failure.Advise(failure.Invalid(errors.New("QUORATE_NOTIFY_URL is not a valid webhook URL")),
+		return failure.WithHint(failure.InvalidInput(errors.New("QUORATE_NOTIFY_URL is not a valid webhook URL")),
 			"set QUORATE_NOTIFY_URL to an https:// URL, or unset it")
 	}
 	return nil
 }
 
-// Message is the message that the receivers get.
-type Message struct {
-	FormatVersion string    `json:"format_version"`
-	Event         Happening `json:"event"`
-	Time          time.Time `json:"time"`
-	Deployment    string    `json:"deployment"`
-	Run           string    `json:"run"`
-	Step          string    `json:"step,omitempty"`
+// Notification is the message that the receivers get.
+type Notification struct {
+	FormatVersion string            `json:"format_version"`
+	Event         NotificationEvent `json:"event"`
+	Time          time.Time         `json:"time"`
+	Deployment    string            `json:"deployment"`
+	Run           string            `json:"run"`
+	Step          string            `json:"step,omitempty"`
 	// Text is a human-readable summary, under the key that chat webhooks expect.
 	Text string `json:"text"`
 }
 
-// Happening is the type of a notification.
-type Happening string
+// NotificationEvent is the type of a notification.
+type NotificationEvent string
 
 // Notification types.
 const (
-	HappeningWaiting Happening = "waiting" // for an approval or a maintenance window
-	HappeningPaused  Happening = "paused"  // until a user resumes the run
-	HappeningStopped Happening = "stopped" // a user stopped or interrupted the run
-	HappeningFailed  Happening = "failed"
-	HappeningDone    Happening = "done"
+	NotifyWaiting NotificationEvent = "waiting" // for an approval or a maintenance window
+	NotifyPaused  NotificationEvent = "paused"  // until a user resumes the run
+	NotifyStopped NotificationEvent = "stopped" // a user stopped or interrupted the run
+	NotifyFailed  NotificationEvent = "failed"
+	NotifyDone    NotificationEvent = "done"
 )
 
-// messageVersion versions Notification. Minor versions only add fields.
-const messageVersion = "1.0"
+// notificationFormatVersion versions Notification. Minor versions only add fields.
+const notificationFormatVersion = "1.0"
 
-// notifyPatience limits each delivery, and the wait for queued messages at the end of a run.
-const notifyPatience = 10 * time.Second
+// notifyTimeout limits each delivery, and the wait for queued messages at the end of a run.
+const notifyTimeout = 10 * time.Second
 
 // notifier delivers a run's notifications in order. Failed deliveries are printed and do not stop the run.
 type notifier struct {
-	Notify
+	NotifyConfig
 	deployment, run string
 	now             Clock
 	narration       io.Writer
-	messages        chan Message
-	told            sync.WaitGroup
-	last            string          // the most recently reported wait
-	secrets         []string        // withheld from the program
+	messages        chan Notification
+	sending         sync.WaitGroup
+	lastWait        string          // the most recently reported wait
+	secretEnvVars   []string        // withheld from the program
 	ctx             context.Context //nolint:containedctx // of all messages: the run's own may have been aborted
-	giveUp          context.CancelFunc
+	cancel          context.CancelFunc
 }
 
-// mostMessages bounds the queue for a slow receiver. Further messages are dropped.
-const mostMessages = 100
+// maxQueuedNotifications bounds the queue for a slow receiver. Further messages are dropped.
+const maxQueuedNotifications = 100
 
-// notifier starts a run's notifier. Its program receives the webhook URL, but none of the other secrets.
-func (s *Session) notifier(deployment, run string, secrets ...string) *notifier {
+// newNotifier starts a run's notifier. Its program receives the webhook URL, but none of the other secrets.
+func (s *Session) newNotifier(deployment, run string, secrets ...string) *notifier {
 	n := &notifier{
-		Notify: s.Notify, deployment: deployment, run: run, secrets: secrets, now: s.Now, narration: s.Narration,
-		messages: make(chan Message, mostMessages),
+		NotifyConfig: s.Notify, deployment: deployment, run: run, secretEnvVars: secrets, now: s.Now, narration: s.Narration,
+		messages: make(chan Notification, maxQueuedNotifications),
 	}
-	n.ctx, n.giveUp = context.WithCancel(context.Background())
-	if n.Notify != (Notify{}) {
-		n.told.Go(n.send)
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	if n.NotifyConfig != (NotifyConfig{}) {
+		n.sending.Go(n.deliverQueued)
 	}
 	return n
 }
 
-// event reports each wait for approval, resumption or a maintenance window once.
-func (n *notifier) event(e rollout.Event) {
-	if e.Awaits == "" || e.Step+e.Message == n.last {
+// handleEvent reports each wait for approval, resumption or a maintenance window once.
+func (n *notifier) handleEvent(e rollout.Event) {
+	if e.Awaits == "" || e.Step+e.Message == n.lastWait {
 		return
 	}
-	n.last = e.Step + e.Message
-	happening := HappeningWaiting
+	n.lastWait = e.Step + e.Message
+	kind := NotifyWaiting
 	if e.Awaits == rollout.AwaitsResume {
-		happening = HappeningPaused
+		kind = NotifyPaused
 	}
-	n.tell(happening, e.Step, e.Message)
+	n.enqueue(kind, e.Step, e.Message)
 }
 
-// end sends the run's result and waits until all messages are delivered or time out.
-func (n *notifier) end(err error) {
+// reportOutcome sends the run's result and waits until all messages are delivered or time out.
+func (n *notifier) reportOutcome(err error) {
 	switch {
 	case err == nil:
-		n.tell(HappeningDone, "", "done")
+		n.enqueue(NotifyDone, "", "done")
 	case errors.Is(err, rollout.ErrStopped), errors.Is(err, ErrInterrupted), errors.Is(err, context.Canceled):
-		n.tell(HappeningStopped, "", "stopped on request; re-run the command to resume")
+		n.enqueue(NotifyStopped, "", "stopped on request; re-run the command to resume")
 	default:
 		first, _, _ := strings.Cut(err.Error(), "\n")
-		n.tell(HappeningFailed, "", "failed: "+first)
+		n.enqueue(NotifyFailed, "", "failed: "+first)
 	}
 	close(n.messages)
-	defer time.AfterFunc(notifyPatience, n.giveUp).Stop()
-	n.told.Wait()
-	n.giveUp()
+	defer time.AfterFunc(notifyTimeout, n.cancel).Stop()
+	n.sending.Wait()
+	n.cancel()
 }
 
-func (n *notifier) tell(what Happening, step, text string) {
-	if n.Notify == (Notify{}) {
+func (n *notifier) enqueue(kind NotificationEvent, step, text string) {
+	if n.NotifyConfig == (NotifyConfig{}) {
 		return
 	}
-	m := Message{
-		FormatVersion: messageVersion, Event: what, Time: n.now().UTC(), Deployment: n.deployment, Run: n.run, Step: step,
+	m := Notification{
+		FormatVersion: notificationFormatVersion, Event: kind, Time: n.now().UTC(), Deployment: n.deployment, Run: n.run, Step: step,
 		Text: fmt.Sprintf("quorate, %s, run %s: %s", n.deployment, n.run, text),
 	}
 	select {
@@ -147,11 +147,11 @@ func (n *notifier) tell(what Happening, step, text string) {
 	}
 }
 
-func (n *notifier) send() {
+func (n *notifier) deliverQueued() {
 	for m := range n.messages {
 		body, err := json.Marshal(m)
 		if err == nil {
-			err = errors.Join(n.runCommand(body), n.post(body))
+			err = errors.Join(n.runCommand(body), n.postWebhook(body))
 		}
 		if err != nil {
 			fmt.Fprintf(n.narration, "failed to send the \"%s\" notification for this run: %v\n", m.Event, err)
@@ -163,27 +163,27 @@ func (n *notifier) runCommand(body []byte) error {
 	if n.Command == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, notifyPatience)
+	ctx, cancel := context.WithTimeout(n.ctx, notifyTimeout)
 	defer cancel()
-	cmd := programs.Command(ctx, "", n.secrets, n.Command)
+	cmd := programs.Command(ctx, "", n.secretEnvVars, n.Command)
 	cmd.Stdin = bytes.NewReader(append(body, '\n'))
-	var said programs.Ending
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output programs.OutputTail
+	cmd.Stdout, cmd.Stderr = &output, &output
 	err := cmd.Run()
 	if ctx.Err() != nil {
-		err = fmt.Errorf("timed out after %s", notifyPatience)
+		err = fmt.Errorf("timed out after %s", notifyTimeout)
 	}
 	if err != nil {
-		return fmt.Errorf("--notify-command %s: %w%s", n.Command, err, said.Reason())
+		return fmt.Errorf("--notify-command %s: %w%s", n.Command, err, output.ErrorSuffix())
 	}
 	return nil
 }
 
-func (n *notifier) post(body []byte) error {
+func (n *notifier) postWebhook(body []byte) error {
 	if n.URL == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, notifyPatience)
+	ctx, cancel := context.WithTimeout(n.ctx, notifyTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, n.URL, bytes.NewReader(body))
 	if err != nil {

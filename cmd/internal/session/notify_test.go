@@ -18,93 +18,93 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestNotify(t *testing.T) {
+func TestWebhookReceivesEachWaitAndOutcome(t *testing.T) {
 	t.Parallel()
-	heard := make(chan Message, 10)
+	received := make(chan Notification, 10)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		var m Message
+		var m Notification
 		if json.NewDecoder(r.Body).Decode(&m) == nil && r.Method == http.MethodPost {
-			heard <- m
+			received <- m
 		}
 	}))
 	defer hook.Close()
-	var said strings.Builder
-	s := &Session{Narration: &said, Now: time.Now, Notify: Notify{URL: hook.URL}}
-	for _, end := range []error{nil, rollout.ErrStopped, errors.New("disk full")} {
-		n := s.notifier("bank", "run")
+	var output strings.Builder
+	s := &Session{Narration: &output, Now: time.Now, Notify: NotifyConfig{URL: hook.URL}}
+	for _, outcome := range []error{nil, rollout.ErrStopped, errors.New("disk full")} {
+		n := s.newNotifier("bank", "run")
 		for _, e := range []rollout.Event{
 			{Type: rollout.EventStepWait, Message: "waiting for a pod"},
 			{Type: rollout.EventStepWait, Message: "waiting for `quorate resume`", Awaits: rollout.AwaitsResume},
 			{Type: rollout.EventStepWait, Message: "waiting for `quorate resume`", Awaits: rollout.AwaitsResume},
 			{Type: rollout.EventStepWait, Message: "waiting for `quorate approve eu`", Awaits: rollout.AwaitsApproval},
 		} {
-			n.event(e)
+			n.handleEvent(e)
 		}
-		n.end(end)
+		n.reportOutcome(outcome)
 	}
-	close(heard)
-	var events []Happening
-	for m := range heard {
+	close(received)
+	var events []NotificationEvent
+	for m := range received {
 		events = append(events, m.Event)
 		assert.Equal(t, m.Deployment, "bank")
 	}
-	waits := []Happening{HappeningPaused, HappeningWaiting}
-	assert.DeepEqual(t, events, slices.Concat(waits, []Happening{HappeningDone}, waits, []Happening{HappeningStopped}, waits,
-		[]Happening{HappeningFailed}))
-	assert.Equal(t, said.String(), "")
+	waits := []NotificationEvent{NotifyPaused, NotifyWaiting}
+	assert.DeepEqual(t, events, slices.Concat(waits, []NotificationEvent{NotifyDone}, waits, []NotificationEvent{NotifyStopped}, waits,
+		[]NotificationEvent{NotifyFailed}))
+	assert.Equal(t, output.String(), "")
 }
 
-func TestNobodyHears(t *testing.T) {
+func TestFailedNotificationHidesWebhookURL(t *testing.T) {
 	t.Parallel()
 	hook := httptest.NewServer(http.NotFoundHandler())
-	refuses := hook.URL + "/secret"
+	closedURL := hook.URL + "/secret"
 	hook.Close()
-	var said strings.Builder
-	s := &Session{Narration: &said, Now: time.Now, Notify: Notify{URL: refuses, Command: filepath.Join(t.TempDir(), "missing")}}
-	n := s.notifier("bank", "run")
-	n.end(nil)
-	assert.Assert(t, said.String() != "" && !strings.Contains(said.String(), "secret"), said.String())
+	var output strings.Builder
+	s := &Session{Narration: &output, Now: time.Now, Notify: NotifyConfig{URL: closedURL, Command: filepath.Join(t.TempDir(), "missing")}}
+	n := s.newNotifier("bank", "run")
+	n.reportOutcome(nil)
+	assert.Assert(t, output.String() != "" && !strings.Contains(output.String(), "secret"), output.String())
 	for address, valid := range map[string]bool{
 		"": true, "https://hooks.example.com/x": true, "hooks.example.com": false, "file:///x": false,
 	} {
-		assert.Equal(t, Notify{URL: address}.CheckReceivers() == nil, valid, address)
+		assert.Equal(t, NotifyConfig{URL: address}.CheckReceivers() == nil, valid, address)
 	}
 }
 
 // Following the redirect would drop the message body.
-func TestRedirectedWebhook(t *testing.T) {
+func TestWebhookRedirectIsAnError(t *testing.T) {
 	t.Parallel()
-	asked := 0
+	requests := 0
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked++
+		requests++
 		if r.URL.Path != "/new" {
 			http.Redirect(w, r, "/new", http.StatusFound)
 		}
 	}))
 	defer hook.Close()
-	var said strings.Builder
-	s := &Session{Narration: &said, Now: time.Now, Notify: Notify{URL: hook.URL + "/secret"}}
-	s.notifier("bank", "run").end(nil)
-	assert.Equal(t, asked, 1)
-	assert.Assert(t, strings.Contains(said.String(), "302") && !strings.Contains(said.String(), "secret"), said.String())
+	var output strings.Builder
+	s := &Session{Narration: &output, Now: time.Now, Notify: NotifyConfig{URL: hook.URL + "/secret"}}
+	s.newNotifier("bank", "run").reportOutcome(nil)
+	assert.Equal(t, requests, 1)
+	assert.Assert(t, strings.Contains(output.String(), "302") && !strings.Contains(output.String(), "secret"), output.String())
 }
 
 // A missing program is rejected before the run. Only the end of a long output is shown.
 func TestNotifyCommand(t *testing.T) {
 	t.Parallel()
-	missing := Notify{Command: filepath.Join(t.TempDir(), "missing")}
+	missing := NotifyConfig{Command: filepath.Join(t.TempDir(), "missing")}
 	assert.ErrorContains(t, missing.CheckReceivers(), "no such file")
-	assert.NilError(t, Notify{Command: "sh"}.CheckReceivers())
-	loud := filepath.Join(t.TempDir(), "loud")
-	subprocess.Program(t, loud, `head -c 100000 /dev/zero | tr '\0' x; exit 3`)
-	var said strings.Builder
-	n := (&Session{Narration: &said, Now: time.Now, Notify: Notify{Command: loud}}).notifier("bank", "run")
-	n.end(nil)
-	assert.Assert(t, strings.Contains(said.String(), "exit status 3: xxx") && said.Len() < 1000, "%d bytes: %.200s", said.Len(),
-		said.String())
+	assert.NilError(t, NotifyConfig{Command: "sh"}.CheckReceivers())
+	verbose := filepath.Join(t.TempDir(), "loud")
+	subprocess.WriteShellScript(t, verbose, `head -c 100000 /dev/zero | tr '\0' x; exit 3`)
+	var output strings.Builder
+	n := (&Session{Narration: &output, Now: time.Now, Notify: NotifyConfig{Command: verbose}}).newNotifier("bank", "run")
+	n.reportOutcome(nil)
+	assert.Assert(t, strings.Contains(output.String(), "exit status 3: xxx") && output.Len() < 1000, "%d bytes: %.200s", output.Len(),
+		output.String())
 }
 
-func TestBackupCommand(t *testing.T) {
+func TestBackupCommandOutputIsParsed(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	w := &Clusters{Deployment: &Deployment{File: filepath.Join(dir, "topology.yaml"), Topology: &regions.Topology{}}}
@@ -116,7 +116,7 @@ func TestBackupCommand(t *testing.T) {
 		"echo 1772420400; exit 1": "",
 		"true":                    "",
 	} {
-		subprocess.Program(t, filepath.Join(dir, "last"), text)
+		subprocess.WriteShellScript(t, filepath.Join(dir, "last"), text)
 		got, err := w.runBackupCommand(t.Context(), []string{"./last"})
 		if want == "" {
 			assert.Assert(t, err != nil, "%s: %s", text, got)

@@ -7,12 +7,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Rules returns the rules from which a status computes fault tolerance, including ranges that are not known to span the regions.
-func (w *Clusters) Rules(ctx context.Context, observed []planner.Observation) []regions.Replication {
-	in := w.Input(observed)
-	if hook := planner.PlacementAsks(in); hook != nil {
-		placing, _ := w.database().Placement(ctx, in, *hook)
-		in.Placing = &placing
+// EffectiveReplicationRules returns the rules from which a status computes fault tolerance, including ranges that are not known to span
+// the regions.
+func (w *Clusters) EffectiveReplicationRules(ctx context.Context, observed []planner.Observation) []regions.ReplicationRule {
+	in := w.PlanInput(observed)
+	if hook := planner.PlacementQuery(in); hook != nil {
+		placement, _ := w.database().Placement(ctx, in, *hook)
+		in.Placing = &placement
 	}
-	return planner.Rules(in)
+	return planner.EffectiveReplicationRules(in)
 }

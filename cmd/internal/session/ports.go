@@ -11,11 +11,11 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// changed translates a failed precondition and a denied request into the engine's errors.
-func changed(err error) error {
+// toEngineError translates a failed precondition and a denied request into the engine's errors.
+func toEngineError(err error) error {
 	switch {
 	case errors.Is(err, kube.ErrChanged):
-		return fmt.Errorf("%w: %w", rollout.ErrChanged, err)
+		return fmt.Errorf("%w: %w", rollout.ErrConflict, err)
 	case kube.IsDenied(err):
 		return deniedError{err}
 	}
@@ -28,27 +28,29 @@ type deniedError struct{ error }
 func (e deniedError) Unwrap() []error { return []error{e.error, rollout.ErrDenied} }
 
 var (
-	_ rollout.Observer     = observerPort{}
-	_ rollout.Objects      = objectsPort{}
-	_ rollout.StatefulSets = setsPort{}
-	_ rollout.Pods         = PodsPort{}
-	_ rollout.Records      = recordsPort{}
-	_ rollout.Leases       = leasesPort{}
-	_ rollout.Evictions    = evictionsPort{}
-	_ rollout.Credentials  = credentialsPort{}
+	_ rollout.Observer            = observerPort{}
+	_ rollout.ObjectWriter        = objectsPort{}
+	_ rollout.StatefulSets        = statefulSetsPort{}
+	_ rollout.Pods                = PodsPort{}
+	_ rollout.StateConfigMaps     = stateConfigMapPort{}
+	_ rollout.Leases              = leasesPort{}
+	_ rollout.EvictionBlocker     = evictionsPort{}
+	_ rollout.DNSCredentialIssuer = credentialsPort{}
 )
 
-func (w *Clusters) at(name string) (*kube.Cluster, kube.Scope) { return w.ByName[name], w.Scopes[name] }
+func (w *Clusters) clientAndScope(name string) (*kube.Cluster, kube.Scope) {
+	return w.ByName[name], w.Scopes[name]
+}
 
 type observerPort struct{ w *Clusters }
 
 func (p observerPort) Observe(ctx context.Context, cluster string) (regions.ClusterState, error) {
-	c, scope := p.w.at(cluster)
+	c, scope := p.w.clientAndScope(cluster)
 	return c.Observe(ctx, scope)
 }
 
 func (p observerPort) Watch(ctx context.Context, cluster string) <-chan rollout.Snapshot {
-	c, scope := p.w.at(cluster)
+	c, scope := p.w.clientAndScope(cluster)
 	out := make(chan rollout.Snapshot)
 	go func() {
 		defer close(out)
@@ -65,46 +67,47 @@ func (p observerPort) Watch(ctx context.Context, cluster string) <-chan rollout.
 
 type objectsPort struct{ w *Clusters }
 
-func (p objectsPort) Apply(ctx context.Context, cluster string, object map[string]any, over rollout.Takeover) error {
-	c, scope := p.w.at(cluster)
+func (p objectsPort) Apply(ctx context.Context, cluster string, object map[string]any, takeover rollout.FieldTakeover) error {
+	c, scope := p.w.clientAndScope(cluster)
 	var err error
 	switch ref := planner.RefOf(object); {
-	case ref.Is("Namespace"):
+	case ref.IsBuiltinKind("Namespace"):
 		_, err = c.EnsureNamespace(ctx, object)
-	case ref.Is("StatefulSet"):
-		_, err = c.ApplyStatefulSet(ctx, object, over.Managers...)
+	case ref.IsBuiltinKind("StatefulSet"):
+		_, err = c.ApplyStatefulSet(ctx, object, takeover.Managers...)
 	default:
-		_, err = c.Apply(ctx, object, kube.ApplyOptions{Manager: kube.ManagerQuorate, TakeOver: over.Equal, Force: over.Managers})
+		_, err = c.Apply(ctx, object, kube.ApplyOptions{Manager: kube.ManagerQuorate, TakeOver: takeover.Equal, Force: takeover.Managers})
 	}
-	if err == nil && over.Equal {
-		err = c.Relieve(ctx, planner.RefOf(object), scope.TakeFrom)
+	if err == nil && takeover.Equal {
+		err = c.RemoveFieldManagers(ctx, planner.RefOf(object), scope.TakeFrom)
 	}
-	return changed(err)
+	return toEngineError(err)
 }
 
 func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.ObjectRef) error {
-	c, _ := p.w.at(cluster)
-	return changed(c.DeleteOf(ctx, ref, p.w.Topology.Metadata.Name))
+	c, _ := p.w.clientAndScope(cluster)
+	return toEngineError(c.DeleteForDeployment(ctx, ref, p.w.Topology.Metadata.Name))
 }
 
-type setsPort struct{ w *Clusters }
+type statefulSetsPort struct{ w *Clusters }
 
-func (p setsPort) Install(ctx context.Context, cluster string, object map[string]any, partition int) error {
-	c, _ := p.w.at(cluster)
+func (p statefulSetsPort) Install(ctx context.Context, cluster string, object map[string]any, partition int) error {
+	c, _ := p.w.clientAndScope(cluster)
 	return c.InstallStatefulSet(ctx, object, partition)
 }
 
-func (p setsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int, resourceVersion string) (string, error) {
+func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int,
+	resourceVersion string) (string, error) {
 	fields := kube.RolloutFields{Replicas: replicas, Partition: partition}
-	c, scope := p.w.at(cluster)
+	c, scope := p.w.clientAndScope(cluster)
 	version, err := c.SetRollout(ctx, scope.Namespace, pool, fields, resourceVersion)
-	return version, changed(err)
+	return version, toEngineError(err)
 }
 
-func (p setsPort) Release(ctx context.Context, cluster, pool string, replicas int, resourceVersion string) (string, error) {
-	c, scope := p.w.at(cluster)
-	version, err := c.Release(ctx, scope.Namespace, pool, replicas, resourceVersion)
-	return version, changed(err)
+func (p statefulSetsPort) Release(ctx context.Context, cluster, pool string, replicas int, resourceVersion string) (string, error) {
+	c, scope := p.w.clientAndScope(cluster)
+	version, err := c.ReleasePartition(ctx, scope.Namespace, pool, replicas, resourceVersion)
+	return version, toEngineError(err)
 }
 
 // PodsPort gives the engine access to pods.
@@ -112,14 +115,14 @@ type PodsPort struct{ w *Clusters }
 
 // Delete deletes a pod, if its UID and resourceVersion still match.
 func (p PodsPort) Delete(ctx context.Context, cluster string, pod regions.PodState) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.DeletePod(ctx, scope.Namespace, pod.ID.Pod(), pod.UID, pod.ResourceVersion))
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.DeletePod(ctx, scope.Namespace, pod.ID.Pod(), pod.UID, pod.ResourceVersion))
 }
 
 // Exec runs a command in a replica.
 func (p PodsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string) (rollout.ExecResult, error) {
-	c, scope := p.w.at(id.Cluster)
-	result, _, err := unshadowed(ctx, c.Exec, p.w.Profile.Shadowing, kube.ExecRequest{
+	c, scope := p.w.clientAndScope(id.Cluster)
+	result, _, err := execDroppingShadowedFlags(ctx, c.Exec, p.w.Profile.Shadowing, kube.ExecRequest{
 		Namespace: scope.Namespace, Pod: id.Pod(), Container: scope.Container, Argv: argv,
 	})
 	return rollout.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr, ExitCode: result.ExitCode}, err
@@ -128,13 +131,13 @@ func (p PodsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 type credentialsPort struct{ w *Clusters }
 
 func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
-	_, err := p.w.issue(ctx, cluster, peers)
+	_, err := p.w.issueDNSTokens(ctx, cluster, peers)
 	return err
 }
 
-type recordsPort struct{ w *Clusters }
+type stateConfigMapPort struct{ w *Clusters }
 
-func (p recordsPort) Update(ctx context.Context, cluster string, edit func(*regions.Record) error) error {
-	c, scope := p.w.at(cluster)
-	return c.UpdateRecord(ctx, scope.Namespace, p.w.Topology.Metadata.Name, edit)
+func (p stateConfigMapPort) Update(ctx context.Context, cluster string, edit func(*regions.StateConfigMap) error) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return c.UpdateState(ctx, scope.Namespace, p.w.Topology.Metadata.Name, edit)
 }

@@ -8,26 +8,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// BuildPrechecked builds a plan after dry-running its destructive writes (planner.Input.Prechecks).
-func BuildPrechecked(
+// BuildPrecheckedPlan builds a plan after dry-running its destructive writes (planner.Input.Prechecks).
+func BuildPrecheckedPlan(
 	ctx context.Context, w *Clusters, observed []planner.Observation, build func(planner.Input) *planner.Plan,
 ) *planner.Plan {
 	w.runPrechecks(ctx, observed, build)
-	return build(w.Input(observed))
+	return build(w.PlanInput(observed))
 }
 
 // runPrechecks dry-runs the writes of the plan in all clusters at once. A read-only plan skips this: a dry run needs write permissions.
 func (w *Clusters) runPrechecks(ctx context.Context, observed []planner.Observation, build func(planner.Input) *planner.Plan) {
-	w.Given.Prechecks = nil
-	if w.Given.ReadOnly {
+	w.PartialInput.Prechecks = nil
+	if w.PartialInput.ReadOnly {
 		return
 	}
-	in, results := w.Input(observed), map[string]regions.Precheck{}
+	in, results := w.PlanInput(observed), map[string]regions.Precheck{}
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	for name, writes := range planner.WritesToPrecheck(in, build(in)) {
 		group.Go(func() {
-			c, scope := w.at(name)
+			c, scope := w.clientAndScope(name)
 			result := c.Precheck(ctx, scope, writes)
 			mu.Lock()
 			defer mu.Unlock()
@@ -35,5 +35,5 @@ func (w *Clusters) runPrechecks(ctx context.Context, observed []planner.Observat
 		})
 	}
 	group.Wait()
-	w.Given.Prechecks = results
+	w.PartialInput.Prechecks = results
 }

@@ -18,17 +18,18 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// CheckClusters refuses to install a deployment that the clusters cannot run. It is skipped once every cluster has a StatefulSet.
+// RunInstallPreflight refuses to install a deployment that the clusters cannot run. It is skipped once every cluster has a StatefulSet.
 // Warnings do not block the installation.
-func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan, skip bool) error {
-	observed = planner.Staying(w.Input(observed)).Observed
+func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan,
+	skip bool) error {
+	observed = planner.WithoutRemovedClusters(w.PlanInput(observed)).Observed
 	installs := slices.ContainsFunc(observed, func(o planner.Observation) bool {
 		return o.Unreachable == "" && len(o.State.StatefulSets) == 0
 	})
 	if skip || !installs || plan.Empty() {
 		return nil
 	}
-	sites, err := w.Survey(ctx, "", observed)
+	sites, err := w.GatherPreflightFacts(ctx, "", observed)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -36,18 +37,19 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 		fmt.Fprintf(s.Narration, "warning: could not run the preflight checks: %v\n", err)
 		return nil
 	}
-	found := preflight.Judge(w.PreflightSettings(), sites)
-	if preflight.Worst(found) == preflight.Failed {
-		return failure.Advise(failure.Unsafe(errors.New(failures("preflight checks failed: the clusters cannot run the database "+
+	found := preflight.RunChecks(w.PreflightSettings(), sites)
+	if preflight.WorstLevel(found) == preflight.Failed {
+		return failure.WithHint(failure.UnsafePlan(errors.New(describeFailedChecks("preflight checks failed: the clusters cannot run "+
+			"the database "+
 			"(nothing was changed)", found))),
 			"fix the failed checks, then re-run the command. If a node autoscaler will add the missing nodes, pass --skip-preflight")
 	}
 	for _, f := range found {
 		if f.Level == preflight.Warning && f.Check == "pod-addresses" { // this cannot be fixed after the installation
-			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.OneLine(f.Message), regions.OneLine(f.Hint))
+			fmt.Fprintf(s.Narration, "warning: %s; %s\n", regions.SafeLine(f.Message), regions.SafeLine(f.Hint))
 		}
 	}
-	in := func(level preflight.Level) (n int) {
+	countLevel := func(level preflight.Level) (n int) {
 		for _, f := range found {
 			if f.Level == level {
 				n++
@@ -55,18 +57,18 @@ func (s *Session) CheckClusters(ctx context.Context, w *Clusters, observed []pla
 		}
 		return n
 	}
-	fmt.Fprintf(s.Narration, "preflight: %d checks passed, %d warnings; for details, run quorate preflight\n", in(preflight.OK),
-		in(preflight.Warning))
+	fmt.Fprintf(s.Narration, "preflight: %d checks passed, %d warnings; for details, run quorate preflight\n", countLevel(preflight.OK),
+		countLevel(preflight.Warning))
 	return nil
 }
 
-func failures(why string, found []preflight.Finding) string {
+func describeFailedChecks(why string, found []preflight.Finding) string {
 	var text strings.Builder
 	text.WriteString("refused: " + why + ":")
 	for _, f := range found {
 		if f.Level == preflight.Failed {
-			fmt.Fprintf(&text, "\n  %s, %s: %s\n    %s", cmp.Or(f.Cluster, "all clusters"), f.Check, regions.OneLine(f.Message),
-				regions.OneLine(f.Hint))
+			fmt.Fprintf(&text, "\n  %s, %s: %s\n    %s", cmp.Or(f.Cluster, "all clusters"), f.Check, regions.SafeLine(f.Message),
+				regions.SafeLine(f.Hint))
 		}
 	}
 	return text.String()
@@ -76,41 +78,43 @@ func failures(why string, found []preflight.Finding) string {
 func (w *Clusters) PreflightSettings() preflight.Settings {
 	return preflight.Settings{
 		ZoneLabels: w.Topology.Spec.Locality.Zone == "podLabel", Flat: w.Topology.Spec.Network.Mode == "flat",
-		SecurityHint: w.Topology.SecurityHint(),
+		SecurityHint: w.Topology.PodSecurityHint(),
 	}
 }
 
-// Probe checks the network from inside the clusters, if the options request it, and stores the results in sites.
-func (s *Session) Probe(
-	ctx context.Context, w *Clusters, o netcheck.Options, observed []planner.Observation, sites []preflight.Site,
+// ProbeNetwork checks the network from inside the clusters, if the options request it, and stores the results in sites.
+func (s *Session) ProbeNetwork(
+	ctx context.Context, w *Clusters, o netcheck.Options, observed []planner.Observation, sites []preflight.TargetCluster,
 ) error {
-	if o.Image == "" && !o.Replicas {
+	if o.Image == "" && !o.FromReplicas {
 		return nil
 	}
 	if w.Topology.Spec.Network.Mode != "flat" {
-		return failure.Invalid(fmt.Errorf("network.mode is \"%s\", but the network check requires `network.mode: flat` (pods reach each "+
+		return failure.InvalidInput(fmt.Errorf("network.mode is \"%s\", but the network check requires `network.mode: flat` (pods reach "+
+			"each "+
 			"other by IP address)", w.Topology.Spec.Network.Mode))
 	}
-	network := netcheck.Network{
+	network := netcheck.Checker{
 		Topology: w.Topology, Clusters: w.ByName, Desired: w.Desired, Exec: PodsPort{w}.Exec, Now: w.Now, Random: s.Random,
-		Narration: s.Narration,
+		Progress: s.Narration,
 	}
 	return network.Check(ctx, o, observed, sites)
 }
 
-// Survey reads the resources of all reachable clusters in parallel. If mode is set, it also checks that mode's permissions.
-func (w *Clusters) Survey(ctx context.Context, mode access.Mode, observed []planner.Observation) ([]preflight.Site, error) {
-	var answered []planner.Observation
+// GatherPreflightFacts reads the resources of all reachable clusters in parallel. If mode is set, it also checks that mode's permissions.
+func (w *Clusters) GatherPreflightFacts(ctx context.Context, mode access.Mode,
+	observed []planner.Observation) ([]preflight.TargetCluster, error) {
+	var reachable []planner.Observation
 	for _, o := range observed {
 		if o.Unreachable == "" {
-			answered = append(answered, o)
+			reachable = append(reachable, o)
 		}
 	}
-	sites := make([]preflight.Site, len(answered))
-	errs := make([]error, len(answered))
+	sites := make([]preflight.TargetCluster, len(reachable))
+	errs := make([]error, len(reachable))
 	var group sync.WaitGroup
-	for i, o := range answered {
-		group.Go(func() { sites[i], errs[i] = w.surveyOne(ctx, mode, o) })
+	for i, o := range reachable {
+		group.Go(func() { sites[i], errs[i] = w.gatherClusterFacts(ctx, mode, o) })
 	}
 	group.Wait()
 	for _, err := range errs {
@@ -121,10 +125,10 @@ func (w *Clusters) Survey(ctx context.Context, mode access.Mode, observed []plan
 	return sites, ctx.Err()
 }
 
-// resources includes the Service CIDR if an in-cluster DNS server needs an address from it.
-func (w *Clusters) resources(ctx context.Context, cluster regions.Cluster) (regions.ClusterResources, error) {
+// readClusterResources includes the Service CIDR if an in-cluster DNS server needs an address from it.
+func (w *Clusters) readClusterResources(ctx context.Context, cluster regions.Cluster) (regions.ClusterResources, error) {
 	found, err := w.ByName[cluster.Name].ReadResources(ctx, cluster.Namespace, w.Now)
-	if err != nil || w.Topology.NameServerInCluster() == nil {
+	if err != nil || w.Topology.InClusterDNSServer() == nil {
 		return found, err
 	}
 	services, err := w.ByName[cluster.Name].ServiceAddresses(ctx)
@@ -132,47 +136,47 @@ func (w *Clusters) resources(ctx context.Context, cluster regions.Cluster) (regi
 	return found, err
 }
 
-func (w *Clusters) surveyOne(ctx context.Context, mode access.Mode, o planner.Observation) (preflight.Site, error) {
+func (w *Clusters) gatherClusterFacts(ctx context.Context, mode access.Mode, o planner.Observation) (preflight.TargetCluster, error) {
 	cluster, _ := w.Topology.ClusterByName(o.Cluster)
-	site := preflight.Site{
+	site := preflight.TargetCluster{
 		Cluster: o.Cluster, Mode: string(mode), Zones: cluster.Zones, PodCIDRs: cluster.PodCIDRs,
 		ZoneCopy: o.State.ZoneCopy, ZoneCopyUnknown: o.State.ZoneCopyUnknown, DNSServers: cluster.DNSServers,
-		NameServer: cluster.Namespace + "/" + regions.NameServerName(w.Topology.Metadata.Name),
+		NameServer: cluster.Namespace + "/" + regions.DNSServerName(w.Topology.Metadata.Name),
 	}
 	var err error
-	if site.Ground, err = w.resources(ctx, cluster); err != nil {
+	if site.Ground, err = w.readClusterResources(ctx, cluster); err != nil {
 		return site, err
 	}
-	if site.Trials, err = w.ByName[o.Cluster].TryPods(ctx, w.Scopes[o.Cluster], w.Desired[o.Cluster]); err != nil {
+	if site.Trials, err = w.ByName[o.Cluster].DryRunWorkloadPods(ctx, w.Scopes[o.Cluster], w.Desired[o.Cluster]); err != nil {
 		return site, err
 	}
 	if mode != "" {
-		needs := access.Needs(mode, seen(w.Site(cluster), o))
-		lacking, err := w.ByName[o.Cluster].Lacking(ctx, access.Rights(needs))
+		needs := access.Requirements(mode, withObservedState(w.PermissionContext(cluster), o))
+		lacking, err := w.ByName[o.Cluster].MissingPermissions(ctx, access.PermissionsOf(needs))
 		if err != nil {
 			return site, err
 		}
-		for _, n := range access.Missing(needs, lacking) {
+		for _, n := range access.MissingRequirements(needs, lacking) {
 			site.Lacking = append(site.Lacking, n.String())
 		}
-		site.DNS = clusterdns.Of(ctx, w.ByName[o.Cluster], w.Topology)
+		site.DNS = clusterdns.DetectService(ctx, w.ByName[o.Cluster], w.Topology)
 	}
-	placed := map[string]int{}
+	scheduled := map[string]int{}
 	for _, p := range o.State.Pods {
 		if p.Node != "" {
-			placed[p.ID.Pool]++
+			scheduled[p.ID.Pool]++
 		}
 	}
 	admitted := w.ByName[o.Cluster].AdmittedPodSpecs(ctx, w.Scopes[o.Cluster], w.Desired[o.Cluster])
 	for _, pool := range w.Topology.Pools(cluster) {
-		asked, err := preflight.Asked(w.Desired[o.Cluster], pool.Name, max(0, pool.Replicas-placed[pool.Name]))
+		request, err := preflight.PoolRequirements(w.Desired[o.Cluster], pool.Name, max(0, pool.Replicas-scheduled[pool.Name]))
 		if err != nil {
 			return site, fmt.Errorf("cluster %s: StatefulSet %s in the overlay: %w", o.Cluster, pool.Name, err)
 		}
 		if spec, known := admitted[pool.Name]; known {
-			asked.SetPodSpec(spec)
+			request.SetPodSpec(spec)
 		}
-		site.Pools = append(site.Pools, asked)
+		site.Pools = append(site.Pools, request)
 	}
 	return site, nil
 }

@@ -15,80 +15,83 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// publishing publishes records to the topology's primary DNS servers until stop is called, because the run's DNS checks query them or
-// their secondaries. text names the servers, and is empty if there are none. The records of removed clusters that the plan does not touch
-// are deleted immediately.
-func (s *Session) publishing(
+// startDNSPublishing publishes records to the topology's primary DNS servers until stop is called, because the run's DNS checks query
+// them or their secondaries. text names the servers, and is empty if there are none. The records of removed clusters that the plan does
+// not touch are deleted immediately.
+func (s *Session) startDNSPublishing(
 	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan,
-) (text string, end func() error, err error) {
-	targets, err := w.Targets(s.Env, nameservers.WriterAttempts)
+) (text string, stop func() error, err error) {
+	targets, err := w.DNSUpdateTargets(s.Env, nameservers.WriterMaxAttempts)
 	if err != nil || len(targets) == 0 {
 		return "", func() error { return nil }, err
 	}
-	followed, err := w.followedByRun(ctx, observed, plan)
+	source, err := w.newRunDNSSource(ctx, observed, plan)
 	if err != nil {
 		return "", nil, err
 	}
-	writer, err := followed.Writer(targets, nil, dns.Options{})
+	writer, err := source.NewZoneWriter(targets, nil, dns.Options{})
 	if err != nil {
 		return "", nil, err
 	}
 	running, cancel := context.WithCancel(ctx)
-	ended := make(chan error, 2)
-	go func() { ended <- followed.Server.Run(running) }()
-	go func() { ended <- writer.Run(running) }()
-	end = func() error {
-		finish(ctx, writer, s.Narration)
+	results := make(chan error, 2)
+	go func() { results <- source.Server.Run(running) }()
+	go func() { results <- writer.Run(running) }()
+	stop = func() error {
+		flushDNSRecords(ctx, writer, s.Narration)
 		cancel()
-		return cmp.Or(<-ended, <-ended)
+		return cmp.Or(<-results, <-results)
 	}
 	var servers []string
 	for _, t := range targets {
 		servers = append(servers, t.Server)
 	}
-	return "this run also publishes DNS records to " + strings.Join(servers, ", ") + "\n", end, nil
+	return "this run also publishes DNS records to " + strings.Join(servers, ", ") + "\n", stop, nil
 }
 
-// followedByRun returns the source of the desired DNS records during a run. Its server is not started yet.
-func (w *Clusters) followedByRun(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*nameservers.Followed, error) {
-	out := plan.Untouched()
-	watched := slices.DeleteFunc(w.Names(), func(cluster string) bool { return slices.Contains(out, cluster) })
-	server, err := w.Zone().Server(ctx, planner.Slots(w.Input(observed)), watched)
+// newRunDNSSource returns the source of the desired DNS records during a run. Its server is not started yet.
+func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*nameservers.RecordSource,
+	error) {
+	out := plan.UntouchedRemovedClusters()
+	watched := slices.DeleteFunc(w.ClusterNames(), func(cluster string) bool { return slices.Contains(out, cluster) })
+	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), watched)
 	if err != nil {
 		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
 	known := func() (<-chan struct{}, error) { return nil, nil } // the run itself assigns the seed DNS names
-	return &nameservers.Followed{Zone: w.Zone(), Server: server, SlotsKnown: known, Out: out, Retired: plan.Removed()}, nil
+	return &nameservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: known, RemovedClusters: out,
+		Retired: plan.RemovedReplicas()}, nil
 }
 
-const lastWords = 15 * time.Second
+const dnsFlushTimeout = 15 * time.Second
 
-// finish waits until all known records are published, since PTR records lag behind the addresses that the run has checked. On timeout it
-// prints the pending servers and a hint.
-func finish(ctx context.Context, writer *sync.Writer, out io.Writer) {
-	ctx, cancel := context.WithTimeout(ctx, lastWords)
+// flushDNSRecords waits until all known records are published, since PTR records lag behind the addresses that the run has checked. On
+// timeout it prints the pending servers and a hint.
+func flushDNSRecords(ctx context.Context, writer *sync.Writer, out io.Writer) {
+	ctx, cancel := context.WithTimeout(ctx, dnsFlushTimeout)
 	defer cancel()
-	ended := func() {}
-	if left := writer.Unsettled(); len(left) > 0 {
-		ended = (&notices{out: out}).after(fmt.Sprintf("waiting up to %s for the remaining DNS records to be published to %s",
-			lastWords, strings.Join(left, ", ")))
+	cancelNotice := func() {}
+	if pending := writer.OutOfSyncServers(); len(pending) > 0 {
+		cancelNotice = (&noticePrinter{out: out}).printIfSlow(fmt.Sprintf("waiting up to %s for the remaining DNS records to be "+
+			"published to %s",
+			dnsFlushTimeout, strings.Join(pending, ", ")))
 	}
-	left := unsettled(ctx, writer)
-	if ended(); len(left) > 0 {
+	pending := waitForDNSSync(ctx, writer)
+	if cancelNotice(); len(pending) > 0 {
 		fmt.Fprintf(out, "some DNS records may not have been published to %s yet. Run `quorate dns apply` to publish the records once, "+
-			"or `quorate dns sync` to keep them up to date\n", strings.Join(left, ", "))
+			"or `quorate dns sync` to keep them up to date\n", strings.Join(pending, ", "))
 	}
 }
 
-// unsettled waits until every server has all known records. It returns the servers still pending when ctx is done.
-func unsettled(ctx context.Context, writer *sync.Writer) (left []string) {
+// waitForDNSSync waits until every server has all known records. It returns the servers still pending when ctx is done.
+func waitForDNSSync(ctx context.Context, writer *sync.Writer) (pending []string) {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	for left = writer.Unsettled(); len(left) > 0; left = writer.Unsettled() {
+	for pending = writer.OutOfSyncServers(); len(pending) > 0; pending = writer.OutOfSyncServers() {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return left
+			return pending
 		}
 	}
 	return nil

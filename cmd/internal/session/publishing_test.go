@@ -19,22 +19,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-type settledClusters struct{ wanted dns.Wanted }
+type staticDNSSource struct{ desired dns.DesiredZone }
 
-func (s settledClusters) Wanted([]string) (dns.Wanted, <-chan struct{}, error) {
-	return s.wanted, make(chan struct{}), nil
+func (s staticDNSSource) Wanted([]string) (dns.DesiredZone, <-chan struct{}, error) {
+	return s.desired, make(chan struct{}), nil
 }
 
-func (settledClusters) Silent(context.Context) []string { return nil }
+func (staticDNSSource) Silent(context.Context) []string { return nil }
 
-type lazy struct {
+type slowDNSZone struct {
 	*dnstest.Zone
-	takes time.Duration
+	delay time.Duration
 }
 
-func (l lazy) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
+func (l slowDNSZone) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]dns.Result, error) {
 	select {
-	case <-time.After(l.takes):
+	case <-time.After(l.delay):
 		return l.Zone.Apply(ctx, zone, sets)
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -42,12 +42,12 @@ func (l lazy) Apply(ctx context.Context, zone string, sets []dns.ChangeSet) ([]d
 }
 
 // A finishing run waits for pending DNS updates, prints a notice if they are slow, and eventually times out.
-func TestRunFinishesItsNames(t *testing.T) {
+func TestRunFlushesDNSRecordsOnExit(t *testing.T) {
 	t.Parallel()
-	var said strings.Builder
+	var output strings.Builder
 	for _, test := range []struct {
 		name    string
-		takes   time.Duration
+		delay   time.Duration
 		written bool
 	}{{"soon", time.Second, true}, {"late", 5 * time.Second, true}, {"never", time.Hour, false}} {
 		t.Run(test.name, func(t *testing.T) {
@@ -56,50 +56,50 @@ func TestRunFinishesItsNames(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				wanted := dns.Wanted{
+				desired := dns.DesiredZone{
 					Zone: "bank.example.com.", Deployment: "bank", Sets: []dns.RecordSet{{
 						Name: "a.bank.example.com.", Type: dns.TypeA, TTL: 5, Values: []string{"10.0.0.1"},
 					}},
 				}
 				writer, err := sync.New(sync.Config{
-					Source: settledClusters{wanted}, Now: time.Now, Random: func() float64 { return 0 },
-					Targets: []sync.Target{{Server: "ns1:53", Zone: "bank.example.com", Provider: lazy{zone, test.takes}}},
+					Source: staticDNSSource{desired}, Now: time.Now, Random: func() float64 { return 0 },
+					Targets: []sync.Target{{Server: "ns1:53", Zone: "bank.example.com", Provider: slowDNSZone{zone, test.delay}}},
 				})
 				if err != nil {
 					t.Fatal(err)
 				}
 				ctx, cancel := context.WithCancel(t.Context())
-				ended := make(chan error, 1)
-				go func() { ended <- writer.Run(ctx) }()
+				result := make(chan error, 1)
+				go func() { result <- writer.Run(ctx) }()
 				var out bytes.Buffer
-				finish(t.Context(), writer, &out)
+				flushDNSRecords(t.Context(), writer, &out)
 				cancel()
-				if err := <-ended; err != nil {
+				if err := <-result; err != nil {
 					t.Error(err)
 				}
 				found, err := zone.Read(t.Context(), "bank.example.com.", nil)
 				if err != nil || (len(found.Sets) > 0) != test.written {
 					t.Errorf("found: %v, %v", found.Sets, err)
 				}
-				fmt.Fprintf(&said, "# %s\n%s", test.name, out.String())
+				fmt.Fprintf(&output, "# %s\n%s", test.name, out.String())
 			})
 		})
 	}
-	golden.Assert(t, said.String(), "last-names.golden")
+	golden.Assert(t, output.String(), "last-names.golden")
 }
 
 // The records of removed replicas are deleted, however many there are. A replaced replica keeps its name.
-func TestRunRetiresNames(t *testing.T) {
+func TestRunRetiresDNSNamesOfRemovedReplicas(t *testing.T) {
 	t.Parallel()
-	w, observed := withoutEurope(t)
-	leaves := []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 2}}
+	w, observed := newClustersWithRemovedRegion(t)
+	removed := []regions.ReplicaID{{Cluster: "use1", Pool: "bank", Ordinal: 2}}
 	replaced := []regions.ReplicaID{{Cluster: "usw1", Pool: "bank"}}
-	followed, err := w.followedByRun(t.Context(), observed, &planner.Plan{Steps: []planner.Step{
-		{Kind: planner.KindRemove, Payload: planner.Payload{Targets: leaves}},
-		{Kind: planner.KindShrink, Payload: planner.Payload{Targets: leaves}},
-		{Kind: planner.KindRemove, Payload: planner.Payload{Targets: replaced, Replaces: true}},
-		{Kind: planner.KindDisk, Payload: planner.Payload{Targets: replaced, Replaces: true}},
+	source, err := w.newRunDNSSource(t.Context(), observed, &planner.Plan{Steps: []planner.Step{
+		{Kind: planner.KindDecommission, Payload: planner.Payload{Targets: removed}},
+		{Kind: planner.KindScaleDown, Payload: planner.Payload{Targets: removed}},
+		{Kind: planner.KindDecommission, Payload: planner.Payload{Targets: replaced, Replaces: true}},
+		{Kind: planner.KindReplaceVolume, Payload: planner.Payload{Targets: replaced, Replaces: true}},
 	}})
 	assert.NilError(t, err)
-	assert.DeepEqual(t, followed.Retired, leaves)
+	assert.DeepEqual(t, source.Retired, removed)
 }

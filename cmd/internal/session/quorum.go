@@ -11,30 +11,30 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// askQuorum checks for quorum on every replica that may be running, if too few replicas are ready and some are missing.
-func (w *Clusters) askQuorum(ctx context.Context, in planner.Input) []answers.QuorumAnswer {
-	running := planner.AsksQuorum(in)
+// queryQuorumIfNeeded checks for quorum on every replica that may be running, if too few replicas are ready and some are missing.
+func (w *Clusters) queryQuorumIfNeeded(ctx context.Context, in planner.Input) []answers.QuorumStatus {
+	running := planner.ReplicasToQueryForQuorum(in)
 	if len(running) == 0 || in.ReadOnly {
 		return nil
 	}
-	ended := (&notices{out: w.Narration}).once(func() string {
+	cancelNotice := (&noticePrinter{out: w.Narration}).printFuncIfSlow(func() string {
 		return fmt.Sprintf("too few replicas are ready; querying %d replicas to check whether the database has quorum", len(running))
 	})
-	defer ended()
-	return w.database().Quorum(ctx, in.Commands().Hooks, running, w.output)
+	defer cancelNotice()
+	return w.database().Quorum(ctx, in.EffectiveProfile().Hooks, running, w.execHook)
 }
 
-// output runs a read-only command in a replica, with the hook's timeout.
-func (w *Clusters) output(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
+// execHook runs a read-only command in a replica, with the hook's timeout.
+func (w *Clusters) execHook(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook) answers.Output {
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
-	argv := hook.Command(w.hostNow(ctx, id), w.Profile.SeedPort)
+	argv := hook.Command(w.currentAdvertisedHost(ctx, id), w.Profile.SeedPort)
 	result, err := w.database().Exec(ctx, id, argv)
 	switch {
 	case ctx.Err() != nil:
-		return answers.Unanswered(argv, "timed out")
+		return answers.FailedOutput(argv, "timed out")
 	case err != nil:
-		return answers.Unanswered(argv, kube.Unnamed(err).Error())
+		return answers.FailedOutput(argv, kube.WithoutClusterName(err).Error())
 	}
 	return result
 }

@@ -22,14 +22,14 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// podsOf returns an API server that supports only exec. Exec is forbidden in pods that are not in the map.
-func podsOf(t *testing.T, answers map[string]string) *httptest.Server {
+// newFakeExecServer returns an API server that supports only exec. Exec is forbidden in pods that are not in the map.
+func newFakeExecServer(t *testing.T, stderrByPod map[string]string) *httptest.Server {
 	t.Helper()
 	upgrader := websocket.Upgrader{Subprotocols: []string{"v5.channel.k8s.io"}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		parts := strings.Split(r.URL.Path, "/")
-		stderr, lets := answers[parts[len(parts)-2]]
-		if !lets {
+		stderr, allowed := stderrByPod[parts[len(parts)-2]]
+		if !allowed {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusForbidden)
 			_, _ = io.WriteString(w,
@@ -58,8 +58,8 @@ func podsOf(t *testing.T, answers map[string]string) *httptest.Server {
 	return server
 }
 
-// clustersAt returns three clusters that share one API server.
-func clustersAt(t *testing.T, server *httptest.Server) *Clusters {
+// newClustersForServer returns three clusters that share one API server.
+func newClustersForServer(t *testing.T, server *httptest.Server) *Clusters {
 	t.Helper()
 	config, kubeconfig := clientcmdapi.NewConfig(), filepath.Join(t.TempDir(), "kubeconfig")
 	contexts := map[string]string{}
@@ -95,19 +95,19 @@ spec:
 	}
 }
 
-// oneIsLeft returns observations in which two of three clusters have lost everything except their PVCs.
-func oneIsLeft() []planner.Observation {
-	left := regions.ClusterState{Cluster: "one", StatefulSets: []regions.StatefulSetState{{Name: "bank", Replicas: 3}}}
-	left.Record.Database.ClusterID = "known"
+// oneSurvivingCluster returns observations in which two of three clusters have lost everything except their PVCs.
+func oneSurvivingCluster() []planner.Observation {
+	survivor := regions.ClusterState{Cluster: "one", StatefulSets: []regions.StatefulSetState{{Name: "bank", Replicas: 3}}}
+	survivor.Record.Database.ClusterID = "known"
 	for ordinal := range 3 {
-		left.Pods = append(left.Pods, regions.PodState{
+		survivor.Pods = append(survivor.Pods, regions.PodState{
 			ID: regions.ReplicaID{Cluster: "one", Pool: "bank", Ordinal: ordinal}, Phase: "Running",
 		})
 	}
-	observed := []planner.Observation{{Cluster: "one", State: left}}
+	observed := []planner.Observation{{Cluster: "one", State: survivor}}
 	for _, name := range []string{"two", "three"} {
 		state := regions.ClusterState{
-			Cluster: name, Claims: []regions.ClaimState{{Name: "data-bank-0"}, {Name: "data-bank-1"}, {Name: "data-bank-2"}},
+			Cluster: name, Claims: []regions.PVCState{{Name: "data-bank-0"}, {Name: "data-bank-1"}, {Name: "data-bank-2"}},
 		}
 		observed = append(observed, planner.Observation{Cluster: name, State: state})
 	}
@@ -115,16 +115,16 @@ func oneIsLeft() []planner.Observation {
 }
 
 // A replica that cannot be queried is reported as a problem.
-func TestDatabaseIsAskedForItsQuorum(t *testing.T) {
+func TestQuorumIsQueriedOnEveryRunningReplica(t *testing.T) {
 	t.Parallel()
 	const none = "ERROR: query execution canceled due to statement timeout\nSQLSTATE: 57014"
-	w, observed := clustersAt(t, podsOf(t, map[string]string{"bank-0": none, "bank-2": ""})), oneIsLeft()
-	got := w.askQuorum(t.Context(), w.Input(observed))
+	w, observed := newClustersForServer(t, newFakeExecServer(t, map[string]string{"bank-0": none, "bank-2": ""})), oneSurvivingCluster()
+	got := w.queryQuorumIfNeeded(t.Context(), w.PlanInput(observed))
 	assert.Equal(t, len(got), 3)
 	assert.DeepEqual(t, got[0], planner.QuorumAnswer{Replica: observed[0].State.Pods[0].ID})
 	assert.Assert(t, !got[1].Serves && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 
-	w.Given.ReadOnly = true
-	assert.Equal(t, len(w.askQuorum(t.Context(), w.Input(observed))), 0, "a read-only plan ran commands")
+	w.PartialInput.ReadOnly = true
+	assert.Equal(t, len(w.queryQuorumIfNeeded(t.Context(), w.PlanInput(observed))), 0, "a read-only plan ran commands")
 }

@@ -10,28 +10,28 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// checkRebuilt rejects --rebuilt for clusters that are not in the topology.
-func (s *Session) checkRebuilt(d *Deployment) error {
-	names := d.Names()
-	for _, name := range slices.Sorted(maps.Keys(s.Given.Rebuilt)) {
+// validateRebuiltFlag rejects --rebuilt for clusters that are not in the topology.
+func (s *Session) validateRebuiltFlag(d *Deployment) error {
+	names := d.ClusterNames()
+	for _, name := range slices.Sorted(maps.Keys(s.PlanOptions.Rebuilt)) {
 		if !slices.Contains(names, name) {
-			return failure.Invalid(fmt.Errorf("--rebuilt %s: no such cluster in %s (clusters: %s)", name, d.File, strings.Join(names,
+			return failure.InvalidInput(fmt.Errorf("--rebuilt %s: no such cluster in %s (clusters: %s)", name, d.File, strings.Join(names,
 				", ")))
 		}
 	}
 	return nil
 }
 
-// Showing limits --rebuilt to the clusters as currently observed, so that another rebuild must be confirmed again.
-func (s *Session) Showing(w *Clusters, observed []planner.Observation) {
-	s.Given.Rebuilt = w.Input(observed).Shown()
+// PinRebuiltClusters limits --rebuilt to the clusters as currently observed, so that another rebuild must be confirmed again.
+func (s *Session) PinRebuiltClusters(w *Clusters, observed []planner.Observation) {
+	s.PlanOptions.Rebuilt = w.PlanInput(observed).RebuiltClusterUIDs()
 }
 
-// withoutEmpty treats a cluster as unreachable if its context points to an empty, different cluster. Whether that was rebuilt or is the
-// wrong cluster is not known yet, and it must not block the others.
-func (w *Clusters) withoutEmpty(observed []planner.Observation) []planner.Observation {
-	in := w.Input(observed)
-	in.Observed = planner.SetAside(in)
+// markEmptyClustersUnreachable treats a cluster as unreachable if its context points to an empty, different cluster. Whether that was
+// rebuilt or is the wrong cluster is not known yet, and it must not block the others.
+func (w *Clusters) markEmptyClustersUnreachable(observed []planner.Observation) []planner.Observation {
+	in := w.PlanInput(observed)
+	in.Observed = planner.MaskUnusableClusters(in)
 	for _, r := range in.WrongClusters() {
 		if r.Stranger == nil || !r.Stranger.Empty {
 			continue

@@ -14,186 +14,188 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Recognised gives a long-running process outside the clusters access to those whose identity is verified. A cluster that was unreachable
-// at startup is added once it responds and matches its recorded UID. Without this check, a wrong context would go unnoticed where
-// clusters share a CA.
-type Recognised struct {
+// VerifiedClusters gives a long-running process outside the clusters access to those whose identity is verified. A cluster that was
+// unreachable at startup is added once it responds and matches its recorded UID. Without this check, a wrong context would go unnoticed
+// where clusters share a CA.
+type VerifiedClusters struct {
 	w       *Clusters
-	awaited map[string]*awaited // the clusters that were unreachable at startup
+	pending map[string]*pendingCluster // the clusters that were unreachable at startup
 
-	mu    gosync.Mutex // guards verified and the values of pending
-	known []planner.Observation
+	mu       gosync.Mutex // guards verified and the values of pending
+	verified []planner.Observation
 }
 
-// awaited is a cluster that was unreachable at startup.
-type awaited struct {
-	why        error         // why it is not watched; nil once it is verified
-	silent     bool          // at the last attempt
-	answers    time.Time     // zero while it is unreachable
-	recognised chan struct{} // closed once it is verified
+// pendingCluster is a cluster that was unreachable at startup.
+type pendingCluster struct {
+	err            error         // err it is not watched; nil once it is verified
+	unreachable    bool          // at the last attempt
+	reachableSince time.Time     // zero while it is unreachable
+	verified       chan struct{} // closed once it is verified
 }
 
-// standingPatience is how long a long-running process waits for a cluster before starting without it. The process serves and publishes no
-// DNS records until then, and a partitioned cluster may drop all packets.
-const standingPatience = 5 * time.Second
+// startupObserveTimeout is how long a long-running process waits for a cluster before starting without it. The process serves and
+// publishes no DNS records until then, and a partitioned cluster may drop all packets.
+const startupObserveTimeout = 5 * time.Second
 
-// Recognise observes the clusters for a long-running process, and fails if a context points to the wrong cluster. Unreachable clusters
-// can be verified later.
-func (w *Clusters) Recognise(ctx context.Context) ([]planner.Observation, *Recognised, error) {
-	w.Patience = standingPatience
-	SeeLeavers(w) // members keep their DNS records until they are removed
+// ObserveAndVerify observes the clusters for a long-running process, and fails if a context points to the wrong cluster. Unreachable
+// clusters can be verified later.
+func (w *Clusters) ObserveAndVerify(ctx context.Context) ([]planner.Observation, *VerifiedClusters, error) {
+	w.Timeout = startupObserveTimeout
+	IncludeRemovedClusters(w) // members keep their DNS records until they are removed
 	observed, err := w.Observe(ctx, false)
-	w.leavers.sought = false
+	w.removedClusters.rediscover = false
 	if err != nil {
 		return nil, nil, err
 	}
-	observed = w.withoutEmpty(observed) // a rebuilt cluster must not stop a DNS server
-	if err := w.WrongClusters(observed); err != nil {
+	observed = w.markEmptyClustersUnreachable(observed) // a rebuilt cluster must not stop a DNS server
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return nil, nil, err
 	}
-	w.Patience = 0 // later observations block nothing
-	return observed, w.recognise(observed), nil
+	w.Timeout = 0 // later observations block nothing
+	return observed, w.newVerifiedClusters(observed), nil
 }
 
-// recognise expects observations that have passed the identity check.
-func (w *Clusters) recognise(observed []planner.Observation) *Recognised {
-	r := &Recognised{w: w, awaited: map[string]*awaited{}}
+// newVerifiedClusters expects observations that have passed the identity check.
+func (w *Clusters) newVerifiedClusters(observed []planner.Observation) *VerifiedClusters {
+	r := &VerifiedClusters{w: w, pending: map[string]*pendingCluster{}}
 	for _, o := range observed {
 		if o.Unreachable == "" {
-			r.known = append(r.known, o)
+			r.verified = append(r.verified, o)
 			continue
 		}
-		r.awaited[o.Cluster] = &awaited{why: errors.New(o.Unreachable), silent: true, recognised: make(chan struct{})}
+		r.pending[o.Cluster] = &pendingCluster{err: errors.New(o.Unreachable), unreachable: true, verified: make(chan struct{})}
 	}
 	return r
 }
 
-// Way returns a connector that succeeds once the cluster is verified.
-func (r *Recognised) Way(name string) nameservers.Way {
-	return func() (nameservers.NameSource, <-chan struct{}, error) {
+// ConnectorFor returns a connector that succeeds once the cluster is verified.
+func (r *VerifiedClusters) ConnectorFor(name string) nameservers.ClusterConnector {
+	return func() (nameservers.ClusterClient, <-chan struct{}, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if a := r.awaited[name]; a != nil && a.why != nil {
-			return nil, a.recognised, a.why
+		if a := r.pending[name]; a != nil && a.err != nil {
+			return nil, a.verified, a.err
 		}
 		return r.w.ByName[name], nil, nil
 	}
 }
 
-// Only makes a DNS server watch only verified clusters.
-func (r *Recognised) Only(c *serve.Config) {
+// RestrictDNSSources makes a DNS server watch only verified clusters.
+func (r *VerifiedClusters) RestrictDNSSources(c *serve.Config) {
 	for i, s := range c.Sources {
-		c.Sources[i].Client, c.Sources[i].Connector = nil, r.Way(s.Cluster)
+		c.Sources[i].Client, c.Sources[i].Connector = nil, r.ConnectorFor(s.Cluster)
 	}
 }
 
-// Follow polls each cluster that was unreachable until it is verified.
-func (r *Recognised) Follow(ctx context.Context) {
+// VerifyPendingClusters polls each cluster that was unreachable until it is verified.
+func (r *VerifiedClusters) VerifyPendingClusters(ctx context.Context) {
 	var group gosync.WaitGroup
-	for name := range r.awaited {
-		group.Go(func() { r.await(ctx, name) })
+	for name := range r.pending {
+		group.Go(func() { r.pollUntilVerified(ctx, name) })
 	}
 	group.Wait()
 }
 
-func (r *Recognised) await(ctx context.Context, name string) {
-	told := ""
-	for passes(ctx, awaitedAgain) {
-		o := r.w.ObserveOne(ctx, name, false)
-		err := r.judge(o)
+func (r *VerifiedClusters) pollUntilVerified(ctx context.Context, name string) {
+	lastLogged := ""
+	for sleepUnlessCancelled(ctx, verifyRetryInterval) {
+		o := r.w.ObserveCluster(ctx, name, false)
+		err := r.verifyIdentity(o)
 		if err == nil {
 			return
 		}
 		if o.Unreachable != "" {
 			continue
 		}
-		if err.Error() != told {
-			told = err.Error()
+		if err.Error() != lastLogged {
+			lastLogged = err.Error()
 			r.w.Log.Warn("cluster is reachable again, but quorate cannot resume watching it yet and will retry", "cluster", name,
 				"error", err)
 		}
-		r.hearAgain(ctx)
+		r.refreshStateConfigMaps(ctx)
 	}
 }
 
-// silentTimeout limits requests to a cluster that may be unreachable.
-const silentTimeout = 3 * time.Second
+// unreachableClusterTimeout limits requests to a cluster that may be unreachable.
+const unreachableClusterTimeout = 3 * time.Second
 
-const awaitedAgain = 2 * time.Second
+const verifyRetryInterval = 2 * time.Second
 
-// recordPatience is how long a cluster that returns without a state ConfigMap waits for another cluster to provide one.
-const recordPatience = standingPatience + awaitedAgain
+// stateConfigMapGracePeriod is how long a cluster that returns without a state ConfigMap waits for another cluster to provide one.
+const stateConfigMapGracePeriod = startupObserveTimeout + verifyRetryInterval
 
-// judge marks a cluster as verified, or returns why it is not. A cluster that contradicts the verified ones is rejected. If no state
-// ConfigMap has been read, it allows a grace period for an unreachable cluster that may have one. No cluster has one if quorate did not
-// apply the overlays.
-func (r *Recognised) judge(o planner.Observation) error {
+// verifyIdentity marks a cluster as verified, or returns why it is not. A cluster that contradicts the verified ones is rejected. If no
+// state ConfigMap has been read, it allows a grace period for an unreachable cluster that may have one. No cluster has one if quorate did
+// not apply the overlays.
+func (r *VerifiedClusters) verifyIdentity(o planner.Observation) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	a := r.awaited[o.Cluster]
-	a.silent = o.Unreachable != ""
-	if a.silent {
-		a.why, a.answers = errors.New(o.Unreachable), time.Time{}
-		return a.why
+	a := r.pending[o.Cluster]
+	a.unreachable = o.Unreachable != ""
+	if a.unreachable {
+		a.err, a.reachableSince = errors.New(o.Unreachable), time.Time{}
+		return a.err
 	}
-	if a.answers.IsZero() {
-		a.answers = r.w.Now()
+	if a.reachableSince.IsZero() {
+		a.reachableSince = r.w.Now()
 	}
-	known := append(slices.Clone(r.known), o)
-	if a.why = r.w.WrongClusters(known); a.why != nil {
-		return a.why
+	known := append(slices.Clone(r.verified), o)
+	if a.err = r.w.VerifyClusterIdentities(known); a.err != nil {
+		return a.err
 	}
 	if evacuated := known[len(known)-1].Unreachable; evacuated != "" {
-		a.why = errors.New(evacuated)
-		return a.why
+		a.err = errors.New(evacuated)
+		return a.err
 	}
-	if err := nameservers.SeedsKnown(known, r.silence()); err != nil && r.w.Now().Sub(a.answers) < recordPatience {
-		a.why = fmt.Errorf("waiting up to %s to verify this cluster's UID against another cluster's state ConfigMap. If none can be "+
-			"read in that time, the cluster is accepted unverified. Cause: %w", recordPatience, err)
-		return a.why
+	if err := nameservers.CheckSeedsKnown(known, r.unreachableError()); err != nil &&
+		r.w.Now().Sub(a.reachableSince) < stateConfigMapGracePeriod {
+		a.err = fmt.Errorf("waiting up to %s to verify this cluster's UID against another cluster's state ConfigMap. If none can be "+
+			"read in that time, the cluster is accepted unverified. Cause: %w", stateConfigMapGracePeriod, err)
+		return a.err
 	}
-	r.known = known
-	close(a.recognised)
+	r.verified = known
+	close(a.verified)
 	return nil
 }
 
-// silence names the clusters that are still unreachable. The caller must hold mu.
-func (r *Recognised) silence() error {
-	var silent []planner.Observation
-	for name, a := range r.awaited {
-		if a.silent {
-			silent = append(silent, planner.Observation{Cluster: name, Unreachable: a.why.Error()})
+// unreachableError names the clusters that are still unreachable. The caller must hold mu.
+func (r *VerifiedClusters) unreachableError() error {
+	var unreachable []planner.Observation
+	for name, a := range r.pending {
+		if a.unreachable {
+			unreachable = append(unreachable, planner.Observation{Cluster: name, Unreachable: a.err.Error()})
 		}
 	}
-	slices.SortFunc(silent, func(a, b planner.Observation) int { return strings.Compare(a.Cluster, b.Cluster) })
-	return Silence(silent)
+	slices.SortFunc(unreachable, func(a, b planner.Observation) int { return strings.Compare(a.Cluster, b.Cluster) })
+	return UnreachableError(unreachable)
 }
 
-// hearAgain re-reads the state of the verified clusters, a majority of which must record that the user confirmed a rebuilt cluster.
-func (r *Recognised) hearAgain(ctx context.Context) {
+// refreshStateConfigMaps re-reads the state of the verified clusters, a majority of which must record that the user confirmed a rebuilt
+// cluster.
+func (r *VerifiedClusters) refreshStateConfigMaps(ctx context.Context) {
 	r.mu.Lock()
-	known := slices.Clone(r.known)
+	known := slices.Clone(r.verified)
 	r.mu.Unlock()
 	var group gosync.WaitGroup
 	for _, o := range known {
 		if cluster := r.w.ByName[o.Cluster]; o.State.Record.Exists && cluster != nil {
-			group.Go(func() { r.hearOne(ctx, o.Cluster, cluster) })
+			group.Go(func() { r.refreshStateConfigMap(ctx, o.Cluster, cluster) })
 		}
 	}
 	group.Wait()
 }
 
-func (r *Recognised) hearOne(ctx context.Context, name string, cluster nameservers.NameSource) {
-	ctx, cancel := context.WithTimeout(ctx, silentTimeout)
+func (r *VerifiedClusters) refreshStateConfigMap(ctx context.Context, name string, cluster nameservers.ClusterClient) {
+	ctx, cancel := context.WithTimeout(ctx, unreachableClusterTimeout)
 	defer cancel()
-	record, err := cluster.ReadRecord(ctx, r.w.Scopes[name].Namespace, r.w.Topology.Metadata.Name)
+	record, err := cluster.ReadState(ctx, r.w.Scopes[name].Namespace, r.w.Topology.Metadata.Name)
 	if err != nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if at := slices.IndexFunc(r.known, func(k planner.Observation) bool { return k.Cluster == name }); at >= 0 {
-		r.known = slices.Clone(r.known)
-		r.known[at].State.Record = record
+	if at := slices.IndexFunc(r.verified, func(k planner.Observation) bool { return k.Cluster == name }); at >= 0 {
+		r.verified = slices.Clone(r.verified)
+		r.verified[at].State.Record = record
 	}
 }

@@ -13,41 +13,42 @@ import (
 )
 
 var (
-	_ rollout.Removal   = removalPort{}
-	_ rollout.Deletions = removalPort{}
+	_ rollout.Destroyer        = removalPort{}
+	_ rollout.DeletionObserver = removalPort{}
 )
 
 type removalPort struct{ w *Clusters }
 
-func (p removalPort) End(ctx context.Context, cluster string, set regions.StatefulSetState) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.EndStatefulSet(ctx, scope.Namespace, set))
+func (p removalPort) End(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.DeleteStatefulSet(ctx, scope.Namespace, sts))
 }
 
 func (p removalPort) EraseClaim(ctx context.Context, cluster, name string) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.EraseClaim(ctx, scope.Namespace, name))
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.DeletePVC(ctx, scope.Namespace, name))
 }
 
 func (p removalPort) Terminating(ctx context.Context, cluster string, ref regions.ObjectRef) (bool, []string, error) {
 	return p.w.ByName[cluster].Terminating(ctx, ref)
 }
 
-// awaitDeleted waits until none of the objects is terminating. It is for deletions that are not steps of a plan.
-func (w *Clusters) awaitDeleted(ctx context.Context, cluster string, refs ...regions.ObjectRef) error {
+// waitForDeletion waits until none of the objects is terminating. It is for deletions that are not steps of a plan.
+func (w *Clusters) waitForDeletion(ctx context.Context, cluster string, refs ...regions.ObjectRef) error {
 	timeout := w.Topology.Spec.Rollout.TimeoutDuration()
 	for _, ref := range refs {
 		var finalizers []string
-		said := (&notices{out: w.Narration}).after(fmt.Sprintf("waiting up to %s for %s in %s to be deleted", timeout, ref, cluster))
+		cancelNotice := (&noticePrinter{out: w.Narration}).printIfSlow(fmt.Sprintf("waiting up to %s for %s in %s to be deleted",
+			timeout, ref, cluster))
 		err := wait.PollUntilContextTimeout(ctx, time.Second/2, timeout, true, func(context.Context) (bool, error) {
-			terminating, held, err := w.ByName[cluster].Terminating(ctx, ref)
-			finalizers = held
+			terminating, current, err := w.ByName[cluster].Terminating(ctx, ref)
+			finalizers = current
 			return err == nil && !terminating, err
 		})
-		said()
+		cancelNotice()
 		if wait.Interrupted(err) && ctx.Err() == nil {
 			err = fmt.Errorf("%s in %s is still terminating after %s%s", ref, cluster, timeout, regions.FinalizersSuffix(finalizers))
-			return failure.Advise(err, "run `kubectl describe` on the object to find the finalizer that blocks the deletion. Fix that "+
+			return failure.WithHint(err, "run `kubectl describe` on the object to find the finalizer that blocks the deletion. Fix that "+
 				"finalizer's controller, or remove the finalizer. Then re-run the command")
 		}
 		if err != nil {

@@ -7,25 +7,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestSilentDatabaseIsWaitedForOnce(t *testing.T) {
+func TestUnresponsiveDatabaseTimesOutOnlyOnce(t *testing.T) {
 	t.Parallel()
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	rules := []regions.Replication{{Of: "RANGE default", Voters: 5}}
+	rules := []regions.ReplicationRule{{Of: "RANGE default", Voters: 5}}
 	for name, test := range map[string]struct {
 		at    time.Time
-		rules []regions.Replication
+		rules []regions.ReplicationRule
 		after time.Duration
 		due   bool
 	}{
 		"never queried":         {time.Time{}, nil, 0, true},
 		"refused immediately":   {first, nil, time.Second, true},
-		"timed out":             {first, nil, askingPatience, false},
-		"timed out a while ago": {first, nil, replicationAge, true},
+		"timed out":             {first, nil, dbQueryTimeout, false},
+		"timed out a while ago": {first, nil, replicationCacheTTL, true},
 		"answered":              {first, rules, time.Second, false},
-		"responded a while ago": {first, rules, replicationAge, true},
+		"responded a while ago": {first, rules, replicationCacheTTL, true},
 	} {
-		asked := replication{at: test.at, rules: test.rules}
-		if got := asked.due(first.Add(test.after)); got != test.due {
+		cache := replicationCache{queriedAt: test.at, rules: test.rules}
+		if got := cache.needsRefresh(first.Add(test.after)); got != test.due {
 			t.Errorf("%s: due %t", name, got)
 		}
 	}

@@ -9,38 +9,38 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AskStorage checks in parallel which of the planned volume changes the clusters allow. It does nothing in read-only mode, because dry
-// runs need write permissions.
-func (w *Clusters) AskStorage(ctx context.Context, observed []planner.Observation) {
-	if w.Given.ReadOnly {
+// QueryStorageCapabilities checks in parallel which of the planned volume changes the clusters allow. It does nothing in read-only mode,
+// because dry runs need write permissions.
+func (w *Clusters) QueryStorageCapabilities(ctx context.Context, observed []planner.Observation) {
+	if w.PartialInput.ReadOnly {
 		return
 	}
-	offers := map[string]regions.StorageOffer{}
+	offers := map[string]regions.ExpansionPrecheck{}
 	var mu sync.Mutex
 	var group sync.WaitGroup
-	for name, volumes := range planner.StorageAsks(planner.Staying(w.Input(observed))) {
+	for name, volumes := range planner.VolumesToCheck(planner.WithoutRemovedClusters(w.PlanInput(observed))) {
 		group.Go(func() {
-			c, scope := w.at(name)
-			offer := c.StorageOffer(ctx, scope.Namespace, volumes)
+			c, scope := w.clientAndScope(name)
+			offer := c.DryRunPVCExpansion(ctx, scope.Namespace, volumes)
 			mu.Lock()
 			defer mu.Unlock()
 			offers[name] = offer
 		})
 	}
 	group.Wait()
-	w.Given.Offers = offers
+	w.PartialInput.Offers = offers
 }
 
-var _ rollout.Resizing = resizingPort{}
+var _ rollout.VolumeExpander = resizingPort{}
 
 type resizingPort struct{ w *Clusters }
 
-func (p resizingPort) Grow(ctx context.Context, cluster string, claim regions.ClaimState, size string) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.GrowClaim(ctx, scope.Namespace, claim, size))
+func (p resizingPort) Grow(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.ExpandPVC(ctx, scope.Namespace, pvc, size))
 }
 
-func (p resizingPort) Orphan(ctx context.Context, cluster string, set regions.StatefulSetState) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.OrphanStatefulSet(ctx, scope.Namespace, set))
+func (p resizingPort) Orphan(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.OrphanStatefulSet(ctx, scope.Namespace, sts))
 }

@@ -21,40 +21,40 @@ func (w *Clusters) FindRetainedVolumes(ctx context.Context, observed []planner.O
 			continue
 		}
 		group.Go(func() {
-			c, scope := w.at(o.Cluster)
+			c, scope := w.clientAndScope(o.Cluster)
 			if err := c.FindRetainedVolumes(ctx, scope, &observed[i].State); err != nil {
-				observed[i].Unreachable = kube.Unnamed(err).Error()
+				observed[i].Unreachable = kube.WithoutClusterName(err).Error()
 			}
 		})
 	}
 	group.Wait()
 }
 
-// RemovedVolumes are the retained PVs of a cluster that was removed from the deployment.
-type RemovedVolumes struct {
-	Cluster regions.RemovedCluster
-	Disks   []regions.KeptDisk
-	// Unchecked is why the cluster was not read. Disks then lists the PVs recorded at its removal.
-	Unchecked error
+// RemovedClusterVolumes are the retained PVs of a cluster that was removed from the deployment.
+type RemovedClusterVolumes struct {
+	Cluster regions.ClusterRemovalRecord
+	Disks   []regions.RetainedVolume
+	// ReadErr is why the cluster was not read. Disks then lists the PVs recorded at its removal.
+	ReadErr error
 }
 
 // removedClusterTimeout is short, since a removed cluster may no longer exist.
 const removedClusterTimeout = 5 * time.Second
 
 // ReadRemovedClusters reads the retained PVs of the removed clusters that the state ConfigMaps list.
-func (s *Session) ReadRemovedClusters(ctx context.Context, w *Clusters, observed []planner.Observation) []RemovedVolumes {
-	agreed, disputed := regions.RemovedClustersOf(planner.States(observed))
-	out := make([]RemovedVolumes, len(agreed)+len(disputed))
+func (s *Session) ReadRemovedClusters(ctx context.Context, w *Clusters, observed []planner.Observation) []RemovedClusterVolumes {
+	agreed, disputed := regions.RecordedClusterRemovals(planner.ReachableStates(observed))
+	out := make([]RemovedClusterVolumes, len(agreed)+len(disputed))
 	var group sync.WaitGroup
 	for i, removed := range append(agreed, disputed...) {
 		group.Go(func() {
-			found := RemovedVolumes{Cluster: removed, Unchecked: errors.New("the removal of this cluster is recorded in the state " +
+			found := RemovedClusterVolumes{Cluster: removed, ReadErr: errors.New("the removal of this cluster is recorded in the state " +
 				"ConfigMaps of only a minority of clusters")}
 			if i < len(agreed) {
-				found.Disks, found.Unchecked = s.readRemovedCluster(ctx, w, removed)
+				found.Disks, found.ReadErr = s.readRemovedCluster(ctx, w, removed)
 			}
-			if found.Unchecked != nil {
-				found.Disks = removed.Unverified()
+			if found.ReadErr != nil {
+				found.Disks = removed.UnverifiedVolumes()
 			}
 			out[i] = found
 		})
@@ -63,13 +63,14 @@ func (s *Session) ReadRemovedClusters(ctx context.Context, w *Clusters, observed
 	return out
 }
 
-func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, removed regions.RemovedCluster) ([]regions.KeptDisk, error) {
+func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, removed regions.ClusterRemovalRecord) ([]regions.RetainedVolume,
+	error) {
 	ctx, cancel := context.WithTimeout(ctx, removedClusterTimeout)
 	defer cancel()
 	options := kube.Options{Version: s.Version, Logger: s.Log}
 	opened, err := kube.Open(s.Kubeconfig, map[string]string{removed.Name: removed.Context}, options)
 	if err != nil {
-		return nil, fmt.Errorf("context %s cannot be used: %w", regions.InLine(removed.Context), err)
+		return nil, fmt.Errorf("context %s cannot be used: %w", regions.SafeValue(removed.Context), err)
 	}
 	c, scope := opened[removed.Name], kube.Scope{Deployment: w.Topology.Metadata.Name, Namespace: removed.Namespace, ReadOnly: true}
 	for _, disk := range removed.Volumes {
@@ -77,14 +78,14 @@ func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, removed r
 	}
 	state, err := c.Observe(ctx, scope)
 	if err != nil {
-		return nil, kube.Unnamed(err)
+		return nil, kube.WithoutClusterName(err)
 	}
 	if state.UID != removed.UID {
-		return nil, fmt.Errorf("context %s now points to a different cluster", regions.InLine(removed.Context))
+		return nil, fmt.Errorf("context %s now points to a different cluster", regions.SafeValue(removed.Context))
 	}
-	state.Record.Retained = state.Record.Retained.With(removed.Volumes)
+	state.Record.Retained = state.Record.Retained.WithVolumes(removed.Volumes)
 	if err := c.FindRetainedVolumes(ctx, scope, &state); err != nil {
-		return nil, kube.Unnamed(err)
+		return nil, kube.WithoutClusterName(err)
 	}
-	return regions.AllRetained(state), nil
+	return regions.AllRetainedVolumes(state), nil
 }

@@ -17,56 +17,57 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Site returns the offline facts that determine which permissions are needed in a cluster.
-func (d *Deployment) Site(c regions.Cluster) access.Site {
+// PermissionContext returns the offline facts that determine which permissions are needed in a cluster.
+func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 	hooks := d.Profile.Hooks
-	inside := d.Topology.NameServerInCluster() != nil
-	others := slices.DeleteFunc(d.Names(), func(name string) bool { return name == c.Name })
-	return access.Site{
+	inClusterDNS := d.Topology.InClusterDNSServer() != nil
+	others := slices.DeleteFunc(d.ClusterNames(), func(name string) bool { return name == c.Name })
+	return access.TargetCluster{
 		Deployment: d.Topology.Metadata.Name, Namespace: c.Namespace, Objects: d.Desired[c.Name],
 		AsksZoneCopy: d.Topology.Spec.Locality.Zone == "podLabel",
-		Secure:       d.Topology.MountsCertificates(), BringsCertificates: d.Topology.BringsCertificates(),
-		CertificatesIssued: d.issuedByCertManager(), CertificatesHandedOn: regions.HandsOn(d.Topology),
-		OwnCertificates: regions.Spreads(d.Topology) && d.Topology.Spec.TLS.Mode == regions.TLSSecret,
+		Secure:       d.Topology.MountsCertificates(), BringsCertificates: d.Topology.HasExternalCertificates(),
+		CertificatesIssued: d.certManagerFiles(), CertificatesHandedOn: regions.DistributesCertificates(d.Topology),
+		OwnCertificates: regions.HasRegionExpansion(d.Topology) && d.Topology.Spec.TLS.Mode == regions.TLSSecret,
 		KeepsCA:         d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
-		Inside:          inside, Others: others, Serves: !inside && len(d.Topology.NameServers()) == 0 || len(d.Topology.Updated()) > 0,
-		ListsMembers: d.Topology.RunsListMembers(), Leaves: c.Leaves,
+		Inside:          inClusterDNS, Others: others, Serves: !inClusterDNS && len(d.Topology.ExternalDNSServers()) == 0 ||
+			len(d.Topology.RFC2136Publishers()) > 0,
+		ListsMembers: d.Topology.HasDynamicMembership(), Leaves: c.Leaves,
 		Execs: hooks.Init != nil || hooks.ClusterID != nil || hooks.Gate != nil || hooks.Handover != nil,
 	}
 }
 
-func seen(site access.Site, o planner.Observation) access.Site {
+func withObservedState(target access.TargetCluster, o planner.Observation) access.TargetCluster {
 	if o.Unreachable != "" {
-		return site // with its namespace and state unknown, assume that all permissions are needed
+		return target // with its namespace and state unknown, assume that all permissions are needed
 	}
-	site.CreatesNamespace = !o.State.NamespaceExists
-	site.Recorded = o.State.Record.Exists
-	site.Owned = o.State.Record.Inventory
-	return site
+	target.CreatesNamespace = !o.State.NamespaceExists
+	target.Recorded = o.State.Record.Exists
+	target.Owned = o.State.Record.Inventory
+	return target
 }
 
-// missingRights checks in parallel that the user has the permissions that a plan needs, and lists all missing ones in one error. It
+// missingPermissions checks in parallel that the user has the permissions that a plan needs, and lists all missing ones in one error. It
 // ignores unreachable clusters, which the observation reports.
-func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observed []planner.Observation) error {
-	modes := []access.Mode{access.Mode(plan.Rights()), access.Volumes, access.Resize}
-	missing := make([]map[access.Mode][]access.Need, len(observed))
+func (w *Clusters) missingPermissions(ctx context.Context, plan *planner.Plan, observed []planner.Observation) error {
+	modes := []access.Mode{access.Mode(plan.RBACMode()), access.Volumes, access.Resize}
+	missing := make([]map[access.Mode][]access.Requirement, len(observed))
 	var group sync.WaitGroup
 	for i, o := range observed {
 		cluster, _ := w.Topology.ClusterByName(o.Cluster)
-		if cluster.Leaves && (o.Unreachable != "" || o.State.Empty()) {
+		if cluster.Leaves && (o.Unreachable != "" || o.State.IsEmpty()) {
 			continue // the plan does nothing there
 		}
 		group.Go(func() {
-			site := seen(w.Site(cluster), o)
-			claims, volumes := plan.TouchesDisks(o.State)
-			needs := [][]access.Need{access.Needs(modes[0], site), access.ForDisks(site, claims, volumes), nil}
-			if plan.Resizes(o.Cluster) {
-				needs[2] = access.Needs(access.Resize, site)
+			target := withObservedState(w.PermissionContext(cluster), o)
+			pvcs, volumes := plan.ModifiesRetainedVolumes(o.State)
+			needs := [][]access.Requirement{access.Requirements(modes[0], target), access.VolumeRequirements(target, pvcs, volumes), nil}
+			if plan.ResizesVolumesIn(o.Cluster) {
+				needs[2] = access.Requirements(access.Resize, target)
 			}
-			lacking := w.lackingIn(ctx, o, slices.Concat(needs...))
-			missing[i] = map[access.Mode][]access.Need{}
+			denied := w.queryMissingPermissions(ctx, o, slices.Concat(needs...))
+			missing[i] = map[access.Mode][]access.Requirement{}
 			for at, mode := range modes {
-				missing[i][mode] = access.Missing(needs[at], lacking)
+				missing[i][mode] = access.MissingRequirements(needs[at], denied)
 			}
 		})
 	}
@@ -75,33 +76,34 @@ func (w *Clusters) missingRights(ctx context.Context, plan *planner.Plan, observ
 	for i, o := range observed {
 		for _, mode := range modes {
 			if needs := missing[i][mode]; len(needs) > 0 {
-				problems = multierror.Append(problems, w.lackingError(o.Cluster, mode, needs))
+				problems = multierror.Append(problems, w.missingPermissionsError(o.Cluster, mode, needs))
 			}
 		}
 	}
 	return problems.ErrorOrNil()
 }
 
-// lackingIn returns nil if the cluster does not respond.
-func (w *Clusters) lackingIn(ctx context.Context, o planner.Observation, needs []access.Need) []regions.Right {
-	known := o.Unreachable != ""
-	if known { // the observation was forbidden or timed out, so do not wait long again
+// queryMissingPermissions returns nil if the cluster does not respond.
+func (w *Clusters) queryMissingPermissions(ctx context.Context, o planner.Observation, needs []access.Requirement) []regions.Permission {
+	alreadyUnreachable := o.Unreachable != ""
+	if alreadyUnreachable { // the observation was forbidden or timed out, so do not wait long again
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, silentTimeout)
+		ctx, cancel = context.WithTimeout(ctx, unreachableClusterTimeout)
 		defer cancel()
 	}
-	lacking, err := w.ByName[o.Cluster].Lacking(ctx, access.Rights(needs))
+	denied, err := w.ByName[o.Cluster].MissingPermissions(ctx, access.PermissionsOf(needs))
 	if err == nil {
-		return lacking
+		return denied
 	}
-	if _, silent := errors.AsType[*kube.Unreachable](err); !silent && !known { // otherwise the observation already reports it
+	// otherwise the observation already reports it
+	if _, unreachable := errors.AsType[*kube.Unreachable](err); !unreachable && !alreadyUnreachable {
 		w.Log.WarnContext(ctx, "could not check the permissions of these credentials", "cluster", o.Cluster, "err", err)
 	}
 	return nil
 }
 
-// lackingError lists one cluster's missing permissions, with the verbs grouped by resource.
-func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access.Need) error {
+// missingPermissionsError lists one cluster's missing permissions, with the verbs grouped by resource.
+func (w *Clusters) missingPermissionsError(cluster string, mode access.Mode, needs []access.Requirement) error {
 	var order []string
 	verbs := map[string][]string{}
 	for _, n := range needs {
@@ -116,7 +118,7 @@ func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access
 		fmt.Fprintf(&text, "\n  %s %s", strings.Join(slices.Sorted(slices.Values(verbs[object])), ","), object)
 	}
 	file := w.File
-	if regions.Leaves(w.Topology, cluster) {
+	if regions.IsClusterBeingRemoved(w.Topology, cluster) {
 		file = "PREVIOUS (a topology file that still includes the cluster)"
 		if mode == access.Apply {
 			file += "\n  to remove the cluster, the user also needs the permissions printed by `quorate rbac --mode " +
@@ -128,24 +130,25 @@ func (w *Clusters) lackingError(cluster string, mode access.Mode, needs []access
 		cluster, mode, text.String(), mode, cluster, file)
 }
 
-// CheckRights refuses a plan, before any change, if permissions are missing.
-func (s *Session) CheckRights(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
-	if plan.Empty() && len(plan.Unreachable()) == 0 {
+// RequirePermissions refuses a plan, before any change, if permissions are missing.
+func (s *Session) RequirePermissions(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
+	if plan.Empty() && len(plan.UnreachableOrTerminating()) == 0 {
 		return nil
 	}
-	if err := w.missingRights(ctx, plan, observed); err != nil {
-		err := failure.Unsafe(fmt.Errorf("refused: missing permissions (nothing was changed): %w", err))
-		return failure.Advise(err, "obtain these permissions, then re-run the command")
+	if err := w.missingPermissions(ctx, plan, observed); err != nil {
+		err := failure.UnsafePlan(fmt.Errorf("refused: missing permissions (nothing was changed): %w", err))
+		return failure.WithHint(err, "obtain these permissions, then re-run the command")
 	}
 	return ctx.Err()
 }
 
-// NoteMissingRights prints the permissions that the user lacks to apply a plan. That is not an error, because another user may apply it.
-func (s *Session) NoteMissingRights(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
-	if w.Given.ReadOnly || plan.Empty() && len(plan.Unreachable()) == 0 {
+// WarnMissingPermissions prints the permissions that the user lacks to apply a plan. That is not an error, because another user may apply
+// it.
+func (s *Session) WarnMissingPermissions(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
+	if w.PartialInput.ReadOnly || plan.Empty() && len(plan.UnreachableOrTerminating()) == 0 {
 		return nil // an access review is a POST
 	}
-	if err := w.missingRights(ctx, plan, observed); err != nil {
+	if err := w.missingPermissions(ctx, plan, observed); err != nil {
 		fmt.Fprintf(s.Narration, "note: these credentials are not sufficient to apply this plan: %v\n", err)
 	}
 	return ctx.Err()

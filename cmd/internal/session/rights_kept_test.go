@@ -16,11 +16,11 @@ import (
 )
 
 // Existing operations must not need new permissions. testdata/rights has the roles of cluster use1 as printed at commit 15f7125.
-func TestFormerRolesSuffice(t *testing.T) {
+func TestPreviouslyReleasedRolesStillSuffice(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"builtin", "cert-manager"} {
 		topology := filepath.Join("testdata", "rights", name+".yaml")
-		d, err := (&Session{File: topology, Env: func(string) string { return "" }}).Load(t.Context())
+		d, err := (&Session{File: topology, Env: func(string) string { return "" }}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
 		cluster, _ := d.Topology.ClusterByName("use1")
 		printed, err := os.ReadFile(filepath.Join("testdata", "rights", name+".roles.yaml"))
@@ -29,11 +29,11 @@ func TestFormerRolesSuffice(t *testing.T) {
 		assert.Equal(t, len(modes), len(access.Modes())-3) // sql, volumes and resize were added later
 		for _, text := range modes {
 			mode, documents, _ := strings.Cut(text, "\n")
-			rules := rulesIn(t, documents)
-			site := d.Site(cluster)
-			for _, seen := range []access.Site{site, recorded(site)} {
-				for _, need := range access.Needs(access.Mode(mode), seen) {
-					if !need.Optional && !granted(rules, need) {
+			rules := parsePolicyRules(t, documents)
+			target := d.PermissionContext(cluster)
+			for _, variant := range []access.TargetCluster{target, withStateConfigMap(target)} {
+				for _, need := range access.Requirements(access.Mode(mode), variant) {
+					if !need.Optional && !isGranted(rules, need) {
 						t.Errorf("%s, mode %s: %+v", name, mode, need)
 					}
 				}
@@ -42,13 +42,13 @@ func TestFormerRolesSuffice(t *testing.T) {
 	}
 }
 
-func recorded(site access.Site) access.Site {
-	site.Recorded = true
-	return site
+func withStateConfigMap(target access.TargetCluster) access.TargetCluster {
+	target.Recorded = true
+	return target
 }
 
-// rulesIn returns the rules by namespace, with the cluster-wide rules under "".
-func rulesIn(t *testing.T, documents string) map[string][]rbacv1.PolicyRule {
+// parsePolicyRules returns the rules by namespace, with the cluster-wide rules under "".
+func parsePolicyRules(t *testing.T, documents string) map[string][]rbacv1.PolicyRule {
 	t.Helper()
 	out := map[string][]rbacv1.PolicyRule{}
 	for text := range strings.SplitSeq(documents, "---\n") {
@@ -59,7 +59,7 @@ func rulesIn(t *testing.T, documents string) map[string][]rbacv1.PolicyRule {
 	return out
 }
 
-func granted(rules map[string][]rbacv1.PolicyRule, need access.Need) bool {
+func isGranted(rules map[string][]rbacv1.PolicyRule, need access.Requirement) bool {
 	return slices.ContainsFunc(slices.Concat(rules[""], rules[need.Namespace]), func(r rbacv1.PolicyRule) bool {
 		return slices.Contains(r.APIGroups, need.Group) && slices.Contains(r.Resources, need.Resource) &&
 			slices.Contains(r.Verbs, need.Verb) &&
@@ -67,7 +67,7 @@ func granted(rules map[string][]rbacv1.PolicyRule, need access.Need) bool {
 	})
 }
 
-func TestRightsOfStepsAreModes(t *testing.T) {
+func TestStepPermissionsMapToRBACModes(t *testing.T) {
 	t.Parallel()
 	for _, kind := range planner.AllTraits() {
 		if mode := access.Mode(kind.Rights); mode != "" && !slices.Contains(access.Modes(), mode) {

@@ -12,82 +12,84 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Back observes the clusters against an earlier run's topology. If run is empty, it picks the latest successful run with different
-// StatefulSets or replica counts. If only a minority of clusters recorded the run, it calls confirmMinorityRun first.
-func (s *Session) Back(
-	ctx context.Context, run string, doubted func(regions.WayBack) error,
-) (*Clusters, []planner.Observation, regions.WayBack, error) {
-	none := func(err error) (*Clusters, []planner.Observation, regions.WayBack, error) {
-		return nil, nil, regions.WayBack{}, err
+// PrepareRollback observes the clusters against an earlier run's topology. If run is empty, it picks the latest successful run with
+// different StatefulSets or replica counts. If only a minority of clusters recorded the run, it calls confirmMinorityRun first.
+func (s *Session) PrepareRollback(
+	ctx context.Context, run string, confirmMinorityRun func(regions.RollbackTarget) error,
+) (*Clusters, []planner.Observation, regions.RollbackTarget, error) {
+	fail := func(err error) (*Clusters, []planner.Observation, regions.RollbackTarget, error) {
+		return nil, nil, regions.RollbackTarget{}, err
 	}
-	w, observed, err := s.Look(ctx, false)
+	w, observed, err := s.LoadAndObserve(ctx, false)
 	if err == nil {
-		err = w.WrongClusters(observed)
+		err = w.VerifyClusterIdentities(observed)
 	}
 	if err != nil {
-		return none(err)
+		return fail(err)
 	}
-	if len(planner.States(observed)) == 0 {
-		return none(Silence(observed))
+	if len(planner.ReachableStates(observed)) == 0 {
+		return fail(UnreachableError(observed))
 	}
-	way, err := w.votesIn().WayBack(planner.States(observed), run, s.Now())
+	target, err := w.votingClusters().FindRollbackTarget(planner.ReachableStates(observed), run, s.Now())
 	if err != nil {
-		return none(failure.Advise(failure.Invalid(err), "pick a run ID from `quorate history`, then run `quorate rollback --to RUN`. "+
+		return fail(failure.WithHint(failure.InvalidInput(err), "pick a run ID from `quorate history`, then run `quorate rollback --to "+
+			"RUN`. "+
 			"Alternatively, restore the previous values in the topology and run `quorate apply`"))
 	}
-	if way.Doubt != "" {
-		err = doubted(way)
+	if target.Doubt != "" {
+		err = confirmMinorityRun(target)
 	}
 	if err != nil {
-		return none(err)
+		return fail(err)
 	}
-	back, observed, err := s.BackTo(ctx, w, way)
-	return back, observed, way, err
+	clusters, observed, err := s.ObserveForRollback(ctx, w, target)
+	return clusters, observed, target, err
 }
 
-// former builds an earlier run's topology with the current referenced files and kubeconfig contexts.
-func (s *Session) former(now *Clusters, way regions.WayBack) (*Deployment, error) {
-	text, err := now.whole(way)
+// buildPreviousDeployment builds an earlier run's topology with the current referenced files and kubeconfig contexts.
+func (s *Session) buildPreviousDeployment(current *Clusters, target regions.RollbackTarget) (*Deployment, error) {
+	text, err := current.restoreSecretValues(target)
 	if err != nil {
 		return nil, err
 	}
-	read, err := Parse(text, now.File)
+	parsed, err := ParseTopology(text, current.File)
 	if err != nil {
-		return nil, fmt.Errorf("cannot load the topology of run %s: %w", way.To.ID, err)
+		return nil, fmt.Errorf("cannot load the topology of run %s: %w", target.To.ID, err)
 	}
-	for i, region := range read.Topology.Spec.Regions {
+	for i, region := range parsed.Topology.Spec.Regions {
 		for j, c := range region.Clusters {
-			if present, found := now.Topology.ClusterByName(c.Name); found {
-				read.Topology.Spec.Regions[i].Clusters[j].Context = present.Context
+			if present, found := current.Topology.ClusterByName(c.Name); found {
+				parsed.Topology.Spec.Regions[i].Clusters[j].Context = present.Context
 			}
 		}
 	}
-	d, err := s.Build(read)
-	if err == nil && namesFiles(read.Topology) && planner.SetsDigest(d.Desired) != way.To.Sets {
-		return nil, failure.Advise(failure.Invalid(fmt.Errorf("files referenced by the topology have changed since run %s", way.To.ID)),
+	d, err := s.BuildDeployment(parsed)
+	if err == nil && referencesLocalFiles(parsed.Topology) && planner.StatefulSetsDigest(d.Desired) != target.To.Sets {
+		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("files referenced by the topology have changed since run %s",
+			target.To.ID)),
 			"restore the files to their state at the time of that run (for example with git), then re-run the command")
 	}
-	if left := unnamed(read.Topology, now.Topology); err == nil && len(left) > 0 {
-		if d, err = s.Build(read); err == nil {
-			d.LeftAlone = left
+	if skipped := dropUnlistedClusters(parsed.Topology, current.Topology); err == nil && len(skipped) > 0 {
+		if d, err = s.BuildDeployment(parsed); err == nil {
+			d.SkippedClusters = skipped
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot load the topology of run %s: %w", way.To.ID, err)
+		return nil, fmt.Errorf("cannot load the topology of run %s: %w", target.To.ID, err)
 	}
-	d.Resized = resized(read.Topology, regions.Staying(now.Topology))
-	d.contexts = map[string]string{} // clusters added since that run are removed
-	for _, c := range now.Topology.OrderedClusters() {
-		d.contexts[c.Name] = c.Context
+	d.ReplicaChanges = describeReplicaChanges(parsed.Topology, regions.WithoutRemovedClusters(current.Topology))
+	d.contextOverrides = map[string]string{} // clusters added since that run are removed
+	for _, c := range current.Topology.OrderedClusters() {
+		d.contextOverrides[c.Name] = c.Context
 	}
 	return d, nil
 }
 
-// resized returns the previous replica counts that differ from the current ones, in the syntax of `quorate scale`.
-func resized(former, now *regions.Topology) []string {
+// describeReplicaChanges returns the previous replica counts that differ from the current ones, in the syntax of `quorate scale`.
+func describeReplicaChanges(previous, current *regions.Topology) []string {
 	var out []string
-	present := regions.SizesOf(now)
-	for name, n := range regions.SizesOf(former) {
+	present := regions.ReplicaCounts(current)
+	for name, n := range regions.ReplicaCounts(previous) {
 		if m, named := present[name]; named && m != n {
 			out = append(out, fmt.Sprintf("%s=%d", name, n))
 		}
@@ -96,16 +98,16 @@ func resized(former, now *regions.Topology) []string {
 	return out
 }
 
-func namesFiles(t *regions.Topology) bool {
+func referencesLocalFiles(t *regions.Topology) bool {
 	named := t.Spec.Base != "" || strings.HasPrefix(t.Spec.Profile, ".")
-	named = named || additionFiles(t.Spec.Components, t.Spec.Patches)
+	named = named || hasComponentOrPatchFiles(t.Spec.Components, t.Spec.Patches)
 	for _, c := range t.OrderedClusters() {
-		named = named || additionFiles(c.Components, c.Patches)
+		named = named || hasComponentOrPatchFiles(c.Components, c.Patches)
 	}
 	return named
 }
 
-func additionFiles(components []string, patches []regions.Patch) bool {
+func hasComponentOrPatchFiles(components []string, patches []regions.Patch) bool {
 	for _, p := range patches {
 		if p.Path != "" {
 			return true
@@ -114,18 +116,18 @@ func additionFiles(components []string, patches []regions.Patch) bool {
 	return len(components) > 0
 }
 
-// TopologyOf returns the topology file of an earlier run, without comments.
-func (s *Session) TopologyOf(ctx context.Context, run string) (string, error) {
-	w, observed, err := s.Look(ctx, false)
+// ReadRecordedTopology returns the topology file of an earlier run, without comments.
+func (s *Session) ReadRecordedTopology(ctx context.Context, run string) (string, error) {
+	w, observed, err := s.LoadAndObserve(ctx, false)
 	if err == nil {
-		err = w.WrongClusters(observed)
+		err = w.VerifyClusterIdentities(observed)
 	}
 	if err != nil {
 		return "", err
 	}
-	if text := regions.TopologyOf(planner.States(observed), run, s.Now()); text != "" {
+	if text := regions.TopologyOfRun(planner.ReachableStates(observed), run, s.Now()); text != "" {
 		return text, nil
 	}
-	return "", errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("no cluster has a recorded topology for run %q", run)),
-		"run `quorate history` to list the recorded runs"), Silence(observed))
+	return "", errors.Join(failure.WithHint(failure.InvalidInput(fmt.Errorf("no cluster has a recorded topology for run %q", run)),
+		"run `quorate history` to list the recorded runs"), UnreachableError(observed))
 }

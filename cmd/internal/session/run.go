@@ -21,8 +21,8 @@ import (
 // leaseTTL is how long a crashed run blocks other runs. A Lease is renewed three times per TTL.
 const leaseTTL = 30 * time.Second
 
-// Audience receives the events of a run.
-type Audience interface {
+// RunListener receives the events of a run.
+type RunListener interface {
 	Event(e rollout.Event)
 	// End receives the run's result.
 	End(err error)
@@ -33,28 +33,28 @@ type Audience interface {
 // RunPlan connects the engine to the clusters and the journal, and runs a plan. newListener receives a banner that names the journal and
 // the DNS servers.
 func (s *Session) RunPlan(
-	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan, begins func(lines string) Audience,
+	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan, newListener func(banner string) RunListener,
 ) (err error) {
-	defer w.leavers.hold()()
-	defer w.Drilled.during(ctx, w, plan, &begins)()
-	ctx, stop, done := s.interruptible(ctx)
+	defer w.removedClusters.freeze()()
+	defer w.Drill.startProbes(ctx, w, plan, &newListener)()
+	ctx, stop, done := s.withGracefulInterrupt(ctx)
 	defer done()
-	nameServer, where, end, err := w.Authority(ctx, observed)
+	dnsServer, where, closeDNS, err := w.OpenDNSClient(ctx, observed)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, end()) }()
-	written, endWriting, err := s.publishing(ctx, w, observed, plan)
+	defer func() { err = errors.Join(err, closeDNS()) }()
+	publishNote, stopPublishing, err := s.startDNSPublishing(ctx, w, observed, plan)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, endWriting()) }()
-	run, err := s.RunID()
+	defer func() { err = errors.Join(err, stopPublishing()) }()
+	run, err := s.NewRunID()
 	if err != nil {
 		return err
 	}
-	s.foresee(ctx, w, observed, plan)
-	by, text, err := s.wants(w, plan)
+	s.resolveTarget(ctx, w, observed, plan)
+	record, text, err := s.prepareRunRecord(w, plan)
 	if err != nil {
 		return err
 	}
@@ -63,55 +63,58 @@ func (s *Session) RunPlan(
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	endMark, err := s.markAlive(filepath.Dir(file.Name()), run)
+	unlockLiveness, err := s.lockLivenessFile(filepath.Dir(file.Name()), run)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, endMark()) }()
-	told := begins(fmt.Sprintf("run %s; journal %s\n%s\n%s", run, file.Name(), where, written))
-	defer told.Close()
-	ports, others := w.ports(nameServer, leaseTerms{info: s.holder(), ttl: leaseTTL, died: s.ended(w.Topology, observed)}),
-		s.notifier(plan.Deployment, run, keyVariables(w.Topology)...)
-	ports.Journal, ports.Emit = journal.New(file, run, s.Now), func(e rollout.Event) { told.Event(e); others.event(e) }
-	work := rollout.Work{
-		Run: run, By: by, TopologyText: text, Changes: planner.WhatChanges(w.Input(observed), plan),
-		Topology: w.Topology, Profile: w.Input(observed).Commands(), Desired: w.Desired,
-		Slots: planner.Slots(w.Input(observed)), Templates: planner.PlannedTemplates(w.Input(observed)), Former: w.Given.Former, Stop: stop,
+	defer func() { err = errors.Join(err, unlockLiveness()) }()
+	listener := newListener(fmt.Sprintf("run %s; journal %s\n%s\n%s", run, file.Name(), where, publishNote))
+	defer listener.Close()
+	ports, notifications := w.enginePorts(dnsServer, leaseOptions{holderInfo: s.leaseHolderInfo(), ttl: leaseTTL,
+		hasFinished: s.newRunFinishedCheck(w.Topology, observed)}),
+		s.newNotifier(plan.Deployment, run, tsigKeyEnvVars(w.Topology)...)
+	ports.Journal, ports.Emit = journal.New(file, run, s.Now), func(e rollout.Event) { listener.Event(e); notifications.handleEvent(e) }
+	work := rollout.RunConfig{
+		Run: run, By: record, TopologyText: text, Changes: planner.IntendedChanges(w.PlanInput(observed), plan),
+		Topology: w.Topology, Profile: w.PlanInput(observed).EffectiveProfile(), Desired: w.Desired,
+		Slots: planner.SeedReplicas(w.PlanInput(observed)), Templates: planner.PlannedTemplates(w.PlanInput(observed)),
+		Former: w.PartialInput.Former, Stop: stop,
 		LeaseTTL: leaseTTL,
-		Term:     w.Input(observed).Term(), Trusted: planner.TrustUnrecorded(w.Input(observed)), GoesOn: w.GoesOn, ByHand: w.ByHand,
+		Term:     w.PlanInput(observed).LockTerm(), Trusted: planner.UnrecordedTrustBundles(w.PlanInput(observed)),
+		GoesOn: w.CanContinueWithout, ByHand: w.RequiresRerun,
 	}
 	err = rollout.Run(ctx, ports, work, plan)
-	told.End(err)
-	others.end(err)
+	listener.End(err)
+	notifications.reportOutcome(err)
 	return err
 }
 
-// wants returns the run's history entry and, except for maintenance runs, the topology that it applies.
-func (s *Session) wants(w *Clusters, plan *planner.Plan) (by regions.RunRecord, topology string, err error) {
-	if w.Aside {
-		return s.runner(), "", nil
+// prepareRunRecord returns the run's history entry and, except for maintenance runs, the topology that it applies.
+func (s *Session) prepareRunRecord(w *Clusters, plan *planner.Plan) (record regions.RunRecord, topology string, err error) {
+	if w.IsMaintenance {
+		return s.newRunRecord(), "", nil
 	}
-	if topology, err = regions.Uncommented(w.read.Data); err == nil {
-		topology, _, err = regions.WithoutSecrets(topology)
+	if topology, err = regions.StripComments(w.topologyFile.Data); err == nil {
+		topology, _, err = regions.RedactSecrets(topology)
 	}
 	if err != nil {
-		return by, "", fmt.Errorf("cannot prepare the topology for the run history: %w", err)
+		return record, "", fmt.Errorf("cannot prepare the topology for the run history: %w", err)
 	}
-	by = s.runner()
-	by.Topology, by.Sets, by.TakesBack = regions.TopologyID(topology), planner.SetsDigest(w.Desired), w.TakesBack
-	by.Untried = !plan.Tries()
-	if w.Back != nil && w.Back.Missing == nil {
-		by.Before = w.Back.Way.To.ID
+	record = s.newRunRecord()
+	record.Topology, record.Sets, record.TakesBack = regions.TopologyID(topology), planner.StatefulSetsDigest(w.Desired), w.RollbackFrom
+	record.Untried = !plan.RollsOutTemplates()
+	if w.AutoRollback != nil && w.AutoRollback.Err == nil {
+		record.Before = w.AutoRollback.Target.To.ID
 	}
-	return by, topology, nil
+	return record, topology, nil
 }
 
-// interruptible makes the first interrupt stop the run after the current step, and the second abort it.
-func (s *Session) interruptible(ctx context.Context) (context.Context, <-chan struct{}, func()) {
+// withGracefulInterrupt makes the first interrupt stop the run after the current step, and the second abort it.
+func (s *Session) withGracefulInterrupt(ctx context.Context) (context.Context, <-chan struct{}, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := make(chan struct{})
 	first := true
-	before := s.Interrupts.take(func() {
+	before := s.Interrupts.swapHandler(func() {
 		if first {
 			first = false
 			fmt.Fprintln(s.Narration, "stopping after the current step; interrupt again to abort now")
@@ -121,11 +124,11 @@ func (s *Session) interruptible(ctx context.Context) (context.Context, <-chan st
 		fmt.Fprintln(s.Narration, "aborting now")
 		cancel(ErrInterrupted)
 	})
-	return ctx, stop, func() { s.Interrupts.take(before); cancel(nil) }
+	return ctx, stop, func() { s.Interrupts.swapHandler(before); cancel(nil) }
 }
 
-// RunID returns a unique ID that sorts by time.
-func (s *Session) RunID() (string, error) {
+// NewRunID returns a unique ID that sorts by time.
+func (s *Session) NewRunID() (string, error) {
 	suffix := make([]byte, 3)
 	if _, err := io.ReadFull(s.Random, suffix); err != nil {
 		return "", fmt.Errorf("cannot generate a run ID: %w", err)
@@ -135,7 +138,7 @@ func (s *Session) RunID() (string, error) {
 
 // openJournal creates the run's journal file and syncs its parent directories.
 func (s *Session) openJournal(deployment, run string) (*os.File, error) {
-	state, err := s.journals()
+	state, err := s.journalDir()
 	if err != nil {
 		return nil, err
 	}
@@ -153,8 +156,8 @@ func (s *Session) openJournal(deployment, run string) (*os.File, error) {
 	return file, nil
 }
 
-// holder describes this process in its Leases: the command, host, PID and start time.
-func (s *Session) holder() string {
+// leaseHolderInfo describes this process in its Leases: the command, host, PID and start time.
+func (s *Session) leaseHolderInfo() string {
 	host, err := os.Hostname()
 	if err != nil {
 		host = "unknown host"
@@ -162,7 +165,7 @@ func (s *Session) holder() string {
 	return fmt.Sprintf("%s on %s (process %d) since %s", s.Command, host, os.Getpid(), s.Now().UTC().Format(time.RFC3339))
 }
 
-func (s *Session) journals() (string, error) {
+func (s *Session) journalDir() (string, error) {
 	if dir := s.StateDir; dir != "" {
 		return dir, nil
 	}
@@ -171,7 +174,7 @@ func (s *Session) journals() (string, error) {
 	}
 	home := s.Env("HOME")
 	if home == "" {
-		return "", failure.Advise(failure.Invalid(errors.New("cannot determine the directory for run journals")),
+		return "", failure.WithHint(failure.InvalidInput(errors.New("cannot determine the directory for run journals")),
 			"set --state-dir, XDG_STATE_HOME or HOME")
 	}
 	return filepath.Join(home, ".local", "state", "quorate"), nil

@@ -16,25 +16,25 @@ import (
 )
 
 // Read-only commands only print the name of the program.
-func TestBackupCommandIsNotRun(t *testing.T) {
+func TestBackupCommandRunsOnlyWhenAllowed(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	subprocess.Program(t, filepath.Join(dir, "last"), "echo 1772420400")
+	subprocess.WriteShellScript(t, filepath.Join(dir, "last"), "echo 1772420400")
 	w := &Clusters{Deployment: &Deployment{File: filepath.Join(dir, "topology.yaml"), Topology: &regions.Topology{}}}
 	w.Topology.Spec.Rollout.BackupCommand = []string{"./last"}
-	w.findBackup(t.Context(), nil)
-	assert.DeepEqual(t, w.Given.Backup, planner.Backup{Unasked: []string{"./last"}})
-	w.Given.Backup = planner.Backup{}
-	w.RunsPrograms = true
-	w.findBackup(t.Context(), nil)
-	assert.DeepEqual(t, w.Given.Backup, planner.Backup{Asked: true, Ended: time.Unix(1772420400, 0)})
+	w.findLatestBackup(t.Context(), nil)
+	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{Unasked: []string{"./last"}})
+	w.PartialInput.Backup = planner.Backup{}
+	w.AllowPrograms = true
+	w.findLatestBackup(t.Context(), nil)
+	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{Asked: true, Ended: time.Unix(1772420400, 0)})
 }
 
 // External programs inherit the environment, such as cloud credentials, without quorate's own secrets. Only the notification command
 // receives the webhook URL.
-func TestProgramsGetNoSecrets(t *testing.T) {
+func TestExternalProgramsReceiveNoSecrets(t *testing.T) {
 	dir := t.TempDir()
-	subprocess.Program(t, filepath.Join(dir, "notes"),
+	subprocess.WriteShellScript(t, filepath.Join(dir, "notes"),
 		`echo "$AWS_SECRET_ACCESS_KEY,$QUORATE_NOTIFY_URL,$QUORATE_TSIG_KEY,$ZONE_KEY,$READER_KEY,$PWD" > `+dir+"/noted; date +%s")
 	for _, name := range []string{"AWS_SECRET_ACCESS_KEY", "QUORATE_NOTIFY_URL", "QUORATE_TSIG_KEY", "ZONE_KEY", "READER_KEY"} {
 		t.Setenv(name, name)
@@ -46,7 +46,7 @@ func TestProgramsGetNoSecrets(t *testing.T) {
 	w := &Clusters{Deployment: &Deployment{File: filepath.Join(dir, "topology.yaml"), Topology: topology}}
 	here, err := os.Getwd()
 	assert.NilError(t, err)
-	noted := func() string {
+	recordedEnv := func() string {
 		text, err := os.ReadFile(filepath.Join(dir, "noted"))
 		assert.NilError(t, err)
 		return strings.TrimSpace(string(text))
@@ -54,14 +54,14 @@ func TestProgramsGetNoSecrets(t *testing.T) {
 
 	_, err = w.runBackupCommand(t.Context(), []string{"./notes"})
 	assert.NilError(t, err)
-	assert.Equal(t, noted(), "AWS_SECRET_ACCESS_KEY,,,,,"+dir)
+	assert.Equal(t, recordedEnv(), "AWS_SECRET_ACCESS_KEY,,,,,"+dir)
 
-	probes, err := w.Database().ProbesOf(nil, "exec:"+dir+"/notes", time.Minute)
+	probes, err := w.DrillDatabase().ProbesForAddress(nil, "exec:"+dir+"/notes", time.Minute)
 	assert.NilError(t, err)
-	assert.NilError(t, probes[0].Ask(t.Context(), 0))
-	assert.Equal(t, noted(), "AWS_SECRET_ACCESS_KEY,,,,,"+here)
+	assert.NilError(t, probes[0].Check(t.Context(), 0))
+	assert.Equal(t, recordedEnv(), "AWS_SECRET_ACCESS_KEY,,,,,"+here)
 
-	s := &Session{Narration: io.Discard, Now: time.Now, Notify: Notify{Command: filepath.Join(dir, "notes")}}
-	s.notifier("bank", "run", keyVariables(topology)...).end(nil)
-	assert.Equal(t, noted(), "AWS_SECRET_ACCESS_KEY,QUORATE_NOTIFY_URL,,,,"+here)
+	s := &Session{Narration: io.Discard, Now: time.Now, Notify: NotifyConfig{Command: filepath.Join(dir, "notes")}}
+	s.newNotifier("bank", "run", tsigKeyEnvVars(topology)...).reportOutcome(nil)
+	assert.Equal(t, recordedEnv(), "AWS_SECRET_ACCESS_KEY,QUORATE_NOTIFY_URL,,,,"+here)
 }

@@ -1,7 +1,7 @@
 // Package session implements what all commands share: it loads the topology, connects to its clusters, observes them and runs plans.
 // Flags, messages and exit codes belong to the commands.
 //
-// Start with [Session.Look] in observed.go and [Session.RunPlan] in run.go. port.go adapts the Kubernetes clients to the engine.
+// Start with [Session.LoadAndObserve] in observed.go and [Session.RunPlan] in run.go. port.go adapts the Kubernetes clients to the engine.
 package session
 
 import (
@@ -25,12 +25,12 @@ type Session struct {
 	Env        func(string) string
 	Now        Clock
 	Random     io.Reader
-	Interrupts *Interrupts
-	Notify     Notify
+	Interrupts *InterruptDispatcher
+	Notify     NotifyConfig
 	// DryRun makes Pause, Approve and Unlock report what they would write, without writing.
 	DryRun bool
-	// Given is the part of a plan's input that comes from the command line.
-	Given planner.Input
+	// PlanOptions is the part of a plan's input that comes from the command line.
+	PlanOptions planner.Input
 }
 
 // Clock returns the current time.

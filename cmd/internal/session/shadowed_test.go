@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// etcdctlWith rejects flags that the variables shadow, with the message of v3.6.16. Otherwise it prints its arguments.
-func etcdctlWith(variables ...string) execFunc {
+// fakeEtcdctl rejects flags that the variables shadow, with the message of v3.6.16. Otherwise it prints its arguments.
+func fakeEtcdctl(variables ...string) execFunc {
 	return func(_ context.Context, r kube.ExecRequest) (kube.ExecResult, error) {
 		for _, arg := range r.Argv {
 			flag, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
@@ -27,7 +27,7 @@ func etcdctlWith(variables ...string) execFunc {
 	}
 }
 
-func TestVariablesOfTheContainerStandInForFlags(t *testing.T) {
+func TestFlagsShadowedByEnvVarsAreDropped(t *testing.T) {
 	p, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
 	const own, other = "--endpoints=http://127.0.0.1:2379", "--endpoints=http://etcd-1.eu1.example.com:2379"
@@ -41,10 +41,11 @@ func TestVariablesOfTheContainerStandInForFlags(t *testing.T) {
 		"another one": {[]string{"ETCDCTL_ENDPOINTS"}, other + " get a", ""},
 	} {
 		request := kube.ExecRequest{Argv: strings.Fields("etcdctl " + c.given)}
-		result, _, err := unshadowed(t.Context(), etcdctlWith(c.variables...), p.Shadowing, request)
+		result, _, err := execDroppingShadowedFlags(t.Context(), fakeEtcdctl(c.variables...), p.Shadowing, request)
 		assert.NilError(t, err)
 		assert.Equal(t, result.Stdout, c.ran, name)
 	}
 	request := kube.ExecRequest{Argv: p.Client.Command("", p.SeedPort, "get", "a")}
-	assert.DeepEqual(t, unshadowedClient(t.Context(), etcdctlWith("ETCDCTL_ENDPOINTS"), p, "", request)[1:], []string{"get", "a"})
+	assert.DeepEqual(t, clientArgvWithoutShadowedFlags(t.Context(), fakeEtcdctl("ETCDCTL_ENDPOINTS"), p, "", request)[1:],
+		[]string{"get", "a"})
 }

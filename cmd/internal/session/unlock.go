@@ -13,34 +13,35 @@ import (
 )
 
 const (
-	// renewedWithin is slightly longer than a live run's renewal interval.
-	renewedWithin = leaseTTL/3 + 2*time.Second
-	unlockLooks   = 3 * time.Second
+	// leaseRenewalWindow is slightly longer than a live run's renewal interval.
+	leaseRenewalWindow = leaseTTL/3 + 2*time.Second
+	unlockPollInterval = 3 * time.Second
 )
 
 // Unlock releases the Leases of a crashed run and returns the affected clusters. It fails if the run renews them meanwhile, because a
 // live run would keep writing for a while.
 func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, err error) {
-	w, observed, err := s.Look(ctx, false)
+	w, observed, err := s.LoadAndObserve(ctx, false)
 	if err != nil {
 		return nil, err
 	}
-	observed = w.withoutEmpty(observed)
-	if err := w.WrongClusters(observed); err != nil {
+	observed = w.markEmptyClustersUnreachable(observed)
+	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return nil, err
 	}
-	locked := lockedBy(observed, run)
+	locked := clustersLockedBy(observed, run)
 	if len(locked) == 0 {
-		return nil, errors.Join(failure.Advise(failure.Invalid(fmt.Errorf("run %s does not hold the lock in any reachable cluster", run)),
-			"run `quorate lock` to see the current lock holder"), Silence(observed))
+		return nil, errors.Join(failure.WithHint(failure.InvalidInput(fmt.Errorf("run %s does not hold the lock in any reachable "+
+			"cluster", run)),
+			"run `quorate lock` to see the current lock holder"), UnreachableError(observed))
 	}
-	if !s.Died(w.Topology.Metadata.Name, run) {
-		fmt.Fprintf(s.Narration, "waiting %s to check whether run %s is still renewing its lock\n", renewedWithin, run)
-		if err := w.unrenewed(ctx, locked, run); err != nil {
+	if !s.HasLocalRunExited(w.Topology.Metadata.Name, run) {
+		fmt.Fprintf(s.Narration, "waiting %s to check whether run %s is still renewing its lock\n", leaseRenewalWindow, run)
+		if err := w.verifyLeasesNotRenewed(ctx, locked, run); err != nil {
 			return nil, err
 		}
 	}
-	port := leasesPort{w, leaseTerms{ttl: leaseTTL}}
+	port := leasesPort{w, leaseOptions{ttl: leaseTTL}}
 	for _, state := range locked {
 		if s.DryRun {
 			clusters = append(clusters, state.Cluster)
@@ -52,12 +53,12 @@ func (s *Session) Unlock(ctx context.Context, run string) (clusters []string, er
 		}
 		clusters = append(clusters, state.Cluster)
 	}
-	return clusters, errors.Join(err, Silence(observed))
+	return clusters, errors.Join(err, UnreachableError(observed))
 }
 
-func lockedBy(observed []planner.Observation, run string) []regions.ClusterState {
+func clustersLockedBy(observed []planner.Observation, run string) []regions.ClusterState {
 	var out []regions.ClusterState
-	for _, state := range planner.States(observed) {
+	for _, state := range planner.ReachableStates(observed) {
 		if state.Lease != nil && state.Lease.Holder == run && run != "" {
 			out = append(out, state)
 		}
@@ -65,14 +66,14 @@ func lockedBy(observed []planner.Observation, run string) []regions.ClusterState
 	return out
 }
 
-func (w *Clusters) unrenewed(ctx context.Context, locked []regions.ClusterState, run string) error {
+func (w *Clusters) verifyLeasesNotRenewed(ctx context.Context, locked []regions.ClusterState, run string) error {
 	before := map[string]time.Time{}
 	for _, state := range locked {
 		before[state.Cluster] = state.Lease.RenewTime
 	}
-	tick := time.NewTicker(unlockLooks)
+	tick := time.NewTicker(unlockPollInterval)
 	defer tick.Stop()
-	for began := time.Now(); time.Since(began) < renewedWithin; {
+	for began := time.Now(); time.Since(began) < leaseRenewalWindow; {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -82,10 +83,10 @@ func (w *Clusters) unrenewed(ctx context.Context, locked []regions.ClusterState,
 		if err != nil {
 			return err
 		}
-		for _, state := range lockedBy(observed, run) {
+		for _, state := range clustersLockedBy(observed, run) {
 			if state.Lease.RenewTime.After(before[state.Cluster]) {
-				return failure.Advise(&kube.Held{
-					Cluster: state.Cluster, Lease: state.Namespace + "/" + regions.RecordName(w.Topology.Metadata.Name),
+				return failure.WithHint(&kube.LeaseHeldError{
+					Cluster: state.Cluster, Lease: state.Namespace + "/" + regions.StateConfigMapName(w.Topology.Metadata.Name),
 					Holder: run, Info: state.Lease.HolderInfo, Expires: w.Now().Add(leaseTTL),
 				}, "the run that holds the lock is still active. Interrupt its process, or wait for it to finish")
 			}

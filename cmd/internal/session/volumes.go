@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// AskVolumeRights finds the clusters in which the user may not retain volumes under new PVC names. A failed check does not count as a
-// denial, so it never makes a plan leave PVCs in place.
-func (w *Clusters) AskVolumeRights(ctx context.Context, clusters []string) {
+// CheckVolumePermissions finds the clusters in which the user may not retain volumes under new PVC names. A failed check does not count
+// as a denial, so it never makes a plan leave PVCs in place.
+func (w *Clusters) CheckVolumePermissions(ctx context.Context, clusters []string) {
 	denied := make([]string, len(clusters))
 	var group sync.WaitGroup
 	for i, name := range clusters {
@@ -21,57 +21,58 @@ func (w *Clusters) AskVolumeRights(ctx context.Context, clusters []string) {
 			continue
 		}
 		group.Go(func() {
-			site := access.Site{Deployment: w.Topology.Metadata.Name, Namespace: cluster.Namespace}
-			lacking, err := w.ByName[name].Lacking(ctx, append(access.Rights(access.Needs(access.Volumes, site)), access.Locking(site)))
+			target := access.TargetCluster{Deployment: w.Topology.Metadata.Name, Namespace: cluster.Namespace}
+			missing, err := w.ByName[name].MissingPermissions(ctx, append(access.PermissionsOf(access.Requirements(access.Volumes,
+				target)), access.LockPermission(target)))
 			if err != nil {
 				w.Log.DebugContext(ctx, "could not check permissions on volumes", "cluster", name, "err", err)
 			}
-			if access.DeniesVolumes(site, lacking) {
+			if access.LacksVolumePermissions(target, missing) {
 				denied[i] = name
 			}
 		})
 	}
 	group.Wait()
-	w.Given.VolumesDenied = slices.DeleteFunc(denied, func(name string) bool { return name == "" })
+	w.PartialInput.VolumesDenied = slices.DeleteFunc(denied, func(name string) bool { return name == "" })
 }
 
 var (
-	_ rollout.Volumes   = volumesPort{}
-	_ rollout.Disposal  = volumesPort{}
-	_ rollout.Retention = volumesPort{}
+	_ rollout.VolumeRetainer    = volumesPort{}
+	_ rollout.VolumeDiscarder   = volumesPort{}
+	_ rollout.RetainedPVManager = volumesPort{}
 )
 
 type volumesPort struct{ w *Clusters }
 
-func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.GivenUp) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.RetainVolume(ctx, scope, disk))
+func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.RetainVolume(ctx, scope, disk))
 }
 
-func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.GivenUp) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.GiveUpClaim(ctx, scope, disk))
+func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.DeleteReplicaPVC(ctx, scope, disk))
 }
 
-func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.GivenUp) error {
-	c, scope := p.w.at(cluster)
-	return changed(c.KeepVolume(ctx, scope, disk))
+func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+	c, scope := p.w.clientAndScope(cluster)
+	return toEngineError(c.RebindRetainedVolume(ctx, scope, disk))
 }
 
-func (p volumesPort) Discard(ctx context.Context, cluster string, disk regions.GivenUp) (regions.Remains, error) {
-	c, scope := p.w.at(cluster)
-	remains, err := c.DiscardDisk(ctx, scope, disk)
-	return remains, changed(err)
+func (p volumesPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (regions.DeletionRemnants, error) {
+	c, scope := p.w.clientAndScope(cluster)
+	remains, err := c.DiscardVolume(ctx, scope, disk)
+	return remains, toEngineError(err)
 }
 
-func (p volumesPort) Restore(ctx context.Context, cluster string, disk regions.GivenUp) (bool, error) {
-	c, scope := p.w.at(cluster)
+func (p volumesPort) Restore(ctx context.Context, cluster string, disk regions.ReleasedVolume) (bool, error) {
+	c, scope := p.w.clientAndScope(cluster)
 	restored, err := c.RestoreVolume(ctx, scope, disk)
-	return restored, changed(err)
+	return restored, toEngineError(err)
 }
 
 func (p volumesPort) Find(ctx context.Context, cluster string) (regions.ClusterState, error) {
-	c, scope := p.w.at(cluster)
+	c, scope := p.w.clientAndScope(cluster)
 	state, err := c.Observe(ctx, scope)
 	if err == nil {
 		err = c.FindRetainedVolumes(ctx, scope, &state)

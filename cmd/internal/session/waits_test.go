@@ -14,35 +14,36 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-type slow struct {
+type slowDNSProvider struct {
 	dns.Provider
-	takes time.Duration
+	delay time.Duration
 }
 
-var errMute = errors.New("no reply")
+var errNoReply = errors.New("no reply")
 
-func (s slow) Read(context.Context, string, []string) (dns.Snapshot, error) {
-	time.Sleep(s.takes)
-	return dns.Snapshot{}, errMute
+func (s slowDNSProvider) Read(context.Context, string, []string) (dns.Snapshot, error) {
+	time.Sleep(s.delay)
+	return dns.Snapshot{}, errNoReply
 }
 
-func (s slow) Apply(_ context.Context, _ string, sets []dns.ChangeSet) ([]dns.Result, error) {
-	time.Sleep(s.takes)
+func (s slowDNSProvider) Apply(_ context.Context, _ string, sets []dns.ChangeSet) ([]dns.Result, error) {
+	time.Sleep(s.delay)
 	return make([]dns.Result, len(sets)), nil
 }
 
 // A slow server is reported once per DNS zone and operation; a fast one is not.
-func TestPatiently(t *testing.T) {
+func TestSlowDNSServersAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		targets := []sync.Target{
-			{Server: "ns1:53", Zone: "bank.example.com", Reverse: []string{"10.in-addr.arpa"}, Provider: slow{takes: 20 * time.Second}},
-			{Server: "ns2:53", Zone: "bank.example.com", Provider: slow{takes: time.Second}},
+			{Server: "ns1:53", Zone: "bank.example.com", Reverse: []string{"10.in-addr.arpa"},
+				Provider: slowDNSProvider{delay: 20 * time.Second}},
+			{Server: "ns2:53", Zone: "bank.example.com", Provider: slowDNSProvider{delay: time.Second}},
 		}
-		Patiently(targets, &out)
+		ReportSlowDNSServers(targets, &out)
 		for _, target := range targets {
-			for _, p := range sync.Read(t.Context(), target, dns.Wanted{}).Plan(dns.Wanted{}, dns.Options{}) {
-				if !errors.Is(p.Err, errMute) {
+			for _, p := range sync.Read(t.Context(), target, dns.DesiredZone{}).Plan(dns.DesiredZone{}, dns.Options{}) {
+				if !errors.Is(p.Err, errNoReply) {
 					t.Errorf("%s: %v", p.Zone, p.Err)
 				}
 			}
@@ -53,9 +54,9 @@ func TestPatiently(t *testing.T) {
 waiting for DNS server ns1:53 to respond for DNS zone bank.example.com.
 waiting for DNS server ns1:53 to update 2 record sets in DNS zone bank.example.com.
 `
-		said := slices.Collect(strings.Lines(out.String()))
-		slices.Sort(said) // zones are read concurrently
-		if got := strings.Join(said, ""); got != want {
+		lines := slices.Collect(strings.Lines(out.String()))
+		slices.Sort(lines) // zones are read concurrently
+		if got := strings.Join(lines, ""); got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	})

@@ -11,67 +11,68 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-var _ rollout.Withdrawal = withdrawalPort{}
+var _ rollout.ClusterCleaner = clusterRemovalPort{}
 
-type withdrawalPort struct{ w *Clusters }
+type clusterRemovalPort struct{ w *Clusters }
 
-func (p withdrawalPort) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
-	c, name := p.w.ByName[cluster], regions.CAName(p.w.Topology.Metadata.Name)
-	if err := CertificatesOf(p.w).KeepWithout(ctx, cluster); err != nil {
+func (p clusterRemovalPort) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
+	c, name := p.w.ByName[cluster], regions.CASecretName(p.w.Topology.Metadata.Name)
+	if err := NewCertificateIssuer(p.w).PreserveCABeforeRemoval(ctx, cluster); err != nil {
 		return nil, err
 	}
 	key := regions.ObjectRef{APIVersion: "v1", Kind: "Secret", Namespace: name, Name: name}
 	if err := c.Delete(ctx, key); err != nil {
 		return nil, fmt.Errorf("cannot delete the CA key in %s: %w", cluster, err)
 	}
-	if err := p.w.awaitDeleted(ctx, cluster, key); err != nil {
+	if err := p.w.waitForDeletion(ctx, cluster, key); err != nil {
 		return nil, err
 	}
 	why, err := c.RemoveNamespace(ctx, name)
 	if err != nil { // checking that it is empty requires permission to list every resource
-		why = kube.Unnamed(err).Error()
+		why = kube.WithoutClusterName(err).Error()
 	}
 	if why == "" {
-		return nil, p.w.awaitDeleted(ctx, cluster, namespaceRef(name))
+		return nil, p.w.waitForDeletion(ctx, cluster, namespaceRef(name))
 	}
 	return []string{fmt.Sprintf("%s: the CA key was deleted. Its namespace %s was not deleted: %s", cluster, name,
-		regions.OneLine(why))}, nil
+		regions.SafeLine(why))}, nil
 }
 
-func (p withdrawalPort) EndLeases(ctx context.Context, cluster, holder string) (stays []string, err error) {
-	c, scope := p.w.at(cluster)
-	names := []string{regions.RecordName(scope.Deployment)}
-	if len(p.w.Topology.Updated()) > 0 {
-		names = append(names, regions.WriterName(scope.Deployment))
+func (p clusterRemovalPort) EndLeases(ctx context.Context, cluster, holder string) (remaining []string, err error) {
+	c, scope := p.w.clientAndScope(cluster)
+	names := []string{regions.StateConfigMapName(scope.Deployment)}
+	if len(p.w.Topology.RFC2136Publishers()) > 0 {
+		names = append(names, regions.DNSSyncLeaseName(scope.Deployment))
 	}
 	for _, name := range names {
-		err := c.EndLease(ctx, scope.Namespace, name, kube.LeaseRequest{Holder: holder, Duration: leaseTTL}, p.w.Now)
-		if held, taken := errors.AsType[*kube.Held](err); taken {
-			stays = append(stays, fmt.Sprintf("%s: Lease %s was not deleted, because it is held by %s", cluster, name, who(held)))
+		err := c.DeleteLease(ctx, scope.Namespace, name, kube.LeaseRequest{Holder: holder, Duration: leaseTTL}, p.w.Now)
+		if held, taken := errors.AsType[*kube.LeaseHeldError](err); taken {
+			remaining = append(remaining, fmt.Sprintf("%s: Lease %s was not deleted, because it is held by %s", cluster, name,
+				describeLeaseHolder(held)))
 		} else if err != nil {
-			return stays, fmt.Errorf("cannot delete Lease %s in %s: %w", name, cluster, err)
-		} else if err := p.w.awaitDeleted(ctx, cluster, leaseRef(scope.Namespace, name)); err != nil {
-			return stays, err
+			return remaining, fmt.Errorf("cannot delete Lease %s in %s: %w", name, cluster, err)
+		} else if err := p.w.waitForDeletion(ctx, cluster, leaseRef(scope.Namespace, name)); err != nil {
+			return remaining, err
 		}
 	}
-	return stays, nil
+	return remaining, nil
 }
 
 // EndAccess deletes the ServiceAccount first. The Role grants nothing without it, and may remain if it cannot be deleted.
-func (p withdrawalPort) EndAccess(ctx context.Context, cluster, leaver string) (stays []string, err error) {
-	c, scope := p.w.at(cluster)
-	for _, object := range regions.HolderObjects(scope.Deployment, scope.Namespace, leaver) {
+func (p clusterRemovalPort) EndAccess(ctx context.Context, cluster, removedCluster string) (remaining []string, err error) {
+	c, scope := p.w.clientAndScope(cluster)
+	for _, object := range regions.WatchAccountObjects(scope.Deployment, scope.Namespace, removedCluster) {
 		ref := planner.RefOf(object)
 		err := c.Delete(ctx, ref)
 		_, forbidden := errors.AsType[*kube.Forbidden](err)
-		if _, foreign := errors.AsType[*kube.NotOurs](err); forbidden || foreign {
-			stays = append(stays, fmt.Sprintf("%s: %s was not deleted and may still exist: %s", cluster, ref,
-				regions.OneLine(kube.Unnamed(err).Error())))
+		if _, foreign := errors.AsType[*kube.NotManagedError](err); forbidden || foreign {
+			remaining = append(remaining, fmt.Sprintf("%s: %s was not deleted and may still exist: %s", cluster, ref,
+				regions.SafeLine(kube.WithoutClusterName(err).Error())))
 		} else if err != nil {
-			return stays, fmt.Errorf("cannot delete %s in %s: %w", ref, cluster, err)
-		} else if err := p.w.awaitDeleted(ctx, cluster, ref); err != nil {
-			return stays, err
+			return remaining, fmt.Errorf("cannot delete %s in %s: %w", ref, cluster, err)
+		} else if err := p.w.waitForDeletion(ctx, cluster, ref); err != nil {
+			return remaining, err
 		}
 	}
-	return stays, nil
+	return remaining, nil
 }

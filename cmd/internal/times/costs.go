@@ -11,8 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// costs is the content of costs.yaml. All times are in seconds. Share and Why are edited by hand.
-type costs struct {
+// costReport is the content of costs.yaml. All times are in seconds. Share and Why are edited by hand.
+type costReport struct {
 	Stages []stageCost
 	Tests  []testCost
 }
@@ -31,12 +31,12 @@ type testCost struct {
 	Why             string `yaml:",omitempty"` // why the test is worth its cost
 }
 
-const costsHead = `# Test costs in seconds, measured with empty caches and written by "make test-times RECORD=1".
+const costsFileHeader = `# Test costs in seconds, measured with empty caches and written by "make test-times RECORD=1".
 # took: wall-clock time. processor: CPU time of all processes. compiling: the part of that CPU time used by compilers.
 # Edit these by hand. share: the CPU time budget for all tests of a stage. why: the reason a test is worth its cost.
 `
 
-func readCosts(file string) (c costs, err error) {
+func readCosts(file string) (c costReport, err error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return c, err
@@ -49,29 +49,29 @@ func readCosts(file string) (c costs, err error) {
 	return c, nil
 }
 
-// with copies the hand-edited budgets and reasons from the previous report.
-func (c costs) with(former costs) costs {
+// withManualFields copies the hand-edited budgets and reasons from the previous report.
+func (c costReport) withManualFields(previous costReport) costReport {
 	for i, s := range c.Stages {
-		if at := slices.IndexFunc(former.Stages, func(f stageCost) bool { return f.Stage == s.Stage }); at >= 0 {
-			c.Stages[i].Share = former.Stages[at].Share
+		if at := slices.IndexFunc(previous.Stages, func(f stageCost) bool { return f.Stage == s.Stage }); at >= 0 {
+			c.Stages[i].Share = previous.Stages[at].Share
 		}
 	}
 	for i, t := range c.Tests {
-		if at := slices.IndexFunc(former.Tests, func(f testCost) bool { return f.Test == t.Test && f.Stage == t.Stage }); at >= 0 {
-			c.Tests[i].Why = former.Tests[at].Why
+		if at := slices.IndexFunc(previous.Tests, func(f testCost) bool { return f.Test == t.Test && f.Stage == t.Stage }); at >= 0 {
+			c.Tests[i].Why = previous.Tests[at].Why
 		}
 	}
 	return c
 }
 
-func dearest(a, b testCost) int {
+func compareCostliestFirst(a, b testCost) int {
 	return cmp.Or(cmp.Compare(b.Processor, a.Processor), cmp.Compare(b.Took, a.Took), cmp.Compare(a.Test, b.Test))
 }
 
-// text writes one line per stage and per test.
-func (c costs) text() []byte {
+// formatYAML writes one line per stage and per test.
+func (c costReport) formatYAML() []byte {
 	var out bytes.Buffer
-	out.WriteString(costsHead + "stages:\n")
+	out.WriteString(costsFileHeader + "stages:\n")
 	for _, s := range c.Stages {
 		fmt.Fprintf(&out, "  - {stage: %s, share: %d, took: %d, processor: %d, compiling: %d}\n", s.Stage, s.Share, s.Took, s.Processor,
 			s.Compiling)
@@ -87,4 +87,4 @@ func (c costs) text() []byte {
 	return out.Bytes()
 }
 
-func rounded(seconds float64) int { return int(math.Round(seconds)) }
+func roundSeconds(seconds float64) int { return int(math.Round(seconds)) }

@@ -11,179 +11,179 @@ stages:
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
   - {stage: test-containers, share: 2050, took: 683, processor: 1342, compiling: 179}
 tests:
-  - {test: cmd/internal/e2e/containers.TestStory, stage: test-containers, took: 505, processor: 985, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss, a network partition drill and membership changes"}
-  - {test: cmd/internal/e2e/containers.TestSpread, stage: test-containers, took: 300, processor: 300, why: "migrates an adopted real etcd from one cluster to three regions under write load, which is the main use case"}
-  - {test: cmd/sandbox.TestContainers, stage: test-containers, took: 102, processor: 202, why: "the container demo runs as root, and must leave the machine unchanged"}
-  - {test: cmd/internal/e2e/containers.TestNamesFollowPods, stage: test-containers, took: 186, processor: 185, why: "DNS records track pod IPs in real clusters, which is a core feature"}
-  - {test: cmd/internal/e2e/containers.TestQuotaFullOfLiveData, stage: test-containers, took: 243, processor: 150, why: "a real etcd whose quota is full of live data accepts writes again after following the hint in status"}
-  - {test: cmd/internal/e2e/containers.TestWhoMayConnect, stage: test-containers, took: 85, processor: 85, why: "a real NetworkPolicy agent admits only the clients that the topology lists, over IPv4 and IPv6"}
-  - {test: cmd/internal/e2e.TestGuidesAsTyped, stage: test-integration, took: 250, processor: 75, why: "the commands in the guides work exactly as written"}
-  - {test: cmd/internal/cli.TestScripts, stage: test-wide, took: 90, processor: 75, why: "also simulates every loss at every step of an upgrade"}
-  - {test: cmd/sandbox.TestSandbox, stage: test-integration, took: 64, processor: 66, why: "all other tests depend on the sandbox, including its crash recovery"}
+  - {test: cmd/internal/e2e/containers.TestLifecycle, stage: test-containers, took: 505, processor: 985, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss, a network partition drill and membership changes"}
+  - {test: cmd/internal/e2e/containers.TestRegionExpansion, stage: test-containers, took: 300, processor: 300, why: "migrates an adopted real etcd from one cluster to three regions under write load, which is the main use case"}
+  - {test: cmd/sandbox.TestContainersLifecycle, stage: test-containers, took: 102, processor: 202, why: "the container demo runs as root, and must leave the machine unchanged"}
+  - {test: cmd/internal/e2e/containers.TestDNSRecordsFollowPodIPs, stage: test-containers, took: 186, processor: 185, why: "DNS records track pod IPs in real clusters, which is a core feature"}
+  - {test: cmd/internal/e2e/containers.TestRaisingQuotaRecoversFullEtcd, stage: test-containers, took: 243, processor: 150, why: "a real etcd whose quota is full of live data accepts writes again after following the hint in status"}
+  - {test: cmd/internal/e2e/containers.TestNetworkPolicyAdmitsOnlyAllowedClients, stage: test-containers, took: 85, processor: 85, why: "a real NetworkPolicy agent admits only the clients that the topology lists, over IPv4 and IPv6"}
+  - {test: cmd/internal/e2e.TestGuideCommandsRunAsWritten, stage: test-integration, took: 250, processor: 75, why: "the commands in the guides work exactly as written"}
+  - {test: cmd/internal/cli.TestCommandLineScripts, stage: test-wide, took: 90, processor: 75, why: "also simulates every loss at every step of an upgrade"}
+  - {test: cmd/sandbox.TestSandboxLifecycle, stage: test-integration, took: 64, processor: 66, why: "all other tests depend on the sandbox, including its crash recovery"}
   - {test: planner/fleet.TestCrashAtEveryWrite, stage: test-wide, took: 60, processor: 56, why: "re-running the command completes a run that was killed at any write"}
-  - {test: cmd/internal/cli.TestScripts, stage: test-unit, took: 70, processor: 55, why: "covers every command, flag and exit code"}
-  - {test: cmd/internal/e2e.TestDestroy, stage: test-integration, took: 139, processor: 46, why: "destroy removes the whole deployment, and the same database can be reinstalled from retained data"}
-  - {test: cmd/internal/e2e.TestDisksGrow, stage: test-integration, took: 134, processor: 44, why: "expands nine volumes against real API servers, with different driver behaviours and killed runs"}
-  - {test: cmd/internal/e2e.TestExactlyThePrintedRights, stage: test-integration, took: 130, processor: 43, why: "the printed RBAC permissions are both necessary and sufficient"}
-  - {test: cmd/internal/e2e.TestRollback, stage: test-integration, took: 127, processor: 42, why: "a failed upgrade can be rolled back"}
-  - {test: cmd/internal/e2e.TestScripts, stage: test-integration, took: 121, processor: 41, why: "covers typical use of the commands that need clusters"}
-  - {test: cmd/internal/e2e.TestCertManager, stage: test-integration, took: 113, processor: 37, why: "real cert-manager issues and renews the certificates"}
-  - {test: cmd/internal/report.TestInABrowser, stage: test-browser, took: 37, processor: 35, why: "reports are readable on mobile, on desktop and with a screen reader"}
-  - {test: cmd/internal/e2e.TestDrill, stage: test-integration, took: 105, processor: 34, why: "drills inject the specified failure and then revert it"}
-  - {test: cmd/internal/e2e.TestPipeline, stage: test-integration, took: 98, processor: 31, why: "a plan that was reviewed in a pull request is applied unchanged"}
-  - {test: cmd/internal/e2e.TestRebuiltClusters, stage: test-integration, took: 90, processor: 30, why: "a rebuilt cluster rejoins with its replicas"}
-  - {test: cmd/internal/e2e.TestRegionLeaves, stage: test-integration, took: 90, processor: 30, why: "a region is added and removed, and only its volumes are retained"}
-  - {test: dns/rfc2136.TestMatrix, stage: test-names, took: 73, processor: 28, why: "every supported DNS server accepts the same updates"}
-  - {test: cmd/internal/e2e.TestOneNamespaceDecidesNothingElsewhere, stage: test-integration, took: 81, processor: 26}
-  - {test: cmd/internal/e2e.TestTerraform, stage: test-integration, took: 77, processor: 25, why: "quorate works when run by real Terraform"}
-  - {test: cmd/internal/e2e.TestStory, stage: test-integration, took: 76, processor: 25, why: "covers the lifecycle of simulated CockroachDB on real control planes"}
-  - {test: cmd/internal/e2e.TestOtherHands, stage: test-integration, took: 78, processor: 24}
-  - {test: cmd/internal/e2e.TestGeneric, stage: test-integration, took: 77, processor: 24}
-  - {test: cmd/internal/e2e.TestDeletedClaims, stage: test-integration, took: 74, processor: 23, why: "no run deletes a pod whose PVC is being deleted; most of the time is spent waiting for the sandbox"}
-  - {test: cmd/internal/e2e.TestNamesInBIND, stage: test-integration, took: 69, processor: 23}
-  - {test: cmd/internal/e2e.TestKilled, stage: test-integration, took: 67, processor: 22}
-  - {test: cmd/internal/e2e.TestSpread, stage: test-integration, took: 67, processor: 22, why: "migrates a secure CockroachDB from one cluster to three regions, even if the run is killed"}
-  - {test: cmd/internal/e2e.TestClusterStopped, stage: test-integration, took: 63, processor: 21}
-  - {test: cmd/internal/e2e.TestStandingNameServer, stage: test-integration, took: 67, processor: 20}
-  - {test: cmd/internal/e2e.TestPreflight, stage: test-integration, took: 60, processor: 20}
-  - {test: cmd/internal/e2e.TestMembersGo, stage: test-integration, took: 60, processor: 19, why: "decommissions one node despite a killed run, replaces another, and retains both volumes"}
+  - {test: cmd/internal/cli.TestCommandLineScripts, stage: test-unit, took: 70, processor: 55, why: "covers every command, flag and exit code"}
+  - {test: cmd/internal/e2e.TestDestroyWithAndWithoutData, stage: test-integration, took: 139, processor: 46, why: "destroy removes the whole deployment, and the same database can be reinstalled from retained data"}
+  - {test: cmd/internal/e2e.TestPVCExpansion, stage: test-integration, took: 134, processor: 44, why: "expands nine volumes against real API servers, with different driver behaviours and killed runs"}
+  - {test: cmd/internal/e2e.TestPrintedRBACIsSufficientAndMinimal, stage: test-integration, took: 130, processor: 43, why: "the printed RBAC permissions are both necessary and sufficient"}
+  - {test: cmd/internal/e2e.TestAutomaticAndManualRollback, stage: test-integration, took: 127, processor: 42, why: "a failed upgrade can be rolled back"}
+  - {test: cmd/internal/e2e.TestCommandLineScripts, stage: test-integration, took: 121, processor: 41, why: "covers typical use of the commands that need clusters"}
+  - {test: cmd/internal/e2e.TestCertManagerRenewalIsDistributed, stage: test-integration, took: 113, processor: 37, why: "real cert-manager issues and renews the certificates"}
+  - {test: cmd/internal/report.TestHTMLReportInBrowser, stage: test-browser, took: 37, processor: 35, why: "reports are readable on mobile, on desktop and with a screen reader"}
+  - {test: cmd/internal/e2e.TestDrillPassesFailsAndAborts, stage: test-integration, took: 105, processor: 34, why: "drills inject the specified failure and then revert it"}
+  - {test: cmd/internal/e2e.TestPipelineAppliesReviewedPlan, stage: test-integration, took: 98, processor: 31, why: "a plan that was reviewed in a pull request is applied unchanged"}
+  - {test: cmd/internal/e2e.TestRebuiltClustersRejoin, stage: test-integration, took: 90, processor: 30, why: "a rebuilt cluster rejoins with its replicas"}
+  - {test: cmd/internal/e2e.TestAddAndRemoveRegion, stage: test-integration, took: 90, processor: 30, why: "a region is added and removed, and only its volumes are retained"}
+  - {test: dns/rfc2136.TestServerCompatibilityMatrix, stage: test-names, took: 73, processor: 28, why: "every supported DNS server accepts the same updates"}
+  - {test: cmd/internal/e2e.TestTenantCannotAffectOtherClusters, stage: test-integration, took: 81, processor: 26}
+  - {test: cmd/internal/e2e.TestTerraformLifecycle, stage: test-integration, took: 77, processor: 25, why: "quorate works when run by real Terraform"}
+  - {test: cmd/internal/e2e.TestLifecycle, stage: test-integration, took: 76, processor: 25, why: "covers the lifecycle of simulated CockroachDB on real control planes"}
+  - {test: cmd/internal/e2e.TestDriftDetectionAndRelease, stage: test-integration, took: 78, processor: 24}
+  - {test: cmd/internal/e2e.TestGenericProfileWithUpstreamManifests, stage: test-integration, took: 77, processor: 24}
+  - {test: cmd/internal/e2e.TestUpgradeWithTerminatingPVCs, stage: test-integration, took: 74, processor: 23, why: "no run deletes a pod whose PVC is being deleted; most of the time is spent waiting for the sandbox"}
+  - {test: cmd/internal/e2e.TestDNSRecordsPublishedToBIND, stage: test-integration, took: 69, processor: 23}
+  - {test: cmd/internal/e2e.TestSavedPlanResumesAfterKill, stage: test-integration, took: 67, processor: 22}
+  - {test: cmd/internal/e2e.TestRegionExpansion, stage: test-integration, took: 67, processor: 22, why: "migrates a secure CockroachDB from one cluster to three regions, even if the run is killed"}
+  - {test: cmd/internal/e2e.TestUpgradeWithUnreachableCluster, stage: test-integration, took: 63, processor: 21}
+  - {test: cmd/internal/e2e.TestRunVerifiesRecordsOnStandaloneDNSServer, stage: test-integration, took: 67, processor: 20}
+  - {test: cmd/internal/e2e.TestPreflightFindsInstallBlockers, stage: test-integration, took: 60, processor: 20}
+  - {test: cmd/internal/e2e.TestDecommissionAndReplaceMembers, stage: test-integration, took: 60, processor: 19, why: "decommissions one node despite a killed run, replaces another, and retains both volumes"}
   - {test: cmd/internal/e2e.TestRemovalSafeguards, stage: test-integration, took: 60, processor: 19, why: "a stale topology file removes nothing, and real quotas and admission policies are detected before a removal starts"}
-  - {test: cmd/internal/e2e.TestTwoApplies, stage: test-integration, took: 59, processor: 19}
-  - {test: cmd/internal/e2e.TestCredentials, stage: test-integration, took: 57, processor: 19, why: "installs in-cluster DNS servers and checks that their tokens do not leak"}
-  - {test: cmd/internal/e2e.TestOverlaysAppliedByOthers, stage: test-integration, took: 59, processor: 18}
+  - {test: cmd/internal/e2e.TestConcurrentApplyIsLockedOut, stage: test-integration, took: 59, processor: 19}
+  - {test: cmd/internal/e2e.TestDNSTokensAreStoredOnlyInSecrets, stage: test-integration, took: 57, processor: 19, why: "installs in-cluster DNS servers and checks that their tokens do not leak"}
+  - {test: cmd/internal/e2e.TestOverlaysAppliedByGitOpsTools, stage: test-integration, took: 59, processor: 18}
   - {test: cmd/internal/e2e.TestUpgradeIsFinalizedLater, stage: test-integration, took: 54, processor: 17}
-  - {test: cmd/internal/e2e.TestRevokedCredentials, stage: test-integration, took: 50, processor: 16}
-  - {test: cmd/internal/e2e.TestBroughtCertificates, stage: test-integration, took: 48, processor: 16}
-  - {test: cmd/internal/e2e.TestDatabaseWithoutAQuorum, stage: test-integration, took: 48, processor: 16}
-  - {test: cmd/internal/e2e.TestAdopt, stage: test-integration, took: 50, processor: 15, why: "existing installations are adopted without a restart"}
-  - {test: planner/fleet.TestSavedCrashAtEveryWrite, stage: test-wide, took: 15, processor: 15}
-  - {test: cmd/internal/cli.TestSyncRecognisesItsHome, stage: test-unit, took: 34, processor: 14}
-  - {test: cmd/internal/e2e.TestEvacuate, stage: test-integration, took: 39, processor: 12}
-  - {test: planner/fleet.TestRandomHistories, stage: test-wide, took: 16, processor: 12}
-  - {test: cmd/internal/e2e/containers.TestNetworkFromInside, stage: test-containers, took: 12, processor: 12}
-  - {test: cmd/internal/e2e.TestRestart, stage: test-integration, took: 29, processor: 10, why: "each replica restarts exactly once and keeps its template, despite crashes"}
-  - {test: cmd/internal/e2e.TestStub, stage: test-integration, took: 28, processor: 9}
-  - {test: planner/fleet.TestStaticInstall, stage: test-wide, took: 23, processor: 9}
-  - {test: planner/fleet.TestAuthorityRenewsItself, stage: test-wide, took: 9, processor: 9}
-  - {test: cmd/sandbox/internal/cgroups.TestACgroupIsMadeWhileAnotherSandboxEnds, stage: test-unit, took: 5, processor: 9}
-  - {test: cmd/internal/e2e.TestNameServerInside, stage: test-integration, took: 27, processor: 8}
-  - {test: dns/serve.TestSecondaryIsAhead, stage: test-names, took: 93, processor: 6}
-  - {test: cmd/internal/e2e.TestNamesFollowFast, stage: test-integration, took: 20, processor: 6}
-  - {test: cmd/internal/e2e.TestApproval, stage: test-integration, took: 18, processor: 6}
-  - {test: planner/fleet.TestLeadershipMovesFirst, stage: test-wide, took: 18, processor: 6}
-  - {test: regions/kube.TestAFailureEndsByItself, stage: test-integration, took: 14, processor: 6}
-  - {test: regions/kube.TestKeptDisks, stage: test-integration, took: 12, processor: 6, why: "with real controllers, no retained volume is lost or reused, wherever the run is killed"}
-  - {test: planner/fleet.TestRehearsalsOfAnyTopology, stage: test-wide, took: 7, processor: 6}
-  - {test: planner/fleet.TestCrashesWhileADiskIsLost, stage: test-wide, took: 6, processor: 6}
-  - {test: planner/fleet.TestDrainDuringAnUpgrade, stage: test-wide, took: 18, processor: 5}
-  - {test: planner/fleet.TestTransfereeFails, stage: test-wide, took: 17, processor: 5}
-  - {test: cmd/internal/e2e.TestChainedClusters, stage: test-integration, took: 15, processor: 5}
-  - {test: cmd/internal/cli.TestRebuiltFlag, stage: test-unit, took: 10, processor: 5}
-  - {test: cmd/internal/cli.TestStandingBeginsWithoutTheMute, stage: test-unit, took: 10, processor: 5}
-  - {test: planner/fleet.TestRebuiltAfterACrash, stage: test-wide, took: 6, processor: 5}
-  - {test: kustomize/build.TestEqualsWhatTheToolsPrint, stage: test-integration, took: 4, processor: 5}
-  - {test: planner/fleet.TestEvacuate, stage: test-wide, took: 15, processor: 4}
-  - {test: planner/fleet.TestLossesEndAsThePlanSays, stage: test-wide, took: 15, processor: 4}
-  - {test: cmd/internal/e2e.TestNameServerRenewsItsTokens, stage: test-integration, took: 12, processor: 4}
-  - {test: dns/dnstest/servers.TestPrimaryTakesUpdatesOfTheKeysHolderAlone, stage: test-names, took: 9, processor: 4}
-  - {test: planner/fleet.TestCrashWhileMembersChange, stage: test-wide, took: 4, processor: 4}
-  - {test: cmd/internal/cli.TestServeRecognisesWhoComesBack, stage: test-unit, took: 9, processor: 3}
-  - {test: cmd/internal/e2e.TestTwoWriters, stage: test-integration, took: 8, processor: 3}
-  - {test: dns/dnstest/servers.TestSecondaryFollows, stage: test-names, took: 8, processor: 3}
-  - {test: regions/kube.TestWatchAcrossAStop, stage: test-integration, took: 8, processor: 3}
-  - {test: dns/rfc2136.TestContractOnRealServers, stage: test-names, took: 6, processor: 3}
-  - {test: regions/kube.TestDialPodOutlivesASilentSPDY, stage: test-unit, took: 5, processor: 3}
+  - {test: cmd/internal/e2e.TestRevokeDNSCredentialsOfOneCluster, stage: test-integration, took: 50, processor: 16}
+  - {test: cmd/internal/e2e.TestUserProvidedCertificates, stage: test-integration, took: 48, processor: 16}
+  - {test: cmd/internal/e2e.TestRepairAfterQuorumLoss, stage: test-integration, took: 48, processor: 16}
+  - {test: cmd/internal/e2e.TestAdoptWithoutRestart, stage: test-integration, took: 50, processor: 15, why: "existing installations are adopted without a restart"}
+  - {test: planner/fleet.TestSavedPlanCrashAtEveryWrite, stage: test-wide, took: 15, processor: 15}
+  - {test: cmd/internal/cli.TestDNSSyncVerifiesUIDOfLeaseCluster, stage: test-unit, took: 34, processor: 14}
+  - {test: cmd/internal/e2e.TestEvacuateAndRestoreRegion, stage: test-integration, took: 39, processor: 12}
+  - {test: planner/fleet.TestRandomFaultHistories, stage: test-wide, took: 16, processor: 12}
+  - {test: cmd/internal/e2e/containers.TestPreflightProbesCrossClusterNetwork, stage: test-containers, took: 12, processor: 12}
+  - {test: cmd/internal/e2e.TestRollingRestartResumesAfterKill, stage: test-integration, took: 29, processor: 10, why: "each replica restarts exactly once and keeps its template, despite crashes"}
+  - {test: cmd/internal/e2e.TestDNSStubDomainAddAndRemove, stage: test-integration, took: 28, processor: 9}
+  - {test: planner/fleet.TestInstallStaticEtcd, stage: test-wide, took: 23, processor: 9}
+  - {test: planner/fleet.TestCertManagerRenewsCA, stage: test-wide, took: 9, processor: 9}
+  - {test: cmd/sandbox/internal/cgroups.TestCreateSurvivesConcurrentRootRemoval, stage: test-unit, took: 5, processor: 9}
+  - {test: cmd/internal/e2e.TestInClusterDNSWithManifestPermissions, stage: test-integration, took: 27, processor: 8}
+  - {test: dns/serve.TestWarnsWhenRealSecondarySerialIsAhead, stage: test-names, took: 93, processor: 6}
+  - {test: cmd/internal/e2e.TestDNSPropagationLatency, stage: test-integration, took: 20, processor: 6}
+  - {test: cmd/internal/e2e.TestApplyApprovalPrompt, stage: test-integration, took: 18, processor: 6}
+  - {test: planner/fleet.TestLeadershipTransferredBeforeRestart, stage: test-wide, took: 18, processor: 6}
+  - {test: regions/kube.TestFaultExpiresWithoutRenewal, stage: test-integration, took: 14, processor: 6}
+  - {test: regions/kube.TestRetainAndDiscardVolumesAcrossCrashes, stage: test-integration, took: 12, processor: 6, why: "with real controllers, no retained volume is lost or reused, wherever the run is killed"}
+  - {test: planner/fleet.TestRehearseAnyValidTopology, stage: test-wide, took: 7, processor: 6}
+  - {test: planner/fleet.TestCrashDuringDiscardVolume, stage: test-wide, took: 6, processor: 6}
+  - {test: planner/fleet.TestNodeDrainDuringUpgrade, stage: test-wide, took: 18, processor: 5}
+  - {test: planner/fleet.TestLeadershipTransferTriesNextMember, stage: test-wide, took: 17, processor: 5}
+  - {test: cmd/internal/e2e.TestChainedCoreDNSResolvesAllClusters, stage: test-integration, took: 15, processor: 5}
+  - {test: cmd/internal/cli.TestRebuiltFlagAcceptsNewClusterUID, stage: test-unit, took: 10, processor: 5}
+  - {test: cmd/internal/cli.TestServeAndSyncStartDespiteHungCluster, stage: test-unit, took: 10, processor: 5}
+  - {test: planner/fleet.TestRebuiltClusterRecoveryResumesAfterCrash, stage: test-wide, took: 6, processor: 5}
+  - {test: kustomize/build.TestBuildMatchesKubectlAndKustomize, stage: test-integration, took: 4, processor: 5}
+  - {test: planner/fleet.TestEvacuateAndRestoreRegion, stage: test-wide, took: 15, processor: 4}
+  - {test: planner/fleet.TestPlannedFaultToleranceHoldsAtEachStep, stage: test-wide, took: 15, processor: 4}
+  - {test: cmd/internal/e2e.TestInClusterDNSRenewsTokens, stage: test-integration, took: 12, processor: 4}
+  - {test: dns/dnstest/servers.TestPrimaryRequiresTSIGKey, stage: test-names, took: 9, processor: 4}
+  - {test: planner/fleet.TestCrashDuringMembershipChange, stage: test-wide, took: 4, processor: 4}
+  - {test: cmd/internal/cli.TestDNSServeVerifiesUIDOfRecoveredCluster, stage: test-unit, took: 9, processor: 3}
+  - {test: cmd/internal/e2e.TestConcurrentDNSSyncsConverge, stage: test-integration, took: 8, processor: 3}
+  - {test: dns/dnstest/servers.TestSecondaryReceivesUpdates, stage: test-names, took: 8, processor: 3}
+  - {test: regions/kube.TestWatchReconnectsAfterNetworkFailure, stage: test-integration, took: 8, processor: 3}
+  - {test: dns/rfc2136.TestProviderContractOnRealServers, stage: test-names, took: 6, processor: 3}
+  - {test: regions/kube.TestDialPodRecoversFromHungSPDYHandshake, stage: test-unit, took: 5, processor: 3}
   - {test: dns/serve.TestKill9, stage: test-names, took: 4, processor: 3}
-  - {test: planner/fleet.TestTurnsRoundWhileMoving, stage: test-wide, took: 4, processor: 3}
-  - {test: planner/fleet.TestFailuresEndWithoutQuorate, stage: test-wide, took: 3, processor: 3}
-  - {test: planner/fleet.TestRehearsalsEndTheirGoroutines, stage: test-wide, took: 2, processor: 3}
-  - {test: dns/serve.TestSecondaries, stage: test-names, took: 15, processor: 2}
-  - {test: cmd/sandbox/internal/security.TestNodesAndClients, stage: test-unit, took: 10, processor: 2}
-  - {test: planner/fleet.TestReplaceALostAuthority, stage: test-wide, took: 8, processor: 2}
-  - {test: cmd/internal/e2e.TestPipelineTrustsNoFile, stage: test-integration, took: 7, processor: 2}
-  - {test: regions/kube.TestPodsThatMayNotBeMade, stage: test-integration, took: 7, processor: 2}
-  - {test: dns/rfc2136.TestGuideGivesTheRightsThatAreNeeded, stage: test-names, took: 5, processor: 2}
-  - {test: regions/kube.TestHoldEvictions, stage: test-integration, took: 5, processor: 2}
-  - {test: cmd/internal/drills.TestRealOutages, stage: test-unit, took: 4, processor: 2}
-  - {test: cmd/internal/view.TestNobodyElseBeginsALine, stage: test-wide, took: 3, processor: 2}
-  - {test: planner.TestSavedGoesOn, stage: test-unit, took: 3, processor: 2}
-  - {test: planner/fleet.TestForeignTemplates, stage: test-wide, took: 3, processor: 2}
-  - {test: planner/fleet.TestToCertificatesAndBack, stage: test-wide, took: 3, processor: 2}
-  - {test: regions.TestSmallestChange, stage: test-unit, took: 3, processor: 2}
-  - {test: regions/kube.TestHoldKeepsRealEvictions, stage: test-integration, took: 3, processor: 2}
-  - {test: cmd/internal/cli.TestScaleOnATerminal, stage: test-unit, took: 2, processor: 2}
-  - {test: planner.TestResume, stage: test-unit, took: 2, processor: 2}
-  - {test: planner/fleet.TestMembersComeAndGo, stage: test-unit, took: 2, processor: 2}
-  - {test: planner/fleet.TestMishapsHalfway, stage: test-unit, took: 2, processor: 2}
-  - {test: regions/kube.TestReplicasAreBackWithoutQuorate, stage: test-integration, took: 20, processor: 1}
-  - {test: dns/sync.TestTwoWritersIntoBIND, stage: test-names, took: 16, processor: 1}
-  - {test: dns/sync.TestWriterIntoBINDIsQuick, stage: test-names, took: 16, processor: 1}
-  - {test: cmd/internal/e2e.TestPipelineCommentsLongPlans, stage: test-integration, took: 4, processor: 1}
-  - {test: dns/serve.TestNotify, stage: test-names, took: 4, processor: 1}
+  - {test: planner/fleet.TestChangeTargetDuringTLSMigration, stage: test-wide, took: 4, processor: 3}
+  - {test: planner/fleet.TestDrillFaultExpiresAfterCrash, stage: test-wide, took: 3, processor: 3}
+  - {test: planner/fleet.TestRehearsalsLeakNoGoroutines, stage: test-wide, took: 2, processor: 3}
+  - {test: dns/serve.TestBINDKnotAndNSDAsSecondaries, stage: test-names, took: 15, processor: 2}
+  - {test: cmd/sandbox/internal/security.TestNodeAndClientCertificateValidation, stage: test-unit, took: 10, processor: 2}
+  - {test: planner/fleet.TestRotateCAWithLostKey, stage: test-wide, took: 8, processor: 2}
+  - {test: cmd/internal/e2e.TestPipelineIgnoresSymlinksInCheckout, stage: test-integration, took: 7, processor: 2}
+  - {test: regions/kube.TestPodCreationFailureIsReported, stage: test-integration, took: 7, processor: 2}
+  - {test: dns/rfc2136.TestGuideGrantsExactlyRequiredPermissions, stage: test-names, took: 5, processor: 2}
+  - {test: regions/kube.TestBlockEvictions, stage: test-integration, took: 5, processor: 2}
+  - {test: cmd/internal/drills.TestMeasuredBoundsContainRealOutage, stage: test-unit, took: 4, processor: 2}
+  - {test: cmd/internal/view.TestPlanAndStatusPreventLineInjection, stage: test-wide, took: 3, processor: 2}
+  - {test: planner.TestSavedPlanResumesAfterCrash, stage: test-unit, took: 3, processor: 2}
+  - {test: planner/fleet.TestExternalTemplateEditFailsRun, stage: test-wide, took: 3, processor: 2}
+  - {test: planner/fleet.TestEnableAndDisableTLS, stage: test-wide, took: 3, processor: 2}
+  - {test: regions.TestSuggestedChangeIsSufficientAndMinimal, stage: test-unit, took: 3, processor: 2}
+  - {test: regions/kube.TestBlockEvictionsPreservesAllowedEviction, stage: test-integration, took: 3, processor: 2}
+  - {test: cmd/internal/cli.TestScaleEditsFileOnlyAfterApproval, stage: test-unit, took: 2, processor: 2}
+  - {test: planner.TestScenariosResumeAfterCrash, stage: test-unit, took: 2, processor: 2}
+  - {test: planner/fleet.TestRepeatedScaleUpAndDown, stage: test-unit, took: 2, processor: 2}
+  - {test: planner/fleet.TestFailuresDuringMembershipChange, stage: test-unit, took: 2, processor: 2}
+  - {test: regions/kube.TestWakeupPodRestoresReplicasDespiteBackoff, stage: test-integration, took: 20, processor: 1}
+  - {test: dns/sync.TestConcurrentWritersWithBIND, stage: test-names, took: 16, processor: 1}
+  - {test: dns/sync.TestWriterLatencyWithBIND, stage: test-names, took: 16, processor: 1}
+  - {test: cmd/internal/e2e.TestPipelineTruncatesLongPlanComment, stage: test-integration, took: 4, processor: 1}
+  - {test: dns/serve.TestNotifyWaitsForSyncDebouncesAndRetries, stage: test-names, took: 4, processor: 1}
   - {test: dns/stub.TestDelegationInCoreDNS, stage: test-names, took: 4, processor: 1}
-  - {test: planner/fleet.TestReplaceTheAuthority, stage: test-wide, took: 4, processor: 1}
-  - {test: cmd/internal/e2e.TestPipelineLeavesOthersAlone, stage: test-integration, took: 3, processor: 1}
-  - {test: cmd/internal/view.TestDoor, stage: test-unit, took: 3, processor: 1}
-  - {test: dns/serve.TestSecondaryThatBeginsOverUDP, stage: test-names, took: 3, processor: 1}
-  - {test: regions/kube.TestARestartIsNoLastingFailure, stage: test-integration, took: 3, processor: 1}
-  - {test: regions/kube.TestProbeIsRemoved, stage: test-integration, took: 3, processor: 1}
-  - {test: cmd/internal/e2e.TestSyncTakesANewKey, stage: test-integration, took: 2, processor: 1}
-  - {test: cmd/internal/session.TestNewAuthority, stage: test-unit, took: 2, processor: 1}
-  - {test: dns/dnstest/servers.TestLinesOfAProductsOwn, stage: test-names, took: 2, processor: 1}
-  - {test: dns/dnstest/servers.TestPrimaryComesBackWithItsZone, stage: test-names, took: 2, processor: 1}
-  - {test: dns/serve.TestAnswersAreThoseOfOthers, stage: test-names, took: 2, processor: 1}
-  - {test: dns/serve.TestListIsNoWatch, stage: test-names, took: 2, processor: 1}
-  - {test: dns/serve.TestTransferPace, stage: test-names, took: 2, processor: 1}
-  - {test: planner.TestAnyPlan, stage: test-unit, took: 2, processor: 1}
-  - {test: planner.TestPerZoneOrder, stage: test-unit, took: 2, processor: 1}
-  - {test: planner/fleet.TestWindowsOfARun, stage: test-unit, took: 2, processor: 1}
-  - {test: regions/kube.TestAFailureIsEnded, stage: test-integration, took: 2, processor: 1}
+  - {test: planner/fleet.TestRotateCAResumesAfterCrash, stage: test-wide, took: 4, processor: 1}
+  - {test: cmd/internal/e2e.TestPipelineSkipsUnrelatedChanges, stage: test-integration, took: 3, processor: 1}
+  - {test: cmd/internal/view.TestSanitizingWriterEscapesControlSequences, stage: test-unit, took: 3, processor: 1}
+  - {test: dns/serve.TestNSDFallsBackFromUDPIXFRToTCP, stage: test-names, took: 3, processor: 1}
+  - {test: regions/kube.TestOneOffPodKillLeavesNoJob, stage: test-integration, took: 3, processor: 1}
+  - {test: regions/kube.TestProbeIsRemovedOnDeleteOrDeadline, stage: test-integration, took: 3, processor: 1}
+  - {test: cmd/internal/e2e.TestDNSSyncReloadsTSIGKey, stage: test-integration, took: 2, processor: 1}
+  - {test: cmd/internal/session.TestNewCARequiresConfirmation, stage: test-unit, took: 2, processor: 1}
+  - {test: dns/dnstest/servers.TestExtraConfigLines, stage: test-names, took: 2, processor: 1}
+  - {test: dns/dnstest/servers.TestPrimaryKeepsUpdatesAcrossRestarts, stage: test-names, took: 2, processor: 1}
+  - {test: dns/serve.TestAnswersMatchBINDAndKnot, stage: test-names, took: 2, processor: 1}
+  - {test: dns/serve.TestSuccessfulListDoesNotClearWatchError, stage: test-names, took: 2, processor: 1}
+  - {test: dns/serve.TestTransferEnforcesMinimumThroughput, stage: test-names, took: 2, processor: 1}
+  - {test: planner.TestRandomPlansAreValidAndConverge, stage: test-unit, took: 2, processor: 1}
+  - {test: planner.TestPerZoneRolloutOrderMatchesSingleStatefulSet, stage: test-unit, took: 2, processor: 1}
+  - {test: planner/fleet.TestUpdateRespectsMaintenanceWindows, stage: test-unit, took: 2, processor: 1}
+  - {test: regions/kube.TestEndFaultIsIdempotent, stage: test-integration, took: 2, processor: 1}
   - {test: regions/kube.TestObserveAndDeletePod, stage: test-integration, took: 2, processor: 1}
-  - {test: cmd/internal/cli.TestSavedOverridesAreSaidAgain, stage: test-unit, took: 1, processor: 1}
-  - {test: cmd/internal/drills.TestCommandProbe, stage: test-unit, took: 1, processor: 1}
-  - {test: dns/dnstest/servers.TestOptionsOfAPrimary, stage: test-names, took: 1, processor: 1}
-  - {test: dns/matrix.TestMatrix, stage: test-unit, took: 1, processor: 1}
-  - {test: dns/matrix.TestMatrixFollowsPods, stage: test-unit, took: 1, processor: 1}
+  - {test: cmd/internal/cli.TestSavedPlanOverridesMustBeRepeated, stage: test-unit, took: 1, processor: 1}
+  - {test: cmd/internal/drills.TestCommandProbeKillsChildrenAndTruncatesOutput, stage: test-unit, took: 1, processor: 1}
+  - {test: dns/dnstest/servers.TestPrimaryConfigOptions, stage: test-names, took: 1, processor: 1}
+  - {test: dns/matrix.TestMatrixReportsLookupResults, stage: test-unit, took: 1, processor: 1}
+  - {test: dns/matrix.TestMatrixRetriesWhenPodIPChanges, stage: test-unit, took: 1, processor: 1}
   - {test: dns/sync.TestWritersConverge, stage: test-unit, took: 1, processor: 1}
-  - {test: kustomize/build.TestKustomizeHasTheFunctionsThatAreLinked, stage: test-unit, took: 1, processor: 1}
-  - {test: planner.TestSavedAgainstHands, stage: test-unit, took: 1, processor: 1}
-  - {test: planner.TestSavedStale, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestEveryClusterTellsHowFarADeadRunCame, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestMembersChangeAmongLosses, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestMembersGoBesideOtherChanges, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestRandomMembers, stage: test-unit, took: 1, processor: 1}
+  - {test: kustomize/build.TestLinknameSignaturesMatchUpstream, stage: test-unit, took: 1, processor: 1}
+  - {test: planner.TestSavedPlanDetectsManualFieldEdits, stage: test-unit, took: 1, processor: 1}
+  - {test: planner.TestExternalChangeMakesSavedPlanStale, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestEveryClusterRecordsProgressOfCrashedRun, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestMembershipChangeSurvivesOutages, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestMembershipChangeWithOtherChanges, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestRandomMembershipChanges, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestReleaseCrashAtEveryWrite, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestRepairThatIsNoneAnyMore, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestReplace, stage: test-unit, took: 1, processor: 1}
-  - {test: regions.TestHostileFiles, stage: test-unit, took: 1, processor: 1}
-  - {test: cmd/internal/e2e/subprocess.TestProgramRunsAtOnce, stage: test-integration, took: 0, processor: 1}
-  - {test: dns/serve.TestBehindResolvers, stage: test-names, took: 12, processor: 0}
-  - {test: regions/kube.TestDialPodOutlivesASilentSPDY, stage: test-integration, took: 5, processor: 0}
-  - {test: cmd/internal/cli.TestServeFollowsARebuiltCluster, stage: test-unit, took: 4, processor: 0}
-  - {test: dns/serve.TestNotify, stage: test-unit, took: 4, processor: 0}
-  - {test: dns/stub.TestLoopsAreBounded, stage: test-names, took: 4, processor: 0}
-  - {test: dns/serve.TestListIsNoWatch, stage: test-unit, took: 2, processor: 0}
-  - {test: dns/serve.TestStateThatCannotBeKept, stage: test-names, took: 2, processor: 0}
-  - {test: dns/serve.TestStateThatCannotBeKept, stage: test-unit, took: 2, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestProgramRunsAtOnce, stage: test-unit, took: 1, processor: 0}
-  - {test: dns/matrix.TestMatrix, stage: test-names, took: 1, processor: 0}
-  - {test: dns/matrix.TestMatrixFollowsPods, stage: test-names, took: 1, processor: 0}
-  - {test: dns/serve.TestForwarderSecondary, stage: test-names, took: 1, processor: 0}
-  - {test: dns/serve.TestNotifyDuringARefreshThatFails, stage: test-names, took: 1, processor: 0}
-  - {test: dns/serve.TestNotifyIsAcknowledgedByTheKey, stage: test-names, took: 1, processor: 0}
-  - {test: dns/serve.TestNotifyIsAcknowledgedByTheKey, stage: test-unit, took: 1, processor: 0}
-  - {test: dns/serve.TestTransferPace, stage: test-unit, took: 1, processor: 0}
+  - {test: planner/fleet.TestSelfRecoveredReplicaIsNotRepaired, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestReplaceReplicaVolume, stage: test-unit, took: 1, processor: 1}
+  - {test: regions.TestMaliciousFilesUseBoundedResources, stage: test-unit, took: 1, processor: 1}
+  - {test: cmd/internal/e2e/subprocess.TestScriptIsExecutableDuringConcurrentForks, stage: test-integration, took: 0, processor: 1}
+  - {test: dns/serve.TestAnswersThroughRecursiveResolvers, stage: test-names, took: 12, processor: 0}
+  - {test: regions/kube.TestDialPodRecoversFromHungSPDYHandshake, stage: test-integration, took: 5, processor: 0}
+  - {test: cmd/internal/cli.TestDNSServeWatchesRebuiltCluster, stage: test-unit, took: 4, processor: 0}
+  - {test: dns/serve.TestNotifyWaitsForSyncDebouncesAndRetries, stage: test-unit, took: 4, processor: 0}
+  - {test: dns/stub.TestForwardingLoopsAreBounded, stage: test-names, took: 4, processor: 0}
+  - {test: dns/serve.TestSuccessfulListDoesNotClearWatchError, stage: test-unit, took: 2, processor: 0}
+  - {test: dns/serve.TestSaveFailureIsLoggedAndServingContinues, stage: test-names, took: 2, processor: 0}
+  - {test: dns/serve.TestSaveFailureIsLoggedAndServingContinues, stage: test-unit, took: 2, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestScriptIsExecutableDuringConcurrentForks, stage: test-unit, took: 1, processor: 0}
+  - {test: dns/matrix.TestMatrixReportsLookupResults, stage: test-names, took: 1, processor: 0}
+  - {test: dns/matrix.TestMatrixRetriesWhenPodIPChanges, stage: test-names, took: 1, processor: 0}
+  - {test: dns/serve.TestCoreDNSAsSecondary, stage: test-names, took: 1, processor: 0}
+  - {test: dns/serve.TestNotifyIsResentAfterFailedBINDRefresh, stage: test-names, took: 1, processor: 0}
+  - {test: dns/serve.TestUnsignedNotifyAckIsIgnored, stage: test-names, took: 1, processor: 0}
+  - {test: dns/serve.TestUnsignedNotifyAckIsIgnored, stage: test-unit, took: 1, processor: 0}
+  - {test: dns/serve.TestTransferEnforcesMinimumThroughput, stage: test-unit, took: 1, processor: 0}
   - {test: dns/sync.TestWritersConverge, stage: test-names, took: 1, processor: 0}
-  - {test: cmd/internal/e2e.TestAKeyIsNoticed, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/podwatch.TestJudge, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/podwatch.TestJudge, stage: test-unit, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestOnTerminalTypes, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestOnTerminalTypes, stage: test-unit, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestOutputOfAFailureHasItsStandardError, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestOutputOfAFailureHasItsStandardError, stage: test-unit, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestRunTellsHowItEnded, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestRunTellsHowItEnded, stage: test-unit, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestWaitForFindsTheLastWords, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestWaitForFindsTheLastWords, stage: test-unit, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestWaitForReadsWhileTheProgramRuns, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestWaitForReadsWhileTheProgramRuns, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e.TestPrivateKeyDetection, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/podwatch.TestAssertOneDownAtATime, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/podwatch.TestAssertOneDownAtATime, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestOutputErrorIncludesStderr, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestOutputErrorIncludesStderr, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestRunReturnsOutputAndExitCode, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestRunReturnsOutputAndExitCode, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestWaitForOutputAfterExit, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestWaitForOutputAfterExit, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestWaitForOutputOfRunningProcess, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestWaitForOutputOfRunningProcess, stage: test-unit, took: 0, processor: 0}

@@ -11,27 +11,27 @@ import (
 	"text/tabwriter"
 )
 
-const module = "quorate.dev/quorate/"
+const modulePrefix = "quorate.dev/quorate/"
 
-// span is a stage's start and end, in Unix seconds.
-type span struct {
+// stageSpan is a stage's start and end, in Unix seconds.
+type stageSpan struct {
 	stage    string
 	from, to float64
 }
 
-// list prints the costs from the measurements in dir. If costsFile is set, it also updates that file.
-func list(dir, kept string, out io.Writer) error {
-	c, err := read(dir)
+// printCostReport prints the costs from the measurements in dir. If costsFile is set, it also updates that file.
+func printCostReport(dir, costsFile string, out io.Writer) error {
+	c, err := buildCostReport(dir)
 	if err != nil {
 		return err
 	}
-	if kept != "" {
-		former, err := readCosts(kept)
+	if costsFile != "" {
+		previous, err := readCosts(costsFile)
 		if err != nil && !os.IsNotExist(err) {
 			return err
 		}
-		c = c.with(former)
-		if err := os.WriteFile(kept, c.text(), 0o644); err != nil {
+		c = c.withManualFields(previous)
+		if err := os.WriteFile(costsFile, c.formatYAML(), 0o644); err != nil {
 			return err
 		}
 	}
@@ -47,67 +47,71 @@ func list(dir, kept string, out io.Writer) error {
 	return table.Flush()
 }
 
-func read(dir string) (c costs, err error) {
-	var p processor
-	if err := opened(filepath.Join(dir, "processor"), func(in io.Reader) (err error) {
-		p, err = readProcessor(in)
+func buildCostReport(dir string) (c costReport, err error) {
+	var p cpuSamples
+	if err := withOpenFile(filepath.Join(dir, "processor"), func(in io.Reader) (err error) {
+		p, err = readCPUSamples(in)
 		return err
 	}); err != nil {
 		return c, err
 	}
-	var compiled processor // each sample is one tool invocation
-	if err := opened(filepath.Join(dir, "compiled"), func(in io.Reader) (err error) {
-		compiled, err = readProcessor(in)
+	var compiled cpuSamples // each sample is one tool invocation
+	if err := withOpenFile(filepath.Join(dir, "compiled"), func(in io.Reader) (err error) {
+		compiled, err = readCPUSamples(in)
 		return err
 	}); err != nil && !os.IsNotExist(err) {
 		return c, err
 	}
-	var spans []span
-	if err := opened(filepath.Join(dir, "stages"), func(in io.Reader) (err error) { spans, err = readSpans(in); return err }); err != nil {
+	var spans []stageSpan
+	if err := withOpenFile(filepath.Join(dir, "stages"), func(in io.Reader) (err error) {
+		spans,
+			err = readStageSpans(in)
+		return err
+	}); err != nil {
 		return c, err
 	}
 	for _, s := range spans {
-		cost := stageCost{Stage: s.stage, Took: rounded(s.to - s.from), Processor: rounded(p.between(s.from, s.to))}
+		cost := stageCost{Stage: s.stage, Took: roundSeconds(s.to - s.from), Processor: roundSeconds(p.cpuTimeBetween(s.from, s.to))}
 		var compiling float64
 		for _, call := range compiled {
 			if s.from <= call.at && call.at < s.to {
 				compiling += call.used
 			}
 		}
-		cost.Compiling = rounded(compiling)
+		cost.Compiling = roundSeconds(compiling)
 		c.Stages = append(c.Stages, cost)
 	}
-	c.Tests, err = readTests(dir, p, spans)
-	slices.SortFunc(c.Tests, dearest)
+	c.Tests, err = readTestCosts(dir, p, spans)
+	slices.SortFunc(c.Tests, compareCostliestFirst)
 	return c, err
 }
 
-// readTests returns the end-to-end tests, and all other tests that took at least a second.
-func readTests(dir string, p processor, spans []span) (tests []testCost, err error) {
+// readTestCosts returns the end-to-end tests, and all other tests that took at least a second.
+func readTestCosts(dir string, p cpuSamples, spans []stageSpan) (tests []testCost, err error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range files {
-		var events []event
-		if err := opened(file, func(in io.Reader) (err error) { events, err = readEvents(in); return err }); err != nil {
+		var events []testEvent
+		if err := withOpenFile(file, func(in io.Reader) (err error) { events, err = readTestEvents(in); return err }); err != nil {
 			return nil, err
 		}
 		if len(events) == 0 {
 			continue
 		}
-		stage := stageAt(spans, seconds(events[0].Time))
-		for t, cost := range attribute(events, p) {
-			if cost.took >= 1 || strings.Contains(t.pkg, "/e2e") {
-				name := strings.TrimPrefix(t.pkg, module) + "." + t.name
-				tests = append(tests, testCost{name, stage, rounded(cost.took), rounded(cost.processor), ""})
+		stage := stageAtTime(spans, unixSeconds(events[0].Time))
+		for t, cost := range attributeCostsToTests(events, p) {
+			if cost.wallTime >= 1 || strings.Contains(t.pkg, "/e2e") {
+				name := strings.TrimPrefix(t.pkg, modulePrefix) + "." + t.name
+				tests = append(tests, testCost{name, stage, roundSeconds(cost.wallTime), roundSeconds(cost.cpuTime), ""})
 			}
 		}
 	}
 	return tests, nil
 }
 
-func stageAt(spans []span, at float64) string {
+func stageAtTime(spans []stageSpan, at float64) string {
 	for _, s := range spans {
 		if s.from <= at && at < s.to {
 			return s.stage
@@ -116,8 +120,8 @@ func stageAt(spans []span, at float64) string {
 	return "none"
 }
 
-// readSpans parses lines with a time, "begin" or "end", and a stage name.
-func readSpans(in io.Reader) (spans []span, err error) {
+// readStageSpans parses lines with a time, "begin" or "end", and a stage name.
+func readStageSpans(in io.Reader) (spans []stageSpan, err error) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		var at float64
 		var what, stage string
@@ -125,7 +129,7 @@ func readSpans(in io.Reader) (spans []span, err error) {
 			return nil, fmt.Errorf("invalid stage start or end line %q: %w", lines.Text(), err)
 		}
 		if what == "begin" {
-			spans = append(spans, span{stage, at, at})
+			spans = append(spans, stageSpan{stage, at, at})
 		} else {
 			spans[len(spans)-1].to = at
 		}
@@ -133,7 +137,7 @@ func readSpans(in io.Reader) (spans []span, err error) {
 	return spans, nil
 }
 
-func opened(file string, read func(io.Reader) error) error {
+func withOpenFile(file string, read func(io.Reader) error) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err

@@ -27,11 +27,11 @@ func main() {
 func run(args []string) error {
 	switch {
 	case len(args) == 2 && args[0] == "watch":
-		return watch(args[1])
+		return recordCPUSamples(args[1])
 	case len(args) == 2 && args[0] == "list":
-		return list(args[1], os.Getenv("COSTS"), os.Stdout)
+		return printCostReport(args[1], os.Getenv("COSTS"), os.Stdout)
 	case len(args) > 0 && filepath.IsAbs(args[0]):
-		return compile(args, os.Getenv("QUORATE_COMPILED"))
+		return runToolAndLogCPU(args, os.Getenv("QUORATE_COMPILED"))
 	}
 	return errors.New("usage: times watch FILE | times list DIR")
 }

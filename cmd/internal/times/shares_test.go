@@ -12,32 +12,32 @@ import (
 )
 
 const (
-	root = "../../.."
-	dear = 20 // this many tests must justify their cost
+	repoRoot           = "../../.."
+	costliestTestCount = 20 // this many tests must justify their cost
 )
 
 // To keep CI fast, a new end-to-end test needs an entry in costs.yaml and must fit its stage's budget.
-func TestStagesKeepToTheirShares(t *testing.T) {
+func TestStagesStayWithinCPUBudget(t *testing.T) {
 	t.Parallel()
 	c, err := readCosts("costs.yaml")
 	assert.NilError(t, err)
 	for _, s := range c.Stages {
-		took := 0
+		cpuTime := 0
 		for _, test := range c.Tests {
 			if test.Stage == s.Stage {
-				took += test.Processor
+				cpuTime += test.Processor
 			}
 		}
-		assert.Assert(t, took <= s.Share, "the tests of %s take %d s of CPU time, with a budget of %d s: make one cheaper, or move its "+
-			"variants to make soak", s.Stage, took, s.Share)
+		assert.Assert(t, cpuTime <= s.Share, "the tests of %s take %d s of CPU time, with a budget of %d s: make one cheaper, or move its "+
+			"variants to make soak", s.Stage, cpuTime, s.Share)
 	}
-	for _, test := range c.Tests[:dear] {
+	for _, test := range c.Tests[:costliestTestCount] {
 		assert.Assert(t, test.Why != "", "%s is among the most expensive tests: explain why it is worth %d s", test.Test, test.Processor)
 	}
-	assert.Assert(t, slices.IsSortedFunc(c.Tests, dearest), "the most expensive tests must come first")
+	assert.Assert(t, slices.IsSortedFunc(c.Tests, compareCostliestFirst), "the most expensive tests must come first")
 }
 
-func TestCostsNameAllStories(t *testing.T) {
+func TestCostsFileListsAllE2ETests(t *testing.T) {
 	t.Parallel()
 	c, err := readCosts("costs.yaml")
 	assert.NilError(t, err)
@@ -49,16 +49,16 @@ func TestCostsNameAllStories(t *testing.T) {
 			}
 		}
 		slices.Sort(listed)
-		assert.DeepEqual(t, listed, testsIn(t, dir))
+		assert.DeepEqual(t, listed, listCITests(t, dir))
 	}
 }
 
-var declared = regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
+var testFuncPattern = regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 
-// testsIn returns the sorted names of a package's tests, except soak tests.
-func testsIn(t *testing.T, dir string) (names []string) {
+// listCITests returns the sorted names of a package's tests, except soak tests.
+func listCITests(t *testing.T, dir string) (names []string) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
+	files, err := filepath.Glob(filepath.Join(repoRoot, dir, "*_test.go"))
 	assert.NilError(t, err)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -66,7 +66,7 @@ func testsIn(t *testing.T, dir string) (names []string) {
 		if strings.HasPrefix(string(text), "//go:build soak") {
 			continue
 		}
-		for _, match := range declared.FindAllSubmatch(text, -1) {
+		for _, match := range testFuncPattern.FindAllSubmatch(text, -1) {
 			names = append(names, string(match[1]))
 		}
 	}

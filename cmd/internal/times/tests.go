@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// event is a line of `go test -json` (go doc test2json).
-type event struct {
+// testEvent is a line of `go test -json` (go doc test2json).
+type testEvent struct {
 	Time                  time.Time
 	Action, Package, Test string
 }
 
-func readEvents(in io.Reader) (events []event, err error) {
+func readTestEvents(in io.Reader) (events []testEvent, err error) {
 	for decoder := json.NewDecoder(in); ; {
-		var e event
+		var e testEvent
 		switch err := decoder.Decode(&e); {
 		case errors.Is(err, io.EOF):
 			return events, nil
@@ -30,51 +30,51 @@ func readEvents(in io.Reader) (events []event, err error) {
 	}
 }
 
-// cost is a test's wall-clock time, excluding pauses, and the machine's CPU time during it, which includes the test's servers. Concurrent
-// tests share the CPU time evenly.
-type cost struct{ took, processor float64 }
+// attributedCost is a test's wall-clock time, excluding pauses, and the machine's CPU time during it, which includes the test's servers.
+// Concurrent tests share the CPU time evenly.
+type attributedCost struct{ wallTime, cpuTime float64 }
 
-// attribute returns the cost of each top-level test, including its subtests.
-func attribute(events []event, p processor) map[test]cost {
-	slices.SortStableFunc(events, func(a, b event) int { return a.Time.Compare(b.Time) })
-	costs, begun := map[test]cost{}, map[test]bool{} // unfinished tests → whether they are running
+// attributeCostsToTests returns the cost of each top-level test, including its subtests.
+func attributeCostsToTests(events []testEvent, p cpuSamples) map[testID]attributedCost {
+	slices.SortStableFunc(events, func(a, b testEvent) int { return a.Time.Compare(b.Time) })
+	costs, started := map[testID]attributedCost{}, map[testID]bool{} // unfinished tests → whether they are running
 	var last float64
 	for _, e := range events {
-		now, at := seconds(e.Time), busy(begun)
-		for _, t := range at {
-			c := costs[t.top()]
-			costs[t.top()] = cost{c.took + now - last, c.processor + p.between(last, now)/float64(len(at))}
+		now, running := unixSeconds(e.Time), runningLeafTests(started)
+		for _, t := range running {
+			c := costs[t.topLevelTest()]
+			costs[t.topLevelTest()] = attributedCost{c.wallTime + now - last, c.cpuTime + p.cpuTimeBetween(last, now)/float64(len(running))}
 		}
 		last = now
-		switch t := (test{e.Package, e.Test}); e.Action {
+		switch t := (testID{e.Package, e.Test}); e.Action {
 		case "run", "cont":
-			begun[t] = true
+			started[t] = true
 		case "pause":
-			begun[t] = false
+			started[t] = false
 		default: // pass, fail, skip
-			delete(begun, t)
+			delete(started, t)
 		}
 	}
 	return costs
 }
 
-// test identifies a test or subtest.
-type test struct{ pkg, name string }
+// testID identifies a test or subtest.
+type testID struct{ pkg, name string }
 
-func (t test) top() test {
+func (t testID) topLevelTest() testID {
 	name, _, _ := strings.Cut(t.name, "/")
-	return test{t.pkg, name}
+	return testID{t.pkg, name}
 }
 
-// busy returns the running tests that are not waiting for a subtest.
-func busy(begun map[test]bool) (out []test) {
-	waiting := map[test]bool{}
-	for t := range begun {
+// runningLeafTests returns the running tests that are not waiting for a subtest.
+func runningLeafTests(started map[testID]bool) (out []testID) {
+	waiting := map[testID]bool{}
+	for t := range started {
 		for at := strings.LastIndex(t.name, "/"); at > 0; at = strings.LastIndex(t.name[:at], "/") {
-			waiting[test{t.pkg, t.name[:at]}] = true
+			waiting[testID{t.pkg, t.name[:at]}] = true
 		}
 	}
-	for t, runs := range begun {
+	for t, runs := range started {
 		if runs && !waiting[t] {
 			out = append(out, t)
 		}

@@ -11,13 +11,13 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-func TestCredentials(t *testing.T) {
-	c := NewCredentials("bank")
+func TestDNSCredentialListOutput(t *testing.T) {
+	c := NewDNSCredentialList("bank")
 	c.Add("use1", "euw1", CredentialIssued, time.Date(2027, 2, 20, 1, 0, 0, 0, time.FixedZone("", 3600)))
 	c.Add("euw1", "use1", CredentialMissing, time.Time{})
 	var text, doc bytes.Buffer
-	c.Text(&text)
-	if err := c.JSON(&doc); err != nil {
+	c.WriteText(&text)
+	if err := c.WriteJSON(&doc); err != nil {
 		t.Fatal(err)
 	}
 	if want := "use1  watches euw1  issued   expires 2027-02-20T00:00:00Z\neuw1  watches use1  " +

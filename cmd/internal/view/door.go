@@ -9,66 +9,66 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Door wraps all writes to standard output, standard error and logs, which include untrusted text from servers, pods and databases. It
-// escapes terminal control and bidirectional characters, such as \u001b for ESC. These are JSON escapes, so a JSON document keeps its
-// meaning.
-type Door struct{ to io.Writer }
+// SanitizingWriter wraps all writes to standard output, standard error and logs, which include untrusted text from servers, pods and
+// databases. It escapes terminal control and bidirectional characters, such as \u001b for ESC. These are JSON escapes, so a JSON document
+// keeps its meaning.
+type SanitizingWriter struct{ to io.Writer }
 
-// NewDoor wraps a terminal, file or pipe.
-func NewDoor(to io.Writer) Door { return Door{to} }
+// NewSanitizingWriter wraps a terminal, file or pipe.
+func NewSanitizingWriter(to io.Writer) SanitizingWriter { return SanitizingWriter{to} }
 
-var _ io.Writer = Door{}
+var _ io.Writer = SanitizingWriter{}
 
 // Write writes text, which must not end in the middle of a character.
-func (d Door) Write(text []byte) (int, error) {
-	if _, err := io.WriteString(d.to, harmless(string(text))); err != nil {
+func (d SanitizingWriter) Write(text []byte) (int, error) {
+	if _, err := io.WriteString(d.to, sanitizeText(string(text))); err != nil {
 		return 0, err
 	}
 	return len(text), nil
 }
 
-// drawn sanitizes the text of a live display, whose output bypasses the SanitizingWriter.
-func drawn(text string) tea.View {
-	v := tea.NewView(harmless(text))
+// newSanitizedView sanitizes the text of a live display, whose output bypasses the SanitizingWriter.
+func newSanitizedView(text string) tea.View {
+	v := tea.NewView(sanitizeText(text))
 	v.DisableBracketedPasteMode = true
 	return v
 }
 
-// own distinguishes quorate's colour sequences from those in untrusted text. It selects the default font, so it has no visible effect
-// (SGR 10, ECMA-48 section 8.3.117).
-const own = "\x1b[10m"
+// trustedColourPrefix distinguishes quorate's colour sequences from those in untrusted text. It selects the default font, so it has no
+// visible effect (SGR 10, ECMA-48 section 8.3.117).
+const trustedColourPrefix = "\x1b[10m"
 
-func colour(code string) string { return own + "\x1b[" + code + "m" }
+func colourSequence(code string) string { return trustedColourPrefix + "\x1b[" + code + "m" }
 
-// harmless escapes all control sequences except quorate's colours.
-func harmless(text string) string { return coloured(text, regions.Harmless) }
+// sanitizeText escapes all control sequences except quorate's colours.
+func sanitizeText(text string) string { return sanitizeKeepingColours(text, regions.SafeText) }
 
-// unbroken is like sanitizeText, but also keeps untrusted text from starting a new line.
-func unbroken(line string) string { return coloured(line, regions.OneLine) }
+// sanitizeLine is like sanitizeText, but also keeps untrusted text from starting a new line.
+func sanitizeLine(line string) string { return sanitizeKeepingColours(line, regions.SafeLine) }
 
-func coloured(text string, show func(string) string) string {
+func sanitizeKeepingColours(text string, escape func(string) string) string {
 	var out strings.Builder
 	for {
-		at := strings.Index(text, own)
+		at := strings.Index(text, trustedColourPrefix)
 		if at < 0 {
-			return out.String() + show(text)
+			return out.String() + escape(text)
 		}
-		painted := ownColour(text[at:])
-		if painted == "" {
-			painted = own
-			out.WriteString(show(text[:at+len(own)]))
+		sequence := leadingTrustedColour(text[at:])
+		if sequence == "" {
+			sequence = trustedColourPrefix
+			out.WriteString(escape(text[:at+len(trustedColourPrefix)]))
 		} else {
-			out.WriteString(show(text[:at]) + painted)
+			out.WriteString(escape(text[:at]) + sequence)
 		}
-		text = text[at+len(painted):]
+		text = text[at+len(sequence):]
 	}
 }
 
-// ownColour returns the quorate colour sequence that text starts with, or "".
-func ownColour(text string) string {
-	if strings.HasPrefix(text, own) {
-		for _, code := range []string{plain, faint, bold, red, green, yellow} {
-			if sequence := colour(code); strings.HasPrefix(text, sequence) {
+// leadingTrustedColour returns the quorate colour sequence that text starts with, or "".
+func leadingTrustedColour(text string) string {
+	if strings.HasPrefix(text, trustedColourPrefix) {
+		for _, code := range []string{ansiReset, ansiFaint, ansiBold, ansiRed, ansiGreen, ansiYellow} {
+			if sequence := colourSequence(code); strings.HasPrefix(text, sequence) {
 				return sequence
 			}
 		}

@@ -12,74 +12,74 @@ import (
 	"quorate.dev/quorate/planner/fleet"
 )
 
-// Expected prints the simulated result of a failure.
-func Expected(out io.Writer, style Style, o fleet.Outcome) {
-	style.text(out, "Simulated result: "+Service(o), 0)
+// WriteSimulatedFailure prints the simulated result of a failure.
+func WriteSimulatedFailure(out io.Writer, style Style, o fleet.ScenarioOutcome) {
+	style.writeWrapped(out, "Simulated result: "+DescribeAvailability(o), 0)
 }
 
-// Course prints the simulated duration of a plan and any loss of quorum.
-func Course(out io.Writer, style Style, c fleet.Course) {
+// WriteSimulatedRun prints the simulated duration of a plan and any loss of quorum.
+func WriteSimulatedRun(out io.Writer, style Style, c fleet.RunTiming) {
 	text := "the database keeps quorum throughout"
 	if c.Outage > 0 {
-		text = "the database loses quorum for " + Briefly(c.Outage)
+		text = "the database loses quorum for " + FormatDuration(c.Outage)
 	}
-	style.text(out, "Simulated result: the run takes "+Briefly(c.Took)+", and "+text+".", 0)
+	style.writeWrapped(out, "Simulated result: the run takes "+FormatDuration(c.Took)+", and "+text+".", 0)
 }
 
-// Drill prints a drill's summary, its verdict with reasons, and each probe's results.
-func Drill(t Terms, sentence string, verdict drill.Verdict, reasons []string, found drill.Finding) {
+// WriteDrillResult prints a drill's summary, its verdict with reasons, and each probe's results.
+func WriteDrillResult(t OutputOptions, sentence string, verdict drill.Verdict, reasons []string, result drill.Measurements) {
 	if t.JSON {
 		_ = json.NewEncoder(t.Out).Encode(struct { // write errors are reported when the command exits
-			FormatVersion string          `json:"format_version"`
-			Type          string          `json:"type"`
-			Sentence      string          `json:"sentence"`
-			Verdict       drill.Verdict   `json:"verdict"`
-			Reasons       []string        `json:"reasons,omitempty"`
-			Recovered     drill.Recovery  `json:"recovered"`
-			Times         drill.Times     `json:"times"`
-			Accounts      []drill.Account `json:"accounts"`
-			Writes        *drill.Writes   `json:"writes,omitempty"`
+			FormatVersion string              `json:"format_version"`
+			Type          string              `json:"type"`
+			Sentence      string              `json:"sentence"`
+			Verdict       drill.Verdict       `json:"verdict"`
+			Reasons       []string            `json:"reasons,omitempty"`
+			Recovered     drill.Recovery      `json:"recovered"`
+			Times         drill.Timeline      `json:"times"`
+			Accounts      []drill.ProbeReport `json:"accounts"`
+			Writes        *drill.WriteAudit   `json:"writes,omitempty"`
 		}{
-			planner.FormatVersion, "drill", sentence, verdict, reasons, drill.Recovered(found.Accounts, found.Times), found.Times,
-			found.Accounts,
-			found.Writes,
+			planner.FormatVersion, "drill", sentence, verdict, reasons, drill.MeasureRecovery(result.Accounts, result.Times), result.Times,
+			result.Accounts,
+			result.Writes,
 		})
 		return
 	}
-	t.Style.text(t.Out, sentence, 0)
-	text := t.Style.verdict(string(verdict), "The drill "+verdict.String())
+	t.Style.writeWrapped(t.Out, sentence, 0)
+	text := t.Style.paintVerdict(string(verdict), "The drill "+verdict.String())
 	if len(reasons) > 0 {
 		text += ": " + strings.Join(reasons, "; ")
 	}
-	t.Style.text(t.Out, text+".", 0)
-	if writes := Writes(found.Writes); writes != "" {
-		t.Style.text(t.Out, "Writes: "+writes+".", 0)
+	t.Style.writeWrapped(t.Out, text+".", 0)
+	if writes := DescribeWriteLoss(result.Writes); writes != "" {
+		t.Style.writeWrapped(t.Out, "Writes: "+writes+".", 0)
 	}
 	rows := [][]string{{"PROBE", "FROM", "SAMPLES", "DOWNTIME", "ERROR"}}
-	for _, a := range found.Accounts {
+	for _, a := range result.Accounts {
 		from := a.From
 		if from == "" {
 			from = "this machine"
 		}
 		if len(a.Outages) == 0 {
-			rows = append(rows, []string{a.Probe, from, fmt.Sprint(a.Samples), Unseen(a), ""})
+			rows = append(rows, []string{a.Probe, from, fmt.Sprint(a.Samples), DescribeNoDowntime(a), ""})
 		}
 		for _, o := range a.Outages {
-			rows = append(rows, []string{a.Probe, from, fmt.Sprint(a.Samples), Lasted(o), o.Error})
+			rows = append(rows, []string{a.Probe, from, fmt.Sprint(a.Samples), DescribeOutageDuration(o), o.Error})
 		}
 	}
-	t.Style.headedTable(t.Out, "  ", rows)
+	t.Style.writeTableWithHeader(t.Out, "  ", rows)
 }
 
-func (s Style) verdict(verdict, text string) string {
+func (s Style) paintVerdict(verdict, text string) string {
 	if verdict == string(drill.Passed) {
-		return s.paint(green, text)
+		return s.colourise(ansiGreen, text)
 	}
-	return s.paint(red, text)
+	return s.colourise(ansiRed, text)
 }
 
-// Writes summarises a drill's acknowledged and lost writes. It returns "" if w is nil.
-func Writes(w *drill.Writes) string {
+// DescribeWriteLoss summarises a drill's acknowledged and lost writes. It returns "" if w is nil.
+func DescribeWriteLoss(w *drill.WriteAudit) string {
 	switch {
 	case w == nil:
 		return ""
@@ -93,23 +93,27 @@ func Writes(w *drill.Writes) string {
 	return fmt.Sprintf("%d acknowledged, %d lost", w.Acknowledged, w.Lost)
 }
 
-// Unseen gives the resolution of a probe that observed no outage.
-func Unseen(a drill.Account) string { return "none observed (resolution " + AtMost(a.Unseen) + ")" }
+// DescribeNoDowntime gives the resolution of a probe that observed no outage.
+func DescribeNoDowntime(a drill.ProbeReport) string {
+	return "none observed (resolution " + FormatUpperBound(a.Unseen) + ")"
+}
 
-// Lasted gives the measured bounds of an outage.
-func Lasted(o drill.Outage) string {
-	most, known := o.Most()
+// DescribeOutageDuration gives the measured bounds of an outage.
+func DescribeOutageDuration(o drill.Outage) string {
+	upperBound, known := o.MaxDuration()
 	if !known {
-		return "more than " + AtLeast(o.Least())
+		return "more than " + FormatLowerBound(o.MinDuration())
 	}
-	return AtLeast(o.Least()) + " to " + AtMost(most)
+	return FormatLowerBound(o.MinDuration()) + " to " + FormatUpperBound(upperBound)
 }
 
 // Bounds are rounded outwards, so that they contain the measured value.
-const tenth = 100 * time.Millisecond
+const boundPrecision = 100 * time.Millisecond
 
-// AtLeast rounds down to a tenth of a second.
-func AtLeast(d time.Duration) string { return d.Truncate(tenth).String() }
+// FormatLowerBound rounds down to a tenth of a second.
+func FormatLowerBound(d time.Duration) string { return d.Truncate(boundPrecision).String() }
 
-// AtMost rounds up to a tenth of a second.
-func AtMost(d time.Duration) string { return (d + tenth - 1).Truncate(tenth).String() }
+// FormatUpperBound rounds up to a tenth of a second.
+func FormatUpperBound(d time.Duration) string {
+	return (d + boundPrecision - 1).Truncate(boundPrecision).String()
+}

@@ -12,12 +12,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestDrillsInOneSentence(t *testing.T) {
+func TestDrillOutputStartsWithSummarySentence(t *testing.T) {
 	t.Parallel()
 	at := func(seconds int) time.Time { return time.Date(2026, 12, 23, 14, 2, seconds, 0, time.UTC) }
-	found := drill.Finding{
-		Times: drill.Times{Begun: at(0), Struck: at(10), Ended: at(40), Whole: at(50)}, Writes: &drill.Writes{Acknowledged: 55},
-		Accounts: []drill.Account{
+	found := drill.Measurements{
+		Times: drill.Timeline{Begun: at(0), Struck: at(10), Ended: at(40), Whole: at(50)}, Writes: &drill.WriteAudit{Acknowledged: 55},
+		Accounts: []drill.ProbeReport{
 			{Probe: "the database", From: "us-west1", Samples: 60, Unseen: 1150 * time.Millisecond},
 			{Probe: "the database", From: "europe-west1", Samples: 60, Unseen: 1100 * time.Millisecond, Outages: []drill.Outage{{
 				After: at(10), Failed: at(11), Failing: at(13), Before: at(14), Samples: 3, Error: "connection refused",
@@ -29,17 +29,17 @@ func TestDrillsInOneSentence(t *testing.T) {
 		WritesLost: new(0),
 		Least:      3 * time.Second, Most: 4 * time.Second,
 	}
-	note := regions.DrillNote{Run: "run", Who: "ana@laptop", Asked: regions.AskedDatabase, Audited: true, Acknowledged: 55}
-	note.Gap, note.Failed = drill.Gap(found.Accounts, found.Times)
-	sentence := drill.Sentence(record, note)
-	for _, width := range widths() {
+	note := regions.DrillNote{Run: "run", Who: "ana@laptop", Asked: regions.ProbedDatabaseOnly, Audited: true, Acknowledged: 55}
+	note.Gap, note.Failed = drill.MaxDowntime(found.Accounts, found.Times)
+	sentence := drill.FormatSummary(record, note)
+	for _, width := range testTerminalWidths() {
 		var out bytes.Buffer
-		terms := Terms{Out: &out, Style: Style{Width: width}}
-		Drill(terms, sentence, drill.Passed, nil, found)
+		options := OutputOptions{Out: &out, Style: Style{Width: width}}
+		WriteDrillResult(options, sentence, drill.Passed, nil, found)
 		fmt.Fprintln(&out)
-		Drills(terms, []regions.DrillRecord{record})
+		WriteDrillHistory(options, []regions.DrillRecord{record})
 		fmt.Fprintln(&out)
-		DrillTrends(terms, sentence, drill.Trends([]regions.DrillRecord{record}))
+		WriteDrillTrends(options, sentence, drill.Trends([]regions.DrillRecord{record}))
 		golden.Assert(t, out.String(), fmt.Sprintf("drill-%d.golden", width))
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestDirection(t *testing.T) {
+func TestTrendIgnoresMeasurementNoise(t *testing.T) {
 	t.Parallel()
 	const second = time.Second
 	for want, test := range map[string]struct {
@@ -22,13 +22,14 @@ func TestDirection(t *testing.T) {
 		"unchanged": {new(5 * second), regions.DrillRecord{Least: 6 * second, Most: 10 * second}},
 		"faster":    {new(5 * second), regions.DrillRecord{Least: second, Most: 2 * second}},
 	} {
-		assert.Equal(t, direction(drill.Trend{Before: test.before, Latest: test.latest}), want)
+		assert.Equal(t, describeTrend(drill.Trend{Before: test.before, Latest: test.latest}), want)
 	}
-	assert.Equal(t, direction(drill.Trend{Before: new(5 * second), Latest: regions.DrillRecord{Never: true}}), "slower")
+	assert.Equal(t, describeTrend(drill.Trend{Before: new(5 * second), Latest: regions.DrillRecord{Never: true}}), "slower")
 }
 
-func TestBoundsAreRoundedOutwards(t *testing.T) {
+func TestDowntimeBoundsAreRoundedOutwards(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, Unseen(drill.Account{Unseen: 2130 * time.Millisecond}), "none observed (resolution 2.2s)")
-	assert.Equal(t, again(regions.DrillRecord{Least: 2190 * time.Millisecond, Most: 3010 * time.Millisecond}), "2.1s to 3.1s")
+	assert.Equal(t, DescribeNoDowntime(drill.ProbeReport{Unseen: 2130 * time.Millisecond}), "none observed (resolution 2.2s)")
+	assert.Equal(t, describeRecoveryTime(regions.DrillRecord{Least: 2190 * time.Millisecond, Most: 3010 * time.Millisecond}),
+		"2.1s to 3.1s")
 }

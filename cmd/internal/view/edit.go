@@ -9,16 +9,16 @@ import (
 	"quorate.dev/quorate/regions/edit"
 )
 
-// Edit is a proposed change to a topology file.
-type Edit struct {
+// TopologyEdit is a proposed change to a topology file.
+type TopologyEdit struct {
 	File     string        `json:"file"`
 	Replicas []edit.Change `json:"replicas"` // the requested counts, including unchanged ones
 	Lines    []edit.Line   `json:"lines"`    // the lines that differ
 }
 
-// EditText prints the replica counts, followed by the diff of the file.
-func EditText(w io.Writer, s Style, e Edit) {
-	fmt.Fprintln(w, s.paint(bold, "Changes to "+e.File))
+// WriteEditText prints the replica counts, followed by the diff of the file.
+func WriteEditText(w io.Writer, s Style, e TopologyEdit) {
+	fmt.Fprintln(w, s.colourise(ansiBold, "Changes to "+e.File))
 	rows := make([][]string, 0, len(e.Replicas))
 	for _, c := range e.Replicas {
 		name := c.Cluster
@@ -31,40 +31,40 @@ func EditText(w io.Writer, s Style, e Edit) {
 		}
 		rows = append(rows, []string{name, text})
 	}
-	Style{}.table(w, rows)
+	Style{}.writeIndentedTable(w, rows)
 	if len(e.Lines) > 0 {
 		fmt.Fprintln(w)
 	}
 	for _, l := range e.Lines {
 		number := fmt.Sprintf("%5d", l.Number)
 		if !l.Added {
-			fmt.Fprintf(w, "  %s %s\n", s.paint(faint, number), s.paint(red, "- "+l.Before))
+			fmt.Fprintf(w, "  %s %s\n", s.colourise(ansiFaint, number), s.colourise(ansiRed, "- "+l.Before))
 		}
-		fmt.Fprintf(w, "  %s %s\n", s.paint(faint, number), s.paint(green, "+ "+l.After))
+		fmt.Fprintf(w, "  %s %s\n", s.colourise(ansiFaint, number), s.colourise(ansiGreen, "+ "+l.After))
 	}
 	fmt.Fprintln(w)
 }
 
-// EditDocument prints an edit and the resulting plan as one document.
-func EditDocument(w io.Writer, e Edit, p *planner.Plan) error {
-	return document(w, struct {
+// WriteEditJSON prints an edit and the resulting plan as one document.
+func WriteEditJSON(w io.Writer, e TopologyEdit, p *planner.Plan) error {
+	return writeJSONDocument(w, struct {
 		FormatVersion string        `json:"format_version"`
-		Edit          Edit          `json:"edit"`
+		Edit          TopologyEdit  `json:"edit"`
 		Plan          *planner.Plan `json:"plan"`
-	}{planner.FormatVersion, e.listed(), p})
+	}{planner.FormatVersion, e.withNonNilSlices(), p})
 }
 
-// EditLine prints an edit as the first JSON line of a run.
-func EditLine(w io.Writer, e Edit) error {
+// WriteEditJSONLine prints an edit as the first JSON line of a run.
+func WriteEditJSONLine(w io.Writer, e TopologyEdit) error {
 	return json.NewEncoder(w).Encode(struct {
-		FormatVersion string `json:"format_version"`
-		Type          string `json:"type"`
-		Edit          Edit   `json:"edit"`
-	}{planner.FormatVersion, "edit", e.listed()})
+		FormatVersion string       `json:"format_version"`
+		Type          string       `json:"type"`
+		Edit          TopologyEdit `json:"edit"`
+	}{planner.FormatVersion, "edit", e.withNonNilSlices()})
 }
 
-// listed avoids null in JSON.
-func (e Edit) listed() Edit {
+// withNonNilSlices avoids null in JSON.
+func (e TopologyEdit) withNonNilSlices() TopologyEdit {
 	if e.Replicas == nil {
 		e.Replicas = []edit.Change{}
 	}

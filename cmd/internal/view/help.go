@@ -7,26 +7,26 @@ import (
 	"strings"
 )
 
-// description matches the text before the description of a flag or command.
-var description = regexp.MustCompile(`^ *\S.*?\s{2,}`)
+// helpDescriptionPrefix matches the text before the description of a flag or command.
+var helpDescriptionPrefix = regexp.MustCompile(`^ *\S.*?\s{2,}`)
 
-// Help prints a command's help. On a terminal it wraps lines, except for usage and examples, which users copy.
-func Help(w io.Writer, s Style, text string) {
+// WriteHelp prints a command's help. On a terminal it wraps lines, except for usage and examples, which users copy.
+func WriteHelp(w io.Writer, s Style, text string) {
 	if s.Width == 0 {
 		_, _ = io.WriteString(w, text)
 		return
 	}
-	explained, lists, found := strings.Cut(text, "\n\nUsage:\n")
+	intro, lists, found := strings.Cut(text, "\n\nUsage:\n")
 	if !found {
 		_, _ = io.WriteString(w, text)
 		return
 	}
-	for paragraph := range strings.SplitSeq(explained, "\n\n") {
+	for paragraph := range strings.SplitSeq(intro, "\n\n") {
 		if strings.Contains("\n"+paragraph, "\n ") { // a list or an example
 			fmt.Fprintln(w, paragraph+"\n")
 			continue
 		}
-		s.text(w, strings.ReplaceAll(paragraph, "\n", " "), 0)
+		s.writeWrapped(w, strings.ReplaceAll(paragraph, "\n", " "), 0)
 		fmt.Fprintln(w)
 	}
 	heading := "Usage:"
@@ -39,6 +39,6 @@ func Help(w io.Writer, s Style, text string) {
 			fmt.Fprintln(w, line)
 			continue
 		}
-		s.text(w, line, len(description.FindString(line)))
+		s.writeWrapped(w, line, len(helpDescriptionPrefix.FindString(line)))
 	}
 }

@@ -17,17 +17,17 @@ func TestHistoryOrderAndProgress(t *testing.T) {
 	certificates := regions.Change{Kind: regions.ChangeCertificates}
 	removal := regions.Change{Kind: regions.ChangeReplicas, Where: "use1", From: "4", To: "3"}
 	planned := []regions.Change{version, storage, certificates, removal}
-	runOf := func(outcome regions.Outcome, recorded []regions.RunChanges) Run {
+	runOf := func(outcome regions.Outcome, recorded []regions.RunChanges) RecordedRun {
 		runs := []regions.KnownRun{{RunRecord: regions.RunRecord{ID: "run", Outcome: outcome}}}
-		regions.Recall([]regions.ClusterState{{Record: regions.Record{Changes: recorded}}}, runs)
+		regions.FillRunChanges([]regions.ClusterState{{Record: regions.StateConfigMap{Changes: recorded}}}, runs)
 		return NewHistory("bank", nil, runs, time.Time{}, func(string) string { return "" }).Runs[0]
 	}
 
-	done := runOf(regions.OutcomeDone, regions.WithChanges(nil, "run", planned))
+	done := runOf(regions.OutcomeDone, regions.PrependRunChanges(nil, "run", planned))
 	assert.DeepEqual(t, done.Changes, []regions.Change{removal, storage, version, certificates})
-	assert.Equal(t, done.brief(1), regions.Brief(done.Changes, 2))
+	assert.Equal(t, done.summariseChanges(1), regions.SummarizeChanges(done.Changes, 2))
 
-	killed := runOf("", regions.WithProgress(nil, "run", planned, []regions.ChangeProgress{
+	killed := runOf("", regions.PrependRunProgress(nil, "run", planned, []regions.ChangeProgress{
 		regions.ChangePlanned, regions.ChangeStarted, regions.ChangePlanned, regions.ChangeDone,
 	}))
 	assert.DeepEqual(t, killed.Incomplete, []regions.Change{storage})

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func widths() []int { return []int{80, 160} }
+func testTerminalWidths() []int { return []int{80, 160} }
 
 func TestHistoryText(t *testing.T) {
 	t.Parallel()
@@ -26,7 +26,7 @@ func TestHistoryText(t *testing.T) {
 			Summary: "3 objects to update, 9 replicas to restart",
 		}}
 	}
-	growth := func(cluster string) regions.Change {
+	scaleUp := func(cluster string) regions.Change {
 		return regions.Change{Kind: regions.ChangeReplicas, Where: cluster, From: "3", To: "4"}
 	}
 	removal := func(cluster string) regions.Change {
@@ -35,22 +35,22 @@ func TestHistoryText(t *testing.T) {
 	version := regions.Change{Kind: regions.ChangeVersion, From: "v25.4.3", To: "v25.4.4"}
 	runs := []regions.KnownRun{
 		run(1, "quorate region evacuate", "", regions.Change{Kind: regions.ChangeEvacuated, Where: "us-east1"}),
-		run(2, "quorate apply", regions.OutcomeFailed, version, regions.Change{Kind: regions.ChangeResources}, growth("use1"),
-			growth("usw1"),
-			growth("euw1")),
+		run(2, "quorate apply", regions.OutcomeFailed, version, regions.Change{Kind: regions.ChangeResources}, scaleUp("use1"),
+			scaleUp("usw1"),
+			scaleUp("euw1")),
 		run(20, "quorate restart", regions.OutcomeInterrupted, regions.Change{Kind: regions.ChangeRestarted, Where: "usw1"}),
 		run(30, "quorate certs renew", regions.OutcomeDone, regions.Change{Kind: regions.ChangeCertificates}),
-		run(35, "quorate apply", regions.OutcomeDone, version, regions.Change{Kind: regions.ChangeResources}, growth("apne1"),
+		run(35, "quorate apply", regions.OutcomeDone, version, regions.Change{Kind: regions.ChangeResources}, scaleUp("apne1"),
 			removal("use1"), removal("usw1"), removal("euw1"), removal("euw4")), // removals are never truncated
 		run(40, "quorate apply", regions.OutcomeDone), // recorded by an older version
 		run(50, "quorate apply", regions.OutcomeDone, regions.Change{Kind: regions.ChangeInstalled, To: "v25.4.3"}),
 	}
 	h := NewHistory("bank", nil, runs, now, func(string) string { return "" })
-	for _, width := range widths() {
+	for _, width := range testTerminalWidths() {
 		var out bytes.Buffer
-		h.Text(&out, Style{Width: width})
+		h.WriteText(&out, Style{Width: width})
 		fmt.Fprintln(&out)
-		h.Runs[1].Detail(&out, Style{Width: width})
+		h.Runs[1].WriteDetails(&out, Style{Width: width})
 		golden.Assert(t, out.String(), fmt.Sprintf("history-%d.golden", width))
 	}
 }

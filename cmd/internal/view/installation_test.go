@@ -13,19 +13,19 @@ import (
 )
 
 // A first installation shows no failure while replicas are only pending or starting. A replica that fails later is marked.
-func TestInstallationIsNoFailure(t *testing.T) {
+func TestInstallationIsNotShownAsFailure(t *testing.T) {
 	t.Parallel()
 	r := newRunState(&planner.Plan{Deployment: "bank", Steps: []planner.Step{{ID: "ready"}}})
-	show := func(slack int, states ...rollout.ReplicaState) string {
-		health := &rollout.Health{Exposure: regions.Exposure{Slack: slack}}
+	show := func(quorumMargin int, states ...rollout.ReplicaState) string {
+		health := &rollout.Health{Exposure: regions.FaultTolerance{Slack: quorumMargin}}
 		for i, state := range states {
 			health.Replicas = append(health.Replicas, rollout.ReplicaHealth{
-				ID: bank("use1", i), Region: "east", State: state,
+				ID: bankReplica("use1", i), Region: "east", State: state,
 				Updated: true,
 			})
 		}
-		r.take(rollout.Event{Type: rollout.EventHealth, Health: health})
-		return r.picture(Style{}, pictureTime, 40) + "\n" + r.heartbeat(pictureTime) + "\n"
+		r.applyEvent(rollout.Event{Type: rollout.EventHealth, Health: health})
+		return r.renderFrame(Style{}, sampleRunStart, 40) + "\n" + r.heartbeatText(sampleRunStart) + "\n"
 	}
 	golden.Assert(t, show(-2, rollout.ReplicaStarting, rollout.ReplicaAbsent), "installation.golden")
 	assert.Check(t, strings.Contains(show(-2, rollout.ReplicaFailing, rollout.ReplicaAbsent), "✗ bank-0"))
@@ -33,11 +33,11 @@ func TestInstallationIsNoFailure(t *testing.T) {
 	later := show(-1, rollout.ReplicaServing, rollout.ReplicaAbsent)
 	assert.Check(t, strings.Contains(later, "✗ bank-1") && strings.Contains(later, "no quorum"), later)
 
-	s := newScene(t)
-	workScenes()["installing-without-quorum"].edit(s)
+	s := newStatusFixture(t)
+	activeRunStatusCases()["installing-without-quorum"].edit(s)
 	var out strings.Builder
-	s.status().Text(&out, Style{Colour: true})
-	assert.Check(t, !strings.Contains(out.String(), colour(red)) && !strings.Contains(out.String(), "quorum"), out.String())
+	s.buildStatus().WriteText(&out, Style{Colour: true})
+	assert.Check(t, !strings.Contains(out.String(), colourSequence(ansiRed)) && !strings.Contains(out.String(), "quorum"), out.String())
 }
 
 func TestOperationNames(t *testing.T) {
@@ -50,7 +50,7 @@ func TestOperationNames(t *testing.T) {
 		"Evacuation": hook(planner.HookEvacuated), "Region restore": hook(planner.HookRestored),
 		"Drill run": {Steps: []planner.Step{{Kind: planner.KindFault}}},
 	} {
-		assert.Check(t, operation(plan, false) == want, "%s, want %s", operation(plan, false), want)
+		assert.Check(t, operationName(plan, false) == want, "%s, want %s", operationName(plan, false), want)
 	}
 }
 
@@ -61,5 +61,5 @@ func TestResultsOmitSkippedSteps(t *testing.T) {
 		return planner.Step{ID: id, Kind: planner.KindRestart, Payload: planner.Payload{Targets: make([]regions.ReplicaID, 1)}}
 	}
 	plan := &planner.Plan{Steps: []planner.Step{restart("a"), restart("b"), restart("c")}}
-	assert.Equal(t, results(plan, map[string]bool{"a": true}), "2 replicas restarted")
+	assert.Equal(t, describeRunResults(plan, map[string]bool{"a": true}), "2 replicas restarted")
 }

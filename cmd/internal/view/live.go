@@ -10,97 +10,97 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// live is the status area below a run's progress lines. It is redrawn every second and on every event.
-type live struct {
+// liveDisplay is the status area below a run's progress lines. It is redrawn every second and on every event.
+type liveDisplay struct {
 	program *tea.Program
 	screen  *Screen
-	ended   sync.WaitGroup
+	running sync.WaitGroup
 }
 
-// startLive does not read the keyboard, so Ctrl-C remains a signal.
-func startLive(screen *Screen, style Style, state *runState, now func() time.Time) *live {
-	l := &live{screen: screen}
-	l.program = tea.NewProgram(liveModel{style: style, state: state, now: now, height: defaultHeight},
+// startLiveDisplay does not read the keyboard, so Ctrl-C remains a signal.
+func startLiveDisplay(screen *Screen, style Style, state *runState, now func() time.Time) *liveDisplay {
+	l := &liveDisplay{screen: screen}
+	l.program = tea.NewProgram(liveDisplayModel{style: style, state: state, now: now, height: defaultTerminalHeight},
 		tea.WithInput(nil), tea.WithOutput(screen.file), tea.WithoutSignalHandler())
-	l.ended.Go(func() {
+	l.running.Go(func() {
 		_, _ = l.program.Run() // a closed terminal ends the display, not the run
-		screen.show(nil)
+		screen.redirectOutput(nil)
 	})
-	screen.show(l.print)
+	screen.redirectOutput(l.printAbove)
 	return l
 }
 
-// print prints text above the display, in order. Program.Println would block forever once the program has exited.
-func (l *live) print(text string) {
-	style := Style{Width: l.screen.columns()}
-	var broken strings.Builder
+// printAbove prints text above the display, in order. Program.Println would block forever once the program has exited.
+func (l *liveDisplay) printAbove(text string) {
+	style := Style{Width: l.screen.terminalWidth()}
+	var wrapped strings.Builder
 	for line := range strings.Lines(text) {
-		style.text(&broken, strings.TrimRight(line, "\n"), narrationHang)
+		style.writeWrapped(&wrapped, strings.TrimRight(line, "\n"), progressHangingIndent)
 	}
-	l.program.Send(tea.Println(strings.TrimSuffix(broken.String(), "\n"))())
+	l.program.Send(tea.Println(strings.TrimSuffix(wrapped.String(), "\n"))())
 }
 
-// event updates the display and prints the event's line above it.
-func (l *live) event(e rollout.Event, line string) {
+// handleEvent updates the display and prints the event's line above it.
+func (l *liveDisplay) handleEvent(e rollout.Event, line string) {
 	if line != "" {
-		l.print(line)
+		l.printAbove(line)
 	}
 	l.program.Send(e)
 }
 
-// end removes the display and releases the terminal.
-func (l *live) end() {
-	l.screen.show(nil)
-	l.program.Send(endMessage{})
-	l.ended.Wait()
+// stop removes the display and releases the terminal.
+func (l *liveDisplay) stop() {
+	l.screen.redirectOutput(nil)
+	l.program.Send(quitMessage{})
+	l.running.Wait()
 }
 
-// defaultHeight is used until the terminal has reported its height.
-const defaultHeight = 24
+// defaultTerminalHeight is used until the terminal has reported its height.
+const defaultTerminalHeight = 24
 
 type (
-	endMessage  struct{}
+	quitMessage struct{}
 	tickMessage time.Time
 )
 
-type liveModel struct {
-	style  Style
-	state  *runState
-	now    func() time.Time
-	height int
-	gone   bool
+type liveDisplayModel struct {
+	style    Style
+	state    *runState
+	now      func() time.Time
+	height   int
+	quitting bool
 }
 
-var _ tea.Model = liveModel{}
+var _ tea.Model = liveDisplayModel{}
 
 // Init starts the clock.
-func (m liveModel) Init() tea.Cmd { return tick() }
+func (m liveDisplayModel) Init() tea.Cmd { return scheduleTick() }
 
-func tick() tea.Cmd {
+func scheduleTick() tea.Cmd {
 	return tea.Tick(time.Second, func(t time.Time) tea.Msg { return tickMessage(t) })
 }
 
 // Update processes a message.
-func (m liveModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
+func (m liveDisplayModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 	switch message := message.(type) {
 	case tea.WindowSizeMsg:
 		m.style.Width, m.height = message.Width, message.Height
 	case rollout.Event:
-		m.state.take(message)
+		m.state.applyEvent(message)
 	case tickMessage:
-		return m, tick()
-	case endMessage:
-		m.gone = true
+		return m, scheduleTick()
+	case quitMessage:
+		m.quitting = true
 		return m, tea.Quit
 	}
 	return m, nil
 }
 
 // View returns the display as text.
-func (m liveModel) View() tea.View {
+func (m liveDisplayModel) View() tea.View {
 	text := ""
-	if !m.gone {
-		text = m.state.picture(m.style, m.now(), m.height-1)
+	if !m.quitting {
+		text = m.state.renderFrame(m.style, m.now(), m.height-1)
 	}
-	return drawn(text)
+	return newSanitizedView(text)
 }

@@ -9,8 +9,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Lock shows which run holds the lock in each cluster.
-type Lock struct {
+// LockReport shows which run holds the lock in each cluster.
+type LockReport struct {
 	FormatVersion string        `json:"format_version"`
 	Deployment    string        `json:"deployment"`
 	Clusters      []ClusterLock `json:"clusters"`
@@ -26,9 +26,9 @@ type ClusterLock struct {
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-// NewLock collects the locks of the reachable clusters.
-func NewLock(deployment string, states []regions.ClusterState) Lock {
-	out := Lock{FormatVersion: planner.FormatVersion, Deployment: deployment, Clusters: []ClusterLock{}}
+// NewLockReport collects the locks of the reachable clusters.
+func NewLockReport(deployment string, states []regions.ClusterState) LockReport {
+	out := LockReport{FormatVersion: planner.FormatVersion, Deployment: deployment, Clusters: []ClusterLock{}}
 	for _, state := range states {
 		lock := ClusterLock{Cluster: state.Cluster}
 		if lease := state.Lease; lease != nil && lease.Holder != "" {
@@ -40,8 +40,8 @@ func NewLock(deployment string, states []regions.ClusterState) Lock {
 	return out
 }
 
-// Text prints one line per cluster.
-func (l Lock) Text(w io.Writer, now time.Time) {
+// WriteText prints one line per cluster.
+func (l LockReport) WriteText(w io.Writer, now time.Time) {
 	var rows [][]string
 	for _, c := range l.Clusters {
 		state := ""
@@ -56,8 +56,8 @@ func (l Lock) Text(w io.Writer, now time.Time) {
 		}
 		rows = append(rows, []string{c.Cluster, c.Run, cmp.Or(c.Holder, "unknown"), state})
 	}
-	plainTable(w, rows)
+	writePlainTable(w, rows)
 }
 
-// JSON prints one document.
-func (l Lock) JSON(w io.Writer) error { return document(w, l) }
+// WriteJSON prints one document.
+func (l LockReport) WriteJSON(w io.Writer) error { return writeJSONDocument(w, l) }

@@ -12,50 +12,51 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Notes is a slog handler for interactive use, which prints each record as one short note. It shows only the root cause of an error.
-type Notes struct {
-	out   *notesOut
+// NoteLogHandler is a slog handler for interactive use, which prints each record as one short note. It shows only the root cause of an
+// error.
+type NoteLogHandler struct {
+	out   *lockedWriter
 	style Style
 	level slog.Level
 	attrs []slog.Attr
 }
 
-type notesOut struct {
+type lockedWriter struct {
 	mu sync.Mutex
 	to io.Writer
 }
 
-var _ slog.Handler = Notes{}
+var _ slog.Handler = NoteLogHandler{}
 
-// NewNotes returns a handler for records at or above the given level.
-func NewNotes(out io.Writer, style Style, level slog.Level) Notes {
-	return Notes{out: &notesOut{to: out}, style: style, level: level}
+// NewNoteLogHandler returns a handler for records at or above the given level.
+func NewNoteLogHandler(out io.Writer, style Style, level slog.Level) NoteLogHandler {
+	return NoteLogHandler{out: &lockedWriter{to: out}, style: style, level: level}
 }
 
 // Enabled reports whether records of that level are shown.
-func (n Notes) Enabled(_ context.Context, level slog.Level) bool { return level >= n.level }
+func (n NoteLogHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= n.level }
 
 // WithAttrs adds attributes to all records.
-func (n Notes) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (n NoteLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	n.attrs = slices.Concat(n.attrs, attrs)
 	return n
 }
 
 // WithGroup ignores the group.
-func (n Notes) WithGroup(string) slog.Handler { return n }
+func (n NoteLogHandler) WithGroup(string) slog.Handler { return n }
 
 // Handle prints a record.
-func (n Notes) Handle(_ context.Context, r slog.Record) error {
-	about, more := "", []string(nil)
+func (n NoteLogHandler) Handle(_ context.Context, r slog.Record) error {
+	prefix, details := "", []string(nil)
 	add := func(a slog.Attr) bool {
 		cause, failed := a.Value.Resolve().Any().(error)
 		switch {
 		case failed:
-			more = append(more, lastCause(cause))
+			details = append(details, rootCauseText(cause))
 		case a.Key == "cluster":
-			about = regions.InLine(a.Value.String()) + ": "
+			prefix = regions.SafeValue(a.Value.String()) + ": "
 		case a.Value.String() != "":
-			more = append(more, a.Key+" "+regions.InLine(a.Value.String()))
+			details = append(details, a.Key+" "+regions.SafeValue(a.Value.String()))
 		}
 		return true
 	}
@@ -63,19 +64,19 @@ func (n Notes) Handle(_ context.Context, r slog.Record) error {
 		add(n.attrs[at]) // other shared attributes are only useful in structured logs
 	}
 	r.Attrs(add)
-	text := about + regions.OneLine(r.Message)
-	if len(more) > 0 {
-		text += " (" + strings.Join(more, ", ") + ")"
+	text := prefix + regions.SafeLine(r.Message)
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, ", ") + ")"
 	}
 	n.out.mu.Lock()
 	defer n.out.mu.Unlock()
-	n.style.note(n.out.to, text)
+	n.style.writeNote(n.out.to, text)
 	return nil
 }
 
-func lastCause(err error) string {
+func rootCauseText(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
-	return regions.InLine(err.Error())
+	return regions.SafeValue(err.Error())
 }

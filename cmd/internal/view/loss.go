@@ -10,55 +10,58 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// Loss prints a rehearsal with a simulated failure, including any re-runs.
-type Loss struct {
-	*Rehearsal
+// FailureRehearsal prints a rehearsal with a simulated failure, including any re-runs.
+type FailureRehearsal struct {
+	*RehearsalPrinter
 	runs int
 }
 
-// NewLoss continues the output of r.
-func NewLoss(r *Rehearsal) *Loss { return &Loss{Rehearsal: r} }
+// NewFailureRehearsal continues the output of r.
+func NewFailureRehearsal(r *RehearsalPrinter) *FailureRehearsal {
+	return &FailureRehearsal{RehearsalPrinter: r}
+}
 
 // Event shows one event.
-func (l *Loss) Event(e rollout.Event) {
-	l.Rehearsal.Event(e)
+func (l *FailureRehearsal) Event(e rollout.Event) {
+	l.RehearsalPrinter.Event(e)
 	switch {
 	case l.json:
 	case e.Type == rollout.EventRunStart:
 		if l.runs++; l.runs > 1 {
-			l.say(e, "re-running the same command")
+			l.printLine(e, "re-running the same command")
 		}
 	case e.Type == rollout.EventRunEnd && e.Message != "done":
-		l.say(e, "run stopped: "+e.Message)
+		l.printLine(e, "run stopped: "+e.Message)
 	}
 }
 
-// End prints the result of the simulated failure.
-func (l *Loss) End(plan *planner.Plan, o fleet.Outcome) {
+// WriteOutcome prints the result of the simulated failure.
+func (l *FailureRehearsal) WriteOutcome(plan *planner.Plan, o fleet.ScenarioOutcome) {
 	if l.json {
-		_ = json.NewEncoder(l.out).Encode(lossLine(o)) // write errors are reported when the command exits
+		_ = json.NewEncoder(l.out).Encode(failureJSONLine(o)) // write errors are reported when the command exits
 		return
 	}
-	text := "Simulated the loss of " + o.Loss.Title() + " " + moment(plan, o) + ". " + Service(o)
+	text := "Simulated the loss of " + o.Loss.Title() + " " + describeFailureTiming(plan, o) + ". " + DescribeAvailability(o)
 	if o.Stuck == "" {
-		text += fmt.Sprintf(" Fully recovered %s after the failure (%s later than without the failure)", Briefly(o.Whole), Briefly(o.Late))
+		text += fmt.Sprintf(" Fully recovered %s after the failure (%s later than without the failure)", FormatDuration(o.Whole),
+			FormatDuration(o.Late))
 		if o.Runs > 0 {
-			text += fmt.Sprintf(", with %s of the same command", count(o.Runs, "re-run", "re-runs"))
+			text += fmt.Sprintf(", with %s of the same command", pluralise(o.Runs, "re-run", "re-runs"))
 		}
 		text += "."
 	}
-	l.style.text(l.out, text, narrationHang)
+	l.style.writeWrapped(l.out, text, progressHangingIndent)
 }
 
-func lossLine(o fleet.Outcome) any {
+func failureJSONLine(o fleet.ScenarioOutcome) any {
 	return struct {
 		FormatVersion string `json:"format_version"`
 		Type          string `json:"type"`
-		fleet.Outcome
+		fleet.ScenarioOutcome
 	}{planner.FormatVersion, "loss", o}
 }
 
-func moment(plan *planner.Plan, o fleet.Outcome) string {
+func describeFailureTiming(plan *planner.Plan, o fleet.ScenarioOutcome) string {
 	at := slices.IndexFunc(plan.Steps, func(s planner.Step) bool { return s.ID == o.Step })
 	if at < 0 {
 		return "in steady state"
@@ -66,60 +69,61 @@ func moment(plan *planner.Plan, o fleet.Outcome) string {
 	return fmt.Sprintf("at step %d/%d (%s)", at+1, len(plan.Steps), plan.Steps[at].Summary)
 }
 
-// Service reports whether the database kept quorum.
-func Service(o fleet.Outcome) string {
+// DescribeAvailability reports whether the database kept quorum.
+func DescribeAvailability(o fleet.ScenarioOutcome) string {
 	switch {
 	case o.Exposure == nil:
 		return "The database was not initialised yet."
 	case o.Outage > 0:
-		return fmt.Sprintf("The database lost quorum for %s.", Briefly(o.Outage))
+		return fmt.Sprintf("The database lost quorum for %s.", FormatDuration(o.Outage))
 	}
 	return fmt.Sprintf("The database kept quorum. Lowest fault tolerance: %s.", o.Exposure)
 }
 
-// Losses prints the worst case of each failure, most severe first. trials is the number of simulated scenarios.
-func Losses(t Terms, plan *planner.Plan, outcomes []fleet.Outcome, tried int) {
+// WriteFailureScenarios prints the worst case of each failure, most severe first. trials is the number of simulated scenarios.
+func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []fleet.ScenarioOutcome, trials int) {
 	if t.JSON {
 		for _, o := range outcomes {
-			_ = json.NewEncoder(t.Out).Encode(lossLine(o))
+			_ = json.NewEncoder(t.Out).Encode(failureJSONLine(o))
 		}
 		return
 	}
-	t.Style.text(t.Out, fmt.Sprintf("Simulated %s. Worst case for each failure, most severe first:",
-		count(tried, "failure scenario", "failure scenarios")), 0)
+	t.Style.writeWrapped(t.Out, fmt.Sprintf("Simulated %s. Worst case for each failure, most severe first:",
+		pluralise(trials, "failure scenario", "failure scenarios")), 0)
 	rows := [][]string{{"FAILURE", "QUORUM LOSS", "DELAY", "WORST TIMING"}}
 	for i, o := range outcomes {
-		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other fleet.Outcome) bool { return other.Loss.Part != o.Loss.Part })
+		alike := slices.DeleteFunc(slices.Clone(outcomes), func(other fleet.ScenarioOutcome) bool { return other.Loss.Part != o.Loss.Part })
 		what := o.Loss.Title()
-		if len(alike) > 1 && !slices.ContainsFunc(alike, func(other fleet.Outcome) bool { return differ(o, other) }) {
+		if len(alike) > 1 && !slices.ContainsFunc(alike, func(other fleet.ScenarioOutcome) bool { return rendersDifferently(o, other) }) {
 			if i > 0 && outcomes[i-1].Loss.Part == o.Loss.Part {
 				continue
 			}
 			what = fmt.Sprintf("any %s (of %d)", o.Loss.Part, len(alike))
 		}
-		rows = append(rows, []string{what, t.Style.outage(o), late(o), moment(plan, o)})
+		rows = append(rows, []string{what, t.Style.describeQuorumLoss(o), describeDelay(o), describeFailureTiming(plan, o)})
 	}
-	t.Style.headedTable(t.Out, "  ", rows)
+	t.Style.writeTableWithHeader(t.Out, "  ", rows)
 }
 
-func differ(a, b fleet.Outcome) bool {
-	return a.Step != b.Step || a.Stuck != b.Stuck || (a.Exposure == nil) != (b.Exposure == nil) || Briefly(a.Outage) != Briefly(b.Outage) ||
-		Briefly(a.Late) != Briefly(b.Late)
+func rendersDifferently(a, b fleet.ScenarioOutcome) bool {
+	return a.Step != b.Step || a.Stuck != b.Stuck || (a.Exposure == nil) != (b.Exposure == nil) ||
+		FormatDuration(a.Outage) != FormatDuration(b.Outage) ||
+		FormatDuration(a.Late) != FormatDuration(b.Late)
 }
 
-func (s Style) outage(o fleet.Outcome) string {
+func (s Style) describeQuorumLoss(o fleet.ScenarioOutcome) string {
 	switch {
 	case o.Exposure == nil:
 		return "not initialised"
 	case o.Outage > 0:
-		return s.paint(red, Briefly(o.Outage))
+		return s.colourise(ansiRed, FormatDuration(o.Outage))
 	}
 	return "none"
 }
 
-func late(o fleet.Outcome) string {
+func describeDelay(o fleet.ScenarioOutcome) string {
 	if o.Stuck != "" {
 		return "never completes"
 	}
-	return Briefly(o.Late)
+	return FormatDuration(o.Late)
 }

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/dns/matrix"
 )
 
-func sampleMatrix() matrix.Document {
-	all := func(right, asked int) matrix.Cell { return matrix.Cell{Right: right, Asked: asked} }
+func sampleDNSMatrix() matrix.Document {
+	all := func(right, queried int) matrix.Cell { return matrix.Cell{Right: right, Asked: queried} }
 	name := func(n string) string { return n + ".bank.example.com." }
 	return matrix.Document{
 		Deployment: "bank", Zone: "bank.example.com", Columns: []string{"usw1", "use1", "regions", "SRV"},
@@ -35,7 +35,7 @@ func sampleMatrix() matrix.Document {
 				},
 			},
 		},
-		Holes: []matrix.Hole{
+		Holes: []matrix.FailedLookup{
 			{From: "authority 10.0.0.53:53", Name: name("bank-0.use1"), Type: "address", Wanted: []string{"10.1.0.4", "fd00::4"}},
 			{
 				From: "authority 10.0.0.53:53", Name: name("_sql._tcp"), Type: "SRV", Wanted: []string{"0 100 1 a.", "0 100 1 b."},
@@ -50,14 +50,14 @@ func sampleMatrix() matrix.Document {
 	}
 }
 
-func TestMatrix(t *testing.T) {
+func TestDNSMatrixText(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	Matrix(&out, Style{}, sampleMatrix())
+	WriteDNSMatrix(&out, Style{}, sampleDNSMatrix())
 	golden.Assert(t, out.String(), "matrix.golden")
 	// On a narrow terminal the columns that do not fit get a table of their own, with their headings.
 	out.Reset()
-	Matrix(&out, Style{Width: 42}, sampleMatrix())
+	WriteDNSMatrix(&out, Style{Width: 42}, sampleDNSMatrix())
 	golden.Assert(t, out.String(), "matrix-42-columns.golden")
 	for line := range strings.Lines(out.String()) {
 		if len(strings.TrimSuffix(line, "\n")) > 42 {
@@ -66,14 +66,14 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-func TestMatrixManyHoles(t *testing.T) {
+func TestDNSMatrixTruncatesWrongAnswers(t *testing.T) {
 	t.Parallel()
-	d := sampleMatrix()
-	for range shownHoles {
+	d := sampleDNSMatrix()
+	for range maxWrongAnswersShown {
 		d.Holes = append(d.Holes, d.Holes[0])
 	}
 	var out bytes.Buffer
-	Matrix(&out, Style{}, d)
+	WriteDNSMatrix(&out, Style{}, d)
 	golden.Assert(t, out.String(), "matrix-many-holes.golden")
 }
 
@@ -83,10 +83,10 @@ func lastLine(text string) string {
 }
 
 // Names that were not queried are not reported as correct.
-func TestMatrixLastLine(t *testing.T) {
+func TestDNSMatrixSummary(t *testing.T) {
 	t.Parallel()
 	row := matrix.Row{From: "a", Cells: map[string]matrix.Cell{"use1": {Right: 1, Asked: 1}}}
-	var said strings.Builder
+	var summaries strings.Builder
 	for _, c := range []struct {
 		name string
 		doc  matrix.Document
@@ -97,15 +97,15 @@ func TestMatrixLastLine(t *testing.T) {
 		{"nobody could be asked", matrix.Document{Rows: []matrix.Row{{From: "a", Problem: "cannot be asked"}}}},
 	} {
 		var out strings.Builder
-		Matrix(&out, Style{}, c.doc)
-		fmt.Fprintf(&said, "%s: %s\n", c.name, lastLine(out.String()))
+		WriteDNSMatrix(&out, Style{}, c.doc)
+		fmt.Fprintf(&summaries, "%s: %s\n", c.name, lastLine(out.String()))
 	}
-	golden.Assert(t, said.String(), "matrix-last-line.golden")
+	golden.Assert(t, summaries.String(), "matrix-last-line.golden")
 }
 
-func TestMatrixJSON(t *testing.T) {
+func TestDNSMatrixJSON(t *testing.T) {
 	t.Parallel()
-	d := sampleMatrix()
+	d := sampleDNSMatrix()
 	d.Rows, d.Holes = d.Rows[1:2], d.Holes[:1]
 	d.Rows[0].Cells = map[string]matrix.Cell{"use1": {Asked: 4}}
 	const want = `{
@@ -153,11 +153,11 @@ func TestMatrixJSON(t *testing.T) {
 }
 `
 	var out bytes.Buffer
-	if err := MatrixJSON(&out, d); err != nil || out.String() != want {
+	if err := WriteDNSMatrixJSON(&out, d); err != nil || out.String() != want {
 		t.Errorf("%v got:\n%s\nwant:\n%s", err, out.String(), want)
 	}
 	out.Reset() // without any query, the result is not right
-	if err := MatrixJSON(&out, matrix.Document{Columns: []string{}, Rows: []matrix.Row{}}); err != nil ||
+	if err := WriteDNSMatrixJSON(&out, matrix.Document{Columns: []string{}, Rows: []matrix.Row{}}); err != nil ||
 		!strings.Contains(out.String(), `"right": false`) || !strings.Contains(out.String(), `"holes": []`) {
 		t.Errorf("%v %s", err, out.String())
 	}

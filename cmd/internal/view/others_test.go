@@ -25,11 +25,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// forged tries to fake a line of output.
-const forged = "x\nFORGED: 0 to create\r\x1b[2J\u202e\u2028FORGED\u0085"
+// injectedText tries to fake a line of output.
+const injectedText = "x\nFORGED: 0 to create\r\x1b[2J\u202e\u2028FORGED\u0085"
 
-// stays also rejects terminal control characters.
-func stays(t *testing.T, where, text string) {
+// assertNoInjectedLine also rejects terminal control characters.
+func assertNoInjectedLine(t *testing.T, where, text string) {
 	t.Helper()
 	for line := range strings.SplitSeq(text, "\n") {
 		odd := strings.ContainsFunc(line, func(r rune) bool {
@@ -42,7 +42,7 @@ func stays(t *testing.T, where, text string) {
 	}
 }
 
-const otherTopology = `apiVersion: quorate.dev/v1alpha1
+const threeRegionTopologyYAML = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:
@@ -57,173 +57,173 @@ spec:
     - {name: north, clusters: [{name: n1, replicas: 3, zones: [a, b, c]}]}
 `
 
-// upgrade returns the input for upgrading a running simulated database.
-func upgrade(t *testing.T) planner.Input {
+// newUpgradeInput returns the input for upgrading a running simulated database.
+func newUpgradeInput(t *testing.T) planner.Input {
 	t.Helper()
-	wanted := func(version string) planner.Input {
+	desired := func(version string) planner.Input {
 		file := filepath.Join(t.TempDir(), "topology.yaml")
-		assert.NilError(t, os.WriteFile(file, []byte(strings.Replace(otherTopology, "VERSION", version, 1)), 0o600))
-		d, err := (&session.Session{File: file}).Load(t.Context())
+		assert.NilError(t, os.WriteFile(file, []byte(strings.Replace(threeRegionTopologyYAML, "VERSION", version, 1)), 0o600))
+		d, err := (&session.Session{File: file}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
-		return d.Wanted()
+		return d.DesiredInput()
 	}
-	before, after := wanted("v25.4.0"), wanted("v25.4.1")
-	model := fleet.New(after.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)})
-	before = model.Observe(before)
-	assert.NilError(t, model.Bring(context.Background(), before, planner.Build(before)))
-	return model.Observe(after)
+	before, after := desired("v25.4.0"), desired("v25.4.1")
+	simulator := fleet.New(after.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)})
+	before = simulator.Observe(before)
+	assert.NilError(t, simulator.RunSetup(context.Background(), before, planner.Build(before)))
+	return simulator.Observe(after)
 }
 
-// words visits each path in a value that can hold a string once: it stores injectedText there, calls visit, and restores the value. Empty
-// slices, maps and pointers get an element.
-type words struct {
+// stringInjector visits each path in a value that can hold a string once: it stores injectedText there, calls visit, and restores the
+// value. Empty slices, maps and pointers get an element.
+type stringInjector struct {
 	seen  map[string]bool
-	visit func(at string)
+	visit func(path string)
 }
 
-func (w words) in(at string, v reflect.Value) {
+func (w stringInjector) walkValue(path string, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if v.IsNil() {
-			w.try(at, v)
+			w.injectOnce(path, v)
 			return
 		}
 		if v.Kind() == reflect.Pointer {
-			w.in(at, v.Elem())
+			w.walkValue(path, v.Elem())
 			return
 		}
 		inner := reflect.New(v.Elem().Type()).Elem()
 		inner.Set(v.Elem())
 		before := v.Elem()
-		words{w.seen, func(at string) { v.Set(inner); w.visit(at); v.Set(before) }}.in(at, inner)
+		stringInjector{w.seen, func(path string) { v.Set(inner); w.visit(path); v.Set(before) }}.walkValue(path, inner)
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if field := v.Type().Field(i); field.IsExported() {
-				w.in(at+"."+field.Name, v.Field(i))
+				w.walkValue(path+"."+field.Name, v.Field(i))
 			}
 		}
 	case reflect.Slice:
-		w.try(at, v)
+		w.injectOnce(path, v)
 		for i := range v.Len() {
-			w.in(at+"[]", v.Index(i))
+			w.walkValue(path+"[]", v.Index(i))
 		}
 	case reflect.Map:
-		w.try(at, v)
+		w.injectOnce(path, v)
 		for _, key := range v.MapKeys() {
 			inner := reflect.New(v.Type().Elem()).Elem()
 			inner.Set(v.MapIndex(key))
 			before := v.MapIndex(key)
-			words{w.seen, func(at string) {
+			stringInjector{w.seen, func(path string) {
 				v.SetMapIndex(key, inner)
-				w.visit(at)
+				w.visit(path)
 				v.SetMapIndex(key, before)
-			}}.in(at+"."+key.String(), inner)
+			}}.walkValue(path+"."+key.String(), inner)
 		}
 	case reflect.String:
-		w.try(at, v)
+		w.injectOnce(path, v)
 	default: // numbers and booleans contain no text
 	}
 }
 
-func (w words) try(at string, v reflect.Value) {
-	if w.seen[at] || !v.CanSet() {
+func (w stringInjector) injectOnce(path string, v reflect.Value) {
+	if w.seen[path] || !v.CanSet() {
 		return
 	}
-	w.seen[at] = true
+	w.seen[path] = true
 	before := reflect.New(v.Type()).Elem()
 	before.Set(v)
-	v.Set(forgedValue(v.Type(), 0))
-	w.visit(at)
+	v.Set(newInjectedValue(v.Type(), 0))
+	w.visit(path)
 	v.Set(before)
 }
 
-// forgedValue returns a value of the type in which every string is injectedText.
-func forgedValue(of reflect.Type, depth int) reflect.Value {
-	v := reflect.New(of).Elem()
+// newInjectedValue returns a value of the type in which every string is injectedText.
+func newInjectedValue(typ reflect.Type, depth int) reflect.Value {
+	v := reflect.New(typ).Elem()
 	switch {
 	case depth > 6:
-	case of.Kind() == reflect.String:
-		v.SetString(forged)
-	case of.Kind() == reflect.Interface && of.NumMethod() == 0:
-		v.Set(reflect.ValueOf(forged))
-	case of.Kind() == reflect.Pointer:
-		v.Set(reflect.New(of.Elem()))
-		v.Elem().Set(forgedValue(of.Elem(), depth+1))
-	case of.Kind() == reflect.Slice:
-		v.Set(reflect.Append(v, forgedValue(of.Elem(), depth+1)))
-	case of.Kind() == reflect.Map:
-		v.Set(reflect.MakeMap(of))
-		v.SetMapIndex(forgedValue(of.Key(), depth+1), forgedValue(of.Elem(), depth+1))
-	case of.Kind() == reflect.Struct:
-		for i := range of.NumField() {
-			if of.Field(i).IsExported() {
-				v.Field(i).Set(forgedValue(of.Field(i).Type, depth+1))
+	case typ.Kind() == reflect.String:
+		v.SetString(injectedText)
+	case typ.Kind() == reflect.Interface && typ.NumMethod() == 0:
+		v.Set(reflect.ValueOf(injectedText))
+	case typ.Kind() == reflect.Pointer:
+		v.Set(reflect.New(typ.Elem()))
+		v.Elem().Set(newInjectedValue(typ.Elem(), depth+1))
+	case typ.Kind() == reflect.Slice:
+		v.Set(reflect.Append(v, newInjectedValue(typ.Elem(), depth+1)))
+	case typ.Kind() == reflect.Map:
+		v.Set(reflect.MakeMap(typ))
+		v.SetMapIndex(newInjectedValue(typ.Key(), depth+1), newInjectedValue(typ.Elem(), depth+1))
+	case typ.Kind() == reflect.Struct:
+		for i := range typ.NumField() {
+			if typ.Field(i).IsExported() {
+				v.Field(i).Set(newInjectedValue(typ.Field(i).Type, depth+1))
 			}
 		}
-	case of.Kind() == reflect.Bool:
+	case typ.Kind() == reflect.Bool:
 		v.SetBool(true)
 	}
 	return v
 }
 
 // No text from a cluster, a state ConfigMap or a base can start a line in a plan, a status or a stale plan's error.
-func TestNobodyElseBeginsALine(t *testing.T) {
+func TestPlanAndStatusPreventLineInjection(t *testing.T) {
 	t.Parallel()
-	in := upgrade(t)
+	in := newUpgradeInput(t)
 	saved := planner.Save(planner.Build(in), in)
 	tried, stride := 0, sampling.Size(t, 8, 1)
-	shown := func(at string) {
+	shown := func(path string) {
 		if tried++; tried%stride != 0 {
 			return
 		}
 		plan := planner.Build(in)
 		var out bytes.Buffer
-		view.Plan(&out, view.Style{}, plan)
-		stays(t, at+" in a plan", out.String())
+		view.WritePlan(&out, view.Style{}, plan)
+		assertNoInjectedLine(t, path+" in a plan", out.String())
 		out.Reset()
-		view.NewStatus(in.Topology, in.Observed, in.Now).Text(&out, view.Style{})
-		stays(t, at+" in a status", out.String())
-		_, moved := planner.Continue(saved, in)
-		stays(t, at+" in a stale plan", view.Stale("plan.json", moved))
+		view.NewStatus(in.Topology, in.Observed, in.Now).WriteText(&out, view.Style{})
+		assertNoInjectedLine(t, path+" in a status", out.String())
+		_, drift := planner.ReplanSaved(saved, in)
+		assertNoInjectedLine(t, path+" in a stale plan", view.DescribeStalePlan("plan.json", drift))
 	}
 	seen := map[string]bool{}
-	words{seen, shown}.in("observed", reflect.ValueOf(&in.Observed[0]).Elem())
-	words{seen, shown}.in("base", reflect.ValueOf(in.Desired))
-	words{seen, shown}.in("replication", reflect.ValueOf(&in.Replication).Elem())
-	words{seen, shown}.in("obstacles", reflect.ValueOf(&in.Obstacles).Elem())
+	stringInjector{seen, shown}.walkValue("observed", reflect.ValueOf(&in.Observed[0]).Elem())
+	stringInjector{seen, shown}.walkValue("base", reflect.ValueOf(in.Desired))
+	stringInjector{seen, shown}.walkValue("replication", reflect.ValueOf(&in.Replication).Elem())
+	stringInjector{seen, shown}.walkValue("obstacles", reflect.ValueOf(&in.Obstacles).Elem())
 	if tried < 200 {
 		t.Errorf("only %d fields were tested", tried)
 	}
 }
 
 // This covers text from storage drivers, kubelets and the database.
-func TestNobodyElseBeginsALineAboutDisks(t *testing.T) {
+func TestVolumeStatusPreventsLineInjection(t *testing.T) {
 	t.Parallel()
-	in := upgrade(t)
+	in := newUpgradeInput(t)
 	state := &in.Observed[0].State
 	state.Claims[0].Capacity, state.Claims[0].Resize = "1Mi", regions.Resize{Stage: regions.ResizeInfeasible, Answer: "no"}
 	pod := state.Pods[0]
-	heard := []fullness.Heard{{State: *state, Nodes: map[string]fullness.Node{pod.Node: {Problem: "none"}}}}
+	readings := []fullness.ClusterObservation{{State: *state, Nodes: map[string]fullness.KubeletStats{pod.Node: {Problem: "none"}}}}
 	shown := 0
-	show := func(at string) {
+	show := func(path string) {
 		status := view.NewStatus(in.Topology, in.Observed, in.Now)
 		status.CompareVolumes(in.Desired)
-		status.Fullness = fullness.Of(in.Topology, in.Profile.Hooks, heard, nil)
-		status.Fullness.Disks = []fullness.Figure{{ID: pod.ID, Claim: state.Claims[0].Name, Percent: 90}}
+		status.DiskUsage = fullness.BuildReport(in.Topology, in.Profile.Hooks, readings, nil)
+		status.DiskUsage.Disks = []fullness.ReplicaUsage{{ID: pod.ID, PVC: state.Claims[0].Name, Percent: 90}}
 		var out bytes.Buffer
-		status.Text(&out, view.Style{})
-		stays(t, at, out.String())
+		status.WriteText(&out, view.Style{})
+		assertNoInjectedLine(t, path, out.String())
 		shown += min(1, strings.Count(out.String(), "FORGED"))
 	}
-	words{map[string]bool{}, show}.in("claim", reflect.ValueOf(&state.Claims[0]).Elem())
-	words{map[string]bool{}, show}.in("problem", reflect.ValueOf(&heard[0].DatabaseProblem).Elem())
-	words{map[string]bool{}, show}.in("nodes", reflect.ValueOf(&heard[0].Nodes).Elem())
+	stringInjector{map[string]bool{}, show}.walkValue("claim", reflect.ValueOf(&state.Claims[0]).Elem())
+	stringInjector{map[string]bool{}, show}.walkValue("problem", reflect.ValueOf(&readings[0].DatabaseProblem).Elem())
+	stringInjector{map[string]bool{}, show}.walkValue("nodes", reflect.ValueOf(&readings[0].Nodes).Elem())
 	assert.Assert(t, shown >= 6, "forged text was shown in only %d places", shown)
 }
 
-func TestLongValuesAreCut(t *testing.T) {
+func TestPlanTruncatesLongValues(t *testing.T) {
 	t.Parallel()
-	in := upgrade(t)
+	in := newUpgradeInput(t)
 	for _, object := range in.Observed[0].Objects {
 		if object.Ref.Kind == "StatefulSet" {
 			object.After["metadata"].(map[string]any)["annotations"] = strings.Repeat("a", 70_000)
@@ -231,33 +231,34 @@ func TestLongValuesAreCut(t *testing.T) {
 		}
 	}
 	var out bytes.Buffer
-	view.Plan(&out, view.Style{}, planner.Build(in))
+	view.WritePlan(&out, view.Style{}, planner.Build(in))
 	assert.Assert(t, strings.Contains(out.String(), "aaaa") && strings.Contains(out.String(), "bbbb"))
 	assert.Assert(t, out.Len() < 20_000, "the plan has %d bytes", out.Len())
 }
 
 // This covers recorded runs and live progress.
-func TestNobodyElseBeginsALineOfARun(t *testing.T) {
+func TestRunOutputPreventsLineInjection(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
-	run := forgedValue(reflect.TypeFor[regions.KnownRun](), 0).Interface().(regions.KnownRun)
+	run := newInjectedValue(reflect.TypeFor[regions.KnownRun](), 0).Interface().(regions.KnownRun)
 	history := view.NewHistory("bank", nil, []regions.KnownRun{run}, now, func(string) string { return "" })
 	var out bytes.Buffer
-	history.Text(&out, view.Style{})
-	history.Runs[0].Detail(&out, view.Style{})
-	view.Drills(view.Terms{Out: &out}, []regions.DrillRecord{forgedValue(reflect.TypeFor[regions.DrillRecord](),
+	history.WriteText(&out, view.Style{})
+	history.Runs[0].WriteDetails(&out, view.Style{})
+	view.WriteDrillHistory(view.OutputOptions{Out: &out}, []regions.DrillRecord{newInjectedValue(reflect.TypeFor[regions.DrillRecord](),
 		0).Interface().(regions.DrillRecord)})
-	fmt.Fprintln(&out, drill.Sentence(forgedValue(reflect.TypeFor[regions.DrillRecord](), 0).Interface().(regions.DrillRecord),
-		forgedValue(reflect.TypeFor[regions.DrillNote](), 0).Interface().(regions.DrillNote)))
-	lease := forgedValue(reflect.TypeFor[regions.LeaseState](), 0).Interface().(regions.LeaseState)
-	view.NewLock("bank", []regions.ClusterState{{Cluster: "e1", Lease: &lease}}).Text(&out, now)
-	progress := view.NewProgress(view.Terms{Out: &out, Err: &out, Now: func() time.Time { return now }}, &planner.Plan{Deployment: "bank"})
+	fmt.Fprintln(&out, drill.FormatSummary(newInjectedValue(reflect.TypeFor[regions.DrillRecord](), 0).Interface().(regions.DrillRecord),
+		newInjectedValue(reflect.TypeFor[regions.DrillNote](), 0).Interface().(regions.DrillNote)))
+	lease := newInjectedValue(reflect.TypeFor[regions.LeaseState](), 0).Interface().(regions.LeaseState)
+	view.NewLockReport("bank", []regions.ClusterState{{Cluster: "e1", Lease: &lease}}).WriteText(&out, now)
+	progress := view.NewProgressPrinter(view.OutputOptions{Out: &out, Err: &out, Now: func() time.Time { return now }},
+		&planner.Plan{Deployment: "bank"})
 	for _, kind := range []rollout.EventType{
 		rollout.EventRunStart, rollout.EventStepStart, rollout.EventStepWait, rollout.EventStepDone, rollout.EventStepSkip,
 		rollout.EventStepFail, rollout.EventFault, rollout.EventNote,
 	} {
-		progress.Event(rollout.Event{Type: kind, Time: now, Step: "a", Message: forged})
+		progress.Event(rollout.Event{Type: kind, Time: now, Step: "a", Message: injectedText})
 	}
 	progress.End(fmt.Errorf("it failed"))
-	stays(t, "a run", out.String())
+	assertNoInjectedLine(t, "a run", out.String())
 }

@@ -12,22 +12,22 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestOutlook(t *testing.T) {
+func TestOutlookShowsDurationWaitsAndUndo(t *testing.T) {
 	berlin := time.FixedZone("CET", 3600)
 	opens := time.Date(2026, 3, 3, 22, 0, 0, 0, berlin)
 	var out strings.Builder
 	for _, width := range []int{80, 160} {
-		for _, o := range []planner.Outlook{
-			{Length: planner.Length{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"}},
+		for _, o := range []planner.RunEstimate{
+			{Length: planner.DurationEstimate{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"}},
 			{
-				Length: planner.Length{Seconds: 3, Start: 30, Open: []string{"copying data"}},
+				Length: planner.DurationEstimate{Seconds: 3, Start: 30, Open: []string{"copying data"}},
 				Undo: planner.Undo{Final: []string{
 					`step "Add use1/bank-3" is irreversible, because quorate cannot decommission members of this database`,
 				}},
 			},
 			{
-				Length: planner.Length{Seconds: 200000, Start: 30},
-				Waits: []planner.Await{
+				Length: planner.DurationEstimate{Seconds: 200000, Start: 30},
+				Waits: []planner.ExpectedWait{
 					{For: planner.AwaitResume, Why: "jane@laptop paused all runs at 2026-03-02T10:04:00Z"},
 					{For: planner.AwaitWindow, Opens: opens, Closes: opens.Add(6 * time.Hour), In: 21 * 3600},
 					{For: planner.AwaitWindow, Closes: opens},
@@ -39,7 +39,7 @@ func TestOutlook(t *testing.T) {
 			{Undo: planner.Undo{Command: "quorate apply", First: "restore the previous values in the topology"}},
 			{},
 		} {
-			Outlook(&out, Style{Width: width}, &planner.Plan{Outlook: &o})
+			WriteOutlook(&out, Style{Width: width}, &planner.Plan{Outlook: &o})
 			fmt.Fprintln(&out)
 		}
 	}
@@ -47,24 +47,24 @@ func TestOutlook(t *testing.T) {
 }
 
 // This covers every combination of fault tolerance during and after a step.
-func TestExposureOfAStep(t *testing.T) {
-	none := &regions.Exposure{Slack: -1}
-	all := []*regions.Exposure{none}
+func TestStepFaultToleranceText(t *testing.T) {
+	none := &regions.FaultTolerance{Slack: -1}
+	all := []*regions.FaultTolerance{none}
 	survives := map[regions.Failure]bool{}
-	all = append(all, &regions.Exposure{})
-	for _, f := range regions.Failures() {
+	all = append(all, &regions.FaultTolerance{})
+	for _, f := range regions.FailureKinds() {
 		survives[f] = true
 		copied := map[regions.Failure]bool{}
 		for k := range survives {
 			copied[k] = true
 		}
-		all = append(all, &regions.Exposure{Survives: copied, Slack: len(copied)})
+		all = append(all, &regions.FaultTolerance{Survives: copied, Slack: len(copied)})
 	}
 	var out strings.Builder
 	for _, during := range all {
-		for _, after := range append([]*regions.Exposure{nil}, all...) {
+		for _, after := range append([]*regions.FaultTolerance{nil}, all...) {
 			if after == nil || after.Slack >= during.Slack {
-				fmt.Fprintln(&out, Style{}.survives(during, after))
+				fmt.Fprintln(&out, Style{}.describeToleratedFailure(during, after))
 			}
 		}
 	}
@@ -75,7 +75,7 @@ func TestExposureOfAStep(t *testing.T) {
 func TestPlanFitsTheTerminal(t *testing.T) {
 	p := samplePlan()
 	p.Steps = append([]planner.Step{
-		{ID: "gate", Kind: planner.KindProbe, Summary: "Check database health in all clusters", Exposure: p.Steps[1].Exposure},
+		{ID: "gate", Kind: planner.KindHealthCheck, Summary: "Check database health in all clusters", Exposure: p.Steps[1].Exposure},
 	}, p.Steps...)
 	p.Settings = []planner.SettingChange{
 		{Name: "server.shutdown.drain_wait", Before: "0s", After: "10s", Unless: true},
@@ -83,12 +83,12 @@ func TestPlanFitsTheTerminal(t *testing.T) {
 		{Name: "cluster.preserve_downgrade_option", After: "25.4"},
 		{Name: "cluster.preserve_downgrade_option", Before: "25.4"},
 	}
-	p.Outlook = &planner.Outlook{
-		Length: planner.Length{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"},
+	p.Outlook = &planner.RunEstimate{
+		Length: planner.DurationEstimate{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"},
 	}
 	for _, width := range []int{80, 160} {
 		var out strings.Builder
-		Plan(&out, Style{Width: width}, p)
+		WritePlan(&out, Style{Width: width}, p)
 		for line := range strings.Lines(out.String()) {
 			if n := len([]rune(strings.TrimRight(line, "\n"))); n > width {
 				t.Errorf("width is %d columns, but this line takes %d: %s", width, n, line)

@@ -14,15 +14,15 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-var pictureTime = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+var sampleRunStart = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// sampleRun returns an update in progress with a replica in every state.
-func sampleRun() *runState {
-	r := &runState{deployment: "bank", promise: regions.FailureZone}
-	health := &rollout.Health{Exposure: regions.Exposure{Survives: map[regions.Failure]bool{"node": true}, Slack: 1}}
+// sampleRunState returns an update in progress with a replica in every state.
+func sampleRunState() *runState {
+	r := &runState{deployment: "bank", survivalGoal: regions.FailureZone}
+	health := &rollout.Health{Exposure: regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true}, Slack: 1}}
 	states := []rollout.ReplicaState{
 		rollout.ReplicaServing, rollout.ReplicaServing, rollout.ReplicaStarting, rollout.ReplicaStopping,
-		rollout.ReplicaFailing, rollout.ReplicaAbsent, rollout.ReplicaUnseen, rollout.ReplicaServing,
+		rollout.ReplicaFailing, rollout.ReplicaAbsent, rollout.ReplicaUnreachable, rollout.ReplicaServing,
 	}
 	for i, state := range states {
 		cluster, region := "use1", "us-east1"
@@ -33,21 +33,21 @@ func sampleRun() *runState {
 		health.Replicas = append(health.Replicas, rollout.ReplicaHealth{ID: id, Region: region, State: state, Updated: i == 0})
 	}
 	for _, e := range []rollout.Event{
-		{Type: rollout.EventRunStart, Time: pictureTime, Total: 38},
-		{Type: rollout.EventStepSkip, Step: "a", Time: pictureTime},
-		{Type: rollout.EventStepStart, Step: "b", Number: 2, Time: pictureTime.Add(time.Second), Message: "Update use1/bank-2"},
+		{Type: rollout.EventRunStart, Time: sampleRunStart, Total: 38},
+		{Type: rollout.EventStepSkip, Step: "a", Time: sampleRunStart},
+		{Type: rollout.EventStepStart, Step: "b", Number: 2, Time: sampleRunStart.Add(time.Second), Message: "Update use1/bank-2"},
 		{
-			Type: rollout.EventStepWait, Step: "b", Number: 2, Time: pictureTime.Add(3 * time.Second),
+			Type: rollout.EventStepWait, Step: "b", Number: 2, Time: sampleRunStart.Add(3 * time.Second),
 			Message: "waiting for use1/bank-2: pod is running, not ready",
 		},
 		{Type: rollout.EventHealth, Health: health},
 	} {
-		r.take(e)
+		r.applyEvent(e)
 	}
 	return r
 }
 
-const picture80 = `
+const wantFrame80Columns = `
 bank  1 of 38 steps done  1:23
 
   us-east1      use1  ● bank-0  ○ bank-1 outdated  ◌ bank-2 starting
@@ -59,7 +59,7 @@ bank  1 of 38 steps done  1:23
   ▸ Update use1/bank-2 (1m22s)
     waiting for use1/bank-2: pod is running, not ready`
 
-const pictureASCII40 = `
+const wantFrameASCII40Columns = `
 bank  1 of 38 steps done  1:23
 
   us-east1      use1  + bank-0
@@ -77,17 +77,17 @@ bank  1 of 38 steps done  1:23
     waiting for use1/bank-2: pod is
     running, not ready`
 
-func TestPicture(t *testing.T) {
-	now := pictureTime.Add(83 * time.Second)
+func TestLiveDisplayFrame(t *testing.T) {
+	now := sampleRunStart.Add(83 * time.Second)
 	for name, c := range map[string]struct {
 		style Style
 		want  string
 	}{
-		"80 columns":        {Style{Width: 80}, picture80},
-		"80, colour":        {Style{Width: 80, Colour: true}, picture80},
-		"40 columns, ASCII": {Style{Width: 40, ASCII: true}, pictureASCII40},
+		"80 columns":        {Style{Width: 80}, wantFrame80Columns},
+		"80, colour":        {Style{Width: 80, Colour: true}, wantFrame80Columns},
+		"40 columns, ASCII": {Style{Width: 40, ASCII: true}, wantFrameASCII40Columns},
 	} {
-		got := sampleRun().picture(c.style, now, 40)
+		got := sampleRunState().renderFrame(c.style, now, 40)
 		if ansi.Strip(got) != c.want || c.style.Colour != strings.Contains(got, "\x1b") {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, c.want)
 		}
@@ -95,8 +95,8 @@ func TestPicture(t *testing.T) {
 }
 
 // Clusters that need attention come first, and the others are counted.
-func TestPictureFits(t *testing.T) {
-	r := sampleRun()
+func TestLiveDisplayFitsTerminalHeight(t *testing.T) {
+	r := sampleRunState()
 	for i := range 97 {
 		id := regions.ReplicaID{Cluster: fmt.Sprintf("c%d", i), Pool: "bank"}
 		r.health.Replicas = append(r.health.Replicas, rollout.ReplicaHealth{
@@ -105,7 +105,7 @@ func TestPictureFits(t *testing.T) {
 		})
 	}
 	for height := 1; height < 120; height++ {
-		got := r.picture(Style{Width: 80}, pictureTime, height)
+		got := r.renderFrame(Style{Width: 80}, sampleRunStart, height)
 		if lines := strings.Count(got, "\n") + 1; lines > height {
 			t.Fatalf("%d lines in %d:\n%s", lines, height, got)
 		}
@@ -116,38 +116,38 @@ func TestPictureFits(t *testing.T) {
 	}
 }
 
-func TestHeartbeat(t *testing.T) {
+func TestHeartbeatPrintsOnlyWhenIdle(t *testing.T) {
 	var out, narration bytes.Buffer
-	now := pictureTime
-	p := NewProgress(Terms{Out: &out, Err: &narration, Now: func() time.Time { return now }}, samplePlan())
+	now := sampleRunStart
+	p := NewProgressPrinter(OutputOptions{Out: &out, Err: &narration, Now: func() time.Time { return now }}, samplePlan())
 	defer p.Close()
-	p.beatIfDue(now.Add(time.Hour)) // the run has not started
+	p.printHeartbeatIfDue(now.Add(time.Hour)) // the run has not started
 	p.Event(rollout.Event{Type: rollout.EventRunStart, Time: now, Total: 3})
 	p.Event(rollout.Event{Type: rollout.EventStepStart, Time: now, Step: "s", Number: 1, Total: 3, Message: "Update use1/bank-2"})
-	p.Event(rollout.Event{Type: rollout.EventHealth, Time: now, Health: sampleRun().health})
-	p.beatIfDue(now.Add(29 * time.Second))
+	p.Event(rollout.Event{Type: rollout.EventHealth, Time: now, Health: sampleRunState().health})
+	p.printHeartbeatIfDue(now.Add(29 * time.Second))
 	now = now.Add(31 * time.Second)
-	p.beatIfDue(now)
-	p.beatIfDue(now.Add(time.Second))
+	p.printHeartbeatIfDue(now)
+	p.printHeartbeatIfDue(now.Add(time.Second))
 	p.End(nil)
 	golden.Assert(t, narration.String()+out.String(), "heartbeat.golden")
 }
 
 // On a pipe, a change of the time alone prints nothing.
-func TestWatchingTellsChanges(t *testing.T) {
+func TestStatusWatcherPrintsOnlyChanges(t *testing.T) {
 	for _, asJSON := range []bool{false, true} {
 		var out bytes.Buffer
-		w := NewWatching(&out, nil, Style{}, asJSON)
-		scene := newScene(t)
-		workScenes()["updating"].edit(scene)
-		status := scene.status()
+		w := NewStatusWatcher(&out, nil, Style{}, asJSON)
+		fixture := newStatusFixture(t)
+		activeRunStatusCases()["updating"].edit(fixture)
+		status := fixture.buildStatus()
 		for i := range 4 {
 			status.Time = status.Time.Add(time.Minute) // also changes the estimated time remaining
-			scene.renewed(status.Time)
+			fixture.renewLeases(status.Time)
 			if i == 2 {
 				status.DatabaseID = "d1"
 			}
-			if err := w.Show(status); err != nil {
+			if err := w.ShowStatus(status); err != nil {
 				t.Fatal(err)
 			}
 		}

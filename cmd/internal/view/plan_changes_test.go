@@ -11,9 +11,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func planText(p *planner.Plan) string {
+func renderPlanText(p *planner.Plan) string {
 	var out strings.Builder
-	Plan(&out, Style{}, p)
+	WritePlan(&out, Style{}, p)
 	return out.String()
 }
 
@@ -21,9 +21,9 @@ func TestPlanWithoutChanges(t *testing.T) {
 	t.Parallel()
 	p := samplePlan()
 	p.Steps, p.Objects, p.Summary, p.Promise.Now = nil, nil, planner.Summary{}, p.Promise.AtRest
-	golden.Assert(t, planText(p), "plan-no-changes.golden")
+	golden.Assert(t, renderPlanText(p), "plan-no-changes.golden")
 	p.Clusters[1].Reachable, p.Clusters[1].Error = false, "connection refused"
-	assert.Check(t, strings.HasPrefix(planText(p), "No changes. "), planText(p))
+	assert.Check(t, strings.HasPrefix(renderPlanText(p), "No changes. "), renderPlanText(p))
 }
 
 // A survival goal that the placement does not meet is never shown as a fact.
@@ -31,24 +31,24 @@ func TestPlanWithUnmetGoal(t *testing.T) {
 	t.Parallel()
 	p := samplePlan()
 	p.Steps = nil
-	p.Promise = planner.Promise{
+	p.Promise = planner.SurvivalGoal{
 		Failure: regions.FailureNode, WhileUpdating: regions.FailureNone, InForce: true, Basis: "live",
-		Guaranteed: &planner.Guarantee{Failure: regions.FailureNone, WhileUpdating: regions.FailureNone},
+		Guaranteed: &planner.SchedulingGuarantee{Failure: regions.FailureNone, WhileUpdating: regions.FailureNone},
 	}
 	var out strings.Builder
-	planPromise(&out, Style{}, p)
+	writePlanFaultTolerance(&out, Style{}, p)
 	golden.Assert(t, out.String(), "plan-goal-not-met.golden")
 }
 
 // Generated changes to the DNS servers take one line. Other changes to them, and overwritten manual edits, are shown in full.
-func TestPlanSumsUpDNSConfiguration(t *testing.T) {
+func TestPlanSummarisesDNSConfiguration(t *testing.T) {
 	t.Parallel()
 	p := samplePlan()
 	p.Objects = nil
 	update := func(cluster, apiVersion, kind, path string) {
 		p.Objects = append(p.Objects, planner.ObjectChange{
 			Cluster: cluster, Action: planner.ActionUpdate,
-			Object: regions.ObjectRef{APIVersion: apiVersion, Kind: kind, Name: regions.NameServerName("bank")},
+			Object: regions.ObjectRef{APIVersion: apiVersion, Kind: kind, Name: regions.DNSServerName("bank")},
 			Fields: []planner.FieldChange{{Path: path, Before: "sha256:a" + cluster, After: "sha256:b" + cluster}},
 		})
 	}
@@ -57,9 +57,9 @@ func TestPlanSumsUpDNSConfiguration(t *testing.T) {
 		update(cluster, "apps/v1", "Deployment", "spec.template.metadata.annotations['quorate.dev/authority']")
 	}
 	var out strings.Builder
-	planChanges(&out, Style{}, p)
+	writePlanChanges(&out, Style{}, p)
 	p.Objects[0].Fields[0].By = "set by kubectl-edit"
 	p.Objects[1].Fields = append(p.Objects[1].Fields, planner.FieldChange{Path: "spec.replicas", Before: 1, After: 2})
-	planChanges(&out, Style{}, p)
+	writePlanChanges(&out, Style{}, p)
 	golden.Assert(t, out.String(), "plan-dns-configuration.golden")
 }

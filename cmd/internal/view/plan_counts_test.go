@@ -18,21 +18,21 @@ func TestBriefAndSummaryCountRecreatedStatefulSetsAndPVCs(t *testing.T) {
 			{Cluster: "usw1", Object: set, Action: planner.ActionUpdate},
 		},
 		Steps: []planner.Step{
-			{Kind: planner.KindGrow, Cluster: "use1"},
-			{Kind: planner.KindGrow, Cluster: "use1"},
-			{Kind: planner.KindRemake, Cluster: "use1", Payload: planner.Payload{Pool: "bank"}},
+			{Kind: planner.KindExpandPVC, Cluster: "use1"},
+			{Kind: planner.KindExpandPVC, Cluster: "use1"},
+			{Kind: planner.KindRecreateStatefulSet, Cluster: "use1", Payload: planner.Payload{Pool: "bank"}},
 		},
 	}
 	p.Summary.Update = 2
 	const counts = "0 to create, 1 to update, 0 to delete, 1 StatefulSet to recreate, 2 PVCs to expand. Replicas: 0 to restart."
-	assert.Equal(t, p.Brief(), "Objects: "+counts)
-	assert.Equal(t, planCounts(p), "Plan: "+counts)
+	assert.Equal(t, p.SummaryLine(), "Objects: "+counts)
+	assert.Equal(t, describePlanCounts(p), "Plan: "+counts)
 }
 
 func TestUndoLineNamesTheIrreversibleSteps(t *testing.T) {
-	grow := planner.Step{Kind: planner.KindGrow, Summary: "Expand PVC use1/data-bank-0"}
+	grow := planner.Step{Kind: planner.KindExpandPVC, Summary: "Expand PVC use1/data-bank-0"}
 	undo := func(steps ...planner.Step) []string {
-		return undoLines(planner.Undo{Final: (&planner.Plan{Steps: steps}).Final()})
+		return describeUndo(planner.Undo{Final: (&planner.Plan{Steps: steps}).IrreversibleEffects()})
 	}
 	assert.DeepEqual(t, undo(grow),
 		[]string{`not possible; step "Expand PVC use1/data-bank-0" is irreversible, because volumes cannot shrink`})

@@ -17,64 +17,64 @@ type preflightDocument struct {
 	Outcome       preflight.Level     `json:"outcome"` // the worst level
 	Findings      []preflight.Finding `json:"findings"`
 	// Paths are the connections between clusters, if the network was checked.
-	Paths []preflight.Path `json:"paths,omitempty"`
+	Paths []preflight.NetworkPath `json:"paths,omitempty"`
 }
 
-// PreflightJSON prints the findings as one document.
-func PreflightJSON(w io.Writer, deployment string, found []preflight.Finding, paths []preflight.Path) error {
-	if found == nil {
-		found = []preflight.Finding{}
+// WritePreflightJSON prints the findings as one document.
+func WritePreflightJSON(w io.Writer, deployment string, findings []preflight.Finding, paths []preflight.NetworkPath) error {
+	if findings == nil {
+		findings = []preflight.Finding{}
 	}
 	encoder := json.NewEncoder(w)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(preflightDocument{
-		FormatVersion: "1.0", Deployment: deployment, Outcome: preflight.Worst(found), Findings: found, Paths: paths,
+		FormatVersion: "1.0", Deployment: deployment, Outcome: preflight.WorstLevel(findings), Findings: findings, Paths: paths,
 	})
 }
 
-// Preflight prints the findings as a table, followed by suggested fixes.
-func Preflight(w io.Writer, style Style, found []preflight.Finding) {
-	colours := map[preflight.Level]string{preflight.OK: green, preflight.Warning: yellow, preflight.Failed: red}
+// WritePreflight prints the findings as a table, followed by suggested fixes.
+func WritePreflight(w io.Writer, style Style, findings []preflight.Finding) {
+	colours := map[preflight.Level]string{preflight.OK: ansiGreen, preflight.Warning: ansiYellow, preflight.Failed: ansiRed}
 	counts := map[preflight.Level]int{}
 	cluster, check := len("CLUSTER"), len("CHECK")
-	for _, f := range found {
+	for _, f := range findings {
 		counts[f.Level]++
 		cluster, check = max(cluster, len(f.Cluster)), max(check, len(f.Check))
 	}
 	lead := cluster + check + len("warning") + 3*len(columnGap)
 	row := func(name, about, level, text string) {
-		style.text(w, strings.TrimRight(fmt.Sprintf("%-*s  %-*s  %s  %s", cluster, name, check, about, level, text), " "), lead)
+		style.writeWrapped(w, strings.TrimRight(fmt.Sprintf("%-*s  %-*s  %s  %s", cluster, name, check, about, level, text), " "), lead)
 	}
 	row("CLUSTER", "CHECK", "RESULT ", "MESSAGE")
-	for _, f := range found {
-		row(cmp.Or(f.Cluster, "all"), f.Check, style.paint(colours[f.Level], fmt.Sprintf("%-7s", f.Level)), f.Message)
+	for _, f := range findings {
+		row(cmp.Or(f.Cluster, "all"), f.Check, style.colourise(colours[f.Level], fmt.Sprintf("%-7s", f.Level)), f.Message)
 	}
 	if counts[preflight.Warning]+counts[preflight.Failed] > 0 {
-		style.heading(w, "Suggested fixes")
-		for _, line := range hints(found) {
-			style.text(w, "  "+line, 4)
+		style.writeHeading(w, "Suggested fixes")
+		for _, line := range groupPreflightHints(findings) {
+			style.writeWrapped(w, "  "+line, 4)
 		}
 	}
-	fmt.Fprintf(w, "\n%d ok, %s, %d failed\n", counts[preflight.OK], count(counts[preflight.Warning], "warning", "warnings"),
+	fmt.Fprintf(w, "\n%d ok, %s, %d failed\n", counts[preflight.OK], pluralise(counts[preflight.Warning], "warning", "warnings"),
 		counts[preflight.Failed])
 }
 
-// hints returns each hint once with its clusters, in the order of the findings.
-func hints(found []preflight.Finding) []string {
+// groupPreflightHints returns each hint once with its clusters, in the order of the findings.
+func groupPreflightHints(findings []preflight.Finding) []string {
 	type hint struct{ check, text string }
 	var order []hint
-	about := map[hint][]string{}
-	for _, f := range found {
+	clustersByHint := map[hint][]string{}
+	for _, f := range findings {
 		if h := (hint{f.Check, f.Hint}); f.Level != preflight.OK && f.Hint != "" {
-			if about[h] == nil {
+			if clustersByHint[h] == nil {
 				order = append(order, h)
 			}
-			about[h] = append(about[h], cmp.Or(f.Cluster, "all"))
+			clustersByHint[h] = append(clustersByHint[h], cmp.Or(f.Cluster, "all"))
 		}
 	}
 	var out []string
 	for _, h := range order {
-		out = append(out, fmt.Sprintf("%s (%s): %s", h.check, strings.Join(slices.Compact(about[h]), ", "), h.text))
+		out = append(out, fmt.Sprintf("%s (%s): %s", h.check, strings.Join(slices.Compact(clustersByHint[h]), ", "), h.text))
 	}
 	return out
 }

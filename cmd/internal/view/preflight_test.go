@@ -14,7 +14,7 @@ import (
 func TestPreflightFitsTheTerminal(t *testing.T) {
 	t.Parallel()
 	long := "no TCP connection to euw1 at 10.3.0.5:26257: dial tcp 10.3.0.5:26257: i/o timeout after three attempts"
-	found := []preflight.Finding{
+	findings := []preflight.Finding{
 		{
 			Cluster: "use1", Check: "storage-class", Level: preflight.Warning, Message: "fast does not allow expansion",
 			Hint: "use another class",
@@ -30,7 +30,7 @@ func TestPreflightFitsTheTerminal(t *testing.T) {
 		{Check: "clocks", Level: preflight.OK, Message: "in sync"},
 	}
 	var out bytes.Buffer
-	Preflight(&out, Style{Width: 80}, found)
+	WritePreflight(&out, Style{Width: 80}, findings)
 	text := out.String()
 	for line := range strings.Lines(text) {
 		if len(strings.TrimSuffix(line, "\n")) > 80 {
@@ -38,14 +38,14 @@ func TestPreflightFitsTheTerminal(t *testing.T) {
 		}
 	}
 	golden.Assert(t, text, "preflight-80-columns.golden")
-	if style := (Style{Colour: true}); strings.Count(printed(t, style, found), long+"\n") != 1 {
+	if style := (Style{Colour: true}); strings.Count(renderPreflightText(t, style, findings), long+"\n") != 1 {
 		t.Error("a message is wrapped although no width is set")
 	}
 }
 
-func printed(t *testing.T, style Style, found []preflight.Finding) string {
+func renderPreflightText(t *testing.T, style Style, findings []preflight.Finding) string {
 	t.Helper()
 	var out bytes.Buffer
-	Preflight(&out, style, found)
+	WritePreflight(&out, style, findings)
 	return out.String()
 }

@@ -14,27 +14,27 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Progress shows a run as it happens: as progress lines with a live display on a terminal, as plain lines elsewhere, or as JSON lines on
-// standard output.
-type Progress struct {
-	mu       sync.Mutex
-	out, err io.Writer
-	style    Style
-	json     bool
-	now      func() time.Time
-	state    runState
-	live     *live
-	last     time.Time
-	stop     chan struct{} // stops the heartbeat; nil once closed
-	ended    sync.WaitGroup
+// ProgressPrinter shows a run as it happens: as progress lines with a live display on a terminal, as plain lines elsewhere, or as JSON
+// lines on standard output.
+type ProgressPrinter struct {
+	mu            sync.Mutex
+	out, err      io.Writer
+	style         Style
+	json          bool
+	now           func() time.Time
+	state         runState
+	live          *liveDisplay
+	lastLineAt    time.Time
+	stop          chan struct{} // stops the heartbeat; nil once closed
+	heartbeatDone sync.WaitGroup
 
 	plan      *planner.Plan
 	operation string          // the run's name in the summary
 	skipped   map[string]bool // steps that were done before this run
 }
 
-// Terms controls where and how a run is printed.
-type Terms struct {
+// OutputOptions controls where and how a run is printed.
+type OutputOptions struct {
 	Out  io.Writer // the summary, or JSON lines
 	Err  io.Writer // progress messages
 	JSON bool
@@ -46,67 +46,67 @@ type Terms struct {
 	Rollback bool
 }
 
-// Heartbeat is the longest time without a progress line during a run.
-const Heartbeat = 30 * time.Second
+// HeartbeatInterval is the longest time without a progress line during a run.
+const HeartbeatInterval = 30 * time.Second
 
-// NewProgress returns a printer for a plan's run. The caller must close it.
-func NewProgress(t Terms, plan *planner.Plan) *Progress {
-	p := &Progress{
-		out: t.Out, err: t.Err, style: t.Style, json: t.JSON, now: t.Now, last: t.Now(), stop: make(chan struct{}),
-		state: newRunState(plan), plan: plan, operation: operation(plan, t.Rollback), skipped: map[string]bool{},
+// NewProgressPrinter returns a printer for a plan's run. The caller must close it.
+func NewProgressPrinter(t OutputOptions, plan *planner.Plan) *ProgressPrinter {
+	p := &ProgressPrinter{
+		out: t.Out, err: t.Err, style: t.Style, json: t.JSON, now: t.Now, lastLineAt: t.Now(), stop: make(chan struct{}),
+		state: newRunState(plan), plan: plan, operation: operationName(plan, t.Rollback), skipped: map[string]bool{},
 	}
 	switch {
 	case t.JSON:
 	case t.Screen != nil:
 		state := newRunState(plan)
-		p.live = startLive(t.Screen, t.Style, &state, t.Now)
+		p.live = startLiveDisplay(t.Screen, t.Style, &state, t.Now)
 	default:
 		stop := p.stop
-		p.ended.Go(func() { p.beat(stop) })
+		p.heartbeatDone.Go(func() { p.runHeartbeat(stop) })
 	}
 	return p
 }
 
 // Event prints one event. Write errors are ignored, because a closed pipe must not stop a run and the journal records everything.
-func (p *Progress) Event(e rollout.Event) {
+func (p *ProgressPrinter) Event(e rollout.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.json {
-		_ = json.NewEncoder(p.out).Encode(eventLine(e))
+		_ = json.NewEncoder(p.out).Encode(eventJSONLine(e))
 		return
 	}
-	p.state.take(e)
+	p.state.applyEvent(e)
 	if e.Type == rollout.EventStepSkip {
 		p.skipped[e.Step] = true
 	}
-	line := p.line(e)
+	line := p.formatEvent(e)
 	if line != "" {
-		line = unbroken(p.style.paint(faint, clock(p.state.elapsed(e.Time))) + "  " + line)
+		line = sanitizeLine(p.style.colourise(ansiFaint, formatElapsed(p.state.elapsedSinceStart(e.Time))) + "  " + line)
 	}
 	if p.live != nil {
-		p.live.event(e, line)
+		p.live.handleEvent(e, line)
 		return
 	}
-	p.say(line)
+	p.printLine(line)
 }
 
-func eventLine(e rollout.Event) any {
+func eventJSONLine(e rollout.Event) any {
 	return struct {
 		FormatVersion string `json:"format_version"`
 		rollout.Event
 	}{planner.FormatVersion, e}
 }
 
-func (p *Progress) say(line string) {
+func (p *ProgressPrinter) printLine(line string) {
 	if line != "" {
-		p.last = p.now()
-		p.style.text(p.err, line, narrationHang)
+		p.lastLineAt = p.now()
+		p.style.writeWrapped(p.err, line, progressHangingIndent)
 	}
 }
 
-const narrationHang = 8
+const progressHangingIndent = 8
 
-func (p *Progress) beat(stop <-chan struct{}) {
+func (p *ProgressPrinter) runHeartbeat(stop <-chan struct{}) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -114,71 +114,72 @@ func (p *Progress) beat(stop <-chan struct{}) {
 		case <-stop:
 			return
 		case <-tick.C:
-			p.beatIfDue(p.now())
+			p.printHeartbeatIfDue(p.now())
 		}
 	}
 }
 
-func (p *Progress) beatIfDue(now time.Time) {
+func (p *ProgressPrinter) printHeartbeatIfDue(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now.Sub(p.last) >= Heartbeat && !p.state.started.IsZero() {
-		p.say(p.style.paint(faint, clock(p.state.elapsed(now))) + "  " + p.state.heartbeat(now))
+	if now.Sub(p.lastLineAt) >= HeartbeatInterval && !p.state.started.IsZero() {
+		p.printLine(p.style.colourise(ansiFaint, formatElapsed(p.state.elapsedSinceStart(now))) + "  " + p.state.heartbeatText(now))
 	}
 }
 
-func (r *runState) heartbeat(now time.Time) string {
-	parts := []string{"still running: " + steps(r)}
+func (r *runState) heartbeatText(now time.Time) string {
+	parts := []string{"still running: " + describeStepProgress(r)}
 	for _, s := range r.running {
-		part := fmt.Sprintf("%s (%s)", s.summary, Briefly(now.Sub(s.since)))
-		if s.waits != "" {
-			part += ", " + s.waits
+		part := fmt.Sprintf("%s (%s)", s.summary, FormatDuration(now.Sub(s.since)))
+		if s.waitingFor != "" {
+			part += ", " + s.waitingFor
 		}
 		parts = append(parts, part)
 	}
-	if e := r.tolerance(); e != nil {
+	if e := r.currentFaultTolerance(); e != nil {
 		parts = append(parts, "the database "+e.String())
 	}
 	return strings.Join(parts, "; ")
 }
 
-func clock(d time.Duration) string {
+func formatElapsed(d time.Duration) string {
 	d = max(0, d).Round(time.Second)
 	return fmt.Sprintf("%3d:%02d", int(d.Minutes()), int(d.Seconds())%60)
 }
 
-func (p *Progress) line(e rollout.Event) string {
+func (p *ProgressPrinter) formatEvent(e rollout.Event) string {
 	s := p.style
-	place := s.paint(faint, fmt.Sprintf("%*d/%d", len(fmt.Sprint(e.Total)), e.Number, e.Total))
+	position := s.colourise(ansiFaint, fmt.Sprintf("%*d/%d", len(fmt.Sprint(e.Total)), e.Number, e.Total))
 	switch e.Type {
 	case rollout.EventStepStart:
 		if p.live != nil {
 			return "" // the live display shows the running step
 		}
-		return place + "  " + e.Message
+		return position + "  " + e.Message
 	case rollout.EventStepWait:
 		if p.live != nil {
 			return ""
 		}
-		return place + "  " + s.paint(faint, "  "+e.Message)
+		return position + "  " + s.colourise(ansiFaint, "  "+e.Message)
 	case rollout.EventStepDone:
-		return place + "  " + s.paint(green, s.sign("✓", "ok")+" "+e.Message) + s.paint(faint, took(e.Elapsed))
+		return position + "  " + s.colourise(ansiGreen, s.symbol("✓", "ok")+" "+e.Message) + s.colourise(ansiFaint,
+			durationSuffix(e.Elapsed))
 	case rollout.EventStepSkip:
-		return place + "  " + s.paint(faint, s.sign("–", "-")+" already done: "+e.Message)
+		return position + "  " + s.colourise(ansiFaint, s.symbol("–", "-")+" already done: "+e.Message)
 	case rollout.EventStepFail:
 		what, _, _ := strings.Cut(e.Message, ": ") // the final error gives the reason
-		return place + "  " + s.paint(red, s.sign("✗", "failed:")+" "+what)
+		return position + "  " + s.colourise(ansiRed, s.symbol("✗", "failed:")+" "+what)
 	case rollout.EventFault:
-		return place + "  " + s.paint(red, e.Message)
+		return position + "  " + s.colourise(ansiRed, e.Message)
 	case rollout.EventNote:
-		return s.paint(yellow, "note: ") + e.Message
+		return s.colourise(ansiYellow, "note: ") + e.Message
 	case rollout.EventRunStart, rollout.EventRunEnd, rollout.EventHealth:
 		return ""
 	}
 	return string(e.Type) + " " + e.Message
 }
 
-func took(d time.Duration) string {
+func durationSuffix(d time.Duration) string {
 	if d < time.Second {
 		return ""
 	}
@@ -186,48 +187,49 @@ func took(d time.Duration) string {
 }
 
 // Close stops the display and the heartbeat, and releases the terminal. It is idempotent.
-func (p *Progress) Close() {
+func (p *ProgressPrinter) Close() {
 	p.mu.Lock()
 	live, stop := p.live, p.stop
 	p.live, p.stop = nil, nil
 	p.mu.Unlock()
 	if stop != nil {
 		close(stop)
-		p.ended.Wait()
+		p.heartbeatDone.Wait()
 	}
 	if live != nil {
-		live.end()
+		live.stop()
 	}
 }
 
 // End closes the printer and prints a short summary last, for callers that keep only the end of the output.
-func (p *Progress) End(err error) {
+func (p *ProgressPrinter) End(err error) {
 	p.Close()
 	if p.json {
 		return // the run_end event has the outcome
 	}
-	var stopped *rollout.Stopped
-	elapsed := Briefly(p.state.elapsed(p.now()))
+	var stopped *rollout.StoppedError
+	elapsed := FormatDuration(p.state.elapsedSinceStart(p.now()))
 	switch {
 	case err == nil:
-		p.summary(p.style.paint(green, p.operation+" complete") + " in " + elapsed + ": " + results(p.plan,
-			p.skipped) + "." + putOffSummary(p.plan))
+		p.printSummary(p.style.colourise(ansiGreen, p.operation+" complete") + " in " + elapsed + ": " + describeRunResults(p.plan,
+			p.skipped) + "." + describeDeferredCount(p.plan))
 	case errors.As(err, &stopped):
-		p.summary(p.style.paint(red, p.operation+" stopped") + " after " + elapsed + ": " + steps(&p.state) + ". Completed steps were " +
+		p.printSummary(p.style.colourise(ansiRed, p.operation+" stopped") + " after " + elapsed + ": " +
+			describeStepProgress(&p.state) + ". Completed steps were " +
 			"not rolled back.")
 	}
 }
 
-// summary prints the outcome, followed by the fault tolerance if it is known.
-func (p *Progress) summary(outcome string) {
-	switch e := p.state.tolerance(); {
+// printSummary prints the outcome, followed by the fault tolerance if it is known.
+func (p *ProgressPrinter) printSummary(outcome string) {
+	switch e := p.state.currentFaultTolerance(); {
 	case e == nil:
-	case !e.Available():
+	case !e.HasQuorum():
 		outcome += " The database has no quorum."
-	case e.Strongest() == regions.FailureNone:
+	case e.LargestTolerated() == regions.FailureNone:
 		outcome += " Tolerates no further failure."
 	default:
-		outcome += " Tolerates the loss of one " + string(e.Strongest()) + "."
+		outcome += " Tolerates the loss of one " + string(e.LargestTolerated()) + "."
 	}
-	p.style.text(p.out, outcome, narrationHang)
+	p.style.writeWrapped(p.out, outcome, progressHangingIndent)
 }

@@ -10,32 +10,33 @@ import (
 	"quorate.dev/quorate/regions/discover"
 )
 
-// ProposalText prints the clusters of a generated topology, its problems and the next step. file is empty if the topology went to
+// WriteTopologyProposal prints the clusters of a generated topology, its problems and the next step. file is empty if the topology went to
 // standard output.
-func ProposalText(w io.Writer, s Style, file string, p discover.Proposal) {
-	fmt.Fprintln(w, s.paint(bold, "Clusters"))
+func WriteTopologyProposal(w io.Writer, s Style, file string, p discover.Proposal) {
+	fmt.Fprintln(w, s.colourise(ansiBold, "Clusters"))
 	rows := [][]string{{"CLUSTER", "REGION", "ZONES", "KUBERNETES", "NODES", "REPLICAS"}}
 	for _, c := range p.Clusters {
 		zones := strings.Join(c.Zones, ", ")
 		if zones == "" {
-			zones = s.paint(yellow, "no zones")
+			zones = s.colourise(ansiYellow, "no zones")
 		}
 		rows = append(rows, []string{
 			c.Cluster, c.Region, zones, c.Version, fmt.Sprint(c.Nodes), fmt.Sprint(c.Replicas),
 		})
 	}
-	Style{}.table(w, rows)
+	Style{}.writeIndentedTable(w, rows)
 	if len(p.LeftOut) > 0 {
-		fmt.Fprintf(w, "\n%s\n%s", s.paint(bold, "Skipped contexts"), LeftOutText(p.LeftOut))
+		fmt.Fprintf(w, "\n%s\n%s", s.colourise(ansiBold, "Skipped contexts"), FormatSkippedContexts(p.LeftOut))
 	}
 	for _, problem := range p.Problems {
 		if problem.Severity != regions.SeverityNote {
-			fmt.Fprintf(w, "\n%s: %s (line %d)\n    %s\n", severity(s, problem.Severity), regions.OneLine(problem.Message), problem.Line,
-				regions.OneLine(problem.Hint))
+			fmt.Fprintf(w, "\n%s: %s (line %d)\n    %s\n", formatSeverity(s, problem.Severity), regions.SafeLine(problem.Message),
+				problem.Line,
+				regions.SafeLine(problem.Hint))
 		}
 	}
 	for _, text := range p.Ahead {
-		fmt.Fprintf(w, "\n%s %s\n", s.paint(yellow, "before the first apply:"), regions.OneLine(text))
+		fmt.Fprintf(w, "\n%s %s\n", s.colourise(ansiYellow, "before the first apply:"), regions.SafeLine(text))
 	}
 	switch {
 	case len(p.Problems.Errors()) > 0:
@@ -46,30 +47,30 @@ func ProposalText(w io.Writer, s Style, file string, p discover.Proposal) {
 	}
 }
 
-// LeftOutText lists the contexts that a generated topology omits.
-func LeftOutText(left []discover.LeftOut) string {
+// FormatSkippedContexts lists the contexts that a generated topology omits.
+func FormatSkippedContexts(skipped []discover.SkippedContext) string {
 	var text strings.Builder
 	var rows [][]string
-	for _, l := range left {
+	for _, l := range skipped {
 		rows = append(rows, []string{l.Context, l.Reason})
 	}
-	Style{}.table(&text, rows)
+	Style{}.writeIndentedTable(&text, rows)
 	return text.String()
 }
 
-// ProposalJSON prints the same information as WriteTopologyProposal, as one document.
-func ProposalJSON(w io.Writer, file string, p discover.Proposal) error {
+// WriteTopologyProposalJSON prints the same information as WriteTopologyProposal, as one document.
+func WriteTopologyProposalJSON(w io.Writer, file string, p discover.Proposal) error {
 	doc := struct {
-		FormatVersion string             `json:"format_version"`
-		File          string             `json:"file"`
-		Valid         bool               `json:"valid"`
-		Clusters      []discover.Found   `json:"clusters"`
-		LeftOut       []discover.LeftOut `json:"left_out"`
-		Problems      regions.Problems   `json:"problems"`
-		Ahead         []string           `json:"ahead"`
+		FormatVersion string                     `json:"format_version"`
+		File          string                     `json:"file"`
+		Valid         bool                       `json:"valid"`
+		Clusters      []discover.ProposedCluster `json:"clusters"`
+		LeftOut       []discover.SkippedContext  `json:"left_out"`
+		Problems      regions.Problems           `json:"problems"`
+		Ahead         []string                   `json:"ahead"`
 	}{planner.FormatVersion, file, len(p.Problems.Errors()) == 0, p.Clusters, p.LeftOut, p.Problems, p.Ahead}
 	if doc.LeftOut == nil {
-		doc.LeftOut = []discover.LeftOut{}
+		doc.LeftOut = []discover.SkippedContext{}
 	}
 	if doc.Problems == nil {
 		doc.Problems = regions.Problems{}
@@ -77,5 +78,5 @@ func ProposalJSON(w io.Writer, file string, p discover.Proposal) error {
 	if doc.Ahead == nil {
 		doc.Ahead = []string{}
 	}
-	return document(w, doc)
+	return writeJSONDocument(w, doc)
 }

@@ -12,29 +12,29 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// Records prints record sets in zone file format (RFC 1035 §5). Names are absolute, or relative to $ORIGIN if they do not fit the
+// WriteDNSRecords prints record sets in zone file format (RFC 1035 §5). Names are absolute, or relative to $ORIGIN if they do not fit the
 // terminal. A comment names each unreachable cluster, so that later readers know that the file is incomplete.
-func Records(w io.Writer, s Style, zone string, records []dns.RecordSet, unread map[string]string) {
-	for _, cluster := range slices.Sorted(maps.Keys(unread)) {
+func WriteDNSRecords(w io.Writer, s Style, zone string, records []dns.RecordSet, unreachable map[string]string) {
+	for _, cluster := range slices.Sorted(maps.Keys(unreachable)) {
 		fmt.Fprintf(w, "; cluster %s is unreachable: its records are omitted\n", cluster)
 	}
-	rows := recordRows(records, func(name string) string { return name })
-	if len(rows) == 0 && len(unread) > 0 {
+	rows := zoneFileRows(records, func(name string) string { return name })
+	if len(rows) == 0 && len(unreachable) > 0 {
 		return
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(w, "; no replica has a pod IP yet")
 		return
 	}
-	if s.Width > 0 && lineWidth(rows) > s.Width {
+	if s.Width > 0 && tableWidth(rows) > s.Width {
 		zone = dns.Canonical(zone)
 		fmt.Fprintf(w, "$ORIGIN %s\n", zone)
-		rows = recordRows(records, func(name string) string { return relative(name, zone) })
+		rows = zoneFileRows(records, func(name string) string { return relativeDNSName(name, zone) })
 	}
-	plainTable(w, rows)
+	writePlainTable(w, rows)
 }
 
-func recordRows(records []dns.RecordSet, name func(string) string) [][]string {
+func zoneFileRows(records []dns.RecordSet, name func(string) string) [][]string {
 	var rows [][]string
 	for _, r := range records {
 		for _, value := range r.Values {
@@ -48,15 +48,15 @@ func recordRows(records []dns.RecordSet, name func(string) string) [][]string {
 	return rows
 }
 
-// relative returns a name relative to $ORIGIN (RFC 1035 §5.1). Names outside the origin stay absolute.
-func relative(name, origin string) string {
+// relativeDNSName returns a name relative to $ORIGIN (RFC 1035 §5.1). Names outside the origin stay absolute.
+func relativeDNSName(name, origin string) string {
 	if name == origin {
 		return "@"
 	}
 	return strings.TrimSuffix(name, "."+origin)
 }
 
-func lineWidth(rows [][]string) int {
+func tableWidth(rows [][]string) int {
 	widths := columnWidths(rows)
 	total := len(columnGap) * (len(widths) - 1)
 	for _, width := range widths {
@@ -65,17 +65,17 @@ func lineWidth(rows [][]string) int {
 	return total
 }
 
-// RenderedJSON prints the directory of each cluster's overlay, as one document.
-func RenderedJSON(w io.Writer, directories map[string]string) error {
+// WriteOverlayDirsJSON prints the directory of each cluster's overlay, as one document.
+func WriteOverlayDirsJSON(w io.Writer, directories map[string]string) error {
 	doc := struct {
 		FormatVersion string            `json:"format_version"`
 		Overlays      map[string]string `json:"overlays"`
 	}{planner.FormatVersion, directories}
-	return document(w, doc)
+	return writeJSONDocument(w, doc)
 }
 
-// RecordsJSON prints record sets as one document, with the unreachable clusters whose records are missing.
-func RecordsJSON(w io.Writer, zone string, records []dns.RecordSet, unread map[string]string) error {
+// WriteDNSRecordsJSON prints record sets as one document, with the unreachable clusters whose records are missing.
+func WriteDNSRecordsJSON(w io.Writer, zone string, records []dns.RecordSet, unreachable map[string]string) error {
 	if records == nil {
 		records = []dns.RecordSet{}
 	}
@@ -84,6 +84,6 @@ func RecordsJSON(w io.Writer, zone string, records []dns.RecordSet, unread map[s
 		Zone          string            `json:"zone"`
 		Records       []dns.RecordSet   `json:"records"`
 		Unread        map[string]string `json:"unread,omitempty"`
-	}{planner.FormatVersion, zone, records, unread}
-	return document(w, doc)
+	}{planner.FormatVersion, zone, records, unreachable}
+	return writeJSONDocument(w, doc)
 }

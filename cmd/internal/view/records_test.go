@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-var sampleRecords = []dns.RecordSet{
+var sampleDNSRecords = []dns.RecordSet{
 	{Name: "_sql._tcp.bank.example.com.", Type: dns.TypeSRV, TTL: 30, Values: []string{"0 100 26257 bank-0.use1.bank.example.com."}},
 	{Name: "bank-0.use1.bank.example.com.", Type: dns.TypeA, TTL: 10, Values: []string{"10.1.0.4"}, Cluster: "use1"},
 	{Name: "use1.bank.example.com.", Type: dns.TypeA, TTL: 10, Values: []string{"10.1.0.4", "10.1.0.5"}, Cluster: "use1"},
@@ -15,7 +15,7 @@ var sampleRecords = []dns.RecordSet{
 	{Name: "notbank.example.com.", Type: dns.TypeA, TTL: 10, Values: []string{"10.1.0.9"}},
 }
 
-func TestRecords(t *testing.T) {
+func TestDNSRecordsZoneFileFormat(t *testing.T) {
 	t.Parallel()
 	const absolute = `_sql._tcp.bank.example.com.    30  IN  SRV   0 100 26257 bank-0.use1.bank.example.com.
 bank-0.use1.bank.example.com.  10  IN  A     10.1.0.4
@@ -33,28 +33,28 @@ use1                  10  IN  A     10.1.0.5
 notbank.example.com.  10  IN  A     10.1.0.9
 `
 	for _, tt := range []struct {
-		width   int
-		records []dns.RecordSet
-		unread  map[string]string
-		want    string
+		width       int
+		records     []dns.RecordSet
+		unreachable map[string]string
+		want        string
 	}{
-		{0, sampleRecords, nil, absolute},
-		{160, sampleRecords, nil, absolute},
-		{80, sampleRecords, nil, relative},
+		{0, sampleDNSRecords, nil, absolute},
+		{160, sampleDNSRecords, nil, absolute},
+		{80, sampleDNSRecords, nil, relative},
 		{80, nil, nil, "; no replica has a pod IP yet\n"},
 		// The output makes no claim about the replicas of an unreachable cluster.
 		{80, nil, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n"},
-		{0, sampleRecords, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n" + absolute},
+		{0, sampleDNSRecords, map[string]string{"euw1": "refused"}, "; cluster euw1 is unreachable: its records are omitted\n" + absolute},
 	} {
 		var out bytes.Buffer
-		Records(&out, Style{Width: tt.width}, "bank.example.com", tt.records, tt.unread)
+		WriteDNSRecords(&out, Style{Width: tt.width}, "bank.example.com", tt.records, tt.unreachable)
 		if out.String() != tt.want {
 			t.Errorf("at %d columns:\n%s\nwant:\n%s", tt.width, out.String(), tt.want)
 		}
 	}
 }
 
-func TestRecordsJSON(t *testing.T) {
+func TestDNSRecordsJSON(t *testing.T) {
 	t.Parallel()
 	const some = `{
   "format_version": "1.0",
@@ -82,12 +82,13 @@ func TestRecordsJSON(t *testing.T) {
 }
 `
 	var out bytes.Buffer
-	if err := RecordsJSON(&out, "bank.example.com", sampleRecords[1:2], map[string]string{"euw1": "connection refused"}); err != nil ||
+	if err := WriteDNSRecordsJSON(&out, "bank.example.com", sampleDNSRecords[1:2],
+		map[string]string{"euw1": "connection refused"}); err != nil ||
 		out.String() != some {
 		t.Errorf("%v got:\n%s", err, out.String())
 	}
 	out.Reset()
-	if err := RecordsJSON(&out, "bank.example.com", nil, map[string]string{}); err != nil || out.String() != none {
+	if err := WriteDNSRecordsJSON(&out, "bank.example.com", nil, map[string]string{}); err != nil || out.String() != none {
 		t.Errorf("%v got:\n%s", err, out.String())
 	}
 }

@@ -12,37 +12,39 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Rehearsal prints a simulated run: one line per step, with its fault tolerance.
-type Rehearsal struct {
-	out     io.Writer
-	style   Style
-	json    bool
-	state   runState
-	steps   map[string]planner.Step
-	worst   *regions.Exposure // only tracked once the database is initialised
-	soaks   time.Duration
-	ended   time.Time
-	inForce bool
+// RehearsalPrinter prints a simulated run: one line per step, with its fault tolerance.
+type RehearsalPrinter struct {
+	out             io.Writer
+	style           Style
+	json            bool
+	state           runState
+	steps           map[string]planner.Step
+	lowestTolerance *regions.FaultTolerance // only tracked once the database is initialised
+	soakTime        time.Duration
+	lastEventAt     time.Time
+	goalApplies     bool
 }
 
-// NewRehearsal returns a printer for a plan's rehearsal, and prints the simulation's assumptions.
-func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal {
-	r := &Rehearsal{
-		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, inForce: plan.Promise.InForce,
+// NewRehearsalPrinter returns a printer for a plan's rehearsal, and prints the simulation's assumptions.
+func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Duration) *RehearsalPrinter {
+	r := &RehearsalPrinter{
+		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, goalApplies: plan.Promise.InForce,
 		state: newRunState(plan),
 	}
 	for _, s := range plan.Steps {
 		r.steps[s.ID] = s
 	}
 	if !r.json {
-		t.Style.text(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). The simulation assumes that a replica restarts in %s, and "+
-			"uses the topology's soak times.", plan.Deployment, count(len(plan.Clusters), "cluster", "clusters"), Briefly(restart)), 0)
+		t.Style.writeWrapped(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). The simulation assumes that a replica restarts in %s, "+
+			"and "+
+			"uses the topology's soak times.", plan.Deployment, pluralise(len(plan.Clusters), "cluster", "clusters"),
+			FormatDuration(restart)), 0)
 		for _, note := range plan.Notes {
-			t.Style.note(t.Out, note)
+			t.Style.writeNote(t.Out, note)
 		}
 		if p := plan.Promise; p.Guaranteed != nil {
-			steady, updating := survivalClaims(p.Failure, p.WhileUpdating, p.Guaranteed)
-			t.Style.note(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
+			steady, updating := describeSurvivalClaims(p.Failure, p.WhileUpdating, p.Guaranteed)
+			t.Style.writeNote(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
 				"manifests do not enforce an even spread. In steady state, database %s %s. During a rollout, it %s", plan.Deployment,
 				steady, updating))
 		}
@@ -51,70 +53,73 @@ func NewRehearsal(t Terms, plan *planner.Plan, restart time.Duration) *Rehearsal
 }
 
 // Event shows one event.
-func (r *Rehearsal) Event(e rollout.Event) {
+func (r *RehearsalPrinter) Event(e rollout.Event) {
 	if r.json {
-		_ = json.NewEncoder(r.out).Encode(eventLine(e)) // write errors are reported when the command exits
+		_ = json.NewEncoder(r.out).Encode(eventJSONLine(e)) // write errors are reported when the command exits
 		return
 	}
-	r.state.take(e)
-	r.ended = e.Time
+	r.state.applyEvent(e)
+	r.lastEventAt = e.Time
 	switch e.Type {
 	case rollout.EventStepDone:
-		r.done(e)
+		r.printStepDone(e)
 	case rollout.EventStepSkip, rollout.EventStepFail, rollout.EventNote, rollout.EventFault:
-		p := Progress{style: r.style}
-		r.say(e, p.line(e))
+		p := ProgressPrinter{style: r.style}
+		r.printLine(e, p.formatEvent(e))
 	case rollout.EventStepStart, rollout.EventStepWait, rollout.EventHealth, rollout.EventRunStart, rollout.EventRunEnd:
 	}
 }
 
-func (r *Rehearsal) done(e rollout.Event) {
+func (r *RehearsalPrinter) printStepDone(e rollout.Event) {
 	step := r.steps[e.Step]
 	if step.Traits().Soaks {
-		r.soaks += e.Elapsed
+		r.soakTime += e.Elapsed
 	}
-	p := Progress{style: r.style}
-	line := p.line(e)
-	if exposure := step.Exposure; exposure != nil && (step.Disruptive() || step.Traits().Counts) && r.inForce {
-		if r.worst == nil || exposure.Slack < r.worst.Slack {
-			r.worst = exposure
+	p := ProgressPrinter{style: r.style}
+	line := p.formatEvent(e)
+	if tolerance := step.Exposure; tolerance != nil && (step.Disruptive() || step.Traits().Counts) && r.goalApplies {
+		if r.lowestTolerance == nil || tolerance.Slack < r.lowestTolerance.Slack {
+			r.lowestTolerance = tolerance
 		}
 		if step.Disruptive() {
-			line += r.style.paint(yellow, "; during this step the database "+exposure.String())
+			line += r.style.colourise(ansiYellow, "; during this step the database "+tolerance.String())
 		} else {
-			line += "; afterwards the database " + exposure.String()
+			line += "; afterwards the database " + tolerance.String()
 		}
 	}
-	r.say(e, line)
+	r.printLine(e, line)
 }
 
-func (r *Rehearsal) say(e rollout.Event, line string) {
-	r.style.text(r.out, r.style.paint(faint, clock(r.state.elapsed(e.Time)))+"  "+line, narrationHang)
+func (r *RehearsalPrinter) printLine(e rollout.Event, line string) {
+	r.style.writeWrapped(r.out, r.style.colourise(ansiFaint, formatElapsed(r.state.elapsedSinceStart(e.Time)))+"  "+line,
+		progressHangingIndent)
 }
 
 // End prints the run's duration, its soak time, and the lowest and final fault tolerance.
-func (r *Rehearsal) End(err error) {
-	var stopped *rollout.Stopped
+func (r *RehearsalPrinter) End(err error) {
+	var stopped *rollout.StoppedError
 	switch {
 	case r.json, err != nil && !errors.As(err, &stopped):
 		return
 	case err != nil:
-		r.style.text(r.out, r.style.paint(red, "The run would stop at this step")+", after "+Briefly(r.state.elapsed(r.ended))+".",
-			narrationHang)
+		r.style.writeWrapped(r.out, r.style.colourise(ansiRed, "The run would stop at this step")+", after "+
+			FormatDuration(r.state.elapsedSinceStart(r.lastEventAt))+".",
+			progressHangingIndent)
 		return
 	}
-	text := fmt.Sprintf("%s %s in %s of simulated time", r.style.paint(green, "Rehearsal complete:"), steps(&r.state),
-		Briefly(r.state.elapsed(r.ended)))
-	if r.soaks > 0 {
-		text += fmt.Sprintf(", including %s of soak time", Briefly(r.soaks))
+	text := fmt.Sprintf("%s %s in %s of simulated time", r.style.colourise(ansiGreen, "Rehearsal complete:"),
+		describeStepProgress(&r.state),
+		FormatDuration(r.state.elapsedSinceStart(r.lastEventAt)))
+	if r.soakTime > 0 {
+		text += fmt.Sprintf(", including %s of soak time", FormatDuration(r.soakTime))
 	}
-	r.style.text(r.out, text+".", narrationHang)
+	r.style.writeWrapped(r.out, text+".", progressHangingIndent)
 	var rows [][]string
-	if r.worst != nil {
-		rows = append(rows, []string{"Lowest fault tolerance:", r.worst.String()})
+	if r.lowestTolerance != nil {
+		rows = append(rows, []string{"Lowest fault tolerance:", r.lowestTolerance.String()})
 	}
 	if r.state.health != nil && !r.state.health.Unsure {
 		rows = append(rows, []string{"Final fault tolerance:", r.state.health.Exposure.String()})
 	}
-	r.style.table(r.out, rows)
+	r.style.writeIndentedTable(r.out, rows)
 }

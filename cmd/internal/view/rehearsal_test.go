@@ -12,6 +12,7 @@ import (
 
 func TestRehearsalOfOneCluster(t *testing.T) {
 	var out bytes.Buffer
-	NewRehearsal(Terms{Out: &out}, &planner.Plan{Deployment: "bank", Clusters: make([]planner.ClusterView, 1)}, 30*time.Second)
+	NewRehearsalPrinter(OutputOptions{Out: &out}, &planner.Plan{Deployment: "bank", Clusters: make([]planner.ClusterView, 1)},
+		30*time.Second)
 	golden.Assert(t, out.String(), "rehearsal-of-one-cluster.golden")
 }

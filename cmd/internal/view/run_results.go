@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// operation names a run for its last line, as in "Restart complete".
-func operation(p *planner.Plan, rollback bool) string {
+// operationName names a run for its last line, as in "Restart complete".
+func operationName(p *planner.Plan, rollback bool) string {
 	switch {
 	case rollback:
 		return "Rollback"
@@ -19,7 +19,7 @@ func operation(p *planner.Plan, rollback bool) string {
 		return "Volume deletion"
 	}
 	does := func(kind regions.ChangeKind) bool {
-		return p.Has(func(t planner.Traits) bool { return t.News == kind })
+		return p.HasStep(func(t planner.Traits) bool { return t.News == kind })
 	}
 	switch {
 	case does(regions.ChangeDrilled), does(regions.ChangeEvacuated) && does(regions.ChangeRestored):
@@ -28,7 +28,7 @@ func operation(p *planner.Plan, rollback bool) string {
 		return "Evacuation"
 	case does(regions.ChangeRestored):
 		return "Region restore"
-	case len(p.Objects) > 0, tallyOf(p, nil).updated > 0:
+	case len(p.Objects) > 0, countSteps(p, nil).updated > 0:
 	case does(regions.ChangeRestarted):
 		return "Restart"
 	case does(regions.ChangeReplaced):
@@ -37,33 +37,35 @@ func operation(p *planner.Plan, rollback bool) string {
 	return "Apply"
 }
 
-// results summarises a completed run. Objects are counted only if nothing else changed, or if they were deleted.
-func results(p *planner.Plan, skipped map[string]bool) string {
-	t := tallyOf(p, skipped)
+// describeRunResults summarises a completed run. Objects are counted only if nothing else changed, or if they were deleted.
+func describeRunResults(p *planner.Plan, skipped map[string]bool) string {
+	t := countSteps(p, skipped)
 	parts := []string{
-		counted(t.stopped, "replica", "stopped"), counted(t.started, "replica", "started"), counted(t.updated, "replica", "updated"),
-		counted(t.restarted, "replica", "restarted"), counted(t.replaced, "replica", "replaced"), counted(t.removed, "replica", "removed"),
-		counted(t.disrupted, "replica", "disrupted"), counted(t.expanded, "PVC", "expanded"),
-		counted(t.recreated, "StatefulSet", "recreated"),
+		countClause(t.stopped, "replica", "stopped"), countClause(t.started, "replica", "started"), countClause(t.updated, "replica",
+			"updated"),
+		countClause(t.restarted, "replica", "restarted"), countClause(t.replaced, "replica", "replaced"), countClause(t.removed,
+			"replica", "removed"),
+		countClause(t.disrupted, "replica", "disrupted"), countClause(t.expanded, "PVC", "expanded"),
+		countClause(t.recreated, "StatefulSet", "recreated"),
 	}
 	for _, step := range p.Steps {
-		if text := stepResult(step); !skipped[step.ID] && !slices.Contains(parts, text) {
+		if text := describeStepResult(step); !skipped[step.ID] && !slices.Contains(parts, text) {
 			parts = append(parts, text)
 		}
 	}
-	deleted := counted(p.Summary.Delete, "object", "deleted")
-	if text := clauses(parts...); text != "" {
-		return clauses(text, deleted)
+	deleted := countClause(p.Summary.Delete, "object", "deleted")
+	if text := joinClauses(parts...); text != "" {
+		return joinClauses(text, deleted)
 	}
 	return cmp.Or(
-		clauses(counted(p.Summary.Create, "object", "created"), counted(p.Summary.Update, "object", "updated"), deleted,
-			counted(t.credentials, "DNS server token", "issued")),
-		count(len(p.Steps), "step", "steps")+" done",
+		joinClauses(countClause(p.Summary.Create, "object", "created"), countClause(p.Summary.Update, "object", "updated"), deleted,
+			countClause(t.credentials, "DNS server token", "issued")),
+		pluralise(len(p.Steps), "step", "steps")+" done",
 	)
 }
 
-// stepResult describes a step that stepCounts does not cover, or returns "" for a minor one.
-func stepResult(step planner.Step) string {
+// describeStepResult describes a step that stepCounts does not cover, or returns "" for a minor one.
+func describeStepResult(step planner.Step) string {
 	switch {
 	case step.Payload.Release:
 		return "rolling-update partitions released"
@@ -77,10 +79,10 @@ func stepResult(step planner.Step) string {
 		return "data deleted"
 	}
 	return map[regions.ChangeKind]string{
-		regions.ChangeCertificates: "certificates updated",
-		regions.ChangeFinalized:    "upgrade finalized",
-		regions.ChangeDisarmed:     "alarm disarmed",
-		regions.ChangeRecalled:     "decommissioning cancelled",
-		regions.ChangeLeft:         "cluster " + regions.InLine(step.Cluster) + " removed",
+		regions.ChangeCertificates:     "certificates updated",
+		regions.ChangeFinalized:        "upgrade finalized",
+		regions.ChangeAlarmDisarmed:    "alarm disarmed",
+		regions.ChangeRemovalCancelled: "decommissioning cancelled",
+		regions.ChangeClusterRemoved:   "cluster " + regions.SafeValue(step.Cluster) + " removed",
 	}[step.Traits().News]
 }

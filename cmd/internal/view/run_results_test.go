@@ -20,33 +20,33 @@ import (
 )
 
 // Through the life of a deployment, each plan ends with what it will change, and each run with what it has changed.
-func TestPlansAndRunsEndWithTheirChanges(t *testing.T) {
+func TestPlanAndRunSummariesListChanges(t *testing.T) {
 	t.Parallel()
-	text := strings.Replace(otherTopology, "VERSION", "v25.4.0", 1)
+	text := strings.Replace(threeRegionTopologyYAML, "VERSION", "v25.4.0", 1)
 	edited := func(before, after string) planner.Input {
 		text = strings.Replace(text, before, after, 1)
 		file := filepath.Join(t.TempDir(), "topology.yaml")
 		assert.NilError(t, os.WriteFile(file, []byte(text), 0o600))
-		d, err := (&session.Session{File: file}).Load(t.Context())
+		d, err := (&session.Session{File: file}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
-		return d.Wanted()
+		return d.DesiredInput()
 	}
 	in := edited("", "")
-	model := fleet.New(in.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC), Restart: 30 * time.Second})
+	simulator := fleet.New(in.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC), Restart: 30 * time.Second})
 	var out strings.Builder
 	run := func(name string, rollback bool, plan *planner.Plan) string {
 		var shown, narration strings.Builder
-		view.Plan(&shown, view.Style{}, plan)
+		view.WritePlan(&shown, view.Style{}, plan)
 		assert.Assert(t, len(plan.Refusals) == 0, shown.String())
 		fmt.Fprintf(&out, "# %s\n%s", name, regexp.MustCompile(`(?m)^Plan: .*\n`).FindString(shown.String()))
-		progress := view.NewProgress(view.Terms{Out: &out, Err: &narration, Now: model.Now, Rollback: rollback}, plan)
-		err := model.Run(t.Context(), in, plan, name, progress.Event)
+		progress := view.NewProgressPrinter(view.OutputOptions{Out: &out, Err: &narration, Now: simulator.Now, Rollback: rollback}, plan)
+		err := simulator.Run(t.Context(), in, plan, name, progress.Event)
 		progress.End(err)
 		assert.NilError(t, err, name)
 		return shown.String()
 	}
 	apply := func(name, before, after string) string {
-		in = model.Observe(edited(before, after))
+		in = simulator.Observe(edited(before, after))
 		return run(name, name == "rollback", planner.Build(in))
 	}
 	apply("install", "", "")
@@ -56,7 +56,7 @@ func TestPlansAndRunsEndWithTheirChanges(t *testing.T) {
 	apply("scale-down", "e1, replicas: 4", "e1, replicas: 3")
 	expansion := apply("expand", "1Gi", "2Gi")
 	golden.Assert(t, regexp.MustCompile(`(?s)Changes\n.*?\n\n`).FindString(expansion), "plan-expansion.golden")
-	in, plan := model.Replace(model.Observe(in), regions.ReplicaID{Cluster: "e1", Pool: "bank"})
+	in, plan := simulator.Replace(simulator.Observe(in), regions.ReplicaID{Cluster: "e1", Pool: "bank"})
 	run("replace", false, plan)
 	golden.Assert(t, out.String(), "run-results.golden")
 }

@@ -11,25 +11,25 @@ import (
 
 // runState is the state of a run, according to its events so far.
 type runState struct {
-	deployment string
-	promise    regions.Failure // applies during every step
-	ends       bool            // the survival goal does not apply to a destroy
-	started    time.Time
-	total      int
-	ended      int // including skipped steps
-	running    []runningStep
-	health     *rollout.Health
-	installing bool                       // a first installation, until all replicas have been ready
-	unstarted  map[regions.ReplicaID]bool // replicas that the run adds, until each has been ready
+	deployment   string
+	survivalGoal regions.Failure // applies during every step
+	destroying   bool            // the survival goal does not apply to a destroy
+	started      time.Time
+	total        int
+	stepsDone    int // including skipped steps
+	running      []runningStep
+	health       *rollout.Health
+	installing   bool                       // a first installation, until all replicas have been ready
+	unstarted    map[regions.ReplicaID]bool // replicas that the run adds, until each has been ready
 }
 
 func newRunState(plan *planner.Plan) runState {
 	r := runState{
-		deployment: plan.Deployment, promise: plan.Promise.WhileUpdating, ends: plan.Destroys,
-		installing: plan.Installs(), unstarted: map[regions.ReplicaID]bool{},
+		deployment: plan.Deployment, survivalGoal: plan.Promise.WhileUpdating, destroying: plan.Destroys,
+		installing: plan.InstallsDatabase(), unstarted: map[regions.ReplicaID]bool{},
 	}
 	for _, step := range plan.Steps {
-		if step.Traits().Replicas == planner.Adds && !step.Payload.Missing {
+		if step.Traits().Replicas == planner.EffectAdds && !step.Payload.Missing {
 			for _, id := range step.Payload.Targets {
 				r.unstarted[id] = true
 			}
@@ -38,18 +38,18 @@ func newRunState(plan *planner.Plan) runState {
 	return r
 }
 
-// pending reports whether a replica is expected to have no pod yet.
-func (r *runState) pending(id regions.ReplicaID) bool { return r.installing || r.unstarted[id] }
+// isPending reports whether a replica is expected to have no pod yet.
+func (r *runState) isPending(id regions.ReplicaID) bool { return r.installing || r.unstarted[id] }
 
-// tolerance returns nil if the fault tolerance is unknown or does not apply.
-func (r *runState) tolerance() *regions.Exposure {
-	if r.health == nil || r.health.Unsure || r.ends || r.installing {
+// currentFaultTolerance returns nil if the fault tolerance is unknown or does not apply.
+func (r *runState) currentFaultTolerance() *regions.FaultTolerance {
+	if r.health == nil || r.health.Unsure || r.destroying || r.installing {
 		return nil
 	}
 	return &r.health.Exposure
 }
 
-func (r *runState) observe(health *rollout.Health) {
+func (r *runState) updateHealth(health *rollout.Health) {
 	if r.health = health; health == nil {
 		return
 	}
@@ -65,44 +65,44 @@ func (r *runState) observe(health *rollout.Health) {
 }
 
 type runningStep struct {
-	id      string
-	number  int
-	since   time.Time
-	summary string
-	waits   string // empty unless the step is waiting
+	id         string
+	number     int
+	since      time.Time
+	summary    string
+	waitingFor string // empty unless the step is waiting
 }
 
-func (r *runState) take(e rollout.Event) {
+func (r *runState) applyEvent(e rollout.Event) {
 	switch e.Type {
 	case rollout.EventRunStart:
 		if r.started.IsZero() { // a rehearsal may have several runs
 			r.started = e.Time
 		}
-		r.total, r.ended, r.running = e.Total, 0, nil
+		r.total, r.stepsDone, r.running = e.Total, 0, nil
 	case rollout.EventStepStart:
 		r.running = append(r.running, runningStep{id: e.Step, number: e.Number, since: e.Time, summary: e.Message})
 	case rollout.EventStepWait:
 		for i := range r.running {
 			if r.running[i].id == e.Step {
-				r.running[i].waits = e.Message
+				r.running[i].waitingFor = e.Message
 			}
 		}
 	case rollout.EventStepDone, rollout.EventStepSkip:
-		r.ended++
-		r.leave(e.Step)
+		r.stepsDone++
+		r.removeRunningStep(e.Step)
 	case rollout.EventStepFail:
-		r.leave(e.Step)
+		r.removeRunningStep(e.Step)
 	case rollout.EventHealth:
-		r.observe(e.Health)
+		r.updateHealth(e.Health)
 	case rollout.EventFault, rollout.EventNote, rollout.EventRunEnd:
 	}
 }
 
-func (r *runState) leave(step string) {
+func (r *runState) removeRunningStep(step string) {
 	r.running = slices.DeleteFunc(r.running, func(s runningStep) bool { return s.id == step })
 }
 
-func (r *runState) elapsed(now time.Time) time.Duration {
+func (r *runState) elapsedSinceStart(now time.Time) time.Duration {
 	if r.started.IsZero() {
 		return 0
 	}

@@ -11,9 +11,9 @@ import (
 
 // Screen wraps standard error. While a live display is active, everything written appears above it.
 type Screen struct {
-	mu    sync.Mutex
-	file  *os.File
-	above func(line string) // set while a display is active
+	mu         sync.Mutex
+	file       *os.File
+	printAbove func(line string) // set while a display is active
 }
 
 // NewScreen wraps a terminal or a file.
@@ -24,24 +24,24 @@ var _ io.Writer = (*Screen)(nil)
 // Write writes text, which must consist of whole lines.
 func (s *Screen) Write(text []byte) (int, error) {
 	s.mu.Lock()
-	above := s.above
+	printAbove := s.printAbove
 	s.mu.Unlock()
-	if above == nil {
+	if printAbove == nil {
 		return s.file.Write(text)
 	}
-	above(strings.TrimSuffix(string(text), "\n"))
+	printAbove(strings.TrimSuffix(string(text), "\n"))
 	return len(text), nil
 }
 
-// show sends all later writes to printAbove, or to the file again if it is nil.
-func (s *Screen) show(above func(string)) {
+// redirectOutput sends all later writes to printAbove, or to the file again if it is nil.
+func (s *Screen) redirectOutput(printAbove func(string)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.above = above
+	s.printAbove = printAbove
 }
 
-// columns returns 0 if the width is unknown.
-func (s *Screen) columns() int {
+// terminalWidth returns 0 if the width is unknown.
+func (s *Screen) terminalWidth() int {
 	width, _, err := term.GetSize(int(s.file.Fd()))
 	if err != nil {
 		return 0

@@ -20,8 +20,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// overOwnBase builds the plan input for a topology in kustomize/testdata.
-func overOwnBase(t *testing.T, name string) planner.Input {
+// loadCustomBaseInput builds the plan input for a topology in kustomize/testdata.
+func loadCustomBaseInput(t *testing.T, name string) planner.Input {
 	t.Helper()
 	const dir = "../../../kustomize/testdata"
 	text, err := os.ReadFile(filepath.Join(dir, name+".yaml"))
@@ -43,30 +43,30 @@ func overOwnBase(t *testing.T, name string) planner.Input {
 }
 
 // This covers the plan from one cluster to three regions, and the remaining plan after the first new replica.
-func TestPlansThatSpread(t *testing.T) {
+func TestRegionExpansionPlanOutput(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"members", "nodes"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from, to := overOwnBase(t, "adopted-"+name), overOwnBase(t, "spread-"+name)
-			model := fleet.New(to.Topology, fleet.Assumptions{Restart: 30 * time.Second})
-			in := model.Observe(from)
-			assert.NilError(t, model.Bring(t.Context(), in, planner.Build(in)))
-			in = model.Observe(to)
-			plan, screens := planner.Build(in), &strings.Builder{}
-			Plan(screens, Style{}, plan)
+			from, to := loadCustomBaseInput(t, "adopted-"+name), loadCustomBaseInput(t, "spread-"+name)
+			simulator := fleet.New(to.Topology, fleet.Assumptions{Restart: 30 * time.Second})
+			in := simulator.Observe(from)
+			assert.NilError(t, simulator.RunSetup(t.Context(), in, planner.Build(in)))
+			in = simulator.Observe(to)
+			plan, output := planner.Build(in), &strings.Builder{}
+			WritePlan(output, Style{}, plan)
 
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			err := model.Run(ctx, in, plan, "stopped", func(e rollout.Event) {
+			err := simulator.Run(ctx, in, plan, "stopped", func(e rollout.Event) {
 				if e.Type == rollout.EventStepDone && strings.HasPrefix(e.Step, "use1/") && strings.HasSuffix(e.Step, "/db-0/soak") {
 					stop()
 				}
 			})
 			assert.Assert(t, err != nil)
-			screens.WriteString("\n--- after the first new replica\n\n")
-			Plan(screens, Style{}, planner.Build(model.Observe(to)))
-			golden.Assert(t, regexp.MustCompile(` sha256:\w+`).ReplaceAllString(screens.String(), ""), "plan-spread-"+name+".golden")
+			output.WriteString("\n--- after the first new replica\n\n")
+			WritePlan(output, Style{}, planner.Build(simulator.Observe(to)))
+			golden.Assert(t, regexp.MustCompile(` sha256:\w+`).ReplaceAllString(output.String(), ""), "plan-spread-"+name+".golden")
 		})
 	}
 }

@@ -10,90 +10,94 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// judge sets State and Sentence. Call it last, because it depends on all other fields.
-func (s *Status) judge() {
-	facts := s.facts()
-	s.State, s.tone = condition.Of(facts)
-	if facts.Run != nil {
-		s.work = facts.Run.Work
+// evaluateCondition sets State and Sentence. Call it last, because it depends on all other fields.
+func (s *Status) evaluateCondition() {
+	facts := s.collectFacts()
+	s.State, s.tone = condition.Classify(facts)
+	if facts.ActiveRun != nil {
+		s.activity = facts.ActiveRun.Operation
 	}
-	if s.still && facts.Run != nil {
-		facts.Run.Ready = nil // the estimated time remaining changes on its own
+	if s.omitTimeDependent && facts.ActiveRun != nil {
+		facts.ActiveRun.ReadyTimes = nil // the estimated time remaining changes on its own
 	}
-	summary, next := condition.Say(facts)
-	s.summary, s.next = s.withFile(summary), s.withFile(next)
-	s.Sentence = strings.TrimSpace(s.summary + " " + s.next)
+	summary, next := condition.Describe(facts)
+	s.summary, s.nextStep = s.addFileFlag(summary), s.addFileFlag(next)
+	s.Sentence = strings.TrimSpace(s.summary + " " + s.nextStep)
 }
 
-// facts must cover every problem that the page shows, so that the summary never reports a healthy deployment above one.
-func (s *Status) facts() condition.Facts {
+// collectFacts must cover every problem that the page shows, so that the summary never reports a healthy deployment above one.
+func (s *Status) collectFacts() condition.Facts {
 	f := condition.Facts{
-		Now: s.Time, Wrong: s.Wrong, Answering: len(s.states), Nothing: s.nothingThere(), HasData: regions.HoldsData(s.topology, s.states),
-		NoWorkloads: !s.silent() && !slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
+		Now: s.Time, ClusterMismatch: s.WrongClusterError, ReachableClusters: len(s.states), NotInstalled: s.isNotInstalled(),
+		Initialised: regions.DatabaseHasData(s.topology, s.states),
+		NoWorkloads: !s.hasUnreachableCluster() && !slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
 			return len(state.StatefulSets)+len(state.Pods) > 0
 		}),
-		Promise: s.Promise, WhileUpdating: s.WhileUpdating, MayFail: s.Exposure, Certain: s.certain, Rule: weakestRule(s.Replication),
-		WayBack: s.WayOut != nil, Lost: s.goes(), NotLookedAt: s.notAsked(), Replace: roster{s}.replace(), List: roster{s}.list(),
+		SurvivalGoal: s.SurvivalGoal, WhileUpdating: s.WhileUpdating, FaultTolerance: s.FaultTolerance,
+		BestCaseTolerance: s.optimisticTolerance, ReplicationRule: describeWeakestReplicationRule(s.Replication),
+		CanRollBack: s.Rollback != nil, PendingDataLoss: s.describeDataAtRisk(), SkippedChecks: s.describeSkippedChecks(),
+		NeedReplacement: membersSection{s}.replacementFacts(), MemberList: membersSection{s}.worstMemberListProblem(),
 	}
 	for _, c := range s.Clusters {
-		s.addCluster(&f, c)
+		s.addClusterFacts(&f, c)
 	}
 	if s.Pause != nil {
-		f.Paused = regions.InLine(s.Pause.By) + " paused all runs at " + condition.When(s.Pause.At, s.Time)
+		f.Paused = regions.SafeValue(s.Pause.By) + " paused all runs at " + condition.FormatTime(s.Pause.At, s.Time)
 	}
 	if s.Upgrade != nil {
-		f.Open = strings.TrimSuffix(s.Upgrade.line(), ".")
+		f.UnfinalizedUpgrade = strings.TrimSuffix(s.Upgrade.describeRollbackWindow(), ".")
 	}
-	if line := s.Certificates.line(s.Time); s.Certificates.urgent(s.Time) {
-		f.Ended = line
+	if line := s.Certificates.warningText(s.Time); s.Certificates.isUrgent(s.Time) {
+		f.CertificateError = line
 	} else {
-		f.Ending = line
+		f.CertificateWarning = line
 	}
-	if restorable := s.Restorable(); len(restorable) > 0 {
-		f.Restorations = planner.BringBack(restorable)
+	if restorable := s.RestorableRegions(); len(restorable) > 0 {
+		f.RestoreCommands = planner.RestoreRegionsHint(restorable)
 	}
 	if c := s.Corruption; c != nil {
-		f.Corrupt = &condition.Advice{What: c.Summary(), Next: c.Advice()}
+		f.Corrupt = &condition.Issue{Summary: c.Summary(), Next: c.Advice()}
 	}
-	f.Volumes = shelf{s}.facts()
-	f.NoSpace, f.Filling = gauge{s}.facts()
-	f.Run, f.Left = s.runs(f)
-	f.Other = s.other(f)
+	f.Volumes = volumeDriftSection{s}.collectFacts()
+	f.NoSpace, f.HighUsage = diskUsageSection{s}.collectFacts()
+	f.ActiveRun, f.IncompleteRun = s.findRuns(f)
+	f.OtherProblem = s.firstOtherProblem(f)
 	return f
 }
 
-func (s *Status) addCluster(f *condition.Facts, c ClusterStatus) {
-	have, wanted := 0, s.wantedIn(c.Name)
+func (s *Status) addClusterFacts(f *condition.Facts, c ClusterStatus) {
+	current, desired := 0, s.desiredReplicasIn(c.Name)
 	for _, p := range c.Pools {
-		have += p.Replicas
+		current += p.Replicas
 		for _, m := range p.Members {
-			if m.Unwanted && m.passing() {
-				have--
+			if m.Surplus && m.isJoiningOrLeaving() {
+				current--
 			}
 		}
 	}
 	switch e := c.Evacuation; {
 	case e != nil && e.Doubt == "":
 		if last := len(f.Evacuated) - 1; last < 0 || f.Evacuated[last].Region != c.Region {
-			f.Evacuated = append(f.Evacuated, condition.Evacuated{Region: c.Region, Since: e.At})
+			f.Evacuated = append(f.Evacuated, condition.EvacuatedRegion{Region: c.Region, Since: e.At})
 		}
-		f.Evacuated[len(f.Evacuated)-1].Left += s.podsIn(c.Name)
+		f.Evacuated[len(f.Evacuated)-1].Remaining += s.countPodsIn(c.Name)
 		return
 	case !c.Reachable:
-		f.Silent = append(f.Silent, condition.Silent{Cluster: c.Name, Context: s.contextOf(c.Name), Replicas: wanted})
-	case have < wanted:
-		f.Missing = append(f.Missing, condition.Missing{Cluster: c.Name, Have: have, Wanted: wanted})
+		f.Unreachable = append(f.Unreachable, condition.UnreachableCluster{Cluster: c.Name, Context: s.kubeContextOf(c.Name),
+			Replicas: desired})
+	case current < desired:
+		f.Missing = append(f.Missing, condition.ReplicaShortfall{Cluster: c.Name, Current: current, Desired: desired})
 	}
-	f.Wanted += max(have, wanted)
+	f.Desired += max(current, desired)
 	for _, p := range c.Pools {
 		for _, m := range p.Members {
-			s.addReplica(f, m)
+			s.addReplicaFacts(f, m)
 		}
 	}
 }
 
-func (s *Status) addReplica(f *condition.Facts, m ReplicaStatus) {
-	if m.passing() && (m.Unwanted || !m.Ready) {
+func (s *Status) addReplicaFacts(f *condition.Facts, m ReplicaStatus) {
+	if m.isJoiningOrLeaving() && (m.Surplus || !m.Ready) {
 		return
 	}
 	if !m.Updated && m.Revision != "" {
@@ -103,28 +107,28 @@ func (s *Status) addReplica(f *condition.Facts, m ReplicaStatus) {
 		f.Ready++
 		return
 	}
-	down := condition.Down{Replica: m.ID.String(), Why: brief(m.Trouble)}
-	if pod := s.pod(m.ID); pod != nil {
-		down.Since, down.Hangs = pod.DownSince, pod.Running() && !pod.Ready
+	down := condition.DownReplica{Replica: m.ID.String(), Reason: shortReason(m.Problem)}
+	if pod := s.findPod(m.ID); pod != nil {
+		down.Since, down.RunningNotReady = pod.DownSince, pod.Running() && !pod.Ready
 	}
-	down.Look = s.look(m.ID, down.Hangs)
+	down.DiagnosticCommand = s.kubectlDebugCommand(m.ID, down.RunningNotReady)
 	f.Down = append(f.Down, down)
 }
 
-// look returns the command that shows why a replica is down: its logs, or a description of its pod or StatefulSet.
-func (s *Status) look(id regions.ReplicaID, hangs bool) string {
+// kubectlDebugCommand returns the command that shows why a replica is down: its logs, or a description of its pod or StatefulSet.
+func (s *Status) kubectlDebugCommand(id regions.ReplicaID, runningButNotReady bool) string {
 	c, _ := s.topology.ClusterByName(id.Cluster)
 	what := "describe pod " + id.Pod()
 	switch {
-	case hangs:
+	case runningButNotReady:
 		what = "logs " + id.Pod()
-	case s.pod(id) == nil:
+	case s.findPod(id) == nil:
 		what = "describe statefulset " + id.Pool
 	}
-	return "kubectl --context " + regions.InLine(c.Context) + " -n " + c.Namespace + " " + what
+	return "kubectl --context " + regions.SafeValue(c.Context) + " -n " + c.Namespace + " " + what
 }
 
-func (s *Status) wantedIn(cluster string) int {
+func (s *Status) desiredReplicasIn(cluster string) int {
 	c, _ := s.topology.ClusterByName(cluster)
 	n := 0
 	for _, p := range s.topology.Pools(c) {
@@ -133,12 +137,12 @@ func (s *Status) wantedIn(cluster string) int {
 	return n
 }
 
-func (s *Status) contextOf(cluster string) string {
+func (s *Status) kubeContextOf(cluster string) string {
 	c, _ := s.topology.ClusterByName(cluster)
-	return regions.InLine(c.Context)
+	return regions.SafeValue(c.Context)
 }
 
-func (s *Status) podsIn(cluster string) int {
+func (s *Status) countPodsIn(cluster string) int {
 	for _, state := range s.states {
 		if state.Cluster == cluster {
 			return len(state.Pods)
@@ -147,7 +151,7 @@ func (s *Status) podsIn(cluster string) int {
 	return 0
 }
 
-func (s *Status) pod(id regions.ReplicaID) *regions.PodState {
+func (s *Status) findPod(id regions.ReplicaID) *regions.PodState {
 	for _, state := range s.states {
 		if state.Cluster == id.Cluster {
 			return planner.FindPod(state, id)
@@ -156,37 +160,37 @@ func (s *Status) pod(id regions.ReplicaID) *regions.PodState {
 	return nil
 }
 
-func (s *Status) members(see func(ClusterStatus, PoolStatus, ReplicaStatus)) {
+func (s *Status) forEachReplica(visit func(ClusterStatus, PoolStatus, ReplicaStatus)) {
 	for _, c := range s.Clusters {
 		for _, p := range c.Pools {
 			for _, m := range p.Members {
-				see(c, p, m)
+				visit(c, p, m)
 			}
 		}
 	}
 }
 
-func (s *Status) withoutSilence() regions.Exposure {
-	members := regions.MembersNow(s.topology, s.states, regions.UnaskedStay).Moved(s.states, nil)
+func (s *Status) toleranceIfUnreachableAreUp() regions.FaultTolerance {
+	members := regions.ObservedMembership(s.topology, s.states, regions.SurplusCountsAsMember).WithPendingChanges(s.states, nil)
 	members.Layout.Replication = s.Replication
 	maps.DeleteFunc(members.Down, func(id regions.ReplicaID, _ bool) bool {
 		return slices.ContainsFunc(s.Clusters, func(c ClusterStatus) bool {
 			return c.Name == id.Cluster && !c.Reachable && c.Evacuation == nil
 		})
 	})
-	return members.Exposure()
+	return members.FaultTolerance()
 }
 
-// Restorable returns the evacuated regions whose clusters are all reachable.
-func (s *Status) Restorable() []string {
-	var out, not []string
+// RestorableRegions returns the evacuated regions whose clusters are all reachable.
+func (s *Status) RestorableRegions() []string {
+	var out, blocked []string
 	for _, c := range s.Clusters {
 		switch {
-		case c.Evacuation != nil && c.Reachable && !c.NamespaceGoes:
+		case c.Evacuation != nil && c.Reachable && !c.NamespaceTerminating:
 			out = append(out, c.Region)
 		default:
-			not = append(not, c.Region)
+			blocked = append(blocked, c.Region)
 		}
 	}
-	return slices.DeleteFunc(slices.Compact(out), func(region string) bool { return slices.Contains(not, region) })
+	return slices.DeleteFunc(slices.Compact(out), func(region string) bool { return slices.Contains(blocked, region) })
 }

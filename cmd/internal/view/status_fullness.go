@@ -12,10 +12,10 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// gauge is the part of a status about disk and quota usage.
-type gauge struct{ s *Status }
+// diskUsageSection is the part of a status about disk and quota usage.
+type diskUsageSection struct{ s *Status }
 
-func amount(bytes int64) string {
+func formatBytes(bytes int64) string {
 	value, unit := float64(bytes)/(1<<20), "MiB"
 	for _, larger := range []string{"GiB", "TiB"} {
 		if value >= 1024 {
@@ -25,39 +25,40 @@ func amount(bytes int64) string {
 	return fmt.Sprintf("%.1f %s", value, unit)
 }
 
-func diskText(f fullness.Figure) string {
-	name, whose := "the volume of "+regions.InLine(f.ID.String()), "the database"
-	if f.Claim != "" {
-		name, whose = "PVC "+f.ID.Cluster+"/"+regions.InLine(f.Claim), "the kubelet"
+func describeDiskUsage(f fullness.ReplicaUsage) string {
+	name, source := "the volume of "+regions.SafeValue(f.ID.String()), "the database"
+	if f.PVC != "" {
+		name, source = "PVC "+f.ID.Cluster+"/"+regions.SafeValue(f.PVC), "the kubelet"
 	}
-	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; the highest usage of all volumes)", name, f.Percent, amount(f.Used),
-		amount(f.Of), whose)
+	return fmt.Sprintf("%s is %d%% full (%s of %s according to %s; the highest usage of all volumes)", name, f.Percent, formatBytes(f.Used),
+		formatBytes(f.Capacity), source)
 }
 
-func quotaText(f fullness.Figure) string {
-	return fmt.Sprintf("%s uses %d%% of its storage quota (%s of %s; %s after defragmentation)", regions.InLine(f.ID.String()), f.Percent,
-		amount(f.Used), amount(f.Of), amount(f.InUse))
+func describeQuotaUsage(f fullness.ReplicaUsage) string {
+	return fmt.Sprintf("%s uses %d%% of its storage quota (%s of %s; %s after defragmentation)", regions.SafeValue(f.ID.String()),
+		f.Percent,
+		formatBytes(f.Used), formatBytes(f.Capacity), formatBytes(f.InUse))
 }
 
-// disk describes the fullest disk. Next is set if it is nearly full.
-func (g gauge) disk() condition.Advice {
-	if g.s.Fullness == nil || len(g.s.Fullness.Disks) == 0 {
-		return condition.Advice{}
+// diskAdvice describes the fullest disk. Next is set if it is nearly full.
+func (g diskUsageSection) diskAdvice() condition.Issue {
+	if g.s.DiskUsage == nil || len(g.s.DiskUsage.Disks) == 0 {
+		return condition.Issue{}
 	}
-	f := g.s.Fullness.Disks[0]
-	out := condition.Advice{What: diskText(f)}
+	f := g.s.DiskUsage.Disks[0]
+	out := condition.Issue{Summary: describeDiskUsage(f)}
 	switch {
-	case f.Percent < fullness.Urgent:
-	case slices.ContainsFunc(g.s.Volumes, func(v VolumeStatus) bool { return v.ID == f.ID && v.Fit == regions.TooSmall }):
+	case f.Percent < fullness.WarningPercent:
+	case slices.ContainsFunc(g.s.Volumes, func(v VolumeStatus) bool { return v.ID == f.ID && v.Fit == regions.VolumeTooSmall }):
 		out.Next = "the topology already specifies a larger size"
 	default:
-		out.Next = "increase " + sizeField(g.s.topology, f.ID.Cluster) + ", then run `quorate apply` to expand the PVCs"
+		out.Next = "increase " + storageSizeField(g.s.topology, f.ID.Cluster) + ", then run `quorate apply` to expand the PVCs"
 	}
 	return out
 }
 
-// sizeField names the setting that holds a cluster's volume size.
-func sizeField(t *regions.Topology, cluster string) string {
+// storageSizeField names the setting that holds a cluster's volume size.
+func storageSizeField(t *regions.Topology, cluster string) string {
 	switch c, _ := t.ClusterByName(cluster); {
 	case t.Spec.Base != "":
 		return "the size in the volumeClaimTemplates of your manifests"
@@ -67,25 +68,25 @@ func sizeField(t *regions.Topology, cluster string) string {
 	return "storage.size"
 }
 
-// quotaLimit names the volume size that the database's quota must not exceed.
-func (g gauge) quotaLimit() string { return sizeField(g.s.topology, "") }
+// quotaLimitField names the volume size that the database's quota must not exceed.
+func (g diskUsageSection) quotaLimitField() string { return storageSizeField(g.s.topology, "") }
 
-// quota is diskAdvice for the database's storage quota.
-func (g gauge) quota() condition.Advice {
-	r := g.s.Fullness
-	var out condition.Advice
+// quotaAdvice is diskAdvice for the database's storage quota.
+func (g diskUsageSection) quotaAdvice() condition.Issue {
+	r := g.s.DiskUsage
+	var out condition.Issue
 	if r != nil && len(r.Quotas) > 0 {
-		out.What = quotaText(r.Quotas[0])
+		out.Summary = describeQuotaUsage(r.Quotas[0])
 	}
-	if r == nil || r.Way == nil {
+	if r == nil || r.Remediation == nil {
 		return out
 	}
-	switch raise := "increase " + r.Way.Field + " (keep it below " + g.quotaLimit() + "), then run `quorate apply`"; {
-	case r.Way.Needs == fullness.NeedsOnlyToDisarm:
-		out.Next = "all members are below the quota again, so clear the alarm with `" + r.Way.Disarm + "`"
-	case len(r.Quotas) > 0 && regions.Bytes(g.s.topology.Spec.DataQuota) > r.Quotas[0].Of:
+	switch raise := "increase " + r.Remediation.Field + " (keep it below " + g.quotaLimitField() + "), then run `quorate apply`"; {
+	case r.Remediation.Needs == fullness.NeedsAlarmDisarm:
+		out.Next = "all members are below the quota again, so clear the alarm with `" + r.Remediation.Disarm + "`"
+	case len(r.Quotas) > 0 && regions.QuantityBytes(g.s.topology.Spec.DataQuota) > r.Quotas[0].Capacity:
 		out.Next = "run `quorate apply` to roll out the larger quota in the topology"
-	case r.Way.Needs == fullness.NeedsRoom || len(r.Way.Defragment) == 0:
+	case r.Remediation.Needs == fullness.NeedsCapacity || len(r.Remediation.Defragment) == 0:
 		out.Next = raise
 	default:
 		out.Next = "defragment the members with the commands below. Alternatively, " + raise
@@ -93,13 +94,13 @@ func (g gauge) quota() condition.Advice {
 	return out
 }
 
-// facts returns the advice for a database that rejects writes, or for a nearly full disk or quota.
-func (g gauge) facts() (noSpace, filling *condition.Advice) {
-	disk, quota := g.disk(), g.quota()
-	r := g.s.Fullness
+// collectFacts returns the advice for a database that rejects writes, or for a nearly full disk or quota.
+func (g diskUsageSection) collectFacts() (noSpace, filling *condition.Issue) {
+	disk, quota := g.diskAdvice(), g.quotaAdvice()
+	r := g.s.DiskUsage
 	switch {
 	case r != nil && r.Alarm != "":
-		quota.What = strings.TrimSuffix(alarmText(r.Alarm)+": "+quota.What, ": ")
+		quota.Summary = strings.TrimSuffix(describeAlarm(r.Alarm)+": "+quota.Summary, ": ")
 		return &quota, nil
 	case quota.Next != "" && (disk.Next == "" || r.Quotas[0].Percent >= r.Disks[0].Percent):
 		return nil, &quota
@@ -109,91 +110,92 @@ func (g gauge) facts() (noSpace, filling *condition.Advice) {
 	return nil, nil
 }
 
-func (g gauge) explains(problem string) bool {
-	return g.s.State == condition.NoSpace && strings.Contains(problem, g.s.Fullness.Alarm)
+func (g diskUsageSection) isDuplicateOfAlarm(problem string) bool {
+	return g.s.State == condition.NoSpace && strings.Contains(problem, g.s.DiskUsage.Alarm)
 }
 
-func alarmText(alarm string) string { return "the database rejects writes (alarm " + alarm + ")" }
+func describeAlarm(alarm string) string { return "the database rejects writes (alarm " + alarm + ")" }
 
-// details returns the usage figures that the summary lacks, including unknown ones.
-func (g gauge) details(style Style) []string {
-	r := g.s.Fullness
+// detailLines returns the usage figures that the summary lacks, including unknown ones.
+func (g diskUsageSection) detailLines(style Style) []string {
+	r := g.s.DiskUsage
 	if r == nil {
 		return nil
 	}
 	var out []string
 	if r.Alarm != "" && g.s.State != condition.NoSpace {
-		out = append(out, style.paint(red, alarmText(r.Alarm)))
+		out = append(out, style.colourise(ansiRed, describeAlarm(r.Alarm)))
 	}
-	out = append(out, g.s.advise(style, g.quota()), g.s.advise(style, g.disk()))
+	out = append(out, g.s.formatAdvice(style, g.quotaAdvice()), g.s.formatAdvice(style, g.diskAdvice()))
 	for _, u := range r.Unknown {
-		out = append(out, style.paint(faint, g.unknownText(u)))
+		out = append(out, style.colourise(ansiFaint, g.describeUnknownUsage(u)))
 	}
 	return out
 }
 
-// remedy prints the commands that free up space, if any.
-func (g gauge) remedy(w io.Writer, style Style) {
-	if r := g.s.Fullness; r != nil && r.Way != nil && len(r.Way.Defragment) > 0 {
-		wayText(w, style, *r.Way, g.quotaLimit())
+// writeRemedy prints the commands that free up space, if any.
+func (g diskUsageSection) writeRemedy(w io.Writer, style Style) {
+	if r := g.s.DiskUsage; r != nil && r.Remediation != nil && len(r.Remediation.Defragment) > 0 {
+		writeFreeSpaceSteps(w, style, *r.Remediation, g.quotaLimitField())
 	}
 }
 
-// advise returns "" if the summary already has the finding, and highlights one that needs action.
-func (s *Status) advise(style Style, a condition.Advice) string {
+// formatAdvice returns "" if the summary already has the finding, and highlights one that needs action.
+func (s *Status) formatAdvice(style Style, a condition.Issue) string {
 	switch {
-	case strings.Contains(s.Sentence, a.What):
+	case strings.Contains(s.Sentence, a.Summary):
 		return ""
 	case a.Next != "":
-		return style.paint(yellow, a.What+"; "+a.Next)
+		return style.colourise(ansiYellow, a.Summary+"; "+a.Next)
 	}
-	return a.What
+	return a.Summary
 }
 
-func (g gauge) unknownText(u fullness.Unknown) string {
+func (g diskUsageSection) describeUnknownUsage(u fullness.MissingUsage) string {
 	all := 0
-	g.s.members(func(ClusterStatus, PoolStatus, ReplicaStatus) { all++ })
-	of := " for " + regions.InLine(u.Replicas[0].String()) + more(len(u.Replicas)-1)
-	if len(u.Replicas) == all && !g.s.silent() {
-		of = ""
+	g.s.forEachReplica(func(ClusterStatus, PoolStatus, ReplicaStatus) { all++ })
+	scope := " for " + regions.SafeValue(u.Replicas[0].String()) + andMoreSuffix(len(u.Replicas)-1)
+	if len(u.Replicas) == all && !g.s.hasUnreachableCluster() {
+		scope = ""
 	}
-	return u.What + " usage is unknown" + of + ": " + regions.OneLine(u.Why)
+	return u.Kind + " usage is unknown" + scope + ": " + regions.SafeLine(u.Reason)
 }
 
-// wayText does not wrap the commands, so that they can be copied.
-func wayText(w io.Writer, style Style, way fullness.Way, limit string) {
+// writeFreeSpaceSteps does not wrap the commands, so that they can be copied.
+func writeFreeSpaceSteps(w io.Writer, style Style, remedy fullness.QuotaRemediation, limit string) {
 	step := func(text string, commands ...string) {
 		if commands = slices.DeleteFunc(slices.Clone(commands), func(c string) bool { return c == "" }); len(commands) == 0 {
 			return
 		}
-		style.text(w, "  "+text, 2)
+		style.writeWrapped(w, "  "+text, 2)
 		for _, command := range commands {
-			fmt.Fprintln(w, "    "+unbroken(command))
+			fmt.Fprintln(w, "    "+sanitizeLine(command))
 		}
 	}
-	style.heading(w, "To free up space")
-	style.text(w, "  "+map[fullness.Need]string{
-		fullness.NeedsRoom:       "Defragmentation alone will not free enough space: most of the quota holds live data.",
+	style.writeHeading(w, "To free up space")
+	style.writeWrapped(w, "  "+map[fullness.RequiredAction]string{
+		fullness.NeedsCapacity:   "Defragmentation alone will not free enough space: most of the quota holds live data.",
 		fullness.NeedsDefragment: "Defragmentation will free enough space.",
-		fullness.MayNeedRoom:     "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
-	}[way.Needs], 2)
-	raise := "Either increase " + way.Field + " (keep it below " + limit + ") and apply the change, which restarts one member at a time"
-	if way.Disarm != "" {
+		fullness.MayNeedCapacity: "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
+	}[remedy.Needs], 2)
+	raise := "Either increase " + remedy.Field + " (keep it below " + limit + ") and apply the change, which restarts one member at a time"
+	if remedy.Disarm != "" {
 		raise += ", then disarms the alarm"
 	}
 	step(raise+":", "quorate apply")
-	step("Or delete keys that you no longer need:", way.Delete)
-	step("Then re-run `quorate status` to get the latest revision, and compact the history up to that revision:", way.Compact)
+	step("Or delete keys that you no longer need:", remedy.Delete)
+	step("Then re-run `quorate status` to get the latest revision, and compact the history up to that revision:", remedy.Compact)
 	then := "Then"
-	if way.Delete == "" {
+	if remedy.Delete == "" {
 		then = "Or"
 	}
 	step(then+" defragment one member at a time, while all others are up. A member serves no requests during defragmentation:",
-		way.Defragment...)
-	if way.LivenessSeconds > 0 {
-		style.text(w, fmt.Sprintf("  If defragmentation takes longer than about %s, the liveness probe restarts the member. This aborts "+
+		remedy.Defragment...)
+	if remedy.LivenessSeconds > 0 {
+		style.writeWrapped(w, fmt.Sprintf("  If defragmentation takes longer than about %s, the liveness probe restarts the member. "+
+			"This aborts "+
 			"the defragmentation without data loss. If that happens, increase both livenessProbe.failureThreshold and the quota. Run "+
-			"`quorate apply` once for both changes, then defragment again.", time.Duration(way.LivenessSeconds)*time.Second), 2)
+			"`quorate apply` once for both changes, then defragment again.", time.Duration(remedy.LivenessSeconds)*time.Second), 2)
 	}
-	step("Finally, disarm the alarm to allow writes again:", way.Disarm)
+	step("Finally, disarm the alarm to allow writes again:", remedy.Disarm)
 }

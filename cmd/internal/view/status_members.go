@@ -11,11 +11,11 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// roster is the part of a status about database members and the retained PVCs of removed ones.
-type roster struct{ *Status }
+// membersSection is the part of a status about database members and the retained PVCs of removed ones.
+type membersSection struct{ *Status }
 
-// Replacement is a replica that probably can only return as a new member.
-type Replacement struct {
+// ReplicaReplacement is a replica that probably can only return as a new member.
+type ReplicaReplacement struct {
 	ID      regions.ReplicaID `json:"id"`
 	Reason  string            `json:"reason"` // disk-lost | never-started | no-disk | keeps-failing
 	Why     string            `json:"why"`
@@ -26,26 +26,27 @@ type Replacement struct {
 
 // Reasons to replace a replica.
 const (
-	diskLost     = "disk-lost"
-	neverStarted = "never-started"
-	noDisk       = "no-disk"
-	keepsFailing = "keeps-failing"
+	reasonDiskLost     = "disk-lost"
+	reasonNeverStarted = "never-started"
+	reasonNoDisk       = "no-disk"
+	reasonCrashLooping = "keeps-failing"
 )
 
-// KeptStatus is the retained PVC of a removed member.
-type KeptStatus struct {
-	Claim   string            `json:"claim"`
-	Replica regions.ReplicaID `json:"replica"`
-	Since   time.Time         `json:"since,omitzero"`
-	Size    string            `json:"size,omitempty"`
-	Left    bool              `json:"left,omitempty"` // a scale-up would reuse the PVC
+// RetainedPVCStatus is the retained PVC of a removed member.
+type RetainedPVCStatus struct {
+	Claim           string            `json:"claim"`
+	Replica         regions.ReplicaID `json:"replica"`
+	Since           time.Time         `json:"since,omitzero"`
+	Size            string            `json:"size,omitempty"`
+	HasOriginalName bool              `json:"left,omitempty"` // a scale-up would reuse the PVC
 }
 
-func keptIn(state regions.ClusterState) []KeptStatus {
-	var out []KeptStatus
+func retainedPVCsIn(state regions.ClusterState) []RetainedPVCStatus {
+	var out []RetainedPVCStatus
 	for _, k := range state.Kept {
 		if !k.Terminating {
-			out = append(out, KeptStatus{Claim: k.Claim, Replica: k.Replica, Since: k.Since.UTC(), Size: k.Size, Left: k.Left})
+			out = append(out, RetainedPVCStatus{Claim: k.Claim, Replica: k.Replica, Since: k.Since.UTC(), Size: k.Size,
+				HasOriginalName: k.Left})
 		}
 	}
 	return out
@@ -53,225 +54,235 @@ func keptIn(state regions.ClusterState) []KeptStatus {
 
 // States of the member list, which determine what a replica with an empty volume may do.
 const (
-	listClosed   = "closed"
-	listMissing  = "missing"
-	listFounding = "founding"
-	listOpen     = "open"
+	memberListClosed        = "closed"
+	memberListMissing       = "missing"
+	memberListBootstrapping = "founding"
+	memberListOpen          = "open"
 )
 
-// listIn returns "" if the cluster has no member list or no replica that needs one.
-func listIn(state regions.ClusterState) string {
+// memberListState returns "" if the cluster has no member list or no replica that needs one.
+func memberListState(state regions.ClusterState) string {
 	switch list := state.MemberList; {
-	case list == nil, list.Missing() && len(state.StatefulSets) == 0:
+	case list == nil, list.IsMissing() && len(state.StatefulSets) == 0:
 		return ""
-	case list.Missing():
-		return listMissing
-	case list.Founds():
-		return listFounding
-	case list.Open():
-		return listOpen
+	case list.IsMissing():
+		return memberListMissing
+	case list.Bootstraps():
+		return memberListBootstrapping
+	case list.IsOpen():
+		return memberListOpen
 	}
-	return listClosed
+	return memberListClosed
 }
 
-// listTrouble returns "" if there is no problem. The list may be open only during bootstrap, or while a member joins in that cluster.
-func (s roster) listTrouble(c ClusterStatus) string {
-	joins := slices.ContainsFunc(s.Moves, func(m MoveStatus) bool { return m.ID.Cluster == c.Name && m.Kind != regions.MoveLeaves })
+// describeMemberListProblem returns "" if there is no problem. The list may be open only during bootstrap, or while a member joins in
+// that cluster.
+func (s membersSection) describeMemberListProblem(c ClusterStatus) string {
+	joins := slices.ContainsFunc(s.MembershipChanges, func(m MembershipChangeStatus) bool {
+		return m.ID.Cluster == c.Name &&
+			m.Kind != regions.MemberLeaving
+	})
 	switch {
-	case c.MemberList == listMissing:
+	case c.MemberList == memberListMissing:
 		return fmt.Sprintf("the member list is missing in %s (ConfigMap %s), so pods in that cluster that use this ConfigMap cannot "+
 			"start", c.Name, regions.MemberListName(s.Deployment))
-	case c.MemberList == listFounding && regions.HoldsData(s.topology, s.states):
+	case c.MemberList == memberListBootstrapping && regions.DatabaseHasData(s.topology, s.states):
 		return "the member list in " + c.Name + " still allows bootstrapping, so replicas with empty volumes would bootstrap a second " +
 			"database"
-	case c.MemberList == listOpen && !joins:
+	case c.MemberList == memberListOpen && !joins:
 		return "the member list in " + c.Name + " still allows new members to join, so a replica that loses its data could rejoin under " +
 			"its old member ID with an empty volume"
 	}
 	return ""
 }
 
-// list prefers a missing list to an open one.
-func (s roster) list() *condition.List {
-	var out *condition.List
+// worstMemberListProblem prefers a missing list to an open one.
+func (s membersSection) worstMemberListProblem() *condition.MemberListProblem {
+	var out *condition.MemberListProblem
 	for _, c := range s.Clusters {
-		if what, missing := s.listTrouble(c), c.MemberList == listMissing; what != "" && (out == nil || missing && !out.Missing) {
-			out = &condition.List{What: what, Missing: missing}
+		if what, missing := s.describeMemberListProblem(c), c.MemberList == memberListMissing; what != "" && (out == nil || missing &&
+			!out.Missing) {
+			out = &condition.MemberListProblem{Summary: what, Missing: missing}
 		}
 	}
 	return out
 }
 
-// replacements skips replicas with a membership change in progress.
-func (s roster) replacements() []Replacement {
-	if !regions.HoldsData(s.topology, s.states) {
+// findReplacements skips replicas with a membership change in progress.
+func (s membersSection) findReplacements() []ReplicaReplacement {
+	if !regions.DatabaseHasData(s.topology, s.states) {
 		return nil
 	}
-	var out []Replacement
+	var out []ReplicaReplacement
 	for _, r := range s.topology.Replicas() {
 		at := slices.IndexFunc(s.states, func(state regions.ClusterState) bool { return state.Cluster == r.ID.Cluster })
 		evacuated := slices.ContainsFunc(s.Clusters, func(c ClusterStatus) bool { return c.Name == r.ID.Cluster && c.Evacuation != nil })
-		if at < 0 || evacuated || s.states[at].Record.MoveOf(r.ID) != nil {
+		if at < 0 || evacuated || s.states[at].Record.MembershipChangeOf(r.ID) != nil {
 			continue
 		}
-		reason, why := s.toReplace(s.states[at], r.ID)
+		reason, why := s.replacementReason(s.states[at], r.ID)
 		if reason == "" {
 			continue
 		}
-		one := Replacement{ID: r.ID, Reason: reason, Why: why, Command: "quorate replace " + r.ID.String()}
-		if s.topology.DeclaresMembers() {
-			one.Needs = "membership: " + regions.MembershipDynamic
+		replacement := ReplicaReplacement{ID: r.ID, Reason: reason, Why: why, Command: "quorate replace " + r.ID.String()}
+		if s.topology.HasStaticMembership() {
+			replacement.Needs = "membership: " + regions.MembershipDynamic
 		}
-		out = append(out, one)
+		out = append(out, replacement)
 	}
 	return out
 }
 
-// toReplace returns empty strings if there is no known reason to replace the replica.
-func (s roster) toReplace(state regions.ClusterState, id regions.ReplicaID) (reason, why string) {
-	pod, set := planner.FindPod(state, id), planner.FindSet(state, id.Pool)
-	if pod != nil && pod.Up() {
+// replacementReason returns empty strings if there is no known reason to replace the replica.
+func (s membersSection) replacementReason(state regions.ClusterState, id regions.ReplicaID) (reason, why string) {
+	pod, sts := planner.FindPod(state, id), planner.FindStatefulSet(state, id.Pool)
+	if pod != nil && pod.IsUp() {
 		return "", ""
 	}
-	if why := regions.LostDisk(state, id); why != "" {
-		return diskLost, why
+	if why := regions.LostVolumeReason(state, id); why != "" {
+		return reasonDiskLost, why
 	}
-	if !s.topology.RunsListMembers() || set == nil || state.MemberList.Missing() {
+	if !s.topology.HasDynamicMembership() || sts == nil || state.MemberList.IsMissing() {
 		return "", "" // `quorate apply` must run first
 	}
-	return outsider(state, id, *set, pod)
+	return joinFailureReason(state, id, *sts, pod)
 }
 
-// outsider explains why a replica cannot join a database that has a member list, if that is known.
-func outsider(state regions.ClusterState, id regions.ReplicaID, set regions.StatefulSetState, pod *regions.PodState) (reason, why string) {
-	members := state.Members.Of(id)
+// joinFailureReason explains why a replica cannot join a database that has a member list, if that is known.
+func joinFailureReason(state regions.ClusterState, id regions.ReplicaID, sts regions.StatefulSetState, pod *regions.PodState) (reason,
+	why string) {
+	members := state.Members.ForReplica(id)
 	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Record.Returning[id.Pool]
 	switch {
-	case len(members.Unstarted()) > 0:
-		return neverStarted, "it has not started since the installation"
-	case counted && pod == nil && id.Ordinal >= set.Replicas && len(regions.DisksOf(state, id, time.Time{})) == 0:
-		return noDisk, "it is still a database member, but its PVC no longer exists"
-	case pod != nil && pod.KeepsEnding() && pod.Revision == set.CurrentRevision: // the template is known to work
-		return keepsFailing, "its pod is crash-looping, possibly because its volume is empty or corrupt"
+	case len(members.UnstartedVoters()) > 0:
+		return reasonNeverStarted, "it has not started since the installation"
+	case counted && pod == nil && id.Ordinal >= sts.Replicas && len(regions.VolumesToRelease(state, id, time.Time{})) == 0:
+		return reasonNoDisk, "it is still a database member, but its PVC no longer exists"
+	case pod != nil && pod.IsCrashLooping() && pod.Revision == sts.CurrentRevision: // the template is known to work
+		return reasonCrashLooping, "its pod is crash-looping, possibly because its volume is empty or corrupt"
 	}
 	return "", ""
 }
 
-// diskGoes reports whether a replica's volume is about to be lost, but is not lost yet.
-func (s roster) diskGoes(m ReplicaStatus) bool {
-	return m.DiskGoes != "" && !slices.ContainsFunc(s.Replace, func(r Replacement) bool { return r.ID == m.ID && r.Reason == diskLost })
+// isVolumeAtRisk reports whether a replica's volume is about to be lost, but is not lost yet.
+func (s membersSection) isVolumeAtRisk(m ReplicaStatus) bool {
+	return m.VolumeAtRisk != "" && !slices.ContainsFunc(s.Replacements, func(r ReplicaReplacement) bool {
+		return r.ID == m.ID &&
+			r.Reason == reasonDiskLost
+	})
 }
 
-// help suggests the next step. A crash loop alone does not prove that the volume is the cause.
-func (s roster) help(r Replacement) string {
+// replacementHint suggests the next step. A crash loop alone does not prove that the volume is the cause.
+func (s membersSection) replacementHint(r ReplicaReplacement) string {
 	switch {
 	case r.Needs != "":
 		return "set `" + r.Needs + "` in the topology, then run `" + r.Command + "`"
-	case r.Reason == keepsFailing:
-		return "check `" + s.look(r.ID, true) + "`. If the volume is the cause, run `" + r.Command + "`"
+	case r.Reason == reasonCrashLooping:
+		return "check `" + s.kubectlDebugCommand(r.ID, true) + "`. If the volume is the cause, run `" + r.Command + "`"
 	}
 	return "run `" + r.Command + "` to replace it with a new member"
 }
 
-func (s roster) replace() []condition.Replace {
-	var out []condition.Replace
-	for _, r := range s.Replace {
-		out = append(out, condition.Replace{Replica: r.ID.String(), Why: r.Why, Next: s.help(r)})
+func (s membersSection) replacementFacts() []condition.ReplacementCandidate {
+	var out []condition.ReplacementCandidate
+	for _, r := range s.Replacements {
+		out = append(out, condition.ReplacementCandidate{Replica: r.ID.String(), Reason: r.Why, Next: s.replacementHint(r)})
 	}
 	return out
 }
 
-// surplus describes replicas beyond the topology's count that are not being removed yet, or returns "".
-func (s roster) surplus(c ClusterStatus, p PoolStatus) string {
-	waits := func(m ReplicaStatus) bool { return m.Unwanted && m.Move == "" }
-	if c.Evacuation != nil || c.Leaves || !slices.ContainsFunc(p.Members, waits) {
+// describeSurplusReplicas describes replicas beyond the topology's count that are not being removed yet, or returns "".
+func (s membersSection) describeSurplusReplicas(c ClusterStatus, p PoolStatus) string {
+	awaitsScaleDown := func(m ReplicaStatus) bool { return m.Surplus && m.MembershipChange == "" }
+	if c.Evacuation != nil || c.PendingRemoval || !slices.ContainsFunc(p.Members, awaitsScaleDown) {
 		return ""
 	}
-	text := fmt.Sprintf("StatefulSet %s/%s has %d replicas while the topology specifies %d", c.Name, p.Name, p.Replicas, p.Want)
+	text := fmt.Sprintf("StatefulSet %s/%s has %d replicas while the topology specifies %d", c.Name, p.Name, p.Replicas, p.Desired)
 	switch {
-	case s.topology.DeclaresMembers():
+	case s.topology.HasStaticMembership():
 		return text + ". To scale down, first set `membership: " + regions.MembershipDynamic + "` in the topology"
-	case !s.Removes || p.byHand:
+	case !s.CanRemoveMembers || p.scaledManually:
 		return text + "; run `quorate plan` for details"
 	}
 	return text + "; run `quorate apply` to scale down"
 }
 
-func leavesText(c ClusterStatus) string {
+func describeClusterRemoval(c ClusterStatus) string {
 	text := fmt.Sprintf("cluster %s (context %s) is no longer in the topology; run `quorate apply` to remove it from the deployment",
-		c.Name, regions.InLine(c.Context))
+		c.Name, regions.SafeValue(c.Context))
 	if !c.Reachable {
 		text += ". If the cluster is permanently lost, run `quorate apply --exclude-region " + c.Region + "`"
 	}
 	return text
 }
 
-// leftClaim warns about a retained PVC that still has its original name.
-func leftClaim(cluster string, k KeptStatus) string {
+// unrenamedPVCWarning warns about a retained PVC that still has its original name.
+func unrenamedPVCWarning(cluster string, k RetainedPVCStatus) string {
 	return fmt.Sprintf("PVC %s in %s holds the data of a removed member. Scaling up the StatefulSet manually would start that member "+
-		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", regions.InLine(k.Claim), cluster)
+		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", regions.SafeValue(k.Claim), cluster)
 }
 
-func (s roster) firstLeftClaim() string {
+func (s membersSection) firstUnrenamedPVCWarning() string {
 	for _, c := range s.Clusters {
-		if at := slices.IndexFunc(c.Kept, func(k KeptStatus) bool { return k.Left }); at >= 0 {
-			return leftClaim(c.Name, c.Kept[at])
+		if at := slices.IndexFunc(c.RetainedPVCs, func(k RetainedPVCStatus) bool { return k.HasOriginalName }); at >= 0 {
+			return unrenamedPVCWarning(c.Name, c.RetainedPVCs[at])
 		}
 	}
 	return ""
 }
 
-// listLine returns the member list's problem with a hint, unless the summary has it.
-func (s roster) listLine(c ClusterStatus) string {
-	what := s.listTrouble(c)
+// memberListDetail returns the member list's problem with a hint, unless the summary has it.
+func (s membersSection) memberListDetail(c ClusterStatus) string {
+	what := s.describeMemberListProblem(c)
 	switch {
-	case s.work == condition.Installing, strings.Contains(s.Sentence, what):
+	case s.activity == condition.Installing, strings.Contains(s.Sentence, what):
 		return ""
-	case c.MemberList == listFounding && slices.ContainsFunc(s.Replace, func(r Replacement) bool { return r.Reason == neverStarted }):
+	case c.MemberList == memberListBootstrapping && slices.ContainsFunc(s.Replacements,
+		func(r ReplicaReplacement) bool { return r.Reason == reasonNeverStarted }):
 		return what + ". quorate can disable bootstrapping only after every member has started or been replaced"
 	}
 	return what + "; run `quorate apply` to fix it"
 }
 
-func (s roster) memberLines(style Style, c ClusterStatus) []string {
+func (s membersSection) memberDetails(style Style, c ClusterStatus) []string {
 	var out []string
 	add := func(colour, line string) {
 		if !strings.Contains(s.Sentence, line) {
-			out = append(out, style.paint(colour, line))
+			out = append(out, style.colourise(colour, line))
 		}
 	}
-	add(yellow, s.listLine(c))
-	for _, m := range s.Moves {
+	add(ansiYellow, s.memberListDetail(c))
+	for _, m := range s.MembershipChanges {
 		if m.ID.Cluster == c.Name {
-			add(yellow, regions.InLine(m.ID.String())+" "+m.words())
+			add(ansiYellow, regions.SafeValue(m.ID.String())+" "+m.describeProgress())
 		}
 	}
-	for _, r := range s.Replace {
-		said := strings.Contains(s.Sentence, r.Why) && strings.Contains(s.Sentence, s.help(r))
-		if r.ID.Cluster == c.Name && !said && s.Wrong == "" && s.work != condition.Installing {
-			add(red, r.ID.String()+" is down: "+r.Why+"; "+s.help(r))
+	for _, r := range s.Replacements {
+		inSummary := strings.Contains(s.Sentence, r.Why) && strings.Contains(s.Sentence, s.replacementHint(r))
+		if r.ID.Cluster == c.Name && !inSummary && s.WrongClusterError == "" && s.activity != condition.Installing {
+			add(ansiRed, r.ID.String()+" is down: "+r.Why+"; "+s.replacementHint(r))
 		}
 	}
 	for _, p := range c.Pools {
-		if s.work != condition.Shrinking {
-			add(yellow, s.surplus(c, p))
+		if s.activity != condition.ScalingDown {
+			add(ansiYellow, s.describeSurplusReplicas(c, p))
 		}
 	}
-	for _, k := range c.Kept {
-		if k.Left {
-			add(yellow, leftClaim(c.Name, k))
+	for _, k := range c.RetainedPVCs {
+		if k.HasOriginalName {
+			add(ansiYellow, unrenamedPVCWarning(c.Name, k))
 		}
 	}
 	return out
 }
 
-func (s roster) keptLine() string {
+func (s membersSection) describeRetainedPVCCount() string {
 	n := 0
 	for _, c := range s.Clusters {
-		n += len(c.Kept)
+		n += len(c.RetainedPVCs)
 	}
 	if n == 0 {
 		return ""
 	}
-	return count(n, "PVC of a removed member is retained", "PVCs of removed members are retained") + "; see `quorate volumes`"
+	return pluralise(n, "PVC of a removed member is retained", "PVCs of removed members are retained") + "; see `quorate volumes`"
 }

@@ -13,17 +13,17 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func bank(cluster string, ordinal int) regions.ReplicaID {
+func bankReplica(cluster string, ordinal int) regions.ReplicaID {
 	return regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}
 }
 
-// listed lists one member per pod, with IDs from 1, and applies change to those of the given replicas.
-func (s *scene) listed(change func(*regions.DatabaseMember), of ...regions.ReplicaID) {
+// setDatabaseMembers lists one member per pod, with IDs from 1, and applies change to those of the given replicas.
+func (s *statusFixture) setDatabaseMembers(change func(*regions.DatabaseMember), replicas ...regions.ReplicaID) {
 	var all regions.DatabaseMembers
 	for _, o := range s.observed {
 		for _, pod := range o.State.Pods {
 			all = append(all, regions.DatabaseMember{ID: fmt.Sprint(len(all) + 1), Replica: pod.ID, Started: true, Live: true})
-			for _, id := range of {
+			for _, id := range replicas {
 				if id == pod.ID {
 					change(&all[len(all)-1])
 				}
@@ -35,151 +35,158 @@ func (s *scene) listed(change func(*regions.DatabaseMember), of ...regions.Repli
 	}
 }
 
-// etcd switches to etcd. With dynamic membership, the member lists are closed.
-func (s *scene) etcd(membership string) {
+// useEtcd switches to etcd. With dynamic membership, the member lists are closed.
+func (s *statusFixture) useEtcd(membership string) {
 	spec := &s.topology.Spec
 	spec.Profile, spec.Membership, spec.Survive.Model, spec.Survive.Voters = "etcd", membership, regions.ModelQuorumGroup, 9
 	if membership == regions.MembershipDynamic {
-		s.list(regions.ClosedList(), "use1", "usw1", "euw1")
+		s.setMemberList(regions.ClosedMemberList(), "use1", "usw1", "euw1")
 	}
 }
 
-func (s *scene) list(list regions.MemberList, clusters ...string) {
+func (s *statusFixture) setMemberList(list regions.MemberList, clusters ...string) {
 	list.ResourceVersion = "1"
 	for _, c := range clusters {
-		s.in(c).State.MemberList = &list
+		s.observationOf(c).State.MemberList = &list
 	}
 }
 
-func (s *scene) lostClaim() {
-	s.down("usw1", 2)
-	s.in("usw1").State.Pods[2].Phase = "Pending"
-	s.in("usw1").State.Claims = []regions.ClaimState{{Name: "datadir-bank-2", Phase: "Lost"}}
+func (s *statusFixture) addLostPVC() {
+	s.markNotReady("usw1", 2)
+	s.observationOf("usw1").State.Pods[2].Phase = "Pending"
+	s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Lost"}}
 }
 
-func (s *scene) crashing() {
-	s.etcd(regions.MembershipDynamic)
-	s.down("usw1", 2)
-	s.in("usw1").State.Pods[2].Waiting = "CrashLoopBackOff"
+func (s *statusFixture) addCrashLoopingReplica() {
+	s.useEtcd(regions.MembershipDynamic)
+	s.markNotReady("usw1", 2)
+	s.observationOf("usw1").State.Pods[2].Waiting = "CrashLoopBackOff"
 }
 
-// fourth adds a replica to use1, which is not ready if kind is set.
-func (s *scene) fourth(kind regions.MoveKind) {
-	state := &s.in("use1").State
+// addFourthReplica adds a replica to use1, which is not ready if kind is set.
+func (s *statusFixture) addFourthReplica(kind regions.MembershipChangeKind) {
+	state := &s.observationOf("use1").State
 	pod := state.Pods[0]
-	pod.ID, pod.Node, pod.Ready, pod.DownSince = bank("use1", 3), "n3", kind == "", s.ago(180)
+	pod.ID, pod.Node, pod.Ready, pod.DownSince = bankReplica("use1", 3), "n3", kind == "", s.minutesAgo(180)
 	state.Pods, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = append(state.Pods, pod), 4, 4
 	switch kind {
-	case regions.MoveJoins:
-		s.etcd(regions.MembershipDynamic)
+	case regions.MemberJoining:
+		s.useEtcd(regions.MembershipDynamic)
 		s.topology.Spec.Regions[0].Clusters[0].Replicas = 4
-		s.listed(func(m *regions.DatabaseMember) { m.Learner = true }, pod.ID)
-		s.list(regions.JoiningList(pod.ID, state.Members), "use1")
-		state.Record.SetMove(regions.Move{Replica: pod.ID, Kind: kind})
-	case regions.MoveLeaves:
-		s.listed(func(m *regions.DatabaseMember) { m.Leaving, m.Holds = true, 412 }, pod.ID)
-		state.Record.SetMove(regions.Move{Replica: pod.ID, Kind: kind, Members: state.Members.Of(pod.ID).IDs()})
+		s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Learner = true }, pod.ID)
+		s.setMemberList(regions.JoinMemberList(pod.ID, state.Members), "use1")
+		state.Record.SetMembershipChange(regions.MembershipChange{Replica: pod.ID, Kind: kind})
+	case regions.MemberLeaving:
+		s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Leaving, m.Holds = true, 412 }, pod.ID)
+		state.Record.SetMembershipChange(regions.MembershipChange{Replica: pod.ID, Kind: kind,
+			Members: state.Members.ForReplica(pod.ID).IDs()})
 	default:
 	}
 }
 
-// memberScenes covers problems with members, the member list and volumes.
-func memberScenes() map[string]stateScene {
-	zones := func(s *scene) { s.topology.Spec.Survive.Failure = regions.FailureZone }
-	founding := regions.FoundingList([]string{"bank-0.use1=http://a:1"})
-	return map[string]stateScene{
-		"disk-lost":         {condition.ToReplace, func(s *scene) { zones(s); s.lostClaim() }},
-		"disk-lost-exposed": {condition.Exposed, (*scene).lostClaim},
-		"disk-lost-static":  {condition.ToReplace, func(s *scene) { s.etcd(""); s.lostClaim() }},
-		"node-gone": {condition.ToReplace, func(s *scene) {
-			zones(s)
-			s.lostClaim()
-			s.in("usw1").State.Claims = []regions.ClaimState{{Name: "datadir-bank-2", Phase: "Bound", NodeGone: "n2"}}
+// memberStatusCases covers problems with members, the member list and volumes.
+func memberStatusCases() map[string]statusCase {
+	surviveZone := func(s *statusFixture) { s.topology.Spec.Survive.Failure = regions.FailureZone }
+	bootstrapList := regions.BootstrapMemberList([]string{"bank-0.use1=http://a:1"})
+	return map[string]statusCase{
+		"disk-lost":         {condition.NeedsReplacement, func(s *statusFixture) { surviveZone(s); s.addLostPVC() }},
+		"disk-lost-exposed": {condition.SurvivalGoalNotMet, (*statusFixture).addLostPVC},
+		"disk-lost-static":  {condition.NeedsReplacement, func(s *statusFixture) { s.useEtcd(""); s.addLostPVC() }},
+		"node-gone": {condition.NeedsReplacement, func(s *statusFixture) {
+			surviveZone(s)
+			s.addLostPVC()
+			s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", NodeGone: "n2"}}
 		}},
-		"empty-disk": {condition.ToReplace, (*scene).crashing},
-		"never-started": {condition.ToReplace, func(s *scene) {
-			s.etcd(regions.MembershipDynamic)
-			s.list(founding, "use1", "usw1", "euw1")
-			s.down("usw1", 2)
-			s.listed(func(m *regions.DatabaseMember) { m.Started = false }, bank("usw1", 2))
-			s.run("quorate apply", regions.OutcomeFailed, regions.Change{Kind: regions.ChangeInstalled})
+		"empty-disk": {condition.NeedsReplacement, (*statusFixture).addCrashLoopingReplica},
+		"never-started": {condition.NeedsReplacement, func(s *statusFixture) {
+			s.useEtcd(regions.MembershipDynamic)
+			s.setMemberList(bootstrapList, "use1", "usw1", "euw1")
+			s.markNotReady("usw1", 2)
+			s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Started = false }, bankReplica("usw1", 2))
+			s.recordRun("quorate apply", regions.OutcomeFailed, regions.Change{Kind: regions.ChangeInstalled})
 		}},
-		"rebuilt": {condition.Exposed, func(s *scene) {
-			s.etcd(regions.MembershipDynamic)
-			s.listed(nil)
-			state := &s.in("usw1").State
+		"rebuilt": {condition.SurvivalGoalNotMet, func(s *statusFixture) {
+			s.useEtcd(regions.MembershipDynamic)
+			s.setDatabaseMembers(nil)
+			state := &s.observationOf("usw1").State
 			state.Pods, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = nil, 0, 0
 		}},
-		"list-open": {condition.MemberList, func(s *scene) { s.etcd(regions.MembershipDynamic); s.list(founding, "usw1") }},
-		"list-missing": {condition.MemberList, func(s *scene) {
-			s.crashing() // nothing indicates that its volume is the cause
-			s.list(founding, "use1")
-			s.in("usw1").State.MemberList = &regions.MemberList{}
+		"list-open": {condition.MemberListInvalid,
+			func(s *statusFixture) { s.useEtcd(regions.MembershipDynamic); s.setMemberList(bootstrapList, "usw1") }},
+		"list-missing": {condition.MemberListInvalid, func(s *statusFixture) {
+			s.addCrashLoopingReplica() // nothing indicates that its volume is the cause
+			s.setMemberList(bootstrapList, "use1")
+			s.observationOf("usw1").State.MemberList = &regions.MemberList{}
 		}},
-		"cluster-leaves": {condition.Attention, func(s *scene) {
+		"cluster-leaves": {condition.NeedsAttention, func(s *statusFixture) {
 			c := &s.topology.Spec.Regions[2].Clusters[0]
 			c.Replicas, c.Leaves, s.topology.Spec.Survive.Failure = 0, true, regions.FailureZone
 		}},
-		"unwanted": {condition.Attention, func(s *scene) { s.fourth("") }},
-		"kept": {condition.Well, func(s *scene) {
-			s.in("use1").State.Kept = []regions.KeptDisk{{Claim: "kept-datadir-bank-3-v0a1b2c3d", Replica: bank("use1", 3), Size: "1Gi"}}
+		"unwanted": {condition.NeedsAttention, func(s *statusFixture) { s.addFourthReplica("") }},
+		"kept": {condition.Healthy, func(s *statusFixture) {
+			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{Claim: "kept-datadir-bank-3-v0a1b2c3d",
+				Replica: bankReplica("use1", 3), Size: "1Gi"}}
 		}},
-		"left-claim": {condition.Attention, func(s *scene) {
-			s.in("use1").State.Kept = []regions.KeptDisk{{Claim: "datadir-bank-3", Replica: bank("use1", 3), Left: true}}
+		"left-claim": {condition.NeedsAttention, func(s *statusFixture) {
+			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{Claim: "datadir-bank-3", Replica: bankReplica("use1", 3),
+				Left: true}}
 		}},
 	}
 }
 
-func moveScenes() map[string]stateScene {
-	fewer := regions.Change{Kind: regions.ChangeReplicas, Where: "use1", From: "4", To: "3"}
-	replaced := func(s *scene, outcome regions.Outcome) {
-		s.crashing()
-		s.in("usw1").State.Claims = []regions.ClaimState{{Name: "datadir-bank-2", Phase: "Bound", Terminating: true}}
-		s.in("usw1").State.Record.SetMove(regions.Move{Replica: bank("usw1", 2), Kind: regions.MoveReplaced})
-		s.run("quorate replace", outcome, regions.Change{Kind: regions.ChangeReplaced, Where: "usw1/bank-2"})
+func membershipChangeStatusCases() map[string]statusCase {
+	scaleDown := regions.Change{Kind: regions.ChangeReplicas, Where: "use1", From: "4", To: "3"}
+	replaced := func(s *statusFixture, outcome regions.Outcome) {
+		s.addCrashLoopingReplica()
+		s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", Terminating: true}}
+		s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{Replica: bankReplica("usw1", 2),
+			Kind: regions.MemberBeingReplaced})
+		s.recordRun("quorate replace", outcome, regions.Change{Kind: regions.ChangeReplaced, Where: "usw1/bank-2"})
 	}
-	return map[string]stateScene{
-		"joining": {condition.Code(condition.Adding), func(s *scene) { s.fourth(regions.MoveJoins); s.run("quorate scale", "") }},
-		"leaving": {condition.Code(condition.Shrinking), func(s *scene) {
-			s.fourth(regions.MoveLeaves)
-			s.run("quorate scale", "", fewer)
+	return map[string]statusCase{
+		"joining": {condition.Code(condition.ScalingUp),
+			func(s *statusFixture) { s.addFourthReplica(regions.MemberJoining); s.recordRun("quorate scale", "") }},
+		"leaving": {condition.Code(condition.ScalingDown), func(s *statusFixture) {
+			s.addFourthReplica(regions.MemberLeaving)
+			s.recordRun("quorate scale", "", scaleDown)
 		}},
-		"leaving-begins": {condition.Code(condition.Shrinking), func(s *scene) {
-			s.fourth("")
-			s.run("quorate scale", "", fewer)
+		"leaving-begins": {condition.Code(condition.ScalingDown), func(s *statusFixture) {
+			s.addFourthReplica("")
+			s.recordRun("quorate scale", "", scaleDown)
 		}},
-		"replacing":            {condition.Code(condition.Replacing), func(s *scene) { replaced(s, "") }},
-		"unfinished-replacing": {condition.Unfinished, func(s *scene) { replaced(s, regions.OutcomeInterrupted) }},
-		"unfinished-joining":   {condition.Unfinished, func(s *scene) { s.fourth(regions.MoveJoins) }},
-		"unfinished-leaving": {condition.Unfinished, func(s *scene) {
-			s.fourth(regions.MoveLeaves)
-			s.run("quorate scale", "", fewer)
-			s.renewed(s.ago(2))
+		"replacing":            {condition.Code(condition.Replacing), func(s *statusFixture) { replaced(s, "") }},
+		"unfinished-replacing": {condition.RunIncomplete, func(s *statusFixture) { replaced(s, regions.OutcomeInterrupted) }},
+		"unfinished-joining":   {condition.RunIncomplete, func(s *statusFixture) { s.addFourthReplica(regions.MemberJoining) }},
+		"unfinished-leaving": {condition.RunIncomplete, func(s *statusFixture) {
+			s.addFourthReplica(regions.MemberLeaving)
+			s.recordRun("quorate scale", "", scaleDown)
+			s.renewLeases(s.minutesAgo(2))
 		}},
 	}
 }
 
 // The JSON gives each replica and the reason. Other faults never lead to a suggestion to discard a volume.
-func TestWhomToReplace(t *testing.T) {
+func TestStatusListsReplicasToReplace(t *testing.T) {
 	t.Parallel()
-	all := stateScenes()
-	all["bad image"] = stateScene{edit: func(s *scene) { s.crashing(); s.updating("usw1/bank-2") }}
-	all["crashing CockroachDB"] = stateScene{edit: func(s *scene) { s.crashing(); s.topology.Spec.Profile = "cockroachdb" }}
-	all["between two starts"] = stateScene{edit: func(s *scene) {
-		s.crashing()
-		pod := &s.in("usw1").State.Pods[2]
+	all := allStatusCases()
+	all["bad image"] = statusCase{edit: func(s *statusFixture) { s.addCrashLoopingReplica(); s.setUpdateProgress("usw1/bank-2") }}
+	all["crashing CockroachDB"] = statusCase{edit: func(s *statusFixture) { s.addCrashLoopingReplica(); s.topology.Spec.Profile = "cockroachdb" }}
+	all["between two starts"] = statusCase{edit: func(s *statusFixture) {
+		s.addCrashLoopingReplica()
+		pod := &s.observationOf("usw1").State.Pods[2]
 		pod.Waiting, pod.Restarts = "", 3
 	}}
 	want := map[string]string{
-		"between two starts": keepsFailing,
-		"disk-lost":          diskLost, "disk-lost-exposed": diskLost, "disk-lost-static": diskLost, "node-gone": diskLost,
-		"empty-disk": keepsFailing, "never-started": neverStarted, "rebuilt": noDisk + noDisk + noDisk,
+		"between two starts": reasonCrashLooping,
+		"disk-lost":          reasonDiskLost, "disk-lost-exposed": reasonDiskLost, "disk-lost-static": reasonDiskLost,
+		"node-gone":  reasonDiskLost,
+		"empty-disk": reasonCrashLooping, "never-started": reasonNeverStarted, "rebuilt": reasonNoDisk + reasonNoDisk + reasonNoDisk,
 	}
 	for name, test := range all {
-		s := newScene(t)
+		s := newStatusFixture(t)
 		test.edit(s)
 		var out bytes.Buffer
-		assert.NilError(t, s.status().JSON(&out))
+		assert.NilError(t, s.buildStatus().WriteJSON(&out))
 		var read struct {
 			Sentence string
 			Replace  []struct{ Reason, Command, Needs string }
@@ -198,12 +205,12 @@ func TestWhomToReplace(t *testing.T) {
 }
 
 // Once the replacement is no longer recorded, the same command would replace the volume again.
-func TestAFinishedReplacementIsNotRepeated(t *testing.T) {
+func TestFinishedReplacementIsNotSuggestedAgain(t *testing.T) {
 	t.Parallel()
-	s := newScene(t)
-	s.run("quorate replace", "", regions.Change{Kind: regions.ChangeReplaced, Where: "usw1/bank-2"})
-	s.renewed(s.ago(2))
-	status := s.status()
-	status.judge()
-	assert.Assert(t, status.State == condition.Unfinished && !strings.Contains(status.Sentence, "`quorate replace"), status.Sentence)
+	s := newStatusFixture(t)
+	s.recordRun("quorate replace", "", regions.Change{Kind: regions.ChangeReplaced, Where: "usw1/bank-2"})
+	s.renewLeases(s.minutesAgo(2))
+	status := s.buildStatus()
+	status.evaluateCondition()
+	assert.Assert(t, status.State == condition.RunIncomplete && !strings.Contains(status.Sentence, "`quorate replace"), status.Sentence)
 }

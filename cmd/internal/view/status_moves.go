@@ -9,101 +9,104 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// MoveStatus is a replica that is joining, leaving or being replaced.
-type MoveStatus struct {
-	ID   regions.ReplicaID `json:"id"`
-	Kind regions.MoveKind  `json:"kind"`
-	// Holds counts the data replicas still on the departing members, if the database reports it.
-	Holds int `json:"holds,omitempty"`
-	// Gone means that the database no longer lists the members.
-	Gone bool `json:"gone,omitempty"`
+// MembershipChangeStatus is a replica that is joining, leaving or being replaced.
+type MembershipChangeStatus struct {
+	ID   regions.ReplicaID            `json:"id"`
+	Kind regions.MembershipChangeKind `json:"kind"`
+	// DataReplicasLeft counts the data replicas still on the departing members, if the database reports it.
+	DataReplicasLeft int `json:"holds,omitempty"`
+	// Decommissioned means that the database no longer lists the members.
+	Decommissioned bool `json:"gone,omitempty"`
 }
 
-// movesOf returns the recorded changes with their progress in the database. A completed change stays listed until its run has verified
-// it.
-func movesOf(state regions.ClusterState) []MoveStatus {
-	var out []MoveStatus
+// membershipChangesIn returns the recorded changes with their progress in the database. A completed change stays listed until its run has
+// verified it.
+func membershipChangesIn(state regions.ClusterState) []MembershipChangeStatus {
+	var out []MembershipChangeStatus
 	for _, m := range state.Record.Moves {
 		if m.Replica.Cluster != state.Cluster {
 			continue // a cluster is trusted only about its own replicas
 		}
-		one, going := MoveStatus{ID: m.Replica, Kind: m.Kind}, state.Members.Among(m.Members)
-		one.Gone = state.Members != nil && len(m.Members) > 0 && len(going) == 0
-		for _, member := range going {
-			one.Holds += member.Holds
+		change, remaining := MembershipChangeStatus{ID: m.Replica, Kind: m.Kind}, state.Members.WithIDs(m.Members)
+		change.Decommissioned = state.Members != nil && len(m.Members) > 0 && len(remaining) == 0
+		for _, member := range remaining {
+			change.DataReplicasLeft += member.Holds
 		}
-		out = append(out, one)
+		out = append(out, change)
 	}
 	return out
 }
 
-func word(kind regions.MoveKind) string {
+func describeChangeKind(kind regions.MembershipChangeKind) string {
 	switch kind {
-	case regions.MoveJoins:
+	case regions.MemberJoining:
 		return "joining"
-	case regions.MoveLeaves:
+	case regions.MemberLeaving:
 		return "being decommissioned"
-	case regions.MoveReplaced:
+	case regions.MemberBeingReplaced:
 		return "being replaced"
 	}
-	return regions.InLine(string(kind))
+	return regions.SafeValue(string(kind))
 }
 
-func (m MoveStatus) words() string {
+func (m MembershipChangeStatus) describeProgress() string {
 	switch {
-	case m.Kind == regions.MoveLeaves && m.Gone:
+	case m.Kind == regions.MemberLeaving && m.Decommissioned:
 		return "is decommissioned, but its pod is not deleted yet (its PVC will be retained)"
-	case m.Holds > 0:
-		return "is " + word(m.Kind) + ", with " + toMove(m.Holds)
+	case m.DataReplicasLeft > 0:
+		return "is " + describeChangeKind(m.Kind) + ", with " + describeDataLeftToMove(m.DataReplicasLeft)
 	}
-	return "is " + word(m.Kind)
+	return "is " + describeChangeKind(m.Kind)
 }
 
-func toMove(n int) string { return count(n, "data replica", "data replicas") + " left to move" }
+func describeDataLeftToMove(n int) string {
+	return pluralise(n, "data replica", "data replicas") + " left to move"
+}
 
-func (s roster) moveOf(id regions.ReplicaID) regions.MoveKind {
-	if at := slices.IndexFunc(s.Moves, func(m MoveStatus) bool { return m.ID == id }); at >= 0 {
-		return s.Moves[at].Kind
+func (s membersSection) membershipChangeOf(id regions.ReplicaID) regions.MembershipChangeKind {
+	if at := slices.IndexFunc(s.MembershipChanges, func(m MembershipChangeStatus) bool { return m.ID == id }); at >= 0 {
+		return s.MembershipChanges[at].Kind
 	}
 	return ""
 }
 
-// passing reports whether the replica is not expected to be ready or to have a DNS record.
-func (m ReplicaStatus) passing() bool {
-	return m.Move == regions.MoveJoins || m.Move == regions.MoveLeaves
+// isJoiningOrLeaving reports whether the replica is not expected to be ready or to have a DNS record.
+func (m ReplicaStatus) isJoiningOrLeaving() bool {
+	return m.MembershipChange == regions.MemberJoining || m.MembershipChange == regions.MemberLeaving
 }
 
-// byMoves describes a run by the recorded membership changes, which are more precise than its command and planned changes.
-func (s roster) byMoves(r *condition.Run) {
-	if len(s.Moves) == 0 || r.Work == condition.Removing {
+// refineRunFromMembershipChanges describes a run by the recorded membership changes, which are more precise than its command and planned
+// changes.
+func (s membersSection) refineRunFromMembershipChanges(r *condition.RunProgress) {
+	if len(s.MembershipChanges) == 0 || r.Operation == condition.Uninstalling {
 		return
 	}
-	first, holds := s.Moves[0], 0
+	first, dataLeft := s.MembershipChanges[0], 0
 	var names []string
-	for _, m := range s.Moves {
+	for _, m := range s.MembershipChanges {
 		if m.Kind == first.Kind {
-			names, holds = append(names, regions.InLine(m.ID.String())), holds+m.Holds
+			names, dataLeft = append(names, regions.SafeValue(m.ID.String())), dataLeft+m.DataReplicasLeft
 		}
 	}
-	if r.Moves, r.Where = true, ""; r.Next != "quorate rollback" {
-		r.Next = "quorate apply"
+	if r.ChangesMembership, r.Target = true, ""; r.ResumeCommand != "quorate rollback" {
+		r.ResumeCommand = "quorate apply"
 	}
 	switch first.Kind {
-	case regions.MoveJoins:
-		r.Work, r.Now = condition.Adding, names[0]+" is joining"
-	case regions.MoveLeaves:
-		r.Work, r.Now = condition.Shrinking, leavers(names)
-	case regions.MoveReplaced:
-		r.Work, r.Where, r.Next = condition.Replacing, first.ID.String(), "quorate replace "+names[0]
+	case regions.MemberJoining:
+		r.Operation, r.MembershipProgress = condition.ScalingUp, names[0]+" is joining"
+	case regions.MemberLeaving:
+		r.Operation, r.MembershipProgress = condition.ScalingDown, describeDecommissioning(names)
+	case regions.MemberBeingReplaced:
+		r.Operation, r.Target, r.ResumeCommand = condition.Replacing, first.ID.String(), "quorate replace "+names[0]
 	}
-	if holds > 0 {
-		r.Now = strings.TrimPrefix(r.Now+", with "+toMove(holds), ", with ")
+	if dataLeft > 0 {
+		r.MembershipProgress = strings.TrimPrefix(r.MembershipProgress+", with "+describeDataLeftToMove(dataLeft), ", with ")
 	}
 }
 
-func leavers(names []string) string {
+func describeDecommissioning(names []string) string {
 	if len(names) == 1 {
 		return names[0] + " is being decommissioned"
 	}
-	return fmt.Sprintf("%s%s are being decommissioned", names[0], more(len(names)-1))
+	return fmt.Sprintf("%s%s are being decommissioned", names[0], andMoreSuffix(len(names)-1))
 }

@@ -8,34 +8,35 @@ import (
 
 // Values of ReplicaStatus.DNSState.
 const (
-	nameRight   = "right"
-	nameWrong   = "wrong"
-	nameUnknown = "unknown"
+	dnsStateCorrect  = "right"
+	dnsStateMismatch = "wrong"
+	dnsStateUnknown  = "unknown"
 )
 
-// AskNames compares each replica's DNS record with its pod IPs. Lookups run in parallel, so an unreachable DNS server costs one timeout.
-func (s *Status) AskNames(lookup func(name string) ([]string, error)) {
+// CheckDNSRecords compares each replica's DNS record with its pod IPs. Lookups run in parallel, so an unreachable DNS server costs one
+// timeout.
+func (s *Status) CheckDNSRecords(lookup func(name string) ([]string, error)) {
 	var group sync.WaitGroup
 	defer group.Wait()
 	for i := range s.Clusters {
 		for j := range s.Clusters[i].Pools {
 			members := s.Clusters[i].Pools[j].Members
 			for k := range members {
-				group.Go(func() { s.askName(&members[k], lookup) })
+				group.Go(func() { s.checkDNSRecord(&members[k], lookup) })
 			}
 		}
 	}
 }
 
-func (s *Status) askName(m *ReplicaStatus, lookup func(string) ([]string, error)) {
-	got, err := lookup(m.Name + ".")
+func (s *Status) checkDNSRecord(m *ReplicaStatus, lookup func(string) ([]string, error)) {
+	got, err := lookup(m.DNSName + ".")
 	if err != nil {
-		m.NameError = err.Error()
+		m.DNSError = err.Error()
 		return
 	}
-	m.Answer = got
-	m.NameOK = nameWrong
-	if dns.NamesPod(got, s.podIPs[m.Name]) {
-		m.NameOK = nameRight
+	m.DNSAnswer = got
+	m.DNSState = dnsStateMismatch
+	if dns.ResolvesToPod(got, s.podIPs[m.DNSName]) {
+		m.DNSState = dnsStateCorrect
 	}
 }

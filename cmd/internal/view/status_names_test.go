@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const ownManifests = `apiVersion: quorate.dev/v1alpha1
+const customBaseTopologyYAML = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:
@@ -23,9 +23,9 @@ spec:
 `
 
 // This happens when a database is adopted in two clusters.
-func TestStatusOfSharedNames(t *testing.T) {
+func TestStatusReportsDuplicateAdvertisedHosts(t *testing.T) {
 	t.Parallel()
-	topology, problems := regions.Parse([]byte(ownManifests), "topology.yaml")
+	topology, problems := regions.Parse([]byte(customBaseTopologyYAML), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
@@ -50,9 +50,9 @@ func TestStatusOfSharedNames(t *testing.T) {
 			t.Errorf("%v: shared names are %v", test.hosts, s.SharedNames)
 		}
 		var out bytes.Buffer
-		s.Text(&out, Style{})
-		if told := strings.Count(out.String(), test.hosts[0]); told != test.names {
-			t.Errorf("%v: the text has the name %d times:\n%s", test.hosts, told, &out)
+		s.WriteText(&out, Style{})
+		if mentions := strings.Count(out.String(), test.hosts[0]); mentions != test.names {
+			t.Errorf("%v: the text has the name %d times:\n%s", test.hosts, mentions, &out)
 		}
 	}
 }

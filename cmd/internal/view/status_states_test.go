@@ -17,23 +17,23 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// scene is the observed state of nine replicas in three regions.
-type scene struct {
-	t        *testing.T
-	now      time.Time
-	topology *regions.Topology
-	observed []planner.Observation
-	wayOut   *regions.WayOut
-	wrong    string
-	unasked  bool
-	unwell   []string
-	wanted   string
-	desired  map[string][]map[string]any
-	fullness *fullness.Report
-	corrupt  *planner.Corruption
+// statusFixture is the observed state of nine replicas in three regions.
+type statusFixture struct {
+	t                 *testing.T
+	now               time.Time
+	topology          *regions.Topology
+	observed          []planner.Observation
+	rollback          *regions.RollbackSuggestion
+	wrongClusterError string
+	skipDNSCheck      bool
+	healthProblems    []string
+	desiredDigest     string
+	desired           map[string][]map[string]any
+	diskUsage         *fullness.Report
+	corrupt           *planner.Corruption
 }
 
-func newScene(t *testing.T) *scene {
+func newStatusFixture(t *testing.T) *statusFixture {
 	t.Helper()
 	topology, problems := regions.Parse([]byte(`apiVersion: quorate.dev/v1alpha1
 kind: Topology
@@ -50,11 +50,11 @@ spec:
     - {name: europe-west1, clusters: [{name: euw1, replicas: 3, zones: [a, b, c]}]}
 `), "topology.yaml")
 	assert.Equal(t, len(problems.Errors()), 0, "%v", problems)
-	s := &scene{t: t, topology: topology, now: time.Date(2026, 3, 2, 14, 30, 0, 0, time.UTC)}
+	s := &statusFixture{t: t, topology: topology, now: time.Date(2026, 3, 2, 14, 30, 0, 0, time.UTC)}
 	for _, c := range topology.OrderedClusters() {
 		state := regions.ClusterState{
 			Cluster: c.Name, Region: topology.RegionOf(c.Name), ServerVersion: "v1.37.2", NamespaceExists: true,
-			Record: regions.Record{Exists: true, Database: regions.DatabaseRecord{ClusterID: "1d5d25b8", Installed: "run"}},
+			Record: regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{ClusterID: "1d5d25b8", Installed: "run"}},
 			StatefulSets: []regions.StatefulSetState{{
 				Name: "bank", Replicas: 3, Partition: 3, Generation: 1, ObservedGeneration: 1, CurrentRevision: "r1", UpdateRevision: "r1",
 			}},
@@ -72,46 +72,49 @@ spec:
 	return s
 }
 
-func (s *scene) in(cluster string) *planner.Observation {
+func (s *statusFixture) observationOf(cluster string) *planner.Observation {
 	return &s.observed[slices.IndexFunc(s.observed, func(o planner.Observation) bool { return o.Cluster == cluster })]
 }
 
-func (s *scene) ago(minutes int) time.Time { return s.now.Add(-time.Duration(minutes) * time.Minute) }
+func (s *statusFixture) minutesAgo(minutes int) time.Time {
+	return s.now.Add(-time.Duration(minutes) * time.Minute)
+}
 
-// down makes replicas not ready since 28 minutes ago.
-func (s *scene) down(cluster string, ordinals ...int) {
+// markNotReady makes replicas not ready since 28 minutes ago.
+func (s *statusFixture) markNotReady(cluster string, ordinals ...int) {
 	for _, n := range ordinals {
-		pod := &s.in(cluster).State.Pods[n]
-		pod.Ready, pod.DownSince = false, s.ago(28)
+		pod := &s.observationOf(cluster).State.Pods[n]
+		pod.Ready, pod.DownSince = false, s.minutesAgo(28)
 	}
 }
 
-func (s *scene) silent(clusters ...string) {
+func (s *statusFixture) markUnreachable(clusters ...string) {
 	for _, c := range clusters {
-		*s.in(c) = planner.Observation{Cluster: c, Unreachable: "connection refused"}
+		*s.observationOf(c) = planner.Observation{Cluster: c, Unreachable: "connection refused"}
 	}
 }
 
-func (s *scene) record(change func(*regions.Record)) {
+func (s *statusFixture) editStateConfigMaps(change func(*regions.StateConfigMap)) {
 	for i := range s.observed {
 		change(&s.observed[i].State.Record)
 	}
 }
 
-// run records a run that started 20 minutes ago. Without an outcome, it is active and holds the lock.
-func (s *scene) run(command string, outcome regions.Outcome, changes ...regions.Change) {
+// recordRun records a run that started 20 minutes ago. Without an outcome, it is active and holds the lock.
+func (s *statusFixture) recordRun(command string, outcome regions.Outcome, changes ...regions.Change) {
 	run := regions.RunRecord{
-		ID: "20260302T141000Z-0a1b2c", Who: "ana@laptop", Command: command, Started: s.ago(20), Told: s.ago(2), Steps: 34, Done: 12,
+		ID: "20260302T141000Z-0a1b2c", Who: "ana@laptop", Command: command, Started: s.minutesAgo(20), Told: s.minutesAgo(2), Steps: 34,
+		Done:    12,
 		Outcome: outcome, Sets: "sets",
 	}
 	if outcome != "" {
-		run.Ended = s.ago(2)
+		run.Ended = s.minutesAgo(2)
 	}
-	s.record(func(r *regions.Record) {
+	s.editStateConfigMaps(func(r *regions.StateConfigMap) {
 		var err error
-		r.Runs, err = r.Runs.With(run)
+		r.Runs, err = r.Runs.WithRun(run)
 		assert.NilError(s.t, err)
-		r.Changes = regions.WithChanges(r.Changes, run.ID, changes)
+		r.Changes = regions.PrependRunChanges(r.Changes, run.ID, changes)
 	})
 	if outcome == "" {
 		for i := range s.observed {
@@ -122,56 +125,56 @@ func (s *scene) run(command string, outcome regions.Outcome, changes ...regions.
 	}
 }
 
-// updating sets a new template everywhere and updates the given replicas, 3 minutes apart, the last one 2 minutes ago.
-func (s *scene) updating(replicas ...string) {
+// setUpdateProgress sets a new template everywhere and updates the given replicas, 3 minutes apart, the last one 2 minutes ago.
+func (s *statusFixture) setUpdateProgress(replicas ...string) {
 	for i := range s.observed {
-		set := &s.observed[i].State.StatefulSets[0]
-		set.UpdateRevision = "r2"
+		sts := &s.observed[i].State.StatefulSets[0]
+		sts.UpdateRevision = "r2"
 		for j := range s.observed[i].State.Pods {
 			pod := &s.observed[i].State.Pods[j]
 			if at := slices.Index(replicas, pod.ID.String()); at >= 0 {
-				pod.Revision, pod.Image, pod.ReadySince = "r2", "cockroachdb/cockroach:v25.4.1", s.ago(2+3*(len(replicas)-1-at))
-				set.Partition = min(set.Partition, pod.ID.Ordinal)
+				pod.Revision, pod.Image, pod.ReadySince = "r2", "cockroachdb/cockroach:v25.4.1", s.minutesAgo(2+3*(len(replicas)-1-at))
+				sts.Partition = min(sts.Partition, pod.ID.Ordinal)
 			}
 		}
 	}
 }
 
-func (s *scene) evacuated(pods int) {
-	e := regions.Evacuation{On: true, By: "20260301T100000Z-0a1b2c", At: s.ago(60 * 20)}
-	s.record(func(r *regions.Record) { r.Evacuations = map[string]regions.Evacuation{"use1": e} })
-	state := &s.in("use1").State
-	state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition, state.Pods = 0, 0, state.Pods[:pods]
+func (s *statusFixture) evacuateFirstRegion(remainingPods int) {
+	e := regions.Evacuation{On: true, By: "20260301T100000Z-0a1b2c", At: s.minutesAgo(60 * 20)}
+	s.editStateConfigMaps(func(r *regions.StateConfigMap) { r.Evacuations = map[string]regions.Evacuation{"use1": e} })
+	state := &s.observationOf("use1").State
+	state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition, state.Pods = 0, 0, state.Pods[:remainingPods]
 }
 
-func (s *scene) status() *Status {
+func (s *statusFixture) buildStatus() *Status {
 	out := NewStatus(s.topology, s.observed, s.now)
-	out.WayOut, out.Wrong, out.Authority = s.wayOut, s.wrong, "DNS records are checked against 127.0.0.1:53"
-	out.Unwell, out.Wanted, out.Removes = s.unwell, s.wanted, true
-	out.Fullness, out.Corruption = s.fullness, s.corrupt
+	out.Rollback, out.WrongClusterError, out.DNSCheckNote = s.rollback, s.wrongClusterError, "DNS records are checked against 127.0.0.1:53"
+	out.HealthProblems, out.DesiredDigest, out.CanRemoveMembers = s.healthProblems, s.desiredDigest, true
+	out.DiskUsage, out.Corruption = s.diskUsage, s.corrupt
 	out.CompareVolumes(s.desired)
-	if !s.unasked {
-		out.AskNames(func(string) ([]string, error) { return []string{"10.0.0.1"}, nil })
+	if !s.skipDNSCheck {
+		out.CheckDNSRecords(func(string) ([]string, error) { return []string{"10.0.0.1"}, nil })
 	} else {
-		out.Authority = "DNS records were not checked: no DNS server is configured"
+		out.DNSCheckNote = "DNS records were not checked: no DNS server is configured"
 	}
 	return out
 }
 
-func version() regions.Change {
+func sampleVersionChange() regions.Change {
 	return regions.Change{Kind: regions.ChangeVersion, From: "v25.4.0", To: "v25.4.1"}
 }
 
-func TestStatesOfAStatus(t *testing.T) {
+func TestStatusOutputForEveryState(t *testing.T) {
 	t.Parallel()
 	codes := map[condition.Code]bool{}
-	for name, test := range stateScenes() {
-		s := newScene(t)
+	for name, test := range allStatusCases() {
+		s := newStatusFixture(t)
 		test.edit(s)
 		var out bytes.Buffer
-		for _, width := range widths() {
-			status := s.status()
-			status.Text(&out, Style{Width: width})
+		for _, width := range testTerminalWidths() {
+			status := s.buildStatus()
+			status.WriteText(&out, Style{Width: width})
 			fmt.Fprintln(&out)
 			if status.State != test.code {
 				t.Errorf("%s is %s, want %s: %s", name, status.State, test.code, status.Sentence)
@@ -180,39 +183,42 @@ func TestStatesOfAStatus(t *testing.T) {
 		codes[test.code] = true
 		golden.Assert(t, out.String(), "status-"+name+".golden")
 	}
-	for _, code := range condition.Codes() {
+	for _, code := range condition.CodesByPriority() {
 		assert.Assert(t, codes[code], "no scenario covers the state %s", code)
 	}
 }
 
 // A page with red or yellow text never has a healthy summary.
-func TestNothingIsWellAboveWhatIsNot(t *testing.T) {
+func TestStatusWithWarningsIsNeverHealthy(t *testing.T) {
 	t.Parallel()
-	for name, test := range stateScenes() {
-		s := newScene(t)
+	for name, test := range allStatusCases() {
+		s := newStatusFixture(t)
 		test.edit(s)
 		var out bytes.Buffer
-		status := s.status()
-		status.Text(&out, Style{Colour: true})
+		status := s.buildStatus()
+		status.WriteText(&out, Style{Colour: true})
 		_, page, _ := strings.Cut(out.String(), "\n")
-		if troubled := strings.Contains(page, colour(red)) || strings.Contains(page, colour(yellow)); troubled {
-			assert.Assert(t, status.State != condition.Well, "%s:\n%s", name, &out)
+		if hasWarnings := strings.Contains(page, colourSequence(ansiRed)) || strings.Contains(page,
+			colourSequence(ansiYellow)); hasWarnings {
+			assert.Assert(t, status.State != condition.Healthy, "%s:\n%s", name, &out)
 		}
 	}
 }
 
 // A run that crashes after its last change leaves its lock behind, and re-running it would do nothing.
-func TestWhatFreesTheLockOfADeadRun(t *testing.T) {
+func TestStatusSuggestsUnlockAfterCrash(t *testing.T) {
 	t.Parallel()
 	const run = "20260302T141000Z-0a1b2c"
-	for outcome, code := range map[regions.Outcome]condition.Code{regions.OutcomeDone: condition.Attention, "": condition.Unfinished} {
-		s := newScene(t)
-		s.run("quorate apply", outcome)
+	for outcome, code := range map[regions.Outcome]condition.Code{regions.OutcomeDone: condition.NeedsAttention,
+		"": condition.RunIncomplete} {
+		s := newStatusFixture(t)
+		s.recordRun("quorate apply", outcome)
 		for i := range s.observed {
-			s.observed[i].State.Lease = &regions.LeaseState{Holder: run, HolderInfo: "on laptop", RenewTime: s.ago(2), DurationSeconds: 30}
+			s.observed[i].State.Lease = &regions.LeaseState{Holder: run, HolderInfo: "on laptop", RenewTime: s.minutesAgo(2),
+				DurationSeconds: 30}
 		}
-		status := s.status()
-		status.judge()
+		status := s.buildStatus()
+		status.evaluateCondition()
 		assert.Equal(t, status.State, code)
 		assert.Check(t, strings.Contains(status.Sentence, "`quorate unlock "+run+"`"), status.Sentence)
 	}

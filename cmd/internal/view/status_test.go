@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const topologyText = `apiVersion: quorate.dev/v1alpha1
+const twoRegionTopologyYAML = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: bank}
 spec:
@@ -31,8 +31,8 @@ spec:
 `
 
 // This covers the lock of a crashed run, a pod that does not start, a wrong DNS answer, a failed DNS lookup and an unreachable cluster.
-func TestStatus(t *testing.T) {
-	topology, problems := regions.Parse([]byte(topologyText), "topology.yaml")
+func TestStatusWithMultipleFailures(t *testing.T) {
+	topology, problems := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
@@ -60,93 +60,94 @@ func TestStatus(t *testing.T) {
 	s := NewStatus(topology, []planner.Observation{
 		{Cluster: "use1", State: state}, {Cluster: "usw1", Unreachable: "connection refused"},
 	}, now)
-	s.AskNames(func(name string) ([]string, error) {
+	s.CheckDNSRecords(func(name string) ([]string, error) {
 		if strings.HasPrefix(name, "bank-0.") {
 			return []string{"10.0.0.9"}, nil
 		}
 		return nil, errors.New("i/o timeout")
 	})
 	var out bytes.Buffer
-	s.Text(&out, Style{})
+	s.WriteText(&out, Style{})
 	golden.Assert(t, out.String(), "status-at-3-am.golden")
-	if s.Exposure.Available() {
-		t.Errorf("quorum is reported with two of three replicas down or unobserved: %v", s.Exposure)
+	if s.FaultTolerance.HasQuorum() {
+		t.Errorf("quorum is reported with two of three replicas down or unobserved: %v", s.FaultTolerance)
 	}
 
 	out.Reset()
 	NewStatus(topology, []planner.Observation{
 		{Cluster: "use1", Unreachable: "no route"}, {Cluster: "usw1", Unreachable: "no route"},
-	}, now).Text(&out, Style{})
+	}, now).WriteText(&out, Style{})
 	golden.Assert(t, out.String(), "status-nothing-seen.golden")
 }
 
-func TestStatusBeforeAnInstallation(t *testing.T) {
+func TestStatusDetectsMissingInstallation(t *testing.T) {
 	t.Parallel()
-	topology, _ := regions.Parse([]byte(topologyText), "topology.yaml")
+	topology, _ := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	for name, disks := range map[string]int{"nothing": 0, "a disk": 1} {
-		state := regions.ClusterState{Cluster: "use1", Claims: make([]regions.ClaimState, disks)}
+		state := regions.ClusterState{Cluster: "use1", Claims: make([]regions.PVCState, disks)}
 		s := NewStatus(topology, []planner.Observation{{Cluster: "use1", State: state}, {Cluster: "usw1"}}, time.Unix(0, 0))
-		if s.nothingThere() != (disks == 0) {
-			t.Errorf("%s: nothing is there: %v", name, s.nothingThere())
+		if s.isNotInstalled() != (disks == 0) {
+			t.Errorf("%s: nothing is there: %v", name, s.isNotInstalled())
 		}
 	}
 }
 
-func TestStatusOfWhatGoes(t *testing.T) {
+func TestStatusShowsTerminatingObjects(t *testing.T) {
 	t.Parallel()
-	topology, _ := regions.Parse([]byte(topologyText), "topology.yaml")
+	topology, _ := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank"}
 	state := regions.ClusterState{
 		Cluster: "use1", NamespaceTerminating: true,
 		StatefulSets: []regions.StatefulSetState{{Name: "bank", Replicas: 1, Generation: 1, ObservedGeneration: 1}},
 		Pods:         []regions.PodState{{ID: id, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"}}},
-		Claims:       []regions.ClaimState{{Name: "data-bank-0", Phase: "Bound", Terminating: true}},
+		Claims:       []regions.PVCState{{Name: "data-bank-0", Phase: "Bound", Terminating: true}},
 	}
 	s := NewStatus(topology, []planner.Observation{{Cluster: "use1", State: state}}, time.Unix(0, 0))
-	if c := s.Clusters[0]; !c.NamespaceGoes || c.Pools[0].Members[0].DiskGoes == "" || !c.Pools[0].Members[0].Ready {
+	if c := s.Clusters[0]; !c.NamespaceTerminating || c.Pools[0].Members[0].VolumeAtRisk == "" || !c.Pools[0].Members[0].Ready {
 		t.Errorf("status is %+v", c)
 	}
 	var out bytes.Buffer
-	s.Text(&out, Style{})
+	s.WriteText(&out, Style{})
 	golden.Assert(t, out.String(), "status-of-what-goes.golden")
 }
 
 // A database without StatefulSets does not count as uninstalled.
-func TestStatusWithoutSets(t *testing.T) {
+func TestStatusShowsOrphanedPods(t *testing.T) {
 	t.Parallel()
-	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Ready: true, Loose: &regions.LoosePod{}}
+	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Ready: true,
+		Loose: &regions.OrphanedPod{}}
 	state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{pod}}
 	s := &Status{topology: &regions.Topology{}, podIPs: map[string][]string{}}
-	if got := s.pool(state, regions.PoolSize{Name: "bank", Replicas: 3}); got.Hold != "gone" || got.Replicas != 1 ||
+	if got := s.newPoolStatus(state, regions.PoolSize{Name: "bank", Replicas: 3}); got.PartitionState != "gone" || got.Replicas != 1 ||
 		len(got.Members) != 1 || !got.Members[0].Ready {
 		t.Errorf("with a pod: %+v", got)
 	}
 	state.Pods, state.Record.Database.Installed = nil, "run"
-	if got := s.pool(state, regions.PoolSize{Name: "bank", Replicas: 3}); got.Hold != "gone" {
+	if got := s.newPoolStatus(state, regions.PoolSize{Name: "bank", Replicas: 3}); got.PartitionState != "gone" {
 		t.Errorf("without pods: %+v", got)
 	}
-	if got := s.pool(regions.ClusterState{}, regions.PoolSize{Name: "bank"}); got.Hold != "not installed" {
+	if got := s.newPoolStatus(regions.ClusterState{}, regions.PoolSize{Name: "bank"}); got.PartitionState != "not installed" {
 		t.Errorf("before the installation: %+v", got)
 	}
 }
 
 // An evacuated region is restorable if its own clusters are reachable.
 func TestRestorableRegions(t *testing.T) {
-	topology, problems := regions.Parse([]byte(topologyText), "topology.yaml")
+	topology, problems := regions.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	if errs := problems.Errors(); len(errs) > 0 {
 		t.Fatal(errs)
 	}
-	away := regions.Record{Evacuations: map[string]regions.Evacuation{"use1": {On: true, By: "run", At: time.Unix(0, 1)}}}
-	there := planner.Observation{Cluster: "use1", State: regions.ClusterState{Cluster: "use1", Region: "east", Record: away}}
-	other := planner.Observation{Cluster: "usw1", State: regions.ClusterState{Cluster: "usw1", Region: "west", Record: away}}
-	silent := func(o planner.Observation) planner.Observation {
+	evacuated := regions.StateConfigMap{Evacuations: map[string]regions.Evacuation{"use1": {On: true, By: "run", At: time.Unix(0, 1)}}}
+	east := planner.Observation{Cluster: "use1", State: regions.ClusterState{Cluster: "use1", Region: "east", Record: evacuated}}
+	west := planner.Observation{Cluster: "usw1", State: regions.ClusterState{Cluster: "usw1", Region: "west", Record: evacuated}}
+	unreachable := func(o planner.Observation) planner.Observation {
 		return planner.Observation{Cluster: o.Cluster, Unreachable: "connection refused"}
 	}
-	if got := NewStatus(topology, []planner.Observation{there, silent(other)}, time.Unix(1, 0)).Restorable(); len(got) != 1 ||
+	if got := NewStatus(topology, []planner.Observation{east, unreachable(west)}, time.Unix(1, 0)).RestorableRegions(); len(got) != 1 ||
 		got[0] != "east" {
 		t.Errorf("%v can be restored, want east", got)
 	}
-	if got := NewStatus(topology, []planner.Observation{silent(there), other}, time.Unix(1, 0)).Restorable(); len(got) != 0 {
+	if got := NewStatus(topology, []planner.Observation{unreachable(east), west}, time.Unix(1, 0)).RestorableRegions(); len(got) != 0 {
 		t.Errorf("%v can be restored although it is unreachable", got)
 	}
 }

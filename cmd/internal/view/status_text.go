@@ -11,30 +11,31 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Text prints the status as a summary sentence, an overview, tables and details.
-func (s *Status) Text(w io.Writer, style Style) {
-	s.judge()
-	style.text(w, style.paint(map[condition.Tone]string{condition.Good: green, condition.Fair: yellow, condition.Bad: red}[s.tone],
+// WriteText prints the status as a summary sentence, an overview, tables and details.
+func (s *Status) WriteText(w io.Writer, style Style) {
+	s.evaluateCondition()
+	style.writeWrapped(w, style.colourise(map[condition.Severity]string{condition.SeverityOK: ansiGreen,
+		condition.SeverityWarning: ansiYellow, condition.SeverityCritical: ansiRed}[s.tone],
 		s.summary), 2)
-	if s.next != "" {
-		style.text(w, s.next, 2)
+	if s.nextStep != "" {
+		style.writeWrapped(w, s.nextStep, 2)
 	}
 	page := statusPage{s, style}
 	fmt.Fprintln(w)
-	style.writeTable(w, "", page.overview())
-	for _, rows := range [][][]string{page.clusters(), page.statefulSets(), page.replicas()} {
+	style.writeTable(w, "", page.overviewRows())
+	for _, rows := range [][][]string{page.clusterRows(), page.statefulSetRows(), page.replicaRows()} {
 		if len(rows) > 1 {
 			fmt.Fprintln(w)
-			style.headedTable(w, "", rows)
+			style.writeTableWithHeader(w, "", rows)
 		}
 	}
-	if details := page.details(); len(details) > 0 {
-		style.heading(w, "Details")
+	if details := page.detailLines(); len(details) > 0 {
+		style.writeHeading(w, "Details")
 		for _, line := range details {
-			style.text(w, "  - "+line, 4)
+			style.writeWrapped(w, "  - "+line, 4)
 		}
 	}
-	gauge{s}.remedy(w, style)
+	diskUsageSection{s}.writeRemedy(w, style)
 }
 
 // statusPage renders the parts of a status.
@@ -43,89 +44,89 @@ type statusPage struct {
 	style Style
 }
 
-func (p statusPage) overview() [][]string {
+func (p statusPage) overviewRows() [][]string {
 	rows := [][]string{
 		{"Deployment:", p.Deployment},
-		{"Database ID:", p.database()},
+		{"Database ID:", p.describeDatabaseID()},
 		{"DNS zone:", p.Zone},
-		{"Survival goal:", survivalGoal(p.Promise, p.WhileUpdating)},
-		{"Fault tolerance:", p.faultTolerance()},
+		{"Survival goal:", describeSurvivalGoal(p.SurvivalGoal, p.WhileUpdating)},
+		{"Fault tolerance:", p.describeFaultTolerance()},
 	}
 	return slices.DeleteFunc(rows, func(row []string) bool { return row[1] == "" })
 }
 
-func (p statusPage) database() string {
+func (p statusPage) describeDatabaseID() string {
 	switch {
-	case p.unsure != nil:
-		return "the state ConfigMaps disagree: " + p.unsure.Error()
+	case p.databaseIDConflict != nil:
+		return "the state ConfigMaps disagree: " + p.databaseIDConflict.Error()
 	case p.DatabaseID == "":
 		return ""
 	}
-	return regions.InLine(p.DatabaseID)
+	return regions.SafeValue(p.DatabaseID)
 }
 
-// dnsCheck says how DNS was checked, if that matters: a lookup failed or was skipped, or only a temporary DNS server was queried.
-func (p statusPage) dnsCheck() string {
-	temporary := len(p.topology.NameServers()) == 0 && p.topology.NameServerInCluster() == nil
+// describeDNSCheck says how DNS was checked, if that matters: a lookup failed or was skipped, or only a temporary DNS server was queried.
+func (p statusPage) describeDNSCheck() string {
+	temporary := len(p.topology.ExternalDNSServers()) == 0 && p.topology.InClusterDNSServer() == nil
 	text := ""
-	p.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if temporary || m.NameOK != nameRight && !p.awaitsDNS(m) {
-			text = p.Authority
+	p.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if temporary || m.DNSState != dnsStateCorrect && !p.awaitsDNS(m) {
+			text = p.DNSCheckNote
 		}
 	})
 	return text
 }
 
-// faultTolerance is based on pod readiness. Replicas in unreachable clusters count as down, although they may be up.
-func (p statusPage) faultTolerance() string {
+// describeFaultTolerance is based on pod readiness. Replicas in unreachable clusters count as down, although they may be up.
+func (p statusPage) describeFaultTolerance() string {
 	var unreachable []string
 	for _, c := range p.Clusters {
 		if !c.Reachable {
 			unreachable = append(unreachable, c.Name)
 		}
 	}
-	text := p.Exposure.String()
+	text := p.FaultTolerance.String()
 	switch {
-	case p.nothingThere(), p.State == condition.Corrupt: // readiness is meaningless during that alarm
+	case p.isNotInstalled(), p.State == condition.Corrupt: // readiness is meaningless during that alarm
 		return ""
 	case len(unreachable) == len(p.Clusters):
 		return "unknown"
-	case p.work == condition.Installing, len(unreachable) == 0 && !regions.HoldsData(p.topology, p.states):
-		return notInitialised
-	case !p.Exposure.Available():
-		text = p.style.paint(red, text)
-	case p.Promise != regions.FailureNone && !p.Exposure.Survives[p.Promise]:
-		text = p.style.paint(yellow, text)
+	case p.activity == condition.Installing, len(unreachable) == 0 && !regions.DatabaseHasData(p.topology, p.states):
+		return notInitialisedText
+	case !p.FaultTolerance.HasQuorum():
+		text = p.style.colourise(ansiRed, text)
+	case p.SurvivalGoal != regions.FailureNone && !p.FaultTolerance.Survives[p.SurvivalGoal]:
+		text = p.style.colourise(ansiYellow, text)
 	}
 	if len(unreachable) > 0 {
 		text += ", counting the replicas in " + strings.Join(unreachable, ", ") + " as down"
 	}
-	if rule := weakestRule(p.Replication); rule != "" {
+	if rule := describeWeakestReplicationRule(p.Replication); rule != "" {
 		text += ", based on " + rule
 	}
 	return text
 }
 
-func (p statusPage) clusters() [][]string {
+func (p statusPage) clusterRows() [][]string {
 	rows := [][]string{{"CLUSTER", "REGION", "STATUS", "KUBERNETES", "LOCK"}}
 	for _, c := range p.Clusters {
-		rows = append(rows, []string{c.Name, c.Region, p.clusterState(c), cell(c.Version), p.lockState(c)})
+		rows = append(rows, []string{c.Name, c.Region, p.clusterState(c), cellOrDash(c.Version), p.lockState(c)})
 	}
 	return rows
 }
 
-func cell(text string) string { return cmp.Or(told(text), "-") }
+func cellOrDash(text string) string { return cmp.Or(sanitizeValue(text), "-") }
 
 func (p statusPage) clusterState(c ClusterStatus) string {
 	switch {
 	case !c.Reachable:
-		return p.style.paint(red, "Unreachable")
-	case c.NamespaceGoes:
-		return p.style.paint(red, "NamespaceTerminating")
+		return p.style.colourise(ansiRed, "Unreachable")
+	case c.NamespaceTerminating:
+		return p.style.colourise(ansiRed, "NamespaceTerminating")
 	case c.Evacuation != nil && c.Evacuation.Doubt == "":
-		return p.style.paint(yellow, "Evacuated")
-	case c.Leaves:
-		return p.style.paint(yellow, "PendingRemoval")
+		return p.style.colourise(ansiYellow, "Evacuated")
+	case c.PendingRemoval:
+		return p.style.colourise(ansiYellow, "PendingRemoval")
 	}
 	return "Reachable"
 }
@@ -137,42 +138,45 @@ func (p statusPage) lockState(c ClusterStatus) string {
 	case l == nil, !l.Held:
 		return "free"
 	case l.Expired:
-		return p.style.paint(yellow, "expired")
+		return p.style.colourise(ansiYellow, "expired")
 	}
 	return "held"
 }
 
-func (p statusPage) statefulSets() [][]string {
+func (p statusPage) statefulSetRows() [][]string {
 	rows := [][]string{{"STATEFULSET", "DESIRED", "CURRENT", "READY", "PARTITION"}}
 	for _, c := range p.Clusters {
 		for _, pool := range c.Pools {
 			ready := slices.DeleteFunc(slices.Clone(pool.Members), func(m ReplicaStatus) bool { return !m.Ready })
 			rows = append(rows, []string{
-				c.Name + "/" + pool.Name, fmt.Sprint(pool.Want), fmt.Sprint(pool.Replicas), fmt.Sprint(len(ready)), partitionText(pool),
+				c.Name + "/" + pool.Name, fmt.Sprint(pool.Desired), fmt.Sprint(pool.Replicas), fmt.Sprint(len(ready)),
+				describePartition(pool),
 			})
 		}
 	}
 	return rows
 }
 
-func partitionText(p PoolStatus) string {
+func describePartition(p PoolStatus) string {
 	switch {
 	case p.BeingDeleted:
 		return "- (being deleted)"
-	case p.Hold == "gone":
+	case p.PartitionState == "gone":
 		return "- (missing)"
-	case p.Hold == "not installed":
+	case p.PartitionState == "not installed":
 		return "- (not installed)"
 	}
-	return fmt.Sprintf("%d (%s)", p.Partition, cmp.Or(map[string]string{"held": "pinned", "not held": "not pinned"}[p.Hold], p.Hold))
+	return fmt.Sprintf("%d (%s)", p.Partition, cmp.Or(map[string]string{"held": "pinned", "not held": "not pinned"}[p.PartitionState],
+		p.PartitionState))
 }
 
-func (p statusPage) replicas() [][]string {
+func (p statusPage) replicaRows() [][]string {
 	rows := [][]string{{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}}
-	p.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+	p.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		rows = append(rows, []string{
-			regions.InLine(m.ID.String()), p.style.paint(p.replicaState(m)), cell(imageTag(m.Image)), p.dnsState(m), cell(m.Zone),
-			cell(m.Node),
+			regions.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(imageTag(m.Image)), p.dnsState(m),
+			cellOrDash(m.Zone),
+			cellOrDash(m.Node),
 		})
 	})
 	return rows
@@ -180,58 +184,58 @@ func (p statusPage) replicas() [][]string {
 
 // replicaState returns a word like the one that kubectl shows for the pod, and its colour.
 func (p statusPage) replicaState(m ReplicaStatus) (code, word string) {
-	pod := p.pod(m.ID)
+	pod := p.findPod(m.ID)
 	switch {
-	case m.Move == regions.MoveJoins:
-		return yellow, "Joining"
-	case m.Move == regions.MoveLeaves:
-		return yellow, "Decommissioning"
+	case m.MembershipChange == regions.MemberJoining:
+		return ansiYellow, "Joining"
+	case m.MembershipChange == regions.MemberLeaving:
+		return ansiYellow, "Decommissioning"
 	case m.Ready:
-		return green, "Ready"
+		return ansiGreen, "Ready"
 	case p.isStarting(m) && pod != nil && pod.Running():
-		return yellow, "Starting"
+		return ansiYellow, "Starting"
 	case p.isStarting(m):
-		return yellow, "Pending"
+		return ansiYellow, "Pending"
 	case pod == nil:
-		return red, "Missing"
+		return ansiRed, "Missing"
 	case pod.Terminating:
-		return red, "Terminating"
+		return ansiRed, "Terminating"
 	case pod.Waiting != "":
-		return red, regions.InLine(pod.Waiting)
+		return ansiRed, regions.SafeValue(pod.Waiting)
 	case pod.Running():
-		return red, "NotReady"
+		return ansiRed, "NotReady"
 	}
-	return red, cell(pod.Phase)
+	return ansiRed, cellOrDash(pod.Phase)
 }
 
 // isStarting reports whether a replica is only not ready yet because the first installation is in progress.
 func (p statusPage) isStarting(m ReplicaStatus) bool {
-	pod := p.pod(m.ID)
-	return p.work == condition.Installing && !m.Ready &&
-		(pod == nil || !pod.KeepsEnding() && slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, pod.Waiting))
+	pod := p.findPod(m.ID)
+	return p.activity == condition.Installing && !m.Ready &&
+		(pod == nil || !pod.IsCrashLooping() && slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, pod.Waiting))
 }
 
 // awaitsDNS reports whether a replica is not expected to have a correct DNS record at the moment.
 func (p statusPage) awaitsDNS(m ReplicaStatus) bool {
-	return m.passing() || p.work == condition.Installing
+	return m.isJoiningOrLeaving() || p.activity == condition.Installing
 }
 
 func (p statusPage) dnsState(m ReplicaStatus) string {
 	switch {
-	case m.NameOK == nameRight:
+	case m.DNSState == dnsStateCorrect:
 		return "ok"
-	case m.NameOK == nameUnknown && m.NameError == "":
-		return p.style.paint(faint, "unchecked")
+	case m.DNSState == dnsStateUnknown && m.DNSError == "":
+		return p.style.colourise(ansiFaint, "unchecked")
 	case p.awaitsDNS(m):
-		return p.style.paint(faint, "pending")
-	case m.NameError != "":
-		return p.style.paint(red, "error")
+		return p.style.colourise(ansiFaint, "pending")
+	case m.DNSError != "":
+		return p.style.colourise(ansiRed, "error")
 	}
-	return p.style.paint(red, "mismatch")
+	return p.style.colourise(ansiRed, "mismatch")
 }
 
-func brief(trouble string) string {
-	reason, _, _ := strings.Cut(trouble, ": ")
+func shortReason(problem string) string {
+	reason, _, _ := strings.Cut(problem, ": ")
 	return reason
 }
 

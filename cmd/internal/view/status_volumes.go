@@ -13,20 +13,20 @@ import (
 
 // VolumeStatus is a volume that differs from the topology.
 type VolumeStatus struct {
-	ID          regions.ReplicaID `json:"id"`
-	Claim       string            `json:"claim"`
-	Fit         regions.Fit       `json:"fit"`
-	Size        string            `json:"size,omitempty"` // of the file system
-	Asks        string            `json:"asks"`           // the size in the PVC's spec
-	Wanted      string            `json:"wanted"`
-	Class       string            `json:"class,omitempty"`
-	WantedClass string            `json:"wanted_class,omitempty"`
+	ID           regions.ReplicaID      `json:"id"`
+	Claim        string                 `json:"claim"`
+	Fit          regions.VolumeMismatch `json:"fit"`
+	Size         string                 `json:"size,omitempty"` // of the file system
+	Requested    string                 `json:"asks"`           // the size in the PVC's spec
+	Desired      string                 `json:"wanted"`
+	Class        string                 `json:"class,omitempty"`
+	DesiredClass string                 `json:"wanted_class,omitempty"`
 	// Stage is the progress of the expansion, and DriverMessage is the storage driver's response.
-	Stage  regions.ResizeStage `json:"stage,omitempty"`
-	Answer string              `json:"answer,omitempty"`
+	Stage         regions.ResizeStage `json:"stage,omitempty"`
+	DriverMessage string              `json:"answer,omitempty"`
 	// Command is the suggested next command.
 	Command string `json:"command"`
-	next    string // Command as a sentence
+	hint    string // Command as a sentence
 	stuck   bool   // the expansion has stalled
 }
 
@@ -34,110 +34,111 @@ type VolumeStatus struct {
 func (s *Status) CompareVolumes(desired map[string][]map[string]any) {
 	for _, c := range s.Clusters {
 		at := slices.IndexFunc(s.states, func(state regions.ClusterState) bool { return state.Cluster == c.Name })
-		if at < 0 || c.Leaves || c.Evacuation != nil {
+		if at < 0 || c.PendingRemoval || c.Evacuation != nil {
 			continue
 		}
 		for i, p := range c.Pools {
 			for _, object := range desired[c.Name] {
-				if ref := planner.RefOf(object); ref.Is("StatefulSet") && ref.Name == p.Name {
-					shelf{s}.compare(s.states[at], &c.Pools[i], object)
+				if ref := planner.RefOf(object); ref.IsBuiltinKind("StatefulSet") && ref.Name == p.Name {
+					volumeDriftSection{s}.comparePoolVolumes(s.states[at], &c.Pools[i], object)
 				}
 			}
 		}
 	}
 }
 
-// shelf is the part of a status about volumes that differ from the topology.
-type shelf struct{ s *Status }
+// volumeDriftSection is the part of a status about volumes that differ from the topology.
+type volumeDriftSection struct{ s *Status }
 
-func (f shelf) compare(state regions.ClusterState, p *PoolStatus, desired map[string]any) {
-	set, wanted := planner.FindSet(state, p.Name), regions.VolumesOf(desired)
-	p.OtherVolumes = set != nil && planner.OtherVolumes(*set, desired)
-	for _, v := range regions.VolumesIn(state, p.Name, p.Want, wanted) {
-		if v.Fit() == "" {
+func (f volumeDriftSection) comparePoolVolumes(state regions.ClusterState, p *PoolStatus, desired map[string]any) {
+	sts, desiredVolumes := planner.FindStatefulSet(state, p.Name), regions.VolumeTemplatesOf(desired)
+	p.ClaimTemplatesDiffer = sts != nil && planner.PVCTemplatesDiffer(*sts, desired)
+	for _, v := range regions.PoolVolumes(state, p.Name, p.Desired, desiredVolumes) {
+		if v.Mismatch() == "" {
 			continue
 		}
 		out := VolumeStatus{
-			ID: v.Replica, Claim: v.Claim.Name, Fit: v.Fit(), Size: v.Claim.Capacity, Asks: v.Claim.Size, Wanted: v.Want.Size,
-			Class: v.Claim.Class, WantedClass: v.Want.Class, Stage: v.Claim.Resize.Stage, Answer: v.Claim.Resize.Answer,
+			ID: v.Replica, Claim: v.Claim.Name, Fit: v.Mismatch(), Size: v.Claim.Capacity, Requested: v.Claim.Size, Desired: v.Want.Size,
+			Class: v.Claim.Class, DesiredClass: v.Want.Class, Stage: v.Claim.Resize.Stage, DriverMessage: v.Claim.Resize.Answer,
 		}
-		if remade := set != nil && !p.OtherVolumes; out.Fit == regions.TooSmall {
-			f.grow(&out, v, remade, planner.NeedsRemount(f.s.topology, state, v, f.s.Time))
+		if templatesUpdated := sts != nil && !p.ClaimTemplatesDiffer; out.Fit == regions.VolumeTooSmall {
+			f.adviseExpansion(&out, v, templatesUpdated, planner.NeedsRemount(f.s.topology, state, v, f.s.Time))
 		} else {
-			f.move(&out, remade)
+			f.adviseMigration(&out, templatesUpdated)
 		}
 		f.s.Volumes = append(f.s.Volumes, out)
 	}
 }
 
-// grow suggests how to fix a volume that is too small.
-func (f shelf) grow(out *VolumeStatus, v regions.Volume, remade, needsRemount bool) {
+// adviseExpansion suggests how to fix a volume that is too small.
+func (f volumeDriftSection) adviseExpansion(out *VolumeStatus, v regions.Volume, templatesUpdated, needsRemount bool) {
 	resize := v.Claim.Resize
-	out.Command, out.next = "quorate apply", "run `quorate apply` to resume"
+	out.Command, out.hint = "quorate apply", "run `quorate apply` to resume"
 	switch {
 	case needsRemount:
 		out.Command, out.stuck = "quorate apply --restart-to-expand", true
-		out.next = "run `" + out.Command + "` to finish the expansion by restarting one replica at a time"
-	case !v.Asked() && remade:
-		out.next = "run `quorate apply` to expand the PVCs that support expansion. Then run `quorate replace --all` to move the other " +
+		out.hint = "run `" + out.Command + "` to finish the expansion by restarting one replica at a time"
+	case !v.RequestsDesiredSize() && templatesUpdated:
+		out.hint = "run `quorate apply` to expand the PVCs that support expansion. Then run `quorate replace --all` to move the other " +
 			"replicas to new volumes"
-	case !v.Asked():
-		out.next = "run `quorate apply` to expand the PVCs"
+	case !v.RequestsDesiredSize():
+		out.hint = "run `quorate apply` to expand the PVCs"
 	case resize.Stage == regions.ResizeInfeasible:
-		out.next, out.stuck = "reduce "+sizeField(f.s.topology, out.ID.Cluster)+" to a size that the storage driver supports, then "+
-			out.next, true
+		out.hint, out.stuck = "reduce "+storageSizeField(f.s.topology, out.ID.Cluster)+" to a size that the storage driver supports, then "+
+			out.hint, true
 	case resize.Stage == regions.ResizeFailed:
-		out.next, out.stuck = "fix the storage driver's error, then "+out.next, true
+		out.hint, out.stuck = "fix the storage driver's error, then "+out.hint, true
 	}
 }
 
-// move suggests how to fix a volume that is too large or has the wrong StorageClass.
-func (f shelf) move(out *VolumeStatus, remade bool) {
-	out.Command, out.next = "quorate replace --all", "run `quorate replace --all` to move the replicas to new volumes, one at a time"
-	if !remade {
-		out.Command, out.next = "quorate apply --new-volumes-only", "run `quorate apply --new-volumes-only`, then "+out.next
+// adviseMigration suggests how to fix a volume that is too large or has the wrong StorageClass.
+func (f volumeDriftSection) adviseMigration(out *VolumeStatus, templatesUpdated bool) {
+	out.Command, out.hint = "quorate replace --all", "run `quorate replace --all` to move the replicas to new volumes, one at a time"
+	if !templatesUpdated {
+		out.Command, out.hint = "quorate apply --new-volumes-only", "run `quorate apply --new-volumes-only`, then "+out.hint
 	}
-	if out.Fit == regions.TooLarge {
-		out.next = fmt.Sprintf("to keep the current size, set %s to %s. To change the size, %s", sizeField(f.s.topology,
-			out.ID.Cluster), regions.InLine(out.Asks), out.next)
+	if out.Fit == regions.VolumeTooLarge {
+		out.hint = fmt.Sprintf("to keep the current size, set %s to %s. To change the size, %s", storageSizeField(f.s.topology,
+			out.ID.Cluster), regions.SafeValue(out.Requested), out.hint)
 	}
 }
 
-func (v VolumeStatus) text() string {
-	if v.Fit == regions.OtherClass {
-		return "has StorageClass " + regions.InLine(v.Class) + " instead of " + regions.InLine(v.WantedClass)
+func (v VolumeStatus) describeDifference() string {
+	if v.Fit == regions.VolumeWrongClass {
+		return "has StorageClass " + regions.SafeValue(v.Class) + " instead of " + regions.SafeValue(v.DesiredClass)
 	}
-	text := "is " + regions.InLine(v.Size) + " instead of " + regions.InLine(v.Wanted) + map[regions.ResizeStage]string{
+	text := "is " + regions.SafeValue(v.Size) + " instead of " + regions.SafeValue(v.Desired) + map[regions.ResizeStage]string{
 		regions.ResizeOnNode: " and its file system resize is pending", regions.ResizeInUse: " and cannot be expanded while in use",
-		regions.ResizeFailed: " and its expansion failed", regions.ResizeInfeasible: " and cannot be expanded to " + regions.InLine(v.Asks),
+		regions.ResizeFailed: " and its expansion failed", regions.ResizeInfeasible: " and cannot be expanded to " +
+			regions.SafeValue(v.Requested),
 	}[v.Stage]
-	if v.Answer != "" {
-		text += " (storage driver: " + regions.InLine(v.Answer) + ")"
+	if v.DriverMessage != "" {
+		text += " (storage driver: " + regions.SafeValue(v.DriverMessage) + ")"
 	}
 	return text
 }
 
-// rank sorts stalled expansions first, then running ones, then other volumes that are too small.
-func (v VolumeStatus) rank() int {
-	return slices.Index([]bool{v.stuck, v.Stage != "", v.Fit == regions.TooSmall, true}, true)
+// urgencyRank sorts stalled expansions first, then running ones, then other volumes that are too small.
+func (v VolumeStatus) urgencyRank() int {
+	return slices.Index([]bool{v.stuck, v.Stage != "", v.Fit == regions.VolumeTooSmall, true}, true)
 }
 
-// facts returns the most urgent difference, or nil if all volumes match the topology.
-func (f shelf) facts() *condition.Volumes {
+// collectFacts returns the most urgent difference, or nil if all volumes match the topology.
+func (f volumeDriftSection) collectFacts() *condition.VolumeMismatch {
 	if all := f.s.Volumes; len(all) > 0 {
-		v := slices.MinFunc(all, func(a, b VolumeStatus) int { return cmp.Compare(a.rank(), b.rank()) })
-		what := v.line()
+		v := slices.MinFunc(all, func(a, b VolumeStatus) int { return cmp.Compare(a.urgencyRank(), b.urgencyRank()) })
+		what := v.detailLine()
 		if len(all) > 1 {
-			what += fmt.Sprintf(" (%s from the topology)", count(len(all)-1, "more PVC differs", "more PVCs differ"))
+			what += fmt.Sprintf(" (%s from the topology)", pluralise(len(all)-1, "more PVC differs", "more PVCs differ"))
 		}
-		return &condition.Volumes{Advice: condition.Advice{What: what, Next: v.next}, Waits: v.Fit != regions.TooSmall}
+		return &condition.VolumeMismatch{Issue: condition.Issue{Summary: what, Next: v.hint}, LowPriority: v.Fit != regions.VolumeTooSmall}
 	}
 	for _, c := range f.s.Clusters {
 		for _, p := range c.Pools {
-			if p.OtherVolumes {
-				return &condition.Volumes{Waits: true, Advice: condition.Advice{
-					What: outdatedTemplates(c.Name, p),
-					Next: "run `quorate apply` to recreate the StatefulSet (pods keep running)",
+			if p.ClaimTemplatesDiffer {
+				return &condition.VolumeMismatch{LowPriority: true, Issue: condition.Issue{
+					Summary: describeOutdatedClaimTemplates(c.Name, p),
+					Next:    "run `quorate apply` to recreate the StatefulSet (pods keep running)",
 				}}
 			}
 		}
@@ -145,49 +146,49 @@ func (f shelf) facts() *condition.Volumes {
 	return nil
 }
 
-func (v VolumeStatus) line() string {
-	return "PVC " + v.ID.Cluster + "/" + regions.InLine(v.Claim) + " " + v.text()
+func (v VolumeStatus) detailLine() string {
+	return "PVC " + v.ID.Cluster + "/" + regions.SafeValue(v.Claim) + " " + v.describeDifference()
 }
 
-func outdatedTemplates(cluster string, p PoolStatus) string {
+func describeOutdatedClaimTemplates(cluster string, p PoolStatus) string {
 	return "the volumeClaimTemplates of StatefulSet " + cluster + "/" + p.Name + " differ from the topology"
 }
 
-// advice returns the next step, unless the summary has it or a run is in progress.
-func (f shelf) advice(style Style) string {
-	if v := f.facts(); v != nil && f.s.work == "" && !strings.Contains(f.s.Sentence, v.What) {
-		return style.paint(yellow, "volumes differ from the topology; "+v.Next)
+// nextStepHint returns the next step, unless the summary has it or a run is in progress.
+func (f volumeDriftSection) nextStepHint(style Style) string {
+	if v := f.collectFacts(); v != nil && f.s.activity == "" && !strings.Contains(f.s.Sentence, v.Summary) {
+		return style.colourise(ansiYellow, "volumes differ from the topology; "+v.Next)
 	}
 	return ""
 }
 
-func (f shelf) poolDetails(style Style, cluster string, p PoolStatus) []string {
+func (f volumeDriftSection) poolDetails(style Style, cluster string, p PoolStatus) []string {
 	var out []string
 	for _, v := range f.s.Volumes {
 		if v.ID.Cluster == cluster && v.ID.Pool == p.Name {
-			out = append(out, style.paint(yellow, v.line()))
+			out = append(out, style.colourise(ansiYellow, v.detailLine()))
 		}
 	}
-	if p.OtherVolumes {
-		out = append(out, style.paint(yellow, outdatedTemplates(cluster, p)))
+	if p.ClaimTemplatesDiffer {
+		out = append(out, style.colourise(ansiYellow, describeOutdatedClaimTemplates(cluster, p)))
 	}
 	return out
 }
 
-// fitting counts the replicas whose volumes all match the topology.
-func (f shelf) fitting() int {
+// countMatchingReplicas counts the replicas whose volumes all match the topology.
+func (f volumeDriftSection) countMatchingReplicas() int {
 	n := 0
-	f.s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if !m.Unwanted && !slices.ContainsFunc(f.s.Volumes, func(v VolumeStatus) bool { return v.ID == m.ID }) {
+	f.s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if !m.Surplus && !slices.ContainsFunc(f.s.Volumes, func(v VolumeStatus) bool { return v.ID == m.ID }) {
 			n++
 		}
 	})
 	return n
 }
 
-// leftBy reports whether the run planned volume changes and the volumes still differ from the topology.
-func (f shelf) leftBy(run string) bool {
-	return f.facts() != nil && slices.ContainsFunc(regions.ChangesOf(f.s.states, run), func(c regions.Change) bool {
+// isLeftUnfinishedBy reports whether the run planned volume changes and the volumes still differ from the topology.
+func (f volumeDriftSection) isLeftUnfinishedBy(run string) bool {
+	return f.collectFacts() != nil && slices.ContainsFunc(regions.RecordedChanges(f.s.states, run), func(c regions.Change) bool {
 		return c.Kind == regions.ChangeStorage || c.Kind == regions.ChangeReplaced
 	})
 }

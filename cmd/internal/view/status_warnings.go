@@ -11,95 +11,95 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func (s *Status) goes() string {
+func (s *Status) describeDataAtRisk() string {
 	text := ""
-	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if (roster{s}).diskGoes(m) && text == "" {
+	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if (membersSection{s}).isVolumeAtRisk(m) && text == "" {
 			text = "the volume of " + m.ID.String() + " will be lost when its pod terminates"
 		}
 	})
 	for _, c := range s.Clusters {
-		if c.NamespaceGoes {
-			return namespaceText(c)
+		if c.NamespaceTerminating {
+			return describeTerminatingNamespace(c)
 		}
 	}
 	return text
 }
 
-func namespaceText(c ClusterStatus) string {
+func describeTerminatingNamespace(c ClusterStatus) string {
 	return "the namespace in " + c.Name + " is being deleted, along with its pods and PVCs"
 }
 
-func (s *Status) notAsked() string {
+func (s *Status) describeSkippedChecks() string {
 	text := ""
-	if s.Unasked {
+	if s.HealthUnchecked {
 		text = "database health was not checked"
 	}
-	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if m.NameOK == nameUnknown && m.NameError == "" {
+	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if m.DNSState == dnsStateUnknown && m.DNSError == "" {
 			text = "DNS records were not checked"
 		}
 	})
 	return text
 }
 
-// other returns the first problem that has no condition code of its own, or "".
-func (s *Status) other(f condition.Facts) string {
-	if s.unsure != nil {
-		return "the state ConfigMaps disagree: " + regions.OneLine(s.unsure.Error())
+// firstOtherProblem returns the first problem that has no condition code of its own, or "".
+func (s *Status) firstOtherProblem(f condition.Facts) string {
+	if s.databaseIDConflict != nil {
+		return "the state ConfigMaps disagree: " + regions.SafeLine(s.databaseIDConflict.Error())
 	}
 	for _, c := range s.Clusters {
 		switch {
-		case c.Leaves:
-			return leavesText(c)
+		case c.PendingRemoval:
+			return describeClusterRemoval(c)
 		case c.Evacuation != nil && c.Evacuation.Doubt != "":
 			return "the clusters disagree on whether region " + c.Region + " is evacuated; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
 			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. The next run takes over the lock " +
-				"automatically. To release the lock now, run `quorate unlock " + regions.InLine(c.Lease.run) + "`"
+				"automatically. To release the lock now, run `quorate unlock " + regions.SafeValue(c.Lease.run) + "`"
 		}
 		for _, p := range c.Pools {
-			if text := cmp.Or(poolTrouble(c, p), (roster{s}).surplus(c, p)); text != "" {
+			if text := cmp.Or(describePoolProblem(c, p), (membersSection{s}).describeSurplusReplicas(c, p)); text != "" {
 				return text
 			}
 		}
 	}
-	if warning := planner.SharedNamesWarning(s.SharedNames); warning != "" {
-		return regions.OneLine(warning)
+	if warning := planner.NameCollisionWarning(s.SharedNames); warning != "" {
+		return regions.SafeLine(warning)
 	}
-	if len(s.Unwell) > 0 {
-		return regions.OneLine(s.Unwell[0])
+	if len(s.HealthProblems) > 0 {
+		return regions.SafeLine(s.HealthProblems[0])
 	}
-	if text := s.wrongNames(); text != "" {
+	if text := s.describeDNSMismatches(); text != "" {
 		return text
 	}
-	if f.WayBack {
+	if f.CanRollBack {
 		return "a run failed; run `quorate rollback` to revert it"
 	}
-	return roster{s}.firstLeftClaim()
+	return membersSection{s}.firstUnrenamedPVCWarning()
 }
 
-func poolTrouble(c ClusterStatus, p PoolStatus) string {
+func describePoolProblem(c ClusterStatus, p PoolStatus) string {
 	name := c.Name + "/" + p.Name
 	switch {
 	case p.BeingDeleted:
 		return "StatefulSet " + name + " is being deleted; when it is gone, run `quorate apply` to recreate it"
-	case p.Hold == "gone":
+	case p.PartitionState == "gone":
 		return "StatefulSet " + name + " is missing; run `quorate apply` to recreate it"
-	case p.Hold == "released":
+	case p.PartitionState == "released":
 		return "a pod template change would restart the pods of StatefulSet " + name + " without quorum checks, because its " +
 			"rolling-update partition is released. To prevent that, run `quorate release --undo " + c.Name + "`"
-	case p.Hold == "updating", p.Hold == "not held":
+	case p.PartitionState == "updating", p.PartitionState == "not held":
 		return "the rolling-update partition of StatefulSet " + name + " is not pinned, so a pod template change restarts pods without " +
 			"quorum checks. Run `quorate apply` to pin the partition"
 	}
 	return ""
 }
 
-func (s *Status) wrongNames() string {
+func (s *Status) describeDNSMismatches() string {
 	var wrong []string
-	s.members(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		if (m.NameOK == nameWrong || m.NameError != "") && !m.passing() {
+	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
+		if (m.DNSState == dnsStateMismatch || m.DNSError != "") && !m.isJoiningOrLeaving() {
 			wrong = append(wrong, m.ID.String())
 		}
 	})
@@ -108,10 +108,10 @@ func (s *Status) wrongNames() string {
 	}
 	slices.Sort(wrong)
 	return fmt.Sprintf("DNS does not resolve to the pod IP of %s; run `quorate dns verify` for details",
-		strings.Join(wrong[:1], "")+more(len(wrong)-1))
+		strings.Join(wrong[:1], "")+andMoreSuffix(len(wrong)-1))
 }
 
-func more(n int) string {
+func andMoreSuffix(n int) string {
 	if n == 0 {
 		return ""
 	}

@@ -11,48 +11,49 @@ import (
 )
 
 // A multi-region expansion has two topology files, and a bare `quorate apply` would revert what the other one started.
-func TestTheCommandThatGoesOnNamesItsTopology(t *testing.T) {
+func TestResumeCommandNamesTopologyFile(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		file, wanted, command string
-		former                bool
+		file, desiredDigest, command string
+		predatesExpansion            bool
 	}{
-		{wanted: "sets", command: "quorate apply"},
-		{file: "spread.yaml", wanted: "sets", command: "quorate apply -f spread.yaml"},
-		{former: true, wanted: "others", command: "quorate apply -f FILE-OF-THAT-RUN"},
-		{former: true, wanted: "sets", command: "quorate apply"}, // that run removes the cluster
+		{desiredDigest: "sets", command: "quorate apply"},
+		{file: "spread.yaml", desiredDigest: "sets", command: "quorate apply -f spread.yaml"},
+		{predatesExpansion: true, desiredDigest: "others", command: "quorate apply -f FILE-OF-THAT-RUN"},
+		{predatesExpansion: true, desiredDigest: "sets", command: "quorate apply"}, // that run removes the cluster
 	} {
-		s := newScene(t)
-		s.wanted = test.wanted
-		s.run("quorate apply", regions.OutcomeStopped, version())
-		s.record(func(r *regions.Record) { r.Database.Unverified = "20260302T141000Z-0a1b2c" })
-		if test.former {
+		s := newStatusFixture(t)
+		s.desiredDigest = test.desiredDigest
+		s.recordRun("quorate apply", regions.OutcomeStopped, sampleVersionChange())
+		s.editStateConfigMaps(func(r *regions.StateConfigMap) { r.Database.Unverified = "20260302T141000Z-0a1b2c" })
+		if test.predatesExpansion {
 			c := &s.topology.Spec.Regions[2].Clusters[0]
 			c.Replicas, c.Leaves, s.topology.Spec.Survive.Failure = 0, true, regions.FailureZone
 			s.topology.Spec.Advertised = "{pod}.bank.{namespace}.svc.cluster.local"
 		}
-		status := s.status()
+		status := s.buildStatus()
 		status.File = test.file
-		status.judge()
+		status.evaluateCondition()
 		assert.Check(t, strings.Contains(status.Sentence, "`"+test.command+"`"), "%+v: %s", test, status.Sentence)
 	}
 }
 
-func TestReplacingAll(t *testing.T) {
+func TestInterruptedReplaceAllResumesWithAll(t *testing.T) {
 	t.Parallel()
-	s, plan := newScene(t), &planner.Plan{}
+	s, plan := newStatusFixture(t), &planner.Plan{}
 	var changes []regions.Change
-	for _, id := range []regions.ReplicaID{bank("usw1", 2), bank("usw1", 1)} {
+	for _, id := range []regions.ReplicaID{bankReplica("usw1", 2), bankReplica("usw1", 1)} {
 		changes = append(changes, regions.Change{Kind: regions.ChangeReplaced, Where: id.String()})
-		for _, kind := range []planner.Kind{planner.KindGiveUp, planner.KindDisk} {
+		for _, kind := range []planner.Kind{planner.KindMarkForReplacement, planner.KindReplaceVolume} {
 			plan.Steps = append(plan.Steps, planner.Step{Kind: kind, Payload: planner.Payload{Targets: []regions.ReplicaID{id}}})
 		}
 	}
-	assert.Check(t, strings.Contains(plan.Brief(), "Replicas: 2 "), plan.Brief())
+	assert.Check(t, strings.Contains(plan.SummaryLine(), "Replicas: 2 "), plan.SummaryLine())
 
-	s.in("usw1").State.Record.SetMove(regions.Move{Replica: bank("usw1", 2), Kind: regions.MoveReplaced})
-	s.run("quorate replace", regions.OutcomeStopped, changes...)
-	status := s.status()
-	status.judge()
+	s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{Replica: bankReplica("usw1", 2),
+		Kind: regions.MemberBeingReplaced})
+	s.recordRun("quorate replace", regions.OutcomeStopped, changes...)
+	status := s.buildStatus()
+	status.evaluateCondition()
 	assert.Check(t, strings.Contains(status.Sentence, "`quorate replace --all`"), status.Sentence)
 }

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-func TestStubText(t *testing.T) {
-	s := NewStub("bank", "bank.db.example.com")
-	s.Clusters = []StubCluster{
+func TestStubDomainTextShowsDiff(t *testing.T) {
+	s := NewStubDomainReport("bank", "bank.db.example.com")
+	s.Clusters = []ClusterStubDomain{
 		{
 			Cluster: "use1", State: "absent", Object: "ConfigMap kube-system/coredns", Key: "Corefile", Changes: true,
 			Before: ". {\n  log\n}\n", After: ". {\n  log\n}\n# quorate:begin bank 1\n# quorate:end bank\n",
@@ -18,10 +18,11 @@ func TestStubText(t *testing.T) {
 			Before: "a\nb\nc\nd\ne\nf", After: "a\nb\nc\ne\nf",
 		},
 		{Cluster: "euw1", State: "unreachable", Why: "no route"},
-		{Cluster: "euw4", State: "absent", Object: "the values", Key: "configurationValues", Changes: true, After: "{}\n", Whole: true},
+		{Cluster: "euw4", State: "absent", Object: "the values", Key: "configurationValues", Changes: true, After: "{}\n",
+			ShowFullText: true},
 	}
 	var out bytes.Buffer
-	s.Text(&out, Style{})
+	s.WriteText(&out, Style{})
 	const want = `use1  absent  ConfigMap kube-system/coredns, Corefile
   note: line 3: something
       2     log
@@ -47,13 +48,13 @@ euw4  absent  the values, configurationValues
 	}
 }
 
-func TestStubJSON(t *testing.T) {
-	s := NewStub("bank", "bank.db.example.com")
+func TestStubDomainJSON(t *testing.T) {
+	s := NewStubDomainReport("bank", "bank.db.example.com")
 	var out bytes.Buffer
-	if err := s.JSON(&out); err != nil || !bytes.Contains(out.Bytes(), []byte(`"clusters": []`)) {
+	if err := s.WriteJSON(&out); err != nil || !bytes.Contains(out.Bytes(), []byte(`"clusters": []`)) {
 		t.Errorf("%v %s", err, out.String())
 	}
-	s.Clusters = []StubCluster{
+	s.Clusters = []ClusterStubDomain{
 		{
 			Cluster: "use1", Flavour: "corefile", State: "absent", Object: "ConfigMap kube-system/coredns", Key: "Corefile", Changes: true,
 			Before: "a\n", After: "a\nb\n", Notes: []string{"see"},
@@ -89,7 +90,7 @@ func TestStubJSON(t *testing.T) {
 }
 `
 	out.Reset()
-	if err := s.JSON(&out); err != nil || out.String() != want {
+	if err := s.WriteJSON(&out); err != nil || out.String() != want {
 		t.Errorf("%v got:\n%s", err, out.String())
 	}
 }

@@ -20,38 +20,38 @@ type Style struct {
 
 // SGR codes. The colours come from the terminal's palette, so they follow its theme.
 const (
-	plain  = "0"
-	faint  = "2"
-	bold   = "1"
-	red    = "31"
-	green  = "32"
-	yellow = "33"
+	ansiReset  = "0"
+	ansiFaint  = "2"
+	ansiBold   = "1"
+	ansiRed    = "31"
+	ansiGreen  = "32"
+	ansiYellow = "33"
 )
 
-func (s Style) paint(code, text string) string {
+func (s Style) colourise(code, text string) string {
 	if !s.Colour || text == "" {
 		return text
 	}
-	return colour(code) + text + colour(plain)
+	return colourSequence(code) + text + colourSequence(ansiReset)
 }
 
-func (s Style) heading(w io.Writer, text string) {
-	fmt.Fprintf(w, "\n%s\n", s.paint(bold, unbroken(text)))
+func (s Style) writeHeading(w io.Writer, text string) {
+	fmt.Fprintf(w, "\n%s\n", s.colourise(ansiBold, sanitizeLine(text)))
 }
 
-// tableTime formats a time for a column whose header says "(UTC)".
-func tableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") }
+// formatTableTime formats a time for a column whose header says "(UTC)".
+func formatTableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") }
 
-func count(n int, one, many string) string {
+func pluralise(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one
 	}
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-func (s Style) sign(sign, ascii string) string {
+func (s Style) symbol(unicode, ascii string) string {
 	if s.ASCII {
 		return ascii
 	}
-	return sign
+	return unicode
 }

@@ -9,17 +9,17 @@ import (
 )
 
 // Wrapping keeps all words in their order, and no line is wider than the terminal unless a single word is.
-func TestBrokenLinesKeepEveryWord(t *testing.T) {
+func TestWrappingKeepsEveryWord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		words := rapid.SliceOfN(rapid.StringMatching(`[a-z0-9.é-]{1,30}`), 1, 40).Draw(t, "words")
-		lead, hang := rapid.IntRange(0, 8).Draw(t, "lead"), rapid.IntRange(0, 20).Draw(t, "hang")
+		lead, hangingIndent := rapid.IntRange(0, 8).Draw(t, "lead"), rapid.IntRange(0, 20).Draw(t, "hang")
 		style := Style{Width: rapid.IntRange(1, 120).Draw(t, "width")}
 		var out strings.Builder
-		style.text(&out, strings.Repeat(" ", lead)+strings.Join(words, " "), hang)
+		style.writeWrapped(&out, strings.Repeat(" ", lead)+strings.Join(words, " "), hangingIndent)
 		if got := strings.Fields(out.String()); strings.Join(got, " ") != strings.Join(words, " ") {
 			t.Fatalf("%q", out.String())
 		}
-		if style.Width-hang < leastText {
+		if style.Width-hangingIndent < minWrapWidth {
 			return
 		}
 		for line := range strings.Lines(out.String()) {
@@ -44,7 +44,7 @@ func TestNarrowTable(t *testing.T) {
 		{24, "   1  update use1/bank-2\n      any zone may be\n      lost\n      image v1 → v2\n  10  hold\n      at rest\n"},
 	} {
 		var out strings.Builder
-		Style{Width: c.width}.table(&out, rows)
+		Style{Width: c.width}.writeIndentedTable(&out, rows)
 		if out.String() != c.want {
 			t.Errorf("width %d:\n%s\nwant\n%s", c.width, out.String(), c.want)
 		}
@@ -55,7 +55,7 @@ func TestNarrowTable(t *testing.T) {
 func TestColouredTable(t *testing.T) {
 	var out strings.Builder
 	style := Style{Colour: true}
-	style.table(&out, [][]string{{style.paint(red, "a"), "b"}, {"cc", "d"}})
+	style.writeIndentedTable(&out, [][]string{{style.colourise(ansiRed, "a"), "b"}, {"cc", "d"}})
 	if got := ansi.Strip(out.String()); got != "  a   b\n  cc  d\n" {
 		t.Errorf("%q", got)
 	}

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-func TestNothingIsClaimedUntilTheDatabaseHasToldOfItsCopies(t *testing.T) {
+func TestFaultToleranceIsHiddenUntilDataIsReplicated(t *testing.T) {
 	t.Parallel()
-	r := sampleRun()
-	now, claim := pictureTime.Add(time.Minute), r.health.Exposure.String()
-	lines := func() string { return strings.Join(r.footing(Style{}, now), "\n") + "\n" + r.heartbeat(now) }
+	r := sampleRunState()
+	now, claim := sampleRunStart.Add(time.Minute), r.health.Exposure.String()
+	lines := func() string { return strings.Join(r.footerLines(Style{}, now), "\n") + "\n" + r.heartbeatText(now) }
 	if got := strings.Count(lines(), claim); got != 2 {
 		t.Errorf("fault tolerance is shown %d times, want twice:\n%s", got, lines())
 	}

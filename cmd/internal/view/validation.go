@@ -10,58 +10,59 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const hanging = 4
+const problemHangingIndent = 4
 
-// Validation prints a topology's problems and the verdict. guaranteed is set if the manifests guarantee less than the survival goal.
-func Validation(w io.Writer, s Style, file string, t *regions.Topology, problems regions.Problems, guaranteed *planner.Guarantee) {
-	Problems(w, s, file, problems)
+// WriteValidation prints a topology's problems and the verdict. guaranteed is set if the manifests guarantee less than the survival goal.
+func WriteValidation(w io.Writer, s Style, file string, t *regions.Topology, problems regions.Problems,
+	guaranteed *planner.SchedulingGuarantee) {
+	WriteProblems(w, s, file, problems)
 	if n := len(problems.Errors()); n > 0 {
-		fmt.Fprintf(w, "%s: invalid, %s\n", file, count(n, "error", "errors"))
+		fmt.Fprintf(w, "%s: invalid, %s\n", file, pluralise(n, "error", "errors"))
 		return
 	}
-	s.text(w, fmt.Sprintf("%s: valid; %s", file, promiseLine(t, guaranteed)), hanging)
+	s.writeWrapped(w, fmt.Sprintf("%s: valid; %s", file, describeValidTopology(t, guaranteed)), problemHangingIndent)
 }
 
-// Problems prints each problem as file:line: severity, followed by its hint.
-func Problems(w io.Writer, s Style, file string, problems regions.Problems) {
+// WriteProblems prints each problem as file:line: severity, followed by its hint.
+func WriteProblems(w io.Writer, s Style, file string, problems regions.Problems) {
 	for _, p := range problems {
-		place := file
+		location := file
 		if p.Line > 0 {
-			place = fmt.Sprintf("%s:%d", file, p.Line)
+			location = fmt.Sprintf("%s:%d", file, p.Line)
 		}
-		line := fmt.Sprintf("%s: %s: %s", place, severity(s, p.Severity), regions.OneLine(p.Message))
+		line := fmt.Sprintf("%s: %s: %s", location, formatSeverity(s, p.Severity), regions.SafeLine(p.Message))
 		if p.Path != "" {
-			line += " " + s.paint(faint, "("+regions.OneLine(p.Path)+")")
+			line += " " + s.colourise(ansiFaint, "("+regions.SafeLine(p.Path)+")")
 		}
-		s.text(w, line+" "+s.paint(faint, "["+p.Code+"]"), hanging)
+		s.writeWrapped(w, line+" "+s.colourise(ansiFaint, "["+p.Code+"]"), problemHangingIndent)
 		if p.Hint != "" {
-			s.text(w, strings.Repeat(" ", hanging)+regions.OneLine(p.Hint), hanging)
+			s.writeWrapped(w, strings.Repeat(" ", problemHangingIndent)+regions.SafeLine(p.Hint), problemHangingIndent)
 		}
 	}
 }
 
-func severity(s Style, severity regions.Severity) string {
+func formatSeverity(s Style, severity regions.Severity) string {
 	switch severity {
 	case regions.SeverityError:
-		return s.paint(red, string(severity))
+		return s.colourise(ansiRed, string(severity))
 	case regions.SeverityWarning:
-		return s.paint(yellow, string(severity))
+		return s.colourise(ansiYellow, string(severity))
 	case regions.SeverityNote:
-		return s.paint(faint, string(severity))
+		return s.colourise(ansiFaint, string(severity))
 	}
 	return string(severity)
 }
 
-// promiseLine states both survival goals, even if they are defaults.
-func promiseLine(t *regions.Topology, guaranteed *planner.Guarantee) string {
+// describeValidTopology states both survival goals, even if they are defaults.
+func describeValidTopology(t *regions.Topology, guaranteed *planner.SchedulingGuarantee) string {
 	replicas, clusters := len(t.Replicas()), len(t.OrderedClusters())
-	steady, updating := survivalClaims(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
-	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", count(replicas, "replica", "replicas"),
-		count(clusters, "cluster", "clusters"), t.Metadata.Name, steady, updating)
+	steady, updating := describeSurvivalClaims(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
+	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", pluralise(replicas, "replica", "replicas"),
+		pluralise(clusters, "cluster", "clusters"), t.Metadata.Name, steady, updating)
 }
 
-// ValidationJSON prints the problems as one document.
-func ValidationJSON(w io.Writer, problems regions.Problems) error {
+// WriteValidationJSON prints the problems as one document.
+func WriteValidationJSON(w io.Writer, problems regions.Problems) error {
 	if problems == nil {
 		problems = regions.Problems{}
 	}
@@ -70,10 +71,10 @@ func ValidationJSON(w io.Writer, problems regions.Problems) error {
 		Valid         bool             `json:"valid"`
 		Problems      regions.Problems `json:"problems"`
 	}{planner.FormatVersion, len(problems.Errors()) == 0, problems}
-	return document(w, doc)
+	return writeJSONDocument(w, doc)
 }
 
-func document(w io.Writer, v any) error {
+func writeJSONDocument(w io.Writer, v any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")

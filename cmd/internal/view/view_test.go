@@ -16,18 +16,18 @@ import (
 )
 
 func samplePlan() *planner.Plan {
-	between := regions.Exposure{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, Slack: 2}
-	exposure := regions.Exposure{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": false}, Slack: 1}
+	betweenSteps := regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, Slack: 2}
+	duringStep := regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": false}, Slack: 1}
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2}
 	image := planner.FieldChange{Path: "spec.image", Before: "db:v1", After: "db:v2"}
-	set := regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "bank", Name: "bank"}
+	sts := regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "bank", Name: "bank"}
 	return &planner.Plan{
 		FormatVersion: "1.0", Deployment: "bank", Digest: "sha256:0123456789abcdef",
-		Promise: planner.Promise{
+		Promise: planner.SurvivalGoal{
 			Failure: "region", WhileUpdating: "zone", InForce: true, Basis: "live",
-			AtRest: regions.Exposure{
+			AtRest: regions.FaultTolerance{
 				Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, Slack: 2,
-			}, Now: exposure,
+			}, Now: duringStep,
 		},
 		Clusters: []planner.ClusterView{
 			{Name: "use1", Region: "us-east1", Reachable: true, Version: "v1.37.2"},
@@ -35,17 +35,17 @@ func samplePlan() *planner.Plan {
 		},
 		Preamble: []string{"Acquire Lease bank/quorate-bank in use1, usw1"},
 		Objects: []planner.ObjectChange{
-			{Cluster: "use1", Object: set, Action: planner.ActionUpdate, Fields: []planner.FieldChange{image}},
-			{Cluster: "usw1", Object: set, Action: planner.ActionUpdate, Fields: []planner.FieldChange{image}},
+			{Cluster: "use1", Object: sts, Action: planner.ActionUpdate, Fields: []planner.FieldChange{image}},
+			{Cluster: "usw1", Object: sts, Action: planner.ActionUpdate, Fields: []planner.FieldChange{image}},
 		},
 		Steps: []planner.Step{
 			{
 				ID: "use1/partition/bank-2", Kind: planner.KindPartition, Summary: "Update use1/bank-2", Why: "image v1 → v2",
-				Disrupts: []regions.ReplicaID{id}, Exposure: &exposure,
+				Disrupts: []regions.ReplicaID{id}, Exposure: &duringStep,
 			},
-			{ID: "use1/partition/bank-2/gate", Kind: planner.KindProbe, Summary: "healthy", Exposure: &between},
+			{ID: "use1/partition/bank-2/gate", Kind: planner.KindHealthCheck, Summary: "healthy", Exposure: &betweenSteps},
 			{
-				ID: "use1/partition/bank-2/soak", Kind: planner.KindSoak, Summary: "stay", Exposure: &between,
+				ID: "use1/partition/bank-2/soak", Kind: planner.KindSoak, Summary: "stay", Exposure: &betweenSteps,
 				Payload: planner.Payload{Duration: "30s"},
 			},
 			{ID: "use1/rest/bank", Kind: planner.KindPartition, Summary: "Pin the partition of use1/bank at 3"},
@@ -55,45 +55,46 @@ func samplePlan() *planner.Plan {
 }
 
 // A change to two clusters is shown once, a health check and a soak share their step's line, and no line ends with a space.
-func TestPlan(t *testing.T) {
+func TestPlanText(t *testing.T) {
 	var out bytes.Buffer
-	Plan(&out, Style{}, samplePlan())
+	WritePlan(&out, Style{}, samplePlan())
 	golden.Assert(t, out.String(), "plan.golden")
 }
 
 // The reasons come first, and the last line says that the plan cannot run.
-func TestPlanThatMayNotRun(t *testing.T) {
+func TestRefusedPlanText(t *testing.T) {
 	p := samplePlan()
 	refusal := planner.Refusal{Code: "breaks-promise", Cluster: "use1", Message: "the quorum would be lost", Hint: "restore a region"}
 	p.Refusals = []planner.Refusal{refusal, refusal, refusal, {Code: "scale-in", Cluster: "use1", Message: "fewer"}}
 	var out bytes.Buffer
-	Plan(&out, Style{}, p)
+	WritePlan(&out, Style{}, p)
 	golden.Assert(t, out.String(), "plan-refused.golden")
 	p.Clusters[1].Reachable, p.Clusters[1].Error = false, "connection refused"
 	out.Reset()
-	Plan(&out, Style{}, p)
+	WritePlan(&out, Style{}, p)
 	golden.Assert(t, out.String(), "plan-cannot-run.golden")
 }
 
-func TestNothingToDoWhileReplicasAreDown(t *testing.T) {
-	p := &planner.Plan{Promise: planner.Promise{InForce: true, AtRest: regions.Exposure{Slack: 2}, Now: regions.Exposure{Slack: 2}}}
-	well := planSummary(p)
+func TestEmptyPlanMentionsDownReplicas(t *testing.T) {
+	p := &planner.Plan{Promise: planner.SurvivalGoal{InForce: true, AtRest: regions.FaultTolerance{Slack: 2},
+		Now: regions.FaultTolerance{Slack: 2}}}
+	healthy := planSummary(p)
 	p.Promise.Now.Slack = -1
-	if down := planSummary(p); down == well || !strings.Contains(down, "`quorate status`") {
+	if down := planSummary(p); down == healthy || !strings.Contains(down, "`quorate status`") {
 		t.Errorf("with replicas down the plan ends with %q", down)
 	}
 }
 
-func TestColour(t *testing.T) {
+func TestColourOnlyWhenEnabled(t *testing.T) {
 	var plain, coloured bytes.Buffer
-	Plan(&plain, Style{}, samplePlan())
-	Plan(&coloured, Style{Colour: true}, samplePlan())
+	WritePlan(&plain, Style{}, samplePlan())
+	WritePlan(&coloured, Style{Colour: true}, samplePlan())
 	if strings.Contains(plain.String(), "\x1b") || !strings.Contains(coloured.String(), "\x1b[33m") {
 		t.Error("colour output does not match the setting")
 	}
 }
 
-func TestProgress(t *testing.T) {
+func TestProgressTextAndJSON(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	events := []rollout.Event{
 		{Time: at, Type: rollout.EventRunStart, Total: 12},
@@ -110,16 +111,16 @@ func TestProgress(t *testing.T) {
 	}
 	var out, narration bytes.Buffer
 	now := func() time.Time { return at.Add(66 * time.Second) }
-	p := NewProgress(Terms{Out: &out, Err: &narration, Now: now}, samplePlan())
+	p := NewProgressPrinter(OutputOptions{Out: &out, Err: &narration, Now: now}, samplePlan())
 	for _, e := range events {
 		p.Event(e)
 	}
-	p.End(&rollout.Stopped{Err: errors.New("a long story")})
+	p.End(&rollout.StoppedError{Err: errors.New("a long story")})
 	golden.Assert(t, narration.String()+out.String(), "progress.golden")
 	out.Reset()
-	machine := NewProgress(Terms{Out: &out, Err: &narration, JSON: true, Now: now}, samplePlan())
-	defer machine.Close()
-	machine.Event(events[1])
+	jsonPrinter := NewProgressPrinter(OutputOptions{Out: &out, Err: &narration, JSON: true, Now: now}, samplePlan())
+	defer jsonPrinter.Close()
+	jsonPrinter.Event(events[1])
 	var line map[string]any
 	if err := json.Unmarshal(out.Bytes(), &line); err != nil || line["format_version"] != "1.0" || line["type"] != "step_start" ||
 		line["step"] != nil {

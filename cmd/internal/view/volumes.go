@@ -11,25 +11,25 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Volumes lists a deployment's retained volumes.
-type Volumes struct {
-	FormatVersion string   `json:"format_version"`
-	Deployment    string   `json:"deployment"`
-	Volumes       []Volume `json:"volumes"`
-	// Silent lists the clusters that could not be read, which may have more volumes.
-	Silent []string `json:"silent,omitempty"`
+// RetainedVolumeList lists a deployment's retained volumes.
+type RetainedVolumeList struct {
+	FormatVersion string           `json:"format_version"`
+	Deployment    string           `json:"deployment"`
+	Volumes       []RetainedVolume `json:"volumes"`
+	// Unreachable lists the clusters that could not be read, which may have more volumes.
+	Unreachable []string `json:"silent,omitempty"`
 	// Unchecked are the clusters in which the list may be incomplete.
-	Unchecked []Unchecked `json:"unchecked,omitempty"`
+	Unchecked []UncheckedCluster `json:"unchecked,omitempty"`
 }
 
-// Unchecked says why a cluster may have more retained PVs than are listed.
-type Unchecked struct {
+// UncheckedCluster says why a cluster may have more retained PVs than are listed.
+type UncheckedCluster struct {
 	Cluster string `json:"cluster"`
 	Reason  string `json:"reason"`
 }
 
-// Volume is a volume that was retained when its replica was removed or replaced.
-type Volume struct {
+// RetainedVolume is a volume that was retained when its replica was removed or replaced.
+type RetainedVolume struct {
 	Cluster string            `json:"cluster"`
 	Claim   string            `json:"claim"`
 	Replica regions.ReplicaID `json:"replica"` // the previous owner
@@ -47,31 +47,31 @@ type Volume struct {
 
 // Values of RetainedVolume.State.
 const (
-	volumeKept     = "kept"
-	volumeLeft     = "left" // the PVC still has its original name
-	volumeDeleting = "deleting"
-	volumeUnbound  = "unbound" // the PV has no PVC
-	volumeInUse    = "in-use"  // the PV is still bound to its replica's PVC
-	volumeUnknown  = "unknown" // the PV could not be read
+	volumeStateRetained   = "kept"
+	volumeStateNotRenamed = "left" // the PVC still has its original name
+	volumeStateDeleting   = "deleting"
+	volumeStateUnbound    = "unbound" // the PV has no PVC
+	volumeStateInUse      = "in-use"  // the PV is still bound to its replica's PVC
+	volumeStateUnknown    = "unknown" // the PV could not be read
 )
 
-// NewVolumes collects the retained volumes of the reachable clusters.
-func NewVolumes(deployment string, observed []planner.Observation) Volumes {
-	out := Volumes{FormatVersion: planner.FormatVersion, Deployment: deployment, Volumes: []Volume{}}
+// NewRetainedVolumeList collects the retained volumes of the reachable clusters.
+func NewRetainedVolumeList(deployment string, observed []planner.Observation) RetainedVolumeList {
+	out := RetainedVolumeList{FormatVersion: planner.FormatVersion, Deployment: deployment, Volumes: []RetainedVolume{}}
 	for _, o := range observed {
 		if o.Unreachable != "" {
-			out.Silent = append(out.Silent, o.Cluster)
+			out.Unreachable = append(out.Unreachable, o.Cluster)
 			continue
 		}
-		for _, disk := range regions.AllRetained(o.State) {
-			v := newVolume(o.Cluster, disk)
-			if !disk.Unbound && slices.Contains(o.State.Retained, disk) && v.State == volumeKept {
-				v.State = volumeInUse
+		for _, disk := range regions.AllRetainedVolumes(o.State) {
+			v := newRetainedVolume(o.Cluster, disk)
+			if !disk.Unbound && slices.Contains(o.State.Retained, disk) && v.State == volumeStateRetained {
+				v.State = volumeStateInUse
 			}
 			out.Volumes = append(out.Volumes, v)
 		}
-		if slices.Contains(o.State.NotLooked, regions.NotLookedVolumeList) {
-			out.Unchecked = append(out.Unchecked, Unchecked{
+		if slices.Contains(o.State.NotLooked, regions.UnreadPVList) {
+			out.Unchecked = append(out.Unchecked, UncheckedCluster{
 				o.Cluster, "no permission to list PersistentVolumes, so retained PVs that have no PVC may be missing from this list",
 			})
 		}
@@ -79,112 +79,113 @@ func NewVolumes(deployment string, observed []planner.Observation) Volumes {
 	return out
 }
 
-func newVolume(cluster string, disk regions.KeptDisk) Volume {
-	v := Volume{
+func newRetainedVolume(cluster string, disk regions.RetainedVolume) RetainedVolume {
+	v := RetainedVolume{
 		Cluster: cluster, Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since.UTC(), Size: disk.Size, Volume: disk.Volume,
-		State: volumeKept, ReclaimPolicy: disk.Reclaim,
+		State: volumeStateRetained, ReclaimPolicy: disk.Reclaim,
 	}
 	switch {
 	case disk.Unverified:
-		v.State = volumeUnknown
+		v.State = volumeStateUnknown
 	case disk.Terminating:
-		v.State = volumeDeleting
+		v.State = volumeStateDeleting
 	case disk.Unbound:
-		v.State = volumeUnbound
+		v.State = volumeStateUnbound
 	case disk.Left:
-		v.State = volumeLeft
+		v.State = volumeStateNotRenamed
 	}
 	return v
 }
 
-// AddRemoved adds the retained PVs of a removed cluster. unchecked says why the cluster was not read.
-func (v *Volumes) AddRemoved(cluster regions.RemovedCluster, disks []regions.KeptDisk, unchecked error) {
+// AddRemovedCluster adds the retained PVs of a removed cluster. unchecked says why the cluster was not read.
+func (v *RetainedVolumeList) AddRemovedCluster(cluster regions.ClusterRemovalRecord, disks []regions.RetainedVolume, unchecked error) {
 	if unchecked != nil {
-		v.Unchecked = append(v.Unchecked, Unchecked{cluster.Name, "retained volumes in this removed cluster were not checked: " +
+		v.Unchecked = append(v.Unchecked, UncheckedCluster{cluster.Name, "retained volumes in this removed cluster were not checked: " +
 			unchecked.Error()})
 	}
-	kubectl := "kubectl --context " + planner.ShellWord(regions.InLine(cluster.Context))
+	kubectl := "kubectl --context " + planner.ShellQuote(regions.SafeValue(cluster.Context))
 	for _, disk := range disks {
-		one := newVolume(cluster.Name, disk)
+		one := newRetainedVolume(cluster.Name, disk)
 		if one.ClusterRemoved = true; !disk.Unverified && disk.Volume != "" {
 			// A PV whose claimRef has no UID is Available, and would not be reclaimed.
 			patch := fmt.Sprintf(`{"spec":{"persistentVolumeReclaimPolicy":"Delete","claimRef":{"uid":%q}}}`, disk.UID)
 			one.DeleteCommand = fmt.Sprintf("%s patch pv %s -p %s && %s -n %s delete pvc %s --ignore-not-found", kubectl,
-				planner.ShellWord(regions.InLine(disk.Volume)), planner.ShellWord(patch), kubectl, cluster.Namespace,
-				planner.ShellWord(regions.InLine(disk.Claim)))
+				planner.ShellQuote(regions.SafeValue(disk.Volume)), planner.ShellQuote(patch), kubectl, cluster.Namespace,
+				planner.ShellQuote(regions.SafeValue(disk.Claim)))
 		}
 		v.Volumes = append(v.Volumes, one)
 	}
 }
 
-// Text prints one line per volume, and a warning for each that needs attention.
-func (v Volumes) Text(w io.Writer, s Style) {
-	v.list(w, s)
+// WriteText prints one line per volume, and a warning for each that needs attention.
+func (v RetainedVolumeList) WriteText(w io.Writer, s Style) {
+	v.writeVolumeTable(w, s)
 	for _, u := range v.Unchecked {
-		s.text(w, fmt.Sprintf("%s %s: %s", s.paint(yellow, "note:"), u.Cluster, regions.OneLine(u.Reason)), len("note: "))
+		s.writeWrapped(w, fmt.Sprintf("%s %s: %s", s.colourise(ansiYellow, "note:"), u.Cluster, regions.SafeLine(u.Reason)), len("note: "))
 	}
 }
 
-func (v Volumes) list(w io.Writer, s Style) {
+func (v RetainedVolumeList) writeVolumeTable(w io.Writer, s Style) {
 	switch {
 	case len(v.Volumes) > 0:
-	case len(v.Silent) > 0:
-		s.text(w, "No retained volumes of "+v.Deployment+" found in the reachable clusters.", 0)
+	case len(v.Unreachable) > 0:
+		s.writeWrapped(w, "No retained volumes of "+v.Deployment+" found in the reachable clusters.", 0)
 		return
 	default:
-		s.text(w, "No retained volumes of "+v.Deployment+" found.", 0)
+		s.writeWrapped(w, "No retained volumes of "+v.Deployment+" found.", 0)
 		return
 	}
 	rows := [][]string{{"NAME", "REPLICA", "RETAINED (UTC)", "SIZE", "STATE"}}
 	for _, disk := range v.Volumes {
 		since := "-"
 		if !disk.Since.IsZero() {
-			since = tableTime(disk.Since)
+			since = formatTableTime(disk.Since)
 		}
 		rows = append(rows, []string{
-			disk.name(), regions.InLine(disk.Replica.String()), since, regions.InLine(cmp.Or(disk.Size, "-")), disk.stateText(),
+			disk.qualifiedName(), regions.SafeValue(disk.Replica.String()), since, regions.SafeValue(cmp.Or(disk.Size, "-")),
+			disk.stateText(),
 		})
 	}
-	s.headedTable(w, "", rows)
+	s.writeTableWithHeader(w, "", rows)
 	for _, disk := range v.Volumes {
-		if text := disk.explanation(); text != "" {
+		if text := disk.warningText(); text != "" {
 			fmt.Fprintln(w)
-			s.text(w, s.paint(yellow, "warning:")+" "+disk.name()+" "+text, len("warning: "))
+			s.writeWrapped(w, s.colourise(ansiYellow, "warning:")+" "+disk.qualifiedName()+" "+text, len("warning: "))
 		}
 		if disk.DeleteCommand != "" {
 			fmt.Fprintln(w, "  "+disk.DeleteCommand)
 		}
 	}
 	fmt.Fprintln(w)
-	s.text(w, "To permanently delete a volume and its data, run: quorate volumes delete NAME", 0)
+	s.writeWrapped(w, "To permanently delete a volume and its data, run: quorate volumes delete NAME", 0)
 }
 
-func (v Volume) explanation() string {
-	volume, replica := "PV "+regions.InLine(v.Volume), regions.InLine(v.Replica.String())
+func (v RetainedVolume) warningText() string {
+	volume, replica := "PV "+regions.SafeValue(v.Volume), regions.SafeValue(v.Replica.String())
 	switch {
-	case v.State == volumeUnknown:
+	case v.State == volumeStateUnknown:
 		return "was recorded as retained, but " + volume + " could not be read."
 	case v.ClusterRemoved && v.DeleteCommand != "":
 		return "is in a removed cluster. To delete " + volume + " and its data:"
-	case v.State == volumeLeft:
+	case v.State == volumeStateNotRenamed:
 		return "still has its original PVC name. If you scale up the StatefulSet manually, " + replica + " will mount this PVC and " +
 			"start with the old data."
-	case v.State == volumeInUse:
+	case v.State == volumeStateInUse:
 		return "is still in use by " + replica + ", and " + volume + " has the reclaim policy Retain. Check `quorate status` for an " +
 			"unfinished operation."
-	case v.State == volumeUnbound && v.ReclaimPolicy == regions.Retain:
+	case v.State == volumeStateUnbound && v.ReclaimPolicy == regions.ReclaimRetain:
 		return "has no PVC. Delete " + volume + " and its disk manually, because its original reclaim policy is Retain."
-	case v.State == volumeUnbound:
+	case v.State == volumeStateUnbound:
 		return "has no PVC: the data is in " + volume + "."
 	}
 	return ""
 }
 
-func (v Volume) stateText() string {
-	return cmp.Or(map[string]string{volumeKept: "retained", volumeLeft: "retained (not renamed)"}[v.State], v.State)
+func (v RetainedVolume) stateText() string {
+	return cmp.Or(map[string]string{volumeStateRetained: "retained", volumeStateNotRenamed: "retained (not renamed)"}[v.State], v.State)
 }
 
-func (v Volume) name() string { return v.Cluster + "/" + regions.InLine(v.Claim) }
+func (v RetainedVolume) qualifiedName() string { return v.Cluster + "/" + regions.SafeValue(v.Claim) }
 
-// JSON prints one document.
-func (v Volumes) JSON(w io.Writer) error { return document(w, v) }
+// WriteJSON prints one document.
+func (v RetainedVolumeList) WriteJSON(w io.Writer) error { return writeJSONDocument(w, v) }

@@ -12,59 +12,59 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// Watching prints successive statuses. On a terminal it redraws in place. Elsewhere it prints a new block or JSON line after each change,
-// ignoring the time and size changes below one percent.
-type Watching struct {
+// StatusWatcher prints successive statuses. On a terminal it redraws in place. Elsewhere it prints a new block or JSON line after each
+// change, ignoring the time and size changes below one percent.
+type StatusWatcher struct {
 	out     io.Writer
 	style   Style
 	json    bool
 	program *tea.Program
-	ended   sync.WaitGroup
+	running sync.WaitGroup
 	last    string
 }
 
-// NewWatching returns a watcher, which the caller must close. screen is the terminal to draw on, or nil.
-func NewWatching(out io.Writer, screen *Screen, style Style, asJSON bool) *Watching {
-	w := &Watching{out: out, style: style, json: asJSON}
+// NewStatusWatcher returns a watcher, which the caller must close. screen is the terminal to draw on, or nil.
+func NewStatusWatcher(out io.Writer, screen *Screen, style Style, asJSON bool) *StatusWatcher {
+	w := &StatusWatcher{out: out, style: style, json: asJSON}
 	if screen != nil && !asJSON {
-		w.program = tea.NewProgram(pageModel{style: style, height: defaultHeight},
+		w.program = tea.NewProgram(statusWatchModel{style: style, height: defaultTerminalHeight},
 			tea.WithInput(nil), tea.WithOutput(screen.file), tea.WithoutSignalHandler())
-		w.ended.Go(func() { _, _ = w.program.Run() })
+		w.running.Go(func() { _, _ = w.program.Run() })
 	}
 	return w
 }
 
-// Show shows the latest status. It fails if the output is closed.
-func (w *Watching) Show(s *Status) error {
+// ShowStatus shows the latest status. It fails if the output is closed.
+func (w *StatusWatcher) ShowStatus(s *Status) error {
 	if w.program != nil {
 		w.program.Send(s)
 		return nil
 	}
-	calm := *s
-	calm.still, calm.Fullness = true, s.Fullness.Roughly()
-	text, err := w.render(&calm)
+	normalised := *s
+	normalised.omitTimeDependent, normalised.DiskUsage = true, s.DiskUsage.PeakPercentagesOnly()
+	text, err := w.renderForComparison(&normalised)
 	if err != nil || text == w.last {
 		return err
 	}
 	w.last = text
 	if w.json {
-		s.judge()
+		s.evaluateCondition()
 		return json.NewEncoder(w.out).Encode(s)
 	}
 	fmt.Fprintf(w.out, "── %s\n", s.Time.Format(time.RFC3339))
-	s.Text(w.out, w.style)
+	s.WriteText(w.out, w.style)
 	_, err = fmt.Fprintln(w.out)
 	return err
 }
 
-// render omits the timestamp.
-func (w *Watching) render(s *Status) (string, error) {
+// renderForComparison omits the timestamp.
+func (w *StatusWatcher) renderForComparison(s *Status) (string, error) {
 	var text bytes.Buffer
 	if !w.json {
-		s.Text(&text, w.style)
+		s.WriteText(&text, w.style)
 		return text.String(), nil
 	}
-	s.judge()
+	s.evaluateCondition()
 	timeless := *s
 	timeless.Time = time.Time{}
 	err := json.NewEncoder(&text).Encode(timeless)
@@ -72,55 +72,56 @@ func (w *Watching) render(s *Status) (string, error) {
 }
 
 // Close releases the terminal, and leaves the last status on it.
-func (w *Watching) Close() {
+func (w *StatusWatcher) Close() {
 	if w.program == nil {
 		return
 	}
-	w.program.Send(endMessage{})
-	w.ended.Wait()
+	w.program.Send(quitMessage{})
+	w.running.Wait()
 	w.program = nil
 }
 
-type pageModel struct {
-	style  Style
-	height int
-	status *Status
-	gone   bool
+type statusWatchModel struct {
+	style    Style
+	height   int
+	status   *Status
+	quitting bool
 }
 
-var _ tea.Model = pageModel{}
+var _ tea.Model = statusWatchModel{}
 
 // Init does nothing.
-func (m pageModel) Init() tea.Cmd { return nil }
+func (m statusWatchModel) Init() tea.Cmd { return nil }
 
 // Update processes a message.
-func (m pageModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
+func (m statusWatchModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 	switch message := message.(type) {
 	case tea.WindowSizeMsg:
 		m.style.Width, m.height = message.Width, message.Height
 	case *Status:
 		m.status = message
-	case endMessage:
-		m.gone = true
+	case quitMessage:
+		m.quitting = true
 		return m, tea.Quit
 	}
 	return m, nil
 }
 
 // View returns the page, truncated to the terminal's height.
-func (m pageModel) View() tea.View { return drawn(m.page()) }
+func (m statusWatchModel) View() tea.View { return newSanitizedView(m.renderPage()) }
 
-func (m pageModel) page() string {
+func (m statusWatchModel) renderPage() string {
 	if m.status == nil {
 		return "Reading cluster state..."
 	}
 	var text strings.Builder
-	m.status.Text(&text, m.style)
-	fmt.Fprintf(&text, "\n%s\n", m.style.paint(faint, "Updated at "+m.status.Time.Format(time.TimeOnly)+" UTC. Press Ctrl-C to exit."))
+	m.status.WriteText(&text, m.style)
+	fmt.Fprintf(&text, "\n%s\n", m.style.colourise(ansiFaint, "Updated at "+m.status.Time.Format(time.TimeOnly)+" UTC. Press Ctrl-C to "+
+		"exit."))
 	lines := strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")
-	if most := max(m.height-1, 2); len(lines) > most && !m.gone {
-		more := m.style.paint(faint, fmt.Sprintf("%d more lines; enlarge the terminal to see them", len(lines)-most+1))
-		lines = append(lines[:most-1], more)
+	if limit := max(m.height-1, 2); len(lines) > limit && !m.quitting {
+		more := m.style.colourise(ansiFaint, fmt.Sprintf("%d more lines; enlarge the terminal to see them", len(lines)-limit+1))
+		lines = append(lines[:limit-1], more)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -12,35 +12,35 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// ZoneChanges holds the planned changes to one DNS zone on one server.
-type ZoneChanges struct {
-	Server    string         `json:"server"`
-	Zone      string         `json:"zone"`
-	Serial    uint32         `json:"serial"`
-	Blind     string         `json:"blind,omitempty"` // what could not be read, if anything
-	Changes   []dns.Change   `json:"changes"`
-	Ownership int            `json:"ownership_changes"` // names for which only the ownership record changes
-	Obstacles []dns.Obstacle `json:"obstacles,omitempty"`
-	Edited    []dns.Edit     `json:"edited,omitempty"`
-	Kept      []string       `json:"kept,omitempty"`
-	Error     string         `json:"error,omitempty"` // why the zone cannot be read or changed
+// DNSZoneChanges holds the planned changes to one DNS zone on one server.
+type DNSZoneChanges struct {
+	Server     string             `json:"server"`
+	Zone       string             `json:"zone"`
+	Serial     uint32             `json:"serial"`
+	UnreadNote string             `json:"blind,omitempty"` // what could not be read, if anything
+	Changes    []dns.Change       `json:"changes"`
+	Ownership  int                `json:"ownership_changes"` // names for which only the ownership record changes
+	Obstacles  []dns.Obstacle     `json:"obstacles,omitempty"`
+	Edited     []dns.ExternalEdit `json:"edited,omitempty"`
+	Kept       []string           `json:"kept,omitempty"`
+	Error      string             `json:"error,omitempty"` // why the zone cannot be read or changed
 }
 
-// ZonesDocument holds the planned changes to the DNS zones of all servers.
-type ZonesDocument struct {
-	Deployment string            `json:"deployment"`
-	Zones      []ZoneChanges     `json:"zones"`
-	Unread     map[string]string `json:"unread,omitempty"` // the error of each cluster
+// DNSPlan holds the planned changes to the DNS zones of all servers.
+type DNSPlan struct {
+	Deployment  string            `json:"deployment"`
+	Zones       []DNSZoneChanges  `json:"zones"`
+	Unreachable map[string]string `json:"unread,omitempty"` // the error of each cluster
 }
 
-type zonesSummary struct {
+type recordSetCounts struct {
 	Create int `json:"create"`
 	Update int `json:"update"`
 	Delete int `json:"delete"`
 }
 
-func (d ZonesDocument) summary() zonesSummary {
-	var out zonesSummary
+func (d DNSPlan) countChanges() recordSetCounts {
+	var out recordSetCounts
 	for _, z := range d.Zones {
 		for _, c := range z.Changes {
 			switch c.Action {
@@ -56,7 +56,7 @@ func (d ZonesDocument) summary() zonesSummary {
 	return out
 }
 
-func (d ZonesDocument) encoded(kind string) any {
+func (d DNSPlan) jsonDocument(kind string) any {
 	for i, z := range d.Zones {
 		if z.Changes == nil {
 			d.Zones[i].Changes = []dns.Change{}
@@ -70,152 +70,156 @@ func (d ZonesDocument) encoded(kind string) any {
 	return struct {
 		FormatVersion string `json:"format_version"`
 		Type          string `json:"type,omitempty"`
-		ZonesDocument
-		Summary zonesSummary `json:"summary"`
-	}{planner.FormatVersion, kind, d, d.summary()}
+		DNSPlan
+		Summary recordSetCounts `json:"summary"`
+	}{planner.FormatVersion, kind, d, d.countChanges()}
 }
 
-// ZonesJSON prints the plan as one document.
-func ZonesJSON(w io.Writer, d ZonesDocument) error { return document(w, d.encoded("")) }
+// WriteDNSPlanJSON prints the plan as one document.
+func WriteDNSPlanJSON(w io.Writer, d DNSPlan) error { return writeJSONDocument(w, d.jsonDocument("")) }
 
-// ZonesLine prints the plan as the first JSON line of an apply.
-func ZonesLine(w io.Writer, d ZonesDocument) error {
-	return json.NewEncoder(w).Encode(d.encoded("dns-plan"))
+// WriteDNSPlanJSONLine prints the plan as the first JSON line of an apply.
+func WriteDNSPlanJSONLine(w io.Writer, d DNSPlan) error {
+	return json.NewEncoder(w).Encode(d.jsonDocument("dns-plan"))
 }
 
-// Zones prints each zone's changes, conflicts and read errors.
-func Zones(w io.Writer, s Style, d ZonesDocument) {
-	fmt.Fprintf(w, "%s\n", s.paint(bold, "DNS plan for "+d.Deployment))
+// WriteDNSPlan prints each zone's changes, conflicts and read errors.
+func WriteDNSPlan(w io.Writer, s Style, d DNSPlan) {
+	fmt.Fprintf(w, "%s\n", s.colourise(ansiBold, "DNS plan for "+d.Deployment))
 	for _, z := range d.Zones {
-		zone(w, s, z)
+		writeZoneChanges(w, s, z)
 	}
-	for _, cluster := range slices.Sorted(maps.Keys(d.Unread)) {
+	for _, cluster := range slices.Sorted(maps.Keys(d.Unreachable)) {
 		fmt.Fprintln(w)
-		s.note(w, fmt.Sprintf("cluster %s is unreachable, so its DNS records are left unchanged: %s", cluster, d.Unread[cluster]))
+		s.writeNote(w, fmt.Sprintf("cluster %s is unreachable, so its DNS records are left unchanged: %s", cluster, d.Unreachable[cluster]))
 	}
 	fmt.Fprintln(w)
-	s.text(w, d.lastLine(), 0)
+	s.writeWrapped(w, d.summaryLine(), 0)
 }
 
-// lastLine summarises the changes and the problems that would remain.
-func (d ZonesDocument) lastLine() string {
-	total, ownership, blocked := d.summary(), 0, 0
+// summaryLine summarises the changes and the problems that would remain.
+func (d DNSPlan) summaryLine() string {
+	total, ownership, blocked := d.countChanges(), 0, 0
 	for _, z := range d.Zones {
 		ownership += z.Ownership
 		blocked += len(z.Obstacles)
 	}
-	names := count(blocked, "name", "names") + " cannot be published"
-	failed := func(z ZoneChanges) bool { return z.Error != "" }
+	names := pluralise(blocked, "name", "names") + " cannot be published"
+	failed := func(z DNSZoneChanges) bool { return z.Error != "" }
 	switch {
-	case len(d.Zones) > 0 && !slices.ContainsFunc(d.Zones, func(z ZoneChanges) bool { return !failed(z) }):
+	case len(d.Zones) > 0 && !slices.ContainsFunc(d.Zones, func(z DNSZoneChanges) bool { return !failed(z) }):
 		return "No DNS zone can be updated; see the errors above."
 	case slices.ContainsFunc(d.Zones, failed):
 		return fmt.Sprintf("Some DNS zones cannot be updated; see the errors above. Record sets in the other zones: %s.", total)
-	case total != (zonesSummary{}) && blocked > 0:
+	case total != (recordSetCounts{}) && blocked > 0:
 		return fmt.Sprintf("Record sets: %s. %s.", total, names)
-	case total != (zonesSummary{}):
+	case total != (recordSetCounts{}):
 		return fmt.Sprintf("Record sets: %s.", total)
 	case ownership > 0:
 		return fmt.Sprintf("Record sets: no changes. TXT ownership records: %d to write.", ownership)
 	case blocked > 0:
 		return "No changes can be made: " + names + "; see the errors above."
 	}
-	if len(d.Unread) > 0 {
+	if len(d.Unreachable) > 0 {
 		return "No changes. The DNS zones match the reachable clusters."
 	}
 	return "No changes. The DNS zones match the clusters."
 }
 
 // String formats the counts.
-func (s zonesSummary) String() string {
+func (s recordSetCounts) String() string {
 	return fmt.Sprintf("%d to create, %d to update, %d to delete", s.Create, s.Update, s.Delete)
 }
 
-func zone(w io.Writer, s Style, z ZoneChanges) {
-	s.heading(w, fmt.Sprintf("DNS zone %s on %s", strings.TrimSuffix(z.Zone, "."), z.Server))
+func writeZoneChanges(w io.Writer, s Style, z DNSZoneChanges) {
+	s.writeHeading(w, fmt.Sprintf("DNS zone %s on %s", strings.TrimSuffix(z.Zone, "."), z.Server))
 	if z.Error != "" {
-		s.text(w, "  "+s.paint(red, strings.ReplaceAll(z.Error, "\n", " ")), 4)
+		s.writeWrapped(w, "  "+s.colourise(ansiRed, strings.ReplaceAll(z.Error, "\n", " ")), 4)
 		return
 	}
 	var rows [][]string
 	for _, c := range z.Changes {
-		rows = append(rows, []string{mark(s, string(c.Action)), strings.TrimSuffix(c.Name, "."), string(c.Type), becomes(s, c)})
+		rows = append(rows, []string{formatAction(s, string(c.Action)), strings.TrimSuffix(c.Name, "."), string(c.Type),
+			describeRecordSetChange(s, c)})
 	}
-	s.table(w, rows)
+	s.writeIndentedTable(w, rows)
 	for _, o := range z.Obstacles {
-		s.text(w, fmt.Sprintf("  %s %s cannot be published: %s", s.paint(red, "!"), strings.TrimSuffix(o.Name, "."), o.Why), 6)
+		s.writeWrapped(w, fmt.Sprintf("  %s %s cannot be published: %s", s.colourise(ansiRed, "!"), strings.TrimSuffix(o.Name, "."),
+			o.Why), 6)
 	}
 	for _, e := range z.Edited {
 		has := "current value: "
 		if e.Stays {
 			has = "the record is left unchanged because its cluster could not be read. Current value: "
 		}
-		s.text(w, fmt.Sprintf("  %s %s was modified outside quorate; %s%s", s.paint(yellow, "!"),
-			strings.TrimSuffix(e.Name, "."), has, found(e.Found)), 6)
+		s.writeWrapped(w, fmt.Sprintf("  %s %s was modified outside quorate; %s%s", s.colourise(ansiYellow, "!"),
+			strings.TrimSuffix(e.Name, "."), has, formatRecordSets(e.Found)), 6)
 	}
 	if n := len(z.Kept); n > 0 {
-		s.text(w, "  "+s.paint(faint, fmt.Sprintf("no pod is currently known for these DNS names, so their records are left unchanged: "+
-			"%s", some(z.Kept))), 4)
+		s.writeWrapped(w, "  "+s.colourise(ansiFaint, fmt.Sprintf("no pod is currently known for these DNS names, so their records are "+
+			"left unchanged: "+
+			"%s", abbreviateDNSNames(z.Kept))), 4)
 	}
 	if z.Ownership > 0 {
-		s.text(w, "  "+s.paint(faint, "only the TXT ownership record changes for "+count(z.Ownership, "name", "names")), 4)
+		s.writeWrapped(w, "  "+s.colourise(ansiFaint, "only the TXT ownership record changes for "+pluralise(z.Ownership, "name",
+			"names")), 4)
 	}
-	if z.Blind != "" {
-		s.text(w, "  "+s.paint(yellow, "note:")+" "+z.Blind, 8)
+	if z.UnreadNote != "" {
+		s.writeWrapped(w, "  "+s.colourise(ansiYellow, "note:")+" "+z.UnreadNote, 8)
 	}
 	if len(rows)+len(z.Obstacles)+len(z.Edited)+z.Ownership == 0 {
-		fmt.Fprintln(w, "  "+s.paint(faint, "no changes"))
+		fmt.Fprintln(w, "  "+s.colourise(ansiFaint, "no changes"))
 	}
 }
 
-func becomes(s Style, c dns.Change) string {
-	before, after := values(c.Type, c.Before), values(c.Type, c.After)
+func describeRecordSetChange(s Style, c dns.Change) string {
+	before, after := formatRecordValues(c.Type, c.Before), formatRecordValues(c.Type, c.After)
 	switch {
-	case c.Action == dns.Update && c.Type == dns.TypeSRV && len(c.Before)+len(c.After) > shownServices:
-		return renewed(c)
+	case c.Action == dns.Update && c.Type == dns.TypeSRV && len(c.Before)+len(c.After) > maxSRVRecordsShown:
+		return summariseRecordSetChange(c)
 	case before == "":
 		return after
 	case after == "":
-		return s.paint(faint, before)
+		return s.colourise(ansiFaint, before)
 	case before == after:
-		return fmt.Sprintf("%s %s", after, s.paint(faint, fmt.Sprintf("(TTL %ds)", c.TTL)))
+		return fmt.Sprintf("%s %s", after, s.colourise(ansiFaint, fmt.Sprintf("(TTL %ds)", c.TTL)))
 	}
-	return s.paint(faint, before) + s.sign(" → ", " -> ") + after
+	return s.colourise(ansiFaint, before) + s.symbol(" → ", " -> ") + after
 }
 
-// renewed counts the added and removed records of a large set.
-func renewed(c dns.Change) string {
+// summariseRecordSetChange counts the added and removed records of a large set.
+func summariseRecordSetChange(c dns.Change) string {
 	var parts []string
-	if n := len(without(c.After, c.Before)); n > 0 {
+	if n := len(sliceDifference(c.After, c.Before)); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d added", n))
 	}
-	if n := len(without(c.Before, c.After)); n > 0 {
+	if n := len(sliceDifference(c.Before, c.After)); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d removed", n))
 	}
 	if len(parts) == 0 {
 		parts = append(parts, fmt.Sprintf("TTL %ds", c.TTL))
 	}
-	return count(len(c.After), "record", "records") + " (" + strings.Join(parts, ", ") + ")"
+	return pluralise(len(c.After), "record", "records") + " (" + strings.Join(parts, ", ") + ")"
 }
 
 // More SRV records, each with a replica's name, would be too wide for the table.
-const shownServices = 2
+const maxSRVRecordsShown = 2
 
-// values separates SRV records with commas, because they contain spaces.
-func values(of dns.Type, all []string) string {
+// formatRecordValues separates SRV records with commas, because they contain spaces.
+func formatRecordValues(recordType dns.Type, all []string) string {
 	switch {
-	case of == dns.TypeSRV && len(all) > shownServices:
+	case recordType == dns.TypeSRV && len(all) > maxSRVRecordsShown:
 		return fmt.Sprintf("%d records", len(all))
-	case of == dns.TypeSRV:
+	case recordType == dns.TypeSRV:
 		return strings.Join(all, ", ")
 	}
 	return strings.Join(all, " ")
 }
 
-func found(sets []dns.RecordSet) string {
+func formatRecordSets(sets []dns.RecordSet) string {
 	var out []string
 	for _, set := range sets {
-		out = append(out, string(set.Type)+" "+values(set.Type, set.Values))
+		out = append(out, string(set.Type)+" "+formatRecordValues(set.Type, set.Values))
 	}
 	if len(out) == 0 {
 		return "no records"
@@ -223,8 +227,8 @@ func found(sets []dns.RecordSet) string {
 	return strings.Join(out, ", ")
 }
 
-// some returns the first few names and the number of the others.
-func some(names []string) string {
+// abbreviateDNSNames returns the first few names and the number of the others.
+func abbreviateDNSNames(names []string) string {
 	const shown = 5
 	out := make([]string, 0, shown)
 	for _, name := range names[:min(shown, len(names))] {
@@ -237,23 +241,23 @@ func some(names []string) string {
 	return text
 }
 
-// NameResult is the result of updating one DNS name. Error is empty on success.
-type NameResult struct {
+// DNSUpdateResult is the result of updating one DNS name. Error is empty on success.
+type DNSUpdateResult struct {
 	Server string `json:"server"`
 	Zone   string `json:"zone"`
 	Name   string `json:"name"`
 	Error  string `json:"error,omitempty"`
 }
 
-// NameResultsLines prints a line of JSON for every name, and one with the totals.
-func NameResultsLines(w io.Writer, results []NameResult) error {
+// WriteDNSUpdateJSONLines prints a line of JSON for every name, and one with the totals.
+func WriteDNSUpdateJSONLines(w io.Writer, results []DNSUpdateResult) error {
 	encoder := json.NewEncoder(w)
 	changed := 0
 	for _, r := range results {
 		line := struct {
 			FormatVersion string `json:"format_version"`
 			Type          string `json:"type"`
-			NameResult
+			DNSUpdateResult
 			Changed bool `json:"changed"`
 		}{planner.FormatVersion, "dns-name", r, r.Error == ""}
 		if r.Error == "" {
@@ -271,19 +275,19 @@ func NameResultsLines(w io.Writer, results []NameResult) error {
 	}{planner.FormatVersion, "dns-end", changed, len(results) - changed})
 }
 
-// NameResults prints the result for every name.
-func NameResults(w io.Writer, s Style, results []NameResult) {
+// WriteDNSUpdateResults prints the result for every name.
+func WriteDNSUpdateResults(w io.Writer, s Style, results []DNSUpdateResult) {
 	fmt.Fprintln(w)
 	changed := 0
 	for _, r := range results {
 		name := strings.TrimSuffix(r.Name, ".")
 		if r.Error == "" {
 			changed++
-			fmt.Fprintf(w, "  %s %s\n", s.paint(green, s.sign("✓", "ok")), name)
+			fmt.Fprintf(w, "  %s %s\n", s.colourise(ansiGreen, s.symbol("✓", "ok")), name)
 			continue
 		}
-		s.text(w, fmt.Sprintf("  %s %s: %s", s.paint(red, "!"), name, r.Error), 6)
+		s.writeWrapped(w, fmt.Sprintf("  %s %s: %s", s.colourise(ansiRed, "!"), name, r.Error), 6)
 	}
 	fmt.Fprintln(w)
-	s.text(w, fmt.Sprintf("DNS names: %d updated, %d failed.", changed, len(results)-changed), 0)
+	s.writeWrapped(w, fmt.Sprintf("DNS names: %d updated, %d failed.", changed, len(results)-changed), 0)
 }

@@ -10,42 +10,43 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
-func TestZonesLastLine(t *testing.T) {
-	blocked := ZoneChanges{Zone: "example.com.", Server: "ns:53", Obstacles: []dns.Obstacle{{Name: "a.example.com.", Why: "it is taken"}}}
+func TestDNSPlanSummaryMentionsProblems(t *testing.T) {
+	blocked := DNSZoneChanges{Zone: "example.com.", Server: "ns:53", Obstacles: []dns.Obstacle{{Name: "a.example.com.",
+		Why: "it is taken"}}}
 	create := dns.Change{Action: dns.Create, Name: "b.example.com.", Type: dns.TypeA, After: []string{"10.0.0.1"}}
-	var said strings.Builder
+	var summaries strings.Builder
 	for _, c := range []struct {
 		name string
-		zone ZoneChanges
+		zone DNSZoneChanges
 	}{
-		{"right", ZoneChanges{Zone: "example.com."}},
+		{"right", DNSZoneChanges{Zone: "example.com."}},
 		{"obstacle", blocked},
-		{"unread", ZoneChanges{Zone: "example.com.", Error: "refused"}},
-		{"ownership", ZoneChanges{Zone: "example.com.", Ownership: 2}},
-		{"change blocked", ZoneChanges{Zone: "example.com.", Changes: []dns.Change{create}, Obstacles: blocked.Obstacles}},
+		{"unread", DNSZoneChanges{Zone: "example.com.", Error: "refused"}},
+		{"ownership", DNSZoneChanges{Zone: "example.com.", Ownership: 2}},
+		{"change blocked", DNSZoneChanges{Zone: "example.com.", Changes: []dns.Change{create}, Obstacles: blocked.Obstacles}},
 	} {
 		var out strings.Builder
-		Zones(&out, Style{}, ZonesDocument{Deployment: "bank", Zones: []ZoneChanges{c.zone}})
-		fmt.Fprintf(&said, "%s: %s\n", c.name, lastLine(out.String()))
+		WriteDNSPlan(&out, Style{}, DNSPlan{Deployment: "bank", Zones: []DNSZoneChanges{c.zone}})
+		fmt.Fprintf(&summaries, "%s: %s\n", c.name, lastLine(out.String()))
 	}
-	golden.Assert(t, said.String(), "zones-last-line.golden")
+	golden.Assert(t, summaries.String(), "zones-last-line.golden")
 }
 
 // SRV records contain spaces, so they need a visible separator.
-func TestZonesTellServicesApart(t *testing.T) {
+func TestDNSPlanSeparatesSRVRecords(t *testing.T) {
 	change := dns.Change{
 		Action: dns.Create, Name: "_sql._tcp.example.com.", Type: dns.TypeSRV,
 		After: []string{"0 100 26257 a.example.com.", "0 100 26257 b.example.com."},
 	}
 	var out strings.Builder
-	Zones(&out, Style{}, ZonesDocument{Deployment: "bank", Zones: []ZoneChanges{{Zone: "example.com.", Changes: []dns.Change{change}}}})
+	WriteDNSPlan(&out, Style{}, DNSPlan{Deployment: "bank", Zones: []DNSZoneChanges{{Zone: "example.com.", Changes: []dns.Change{change}}}})
 	if want := "0 100 26257 a.example.com., 0 100 26257 b.example.com."; !strings.Contains(out.String(), want) {
 		t.Errorf("want %q:\n%s", want, out.String())
 	}
 }
 
 // Listing all records would be too wide for the table.
-func TestZonesCountServices(t *testing.T) {
+func TestDNSPlanCountsLargeSRVSets(t *testing.T) {
 	t.Parallel()
 	record := func(names string) []string {
 		var out []string
@@ -63,17 +64,17 @@ func TestZonesCountServices(t *testing.T) {
 		"0 100 26257 a.example.com.":     {Action: dns.Create, After: record("a")},
 	} {
 		c.Type = dns.TypeSRV
-		if got := becomes(Style{}, c); got != want {
+		if got := describeRecordSetChange(Style{}, c); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
-func TestZonesJSONHasNoNull(t *testing.T) {
+func TestDNSPlanJSONHasNoNull(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	d := ZonesDocument{Zones: []ZoneChanges{{Zone: "example.com.", Edited: []dns.Edit{{Name: "a.example.com."}}}}}
-	if err := ZonesJSON(&out, d); err != nil || strings.Contains(out.String(), "null") {
+	d := DNSPlan{Zones: []DNSZoneChanges{{Zone: "example.com.", Edited: []dns.ExternalEdit{{Name: "a.example.com."}}}}}
+	if err := WriteDNSPlanJSON(&out, d); err != nil || strings.Contains(out.String(), "null") {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 }

@@ -38,17 +38,17 @@ func main() {
 	case "etcd":
 		etcdmain.Main(os.Args)
 	case "kube-apiserver":
-		run(apiserver.NewAPIServerCommand())
+		runComponent(apiserver.NewAPIServerCommand())
 	case "kube-controller-manager":
-		run(controllermanager.NewControllerManagerCommand())
+		runComponent(controllermanager.NewControllerManagerCommand())
 	case "kube-scheduler":
-		run(scheduler.NewSchedulerCommand())
+		runComponent(scheduler.NewSchedulerCommand())
 	case "kubelet":
-		run(kubelet.NewKubeletCommand(context.Background()))
+		runComponent(kubelet.NewKubeletCommand(context.Background()))
 	case "kube-proxy":
-		run(proxy.NewProxyCommand())
+		runComponent(proxy.NewProxyCommand())
 	case "kubectl":
-		kubectl()
+		runKubectl()
 	default:
 		fmt.Fprintf(os.Stderr, "controlplane: called as %q; call it by the name of a component: "+
 			"etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kubelet, kube-proxy or kubectl\n", name)
@@ -56,13 +56,13 @@ func main() {
 	}
 }
 
-// run executes one of the long-running components and exits with its code.
-func run(command *cobra.Command) {
+// runComponent executes one of the long-running components and exits with its code.
+func runComponent(command *cobra.Command) {
 	os.Exit(cli.Run(command))
 }
 
-// kubectl sets the log verbosity before building the command, as kubectl's own main does.
-func kubectl() {
+// runKubectl sets the log verbosity before building the command, as kubectl's own main does.
+func runKubectl() {
 	_, _ = logs.GlogSetter(kubectlcmd.GetLogVerbosity(os.Args))
 	if err := cli.RunNoErrOutput(kubectlcmd.NewDefaultKubectlCommand()); err != nil {
 		kubectlutil.CheckErr(err)

@@ -17,11 +17,11 @@ func main() {
 		if received != syscall.SIGCHLD {
 			return
 		}
-		reap()
+		reapExitedChildren()
 	}
 }
 
-func reap() {
+func reapExitedChildren() {
 	for {
 		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
 		if err != nil || pid <= 0 {

@@ -18,11 +18,11 @@ const (
 	CoreDNS  Kind = "coredns"
 )
 
-// Updatable returns the servers that support DNS UPDATE.
-func Updatable() []Kind { return []Kind{BIND, Knot, PowerDNS} }
+// UpdatableKinds returns the servers that support DNS UPDATE.
+func UpdatableKinds() []Kind { return []Kind{BIND, Knot, PowerDNS} }
 
-// Secondaries returns the servers that can run as a secondary.
-func Secondaries() []Kind { return []Kind{BIND, Knot, NSD, CoreDNS} }
+// SecondaryKinds returns the servers that can run as a secondary.
+func SecondaryKinds() []Kind { return []Kind{BIND, Knot, NSD, CoreDNS} }
 
 // DefaultZone is used if Config.Zone is empty.
 const DefaultZone = "bank.test."

@@ -4,5 +4,5 @@ package servers
 
 import "syscall"
 
-// ownGroup starts a process in its own group.
-func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+// newProcessGroupAttr starts a process in its own group.
+func newProcessGroupAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -8,41 +8,42 @@ import (
 	"strings"
 )
 
-// powerSchema is installed by Debian's pdns-backend-sqlite3.
-const powerSchema = "/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql"
+// powerDNSSchemaPath is installed by Debian's pdns-backend-sqlite3.
+const powerDNSSchemaPath = "/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql"
 
-// fillPowerDNS creates the tables, zones, keys and permissions.
-func (s settings) fillPowerDNS(ctx context.Context) error {
-	if err := s.sql(ctx, ".read "+powerSchema+"\n"); err != nil {
+// initPowerDNSDatabase creates the tables, zones, keys and permissions.
+func (s templateData) initPowerDNSDatabase(ctx context.Context) error {
+	if err := s.execSQLite(ctx, ".read "+powerDNSSchemaPath+"\n"); err != nil {
 		return err
 	}
 	grants := ""
 	if !s.Key.IsZero() {
-		grants = fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', '%s', '%s');\n", s.keyName(), s.Key.Algorithm,
+		grants = fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', '%s', '%s');\n", s.powerDNSKeyName(),
+			s.Key.Algorithm,
 			s.Key.Secret)
 	}
 	for _, zone := range s.All() {
-		if err := s.pdnsutil(ctx, "load-zone", zone.Zone, filepath.Join(s.Dir, zone.File)); err != nil {
+		if err := s.runPdnsutil(ctx, "load-zone", zone.Zone, filepath.Join(s.Dir, zone.File)); err != nil {
 			return err
 		}
 		if s.Signed {
-			if err := s.pdnsutil(ctx, "secure-zone", zone.Zone); err != nil {
+			if err := s.runPdnsutil(ctx, "secure-zone", zone.Zone); err != nil {
 				return err
 			}
 		}
-		grants += s.grants(zone.Zone)
+		grants += s.zoneMetadataSQL(zone.Zone)
 	}
-	return s.sql(ctx, grants)
+	return s.execSQLite(ctx, grants)
 }
 
-// keyName returns the key name without its trailing dot.
-func (s settings) keyName() string { return strings.TrimSuffix(s.Key.Name, ".") }
+// powerDNSKeyName returns the key name without its trailing dot.
+func (s templateData) powerDNSKeyName() string { return strings.TrimSuffix(s.Key.Name, ".") }
 
-// grants replaces pdnsutil, which needs one process per setting and exposes a key's secret on its command line.
-func (s settings) grants(zone string) string {
-	metadata := [][2]string{{"TSIG-ALLOW-DNSUPDATE", s.keyName()}}
+// zoneMetadataSQL replaces pdnsutil, which needs one process per setting and exposes a key's secret on its command line.
+func (s templateData) zoneMetadataSQL(zone string) string {
+	metadata := [][2]string{{"TSIG-ALLOW-DNSUPDATE", s.powerDNSKeyName()}}
 	if !s.NoTransfer {
-		metadata = append(metadata, [2]string{"TSIG-ALLOW-AXFR", s.keyName()})
+		metadata = append(metadata, [2]string{"TSIG-ALLOW-AXFR", s.powerDNSKeyName()})
 	}
 	var sql strings.Builder
 	for _, to := range s.NotifyTo {
@@ -56,7 +57,7 @@ func (s settings) grants(zone string) string {
 	return sql.String()
 }
 
-func (s settings) sql(ctx context.Context, statements string) error {
+func (s templateData) execSQLite(ctx context.Context, statements string) error {
 	cmd := exec.CommandContext(ctx, "sqlite3", "-bail", filepath.Join(s.Dir, "db"))
 	cmd.Stdin = strings.NewReader("PRAGMA synchronous = OFF;\n" + statements)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -65,7 +66,7 @@ func (s settings) sql(ctx context.Context, statements string) error {
 	return nil
 }
 
-func (s settings) pdnsutil(ctx context.Context, args ...string) error {
+func (s templateData) runPdnsutil(ctx context.Context, args ...string) error {
 	cmd := exec.CommandContext(ctx, "pdnsutil", append([]string{"--config-dir=" + s.Dir}, args...)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("pdnsutil %s: %w: %s", args[0], err, out)

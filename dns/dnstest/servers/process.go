@@ -18,8 +18,8 @@ const (
 
 func (s *Server) logPath() string { return filepath.Join(s.Dir, "server.log") }
 
-// begin does not wait for the server to be ready.
-func (s *Server) begin() error {
+// startProcess does not wait for the server to be ready.
+func (s *Server) startProcess() error {
 	if s.cmd != nil {
 		return fmt.Errorf("%s runs already", s.Kind)
 	}
@@ -29,7 +29,7 @@ func (s *Server) begin() error {
 	}
 	defer func() { _ = log.Close() }() // the child has its own descriptor
 	cmd := exec.Command(s.argv[0], s.argv[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = s.Dir, log, log, ownGroup()
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = s.Dir, log, log, newProcessGroupAttr()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("starting %s: %w", s.Kind, err)
 	}
@@ -42,13 +42,13 @@ func (s *Server) begin() error {
 	return nil
 }
 
-// signal signals the server or its whole process group.
-func (s *Server) signal(sig syscall.Signal, all bool) error {
+// sendSignal signals the server or its whole process group.
+func (s *Server) sendSignal(sig syscall.Signal, wholeGroup bool) error {
 	if s.cmd == nil {
 		return fmt.Errorf("%s does not run", s.Kind)
 	}
 	pid := s.cmd.Process.Pid
-	if all {
+	if wholeGroup {
 		pid = -pid
 	}
 	if err := syscall.Kill(pid, sig); err != nil && !errors.Is(err, syscall.ESRCH) {
@@ -58,29 +58,29 @@ func (s *Server) signal(sig syscall.Signal, all bool) error {
 }
 
 // Stop sends SIGTERM and waits for the server to exit.
-func (s *Server) Stop() error { return s.end(false) }
+func (s *Server) Stop() error { return s.terminate(false) }
 
 // Kill9 sends SIGKILL to simulate a crash.
-func (s *Server) Kill9() error { return s.end(true) }
+func (s *Server) Kill9() error { return s.terminate(true) }
 
-// end sends SIGTERM to the server, or SIGKILL to its process group, and waits for it to exit.
-func (s *Server) end(kill bool) error {
-	asked := syscall.SIGTERM
+// terminate sends SIGTERM to the server, or SIGKILL to its process group, and waits for it to exit.
+func (s *Server) terminate(kill bool) error {
+	sig := syscall.SIGTERM
 	if kill {
-		asked = syscall.SIGKILL
+		sig = syscall.SIGKILL
 	}
-	if err := s.signal(asked, kill); err != nil {
+	if err := s.sendSignal(sig, kill); err != nil {
 		return err
 	}
 	select {
 	case <-s.done:
 	case <-time.After(stopTimeout):
-		_ = s.signal(syscall.SIGKILL, true)
+		_ = s.sendSignal(syscall.SIGKILL, true)
 		<-s.done
 		s.cmd = nil
-		return fmt.Errorf("%s did not end within %v of %v, and was killed", s.Kind, stopTimeout, asked)
+		return fmt.Errorf("%s did not end within %v of %v, and was killed", s.Kind, stopTimeout, sig)
 	}
-	_ = s.signal(syscall.SIGKILL, true) // kill remaining children
+	_ = s.sendSignal(syscall.SIGKILL, true) // kill remaining children
 	s.cmd = nil
 	return nil
 }
@@ -93,7 +93,7 @@ func (s *Server) Log(n int) string {
 	}
 	lines := strings.Split(strings.TrimRight(string(text), "\n"), "\n")
 	out := strings.Join(lines[max(0, len(lines)-n):], "\n")
-	for _, k := range s.settings.Keys() {
+	for _, k := range s.templateData.Keys() {
 		if k.Secret != "" {
 			out = strings.ReplaceAll(out, k.Secret, "(secret)")
 		}

@@ -9,20 +9,20 @@ import (
 	mdns "github.com/miekg/dns"
 )
 
-// ready waits until the server returns the SOA of each zone, signed if configured. For a resolver, any response is enough.
-func (s *Server) ready(ctx context.Context) error {
+// waitUntilReady waits until the server returns the SOA of each zone, signed if configured. For a resolver, any response is enough.
+func (s *Server) waitUntilReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for _, zone := range s.Config.Zones() {
-		if err := s.await(ctx, func() error { return s.answers(ctx, zone) }); err != nil {
+		if err := s.pollUntil(ctx, func() error { return s.checkServesZone(ctx, zone) }); err != nil {
 			return fmt.Errorf("%s at %s does not answer for %s: %w", s.Kind, s.Address, zone, err)
 		}
 	}
 	return nil
 }
 
-// await checks a condition every 10 ms. If the server exits or the context is done first, it returns the condition's last error.
-func (s *Server) await(ctx context.Context, condition func() error) error {
+// pollUntil checks a condition every 10 ms. If the server exits or the context is done first, it returns the condition's last error.
+func (s *Server) pollUntil(ctx context.Context, condition func() error) error {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -40,9 +40,9 @@ func (s *Server) await(ctx context.Context, condition func() error) error {
 	}
 }
 
-func (s *Server) answers(ctx context.Context, zone string) error {
-	reply, err := s.ask(ctx, zone, mdns.TypeSOA)
-	if err != nil || s.settings.Resolver || s.settings.noWait {
+func (s *Server) checkServesZone(ctx context.Context, zone string) error {
+	reply, err := s.sendQuery(ctx, zone, mdns.TypeSOA)
+	if err != nil || s.templateData.Resolver || s.templateData.noWait {
 		return err
 	}
 	if reply.Rcode != mdns.RcodeSuccess || !reply.Authoritative && s.Kind != CoreDNS || len(reply.Answer) == 0 {
@@ -54,8 +54,8 @@ func (s *Server) answers(ctx context.Context, zone string) error {
 	return nil
 }
 
-// ask sends one UDP query, signed if the key selects a view.
-func (s *Server) ask(ctx context.Context, name string, kind uint16) (*mdns.Msg, error) {
+// sendQuery sends one UDP query, signed if the key selects a view.
+func (s *Server) sendQuery(ctx context.Context, name string, kind uint16) (*mdns.Msg, error) {
 	query := new(mdns.Msg)
 	query.SetQuestion(name, kind)
 	query.SetEdns0(1232, s.Config.Signed)
@@ -71,7 +71,7 @@ func (s *Server) ask(ctx context.Context, name string, kind uint16) (*mdns.Msg, 
 
 // Serial queries the zone's SOA serial.
 func (s *Server) Serial(ctx context.Context) (uint32, error) {
-	reply, err := s.ask(ctx, s.Config.Zone, mdns.TypeSOA)
+	reply, err := s.sendQuery(ctx, s.Config.Zone, mdns.TypeSOA)
 	if err != nil {
 		return 0, err
 	}

@@ -12,10 +12,10 @@ import (
 )
 
 //go:embed configs
-var configs embed.FS
+var configTemplates embed.FS
 
-// settings is the input of the templates in configs/, which refer to its exported fields and methods by name.
-type settings struct {
+// templateData is the input of the templates in configs/, which refer to its exported fields and methods by name.
+type templateData struct {
 	Config
 	netip.AddrPort // listen address
 	Dir            string
@@ -32,12 +32,12 @@ type settings struct {
 }
 
 // Keys returns the TSIG keys that the server needs.
-func (s settings) Keys() []TSIGKey {
+func (s templateData) Keys() []TSIGKey {
 	return slices.DeleteFunc([]TSIGKey{s.Key, s.Outside}, TSIGKey.IsZero)
 }
 
 // Own returns the text of Config.Statements.
-func (s settings) Own() string {
+func (s templateData) Own() string {
 	if s.Statements == nil {
 		return ""
 	}
@@ -45,7 +45,7 @@ func (s settings) Own() string {
 }
 
 // KeyOr returns the key's name, or none if there is no key.
-func (s settings) KeyOr(none string) string {
+func (s templateData) KeyOr(none string) string {
 	if s.Key.IsZero() {
 		return none
 	}
@@ -53,11 +53,11 @@ func (s settings) KeyOr(none string) string {
 }
 
 // All returns one copy per zone, or nil for a resolver.
-func (s settings) All() []settings {
+func (s templateData) All() []templateData {
 	if s.Resolver {
 		return nil
 	}
-	var all []settings
+	var all []templateData
 	for i, zone := range s.Zones() {
 		one := s
 		one.Zone, one.File = zone, fmt.Sprintf("zone%d", i)
@@ -70,15 +70,15 @@ func (s settings) All() []settings {
 }
 
 // PerView returns one copy per view.
-func (s settings) PerView() []settings {
+func (s templateData) PerView() []templateData {
 	outside := s
 	outside.Key = s.Outside
-	return []settings{s, outside}
+	return []templateData{s, outside}
 }
 
-// write writes the configuration and a primary's zone files with mode 0600, because they include keys.
-func (s settings) write(kind Kind) error {
-	all, err := template.ParseFS(configs, "configs/"+string(kind)+".conf")
+// writeConfigFiles writes the configuration and a primary's zone files with mode 0600, because they include keys.
+func (s templateData) writeConfigFiles(kind Kind) error {
+	all, err := template.ParseFS(configTemplates, "configs/"+string(kind)+".conf")
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (s settings) write(kind Kind) error {
 	if err := all.Execute(&text, s); err != nil {
 		return fmt.Errorf("configuration of %s: %w", kind, err)
 	}
-	files := map[string]string{configName(kind): text.String()}
+	files := map[string]string{configFileName(kind): text.String()}
 	if !s.Key.IsZero() {
 		files["tsig.key"], files["tsig.conf"] = s.Key.BIND(), s.Key.Knot()
 	}
@@ -110,8 +110,8 @@ func (s settings) write(kind Kind) error {
 	return nil
 }
 
-// configName is fixed for PowerDNS: pdns_server accepts no other name.
-func configName(kind Kind) string {
+// configFileName is fixed for PowerDNS: pdns_server accepts no other name.
+func configFileName(kind Kind) string {
 	if kind == PowerDNS {
 		return "pdns.conf"
 	}

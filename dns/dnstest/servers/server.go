@@ -22,16 +22,16 @@ type Server struct {
 
 	KnotKeyFile string
 
-	settings settings
-	argv     []string
-	cmd      *exec.Cmd     // nil if not running
-	done     chan struct{} // closed when cmd exits
+	templateData templateData
+	argv         []string
+	cmd          *exec.Cmd     // nil if not running
+	done         chan struct{} // closed when cmd exits
 }
 
 // Launch starts a primary in dir and waits until it serves its zones. Stop it with Stop or Kill9. Tests use Start instead.
 func Launch(ctx context.Context, dir string, kind Kind, cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
-	s := settings{Config: cfg}
+	s := templateData{Config: cfg}
 	for _, to := range cfg.NotifyTo {
 		a, err := netip.ParseAddrPort(to)
 		if err != nil {
@@ -42,7 +42,7 @@ func Launch(ctx context.Context, dir string, kind Kind, cfg Config) (*Server, er
 	return launch(ctx, dir, kind, s)
 }
 
-func launch(ctx context.Context, dir string, kind Kind, s settings) (*Server, error) {
+func launch(ctx context.Context, dir string, kind Kind, s templateData) (*Server, error) {
 	host := "127.0.0.1"
 	if s.IPv6 {
 		host = "::1"
@@ -59,14 +59,14 @@ func launch(ctx context.Context, dir string, kind Kind, s settings) (*Server, er
 		return nil, err
 	}
 	server := &Server{
-		Kind: kind, Address: s.AddrPort.String(), Dir: dir, Config: s.Config, settings: s, argv: argv,
+		Kind: kind, Address: s.AddrPort.String(), Dir: dir, Config: s.Config, templateData: s, argv: argv,
 		KeyFile: filepath.Join(dir, "tsig.key"), KnotKeyFile: filepath.Join(dir, "tsig.conf"),
 	}
-	if err := s.write(kind); err != nil {
+	if err := s.writeConfigFiles(kind); err != nil {
 		return nil, err
 	}
 	if kind == PowerDNS {
-		if err := s.fillPowerDNS(ctx); err != nil {
+		if err := s.initPowerDNSDatabase(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -75,14 +75,14 @@ func launch(ctx context.Context, dir string, kind Kind, s settings) (*Server, er
 
 // commandLine returns the command that runs a server in the foreground.
 func commandLine(kind Kind, dir string, workers int) ([]string, error) {
-	config, n := filepath.Join(dir, configName(kind)), strconv.Itoa(workers)
+	config, n := filepath.Join(dir, configFileName(kind)), strconv.Itoa(workers)
 	argv, ok := map[Kind][]string{
 		BIND:     {"named", "-g", "-n", n, "-U", n, "-c", config},
 		Knot:     {"knotd", "-c", config},
 		PowerDNS: {"pdns_server", "--config-dir=" + dir},
 		NSD:      {"nsd", "-d", "-c", config},
 		Unbound:  {"unbound", "-d", "-c", config},
-		CoreDNS:  {os.Getenv(CoreDNSVariable), "-conf", config},
+		CoreDNS:  {os.Getenv(CoreDNSEnvVar), "-conf", config},
 	}[kind]
 	if !ok {
 		return nil, fmt.Errorf("name server %q is not known", kind)
@@ -92,7 +92,7 @@ func commandLine(kind Kind, dir string, workers int) ([]string, error) {
 		path, err = exec.LookPath("/usr/sbin/" + argv[0]) // Debian's location, which is not in every user's PATH
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is not installed (.ci/packages names; %s for CoreDNS): %w", kind, CoreDNSVariable, err)
+		return nil, fmt.Errorf("%s is not installed (.ci/packages names; %s for CoreDNS): %w", kind, CoreDNSEnvVar, err)
 	}
 	argv[0] = path
 	return argv, nil
@@ -101,10 +101,10 @@ func commandLine(kind Kind, dir string, workers int) ([]string, error) {
 // Start restarts a stopped server with the same port and directory, and waits until it is ready. It kills a server that does not become
 // ready.
 func (s *Server) Start(ctx context.Context) error {
-	if err := s.begin(); err != nil {
+	if err := s.startProcess(); err != nil {
 		return err
 	}
-	if err := s.ready(ctx); err != nil {
+	if err := s.waitUntilReady(ctx); err != nil {
 		return errors.Join(fmt.Errorf("%w; its log:\n%s", err, s.Log(40)), s.Kill9())
 	}
 	return nil
@@ -118,5 +118,5 @@ func (s *Server) Reload() error {
 	if s.Kind == PowerDNS || s.Kind == CoreDNS {
 		return fmt.Errorf("%s does not reload on SIGHUP", s.Kind)
 	}
-	return s.signal(syscall.SIGHUP, false)
+	return s.sendSignal(syscall.SIGHUP, false)
 }

@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/dns/dnstest/servers"
 )
 
-func tool(t *testing.T, address, input, name string, args ...string) (string, error) {
+func runDNSTool(t *testing.T, address, input, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -31,54 +31,55 @@ func tool(t *testing.T, address, input, name string, args ...string) (string, er
 	return string(out), err
 }
 
-func dig(t *testing.T, address string, args ...string) string {
+func mustDig(t *testing.T, address string, args ...string) string {
 	t.Helper()
-	out, err := tool(t, address, "", "dig", args...)
+	out, err := runDNSTool(t, address, "", "dig", args...)
 	if err != nil {
 		t.Fatalf("dig %v: %v: %s", args, err, out)
 	}
 	return strings.TrimSpace(out)
 }
 
-const addAPI = "zone bank.test\nupdate add api.bank.test 60 A 192.0.2.1\n"
+const addAPIRecordScript = "zone bank.test\nupdate add api.bank.test 60 A 192.0.2.1\n"
 
-func TestPrimaryTakesUpdatesOfTheKeysHolderAlone(t *testing.T) {
+func TestPrimaryRequiresTSIGKey(t *testing.T) {
 	for _, cfg := range []servers.Config{{}, {IPv6: true}, {Signed: true}, {Algorithm: "hmac-sha512"}} {
 		name := fmt.Sprintf("IPv6=%v,signed=%v%s", cfg.IPv6, cfg.Signed, cfg.Algorithm)
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			servers.Each(t, cfg, updates)
+			servers.ForEachKind(t, cfg, assertKeyRequired)
 		})
 	}
 }
 
-func updates(t *testing.T, p *servers.Primary) {
-	if out, err := tool(t, p.Address, addAPI, "nsupdate"); err == nil {
+func assertKeyRequired(t *testing.T, p *servers.Primary) {
+	if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate"); err == nil {
 		t.Errorf("an unsigned update was accepted: %s", out)
 	}
-	if got := dig(t, p.Address, "+short", "api.bank.test", "A"); got != "" {
+	if got := mustDig(t, p.Address, "+short", "api.bank.test", "A"); got != "" {
 		t.Errorf("api is %q before it was created", got)
 	}
-	if out, err := tool(t, p.Address, addAPI, "nsupdate", "-k", p.KeyFile); err != nil {
+	if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate", "-k", p.KeyFile); err != nil {
 		t.Errorf("nsupdate with the key: %v: %s", err, out)
 	}
-	if got := dig(t, p.Address, "+short", "api.bank.test", "A"); got != "192.0.2.1" {
+	if got := mustDig(t, p.Address, "+short", "api.bank.test", "A"); got != "192.0.2.1" {
 		t.Errorf("api is %q after the update", got)
 	}
-	if got := dig(t, p.Address, "-k", p.KeyFile, "bank.test", "AXFR"); !strings.Contains(got, "api.bank.test.\t\t60\tIN\tA\t192.0.2.1") {
+	if got := mustDig(t, p.Address, "-k", p.KeyFile, "bank.test", "AXFR"); !strings.Contains(got,
+		"api.bank.test.\t\t60\tIN\tA\t192.0.2.1") {
 		t.Errorf("the transfer with the key says %s", got)
 	}
-	if got := dig(t, p.Address, "bank.test", "AXFR"); strings.Contains(got, "192.0.2.1") {
+	if got := mustDig(t, p.Address, "bank.test", "AXFR"); strings.Contains(got, "192.0.2.1") {
 		t.Errorf("an unsigned transfer was allowed: %s", got)
 	}
-	if got := dig(t, p.Address, "+dnssec", "api.bank.test", "A"); strings.Contains(got, "RRSIG") != p.Config.Signed {
+	if got := mustDig(t, p.Address, "+dnssec", "api.bank.test", "A"); strings.Contains(got, "RRSIG") != p.Config.Signed {
 		t.Errorf("signed is %v, and the answer: %s", p.Config.Signed, got)
 	}
 }
 
-func TestPrimaryComesBackWithItsZone(t *testing.T) {
-	servers.Each(t, servers.Config{}, func(t *testing.T, p *servers.Primary) {
-		if out, err := tool(t, p.Address, addAPI, "nsupdate", "-k", p.KeyFile); err != nil {
+func TestPrimaryKeepsUpdatesAcrossRestarts(t *testing.T) {
+	servers.ForEachKind(t, servers.Config{}, func(t *testing.T, p *servers.Primary) {
+		if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate", "-k", p.KeyFile); err != nil {
 			t.Fatalf("nsupdate: %v: %s", err, out)
 		}
 		before, err := p.Serial(t.Context())
@@ -90,7 +91,7 @@ func TestPrimaryComesBackWithItsZone(t *testing.T) {
 			"killed":    func() { p.Kill9(t); p.Start(t) },
 		} {
 			again()
-			if got := dig(t, p.Address, "+short", "api.bank.test", "A"); got != "192.0.2.1" {
+			if got := mustDig(t, p.Address, "+short", "api.bank.test", "A"); got != "192.0.2.1" {
 				t.Errorf("%s: api is %q", what, got)
 			}
 			if after, err := p.Serial(t.Context()); err != nil || after != before {
@@ -100,90 +101,90 @@ func TestPrimaryComesBackWithItsZone(t *testing.T) {
 	})
 }
 
-func TestOptionsOfAPrimary(t *testing.T) {
+func TestPrimaryConfigOptions(t *testing.T) {
 	cfg := servers.Config{
 		Records: []string{"api 60 A 192.0.2.1", "*.wild 60 A 192.0.2.2"}, Reverse: []string{"2.0.192.in-addr.arpa."}, NoTransfer: true,
 		Serial: 4294967295,
 	}
-	servers.Each(t, cfg, func(t *testing.T, p *servers.Primary) {
-		if got := dig(t, p.Address, "+short", "a.wild.bank.test"); got != "192.0.2.2" {
+	servers.ForEachKind(t, cfg, func(t *testing.T, p *servers.Primary) {
+		if got := mustDig(t, p.Address, "+short", "a.wild.bank.test"); got != "192.0.2.2" {
 			t.Errorf("a name below the wildcard is %q", got)
 		}
-		if got := dig(t, p.Address, "-k", p.KeyFile, "bank.test", "AXFR"); strings.Contains(got, "192.0.2.1") {
+		if got := mustDig(t, p.Address, "-k", p.KeyFile, "bank.test", "AXFR"); strings.Contains(got, "192.0.2.1") {
 			t.Errorf("a transfer succeeded although transfers are disabled: %s", got)
 		}
 		if serial, err := p.Serial(t.Context()); serial != 4294967295 {
 			t.Errorf("the serial is %d, %v", serial, err)
 		}
 		pointer := "zone 2.0.192.in-addr.arpa\nupdate add 1.2.0.192.in-addr.arpa 60 PTR api.bank.test.\n"
-		if out, err := tool(t, p.Address, pointer, "nsupdate", "-k", p.KeyFile); err != nil {
+		if out, err := runDNSTool(t, p.Address, pointer, "nsupdate", "-k", p.KeyFile); err != nil {
 			t.Errorf("nsupdate of the reverse zone: %v: %s", err, out)
 		}
-		if got := dig(t, p.Address, "+short", "-x", "192.0.2.1"); got != "api.bank.test." {
+		if got := mustDig(t, p.Address, "+short", "-x", "192.0.2.1"); got != "api.bank.test." {
 			t.Errorf("the reverse name is %q", got)
 		}
 	})
 }
 
-func TestViewsAreToldApartByKey(t *testing.T) {
-	servers.Each(t, servers.Config{Views: true}, func(t *testing.T, p *servers.Primary) {
-		if out, err := tool(t, p.Address, addAPI, "nsupdate", "-k", p.KeyFile); err != nil {
+func TestKeySelectsView(t *testing.T) {
+	servers.ForEachKind(t, servers.Config{Views: true}, func(t *testing.T, p *servers.Primary) {
+		if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate", "-k", p.KeyFile); err != nil {
 			t.Fatalf("nsupdate: %v: %s", err, out)
 		}
-		if got := dig(t, p.Address, "-k", p.KeyFile, "api.bank.test", "+short"); got != "192.0.2.1" {
+		if got := mustDig(t, p.Address, "-k", p.KeyFile, "api.bank.test", "+short"); got != "192.0.2.1" {
 			t.Errorf("inside, api is %q", got)
 		}
-		if got := dig(t, p.Address, "-k", p.Dir+"/outside.key", "api.bank.test", "+short"); got != "" {
+		if got := mustDig(t, p.Address, "-k", p.Dir+"/outside.key", "api.bank.test", "+short"); got != "" {
 			t.Errorf("outside, api is %q", got)
 		}
 	}, servers.BIND)
 }
 
-func TestSecondaryFollows(t *testing.T) {
-	servers.Needed(t)
-	for _, kind := range append(servers.Secondaries(), servers.Unbound) {
+func TestSecondaryReceivesUpdates(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
+	for _, kind := range append(servers.SecondaryKinds(), servers.Unbound) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			follows(t, kind)
+			assertSecondaryReceivesUpdate(t, kind)
 		})
 	}
 }
 
-func follows(t *testing.T, kind servers.Kind) {
+func assertSecondaryReceivesUpdate(t *testing.T, kind servers.Kind) {
 	at := servers.FreeAddress(t)
 	key, signs := servers.NewKey("quorate.", "hmac-sha256"), kind != servers.CoreDNS && kind != servers.Unbound
 	primary := servers.Start(t, servers.Knot, servers.Config{Key: key, AnyReader: !signs, NotifyTo: []string{at}})
-	following := servers.Following{Address: at}
+	following := servers.DownstreamConfig{Address: at}
 	if signs {
 		following.Key = key
 	}
-	secondary := servers.Secondary(t, kind, primary.Address, primary.Zone, following)
-	if out, err := tool(t, primary.Address, addAPI, "nsupdate", "-k", primary.KeyFile); err != nil {
+	secondary := servers.StartSecondary(t, kind, primary.Address, primary.Zone, following)
+	if out, err := runDNSTool(t, primary.Address, addAPIRecordScript, "nsupdate", "-k", primary.KeyFile); err != nil {
 		t.Fatalf("nsupdate: %v: %s", err, out)
 	}
 	deadline := time.Now().Add(25 * time.Second) // NOTIFY is immediate; the SOA refresh interval is 15 s
-	for dig(t, secondary.Address, "+short", "api.bank.test") != "192.0.2.1" {
+	for mustDig(t, secondary.Address, "+short", "api.bank.test") != "192.0.2.1" {
 		if time.Now().After(deadline) {
 			t.Fatal("the secondary does not have the change")
 		}
 	}
 }
 
-func TestResolverAsksTheAuthority(t *testing.T) {
-	servers.Needed(t)
+func TestResolverQueriesAuthoritativeServer(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
 	primary := servers.Start(t, servers.NSD, servers.Config{Records: []string{"api 60 A 192.0.2.1"}})
 	for name, kind := range map[string]servers.Kind{"stub": servers.Unbound, "forward": servers.Unbound, "coredns": servers.CoreDNS} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := servers.Resolver(t, kind, primary.Address, primary.Zone, servers.Following{Forward: name == "forward"})
-			if got := dig(t, r.Address, "+short", "api.bank.test"); got != "192.0.2.1" {
+			r := servers.StartResolver(t, kind, primary.Address, primary.Zone, servers.DownstreamConfig{Forward: name == "forward"})
+			if got := mustDig(t, r.Address, "+short", "api.bank.test"); got != "192.0.2.1" {
 				t.Errorf("api is %q", got)
 			}
 		})
 	}
 }
 
-func TestKeysShowNoSecret(t *testing.T) {
+func TestPrintingKeyHidesSecret(t *testing.T) {
 	key := servers.NewKey("quorate.", "hmac-sha256")
 	for _, format := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
 		if got := fmt.Sprintf(format, key); strings.Contains(got, key.Secret) {
@@ -192,8 +193,8 @@ func TestKeysShowNoSecret(t *testing.T) {
 	}
 }
 
-func TestLinesOfAProductsOwn(t *testing.T) {
-	servers.Needed(t)
+func TestExtraConfigLines(t *testing.T) {
+	servers.SkipUnlessEnabled(t)
 	for kind, line := range map[servers.Kind]string{
 		servers.BIND: `server-id "mine";`, servers.Knot: `nsid: "mine"`, servers.PowerDNS: "server-id=mine",
 		servers.NSD: `nsid: "ascii_mine"`,
@@ -201,7 +202,7 @@ func TestLinesOfAProductsOwn(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			p := servers.Start(t, kind, servers.Config{Extra: []string{line}, Workers: 2})
-			if got := dig(t, p.Address, "+nsid", "bank.test", "SOA"); !strings.Contains(got, `("mine")`) {
+			if got := mustDig(t, p.Address, "+nsid", "bank.test", "SOA"); !strings.Contains(got, `("mine")`) {
 				t.Errorf("the server does not know its line %s: %s", line, got)
 			}
 		})

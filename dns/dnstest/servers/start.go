@@ -10,15 +10,15 @@ import (
 
 // The environment variables that enable these tests.
 const (
-	Variable        = "QUORATE_NAMESERVERS" // 1 if the DNS servers are installed
-	CoreDNSVariable = "QUORATE_COREDNS"     // path of the binary
+	EnableEnvVar  = "QUORATE_NAMESERVERS" // 1 if the DNS servers are installed
+	CoreDNSEnvVar = "QUORATE_COREDNS"     // path of the binary
 )
 
-// Needed skips the test unless real DNS servers are enabled.
-func Needed(t testing.TB) {
+// SkipUnlessEnabled skips the test unless real DNS servers are enabled.
+func SkipUnlessEnabled(t testing.TB) {
 	t.Helper()
-	if os.Getenv(Variable) != "1" {
-		t.Skipf("real name servers: set %s=1 where they are installed (.ci/packages names)", Variable)
+	if os.Getenv(EnableEnvVar) != "1" {
+		t.Skipf("real name servers: set %s=1 where they are installed (.ci/packages names)", EnableEnvVar)
 	}
 }
 
@@ -32,15 +32,15 @@ type Primary struct {
 // Start runs a primary for a test and waits until it is ready.
 func Start(t testing.TB, kind Kind, cfg Config) *Primary {
 	t.Helper()
-	return start(t, func(ctx context.Context, dir string) (*Server, error) { return Launch(ctx, dir, kind, cfg) })
+	return startForTest(t, func(ctx context.Context, dir string) (*Server, error) { return Launch(ctx, dir, kind, cfg) })
 }
 
-// Each runs a test in parallel against a primary of each kind, by default those that support DNS UPDATE.
-func Each(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Kind) {
+// ForEachKind runs a test in parallel against a primary of each kind, by default those that support DNS UPDATE.
+func ForEachKind(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Kind) {
 	t.Helper()
-	Needed(t)
+	SkipUnlessEnabled(t)
 	if len(kinds) == 0 {
-		kinds = Updatable()
+		kinds = UpdatableKinds()
 	}
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {
@@ -50,9 +50,9 @@ func Each(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Ki
 	}
 }
 
-func start(t testing.TB, launch func(context.Context, string) (*Server, error)) *Primary {
+func startForTest(t testing.TB, launch func(context.Context, string) (*Server, error)) *Primary {
 	t.Helper()
-	Needed(t)
+	SkipUnlessEnabled(t)
 	// The path of t.TempDir can be too long for the servers' Unix sockets (108 bytes).
 	dir, err := os.MkdirTemp("", "names-") //nolint:usetesting // see above
 	if err != nil {
@@ -64,11 +64,11 @@ func start(t testing.TB, launch func(context.Context, string) (*Server, error)) 
 		t.Fatal(err)
 	}
 	p := &Primary{Server: server, Zone: server.Config.Zone, Key: server.Config.Key}
-	t.Cleanup(func() { p.end(t) })
+	t.Cleanup(func() { p.cleanup(t) })
 	return p
 }
 
-func (p *Primary) end(t testing.TB) {
+func (p *Primary) cleanup(t testing.TB) {
 	if p.Running() {
 		if err := p.Server.Kill9(); err != nil {
 			t.Error(err)
@@ -80,13 +80,13 @@ func (p *Primary) end(t testing.TB) {
 }
 
 // Stop sends SIGTERM and waits for the server to exit.
-func (p *Primary) Stop(t testing.TB) { check(t, p.Server.Stop()) }
+func (p *Primary) Stop(t testing.TB) { mustSucceed(t, p.Server.Stop()) }
 
 // Kill9 sends SIGKILL to simulate a crash.
-func (p *Primary) Kill9(t testing.TB) { check(t, p.Server.Kill9()) }
+func (p *Primary) Kill9(t testing.TB) { mustSucceed(t, p.Server.Kill9()) }
 
 // Start restarts a stopped server and waits until it is ready.
-func (p *Primary) Start(t testing.TB) { check(t, p.Server.Start(t.Context())) }
+func (p *Primary) Start(t testing.TB) { mustSucceed(t, p.Server.Start(t.Context())) }
 
 // Restart calls Stop and Start.
 func (p *Primary) Restart(t testing.TB) {
@@ -95,17 +95,17 @@ func (p *Primary) Restart(t testing.TB) {
 }
 
 // Reload makes the server reload its files.
-func (p *Primary) Reload(t testing.TB) { check(t, p.Server.Reload()) }
+func (p *Primary) Reload(t testing.TB) { mustSucceed(t, p.Server.Reload()) }
 
-func check(t testing.TB, err error) {
+func mustSucceed(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Following configures a secondary or a resolver.
-type Following struct {
+// DownstreamConfig configures a secondary or a resolver.
+type DownstreamConfig struct {
 	Key     TSIGKey  // optional
 	Address string   // listen host:port, if the primary must know it in advance (see FreeAddress); optional
 	IPv6    bool     // listen on ::1
@@ -120,35 +120,35 @@ type Following struct {
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	a, err := freeAddress("127.0.0.1")
-	check(t, err)
+	mustSucceed(t, err)
 	return a.String()
 }
 
-// Secondary runs a secondary that transfers the zone from primary, and waits until it serves the zone.
-func Secondary(t testing.TB, kind Kind, primary, zone string, f Following) *Primary {
+// StartSecondary runs a secondary that transfers the zone from primary, and waits until it serves the zone.
+func StartSecondary(t testing.TB, kind Kind, primary, zone string, f DownstreamConfig) *Primary {
 	t.Helper()
-	return follow(t, kind, primary, zone, f, settings{Secondary: true})
+	return startDownstream(t, kind, primary, zone, f, templateData{Secondary: true})
 }
 
-// Resolver runs Unbound or CoreDNS as a resolver that sends the zone's queries to authority.
-func Resolver(t testing.TB, kind Kind, authority, zone string, f Following) *Primary {
+// StartResolver runs Unbound or CoreDNS as a resolver that sends the zone's queries to authority.
+func StartResolver(t testing.TB, kind Kind, authority, zone string, f DownstreamConfig) *Primary {
 	t.Helper()
 	if kind != Unbound && kind != CoreDNS {
 		t.Fatalf("%s is run as no resolver here", kind)
 	}
-	return follow(t, kind, authority, zone, f, settings{Resolver: true})
+	return startDownstream(t, kind, authority, zone, f, templateData{Resolver: true})
 }
 
-func follow(t testing.TB, kind Kind, from, zone string, f Following, s settings) *Primary {
+func startDownstream(t testing.TB, kind Kind, from, zone string, f DownstreamConfig, s templateData) *Primary {
 	t.Helper()
-	Needed(t)
+	SkipUnlessEnabled(t)
 	var err, err2 error
 	s.From, err = netip.ParseAddrPort(from)
 	if f.Address != "" {
 		s.AddrPort, err2 = netip.ParseAddrPort(f.Address)
 	}
-	check(t, errors.Join(err, err2))
+	mustSucceed(t, errors.Join(err, err2))
 	s.Config = Config{Zone: zone, Key: f.Key, IPv6: f.IPv6, Extra: f.Extra}
 	s.Forward, s.Cache, s.OverUDP, s.noWait = f.Forward, f.Cache, f.OverUDP, f.NoWait
-	return start(t, func(ctx context.Context, dir string) (*Server, error) { return launch(ctx, dir, kind, s) })
+	return startForTest(t, func(ctx context.Context, dir string) (*Server, error) { return launch(ctx, dir, kind, s) })
 }

@@ -32,7 +32,7 @@ func main() {
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, os.Args[1])
+	err := runControllers(ctx, os.Args[1])
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "certmanager:", err)
@@ -40,8 +40,8 @@ func main() {
 	}
 }
 
-// run runs all imported controllers until ctx is cancelled.
-func run(ctx context.Context, kubeconfig string) error {
+// runControllers runs all imported controllers until ctx is cancelled.
+func runControllers(ctx context.Context, kubeconfig string) error {
 	factory, err := controller.NewContextFactory(ctx, controller.ContextOptions{
 		Kubeconfig: kubeconfig, KubernetesAPIQPS: 100, KubernetesAPIBurst: 200,
 		CertificateOptions: controller.CertificateOptions{
@@ -57,11 +57,11 @@ func run(ctx context.Context, kubeconfig string) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	for name, construct := range controller.Known() {
-		made, err := construct(factory)
+		ctrl, err := construct(factory)
 		if err != nil {
 			return fmt.Errorf("make controller %s: %w", name, err)
 		}
-		group.Go(func() error { return made.Run(2, ctx) })
+		group.Go(func() error { return ctrl.Run(2, ctx) })
 	}
 	shared.SharedInformerFactory.Start(ctx.Done())
 	shared.KubeSharedInformerFactory.Start(ctx.Done())

@@ -12,16 +12,16 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// client writes to and reads from etcd continuously. It connects only by DNS name.
-type client struct {
-	*deployment
+// workloadClient writes to and reads from etcd continuously. It connects only by DNS name.
+type workloadClient struct {
+	*etcdDeployment
 	dir     string // holds its certificates and log
 	starts  int
 	process *subprocess.Process
 }
 
-// phase is what the client observed between two calls of beginPhase.
-type phase struct {
+// phaseResult is what the client observed between two calls of beginPhase.
+type phaseResult struct {
 	Name         string        `json:"name"`
 	Acknowledged int           `json:"acknowledged"`
 	Failed       int           `json:"failed"`
@@ -31,16 +31,17 @@ type phase struct {
 	Checked      bool          `json:"checked"`
 }
 
-// client starts a client and its own DNS server, both outside the clusters.
-func (d *deployment) client() *client {
+// startWorkload starts a client and its own DNS server, both outside the clusters.
+func (d *etcdDeployment) startWorkload() *workloadClient {
 	d.t.Helper()
-	nameServer := d.fleet.at(d.t, "client", append([]string{tools.quorate}, d.arguments("dns", "serve", "--listen", "127.0.0.1:53")...)...)
-	nameServer.WaitFor(d.t, "", d.settings.Name+".db.example.com. at ")
-	c := &client{deployment: d}
-	c.connects()
+	dnsServer := d.sandbox.startOnExternalHost(d.t, "client", append([]string{binaryPaths.quorate}, d.quorateArgs("dns", "serve",
+		"--listen", "127.0.0.1:53")...)...)
+	dnsServer.WaitForOutput(d.t, "", d.settings.Name+".db.example.com. at ")
+	c := &workloadClient{etcdDeployment: d}
+	c.startProcess()
 	d.t.Cleanup(func() {
-		for _, p := range []*subprocess.Process{c.process, nameServer} {
-			if !p.Ended() {
+		for _, p := range []*subprocess.Process{c.process, dnsServer} {
+			if !p.HasExited() {
 				_ = p.Signal(syscall.SIGTERM) // it may have exited in the meantime
 				p.Wait()
 			}
@@ -49,42 +50,42 @@ func (d *deployment) client() *client {
 	return c
 }
 
-// connects starts the client, with a newly issued certificate if TLS is enabled.
-func (c *client) connects() {
+// startProcess starts the client, with a newly issued certificate if TLS is enabled.
+func (c *workloadClient) startProcess() {
 	c.t.Helper()
 	c.starts++
-	c.dir = filepath.Join(c.deployment.dir, fmt.Sprint("client-", c.starts))
+	c.dir = filepath.Join(c.etcdDeployment.dir, fmt.Sprint("client-", c.starts))
 	if err := os.Mkdir(c.dir, 0o700); err != nil {
 		c.t.Fatal(err)
 	}
 	var endpoints []string
 	for _, cluster := range clusterNames {
-		endpoints = append(endpoints, c.scheme()+"://"+c.name(cluster)+":2379")
+		endpoints = append(endpoints, c.urlScheme()+"://"+c.firstReplicaDNSName(cluster)+":2379")
 	}
 	argv := []string{
-		tools.sandbox, "witness", "write", "--dns", "127.0.0.1:53", "--endpoints", strings.Join(endpoints, ","), "--log", c.log(),
+		binaryPaths.sandbox, "witness", "write", "--dns", "127.0.0.1:53", "--endpoints", strings.Join(endpoints, ","), "--log", c.logPath(),
 	}
 	if c.settings.Secure {
-		c.expect(0, "certs", "client", "witness", "--output-dir", c.dir)
+		c.expectExit(0, "certs", "client", "witness", "--output-dir", c.dir)
 		argv = append(argv, "--certificates", c.dir)
 	}
-	c.process = c.fleet.at(c.t, "client", argv...)
+	c.process = c.sandbox.startOnExternalHost(c.t, "client", argv...)
 }
 
-func (c *client) log() string { return filepath.Join(c.dir, "client.jsonl") }
+func (c *workloadClient) logPath() string { return filepath.Join(c.dir, "client.jsonl") }
 
-func (c *client) begins(name string) {
+func (c *workloadClient) beginPhase(name string) {
 	c.t.Helper()
-	if _, err := c.fleet.run("witness", "mark", c.log(), name); err != nil {
+	if _, err := c.sandbox.runSandboxCLI("witness", "mark", c.logPath(), name); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// writes waits until etcd has acknowledged n more writes.
-func (c *client) writes(more int) {
+// waitForWrites waits until etcd has acknowledged n more writes.
+func (c *workloadClient) waitForWrites(n int) {
 	c.t.Helper()
 	count := func() int {
-		data, err := os.ReadFile(c.log())
+		data, err := os.ReadFile(c.logPath())
 		if err != nil && !os.IsNotExist(err) {
 			c.t.Fatal(err)
 		}
@@ -98,15 +99,15 @@ func (c *client) writes(more int) {
 	}
 	before := count()
 	eventually(c.t, "the client has written more", func() string {
-		if now := count(); now < before+more {
-			return fmt.Sprintf("%d of %d more writes were acknowledged; output: %q", now-before, more, c.process.Output())
+		if now := count(); now < before+n {
+			return fmt.Sprintf("%d of %d more writes were acknowledged; output: %q", now-before, n, c.process.Output())
 		}
 		return ""
 	})
 }
 
-// leaves returns the result of each phase, followed by the total.
-func (c *client) leaves() []phase {
+// stopAndCollectResults returns the result of each phase, followed by the total.
+func (c *workloadClient) stopAndCollectResults() []phaseResult {
 	c.t.Helper()
 	if err := c.process.Signal(syscall.SIGTERM); err != nil {
 		c.t.Fatal(err)
@@ -114,16 +115,16 @@ func (c *client) leaves() []phase {
 	if code := c.process.Wait(); code != 0 {
 		c.t.Fatalf("the client exited with %d:\n%s", code, c.process.Output())
 	}
-	return c.saw()
+	return c.readResults()
 }
 
-// saw evaluates the log of a client that has exited.
-func (c *client) saw() []phase {
+// readResults evaluates the log of a client that has exited.
+func (c *workloadClient) readResults() []phaseResult {
 	c.t.Helper()
-	table := subprocess.Run(c.t, c.fleet.command("witness", "judge", c.log()))
+	table := subprocess.Run(c.t, c.sandbox.sandboxCommand("witness", "judge", c.logPath()))
 	c.t.Logf("client report:\n%s%s", table.Stdout, table.Stderr)
-	var phases []phase
-	judged := subprocess.Run(c.t, c.fleet.command("witness", "judge", c.log(), "--output", "json"))
+	var phases []phaseResult
+	judged := subprocess.Run(c.t, c.sandbox.sandboxCommand("witness", "judge", c.logPath(), "--output", "json"))
 	if err := json.Unmarshal([]byte(judged.Stdout), &phases); err != nil {
 		c.t.Fatalf("%v: %s%s", err, judged.Stdout, judged.Stderr)
 	}

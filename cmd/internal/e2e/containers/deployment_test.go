@@ -23,18 +23,18 @@ import (
 	"quorate.dev/quorate/planner/journal"
 )
 
-// deployment is an etcd cluster in its own namespace of the sandbox.
-type deployment struct {
-	t        *testing.T
-	fleet    *fleet
-	dir      string
-	state    string // quorate's XDG_STATE_HOME
-	topology string // a file name in dir; empty: topology.yaml
-	settings settings
+// etcdDeployment is an etcd cluster in its own namespace of the sandbox.
+type etcdDeployment struct {
+	t            *testing.T
+	sandbox      *containerSandbox
+	dir          string
+	stateDir     string // quorate's XDG_STATE_HOME
+	topologyFile string // a file name in dir; empty: topology.yaml
+	settings     topologySettings
 }
 
-// settings holds the values for topologyTemplate.
-type settings struct {
+// topologySettings holds the values for topologyTemplate.
+type topologySettings struct {
 	Name, Version string
 	PodDNS        string // how pods reach the DNS server
 	CPU           string // changed to trigger a rolling update
@@ -60,7 +60,7 @@ type clusterSettings struct {
 }
 
 // The patches shorten the preStop sleep and the probe periods to one second.
-const topologyText = `apiVersion: quorate.dev/v1alpha1
+const topologyTemplate = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: {{.Name}}}
 spec:
@@ -112,37 +112,38 @@ spec:
 {{- end}}
 `
 
-// newDeployment writes a topology. serviceByte must be unique among the deployments and below 16, because the other addresses of a /24
+// newEtcdDeployment writes a topology. serviceByte must be unique among the deployments and below 16, because the other addresses of a /24
 // are allocated dynamically (KEP-3070).
-func newDeployment(t *testing.T, name string, serviceByte byte) *deployment {
+func newEtcdDeployment(t *testing.T, name string, serviceByte byte) *etcdDeployment {
 	t.Helper()
-	f := theFleet(t)
-	d := &deployment{t: t, fleet: f, dir: t.TempDir(), settings: settings{
+	f := sharedSandbox(t)
+	d := &etcdDeployment{t: t, sandbox: f, dir: t.TempDir(), settings: topologySettings{
 		Name: name, Version: "v3.6.16", PodDNS: "dnsConfig", CPU: "300m", Class: "standard", Soak: "1s", Canary: "2s",
 		Survives: "region", ServiceByte: serviceByte,
 	}}
-	d.state = filepath.Join(d.dir, "state")
+	d.stateDir = filepath.Join(d.dir, "state")
 	for i, region := range []string{"eu-central", "us-east", "ap-south"} {
 		cluster := clusterNames[i]
 		d.settings.Clusters = append(d.settings.Clusters, clusterSettings{
-			Name: cluster, Region: region, DNSServer: f.service(cluster, serviceByte)[0].String(), PodCIDR: f.pods[cluster][0], Replicas: 1,
+			Name: cluster, Region: region, DNSServer: f.serviceIPs(cluster, serviceByte)[0].String(), PodCIDR: f.podCIDRs[cluster][0],
+			Replicas: 1,
 		})
 	}
-	d.write(func(*settings) {})
-	t.Cleanup(d.ends)
+	d.writeTopology(func(*topologySettings) {})
+	t.Cleanup(d.deleteNamespaces)
 	return d
 }
 
-// ends waits until the pods are gone, so that each cluster's only node has capacity for the next test.
-func (d *deployment) ends() {
-	ctx, cancel := context.WithTimeout(context.Background(), patience) // the test's context is already cancelled
+// deleteNamespaces waits until the pods are gone, so that each cluster's only node has capacity for the next test.
+func (d *etcdDeployment) deleteNamespaces() {
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout) // the test's context is already cancelled
 	defer cancel()
 	for _, cluster := range clusterNames {
-		_ = d.fleet.clients[cluster].CoreV1().Namespaces().Delete(ctx, d.settings.Name, metav1.DeleteOptions{}) // not every test installs
+		_ = d.sandbox.clients[cluster].CoreV1().Namespaces().Delete(ctx, d.settings.Name, metav1.DeleteOptions{}) // not every test installs
 	}
 	for _, cluster := range clusterNames {
 		for ctx.Err() == nil {
-			pods, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).List(ctx, metav1.ListOptions{})
+			pods, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).List(ctx, metav1.ListOptions{})
 			if err == nil && len(pods.Items) == 0 {
 				break
 			}
@@ -151,65 +152,67 @@ func (d *deployment) ends() {
 	}
 }
 
-// write applies change to the settings and rewrites the topology file.
-func (d *deployment) write(change func(*settings)) {
+// writeTopology applies change to the settings and rewrites the topology file.
+func (d *etcdDeployment) writeTopology(change func(*topologySettings)) {
 	d.t.Helper()
 	change(&d.settings)
 	var text bytes.Buffer
-	if err := template.Must(template.New("topology").Parse(topologyText)).Execute(&text, d.settings); err != nil {
+	if err := template.Must(template.New("topology").Parse(topologyTemplate)).Execute(&text, d.settings); err != nil {
 		d.t.Fatal(err)
 	}
-	if err := os.WriteFile(d.file(), text.Bytes(), 0o600); err != nil {
+	if err := os.WriteFile(d.topologyPath(), text.Bytes(), 0o600); err != nil {
 		d.t.Fatal(err)
 	}
 }
 
-func (d *deployment) file() string { return filepath.Join(d.dir, cmp.Or(d.topology, "topology.yaml")) }
+func (d *etcdDeployment) topologyPath() string {
+	return filepath.Join(d.dir, cmp.Or(d.topologyFile, "topology.yaml"))
+}
 
-func (d *deployment) name(cluster string) string {
+func (d *etcdDeployment) firstReplicaDNSName(cluster string) string {
 	return fmt.Sprintf("%s-0.%s.%s.db.example.com", d.settings.Name, cluster, d.settings.Name)
 }
 
-func (d *deployment) scheme() string {
+func (d *etcdDeployment) urlScheme() string {
 	if d.settings.Secure {
 		return "https"
 	}
 	return "http"
 }
 
-func (d *deployment) pod() string { return d.settings.Name + "-0" }
+func (d *etcdDeployment) firstPodName() string { return d.settings.Name + "-0" }
 
-// arguments appends the topology and kubeconfig flags.
-func (d *deployment) arguments(args ...string) []string {
-	return append(args, "-f", d.file(), "--kubeconfig", d.fleet.kubeconfig)
+// quorateArgs appends the topology and kubeconfig flags.
+func (d *etcdDeployment) quorateArgs(args ...string) []string {
+	return append(args, "-f", d.topologyPath(), "--kubeconfig", d.sandbox.kubeconfig)
 }
 
-func (d *deployment) command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(d.t.Context(), tools.quorate, d.arguments(args...)...)
-	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+d.state)
+func (d *etcdDeployment) quorateCommand(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(d.t.Context(), binaryPaths.quorate, d.quorateArgs(args...)...)
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+d.stateDir)
 	return cmd
 }
 
-// expect runs quorate and fails the test unless it exits with code.
-func (d *deployment) expect(code int, args ...string) subprocess.Result {
+// expectExit runs quorate and fails the test unless it exits with code.
+func (d *etcdDeployment) expectExit(code int, args ...string) subprocess.Result {
 	d.t.Helper()
-	r := subprocess.Run(d.t, d.command(args...))
+	r := subprocess.Run(d.t, d.quorateCommand(args...))
 	if r.Code != code {
 		d.t.Fatalf("quorate %s: exit %d, want %d\nstdout:\n%s\nstderr:\n%s", strings.Join(args, " "), r.Code, code, r.Stdout, r.Stderr)
 	}
 	return r
 }
 
-func (d *deployment) apply() { d.t.Helper(); d.expect(0, "apply", "--auto-approve") }
+func (d *etcdDeployment) mustApply() { d.t.Helper(); d.expectExit(0, "apply", "--auto-approve") }
 
-func (d *deployment) expectEmpty() {
+func (d *etcdDeployment) expectEmptyPlan() {
 	d.t.Helper()
-	d.expect(0, "plan", "--detailed-exitcode") // exits 2 if there are changes
+	d.expectExit(0, "plan", "--detailed-exitcode") // exits 2 if there are changes
 }
 
-func (d *deployment) plan() *planner.Plan {
+func (d *etcdDeployment) mustPlan() *planner.Plan {
 	d.t.Helper()
-	plan, err := planner.Decode([]byte(d.expect(0, "plan", "--output", "json").Stdout))
+	plan, err := planner.Decode([]byte(d.expectExit(0, "plan", "--output", "json").Stdout))
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -217,19 +220,19 @@ func (d *deployment) plan() *planner.Plan {
 }
 
 // etcdctl runs etcdctl in a cluster's first pod with `kubectl exec`.
-func (d *deployment) etcdctl(cluster string, args ...string) subprocess.Result {
+func (d *etcdDeployment) etcdctl(cluster string, args ...string) subprocess.Result {
 	d.t.Helper()
-	exec := []string{"exec", "-n", d.settings.Name, d.pod(), "--", "/usr/local/bin/etcdctl", "--command-timeout", "3s"}
+	exec := []string{"exec", "-n", d.settings.Name, d.firstPodName(), "--", "/usr/local/bin/etcdctl", "--command-timeout", "3s"}
 	if d.settings.Secure {
 		const files = "/etc/etcd/certificates/"
 		exec = append(exec, "--endpoints=https://127.0.0.1:2379", "--cacert="+files+"ca.crt", "--cert="+files+"client.root.crt",
 			"--key="+files+"client.root.key")
 	}
-	return d.fleet.kubectl(d.t, cluster, append(exec, args...)...)
+	return d.sandbox.kubectl(d.t, cluster, append(exec, args...)...)
 }
 
-// unhealthy queries endpoint health from the given cluster. It returns "" if the first member of every cluster is healthy.
-func (d *deployment) unhealthy(cluster string) string {
+// describeUnhealthyMember queries endpoint health from the given cluster. It returns "" if the first member of every cluster is healthy.
+func (d *etcdDeployment) describeUnhealthyMember(cluster string) string {
 	r := d.etcdctl(cluster, "endpoint", "health", "--cluster", "--write-out", "json")
 	type member struct {
 		Endpoint string
@@ -238,15 +241,15 @@ func (d *deployment) unhealthy(cluster string) string {
 	var members []member
 	_ = json.Unmarshal([]byte(r.Stdout), &members) // invalid output yields no members
 	for _, name := range clusterNames {
-		if !slices.Contains(members, member{d.scheme() + "://" + d.name(name) + ":2379", true}) {
+		if !slices.Contains(members, member{d.urlScheme() + "://" + d.firstReplicaDNSName(name) + ":2379", true}) {
 			return name + " is not healthy: " + r.Stdout + r.Stderr
 		}
 	}
 	return ""
 }
 
-// leader returns the cluster whose first member is the leader, or "".
-func (d *deployment) leader() string {
+// leaderCluster returns the cluster whose first member is the leader, or "".
+func (d *etcdDeployment) leaderCluster() string {
 	for _, cluster := range clusterNames {
 		r := d.etcdctl(cluster, "endpoint", "status", "--write-out", "json")
 		var status []struct {
@@ -265,31 +268,31 @@ func (d *deployment) leader() string {
 	return ""
 }
 
-// patience only keeps a test from hanging. It is generous because a busy machine can be ten times slower than an idle one.
-const patience = 3 * time.Minute
+// waitTimeout only keeps a test from hanging. It is generous because a busy machine can be ten times slower than an idle one.
+const waitTimeout = 3 * time.Minute
 
 // eventually polls check until it returns "", and fails the test after waitTimeout.
-func eventually(t *testing.T, what string, wrong func() string) {
+func eventually(t *testing.T, what string, check func() string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	for {
-		problem := wrong()
+		problem := check()
 		if problem == "" {
 			return
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("waited %s until %s: %s", patience, what, problem)
+			t.Fatalf("waited %s until %s: %s", waitTimeout, what, problem)
 		case <-time.After(time.Second): // an exec in a container costs half a second of CPU time
 		}
 	}
 }
 
-// journals returns the entries of all runs, oldest first.
-func (d *deployment) journals() []journal.Entry {
+// journalEntries returns the entries of all runs, oldest first.
+func (d *etcdDeployment) journalEntries() []journal.Entry {
 	d.t.Helper()
-	files, err := filepath.Glob(filepath.Join(d.state, "quorate", d.settings.Name, "*.jsonl"))
+	files, err := filepath.Glob(filepath.Join(d.stateDir, "quorate", d.settings.Name, "*.jsonl"))
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -308,12 +311,12 @@ func (d *deployment) journals() []journal.Entry {
 	return all
 }
 
-// uids returns a string that changes when the first replica of any cluster restarts.
-func (d *deployment) uids() string {
+// podAndContainerIDs returns a string that changes when the first replica of any cluster restarts.
+func (d *etcdDeployment) podAndContainerIDs() string {
 	d.t.Helper()
 	var all []string
 	for _, cluster := range clusterNames {
-		pod, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.pod(), metav1.GetOptions{})
+		pod, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.firstPodName(), metav1.GetOptions{})
 		if err != nil {
 			d.t.Fatal(err)
 		}

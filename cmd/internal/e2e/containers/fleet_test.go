@@ -21,66 +21,66 @@ import (
 // clusterNames lists the sandbox's clusters in rollout order, one per region.
 var clusterNames = []string{"eu1", "us1", "ap1"}
 
-// fleet is the sandbox that all tests share, each with its own deployments.
-type fleet struct {
-	name, kubeconfig string
-	clients          map[string]kubernetes.Interface
-	pods, services   map[string][]string // by cluster: IPv4, then IPv6
+// containerSandbox is the sandbox that all tests share, each with its own deployments.
+type containerSandbox struct {
+	name, kubeconfig       string
+	clients                map[string]kubernetes.Interface
+	podCIDRs, serviceCIDRs map[string][]string // by cluster: IPv4, then IPv6
 }
 
-var shared struct {
-	once  sync.Once
-	fleet *fleet
-	err   error
+var sandboxSingleton struct {
+	once    sync.Once
+	sandbox *containerSandbox
+	err     error
 }
 
-// theFleet starts the sandbox on first use.
-func theFleet(t *testing.T) *fleet {
+// sharedSandbox starts the sandbox on first use.
+func sharedSandbox(t *testing.T) *containerSandbox {
 	t.Helper()
-	shared.once.Do(func() {
-		f := &fleet{
+	sandboxSingleton.once.Do(func() {
+		f := &containerSandbox{
 			name: fmt.Sprintf("real-%d", os.Getpid()), clients: map[string]kubernetes.Interface{},
-			pods: map[string][]string{}, services: map[string][]string{},
+			podCIDRs: map[string][]string{}, serviceCIDRs: map[string][]string{},
 		}
-		shared.fleet, shared.err = f, f.up()
+		sandboxSingleton.sandbox, sandboxSingleton.err = f, f.startClusters()
 	})
-	if shared.err != nil {
-		t.Fatal(shared.err)
+	if sandboxSingleton.err != nil {
+		t.Fatal(sandboxSingleton.err)
 	}
-	return shared.fleet
+	return sandboxSingleton.sandbox
 }
 
-func (f *fleet) up() error {
-	if _, err := f.run(
+func (f *containerSandbox) startClusters() error {
+	if _, err := f.runSandboxCLI(
 		"up", "--runtime", "containers", "--nodes", "1", "--network-policies", "--dual-stack", "--cluster", "eu1=eu-central", "--cluster",
 		"us1=us-east", "--cluster", "ap1=ap-south",
 	); err != nil {
 		return err
 	}
-	pause := filepath.Join(filepath.Dir(tools.kubectl), "pause")
+	pause := filepath.Join(filepath.Dir(binaryPaths.kubectl), "pause")
 	for ref, binaries := range map[string][]string{
-		"quorate.test/quorate:test": {tools.quorate}, "quorate.test/sandbox:test": {tools.sandbox},
-		"quorate.test/beacon:test": {pause, tools.nslookup},
+		"quorate.test/quorate:test": {binaryPaths.quorate}, "quorate.test/sandbox:test": {binaryPaths.sandbox},
+		"quorate.test/beacon:test": {pause, binaryPaths.nslookup},
 	} {
-		if _, err := f.run(append([]string{"load-image", ref}, binaries...)...); err != nil {
+		if _, err := f.runSandboxCLI(append([]string{"load-image", ref}, binaries...)...); err != nil {
 			return err
 		}
 	}
-	path, err := f.run("kubeconfig")
+	path, err := f.runSandboxCLI("kubeconfig")
 	if err != nil {
 		return err
 	}
 	f.kubeconfig = strings.TrimSpace(path)
 	for _, cluster := range clusterNames {
-		if err := f.connect(cluster); err != nil {
+		if err := f.connectToCluster(cluster); err != nil {
 			return fmt.Errorf("connect to cluster %s: %w", cluster, err)
 		}
 	}
 	return nil
 }
 
-// connect creates a client and reads the cluster's pod and Service CIDRs.
-func (f *fleet) connect(cluster string) error {
+// connectToCluster creates a client and reads the cluster's pod and Service CIDRs.
+func (f *containerSandbox) connectToCluster(cluster string) error {
 	rules := &clientcmd.ClientConfigLoadingRules{ExplicitPath: f.kubeconfig}
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules,
 		&clientcmd.ConfigOverrides{CurrentContext: cluster}).ClientConfig()
@@ -103,59 +103,61 @@ func (f *fleet) connect(cluster string) error {
 	if err != nil {
 		return err
 	}
-	f.pods[cluster], f.services[cluster] = nodes.Items[0].Spec.PodCIDRs, services.Spec.CIDRs
-	if len(f.pods[cluster]) != 2 || len(f.services[cluster]) != 2 {
-		return fmt.Errorf("pods have %v and services %v, want networks of IPv4 and IPv6", f.pods[cluster], f.services[cluster])
+	f.podCIDRs[cluster], f.serviceCIDRs[cluster] = nodes.Items[0].Spec.PodCIDRs, services.Spec.CIDRs
+	if len(f.podCIDRs[cluster]) != 2 || len(f.serviceCIDRs[cluster]) != 2 {
+		return fmt.Errorf("pods have %v and services %v, want networks of IPv4 and IPv6", f.podCIDRs[cluster], f.serviceCIDRs[cluster])
 	}
 	f.clients[cluster] = client
 	return nil
 }
 
-// service returns the address with the given last byte in each of the cluster's Service CIDRs.
-func (f *fleet) service(cluster string, last byte) []netip.Addr {
+// serviceIPs returns the address with the given last byte in each of the cluster's Service CIDRs.
+func (f *containerSandbox) serviceIPs(cluster string, lastByte byte) []netip.Addr {
 	var addresses []netip.Addr
-	for _, network := range f.services[cluster] {
+	for _, network := range f.serviceCIDRs[cluster] {
 		bytes := netip.MustParsePrefix(network).Addr().AsSlice()
-		bytes[len(bytes)-1] = last
+		bytes[len(bytes)-1] = lastByte
 		address, _ := netip.AddrFromSlice(bytes)
 		addresses = append(addresses, address)
 	}
 	return addresses
 }
 
-func (f *fleet) command(args ...string) *exec.Cmd {
-	return exec.Command(tools.sandbox, append([]string{args[0], "--name", f.name}, args[1:]...)...)
+func (f *containerSandbox) sandboxCommand(args ...string) *exec.Cmd {
+	return exec.Command(binaryPaths.sandbox, append([]string{args[0], "--name", f.name}, args[1:]...)...)
 }
 
-// run returns the command's standard output.
-func (f *fleet) run(args ...string) (string, error) { return subprocess.Output(f.command(args...)) }
+// runSandboxCLI returns the command's standard output.
+func (f *containerSandbox) runSandboxCLI(args ...string) (string, error) {
+	return subprocess.Output(f.sandboxCommand(args...))
+}
 
-func (f *fleet) must(t *testing.T, args ...string) string {
+func (f *containerSandbox) mustRunSandboxCLI(t *testing.T, args ...string) string {
 	t.Helper()
-	out, err := f.run(args...)
+	out, err := f.runSandboxCLI(args...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return out
 }
 
-func (f *fleet) kubectl(t *testing.T, cluster string, args ...string) subprocess.Result {
+func (f *containerSandbox) kubectl(t *testing.T, cluster string, args ...string) subprocess.Result {
 	t.Helper()
-	return subprocess.Run(t, exec.CommandContext(t.Context(), tools.kubectl,
+	return subprocess.Run(t, exec.CommandContext(t.Context(), binaryPaths.kubectl,
 		append([]string{"--kubeconfig", f.kubeconfig, "--context", cluster}, args...)...))
 }
 
-// at starts a program in the background, on a sandbox host outside all clusters.
-func (f *fleet) at(t *testing.T, place string, args ...string) *subprocess.Process {
+// startOnExternalHost starts a program in the background, on a sandbox host outside all clusters.
+func (f *containerSandbox) startOnExternalHost(t *testing.T, host string, args ...string) *subprocess.Process {
 	t.Helper()
-	return subprocess.Start(t, f.command(append([]string{"run", "--at", place, "--"}, args...)...))
+	return subprocess.Start(t, f.sandboxCommand(append([]string{"run", "--at", host, "--"}, args...)...))
 }
 
-func downAll() {
-	if shared.fleet == nil || os.Getenv("QUORATE_KEEP") != "" {
+func stopSandbox() {
+	if sandboxSingleton.sandbox == nil || os.Getenv("QUORATE_KEEP") != "" {
 		return
 	}
-	if _, err := shared.fleet.run("down"); err != nil {
+	if _, err := sandboxSingleton.sandbox.runSandboxCLI("down"); err != nil {
 		fmt.Println(err)
 	}
 }

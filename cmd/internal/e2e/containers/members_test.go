@@ -15,81 +15,85 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// regroupings lists the phases of checkMembershipChanges in which writes may stall for at most a leader election.
-var regroupings = []string{"two members come", "a disk is replaced", "a region goes", "a region comes, two members go"}
+// membershipChangePhases lists the phases of checkMembershipChanges in which writes may stall for at most a leader election.
+var membershipChangePhases = []string{"two members come", "a disk is replaced", "a region goes", "a region comes, two members go"}
 
-// changesItsMembers scales from three members to five, replaces one volume, removes and adds a region, and scales back to three. The
+// checkMembershipChanges scales from three members to five, replaces one volume, removes and adds a region, and scales back to three. The
 // original members in eu1 and us1 never restart.
-func (d *deployment) changesItsMembers(c *client) {
+func (d *etcdDeployment) checkMembershipChanges(c *workloadClient) {
 	d.t.Helper()
 	second := d.settings.Name + "-1"
-	d.regroups(c, "two members come", nil, func(s *settings) { s.Clusters[0].Replicas, s.Clusters[1].Replicas = 2, 2 })
-	d.replacesADisk(c, "us1", second)
+	d.applyMembershipChange(c, "two members come", nil, func(s *topologySettings) { s.Clusters[0].Replicas, s.Clusters[1].Replicas = 2, 2 })
+	d.checkMemberReplacement(c, "us1", second)
 
 	all := d.settings.Clusters // each cluster has one node, so two regions tolerate no failure
-	d.regroups(c, "a region goes", []string{"ap1/" + d.pod()}, func(s *settings) { s.Survives, s.Clusters = "none", all[:2] })
+	d.applyMembershipChange(c, "a region goes", []string{"ap1/" + d.firstPodName()}, func(s *topologySettings) {
+		s.Survives,
+			s.Clusters = "none", all[:2]
+	})
 
-	d.leads("us1", second) // this member is removed next
-	d.regroups(c, "a region comes, two members go", []string{"eu1/" + second, "us1/" + second}, func(s *settings) {
+	d.transferLeadershipTo("us1", second) // this member is removed next
+	d.applyMembershipChange(c, "a region comes, two members go", []string{"eu1/" + second, "us1/" + second}, func(s *topologySettings) {
 		s.Survives, s.Clusters = "region", all
 		s.Clusters[0].Replicas, s.Clusters[1].Replicas = 1, 1
 	})
-	assert.DeepEqual(d.t, d.keptDisks(), []string{"ap1/" + d.pod(), "eu1/" + second, "us1/" + second, "us1/" + second})
-	d.expectEmpty()
+	assert.DeepEqual(d.t, d.replicasWithRetainedVolumes(), []string{"ap1/" + d.firstPodName(), "eu1/" + second, "us1/" + second,
+		"us1/" + second})
+	d.expectEmptyPlan()
 }
 
-// regroups applies a topology change, which must terminate exactly the named replicas.
-func (d *deployment) regroups(c *client, phase string, ended []string, change func(*settings)) {
+// applyMembershipChange applies a topology change, which must terminate exactly the named replicas.
+func (d *etcdDeployment) applyMembershipChange(c *workloadClient, phase string, terminated []string, change func(*topologySettings)) {
 	d.t.Helper()
-	before := d.processes()
-	d.write(change)
-	c.begins(phase)
-	d.narrated("apply", "--auto-approve")
-	c.writes(20)
-	d.ranOn(before, ended...)
-	d.isAsDeclared()
+	before := d.containerIDsByReplica()
+	d.writeTopology(change)
+	c.beginPhase(phase)
+	d.mustRunAndLog("apply", "--auto-approve")
+	c.waitForWrites(20)
+	d.expectOnlyTheseTerminated(before, terminated...)
+	d.expectMembersMatchTopology()
 }
 
-// narrated runs quorate, expects success and logs the output.
-func (d *deployment) narrated(args ...string) {
+// mustRunAndLog runs quorate, expects success and logs the output.
+func (d *etcdDeployment) mustRunAndLog(args ...string) {
 	d.t.Helper()
 	began := time.Now()
-	r := d.expect(0, args...)
+	r := d.expectExit(0, args...)
 	d.t.Logf("quorate %s took %s:\n%s%s", args[0], time.Since(began).Round(time.Second), r.Stdout, r.Stderr)
 }
 
-// replacesADisk checks that a member whose volume was deleted cannot rejoin, and that `replace` adds it with a new member ID.
-func (d *deployment) replacesADisk(c *client, cluster, pod string) {
+// checkMemberReplacement checks that a member whose volume was deleted cannot rejoin, and that `replace` adds it with a new member ID.
+func (d *etcdDeployment) checkMemberReplacement(c *workloadClient, cluster, pod string) {
 	d.t.Helper()
-	replica, before, former := cluster+"/"+pod, d.processes(), d.members()
-	c.begins("a disk is lost")
-	d.deletesDisk(cluster, pod)
-	d.staysOut(cluster, pod)
-	assert.DeepEqual(d.t, d.members(), former)
+	replica, before, previous := cluster+"/"+pod, d.containerIDsByReplica(), d.memberIDsByReplica()
+	c.beginPhase("a disk is lost")
+	d.deletePVCAndPod(cluster, pod)
+	d.expectEmptyMemberCannotJoin(cluster, pod)
+	assert.DeepEqual(d.t, d.memberIDsByReplica(), previous)
 
-	c.begins("a disk is replaced")
-	d.narrated("replace", replica, "--auto-approve")
-	c.writes(20)
-	d.ranOn(before, replica)
-	d.isAsDeclared()
-	if id := d.members()[replica]; id == former[replica] {
+	c.beginPhase("a disk is replaced")
+	d.mustRunAndLog("replace", replica, "--auto-approve")
+	c.waitForWrites(20)
+	d.expectOnlyTheseTerminated(before, replica)
+	d.expectMembersMatchTopology()
+	if id := d.memberIDsByReplica()[replica]; id == previous[replica] {
 		d.t.Errorf("%s votes with an empty volume under its previous member ID %s", replica, id)
 	}
 }
 
-// deletesDisk makes a replica restart with an empty volume.
-func (d *deployment) deletesDisk(cluster, pod string) {
+// deletePVCAndPod makes a replica restart with an empty volume.
+func (d *etcdDeployment) deletePVCAndPod(cluster, pod string) {
 	d.t.Helper()
-	if r := d.fleet.kubectl(d.t, cluster, "delete", "-n", d.settings.Name, "pvc/datadir-"+pod, "pod/"+pod); r.Code != 0 {
+	if r := d.sandbox.kubectl(d.t, cluster, "delete", "-n", d.settings.Name, "pvc/datadir-"+pod, "pod/"+pod); r.Code != 0 {
 		d.t.Fatal(r.Stderr)
 	}
 }
 
-// staysOut waits until etcd in the pod exits because it is not in the member list.
-func (d *deployment) staysOut(cluster, name string) {
+// expectEmptyMemberCannotJoin waits until etcd in the pod exits because it is not in the member list.
+func (d *etcdDeployment) expectEmptyMemberCannotJoin(cluster, name string) {
 	d.t.Helper()
 	eventually(d.t, "the replica with an empty volume has exited", func() string {
-		pods := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name)
+		pods := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name)
 		pod, err := pods.Get(d.t.Context(), name, metav1.GetOptions{})
 		if err != nil {
 			return err.Error()
@@ -105,12 +109,12 @@ func (d *deployment) staysOut(cluster, name string) {
 	})
 }
 
-// processes is keyed by cluster/pod.
-func (d *deployment) processes() map[string]string {
+// containerIDsByReplica is keyed by cluster/pod.
+func (d *etcdDeployment) containerIDsByReplica() map[string]string {
 	d.t.Helper()
 	out := map[string]string{}
 	for _, cluster := range clusterNames {
-		pods, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).List(d.t.Context(),
+		pods, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).List(d.t.Context(),
 			metav1.ListOptions{LabelSelector: "app.kubernetes.io/component=database"})
 		assert.NilError(d.t, err)
 		for _, pod := range pods.Items {
@@ -123,19 +127,19 @@ func (d *deployment) processes() map[string]string {
 	return out
 }
 
-// ranOn checks that, of the containers in before, exactly those of the named replicas have terminated.
-func (d *deployment) ranOn(before map[string]string, ended ...string) {
+// expectOnlyTheseTerminated checks that, of the containers in before, exactly those of the named replicas have terminated.
+func (d *etcdDeployment) expectOnlyTheseTerminated(before map[string]string, terminated ...string) {
 	d.t.Helper()
-	now := d.processes()
-	for replica, process := range before {
-		if same := now[replica] == process; same == slices.Contains(ended, replica) {
-			d.t.Errorf("%s ran as %s, and now as %q; only %v should have been terminated", replica, process, now[replica], ended)
+	now := d.containerIDsByReplica()
+	for replica, containerID := range before {
+		if same := now[replica] == containerID; same == slices.Contains(terminated, replica) {
+			d.t.Errorf("%s ran as %s, and now as %q; only %v should have been terminated", replica, containerID, now[replica], terminated)
 		}
 	}
 }
 
-// members returns hexadecimal member IDs by cluster/pod, and checks that all members are voters.
-func (d *deployment) members() map[string]string {
+// memberIDsByReplica returns hexadecimal member IDs by cluster/pod, and checks that all members are voters.
+func (d *etcdDeployment) memberIDsByReplica() map[string]string {
 	d.t.Helper()
 	var list struct {
 		Members []struct {
@@ -157,32 +161,32 @@ func (d *deployment) members() map[string]string {
 	return out
 }
 
-// isAsDeclared checks that the members and pods are the topology's replicas, and that the member list is closed, so that an empty volume
-// can neither bootstrap nor join a cluster.
-func (d *deployment) isAsDeclared() {
+// expectMembersMatchTopology checks that the members and pods are the topology's replicas, and that the member list is closed, so that an
+// empty volume can neither bootstrap nor join a cluster.
+func (d *etcdDeployment) expectMembersMatchTopology() {
 	d.t.Helper()
 	var declared []string
 	for _, c := range d.settings.Clusters {
 		for ordinal := range c.Replicas {
 			declared = append(declared, fmt.Sprintf("%s/%s-%d", c.Name, d.settings.Name, ordinal))
 		}
-		list, err := d.fleet.clients[c.Name].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(),
+		list, err := d.sandbox.clients[c.Name].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(),
 			regions.MemberListName(d.settings.Name), metav1.GetOptions{})
 		assert.NilError(d.t, err)
-		assert.DeepEqual(d.t, list.Data, map[string]string{"state": "existing", "list": regions.ClosedList().List})
+		assert.DeepEqual(d.t, list.Data, map[string]string{"state": "existing", "list": regions.ClosedMemberList().List})
 	}
 	slices.Sort(declared)
-	assert.DeepEqual(d.t, slices.Sorted(maps.Keys(d.members())), declared)
-	assert.DeepEqual(d.t, slices.Sorted(maps.Keys(d.processes())), declared)
+	assert.DeepEqual(d.t, slices.Sorted(maps.Keys(d.memberIDsByReplica())), declared)
+	assert.DeepEqual(d.t, slices.Sorted(maps.Keys(d.containerIDsByReplica())), declared)
 }
 
-func (d *deployment) leads(cluster, pod string) {
+func (d *etcdDeployment) transferLeadershipTo(cluster, pod string) {
 	d.t.Helper()
-	id := d.members()[cluster+"/"+pod]
+	id := d.memberIDsByReplica()[cluster+"/"+pod]
 	var all []string
 	for _, c := range d.settings.Clusters {
 		for ordinal := range c.Replicas {
-			all = append(all, fmt.Sprintf("%s://%s-%d.%s.%[2]s.db.example.com:2379", d.scheme(), d.settings.Name, ordinal, c.Name))
+			all = append(all, fmt.Sprintf("%s://%s-%d.%s.%[2]s.db.example.com:2379", d.urlScheme(), d.settings.Name, ordinal, c.Name))
 		}
 	}
 	eventually(d.t, pod+" leads", func() string {
@@ -193,11 +197,11 @@ func (d *deployment) leads(cluster, pod string) {
 	})
 }
 
-// keptDisks returns the replicas that `quorate volumes` lists, sorted.
-func (d *deployment) keptDisks() []string {
+// replicasWithRetainedVolumes returns the replicas that `quorate volumes` lists, sorted.
+func (d *etcdDeployment) replicasWithRetainedVolumes() []string {
 	d.t.Helper()
 	var doc struct{ Volumes []struct{ Replica string } }
-	assert.NilError(d.t, json.Unmarshal([]byte(d.expect(0, "volumes", "--output", "json").Stdout), &doc))
+	assert.NilError(d.t, json.Unmarshal([]byte(d.expectExit(0, "volumes", "--output", "json").Stdout), &doc))
 	var out []string
 	for _, v := range doc.Volumes {
 		out = append(out, v.Replica)
@@ -206,23 +210,23 @@ func (d *deployment) keptDisks() []string {
 	return out
 }
 
-// losesTwoDisks leaves eu1 and us1 with empty volumes and partitioned from ap1. The database does not recover from this.
-func (d *deployment) losesTwoDisks() {
+// wipeTwoMembersAndIsolateThird leaves eu1 and us1 with empty volumes and partitioned from ap1. The database does not recover from this.
+func (d *etcdDeployment) wipeTwoMembersAndIsolateThird() {
 	d.t.Helper()
-	d.t.Cleanup(func() { d.fleet.must(d.t, "heal") })
+	d.t.Cleanup(func() { d.sandbox.mustRunSandboxCLI(d.t, "heal") })
 	for _, cluster := range []string{"eu1", "us1"} {
-		d.fleet.must(d.t, "partition", "ap1", cluster)
+		d.sandbox.mustRunSandboxCLI(d.t, "partition", "ap1", cluster)
 	}
 	for _, cluster := range []string{"eu1", "us1"} {
-		d.deletesDisk(cluster, d.pod())
+		d.deletePVCAndPod(cluster, d.firstPodName())
 	}
 }
 
-// isFoundedOnce checks that two of three members with empty volumes do not bootstrap a second cluster.
-func (d *deployment) isFoundedOnce() {
+// checkNoSecondBootstrap checks that two of three members with empty volumes do not bootstrap a second cluster.
+func (d *etcdDeployment) checkNoSecondBootstrap() {
 	d.t.Helper()
-	d.losesTwoDisks()
+	d.wipeTwoMembersAndIsolateThird()
 	for _, cluster := range []string{"eu1", "us1"} {
-		d.staysOut(cluster, d.pod())
+		d.expectEmptyMemberCannotJoin(cluster, d.firstPodName())
 	}
 }

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	beaconReplicas = 2
+	dummyReplicasPerCluster = 2
 )
 
-const beaconBase = `apiVersion: v1
+const dummyAppManifests = `apiVersion: v1
 kind: Service
 metadata: {name: beacon}
 spec:
@@ -44,7 +44,7 @@ spec:
           image: quorate.test/beacon:test
 `
 
-const beaconTopology = `apiVersion: quorate.dev/v1alpha1
+const dummyAppTopology = `apiVersion: quorate.dev/v1alpha1
 kind: Topology
 metadata: {name: beacon}
 spec:
@@ -61,26 +61,26 @@ spec:
 %s`
 
 // Whenever a pod gets a new IP, its name resolves to that IP in pods of all clusters.
-func TestNamesFollowPods(t *testing.T) {
+func TestDNSRecordsFollowPodIPs(t *testing.T) {
 	t.Parallel()
-	d := newDeployment(t, "beacon", 13)
-	d.writeBeacon()
-	d.apply()
-	d.expectEmpty()
-	d.verifiesFromInside()
-	d.startObservers()
-	for ordinal := range beaconReplicas { // replace every pod, one per cluster at a time
-		d.move(fmt.Sprintf("beacon-%d", ordinal))
+	d := newEtcdDeployment(t, "beacon", 13)
+	d.writeDummyAppTopology()
+	d.mustApply()
+	d.expectEmptyPlan()
+	d.checkDNSVerifyFromClusters()
+	d.startDNSObserverPods()
+	for ordinal := range dummyReplicasPerCluster { // replace every pod, one per cluster at a time
+		d.deletePodsAndWaitForNewRecords(fmt.Sprintf("beacon-%d", ordinal))
 	}
-	d.isDestroyed()
+	d.checkDestroyLeavesNothing()
 }
 
-// isDestroyed also covers the objects of the in-cluster DNS servers.
-func (d *deployment) isDestroyed() {
+// checkDestroyLeavesNothing also covers the objects of the in-cluster DNS servers.
+func (d *etcdDeployment) checkDestroyLeavesNothing() {
 	d.t.Helper()
-	d.expect(0, "destroy", "--delete-data", d.settings.Name, "--auto-approve")
+	d.expectExit(0, "destroy", "--delete-data", d.settings.Name, "--auto-approve")
 	for _, cluster := range clusterNames {
-		r := d.fleet.kubectl(d.t, cluster, "get", "-n", d.settings.Name, "-o", "name",
+		r := d.sandbox.kubectl(d.t, cluster, "get", "-n", d.settings.Name, "-o", "name",
 			"statefulsets,deployments,services,serviceaccounts,roles,rolebindings,secrets,configmaps,networkpolicies,"+
 				"poddisruptionbudgets,leases,persistentvolumeclaims")
 		for line := range strings.Lines(r.Stdout) {
@@ -91,11 +91,11 @@ func (d *deployment) isDestroyed() {
 	}
 }
 
-// verifiesFromInside checks that every name resolves correctly, both with nslookup in a replica of each cluster and at the in-cluster DNS
-// servers.
-func (d *deployment) verifiesFromInside() {
+// checkDNSVerifyFromClusters checks that every name resolves correctly, both with nslookup in a replica of each cluster and at the
+// in-cluster DNS servers.
+func (d *etcdDeployment) checkDNSVerifyFromClusters() {
 	d.t.Helper()
-	r := d.expect(0, "dns", "verify", "--from-clusters", "--wait", "2m", "--output", "json")
+	r := d.expectExit(0, "dns", "verify", "--from-clusters", "--wait", "2m", "--output", "json")
 	var doc struct {
 		Right bool `json:"right"`
 		Rows  []struct {
@@ -111,29 +111,29 @@ func (d *deployment) verifiesFromInside() {
 	}
 	for _, row := range doc.Rows {
 		for _, cluster := range clusterNames {
-			if cell := row.Cells[cluster]; cell.Asked != beaconReplicas+1 || cell.Right != cell.Asked {
+			if cell := row.Cells[cluster]; cell.Asked != dummyReplicasPerCluster+1 || cell.Right != cell.Asked {
 				d.t.Errorf("%s of %s: %+v", row.From, cluster, cell)
 			}
 		}
 	}
-	d.t.Logf("queried from inside:\n%s", d.expect(0, "dns", "verify", "--from-clusters", "--wait", "2m").Stdout)
+	d.t.Logf("queried from inside:\n%s", d.expectExit(0, "dns", "verify", "--from-clusters", "--wait", "2m").Stdout)
 }
 
-// writeBeacon replaces the etcd topology with one of minimal pods.
-func (d *deployment) writeBeacon() {
+// writeDummyAppTopology replaces the etcd topology with one of minimal pods.
+func (d *etcdDeployment) writeDummyAppTopology() {
 	d.t.Helper()
 	var regions strings.Builder
 	for _, c := range d.settings.Clusters {
 		fmt.Fprintf(&regions, "    - name: %s\n      clusters: [{name: %s, replicas: %d, dnsServers: [%s], podCIDRs: [%q]}]\n",
-			c.Region, c.Name, beaconReplicas, c.DNSServer, c.PodCIDR)
+			c.Region, c.Name, dummyReplicasPerCluster, c.DNSServer, c.PodCIDR)
 	}
 	base := filepath.Join(d.dir, "base")
 	if err := os.Mkdir(base, 0o700); err != nil {
 		d.t.Fatal(err)
 	}
 	for file, text := range map[string]string{
-		d.file():                                  fmt.Sprintf(beaconTopology, regions.String()),
-		filepath.Join(base, "beacon.yaml"):        beaconBase,
+		d.topologyPath():                          fmt.Sprintf(dummyAppTopology, regions.String()),
+		filepath.Join(base, "beacon.yaml"):        dummyAppManifests,
 		filepath.Join(base, "kustomization.yaml"): "resources: [beacon.yaml]\n",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -142,17 +142,18 @@ func (d *deployment) writeBeacon() {
 	}
 }
 
-type answer struct {
+type observedDNSAnswer struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses"`
 }
 
-// startObservers starts a pod in every cluster that continuously resolves all replica names through its dnsConfig, as a replica would.
-func (d *deployment) startObservers() {
+// startDNSObserverPods starts a pod in every cluster that continuously resolves all replica names through its dnsConfig, as a replica
+// would.
+func (d *etcdDeployment) startDNSObserverPods() {
 	d.t.Helper()
 	var names []string
 	for _, cluster := range clusterNames {
-		for n := range beaconReplicas {
+		for n := range dummyReplicasPerCluster {
 			names = append(names, fmt.Sprintf("beacon-%d.%s.beacon.db.example.com", n, cluster))
 		}
 	}
@@ -169,35 +170,35 @@ func (d *deployment) startObservers() {
 				}},
 			},
 		}
-		if _, err := d.fleet.clients[c.Name].CoreV1().Pods(pod.Namespace).Create(d.t.Context(), pod, metav1.CreateOptions{}); err != nil {
+		if _, err := d.sandbox.clients[c.Name].CoreV1().Pods(pod.Namespace).Create(d.t.Context(), pod, metav1.CreateOptions{}); err != nil {
 			d.t.Fatal(err)
 		}
 	}
 	d.t.Cleanup(func() { // the constant queries would slow down other tests
 		for _, cluster := range clusterNames {
-			if err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Delete(context.Background(), "observer",
+			if err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Delete(context.Background(), "observer",
 				metav1.DeleteOptions{}); err != nil {
 				d.t.Error(err)
 			}
 		}
 	})
 	eventually(d.t, "the observers resolve every name", func() string {
-		if got, want := len(d.current()), len(names)*len(clusterNames); got < want {
+		if got, want := len(d.latestObservedAddresses()), len(names)*len(clusterNames); got < want {
 			return fmt.Sprintf("%d of %d", got, want)
 		}
 		return ""
 	})
 }
 
-func (d *deployment) answers(cluster string) []answer {
+func (d *etcdDeployment) readObserverAnswers(cluster string) []observedDNSAnswer {
 	d.t.Helper()
-	text, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).GetLogs("observer", &corev1.PodLogOptions{}).DoRaw(d.t.Context())
+	text, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).GetLogs("observer", &corev1.PodLogOptions{}).DoRaw(d.t.Context())
 	if err != nil {
 		return nil // the container is not running yet
 	}
-	var all []answer
+	var all []observedDNSAnswer
 	for line := range bytes.Lines(text) {
-		var a answer
+		var a observedDNSAnswer
 		if err := json.Unmarshal(line, &a); err != nil {
 			d.t.Fatalf("observer of %s: %v: %s", cluster, err, line)
 		}
@@ -206,18 +207,18 @@ func (d *deployment) answers(cluster string) []answer {
 	return all
 }
 
-// move deletes the named pod in each cluster, and waits until every observer resolves it to a new address.
-func (d *deployment) move(pod string) {
+// deletePodsAndWaitForNewRecords deletes the named pod in each cluster, and waits until every observer resolves it to a new address.
+func (d *etcdDeployment) deletePodsAndWaitForNewRecords(pod string) {
 	d.t.Helper()
-	before := d.current()
+	before := d.latestObservedAddresses()
 	for _, cluster := range clusterNames {
-		if err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Delete(d.t.Context(), pod, metav1.DeleteOptions{}); err != nil {
+		if err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Delete(d.t.Context(), pod, metav1.DeleteOptions{}); err != nil {
 			d.t.Fatal(err)
 		}
 	}
 	eventually(d.t, "every observer sees "+pod+" at a new address", func() string {
 		var stale []string
-		for key, address := range d.current() {
+		for key, address := range d.latestObservedAddresses() {
 			if strings.Contains(key, " "+pod+".") && (address == "" || address == before[key]) {
 				stale = append(stale, key+" is at "+address)
 			}
@@ -227,12 +228,12 @@ func (d *deployment) move(pod string) {
 	})
 }
 
-// current returns each observer's latest answer for each name.
-func (d *deployment) current() map[string]string {
+// latestObservedAddresses returns each observer's latest answer for each name.
+func (d *etcdDeployment) latestObservedAddresses() map[string]string {
 	d.t.Helper()
 	newest := map[string]string{}
 	for _, cluster := range clusterNames {
-		for _, a := range d.answers(cluster) {
+		for _, a := range d.readObserverAnswers(cluster) {
 			newest[cluster+": "+a.Name] = strings.Join(a.Addresses, " ")
 		}
 	}

@@ -9,9 +9,9 @@ import (
 
 // Before installation, real probe pods in every cluster connect to the database ports of all other clusters and reach their cluster's DNS
 // service. They are deleted afterwards.
-func TestNetworkFromInside(t *testing.T) {
+func TestPreflightProbesCrossClusterNetwork(t *testing.T) {
 	t.Parallel()
-	d := newDeployment(t, "probed", 14)
+	d := newEtcdDeployment(t, "probed", 14)
 	var document struct {
 		Findings []struct{ Cluster, Check, Level, Message string }
 		Paths    []struct {
@@ -19,7 +19,7 @@ func TestNetworkFromInside(t *testing.T) {
 			Micros                  int `json:"rtt_us"`
 		}
 	}
-	out := d.expect(0, "preflight", "--probe-image", "quorate.test/quorate:test", "--output", "json")
+	out := d.expectExit(0, "preflight", "--probe-image", "quorate.test/quorate:test", "--output", "json")
 	if err := json.Unmarshal([]byte(out.Stdout), &document); err != nil {
 		t.Fatalf("%v:\n%s", err, out.Stdout)
 	}
@@ -43,12 +43,12 @@ func TestNetworkFromInside(t *testing.T) {
 		t.Errorf("network and DNS checks pass in %d and %d clusters:\n%s", good["network"], good["pod-dns"], out.Stdout)
 	}
 	for _, cluster := range clusterNames {
-		jobs, err := d.fleet.clients[cluster].BatchV1().Jobs("").List(t.Context(),
+		jobs, err := d.sandbox.clients[cluster].BatchV1().Jobs("").List(t.Context(),
 			metav1.ListOptions{LabelSelector: "quorate.dev/preflight"})
 		if err != nil || len(jobs.Items) > 0 {
 			t.Errorf("%s: the probe Job still exists: %v, %v", cluster, jobs.Items, err)
 		}
-		pods, err := d.fleet.clients[cluster].CoreV1().Pods("").List(t.Context(),
+		pods, err := d.sandbox.clients[cluster].CoreV1().Pods("").List(t.Context(),
 			metav1.ListOptions{LabelSelector: "quorate.dev/preflight"})
 		if err != nil || len(pods.Items) > 0 {
 			t.Errorf("%s: the probe pod still exists: %v, %v", cluster, pods.Items, err)

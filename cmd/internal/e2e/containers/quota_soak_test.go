@@ -10,49 +10,49 @@ import (
 )
 
 // The commands that `quorate status` prints work verbatim, and make a full etcd with TLS writable again without a larger quota.
-func TestRoomAsStatusSays(t *testing.T) {
-	d := newDeployment(t, "roomy", 3)
-	d.write(func(s *settings) { s.DataQuota, s.Secure = "1Mi", true })
-	d.apply()
-	d.fillsWithLiveData()
+func TestStatusCommandsFreeQuotaSpace(t *testing.T) {
+	d := newEtcdDeployment(t, "roomy", 3)
+	d.writeTopology(func(s *topologySettings) { s.DataQuota, s.Secure = "1Mi", true })
+	d.mustApply()
+	d.fillQuotaWithLiveData()
 
 	// The first status suggests the deletion, and the second has the revision to compact to.
-	for _, typed := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
-		var page string
+	for _, keywords := range [][]string{{"-- del "}, {"-- compact ", "-- defrag ", " disarm"}} {
+		var statusText string
 		eventually(t, "status shows the recovery steps", func() string { // on a busy machine the database query may time out
-			if page = d.expect(0, "status").Stdout; strings.Contains(page, typed[0]) {
+			if statusText = d.expectExit(0, "status").Stdout; strings.Contains(statusText, keywords[0]) {
 				return ""
 			}
-			return page
+			return statusText
 		})
-		for _, word := range typed {
-			d.types(page, word)
+		for _, keyword := range keywords {
+			d.runSuggestedCommands(statusText, keyword)
 		}
 	}
-	if !d.puts(0) || !d.puts(1) {
+	if !d.tryPutFiller(0) || !d.tryPutFiller(1) {
 		t.Error("the database still rejects writes")
 	}
-	if after := d.fullness(); after.Alarm != "" || after.Way.Field != "" {
+	if after := d.readQuotaStatus(); after.Alarm != "" || after.Way.Field != "" {
 		t.Errorf("status afterwards: %+v", after)
 	}
 }
 
-// types runs the commands in the status output that contain keyword.
-func (d *deployment) types(page, word string) {
+// runSuggestedCommands runs the commands in the status output that contain keyword.
+func (d *etcdDeployment) runSuggestedCommands(statusText, keyword string) {
 	d.t.Helper()
 	ran := false
-	for line := range strings.Lines(page) {
-		words, is := strings.CutPrefix(line, "    quorate ")
-		if !is || !strings.Contains(line, word) {
+	for line := range strings.Lines(statusText) {
+		words, isCommand := strings.CutPrefix(line, "    quorate ")
+		if !isCommand || !strings.Contains(line, keyword) {
 			continue
 		}
-		cmd := d.command()
+		cmd := d.quorateCommand()
 		cmd.Args, ran = append(cmd.Args, strings.Fields(strings.Replace(words, "PREFIX", "live/", 1))...), true
 		if r := subprocess.Run(d.t, cmd); r.Code != 0 {
 			d.t.Fatalf("%s: exit %d\n%s", line, r.Code, r.Stderr)
 		}
 	}
 	if !ran {
-		d.t.Fatalf("the status has no command with %q", word)
+		d.t.Fatalf("the status has no command with %q", keyword)
 	}
 }

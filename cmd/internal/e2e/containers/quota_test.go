@@ -11,60 +11,60 @@ import (
 
 // The quota is so full of live data that maintenance cannot help. After the change that `quorate status` suggests, etcd accepts writes
 // again and has all acknowledged data.
-func TestQuotaFullOfLiveData(t *testing.T) {
+func TestRaisingQuotaRecoversFullEtcd(t *testing.T) {
 	t.Parallel()
-	d := newDeployment(t, "full", 4)
-	d.write(func(s *settings) { s.DataQuota = "1Mi" })
-	d.apply()
-	keys := d.fillsWithLiveData()
-	d.expectEmpty() // the alarm is not disarmed while there is no free space
+	d := newEtcdDeployment(t, "full", 4)
+	d.writeTopology(func(s *topologySettings) { s.DataQuota = "1Mi" })
+	d.mustApply()
+	keys := d.fillQuotaWithLiveData()
+	d.expectEmptyPlan() // the alarm is not disarmed while there is no free space
 
-	full := d.fullness()
+	full := d.readQuotaStatus()
 	if full.Alarm != "NOSPACE" || full.Way.Needs == "defragmentation" || full.Way.Field != "spec.dataQuota" {
 		t.Fatalf("status: %+v", full)
 	}
-	d.write(func(s *settings) { s.DataQuota = "16Mi" })
-	d.apply()
+	d.writeTopology(func(s *topologySettings) { s.DataQuota = "16Mi" })
+	d.mustApply()
 
-	if !d.puts(keys) {
+	if !d.tryPutFiller(keys) {
 		t.Error("the database still rejects writes")
 	}
-	if after := d.fullness(); after.Alarm != "" || after.Way.Field != "" {
+	if after := d.readQuotaStatus(); after.Alarm != "" || after.Way.Field != "" {
 		t.Errorf("status afterwards: %+v", after)
 	}
 	for _, cluster := range clusterNames {
 		got := d.etcdctl(cluster, "get", "--prefix", "live/", "--consistency=s").Stdout
 		for n := range keys {
-			if !strings.Contains(got, liveKey(n)+"\n"+liveValue(n)+"\n") {
-				t.Errorf("%s has lost %s", cluster, liveKey(n))
+			if !strings.Contains(got, fillerKey(n)+"\n"+fillerValue(n)+"\n") {
+				t.Errorf("%s has lost %s", cluster, fillerKey(n))
 			}
 		}
 	}
-	d.expectEmpty()
+	d.expectEmptyPlan()
 }
 
-func liveKey(n int) string { return fmt.Sprintf("live/%03d", n) }
+func fillerKey(n int) string { return fmt.Sprintf("live/%03d", n) }
 
-// liveValue is less than a tenth of the quota, so a member that rejects it is full.
-func liveValue(n int) string { return strings.Repeat(fmt.Sprintf("%03d,", n), 20_000) }
+// fillerValue is less than a tenth of the quota, so a member that rejects it is full.
+func fillerValue(n int) string { return strings.Repeat(fmt.Sprintf("%03d,", n), 20_000) }
 
-// puts writes the nth key, and reports whether there was space for it.
-func (d *deployment) puts(n int) bool {
+// tryPutFiller writes the nth key, and reports whether there was space for it.
+func (d *etcdDeployment) tryPutFiller(n int) bool {
 	d.t.Helper()
-	r := d.etcdctl("eu1", "put", liveKey(n), liveValue(n))
+	r := d.etcdctl("eu1", "put", fillerKey(n), fillerValue(n))
 	if r.Code != 0 && !strings.Contains(r.Stderr, "database space exceeded") {
-		d.t.Fatalf("put %s: %s", liveKey(n), r.Stderr)
+		d.t.Fatalf("put %s: %s", fillerKey(n), r.Stderr)
 	}
 	return r.Code == 0
 }
 
-// fillsWithLiveData writes until etcd rejects the first write after compaction, defragmentation and disarming the alarm. It returns the
+// fillQuotaWithLiveData writes until etcd rejects the first write after compaction, defragmentation and disarming the alarm. It returns the
 // number of acknowledged keys.
-func (d *deployment) fillsWithLiveData() (keys int) {
+func (d *etcdDeployment) fillQuotaWithLiveData() (keys int) {
 	d.t.Helper()
 	for maintained := -1; keys < 100; {
 		switch {
-		case d.puts(keys):
+		case d.tryPutFiller(keys):
 			keys++
 		case keys == maintained:
 			return keys
@@ -83,18 +83,18 @@ func (d *deployment) fillsWithLiveData() (keys int) {
 	return keys
 }
 
-// fullness is the quota section of `quorate status --output json`.
-type fullness struct {
+// quotaStatus is the quota section of `quorate status --output json`.
+type quotaStatus struct {
 	Quotas []struct{}
 	Alarm  string
 	Way    struct{ Needs, Field string }
 }
 
-func (d *deployment) fullness() fullness {
+func (d *etcdDeployment) readQuotaStatus() quotaStatus {
 	d.t.Helper()
-	var status struct{ Fullness *fullness }
+	var status struct{ Fullness *quotaStatus }
 	eventually(d.t, "status reports the usage of all members", func() string { // on a busy machine the database query may time out
-		r := subprocess.Run(d.t, d.command("status", "--output", "json"))
+		r := subprocess.Run(d.t, d.quorateCommand("status", "--output", "json"))
 		status.Fullness = nil
 		err := json.Unmarshal([]byte(r.Stdout), &status)
 		if err != nil || status.Fullness == nil || len(status.Fullness.Quotas) < len(clusterNames) {

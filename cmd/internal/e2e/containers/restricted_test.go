@@ -14,19 +14,21 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// disks has local volumes, to which the kubelet applies fsGroup as it does to cloud disks. It does not do so for hostPath volumes.
-const disks = "disks"
+// localStorageClass has local volumes, to which the kubelet applies fsGroup as it does to cloud disks. It does not do so for hostPath
+// volumes.
+const localStorageClass = "disks"
 
-// disk creates a PV of localStorageClass. Its path is in the sandbox's directory, which every node mounts at the same location.
-func (d *deployment) disk(cluster string, number int) {
+// createLocalPV creates a PV of localStorageClass. Its path is in the sandbox's directory, which every node mounts at the same location.
+func (d *etcdDeployment) createLocalPV(cluster string, number int) {
 	d.t.Helper()
 	name := fmt.Sprintf("disk-%s-%d", d.settings.Name, number)
-	if err := os.MkdirAll(filepath.Join(filepath.Dir(d.fleet.kubeconfig), "volumes", cluster, name), 0o750); err != nil {
+	if err := os.MkdirAll(filepath.Join(filepath.Dir(d.sandbox.kubeconfig), "volumes", cluster, name), 0o750); err != nil {
 		d.t.Fatal(err)
 	}
-	client, late := d.fleet.clients[cluster], storagev1.VolumeBindingWaitForFirstConsumer
+	client, bindingMode := d.sandbox.clients[cluster], storagev1.VolumeBindingWaitForFirstConsumer
 	class := &storagev1.StorageClass{
-		ObjectMeta: metav1.ObjectMeta{Name: disks}, Provisioner: "kubernetes.io/no-provisioner", VolumeBindingMode: &late,
+		ObjectMeta: metav1.ObjectMeta{Name: localStorageClass}, Provisioner: "kubernetes.io/no-provisioner",
+		VolumeBindingMode: &bindingMode,
 	}
 	if _, err := client.StorageV1().StorageClasses().Create(d.t.Context(), class, metav1.CreateOptions{}); err != nil &&
 		!apierrors.IsAlreadyExists(err) {
@@ -34,7 +36,7 @@ func (d *deployment) disk(cluster string, number int) {
 	}
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PersistentVolumeSpec{
 		Capacity:    corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")},
-		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: disks,
+		AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: localStorageClass,
 		PersistentVolumeSource: corev1.PersistentVolumeSource{Local: &corev1.LocalVolumeSource{Path: "/tmp/hostpath_pv/" + name}},
 		NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
 			MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpExists}},
@@ -45,28 +47,28 @@ func (d *deployment) disk(cluster string, number int) {
 	}
 }
 
-// leavesRootBehind enforces the restricted Pod Security level, and checks that change is refused without podSecurity: restricted. With
-// it, the members must run as non-root and keep their data.
-func (d *deployment) leavesRootBehind(change func(*settings)) {
+// checkMigrationToNonRoot enforces the restricted Pod Security level, and checks that change is refused without podSecurity: restricted.
+// With it, the members must run as non-root and keep their data.
+func (d *etcdDeployment) checkMigrationToNonRoot(change func(*topologySettings)) {
 	d.t.Helper()
 	if r := d.etcdctl("eu1", "put", "/written-by", "root"); r.Code != 0 {
 		d.t.Fatal(r.Stderr)
 	}
 	for _, cluster := range clusterNames {
 		label := []byte(`{"metadata":{"labels":{"pod-security.kubernetes.io/enforce":"restricted"}}}`)
-		if _, err := d.fleet.clients[cluster].CoreV1().Namespaces().Patch(d.t.Context(), d.settings.Name, types.MergePatchType, label,
+		if _, err := d.sandbox.clients[cluster].CoreV1().Namespaces().Patch(d.t.Context(), d.settings.Name, types.MergePatchType, label,
 			metav1.PatchOptions{}); err != nil {
 			d.t.Fatal(err)
 		}
 	}
-	d.write(change)
-	if r := d.expect(12, "apply", "--auto-approve"); !strings.Contains(r.Stdout+r.Stderr, "pods-refused") {
+	d.writeTopology(change)
+	if r := d.expectExit(12, "apply", "--auto-approve"); !strings.Contains(r.Stdout+r.Stderr, "pods-refused") {
 		d.t.Errorf("refused for another reason:\n%s%s", r.Stdout, r.Stderr)
 	}
-	d.write(func(s *settings) { s.PodSecurity = "restricted" })
-	d.apply()
+	d.writeTopology(func(s *topologySettings) { s.PodSecurity = "restricted" })
+	d.mustApply()
 	for _, cluster := range clusterNames {
-		pod, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.pod(), metav1.GetOptions{})
+		pod, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.firstPodName(), metav1.GetOptions{})
 		if err != nil {
 			d.t.Fatal(err)
 		}

@@ -5,32 +5,32 @@ package containers
 import "testing"
 
 // The CA of a running etcd is rotated under write load. The client switches to the new CA between the two stages.
-func TestSecure(t *testing.T) {
-	d := newDeployment(t, "sealed", 8)
-	d.write(func(s *settings) { s.Secure = true })
-	d.installs()
-	d.replacesItsAuthority(d.client())
-	if wrong := d.unhealthy("ap1"); wrong != "" {
-		t.Error(wrong)
+func TestCARotationUnderLoad(t *testing.T) {
+	d := newEtcdDeployment(t, "sealed", 8)
+	d.writeTopology(func(s *topologySettings) { s.Secure = true })
+	d.checkInstall()
+	d.checkCARotation(d.startWorkload())
+	if problem := d.describeUnhealthyMember("ap1"); problem != "" {
+		t.Error(problem)
 	}
 }
 
-// replacesItsAuthority restarts the members one at a time, once to trust the new CA and once to drop the previous one.
-func (d *deployment) replacesItsAuthority(c *client) {
+// checkCARotation restarts the members one at a time, once to trust the new CA and once to drop the previous one.
+func (d *etcdDeployment) checkCARotation(c *workloadClient) {
 	d.t.Helper()
-	c.begins("nothing happens")
-	c.writes(100)
-	c.begins("the next authority is trusted")
-	d.expect(0, "certs", "rotate", "--ca", "--auto-approve")
-	holds(d.t, c.leaves(), "the next authority is trusted")
-	c.connects()
-	c.begins("nothing happens")
-	c.writes(100)
-	c.begins("the next authority takes over")
-	d.expect(0, "certs", "rotate", "--finish", "--auto-approve")
-	c.begins("after it")
-	c.writes(50)
-	holds(d.t, c.leaves(), "the next authority takes over")
-	d.expectEmpty()
-	d.expect(0, "certs", "check")
+	c.beginPhase("nothing happens")
+	c.waitForWrites(100)
+	c.beginPhase("the next authority is trusted")
+	d.expectExit(0, "certs", "rotate", "--ca", "--auto-approve")
+	assertNoWriteLossOrStall(d.t, c.stopAndCollectResults(), "the next authority is trusted")
+	c.startProcess()
+	c.beginPhase("nothing happens")
+	c.waitForWrites(100)
+	c.beginPhase("the next authority takes over")
+	d.expectExit(0, "certs", "rotate", "--finish", "--auto-approve")
+	c.beginPhase("after it")
+	c.waitForWrites(50)
+	assertNoWriteLossOrStall(d.t, c.stopAndCollectResults(), "the next authority takes over")
+	d.expectEmptyPlan()
+	d.expectExit(0, "certs", "check")
 }

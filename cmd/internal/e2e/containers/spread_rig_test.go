@@ -27,38 +27,39 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
-// form is one way of installing etcd without quorate: a file in testdata/adopt, its StatefulSet and its client Service.
-type form struct {
-	manifests, set, service string
-	change                  func(s *spreading, manifests string) string // nil: apply them unchanged
+// installVariant is one way of installing etcd without quorate: a file in testdata/adopt, its StatefulSet and its client Service.
+type installVariant struct {
+	manifests, statefulSet, service string
+	editManifests                   func(s *expansionScenario, manifests string) string // nil: apply them unchanged
 }
 
-var published = form{manifests: "etcd.yaml", set: "etcd", service: "etcd-client"}
+var upstreamEtcdVariant = installVariant{manifests: "etcd.yaml", statefulSet: "etcd", service: "etcd-client"}
 
-// spreading is a single-cluster etcd that the test adopts and expands. Commands use spread.yaml.
-type spreading struct {
-	*deployment
-	form
-	clients map[*client]string
+// expansionScenario is a single-cluster etcd that the test adopts and expands. Commands use spread.yaml.
+type expansionScenario struct {
+	*etcdDeployment
+	installVariant
+	workloadClusters map[*workloadClient]string
 	// These fields are set only with TLS.
-	connection []string
-	certify    func(dir string)
+	etcdctlTLSFlags  []string
+	writeClientCerts func(dir string)
 }
 
-// install applies the manifests in eu1 and writes some data. It adapts them to a single node and shortens the probe delays.
-func install(t *testing.T, namespace string, f form, replicas []int) *spreading {
+// installInOneCluster applies the manifests in eu1 and writes some data. It adapts them to a single node and shortens the probe delays.
+func installInOneCluster(t *testing.T, namespace string, f installVariant, replicas []int) *expansionScenario {
 	t.Helper()
-	s := &spreading{deployment: newDeployment(t, namespace, 0), form: f, clients: map[*client]string{}}
-	assert.NilError(t, os.Remove(s.deployment.file()))
-	s.topology = "spread.yaml"
+	s := &expansionScenario{etcdDeployment: newEtcdDeployment(t, namespace, 0), installVariant: f,
+		workloadClusters: map[*workloadClient]string{}}
+	assert.NilError(t, os.Remove(s.etcdDeployment.topologyPath()))
+	s.topologyFile = "spread.yaml"
 	for i, n := range replicas {
 		s.settings.Clusters[i].Replicas = n
 	}
 	text, err := os.ReadFile(filepath.Join("..", "testdata", "adopt", f.manifests))
 	assert.NilError(t, err)
 	s.kubectl("eu1", "create", "namespace", namespace)
-	if f.change != nil {
-		text = []byte(f.change(s, string(text)))
+	if f.editManifests != nil {
+		text = []byte(f.editManifests(s, string(text)))
 	}
 	file := filepath.Join(t.TempDir(), f.manifests)
 	assert.NilError(t, os.WriteFile(file, []byte(strings.NewReplacer(
@@ -66,39 +67,40 @@ func install(t *testing.T, namespace string, f form, replicas []int) *spreading 
 		"initialDelaySeconds: 10", "initialDelaySeconds: 0", "periodSeconds: 5", "periodSeconds: 1",
 	).Replace(string(text))), 0o600))
 	s.kubectl("eu1", "apply", "-f", file)
-	s.kubectl("eu1", "rollout", "status", "statefulset/"+f.set, "--timeout", patience.String())
+	s.kubectl("eu1", "rollout", "status", "statefulset/"+f.statefulSet, "--timeout", waitTimeout.String())
 	eventually(t, "all three are healthy", func() string {
-		r := s.fleet.kubectl(t, "eu1", s.inPod("endpoint", "health", "--cluster")...)
-		if said := r.Stdout + r.Stderr; strings.Count(said, " is healthy") != 3 {
-			return "output: " + said
+		r := s.sandbox.kubectl(t, "eu1", s.etcdctlExecArgs("endpoint", "health", "--cluster")...)
+		if output := r.Stdout + r.Stderr; strings.Count(output, " is healthy") != 3 {
+			return "output: " + output
 		}
 		return ""
 	})
-	s.ask("eu1", "put", "before", liveValue(0))
+	s.mustRunEtcdctl("eu1", "put", "before", fillerValue(0))
 	return s
 }
 
-func (s *spreading) zone() string { return s.settings.Name + ".db.example.com" }
+func (s *expansionScenario) dnsZone() string { return s.settings.Name + ".db.example.com" }
 
-func (s *spreading) kubectl(cluster string, args ...string) string {
+func (s *expansionScenario) kubectl(cluster string, args ...string) string {
 	s.t.Helper()
-	r := s.fleet.kubectl(s.t, cluster, append([]string{"-n", s.settings.Name}, args...)...)
+	r := s.sandbox.kubectl(s.t, cluster, append([]string{"-n", s.settings.Name}, args...)...)
 	assert.Equal(s.t, r.Code, 0, "kubectl %.200v in %s: %s", args, cluster, r.Stderr)
 	return r.Stdout
 }
 
-func (s *spreading) inPod(args ...string) []string {
-	return slices.Concat([]string{"exec", "-n", s.settings.Name, s.set + "-0", "--", "/usr/local/bin/etcdctl"}, s.connection, args)
+func (s *expansionScenario) etcdctlExecArgs(args ...string) []string {
+	return slices.Concat([]string{"exec", "-n", s.settings.Name, s.statefulSet + "-0", "--", "/usr/local/bin/etcdctl"},
+		s.etcdctlTLSFlags, args)
 }
 
-// ask runs etcdctl in the first member of a cluster.
-func (s *spreading) ask(cluster string, args ...string) string {
+// mustRunEtcdctl runs etcdctl in the first member of a cluster.
+func (s *expansionScenario) mustRunEtcdctl(cluster string, args ...string) string {
 	s.t.Helper()
-	return s.kubectl(cluster, s.inPod(args...)...)
+	return s.kubectl(cluster, s.etcdctlExecArgs(args...)...)
 }
 
-// identity returns etcd's cluster ID and the peer URLs by member ID. It checks that all members are voters.
-func (s *spreading) identity(cluster string) (string, map[string]string) {
+// clusterIDAndPeerURLs returns etcd's cluster ID and the peer URLs by member ID. It checks that all members are voters.
+func (s *expansionScenario) clusterIDAndPeerURLs(cluster string) (string, map[string]string) {
 	s.t.Helper()
 	var list struct {
 		Header struct {
@@ -110,7 +112,7 @@ func (s *spreading) identity(cluster string) (string, map[string]string) {
 			IsLearner bool
 		}
 	}
-	assert.NilError(s.t, json.Unmarshal([]byte(s.ask(cluster, "member", "list", "--write-out", "json")), &list))
+	assert.NilError(s.t, json.Unmarshal([]byte(s.mustRunEtcdctl(cluster, "member", "list", "--write-out", "json")), &list))
 	members := map[string]string{}
 	for _, m := range list.Members {
 		members[m.ID.String()] = strings.Join(m.PeerURLs, ",")
@@ -120,16 +122,16 @@ func (s *spreading) identity(cluster string) (string, map[string]string) {
 	return list.Header.ID.String(), members
 }
 
-// containers returns each replica's container ID and restart count, by cluster/pod.
-func (s *spreading) containers() map[string]string {
+// containerStates returns each replica's container ID and restart count, by cluster/pod.
+func (s *expansionScenario) containerStates() map[string]string {
 	s.t.Helper()
 	out := map[string]string{}
 	for _, cluster := range clusterNames {
-		pods, err := s.fleet.clients[cluster].CoreV1().Pods(s.settings.Name).List(s.t.Context(), metav1.ListOptions{})
+		pods, err := s.sandbox.clients[cluster].CoreV1().Pods(s.settings.Name).List(s.t.Context(), metav1.ListOptions{})
 		assert.NilError(s.t, err)
 		for _, pod := range pods.Items {
 			for _, c := range pod.Status.ContainerStatuses {
-				if strings.HasPrefix(pod.Name, s.set+"-") {
+				if strings.HasPrefix(pod.Name, s.statefulSet+"-") {
 					out[cluster+"/"+pod.Name] = fmt.Sprint(c.ContainerID, " ", c.RestartCount)
 				}
 			}
@@ -138,54 +140,55 @@ func (s *spreading) containers() map[string]string {
 	return out
 }
 
-// quorate runs quorate and logs its output, whatever the exit code.
-func (s *spreading) quorate(args ...string) subprocess.Result {
+// runAndLog runs quorate and logs its output, whatever the exit code.
+func (s *expansionScenario) runAndLog(args ...string) subprocess.Result {
 	s.t.Helper()
 	began := time.Now()
-	r := subprocess.Run(s.t, s.command(args...))
+	r := subprocess.Run(s.t, s.quorateCommand(args...))
 	s.t.Logf("quorate %s exited with %d after %s:\n%s%s", args[0], r.Code, time.Since(began).Round(time.Second), r.Stdout, r.Stderr)
 	return r
 }
 
-// nameServer returns the address outside the clusters at which the DNS zone is served.
-func (s *spreading) nameServer() string {
+// externalDNSServerAddress returns the address outside the clusters at which the DNS zone is served.
+func (s *expansionScenario) externalDNSServerAddress() string {
 	s.t.Helper()
-	s.fleet.must(s.t, "run", "--at", "client", "--", "true") // creates the external host
+	s.sandbox.mustRunSandboxCLI(s.t, "run", "--at", "client", "--", "true") // creates the external host
 	var status struct {
 		Outside []struct{ Name, Address string }
 	}
-	assert.NilError(s.t, json.Unmarshal([]byte(s.fleet.must(s.t, "status", "--output", "json")), &status))
+	assert.NilError(s.t, json.Unmarshal([]byte(s.sandbox.mustRunSandboxCLI(s.t, "status", "--output", "json")), &status))
 	at := slices.IndexFunc(status.Outside, func(p struct{ Name, Address string }) bool { return p.Name == "client" })
 	return status.Outside[at].Address + ":53"
 }
 
-// allowRemoval lets a plan scale down the original cluster: `adopt` enables scale-in protection.
-const allowRemoval = "--allow-removal=eu1"
+// allowRemovalFlag lets a plan scale down the original cluster: `adopt` enables scale-in protection.
+const allowRemovalFlag = "--allow-removal=eu1"
 
-func (s *spreading) isAdopted() {
+func (s *expansionScenario) adoptAndStartDNSServer() {
 	s.t.Helper()
-	address := s.nameServer()
+	address := s.externalDNSServerAddress()
 	args := []string{
-		"adopt", "--kubeconfig", s.fleet.kubeconfig, "--namespace", s.settings.Name, "--zone", s.zone(), "--authority", address,
+		"adopt", "--kubeconfig", s.sandbox.kubeconfig, "--namespace", s.settings.Name, "--zone", s.dnsZone(), "--authority", address,
 		"--name", s.settings.Name, "--output-dir", s.dir, "--probe-image", "quorate.test/quorate:test", "--auto-approve",
 	}
 	for i, c := range s.settings.Clusters {
 		args = append(args, []string{"--cluster", "--into"}[min(i, 1)], fmt.Sprintf("%s=%[1]s@%s", c.Name, c.Region),
 			"--replicas", fmt.Sprintf("%s=%d", c.Name, c.Replicas))
 	}
-	adopt := exec.CommandContext(s.t.Context(), tools.quorate, args...)
-	adopt.Env = append(os.Environ(), "XDG_STATE_HOME="+s.state)
+	adopt := exec.CommandContext(s.t.Context(), binaryPaths.quorate, args...)
+	adopt.Env = append(os.Environ(), "XDG_STATE_HOME="+s.stateDir)
 	r := subprocess.Run(s.t, adopt)
 	s.t.Logf("quorate adopt:\n%s%s", r.Stdout, r.Stderr)
 	assert.Equal(s.t, r.Code, 0)
-	s.hurry(s.file(), "5m")
-	server := s.fleet.at(s.t, "client", append([]string{tools.quorate}, s.arguments("dns", "serve", "--listen", address)...)...)
+	s.setFastRollout(s.topologyPath(), "5m")
+	server := s.sandbox.startOnExternalHost(s.t, "client", append([]string{binaryPaths.quorate}, s.quorateArgs("dns", "serve",
+		"--listen", address)...)...)
 	s.t.Cleanup(func() { _ = server.Signal(syscall.SIGTERM); server.Wait() })
-	server.WaitFor(s.t, "", s.zone()+". at ")
+	server.WaitForOutput(s.t, "", s.dnsZone()+". at ")
 }
 
-// hurry sets short soak periods and the given step timeout in a topology file.
-func (s *spreading) hurry(file, timeout string) {
+// setFastRollout sets short soak periods and the given step timeout in a topology file.
+func (s *expansionScenario) setFastRollout(file, timeout string) {
 	s.t.Helper()
 	text, err := os.ReadFile(file)
 	assert.NilError(s.t, err)
@@ -200,24 +203,24 @@ func (s *spreading) hurry(file, timeout string) {
 	assert.NilError(s.t, os.WriteFile(file, text, 0o600))
 }
 
-// getsNames makes every cluster's DNS service forward the DNS zone until the test finishes.
-func (s *spreading) getsNames() {
+// addStubDomains makes every cluster's DNS service forward the DNS zone until the test finishes.
+func (s *expansionScenario) addStubDomains() {
 	s.t.Helper()
-	s.narrated("dns", "stub", "--apply", "--auto-approve")
+	s.mustRunAndLog("dns", "stub", "--apply", "--auto-approve")
 	s.t.Cleanup(func() {
-		remove := exec.Command(tools.quorate, s.arguments("dns", "stub", "--remove", "--apply", "--auto-approve")...)
+		remove := exec.Command(binaryPaths.quorate, s.quorateArgs("dns", "stub", "--remove", "--apply", "--auto-approve")...)
 		_, err := subprocess.Output(remove)
 		assert.Check(s.t, err)
 	})
 }
 
-// killedAfterUpdates runs `quorate apply` through a proxy for eu1. After n members have new peer URLs, it kills the run at the request
-// that would restart a replica, and drops that request.
-func (s *spreading) killedAfterUpdates(n int) {
+// applyAndKillAfterPeerURLUpdates runs `quorate apply` through a proxy for eu1. After n members have new peer URLs, it kills the run at
+// the request that would restart a replica, and drops that request.
+func (s *expansionScenario) applyAndKillAfterPeerURLUpdates(n int) {
 	s.t.Helper()
-	config, err := clientcmd.LoadFromFile(s.fleet.kubeconfig)
+	config, err := clientcmd.LoadFromFile(s.sandbox.kubeconfig)
 	assert.NilError(s.t, err)
-	forward := proxyTo(s.t, config, "eu1")
+	forward := newAPIServerProxy(s.t, config, "eu1")
 	var mu sync.Mutex
 	updates := map[string]bool{} // by URL, because a command is retried if an environment variable shadows one of its flags
 	var run *subprocess.Process
@@ -242,7 +245,7 @@ func (s *spreading) killedAfterUpdates(n int) {
 	config.Clusters[config.Contexts["eu1"].Cluster] = &api.Cluster{Server: proxy.URL}
 	file := filepath.Join(s.t.TempDir(), "kubeconfig")
 	assert.NilError(s.t, clientcmd.WriteToFile(*config, file))
-	cmd := s.command("apply", "--auto-approve", allowRemoval)
+	cmd := s.quorateCommand("apply", "--auto-approve", allowRemovalFlag)
 	cmd.Args = append(cmd.Args, "--kubeconfig", file)
 	run = subprocess.Start(s.t, cmd)
 	close(started)
@@ -251,8 +254,8 @@ func (s *spreading) killedAfterUpdates(n int) {
 	assert.Equal(s.t, code, -1)
 }
 
-// proxyTo forwards requests to the API server of a context, with that context's credentials.
-func proxyTo(t *testing.T, config *api.Config, context string) http.Handler {
+// newAPIServerProxy forwards requests to the API server of a context, with that context's credentials.
+func newAPIServerProxy(t *testing.T, config *api.Config, context string) http.Handler {
 	t.Helper()
 	direct, err := clientcmd.NewNonInteractiveClientConfig(*config, context, nil, nil).ClientConfig()
 	assert.NilError(t, err)

@@ -13,60 +13,61 @@ import (
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
-// electionTimeout matches the profile in kustomize/profiles/etcd.
-const electionTimeout = 2500 * time.Millisecond
+// etcdElectionTimeout matches the profile in kustomize/profiles/etcd.
+const etcdElectionTimeout = 2500 * time.Millisecond
 
 // One etcd goes through its whole lifecycle while a client outside the clusters writes continuously. It starts as root, without TLS and
 // with a static member list. The test stops and partitions regions, so it does not run in parallel.
-func TestStory(t *testing.T) {
-	d := newDeployment(t, "ledger", 11)
-	d.write(func(s *settings) { s.Class, s.Static, s.Crowded = disks, true, true })
+func TestLifecycle(t *testing.T) {
+	d := newEtcdDeployment(t, "ledger", 11)
+	d.writeTopology(func(s *topologySettings) { s.Class, s.Static, s.Crowded = localStorageClass, true, true })
 	for _, cluster := range clusterNames {
 		for n := range 5 { // the number of PVs that us1 consumes
-			d.disk(cluster, n)
+			d.createLocalPV(cluster, n)
 		}
 	}
-	d.installs()
-	d.takesWrites()
-	c := d.getsCertificates()
-	d.takesWrites()
-	d.getsNewOnes()
+	d.checkInstall()
+	d.checkClientPutAndGet()
+	c := d.checkMigrationToTLS()
+	d.checkClientPutAndGet()
+	d.checkCertReissueWithoutRestart()
 	if variants.All { // the upgrade already loses a region, and the drill partitions one
-		d.losesItsLeader(c)
-		d.isCutOff(c)
+		d.checkRecoveryFromLeaderLoss(c)
+		d.checkRecoveryFromNetworkPartition(c)
 	}
-	d.drills(c, "partition", "us-east", "--write")
-	d.changesItsMembers(c)
-	c.begins("after it")
-	c.writes(100)
-	holds(t, c.leaves(), append([]string{"upgrade", "the upgrade goes on"}, regroupings...)...)
-	d.isFoundedOnce()
+	d.runDrill(c, "partition", "us-east", "--write")
+	d.checkMembershipChanges(c)
+	c.beginPhase("after it")
+	c.waitForWrites(100)
+	assertNoWriteLossOrStall(t, c.stopAndCollectResults(), append([]string{"upgrade", "the upgrade goes on"}, membershipChangePhases...)...)
+	d.checkNoSecondBootstrap()
 }
 
-// takesWrites runs the `quorate client` commands of the quickstart guide.
-func (d *deployment) takesWrites() {
+// checkClientPutAndGet runs the `quorate client` commands of the quickstart guide.
+func (d *etcdDeployment) checkClientPutAndGet() {
 	d.t.Helper()
-	for _, words := range [][]string{{"put", "greeting", "hello"}, {"get", "greeting"}} {
-		cmd := d.command("client")
-		cmd.Args = append(append(cmd.Args, "--"), words...)
+	for _, args := range [][]string{{"put", "greeting", "hello"}, {"get", "greeting"}} {
+		cmd := d.quorateCommand("client")
+		cmd.Args = append(append(cmd.Args, "--"), args...)
 		r := subprocess.Run(d.t, cmd)
-		if want := map[string]string{"put": "OK\n", "get": "greeting\nhello\n"}[words[0]]; r.Code != 0 || r.Stdout != want {
-			d.t.Fatalf("quorate client %v: exit %d, %q\n%s", words, r.Code, r.Stdout, r.Stderr)
+		if want := map[string]string{"put": "OK\n", "get": "greeting\nhello\n"}[args[0]]; r.Code != 0 || r.Stdout != want {
+			d.t.Fatalf("quorate client %v: exit %d, %q\n%s", args, r.Code, r.Stdout, r.Stderr)
 		}
 	}
 }
 
-// drills runs a drill as a separate phase of the client's log.
-func (d *deployment) drills(c *client, name, lost string, more ...string) {
+// runDrill runs a drill as a separate phase of the client's log.
+func (d *etcdDeployment) runDrill(c *workloadClient, name, target string, extraArgs ...string) {
 	d.t.Helper()
-	c.begins(name)
-	d.expect(0, append([]string{
-		"drill", "run", name, "--lose", lost, "--observe", "2s", "--max-recovery-time", "5m", "--duration", "10s", "--auto-approve",
-	}, more...)...)
+	c.beginPhase(name)
+	d.expectExit(0, append([]string{
+		"drill", "run", name, "--lose", target, "--observe", "2s", "--max-recovery-time", "5m", "--duration", "10s", "--auto-approve",
+	}, extraArgs...)...)
 }
 
-// holds checks that no acknowledged write was lost, and that writes stalled for at most a leader election in the rollout phases.
-func holds(t *testing.T, phases []phase, rollouts ...string) {
+// assertNoWriteLossOrStall checks that no acknowledged write was lost, and that writes stalled for at most a leader election in the
+// rollout phases.
+func assertNoWriteLossOrStall(t *testing.T, phases []phaseResult, rollouts ...string) {
 	t.Helper()
 	for _, p := range phases {
 		if len(p.Lost) > 0 {
@@ -75,8 +76,8 @@ func holds(t *testing.T, phases []phase, rollouts ...string) {
 		if p.Acknowledged == 0 {
 			t.Errorf("%s: the client did not write at all", p.Name)
 		}
-		if most := 2*electionTimeout + 10*undisturbed(phases); slices.Contains(rollouts, p.Name) && p.LongestGap > most {
-			t.Errorf("%s: no write for %s, at most %s is allowed", p.Name, p.LongestGap, most)
+		if maxGap := 2*etcdElectionTimeout + 10*baselineWriteGap(phases); slices.Contains(rollouts, p.Name) && p.LongestGap > maxGap {
+			t.Errorf("%s: no write for %s, at most %s is allowed", p.Name, p.LongestGap, maxGap)
 		}
 		if p.Name == "all of it" && !p.Checked {
 			t.Error("the client did not read everything back")
@@ -84,8 +85,8 @@ func holds(t *testing.T, phases []phase, rollouts ...string) {
 	}
 }
 
-// undisturbed returns the longest gap between writes while the database was undisturbed, which reflects the machine's current load.
-func undisturbed(phases []phase) time.Duration {
+// baselineWriteGap returns the longest gap between writes while the database was undisturbed, which reflects the machine's current load.
+func baselineWriteGap(phases []phaseResult) time.Duration {
 	var longest time.Duration
 	for _, p := range phases {
 		if p.Name == "nothing happens" || p.Name == "after it" {
@@ -95,14 +96,14 @@ func undisturbed(phases []phase) time.Duration {
 	return longest
 }
 
-// installs installs etcd and checks that it is healthy, that its cluster ID is in the state ConfigMap, and that the plan is then empty.
-func (d *deployment) installs() {
+// checkInstall installs etcd and checks that it is healthy, that its cluster ID is in the state ConfigMap, and that the plan is then empty.
+func (d *etcdDeployment) checkInstall() {
 	d.t.Helper()
-	d.apply()
-	if wrong := d.unhealthy("eu1"); wrong != "" {
-		d.t.Fatal(wrong)
+	d.mustApply()
+	if problem := d.describeUnhealthyMember("eu1"); problem != "" {
+		d.t.Fatal(problem)
 	}
-	record, err := d.fleet.clients["ap1"].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(), "quorate-"+d.settings.Name,
+	stateConfigMap, err := d.sandbox.clients["ap1"].CoreV1().ConfigMaps(d.settings.Name).Get(d.t.Context(), "quorate-"+d.settings.Name,
 		metav1.GetOptions{})
 	if err != nil {
 		d.t.Fatal(err)
@@ -110,10 +111,10 @@ func (d *deployment) installs() {
 	status := d.etcdctl("us1", "endpoint", "status", "--write-out", "json").Stdout
 	_, id, _ := strings.Cut(status, `"cluster_id":`)
 	id, _, _ = strings.Cut(id, ",")
-	if id == "" || !slices.ContainsFunc(mapValues(record.Data), func(v string) bool { return strings.Contains(v, id) }) {
-		d.t.Errorf("the database ID %s is not recorded: %v", id, record.Data)
+	if id == "" || !slices.ContainsFunc(mapValues(stateConfigMap.Data), func(v string) bool { return strings.Contains(v, id) }) {
+		d.t.Errorf("the database ID %s is not recorded: %v", id, stateConfigMap.Data)
 	}
-	d.expectEmpty()
+	d.expectEmptyPlan()
 }
 
 func mapValues(m map[string]string) []string {
@@ -124,25 +125,25 @@ func mapValues(m map[string]string) []string {
 	return out
 }
 
-// upgrades checks that the members are updated one at a time. A region goes down during a soak: the run waits while the client keeps
-// writing, and finishes when the region returns.
-func (d *deployment) upgrades(c *client) {
+// checkUpgradeWithRegionOutage checks that the members are updated one at a time. A region goes down during a soak: the run waits while
+// the client keeps writing, and finishes when the region returns.
+func (d *etcdDeployment) checkUpgradeWithRegionOutage(c *workloadClient) {
 	d.t.Helper()
-	before := len(d.journals())
-	recorded := podwatch.Record(d.t, d.fleet.clients, d.settings.Name)
-	d.write(func(s *settings) { s.Version, s.Canary = "v3.7.3", "6s" })
-	d.saysWhenARegionMayBeLost()
-	c.begins("upgrade")
-	run := subprocess.Start(d.t, d.command("apply", "--auto-approve"))
-	run.WaitFor(d.t, "; journal ", "Soak for 6s")
-	d.holdsWithoutARegion(c, run)
-	c.begins("the upgrade goes on")
+	before := len(d.journalEntries())
+	podEvents := podwatch.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
+	d.writeTopology(func(s *topologySettings) { s.Version, s.Canary = "v3.7.3", "6s" })
+	d.checkPlannedFaultTolerance()
+	c.beginPhase("upgrade")
+	run := subprocess.Start(d.t, d.quorateCommand("apply", "--auto-approve"))
+	run.WaitForOutput(d.t, "; journal ", "Soak for 6s")
+	d.checkRunWaitsForStoppedRegion(c, run)
+	c.beginPhase("the upgrade goes on")
 	if code := run.Wait(); code != 0 {
 		d.t.Fatalf("the run exited with %d after the region recovered:\n%s", code, run.Output())
 	}
-	recorded.Close()
-	order := recorded.Judge(d.t, d.journals()[before:])
-	if want := []string{"eu1/" + d.pod(), "us1/" + d.pod(), "ap1/" + d.pod()}; !slices.Equal(order, want) {
+	podEvents.Close()
+	order := podEvents.AssertOneDownAtATime(d.t, d.journalEntries()[before:])
+	if want := []string{"eu1/" + d.firstPodName(), "us1/" + d.firstPodName(), "ap1/" + d.firstPodName()}; !slices.Equal(order, want) {
 		d.t.Errorf("members were updated in the order %v, want %v", order, want)
 	}
 	for _, cluster := range clusterNames {
@@ -150,28 +151,28 @@ func (d *deployment) upgrades(c *client) {
 			d.t.Errorf("%s does not run v3.7.3: %s%s", cluster, r.Stdout, r.Stderr)
 		}
 	}
-	d.expectEmpty()
+	d.expectEmptyPlan()
 }
 
-// holdsWithoutARegion stops ap1 during a run, and starts it again after the client has made more writes.
-func (d *deployment) holdsWithoutARegion(c *client, run *subprocess.Process) {
+// checkRunWaitsForStoppedRegion stops ap1 during a run, and starts it again after the client has made more writes.
+func (d *etcdDeployment) checkRunWaitsForStoppedRegion(c *workloadClient, run *subprocess.Process) {
 	d.t.Helper()
-	c.begins("a region is stopped")
-	d.fleet.must(d.t, "stop", "ap1")
-	run.WaitFor(d.t, "Soak for 6s", "ap1")
-	c.writes(100)
-	if run.Ended() {
+	c.beginPhase("a region is stopped")
+	d.sandbox.mustRunSandboxCLI(d.t, "stop", "ap1")
+	run.WaitForOutput(d.t, "Soak for 6s", "ap1")
+	c.waitForWrites(100)
+	if run.HasExited() {
 		d.t.Fatalf("the run did not wait:\n%s", run.Output())
 	}
-	d.fleet.must(d.t, "start", "ap1")
-	eventually(d.t, "the region is back", func() string { return d.unhealthy("eu1") })
+	d.sandbox.mustRunSandboxCLI(d.t, "start", "ap1")
+	eventually(d.t, "the region is back", func() string { return d.describeUnhealthyMember("eu1") })
 }
 
-// saysWhenARegionMayBeLost checks that the plan tolerates no failure while a member restarts, and the loss of a region during soaks.
-func (d *deployment) saysWhenARegionMayBeLost() {
+// checkPlannedFaultTolerance checks that the plan tolerates no failure while a member restarts, and the loss of a region during soaks.
+func (d *etcdDeployment) checkPlannedFaultTolerance() {
 	d.t.Helper()
-	restarts, pauses := 0, 0
-	for _, step := range d.plan().Steps {
+	restarts, soaks := 0, 0
+	for _, step := range d.mustPlan().Steps {
 		switch {
 		case step.Disruptive():
 			restarts++
@@ -179,42 +180,44 @@ func (d *deployment) saysWhenARegionMayBeLost() {
 				d.t.Errorf("%s: %v, want no further failure tolerated", step.ID, step.Exposure)
 			}
 		case step.Kind == "soak":
-			pauses++
+			soaks++
 			if step.Exposure == nil || !step.Exposure.Survives["region"] {
 				d.t.Errorf("%s: %v, want the loss of a region tolerated", step.ID, step.Exposure)
 			}
 		}
 	}
-	if restarts != len(clusterNames) || pauses == 0 {
-		d.t.Errorf("%d restarts and %d soaks are planned", restarts, pauses)
+	if restarts != len(clusterNames) || soaks == 0 {
+		d.t.Errorf("%d restarts and %d soaks are planned", restarts, soaks)
 	}
 }
 
-// losesItsLeader force-deletes the leader's pod.
-func (d *deployment) losesItsLeader(c *client) {
+// checkRecoveryFromLeaderLoss force-deletes the leader's pod.
+func (d *etcdDeployment) checkRecoveryFromLeaderLoss(c *workloadClient) {
 	d.t.Helper()
-	c.begins("the leader is killed")
-	leader := d.leader()
+	c.beginPhase("the leader is killed")
+	leader := d.leaderCluster()
 	if leader == "" {
 		d.t.Fatal("no member is the leader")
 	}
-	if r := d.fleet.kubectl(d.t, leader, "delete", "pod", "-n", d.settings.Name, d.pod(), "--grace-period=0", "--force"); r.Code != 0 {
+	if r := d.sandbox.kubectl(d.t, leader, "delete", "pod", "-n", d.settings.Name, d.firstPodName(), "--grace-period=0",
+		"--force"); r.Code != 0 {
 		d.t.Fatal(r.Stderr)
 	}
-	eventually(d.t, "every member is healthy again", func() string { return d.unhealthy(leader) })
-	c.writes(50)
+	eventually(d.t, "every member is healthy again", func() string { return d.describeUnhealthyMember(leader) })
+	c.waitForWrites(50)
 }
 
-// isCutOff isolates ap1, which must reject writes. Its pod gets a new IP meanwhile, and must rejoin by DNS name once the partition heals.
-func (d *deployment) isCutOff(c *client) {
+// checkRecoveryFromNetworkPartition isolates ap1, which must reject writes. Its pod gets a new IP meanwhile, and must rejoin by DNS name
+// once the partition heals.
+func (d *etcdDeployment) checkRecoveryFromNetworkPartition(c *workloadClient) {
 	d.t.Helper()
-	c.begins("a region is cut off")
+	c.beginPhase("a region is cut off")
 	others := []string{"eu1", "us1", "client"}
 	for _, other := range others {
-		d.fleet.must(d.t, "partition", "ap1", other)
+		d.sandbox.mustRunSandboxCLI(d.t, "partition", "ap1", other)
 	}
 	eventually(d.t, "the majority has a leader", func() string {
-		if leader := d.leader(); leader == "" || leader == "ap1" {
+		if leader := d.leaderCluster(); leader == "" || leader == "ap1" {
 			return "the leader is in " + leader
 		}
 		return ""
@@ -222,30 +225,33 @@ func (d *deployment) isCutOff(c *client) {
 	if r := d.etcdctl("ap1", "put", "/minority", "must-not-be"); r.Code == 0 {
 		d.t.Errorf("the minority accepted a write: %s", r.Stdout)
 	}
-	address := d.address("ap1")
-	if r := d.fleet.kubectl(d.t, "ap1", "delete", "pod", "-n", d.settings.Name, d.pod()); r.Code != 0 {
+	address := d.podIP("ap1")
+	if r := d.sandbox.kubectl(d.t, "ap1", "delete", "pod", "-n", d.settings.Name, d.firstPodName()); r.Code != 0 {
 		d.t.Fatal(r.Stderr)
 	}
 	eventually(d.t, "the replica runs at a new address", func() string {
-		if now := d.address("ap1"); now == "" || now == address {
+		if now := d.podIP("ap1"); now == "" || now == address {
 			return "its address is " + now
 		}
 		return ""
 	})
-	c.writes(100)
-	c.begins("healed")
+	c.waitForWrites(100)
+	c.beginPhase("healed")
 	healed := time.Now()
-	d.fleet.must(d.t, "heal")
-	eventually(d.t, "the region is reachable by DNS name", func() string { return d.unhealthy("eu1") + d.unhealthy("ap1") })
+	d.sandbox.mustRunSandboxCLI(d.t, "heal")
+	eventually(d.t, "the region is reachable by DNS name", func() string {
+		return d.describeUnhealthyMember("eu1") +
+			d.describeUnhealthyMember("ap1")
+	})
 	d.t.Logf("the region recovered %s after the partition healed", time.Since(healed).Round(100*time.Millisecond))
 	if r := d.etcdctl("ap1", "get", "/minority"); r.Code != 0 || r.Stdout != "" {
 		d.t.Errorf("the value written to the minority: %q %s", r.Stdout, r.Stderr)
 	}
 }
 
-// address returns "" if the cluster's first pod is missing, terminating or has no IP yet.
-func (d *deployment) address(cluster string) string {
-	pod, err := d.fleet.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.pod(), metav1.GetOptions{})
+// podIP returns "" if the cluster's first pod is missing, terminating or has no IP yet.
+func (d *etcdDeployment) podIP(cluster string) string {
+	pod, err := d.sandbox.clients[cluster].CoreV1().Pods(d.settings.Name).Get(d.t.Context(), d.firstPodName(), metav1.GetOptions{})
 	if err != nil || pod.DeletionTimestamp != nil {
 		return ""
 	}

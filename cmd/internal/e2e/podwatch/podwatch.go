@@ -24,13 +24,13 @@ import (
 
 // Event is a pod watch event, reduced to the replica's availability.
 type Event struct {
-	Version uint64 // orders the events within one cluster
-	Pod     string
-	UID     string
-	Up      bool
-	Gone    bool
-	Image   string
-	At      time.Time // for messages only
+	ResourceVersion uint64 // orders the events within one cluster
+	Pod             string
+	UID             string
+	Ready           bool
+	Deleted         bool
+	Image           string
+	ObservedAt      time.Time // for messages only
 }
 
 // Recorder stores every pod event of a namespace in all clusters. The watches have no common clock, so checks use the resourceVersions
@@ -42,8 +42,8 @@ type Recorder struct {
 	done   sync.WaitGroup
 }
 
-// Record watches the pods of a namespace until Close is called or the test finishes. clients is keyed by cluster name.
-func Record(t testing.TB, clients map[string]kubernetes.Interface, namespace string) *Recorder {
+// StartRecording watches the pods of a namespace until Close is called or the test finishes. clients is keyed by cluster name.
+func StartRecording(t testing.TB, clients map[string]kubernetes.Interface, namespace string) *Recorder {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &Recorder{events: map[string][]Event{}, stop: cancel}
@@ -55,7 +55,7 @@ func Record(t testing.TB, clients map[string]kubernetes.Interface, namespace str
 			t.Fatal(err)
 		}
 		for i := range list.Items {
-			r.add(cluster, &list.Items[i], true)
+			r.addEvent(cluster, &list.Items[i], true)
 		}
 		w, err := watchtools.NewRetryWatcherWithContext(ctx, list.ResourceVersion, &toolscache.ListWatch{
 			WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) { return pods.Watch(ctx, o) },
@@ -63,7 +63,7 @@ func Record(t testing.TB, clients map[string]kubernetes.Interface, namespace str
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.done.Go(func() { r.follow(cluster, w) })
+		r.done.Go(func() { r.consumeWatch(cluster, w) })
 	}
 	t.Cleanup(r.Close)
 	return r
@@ -72,22 +72,22 @@ func Record(t testing.TB, clients map[string]kubernetes.Interface, namespace str
 // Close stops the watches.
 func (r *Recorder) Close() { r.stop(); r.done.Wait() }
 
-func (r *Recorder) follow(cluster string, w watch.Interface) {
+func (r *Recorder) consumeWatch(cluster string, w watch.Interface) {
 	for event := range w.ResultChan() {
 		if pod, ok := event.Object.(*corev1.Pod); ok {
-			r.add(cluster, pod, event.Type != watch.Deleted)
+			r.addEvent(cluster, pod, event.Type != watch.Deleted)
 		}
 	}
 }
 
-func (r *Recorder) add(cluster string, pod *corev1.Pod, exists bool) {
+func (r *Recorder) addEvent(cluster string, pod *corev1.Pod, exists bool) {
 	version, err := strconv.ParseUint(pod.ResourceVersion, 10, 64)
 	if err != nil {
 		panic(err) // Kubernetes 1.37 guarantees numeric resourceVersions (KEP-5504)
 	}
-	e := Event{Version: version, Pod: pod.Name, UID: string(pod.UID), At: time.Now(), Image: pod.Spec.Containers[0].Image}
-	e.Gone = !exists
-	e.Up = exists && pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+	e := Event{ResourceVersion: version, Pod: pod.Name, UID: string(pod.UID), ObservedAt: time.Now(), Image: pod.Spec.Containers[0].Image}
+	e.Deleted = !exists
+	e.Ready = exists && pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 	r.mu.Lock()
@@ -102,36 +102,37 @@ func (r *Recorder) Events(cluster string) []Event {
 	return slices.Clone(r.events[cluster])
 }
 
-// Born returns the number of pods that each replica has had, keyed by cluster/pod. It is 1 if the pod was never recreated.
-func (r *Recorder) Born() map[string]int {
+// PodCountsByReplica returns the number of pods that each replica has had, keyed by cluster/pod. It is 1 if the pod was never recreated.
+func (r *Recorder) PodCountsByReplica() map[string]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	seen, born := map[string]bool{}, map[string]int{}
+	seen, counts := map[string]bool{}, map[string]int{}
 	for cluster, events := range r.events {
 		for _, e := range events {
 			if !seen[e.UID] {
 				seen[e.UID] = true
-				born[cluster+"/"+e.Pod]++
+				counts[cluster+"/"+e.Pod]++
 			}
 		}
 	}
-	return born
+	return counts
 }
 
-func (r *Recorder) clusters() []string {
+func (r *Recorder) clusterNames() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Sorted(maps.Keys(r.events))
 }
 
-// downAt returns the replicas of a cluster that were not ready at a resourceVersion. Removed replicas count until their pods are deleted.
-func (r *Recorder) downAt(cluster string, version uint64, left map[string]bool) []string {
+// replicasDownAt returns the replicas of a cluster that were not ready at a resourceVersion. Removed replicas count until their pods are
+// deleted.
+func (r *Recorder) replicasDownAt(cluster string, version uint64, removed map[string]bool) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	up := map[string]bool{}
 	for _, e := range r.events[cluster] {
-		if e.Version <= version {
-			up[e.Pod] = e.Up || e.Gone && left[cluster+"/"+e.Pod]
+		if e.ResourceVersion <= version {
+			up[e.Pod] = e.Ready || e.Deleted && removed[cluster+"/"+e.Pod]
 		}
 	}
 	var down []string
@@ -144,76 +145,77 @@ func (r *Recorder) downAt(cluster string, version uint64, left map[string]bool) 
 	return down
 }
 
-func (r *Recorder) worst(cluster string, left map[string]bool) int {
+func (r *Recorder) maxConcurrentlyDown(cluster string, removed map[string]bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	up, worst := map[string]bool{}, 0
+	up, maxDown := map[string]bool{}, 0
 	for _, e := range r.events[cluster] {
-		up[e.Pod] = e.Up || e.Gone && left[cluster+"/"+e.Pod]
+		up[e.Pod] = e.Ready || e.Deleted && removed[cluster+"/"+e.Pod]
 		down := 0
 		for _, isUp := range up {
 			if !isUp {
 				down++
 			}
 		}
-		worst = max(worst, down)
+		maxDown = max(maxDown, down)
 	}
-	return worst
+	return maxDown
 }
 
-// Judge checks that whenever the engine decided to take a replica down, all other replicas in all clusters were ready at the
+// AssertOneDownAtATime checks that whenever the engine decided to take a replica down, all other replicas in all clusters were ready at the
 // resourceVersions that it had read. It also checks that no cluster ever had more than one replica down. It returns the disrupted
 // replicas in order.
-func (r *Recorder) Judge(t testing.TB, entries []journal.Entry) []string {
+func (r *Recorder) AssertOneDownAtATime(t testing.TB, entries []journal.Entry) []string {
 	t.Helper()
 	var order []string
-	left := map[string]bool{}
+	removed := map[string]bool{}
 	for _, e := range entries {
-		if e.Event != journal.StepIntended || !slices.Contains(takingKinds(), e.Kind) {
+		if e.Event != journal.StepIntended || !slices.Contains(disruptiveStepKinds(), e.Kind) {
 			continue
 		}
-		target, isMove := moveTarget(e.Step)
-		if !isMove || r.bringsBack(e, target) {
+		target, isDisruptive := disruptedReplica(e.Step)
+		if !isDisruptive || r.isRestartAfterRemount(e, target) {
 			continue
 		}
-		order, left[target] = append(order, target), left[target] || e.Kind == "shrink"
-		for _, cluster := range r.clusters() {
+		order, removed[target] = append(order, target), removed[target] || e.Kind == "shrink"
+		for _, cluster := range r.clusterNames() {
 			version, err := strconv.ParseUint(e.Seen[cluster]["pods"], 10, 64)
 			if err != nil {
 				t.Errorf("%s was decided on without a picture of %s: %v", e.Step, cluster, e.Seen)
 				continue
 			}
-			for _, down := range r.downAt(cluster, version, left) {
+			for _, down := range r.replicasDownAt(cluster, version, removed) {
 				if down != target {
 					t.Errorf("%s was decided on while %s was down (at resourceVersion %d)", e.Step, down, version)
 				}
 			}
 		}
 	}
-	for _, cluster := range r.clusters() {
-		if worst := r.worst(cluster, left); worst > 1 {
-			t.Errorf("%s: %d replicas were down at once", cluster, worst)
+	for _, cluster := range r.clusterNames() {
+		if maxDown := r.maxConcurrentlyDown(cluster, removed); maxDown > 1 {
+			t.Errorf("%s: %d replicas were down at once", cluster, maxDown)
 		}
 	}
 	return slices.Compact(order) // a leadership transfer journals a separate intent for the same replica
 }
 
-// bringsBack reports whether e is the intent that a remount journals while its replica is down, to scale up the recreated StatefulSet.
-func (r *Recorder) bringsBack(e journal.Entry, target string) bool {
+// isRestartAfterRemount reports whether e is the intent that a remount journals while its replica is down, to scale up the recreated
+// StatefulSet.
+func (r *Recorder) isRestartAfterRemount(e journal.Entry, target string) bool {
 	cluster, _, _ := strings.Cut(target, "/")
 	version, err := strconv.ParseUint(e.Seen[cluster]["pods"], 10, 64)
-	return e.Kind == "remount" && err == nil && slices.Contains(r.downAt(cluster, version, nil), target)
+	return e.Kind == "remount" && err == nil && slices.Contains(r.replicasDownAt(cluster, version, nil), target)
 }
 
-// takingKinds returns the kinds of steps that take a replica down, decommission it or delete it.
-func takingKinds() []string {
+// disruptiveStepKinds returns the kinds of steps that take a replica down, decommission it or delete it.
+func disruptiveStepKinds() []string {
 	return []string{"partition", "replace", "restart", "remount", "remove", "shrink", "disk"}
 }
 
-// moveTarget parses a step ID such as <cluster>/partition/<pod>, and returns cluster/pod.
-func moveTarget(step string) (string, bool) {
+// disruptedReplica parses a step ID such as <cluster>/partition/<pod>, and returns cluster/pod.
+func disruptedReplica(step string) (string, bool) {
 	parts := strings.Split(step, "/")
-	if len(parts) != 3 || !slices.Contains(takingKinds(), parts[1]) {
+	if len(parts) != 3 || !slices.Contains(disruptiveStepKinds(), parts[1]) {
 		return "", false
 	}
 	return parts[0] + "/" + parts[2], true

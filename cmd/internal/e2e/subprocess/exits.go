@@ -8,8 +8,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// Exits implements the testscript command `exits CODE command [args...]`, which runs the command and checks its exit code.
-func Exits(ts *testscript.TestScript, neg bool, args []string) {
+// AssertExitCode implements the testscript command `exits CODE command [args...]`, which runs the command and checks its exit code.
+func AssertExitCode(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE command [args...]")
 	}

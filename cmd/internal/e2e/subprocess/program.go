@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// Program writes a script that can be executed immediately. It holds ForkLock, because a process that another test forks meanwhile would
-// briefly inherit the open file, and Linux does not execute a file that is open for writing.
-func Program(t testing.TB, path, script string) {
+// WriteShellScript writes a script that can be executed immediately. It holds ForkLock, because a process that another test forks
+// meanwhile would briefly inherit the open file, and Linux does not execute a file that is open for writing.
+func WriteShellScript(t testing.TB, path, script string) {
 	t.Helper()
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()

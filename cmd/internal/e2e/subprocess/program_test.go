@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestProgramRunsAtOnce(t *testing.T) {
+func TestScriptIsExecutableDuringConcurrentForks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	var others sync.WaitGroup
@@ -22,7 +22,7 @@ func TestProgramRunsAtOnce(t *testing.T) {
 	}
 	for range 50 {
 		path := filepath.Join(dir, "program")
-		Program(t, path, "exit 3")
+		WriteShellScript(t, path, "exit 3")
 		assert.Equal(t, Run(t, exec.CommandContext(t.Context(), path)).Code, 3)
 	}
 	others.Wait()

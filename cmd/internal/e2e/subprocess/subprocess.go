@@ -18,7 +18,7 @@ import (
 	"github.com/creack/pty"
 )
 
-const patience = 2 * time.Minute
+const outputTimeout = 2 * time.Minute
 
 // Result is the output and exit code of a finished command.
 type Result struct {
@@ -52,18 +52,18 @@ func Output(cmd *exec.Cmd) (string, error) {
 
 // Process is a running program, whose standard output and standard error go to one buffer.
 type Process struct {
-	cmd   *exec.Cmd
-	mu    sync.Mutex
-	text  bytes.Buffer
-	grown chan struct{} // closed and replaced on every write
-	ended chan struct{}
+	cmd           *exec.Cmd
+	mu            sync.Mutex
+	output        bytes.Buffer
+	outputChanged chan struct{} // closed and replaced on every write
+	exited        chan struct{}
 	// terminal is the master side of the pseudo-terminal, or nil.
-	terminal *os.File
-	matched  int // the end of the last match of WaitForNextMatch
+	terminal    *os.File
+	matchOffset int // the end of the last match of WaitForNextMatch
 }
 
 func newProcess(cmd *exec.Cmd) *Process {
-	return &Process{cmd: cmd, grown: make(chan struct{}), ended: make(chan struct{})}
+	return &Process{cmd: cmd, outputChanged: make(chan struct{}), exited: make(chan struct{})}
 }
 
 // Start runs the command in the background.
@@ -74,12 +74,12 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	if err := cmd.Start(); err != nil {
 		t.Fatalf("%s: %v", strings.Join(cmd.Args, " "), err)
 	}
-	go func() { _ = cmd.Wait(); close(p.ended) }()
+	go func() { _ = cmd.Wait(); close(p.exited) }()
 	return p
 }
 
-// OnTerminal starts the command on a new pseudo-terminal and types input.
-func OnTerminal(t testing.TB, cmd *exec.Cmd, typed string) *Process {
+// StartOnTerminal starts the command on a new pseudo-terminal and types input.
+func StartOnTerminal(t testing.TB, cmd *exec.Cmd, input string) *Process {
 	t.Helper()
 	p := newProcess(cmd)
 	terminal, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 30, Cols: 100})
@@ -88,25 +88,25 @@ func OnTerminal(t testing.TB, cmd *exec.Cmd, typed string) *Process {
 	}
 	p.terminal = terminal
 	t.Cleanup(func() { _ = terminal.Close() })
-	p.Type(t, typed)
+	p.SendInput(t, input)
 	go func() {
 		_, _ = io.Copy(p, terminal) // reading the terminal fails once the process has exited
 		_ = cmd.Wait()
-		close(p.ended)
+		close(p.exited)
 	}()
 	return p
 }
 
-// Type types text on the program's terminal. "\x03" interrupts the program.
-func (p *Process) Type(t testing.TB, text string) {
+// SendInput types text on the program's terminal. "\x03" interrupts the program.
+func (p *Process) SendInput(t testing.TB, text string) {
 	t.Helper()
 	if _, err := p.terminal.WriteString(text); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Resize sets the size of the program's terminal.
-func (p *Process) Resize(t testing.TB, columns, rows uint16) {
+// ResizeTerminal sets the size of the program's terminal.
+func (p *Process) ResizeTerminal(t testing.TB, columns, rows uint16) {
 	t.Helper()
 	if err := pty.Setsize(p.terminal, &pty.Winsize{Rows: rows, Cols: columns}); err != nil {
 		t.Fatal(err)
@@ -117,9 +117,9 @@ func (p *Process) Resize(t testing.TB, columns, rows uint16) {
 func (p *Process) Write(data []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.text.Write(data)
-	close(p.grown)
-	p.grown = make(chan struct{})
+	p.output.Write(data)
+	close(p.outputChanged)
+	p.outputChanged = make(chan struct{})
 	return len(data), nil
 }
 
@@ -127,40 +127,40 @@ func (p *Process) Write(data []byte) (int, error) {
 func (p *Process) Output() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.text.String()
+	return p.output.String()
 }
 
-// WaitFor waits until text appears after the first occurrence of begin. An empty begin selects all output.
-func (p *Process) WaitFor(t testing.TB, begin, text string) {
+// WaitForOutput waits until text appears after the first occurrence of begin. An empty begin selects all output.
+func (p *Process) WaitForOutput(t testing.TB, begin, text string) {
 	t.Helper()
-	p.until(t, text, func(said string) bool {
-		_, after, begun := strings.Cut(said, begin)
+	p.waitUntilOutput(t, text, func(output string) bool {
+		_, after, begun := strings.Cut(output, begin)
 		return begun && strings.Contains(after, text)
 	})
 }
 
-// Find waits until the output matches pattern, and returns the first capture group.
-func (p *Process) Find(t testing.TB, pattern *regexp.Regexp) string {
+// WaitForSubmatch waits until the output matches pattern, and returns the first capture group.
+func (p *Process) WaitForSubmatch(t testing.TB, pattern *regexp.Regexp) string {
 	t.Helper()
 	var match []string
-	p.until(t, pattern.String(), func(said string) bool {
-		match = pattern.FindStringSubmatch(said)
+	p.waitUntilOutput(t, pattern.String(), func(output string) bool {
+		match = pattern.FindStringSubmatch(output)
 		return match != nil
 	})
 	return match[1]
 }
 
-// Next waits until pattern matches after the end of its previous match, and returns the submatches.
-func (p *Process) Next(t testing.TB, pattern *regexp.Regexp) []string {
+// WaitForNextMatch waits until pattern matches after the end of its previous match, and returns the submatches.
+func (p *Process) WaitForNextMatch(t testing.TB, pattern *regexp.Regexp) []string {
 	t.Helper()
 	var match []int
 	var rest string
-	p.until(t, pattern.String(), func(said string) bool {
-		rest = said[p.matched:]
+	p.waitUntilOutput(t, pattern.String(), func(output string) bool {
+		rest = output[p.matchOffset:]
 		match = pattern.FindStringSubmatchIndex(rest)
 		return match != nil
 	})
-	p.matched += match[1]
+	p.matchOffset += match[1]
 	groups := make([]string, len(match)/2)
 	for i := range groups {
 		if begin := match[2*i]; begin >= 0 {
@@ -170,20 +170,20 @@ func (p *Process) Next(t testing.TB, pattern *regexp.Regexp) []string {
 	return groups
 }
 
-func (p *Process) until(t testing.TB, what string, holds func(said string) bool) {
+func (p *Process) waitUntilOutput(t testing.TB, what string, condition func(output string) bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(outputTimeout)
 	for {
 		p.mu.Lock()
-		said, grown := p.text.String(), p.grown
+		output, changed := p.output.String(), p.outputChanged
 		p.mu.Unlock()
-		if holds(said) {
+		if condition(output) {
 			return
 		}
 		select {
-		case <-grown:
-		case <-p.ended:
-			if holds(p.Output()) {
+		case <-changed:
+		case <-p.exited:
+			if condition(p.Output()) {
 				return
 			}
 			t.Fatalf("%s ended before it said %q:\n%s", p.cmd.Path, what, p.Output())
@@ -194,12 +194,12 @@ func (p *Process) until(t testing.TB, what string, holds func(said string) bool)
 }
 
 // Wait waits for the process to exit and returns its exit code.
-func (p *Process) Wait() int { <-p.ended; return p.cmd.ProcessState.ExitCode() }
+func (p *Process) Wait() int { <-p.exited; return p.cmd.ProcessState.ExitCode() }
 
-// Ended reports whether the process has exited.
-func (p *Process) Ended() bool {
+// HasExited reports whether the process has exited.
+func (p *Process) HasExited() bool {
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return true
 	default:
 		return false

@@ -44,33 +44,33 @@ import (
 
 // The periods are the defaults of kube-controller-manager.
 const (
-	resync           = 12 * time.Hour
-	discoverEvery    = 30 * time.Second
-	namespaceResync  = 5 * time.Minute
-	claimResync      = 15 * time.Second
-	nodeMonitor      = 5 * time.Second
-	nodeStartupGrace = time.Minute
-	slicePeriod      = 0
-	sliceSize        = 100
-	workers          = 5
+	informerResyncPeriod     = 12 * time.Hour
+	discoveryRefreshPeriod   = 30 * time.Second
+	namespaceResyncPeriod    = 5 * time.Minute
+	pvcResyncPeriod          = 15 * time.Second
+	nodeMonitorPeriod        = 5 * time.Second
+	nodeStartupGracePeriod   = time.Minute
+	endpointSliceBatchPeriod = 0
+	maxEndpointsPerSlice     = 100
+	workersPerController     = 5
 )
 
-// controllers holds the clients and informers that all controllers share.
-type controllers struct {
-	config    *rest.Config
-	client    *kubernetes.Clientset
-	objects   metadata.Interface
-	informers informers.SharedInformerFactory
-	all       informerfactory.InformerFactory // metadata-only for untyped resources
-	mapper    *restmapper.DeferredDiscoveryRESTMapper
-	rootCA    []byte
-	nodeGrace time.Duration
-	started   chan struct{} // closed once the informers have started
+// controllerContext holds the clients and informers that all controllers share.
+type controllerContext struct {
+	config                    *rest.Config
+	client                    *kubernetes.Clientset
+	metadataClient            metadata.Interface
+	informers                 informers.SharedInformerFactory
+	objectOrMetadataInformers informerfactory.InformerFactory // metadata-only for untyped resources
+	mapper                    *restmapper.DeferredDiscoveryRESTMapper
+	rootCA                    []byte
+	nodeMonitorGracePeriod    time.Duration
+	informersStarted          chan struct{} // closed once the informers have started
 }
 
-// newControllersCommand returns a kube-controller-manager with fewer controllers. It accepts all upstream flags, and ignores those that
-// do not affect its controllers.
-func newControllersCommand() *cobra.Command {
+// newControllerManagerCommand returns a kube-controller-manager with fewer controllers. It accepts all upstream flags, and ignores those
+// that do not affect its controllers.
+func newControllerManagerCommand() *cobra.Command {
 	var kubeconfig, rootCA string
 	var nodeGrace time.Duration
 	command := &cobra.Command{
@@ -102,20 +102,23 @@ func runControllers(ctx context.Context, kubeconfig, rootCAFile string, nodeGrac
 	if err != nil {
 		return fmt.Errorf("read the cluster's authority: %w", err)
 	}
-	objects, err := metadata.NewForConfig(config)
+	metadataClient, err := metadata.NewForConfig(config)
 	if err != nil {
 		return fmt.Errorf("make the client of metadata: %w", err)
 	}
-	typed := informers.NewSharedInformerFactory(client, resync)
-	c := &controllers{
-		config: config, client: client, objects: objects, informers: typed, rootCA: rootCA, nodeGrace: nodeGrace,
-		all:    informerfactory.NewInformerFactory(typed, metadatainformer.NewSharedInformerFactory(objects, resync)),
-		mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client.Discovery())), started: make(chan struct{}),
+	typed := informers.NewSharedInformerFactory(client, informerResyncPeriod)
+	c := &controllerContext{
+		config: config, client: client, metadataClient: metadataClient, informers: typed, rootCA: rootCA, nodeMonitorGracePeriod: nodeGrace,
+		objectOrMetadataInformers: informerfactory.NewInformerFactory(typed, metadatainformer.NewSharedInformerFactory(metadataClient,
+			informerResyncPeriod)),
+		mapper:           restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client.Discovery())),
+		informersStarted: make(chan struct{}),
 	}
-	go wait.UntilWithContext(ctx, func(context.Context) { c.mapper.Reset() }, discoverEvery)
+	go wait.UntilWithContext(ctx, func(context.Context) { c.mapper.Reset() }, discoveryRefreshPeriod)
 	var problems []error
 	for _, start := range []func(context.Context) error{
-		c.startWorkloads, c.startJobs, c.startQuotas, c.startPolicies, c.startVolumes, c.startNamespaces, c.startNodes,
+		c.startWorkloadControllers, c.startJobControllers, c.startResourceQuotaController, c.startDisruptionController,
+		c.startVolumeControllers, c.startNamespaceControllers, c.startNodeLifecycleController,
 		c.startGarbageCollector,
 	} {
 		problems = append(problems, start(ctx))
@@ -124,29 +127,30 @@ func runControllers(ctx context.Context, kubeconfig, rootCAFile string, nodeGrac
 		return err
 	}
 	c.informers.Start(ctx.Done())
-	close(c.started)
+	close(c.informersStarted)
 	<-ctx.Done()
 	return nil
 }
 
-// startWorkloads starts the StatefulSet, ReplicaSet, Deployment and EndpointSlice controllers.
-func (c *controllers) startWorkloads(ctx context.Context) error {
+// startWorkloadControllers starts the StatefulSet, ReplicaSet, Deployment and EndpointSlice controllers.
+func (c *controllerContext) startWorkloadControllers(ctx context.Context) error {
 	core, apps := c.informers.Core().V1(), c.informers.Apps().V1()
 	go statefulset.NewStatefulSetController(ctx, core.Pods(), apps.StatefulSets(), core.PersistentVolumeClaims(),
-		apps.ControllerRevisions(), c.client).Run(ctx, workers)
-	go replicaset.NewReplicaSetController(ctx, apps.ReplicaSets(), core.Pods(), c.client, replicaset.BurstReplicas).Run(ctx, workers)
+		apps.ControllerRevisions(), c.client).Run(ctx, workersPerController)
+	go replicaset.NewReplicaSetController(ctx, apps.ReplicaSets(), core.Pods(), c.client, replicaset.BurstReplicas).Run(ctx,
+		workersPerController)
 	go endpointslice.NewController(ctx, core.Pods(), core.Services(), core.Nodes(), c.informers.Discovery().V1().EndpointSlices(),
-		sliceSize, c.client, slicePeriod).Run(ctx, workers)
+		maxEndpointsPerSlice, c.client, endpointSliceBatchPeriod).Run(ctx, workersPerController)
 	deployments, err := deployment.NewDeploymentController(ctx, apps.Deployments(), apps.ReplicaSets(), core.Pods(), c.client)
 	if err != nil {
 		return fmt.Errorf("make the controller of Deployments: %w", err)
 	}
-	go deployments.Run(ctx, workers)
+	go deployments.Run(ctx, workersPerController)
 	return nil
 }
 
-// startPolicies starts the controller that updates the status of PodDisruptionBudgets.
-func (c *controllers) startPolicies(ctx context.Context) error {
+// startDisruptionController starts the controller that updates the status of PodDisruptionBudgets.
+func (c *controllerContext) startDisruptionController(ctx context.Context) error {
 	scales, err := scale.NewForConfig(c.config, c.mapper, dynamic.LegacyAPIPathResolverFunc,
 		scale.NewDiscoveryScaleKindResolver(c.client.Discovery()))
 	if err != nil {
@@ -154,15 +158,16 @@ func (c *controllers) startPolicies(ctx context.Context) error {
 	}
 	core, apps := c.informers.Core().V1(), c.informers.Apps().V1()
 	go disruption.NewDisruptionController(ctx, core.Pods(), c.informers.Policy().V1().PodDisruptionBudgets(), core.ReplicationControllers(),
-		apps.ReplicaSets(), apps.Deployments(), apps.StatefulSets(), c.client, c.mapper, scales, c.client.Discovery()).Run(ctx, workers)
+		apps.ReplicaSets(), apps.Deployments(), apps.StatefulSets(), c.client, c.mapper, scales, c.client.Discovery()).Run(ctx,
+		workersPerController)
 	return nil
 }
 
-// startVolumes starts the PV binder and the PVC and PV protection controllers. The simulator provisions the PVs.
-func (c *controllers) startVolumes(ctx context.Context) error {
+// startVolumeControllers starts the PV binder and the PVC and PV protection controllers. The simulator provisions the PVs.
+func (c *controllerContext) startVolumeControllers(ctx context.Context) error {
 	core, log := c.informers.Core().V1(), klog.FromContext(ctx)
 	binder, err := persistentvolume.NewController(ctx, persistentvolume.ControllerParameters{
-		KubeClient: c.client, SyncPeriod: claimResync, VolumeInformer: core.PersistentVolumes(),
+		KubeClient: c.client, SyncPeriod: pvcResyncPeriod, VolumeInformer: core.PersistentVolumes(),
 		ClaimInformer: core.PersistentVolumeClaims(),
 		ClassInformer: c.informers.Storage().V1().StorageClasses(), PodInformer: core.Pods(), NodeInformer: core.Nodes(),
 		EnableDynamicProvisioning: true,
@@ -170,22 +175,22 @@ func (c *controllers) startVolumes(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("make the controller of volumes: %w", err)
 	}
-	claims, err := pvcprotection.NewPVCProtectionController(log, core.PersistentVolumeClaims(), core.Pods(), c.client)
+	pvcProtection, err := pvcprotection.NewPVCProtectionController(log, core.PersistentVolumeClaims(), core.Pods(), c.client)
 	if err != nil {
 		return fmt.Errorf("make the controller that protects claims: %w", err)
 	}
-	volumes, err := pvprotection.NewPVProtectionController(log, core.PersistentVolumes(), c.client)
+	pvProtection, err := pvprotection.NewPVProtectionController(log, core.PersistentVolumes(), c.client)
 	if err != nil {
 		return fmt.Errorf("make the controller that protects volumes: %w", err)
 	}
 	go binder.Run(ctx)
-	go claims.Run(ctx, 1)
-	go volumes.Run(ctx, 1)
+	go pvcProtection.Run(ctx, 1)
+	go pvProtection.Run(ctx, 1)
 	return nil
 }
 
-// startNamespaces starts the namespace and ServiceAccount controllers, and the root CA publisher.
-func (c *controllers) startNamespaces(ctx context.Context) error {
+// startNamespaceControllers starts the namespace and ServiceAccount controllers, and the root CA publisher.
+func (c *controllerContext) startNamespaceControllers(ctx context.Context) error {
 	core := c.informers.Core().V1()
 	accounts, err := serviceaccount.NewServiceAccountsController(klog.FromContext(ctx), core.ServiceAccounts(), core.Namespaces(), c.client,
 		serviceaccount.DefaultServiceAccountsControllerOptions())
@@ -196,18 +201,19 @@ func (c *controllers) startNamespaces(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("make the controller that publishes the cluster's authority: %w", err)
 	}
-	go namespace.NewNamespaceController(ctx, c.client, c.objects, c.client.Discovery().ServerPreferredNamespacedResources,
-		core.Namespaces(), namespaceResync, corev1.FinalizerKubernetes).Run(ctx, workers)
+	go namespace.NewNamespaceController(ctx, c.client, c.metadataClient, c.client.Discovery().ServerPreferredNamespacedResources,
+		core.Namespaces(), namespaceResyncPeriod, corev1.FinalizerKubernetes).Run(ctx, workersPerController)
 	go accounts.Run(ctx, 1)
 	go publisher.Run(ctx, 1)
 	return nil
 }
 
-// startNodes starts the controller that taints unready nodes, with the default eviction rates.
-func (c *controllers) startNodes(ctx context.Context) error {
+// startNodeLifecycleController starts the controller that taints unready nodes, with the default eviction rates.
+func (c *controllerContext) startNodeLifecycleController(ctx context.Context) error {
 	core := c.informers.Core().V1()
 	nodes, err := nodelifecycle.NewNodeLifecycleController(ctx, c.informers.Coordination().V1().Leases(), core.Pods(), core.Nodes(),
-		c.informers.Apps().V1().DaemonSets(), c.client, nodeMonitor, nodeStartupGrace, c.nodeGrace, 0.1, 0.01, 50, 0.55)
+		c.informers.Apps().V1().DaemonSets(), c.client, nodeMonitorPeriod, nodeStartupGracePeriod, c.nodeMonitorGracePeriod, 0.1, 0.01,
+		50, 0.55)
 	if err != nil {
 		return fmt.Errorf("make the controller of nodes: %w", err)
 	}
@@ -215,17 +221,18 @@ func (c *controllers) startNodes(ctx context.Context) error {
 	return nil
 }
 
-func (c *controllers) startGarbageCollector(ctx context.Context) error {
+func (c *controllerContext) startGarbageCollector(ctx context.Context) error {
 	var mapper meta.ResettableRESTMapper = c.mapper
 	ignored := map[schema.GroupResource]struct{}{}
 	for resource := range garbagecollector.DefaultIgnoredResources() {
 		ignored[resource] = struct{}{}
 	}
-	collector, err := garbagecollector.NewGarbageCollector(ctx, c.client, c.objects, mapper, ignored, c.all, c.started)
+	collector, err := garbagecollector.NewGarbageCollector(ctx, c.client, c.metadataClient, mapper, ignored,
+		c.objectOrMetadataInformers, c.informersStarted)
 	if err != nil {
 		return fmt.Errorf("make the garbage collector: %w", err)
 	}
-	go collector.Run(ctx, workers, discoverEvery)
-	go collector.Sync(ctx, c.client.Discovery(), discoverEvery)
+	go collector.Run(ctx, workersPerController, discoveryRefreshPeriod)
+	go collector.Sync(ctx, c.client.Discovery(), discoveryRefreshPeriod)
 	return nil
 }

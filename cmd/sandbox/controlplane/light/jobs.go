@@ -16,30 +16,30 @@ import (
 	quota "k8s.io/kubernetes/pkg/quota/v1/install"
 )
 
-// quotaResync is the default of kube-controller-manager.
-const quotaResync = 5 * time.Minute
+// quotaResyncPeriod is the default of kube-controller-manager.
+const quotaResyncPeriod = 5 * time.Minute
 
-// startJobs starts the Job, CronJob and TTL-after-finished controllers. quorate relies on them to revert a drill.
-func (c *controllers) startJobs(ctx context.Context) error {
+// startJobControllers starts the Job, CronJob and TTL-after-finished controllers. quorate relies on them to revert a drill.
+func (c *controllerContext) startJobControllers(ctx context.Context) error {
 	batch := c.informers.Batch().V1()
 	// No enabled feature gate needs the Workload informers.
 	jobs, err := job.NewController(ctx, c.client, c.informers.Core().V1().Pods(), batch.Jobs(), nil, nil)
 	if err != nil {
 		return fmt.Errorf("make the controller of Jobs: %w", err)
 	}
-	schedules, err := cronjob.NewControllerV2(ctx, batch.Jobs(), batch.CronJobs(), c.client)
+	cronJobs, err := cronjob.NewControllerV2(ctx, batch.Jobs(), batch.CronJobs(), c.client)
 	if err != nil {
 		return fmt.Errorf("make the controller of CronJobs: %w", err)
 	}
-	go jobs.Run(ctx, workers)
-	go schedules.Run(ctx, workers)
-	go ttlafterfinished.New(ctx, batch.Jobs(), c.client).Run(ctx, workers)
+	go jobs.Run(ctx, workersPerController)
+	go cronJobs.Run(ctx, workersPerController)
+	go ttlafterfinished.New(ctx, batch.Jobs(), c.client).Run(ctx, workersPerController)
 	return nil
 }
 
-// startQuotas starts the controller that computes quota usage. The API server does not enforce a ResourceQuota until its usage has been
-// computed.
-func (c *controllers) startQuotas(ctx context.Context) error {
+// startResourceQuotaController starts the controller that computes quota usage. The API server does not enforce a ResourceQuota until its
+// usage has been computed.
+func (c *controllerContext) startResourceQuotaController(ctx context.Context) error {
 	discover := c.client.Discovery().ServerPreferredNamespacedResources
 	rules, err := quota.NewQuotaConfigurationForControllers(generic.ListerFuncForResourceFunc(c.informers.ForResource), c.informers)
 	if err != nil {
@@ -47,14 +47,16 @@ func (c *controllers) startQuotas(ctx context.Context) error {
 	}
 	quotas, err := resourcequota.NewController(ctx, &resourcequota.ControllerOptions{
 		QuotaClient: c.client.CoreV1(), ResourceQuotaInformer: c.informers.Core().V1().ResourceQuotas(),
-		ResyncPeriod: controller.StaticResyncPeriodFunc(quotaResync), ReplenishmentResyncPeriod: controller.StaticResyncPeriodFunc(resync),
-		InformerFactory: c.all, InformersStarted: c.started, DiscoveryFunc: discover, IgnoredResourcesFunc: rules.IgnoredResources,
-		Registry: generic.NewRegistry(rules.Evaluators()), UpdateFilter: quota.DefaultUpdateFilter(),
+		ResyncPeriod:              controller.StaticResyncPeriodFunc(quotaResyncPeriod),
+		ReplenishmentResyncPeriod: controller.StaticResyncPeriodFunc(informerResyncPeriod),
+		InformerFactory:           c.objectOrMetadataInformers, InformersStarted: c.informersStarted, DiscoveryFunc: discover,
+		IgnoredResourcesFunc: rules.IgnoredResources,
+		Registry:             generic.NewRegistry(rules.Evaluators()), UpdateFilter: quota.DefaultUpdateFilter(),
 	})
 	if err != nil {
 		return fmt.Errorf("make the controller of quotas: %w", err)
 	}
-	go quotas.Run(ctx, workers)
-	go quotas.Sync(ctx, discover, discoverEvery)
+	go quotas.Run(ctx, workersPerController)
+	go quotas.Sync(ctx, discover, discoveryRefreshPeriod)
 	return nil
 }

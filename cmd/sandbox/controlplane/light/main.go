@@ -33,7 +33,7 @@ func main() {
 	case "kube-apiserver":
 		command = apiserver.NewAPIServerCommand()
 	case "kube-controller-manager":
-		command = newControllersCommand()
+		command = newControllerManagerCommand()
 	case "kube-scheduler":
 		command = newSchedulerCommand()
 	default:

@@ -24,18 +24,18 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/controlplane/placement"
 )
 
-// selectedNode is the PVC annotation that tells a provisioner which node needs the volume.
-const selectedNode = "volume.kubernetes.io/selected-node"
+// annSelectedNode is the PVC annotation that tells a provisioner which node needs the volume.
+const annSelectedNode = "volume.kubernetes.io/selected-node"
 
-// rescheduleEvery is how often unschedulable pods are retried when nothing changes.
-const rescheduleEvery = 5 * time.Second
+// rescheduleInterval is how often unschedulable pods are retried when nothing changes.
+const rescheduleInterval = 5 * time.Second
 
 // scheduler assigns pods to nodes sequentially.
 type scheduler struct {
-	client    *kubernetes.Clientset
-	informers informers.SharedInformerFactory
-	changed   chan struct{}        // signals a change to a pod, node, PVC or PV
-	chosen    map[types.UID]string // assignments that the informer has not observed yet
+	client       *kubernetes.Clientset
+	informers    informers.SharedInformerFactory
+	changed      chan struct{}        // signals a change to a pod, node, PVC or PV
+	assumedNodes map[types.UID]string // assignments that the informer has not observed yet
 }
 
 // newSchedulerCommand returns a minimal kube-scheduler. Package placement lists the constraints that it supports.
@@ -56,8 +56,8 @@ func newSchedulerCommand() *cobra.Command {
 				return fmt.Errorf("connect to %s: %w", config.Host, err)
 			}
 			s := &scheduler{
-				client: client, informers: informers.NewSharedInformerFactory(client, resync),
-				changed: make(chan struct{}, 1), chosen: map[types.UID]string{},
+				client: client, informers: informers.NewSharedInformerFactory(client, informerResyncPeriod),
+				changed: make(chan struct{}, 1), assumedNodes: map[types.UID]string{},
 			}
 			return s.run(genericapiserver.SetupSignalContext())
 		},
@@ -69,7 +69,7 @@ func newSchedulerCommand() *cobra.Command {
 // run schedules pods until ctx is done.
 func (s *scheduler) run(ctx context.Context) error {
 	core := s.informers.Core().V1()
-	notice := func(any) {
+	notify := func(any) {
 		select {
 		case s.changed <- struct{}{}:
 		default: // A notification is already pending.
@@ -79,31 +79,31 @@ func (s *scheduler) run(ctx context.Context) error {
 		core.Pods().Informer(), core.Nodes().Informer(), core.PersistentVolumeClaims().Informer(), core.PersistentVolumes().Informer(),
 	}
 	for _, informer := range watched {
-		_, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: notice, UpdateFunc: func(_, now any) {
-			notice(now)
-		}, DeleteFunc: notice})
+		_, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: notify, UpdateFunc: func(_, now any) {
+			notify(now)
+		}, DeleteFunc: notify})
 		if err != nil {
 			return fmt.Errorf("watch what pods depend on: %w", err)
 		}
 	}
 	s.informers.Start(ctx.Done())
 	s.informers.WaitForCacheSync(ctx.Done())
-	again := time.NewTicker(rescheduleEvery)
-	defer again.Stop()
+	ticker := time.NewTicker(rescheduleInterval)
+	defer ticker.Stop()
 	for {
-		if err := s.scheduleAll(ctx); err != nil && ctx.Err() == nil {
+		if err := s.schedulePendingPods(ctx); err != nil && ctx.Err() == nil {
 			utilruntime.HandleError(err)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-s.changed:
-		case <-again.C:
+		case <-ticker.C:
 		}
 	}
 }
 
-func (s *scheduler) scheduleAll(ctx context.Context) error {
+func (s *scheduler) schedulePendingPods(ctx context.Context) error {
 	core := s.informers.Core().V1()
 	nodes, err := core.Nodes().Lister().List(labels.Everything())
 	if err != nil {
@@ -117,12 +117,12 @@ func (s *scheduler) scheduleAll(ctx context.Context) error {
 	var pending []*corev1.Pod
 	for _, pod := range pods {
 		if pod.Spec.NodeName != "" {
-			delete(s.chosen, pod.UID)
+			delete(s.assumedNodes, pod.UID)
 			cluster.Pods = append(cluster.Pods, pod)
 			continue
 		}
-		if node := s.chosen[pod.UID]; node != "" {
-			cluster.Pods = append(cluster.Pods, on(pod, node))
+		if node := s.assumedNodes[pod.UID]; node != "" {
+			cluster.Pods = append(cluster.Pods, withNodeName(pod, node))
 		}
 		if pod.DeletionTimestamp == nil {
 			pending = append(pending, pod)
@@ -130,39 +130,39 @@ func (s *scheduler) scheduleAll(ctx context.Context) error {
 	}
 	var problems []error
 	for _, pod := range pending {
-		_, before := s.chosen[pod.UID]
-		if err := s.schedule(ctx, cluster, pod); err != nil {
+		_, wasAssumed := s.assumedNodes[pod.UID]
+		if err := s.schedulePod(ctx, cluster, pod); err != nil {
 			problems = append(problems, fmt.Errorf("schedule %s/%s: %w", pod.Namespace, pod.Name, err))
 		}
-		if node := s.chosen[pod.UID]; node != "" && !before {
-			cluster.Pods = append(cluster.Pods, on(pod, node))
+		if node := s.assumedNodes[pod.UID]; node != "" && !wasAssumed {
+			cluster.Pods = append(cluster.Pods, withNodeName(pod, node))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-// on returns a copy of the pod that is assigned to node.
-func on(pod *corev1.Pod, node string) *corev1.Pod {
+// withNodeName returns a copy of the pod that is assigned to node.
+func withNodeName(pod *corev1.Pod, node string) *corev1.Pod {
 	pod = pod.DeepCopy()
 	pod.Spec.NodeName = node
 	return pod
 }
 
-// schedule selects a node, requests PVs on it, and binds the pod once its PVCs are bound.
-func (s *scheduler) schedule(ctx context.Context, cluster placement.Cluster, pod *corev1.Pod) error {
-	volumes, unbound, err := s.volumes(pod)
+// schedulePod selects a node, requests PVs on it, and binds the pod once its PVCs are bound.
+func (s *scheduler) schedulePod(ctx context.Context, cluster placement.Cluster, pod *corev1.Pod) error {
+	volumes, unbound, err := s.boundPVsAndUnboundPVCs(pod)
 	if err != nil {
 		return err
 	}
-	node := s.chosen[pod.UID]
+	node := s.assumedNodes[pod.UID]
 	if node == "" {
-		if node, err = cluster.Choose(pod, volumes); err != nil {
-			return s.report(ctx, pod, err)
+		if node, err = cluster.SelectNode(pod, volumes); err != nil {
+			return s.markUnschedulable(ctx, pod, err)
 		}
-		s.chosen[pod.UID] = node
+		s.assumedNodes[pod.UID] = node
 	}
 	if len(unbound) > 0 {
-		return s.claim(ctx, unbound, node) // Binding the PVCs triggers another pass.
+		return s.requestProvisioning(ctx, unbound, node) // Binding the PVCs triggers another pass.
 	}
 	binding := &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
@@ -170,20 +170,20 @@ func (s *scheduler) schedule(ctx context.Context, cluster placement.Cluster, pod
 	}
 	err = s.client.CoreV1().Pods(pod.Namespace).Bind(ctx, binding, metav1.CreateOptions{})
 	if err != nil && !apierrors.IsConflict(err) { // A conflict means that the informer has not seen an earlier binding yet.
-		delete(s.chosen, pod.UID)
+		delete(s.assumedNodes, pod.UID)
 		return fmt.Errorf("bind it to %s: %w", node, err)
 	}
 	return nil
 }
 
-// claim annotates the PVCs with the selected node.
-func (s *scheduler) claim(ctx context.Context, claims []*corev1.PersistentVolumeClaim, node string) error {
+// requestProvisioning annotates the PVCs with the selected node.
+func (s *scheduler) requestProvisioning(ctx context.Context, claims []*corev1.PersistentVolumeClaim, node string) error {
 	for _, claim := range claims {
-		if claim.Annotations[selectedNode] != "" {
+		if claim.Annotations[annSelectedNode] != "" {
 			continue
 		}
 		claim = claim.DeepCopy()
-		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, selectedNode, node)
+		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, annSelectedNode, node)
 		_, err := s.client.CoreV1().PersistentVolumeClaims(claim.Namespace).Update(ctx, claim, metav1.UpdateOptions{})
 		if err != nil && !apierrors.IsConflict(err) {
 			return fmt.Errorf("ask for a volume on %s: %w", node, err)
@@ -192,7 +192,7 @@ func (s *scheduler) claim(ctx context.Context, claims []*corev1.PersistentVolume
 	return nil
 }
 
-func (s *scheduler) volumes(pod *corev1.Pod) ([]*corev1.PersistentVolume, []*corev1.PersistentVolumeClaim, error) {
+func (s *scheduler) boundPVsAndUnboundPVCs(pod *corev1.Pod) ([]*corev1.PersistentVolume, []*corev1.PersistentVolumeClaim, error) {
 	core := s.informers.Core().V1()
 	var volumes []*corev1.PersistentVolume
 	var unbound []*corev1.PersistentVolumeClaim
@@ -217,24 +217,24 @@ func (s *scheduler) volumes(pod *corev1.Pod) ([]*corev1.PersistentVolume, []*cor
 	return volumes, unbound, nil
 }
 
-// report sets the pod's PodScheduled condition to False, unless it already has the same message.
-func (s *scheduler) report(ctx context.Context, pod *corev1.Pod, reason error) error {
-	said := corev1.PodCondition{
+// markUnschedulable sets the pod's PodScheduled condition to False, unless it already has the same message.
+func (s *scheduler) markUnschedulable(ctx context.Context, pod *corev1.Pod, reason error) error {
+	unschedulable := corev1.PodCondition{
 		Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,
 		Message: reason.Error(), LastTransitionTime: metav1.Now(),
 	}
 	pod = pod.DeepCopy()
 	for i, condition := range pod.Status.Conditions {
-		if condition.Type != said.Type {
+		if condition.Type != unschedulable.Type {
 			continue
 		}
-		if condition.Message == said.Message {
+		if condition.Message == unschedulable.Message {
 			return nil
 		}
 		pod.Status.Conditions = append(pod.Status.Conditions[:i], pod.Status.Conditions[i+1:]...)
 		break
 	}
-	pod.Status.Conditions = append(pod.Status.Conditions, said)
+	pod.Status.Conditions = append(pod.Status.Conditions, unschedulable)
 	if _, err := s.client.CoreV1().Pods(pod.Namespace).UpdateStatus(ctx, pod, metav1.UpdateOptions{}); err != nil &&
 		!apierrors.IsConflict(err) {
 		return fmt.Errorf("say that it fits nowhere: %w", err)

@@ -25,27 +25,27 @@ type Cluster struct {
 	Pods  []*corev1.Pod // scheduled pods only
 }
 
-// Choose returns a node for the pod, given its bound PVs. Among feasible nodes, it prefers the zone with the fewest pods of the same
+// SelectNode returns a node for the pod, given its bound PVs. Among feasible nodes, it prefers the zone with the fewest pods of the same
 // controller, then the node with the fewest pods. If no node is feasible, the error uses kube-scheduler's wording.
-func (c Cluster) Choose(pod *corev1.Pod, volumes []*corev1.PersistentVolume) (string, error) {
-	var fitting []*corev1.Node
-	refused := map[string]int{}
+func (c Cluster) SelectNode(pod *corev1.Pod, volumes []*corev1.PersistentVolume) (string, error) {
+	var feasible []*corev1.Node
+	filtered := map[string]int{}
 	for _, node := range c.Nodes {
-		if reason := c.refuses(node, pod, volumes); reason != "" {
-			refused[reason]++
+		if reason := c.filterReason(node, pod, volumes); reason != "" {
+			filtered[reason]++
 		} else {
-			fitting = append(fitting, node)
+			feasible = append(feasible, node)
 		}
 	}
-	if len(fitting) == 0 {
+	if len(feasible) == 0 {
 		var reasons []string
-		for _, reason := range slices.Sorted(maps.Keys(refused)) {
-			reasons = append(reasons, fmt.Sprintf("%d node(s) %s", refused[reason], reason))
+		for _, reason := range slices.Sorted(maps.Keys(filtered)) {
+			reasons = append(reasons, fmt.Sprintf("%d node(s) %s", filtered[reason], reason))
 		}
 		return "", fmt.Errorf("0/%d nodes are available: %s", len(c.Nodes), strings.Join(reasons, ", "))
 	}
-	zones, nodes := c.kin(pod)
-	return slices.MinFunc(fitting, func(a, b *corev1.Node) int {
+	zones, nodes := c.countPodsByZoneAndNode(pod)
+	return slices.MinFunc(feasible, func(a, b *corev1.Node) int {
 		return cmp.Or(
 			cmp.Compare(zones[a.Labels[corev1.LabelTopologyZone]], zones[b.Labels[corev1.LabelTopologyZone]]),
 			cmp.Compare(nodes[a.Name], nodes[b.Name]), cmp.Compare(a.Name, b.Name),
@@ -53,10 +53,11 @@ func (c Cluster) Choose(pod *corev1.Pod, volumes []*corev1.PersistentVolume) (st
 	}).Name, nil
 }
 
-// refuses returns why the node cannot run the pod, or "" if it can.
-func (c Cluster) refuses(node *corev1.Node, pod *corev1.Pod, volumes []*corev1.PersistentVolume) string {
-	stops := func(taint *corev1.Taint) bool { return taint.Effect != corev1.TaintEffectPreferNoSchedule }
-	if taint, found := corev1helpers.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, stops,
+// filterReason returns why the node cannot run the pod, or "" if it can.
+func (c Cluster) filterReason(node *corev1.Node, pod *corev1.Pod, volumes []*corev1.PersistentVolume) string {
+	blocksScheduling := func(taint *corev1.Taint) bool { return taint.Effect != corev1.TaintEffectPreferNoSchedule }
+	if taint, found := corev1helpers.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations,
+		blocksScheduling,
 		false); found {
 		return fmt.Sprintf("had untolerated taint(s) {%s}", taint.ToString())
 	}
@@ -68,24 +69,24 @@ func (c Cluster) refuses(node *corev1.Node, pod *corev1.Pod, volumes []*corev1.P
 			return "didn't match PersistentVolume's node affinity"
 		}
 	}
-	if c.keepsApart(node, pod) {
+	if c.violatesAntiAffinity(node, pod) {
 		return "didn't match pod anti-affinity rules"
 	}
 	return ""
 }
 
-func (c Cluster) keepsApart(node *corev1.Node, pod *corev1.Pod) bool {
+func (c Cluster) violatesAntiAffinity(node *corev1.Node, pod *corev1.Pod) bool {
 	if pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAntiAffinity == nil {
 		return false
 	}
 	for _, term := range pod.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-		others, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
+		selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
 		if err != nil {
 			return true // The API server rejects invalid selectors.
 		}
 		for _, other := range c.Pods {
-			if other.Namespace == pod.Namespace && others.Matches(labels.Set(other.Labels)) &&
-				c.sameDomain(node, other.Spec.NodeName, term.TopologyKey) {
+			if other.Namespace == pod.Namespace && selector.Matches(labels.Set(other.Labels)) &&
+				c.inSameTopologyDomain(node, other.Spec.NodeName, term.TopologyKey) {
 				return true
 			}
 		}
@@ -93,8 +94,8 @@ func (c Cluster) keepsApart(node *corev1.Node, pod *corev1.Pod) bool {
 	return false
 }
 
-// sameDomain reports whether node and the named node have the same value for the label key.
-func (c Cluster) sameDomain(node *corev1.Node, name, key string) bool {
+// inSameTopologyDomain reports whether node and the named node have the same value for the label key.
+func (c Cluster) inSameTopologyDomain(node *corev1.Node, name, key string) bool {
 	for _, other := range c.Nodes {
 		if other.Name == name {
 			return other.Labels[key] == node.Labels[key]
@@ -103,8 +104,8 @@ func (c Cluster) sameDomain(node *corev1.Node, name, key string) bool {
 	return false
 }
 
-// kin counts the pods with the same controller in each zone, and all pods on each node.
-func (c Cluster) kin(pod *corev1.Pod) (zones, nodes map[string]int) {
+// countPodsByZoneAndNode counts the pods with the same controller in each zone, and all pods on each node.
+func (c Cluster) countPodsByZoneAndNode(pod *corev1.Pod) (zones, nodes map[string]int) {
 	zones, nodes = map[string]int{}, map[string]int{}
 	zoneOf := map[string]string{}
 	for _, node := range c.Nodes {
@@ -113,7 +114,7 @@ func (c Cluster) kin(pod *corev1.Pod) (zones, nodes map[string]int) {
 	owner := metav1.GetControllerOf(pod)
 	for _, other := range c.Pods {
 		nodes[other.Spec.NodeName]++
-		if theirs := metav1.GetControllerOf(other); owner != nil && theirs != nil && theirs.UID == owner.UID {
+		if otherOwner := metav1.GetControllerOf(other); owner != nil && otherOwner != nil && otherOwner.UID == owner.UID {
 			zones[zoneOf[other.Spec.NodeName]]++
 		}
 	}

@@ -22,19 +22,21 @@ import (
 
 // Capacity of one block.
 const (
-	MaxClusters = 7
-	MaxNodes    = 8 // per cluster
-	MaxOutside  = 100
+	MaxClusters    = 7
+	MaxNodes       = 8 // per cluster
+	MaxClientHosts = 100
 )
 
 const (
-	blockBits    = 18
-	blocks       = 8
-	firstOutside = 128
+	blockPrefixLength    = 18
+	blockCount           = 8
+	firstClientHostOctet = 128
 )
 
-// Range returns the range that contains the blocks of all sandboxes.
-func Range() netip.Prefix { return netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18, 0, 0}), 15) }
+// ReservedCIDR returns the range that contains the blocks of all sandboxes.
+func ReservedCIDR() netip.Prefix {
+	return netip.PrefixFrom(netip.AddrFrom4([4]byte{198, 18, 0, 0}), 15)
+}
 
 // Plan is the address layout of one block. The indexes passed to its methods must be below the limits above.
 type Plan struct {
@@ -42,91 +44,95 @@ type Plan struct {
 	block     netip.Prefix
 }
 
-// Plans returns one plan for each block.
-func Plans() []Plan {
-	plans := make([]Plan, blocks)
+// AllPlans returns one plan for each block.
+func AllPlans() []Plan {
+	plans := make([]Plan, blockCount)
 	for i := range plans {
 		third := i * 64
 		address := netip.AddrFrom4([4]byte{198, byte(18 + third/256), byte(third % 256), 0})
-		plans[i] = Plan{block: netip.PrefixFrom(address, blockBits)}
+		plans[i] = Plan{block: netip.PrefixFrom(address, blockPrefixLength)}
 	}
 	return plans
 }
 
 // Parse returns the plan whose CIDR is block.
 func Parse(block string) (Plan, error) {
-	for _, plan := range Plans() {
-		if plan.Block().String() == block {
+	for _, plan := range AllPlans() {
+		if plan.CIDR().String() == block {
 			return plan, nil
 		}
 	}
-	return Plan{}, fmt.Errorf("%q is not one of the eight /18 subnets of %s", block, Range())
+	return Plan{}, fmt.Errorf("%q is not one of the eight /18 subnets of %s", block, ReservedCIDR())
 }
 
-// Block returns the plan's /18 block.
-func (p Plan) Block() netip.Prefix { return p.block }
+// CIDR returns the plan's /18 block.
+func (p Plan) CIDR() netip.Prefix { return p.block }
 
-// Addresses returns the IPv4 address and, in a dual-stack sandbox, the corresponding IPv6 address.
-func (p Plan) Addresses(address netip.Addr) []netip.Addr {
+// DualStackAddresses returns the IPv4 address and, in a dual-stack sandbox, the corresponding IPv6 address.
+func (p Plan) DualStackAddresses(address netip.Addr) []netip.Addr {
 	if !p.DualStack {
 		return []netip.Addr{address}
 	}
-	twin := netip.MustParseAddr("2001:db8::").As16()
+	ipv6 := netip.MustParseAddr("2001:db8::").As16()
 	last := address.As4()
-	copy(twin[12:], last[:])
-	return []netip.Addr{address, netip.AddrFrom16(twin)}
+	copy(ipv6[12:], last[:])
+	return []netip.Addr{address, netip.AddrFrom16(ipv6)}
 }
 
 // Networks returns the IPv4 CIDR and, in a dual-stack sandbox, the corresponding IPv6 CIDR. The template cluster.yaml calls it by name.
 func (p Plan) Networks(network netip.Prefix) []netip.Prefix {
 	var networks []netip.Prefix
-	for _, address := range p.Addresses(network.Addr()) {
+	for _, address := range p.DualStackAddresses(network.Addr()) {
 		networks = append(networks, netip.PrefixFrom(address, address.BitLen()-network.Addr().BitLen()+network.Bits()))
 	}
 	return networks
 }
 
-// at returns the address with the given last octet in the given /24 of the block.
-func (p Plan) at(subnet, last int) netip.Addr {
+// addressAt returns the address with the given last octet in the given /24 of the block.
+func (p Plan) addressAt(subnet, last int) netip.Addr {
 	bytes := p.block.Addr().As4()
 	bytes[2] += byte(subnet)
 	bytes[3] = byte(last)
 	return netip.AddrFrom4(bytes)
 }
 
-// Hosts returns the subnet of the bridge.
-func (p Plan) Hosts() netip.Prefix { return netip.PrefixFrom(p.at(0, 0), 24) }
+// HostCIDR returns the subnet of the bridge.
+func (p Plan) HostCIDR() netip.Prefix { return netip.PrefixFrom(p.addressAt(0, 0), 24) }
 
-// Bridge returns this machine's address on the bridge.
-func (p Plan) Bridge() netip.Addr { return p.at(0, 1) }
+// BridgeIP returns this machine's address on the bridge.
+func (p Plan) BridgeIP() netip.Addr { return p.addressAt(0, 1) }
 
-// ControlPlane returns the address of the cluster's API server.
-func (p Plan) ControlPlane(cluster int) netip.Addr { return p.at(0, 16*(cluster+1)) }
+// ControlPlaneIP returns the address of the cluster's API server.
+func (p Plan) ControlPlaneIP(cluster int) netip.Addr { return p.addressAt(0, 16*(cluster+1)) }
 
-// Node returns a node's address on the bridge.
-func (p Plan) Node(cluster, node int) netip.Addr { return p.at(0, 16*(cluster+1)+1+node) }
+// NodeIP returns a node's address on the bridge.
+func (p Plan) NodeIP(cluster, node int) netip.Addr { return p.addressAt(0, 16*(cluster+1)+1+node) }
 
-// HostsOf returns the subnet that contains only the cluster's control plane and nodes.
-func (p Plan) HostsOf(cluster int) netip.Prefix {
-	return netip.PrefixFrom(p.ControlPlane(cluster), 28)
+// ClusterHostCIDR returns the subnet that contains only the cluster's control plane and nodes.
+func (p Plan) ClusterHostCIDR(cluster int) netip.Prefix {
+	return netip.PrefixFrom(p.ControlPlaneIP(cluster), 28)
 }
 
-// Outside returns the address of a client host, which belongs to no cluster.
-func (p Plan) Outside(place int) netip.Addr { return p.at(0, firstOutside+place) }
+// ClientHostIP returns the address of a client host, which belongs to no cluster.
+func (p Plan) ClientHostIP(client int) netip.Addr { return p.addressAt(0, firstClientHostOctet+client) }
 
-// Services returns the range of the cluster's Service IPs.
-func (p Plan) Services(cluster int) netip.Prefix { return netip.PrefixFrom(p.at(1+cluster, 0), 24) }
+// ServiceCIDR returns the range of the cluster's Service IPs.
+func (p Plan) ServiceCIDR(cluster int) netip.Prefix {
+	return netip.PrefixFrom(p.addressAt(1+cluster, 0), 24)
+}
 
-// APIService returns the IP of the cluster's kubernetes Service.
-func (p Plan) APIService(cluster int) netip.Addr { return p.at(1+cluster, 1) }
+// APIServiceIP returns the IP of the cluster's kubernetes Service.
+func (p Plan) APIServiceIP(cluster int) netip.Addr { return p.addressAt(1+cluster, 1) }
 
-// DNS returns the IP of the cluster's DNS Service.
-func (p Plan) DNS(cluster int) netip.Addr { return p.at(1+cluster, 10) }
+// DNSServiceIP returns the IP of the cluster's DNS Service.
+func (p Plan) DNSServiceIP(cluster int) netip.Addr { return p.addressAt(1+cluster, 10) }
 
-// Pods returns the cluster's pod network.
-func (p Plan) Pods(cluster int) netip.Prefix { return netip.PrefixFrom(p.at(8+8*cluster, 0), 21) }
+// PodCIDR returns the cluster's pod network.
+func (p Plan) PodCIDR(cluster int) netip.Prefix {
+	return netip.PrefixFrom(p.addressAt(8+8*cluster, 0), 21)
+}
 
-// PodsOf returns the part of the pod network that is assigned to a node.
-func (p Plan) PodsOf(cluster, node int) netip.Prefix {
-	return netip.PrefixFrom(p.at(8+8*cluster+node, 0), 24)
+// NodePodCIDR returns the part of the pod network that is assigned to a node.
+func (p Plan) NodePodCIDR(cluster, node int) netip.Prefix {
+	return netip.PrefixFrom(p.addressAt(8+8*cluster+node, 0), 24)
 }

@@ -7,24 +7,24 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestNothingOfASandboxOverlaps(t *testing.T) {
-	plans := Plans()
+func TestCIDRsDoNotOverlap(t *testing.T) {
+	plans := AllPlans()
 	for i, plan := range plans {
-		if !Range().Overlaps(plan.Block()) || plan.Block().Bits() < Range().Bits() {
-			t.Errorf("%s is outside %s", plan.Block(), Range())
+		if !ReservedCIDR().Overlaps(plan.CIDR()) || plan.CIDR().Bits() < ReservedCIDR().Bits() {
+			t.Errorf("%s is outside %s", plan.CIDR(), ReservedCIDR())
 		}
 		for _, other := range plans[:i] {
-			if plan.Block().Overlaps(other.Block()) {
-				t.Errorf("%s and %s overlap", plan.Block(), other.Block())
+			if plan.CIDR().Overlaps(other.CIDR()) {
+				t.Errorf("%s and %s overlap", plan.CIDR(), other.CIDR())
 			}
 		}
-		networks := []netip.Prefix{plan.Hosts()}
+		networks := []netip.Prefix{plan.HostCIDR()}
 		for c := range MaxClusters {
-			networks = append(networks, plan.Services(c), plan.Pods(c))
+			networks = append(networks, plan.ServiceCIDR(c), plan.PodCIDR(c))
 		}
 		for a, network := range networks {
-			if network != network.Masked() || !plan.Block().Contains(network.Addr()) {
-				t.Errorf("%s is not a subnet of %s", network, plan.Block())
+			if network != network.Masked() || !plan.CIDR().Contains(network.Addr()) {
+				t.Errorf("%s is not a subnet of %s", network, plan.CIDR())
 			}
 			for _, other := range networks[:a] {
 				if network.Overlaps(other) {
@@ -35,55 +35,56 @@ func TestNothingOfASandboxOverlaps(t *testing.T) {
 	}
 }
 
-func TestEveryHostHasAnAddressOfItsOwn(t *testing.T) {
-	plan := Plans()[5]
-	seen := map[netip.Addr]bool{plan.Bridge(): true}
+func TestHostIPsAreUnique(t *testing.T) {
+	plan := AllPlans()[5]
+	seen := map[netip.Addr]bool{plan.BridgeIP(): true}
 	add := func(address netip.Addr) {
-		if seen[address] || !plan.Hosts().Contains(address) {
+		if seen[address] || !plan.HostCIDR().Contains(address) {
 			t.Errorf("%s is used twice or not on the bridge", address)
 		}
 		seen[address] = true
 	}
 	for c := range MaxClusters {
-		add(plan.ControlPlane(c))
+		add(plan.ControlPlaneIP(c))
 		for n := range MaxNodes {
-			add(plan.Node(c, n))
+			add(plan.NodeIP(c, n))
 		}
 	}
-	for k := range MaxOutside {
-		add(plan.Outside(k))
+	for k := range MaxClientHosts {
+		add(plan.ClientHostIP(k))
 	}
 }
 
-func TestAClustersPartsLieInItsNetworks(t *testing.T) {
+func TestClusterAddressesAreWithinClusterCIDRs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		plan := Plans()[rapid.IntRange(0, blocks-1).Draw(t, "block")]
+		plan := AllPlans()[rapid.IntRange(0, blockCount-1).Draw(t, "block")]
 		c, n := rapid.IntRange(0, MaxClusters-1).Draw(t, "cluster"), rapid.IntRange(0, MaxNodes-1).Draw(t, "node")
-		pods := plan.PodsOf(c, n)
-		if pods != pods.Masked() || !plan.Pods(c).Overlaps(pods) || pods.Bits() < plan.Pods(c).Bits() {
-			t.Errorf("pods %s of node %d are not in %s", pods, n, plan.Pods(c))
+		pods := plan.NodePodCIDR(c, n)
+		if pods != pods.Masked() || !plan.PodCIDR(c).Overlaps(pods) || pods.Bits() < plan.PodCIDR(c).Bits() {
+			t.Errorf("pods %s of node %d are not in %s", pods, n, plan.PodCIDR(c))
 		}
-		hosts := plan.HostsOf(c)
-		if hosts != hosts.Masked() || !hosts.Contains(plan.ControlPlane(c)) || !hosts.Contains(plan.Node(c, n)) {
+		hosts := plan.ClusterHostCIDR(c)
+		if hosts != hosts.Masked() || !hosts.Contains(plan.ControlPlaneIP(c)) || !hosts.Contains(plan.NodeIP(c, n)) {
 			t.Errorf("hosts of cluster %d are not in %s", c, hosts)
 		}
-		if hosts.Contains(plan.Bridge()) || hosts.Contains(plan.Outside(0)) {
+		if hosts.Contains(plan.BridgeIP()) || hosts.Contains(plan.ClientHostIP(0)) {
 			t.Errorf("%s contains other hosts", hosts)
 		}
-		if !plan.Services(c).Contains(plan.DNS(c)) || !plan.Services(c).Contains(plan.APIService(c)) {
-			t.Errorf("services of cluster %d are not in %s", c, plan.Services(c))
+		if !plan.ServiceCIDR(c).Contains(plan.DNSServiceIP(c)) || !plan.ServiceCIDR(c).Contains(plan.APIServiceIP(c)) {
+			t.Errorf("services of cluster %d are not in %s", c, plan.ServiceCIDR(c))
 		}
 	})
 }
 
-func TestTwins(t *testing.T) {
-	plan := Plans()[1]
-	if got := plan.Networks(plan.Pods(0)); len(got) != 1 || got[0] != plan.Pods(0) {
+func TestDualStackIPv6CIDRs(t *testing.T) {
+	plan := AllPlans()[1]
+	if got := plan.Networks(plan.PodCIDR(0)); len(got) != 1 || got[0] != plan.PodCIDR(0) {
 		t.Errorf("without dual-stack: %v", got)
 	}
 	plan.DualStack = true
 	for network, want := range map[netip.Prefix]string{
-		plan.PodsOf(0, 1): "2001:db8::c612:4900/120", plan.Pods(0): "2001:db8::c612:4800/117", plan.HostsOf(0): "2001:db8::c612:4010/124",
+		plan.NodePodCIDR(0, 1): "2001:db8::c612:4900/120", plan.PodCIDR(0): "2001:db8::c612:4800/117",
+		plan.ClusterHostCIDR(0): "2001:db8::c612:4010/124",
 	} {
 		got := plan.Networks(network)
 		if len(got) != 2 || got[0] != network || got[1].String() != want {
@@ -92,10 +93,10 @@ func TestTwins(t *testing.T) {
 	}
 }
 
-func TestParse(t *testing.T) {
+func TestParseAcceptsOnlyReservedBlocks(t *testing.T) {
 	plan, err := Parse("198.19.64.0/18")
-	if err != nil || plan.ControlPlane(0).String() != "198.19.64.16" || plan.Node(1, 0).String() != "198.19.64.33" ||
-		plan.Pods(0).String() != "198.19.72.0/21" {
+	if err != nil || plan.ControlPlaneIP(0).String() != "198.19.64.16" || plan.NodeIP(1, 0).String() != "198.19.64.33" ||
+		plan.PodCIDR(0).String() != "198.19.72.0/21" {
 		t.Errorf("%+v, %v", plan, err)
 	}
 	for _, bad := range []string{"", "198.18.0.0/16", "10.0.0.0/18", "198.18.1.0/18"} {

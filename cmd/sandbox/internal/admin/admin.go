@@ -11,79 +11,79 @@ import (
 )
 
 const (
-	pathState    = "/v1/state"
-	pathSettings = "/v1/settings"
+	stateURLPath    = "/v1/state"
+	settingsURLPath = "/v1/settings"
 )
 
 // Settings are the simulated delays. They can be changed while the sandbox is running.
 type Settings struct {
-	Default  pods.Delays            `json:"default"`
-	Clusters map[string]pods.Delays `json:"clusters"` // per-cluster overrides
-	Database database.Settings      `json:"database"`
+	Default  pods.LifecycleDelays            `json:"default"`
+	Clusters map[string]pods.LifecycleDelays `json:"clusters"` // per-cluster overrides
+	Database database.Settings               `json:"database"`
 }
 
 // DefaultSettings returns delays that are short, but long enough to make the order of events observable.
 func DefaultSettings() Settings {
 	return Settings{
-		Default: pods.Delays{
+		Default: pods.LifecycleDelays{
 			Start: 200 * time.Millisecond, Termination: 200 * time.Millisecond,
-			CrashFirst: time.Second, CrashLongest: 10 * time.Second,
+			InitialCrashBackoff: time.Second, MaxCrashBackoff: 10 * time.Second,
 		},
-		Clusters: map[string]pods.Delays{},
-		Database: database.Settings{UnderReplicatedFor: time.Second, DeadAfter: 5 * time.Minute, HandOverFor: time.Second},
+		Clusters: map[string]pods.LifecycleDelays{},
+		Database: database.Settings{UnderReplicatedFor: time.Second, DeadAfter: 5 * time.Minute, DecommissionDuration: time.Second},
 	}
 }
 
-// Of returns the cluster's delays, or the defaults if it has no override.
-func (s Settings) Of(cluster string) pods.Delays {
+// DelaysForCluster returns the cluster's delays, or the defaults if it has no override.
+func (s Settings) DelaysForCluster(cluster string) pods.LifecycleDelays {
 	if delays, ok := s.Clusters[cluster]; ok {
 		return delays
 	}
 	return s.Default
 }
 
-// Change is the request of `sandbox db set`. Nil fields are left unchanged. Durations are encoded as nanoseconds.
-type Change struct {
-	Cluster            string         `json:"cluster,omitempty"` // empty means all clusters
-	StartDelay         *time.Duration `json:"start_delay_ns,omitempty"`
-	PullDelay          *time.Duration `json:"pull_delay_ns,omitempty"`
-	TerminationDelay   *time.Duration `json:"termination_delay_ns,omitempty"`
-	CrashBackOff       *time.Duration `json:"crash_back_off_ns,omitempty"`
-	UnderReplicatedFor *time.Duration `json:"under_replicated_for_ns,omitempty"`
-	DeadAfter          *time.Duration `json:"dead_after_ns,omitempty"`
-	HandOverFor        *time.Duration `json:"hand_over_for_ns,omitempty"`
+// SettingsPatch is the request of `sandbox db set`. Nil fields are left unchanged. Durations are encoded as nanoseconds.
+type SettingsPatch struct {
+	Cluster              string         `json:"cluster,omitempty"` // empty means all clusters
+	StartDelay           *time.Duration `json:"start_delay_ns,omitempty"`
+	PullDelay            *time.Duration `json:"pull_delay_ns,omitempty"`
+	TerminationDelay     *time.Duration `json:"termination_delay_ns,omitempty"`
+	CrashBackOff         *time.Duration `json:"crash_back_off_ns,omitempty"`
+	UnderReplicatedFor   *time.Duration `json:"under_replicated_for_ns,omitempty"`
+	DeadAfter            *time.Duration `json:"dead_after_ns,omitempty"`
+	DecommissionDuration *time.Duration `json:"hand_over_for_ns,omitempty"`
 }
 
 // Apply returns the patched settings. A patch for all clusters also changes the per-cluster overrides.
-func (c Change) Apply(s Settings) Settings {
-	clusters := map[string]pods.Delays{}
+func (c SettingsPatch) Apply(s Settings) Settings {
+	clusters := map[string]pods.LifecycleDelays{}
 	maps.Copy(clusters, s.Clusters)
 	if c.Cluster != "" {
-		clusters[c.Cluster] = c.delays(s.Of(c.Cluster))
+		clusters[c.Cluster] = c.applyToDelays(s.DelaysForCluster(c.Cluster))
 	} else {
-		s.Default = c.delays(s.Default)
+		s.Default = c.applyToDelays(s.Default)
 		for name, delays := range clusters {
-			clusters[name] = c.delays(delays)
+			clusters[name] = c.applyToDelays(delays)
 		}
 	}
 	s.Clusters = clusters
-	set(&s.Database.UnderReplicatedFor, c.UnderReplicatedFor)
-	set(&s.Database.DeadAfter, c.DeadAfter)
-	set(&s.Database.HandOverFor, c.HandOverFor)
+	setIfNotNil(&s.Database.UnderReplicatedFor, c.UnderReplicatedFor)
+	setIfNotNil(&s.Database.DeadAfter, c.DeadAfter)
+	setIfNotNil(&s.Database.DecommissionDuration, c.DecommissionDuration)
 	return s
 }
 
-func (c Change) delays(d pods.Delays) pods.Delays {
-	set(&d.Start, c.StartDelay)
-	set(&d.Pull, c.PullDelay)
-	set(&d.Termination, c.TerminationDelay)
+func (c SettingsPatch) applyToDelays(d pods.LifecycleDelays) pods.LifecycleDelays {
+	setIfNotNil(&d.Start, c.StartDelay)
+	setIfNotNil(&d.Pull, c.PullDelay)
+	setIfNotNil(&d.Termination, c.TerminationDelay)
 	if c.CrashBackOff != nil {
-		d.CrashFirst, d.CrashLongest = *c.CrashBackOff, 10**c.CrashBackOff
+		d.InitialCrashBackoff, d.MaxCrashBackoff = *c.CrashBackOff, 10**c.CrashBackOff
 	}
 	return d
 }
 
-func set(target *time.Duration, value *time.Duration) {
+func setIfNotNil(target *time.Duration, value *time.Duration) {
 	if value != nil {
 		*target = *value
 	}
@@ -91,28 +91,28 @@ func set(target *time.Duration, value *time.Duration) {
 
 // State is the output of `sandbox db state --output json`.
 type State struct {
-	FormatVersion string     `json:"format_version"`
-	Sandbox       string     `json:"sandbox"`
-	Now           time.Time  `json:"now"`
-	Settings      Settings   `json:"settings"`
-	Databases     []Database `json:"databases"`
+	FormatVersion string           `json:"format_version"`
+	Sandbox       string           `json:"sandbox"`
+	Now           time.Time        `json:"now"`
+	Settings      Settings         `json:"settings"`
+	Databases     []DatabaseStatus `json:"databases"`
 }
 
-// Database describes one simulated database.
-type Database struct {
-	Number          int             `json:"number"`
-	ClusterID       string          `json:"cluster_id"` // empty until initialised
-	Initialised     bool            `json:"initialised"`
-	Forgotten       bool            `json:"forgotten"` // all of its volumes have been deleted
-	Quorate         bool            `json:"quorate"`
-	UnderReplicated bool            `json:"under_replicated"`
-	InitsAccepted   int             `json:"inits_accepted"`
-	Inits           []database.Init `json:"inits"` // includes rejected attempts
-	Nodes           []Node          `json:"nodes"`
+// DatabaseStatus describes one simulated database.
+type DatabaseStatus struct {
+	Number          int                    `json:"number"`
+	ClusterID       string                 `json:"cluster_id"` // empty until initialised
+	Initialised     bool                   `json:"initialised"`
+	Deleted         bool                   `json:"forgotten"` // all of its volumes have been deleted
+	HasQuorum       bool                   `json:"quorate"`
+	UnderReplicated bool                   `json:"under_replicated"`
+	InitsAccepted   int                    `json:"inits_accepted"`
+	Inits           []database.InitAttempt `json:"inits"` // includes rejected attempts
+	Nodes           []NodeStatus           `json:"nodes"`
 }
 
-// Node describes one database node: a volume and the pod that uses it.
-type Node struct {
+// NodeStatus describes one database node: a volume and the pod that uses it.
+type NodeStatus struct {
 	NodeID     int        `json:"node_id"` // 0 until the node has joined
 	Cluster    string     `json:"cluster"`
 	Namespace  string     `json:"namespace"`
@@ -129,33 +129,33 @@ type Node struct {
 	DownSince  *time.Time `json:"down_since,omitempty"`
 }
 
-// Describe returns a snapshot of the simulation at the given time.
-func Describe(sandbox string, settings Settings, world *database.World, now time.Time) State {
-	state := State{FormatVersion: "1.0", Sandbox: sandbox, Now: now, Settings: settings, Databases: []Database{}}
-	for _, d := range world.Databases {
-		view := world.View(d, nil, now)
-		described := Database{
-			Number: d.Number, ClusterID: d.ClusterID, Initialised: d.ClusterID != "", Forgotten: d.Forgotten,
-			Quorate: d.ClusterID != "" && view.Quorate(), Inits: d.Inits, Nodes: []Node{},
-			UnderReplicated: view.UnderReplicated(),
+// BuildState returns a snapshot of the simulation at the given time.
+func BuildState(sandbox string, settings Settings, simulation *database.Simulation, now time.Time) State {
+	state := State{FormatVersion: "1.0", Sandbox: sandbox, Now: now, Settings: settings, Databases: []DatabaseStatus{}}
+	for _, d := range simulation.Databases {
+		view := simulation.ViewFrom(d, nil, now)
+		status := DatabaseStatus{
+			Number: d.Number, ClusterID: d.ClusterID, Initialised: d.ClusterID != "", Deleted: d.Deleted,
+			HasQuorum: d.ClusterID != "" && view.HasQuorum(), Inits: d.InitAttempts, Nodes: []NodeStatus{},
+			UnderReplicated: view.IsUnderReplicated(),
 		}
-		for _, init := range d.Inits {
+		for _, init := range d.InitAttempts {
 			if init.Accepted {
-				described.InitsAccepted++
+				status.InitsAccepted++
 			}
 		}
 		for _, m := range d.Members {
-			node := Node{
-				NodeID: m.NodeID, Cluster: m.Cluster, Namespace: m.Namespace, Pod: m.Pod, PodUID: m.PodUID, PVC: m.Disk,
+			node := NodeStatus{
+				NodeID: m.NodeID, Cluster: m.Cluster, Namespace: m.Namespace, Pod: m.Pod, PodUID: m.PodUID, PVC: m.VolumeID,
 				Address: m.Address, Locality: m.Locality, Build: m.Build, StartedAt: m.StartedAt,
-				Membership: m.Membership(), Live: m.Live(now), Ready: world.Ready(m.PodUID, now),
+				Membership: m.Membership(), Live: m.IsLive(now), Ready: simulation.IsPodReady(m.PodUID, now),
 			}
 			if m.PodUID == "" {
 				node.DownSince = &m.DownSince
 			}
-			described.Nodes = append(described.Nodes, node)
+			status.Nodes = append(status.Nodes, node)
 		}
-		state.Databases = append(state.Databases, described)
+		state.Databases = append(state.Databases, status)
 	}
 	return state
 }

@@ -16,7 +16,7 @@ import (
 
 func testSources() fstest.MapFS {
 	sources := fstest.MapFS{"go.sum": {Data: []byte{}}}
-	for _, name := range containers(Set{}).sources {
+	for _, name := range containersRuntimeRecipe(Set{}).sources {
 		sources[name] = &fstest.MapFile{Data: []byte("module x\n")}
 	}
 	for _, name := range []string{
@@ -27,28 +27,28 @@ func testSources() fstest.MapFS {
 	return sources
 }
 
-func TestTheKeyFollowsTheSources(t *testing.T) {
-	first, err := Locate("/cache", testSources())
+func TestCacheKeyDependsOnSources(t *testing.T) {
+	first, err := LocateInCache("/cache", testSources())
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := Locate("/cache", testSources())
+	again, err := LocateInCache("/cache", testSources())
 	if err != nil || again != first {
 		t.Errorf("the same sources gave %v and %v (%v)", first, again, err)
 	}
 	changed := testSources()
 	changed["controlplane/main.go"].Data = append(changed["controlplane/main.go"].Data, '\n')
-	if other, err := Locate("/cache", changed); err != nil || other == first {
+	if other, err := LocateInCache("/cache", changed); err != nil || other == first {
 		t.Errorf("other sources gave the same directory %v (%v)", other, err)
 	}
-	if _, err := Locate("/cache", fstest.MapFS{}); err == nil {
+	if _, err := LocateInCache("/cache", fstest.MapFS{}); err == nil {
 		t.Error("expected an error for missing sources")
 	}
 }
 
-// compiler puts a fake go command first in PATH. The command logs each call to the returned file, then creates the requested outputs or
-// fails.
-func compiler(t *testing.T, fails bool) (calls string) {
+// installFakeGoCommand puts a fake go command first in PATH. The command logs each call to the returned file, then creates the requested
+// outputs or fails.
+func installFakeGoCommand(t *testing.T, fails bool) (calls string) {
 	t.Helper()
 	dir := t.TempDir()
 	calls = filepath.Join(dir, "calls")
@@ -68,8 +68,8 @@ func compiler(t *testing.T, fails bool) (calls string) {
 	return calls
 }
 
-// builds returns the logged calls, except those of `go list`.
-func builds(t *testing.T, calls string) []string {
+// readBuildCalls returns the logged calls, except those of `go list`.
+func readBuildCalls(t *testing.T, calls string) []string {
 	t.Helper()
 	data, err := os.ReadFile(calls)
 	if err != nil {
@@ -80,8 +80,8 @@ func builds(t *testing.T, calls string) []string {
 	})
 }
 
-func TestEnsureBuildsOnceForManyCallers(t *testing.T) {
-	calls, cache := compiler(t, false), t.TempDir()
+func TestEnsureBuildsOnceForConcurrentCallers(t *testing.T) {
+	calls, cache := installFakeGoCommand(t, false), t.TempDir()
 	var group sync.WaitGroup
 	failures := make(chan error, 5)
 	for range 5 {
@@ -97,34 +97,34 @@ func TestEnsureBuildsOnceForManyCallers(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	lines := builds(t, calls)
+	lines := readBuildCalls(t, calls)
 	if len(lines) != 2 {
 		t.Errorf("five callers made %d builds: %q", len(lines), lines)
 	}
 	if !strings.Contains(lines[0], "gitVersion="+KubernetesVersion) || !strings.HasPrefix(lines[0], "0 build") {
 		t.Errorf("the control plane was built by: %s", lines[0])
 	}
-	set, err := Locate(cache, testSources())
+	set, err := LocateInCache(cache, testSources())
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range append(components(), "kustomize") {
+	for _, name := range append(multiCallComponentNames(), "kustomize") {
 		if _, err := os.Stat(set.Path(name)); err != nil {
 			t.Errorf("%s was not built: %v", name, err)
 		}
 	}
 }
 
-func TestAFailedBuildSaysWhyAndLeavesNothing(t *testing.T) {
-	compiler(t, true)
+func TestFailedBuildReportsOutputAndCleansUp(t *testing.T) {
+	installFakeGoCommand(t, true)
 	cache := t.TempDir()
-	var narration strings.Builder
-	set, err := Ensure(context.Background(), cache, testSources(), &narration)
+	var progressOut strings.Builder
+	set, err := Ensure(context.Background(), cache, testSources(), &progressOut)
 	if err == nil || !strings.Contains(err.Error(), "it does not compile") {
 		t.Errorf("the compiler output is missing: %v", err)
 	}
-	if !strings.Contains(narration.String(), controlPlane().duration) {
-		t.Errorf("the build duration was not announced: %q", narration.String())
+	if !strings.Contains(progressOut.String(), controlPlaneRecipe().typicalDuration) {
+		t.Errorf("the build duration was not announced: %q", progressOut.String())
 	}
 	entries, err := os.ReadDir(filepath.Dir(set.Dir))
 	if err != nil || len(entries) != 0 {
@@ -132,44 +132,44 @@ func TestAFailedBuildSaysWhyAndLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestTheDemoBuildsLessUnlessAllIsThere(t *testing.T) {
-	calls, cache := compiler(t, false), t.TempDir()
+func TestEnsureLightReusesFullControlPlane(t *testing.T) {
+	calls, cache := installFakeGoCommand(t, false), t.TempDir()
 	light, err := EnsureLight(t.Context(), cache, testSources(), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range lightComponents() {
+	for _, name := range lightComponentNames() {
 		if _, err := os.Stat(light.Path(name)); err != nil {
 			t.Errorf("%s was not built: %v", name, err)
 		}
 	}
-	whole, err := Ensure(t.Context(), cache, testSources(), io.Discard)
+	full, err := Ensure(t.Context(), cache, testSources(), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	made := builds(t, calls)
+	buildCalls := readBuildCalls(t, calls)
 	again, err := EnsureLight(t.Context(), cache, testSources(), io.Discard)
-	if err != nil || again != whole || again == light || len(builds(t, calls)) != len(made) {
-		t.Errorf("with the full control plane at %s, the demo would run %s, %v", whole.Dir, again.Dir, err)
+	if err != nil || again != full || again == light || len(readBuildCalls(t, calls)) != len(buildCalls) {
+		t.Errorf("with the full control plane at %s, the demo would run %s, %v", full.Dir, again.Dir, err)
 	}
-	for _, flag := range quickly() {
-		if !strings.Contains(made[0], flag) || !strings.Contains(made[1], flag) {
-			t.Errorf("both must be compiled with %s, so that shared packages are compiled once: %q", flag, made[:2])
+	for _, flag := range noInlineGCFlags() {
+		if !strings.Contains(buildCalls[0], flag) || !strings.Contains(buildCalls[1], flag) {
+			t.Errorf("both must be compiled with %s, so that shared packages are compiled once: %q", flag, buildCalls[:2])
 		}
 	}
 }
 
-func TestABuildSaysHowFarItIs(t *testing.T) {
-	var narration strings.Builder
+func TestBuildReportsProgress(t *testing.T) {
+	var progressOut strings.Builder
 	now := time.Unix(0, 0)
-	p := &progress{what: "it", of: 40, narrate: &narration, now: func() time.Time { return now }, said: now}
+	p := &progressWriter{label: "it", total: 40, out: &progressOut, now: func() time.Time { return now }, lastReport: now}
 	for i := range 30 {
 		now = now.Add(time.Second)
 		fmt.Fprintf(p, "example.com/package%d\n", i)
 	}
 	fmt.Fprint(p, "# example.com/broken\nbroken.go:1:2: it does not com")
 	fmt.Fprint(p, "pile\n")
-	if got := narration.String(); got != "sandbox: building it: 15 of 40 packages\nsandbox: building it: 30 of 40 packages\n" {
+	if got := progressOut.String(); got != "sandbox: building it: 15 of 40 packages\nsandbox: building it: 30 of 40 packages\n" {
 		t.Errorf("output: %q", got)
 	}
 	if got := p.String(); got != "# example.com/broken\nbroken.go:1:2: it does not compile" {
@@ -177,40 +177,40 @@ func TestABuildSaysHowFarItIs(t *testing.T) {
 	}
 }
 
-func TestTailKeepsTheEnd(t *testing.T) {
-	kept := &tail{}
+func TestTailBufferKeepsLastBytes(t *testing.T) {
+	buffer := &tailBuffer{}
 	for i := range 2000 {
-		fmt.Fprintf(kept, "line %d\n", i)
+		fmt.Fprintf(buffer, "line %d\n", i)
 	}
-	if got := string(kept.kept); len(got) > tailBytes || !strings.HasSuffix(got, "line 1999\n") {
+	if got := string(buffer.data); len(got) > tailBufferSize || !strings.HasSuffix(got, "line 1999\n") {
 		t.Errorf("kept %d bytes, ending in %q", len(got), got[len(got)-20:])
 	}
 }
 
-func TestEnsureContainersHasEverythingInOneDirectory(t *testing.T) {
-	calls, cache := compiler(t, false), t.TempDir()
+func TestEnsureContainersPutsAllBinariesInOneDirectory(t *testing.T) {
+	calls, cache := installFakeGoCommand(t, false), t.TempDir()
 	set, err := EnsureContainers(context.Background(), cache, testSources(), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range append(components(), "ctr", "runc", "host-local", "coredns", "kube-router", "pause", "kustomize") {
+	for _, name := range append(multiCallComponentNames(), "ctr", "runc", "host-local", "coredns", "kube-router", "pause", "kustomize") {
 		if _, err := os.Stat(set.Path(name)); err != nil {
 			t.Errorf("%s is missing: %v", name, err)
 		}
 	}
-	for _, image := range set.Images() {
+	for _, image := range set.ImageArchives() {
 		if info, err := os.Stat(image.Path); err != nil || info.Size() == 0 {
 			t.Errorf("image %s is missing: %v", image.Ref, err)
 		}
 	}
-	for _, line := range builds(t, calls) {
+	for _, line := range readBuildCalls(t, calls) {
 		if cgo := strings.HasPrefix(line, "1 "); cgo != strings.HasSuffix(line, "opencontainers/runc") {
 			t.Errorf("only runc is built with CGO: %s", line)
 		}
 	}
 }
 
-func TestVersionsAreThoseOfTheModules(t *testing.T) {
+func TestVersionConstantsMatchModuleFiles(t *testing.T) {
 	pins := map[string]string{
 		"containerd":  "github.com/containerd/containerd/v2 " + ContainerdVersion,
 		"runc":        "github.com/opencontainers/runc " + RuncVersion,
@@ -219,10 +219,10 @@ func TestVersionsAreThoseOfTheModules(t *testing.T) {
 		"kube-router": "github.com/cloudnativelabs/kube-router/v2 " + KubeRouterVersion,
 	}
 	for _, version := range EtcdVersions() {
-		pins[etcdModule(version)] = "go.etcd.io/etcd/server/v3 " + version
+		pins[etcdModuleName(version)] = "go.etcd.io/etcd/server/v3 " + version
 	}
-	for _, version := range OlderKubernetes() {
-		pins["kubernetes-"+series(version)] = "k8s.io/kubernetes " + version + " "
+	for _, version := range OlderKubernetesVersions() {
+		pins["kubernetes-"+minorVersion(version)] = "k8s.io/kubernetes " + version + " "
 	}
 	for component, pin := range pins {
 		data, err := os.ReadFile(filepath.Join("..", "..", "components", component+".mod"))

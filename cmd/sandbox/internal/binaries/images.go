@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/images"
 )
 
-// Archive is a container image stored in a file.
-type Archive struct {
+// ImageArchive is a container image stored in a file.
+type ImageArchive struct {
 	Ref  string // the image reference that pods use
 	Path string // path of the OCI archive
 }
@@ -23,11 +23,11 @@ const CoreDNSImage = "quorate.test/coredns:" + CoreDNSVersion
 // EtcdImage returns the reference of an etcd image. Like the upstream image, it contains two static binaries and no shell.
 func EtcdImage(version string) string { return "quorate.test/etcd:" + version }
 
-// Images lists the images of the containers runtime, in a fixed order.
-func (s Set) Images() []Archive {
-	all := []Archive{{PauseImage, s.imagePath("pause")}, {CoreDNSImage, s.imagePath("coredns")}}
+// ImageArchives lists the images of the containers runtime, in a fixed order.
+func (s Set) ImageArchives() []ImageArchive {
+	all := []ImageArchive{{PauseImage, s.imagePath("pause")}, {CoreDNSImage, s.imagePath("coredns")}}
 	for _, version := range EtcdVersions() {
-		all = append(all, Archive{EtcdImage(version), s.imagePath("etcd-" + version)})
+		all = append(all, ImageArchive{EtcdImage(version), s.imagePath("etcd-" + version)})
 	}
 	return all
 }
@@ -47,8 +47,8 @@ func writeImages(set Set) error {
 		dir := set.Path("etcd-" + version)
 		contents[EtcdImage(version)] = []string{filepath.Join(dir, "etcd"), filepath.Join(dir, "etcdctl")}
 	}
-	for _, archive := range set.Images() {
-		if err := images.Write(archive.Path, archive.Ref, contents[archive.Ref]...); err != nil {
+	for _, archive := range set.ImageArchives() {
+		if err := images.WriteArchive(archive.Path, archive.Ref, contents[archive.Ref]...); err != nil {
 			return err
 		}
 	}

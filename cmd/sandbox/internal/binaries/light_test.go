@@ -6,21 +6,21 @@ import (
 	"testing"
 )
 
-func TestTheDemoHasItsControllersAndIsLight(t *testing.T) {
-	packages := func(of string) string {
-		out, err := exec.Command("go", "list", "-deps", "-tags", "controlplane", "quorate.dev/quorate/cmd/sandbox/"+of).Output()
+func TestLightControlPlaneHasRequiredControllersAndFewerPackages(t *testing.T) {
+	packages := func(dir string) string {
+		out, err := exec.Command("go", "list", "-deps", "-tags", "controlplane", "quorate.dev/quorate/cmd/sandbox/"+dir).Output()
 		if err != nil {
-			t.Fatalf("list the packages of %s: %v", of, err)
+			t.Fatalf("list the packages of %s: %v", dir, err)
 		}
 		return string(out)
 	}
-	light, whole := packages("controlplane/light"), packages("controlplane")
+	light, full := packages("controlplane/light"), packages("controlplane")
 	for _, controller := range []string{"job", "cronjob", "ttlafterfinished", "resourcequota"} { // needed by drills, probes and schedules
 		if !strings.Contains(light, "\nk8s.io/kubernetes/pkg/controller/"+controller+"\n") {
 			t.Errorf("controller %s is missing", controller)
 		}
 	}
-	if few, all := strings.Count(light, "\n"), strings.Count(whole, "\n"); all-few < 500 {
-		t.Errorf("the demo has %d packages, the full build %d", few, all)
+	if lightCount, fullCount := strings.Count(light, "\n"), strings.Count(full, "\n"); fullCount-lightCount < 500 {
+		t.Errorf("the demo has %d packages, the full build %d", lightCount, fullCount)
 	}
 }

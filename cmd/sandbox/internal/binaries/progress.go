@@ -11,57 +11,57 @@ import (
 	"time"
 )
 
-const reportEvery = 15 * time.Second
+const progressReportInterval = 15 * time.Second
 
-// progress parses the output of `go build -v`, which prints one line per compiled package. It periodically reports the count, and keeps
-// the end of all other output for error messages.
-type progress struct {
-	tail
-	what     string
-	of       int // packages to compile; 0 if unknown
-	narrate  io.Writer
-	now      func() time.Time
-	compiled int
-	said     time.Time
-	rest     []byte
+// progressWriter parses the output of `go build -v`, which prints one line per compiled package. It periodically reports the count, and
+// keeps the end of all other output for error messages.
+type progressWriter struct {
+	tailBuffer
+	label       string
+	total       int // packages to compile; 0 if unknown
+	out         io.Writer
+	now         func() time.Time
+	compiled    int
+	lastReport  time.Time
+	partialLine []byte
 }
 
 // Write never fails.
-func (p *progress) Write(data []byte) (int, error) {
-	p.rest = append(p.rest, data...)
+func (p *progressWriter) Write(data []byte) (int, error) {
+	p.partialLine = append(p.partialLine, data...)
 	for {
-		line, rest, whole := bytes.Cut(p.rest, []byte("\n"))
-		if !whole {
+		line, rest, complete := bytes.Cut(p.partialLine, []byte("\n"))
+		if !complete {
 			return len(data), nil
 		}
-		p.rest = rest
+		p.partialLine = rest
 		if len(line) == 0 || bytes.ContainsAny(line, " \t:") {
-			_, _ = p.tail.Write(append(slices.Clip(line), '\n'))
+			_, _ = p.tailBuffer.Write(append(slices.Clip(line), '\n'))
 			continue
 		}
 		p.compiled++
-		p.say()
+		p.reportProgress()
 	}
 }
 
-// say prints the package count at most once per progressReportInterval.
-func (p *progress) say() {
+// reportProgress prints the package count at most once per progressReportInterval.
+func (p *progressWriter) reportProgress() {
 	now := p.now()
-	if p.of == 0 || now.Sub(p.said) < reportEvery {
+	if p.total == 0 || now.Sub(p.lastReport) < progressReportInterval {
 		return
 	}
-	p.said = now
-	fmt.Fprintf(p.narrate, "sandbox: building %s: %d of %d packages\n", p.what, min(p.compiled, p.of), p.of)
+	p.lastReport = now
+	fmt.Fprintf(p.out, "sandbox: building %s: %d of %d packages\n", p.label, min(p.compiled, p.total), p.total)
 }
 
 // String returns the end of the output, without the package names.
-func (p *progress) String() string {
-	return strings.TrimSpace(string(p.kept) + string(p.rest))
+func (p *progressWriter) String() string {
+	return strings.TrimSpace(string(p.data) + string(p.partialLine))
 }
 
-// toCompile counts the packages of a build that are not in Go's build cache. It returns 0 on failure, because the build itself reports
-// the error.
-func toCompile(ctx context.Context, build *exec.Cmd) int {
+// countStalePackages counts the packages of a build that are not in Go's build cache. It returns 0 on failure, because the build itself
+// reports the error.
+func countStalePackages(ctx context.Context, build *exec.Cmd) int {
 	args := []string{"list", "-deps", "-f", "{{.Stale}}"}
 	for i, arg := range build.Args {
 		switch {

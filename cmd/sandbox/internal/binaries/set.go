@@ -27,11 +27,11 @@ const (
 // EtcdVersions lists the etcd versions that have an image: two consecutive releases, for upgrade tests.
 func EtcdVersions() []string { return []string{"v3.6.16", "v3.7.3"} }
 
-func components() []string {
+func multiCallComponentNames() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
 }
 
-func lightComponents() []string { return components()[:4] }
+func lightComponentNames() []string { return multiCallComponentNames()[:4] }
 
 // Set is a directory of built binaries.
 type Set struct{ Dir string }
@@ -41,14 +41,14 @@ type Set struct{ Dir string }
 // runc, bridge, host-local, loopback, coredns, kube-router and pause.
 func (s Set) Path(name string) string { return filepath.Join(s.Dir, name) }
 
-// locate returns the recipe's cache directory, which may not exist yet. Its name includes a digest of the sources, the versions, the
+// locateInCache returns the recipe's cache directory, which may not exist yet. Its name includes a digest of the sources, the versions, the
 // platform and the Go version.
-func (r recipe) locate(cache string, sources fs.FS) (Set, error) {
+func (r buildRecipe) locateInCache(cache string, sources fs.FS) (Set, error) {
 	sum := sha256.New()
 	for _, name := range r.sources {
 		data, err := fs.ReadFile(sources, name)
 		if err != nil {
-			return Set{}, fmt.Errorf("read the sources of %s: %w", r.what, err)
+			return Set{}, fmt.Errorf("read the sources of %s: %w", r.description, err)
 		}
 		fmt.Fprintf(sum, "%s %d\n", name, len(data))
 		sum.Write(data)
@@ -57,9 +57,9 @@ func (r recipe) locate(cache string, sources fs.FS) (Set, error) {
 	return Set{Dir: filepath.Join(cache, "bin", r.name+"-"+hex.EncodeToString(sum.Sum(nil))[:12])}, nil
 }
 
-// Locate returns the cache directory of the simulated runtime's binaries, which may not exist yet.
-func Locate(cache string, sources fs.FS) (Set, error) {
-	return controlPlane().locate(cache, sources)
+// LocateInCache returns the cache directory of the simulated runtime's binaries, which may not exist yet.
+func LocateInCache(cache string, sources fs.FS) (Set, error) {
+	return controlPlaneRecipe().locateInCache(cache, sources)
 }
 
 // moduleFiles returns the paths of each component's go.mod and go.sum.

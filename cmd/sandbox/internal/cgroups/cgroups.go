@@ -19,12 +19,12 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// Root is the directory in each hierarchy that contains all sandboxes.
-const Root = "quorate-sandbox"
+// RootDirName is the directory in each hierarchy that contains all sandboxes.
+const RootDirName = "quorate-sandbox"
 
-// Path returns a sandbox's cgroup path relative to the root of the hierarchies, as the kubelet expects it.
-func Path(sandbox string, more ...string) string {
-	return "/" + filepath.Join(append([]string{Root, sandbox}, more...)...)
+// SandboxPath returns a sandbox's cgroup path relative to the root of the hierarchies, as the kubelet expects it.
+func SandboxPath(sandbox string, more ...string) string {
+	return "/" + filepath.Join(append([]string{RootDirName, sandbox}, more...)...)
 }
 
 // Hierarchy is a mounted cgroup hierarchy.
@@ -33,26 +33,26 @@ type Hierarchy struct {
 	Controllers []string // v1 controllers, such as cpu; empty for cgroup v2
 }
 
-// Mounted lists this machine's hierarchies, v1 first.
-func Mounted() ([]Hierarchy, error) {
+// MountedHierarchies lists this machine's hierarchies, v1 first.
+func MountedHierarchies() ([]Hierarchy, error) {
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
 		return nil, fmt.Errorf("list cgroup hierarchies: %w", err)
 	}
-	var one, two []Hierarchy
+	var v1, v2 []Hierarchy
 	for _, mount := range mounts {
 		if mount.FSType == "cgroup2" {
-			two = append(two, Hierarchy{Dir: mount.Mountpoint})
+			v2 = append(v2, Hierarchy{Dir: mount.Mountpoint})
 			continue
 		}
-		one = append(one, Hierarchy{Dir: mount.Mountpoint, Controllers: strings.Split(mount.VFSOptions, ",")})
+		v1 = append(v1, Hierarchy{Dir: mount.Mountpoint, Controllers: strings.Split(mount.VFSOptions, ",")})
 	}
-	return append(one, two...), nil
+	return append(v1, v2...), nil
 }
 
-// Make creates the cgroup at path in every v1 hierarchy.
-func Make(path string) error {
-	hierarchies, err := Mounted()
+// Create creates the cgroup at path in every v1 hierarchy.
+func Create(path string) error {
+	hierarchies, err := MountedHierarchies()
 	if err != nil {
 		return err
 	}
@@ -60,29 +60,29 @@ func Make(path string) error {
 		if len(hierarchy.Controllers) == 0 {
 			continue
 		}
-		if err := hierarchy.make(path); err != nil {
+		if err := hierarchy.createWithRetry(path); err != nil {
 			return fmt.Errorf("create cgroup %s in %s: %w", path, hierarchy.Dir, err)
 		}
 	}
 	return nil
 }
 
-const makeAttempts = 1000
+const maxCreateAttempts = 1000
 
-// make retries if a parent directory disappears: another sandbox that shuts down removes RootDirName while it is briefly empty.
-func (h Hierarchy) make(path string) error {
-	for range makeAttempts {
+// createWithRetry retries if a parent directory disappears: another sandbox that shuts down removes RootDirName while it is briefly empty.
+func (h Hierarchy) createWithRetry(path string) error {
+	for range maxCreateAttempts {
 		// ENODEV: removed while a file was open
-		if err := h.makeOnce(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENODEV) {
+		if err := h.createOnce(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENODEV) {
 			return err
 		}
 	}
-	return h.makeOnce(path)
+	return h.createOnce(path)
 }
 
-// makeOnce creates the directories one at a time, because a new cpuset accepts no processes until it is assigned CPUs and memory nodes
+// createOnce creates the directories one at a time, because a new cpuset accepts no processes until it is assigned CPUs and memory nodes
 // (https://docs.kernel.org/admin-guide/cgroup-v1/cpusets.html).
-func (h Hierarchy) makeOnce(path string) error {
+func (h Hierarchy) createOnce(path string) error {
 	dir := h.Dir
 	for part := range strings.SplitSeq(strings.Trim(path, "/"), "/") {
 		parent := dir
@@ -94,7 +94,7 @@ func (h Hierarchy) makeOnce(path string) error {
 			continue
 		}
 		for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
-			if err := inherit(parent, dir, file); err != nil {
+			if err := inheritParentSetting(parent, dir, file); err != nil {
 				return err
 			}
 		}
@@ -102,8 +102,8 @@ func (h Hierarchy) makeOnce(path string) error {
 	return nil
 }
 
-// inherit copies a setting from the parent unless it is already set.
-func inherit(parent, dir, file string) error {
+// inheritParentSetting copies a setting from the parent unless it is already set.
+func inheritParentSetting(parent, dir, file string) error {
 	own, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil || strings.TrimSpace(string(own)) != "" {
 		return err
@@ -115,28 +115,28 @@ func inherit(parent, dir, file string) error {
 	return os.WriteFile(filepath.Join(dir, file), value, 0)
 }
 
-// removePoll is needed because the kernel sends no notification when a cgroup becomes empty.
-const removePoll = 20 * time.Millisecond
+// removeRetryInterval is needed because the kernel sends no notification when a cgroup becomes empty.
+const removeRetryInterval = 20 * time.Millisecond
 
 // Remove removes the cgroup at path and all its descendants from every hierarchy, and RootDirName if no other sandbox uses it. It waits
 // for exiting processes until ctx is done.
 func Remove(ctx context.Context, path string) error {
-	hierarchies, err := Mounted()
+	hierarchies, err := MountedHierarchies()
 	if err != nil {
 		return err
 	}
 	for _, hierarchy := range hierarchies {
 		dir := filepath.Join(hierarchy.Dir, path)
-		if err := removeWaiting(ctx, dir); err != nil {
+		if err := removeTreeWithRetry(ctx, dir); err != nil {
 			return fmt.Errorf("remove cgroup %s: %w", dir, err)
 		}
-		_ = os.Remove(filepath.Join(hierarchy.Dir, Root)) // fails while other sandboxes exist
+		_ = os.Remove(filepath.Join(hierarchy.Dir, RootDirName)) // fails while other sandboxes exist
 	}
 	return nil
 }
 
-func removeWaiting(ctx context.Context, dir string) error {
-	tick := time.NewTicker(removePoll)
+func removeTreeWithRetry(ctx context.Context, dir string) error {
+	tick := time.NewTicker(removeRetryInterval)
 	defer tick.Stop()
 	for {
 		err := removeTree(dir)

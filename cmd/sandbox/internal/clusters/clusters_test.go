@@ -23,7 +23,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func testSpec() *state.Spec {
+func newTestSpec() *state.Spec {
 	ports := state.Ports{APIServer: 1, Etcd: 2, EtcdPeer: 3, ControllerManager: 4, Scheduler: 5, Kubelet: 7}
 	return &state.Spec{Name: "s", FeatureGates: "MaxUnavailableStatefulSet=false", Clusters: []state.Cluster{
 		{
@@ -34,19 +34,19 @@ func testSpec() *state.Spec {
 	}}
 }
 
-func testManager(t *testing.T) Manager {
+func newTestManager(t *testing.T) Manager {
 	t.Helper()
 	root := t.TempDir()
-	dir, err := state.Paths{Cache: root, Sandboxes: root}.Sandbox("s")
+	dir, err := state.Paths{Cache: root, Sandboxes: root}.SandboxDir("s")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return Manager{Dir: dir, Binaries: binaries.Set{Dir: `/path with "quotes"`}}
 }
 
-func TestAControlPlaneListensWhereTheDescriptionSays(t *testing.T) {
-	m, spec := testManager(t), testSpec()
-	plane, err := m.plane(spec, spec.Clusters[0])
+func TestControlPlaneFlagsMatchSpec(t *testing.T) {
+	m, spec := newTestManager(t), newTestSpec()
+	plane, err := m.controlPlaneConfig(spec, spec.Clusters[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestAControlPlaneListensWhereTheDescriptionSays(t *testing.T) {
 		"kube-controller-manager": {"--secure-port=4", "--cluster-cidr=10.64.0.0/16"},
 		"kube-scheduler":          {"--secure-port=5"},
 	}
-	for _, process := range plane.Processes() {
+	for _, process := range plane.ComponentProcesses() {
 		for _, flag := range wanted[process.Name] {
 			if !slices.Contains(process.Args, flag) {
 				t.Errorf("%s has no %s: %q", process.Name, flag, process.Args)
@@ -66,7 +66,7 @@ func TestAControlPlaneListensWhereTheDescriptionSays(t *testing.T) {
 			t.Errorf("%s is given feature gates: %t", process.Name, gates)
 		}
 		if !strings.HasPrefix(process.Args[0], m.Binaries.Dir) || !strings.Contains(strings.Join(process.Args, " "),
-			m.Dir.Place("use1")+"/") {
+			m.Dir.HostDir("use1")+"/") {
 			t.Errorf("%s cannot be found again by %q", process.Name, process.Args)
 		}
 		delete(wanted, process.Name)
@@ -76,42 +76,42 @@ func TestAControlPlaneListensWhereTheDescriptionSays(t *testing.T) {
 	}
 }
 
-func TestObjectsOfACluster(t *testing.T) {
-	objects, err := objectsOf("s", testSpec().Clusters[0])
+func TestInitialClusterObjects(t *testing.T) {
+	objects, err := initialClusterObjects("s", newTestSpec().Clusters[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	classes, marks, addresses := map[string]bool{}, 0, map[string]bool{}
+	classes, markers, addresses := map[string]bool{}, 0, map[string]bool{}
 	for _, object := range objects {
 		switch o := object.(type) {
 		case *storagev1.StorageClass:
 			classes[o.Name] = o.Annotations["storageclass.kubernetes.io/is-default-class"] == "true"
 		case *corev1.ConfigMap:
-			marks++
-			if o.Namespace != "kube-system" || o.Name != MarkName || o.Data["sandbox"] != "s" || o.Data["cluster"] != "use1" {
+			markers++
+			if o.Namespace != "kube-system" || o.Name != MarkerConfigMapName || o.Data["sandbox"] != "s" || o.Data["cluster"] != "use1" {
 				t.Errorf("mark: %+v", o)
 			}
 		case *corev1.Node:
-			addresses[o.Annotations[state.NodeAddress]] = true
+			addresses[o.Annotations[state.AnnotationNodeInternalIP]] = true
 			if o.Labels[corev1.LabelTopologyRegion] != "us-east1" || !strings.Contains(o.Name, o.Labels[corev1.LabelTopologyZone]) {
 				t.Errorf("node: %+v", o.ObjectMeta)
 			}
 		}
 	}
-	if len(addresses) != 4 || !addresses["10.192.0.1"] || marks != 1 || !classes["standard"] || classes["fast-ssd"] || len(classes) != 2 {
-		t.Errorf("addresses %v, marks %d, classes %v", addresses, marks, classes)
+	if len(addresses) != 4 || !addresses["10.192.0.1"] || markers != 1 || !classes["standard"] || classes["fast-ssd"] || len(classes) != 2 {
+		t.Errorf("addresses %v, marks %d, classes %v", addresses, markers, classes)
 	}
 }
 
-func TestTheKubeconfigIsSelfContainedAndNamedAsTheClusters(t *testing.T) {
-	m, spec := testManager(t), testSpec()
+func TestKubeconfigIsSelfContainedWithContextPerCluster(t *testing.T) {
+	m, spec := newTestManager(t), newTestSpec()
 	for i := range spec.Clusters {
 		spec.Clusters[i].Ports.APIServer = 6443 + i
 	}
 	if err := m.WriteKubeconfig(spec); err != nil {
 		t.Fatal(err)
 	}
-	merged, err := clientcmd.LoadFromFile(m.Dir.Kubeconfig())
+	merged, err := clientcmd.LoadFromFile(m.Dir.KubeconfigFile())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,27 +123,27 @@ func TestTheKubeconfigIsSelfContainedAndNamedAsTheClusters(t *testing.T) {
 			t.Errorf("context %s: %+v", name, context)
 		}
 	}
-	if info, err := os.Stat(m.Dir.Kubeconfig()); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(m.Dir.KubeconfigFile()); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("others can read the credentials: %v, %v", info.Mode(), err)
 	}
 }
 
-func TestEachClusterReportsAllFailures(t *testing.T) {
-	err := EachCluster(testSpec().Clusters, func(c state.Cluster) error { return errors.New("no " + c.Name) })
+func TestForEachClusterReportsAllFailures(t *testing.T) {
+	err := ForEachCluster(newTestSpec().Clusters, func(c state.Cluster) error { return errors.New("no " + c.Name) })
 	if err == nil || !strings.Contains(err.Error(), "no use1") || !strings.Contains(err.Error(), "no euw1") {
 		t.Errorf("%v", err)
 	}
 }
 
-func TestDownOfWhatIsNotThere(t *testing.T) {
-	if err := testManager(t).Down(t.Context()); err != nil {
+func TestDownSucceedsWithoutSandbox(t *testing.T) {
+	if err := newTestManager(t).Down(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
 
 // Previous versions kept the component binaries in the sandbox's directory, some under names that are no longer used.
-func TestDownEndsASandboxOfAFormerVersion(t *testing.T) {
-	m := testManager(t)
+func TestDownKillsProcessesOfPreviousSandboxVersion(t *testing.T) {
+	m := newTestManager(t)
 	shell, err := exec.LookPath("sh")
 	if err != nil {
 		t.Fatal(err)
@@ -167,13 +167,13 @@ func TestDownEndsASandboxOfAFormerVersion(t *testing.T) {
 	if _, err := stdout.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	gone := make(chan struct{})
-	go func() { _ = cmd.Wait(); close(gone) }()
+	exited := make(chan struct{})
+	go func() { _ = cmd.Wait(); close(exited) }()
 	if err := m.Down(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	select {
-	case <-gone:
+	case <-exited:
 	case <-time.After(10 * time.Second):
 		t.Error("a process of the previous version is still running")
 	}
@@ -183,25 +183,25 @@ func TestDownEndsASandboxOfAFormerVersion(t *testing.T) {
 }
 
 // Objects created before a restart do not prove that the controllers are running.
-func TestControllersProveThatTheyWork(t *testing.T) {
-	published := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: rootCA, Namespace: metav1.NamespaceDefault}}
+func TestWaitForControllerManagerRequiresRecreatedConfigMap(t *testing.T) {
+	published := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: rootCAConfigMapName, Namespace: metav1.NamespaceDefault}}
 	for name, works := range map[string]bool{"controllers": true, "none": false} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			client := fake.NewClientset(published.DeepCopy())
-			looks := 0
+			reads := 0
 			client.PrependReactor("get", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
-				switch looks++; {
-				case looks == 3 && works:
+				switch reads++; {
+				case reads == 3 && works:
 					return false, nil, client.Tracker().Add(published.DeepCopy())
-				case looks == 5:
+				case reads == 5:
 					cancel()
 				}
 				return false, nil, nil
 			})
-			if err := waitControllers(ctx, client, "usw1"); (err == nil) != works {
-				t.Errorf("got %v after %d polls", err, looks)
+			if err := waitForControllerManager(ctx, client, "usw1"); (err == nil) != works {
+				t.Errorf("got %v after %d polls", err, reads)
 			}
 		})
 	}

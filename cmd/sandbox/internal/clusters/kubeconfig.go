@@ -16,26 +16,26 @@ import (
 // requestTimeout applies to each request of `up`, `status` and `start`. client-go has no default timeout.
 const requestTimeout = 10 * time.Second
 
-func (m Manager) kubeconfigOf(cluster state.Cluster) (*clientcmdapi.Config, error) {
-	return credentials.Kubeconfig(m.Dir.Credentials(cluster.Name), kubernetes.AdminFile, cluster.Name, server(cluster))
+func (m Manager) adminKubeconfig(cluster state.Cluster) (*clientcmdapi.Config, error) {
+	return credentials.BuildKubeconfig(m.Dir.CredentialsDir(cluster.Name), kubernetes.AdminCertName, cluster.Name, apiServerURL(cluster))
 }
 
 // WriteKubeconfig writes one self-contained kubeconfig for all clusters. It creates missing credentials, so it can be called before the
 // clusters are up.
 func (m Manager) WriteKubeconfig(spec *state.Spec) error {
 	return MergeKubeconfigs(m.Dir, spec, func(name string) (*clientcmdapi.Config, error) {
-		cluster, err := spec.Cluster(name)
+		cluster, err := spec.FindCluster(name)
 		if err != nil {
 			return nil, err
 		}
-		plane, err := m.plane(spec, cluster)
+		plane, err := m.controlPlaneConfig(spec, cluster)
 		if err != nil {
 			return nil, err
 		}
-		if err := m.prepare(plane); err != nil {
+		if err := m.writeControlPlaneFiles(plane); err != nil {
 			return nil, err
 		}
-		return m.kubeconfigOf(cluster)
+		return m.adminKubeconfig(cluster)
 	})
 }
 
@@ -61,11 +61,11 @@ func MergeKubeconfigs(dir state.Dir, spec *state.Spec, configOf func(cluster str
 	if err != nil {
 		return fmt.Errorf("encode the kubeconfig of sandbox %s: %w", spec.Name, err)
 	}
-	return state.WriteFile(dir.Kubeconfig(), data)
+	return state.WriteFileAtomic(dir.KubeconfigFile(), data)
 }
 
-func (m Manager) client(cluster state.Cluster) (*client.Clientset, error) {
-	config, err := m.kubeconfigOf(cluster)
+func (m Manager) newAdminClient(cluster state.Cluster) (*client.Clientset, error) {
+	config, err := m.adminKubeconfig(cluster)
 	if err != nil {
 		return nil, err
 	}

@@ -17,24 +17,25 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-const endTimeout = 20 * time.Second
+const processExitTimeout = 20 * time.Second
 
 // Up creates or starts all clusters concurrently, and leaves running clusters unchanged. A failure in one cluster does not stop the
 // others; all failures are returned.
-func (m Manager) Up(ctx context.Context, spec *state.Spec, narrate io.Writer) error {
-	return EachCluster(spec.Clusters, func(cluster state.Cluster) error {
+func (m Manager) Up(ctx context.Context, spec *state.Spec, progressOut io.Writer) error {
+	return ForEachCluster(spec.Clusters, func(cluster state.Cluster) error {
 		started := time.Now()
-		did, err := m.ensure(ctx, spec, cluster)
+		action, err := m.ensureClusterRunning(ctx, spec, cluster)
 		if err != nil {
-			return fmt.Errorf("bring up cluster %s: %w; its logs are in %s", cluster.Name, err, m.logs(cluster.Name))
+			return fmt.Errorf("bring up cluster %s: %w; its logs are in %s", cluster.Name, err, m.logDir(cluster.Name))
 		}
-		fmt.Fprintf(narrate, "sandbox: cluster %s (%s) %s in %.1fs\n", cluster.Name, cluster.Region, did, time.Since(started).Seconds())
+		fmt.Fprintf(progressOut, "sandbox: cluster %s (%s) %s in %.1fs\n", cluster.Name, cluster.Region, action,
+			time.Since(started).Seconds())
 		return nil
 	})
 }
 
-// EachCluster calls do for all clusters concurrently and returns the errors in cluster order.
-func EachCluster(clusters []state.Cluster, do func(state.Cluster) error) error {
+// ForEachCluster calls do for all clusters concurrently and returns the errors in cluster order.
+func ForEachCluster(clusters []state.Cluster, do func(state.Cluster) error) error {
 	failures := make([]error, len(clusters))
 	var group sync.WaitGroup
 	for i, cluster := range clusters {
@@ -50,47 +51,47 @@ func EachCluster(clusters []state.Cluster, do func(state.Cluster) error) error {
 	return all.ErrorOrNil()
 }
 
-// ensure brings a cluster from any state to running, and returns a description of the action taken.
-func (m Manager) ensure(ctx context.Context, spec *state.Spec, cluster state.Cluster) (string, error) {
-	did, err := m.begin(cluster.Name)
+// ensureClusterRunning brings a cluster from any state to running, and returns a description of the action taken.
+func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, cluster state.Cluster) (string, error) {
+	action, err := m.describeStartAction(cluster.Name)
 	if err != nil {
 		return "", err
 	}
-	plane, err := m.plane(spec, cluster)
+	plane, err := m.controlPlaneConfig(spec, cluster)
 	if err != nil {
-		return did, err
+		return action, err
 	}
-	if err := m.prepare(plane); err != nil {
-		return did, err
+	if err := m.writeControlPlaneFiles(plane); err != nil {
+		return action, err
 	}
-	client, err := m.client(cluster)
+	client, err := m.newAdminClient(cluster)
 	if err != nil {
-		return did, err
+		return action, err
 	}
 	ctx, stop := context.WithCancelCause(ctx)
-	serving, kept := make(chan struct{}), make(chan error, 1)
+	serving, supervisorErr := make(chan struct{}), make(chan error, 1)
 	go func() {
-		err := m.keep(ctx, plane, serving)
+		err := m.superviseControlPlane(ctx, plane, serving)
 		stop(err) // abort the waits below
-		kept <- err
+		supervisorErr <- err
 	}()
-	err = WaitServing(ctx, client, cluster.Name)
+	err = WaitForAPIServer(ctx, client, cluster.Name)
 	if err == nil {
 		close(serving)
-		err = provision(ctx, client, spec.Name, cluster)
+		err = provisionCluster(ctx, client, spec.Name, cluster)
 	}
 	stop(nil)
-	return did, errors.Join(<-kept, err)
+	return action, errors.Join(<-supervisorErr, err)
 }
 
-func (m Manager) begin(cluster string) (string, error) {
-	running, err := m.running(cluster)
+func (m Manager) describeStartAction(cluster string) (string, error) {
+	running, err := m.runningComponents(cluster)
 	switch {
 	case err != nil:
 		return "", err
-	case !fileExists(filepath.Join(m.Dir.Place(cluster), "etcd")):
+	case !fileExists(filepath.Join(m.Dir.HostDir(cluster), "etcd")):
 		return "created", nil
-	case !isWhole(running):
+	case !hasAllComponents(running):
 		return "started", nil
 	}
 	return "already running; checked", nil
@@ -98,7 +99,7 @@ func (m Manager) begin(cluster string) (string, error) {
 
 // Start starts a stopped cluster and waits until its API server and nodes are ready.
 func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
-	if _, err := m.ensure(ctx, spec, cluster); err != nil {
+	if _, err := m.ensureClusterRunning(ctx, spec, cluster); err != nil {
 		return fmt.Errorf("start cluster %s: %w", cluster.Name, err)
 	}
 	return nil
@@ -107,7 +108,7 @@ func (m Manager) Start(ctx context.Context, spec *state.Spec, cluster state.Clus
 // Stop kills a cluster's control plane and keeps its data. Its simulated pods and database nodes keep running, as they would after a real
 // control plane failure.
 func (m Manager) Stop(ctx context.Context, _ *state.Spec, cluster state.Cluster) error {
-	err := m.end(ctx, func() ([]processes.Process, error) { return m.running(cluster.Name) })
+	err := m.killProcesses(ctx, func() ([]processes.Process, error) { return m.runningComponents(cluster.Name) })
 	if err != nil {
 		return fmt.Errorf("stop cluster %s: %w", cluster.Name, err)
 	}
@@ -117,7 +118,7 @@ func (m Manager) Stop(ctx context.Context, _ *state.Spec, cluster state.Cluster)
 // Down kills all of the sandbox's processes, including orphaned ones, and removes its directory. It succeeds if the sandbox does not
 // exist.
 func (m Manager) Down(ctx context.Context) error {
-	if err := m.end(ctx, m.everything); err != nil {
+	if err := m.killProcesses(ctx, m.allSandboxProcesses); err != nil {
 		return fmt.Errorf("stop sandbox %s: %w", m.Dir.Name, err)
 	}
 	if err := os.RemoveAll(m.Dir.Path); err != nil {
@@ -126,22 +127,22 @@ func (m Manager) Down(ctx context.Context) error {
 	return nil
 }
 
-// everything returns the control plane components and every process whose program path is in the sandbox's directory. The latter include
-// the simulator, and all components of sandboxes created by previous versions.
-func (m Manager) everything() ([]processes.Process, error) {
-	components, err := processes.Under(m.Dir.Path, kubernetes.ProcessNames()...)
+// allSandboxProcesses returns the control plane components and every process whose program path is in the sandbox's directory. The latter
+// include the simulator, and all components of sandboxes created by previous versions.
+func (m Manager) allSandboxProcesses() ([]processes.Process, error) {
+	components, err := processes.FindByArgsUnderDir(m.Dir.Path, kubernetes.ComponentNames()...)
 	if err != nil {
 		return nil, err
 	}
-	others, err := processes.From(m.Dir.Path)
+	others, err := processes.FindByExecutableUnderDir(m.Dir.Path)
 	return append(components, others...), err
 }
 
-// end kills the processes that find returns. The caller holds the sandbox's lock, so no other command is using them.
-func (m Manager) end(ctx context.Context, find func() ([]processes.Process, error)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, endTimeout, errors.New("processes are still running after SIGKILL"))
+// killProcesses kills the processes that find returns. The caller holds the sandbox's lock, so no other command is using them.
+func (m Manager) killProcesses(ctx context.Context, find func() ([]processes.Process, error)) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, processExitTimeout, errors.New("processes are still running after SIGKILL"))
 	defer cancel()
-	return processes.End(ctx, 0, find)
+	return processes.TerminateAll(ctx, 0, find)
 }
 
 func fileExists(path string) bool {

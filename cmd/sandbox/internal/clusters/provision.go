@@ -19,45 +19,46 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// MarkName is the ConfigMap in kube-system that quorate uses to detect a sandbox. It contains the names of the sandbox and the cluster.
-const MarkName = "quorate-sandbox"
+// MarkerConfigMapName is the ConfigMap in kube-system that quorate uses to detect a sandbox. It contains the names of the sandbox and the
+// cluster.
+const MarkerConfigMapName = "quorate-sandbox"
 
 const fieldManager = "quorate-sandbox"
 
-const readyPoll = 50 * time.Millisecond
+const readinessPollInterval = 50 * time.Millisecond
 
-// provision applies the cluster's initial objects and waits until pods can run. It is idempotent.
-func provision(ctx context.Context, client kubernetes.Interface, sandbox string, cluster state.Cluster) error {
-	objects, err := objectsOf(sandbox, cluster)
+// provisionCluster applies the cluster's initial objects and waits until pods can run. It is idempotent.
+func provisionCluster(ctx context.Context, client kubernetes.Interface, sandbox string, cluster state.Cluster) error {
+	objects, err := initialClusterObjects(sandbox, cluster)
 	if err != nil {
 		return err
 	}
 	for _, object := range objects {
-		if err := apply(ctx, client, object); err != nil {
+		if err := serverSideApply(ctx, client, object); err != nil {
 			return err
 		}
 	}
-	if err := waitUsable(ctx, client, cluster); err != nil {
+	if err := waitForNodesAndServiceAccount(ctx, client, cluster); err != nil {
 		return err
 	}
-	return waitControllers(ctx, client, cluster.Name)
+	return waitForControllerManager(ctx, client, cluster.Name)
 }
 
-func objectsOf(sandbox string, cluster state.Cluster) ([]runtime.Object, error) {
+func initialClusterObjects(sandbox string, cluster state.Cluster) ([]runtime.Object, error) {
 	objects := []runtime.Object{
-		storageClass("standard", true),
-		storageClass("fast-ssd", false),
+		newStorageClass("standard", true),
+		newStorageClass("fast-ssd", false),
 		&corev1.ConfigMap{
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-			ObjectMeta: metav1.ObjectMeta{Name: MarkName, Namespace: metav1.NamespaceSystem},
+			ObjectMeta: metav1.ObjectMeta{Name: MarkerConfigMapName, Namespace: metav1.NamespaceSystem},
 			Data:       map[string]string{"sandbox": sandbox, "cluster": cluster.Name},
 		},
 	}
-	names, err := clusterDNS(cluster)
+	dnsService, err := newKubeDNSService(cluster)
 	if err != nil {
 		return nil, err
 	}
-	objects = append(objects, names)
+	objects = append(objects, dnsService)
 	prefix, err := netip.ParsePrefix(cluster.NodeCIDR)
 	if err != nil {
 		return nil, fmt.Errorf("parse the node CIDR of cluster %s: %w", cluster.Name, err)
@@ -66,14 +67,14 @@ func objectsOf(sandbox string, cluster state.Cluster) ([]runtime.Object, error) 
 	for _, zone := range cluster.Zones {
 		for n := range cluster.NodesPerZone {
 			address = address.Next()
-			objects = append(objects, node(cluster, zone, n, address))
+			objects = append(objects, newSimulatedNode(cluster, zone, n, address))
 		}
 	}
 	return objects, nil
 }
 
-// node returns a Node without status; the simulator sets the status.
-func node(cluster state.Cluster, zone string, n int, address netip.Addr) *corev1.Node {
+// newSimulatedNode returns a Node without status; the simulator sets the status.
+func newSimulatedNode(cluster state.Cluster, zone string, n int, address netip.Addr) *corev1.Node {
 	name := fmt.Sprintf("%s-%s-%d", cluster.Name, zone, n)
 	return &corev1.Node{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"},
@@ -87,14 +88,14 @@ func node(cluster state.Cluster, zone string, n int, address netip.Addr) *corev1
 				corev1.LabelArchStable:         "amd64",
 				corev1.LabelInstanceTypeStable: "sandbox",
 			},
-			Annotations: map[string]string{state.NodeAddress: address.String()},
+			Annotations: map[string]string{state.AnnotationNodeInternalIP: address.String()},
 		},
 		Spec: corev1.NodeSpec{PodCIDR: cluster.PodCIDR, PodCIDRs: []string{cluster.PodCIDR}}, // all nodes share the cluster's pod CIDR
 	}
 }
 
-// clusterDNS returns the kube-dns Service at the tenth Service IP, as in kubeadm. It has no endpoints.
-func clusterDNS(cluster state.Cluster) (*corev1.Service, error) {
+// newKubeDNSService returns the kube-dns Service at the tenth Service IP, as in kubeadm. It has no endpoints.
+func newKubeDNSService(cluster state.Cluster) (*corev1.Service, error) {
 	prefix, err := netip.ParsePrefix(cluster.ServiceCIDR)
 	if err != nil {
 		return nil, fmt.Errorf("parse the Service CIDR of cluster %s: %w", cluster.Name, err)
@@ -116,12 +117,12 @@ func clusterDNS(cluster state.Cluster) (*corev1.Service, error) {
 	}, nil
 }
 
-// storageClass returns a class whose volumes the simulator provisions in the zone of the pod's node.
-func storageClass(name string, isDefault bool) *storagev1.StorageClass {
+// newStorageClass returns a class whose volumes the simulator provisions in the zone of the pod's node.
+func newStorageClass(name string, isDefault bool) *storagev1.StorageClass {
 	class := &storagev1.StorageClass{
 		TypeMeta:             metav1.TypeMeta{APIVersion: "storage.k8s.io/v1", Kind: "StorageClass"},
 		ObjectMeta:           metav1.ObjectMeta{Name: name},
-		Provisioner:          state.Provisioner,
+		Provisioner:          state.ProvisionerName,
 		ReclaimPolicy:        new(corev1.PersistentVolumeReclaimDelete),
 		VolumeBindingMode:    new(storagev1.VolumeBindingWaitForFirstConsumer),
 		AllowVolumeExpansion: new(true), // the simulator expands volumes online
@@ -132,7 +133,7 @@ func storageClass(name string, isDefault bool) *storagev1.StorageClass {
 	return class
 }
 
-func apply(ctx context.Context, client kubernetes.Interface, object runtime.Object) error {
+func serverSideApply(ctx context.Context, client kubernetes.Interface, object runtime.Object) error {
 	body, err := json.Marshal(object)
 	if err != nil {
 		return fmt.Errorf("encode an object of the sandbox: %w", err)
@@ -157,17 +158,17 @@ func apply(ctx context.Context, client kubernetes.Interface, object runtime.Obje
 	return nil
 }
 
-// waitUsable waits until all nodes are ready and pods can be admitted to the default namespace.
-func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.Cluster) error {
+// waitForNodesAndServiceAccount waits until all nodes are ready and pods can be admitted to the default namespace.
+func waitForNodesAndServiceAccount(ctx context.Context, client kubernetes.Interface, cluster state.Cluster) error {
 	missing := "a response from the API server"
-	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
 		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return false, nil //nolint:nilerr // asked again until the deadline, which names what is missing
 		}
 		ready := 0
 		for i := range nodes.Items {
-			if Usable(&nodes.Items[i]) {
+			if IsNodeReady(&nodes.Items[i]) {
 				ready++
 			}
 		}
@@ -185,28 +186,30 @@ func waitUsable(ctx context.Context, client kubernetes.Interface, cluster state.
 	return nil
 }
 
-// rootCA is the ConfigMap that kube-controller-manager publishes in every namespace.
-const rootCA = "kube-root-ca.crt"
+// rootCAConfigMapName is the ConfigMap that kube-controller-manager publishes in every namespace.
+const rootCAConfigMapName = "kube-root-ca.crt"
 
-// waitControllers deletes a ConfigMap and waits for kube-controller-manager to recreate it. Existing objects prove nothing: they may
-// predate a restart, and the controller manager exits if the API server does not become healthy in time.
-func waitControllers(ctx context.Context, client kubernetes.Interface, cluster string) error {
-	maps := client.CoreV1().ConfigMaps(metav1.NamespaceDefault)
-	if err := maps.Delete(ctx, rootCA, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("delete ConfigMap %s in cluster %s to check that kube-controller-manager recreates it: %w", rootCA, cluster, err)
+// waitForControllerManager deletes a ConfigMap and waits for kube-controller-manager to recreate it. Existing objects prove nothing: they
+// may predate a restart, and the controller manager exits if the API server does not become healthy in time.
+func waitForControllerManager(ctx context.Context, client kubernetes.Interface, cluster string) error {
+	configMaps := client.CoreV1().ConfigMaps(metav1.NamespaceDefault)
+	if err := configMaps.Delete(ctx, rootCAConfigMapName, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("delete ConfigMap %s in cluster %s to check that kube-controller-manager recreates it: %w",
+			rootCAConfigMapName, cluster, err)
 	}
-	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
-		_, err := maps.Get(ctx, rootCA, metav1.GetOptions{})
+	err := wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
+		_, err := configMaps.Get(ctx, rootCAConfigMapName, metav1.GetOptions{})
 		return err == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("cluster %s is not ready: kube-controller-manager has not recreated ConfigMap %s: %w", cluster, rootCA, err)
+		return fmt.Errorf("cluster %s is not ready: kube-controller-manager has not recreated ConfigMap %s: %w", cluster,
+			rootCAConfigMapName, err)
 	}
 	return nil
 }
 
-// Usable reports whether the node is Ready and has no not-ready or unreachable taint.
-func Usable(node *corev1.Node) bool {
+// IsNodeReady reports whether the node is Ready and has no not-ready or unreachable taint.
+func IsNodeReady(node *corev1.Node) bool {
 	for _, taint := range node.Spec.Taints {
 		if taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable {
 			return false

@@ -2,8 +2,8 @@ package cockroach
 
 import "testing"
 
-func TestAudit(t *testing.T) {
-	client := &Client{World: world(t, true), PodUID: "bank-0-uid", Now: now, NewID: newID}
+func TestDrillTableStoresRowsUntilDropped(t *testing.T) {
+	client := &Client{Simulation: newThreeNodeSimulation(t, true), PodUID: "bank-0-uid", Now: testTime, NewClusterID: newTestClusterID}
 	const table = "defaultdb.public.quorate_drill"
 	for i, step := range []struct {
 		statement, want string
@@ -19,7 +19,7 @@ func TestAudit(t *testing.T) {
 		{"SELECT n FROM " + table, "", 1},
 	} {
 		if got := client.Run([]string{"sql", "--insecure", "--format=csv", "--execute=" + step.statement}); got.Stdout != step.want ||
-			got.Code != step.code {
+			got.ExitCode != step.code {
 			t.Errorf("step %d: got %+v, want %q and code %d", i, got, step.want, step.code)
 		}
 	}

@@ -20,46 +20,46 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// Result is the output and exit code of a command.
-type Result struct {
-	Stdout string
-	Stderr string
-	Code   int
+// CommandResult is the output and exit code of a command.
+type CommandResult struct {
+	Stdout   string
+	Stderr   string
+	ExitCode int
 }
 
 // Client runs commands in one pod.
 type Client struct {
-	World   *database.World
-	PodUID  string // the pod that localhost refers to
-	Now     time.Time
-	NewID   func() string // generates the cluster ID for `cockroach init`
-	Changed bool          // set if a command modified the simulation
-	// Nameless means that the pod cannot reach any DNS server.
-	Nameless bool
-	// Meet authenticates a connection to a node at the given host name. If it is nil, no certificates exist.
-	Meet func(with Credentials, host string, to *database.Member) error
+	Simulation   *database.Simulation
+	PodUID       string // the pod that localhost refers to
+	Now          time.Time
+	NewClusterID func() string // generates the cluster ID for `cockroach init`
+	Changed      bool          // set if a command modified the simulation
+	// DNSUnavailable means that the pod cannot reach any DNS server.
+	DNSUnavailable bool
+	// Handshake authenticates a connection to a node at the given host name. If it is nil, no certificates exist.
+	Handshake func(credentials Credentials, host string, to *database.Member) error
 
-	remarks string // printed before the command's error
+	stderrPrefix string // printed before the command's error
 }
 
 // Credentials identify the client of a connection.
 type Credentials struct {
-	Dir  string // empty for an insecure connection
-	User string
+	CertsDir string // empty for an insecure connection
+	User     string
 }
 
-// options holds the flags of all commands. Each command registers only the flags that it supports.
-type options struct {
-	host, port, url, certs, format, user, db, wait string
-	insecure, ranges, stats, decom, all            bool
-	execute                                        []string
+// commandFlags holds the flags of all commands. Each command registers only the flags that it supports.
+type commandFlags struct {
+	host, port, url, certsDir, format, user, db, wait string
+	insecure, ranges, stats, decommission, all        bool
+	execute                                           []string
 
-	checks, clusterName    string
-	dryRun, anyClusterName bool
+	checks, clusterName          string
+	dryRun, skipClusterNameCheck bool
 }
 
 // Run executes `cockroach ARGS…`.
-func (c *Client) Run(args []string) Result {
+func (c *Client) Run(args []string) CommandResult {
 	command, rest := "", args
 	if len(args) > 0 {
 		command, rest = args[0], args[1:]
@@ -67,65 +67,65 @@ func (c *Client) Run(args []string) Result {
 	if command == "node" && len(rest) > 0 {
 		command, rest = "node "+rest[0], rest[1:]
 	}
-	var run func(options, []string) (string, error)
+	var run func(commandFlags, []string) (string, error)
 	switch command {
 	case "init":
-		run = c.init
+		run = c.runInit
 	case "sql":
-		run = c.sql
+		run = c.runSQL
 	case "node status":
-		run = c.nodeStatus
+		run = c.runNodeStatus
 	case "node ls":
-		run = c.nodeList
+		run = c.runNodeList
 	case "node decommission":
-		run = c.decommission
+		run = c.runNodeDecommission
 	case "node recommission":
-		run = c.recommission
+		run = c.runNodeRecommission
 	case "node drain":
-		run = c.drain
+		run = c.runNodeDrain
 	case "version":
-		run = c.version
+		run = c.runVersion
 	default:
-		return failed(args, fmt.Errorf("the sandbox's simulated database does not support the command %q", strings.Join(args, " ")))
+		return errorResult(args, fmt.Errorf("the sandbox's simulated database does not support the command %q", strings.Join(args, " ")))
 	}
-	parsed, positional, err := parse(command, rest)
+	parsed, positional, err := parseCommandFlags(command, rest)
 	if err != nil {
-		return failed(args, err)
+		return errorResult(args, err)
 	}
 	out, err := run(parsed, positional)
 	if err != nil {
-		result := failed(args, err)
-		result.Stdout, result.Stderr, c.remarks = out, c.remarks+result.Stderr, ""
+		result := errorResult(args, err)
+		result.Stdout, result.Stderr, c.stderrPrefix = out, c.stderrPrefix+result.Stderr, ""
 		return result
 	}
-	return Result{Stdout: out}
+	return CommandResult{Stdout: out}
 }
 
-// failed formats an error as the real CLI does.
-func failed(args []string, err error) Result {
-	word := ""
+// errorResult formats an error as the real CLI does.
+func errorResult(args []string, err error) CommandResult {
+	command := ""
 	for _, arg := range args {
 		if strings.HasPrefix(arg, "-") {
 			break
 		}
-		word = strings.TrimSpace(word + " " + arg)
+		command = strings.TrimSpace(command + " " + arg)
 	}
-	if after, ok := strings.CutPrefix(word, "node "); ok {
-		word = "node " + strings.Fields(after)[0]
-	} else if fields := strings.Fields(word); len(fields) > 0 {
-		word = fields[0]
+	if after, ok := strings.CutPrefix(command, "node "); ok {
+		command = "node " + strings.Fields(after)[0]
+	} else if fields := strings.Fields(command); len(fields) > 0 {
+		command = fields[0]
 	}
-	return Result{Stderr: fmt.Sprintf("ERROR: %v\nFailed running %q\n", err, word), Code: 1}
+	return CommandResult{Stderr: fmt.Sprintf("ERROR: %v\nFailed running %q\n", err, command), ExitCode: 1}
 }
 
-func parse(command string, args []string) (options, []string, error) {
-	var o options
+func parseCommandFlags(command string, args []string) (commandFlags, []string, error) {
+	var o commandFlags
 	flags := pflag.NewFlagSet(command, pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&o.host, "host", "", "")
 	flags.StringVarP(&o.port, "port", "p", "", "")
 	flags.StringVar(&o.url, "url", "", "")
-	flags.StringVar(&o.certs, "certs-dir", "", "")
+	flags.StringVar(&o.certsDir, "certs-dir", "", "")
 	flags.StringVarP(&o.user, "user", "u", "root", "")
 	flags.BoolVar(&o.insecure, "insecure", false, "")
 	flags.String("logtostderr", "", "")
@@ -135,7 +135,7 @@ func parse(command string, args []string) (options, []string, error) {
 	}
 	if slices.Contains([]string{"init", "node decommission", "node recommission", "node drain"}, command) {
 		flags.StringVar(&o.clusterName, "cluster-name", "", "")
-		flags.BoolVar(&o.anyClusterName, "disable-cluster-name-verification", false, "")
+		flags.BoolVar(&o.skipClusterNameCheck, "disable-cluster-name-verification", false, "")
 	}
 	switch command {
 	case "sql":
@@ -150,17 +150,17 @@ func parse(command string, args []string) (options, []string, error) {
 		flags.Duration("timeout", 0, "")
 		flags.BoolVar(&o.ranges, "ranges", false, "")
 		flags.BoolVar(&o.stats, "stats", false, "")
-		flags.BoolVar(&o.decom, "decommission", false, "")
+		flags.BoolVar(&o.decommission, "decommission", false, "")
 		flags.BoolVar(&o.all, "all", false, "")
 	}
 	if err := flags.Parse(args); err != nil {
 		return o, nil, err
 	}
-	return o, flags.Args(), o.readURL()
+	return o, flags.Args(), o.applyURLFlag()
 }
 
-// readURL reads the host, database and TLS settings from --url, if it is set.
-func (o *options) readURL() error {
+// applyURLFlag reads the host, database and TLS settings from --url, if it is set.
+func (o *commandFlags) applyURLFlag() error {
 	if o.url == "" {
 		return nil
 	}
@@ -171,50 +171,50 @@ func (o *options) readURL() error {
 	o.host, o.db = parsed.Host, cmp.Or(o.db, strings.TrimPrefix(parsed.Path, "/"))
 	o.insecure = o.insecure || parsed.Query().Get("sslmode") == "disable"
 	if certificate := parsed.Query().Get("sslcert"); certificate != "" {
-		o.certs = path.Dir(certificate)
+		o.certsDir = path.Dir(certificate)
 	}
 	return nil
 }
 
 // dial connects to the command's target node, including the TLS handshake.
-func (c *Client) dial(o options) (*database.Database, *database.Member, database.Reach, error) {
-	d, m, reach, err := c.find(o)
-	if err != nil || c.Meet == nil {
-		return d, m, reach, err
+func (c *Client) dial(o commandFlags) (*database.Database, *database.Member, database.DialResult, error) {
+	d, m, dialResult, err := c.resolveTargetNode(o)
+	if err != nil || c.Handshake == nil {
+		return d, m, dialResult, err
 	}
-	with := Credentials{o.certs, o.user}
+	credentials := Credentials{o.certsDir, o.user}
 	if o.insecure {
-		with.Dir = ""
+		credentials.CertsDir = ""
 	}
-	host, _ := splitHost(o)
-	if err := c.Meet(with, host, m); err != nil {
+	host, _ := targetHostPort(o)
+	if err := c.Handshake(credentials, host, m); err != nil {
 		return nil, nil, 0, fmt.Errorf("cannot dial server: %w", err)
 	}
-	return d, m, reach, nil
+	return d, m, dialResult, nil
 }
 
-func (c *Client) find(o options) (*database.Database, *database.Member, database.Reach, error) {
-	if !o.insecure && (o.certs == "" || c.Meet == nil) {
+func (c *Client) resolveTargetNode(o commandFlags) (*database.Database, *database.Member, database.DialResult, error) {
+	if !o.insecure && (o.certsDir == "" || c.Handshake == nil) {
 		return nil, nil, 0, errors.New("problem using security settings: no certificates found; does certs dir exist?")
 	}
-	host, port := splitHost(o)
+	host, port := targetHostPort(o)
 	if host == "" || host == "localhost" || host == "127.0.0.1" || host == "::1" {
-		d, m, reach := c.World.DialPod(c.PodUID, c.Now)
-		return d, m, reach, dialError(reach, "localhost", port, "127.0.0.1")
+		d, m, dialResult := c.Simulation.DialPod(c.PodUID, c.Now)
+		return d, m, dialResult, dialError(dialResult, "localhost", port, "127.0.0.1")
 	}
-	if _, err := netip.ParseAddr(host); err != nil && c.Nameless {
-		return nil, nil, 0, cannotDial(fmt.Sprintf("dial tcp: lookup %s: i/o timeout", host))
+	if _, err := netip.ParseAddr(host); err != nil && c.DNSUnavailable {
+		return nil, nil, 0, cannotDialError(fmt.Sprintf("dial tcp: lookup %s: i/o timeout", host))
 	}
-	d, m, reach := c.World.Dial(c.World.Advertised(host, c.PodUID), c.PodUID, c.Now)
+	d, m, dialResult := c.Simulation.Dial(c.Simulation.ResolveAdvertisedHost(host, c.PodUID), c.PodUID, c.Now)
 	ip := host
 	if m != nil {
 		ip = m.IP
 	}
-	return d, m, reach, dialError(reach, host, port, ip)
+	return d, m, dialResult, dialError(dialResult, host, port, ip)
 }
 
-// splitHost combines --host HOST[:PORT] and --port.
-func splitHost(o options) (host, port string) {
+// targetHostPort combines --host HOST[:PORT] and --port.
+func targetHostPort(o commandFlags) (host, port string) {
 	host, port = o.host, "26257"
 	if o.port != "" {
 		port = o.port
@@ -226,42 +226,42 @@ func splitHost(o options) (host, port string) {
 }
 
 // dialError returns the real CLI's error for a failed connection, or nil if it succeeded.
-func dialError(reach database.Reach, host, port, ip string) error {
-	switch reach {
+func dialError(dialResult database.DialResult, host, port, ip string) error {
+	switch dialResult {
 	case database.NoSuchHost:
-		return cannotDial(fmt.Sprintf("dial tcp: lookup %s: no such host", host))
-	case database.Refused:
-		return cannotDial(fmt.Sprintf("dial tcp %s:%s: connect: connection refused", ip, port))
-	case database.Silent:
-		return cannotDial(fmt.Sprintf("dial tcp %s:%s: i/o timeout", ip, port))
+		return cannotDialError(fmt.Sprintf("dial tcp: lookup %s: no such host", host))
+	case database.ConnectionRefused:
+		return cannotDialError(fmt.Sprintf("dial tcp %s:%s: connect: connection refused", ip, port))
+	case database.Unreachable:
+		return cannotDialError(fmt.Sprintf("dial tcp %s:%s: i/o timeout", ip, port))
 	default:
 		return nil
 	}
 }
 
-func cannotDial(cause string) error {
+func cannotDialError(cause string) error {
 	return fmt.Errorf("cannot dial server.\nIs the server running?\n"+
 		"If the server is running, check --host client-side and --advertise server-side.\n\n%s", cause)
 }
 
 // dialSQL is like dial, but fails unless the node serves SQL.
-func (c *Client) dialSQL(o options) (*database.Database, *database.Member, error) {
-	d, m, reach, err := c.dial(o)
+func (c *Client) dialSQL(o commandFlags) (*database.Database, *database.Member, error) {
+	d, m, dialResult, err := c.dial(o)
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case reach == database.Waiting:
-		host, port := splitHost(o)
-		return nil, nil, cannotDial(fmt.Sprintf("failed to connect to `user=%s database=`: %s:%s (%s): failed to receive message: "+
+	case dialResult == database.NotJoined:
+		host, port := targetHostPort(o)
+		return nil, nil, cannotDialError(fmt.Sprintf("failed to connect to `user=%s database=`: %s:%s (%s): failed to receive message: "+
 			"timeout: context deadline exceeded", o.user, m.IP, port, host))
-	case reach == database.NoQuorum:
+	case dialResult == database.NoQuorum:
 		return nil, nil, errors.New("query execution canceled due to statement timeout\nSQLSTATE: 57014")
 	}
 	return d, m, nil
 }
 
-// init implements `cockroach init`.
-func (c *Client) init(o options, _ []string) (string, error) {
+// runInit implements `cockroach init`.
+func (c *Client) runInit(o commandFlags, _ []string) (string, error) {
 	_, m, _, err := c.dial(o)
 	if err == nil {
 		err = o.verifyClusterName(m)
@@ -269,7 +269,7 @@ func (c *Client) init(o options, _ []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	err = c.World.Init(m.PodUID, c.Now, c.NewID)
+	err = c.Simulation.InitCluster(m.PodUID, c.Now, c.NewClusterID)
 	c.Changed = true
 	if err != nil {
 		return "", err
@@ -277,9 +277,9 @@ func (c *Client) init(o options, _ []string) (string, error) {
 	return "Cluster successfully initialized\n", nil
 }
 
-// version implements `cockroach version`.
-func (c *Client) version(options, []string) (string, error) {
-	_, m, _ := c.World.DialPod(c.PodUID, c.Now)
+// runVersion implements `cockroach version`.
+func (c *Client) runVersion(commandFlags, []string) (string, error) {
+	_, m, _ := c.Simulation.DialPod(c.PodUID, c.Now)
 	if m == nil {
 		return "", errors.New("no node runs in this pod")
 	}

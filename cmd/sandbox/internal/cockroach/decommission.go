@@ -10,42 +10,42 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// named connects to the gateway node and returns its view of the database, and the nodes with the given IDs.
-func (c *Client) named(o options, ids []string) (database.View, []*database.Member, error) {
+// lookupNodesByID connects to the gateway node and returns its view of the database, and the nodes with the given IDs.
+func (c *Client) lookupNodesByID(o commandFlags, ids []string) (database.MemberView, []*database.Member, error) {
 	if len(ids) == 0 {
-		return database.View{}, nil, errors.New("no node ID specified")
+		return database.MemberView{}, nil, errors.New("no node ID specified")
 	}
-	d, asked, err := c.dialSQL(o)
+	d, gateway, err := c.dialSQL(o)
 	if err == nil {
-		err = o.verifyClusterName(asked)
+		err = o.verifyClusterName(gateway)
 	}
 	if err != nil {
-		return database.View{}, nil, err
+		return database.MemberView{}, nil, err
 	}
 	var nodes []*database.Member
-	all := d.Remembered()
+	all := d.NodesIncludingDecommissioned()
 	for _, id := range ids {
 		at := slices.IndexFunc(all, func(m *database.Member) bool { return strconv.Itoa(m.NodeID) == id })
 		if at < 0 {
-			return database.View{}, nil, errors.New("node does not exist")
+			return database.MemberView{}, nil, errors.New("node does not exist")
 		}
 		nodes = append(nodes, all[at])
 	}
-	return c.World.View(d, asked, c.Now), nodes, nil
+	return c.Simulation.ViewFrom(d, gateway, c.Now), nodes, nil
 }
 
 // verifyClusterName fails unless the command repeats the node's --cluster-name or disables that check
 // (cockroachlabs.com, "cockroach node").
-func (o options) verifyClusterName(m *database.Member) error {
-	if o.clusterName == m.ClusterName || o.clusterName != "" && o.anyClusterName {
+func (o commandFlags) verifyClusterName(m *database.Member) error {
+	if o.clusterName == m.ClusterName || o.clusterName != "" && o.skipClusterNameCheck {
 		return nil
 	}
 	return fmt.Errorf("the cluster name %q does not match the node's %q", o.clusterName, m.ClusterName)
 }
 
-// drain implements `cockroach node drain ID`.
-func (c *Client) drain(o options, ids []string) (string, error) {
-	_, nodes, err := c.named(o, ids)
+// runNodeDrain implements `cockroach node drain ID`.
+func (c *Client) runNodeDrain(o commandFlags, ids []string) (string, error) {
+	_, nodes, err := c.lookupNodesByID(o, ids)
 	if err != nil {
 		return "", err
 	}
@@ -53,10 +53,10 @@ func (c *Client) drain(o options, ids []string) (string, error) {
 	return "ok\n", nil
 }
 
-// decommission implements `cockroach node decommission ID… --wait=none`. Each call checks that all range replicas can be moved, unless
-// --checks=skip is set. Only a call that finds no replicas left marks the nodes decommissioned (pkg/cli/node.go,
+// runNodeDecommission implements `cockroach node decommission ID… --wait=none`. Each call checks that all range replicas can be moved,
+// unless --checks=skip is set. Only a call that finds no replicas left marks the nodes decommissioned (pkg/cli/node.go,
 // runDecommissionNodeImpl).
-func (c *Client) decommission(o options, ids []string) (string, error) {
+func (c *Client) runNodeDecommission(o commandFlags, ids []string) (string, error) {
 	if !slices.Contains([]string{"enabled", "strict", "skip"}, o.checks) {
 		return "", fmt.Errorf("invalid argument %q for \"--checks\" flag", o.checks)
 	}
@@ -64,100 +64,105 @@ func (c *Client) decommission(o options, ids []string) (string, error) {
 		return "", errors.New("the sandbox's simulated database supports only --wait=none: repeat the command until the nodes are " +
 			"decommissioned")
 	}
-	view, nodes, err := c.named(o, ids)
+	view, nodes, err := c.lookupNodesByID(o, ids)
 	if err != nil {
 		return "", err
 	}
-	blocked, takers := view.Blocked(nodes)
+	blocked, liveTargets := view.IsDecommissionBlocked(nodes)
 	stalled := blocked && o.checks == "skip"
 	if blocked = blocked && !stalled; !blocked && !o.dryRun {
-		view.Decommission(nodes)
+		view.StartDecommission(nodes)
 		c.Changed = true
 	}
 	var rows [][]string
 	for _, m := range nodes {
-		rows = append(rows, append(c.leavingRow(view, m), c.readiness(m, blocked)...))
+		rows = append(rows, append(c.decommissionRow(view, m), c.decommissionReadinessColumns(m, blocked)...))
 	}
-	out, err := render(o.format, append(leavingHeaders(), "readiness", "blocking_ranges"), rows)
+	out, err := formatRows(o.format, append(decommissionHeaders(), "readiness", "blocking_ranges"), rows)
 	switch {
 	case err != nil:
 		return "", err
 	case blocked:
-		c.remarks = fmt.Sprintf("\nranges blocking decommission detected\nn%d has %d replicas blocked with error: "+
+		c.stderrPrefix = fmt.Sprintf("\nranges blocking decommission detected\nn%d has %d replicas blocked with error: "+
 			"\"0 of %d live stores are "+
-			"able to take a new replica for the range; likely not enough nodes in cluster\"\n\n", nodes[0].NodeID, database.Copies, takers)
+			"able to take a new replica for the range; likely not enough nodes in cluster\"\n\n", nodes[0].NodeID,
+			database.RangeReplicasPerNode, liveTargets)
 		return out, errors.New("Cannot decommission nodes.") //nolint:revive,staticcheck // the binary's words
-	case !o.dryRun && !stalled && view.Dismiss(nodes):
+	case !o.dryRun && !stalled && view.FinishDecommission(nodes):
 		out += "\nNo more data reported on target nodes.\n"
 	}
 	return out, nil
 }
 
-// readiness returns the pre-check columns readiness and blocking_ranges.
-func (c *Client) readiness(m *database.Member, blocked bool) []string {
+// decommissionReadinessColumns returns the pre-check columns readiness and blocking_ranges.
+func (c *Client) decommissionReadinessColumns(m *database.Member, blocked bool) []string {
 	switch {
-	case m.Left:
+	case m.Decommissioned:
 		return []string{"already decommissioned", "0"}
 	case blocked:
-		return []string{"allocation errors", strconv.Itoa(m.Holds(c.World.Settings, c.Now))}
+		return []string{"allocation errors", strconv.Itoa(m.RangeReplicaCount(c.Simulation.Settings, c.Now))}
 	}
 	return []string{"ready", "0"}
 }
 
-// recommission implements `cockroach node recommission ID…`. It updates the nodes in order, and fails at the first decommissioned one.
-func (c *Client) recommission(o options, ids []string) (string, error) {
-	view, nodes, err := c.named(o, ids)
+// runNodeRecommission implements `cockroach node recommission ID…`. It updates the nodes in order, and fails at the first decommissioned
+// one.
+func (c *Client) runNodeRecommission(o commandFlags, ids []string) (string, error) {
+	view, nodes, err := c.lookupNodesByID(o, ids)
 	if err != nil {
 		return "", err
 	}
 	var rows [][]string
 	for _, m := range nodes {
-		if m.Left {
+		if m.Decommissioned {
 			return "", fmt.Errorf("can only recommission a decommissioning node; n%d found to be decommissioned", m.NodeID)
 		}
-		m.Emptied = m.Draining && m.Holds(c.World.Settings, c.Now) == 0
-		m.LeavesSince, c.Changed = time.Time{}, true
-		rows = append(rows, c.leavingRow(view, m))
+		m.Emptied = m.Draining && m.RangeReplicaCount(c.Simulation.Settings, c.Now) == 0
+		m.DecommissionStartedAt, c.Changed = time.Time{}, true
+		rows = append(rows, c.decommissionRow(view, m))
 	}
-	return render(o.format, leavingHeaders(), rows)
+	return formatRows(o.format, decommissionHeaders(), rows)
 }
 
-func leavingHeaders() []string {
+func decommissionHeaders() []string {
 	return []string{"id", "is_live", "replicas", "is_decommissioning", "membership", "is_draining"}
 }
 
-// leavingRow takes the replica count from the ranges, so it is also correct for a node that is down.
-func (c *Client) leavingRow(view database.View, m *database.Member) []string {
-	return append([]string{strconv.Itoa(m.NodeID), strconv.FormatBool(view.Live(m)), strconv.Itoa(m.Holds(c.World.Settings, c.Now))},
-		membership(m)...)
+// decommissionRow takes the replica count from the ranges, so it is also correct for a node that is down.
+func (c *Client) decommissionRow(view database.MemberView, m *database.Member) []string {
+	return append([]string{strconv.Itoa(m.NodeID), strconv.FormatBool(view.IsLive(m)),
+		strconv.Itoa(m.RangeReplicaCount(c.Simulation.Settings, c.Now))},
+		membershipColumns(m)...)
 }
 
-// membership returns the columns is_decommissioning, membership and is_draining.
-func membership(m *database.Member) []string {
-	return []string{strconv.FormatBool(m.Membership() != database.Active), m.Membership(), strconv.FormatBool(m.Left || m.Draining)}
+// membershipColumns returns the columns is_decommissioning, membership and is_draining.
+func membershipColumns(m *database.Member) []string {
+	return []string{strconv.FormatBool(m.Membership() != database.MembershipActive), m.Membership(),
+		strconv.FormatBool(m.Decommissioned || m.Draining)}
 }
 
-// gossiped returns the replica count that the node itself gossips: 0 while it is unreachable, regardless of its data.
-func (c *Client) gossiped(view database.View, m *database.Member) string {
+// gossipedReplicasColumn returns the replica count that the node itself gossips: 0 while it is unreachable, regardless of its data.
+func (c *Client) gossipedReplicasColumn(view database.MemberView, m *database.Member) string {
 	switch {
-	case !m.HeardOf(c.Now):
-		return null
-	case !view.Live(m):
+	case !m.IsInGossip(c.Now):
+		return sqlNull
+	case !view.IsLive(m):
 		return "0"
 	}
-	return strconv.Itoa(m.Holds(c.World.Settings, c.Now))
+	return strconv.Itoa(m.RangeReplicaCount(c.Simulation.Settings, c.Now))
 }
 
-// members simulates the join of gossiped liveness with the node status records, which are kept until a node is decommissioned.
-func (c *Client) members(d *database.Database, asked *database.Member, format string) (string, error) {
-	view := c.World.View(d, asked, c.Now)
+// queryMemberList simulates the join of gossiped liveness with the node status records, which are kept until a node is decommissioned.
+func (c *Client) queryMemberList(d *database.Database, gateway *database.Member, format string) (string, error) {
+	view := c.Simulation.ViewFrom(d, gateway, c.Now)
 	var rows [][]string
-	for _, m := range d.Remembered() {
+	for _, m := range d.NodesIncludingDecommissioned() {
 		address := m.Address
-		if m.Left && !m.HeardOf(c.Now) {
-			address = null
+		if m.Decommissioned && !m.IsInGossip(c.Now) {
+			address = sqlNull
 		}
-		rows = append(rows, []string{strconv.Itoa(m.NodeID), address, truth(view.Live(m)), c.gossiped(view, m), m.Membership()})
+		rows = append(rows, []string{strconv.Itoa(m.NodeID), address, formatSQLBool(view.IsLive(m)), c.gossipedReplicasColumn(view, m),
+			m.Membership()})
 	}
-	return render(format, []string{"id", "address", "is_live", "gossiped_replicas", "membership"}, rows)
+	return formatRows(format, []string{"id", "address", "is_live", "gossiped_replicas", "membership"}, rows)
 }

@@ -11,38 +11,38 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-func replica(n int) database.Replica {
+func newTestReplica(n int) database.Replica {
 	pod := fmt.Sprint("bank-", n)
 	return database.Replica{
-		Cluster: "use1", Namespace: "bank", Pod: pod, PodUID: pod + "-uid", Disk: pod + "-disk", Address: pod + ":26257",
+		Cluster: "use1", Namespace: "bank", Pod: pod, PodUID: pod + "-uid", VolumeID: pod + "-disk", Address: pod + ":26257",
 		Seeds: []string{"join-0"},
 	}
 }
 
-// running returns a client in pod bank-0 of an initialised database. Pod bank-N is node N+1.
-func running(t *testing.T, nodes int) *Client {
+// newClientWithRunningNodes returns a client in pod bank-0 of an initialised database. Pod bank-N is node N+1.
+func newClientWithRunningNodes(t *testing.T, nodes int) *Client {
 	t.Helper()
-	w := &database.World{Settings: database.Settings{DeadAfter: 5 * time.Minute, HandOverFor: time.Minute}}
+	w := &database.Simulation{Settings: database.Settings{DeadAfter: 5 * time.Minute, DecommissionDuration: time.Minute}}
 	for n := range nodes {
-		w.Start(replica(n), now, now, newID)
+		w.StartNode(newTestReplica(n), testTime, testTime, newTestClusterID)
 	}
-	if err := w.Init("bank-0-uid", now, newID); err != nil {
+	if err := w.InitCluster("bank-0-uid", testTime, newTestClusterID); err != nil {
 		t.Fatal(err)
 	}
-	return &Client{World: w, PodUID: "bank-0-uid", Now: now}
+	return &Client{Simulation: w, PodUID: "bank-0-uid", Now: testTime}
 }
 
-func (c *Client) node(words string) Result {
-	return c.Run(append(strings.Fields("node "+words), "--insecure", "--format=csv"))
+func (c *Client) runNodeCommand(args string) CommandResult {
+	return c.Run(append(strings.Fields("node "+args), "--insecure", "--format=csv"))
 }
 
-// cells returns the given columns of a command's CSV output, one string per row.
-func cells(t *testing.T, printed Result, columns ...string) []string {
+// selectColumns returns the given columns of a command's CSV output, one string per row.
+func selectColumns(t *testing.T, result CommandResult, columns ...string) []string {
 	t.Helper()
-	table, _, _ := strings.Cut(printed.Stdout, "\n\n")
+	table, _, _ := strings.Cut(result.Stdout, "\n\n")
 	rows, err := csv.NewReader(strings.NewReader(table)).ReadAll()
 	if err != nil || len(rows) == 0 {
-		t.Fatalf("no table in %+v: %v", printed, err)
+		t.Fatalf("no table in %+v: %v", result, err)
 	}
 	var out []string
 	for _, row := range rows[1:] {
@@ -55,99 +55,101 @@ func cells(t *testing.T, printed Result, columns ...string) []string {
 	return out
 }
 
-func want(t *testing.T, got []string, rows ...string) {
+func assertRows(t *testing.T, got []string, rows ...string) {
 	t.Helper()
 	if !slices.Equal(got, rows) {
 		t.Errorf("got %q, want %q", got, rows)
 	}
 }
 
-func TestNodesLeaveOnceTheCommandFindsThemEmpty(t *testing.T) {
-	c := running(t, 5)
+func TestDecommissionCompletesWhenNoReplicasRemain(t *testing.T) {
+	c := newClientWithRunningNodes(t, 5)
 	status := func() []string {
-		return cells(t, c.node("status --decommission"), "gossiped_replicas", "membership", "is_live")[3:]
+		return selectColumns(t, c.runNodeCommand("status --decommission"), "gossiped_replicas", "membership", "is_live")[3:]
 	}
-	want(t, cells(t, c.node("decommission 4 5 --wait=none"), "replicas", "membership"), "52 decommissioning", "52 decommissioning")
-	if c.World.Ready("bank-3-uid", c.Now) || !c.World.Ready("bank-2-uid", c.Now) {
+	assertRows(t, selectColumns(t, c.runNodeCommand("decommission 4 5 --wait=none"), "replicas", "membership"), "52 decommissioning",
+		"52 decommissioning")
+	if c.Simulation.IsPodReady("bank-3-uid", c.Now) || !c.Simulation.IsPodReady("bank-2-uid", c.Now) {
 		t.Error("expected exactly the decommissioning nodes to be unready")
 	}
 	c.Now = c.Now.Add(30 * time.Second)
-	c.node("decommission 4 5 --wait=none")
-	want(t, status(), "26 decommissioning true", "26 decommissioning true")
+	c.runNodeCommand("decommission 4 5 --wait=none")
+	assertRows(t, status(), "26 decommissioning true", "26 decommissioning true")
 	c.Now = c.Now.Add(time.Hour)
-	want(t, status(), "0 decommissioning true", "0 decommissioning true")
+	assertRows(t, status(), "0 decommissioning true", "0 decommissioning true")
 	for range 2 {
-		if got := c.node("decommission 4 5 --wait=none"); got.Code != 0 {
+		if got := c.runNodeCommand("decommission 4 5 --wait=none"); got.ExitCode != 0 {
 			t.Errorf("%+v", got)
 		}
-		want(t, status(), "0 decommissioned false", "0 decommissioned false")
+		assertRows(t, status(), "0 decommissioned false", "0 decommissioned false")
 	}
-	want(t, cells(t, c.node("status --ranges"), "id", "ranges_underreplicated"), "1 0", "2 0", "3 0")
+	assertRows(t, selectColumns(t, c.runNodeCommand("status --ranges"), "id", "ranges_underreplicated"), "1 0", "2 0", "3 0")
 
-	c.World.Stop("bank-4-uid", c.Now)
-	c.World.Start(replica(4), c.Now, c.Now, newID)
-	c.World.Settle(c.Now)
-	if c.World.Ready("bank-4-uid", c.Now) || c.node("ls --host=bank-4").Code == 0 {
+	c.Simulation.StopNode("bank-4-uid", c.Now)
+	c.Simulation.StartNode(newTestReplica(4), c.Now, c.Now, newTestClusterID)
+	c.Simulation.JoinPendingNodes(c.Now)
+	if c.Simulation.IsPodReady("bank-4-uid", c.Now) || c.runNodeCommand("ls --host=bank-4").ExitCode == 0 {
 		t.Error("the disk of a decommissioned node rejoined")
 	}
-	c.World.Stop("bank-2-uid", c.Now)
-	if !c.World.Ready("bank-0-uid", c.Now) {
+	c.Simulation.StopNode("bank-2-uid", c.Now)
+	if !c.Simulation.IsPodReady("bank-0-uid", c.Now) {
 		t.Error("two of three have no quorum: decommissioned nodes still count")
 	}
 }
 
-func TestChecksBeforeADecommission(t *testing.T) {
+func TestDecommissionPreChecks(t *testing.T) {
 	for name, test := range map[string]struct {
-		nodes, voters int
-		down, leave   string
-		code          int
+		nodes, voters      int
+		down, decommission string
+		code               int
 	}{
-		"three remain":     {nodes: 4, leave: "4"},
-		"two would remain": {nodes: 4, leave: "3 4", code: 1},
-		"one of the three remaining nodes is down": {nodes: 4, down: "bank-1-uid", leave: "4", code: 1},
-		"the decommissioning node is down":         {nodes: 4, down: "bank-3-uid", leave: "4"},
-		"five voters on three nodes":               {nodes: 5, voters: 5, leave: "5"},
-		"five voters and five nodes, one down":     {nodes: 6, voters: 5, down: "bank-1-uid", leave: "6", code: 1},
-		"an unknown node":                          {nodes: 4, leave: "4 9", code: 1},
+		"three remain":     {nodes: 4, decommission: "4"},
+		"two would remain": {nodes: 4, decommission: "3 4", code: 1},
+		"one of the three remaining nodes is down": {nodes: 4, down: "bank-1-uid", decommission: "4", code: 1},
+		"the decommissioning node is down":         {nodes: 4, down: "bank-3-uid", decommission: "4"},
+		"five voters on three nodes":               {nodes: 5, voters: 5, decommission: "5"},
+		"five voters and five nodes, one down":     {nodes: 6, voters: 5, down: "bank-1-uid", decommission: "6", code: 1},
+		"an unknown node":                          {nodes: 4, decommission: "4 9", code: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := running(t, test.nodes)
-			c.World.Databases[0].Voters = test.voters
-			c.World.Stop(test.down, now)
-			got := c.node("decommission --wait=none " + test.leave)
-			began := slices.Contains(cells(t, c.node("status --decommission"), "membership"), database.Decommissioning)
-			if got.Code != test.code || began != (test.code == 0) {
+			c := newClientWithRunningNodes(t, test.nodes)
+			c.Simulation.Databases[0].Voters = test.voters
+			c.Simulation.StopNode(test.down, testTime)
+			got := c.runNodeCommand("decommission --wait=none " + test.decommission)
+			began := slices.Contains(selectColumns(t, c.runNodeCommand("status --decommission"), "membership"),
+				database.MembershipDecommissioning)
+			if got.ExitCode != test.code || began != (test.code == 0) {
 				t.Errorf("began: %t, %+v", began, got)
 			}
 		})
 	}
 }
 
-func TestOnlyANodeThatIsStillLeavingIsRecommissioned(t *testing.T) {
-	c := running(t, 5)
-	c.node("decommission 4 5 --wait=none")
+func TestRecommissionRejectsDecommissionedNode(t *testing.T) {
+	c := newClientWithRunningNodes(t, 5)
+	c.runNodeCommand("decommission 4 5 --wait=none")
 	c.Now = c.Now.Add(time.Hour)
-	c.node("decommission 5 --wait=none")
-	want(t, cells(t, c.node("recommission 3 4"), "membership"), "active", "active")
-	if !c.World.Ready("bank-3-uid", c.Now) {
+	c.runNodeCommand("decommission 5 --wait=none")
+	assertRows(t, selectColumns(t, c.runNodeCommand("recommission 3 4"), "membership"), "active", "active")
+	if !c.Simulation.IsPodReady("bank-3-uid", c.Now) {
 		t.Error("the recommissioned node is not ready")
 	}
-	if got := c.node("recommission 5"); got.Code != 1 {
+	if got := c.runNodeCommand("recommission 5"); got.ExitCode != 1 {
 		t.Errorf("%+v", got)
 	}
 }
 
 // `node status` shows what each node gossips. The range metadata and the node status records remain accurate when a node is down.
-func TestASilentNodeTellsNothingOfItself(t *testing.T) {
-	c := running(t, 5)
-	c.World.Stop("bank-3-uid", now)
-	c.World.Stop("bank-4-uid", now)
-	want(t, cells(t, c.node("decommission 4 --wait=none"), "replicas"), "52")
-	want(t, cells(t, c.node("status 4 --decommission"), "address", "gossiped_replicas"), "bank-3:26257 0")
+func TestUnreachableNodeGossipsNoReplicas(t *testing.T) {
+	c := newClientWithRunningNodes(t, 5)
+	c.Simulation.StopNode("bank-3-uid", testTime)
+	c.Simulation.StopNode("bank-4-uid", testTime)
+	assertRows(t, selectColumns(t, c.runNodeCommand("decommission 4 --wait=none"), "replicas"), "52")
+	assertRows(t, selectColumns(t, c.runNodeCommand("status 4 --decommission"), "address", "gossiped_replicas"), "bank-3:26257 0")
 	c.Now = c.Now.Add(3 * time.Hour)
-	c.node("decommission 4 --wait=none")
-	want(t, cells(t, c.node("status --decommission"), "address", "gossiped_replicas", "membership")[3:],
+	c.runNodeCommand("decommission 4 --wait=none")
+	assertRows(t, selectColumns(t, c.runNodeCommand("status --decommission"), "address", "gossiped_replicas", "membership")[3:],
 		"NULL NULL decommissioned", "NULL NULL active")
 	joined := c.Run([]string{"sql", "--insecure", "--format=csv", "--execute=SELECT * FROM crdb_internal.gossip_liveness AS l LEFT JOIN …"})
-	want(t, cells(t, joined, "address", "is_live")[2:], "bank-2:26257 t", "NULL f", "bank-4:26257 f")
+	assertRows(t, selectColumns(t, joined, "address", "is_live")[2:], "bank-2:26257 t", "NULL f", "bank-4:26257 f")
 }

@@ -9,36 +9,36 @@ import (
 )
 
 var (
-	switches   = regexp.MustCompile(`(?i)^set cluster setting (cluster\.auto_upgrade\.enabled|diagnostics\.reporting\.enabled) = (true|false)$`)
-	setVersion = regexp.MustCompile(`(?i)^set cluster setting version = '([0-9.]+)'$`)
+	setBoolSettingPattern = regexp.MustCompile(`(?i)^set cluster setting (cluster\.auto_upgrade\.enabled|diagnostics\.reporting\.enabled) = (true|false)$`)
+	setVersionPattern     = regexp.MustCompile(`(?i)^set cluster setting version = '([0-9.]+)'$`)
 )
 
-func truth(value bool) string {
+func formatSQLBool(value bool) string {
 	if value {
 		return "t"
 	}
 	return "f"
 }
 
-// policy executes a statement that finalizes an upgrade or controls automatic finalization (pkg/clusterversion/setting.go).
-func policy(d *database.Database, statement string) (known bool, err error) {
-	if m := switches.FindStringSubmatch(statement); m != nil {
-		dataVersion(d) // record the current version before the setting changes
+// execUpgradeStatement executes a statement that finalizes an upgrade or controls automatic finalization (pkg/clusterversion/setting.go).
+func execUpgradeStatement(d *database.Database, statement string) (handled bool, err error) {
+	if m := setBoolSettingPattern.FindStringSubmatch(statement); m != nil {
+		syncClusterVersion(d) // record the current version before the setting changes
 		off := strings.EqualFold(m[2], "false")
 		if strings.HasPrefix(strings.ToLower(m[1]), "cluster.") {
-			d.ByHand = off
+			d.AutoUpgradeDisabled = off
 		} else {
-			d.Untold = off
+			d.TelemetryDisabled = off
 		}
 		return true, nil
 	}
-	m := setVersion.FindStringSubmatch(statement)
+	m := setVersionPattern.FindStringSubmatch(statement)
 	switch {
 	case m == nil:
 		return false, nil
-	case d.Held != "":
-		return true, fmt.Errorf("cannot upgrade to %s: cluster.preserve_downgrade_option is set to %s", m[1], d.Held)
-	case m[1] != dataVersion(d) && (m[1] != nodeVersion(d) || d.Untold):
+	case d.PreserveDowngradeOption != "":
+		return true, fmt.Errorf("cannot upgrade to %s: cluster.preserve_downgrade_option is set to %s", m[1], d.PreserveDowngradeOption)
+	case m[1] != syncClusterVersion(d) && (m[1] != commonBinaryVersion(d) || d.TelemetryDisabled):
 		return true, fmt.Errorf("cannot upgrade to %s: not all nodes run it, or the licence does not allow it", m[1])
 	}
 	d.Version = m[1]

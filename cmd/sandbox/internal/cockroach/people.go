@@ -11,27 +11,27 @@ import (
 
 // Statements that create a user and a database for an application. The database stores no data.
 var (
-	createUser     = regexp.MustCompile(`(?i)^create user (if not exists )?([a-z_][a-z0-9_]*)$`)
-	createDatabase = regexp.MustCompile(`(?i)^create database (if not exists )?([a-z_][a-z0-9_]*)$`)
-	grantDatabase  = regexp.MustCompile(`(?i)^grant all on database ([a-z_][a-z0-9_]*) to ([a-z_][a-z0-9_]*)$`)
-	showPeople     = regexp.MustCompile(`(?i)^show (users|databases)$`)
+	createUserPattern           = regexp.MustCompile(`(?i)^create user (if not exists )?([a-z_][a-z0-9_]*)$`)
+	createDatabasePattern       = regexp.MustCompile(`(?i)^create database (if not exists )?([a-z_][a-z0-9_]*)$`)
+	grantDatabasePattern        = regexp.MustCompile(`(?i)^grant all on database ([a-z_][a-z0-9_]*) to ([a-z_][a-z0-9_]*)$`)
+	showUsersOrDatabasesPattern = regexp.MustCompile(`(?i)^show (users|databases)$`)
 )
 
 func builtinUsers() []string { return []string{"admin", "root"} }
 
 func builtinDatabases() []string { return []string{"defaultdb", "postgres", "system"} }
 
-// people sets handled to false for any other kind of statement.
-func people(d *database.Database, statement, format string) (answer string, known, changed bool, err error) {
-	if m := createUser.FindStringSubmatch(statement); m != nil {
-		changed, err = add(&d.Users, builtinUsers(), m[2], m[1] != "", "a role/user named %s already exists\nSQLSTATE: 42710")
+// execUserOrDatabaseStatement sets handled to false for any other kind of statement.
+func execUserOrDatabaseStatement(d *database.Database, statement, format string) (output string, handled, changed bool, err error) {
+	if m := createUserPattern.FindStringSubmatch(statement); m != nil {
+		changed, err = addUniqueName(&d.Users, builtinUsers(), m[2], m[1] != "", "a role/user named %s already exists\nSQLSTATE: 42710")
 		return "CREATE ROLE\n", true, changed, err
 	}
-	if m := createDatabase.FindStringSubmatch(statement); m != nil {
-		changed, err = add(&d.Databases, builtinDatabases(), m[2], m[1] != "", "database %q already exists\nSQLSTATE: 42P04")
+	if m := createDatabasePattern.FindStringSubmatch(statement); m != nil {
+		changed, err = addUniqueName(&d.Databases, builtinDatabases(), m[2], m[1] != "", "database %q already exists\nSQLSTATE: 42P04")
 		return "CREATE DATABASE\n", true, changed, err
 	}
-	if m := grantDatabase.FindStringSubmatch(statement); m != nil {
+	if m := grantDatabasePattern.FindStringSubmatch(statement); m != nil {
 		switch {
 		case !slices.Contains(append(builtinDatabases(), d.Databases...), m[1]):
 			err = fmt.Errorf("database %q does not exist\nSQLSTATE: 3D000", m[1])
@@ -40,7 +40,7 @@ func people(d *database.Database, statement, format string) (answer string, know
 		}
 		return "GRANT\n", true, false, err
 	}
-	m := showPeople.FindStringSubmatch(statement)
+	m := showUsersOrDatabasesPattern.FindStringSubmatch(statement)
 	if m == nil {
 		return "", false, false, nil
 	}
@@ -53,17 +53,17 @@ func people(d *database.Database, statement, format string) (answer string, know
 	for i, name := range names {
 		rows[i] = []string{name}
 	}
-	answer, err = render(format, []string{header}, rows)
-	return answer, true, false, err
+	output, err = formatRows(format, []string{header}, rows)
+	return output, true, false, err
 }
 
-// add appends name to list and reports whether it did. A duplicate is an error unless ifNotExists is set.
-func add(list *[]string, builtin []string, name string, may bool, taken string) (bool, error) {
+// addUniqueName appends name to list and reports whether it did. A duplicate is an error unless ifNotExists is set.
+func addUniqueName(list *[]string, builtin []string, name string, ifNotExists bool, existsFormat string) (bool, error) {
 	if slices.Contains(append(builtin, *list...), name) {
-		if may {
+		if ifNotExists {
 			return false, nil
 		}
-		return false, fmt.Errorf(taken, name)
+		return false, fmt.Errorf(existsFormat, name)
 	}
 	*list = append(*list, name)
 	return true, nil

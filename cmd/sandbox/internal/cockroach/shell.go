@@ -8,52 +8,52 @@ import (
 	"strings"
 )
 
-// Shell implements `cockroach sql` without --execute. It executes each statement after reading its semicolon.
-type Shell struct {
-	In     io.Reader
-	Out    io.Writer
-	Prompt string // empty if not interactive: prints only results, and exits at the first error
-	Answer func(statement string) Result
+// SQLShell implements `cockroach sql` without --execute. It executes each statement after reading its semicolon.
+type SQLShell struct {
+	In      io.Reader
+	Out     io.Writer
+	Prompt  string // empty if not interactive: prints only results, and exits at the first error
+	Execute func(readStatement string) CommandResult
 }
 
-const welcome = `# This database is simulated by the sandbox and stores no tables. Supported statements include:
+const welcomeBanner = `# This database is simulated by the sandbox and stores no tables. Supported statements include:
 #   SELECT version();  SELECT crdb_internal.node_id();  SHOW ZONE CONFIGURATIONS;
 # To exit, type: \q
 `
 
 // Run executes statements until the input ends, and returns any remaining output and the exit code.
-func (s Shell) Run() (Result, error) {
-	if first := s.Answer("SELECT 1"); first.Code != 0 { // check the connection before printing anything
+func (s SQLShell) Run() (CommandResult, error) {
+	if first := s.Execute("SELECT 1"); first.ExitCode != 0 { // check the connection before printing anything
 		return first, nil
 	}
-	in, out := bufio.NewReader(s.In), terminal{s.Out, s.Prompt != ""}
+	in, out := bufio.NewReader(s.In), terminalWriter{s.Out, s.Prompt != ""}
 	if s.Prompt != "" {
-		out.write(welcome)
+		out.write(welcomeBanner)
 	}
 	for {
-		statement, err := s.statement(in, out)
+		statement, err := s.readStatement(in, out)
 		if err != nil && !errors.Is(err, io.EOF) {
-			return Result{Code: 1}, fmt.Errorf("read a statement: %w", err)
+			return CommandResult{ExitCode: 1}, fmt.Errorf("read a statement: %w", err)
 		}
 		if statement != "" {
-			result := s.Answer(statement)
-			if s.Prompt == "" && result.Code != 0 {
+			result := s.Execute(statement)
+			if s.Prompt == "" && result.ExitCode != 0 {
 				return result, nil
 			}
 			reason, _, _ := strings.Cut(result.Stderr, "Failed running ")
 			out.write(result.Stdout + reason)
 		}
 		if err != nil {
-			return Result{}, nil
+			return CommandResult{}, nil
 		}
 	}
 }
 
-// statement reads lines up to a semicolon. It returns io.EOF at the end of the input.
-func (s Shell) statement(in *bufio.Reader, out terminal) (string, error) {
+// readStatement reads lines up to a semicolon. It returns io.EOF at the end of the input.
+func (s SQLShell) readStatement(in *bufio.Reader, out terminalWriter) (string, error) {
 	text := ""
 	for {
-		line, err := s.line(in, out, text != "")
+		line, err := s.readLine(in, out, text != "")
 		if word := strings.TrimSpace(line); text == "" && (word == `\q` || word == "quit" || word == "exit") {
 			return "", io.EOF
 		}
@@ -64,13 +64,13 @@ func (s Shell) statement(in *bufio.Reader, out terminal) (string, error) {
 	}
 }
 
-// line reads one line. In interactive mode, it prints the prompt and echoes the input.
-func (s Shell) line(in *bufio.Reader, out terminal, goesOn bool) (string, error) {
+// readLine reads one line. In interactive mode, it prints the prompt and echoes the input.
+func (s SQLShell) readLine(in *bufio.Reader, out terminalWriter, continuation bool) (string, error) {
 	if s.Prompt == "" {
 		return in.ReadString('\n')
 	}
 	prompt := s.Prompt
-	if goesOn {
+	if continuation {
 		prompt = strings.Repeat(" ", len(prompt)-3) + "-> "
 	}
 	out.write(prompt)
@@ -99,13 +99,13 @@ func (s Shell) line(in *bufio.Reader, out terminal, goesOn bool) (string, error)
 	}
 }
 
-// terminal converts LF to CRLF if the terminal is in raw mode.
-type terminal struct {
+// terminalWriter converts LF to CRLF if the terminal is in raw mode.
+type terminalWriter struct {
 	io.Writer
 	raw bool
 }
 
-func (t terminal) write(text string) {
+func (t terminalWriter) write(text string) {
 	if t.raw {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}

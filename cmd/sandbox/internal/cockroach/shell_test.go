@@ -5,15 +5,15 @@ import (
 	"testing"
 )
 
-func TestShell(t *testing.T) {
-	answer := func(statement string) Result {
+func TestSQLShellInteractiveAndPipedInput(t *testing.T) {
+	execute := func(statement string) CommandResult {
 		if strings.Contains(statement, "drop") {
-			return Result{Stderr: "ERROR: no\nFailed running \"sql\"\n", Code: 1}
+			return CommandResult{Stderr: "ERROR: no\nFailed running \"sql\"\n", ExitCode: 1}
 		}
-		return Result{Stdout: "<" + statement + ">\n"}
+		return CommandResult{Stdout: "<" + statement + ">\n"}
 	}
 	for name, c := range map[string]struct {
-		typed, prompt, says string
+		input, prompt, want string
 		code                int
 	}{
 		"a file":             {"select 1;\nselect\n2;\nselect 3", "", "<select 1;>\n<select 2;>\n<select 3>\n", 0},
@@ -25,10 +25,10 @@ func TestShell(t *testing.T) {
 		"the user disconnects": {"select\r\x03\x04", "sql> ", "sql> select\r\n  -> ^C\r\n  -> \r\n<select>\r\n", 0},
 	} {
 		var out strings.Builder
-		result, err := Shell{In: strings.NewReader(c.typed), Out: &out, Prompt: c.prompt, Answer: answer}.Run()
-		said := strings.TrimPrefix(out.String(), strings.ReplaceAll(welcome, "\n", "\r\n"))
-		if err != nil || result.Code != c.code || said != c.says {
-			t.Errorf("%s: exit %d, %v, %q, want %q", name, result.Code, err, said, c.says)
+		result, err := SQLShell{In: strings.NewReader(c.input), Out: &out, Prompt: c.prompt, Execute: execute}.Run()
+		got := strings.TrimPrefix(out.String(), strings.ReplaceAll(welcomeBanner, "\n", "\r\n"))
+		if err != nil || result.ExitCode != c.code || got != c.want {
+			t.Errorf("%s: exit %d, %v, %q, want %q", name, result.ExitCode, err, got, c.want)
 		}
 	}
 }

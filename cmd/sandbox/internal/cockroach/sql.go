@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
 )
 
-// sql implements `cockroach sql --execute=…`. It executes the statements in order and stops at the first error.
-func (c *Client) sql(o options, _ []string) (string, error) {
+// runSQL implements `cockroach sql --execute=…`. It executes the statements in order and stops at the first error.
+func (c *Client) runSQL(o commandFlags, _ []string) (string, error) {
 	if len(o.execute) == 0 {
 		return "", errors.New("the sandbox's simulated database has no SQL shell; use --execute")
 	}
@@ -27,54 +27,54 @@ func (c *Client) sql(o options, _ []string) (string, error) {
 			if strings.TrimSpace(statement) == "" {
 				continue
 			}
-			if d.DefaultDBDropped && cmp.Or(o.db, "defaultdb") == "defaultdb" && usesCurrentDatabase.MatchString(statement) {
+			if d.DefaultDBDropped && cmp.Or(o.db, "defaultdb") == "defaultdb" && usesCurrentDatabasePattern.MatchString(statement) {
 				return out.String(), errors.New("database \"defaultdb\" does not exist\nSQLSTATE: 3D000")
 			}
-			answer, err := c.answer(d, m, strings.Join(strings.Fields(statement), " "), o.format)
+			output, err := c.execStatement(d, m, strings.Join(strings.Fields(statement), " "), o.format)
 			if err != nil {
 				return out.String(), err
 			}
-			out.WriteString(answer)
+			out.WriteString(output)
 		}
 	}
 	return out.String(), nil
 }
 
-func (c *Client) answer(d *database.Database, m *database.Member, statement, format string) (string, error) {
-	if text, known, changed, err := people(d, statement, format); known {
+func (c *Client) execStatement(d *database.Database, m *database.Member, statement, format string) (string, error) {
+	if text, handled, changed, err := execUserOrDatabaseStatement(d, statement, format); handled {
 		c.Changed = c.Changed || changed
 		if err != nil {
 			return "", err
 		}
 		return text, nil
 	}
-	rows, changed, err := audit(d, statement)
+	rows, changed, err := execDrillTableStatement(d, statement)
 	if err == nil && rows == nil && !changed {
-		changed, err = set(d, statement, c.Now)
+		changed, err = execAdminStatement(d, statement, c.Now)
 	}
 	c.Changed = c.Changed || changed
 	switch {
 	case changed, err != nil:
 		return "", err
 	case rows != nil:
-		return render(format, []string{"n"}, rows)
+		return formatRows(format, []string{"n"}, rows)
 	}
 	if strings.Contains(statement, " FROM crdb_internal.kv_store_status AS s JOIN ") {
-		return render(format, []string{"address", "capacity", "available", "used", "busy"}, c.disks(d))
+		return formatRows(format, []string{"address", "capacity", "available", "used", "busy"}, c.storeUsageRows(d))
 	}
 	if strings.Contains(statement, " FROM crdb_internal.gossip_liveness AS l LEFT JOIN ") {
-		return c.members(d, m, format)
+		return c.queryMemberList(d, m, format)
 	}
 	if strings.Contains(statement, " FROM crdb_internal.ranges_no_leases) ") {
-		return render(format, []string{"ranges"}, [][]string{{strconv.Itoa(c.World.Unspread(d, c.Now))}})
+		return formatRows(format, []string{"ranges"}, [][]string{{strconv.Itoa(c.Simulation.CountRangesAtRiskOfRegionLoss(d, c.Now))}})
 	}
-	return query(d, m, statement, format)
+	return execReadOnlyQuery(d, m, statement, format)
 }
 
-func query(d *database.Database, m *database.Member, text, format string) (string, error) {
+func execReadOnlyQuery(d *database.Database, m *database.Member, text, format string) (string, error) {
 	statement := text
-	if header, value := figure(d, text); header != "" {
-		return render(format, []string{header}, [][]string{{value}})
+	if header, value := queryBackupOrLicenseMetric(d, text); header != "" {
+		return formatRows(format, []string{header}, [][]string{{value}})
 	}
 	text, alias, _ := strings.Cut(strings.ToLower(text), " as ")
 	headers, row := []string{""}, []string{""}
@@ -93,18 +93,18 @@ func query(d *database.Database, m *database.Member, text, format string) (strin
 		headers = []string{"target", "raw_config_sql"}
 		row = []string{
 			"RANGE default", fmt.Sprintf("ALTER RANGE default CONFIGURE ZONE USING\n\tnum_replicas = %d,\n\tconstraints = '[]'",
-				max(d.Voters, database.FreshVoters)),
+				max(d.Voters, database.DefaultVoterCount)),
 		}
 	case "show cluster setting server.shutdown.drain_wait":
 		headers[0], row[0] = "server.shutdown.drain_wait", cmp.Or(d.DrainWait, "00:00:00")
 	case "show cluster setting version":
-		headers[0], row[0] = "version", dataVersion(d)
+		headers[0], row[0] = "version", syncClusterVersion(d)
 	case "show cluster setting cluster.auto_upgrade.enabled":
-		headers[0], row[0] = "cluster.auto_upgrade.enabled", truth(!d.ByHand)
+		headers[0], row[0] = "cluster.auto_upgrade.enabled", formatSQLBool(!d.AutoUpgradeDisabled)
 	case "show cluster setting diagnostics.reporting.enabled":
-		headers[0], row[0] = "diagnostics.reporting.enabled", truth(!d.Untold)
+		headers[0], row[0] = "diagnostics.reporting.enabled", formatSQLBool(!d.TelemetryDisabled)
 	case "show cluster setting cluster.preserve_downgrade_option":
-		headers[0], row[0] = "cluster.preserve_downgrade_option", d.Held
+		headers[0], row[0] = "cluster.preserve_downgrade_option", d.PreserveDowngradeOption
 	default:
 		return "", fmt.Errorf("the sandbox's simulated database does not support this statement: %s\nSQLSTATE: 0A000",
 			strings.TrimSpace(statement))
@@ -112,29 +112,29 @@ func query(d *database.Database, m *database.Member, text, format string) (strin
 	if alias != "" {
 		headers[0] = alias
 	}
-	return render(format, headers, [][]string{row})
+	return formatRows(format, headers, [][]string{row})
 }
 
 var (
-	configureZone = regexp.MustCompile(`(?i)^alter range default configure zone using num_replicas = ([1-9]\d?)$`)
-	preserve      = regexp.MustCompile(`(?i)^set cluster setting cluster\.preserve_downgrade_option = '([0-9.]*)'$`)
-	drainWait     = regexp.MustCompile(`(?i)^set cluster setting server\.shutdown\.drain_wait = '(\d+)s'$`)
-	backup        = regexp.MustCompile(`(?i)^backup into '[^']+'$`)
-	reset         = regexp.MustCompile(`(?i)^reset cluster setting cluster\.preserve_downgrade_option$`)
+	setNumReplicasPattern         = regexp.MustCompile(`(?i)^alter range default configure zone using num_replicas = ([1-9]\d?)$`)
+	setPreserveDowngradePattern   = regexp.MustCompile(`(?i)^set cluster setting cluster\.preserve_downgrade_option = '([0-9.]*)'$`)
+	setDrainWaitPattern           = regexp.MustCompile(`(?i)^set cluster setting server\.shutdown\.drain_wait = '(\d+)s'$`)
+	backupPattern                 = regexp.MustCompile(`(?i)^backup into '[^']+'$`)
+	resetPreserveDowngradePattern = regexp.MustCompile(`(?i)^reset cluster setting cluster\.preserve_downgrade_option$`)
 
-	constrainZone = regexp.MustCompile(`(?i)^alter range default configure zone using constraints = ` +
+	setZoneConstraintsPattern = regexp.MustCompile(`(?i)^alter range default configure zone using constraints = ` +
 		`'(?:\[\]|\{"\+region=([-a-z0-9]+)": 1\})'$`)
-	usesCurrentDatabase = regexp.MustCompile(`(?i)crdb_internal\.|show zone`)
+	usesCurrentDatabasePattern = regexp.MustCompile(`(?i)crdb_internal\.|show zone`)
 )
 
-// set executes a statement that changes a setting or zone configuration, takes a backup or drops defaultdb. It reports whether it
-// executed one.
-func set(d *database.Database, statement string, now time.Time) (bool, error) {
-	if m := configureZone.FindStringSubmatch(statement); m != nil {
+// execAdminStatement executes a statement that changes a setting or zone configuration, takes a backup or drops defaultdb. It reports
+// whether it executed one.
+func execAdminStatement(d *database.Database, statement string, now time.Time) (bool, error) {
+	if m := setNumReplicasPattern.FindStringSubmatch(statement); m != nil {
 		d.Voters, _ = strconv.Atoi(m[1])
 		return true, nil
 	}
-	if m := constrainZone.FindStringSubmatch(statement); m != nil {
+	if m := setZoneConstraintsPattern.FindStringSubmatch(statement); m != nil {
 		d.RequiredRegion = m[1]
 		return true, nil
 	}
@@ -142,68 +142,68 @@ func set(d *database.Database, statement string, now time.Time) (bool, error) {
 		d.DefaultDBDropped = true
 		return true, nil
 	}
-	if backup.MatchString(statement) {
-		d.BackedUp = now
+	if backupPattern.MatchString(statement) {
+		d.LastBackupAt = now
 		return true, nil
 	}
-	if reset.MatchString(statement) {
-		d.Held = ""
+	if resetPreserveDowngradePattern.MatchString(statement) {
+		d.PreserveDowngradeOption = ""
 		return true, nil
 	}
-	if m := drainWait.FindStringSubmatch(statement); m != nil {
+	if m := setDrainWaitPattern.FindStringSubmatch(statement); m != nil {
 		seconds, _ := strconv.Atoi(m[1])
 		d.DrainWait = fmt.Sprintf("%02d:%02d:%02d", seconds/3600, seconds/60%60, seconds%60)
 		return true, nil
 	}
-	if known, err := policy(d, statement); known {
+	if handled, err := execUpgradeStatement(d, statement); handled {
 		return err == nil, err
 	}
-	m := preserve.FindStringSubmatch(statement)
+	m := setPreserveDowngradePattern.FindStringSubmatch(statement)
 	if m == nil {
 		return false, nil
 	}
-	if version := dataVersion(d); m[1] != version && m[1] != "" {
+	if version := syncClusterVersion(d); m[1] != version && m[1] != "" {
 		return false, fmt.Errorf("cannot set cluster.preserve_downgrade_option to %s (cluster version is %s)", m[1], version)
 	}
-	d.Held = m[1]
+	d.PreserveDowngradeOption = m[1]
 	return true, nil
 }
 
-// figure returns the latest backup time or the days until the licence expires. The header is empty for other queries.
-func figure(d *database.Database, query string) (header, value string) {
+// queryBackupOrLicenseMetric returns the latest backup time or the days until the licence expires. The header is empty for other queries.
+func queryBackupOrLicenseMetric(d *database.Database, query string) (header, value string) {
 	switch {
 	case strings.HasSuffix(query, "FROM crdb_internal.jobs WHERE job_type = 'BACKUP' AND status = 'succeeded'"):
-		return "ended", latestBackup(d)
+		return "ended", latestBackupTimestamp(d)
 	case strings.HasSuffix(query, "FROM crdb_internal.node_metrics WHERE name = 'seconds_until_enterprise_license_expiry'"):
 		return "days", "365" // simulated databases have a licence
 	}
 	return "", ""
 }
 
-// latestBackup returns the completion time in Unix seconds, or NULL.
-func latestBackup(d *database.Database) string {
-	if d.BackedUp.IsZero() {
-		return null
+// latestBackupTimestamp returns the completion time in Unix seconds, or NULL.
+func latestBackupTimestamp(d *database.Database) string {
+	if d.LastBackupAt.IsZero() {
+		return sqlNull
 	}
-	return strconv.FormatInt(d.BackedUp.Unix(), 10)
+	return strconv.FormatInt(d.LastBackupAt.Unix(), 10)
 }
 
-// dataVersion returns the cluster version. It first advances the version to that of the nodes' binaries, if they all match and automatic
-// finalization is allowed.
-func dataVersion(d *database.Database) string {
-	if d.Held != "" {
-		return d.Held
+// syncClusterVersion returns the cluster version. It first advances the version to that of the nodes' binaries, if they all match and
+// automatic finalization is allowed.
+func syncClusterVersion(d *database.Database) string {
+	if d.PreserveDowngradeOption != "" {
+		return d.PreserveDowngradeOption
 	}
-	if version := nodeVersion(d); version != "" && (d.Version == "" || !d.ByHand && !d.Untold) {
+	if version := commonBinaryVersion(d); version != "" && (d.Version == "" || !d.AutoUpgradeDisabled && !d.TelemetryDisabled) {
 		d.Version = version
 	}
 	return d.Version
 }
 
-// nodeVersion returns the release series that all nodes run, such as 25.4, or "" if they differ.
-func nodeVersion(d *database.Database) string {
+// commonBinaryVersion returns the release series that all nodes run, such as 25.4, or "" if they differ.
+func commonBinaryVersion(d *database.Database) string {
 	version := ""
-	for _, member := range d.Nodes() {
+	for _, member := range d.CurrentNodes() {
 		parts := strings.SplitN(strings.TrimPrefix(member.Build, "v"), ".", 3)
 		own := strings.Join(parts[:min(2, len(parts))], ".")
 		if version != "" && own != version {

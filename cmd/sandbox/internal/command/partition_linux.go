@@ -13,25 +13,25 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// withContainers calls do while holding the sandbox's lock. It fails unless the sandbox runs real containers.
-func (a containerCommands) withContainers(
-	ctx context.Context, what string, do func(context.Context, containers.Manager, *state.Spec) error,
+// withContainersManager calls do while holding the sandbox's lock. It fails unless the sandbox runs real containers.
+func (a containerCommands) withContainersManager(
+	ctx context.Context, commandName string, do func(context.Context, containers.Manager, *state.Spec) error,
 ) error {
-	ctx, cancel := a.deadline(ctx)
+	ctx, cancel := a.contextWithTimeout(ctx)
 	defer cancel()
-	return a.locked(ctx, func() error {
-		spec, err := a.dir.Load()
+	return a.withSandboxLock(ctx, func() error {
+		spec, err := a.dir.LoadSpec()
 		if err != nil {
 			return err
 		}
-		if err := a.onlyContainers(spec, what); err != nil {
+		if err := a.requireContainersRuntime(spec, commandName); err != nil {
 			return err
 		}
-		return do(ctx, containers.Manager{Dir: a.dir, Binaries: binaries.Set{Dir: spec.Binaries}}, spec)
+		return do(ctx, containers.Manager{Dir: a.dir, Binaries: binaries.Set{Dir: spec.BinariesDir}}, spec)
 	})
 }
 
-func (a containerCommands) partition() *cobra.Command {
+func (a containerCommands) newPartitionCommand() *cobra.Command {
 	var oneWay bool
 	cmd := &cobra.Command{
 		Use:   "partition A B",
@@ -41,11 +41,13 @@ func (a containerCommands) partition() *cobra.Command {
 			"still reach both. With --one-way, A cannot open connections to B, but B can\nstill open connections to A.",
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withContainers(cmd.Context(), "partition", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
-				if err := checkSides(spec, args); err != nil {
+			return a.withContainersManager(cmd.Context(), "partition", func(ctx context.Context, m containers.Manager,
+				spec *state.Spec) error {
+				if err := validatePartitionSides(spec, args); err != nil {
 					return err
 				}
-				return a.applyPartitions(ctx, m, spec, cut(spec.Partitions, state.Partition{From: args[0], To: args[1], OneWay: oneWay}))
+				return a.applyPartitions(ctx, m, spec, addPartition(spec.Partitions, state.NetworkPartition{From: args[0], To: args[1],
+					OneWay: oneWay}))
 			})
 		},
 	}
@@ -53,7 +55,7 @@ func (a containerCommands) partition() *cobra.Command {
 	return cmd
 }
 
-func (a containerCommands) heal() *cobra.Command {
+func (a containerCommands) newHealCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "heal [A B]",
 		Short: "Remove the partition between A and B, or all partitions",
@@ -64,65 +66,66 @@ func (a containerCommands) heal() *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withContainers(cmd.Context(), "heal", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
+			return a.withContainersManager(cmd.Context(), "heal", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
 				if len(args) == 0 {
 					return a.applyPartitions(ctx, m, spec, nil)
 				}
-				if err := checkSides(spec, args); err != nil {
+				if err := validatePartitionSides(spec, args); err != nil {
 					return err
 				}
-				left := slices.DeleteFunc(slices.Clone(spec.Partitions), func(p state.Partition) bool { return p.Is(args[0], args[1]) })
-				return a.applyPartitions(ctx, m, spec, left)
+				remaining := slices.DeleteFunc(slices.Clone(spec.Partitions),
+					func(p state.NetworkPartition) bool { return p.IsBetween(args[0], args[1]) })
+				return a.applyPartitions(ctx, m, spec, remaining)
 			})
 		},
 	}
 }
 
-// checkSides requires two different clusters or client hosts.
-func checkSides(spec *state.Spec, sides []string) error {
-	layout, err := places.Of(spec)
+// validatePartitionSides requires two different clusters or client hosts.
+func validatePartitionSides(spec *state.Spec, sides []string) error {
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		return err
 	}
 	for _, side := range sides {
-		if !slices.Contains(layout.Sides(), side) {
-			return fmt.Errorf("sandbox %s has no cluster or client host %q; available: %v", spec.Name, side, layout.Sides())
+		if !slices.Contains(layout.PartitionSides(), side) {
+			return fmt.Errorf("sandbox %s has no cluster or client host %q; available: %v", spec.Name, side, layout.PartitionSides())
 		}
 	}
 	if sides[0] == sides[1] {
-		return fmt.Errorf("cannot partition %q from itself; choose two of %v", sides[0], layout.Sides())
+		return fmt.Errorf("cannot partition %q from itself; choose two of %v", sides[0], layout.PartitionSides())
 	}
 	return nil
 }
 
-// cut replaces any existing partition between the same sides, except that opposite one-way partitions can coexist.
-func cut(now []state.Partition, added state.Partition) []state.Partition {
-	kept := slices.DeleteFunc(slices.Clone(now), func(p state.Partition) bool {
+// addPartition replaces any existing partition between the same sides, except that opposite one-way partitions can coexist.
+func addPartition(current []state.NetworkPartition, added state.NetworkPartition) []state.NetworkPartition {
+	kept := slices.DeleteFunc(slices.Clone(current), func(p state.NetworkPartition) bool {
 		opposite := p.OneWay && added.OneWay && p.From != added.From
-		return p.Is(added.From, added.To) && !opposite
+		return p.IsBetween(added.From, added.To) && !opposite
 	})
 	return append(kept, added)
 }
 
 // applyPartitions saves the partitions before it enforces them, so that `up` or a re-run can recover from a crash in between.
 func (a containerCommands) applyPartitions(
-	ctx context.Context, m containers.Manager, spec *state.Spec, partitions []state.Partition,
+	ctx context.Context, m containers.Manager, spec *state.Spec, partitions []state.NetworkPartition,
 ) error {
 	spec.Partitions = partitions
-	if err := a.dir.Save(spec); err != nil {
+	if err := a.dir.SaveSpec(spec); err != nil {
 		return err
 	}
 	return m.ApplyPartitions(ctx, spec)
 }
 
-func (a containerCommands) kill() *cobra.Command {
+func (a containerCommands) newKillCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kill NODE",
 		Short: "Kill a node and its pods; `start` or `up` restarts it",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withContainers(cmd.Context(), "kill", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
-				return m.Kill(ctx, spec, args[0])
+			return a.withContainersManager(cmd.Context(), "kill", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
+				return m.KillNode(ctx, spec, args[0])
 			})
 		},
 	}

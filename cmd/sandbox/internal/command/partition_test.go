@@ -15,30 +15,30 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func TestCut(t *testing.T) {
-	two, there, back := state.Partition{From: "a", To: "b"}, state.Partition{From: "a", To: "b", OneWay: true},
-		state.Partition{From: "b", To: "a", OneWay: true}
-	other := state.Partition{From: "a", To: "c"}
+func TestAddPartition(t *testing.T) {
+	twoWay, aToB, bToA := state.NetworkPartition{From: "a", To: "b"}, state.NetworkPartition{From: "a", To: "b", OneWay: true},
+		state.NetworkPartition{From: "b", To: "a", OneWay: true}
+	other := state.NetworkPartition{From: "a", To: "c"}
 	tests := map[string]struct {
-		now   []state.Partition
-		added state.Partition
-		want  []state.Partition
+		current []state.NetworkPartition
+		added   state.NetworkPartition
+		want    []state.NetworkPartition
 	}{
-		"the first":                        {nil, two, []state.Partition{two}},
-		"twice":                            {[]state.Partition{two, other}, two, []state.Partition{other, two}},
-		"two-way replaces":                 {[]state.Partition{there, back}, two, []state.Partition{two}},
-		"one-way replaces":                 {[]state.Partition{two}, there, []state.Partition{there}},
-		"opposite directions are separate": {[]state.Partition{there}, back, []state.Partition{there, back}},
+		"the first":                        {nil, twoWay, []state.NetworkPartition{twoWay}},
+		"twice":                            {[]state.NetworkPartition{twoWay, other}, twoWay, []state.NetworkPartition{other, twoWay}},
+		"two-way replaces":                 {[]state.NetworkPartition{aToB, bToA}, twoWay, []state.NetworkPartition{twoWay}},
+		"one-way replaces":                 {[]state.NetworkPartition{twoWay}, aToB, []state.NetworkPartition{aToB}},
+		"opposite directions are separate": {[]state.NetworkPartition{aToB}, bToA, []state.NetworkPartition{aToB, bToA}},
 	}
 	for name, test := range tests {
-		if got := cut(test.now, test.added); !reflect.DeepEqual(got, test.want) {
+		if got := addPartition(test.current, test.added); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
 
-func TestWhatOnlyRealContainersCanDo(t *testing.T) {
-	var said strings.Builder
+func TestContainersRuntimeErrorMessages(t *testing.T) {
+	var output strings.Builder
 	for _, args := range [][]string{
 		{"partition", "a", "b"},
 		{"heal", "a"},
@@ -50,24 +50,24 @@ func TestWhatOnlyRealContainersCanDo(t *testing.T) {
 		{"up", "--runtime", "docker"},
 		{"up", "--nodes", "2"},
 	} {
-		code, out, stderr := run(t, args...)
+		code, out, stderr := runSandboxCLI(t, args...)
 		if code != 1 || out != "" {
 			t.Errorf("%q: exit %d, %q", args, code, out)
 		}
-		fmt.Fprintf(&said, "%s\n  %s", strings.Join(args, " "), stderr)
+		fmt.Fprintf(&output, "%s\n  %s", strings.Join(args, " "), stderr)
 	}
-	golden.Assert(t, said.String(), "errors-real-containers.golden")
+	golden.Assert(t, output.String(), "errors-real-containers.golden")
 }
 
-func TestASimulatedSandboxHasNoPartitions(t *testing.T) {
+func TestPartitionRequiresContainersRuntime(t *testing.T) {
 	root := t.TempDir()
-	t.Setenv(state.EnvCache, root)
-	t.Setenv(state.EnvSandboxes, root)
-	dir, err := state.Paths{Cache: root, Sandboxes: root}.Sandbox("default")
+	t.Setenv(state.EnvCacheDir, root)
+	t.Setenv(state.EnvSandboxDir, root)
+	dir, err := state.Paths{Cache: root, Sandboxes: root}.SandboxDir("default")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := dir.Save(&state.Spec{Name: "default"}); err != nil {
+	if err := dir.SaveSpec(&state.Spec{Name: "default"}); err != nil {
 		t.Fatal(err)
 	}
 	var out, errOut strings.Builder

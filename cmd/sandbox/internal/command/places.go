@@ -9,43 +9,43 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// outsideOf lists all client hosts, whether or not they are running.
-func outsideOf(spec *state.Spec) []clusters.Place {
-	layout, err := places.Of(spec)
+// clientHostStatuses lists all client hosts, whether or not they are running.
+func clientHostStatuses(spec *state.Spec) []clusters.HostStatus {
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		return nil // reading the cluster statuses has already reported this error
 	}
-	var outside []clusters.Place
-	for _, place := range layout.Places {
-		if place.Kind == places.Outside {
-			outside = append(outside, clusters.Place{Name: place.Name, Address: place.Address.String()})
+	var clientHosts []clusters.HostStatus
+	for _, host := range layout.Hosts {
+		if host.Kind == places.Client {
+			clientHosts = append(clientHosts, clusters.HostStatus{Name: host.Name, Address: host.Address.String()})
 		}
 	}
-	return outside
+	return clientHosts
 }
 
-func (d statusDocument) writePlaces(table io.Writer) {
+func (d sandboxStatus) writeHostsAndPartitions(table io.Writer) {
 	fmt.Fprintln(table, "\nHOST\tKIND\tRUNNING\tADDRESS\tPOD CIDR\tZONE")
 	for _, cluster := range d.Clusters {
-		for _, place := range cluster.Places {
+		for _, host := range cluster.Hosts {
 			kind := places.ControlPlane
-			if place.Pods != "" {
+			if host.PodCIDR != "" {
 				kind = places.Node
 			}
-			fmt.Fprintf(table, "%s\t%s\t%t\t%s\t%s\t%s\n", place.Name, kind, place.Runs, place.Address, orDash(place.Pods),
-				orDash(place.Zone))
+			fmt.Fprintf(table, "%s\t%s\t%t\t%s\t%s\t%s\n", host.Name, kind, host.Running, host.Address, orDash(host.PodCIDR),
+				orDash(host.Zone))
 		}
 	}
-	for _, place := range d.Outside {
-		fmt.Fprintf(table, "%s\t%s\t-\t%s\t-\t-\n", place.Name, places.Outside, place.Address)
+	for _, host := range d.ClientHosts {
+		fmt.Fprintf(table, "%s\t%s\t-\t%s\t-\t-\n", host.Name, places.Client, host.Address)
 	}
 	fmt.Fprintln(table)
 	for _, partition := range d.Partitions {
-		arrow := "and"
+		relation := "and"
 		if partition.OneWay {
-			arrow = "cannot connect to"
+			relation = "cannot connect to"
 		}
-		fmt.Fprintf(table, "partition: %s %s %s\n", partition.From, arrow, partition.To)
+		fmt.Fprintf(table, "partition: %s %s %s\n", partition.From, relation, partition.To)
 	}
 	if len(d.Partitions) == 0 {
 		fmt.Fprintln(table, "partition: none")

@@ -15,19 +15,19 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/player"
 )
 
-// play returns `sandbox play`, the background process that `up` starts.
-func (a *app) play() *cobra.Command {
+// newSimulatorCommand returns `sandbox play`, the background process that `up` starts.
+func (a *app) newSimulatorCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "play",
 		Short:  "Run the simulator for pods, volumes and the database (started by `up`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := a.dir.Load()
+			spec, err := a.dir.LoadSpec()
 			if err != nil {
 				return err
 			}
-			release, err := player.Claim(cmd.Context(), a.dir)
+			release, err := player.AcquireLock(cmd.Context(), a.dir)
 			if err != nil {
 				return err
 			}
@@ -40,28 +40,28 @@ func (a *app) play() *cobra.Command {
 // databaseCommands implements `sandbox db`.
 type databaseCommands struct{ *app }
 
-func (a databaseCommands) db() *cobra.Command {
+func (a databaseCommands) newDBCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "db", Short: "Inspect the simulated database and configure its delays"}
-	cmd.AddCommand(a.dbState(), a.dbSet())
+	cmd.AddCommand(a.newDBStateCommand(), a.newDBSetCommand())
 	return cmd
 }
 
-func (a databaseCommands) client() (admin.Client, error) {
-	spec, err := a.dir.Load()
+func (a databaseCommands) newAdminClient() (admin.Client, error) {
+	spec, err := a.dir.LoadSpec()
 	if err != nil {
 		return admin.Client{}, err
 	}
 	return admin.Client{Port: spec.AdminPort, Token: spec.AdminToken}, nil
 }
 
-func (a databaseCommands) dbState() *cobra.Command {
+func (a databaseCommands) newDBStateCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "state",
 		Short: "Show the simulated databases and the state of their nodes",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := a.client()
+			client, err := a.newAdminClient()
 			if err != nil {
 				return err
 			}
@@ -72,14 +72,14 @@ func (a databaseCommands) dbState() *cobra.Command {
 			if output == "json" {
 				return writeJSON(a.stdout, current)
 			}
-			return writeDatabases(a.stdout, current)
+			return writeDatabaseTables(a.stdout, current)
 		},
 	}
-	outputFlag(cmd, &output)
+	addOutputFlag(cmd, &output)
 	return cmd
 }
 
-func writeDatabases(out io.Writer, current admin.State) error {
+func writeDatabaseTables(out io.Writer, current admin.State) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, d := range current.Databases {
 		id := d.ClusterID
@@ -87,7 +87,7 @@ func writeDatabases(out io.Writer, current admin.State) error {
 			id = "not initialised"
 		}
 		fmt.Fprintf(table, "database %d: %s, initialisations %d, quorum %t, under-replicated %t\n", d.Number, id, d.InitsAccepted,
-			d.Quorate, d.UnderReplicated)
+			d.HasQuorum, d.UnderReplicated)
 		fmt.Fprintln(table, "NODE\tCLUSTER\tPOD\tLIVE\tREADY\tBUILD\tADDRESS\tLOCALITY")
 		for _, n := range d.Nodes {
 			fmt.Fprintf(table, "%d\t%s\t%s/%s\t%t\t%t\t%s\t%s\t%s\n", n.NodeID, n.Cluster, n.Namespace, n.Pod, n.Live, n.Ready, n.Build,
@@ -100,8 +100,8 @@ func writeDatabases(out io.Writer, current admin.State) error {
 	return table.Flush()
 }
 
-func (a databaseCommands) dbSet() *cobra.Command {
-	var change admin.Change
+func (a databaseCommands) newDBSetCommand() *cobra.Command {
+	var change admin.SettingsPatch
 	cmd := &cobra.Command{
 		Use:     "set",
 		Short:   "Set the delays of simulated pods and database nodes",
@@ -111,7 +111,7 @@ func (a databaseCommands) dbSet() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&change.Cluster, "cluster", "", "apply the pull, start, termination and crash delays to this cluster only")
 	duration := func(target **time.Duration, name, usage string) {
-		cmd.Flags().Var(&optionalDuration{target}, name, usage)
+		cmd.Flags().Var(&optionalDurationFlag{target}, name, usage)
 	}
 	duration(&change.PullDelay, "pull-delay", "time from scheduling a pod until its containers are running")
 	duration(&change.StartDelay, "start-delay", "time from Running until a pod is Ready")
@@ -119,28 +119,28 @@ func (a databaseCommands) dbSet() *cobra.Command {
 	duration(&change.CrashBackOff, "crash-back-off", "initial CrashLoopBackOff delay; doubles up to ten times this value")
 	duration(&change.UnderReplicatedFor, "under-replicated-for", "how long ranges stay under-replicated after a node restarts")
 	duration(&change.DeadAfter, "dead-after", "how long a node must be down before its ranges are re-replicated")
-	duration(&change.HandOverFor, "hand-over-for", "how long a decommissioning node takes to move its range replicas away")
+	duration(&change.DecommissionDuration, "hand-over-for", "how long a decommissioning node takes to move its range replicas away")
 	return cmd
 }
 
 // runDBSet sends the patch and prints the resulting settings.
-func (a databaseCommands) runDBSet(ctx context.Context, change admin.Change) error {
-	client, err := a.client()
+func (a databaseCommands) runDBSet(ctx context.Context, change admin.SettingsPatch) error {
+	client, err := a.newAdminClient()
 	if err != nil {
 		return err
 	}
-	settings, err := client.Change(ctx, change)
+	settings, err := client.PatchSettings(ctx, change)
 	if err != nil {
 		return err
 	}
 	return writeJSON(a.stdout, settings)
 }
 
-// optionalDuration leaves its target nil unless the flag is set. It rejects negative durations.
-type optionalDuration struct{ target **time.Duration }
+// optionalDurationFlag leaves its target nil unless the flag is set. It rejects negative durations.
+type optionalDurationFlag struct{ target **time.Duration }
 
 // Set parses a duration such as 2s.
-func (o *optionalDuration) Set(text string) error {
+func (o *optionalDurationFlag) Set(text string) error {
 	parsed, err := time.ParseDuration(text)
 	if err == nil && parsed < 0 {
 		err = fmt.Errorf("%s is negative", text)
@@ -153,7 +153,7 @@ func (o *optionalDuration) Set(text string) error {
 }
 
 // String implements pflag.Value.
-func (o *optionalDuration) String() string {
+func (o *optionalDurationFlag) String() string {
 	if o.target == nil || *o.target == nil {
 		return ""
 	}
@@ -161,4 +161,4 @@ func (o *optionalDuration) String() string {
 }
 
 // Type implements pflag.Value.
-func (o *optionalDuration) Type() string { return "duration" }
+func (o *optionalDurationFlag) Type() string { return "duration" }

@@ -10,47 +10,47 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func (a *app) preflight() *cobra.Command {
+func (a *app) newPreflightCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "preflight",
 		Short: "List the privileges and packages missing for real containers",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if name != state.Containers {
+			if name != state.RuntimeContainers {
 				return nil // the simulated runtime needs only Go
 			}
-			lacks := a.missing(cmd.Context(), true, true)
-			for _, line := range lacks {
+			missing := a.missingPrerequisites(cmd.Context(), true, true)
+			for _, line := range missing {
 				fmt.Fprintln(a.stdout, line)
 			}
-			if len(lacks) > 0 {
-				return exitCode(1)
+			if len(missing) > 0 {
+				return exitCodeError(1)
 			}
 			return nil
 		},
 	}
-	runtimeFlag(cmd, &name, state.Containers)
+	addRuntimeFlag(cmd, &name, state.RuntimeContainers)
 	return cmd
 }
 
-// runtimeFlag adds --runtime and validates it in PreRunE.
-func runtimeFlag(cmd *cobra.Command, name *string, value string) {
-	cmd.Flags().StringVar(name, "runtime", value, state.Simulated+", or "+state.Containers+" (Linux, root)")
+// addRuntimeFlag adds --runtime and validates it in PreRunE.
+func addRuntimeFlag(cmd *cobra.Command, name *string, defaultValue string) {
+	cmd.Flags().StringVar(name, "runtime", defaultValue, state.RuntimeSimulated+", or "+state.RuntimeContainers+" (Linux, root)")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
-		if *name != state.Simulated && *name != state.Containers {
-			return fmt.Errorf("--runtime %q: choose %s or %s", *name, state.Simulated, state.Containers)
+		if *name != state.RuntimeSimulated && *name != state.RuntimeContainers {
+			return fmt.Errorf("--runtime %q: choose %s or %s", *name, state.RuntimeSimulated, state.RuntimeContainers)
 		}
 		return nil
 	}
 }
 
-var errNotAble = errors.New("this machine cannot run real containers")
+var errContainersUnsupported = errors.New("this machine cannot run real containers")
 
-// lacking returns nil if nothing is missing.
-func lacking(lacks []string) error {
-	if len(lacks) == 0 {
+// missingPrerequisitesError returns nil if nothing is missing.
+func missingPrerequisitesError(missing []string) error {
+	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w:\n  %s", errNotAble, strings.Join(lacks, "\n  "))
+	return fmt.Errorf("%w:\n  %s", errContainersUnsupported, strings.Join(missing, "\n  "))
 }

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func (a *app) rebuild() *cobra.Command {
+func (a *app) newRebuildCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rebuild CLUSTER",
 		Short: "Replace a cluster with an empty one of the same name",
@@ -29,20 +29,20 @@ func (a *app) rebuild() *cobra.Command {
 //
 //nolint:revive // the parameters are those of runtime.Stop and runtime.Start
 func (a *app) runRebuild(runtime runtime, ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
-	if spec.Runtime == state.Containers {
+	if spec.Runtime == state.RuntimeContainers {
 		return fmt.Errorf("cannot rebuild cluster %s: rebuild requires simulated nodes, but sandbox %s runs real containers",
 			cluster.Name, a.name)
 	}
-	if err := player.End(ctx, a.dir); err != nil {
+	if err := player.Stop(ctx, a.dir); err != nil {
 		return err
 	}
 	if err := runtime.Stop(ctx, spec, cluster); err != nil {
 		return err
 	}
-	for _, dir := range []string{a.dir.Place(cluster.Name), a.dir.Credentials(cluster.Name)} {
+	for _, dir := range []string{a.dir.HostDir(cluster.Name), a.dir.CredentialsDir(cluster.Name)} {
 		if err := os.RemoveAll(dir); err != nil {
 			return fmt.Errorf("delete the data of cluster %s: %w", cluster.Name, err)
 		}
 	}
-	return a.bringUp(ctx, spec, binaries.Set{Dir: spec.Binaries})
+	return a.startSandbox(ctx, spec, binaries.Set{Dir: spec.BinariesDir})
 }

@@ -39,12 +39,12 @@ func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	a := &app{sources: sources, stdout: stdout, stderr: stderr}
-	root := a.root()
+	root := a.newRootCommand()
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
-	if code, ok := errors.AsType[exitCode](err); ok {
+	if code, ok := errors.AsType[exitCodeError](err); ok {
 		return int(code)
 	}
 	if err != nil {
@@ -54,8 +54,8 @@ func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// root returns the command tree, which resolves the sandbox's directory before a command runs.
-func (a *app) root() *cobra.Command {
+// newRootCommand returns the command tree, which resolves the sandbox's directory before a command runs.
+func (a *app) newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "sandbox",
 		Short:         "Run local Kubernetes clusters with simulated nodes and a simulated database",
@@ -63,27 +63,28 @@ func (a *app) root() *cobra.Command {
 		SilenceErrors: true,
 		PersistentPreRunE: func(*cobra.Command, []string) error {
 			var err error
-			if a.paths, err = state.FindPaths(os.Getenv); err != nil {
+			if a.paths, err = state.PathsFromEnv(os.Getenv); err != nil {
 				return err
 			}
-			a.dir, err = a.paths.Sandbox(a.name)
+			a.dir, err = a.paths.SandboxDir(a.name)
 			return err
 		},
 	}
-	root.PersistentFlags().StringVar(&a.name, "name", state.DefaultName, "sandbox name; several sandboxes can run at the same time")
+	root.PersistentFlags().StringVar(&a.name, "name", state.DefaultSandboxName, "sandbox name; several sandboxes can run at the same time")
 	root.PersistentFlags().DurationVar(&a.timeout, "timeout", defaultTimeout, "how long to wait before failing")
-	root.AddCommand(a.build(), a.up(), a.down(), a.status(), a.kubeconfig(), a.stop(), a.start(), a.rebuild(), a.play(),
-		databaseCommands{a}.db(), witnessCommands{a}.witness(), a.preflight())
+	root.AddCommand(a.newBuildCommand(), a.newUpCommand(), a.newDownCommand(), a.newStatusCommand(), a.newKubeconfigCommand(),
+		a.newStopCommand(), a.newStartCommand(), a.newRebuildCommand(), a.newSimulatorCommand(),
+		databaseCommands{a}.newDBCommand(), witnessCommands{a}.newWitnessCommand(), a.newPreflightCommand())
 	root.AddCommand(a.linuxCommands()...)
 	return root
 }
 
-// deadline applies --timeout.
-func (a *app) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
+// contextWithTimeout applies --timeout.
+func (a *app) contextWithTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %s (see --timeout)", a.timeout))
 }
 
-func (a *app) locked(ctx context.Context, do func() error) (err error) {
+func (a *app) withSandboxLock(ctx context.Context, do func() error) (err error) {
 	unlock, err := a.dir.Lock(ctx)
 	if err != nil {
 		return err
@@ -92,7 +93,7 @@ func (a *app) locked(ctx context.Context, do func() error) (err error) {
 	return do()
 }
 
-func (a *app) build() *cobra.Command {
+func (a *app) newBuildCommand() *cobra.Command {
 	var printPath, containers, light bool
 	var kubernetes string
 	cmd := &cobra.Command{
@@ -100,7 +101,7 @@ func (a *app) build() *cobra.Command {
 		Short: "Build and cache the Kubernetes binaries (10+ minutes on two cores)",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			older, err := binaries.FindOlder(kubernetes)
+			older, err := binaries.ResolveOlderVersion(kubernetes)
 			if err != nil {
 				return err
 			}
@@ -111,7 +112,7 @@ func (a *app) build() *cobra.Command {
 			case light:
 				set, err = binaries.EnsureLight(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
 			default:
-				set, err = binaries.EnsureOlder(cmd.Context(), a.paths.Cache, a.sources, older, a.stderr)
+				set, err = binaries.EnsureKubernetesVersion(cmd.Context(), a.paths.Cache, a.sources, older, a.stderr)
 			}
 			if err == nil && printPath {
 				fmt.Fprintln(a.stdout, set.Dir)
@@ -121,36 +122,36 @@ func (a *app) build() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&containers, "containers", false, "also build the containers runtime (about 3 more minutes the first time)")
 	cmd.Flags().BoolVar(&light, "light", false, "build only the binaries for `up --light` (about 9 minutes on two cores the first time)")
-	kubernetesFlag(cmd, &kubernetes)
+	addKubernetesVersionFlag(cmd, &kubernetes)
 	cmd.MarkFlagsMutuallyExclusive("containers", "light", "kubernetes")
 	cmd.Flags().BoolVar(&printPath, "print-path", false, "print the directory of the binaries")
 	return cmd
 }
 
-func kubernetesFlag(cmd *cobra.Command, version *string) {
+func addKubernetesVersionFlag(cmd *cobra.Command, version *string) {
 	cmd.Flags().StringVar(version, "kubernetes", "", "version of the control planes: "+
-		strings.Join(binaries.OlderKubernetes(), ", ")+" or "+binaries.KubernetesVersion+" (default)")
+		strings.Join(binaries.OlderKubernetesVersions(), ", ")+" or "+binaries.KubernetesVersion+" (default)")
 }
 
-func (a *app) kubeconfig() *cobra.Command {
+func (a *app) newKubeconfigCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubeconfig",
 		Short: "Print the kubeconfig path; contexts are named after the clusters",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if _, err := a.dir.Load(); err != nil {
+			if _, err := a.dir.LoadSpec(); err != nil {
 				return err
 			}
-			if _, err := os.Stat(a.dir.Kubeconfig()); err != nil {
+			if _, err := os.Stat(a.dir.KubeconfigFile()); err != nil {
 				return fmt.Errorf("sandbox %s is not fully up: %w; run `sandbox up --name %s`", a.name, err, a.name)
 			}
-			fmt.Fprintln(a.stdout, a.dir.Kubeconfig())
+			fmt.Fprintln(a.stdout, a.dir.KubeconfigFile())
 			return nil
 		},
 	}
 }
 
-var errSandboxDiffers = errors.New("already exists with different clusters, nodes, feature gates, runtime or Kubernetes version")
+var errSandboxSpecMismatch = errors.New("already exists with different clusters, nodes, feature gates, runtime or Kubernetes version")
 
 // explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
 func explainFlagGroup(err error) error {

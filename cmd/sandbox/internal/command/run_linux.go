@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func (a containerCommands) run() *cobra.Command {
-	var at string
+func (a containerCommands) newRunCommand() *cobra.Command {
+	var hostName string
 	cmd := &cobra.Command{
 		Use:   "run --at HOST -- COMMAND…",
 		Short: "Run a command on a client host in the sandbox's network",
@@ -30,47 +30,47 @@ func (a containerCommands) run() *cobra.Command {
 		Example: "  sandbox run --at client -- curl -k https://198.18.0.16:6443/version",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if at == "" {
+			if hostName == "" {
 				return errors.New("run: --at HOST is required, for example --at client")
 			}
 			var pid int
-			err := a.withContainers(cmd.Context(), "run", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
-				if err := a.addOutside(spec, at); err != nil {
+			err := a.withContainersManager(cmd.Context(), "run", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
+				if err := a.registerClientHost(spec, hostName); err != nil {
 					return err
 				}
 				var err error
-				pid, err = m.EnsureOutside(ctx, spec, at)
+				pid, err = m.EnsureClientHost(ctx, spec, hostName)
 				return err
 			})
 			if err != nil {
 				return err
 			}
-			return a.runAt(pid, args)
+			return a.runOnClientHost(pid, args)
 		},
 	}
-	cmd.Flags().StringVar(&at, "at", "", "name of the client host; created if it does not exist")
+	cmd.Flags().StringVar(&hostName, "at", "", "name of the client host; created if it does not exist")
 	cmd.Flags().SetInterspersed(false)
 	return cmd
 }
 
-// addOutside adds a client host to the sandbox's spec, which determines its IP address.
-func (a containerCommands) addOutside(spec *state.Spec, name string) error {
-	if slices.Contains(spec.Outside, name) {
+// registerClientHost adds a client host to the sandbox's spec, which determines its IP address.
+func (a containerCommands) registerClientHost(spec *state.Spec, name string) error {
+	if slices.Contains(spec.ClientHosts, name) {
 		return nil
 	}
-	if err := spec.CheckOutside(name); err != nil {
+	if err := spec.ValidateClientHostName(name); err != nil {
 		return err
 	}
-	if len(spec.Outside) >= addresses.MaxOutside {
-		return fmt.Errorf("cannot create client host %q: a sandbox has at most %d client hosts", name, addresses.MaxOutside)
+	if len(spec.ClientHosts) >= addresses.MaxClientHosts {
+		return fmt.Errorf("cannot create client host %q: a sandbox has at most %d client hosts", name, addresses.MaxClientHosts)
 	}
-	spec.Outside = append(spec.Outside, name)
-	return a.dir.Save(spec)
+	spec.ClientHosts = append(spec.ClientHosts, name)
+	return a.dir.SaveSpec(spec)
 }
 
-// runAt runs the command with this process's standard streams and propagates its exit code. Terminal signals reach both processes, but
-// only the command acts on them.
-func (a containerCommands) runAt(pid int, args []string) error {
+// runOnClientHost runs the command with this process's standard streams and propagates its exit code. Terminal signals reach both
+// processes, but only the command acts on them.
+func (a containerCommands) runOnClientHost(pid int, args []string) error {
 	path, err := exec.LookPath(args[0])
 	if err == nil {
 		path, err = filepath.Abs(path)
@@ -86,11 +86,11 @@ func (a containerCommands) runAt(pid int, args []string) error {
 	if err != nil {
 		return fmt.Errorf("locate the sandbox executable: %w", err)
 	}
-	cmd := exec.Command(self, append([]string{becomeCommand, path}, args...)...)
+	cmd := exec.Command(self, append([]string{runInsideCommandName, path}, args...)...)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = dir, os.Stdin, a.stdout, a.stderr
-	err = passingSignals(cmd, func() error { return containers.RunAt(pid, cmd) })
+	err = runForwardingSignals(cmd, func() error { return containers.RunOnHost(pid, cmd) })
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return exitCode(codeOf(exit.ProcessState))
+		return exitCodeError(shellExitCode(exit.ProcessState))
 	}
 	if err != nil {
 		return fmt.Errorf("run %s: %w", args[0], err)
@@ -98,32 +98,32 @@ func (a containerCommands) runAt(pid int, args []string) error {
 	return nil
 }
 
-// codeOf returns the process's exit code, or 128 plus the number of the signal that killed it.
-func codeOf(state *os.ProcessState) int {
+// shellExitCode returns the process's exit code, or 128 plus the number of the signal that killed it.
+func shellExitCode(state *os.ProcessState) int {
 	if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		return 128 + int(status.Signal())
 	}
 	return state.ExitCode()
 }
 
-const becomeCommand = "run-inside"
+const runInsideCommandName = "run-inside"
 
-// become returns the hidden command that `run` starts on the client host. It replaces itself with the user's program.
-func (a containerCommands) become() *cobra.Command {
+// newRunInsideCommand returns the hidden command that `run` starts on the client host. It replaces itself with the user's program.
+func (a containerCommands) newRunInsideCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:                becomeCommand + " PATH NAME [ARGUMENT…]",
+		Use:                runInsideCommandName + " PATH NAME [ARGUMENT…]",
 		Short:              "Execute a program inside a client host (started by `run`)",
 		Hidden:             true,
 		Args:               cobra.MinimumNArgs(2),
 		DisableFlagParsing: true,
 		PersistentPreRunE:  func(*cobra.Command, []string) error { return nil },
 		RunE: func(_ *cobra.Command, args []string) error {
-			return namespaces.EndWithParent(args[0], args[1:], os.Environ())
+			return namespaces.ExecWithParentDeathSignal(args[0], args[1:], os.Environ())
 		},
 	}
 }
 
-func (a containerCommands) loadImage() *cobra.Command {
+func (a containerCommands) newLoadImageCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "load-image REF BINARY…",
 		Short: "Build an image from static binaries and load it on every node",
@@ -132,7 +132,8 @@ func (a containerCommands) loadImage() *cobra.Command {
 		Example: "  sandbox load-image quorate.test/quorate:dev bin/quorate",
 		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withContainers(cmd.Context(), "load-image", func(ctx context.Context, m containers.Manager, spec *state.Spec) error {
+			return a.withContainersManager(cmd.Context(), "load-image", func(ctx context.Context, m containers.Manager,
+				spec *state.Spec) error {
 				return m.LoadImage(ctx, spec, args[0], args[1:]...)
 			})
 		},

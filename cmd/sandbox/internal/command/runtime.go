@@ -12,46 +12,46 @@ import (
 
 // runtime runs a sandbox's clusters, with either simulated nodes or real containers.
 type runtime struct {
-	bringer
-	switcher
+	sandboxProvisioner
+	clusterController
 }
 
-// bringer brings up all clusters of a sandbox.
-type bringer interface {
-	Up(ctx context.Context, spec *state.Spec, narrate io.Writer) error
+// sandboxProvisioner brings up all clusters of a sandbox.
+type sandboxProvisioner interface {
+	Up(ctx context.Context, spec *state.Spec, progressOut io.Writer) error
 	WriteKubeconfig(spec *state.Spec) error
 }
 
-// switcher inspects, stops and starts clusters.
-type switcher interface {
-	Health(ctx context.Context, spec *state.Spec) ([]clusters.Health, error)
+// clusterController inspects, stops and starts clusters.
+type clusterController interface {
+	ClusterStatuses(ctx context.Context, spec *state.Spec) ([]clusters.ClusterStatus, error)
 	Stop(ctx context.Context, spec *state.Spec, cluster state.Cluster) error
 	Start(ctx context.Context, spec *state.Spec, cluster state.Cluster) error
 }
 
-// runtime returns the sandbox's runtime, using the binaries with which the sandbox was created.
-func (a *app) runtime(spec *state.Spec) (runtime, error) {
-	return a.runtimeWith(spec, binaries.Set{Dir: spec.Binaries})
+// runtimeForSpec returns the sandbox's runtime, using the binaries with which the sandbox was created.
+func (a *app) runtimeForSpec(spec *state.Spec) (runtime, error) {
+	return a.runtimeWithBinaries(spec, binaries.Set{Dir: spec.BinariesDir})
 }
 
-func (a *app) runtimeWith(spec *state.Spec, set binaries.Set) (runtime, error) {
-	if spec.Runtime == state.Containers {
-		return realContainers(a.dir, set)
+func (a *app) runtimeWithBinaries(spec *state.Spec, set binaries.Set) (runtime, error) {
+	if spec.Runtime == state.RuntimeContainers {
+		return newContainersRuntime(a.dir, set)
 	}
 	manager := clusters.Manager{Dir: a.dir, Binaries: set}
 	return runtime{manager, manager}, nil
 }
 
-func (a *app) onlyContainers(spec *state.Spec, what string) error {
-	if spec.Runtime == state.Containers {
+func (a *app) requireContainersRuntime(spec *state.Spec, commandName string) error {
+	if spec.Runtime == state.RuntimeContainers {
 		return nil
 	}
 	return fmt.Errorf("%s requires real containers, but sandbox %s has simulated nodes; create a sandbox with `sandbox up --runtime "+
-		"%s`", what, a.name, state.Containers)
+		"%s`", commandName, a.name, state.RuntimeContainers)
 }
 
-// exitCode makes the CLI exit with the given code without printing a message.
-type exitCode int
+// exitCodeError makes the CLI exit with the given code without printing a message.
+type exitCodeError int
 
 // Error implements the error interface.
-func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+func (e exitCodeError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }

@@ -16,31 +16,31 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func realContainers(dir state.Dir, set binaries.Set) (runtime, error) {
+func newContainersRuntime(dir state.Dir, set binaries.Set) (runtime, error) {
 	manager := containers.Manager{Dir: dir, Binaries: set}
 	return runtime{manager, manager}, nil
 }
 
-// claimer returns a function that creates the sandbox's network.
-func claimer(dir state.Dir) func(addresses.Plan) error {
-	return containers.Manager{Dir: dir}.Claim
+// networkCreator returns a function that creates the sandbox's network.
+func networkCreator(dir state.Dir) func(addresses.Plan) error {
+	return containers.Manager{Dir: dir}.CreateBridge
 }
 
-// endContainers stops the sandbox's real containers, if any. It works without the sandbox's spec.
-func endContainers(ctx context.Context, dir state.Dir) error {
+// tearDownContainers stops the sandbox's real containers, if any. It works without the sandbox's spec.
+func tearDownContainers(ctx context.Context, dir state.Dir) error {
 	return containers.Manager{Dir: dir}.Down(ctx)
 }
 
-// missing lists what this machine lacks to run real containers.
-func (a *app) missing(ctx context.Context, toBuild, policies bool) []string {
-	lacks := preflight.Missing(ctx, a.paths.Sandboxes)
+// missingPrerequisites lists what this machine lacks to run real containers.
+func (a *app) missingPrerequisites(ctx context.Context, toBuild, policies bool) []string {
+	missing := preflight.MissingPrerequisites(ctx, a.paths.Sandboxes)
 	if policies {
-		lacks = append(lacks, preflight.MissingForPolicies(ctx)...)
+		missing = append(missing, preflight.MissingNetworkPolicyTools(ctx)...)
 	}
 	if toBuild {
-		lacks = append(lacks, preflight.MissingToBuild(ctx)...)
+		missing = append(missing, preflight.MissingBuildTools(ctx)...)
 	}
-	return lacks
+	return missing
 }
 
 // containerCommands implements the commands of the containers runtime.
@@ -48,14 +48,15 @@ type containerCommands struct{ *app }
 
 func (a *app) linuxCommands() []*cobra.Command {
 	c := containerCommands{a}
-	return []*cobra.Command{c.partition(), c.heal(), c.kill(), c.run(), c.loadImage(), c.become(), c.nodeInit(), c.probe()}
+	return []*cobra.Command{c.newPartitionCommand(), c.newHealCommand(), c.newKillCommand(), c.newRunCommand(), c.newLoadImageCommand(),
+		c.newRunInsideCommand(), c.newNodeInitCommand(), c.newPrivilegeProbeCommand()}
 }
 
-// nodeInit returns the init process of an emulated host, which `up`, `start` and `run` launch.
-func (a containerCommands) nodeInit() *cobra.Command {
+// newNodeInitCommand returns the init process of an emulated host, which `up`, `start` and `run` launch.
+func (a containerCommands) newNodeInitCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use:    namespaces.InitName,
+		Use:    namespaces.InitCommandName,
 		Short:  "Run as PID 1 of an emulated host (started by `up`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
@@ -63,7 +64,7 @@ func (a containerCommands) nodeInit() *cobra.Command {
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if os.Getpid() != 1 {
-				return fmt.Errorf("%s must run as PID 1 in new namespaces; use `sandbox up` instead", namespaces.InitName)
+				return fmt.Errorf("%s must run as PID 1 in new namespaces; use `sandbox up` instead", namespaces.InitCommandName)
 			}
 			return nodes.Run(cmd.Context(), file, os.Stdin, a.stderr)
 		},
@@ -72,9 +73,9 @@ func (a containerCommands) nodeInit() *cobra.Command {
 	return cmd
 }
 
-func (a containerCommands) probe() *cobra.Command {
+func (a containerCommands) newPrivilegeProbeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    preflight.ProbeCommand,
+		Use:    preflight.ProbeCommandName,
 		Short:  "Test the privileges that emulated hosts need (started by `preflight`)",
 		Hidden: true,
 		Args:   cobra.NoArgs,
@@ -82,9 +83,9 @@ func (a containerCommands) probe() *cobra.Command {
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if os.Getpid() != 1 {
-				return fmt.Errorf("%s must run in new namespaces; use `sandbox preflight` instead", preflight.ProbeCommand)
+				return fmt.Errorf("%s must run in new namespaces; use `sandbox preflight` instead", preflight.ProbeCommandName)
 			}
-			for _, line := range preflight.Probe(cmd.Context()) {
+			for _, line := range preflight.ProbePrivileges(cmd.Context()) {
 				fmt.Fprintln(a.stdout, line)
 			}
 			return nil

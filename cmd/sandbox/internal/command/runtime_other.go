@@ -15,13 +15,13 @@ import (
 
 var errNeedsLinux = errors.New("real containers require Linux namespaces: use Linux, or the simulated runtime")
 
-func realContainers(state.Dir, binaries.Set) (runtime, error) { return runtime{}, errNeedsLinux }
+func newContainersRuntime(state.Dir, binaries.Set) (runtime, error) { return runtime{}, errNeedsLinux }
 
-func claimer(state.Dir) func(addresses.Plan) error {
+func networkCreator(state.Dir) func(addresses.Plan) error {
 	return func(addresses.Plan) error { return errNeedsLinux }
 }
 
-func endContainers(context.Context, state.Dir) error { return nil }
+func tearDownContainers(context.Context, state.Dir) error { return nil }
 
 func (a *app) missing(context.Context, bool, bool) []string { return []string{errNeedsLinux.Error()} }
 

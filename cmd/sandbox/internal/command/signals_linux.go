@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// passingSignals calls wait, which must run cmd, and forwards this process's signals to cmd. SIGINT and SIGQUIT are ignored, because the
-// terminal sends them to cmd directly.
-func passingSignals(cmd *exec.Cmd, wait func() error) error {
+// runForwardingSignals calls wait, which must run cmd, and forwards this process's signals to cmd. SIGINT and SIGQUIT are ignored,
+// because the terminal sends them to cmd directly.
+func runForwardingSignals(cmd *exec.Cmd, wait func() error) error {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGQUIT)

@@ -17,44 +17,44 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// statusDocument is the output of `status --output json`.
-type statusDocument struct {
-	FormatVersion string            `json:"format_version"`
-	Name          string            `json:"name"`
-	Up            bool              `json:"up"`
-	Player        bool              `json:"player"`
-	Kubeconfig    string            `json:"kubeconfig,omitempty"`
-	Clusters      []clusters.Health `json:"clusters"`
+// sandboxStatus is the output of `status --output json`.
+type sandboxStatus struct {
+	FormatVersion    string                   `json:"format_version"`
+	Name             string                   `json:"name"`
+	Up               bool                     `json:"up"`
+	SimulatorRunning bool                     `json:"player"`
+	Kubeconfig       string                   `json:"kubeconfig,omitempty"`
+	Clusters         []clusters.ClusterStatus `json:"clusters"`
 
 	// These fields are set only with real containers.
-	Runtime    string            `json:"runtime,omitempty"`
-	Outside    []clusters.Place  `json:"outside,omitempty"`
-	Partitions []state.Partition `json:"partitions,omitempty"`
+	Runtime     string                   `json:"runtime,omitempty"`
+	ClientHosts []clusters.HostStatus    `json:"outside,omitempty"`
+	Partitions  []state.NetworkPartition `json:"partitions,omitempty"`
 }
 
-func (a *app) status() *cobra.Command {
+func (a *app) newStatusCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the sandbox's clusters",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			document, err := a.readStatus(cmd.Context())
+			status, err := a.readStatus(cmd.Context())
 			if err != nil {
 				return err
 			}
 			if output == "json" {
-				return writeJSON(a.stdout, document)
+				return writeJSON(a.stdout, status)
 			}
-			return document.writeText(a.stdout)
+			return status.writeText(a.stdout)
 		},
 	}
-	outputFlag(cmd, &output)
+	addOutputFlag(cmd, &output)
 	return cmd
 }
 
-// outputFlag adds --output and validates it in PreRunE.
-func outputFlag(cmd *cobra.Command, output *string) {
+// addOutputFlag adds --output and validates it in PreRunE.
+func addOutputFlag(cmd *cobra.Command, output *string) {
 	cmd.Flags().StringVarP(output, "output", "o", "text", "text or json")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if *output != "text" && *output != "json" {
@@ -65,38 +65,38 @@ func outputFlag(cmd *cobra.Command, output *string) {
 }
 
 // readStatus reads the state of the clusters and the simulator. A sandbox that is not up is not an error.
-func (a *app) readStatus(ctx context.Context) (statusDocument, error) {
-	document := statusDocument{FormatVersion: state.FormatVersion, Name: a.name, Clusters: []clusters.Health{}}
-	spec, err := a.dir.Load()
+func (a *app) readStatus(ctx context.Context) (sandboxStatus, error) {
+	status := sandboxStatus{FormatVersion: state.FormatVersion, Name: a.name, Clusters: []clusters.ClusterStatus{}}
+	spec, err := a.dir.LoadSpec()
 	if errors.Is(err, os.ErrNotExist) {
-		return document, nil
+		return status, nil
 	}
 	if err != nil {
-		return document, err
+		return status, err
 	}
-	runtime, err := a.runtime(spec)
+	runtime, err := a.runtimeForSpec(spec)
 	if err != nil {
-		return document, err
+		return status, err
 	}
-	if document.Clusters, err = runtime.Health(ctx, spec); err != nil {
-		return document, err
+	if status.Clusters, err = runtime.ClusterStatuses(ctx, spec); err != nil {
+		return status, err
 	}
-	document.Kubeconfig = a.dir.Kubeconfig()
-	document.Up = true
-	if spec.Runtime == state.Containers {
-		document.Runtime, document.Outside, document.Partitions = spec.Runtime, outsideOf(spec), spec.Partitions
-	} else if document.Player, err = player.Runs(a.dir); err != nil {
-		return document, err
+	status.Kubeconfig = a.dir.KubeconfigFile()
+	status.Up = true
+	if spec.Runtime == state.RuntimeContainers {
+		status.Runtime, status.ClientHosts, status.Partitions = spec.Runtime, clientHostStatuses(spec), spec.Partitions
+	} else if status.SimulatorRunning, err = player.IsRunning(a.dir); err != nil {
+		return status, err
 	} else {
-		document.Up = document.Player
+		status.Up = status.SimulatorRunning
 	}
-	for _, cluster := range document.Clusters {
-		document.Up = document.Up && cluster.State == clusters.Running
+	for _, cluster := range status.Clusters {
+		status.Up = status.Up && cluster.State == clusters.StateRunning
 	}
-	return document, nil
+	return status, nil
 }
 
-func (d statusDocument) writeText(out io.Writer) error {
+func (d sandboxStatus) writeText(out io.Writer) error {
 	if len(d.Clusters) == 0 {
 		_, err := fmt.Fprintf(out, "sandbox %s is not up\n", d.Name)
 		return err
@@ -107,16 +107,16 @@ func (d statusDocument) writeText(out io.Writer) error {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%d/%d\t%s\t%s\n", c.Name, c.Region, c.State, c.NodesReady, c.Nodes, c.Server,
 			strings.Join(c.Zones, ","))
 	}
-	if d.Runtime == state.Containers {
-		d.writePlaces(table)
+	if d.Runtime == state.RuntimeContainers {
+		d.writeHostsAndPartitions(table)
 		fmt.Fprintf(table, "\nkubeconfig: %s\n", d.Kubeconfig)
 		return table.Flush()
 	}
-	player := "stopped"
-	if d.Player {
-		player = "running"
+	simulatorState := "stopped"
+	if d.SimulatorRunning {
+		simulatorState = "running"
 	}
-	fmt.Fprintf(table, "\nsimulator: %s\nkubeconfig: %s\n", player, d.Kubeconfig)
+	fmt.Fprintf(table, "\nsimulator: %s\nkubeconfig: %s\n", simulatorState, d.Kubeconfig)
 	return table.Flush()
 }
 
@@ -129,7 +129,7 @@ func writeJSON(out io.Writer, document any) error {
 	return nil
 }
 
-func (a *app) stop() *cobra.Command {
+func (a *app) newStopCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "stop CLUSTER",
 		Short: "Stop a cluster and keep its data",
@@ -142,7 +142,7 @@ func (a *app) stop() *cobra.Command {
 	}
 }
 
-func (a *app) start() *cobra.Command {
+func (a *app) newStartCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "start CLUSTER",
 		Short: "Start a stopped cluster and wait until its nodes are Ready",
@@ -155,18 +155,18 @@ func (a *app) start() *cobra.Command {
 
 // withCluster calls do for the named cluster while holding the sandbox's lock.
 func (a *app) withCluster(ctx context.Context, name string, do func(runtime, context.Context, *state.Spec, state.Cluster) error) error {
-	ctx, cancel := a.deadline(ctx)
+	ctx, cancel := a.contextWithTimeout(ctx)
 	defer cancel()
-	return a.locked(ctx, func() error {
-		spec, err := a.dir.Load()
+	return a.withSandboxLock(ctx, func() error {
+		spec, err := a.dir.LoadSpec()
 		if err != nil {
 			return err
 		}
-		cluster, err := spec.Cluster(name)
+		cluster, err := spec.FindCluster(name)
 		if err != nil {
 			return err
 		}
-		runtime, err := a.runtime(spec)
+		runtime, err := a.runtimeForSpec(spec)
 		if err != nil {
 			return err
 		}

@@ -20,22 +20,22 @@ import (
 )
 
 type upFlags struct {
-	config         string
-	clusters       []string
-	regions        []string
-	zonesPerRegion int
-	nodesPerZone   int
-	kubernetes     string
-	featureGates   string
-	runtime        string
-	nodes          int
-	policies       bool
-	dualStack      bool
-	light          bool
-	quorate        string
+	config          string
+	clusters        []string
+	regions         []string
+	zonesPerRegion  int
+	nodesPerZone    int
+	kubernetes      string
+	featureGates    string
+	runtime         string
+	nodes           int
+	networkPolicies bool
+	dualStack       bool
+	light           bool
+	quorateBinary   string
 }
 
-func (a *app) up() *cobra.Command {
+func (a *app) newUpCommand() *cobra.Command {
 	flags := &upFlags{}
 	cmd := &cobra.Command{
 		Use:   "up",
@@ -53,32 +53,33 @@ func (a *app) up() *cobra.Command {
 	cmd.Flags().StringSliceVar(&flags.regions, "regions", nil, "create one cluster per region, named after the region")
 	cmd.Flags().IntVar(&flags.zonesPerRegion, "zones-per-region", 3, "number of zones for clusters that list none, named <region>-a, -b, …")
 	cmd.Flags().IntVar(&flags.nodesPerZone, "nodes-per-zone", 2, "number of nodes in each zone")
-	kubernetesFlag(cmd, &flags.kubernetes)
+	addKubernetesVersionFlag(cmd, &flags.kubernetes)
 	cmd.Flags().StringVar(&flags.featureGates, "feature-gates", "", "Kubernetes feature gates for all components, such as "+
 		"MaxUnavailableStatefulSet=false")
-	runtimeFlag(cmd, &flags.runtime, state.Simulated)
+	addRuntimeFlag(cmd, &flags.runtime, state.RuntimeSimulated)
 	cmd.Flags().IntVar(&flags.nodes, "nodes", 0, "number of real nodes per cluster, assigned to zones round-robin (with --runtime "+
 		"containers; default 1)")
-	cmd.Flags().BoolVar(&flags.policies, "network-policies", false, "enforce NetworkPolicies")
+	cmd.Flags().BoolVar(&flags.networkPolicies, "network-policies", false, "enforce NetworkPolicies")
 	cmd.Flags().BoolVar(&flags.dualStack, "dual-stack", false, "give pods and Services both IPv4 and IPv6 addresses (with --runtime "+
 		"containers)")
 	cmd.Flags().BoolVar(&flags.light, "light", false, "use a smaller control plane that builds faster, for demos (no DaemonSets or "+
 		"autoscaling)")
-	cmd.Flags().StringVar(&flags.quorate, "quorate", "", "quorate binary to run as the in-cluster DNS server (default: quorate in the "+
+	cmd.Flags().StringVar(&flags.quorateBinary, "quorate", "", "quorate binary to run as the in-cluster DNS server (default: quorate in "+
+		"the "+
 		"same directory as sandbox)")
 	cmd.MarkFlagsMutuallyExclusive("config", "cluster", "regions")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "nodes-per-zone")
 	return cmd
 }
 
-// request returns the requested configuration. explicit is false if the flags specify none.
-func (f *upFlags) request() (request state.Request, asked bool, err error) {
+// buildRequest returns the requested configuration. explicit is false if the flags specify none.
+func (f *upFlags) buildRequest() (request state.UpRequest, explicit bool, err error) {
 	switch {
 	case f.config != "":
-		request, err = state.ReadRequest(f.config)
+		request, err = state.ReadUpRequest(f.config)
 	case len(f.clusters) > 0:
 		for _, text := range f.clusters {
-			cluster, err := state.ParseCluster(text)
+			cluster, err := state.ParseClusterFlag(text)
 			if err != nil {
 				return request, true, err
 			}
@@ -93,80 +94,80 @@ func (f *upFlags) request() (request state.Request, asked bool, err error) {
 			{Name: "usw1", Region: "us-west1"}, {Name: "use1", Region: "us-east1"}, {Name: "euw1", Region: "europe-west1"},
 		}
 	}
-	f.override(&request)
+	f.overrideConfigFile(&request)
 	if err == nil {
-		request.Kubernetes, err = binaries.FindOlder(request.Kubernetes)
+		request.Kubernetes, err = binaries.ResolveOlderVersion(request.Kubernetes)
 	}
-	return request, f.asked(), err
+	return request, f.hasExplicitConfig(), err
 }
 
-// override gives the flags precedence over the --config file.
-func (f *upFlags) override(request *state.Request) {
+// overrideConfigFile gives the flags precedence over the --config file.
+func (f *upFlags) overrideConfigFile(request *state.UpRequest) {
 	request.Kubernetes = cmp.Or(f.kubernetes, request.Kubernetes)
 	request.FeatureGates = cmp.Or(f.featureGates, request.FeatureGates)
 	request.Nodes = cmp.Or(f.nodes, request.Nodes)
-	if f.runtime == state.Containers {
+	if f.runtime == state.RuntimeContainers {
 		request.Runtime = f.runtime
 	}
-	request.Policies, request.DualStack = request.Policies || f.policies, request.DualStack || f.dualStack
+	request.NetworkPolicies, request.DualStack = request.NetworkPolicies || f.networkPolicies, request.DualStack || f.dualStack
 }
 
-func (f *upFlags) asked() bool {
+func (f *upFlags) hasExplicitConfig() bool {
 	return f.config != "" || len(f.clusters) > 0 || len(f.regions) > 0 || f.kubernetes != "" || f.featureGates != "" || f.nodes != 0 ||
-		f.quorate != "" || f.policies || f.dualStack
+		f.quorateBinary != "" || f.networkPolicies || f.dualStack
 }
 
 // runUp builds the binaries, saves the sandbox's spec and starts all components.
 func (a *app) runUp(ctx context.Context, flags *upFlags) error {
-	request, asked, err := flags.request()
+	request, explicit, err := flags.buildRequest()
 	if err != nil {
 		return err
 	}
-	wanted, err := request.Spec(a.name, flags.zonesPerRegion, flags.nodesPerZone)
+	wanted, err := request.ToSpec(a.name, flags.zonesPerRegion, flags.nodesPerZone)
 	if err != nil {
 		return err
 	}
-	wanted.Light = flags.light
-	if wanted.Quorate, err = program(flags.quorate); err != nil {
+	wanted.LightControlPlane = flags.light
+	if wanted.QuorateBinary, err = resolveExecutablePath(flags.quorateBinary); err != nil {
 		return fmt.Errorf("--quorate: %w", err)
 	}
-	if err := buildable(wanted); err != nil {
+	if err := validateBuildOptions(wanted); err != nil {
 		return err
 	}
-	existing, err := a.dir.Load()
+	existing, err := a.dir.LoadSpec()
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	if err == nil {
-		asked = asked || (wanted.Runtime != "" && wanted.Runtime != existing.Runtime)
-		if !asked {
+		explicit = explicit || (wanted.Runtime != "" && wanted.Runtime != existing.Runtime)
+		if !explicit {
 			wanted = existing
 		}
 	}
-	set, err := a.provide(ctx, wanted)
+	set, err := a.ensureBinaries(ctx, wanted)
 	if err != nil {
 		return err
 	}
-	wanted.Binaries = set.Dir
+	wanted.BinariesDir = set.Dir
 	started := time.Now()
-	ctx, cancel := a.deadline(ctx)
+	ctx, cancel := a.contextWithTimeout(ctx)
 	defer cancel()
-	return a.locked(ctx, func() error {
-		spec, err := a.describe(ctx, wanted, asked)
+	return a.withSandboxLock(ctx, func() error {
+		spec, err := a.loadOrCreateSpec(ctx, wanted, explicit)
 		if err != nil {
 			return err
 		}
-		if err := a.bringUp(ctx, spec, set); err != nil {
+		if err := a.startSandbox(ctx, spec, set); err != nil {
 			return err
 		}
 		fmt.Fprintf(a.stderr, "sandbox: %s is up, %d clusters, %.1fs; export KUBECONFIG=%s\n",
-			a.name, len(spec.Clusters), time.Since(started).Seconds(), a.dir.Kubeconfig())
+			a.name, len(spec.Clusters), time.Since(started).Seconds(), a.dir.KubeconfigFile())
 		return nil
 	})
 }
 
-// program returns the absolute path of a program, or "" if name is empty.
-func program(name string) (string, error) {
+// resolveExecutablePath returns the absolute path of a program, or "" if name is empty.
+func resolveExecutablePath(name string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
@@ -177,40 +178,40 @@ func program(name string) (string, error) {
 	return filepath.Abs(path)
 }
 
-// buildable rejects the option combinations for which no binaries can be built.
-func buildable(wanted *state.Spec) error {
+// validateBuildOptions rejects the option combinations for which no binaries can be built.
+func validateBuildOptions(wanted *state.Spec) error {
 	switch {
-	case wanted.Light && wanted.Runtime == state.Containers:
-		return fmt.Errorf("--light requires simulated nodes and cannot be combined with --runtime %s", state.Containers)
-	case wanted.Kubernetes != "" && wanted.Runtime == state.Containers:
+	case wanted.LightControlPlane && wanted.Runtime == state.RuntimeContainers:
+		return fmt.Errorf("--light requires simulated nodes and cannot be combined with --runtime %s", state.RuntimeContainers)
+	case wanted.Kubernetes != "" && wanted.Runtime == state.RuntimeContainers:
 		return fmt.Errorf("Kubernetes %s is not available with --runtime %s. Omit --kubernetes to use %s", wanted.Kubernetes,
-			state.Containers, binaries.KubernetesVersion)
-	case wanted.Kubernetes != "" && wanted.Light:
+			state.RuntimeContainers, binaries.KubernetesVersion)
+	case wanted.Kubernetes != "" && wanted.LightControlPlane:
 		return fmt.Errorf("--light supports only Kubernetes %s: omit --light to use %s", binaries.KubernetesVersion, wanted.Kubernetes)
 	}
 	return nil
 }
 
-// provide checks the runtime's prerequisites and builds any missing binaries.
-func (a *app) provide(ctx context.Context, wanted *state.Spec) (binaries.Set, error) {
-	if wanted.Light {
+// ensureBinaries checks the runtime's prerequisites and builds any missing binaries.
+func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.Set, error) {
+	if wanted.LightControlPlane {
 		return binaries.EnsureLight(ctx, a.paths.Cache, a.sources, a.stderr)
 	}
-	if wanted.Runtime != state.Containers {
-		return binaries.EnsureOlder(ctx, a.paths.Cache, a.sources, wanted.Kubernetes, a.stderr)
+	if wanted.Runtime != state.RuntimeContainers {
+		return binaries.EnsureKubernetesVersion(ctx, a.paths.Cache, a.sources, wanted.Kubernetes, a.stderr)
 	}
-	if err := lacking(a.missing(ctx, false, wanted.Policies)); err != nil {
+	if err := missingPrerequisitesError(a.missingPrerequisites(ctx, false, wanted.NetworkPolicies)); err != nil {
 		return binaries.Set{}, err
 	}
 	return binaries.EnsureContainers(ctx, a.paths.Cache, a.sources, a.stderr)
 }
 
-func (a *app) bringUp(ctx context.Context, spec *state.Spec, set binaries.Set) error {
-	runtime, err := a.runtimeWith(spec, set)
+func (a *app) startSandbox(ctx context.Context, spec *state.Spec, set binaries.Set) error {
+	runtime, err := a.runtimeWithBinaries(spec, set)
 	if err != nil {
 		return err
 	}
-	if spec.Runtime == state.Containers { // real containers need no simulator
+	if spec.Runtime == state.RuntimeContainers { // real containers need no simulator
 		if err := runtime.Up(ctx, spec, a.stderr); err != nil {
 			return err
 		}
@@ -221,44 +222,44 @@ func (a *app) bringUp(ctx context.Context, spec *state.Spec, set binaries.Set) e
 	}
 	// Start both concurrently: the clusters wait for the simulator to make their nodes Ready.
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return player.Ensure(ctx, a.paths, a.dir, spec) })
+	group.Go(func() error { return player.EnsureRunning(ctx, a.paths, a.dir, spec) })
 	group.Go(func() error { return runtime.Up(ctx, spec, a.stderr) })
 	return group.Wait()
 }
 
-// describe returns the saved spec if there is one. Otherwise, it assigns ports or a network to wanted, and saves it before anything
+// loadOrCreateSpec returns the saved spec if there is one. Otherwise, it assigns ports or a network to wanted, and saves it before anything
 // starts.
-func (a *app) describe(ctx context.Context, wanted *state.Spec, asked bool) (*state.Spec, error) {
-	existing, err := a.dir.Load()
+func (a *app) loadOrCreateSpec(ctx context.Context, wanted *state.Spec, explicit bool) (*state.Spec, error) {
+	existing, err := a.dir.LoadSpec()
 	switch {
-	case err == nil && asked && !existing.SameShape(wanted):
+	case err == nil && explicit && !existing.EqualIgnoringAllocations(wanted):
 		return nil, fmt.Errorf("sandbox %s %w; run `sandbox down --name %s` first, or choose another --name", a.name,
-			errSandboxDiffers, a.name)
+			errSandboxSpecMismatch, a.name)
 	case err == nil:
 		return existing, nil
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, err
 	}
-	if wanted.Runtime == state.Containers {
-		return wanted, a.paths.AssignNetwork(ctx, a.dir, wanted, claimer(a.dir))
+	if wanted.Runtime == state.RuntimeContainers {
+		return wanted, a.paths.AssignNetwork(ctx, a.dir, wanted, networkCreator(a.dir))
 	}
 	return wanted, a.paths.AssignPorts(ctx, a.dir, wanted)
 }
 
-func (a *app) down() *cobra.Command {
+func (a *app) newDownCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",
 		Short: "Stop the sandbox and delete its data; cached binaries are kept",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, cancel := a.deadline(cmd.Context())
+			ctx, cancel := a.contextWithTimeout(cmd.Context())
 			defer cancel()
-			return a.locked(ctx, func() error {
+			return a.withSandboxLock(ctx, func() error {
 				existed := a.dir.Exists()
-				if err := player.End(ctx, a.dir); err != nil {
+				if err := player.Stop(ctx, a.dir); err != nil {
 					return err
 				}
-				if err := endContainers(ctx, a.dir); err != nil {
+				if err := tearDownContainers(ctx, a.dir); err != nil {
 					return err
 				}
 				if err := (clusters.Manager{Dir: a.dir}).Down(ctx); err != nil {

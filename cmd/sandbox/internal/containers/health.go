@@ -17,60 +17,61 @@ import (
 // statusTimeout applies to the queries of each cluster.
 const statusTimeout = 3 * time.Second
 
-// Health reads all clusters concurrently. An unreachable cluster is reported in its status, not as an error.
-func (m Manager) Health(ctx context.Context, spec *state.Spec) ([]clusters.Health, error) {
-	layout, err := places.Of(spec)
+// ClusterStatuses reads all clusters concurrently. An unreachable cluster is reported in its status, not as an error.
+func (m Manager) ClusterStatuses(ctx context.Context, spec *state.Spec) ([]clusters.ClusterStatus, error) {
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		return nil, err
 	}
-	all := make([]clusters.Health, len(spec.Clusters))
-	err = clusters.EachCluster(spec.Clusters, func(cluster state.Cluster) error {
-		at := indexOf(spec, cluster.Name)
+	all := make([]clusters.ClusterStatus, len(spec.Clusters))
+	err = clusters.ForEachCluster(spec.Clusters, func(cluster state.Cluster) error {
+		at := clusterIndex(spec, cluster.Name)
 		var err error
-		all[at], err = m.healthOf(ctx, spec, layout, cluster)
+		all[at], err = m.readClusterStatus(ctx, spec, layout, cluster)
 		return err
 	})
 	return all, err
 }
 
-func (m Manager) healthOf(ctx context.Context, spec *state.Spec, layout places.Map, cluster state.Cluster) (clusters.Health, error) {
-	rendered := m.cluster(spec, layout, indexOf(spec, cluster.Name))
-	health := clusters.Health{
-		Name: cluster.Name, Region: cluster.Region, Zones: cluster.Zones, State: clusters.Stopped,
-		Server: rendered.Server(), Nodes: spec.Nodes, Components: []string{},
+func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout places.Layout,
+	cluster state.Cluster) (clusters.ClusterStatus, error) {
+	clusterConfig := m.clusterConfig(spec, layout, clusterIndex(spec, cluster.Name))
+	status := clusters.ClusterStatus{
+		Name: cluster.Name, Region: cluster.Region, Zones: cluster.Zones, State: clusters.StateStopped,
+		Server: clusterConfig.APIServerURL(), Nodes: spec.Nodes, Components: []string{},
 	}
-	for _, place := range layout.Of(cluster.Name) {
-		_, runs, err := m.running(place.Name)
+	for _, host := range layout.HostsOnPartitionSide(cluster.Name) {
+		_, isRunning, err := m.runningInitProcess(host.Name)
 		if err != nil {
-			return health, err
+			return status, err
 		}
-		if runs {
-			health.Components = append(health.Components, place.Name)
+		if isRunning {
+			status.Components = append(status.Components, host.Name)
 		}
-		shown := clusters.Place{Name: place.Name, Zone: place.Zone, Address: place.Address.String(), Runs: runs}
-		if place.Kind == places.Node {
-			shown.Pods = place.Pods.String()
+		hostStatus := clusters.HostStatus{Name: host.Name, Zone: host.Zone, Address: host.Address.String(), Running: isRunning}
+		if host.Kind == places.Node {
+			hostStatus.PodCIDR = host.Pods.String()
 		}
-		health.Places = append(health.Places, shown)
+		status.Hosts = append(status.Hosts, hostStatus)
 	}
-	if len(health.Components) == 0 {
-		return health, nil
+	if len(status.Components) == 0 {
+		return status, nil
 	}
-	health.State = clusters.Broken
-	ready, err := m.readyNodes(ctx, spec, cluster, health.Components)
+	status.State = clusters.StateBroken
+	ready, err := m.countReadyNodes(ctx, spec, cluster, status.Components)
 	if err != nil {
-		return health, nil //nolint:nilerr // not answering is the state that is reported
+		return status, nil //nolint:nilerr // not answering is the state that is reported
 	}
-	health.NodesReady = ready
-	if len(health.Components) == len(health.Places) {
-		health.State = clusters.Running
+	status.NodesReady = ready
+	if len(status.Components) == len(status.Hosts) {
+		status.State = clusters.StateRunning
 	}
-	return health, nil
+	return status, nil
 }
 
-// readyNodes counts only running nodes, because the API server reports a killed node as Ready for some time.
-func (m Manager) readyNodes(ctx context.Context, spec *state.Spec, cluster state.Cluster, running []string) (int, error) {
-	config, err := m.adminConfig(spec, cluster.Name)
+// countReadyNodes counts only running nodes, because the API server reports a killed node as Ready for some time.
+func (m Manager) countReadyNodes(ctx context.Context, spec *state.Spec, cluster state.Cluster, running []string) (int, error) {
+	config, err := m.adminKubeconfig(spec, cluster.Name)
 	if err != nil {
 		return 0, err
 	}
@@ -86,7 +87,7 @@ func (m Manager) readyNodes(ctx context.Context, spec *state.Spec, cluster state
 	}
 	ready := 0
 	for i := range nodes.Items {
-		if slices.Contains(running, nodes.Items[i].Name) && clusters.Usable(&nodes.Items[i]) {
+		if slices.Contains(running, nodes.Items[i].Name) && clusters.IsNodeReady(&nodes.Items[i]) {
 			ready++
 		}
 	}

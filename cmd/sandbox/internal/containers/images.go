@@ -25,52 +25,53 @@ import (
 // nodes import it when they start.
 func (m Manager) LoadImage(ctx context.Context, spec *state.Spec, ref string, binaries ...string) error {
 	for _, binary := range binaries {
-		if err := checkStatic(binary); err != nil {
+		if err := requireStaticBinary(binary); err != nil {
 			return err
 		}
 	}
-	if err := os.MkdirAll(m.Dir.Images(), 0o700); err != nil {
+	if err := os.MkdirAll(m.Dir.ImagesDir(), 0o700); err != nil {
 		return fmt.Errorf("create the image directory: %w", err)
 	}
-	archive := filepath.Join(m.Dir.Images(), strings.NewReplacer("/", "_", ":", "_", "@", "_").Replace(ref)+".tar")
-	if err := images.Write(archive, ref, binaries...); err != nil {
+	archive := filepath.Join(m.Dir.ImagesDir(), strings.NewReplacer("/", "_", ":", "_", "@", "_").Replace(ref)+".tar")
+	if err := images.WriteArchive(archive, ref, binaries...); err != nil {
 		return err
 	}
-	layout, err := places.Of(spec)
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		return err
 	}
 	var failures error
-	for _, place := range layout.Places {
-		if place.Kind == places.Node {
-			failures = errors.Join(failures, m.importOn(ctx, place, archive))
+	for _, host := range layout.Hosts {
+		if host.Kind == places.Node {
+			failures = errors.Join(failures, m.importImageOnNode(ctx, host, archive))
 		}
 	}
 	return failures
 }
 
-// importOn does nothing if the node is down.
-func (m Manager) importOn(ctx context.Context, place places.Place, archive string) error {
-	process, runs, err := m.running(place.Name)
-	if err != nil || !runs {
+// importImageOnNode does nothing if the node is down.
+func (m Manager) importImageOnNode(ctx context.Context, host places.Host, archive string) error {
+	process, isRunning, err := m.runningInitProcess(host.Name)
+	if err != nil || !isRunning {
 		return err
 	}
-	description, err := nodes.Read(m.descriptionFile(place.Name))
+	hostConfig, err := nodes.ReadHostConfig(m.hostConfigPath(host.Name))
 	if err != nil {
 		return err
 	}
-	var said bytes.Buffer
-	cmd := exec.CommandContext(ctx, m.Binaries.Path("ctr"), "--address", kubernetes.Socket, "--namespace", "k8s.io", "images", "import",
+	var output bytes.Buffer
+	cmd := exec.CommandContext(ctx, m.Binaries.Path("ctr"), "--address", kubernetes.ContainerdSocket, "--namespace", "k8s.io", "images",
+		"import",
 		archive)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", &said, &said
-	if err := namespaces.Run(process.PID, cmd, namespaces.Mount); err != nil {
-		return fmt.Errorf("import %s on node %s: %w: %s", archive, place.Name, err, strings.TrimSpace(said.String()))
+	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", &output, &output
+	if err := namespaces.RunInNamespaces(process.PID, cmd, namespaces.Mount); err != nil {
+		return fmt.Errorf("import %s on node %s: %w: %s", archive, host.Name, err, strings.TrimSpace(output.String()))
 	}
-	return description.Images.Note(archive)
+	return hostConfig.Images.MarkImported(archive)
 }
 
-// checkStatic rejects a dynamically linked binary, because the image has no dynamic linker.
-func checkStatic(binary string) error {
+// requireStaticBinary rejects a dynamically linked binary, because the image has no dynamic linker.
+func requireStaticBinary(binary string) error {
 	file, err := elf.Open(binary)
 	if err != nil {
 		return fmt.Errorf("read the program %s: %w", binary, err)

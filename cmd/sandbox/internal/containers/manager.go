@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package containers creates, stops, starts and removes clusters with real kubelets and containers in Linux namespaces. Each control
-// plane and node runs on an emulated host ([places.Place]) with its own init process ([nodes.Run]). Running hosts are discovered from the
+// plane and node runs on an emulated host ([places.Host]) with its own init process ([nodes.Run]). Running hosts are discovered from the
 // process table, so a crash at any point can be repaired or cleaned up. Start with [Manager.Up].
 package containers
 
@@ -34,76 +34,77 @@ type Manager struct {
 	Binaries binaries.Set
 }
 
-func (m Manager) network() network.Network { return network.Network{Tag: m.Dir.Tag()} }
+func (m Manager) bridgeNetwork() network.Network { return network.Network{Tag: m.Dir.UniqueTag()} }
 
-// cgroup returns the cgroup of a host's pods or, without an argument, of the whole sandbox.
-func (m Manager) cgroup(place ...string) string {
-	return cgroups.Path(m.Dir.Name+"-"+m.Dir.Tag(), place...)
+// cgroupPath returns the cgroup of a host's pods or, without an argument, of the whole sandbox.
+func (m Manager) cgroupPath(host ...string) string {
+	return cgroups.SandboxPath(m.Dir.Name+"-"+m.Dir.UniqueTag(), host...)
 }
 
-// Claim creates the sandbox's bridge with the addresses of plan, for [state.Paths.AssignNetwork].
-func (m Manager) Claim(plan addresses.Plan) error { return m.network().Claim(plan) }
+// CreateBridge creates the sandbox's bridge with the addresses of plan, for [state.Paths.AssignNetwork].
+func (m Manager) CreateBridge(plan addresses.Plan) error { return m.bridgeNetwork().EnsureBridge(plan) }
 
-// cluster returns the values from which a cluster's configuration files are rendered.
-func (m Manager) cluster(spec *state.Spec, layout places.Map, index int) kubernetes.Cluster {
+// clusterConfig returns the values from which a cluster's configuration files are rendered.
+func (m Manager) clusterConfig(spec *state.Spec, layout places.Layout, index int) kubernetes.Cluster {
 	return kubernetes.Cluster{
-		Sandbox: spec, Index: index, Dir: m.Dir, Binaries: m.Binaries, Places: layout,
-		CgroupOf: func(place string) string { return m.cgroup(place) },
+		Sandbox: spec, Index: index, Dir: m.Dir, Binaries: m.Binaries, Layout: layout,
+		PodCgroupRoot: func(host string) string { return m.cgroupPath(host) },
 	}
 }
 
 // Up creates or starts all clusters concurrently, and leaves running clusters unchanged. A failure in one cluster does not stop the
 // others; all failures are returned.
-func (m Manager) Up(ctx context.Context, spec *state.Spec, narrate io.Writer) error {
-	layout, err := m.connect(spec)
+func (m Manager) Up(ctx context.Context, spec *state.Spec, progressOut io.Writer) error {
+	layout, err := m.ensureNetwork(spec)
 	if err != nil {
 		return err
 	}
-	outside := make(chan error, 1)
-	go func() { outside <- m.ensureOutside(ctx, spec, layout) }()
-	err = clusters.EachCluster(spec.Clusters, func(cluster state.Cluster) error {
+	clientHostsErr := make(chan error, 1)
+	go func() { clientHostsErr <- m.startAllClientHosts(ctx, spec, layout) }()
+	err = clusters.ForEachCluster(spec.Clusters, func(cluster state.Cluster) error {
 		started := time.Now()
-		did, err := m.ensureCluster(ctx, spec, layout, cluster)
+		action, err := m.ensureClusterRunning(ctx, spec, layout, cluster)
 		if err != nil {
 			return fmt.Errorf("bring up cluster %s: %w", cluster.Name, err)
 		}
-		fmt.Fprintf(narrate, "sandbox: cluster %s (%s) %s in %.1fs\n", cluster.Name, cluster.Region, did, time.Since(started).Seconds())
+		fmt.Fprintf(progressOut, "sandbox: cluster %s (%s) %s in %.1fs\n", cluster.Name, cluster.Region, action,
+			time.Since(started).Seconds())
 		return nil
 	})
-	return errors.Join(err, <-outside)
+	return errors.Join(err, <-clientHostsErr)
 }
 
-// connect creates the bridge and this machine's routes, and returns the host layout.
-func (m Manager) connect(spec *state.Spec) (places.Map, error) {
-	layout, err := places.Of(spec)
+// ensureNetwork creates the bridge and this machine's routes, and returns the host layout.
+func (m Manager) ensureNetwork(spec *state.Spec) (places.Layout, error) {
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		return layout, err
 	}
-	if err := m.network().Claim(layout.Plan); err != nil {
+	if err := m.bridgeNetwork().EnsureBridge(layout.Plan); err != nil {
 		return layout, fmt.Errorf("create network %s for sandbox %s: %w", spec.Network, spec.Name, err)
 	}
-	return layout, m.network().RouteMachine(layout)
+	return layout, m.bridgeNetwork().AddMachineRoutesToPods(layout)
 }
 
-// ensureCluster brings a cluster from any state to running, and returns a description of the action taken.
-func (m Manager) ensureCluster(ctx context.Context, spec *state.Spec, layout places.Map, cluster state.Cluster) (string, error) {
-	index := indexOf(spec, cluster.Name)
-	rendered := m.cluster(spec, layout, index)
-	existed := fileExists(m.Dir.Credentials(cluster.Name))
-	err := credentials.Ensure(m.Dir.Credentials(cluster.Name), cluster.Name, rendered.Subjects(), time.Now())
+// ensureClusterRunning brings a cluster from any state to running, and returns a description of the action taken.
+func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, layout places.Layout, cluster state.Cluster) (string, error) {
+	index := clusterIndex(spec, cluster.Name)
+	clusterConfig := m.clusterConfig(spec, layout, index)
+	existed := fileExists(m.Dir.CredentialsDir(cluster.Name))
+	err := credentials.Ensure(m.Dir.CredentialsDir(cluster.Name), cluster.Name, clusterConfig.CertificateSubjects(), time.Now())
 	if err != nil {
 		return "", err
 	}
 	since := time.Now()
-	started, err := m.ensurePlaces(ctx, layout, rendered, layout.Of(cluster.Name))
+	started, err := m.ensureHostsRunning(ctx, layout, clusterConfig, layout.HostsOnPartitionSide(cluster.Name))
 	if err != nil {
 		return "", err
 	}
-	waits := readiness{m, spec, layout, cluster, index, map[string]time.Time{}}
-	for _, place := range started {
-		waits.since[place] = since
+	waiter := readinessWaiter{m, spec, layout, cluster, index, map[string]time.Time{}}
+	for _, host := range started {
+		waiter.hostStartedAt[host] = since
 	}
-	if err := waits.serveAndSettle(ctx, rendered); err != nil {
+	if err := waiter.provisionAndWaitUntilReady(ctx, clusterConfig); err != nil {
 		return "", err
 	}
 	switch {
@@ -115,21 +116,22 @@ func (m Manager) ensureCluster(ctx context.Context, spec *state.Spec, layout pla
 	return "already running; checked", nil
 }
 
-// ensurePlaces starts the stopped hosts concurrently and returns their names.
-func (m Manager) ensurePlaces(ctx context.Context, layout places.Map, cluster kubernetes.Cluster, wanted []places.Place) ([]string, error) {
+// ensureHostsRunning starts the stopped hosts concurrently and returns their names.
+func (m Manager) ensureHostsRunning(ctx context.Context, layout places.Layout, cluster kubernetes.Cluster,
+	wanted []places.Host) ([]string, error) {
 	var mu sync.Mutex
 	var started []string
 	var all *multierror.Error
 	var group sync.WaitGroup
-	for _, place := range wanted {
+	for _, host := range wanted {
 		group.Go(func() {
-			did, err := m.ensurePlace(ctx, layout, place, cluster.Describe)
+			wasStarted, err := m.ensureHostRunning(ctx, layout, host, cluster.ConfigureHost)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				all = multierror.Append(all, fmt.Errorf("%s %s: %w; its log is %s", place.Kind, place.Name, err, m.initLog(place.Name)))
-			} else if did {
-				started = append(started, place.Name)
+				all = multierror.Append(all, fmt.Errorf("%s %s: %w; its log is %s", host.Kind, host.Name, err, m.initLogPath(host.Name)))
+			} else if wasStarted {
+				started = append(started, host.Name)
 			}
 		})
 	}
@@ -140,21 +142,21 @@ func (m Manager) ensurePlaces(ctx context.Context, layout places.Map, cluster ku
 // WriteKubeconfig writes one kubeconfig with admin credentials for all clusters.
 func (m Manager) WriteKubeconfig(spec *state.Spec) error {
 	return clusters.MergeKubeconfigs(m.Dir, spec, func(cluster string) (*clientcmdapi.Config, error) {
-		return m.adminConfig(spec, cluster)
+		return m.adminKubeconfig(spec, cluster)
 	})
 }
 
-func (m Manager) adminConfig(spec *state.Spec, cluster string) (*clientcmdapi.Config, error) {
-	layout, err := places.Of(spec)
+func (m Manager) adminKubeconfig(spec *state.Spec, cluster string) (*clientcmdapi.Config, error) {
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		return nil, err
 	}
-	server := m.cluster(spec, layout, indexOf(spec, cluster)).Server()
-	return credentials.Kubeconfig(m.Dir.Credentials(cluster), kubernetes.AdminFile, cluster, server)
+	server := m.clusterConfig(spec, layout, clusterIndex(spec, cluster)).APIServerURL()
+	return credentials.BuildKubeconfig(m.Dir.CredentialsDir(cluster), kubernetes.AdminCertName, cluster, server)
 }
 
-// indexOf returns the cluster's index in the address plan, or -1.
-func indexOf(spec *state.Spec, name string) int {
+// clusterIndex returns the cluster's index in the address plan, or -1.
+func clusterIndex(spec *state.Spec, name string) int {
 	for i, cluster := range spec.Clusters {
 		if cluster.Name == name {
 			return i
@@ -163,10 +165,10 @@ func indexOf(spec *state.Spec, name string) int {
 	return -1
 }
 
-func (m Manager) initLog(place string) string {
-	return filepath.Join(m.Dir.Place(place), "logs", "init.log")
+func (m Manager) initLogPath(host string) string {
+	return filepath.Join(m.Dir.HostDir(host), "logs", "init.log")
 }
 
-func (m Manager) log(place, component string) string {
-	return filepath.Join(m.Dir.Place(place), "logs", component+".log")
+func (m Manager) componentLogPath(host, component string) string {
+	return filepath.Join(m.Dir.HostDir(host), "logs", component+".log")
 }

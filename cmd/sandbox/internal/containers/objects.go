@@ -26,7 +26,7 @@ import (
 
 const fieldManager = "quorate-sandbox"
 
-func decode(documents []byte) ([]*unstructured.Unstructured, error) {
+func decodeYAMLObjects(documents []byte) ([]*unstructured.Unstructured, error) {
 	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(documents), 4096)
 	var objects []*unstructured.Unstructured
 	for {
@@ -44,10 +44,10 @@ func decode(documents []byte) ([]*unstructured.Unstructured, error) {
 	}
 }
 
-// create leaves an existing object unchanged, because it may have been edited deliberately. It gets the object first, because creating an
-// existing Service fails on its fixed cluster IP, not with AlreadyExists.
-func create(ctx context.Context, client rest.Interface, object *unstructured.Unstructured) error {
-	err := client.Get().AbsPath(collection(object), object.GetName()).Do(ctx).Error()
+// createIfAbsent leaves an existing object unchanged, because it may have been edited deliberately. It gets the object first, because
+// creating an existing Service fails on its fixed cluster IP, not with AlreadyExists.
+func createIfAbsent(ctx context.Context, client rest.Interface, object *unstructured.Unstructured) error {
+	err := client.Get().AbsPath(resourceCollectionPath(object), object.GetName()).Do(ctx).Error()
 	if err == nil {
 		return nil
 	}
@@ -58,7 +58,7 @@ func create(ctx context.Context, client rest.Interface, object *unstructured.Uns
 	if err != nil {
 		return fmt.Errorf("encode %s %s: %w", object.GetKind(), object.GetName(), err)
 	}
-	err = client.Post().AbsPath(collection(object)).Param("fieldManager", fieldManager).
+	err = client.Post().AbsPath(resourceCollectionPath(object)).Param("fieldManager", fieldManager).
 		SetHeader("Content-Type", "application/json").Body(body).Do(ctx).Error()
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("create %s %s: %w", object.GetKind(), object.GetName(), err)
@@ -66,29 +66,29 @@ func create(ctx context.Context, client rest.Interface, object *unstructured.Uns
 	return nil
 }
 
-// setPodNetworks patches the Nodes that their kubelet registered before `up` could create them.
-func setPodNetworks(ctx context.Context, client kubernetes.Interface, plan addresses.Plan, nodes []places.Place) error {
-	for _, place := range nodes {
-		node, err := client.CoreV1().Nodes().Get(ctx, place.Name, metav1.GetOptions{})
+// setMissingPodCIDRs patches the Nodes that their kubelet registered before `up` could create them.
+func setMissingPodCIDRs(ctx context.Context, client kubernetes.Interface, plan addresses.Plan, nodes []places.Host) error {
+	for _, host := range nodes {
+		node, err := client.CoreV1().Nodes().Get(ctx, host.Name, metav1.GetOptions{})
 		if err == nil && node.Spec.PodCIDR == "" {
 			var patch []byte
-			patch, err = json.Marshal(map[string]any{"spec": map[string]any{"podCIDR": place.Pods, "podCIDRs": plan.Networks(place.Pods)}})
+			patch, err = json.Marshal(map[string]any{"spec": map[string]any{"podCIDR": host.Pods, "podCIDRs": plan.Networks(host.Pods)}})
 			if err != nil {
-				return fmt.Errorf("encode the pod CIDR of node %s: %w", place.Name, err)
+				return fmt.Errorf("encode the pod CIDR of node %s: %w", host.Name, err)
 			}
-			_, err = client.CoreV1().Nodes().Patch(ctx, place.Name, types.StrategicMergePatchType, patch,
+			_, err = client.CoreV1().Nodes().Patch(ctx, host.Name, types.StrategicMergePatchType, patch,
 				metav1.PatchOptions{FieldManager: fieldManager})
 		}
 		if err != nil {
-			return fmt.Errorf("set the pod CIDR of node %s: %w", place.Name, err)
+			return fmt.Errorf("set the pod CIDR of node %s: %w", host.Name, err)
 		}
 	}
 	return nil
 }
 
-// collection returns the API path to which the object is posted
+// resourceCollectionPath returns the API path to which the object is posted
 // (https://kubernetes.io/docs/reference/using-api/api-concepts/#resource-uris).
-func collection(object *unstructured.Unstructured) string {
+func resourceCollectionPath(object *unstructured.Unstructured) string {
 	plural, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
 	base := path.Join("/apis", plural.Group, plural.Version)
 	if plural.Group == "" {

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func TestObjectsHaveTheirPaths(t *testing.T) {
-	objects, err := decode([]byte(`
+func TestResourceCollectionPath(t *testing.T) {
+	objects, err := decodeYAMLObjects([]byte(`
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: a, namespace: kube-system}
@@ -31,18 +31,18 @@ metadata: {name: c, namespace: kube-system}
 		"/api/v1/namespaces/kube-system/configmaps", "/apis/storage.k8s.io/v1/storageclasses",
 		"/apis/apps/v1/namespaces/kube-system/deployments",
 	} {
-		if got := collection(objects[i]); got != want {
+		if got := resourceCollectionPath(objects[i]); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
-	if _, err := decode([]byte("a: [")); err == nil {
+	if _, err := decodeYAMLObjects([]byte("a: [")); err == nil {
 		t.Error("expected an error for invalid YAML")
 	}
 }
 
-func TestDownOfWhatIsNotThere(t *testing.T) {
+func TestDownSucceedsWithoutSandbox(t *testing.T) {
 	root := t.TempDir()
-	dir, err := state.Paths{Cache: root, Sandboxes: root}.Sandbox("s")
+	dir, err := state.Paths{Cache: root, Sandboxes: root}.SandboxDir("s")
 	if err != nil {
 		t.Fatal(err)
 	}

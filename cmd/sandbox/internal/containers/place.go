@@ -22,90 +22,90 @@ import (
 )
 
 const (
-	startPoll = 10 * time.Millisecond
-	startWait = 30 * time.Second
+	hostStartPollInterval = 10 * time.Millisecond
+	hostStartTimeout      = 30 * time.Second
 )
 
-// descriptionFile returns the file that is passed to a host's init process. The path also identifies that process.
-func (m Manager) descriptionFile(place string) string {
-	return filepath.Join(m.Dir.Place(place), "place.json")
+// hostConfigPath returns the file that is passed to a host's init process. The path also identifies that process.
+func (m Manager) hostConfigPath(host string) string {
+	return filepath.Join(m.Dir.HostDir(host), "place.json")
 }
 
-// inits returns one process for a running host. After a crash, it may return several, or partly started ones.
-func (m Manager) inits(place string) ([]processes.Process, error) {
-	all, err := namespaces.Inits(m.Dir.Path)
+// findInitProcesses returns one process for a running host. After a crash, it may return several, or partly started ones.
+func (m Manager) findInitProcesses(host string) ([]processes.Process, error) {
+	all, err := namespaces.FindInitProcesses(m.Dir.Path)
 	if err != nil {
 		return nil, err
 	}
 	var found []processes.Process
 	for _, process := range all {
-		if namespaces.Description(process) == m.descriptionFile(place) {
+		if namespaces.InitConfigPath(process) == m.hostConfigPath(host) {
 			found = append(found, process)
 		}
 	}
 	return found, nil
 }
 
-// running returns the host's init process, or false if the host is not running or never finished starting.
-func (m Manager) running(place string) (processes.Process, bool, error) {
-	inits, err := m.inits(place)
-	if err != nil || len(inits) != 1 || !fileExists(filepath.Join(m.Dir.Place(place), "started")) {
+// runningInitProcess returns the host's init process, or false if the host is not running or never finished starting.
+func (m Manager) runningInitProcess(host string) (processes.Process, bool, error) {
+	inits, err := m.findInitProcesses(host)
+	if err != nil || len(inits) != 1 || !fileExists(filepath.Join(m.Dir.HostDir(host), "started")) {
 		return processes.Process{}, false, err
 	}
 	return inits[0], true, nil
 }
 
-// ensurePlace reports whether it had to start the host.
-func (m Manager) ensurePlace(
-	ctx context.Context, layout places.Map, place places.Place, describe func(places.Place) (nodes.Description, error),
+// ensureHostRunning reports whether it had to start the host.
+func (m Manager) ensureHostRunning(
+	ctx context.Context, layout places.Layout, host places.Host, buildConfig func(places.Host) (nodes.HostConfig, error),
 ) (bool, error) {
-	process, runs, err := m.running(place.Name)
+	process, isRunning, err := m.runningInitProcess(host.Name)
 	if err != nil {
 		return false, err
 	}
-	if runs {
-		return false, m.network().Attach(ctx, layout, place, process.PID)
+	if isRunning {
+		return false, m.bridgeNetwork().AttachHost(ctx, layout, host, process.PID)
 	}
-	if err := m.endPlace(ctx, place.Name); err != nil {
+	if err := m.killHost(ctx, host.Name); err != nil {
 		return false, err
 	}
-	description, err := describe(place)
+	hostConfig, err := buildConfig(host)
 	if err != nil {
 		return false, err
 	}
-	if description.Images != nil {
-		if err := removeFile(description.Images.All); err != nil {
+	if hostConfig.Images != nil {
+		if err := removeFileIfExists(hostConfig.Images.DoneFile); err != nil {
 			return false, err
 		}
 	}
-	if place.Kind == places.Node {
-		if err := cgroups.Make(m.cgroup(place.Name)); err != nil {
+	if host.Kind == places.Node {
+		if err := cgroups.Create(m.cgroupPath(host.Name)); err != nil {
 			return false, err
 		}
 	}
-	return true, m.launch(ctx, layout, place, description)
+	return true, m.launchHost(ctx, layout, host, hostConfig)
 }
 
-// launch starts the host's init process, attaches it to the network, and waits until it has started.
-func (m Manager) launch(ctx context.Context, layout places.Map, place places.Place, description nodes.Description) error {
-	file := m.descriptionFile(place.Name)
-	if err := description.Write(file); err != nil {
+// launchHost starts the host's init process, attaches it to the network, and waits until it has started.
+func (m Manager) launchHost(ctx context.Context, layout places.Layout, host places.Host, hostConfig nodes.HostConfig) error {
+	file := m.hostConfigPath(host.Name)
+	if err := hostConfig.WriteFile(file); err != nil {
 		return err
 	}
-	started, err := namespaces.Launch(file, m.initLog(place.Name), []string{"PATH=" + os.Getenv("PATH")})
+	started, err := namespaces.LaunchInit(file, m.initLogPath(host.Name), []string{"PATH=" + os.Getenv("PATH")})
 	if err != nil {
 		return err
 	}
-	if err := m.network().Attach(ctx, layout, place, started.PID); err != nil {
+	if err := m.bridgeNetwork().AttachHost(ctx, layout, host, started.PID); err != nil {
 		return err
 	}
-	if err := started.Proceed(); err != nil {
+	if err := started.SignalProceed(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, startWait, errors.New("timed out after "+startWait.String()))
+	ctx, cancel := context.WithTimeoutCause(ctx, hostStartTimeout, errors.New("timed out after "+hostStartTimeout.String()))
 	defer cancel()
-	err = wait.PollUntilContextCancel(ctx, startPoll, true, func(context.Context) (bool, error) {
-		if fileExists(description.Started) {
+	err = wait.PollUntilContextCancel(ctx, hostStartPollInterval, true, func(context.Context) (bool, error) {
+		if fileExists(hostConfig.StartedFile) {
 			return true, nil
 		}
 		if errors.Is(syscall.Kill(started.PID, 0), syscall.ESRCH) {
@@ -119,22 +119,22 @@ func (m Manager) launch(ctx context.Context, layout places.Map, place places.Pla
 	return nil
 }
 
-// endPlace kills the host's processes and removes its cgroups. It keeps the host's data.
-func (m Manager) endPlace(ctx context.Context, place string) error {
-	inits, err := m.inits(place)
+// killHost kills the host's processes and removes its cgroups. It keeps the host's data.
+func (m Manager) killHost(ctx context.Context, host string) error {
+	inits, err := m.findInitProcesses(host)
 	if err != nil {
 		return err
 	}
-	if err := removeFile(filepath.Join(m.Dir.Place(place), "started")); err != nil {
+	if err := removeFileIfExists(filepath.Join(m.Dir.HostDir(host), "started")); err != nil {
 		return err
 	}
-	if err := namespaces.Kill(ctx, inits...); err != nil {
+	if err := namespaces.KillInitProcesses(ctx, inits...); err != nil {
 		return err
 	}
-	return cgroups.Remove(ctx, m.cgroup(place))
+	return cgroups.Remove(ctx, m.cgroupPath(host))
 }
 
-func removeFile(path string) error {
+func removeFileIfExists(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove %s: %w", path, err)
 	}

@@ -21,78 +21,79 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-const readyPoll = 50 * time.Millisecond
+const readinessPollInterval = 50 * time.Millisecond
 
-const askTimeout = time.Second
+const dnsQueryTimeout = time.Second
 
-// readiness waits until one cluster is ready.
-type readiness struct {
+// readinessWaiter waits until one cluster is ready.
+type readinessWaiter struct {
 	Manager
-	spec    *state.Spec
-	layout  places.Map
-	cluster state.Cluster
-	index   int
-	since   map[string]time.Time // hosts that were just started; earlier heartbeats are ignored
+	spec          *state.Spec
+	layout        places.Layout
+	cluster       state.Cluster
+	index         int
+	hostStartedAt map[string]time.Time // hosts that were just started; earlier heartbeats are ignored
 }
 
-// missing is a failed readiness check, with the log in which to look for the cause.
-type missing struct{ what, log string }
+// unmetCondition is a failed readiness check, with the log in which to look for the cause.
+type unmetCondition struct{ description, logPath string }
 
-// serveAndSettle waits for the API server, creates the initial objects, and waits until pods can run and DNS works.
-func (r readiness) serveAndSettle(ctx context.Context, rendered kubernetes.Cluster) error {
-	config, err := r.adminConfig(r.spec, r.cluster.Name)
+// provisionAndWaitUntilReady waits for the API server, creates the initial objects, and waits until pods can run and DNS works.
+func (r readinessWaiter) provisionAndWaitUntilReady(ctx context.Context, clusterConfig kubernetes.Cluster) error {
+	config, err := r.adminKubeconfig(r.spec, r.cluster.Name)
 	if err != nil {
 		return err
 	}
-	connection, err := clusters.NewClient(r.cluster.Name, *config)
+	clientset, err := clusters.NewClient(r.cluster.Name, *config)
 	if err != nil {
 		return err
 	}
-	if err := clusters.WaitServing(ctx, connection, r.cluster.Name); err != nil {
-		return fmt.Errorf("%w; its log is %s", err, r.log(r.cluster.Name, "kube-apiserver"))
+	if err := clusters.WaitForAPIServer(ctx, clientset, r.cluster.Name); err != nil {
+		return fmt.Errorf("%w; its log is %s", err, r.componentLogPath(r.cluster.Name, "kube-apiserver"))
 	}
-	if err := r.provision(ctx, connection, rendered); err != nil {
+	if err := r.createInitialObjects(ctx, clientset, clusterConfig); err != nil {
 		return err
 	}
-	return r.settle(ctx, connection)
+	return r.pollReadinessChecks(ctx, clientset)
 }
 
-// provision retries failures, because the built-in objects that they depend on may not exist yet.
-func (r readiness) provision(ctx context.Context, connection client.Interface, rendered kubernetes.Cluster) error {
-	documents, err := rendered.Objects()
+// createInitialObjects retries failures, because the built-in objects that they depend on may not exist yet.
+func (r readinessWaiter) createInitialObjects(ctx context.Context, clientset client.Interface, clusterConfig kubernetes.Cluster) error {
+	documents, err := clusterConfig.RenderBootstrapManifests()
 	if err != nil {
 		return err
 	}
-	objects, err := decode(documents)
+	objects, err := decodeYAMLObjects(documents)
 	if err != nil {
 		return err
 	}
-	var last error
-	err = wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
+	var lastErr error
+	err = wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
 		for len(objects) > 0 {
-			if last = create(ctx, connection.Discovery().RESTClient(), objects[0]); last != nil {
+			if lastErr = createIfAbsent(ctx, clientset.Discovery().RESTClient(), objects[0]); lastErr != nil {
 				return false, nil
 			}
 			objects = objects[1:]
 		}
-		last = setPodNetworks(ctx, connection, r.layout.Plan, r.nodePlaces())
-		return last == nil, nil
+		lastErr = setMissingPodCIDRs(ctx, clientset, r.layout.Plan, r.nodeHosts())
+		return lastErr == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("create the initial objects of cluster %s: %w; see %s", r.cluster.Name, errors.Join(context.Cause(ctx), last),
-			r.log(r.cluster.Name, "kube-apiserver"))
+		return fmt.Errorf("create the initial objects of cluster %s: %w; see %s", r.cluster.Name, errors.Join(context.Cause(ctx), lastErr),
+			r.componentLogPath(r.cluster.Name, "kube-apiserver"))
 	}
 	return nil
 }
 
-func (r readiness) settle(ctx context.Context, connection client.Interface) error {
-	last := missing{"a response from the API server", r.log(r.cluster.Name, "kube-apiserver")}
-	checks := []func(context.Context, client.Interface) (missing, bool){r.nodes, r.images, r.account, r.dns}
-	err := wait.PollUntilContextCancel(ctx, readyPoll, true, func(ctx context.Context) (bool, error) {
+func (r readinessWaiter) pollReadinessChecks(ctx context.Context, clientset client.Interface) error {
+	last := unmetCondition{"a response from the API server", r.componentLogPath(r.cluster.Name, "kube-apiserver")}
+	checks := []func(context.Context, client.Interface) (unmetCondition, bool){r.checkNodesReady, r.checkImagesImported,
+		r.checkDefaultServiceAccount, r.checkClusterDNS}
+	err := wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
 		for len(checks) > 0 {
-			lacks, done := checks[0](ctx, connection)
+			unmet, done := checks[0](ctx, clientset)
 			if !done {
-				last = lacks
+				last = unmet
 				return false, nil
 			}
 			checks = checks[1:]
@@ -100,33 +101,34 @@ func (r readiness) settle(ctx context.Context, connection client.Interface) erro
 		return true, nil
 	})
 	if err != nil {
-		return fmt.Errorf("cluster %s is not ready: still waiting for %s: %w; see %s", r.cluster.Name, last.what, context.Cause(ctx),
-			last.log)
+		return fmt.Errorf("cluster %s is not ready: still waiting for %s: %w; see %s", r.cluster.Name, last.description, context.Cause(ctx),
+			last.logPath)
 	}
 	return nil
 }
 
-// nodePlaces returns the cluster's nodes. There is always at least one.
-func (r readiness) nodePlaces() []places.Place {
-	return slices.DeleteFunc(r.layout.Of(r.cluster.Name), func(place places.Place) bool { return place.Kind != places.Node })
+// nodeHosts returns the cluster's nodes. There is always at least one.
+func (r readinessWaiter) nodeHosts() []places.Host {
+	return slices.DeleteFunc(r.layout.HostsOnPartitionSide(r.cluster.Name), func(host places.Host) bool { return host.Kind != places.Node })
 }
 
-// nodes requires every node to be Ready, with a heartbeat since its last start.
-func (r readiness) nodes(ctx context.Context, connection client.Interface) (missing, bool) {
-	listed, err := connection.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+// checkNodesReady requires every node to be Ready, with a heartbeat since its last start.
+func (r readinessWaiter) checkNodesReady(ctx context.Context, clientset client.Interface) (unmetCondition, bool) {
+	listed, err := clientset.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return missing{fmt.Sprintf("the node list (%v)", err), r.log(r.cluster.Name, "kube-apiserver")}, false
+		return unmetCondition{fmt.Sprintf("the node list (%v)", err), r.componentLogPath(r.cluster.Name, "kube-apiserver")}, false
 	}
-	for _, place := range r.nodePlaces() {
-		at := slices.IndexFunc(listed.Items, func(node corev1.Node) bool { return node.Name == place.Name })
-		if at < 0 || !clusters.Usable(&listed.Items[at]) || heartbeat(&listed.Items[at]).Before(r.since[place.Name].Truncate(time.Second)) {
-			return missing{"node " + place.Name + " to be Ready", r.log(place.Name, "kubelet")}, false
+	for _, host := range r.nodeHosts() {
+		at := slices.IndexFunc(listed.Items, func(node corev1.Node) bool { return node.Name == host.Name })
+		if at < 0 || !clusters.IsNodeReady(&listed.Items[at]) ||
+			lastHeartbeatTime(&listed.Items[at]).Before(r.hostStartedAt[host.Name].Truncate(time.Second)) {
+			return unmetCondition{"node " + host.Name + " to be Ready", r.componentLogPath(host.Name, "kubelet")}, false
 		}
 	}
-	return missing{}, true
+	return unmetCondition{}, true
 }
 
-func heartbeat(node *corev1.Node) time.Time {
+func lastHeartbeatTime(node *corev1.Node) time.Time {
 	for _, condition := range node.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
 			return condition.LastHeartbeatTime.Time
@@ -135,54 +137,55 @@ func heartbeat(node *corev1.Node) time.Time {
 	return time.Time{}
 }
 
-// images requires all images on every node, because pods use imagePullPolicy Never.
-func (r readiness) images(context.Context, client.Interface) (missing, bool) {
-	for _, place := range r.nodePlaces() {
-		if !fileExists(r.imported(place.Name)) {
-			return missing{"images to be imported on node " + place.Name, r.log(place.Name, "images")}, false
+// checkImagesImported requires all images on every node, because pods use imagePullPolicy Never.
+func (r readinessWaiter) checkImagesImported(context.Context, client.Interface) (unmetCondition, bool) {
+	for _, host := range r.nodeHosts() {
+		if !fileExists(r.imagesImportedMarkerPath(host.Name)) {
+			return unmetCondition{"images to be imported on node " + host.Name, r.componentLogPath(host.Name, "images")}, false
 		}
 	}
-	return missing{}, true
+	return unmetCondition{}, true
 }
 
-// account checks that pods can be admitted to the default namespace.
-func (r readiness) account(ctx context.Context, connection client.Interface) (missing, bool) {
-	_, err := connection.CoreV1().ServiceAccounts(metav1.NamespaceDefault).Get(ctx, "default", metav1.GetOptions{})
-	return missing{"the default service account", r.log(r.cluster.Name, "kube-controller-manager")}, err == nil
+// checkDefaultServiceAccount checks that pods can be admitted to the default namespace.
+func (r readinessWaiter) checkDefaultServiceAccount(ctx context.Context, clientset client.Interface) (unmetCondition, bool) {
+	_, err := clientset.CoreV1().ServiceAccounts(metav1.NamespaceDefault).Get(ctx, "default", metav1.GetOptions{})
+	return unmetCondition{"the default service account", r.componentLogPath(r.cluster.Name, "kube-controller-manager")}, err == nil
 }
 
-// dns resolves the API server's name. CoreDNS reaches the API server through a Service IP, so success also shows that Service IPs work.
-func (r readiness) dns(ctx context.Context, connection client.Interface) (missing, bool) {
-	lacks := missing{"the cluster DNS to respond", r.log(r.nodePlaces()[0].Name, "kubelet")}
-	pods, err := connection.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=kube-dns"})
+// checkClusterDNS resolves the API server's name. CoreDNS reaches the API server through a Service IP, so success also shows that Service
+// IPs work.
+func (r readinessWaiter) checkClusterDNS(ctx context.Context, clientset client.Interface) (unmetCondition, bool) {
+	unmet := unmetCondition{"the cluster DNS to respond", r.componentLogPath(r.nodeHosts()[0].Name, "kubelet")}
+	pods, err := clientset.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=kube-dns"})
 	if err != nil {
-		return lacks, false
+		return unmet, false
 	}
 	for i := range pods.Items {
-		if isReady(&pods.Items[i]) && r.answers(ctx, pods.Items[i].Status.PodIP) {
-			return missing{}, true
+		if isPodReady(&pods.Items[i]) && r.canResolveAPIService(ctx, pods.Items[i].Status.PodIP) {
+			return unmetCondition{}, true
 		}
 	}
-	return lacks, false
+	return unmet, false
 }
 
-func isReady(pod *corev1.Pod) bool {
+func isPodReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(condition corev1.PodCondition) bool {
 		return condition.Type == corev1.PodReady && condition.Status == corev1.ConditionTrue
 	})
 }
 
-// answers queries the DNS server at address.
-func (r readiness) answers(ctx context.Context, address string) bool {
+// canResolveAPIService queries the DNS server at address.
+func (r readinessWaiter) canResolveAPIService(ctx context.Context, address string) bool {
 	if address == "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dnsQueryTimeout)
 	defer cancel()
 	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		var dialer net.Dialer
 		return dialer.DialContext(ctx, network, net.JoinHostPort(address, "53"))
 	}}
 	found, err := resolver.LookupHost(ctx, "kubernetes.default.svc.cluster.local.")
-	return err == nil && slices.Contains(found, r.layout.Plan.APIService(r.index).String())
+	return err == nil && slices.Contains(found, r.layout.Plan.APIServiceIP(r.index).String())
 }

@@ -21,11 +21,11 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// validity exceeds the lifetime of any sandbox.
-const validity = 10 * 365 * 24 * time.Hour
+// certificateValidity exceeds the lifetime of any sandbox.
+const certificateValidity = 10 * 365 * 24 * time.Hour
 
-// authority signs the certificates of one cluster.
-type authority struct {
+// certificateAuthority signs the certificates of one cluster.
+type certificateAuthority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 	now         time.Time
@@ -33,22 +33,22 @@ type authority struct {
 
 // Subject describes the identity and the subject alternative names of one certificate.
 type Subject struct {
-	File      string // base name of <File>.crt and <File>.key
-	User      string
-	Group     string // a Kubernetes group, such as system:masters
-	Names     []string
-	Addresses []netip.Addr // if set, the certificate is for a server instead of a client
+	File        string // base name of <File>.crt and <File>.key
+	User        string
+	Group       string // a Kubernetes group, such as system:masters
+	DNSNames    []string
+	IPAddresses []netip.Addr // if set, the certificate is for a server instead of a client
 }
 
-// newAuthority generates a CA and writes it to dir.
-func newAuthority(dir, name string, now time.Time) (*authority, error) {
+// newCertificateAuthority generates a CA and writes it to dir.
+func newCertificateAuthority(dir, name string, now time.Time) (*certificateAuthority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("generate the CA key: %w", err)
 	}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(validity),
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certificateValidity),
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, BasicConstraintsValid: true, IsCA: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
@@ -59,11 +59,11 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse the CA certificate: %w", err)
 	}
-	return &authority{certificate, key, now}, writePair(dir, "ca", der, key)
+	return &certificateAuthority{certificate, key, now}, writeKeyPair(dir, "ca", der, key)
 }
 
-// issue writes a new certificate and its key to dir.
-func (a *authority) issue(dir string, subject Subject) error {
+// issueCertificate writes a new certificate and its key to dir.
+func (a *certificateAuthority) issueCertificate(dir string, subject Subject) error {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
 	if err != nil {
 		return fmt.Errorf("generate a serial number for certificate %s: %w", subject.File, err)
@@ -73,28 +73,28 @@ func (a *authority) issue(dir string, subject Subject) error {
 		return fmt.Errorf("generate key %s: %w", subject.File, err)
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: subject.User}, DNSNames: subject.Names,
-		NotBefore: a.now.Add(-time.Hour), NotAfter: a.now.Add(validity), KeyUsage: x509.KeyUsageDigitalSignature,
+		SerialNumber: serial, Subject: pkix.Name{CommonName: subject.User}, DNSNames: subject.DNSNames,
+		NotBefore: a.now.Add(-time.Hour), NotAfter: a.now.Add(certificateValidity), KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	if subject.Group != "" {
 		template.Subject.Organization = []string{subject.Group}
 	}
-	if len(subject.Addresses) > 0 {
+	if len(subject.IPAddresses) > 0 {
 		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	}
-	for _, address := range subject.Addresses {
+	for _, address := range subject.IPAddresses {
 		template.IPAddresses = append(template.IPAddresses, net.IP(address.AsSlice()))
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, &key.PublicKey, a.key)
 	if err != nil {
 		return fmt.Errorf("sign the certificate %s: %w", subject.File, err)
 	}
-	return writePair(dir, subject.File, der, key)
+	return writeKeyPair(dir, subject.File, der, key)
 }
 
-// writePair writes a certificate and its key, readable only by their owner.
-func writePair(dir, name string, der []byte, key *ecdsa.PrivateKey) error {
+// writeKeyPair writes a certificate and its key, readable only by their owner.
+func writeKeyPair(dir, name string, der []byte, key *ecdsa.PrivateKey) error {
 	encoded, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
 		return fmt.Errorf("encode the key %s: %w", name, err)
@@ -106,7 +106,7 @@ func writePair(dir, name string, der []byte, key *ecdsa.PrivateKey) error {
 }
 
 func writePEM(path, kind string, data []byte) error {
-	return state.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
+	return state.WriteFileAtomic(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
 }
 
 // writeServiceAccountKeys generates the key pair that signs and verifies ServiceAccount tokens.
@@ -139,12 +139,12 @@ func Ensure(dir, name string, subjects []Subject, now time.Time) error {
 	if err := os.RemoveAll(temp); err != nil {
 		return fmt.Errorf("remove incomplete credentials: %w", err)
 	}
-	signer, err := newAuthority(temp, name, now)
+	signer, err := newCertificateAuthority(temp, name, now)
 	if err != nil {
 		return err
 	}
 	for _, subject := range subjects {
-		if err := signer.issue(temp, subject); err != nil {
+		if err := signer.issueCertificate(temp, subject); err != nil {
 			return err
 		}
 	}

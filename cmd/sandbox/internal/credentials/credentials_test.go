@@ -12,12 +12,12 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-func made(t *testing.T) string {
+func createTestCredentials(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "a")
 	subjects := []Subject{
 		{File: "admin", User: "sandbox-admin", Group: "system:masters"},
-		{File: "server", User: "server", Names: []string{"kubernetes"}, Addresses: []netip.Addr{netip.MustParseAddr("198.18.0.16")}},
+		{File: "server", User: "server", DNSNames: []string{"kubernetes"}, IPAddresses: []netip.Addr{netip.MustParseAddr("198.18.0.16")}},
 	}
 	if err := Ensure(dir, "a", subjects, time.Now()); err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func made(t *testing.T) string {
 	return dir
 }
 
-func certificate(t *testing.T, dir, name string) *x509.Certificate {
+func mustLoadCertificate(t *testing.T, dir, name string) *x509.Certificate {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"))
 	if err != nil {
@@ -37,11 +37,11 @@ func certificate(t *testing.T, dir, name string) *x509.Certificate {
 	return pair.Leaf
 }
 
-func TestCertificatesSayWhoTheyAre(t *testing.T) {
-	dir := made(t)
+func TestCertificateSubjectsAndKeyUsages(t *testing.T) {
+	dir := createTestCredentials(t)
 	roots := x509.NewCertPool()
-	roots.AddCert(certificate(t, dir, "ca"))
-	admin := certificate(t, dir, "admin")
+	roots.AddCert(mustLoadCertificate(t, dir, "ca"))
+	admin := mustLoadCertificate(t, dir, "admin")
 	if _, err := admin.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
 		t.Error(err)
 	}
@@ -49,7 +49,7 @@ func TestCertificatesSayWhoTheyAre(t *testing.T) {
 		admin.Subject.Organization[0] != "system:masters" {
 		t.Errorf("the administrator is %s", admin.Subject)
 	}
-	server := certificate(t, dir, "server")
+	server := mustLoadCertificate(t, dir, "server")
 	for _, name := range []string{"kubernetes", "198.18.0.16"} {
 		if _, err := server.Verify(x509.VerifyOptions{Roots: roots, DNSName: name}); err != nil {
 			t.Errorf("the server as %s: %v", name, err)
@@ -60,8 +60,8 @@ func TestCertificatesSayWhoTheyAre(t *testing.T) {
 	}
 }
 
-func TestCredentialsAreTheirOwnersAlone(t *testing.T) {
-	dir := made(t)
+func TestCredentialsAreReadableOnlyByOwner(t *testing.T) {
+	dir := createTestCredentials(t)
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) != 8 {
 		t.Fatalf("%d files, %v", len(entries), err)
@@ -74,7 +74,7 @@ func TestCredentialsAreTheirOwnersAlone(t *testing.T) {
 }
 
 func TestKubeconfigIsSelfContained(t *testing.T) {
-	dir := made(t)
+	dir := createTestCredentials(t)
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := WriteKubeconfig(file, dir, "admin", "use1", "https://198.18.0.16:6443"); err != nil {
 		t.Fatal(err)
@@ -84,7 +84,7 @@ func TestKubeconfigIsSelfContained(t *testing.T) {
 		len(config.KeyData) == 0 {
 		t.Errorf("%+v, %v", config, err)
 	}
-	if _, err := Kubeconfig(dir, "nobody", "use1", ""); err == nil {
+	if _, err := BuildKubeconfig(dir, "nobody", "use1", ""); err == nil {
 		t.Error("expected an error for missing credentials")
 	}
 }

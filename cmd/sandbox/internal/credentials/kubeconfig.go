@@ -11,9 +11,9 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Kubeconfig returns a self-contained kubeconfig with one context, named after the cluster. file is the base name of the client
+// BuildKubeconfig returns a self-contained kubeconfig with one context, named after the cluster. file is the base name of the client
 // certificate in dir, and server is https://host:port.
-func Kubeconfig(dir, file, cluster, server string) (*clientcmdapi.Config, error) {
+func BuildKubeconfig(dir, file, cluster, server string) (*clientcmdapi.Config, error) {
 	var data [3][]byte
 	for i, name := range []string{"ca.crt", file + ".crt", file + ".key"} {
 		content, err := os.ReadFile(filepath.Join(dir, name))
@@ -32,7 +32,7 @@ func Kubeconfig(dir, file, cluster, server string) (*clientcmdapi.Config, error)
 
 // WriteKubeconfig writes the result of BuildKubeconfig to path.
 func WriteKubeconfig(path, dir, file, cluster, server string) error {
-	config, err := Kubeconfig(dir, file, cluster, server)
+	config, err := BuildKubeconfig(dir, file, cluster, server)
 	if err != nil {
 		return err
 	}
@@ -40,5 +40,5 @@ func WriteKubeconfig(path, dir, file, cluster, server string) error {
 	if err != nil {
 		return fmt.Errorf("encode the kubeconfig %s: %w", path, err)
 	}
-	return state.WriteFile(path, data)
+	return state.WriteFileAtomic(path, data)
 }

@@ -13,14 +13,14 @@ import (
 // defaultPort is CockroachDB's port for SQL and inter-node traffic.
 const defaultPort = "26257"
 
-// Invocation is a container's parsed `cockroach start` command.
-type Invocation struct {
+// StartCommand is a container's parsed `cockroach start` command.
+type StartCommand struct {
 	Container  string
 	Host       string   // advertised host
 	Port       string   // advertised port
 	Seeds      []string // host names of --join, without ports
 	Locality   string
-	StoreClaim string // name of the data PVC; empty if there is none
+	StorePVC   string // name of the data PVC; empty if there is none
 	Build      string // the image's tag
 	SingleNode bool
 	CertsDir   string // empty if the node runs without TLS
@@ -29,31 +29,31 @@ type Invocation struct {
 	LocalityFile string
 }
 
-// FindInvocation finds the container that starts CockroachDB: `cockroach start …`, directly or in a shell script, or `start … --join …`
+// FindStartCommand finds the container that starts CockroachDB: `cockroach start …`, directly or in a shell script, or `start … --join …`
 // for an image whose entry point is cockroach. It expands variables as the kubelet does, and uses podIP and hostIP for status fieldRefs.
-func FindInvocation(pod *corev1.Pod, podIP, hostIP string) (Invocation, bool) {
+func FindStartCommand(pod *corev1.Pod, podIP, hostIP string) (StartCommand, bool) {
 	for i := range pod.Spec.Containers {
 		container := &pod.Spec.Containers[i]
-		words := commandLine(pod, container, podIP, hostIP)
-		start := findStart(words)
+		words := expandCommandLine(pod, container, podIP, hostIP)
+		start := startSubcommandIndex(words)
 		if start < 0 {
 			continue
 		}
-		invocation := Invocation{
-			Container: container.Name, Host: fqdn(pod), Port: defaultPort, Build: imageTag(container.Image),
+		command := StartCommand{
+			Container: container.Name, Host: podFQDN(pod), Port: defaultPort, Build: imageTag(container.Image),
 			SingleNode: words[start] == "start-single-node",
 		}
-		store := invocation.readFlags(words[start+1:])
-		invocation.StoreClaim = storeClaim(pod, container, store)
-		return invocation, true
+		store := command.parseFlags(words[start+1:])
+		command.StorePVC = findStorePVC(pod, container, store)
+		return command, true
 	}
-	return Invocation{}, false
+	return StartCommand{}, false
 }
 
-// commandLine returns the container's command and arguments with variables expanded. For a shell script, it returns the command in the
-// script that starts the database.
-func commandLine(pod *corev1.Pod, container *corev1.Container, podIP, hostIP string) []string {
-	env := environment(pod, container, podIP, hostIP)
+// expandCommandLine returns the container's command and arguments with variables expanded. For a shell script, it returns the command in
+// the script that starts the database.
+func expandCommandLine(pod *corev1.Pod, container *corev1.Container, podIP, hostIP string) []string {
+	env := resolveContainerEnv(pod, container, podIP, hostIP)
 	mapping := expansion.MappingFuncFor(env)
 	var words []string
 	for _, word := range append(append([]string{}, container.Command...), container.Args...) {
@@ -62,7 +62,7 @@ func commandLine(pod *corev1.Pod, container *corev1.Container, podIP, hostIP str
 	if len(words) == 0 || !isShell(words[0]) {
 		return words
 	}
-	return startInScript(words[len(words)-1], pod, env)
+	return findStartInShellScript(words[len(words)-1], pod, env)
 }
 
 func isShell(command string) bool {
@@ -73,21 +73,21 @@ func isShell(command string) bool {
 	return false
 }
 
-// environment resolves the variables in order, as the kubelet does, so each can refer only to earlier ones.
-func environment(pod *corev1.Pod, container *corev1.Container, podIP, hostIP string) map[string]string {
+// resolveContainerEnv resolves the variables in order, as the kubelet does, so each can refer only to earlier ones.
+func resolveContainerEnv(pod *corev1.Pod, container *corev1.Container, podIP, hostIP string) map[string]string {
 	env := map[string]string{}
 	for _, variable := range container.Env {
 		value := expansion.Expand(variable.Value, expansion.MappingFuncFor(env))
 		if variable.ValueFrom != nil && variable.ValueFrom.FieldRef != nil {
-			value = fieldValue(pod, variable.ValueFrom.FieldRef.FieldPath, podIP, hostIP)
+			value = resolveFieldRef(pod, variable.ValueFrom.FieldRef.FieldPath, podIP, hostIP)
 		}
 		env[variable.Name] = value
 	}
 	return env
 }
 
-// fieldValue returns "" for a missing label.
-func fieldValue(pod *corev1.Pod, field, podIP, hostIP string) string {
+// resolveFieldRef returns "" for a missing label.
+func resolveFieldRef(pod *corev1.Pod, field, podIP, hostIP string) string {
 	switch field {
 	case "status.podIP", "status.podIPs":
 		return podIP
@@ -105,23 +105,23 @@ func fieldValue(pod *corev1.Pod, field, podIP, hostIP string) string {
 	return value
 }
 
-// findStart returns the index of start or start-single-node in words, or -1.
-func findStart(words []string) int {
-	joins := false
+// startSubcommandIndex returns the index of start or start-single-node in words, or -1.
+func startSubcommandIndex(words []string) int {
+	hasJoinFlag := false
 	for i, word := range words {
-		joins = joins || word == "--join" || strings.HasPrefix(word, "--join=")
+		hasJoinFlag = hasJoinFlag || word == "--join" || strings.HasPrefix(word, "--join=")
 		if i > 0 && path.Base(words[i-1]) == "cockroach" && (word == "start" || word == "start-single-node") {
 			return i
 		}
 	}
-	if joins && words[0] == "start" {
+	if hasJoinFlag && words[0] == "start" {
 		return 0
 	}
 	return -1
 }
 
-// readFlags parses the relevant flags of `cockroach start` and returns the store's path.
-func (v *Invocation) readFlags(words []string) (store string) {
+// parseFlags parses the relevant flags of `cockroach start` and returns the store's path.
+func (v *StartCommand) parseFlags(words []string) (store string) {
 	for i := 0; i < len(words); i++ {
 		name, value, inline := strings.Cut(strings.TrimPrefix(words[i], "--"), "=")
 		if !strings.HasPrefix(words[i], "--") {
@@ -133,7 +133,7 @@ func (v *Invocation) readFlags(words []string) (store string) {
 		}
 		switch name {
 		case "advertise-host", "advertise-addr":
-			v.setAddress(value)
+			v.setAdvertisedAddress(value)
 		case "advertise-port":
 			v.Port = value
 		case "join":
@@ -150,22 +150,22 @@ func (v *Invocation) readFlags(words []string) (store string) {
 		case "cluster-name":
 			v.ClusterName = value
 		case "store":
-			store = storePath(value)
+			store = parseStorePath(value)
 		}
 	}
 	return store
 }
 
 // Validate returns an error if CockroachDB would not start with these flags.
-func (v *Invocation) Validate() error {
+func (v *StartCommand) Validate() error {
 	if v.Locality != "" && v.LocalityFile != "" {
 		return errors.New("--locality and --locality-file are alternatives")
 	}
 	return nil
 }
 
-// setAddress parses HOST or HOST:PORT.
-func (v *Invocation) setAddress(value string) {
+// setAdvertisedAddress parses HOST or HOST:PORT.
+func (v *StartCommand) setAdvertisedAddress(value string) {
 	host, port, hasPort := strings.Cut(value, ":")
 	if host != "" {
 		v.Host = host
@@ -175,8 +175,8 @@ func (v *Invocation) setAddress(value string) {
 	}
 }
 
-// storePath parses PATH or path=PATH,size=…
-func storePath(value string) string {
+// parseStorePath parses PATH or path=PATH,size=…
+func parseStorePath(value string) string {
 	for field := range strings.SplitSeq(value, ",") {
 		if after, ok := strings.CutPrefix(field, "path="); ok {
 			return after
@@ -185,43 +185,43 @@ func storePath(value string) string {
 	return value
 }
 
-// storeClaim returns the PVC that contains the store. It falls back to one mounted at cockroach-data, then to the first mounted PVC.
-func storeClaim(pod *corev1.Pod, container *corev1.Container, store string) string {
-	claims := map[string]string{}
+// findStorePVC returns the PVC that contains the store. It falls back to one mounted at cockroach-data, then to the first mounted PVC.
+func findStorePVC(pod *corev1.Pod, container *corev1.Container, store string) string {
+	pvcs := map[string]string{}
 	for _, volume := range pod.Spec.Volumes {
 		if volume.PersistentVolumeClaim != nil {
-			claims[volume.Name] = volume.PersistentVolumeClaim.ClaimName
+			pvcs[volume.Name] = volume.PersistentVolumeClaim.ClaimName
 		}
 	}
 	found := ""
 	for _, mount := range container.VolumeMounts {
-		claim, ok := claims[mount.Name]
+		pvc, ok := pvcs[mount.Name]
 		if !ok {
 			continue
 		}
 		if store != "" && (store == mount.MountPath || strings.HasPrefix(store, mount.MountPath+"/")) {
-			return claim
+			return pvc
 		}
 		if found == "" || strings.Contains(mount.MountPath, "cockroach-data") {
-			found = claim
+			found = pvc
 		}
 	}
 	return found
 }
 
-func hostname(pod *corev1.Pod) string {
+func podHostname(pod *corev1.Pod) string {
 	if pod.Spec.Hostname != "" {
 		return pod.Spec.Hostname
 	}
 	return pod.Name
 }
 
-// fqdn returns the output of `hostname -f` in the pod, assuming the cluster domain cluster.local.
-func fqdn(pod *corev1.Pod) string {
+// podFQDN returns the output of `hostname -f` in the pod, assuming the cluster domain cluster.local.
+func podFQDN(pod *corev1.Pod) string {
 	if pod.Spec.Subdomain == "" {
-		return hostname(pod)
+		return podHostname(pod)
 	}
-	return hostname(pod) + "." + pod.Spec.Subdomain + "." + pod.Namespace + ".svc.cluster.local"
+	return podHostname(pod) + "." + pod.Spec.Subdomain + "." + pod.Namespace + ".svc.cluster.local"
 }
 
 // imageTag ignores any digest and defaults to "latest".

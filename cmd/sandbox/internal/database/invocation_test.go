@@ -8,8 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// databasePod returns a pod of StatefulSet bank in zone us-east1-b.
-func databasePod(container corev1.Container) *corev1.Pod {
+// newDatabasePod returns a pod of StatefulSet bank in zone us-east1-b.
+func newDatabasePod(container corev1.Container) *corev1.Pod {
 	container.Name = "db"
 	if container.Image == "" {
 		container.Image = "cockroachdb/cockroach:v25.4.1"
@@ -26,26 +26,26 @@ func databasePod(container corev1.Container) *corev1.Pod {
 				{Name: "certs", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
 				{
 					Name:         "logs",
-					VolumeSource: claimed("logs-bank-0"),
+					VolumeSource: pvcVolumeSource("logs-bank-0"),
 				},
 				{
 					Name:         "data",
-					VolumeSource: claimed("data-bank-0"),
+					VolumeSource: pvcVolumeSource("data-bank-0"),
 				},
 			},
 		},
 	}
 }
 
-func fieldEnv(name, path string) corev1.EnvVar {
+func fieldRefEnvVar(name, path string) corev1.EnvVar {
 	return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: path}}}
 }
 
-func TestFindInvocation(t *testing.T) {
+func TestFindStartCommand(t *testing.T) {
 	env := []corev1.EnvVar{
-		fieldEnv("POD", "metadata.name"),
-		fieldEnv("ZONE", "metadata.labels['topology.kubernetes.io/zone']"),
-		fieldEnv("IP", "status.podIP"),
+		fieldRefEnvVar("POD", "metadata.name"),
+		fieldRefEnvVar("ZONE", "metadata.labels['topology.kubernetes.io/zone']"),
+		fieldRefEnvVar("IP", "status.podIP"),
 		{Name: "NAME", Value: "$(POD).use1.bank.example.com"},
 		{Name: "LATE", Value: "$(AFTER)"},
 		{Name: "AFTER", Value: "x"},
@@ -55,7 +55,7 @@ func TestFindInvocation(t *testing.T) {
 	}
 	tests := map[string]struct {
 		container corev1.Container
-		want      Invocation
+		want      StartCommand
 	}{
 		"flags with equals signs, variables in variables": {
 			corev1.Container{
@@ -64,9 +64,9 @@ func TestFindInvocation(t *testing.T) {
 					"--insecure", "--advertise-host=$(NAME)", "--join=join-0.z:26257,join-1.z", "--locality=region=us-east1,zone=$(ZONE)",
 				},
 			},
-			Invocation{
+			StartCommand{
 				Host: "bank-0.use1.bank.example.com", Port: "26257", Seeds: []string{"join-0.z", "join-1.z"},
-				Locality: "region=us-east1,zone=us-east1-b", StoreClaim: "data-bank-0", Build: "v25.4.1",
+				Locality: "region=us-east1,zone=us-east1-b", StorePVC: "data-bank-0", Build: "v25.4.1",
 			},
 		},
 		"flags with spaces, advertise-addr with a port, a store": {
@@ -74,11 +74,11 @@ func TestFindInvocation(t *testing.T) {
 				"cockroach", "start", "--advertise-addr", "$(IP):26258",
 				"--join", "a", "--join", "b:1", "--store", "path=/logs/store,size=10GiB", "--insecure",
 			}},
-			Invocation{Host: "10.64.0.9", Port: "26258", Seeds: []string{"a", "b"}, StoreClaim: "logs-bank-0", Build: "v25.4.1"},
+			StartCommand{Host: "10.64.0.9", Port: "26258", Seeds: []string{"a", "b"}, StorePVC: "logs-bank-0", Build: "v25.4.1"},
 		},
 		"the image's entry point": {
 			corev1.Container{Args: []string{"start", "--join=a"}},
-			Invocation{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Seeds: []string{"a"}, Build: "v25.4.1"},
+			StartCommand{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Seeds: []string{"a"}, Build: "v25.4.1"},
 		},
 		"a shell's script": {
 			corev1.Container{
@@ -86,7 +86,7 @@ func TestFindInvocation(t *testing.T) {
 				Args: []string{"exec /cockroach/cockroach start --advertise-host \"$(hostname -f)\" \\\n --insecure --join 'a,b' " +
 					"--locality zone=${ZONE}"},
 			},
-			Invocation{
+			StartCommand{
 				Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Seeds: []string{"a", "b"}, Locality: "zone=us-east1-b",
 				Build: "v25.4.1",
 			},
@@ -96,20 +96,20 @@ func TestFindInvocation(t *testing.T) {
 				"set -e # stop at once\ncd /cockroach && exec ./cockroach start --cache $(expr $MEMORY / 4)MiB " +
 					"--advertise-host=`hostname`.db --join=a >log\necho --join=b",
 			}},
-			Invocation{Host: "bank-0.db", Port: "26257", Seeds: []string{"a"}, Build: "v25.4.1"},
+			StartCommand{Host: "bank-0.db", Port: "26257", Seeds: []string{"a"}, Build: "v25.4.1"},
 		},
 		"a single node, an image by digest": {
 			corev1.Container{Image: "reg:5000/cockroach:v1@sha256:00", Command: []string{"cockroach", "start-single-node"}},
-			Invocation{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Build: "v1", SingleNode: true},
+			StartCommand{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Build: "v1", SingleNode: true},
 		},
 		"an undefined variable is not expanded": {
 			corev1.Container{Env: env, Command: []string{"cockroach", "start", "--join=$(LATE)"}},
-			Invocation{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Seeds: []string{"$(AFTER)"}, Build: "v25.4.1"},
+			StartCommand{Host: "bank-0.bank.bank.svc.cluster.local", Port: "26257", Seeds: []string{"$(AFTER)"}, Build: "v25.4.1"},
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, ok := FindInvocation(databasePod(test.container), "10.64.0.9", "10.192.0.1")
+			got, ok := FindStartCommand(newDatabasePod(test.container), "10.64.0.9", "10.192.0.1")
 			test.want.Container = "db"
 			if !ok || !reflect.DeepEqual(got, test.want) {
 				t.Errorf("found %t\n got %+v\nwant %+v", ok, got, test.want)
@@ -118,7 +118,7 @@ func TestFindInvocation(t *testing.T) {
 	}
 }
 
-func TestFindInvocationOfSomethingElse(t *testing.T) {
+func TestFindStartCommandIgnoresOtherContainers(t *testing.T) {
 	for name, container := range map[string]corev1.Container{
 		"no command":         {},
 		"another program":    {Command: []string{"nginx", "start"}},
@@ -126,23 +126,23 @@ func TestFindInvocationOfSomethingElse(t *testing.T) {
 		"start without join": {Args: []string{"start"}},
 		"a broken script":    {Command: []string{"sh", "-c", "cockroach start 'unfinished"}},
 	} {
-		if got, ok := FindInvocation(databasePod(container), "", ""); ok {
+		if got, ok := FindStartCommand(newDatabasePod(container), "", ""); ok {
 			t.Errorf("%s was mistaken for a database: %+v", name, got)
 		}
 	}
 }
 
-func TestAMissingLabelComesOutEmpty(t *testing.T) {
-	pod := databasePod(corev1.Container{
-		Env:     []corev1.EnvVar{fieldEnv("ZONE", "metadata.labels['topology.kubernetes.io/zone']")},
+func TestMissingLabelExpandsToEmptyString(t *testing.T) {
+	pod := newDatabasePod(corev1.Container{
+		Env:     []corev1.EnvVar{fieldRefEnvVar("ZONE", "metadata.labels['topology.kubernetes.io/zone']")},
 		Command: []string{"cockroach", "start", "--join=a", "--locality=zone=$(ZONE)"},
 	})
 	pod.Labels = nil
-	if got, _ := FindInvocation(pod, "", ""); got.Locality != "zone=" {
+	if got, _ := FindStartCommand(pod, "", ""); got.Locality != "zone=" {
 		t.Errorf("locality %q, want an empty zone, as in Kubernetes", got.Locality)
 	}
 }
 
-func claimed(name string) corev1.VolumeSource {
+func pvcVolumeSource(name string) corev1.VolumeSource {
 	return corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: name}}
 }

@@ -9,21 +9,23 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// startInScript returns the expanded words of the command that starts CockroachDB. It returns nil if the script has no such command or
-// cannot be parsed.
-func startInScript(script string, pod *corev1.Pod, env map[string]string) []string {
+// findStartInShellScript returns the expanded words of the command that starts CockroachDB. It returns nil if the script has no such
+// command or cannot be parsed.
+func findStartInShellScript(script string, pod *corev1.Pod, env map[string]string) []string {
 	parsed, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
 		return nil
 	}
 	config := &expand.Config{
-		Env:      expand.FuncEnviron(func(name string) string { return env[name] }),
-		CmdSubst: func(out io.Writer, command *syntax.CmdSubst) error { return answer(out, command, pod) },
+		Env: expand.FuncEnviron(func(name string) string { return env[name] }),
+		CmdSubst: func(out io.Writer, command *syntax.CmdSubst) error {
+			return simulateCommandSubstitution(out, command, pod)
+		},
 	}
 	var start []string
 	syntax.Walk(parsed, func(node syntax.Node) bool {
 		if call, ok := node.(*syntax.CallExpr); ok && start == nil {
-			if words := expandWords(config, call.Args); findStart(words) >= 0 {
+			if words := expandShellWords(config, call.Args); startSubcommandIndex(words) >= 0 {
 				start = words
 			}
 		}
@@ -32,8 +34,8 @@ func startInScript(script string, pod *corev1.Pod, env map[string]string) []stri
 	return start
 }
 
-// expandWords omits the words that only a running shell could expand.
-func expandWords(config *expand.Config, words []*syntax.Word) []string {
+// expandShellWords omits the words that only a running shell could expand.
+func expandShellWords(config *expand.Config, words []*syntax.Word) []string {
 	var out []string
 	for _, word := range words {
 		if fields, err := expand.Fields(config, word); err == nil {
@@ -43,8 +45,9 @@ func expandWords(config *expand.Config, words []*syntax.Word) []string {
 	return out
 }
 
-// answer writes the output of `hostname` or `hostname -f`, which CockroachDB manifests use. Other commands are not run and print nothing.
-func answer(out io.Writer, command *syntax.CmdSubst, pod *corev1.Pod) error {
+// simulateCommandSubstitution writes the output of `hostname` or `hostname -f`, which CockroachDB manifests use. Other commands are not
+// run and print nothing.
+func simulateCommandSubstitution(out io.Writer, command *syntax.CmdSubst, pod *corev1.Pod) error {
 	var text strings.Builder
 	for _, statement := range command.Stmts {
 		if err := syntax.NewPrinter().Print(&text, statement); err != nil {
@@ -53,10 +56,10 @@ func answer(out io.Writer, command *syntax.CmdSubst, pod *corev1.Pod) error {
 	}
 	switch text.String() {
 	case "hostname":
-		_, err := io.WriteString(out, hostname(pod))
+		_, err := io.WriteString(out, podHostname(pod))
 		return err
 	case "hostname -f":
-		_, err := io.WriteString(out, fqdn(pod))
+		_, err := io.WriteString(out, podFQDN(pod))
 		return err
 	}
 	return nil

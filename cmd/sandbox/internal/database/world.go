@@ -12,15 +12,15 @@ import (
 	"time"
 )
 
-// World holds all simulated databases of a sandbox. Replicas belong to the same database if their seeds overlap. The zero value is ready
-// to use. It is not safe for concurrent use.
-type World struct {
+// Simulation holds all simulated databases of a sandbox. Replicas belong to the same database if their seeds overlap. The zero value is
+// ready to use. It is not safe for concurrent use.
+type Simulation struct {
 	Databases []*Database `json:"databases"`
 	Settings  Settings    `json:"settings"`
-	// Apart reports whether the network separates two replicas. If it is nil, all replicas can connect.
-	Apart func(a, b Replica) bool `json:"-"`
-	// Certified reports whether a replica's certificate is valid for host, or none is needed. If it is nil, all are valid.
-	Certified func(r Replica, host string) bool `json:"-"`
+	// IsPartitioned reports whether the network separates two replicas. If it is nil, all replicas can connect.
+	IsPartitioned func(a, b Replica) bool `json:"-"`
+	// CertificateCoversHost reports whether a replica's certificate is valid for host, or none is needed. If it is nil, all are valid.
+	CertificateCoversHost func(r Replica, host string) bool `json:"-"`
 }
 
 // Settings are the database's simulated delays.
@@ -29,48 +29,48 @@ type Settings struct {
 	UnderReplicatedFor time.Duration `json:"under_replicated_for_ns"`
 	// DeadAfter is how long a node must be down before its ranges are re-replicated (server.time_until_store_dead, by default 5 minutes).
 	DeadAfter time.Duration `json:"dead_after_ns"`
-	// HandOverFor is how long a decommissioning node takes to move all its range replicas.
-	HandOverFor time.Duration `json:"hand_over_for_ns"`
+	// DecommissionDuration is how long a decommissioning node takes to move all its range replicas.
+	DecommissionDuration time.Duration `json:"hand_over_for_ns"`
 }
 
 // Database is one CockroachDB cluster.
 type Database struct {
-	Number    int       `json:"number"`               // in order of creation, from 1
-	ClusterID string    `json:"cluster_id,omitempty"` // empty until initialised
-	Names     []string  `json:"names"`                // every seed and advertised host, sorted
-	Inits     []Init    `json:"inits"`                // accepted and rejected, in order
-	Members   []*Member `json:"members"`
-	// Forgotten means that all volumes have been deleted, so no node can join again.
-	Forgotten bool `json:"forgotten,omitempty"`
-	NextID    int  `json:"next_id"`
+	Number       int           `json:"number"`               // in order of creation, from 1
+	ClusterID    string        `json:"cluster_id,omitempty"` // empty until initialised
+	Hostnames    []string      `json:"names"`                // every seed and advertised host, sorted
+	InitAttempts []InitAttempt `json:"inits"`                // accepted and rejected, in order
+	Members      []*Member     `json:"members"`
+	// Deleted means that all volumes have been deleted, so no node can join again.
+	Deleted    bool `json:"forgotten,omitempty"`
+	NextNodeID int  `json:"next_id"`
 	// Voters is the replication factor of RANGE default; 0 means DefaultVoterCount.
 	Voters int `json:"voters,omitempty"`
-	// SpreadsSince is when ranges started to spread across regions; zero if they cannot.
-	SpreadsSince time.Time `json:"spreads_since,omitzero"`
+	// RebalanceStartedAt is when ranges started to spread across regions; zero if they cannot.
+	RebalanceStartedAt time.Time `json:"spreads_since,omitzero"`
 	// Version is the cluster version, such as 25.4. It follows the nodes' version unless finalization is blocked.
-	Version string `json:"version,omitempty"`
-	Held    string `json:"held,omitempty"`
-	// ByHand means that cluster.auto_upgrade.enabled is false, so upgrades must be finalized manually.
-	ByHand bool `json:"by_hand,omitempty"`
-	// Untold means that diagnostics.reporting.enabled is false. This blocks finalization under the Enterprise Free licence that simulated
-	// databases have.
-	Untold           bool `json:"untold,omitempty"`
-	DefaultDBDropped bool `json:"defaultdb_dropped,omitempty"`
+	Version                 string `json:"version,omitempty"`
+	PreserveDowngradeOption string `json:"held,omitempty"`
+	// AutoUpgradeDisabled means that cluster.auto_upgrade.enabled is false, so upgrades must be finalized manually.
+	AutoUpgradeDisabled bool `json:"by_hand,omitempty"`
+	// TelemetryDisabled means that diagnostics.reporting.enabled is false. This blocks finalization under the Enterprise Free licence
+	// that simulated databases have.
+	TelemetryDisabled bool `json:"untold,omitempty"`
+	DefaultDBDropped  bool `json:"defaultdb_dropped,omitempty"`
 	// RequiredRegion is the region in which a constraint of RANGE default requires a replica, if any.
 	RequiredRegion string `json:"required_region,omitempty"`
 	// DrainWait is the setting server.shutdown.drain_wait; empty if unset.
 	DrainWait string `json:"drain_wait,omitempty"`
-	// BackedUp is when the latest BACKUP finished.
-	BackedUp time.Time `json:"backed_up,omitzero"`
-	// Audit holds the keys that a drill has written; nil if the table does not exist.
-	Audit map[int]bool `json:"audit"`
+	// LastBackupAt is when the latest BACKUP finished.
+	LastBackupAt time.Time `json:"backed_up,omitzero"`
+	// DrillTable holds the keys that a drill has written; nil if the table does not exist.
+	DrillTable map[int]bool `json:"audit"`
 	// Users and Databases were created with SQL statements.
 	Users     []string `json:"users,omitempty"`
 	Databases []string `json:"databases,omitempty"`
 }
 
-// Init records a `cockroach init` that reached a node.
-type Init struct {
+// InitAttempt records a `cockroach init` that reached a node.
+type InitAttempt struct {
 	At       time.Time `json:"at"`
 	Target   string    `json:"target"` // cluster/namespace/pod
 	Accepted bool      `json:"accepted"`
@@ -84,9 +84,9 @@ type Member struct {
 	ReadyAt   time.Time `json:"ready_at"` // end of the start delay
 	DownSince time.Time `json:"down_since"`
 	Rejoined  bool      `json:"rejoined,omitempty"` // restarted after it had joined
-	// LeavesSince is zero for an active node. Once Decommissioned is set, the volume can never rejoin.
-	LeavesSince time.Time `json:"leaves_since,omitzero"`
-	Left        bool      `json:"left,omitempty"`
+	// DecommissionStartedAt is zero for an active node. Once Decommissioned is set, the volume can never rejoin.
+	DecommissionStartedAt time.Time `json:"leaves_since,omitzero"`
+	Decommissioned        bool      `json:"left,omitempty"`
 	// Draining keeps the node unready until it restarts, even if it is recommissioned.
 	Draining bool `json:"draining,omitempty"`
 	// Emptied means that the node had no replicas when it was recommissioned. It gets none while it is draining.
@@ -99,7 +99,7 @@ type Replica struct {
 	Namespace string `json:"namespace"`
 	Pod       string `json:"pod"`
 	PodUID    string `json:"pod_uid,omitempty"` // empty while no pod uses the volume
-	Disk      string `json:"disk,omitempty"`    // UID of the volume's first PVC, or of a pod without a PVC; empty once deleted
+	VolumeID  string `json:"disk,omitempty"`    // UID of the volume's first PVC, or of a pod without a PVC; empty once deleted
 	Address   string `json:"address"`           // advertised host:port
 	IP        string `json:"ip"`
 	Locality  string `json:"locality"`
@@ -111,39 +111,39 @@ type Replica struct {
 	SingleNode bool     `json:"-"` // start-single-node: needs no init
 }
 
-// Name returns cluster/namespace/pod.
-func (r Replica) Name() string { return r.Cluster + "/" + r.Namespace + "/" + r.Pod }
+// QualifiedPodName returns cluster/namespace/pod.
+func (r Replica) QualifiedPodName() string { return r.Cluster + "/" + r.Namespace + "/" + r.Pod }
 
-func (r Replica) host() string {
+func (r Replica) advertisedHost() string {
 	host, _, _ := strings.Cut(r.Address, ":")
 	return host
 }
 
-// Start records that the pod's process is running. The node serves SQL from readyAt, if it can join. It reports whether the state
+// StartNode records that the pod's process is running. The node serves SQL from readyAt, if it can join. It reports whether the state
 // changed.
-func (w *World) Start(r Replica, readyAt, now time.Time, newID func() string) bool {
-	database, member := w.findDisk(r.Disk)
+func (w *Simulation) StartNode(r Replica, readyAt, now time.Time, newClusterID func() string) bool {
+	database, member := w.findMemberByVolume(r.VolumeID)
 	if member != nil && member.PodUID == r.PodUID {
 		return false
 	}
 	if member == nil {
-		database = w.databaseFor(r)
+		database = w.findOrCreateDatabase(r)
 		member = &Member{}
 		database.Members = append(database.Members, member)
 	}
 	member.Rejoined, member.Draining, member.Emptied = member.NodeID > 0, false, false
 	member.Replica, member.StartedAt, member.ReadyAt, member.DownSince = r, now, readyAt, time.Time{}
-	database.addNames(append([]string{r.host()}, r.Seeds...))
+	database.addHostnames(append([]string{r.advertisedHost()}, r.Seeds...))
 	database.sortMembers()
 	if r.SingleNode && database.ClusterID == "" {
-		database.initialise(member, now, newID)
+		database.bootstrap(member, now, newClusterID)
 	}
 	return true
 }
 
-// Stop records that the pod's process has exited or is draining. It reports whether the state changed.
-func (w *World) Stop(podUID string, now time.Time) bool {
-	_, member := w.findPod(podUID)
+// StopNode records that the pod's process has exited or is draining. It reports whether the state changed.
+func (w *Simulation) StopNode(podUID string, now time.Time) bool {
+	_, member := w.findMemberByPodUID(podUID)
 	if member == nil {
 		return false
 	}
@@ -151,8 +151,9 @@ func (w *World) Stop(podUID string, now time.Time) bool {
 	return true
 }
 
-// Retain takes the UIDs of a cluster's existing pods and volumes, and treats all others as deleted. It reports whether the state changed.
-func (w *World) Retain(cluster string, pods, claims map[string]bool, now time.Time) bool {
+// PruneDeletedPodsAndVolumes takes the UIDs of a cluster's existing pods and volumes, and treats all others as deleted. It reports
+// whether the state changed.
+func (w *Simulation) PruneDeletedPodsAndVolumes(cluster string, pods, volumes map[string]bool, now time.Time) bool {
 	changed := false
 	for _, database := range w.Databases {
 		for _, member := range database.Members {
@@ -163,26 +164,27 @@ func (w *World) Retain(cluster string, pods, claims map[string]bool, now time.Ti
 				member.PodUID, member.DownSince = "", now
 				changed = true
 			}
-			if member.Disk != "" && !claims[member.Disk] && member.PodUID == "" {
-				member.Disk = ""
+			if member.VolumeID != "" && !volumes[member.VolumeID] && member.PodUID == "" {
+				member.VolumeID = ""
 				changed = true
 			}
 		}
-		database.tidy()
+		database.pruneDeletedMembers()
 	}
 	return changed
 }
 
-// Settle admits the new nodes that are past their start delay and reachable from the others. It reports whether the state changed.
-func (w *World) Settle(now time.Time) bool {
+// JoinPendingNodes admits the new nodes that are past their start delay and reachable from the others. It reports whether the state
+// changed.
+func (w *Simulation) JoinPendingNodes(now time.Time) bool {
 	changed := false
 	for _, database := range w.Databases {
-		if database.ClusterID == "" || !w.View(database, nil, now).Quorate() {
+		if database.ClusterID == "" || !w.ViewFrom(database, nil, now).HasQuorum() {
 			continue
 		}
 		for _, member := range database.Members {
-			if member.NodeID == 0 && member.PodUID != "" && !now.Before(member.ReadyAt) && w.dialledBack(database, member) {
-				database.admit(member)
+			if member.NodeID == 0 && member.PodUID != "" && !now.Before(member.ReadyAt) && w.isReachableAtAdvertisedHost(database, member) {
+				database.assignNodeID(member)
 				changed = true
 			}
 		}
@@ -190,22 +192,22 @@ func (w *World) Settle(now time.Time) bool {
 	return changed
 }
 
-// Ready simulates /health?ready=1: the pod's node is live, active and not draining, and the database has quorum.
-func (w *World) Ready(podUID string, now time.Time) bool {
-	database, member := w.findPod(podUID)
-	return member != nil && member.Live(now) && member.Membership() == Active && !member.Draining &&
-		w.View(database, member, now).Quorate()
+// IsPodReady simulates /health?ready=1: the pod's node is live, active and not draining, and the database has quorum.
+func (w *Simulation) IsPodReady(podUID string, now time.Time) bool {
+	database, member := w.findMemberByPodUID(podUID)
+	return member != nil && member.IsLive(now) && member.Membership() == MembershipActive && !member.Draining &&
+		w.ViewFrom(database, member, now).HasQuorum()
 }
 
-func (w *World) findDisk(disk string) (*Database, *Member) {
-	return w.find(func(m *Member) bool { return disk != "" && m.Disk == disk })
+func (w *Simulation) findMemberByVolume(volumeID string) (*Database, *Member) {
+	return w.findMember(func(m *Member) bool { return volumeID != "" && m.VolumeID == volumeID })
 }
 
-func (w *World) findPod(uid string) (*Database, *Member) {
-	return w.find(func(m *Member) bool { return uid != "" && m.PodUID == uid })
+func (w *Simulation) findMemberByPodUID(uid string) (*Database, *Member) {
+	return w.findMember(func(m *Member) bool { return uid != "" && m.PodUID == uid })
 }
 
-func (w *World) find(match func(*Member) bool) (*Database, *Member) {
+func (w *Simulation) findMember(match func(*Member) bool) (*Database, *Member) {
 	for _, database := range w.Databases {
 		for _, member := range database.Members {
 			if match(member) {
@@ -216,33 +218,33 @@ func (w *World) find(match func(*Member) bool) (*Database, *Member) {
 	return nil, nil
 }
 
-// databaseFor returns the database that a node with an empty volume would find through its seeds, or a new one. It merges uninitialised
-// databases that the seeds connect.
-func (w *World) databaseFor(r Replica) *Database {
+// findOrCreateDatabase returns the database that a node with an empty volume would find through its seeds, or a new one. It merges
+// uninitialised databases that the seeds connect.
+func (w *Simulation) findOrCreateDatabase(r Replica) *Database {
 	var found *Database
 	for _, database := range w.Databases {
-		if database.Forgotten || !database.knows(append([]string{r.host()}, r.Seeds...)) {
+		if database.Deleted || !database.hasAnyHostname(append([]string{r.advertisedHost()}, r.Seeds...)) {
 			continue
 		}
 		switch {
 		case found == nil:
 			found = database
 		case database.ClusterID == "":
-			found.absorb(database)
+			found.mergeFrom(database)
 		case found.ClusterID == "":
-			database.absorb(found)
+			database.mergeFrom(found)
 			found = database
 		}
 	}
 	w.Databases = slices.DeleteFunc(w.Databases, func(d *Database) bool { return d.Number == 0 })
 	if found == nil {
-		found = &Database{Number: w.nextNumber(), NextID: 1, Inits: []Init{}}
+		found = &Database{Number: w.nextDatabaseNumber(), NextNodeID: 1, InitAttempts: []InitAttempt{}}
 		w.Databases = append(w.Databases, found)
 	}
 	return found
 }
 
-func (w *World) nextNumber() int {
+func (w *Simulation) nextDatabaseNumber() int {
 	highest := 0
 	for _, database := range w.Databases {
 		highest = max(highest, database.Number)

@@ -11,64 +11,66 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// NameServer describes a container that runs `quorate dns serve --in-cluster`.
-type NameServer struct {
-	Container string
-	Image     string
-	Cluster   string   // value of --in-cluster
-	Services  []string // governing Services, as POOL=SERVICE
-	Topology  File
-	Secret    string // holds the credentials for the other clusters; may not exist yet
-	Account   string
+// DNSServerConfig describes a container that runs `quorate dns serve --in-cluster`.
+type DNSServerConfig struct {
+	Container      string
+	Image          string
+	Cluster        string   // value of --in-cluster
+	Services       []string // governing Services, as POOL=SERVICE
+	Topology       ConfigMapKeyRef
+	Secret         string // holds the credentials for the other clusters; may not exist yet
+	ServiceAccount string
 	// The container's ports for DNS and for health probes.
-	Listen, Health int32
+	ListenPort, HealthPort int32
 }
 
-// File refers to a key of a ConfigMap.
-type File struct{ ConfigMap, Key string }
+// ConfigMapKeyRef refers to a key of a ConfigMap.
+type ConfigMapKeyRef struct{ ConfigMap, Key string }
 
-// FindNameServer returns the configuration of the pod's in-cluster DNS server, if it runs one.
-func FindNameServer(pod *corev1.Pod) (NameServer, bool) {
+// FindDNSServer returns the configuration of the pod's in-cluster DNS server, if it runs one.
+func FindDNSServer(pod *corev1.Pod) (DNSServerConfig, bool) {
 	for i := range pod.Spec.Containers {
 		container := &pod.Spec.Containers[i]
-		words, flags := split(container)
+		words, flags := parseQuorateCommand(container)
 		if !slices.Equal(words, []string{"dns", "serve"}) || len(flags["in-cluster"]) == 0 {
 			continue
 		}
-		out := NameServer{
+		out := DNSServerConfig{
 			Container: container.Name, Image: container.Image, Cluster: flags["in-cluster"][0], Services: flags["service"],
-			Account: pod.Spec.ServiceAccountName, Listen: port(flags["listen"]), Health: port(flags["health"]),
+			ServiceAccount: pod.Spec.ServiceAccountName, ListenPort: parsePortFlag(flags["listen"]),
+			HealthPort: parsePortFlag(flags["health"]),
 		}
-		if volume := mounted(pod, container, path.Dir(last(flags["file"]))); volume != nil && volume.ConfigMap != nil {
-			out.Topology = File{volume.ConfigMap.Name, keyOf(volume.ConfigMap.Items, path.Base(last(flags["file"])))}
+		if volume := volumeMountedAt(pod, container, path.Dir(lastFlagValue(flags["file"]))); volume != nil && volume.ConfigMap != nil {
+			out.Topology = ConfigMapKeyRef{volume.ConfigMap.Name, configMapKeyForPath(volume.ConfigMap.Items,
+				path.Base(lastFlagValue(flags["file"])))}
 		}
-		if volume := mounted(pod, container, last(flags["credentials"])); volume != nil && volume.Secret != nil {
+		if volume := volumeMountedAt(pod, container, lastFlagValue(flags["credentials"])); volume != nil && volume.Secret != nil {
 			out.Secret = volume.Secret.SecretName
 		}
 		return out, true
 	}
-	return NameServer{}, false
+	return DNSServerConfig{}, false
 }
 
-// FindProbe returns the ports on which a `quorate preflight` probe pod listens, or nil for other pods.
-func FindProbe(pod *corev1.Pod) []int32 {
+// FindProbePorts returns the ports on which a `quorate preflight` probe pod listens, or nil for other pods.
+func FindProbePorts(pod *corev1.Pod) []int32 {
 	for i := range pod.Spec.Containers {
-		words, flags := split(&pod.Spec.Containers[i])
+		words, flags := parseQuorateCommand(&pod.Spec.Containers[i])
 		if !slices.Equal(words, []string{"probe", "listen"}) {
 			continue
 		}
 		var ports []int32
 		for _, text := range flags["port"] {
-			ports = append(ports, port([]string{text}))
+			ports = append(ports, parsePortFlag([]string{text}))
 		}
 		return ports
 	}
 	return nil
 }
 
-// split returns the subcommand and flags of a container that runs quorate. It recognises only --NAME=VALUE, the form that quorate's
-// manifests use.
-func split(container *corev1.Container) (words []string, flags map[string][]string) {
+// parseQuorateCommand returns the subcommand and flags of a container that runs quorate. It recognises only --NAME=VALUE, the form that
+// quorate's manifests use.
+func parseQuorateCommand(container *corev1.Container) (words []string, flags map[string][]string) {
 	line := slices.Concat(container.Command, container.Args)
 	if len(line) == 0 || path.Base(line[0]) != "quorate" {
 		return nil, nil
@@ -84,7 +86,7 @@ func split(container *corev1.Container) (words []string, flags map[string][]stri
 	return words, flags
 }
 
-func mounted(pod *corev1.Pod, container *corev1.Container, dir string) *corev1.Volume {
+func volumeMountedAt(pod *corev1.Pod, container *corev1.Container, dir string) *corev1.Volume {
 	for _, mount := range container.VolumeMounts {
 		if path.Clean(mount.MountPath) != path.Clean(dir) {
 			continue
@@ -98,7 +100,7 @@ func mounted(pod *corev1.Pod, container *corev1.Container, dir string) *corev1.V
 	return nil
 }
 
-func keyOf(items []corev1.KeyToPath, file string) string {
+func configMapKeyForPath(items []corev1.KeyToPath, file string) string {
 	for _, item := range items {
 		if item.Path == file {
 			return item.Key
@@ -107,16 +109,16 @@ func keyOf(items []corev1.KeyToPath, file string) string {
 	return file
 }
 
-func last(values []string) string {
+func lastFlagValue(values []string) string {
 	if len(values) == 0 {
 		return ""
 	}
 	return values[len(values)-1]
 }
 
-// port returns the port of the flag's last value, or 0.
-func port(values []string) int32 {
-	address := last(values)
+// parsePortFlag returns the port of the flag's last value, or 0.
+func parsePortFlag(values []string) int32 {
+	address := lastFlagValue(values)
 	number, err := strconv.ParseInt(address[strings.LastIndex(address, ":")+1:], 10, 32)
 	if err != nil {
 		return 0

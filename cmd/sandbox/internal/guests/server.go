@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	askEvery = 100 * time.Millisecond
-	askFor   = time.Second
-	endGrace = 2 * time.Second // between SIGTERM and SIGKILL
+	readinessPollInterval  = 100 * time.Millisecond
+	readinessProbeTimeout  = time.Second
+	terminationGracePeriod = 2 * time.Second // between SIGTERM and SIGKILL
 )
 
-// Server is the real quorate process behind one DNS server pod. It uses the pod's mounted files and listens on loopback.
-type Server struct {
-	NameServer
-	Home
+// DNSServerProcess is the real quorate process behind one DNS server pod. It uses the pod's mounted files and listens on loopback.
+type DNSServerProcess struct {
+	DNSServerConfig
+	LocalCluster
 
 	cancel context.CancelFunc
-	ended  chan struct{} // closed when the process exits
+	exited chan struct{} // closed when the process exits
 
-	mu      sync.Mutex
-	address string // DNS address; empty until the server is ready
-	health  string
-	ready   bool
-	failure error
+	mu            sync.Mutex
+	address       string // DNS address; empty until the server is ready
+	healthAddress string
+	ready         bool
+	exitErr       error
 }
 
 // Names of the files in a DNS server's directory.
@@ -43,13 +43,15 @@ const (
 	TopologyFile   = "topology.yaml"
 	KubeconfigFile = "kubeconfig" // for the server's own cluster
 	TokenFile      = "token"
-	Credentials    = "credentials"
+	CredentialsDir = "credentials"
 	LogFile        = "log"
 )
 
-// Start runs program with the files in dir until Stop is called. It calls onChange whenever the result of IsReady or ExitError changes.
-func Start(ctx context.Context, program, dir string, server NameServer, home Home, changed func()) (*Server, error) {
-	health, err := freeAddress()
+// StartDNSServer runs program with the files in dir until Stop is called. It calls onChange whenever the result of IsReady or ExitError
+// changes.
+func StartDNSServer(ctx context.Context, program, dir string, config DNSServerConfig, localCluster LocalCluster,
+	onChange func()) (*DNSServerProcess, error) {
+	healthAddress, err := freeLoopbackAddress()
 	if err != nil {
 		return nil, err
 	}
@@ -59,36 +61,37 @@ func Start(ctx context.Context, program, dir string, server NameServer, home Hom
 	}
 	defer func() { _ = log.Close() }()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	cmd := exec.CommandContext(ctx, program, server.arguments(dir, health)...)
-	cmd.Args[0] = filepath.Join(dir, "quorate") // lets [processes.From] find it after a crash
+	cmd := exec.CommandContext(ctx, program, config.commandArgs(dir, healthAddress)...)
+	cmd.Args[0] = filepath.Join(dir, "quorate") // lets [processes.FindByExecutableUnderDir] find it after a crash
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = endGrace
+	cmd.WaitDelay = terminationGracePeriod
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
 	cmd.Env = []string{"HOME=" + dir, "HTTP2_READ_IDLE_TIMEOUT_SECONDS=5", "HTTP2_PING_TIMEOUT_SECONDS=5"} // as in the manifests
 	if err := cmd.Start(); err != nil {
 		cancel()
 		return nil, fmt.Errorf("start the DNS server: %w", err)
 	}
-	s := &Server{NameServer: server, Home: home, cancel: cancel, ended: make(chan struct{}), health: health}
-	go s.follow(ctx, filepath.Join(dir, LogFile), changed)
+	s := &DNSServerProcess{DNSServerConfig: config, LocalCluster: localCluster, cancel: cancel, exited: make(chan struct{}),
+		healthAddress: healthAddress}
+	go s.waitUntilReady(ctx, filepath.Join(dir, LogFile), onChange)
 	go func() {
 		err := cmd.Wait()
 		s.mu.Lock()
-		s.ready, s.failure = false, errors.Join(errors.New("the DNS server exited"), err)
+		s.ready, s.exitErr = false, errors.Join(errors.New("the DNS server exited"), err)
 		s.mu.Unlock()
 		cancel()
-		close(s.ended)
-		changed()
+		close(s.exited)
+		onChange()
 	}()
 	return s, nil
 }
 
-// arguments returns the manifests' arguments, with local paths and ports.
-func (n NameServer) arguments(dir, health string) []string {
+// commandArgs returns the manifests' arguments, with local paths and ports.
+func (n DNSServerConfig) commandArgs(dir, healthAddress string) []string {
 	args := []string{
 		"dns", "serve", "--in-cluster=" + n.Cluster, "--file=" + filepath.Join(dir, TopologyFile),
-		"--kubeconfig=" + filepath.Join(dir, KubeconfigFile), "--credentials=" + filepath.Join(dir, Credentials),
-		"--listen=127.0.0.1:0", "--health=" + health, "--state=" + filepath.Join(dir, "state.json"), "--log-level=info",
+		"--kubeconfig=" + filepath.Join(dir, KubeconfigFile), "--credentials=" + filepath.Join(dir, CredentialsDir),
+		"--listen=127.0.0.1:0", "--health=" + healthAddress, "--state=" + filepath.Join(dir, "state.json"), "--log-level=info",
 	}
 	for _, service := range n.Services {
 		args = append(args, "--service="+service)
@@ -96,8 +99,8 @@ func (n NameServer) arguments(dir, health string) []string {
 	return args
 }
 
-// freeAddress returns an unused address. If another process binds it first, the DNS server exits and is restarted.
-func freeAddress() (string, error) {
+// freeLoopbackAddress returns an unused address. If another process binds it first, the DNS server exits and is restarted.
+func freeLoopbackAddress() (string, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", fmt.Errorf("find a free port for the DNS server: %w", err)
@@ -105,12 +108,12 @@ func freeAddress() (string, error) {
 	return listener.Addr().String(), listener.Close()
 }
 
-var serving = regexp.MustCompile(`(?m)^serving \S+ at (\S+) `)
+var servingLogLinePattern = regexp.MustCompile(`(?m)^serving \S+ at (\S+) `)
 
-// follow waits until the server has logged its address and passes its readiness probe. Readiness is not checked again afterwards.
-func (s *Server) follow(ctx context.Context, log string, changed func()) {
-	client := &http.Client{Timeout: askFor}
-	tick := time.NewTicker(askEvery)
+// waitUntilReady waits until the server has logged its address and passes its readiness probe. Readiness is not checked again afterwards.
+func (s *DNSServerProcess) waitUntilReady(ctx context.Context, log string, onChange func()) {
+	client := &http.Client{Timeout: readinessProbeTimeout}
+	tick := time.NewTicker(readinessPollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -119,19 +122,19 @@ func (s *Server) follow(ctx context.Context, log string, changed func()) {
 		case <-tick.C:
 		}
 		text, err := os.ReadFile(log)
-		said := serving.FindSubmatch(text)
-		if err != nil || said == nil || !isReady(ctx, client, "http://"+s.health+"/readyz") {
+		match := servingLogLinePattern.FindSubmatch(text)
+		if err != nil || match == nil || !probeReadiness(ctx, client, "http://"+s.healthAddress+"/readyz") {
 			continue
 		}
 		s.mu.Lock()
-		s.address, s.ready = string(said[1]), s.failure == nil
+		s.address, s.ready = string(match[1]), s.exitErr == nil
 		s.mu.Unlock()
-		changed()
+		onChange()
 		return
 	}
 }
 
-func isReady(ctx context.Context, client *http.Client, url string) bool {
+func probeReadiness(ctx context.Context, client *http.Client, url string) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return false
@@ -144,60 +147,60 @@ func isReady(ctx context.Context, client *http.Client, url string) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// Ready reports whether the server has become ready and is still running.
-func (s *Server) Ready() bool {
+// IsReady reports whether the server has become ready and is still running.
+func (s *DNSServerProcess) IsReady() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ready
 }
 
-// Failure returns why the process exited, or nil while it is running.
-func (s *Server) Failure() error {
+// ExitError returns why the process exited, or nil while it is running.
+func (s *DNSServerProcess) ExitError() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.failure
+	return s.exitErr
 }
 
-// Address maps the pod's DNS, health or forwarder port to an address on this machine. The forwarder port maps to the DNS server itself.
-// It returns "" for other ports, and for the DNS ports until the server is ready.
-func (s *Server) Address(port int32) string {
-	const forwarder = 1053
+// LocalAddressForPort maps the pod's DNS, health or forwarder port to an address on this machine. The forwarder port maps to the DNS
+// server itself. It returns "" for other ports, and for the DNS ports until the server is ready.
+func (s *DNSServerProcess) LocalAddressForPort(port int32) string {
+	const forwarderPort = 1053
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch port {
-	case s.Health:
-		return s.health
-	case s.Listen, forwarder:
+	case s.HealthPort:
+		return s.healthAddress
+	case s.ListenPort, forwarderPort:
 		return s.address
 	}
 	return ""
 }
 
-// End terminates the process and waits for it to exit.
-func (s *Server) End() {
+// Stop terminates the process and waits for it to exit.
+func (s *DNSServerProcess) Stop() {
 	s.cancel()
-	<-s.ended
+	<-s.exited
 }
 
-// Program returns explicitPath if it is set, or else the quorate binary next to this executable. It returns "" if there is none.
-func Program(named string) string {
-	if named != "" {
-		return named
+// FindQuorateBinary returns explicitPath if it is set, or else the quorate binary next to this executable. It returns "" if there is none.
+func FindQuorateBinary(explicitPath string) string {
+	if explicitPath != "" {
+		return explicitPath
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return ""
 	}
-	beside := filepath.Join(filepath.Dir(self), "quorate")
-	if _, err := os.Stat(beside); err != nil {
+	sibling := filepath.Join(filepath.Dir(self), "quorate")
+	if _, err := os.Stat(sibling); err != nil {
 		return ""
 	}
-	return beside
+	return sibling
 }
 
-// Clear kills the processes that a previous simulator started under dir, and removes dir.
-func Clear(ctx context.Context, dir string) error {
-	err := processes.End(ctx, 0, func() ([]processes.Process, error) { return processes.From(dir) })
+// RemoveOrphanedDNSServers kills the processes that a previous simulator started under dir, and removes dir.
+func RemoveOrphanedDNSServers(ctx context.Context, dir string) error {
+	err := processes.TerminateAll(ctx, 0, func() ([]processes.Process, error) { return processes.FindByExecutableUnderDir(dir) })
 	if err == nil {
 		err = os.RemoveAll(dir)
 	}

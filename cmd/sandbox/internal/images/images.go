@@ -20,20 +20,20 @@ import (
 // BinaryDir contains an image's binaries, and is the only directory in its PATH.
 const BinaryDir = "/usr/local/bin"
 
-// Write builds the image ref from scratch and writes it to file. The image contains the static binaries in BinaryDir, with the first as
-// entry point, an empty /tmp, and the users root and nonroot (65532). It has no shell. The output is reproducible, and a failure leaves
-// no file.
-func Write(file, ref string, binaries ...string) error {
+// WriteArchive builds the image ref from scratch and writes it to file. The image contains the static binaries in BinaryDir, with the
+// first as entry point, an empty /tmp, and the users root and nonroot (65532). It has no shell. The output is reproducible, and a failure
+// leaves no file.
+func WriteArchive(file, ref string, binaries ...string) error {
 	if len(binaries) == 0 {
 		return fmt.Errorf("build image %s: no binary specified", ref)
 	}
-	if err := write(file, ref, binaries); err != nil {
+	if err := writeArchiveAtomically(file, ref, binaries); err != nil {
 		return fmt.Errorf("build image %s: %w", ref, err)
 	}
 	return nil
 }
 
-func write(file, ref string, binaries []string) (err error) {
+func writeArchiveAtomically(file, ref string, binaries []string) (err error) {
 	temp, err := os.CreateTemp(filepath.Dir(file), ".image-*")
 	if err != nil {
 		return err
@@ -52,30 +52,30 @@ func write(file, ref string, binaries []string) (err error) {
 		return err
 	}
 	defer func() { _ = os.Remove(layer.Name()); err = errors.Join(err, layer.Close()) }()
-	described, err := writeLayer(layer, binaries)
+	layerDescriptor, err := writeLayer(layer, binaries)
 	if err != nil {
 		return err
 	}
-	return writeLayout(temp, ref, described, layer, path.Join(BinaryDir, filepath.Base(binaries[0])))
+	return writeOCILayout(temp, ref, layerDescriptor, layer, path.Join(BinaryDir, filepath.Base(binaries[0])))
 }
 
-type descriptor struct {
+type ociDescriptor struct {
 	MediaType   string            `json:"mediaType"`
 	Digest      string            `json:"digest"`
 	Size        int64             `json:"size"`
-	Platform    *platform         `json:"platform,omitempty"`
+	Platform    *ociPlatform      `json:"platform,omitempty"`
 	Annotations map[string]string `json:"annotations,omitempty"`
 }
 
-type platform struct {
+type ociPlatform struct {
 	Architecture string `json:"architecture"`
 	OS           string `json:"os"`
 }
 
 // writeLayer writes the root file system and returns its descriptor. The layer is uncompressed, because it never leaves this machine.
-func writeLayer(to io.Writer, binaries []string) (descriptor, error) {
+func writeLayer(to io.Writer, binaries []string) (ociDescriptor, error) {
 	sum := sha256.New()
-	size := &counter{}
+	size := &byteCounter{}
 	out := tar.NewWriter(io.MultiWriter(to, sum, size))
 	for _, dir := range []string{"etc/", "tmp/", "usr/", "usr/local/", "usr/local/bin/"} {
 		mode := int64(0o755)
@@ -83,28 +83,28 @@ func writeLayer(to io.Writer, binaries []string) (descriptor, error) {
 			mode = 0o1777
 		}
 		if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir, Mode: mode, ModTime: time.Unix(0, 0)}); err != nil {
-			return descriptor{}, err
+			return ociDescriptor{}, err
 		}
 	}
 	const users = "root:x:0:0:root:/:/sbin/nologin\nnonroot:x:65532:65532:nonroot:/:/sbin/nologin\n"
-	if err := add(out, "etc/passwd", 0o644, []byte(users)); err != nil {
-		return descriptor{}, err
+	if err := addFileToTar(out, "etc/passwd", 0o644, []byte(users)); err != nil {
+		return ociDescriptor{}, err
 	}
 	for _, binary := range binaries {
-		if err := addBinary(out, binary); err != nil {
-			return descriptor{}, err
+		if err := addBinaryToTar(out, binary); err != nil {
+			return ociDescriptor{}, err
 		}
 	}
 	if err := out.Close(); err != nil {
-		return descriptor{}, err
+		return ociDescriptor{}, err
 	}
-	return descriptor{
+	return ociDescriptor{
 		MediaType: "application/vnd.oci.image.layer.v1.tar",
 		Digest:    "sha256:" + hex.EncodeToString(sum.Sum(nil)), Size: size.bytes,
 	}, nil
 }
 
-func addBinary(out *tar.Writer, binary string) error {
+func addBinaryToTar(out *tar.Writer, binary string) error {
 	file, err := os.Open(binary)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func addBinary(out *tar.Writer, binary string) error {
 	return err
 }
 
-func add(out *tar.Writer, name string, mode int64, data []byte) error {
+func addFileToTar(out *tar.Writer, name string, mode int64, data []byte) error {
 	header := &tar.Header{Typeflag: tar.TypeReg, Name: name, Mode: mode, Size: int64(len(data)), ModTime: time.Unix(0, 0)}
 	if err := out.WriteHeader(header); err != nil {
 		return err
@@ -134,27 +134,28 @@ func add(out *tar.Writer, name string, mode int64, data []byte) error {
 	return err
 }
 
-// writeLayout writes the layer, the image configuration, the manifest and the index.
-func writeLayout(to io.Writer, ref string, layer descriptor, content *os.File, entrypoint string) error {
+// writeOCILayout writes the layer, the image configuration, the manifest and the index.
+func writeOCILayout(to io.Writer, ref string, layer ociDescriptor, content *os.File, entrypoint string) error {
 	config := map[string]any{
 		"architecture": runtime.GOARCH, "os": "linux",
 		"config": map[string]any{"Entrypoint": []string{entrypoint}, "Env": []string{"PATH=" + BinaryDir}, "WorkingDir": "/"},
 		"rootfs": map[string]any{"type": "layers", "diff_ids": []string{layer.Digest}},
 	}
-	configData, configIs, err := describe("application/vnd.oci.image.config.v1+json", config)
+	configData, configDescriptor, err := marshalWithDescriptor("application/vnd.oci.image.config.v1+json", config)
 	if err != nil {
 		return err
 	}
-	manifestData, manifestIs, err := describe("application/vnd.oci.image.manifest.v1+json", map[string]any{
-		"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "config": configIs, "layers": []descriptor{layer},
+	manifestData, manifestDescriptor, err := marshalWithDescriptor("application/vnd.oci.image.manifest.v1+json", map[string]any{
+		"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "config": configDescriptor,
+		"layers": []ociDescriptor{layer},
 	})
 	if err != nil {
 		return err
 	}
-	manifestIs.Platform = &platform{Architecture: runtime.GOARCH, OS: "linux"}
-	manifestIs.Annotations = map[string]string{"io.containerd.image.name": ref, "org.opencontainers.image.ref.name": ref}
-	index, _, err := describe("application/vnd.oci.image.index.v1+json", map[string]any{
-		"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": []descriptor{manifestIs},
+	manifestDescriptor.Platform = &ociPlatform{Architecture: runtime.GOARCH, OS: "linux"}
+	manifestDescriptor.Annotations = map[string]string{"io.containerd.image.name": ref, "org.opencontainers.image.ref.name": ref}
+	index, _, err := marshalWithDescriptor("application/vnd.oci.image.index.v1+json", map[string]any{
+		"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": []ociDescriptor{manifestDescriptor},
 	})
 	if err != nil {
 		return err
@@ -166,21 +167,21 @@ func writeLayout(to io.Writer, ref string, layer descriptor, content *os.File, e
 	}{
 		{"oci-layout", []byte(`{"imageLayoutVersion":"1.0.0"}`)},
 		{"index.json", index},
-		{blob(manifestIs), manifestData},
-		{blob(configIs), configData},
+		{blobPath(manifestDescriptor), manifestData},
+		{blobPath(configDescriptor), configData},
 	} {
-		if err := add(out, file.name, 0o644, file.data); err != nil {
+		if err := addFileToTar(out, file.name, 0o644, file.data); err != nil {
 			return err
 		}
 	}
-	return errors.Join(addLayer(out, layer, content), out.Close())
+	return errors.Join(addLayerToTar(out, layer, content), out.Close())
 }
 
-func addLayer(out *tar.Writer, layer descriptor, content *os.File) error {
+func addLayerToTar(out *tar.Writer, layer ociDescriptor, content *os.File) error {
 	if _, err := content.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	header := &tar.Header{Typeflag: tar.TypeReg, Name: blob(layer), Mode: 0o644, Size: layer.Size, ModTime: time.Unix(0, 0)}
+	header := &tar.Header{Typeflag: tar.TypeReg, Name: blobPath(layer), Mode: 0o644, Size: layer.Size, ModTime: time.Unix(0, 0)}
 	if err := out.WriteHeader(header); err != nil {
 		return err
 	}
@@ -188,21 +189,21 @@ func addLayer(out *tar.Writer, layer descriptor, content *os.File) error {
 	return err
 }
 
-func describe(mediaType string, document any) ([]byte, descriptor, error) {
+func marshalWithDescriptor(mediaType string, document any) ([]byte, ociDescriptor, error) {
 	data, err := json.Marshal(document)
 	if err != nil {
-		return nil, descriptor{}, err
+		return nil, ociDescriptor{}, err
 	}
 	sum := sha256.Sum256(data)
-	return data, descriptor{MediaType: mediaType, Digest: "sha256:" + hex.EncodeToString(sum[:]), Size: int64(len(data))}, nil
+	return data, ociDescriptor{MediaType: mediaType, Digest: "sha256:" + hex.EncodeToString(sum[:]), Size: int64(len(data))}, nil
 }
 
-func blob(d descriptor) string { return path.Join("blobs", "sha256", d.Digest[len("sha256:"):]) }
+func blobPath(d ociDescriptor) string { return path.Join("blobs", "sha256", d.Digest[len("sha256:"):]) }
 
-type counter struct{ bytes int64 }
+type byteCounter struct{ bytes int64 }
 
 // Write never fails.
-func (c *counter) Write(data []byte) (int, error) {
+func (c *byteCounter) Write(data []byte) (int, error) {
 	c.bytes += int64(len(data))
 	return len(data), nil
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-func binary(t *testing.T, name, content string) string {
+func writeFakeBinary(t *testing.T, name, content string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(file, []byte(content), 0o700); err != nil {
@@ -23,7 +23,7 @@ func binary(t *testing.T, name, content string) string {
 	return file
 }
 
-func read(t *testing.T, data []byte) map[string][]byte {
+func readTarFiles(t *testing.T, data []byte) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
 	in := tar.NewReader(bytes.NewReader(data))
@@ -43,57 +43,58 @@ func read(t *testing.T, data []byte) map[string][]byte {
 	}
 }
 
-func TestTheImageHoldsWhatItsDigestsSay(t *testing.T) {
+func TestImageContentMatchesDigests(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "etcd.tar")
-	if err := Write(file, "quorate.test/etcd:v1", binary(t, "etcd", "the server"), binary(t, "etcdctl", "the client")); err != nil {
+	if err := WriteArchive(file, "quorate.test/etcd:v1", writeFakeBinary(t, "etcd", "the server"), writeFakeBinary(t, "etcdctl",
+		"the client")); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	layout := read(t, data)
+	layout := readTarFiles(t, data)
 	for name, content := range layout {
 		sum := sha256.Sum256(content)
 		if strings.HasPrefix(name, "blobs/") && filepath.Base(name) != hex.EncodeToString(sum[:]) {
 			t.Errorf("%s has a different digest", name)
 		}
 	}
-	var index struct{ Manifests []descriptor }
-	decode(t, layout["index.json"], &index)
+	var index struct{ Manifests []ociDescriptor }
+	mustUnmarshalJSON(t, layout["index.json"], &index)
 	if len(index.Manifests) != 1 || index.Manifests[0].Annotations["io.containerd.image.name"] != "quorate.test/etcd:v1" {
 		t.Fatalf("the index names %+v", index)
 	}
 	var manifest struct {
-		Config descriptor
-		Layers []descriptor
+		Config ociDescriptor
+		Layers []ociDescriptor
 	}
-	decode(t, layout[blob(index.Manifests[0])], &manifest)
+	mustUnmarshalJSON(t, layout[blobPath(index.Manifests[0])], &manifest)
 	var config struct {
 		Config struct{ Entrypoint, Env []string }
 	}
-	decode(t, layout[blob(manifest.Config)], &config)
+	mustUnmarshalJSON(t, layout[blobPath(manifest.Config)], &config)
 	if len(config.Config.Entrypoint) != 1 || config.Config.Entrypoint[0] != "/usr/local/bin/etcd" {
 		t.Errorf("entry point %v", config.Config.Entrypoint)
 	}
-	content := read(t, layout[blob(manifest.Layers[0])])
+	content := readTarFiles(t, layout[blobPath(manifest.Layers[0])])
 	if string(content["usr/local/bin/etcd"]) != "the server" || string(content["usr/local/bin/etcdctl"]) != "the client" {
 		t.Errorf("the layer holds %v", content)
 	}
 }
 
-func decode(t *testing.T, data []byte, into any) {
+func mustUnmarshalJSON(t *testing.T, data []byte, into any) {
 	t.Helper()
 	if err := json.Unmarshal(data, into); err != nil {
 		t.Fatalf("%v in %q", err, data)
 	}
 }
 
-func TestTheSameBinariesGiveTheSameBytes(t *testing.T) {
-	dir, server := t.TempDir(), binary(t, "server", "x")
+func TestImageBuildIsReproducible(t *testing.T) {
+	dir, server := t.TempDir(), writeFakeBinary(t, "server", "x")
 	first, second := filepath.Join(dir, "1.tar"), filepath.Join(dir, "2.tar")
 	for _, file := range []string{first, second} {
-		if err := Write(file, "quorate.test/x:v1", server); err != nil {
+		if err := WriteArchive(file, "quorate.test/x:v1", server); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -110,16 +111,16 @@ func TestTheSameBinariesGiveTheSameBytes(t *testing.T) {
 	}
 }
 
-func TestAMissingBinaryLeavesNoFile(t *testing.T) {
+func TestMissingBinaryLeavesNoArchive(t *testing.T) {
 	dir := t.TempDir()
-	err := Write(filepath.Join(dir, "x.tar"), "quorate.test/x:v1", filepath.Join(dir, "missing"))
+	err := WriteArchive(filepath.Join(dir, "x.tar"), "quorate.test/x:v1", filepath.Join(dir, "missing"))
 	if err == nil || !strings.Contains(err.Error(), "quorate.test/x:v1") {
 		t.Errorf("got %v", err)
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
 		t.Errorf("left: %v, %v", entries, err)
 	}
-	if err := Write(filepath.Join(dir, "x.tar"), "quorate.test/x:v1"); err == nil {
+	if err := WriteArchive(filepath.Join(dir, "x.tar"), "quorate.test/x:v1"); err == nil {
 		t.Error("an empty image was created")
 	}
 }

@@ -12,12 +12,13 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func TestAVolumeHasTheReclaimPolicyOfItsClass(t *testing.T) {
+func TestPVInheritsStorageClassReclaimPolicy(t *testing.T) {
 	class := &storagev1.StorageClass{
 		ObjectMeta: metav1.ObjectMeta{Name: "fast-ssd"}, ReclaimPolicy: new(corev1.PersistentVolumeReclaimRetain),
 	}
-	w := testWork(t, testNode(), class, testClaim(map[string]string{annProvisioner: state.Provisioner, annSelectedNode: "node"}))
-	if err := w.handleClaim(t.Context(), "bank/data-bank-0"); err != nil {
+	w := newTestWorker(t, newTestNode(), class, newTestPVC(map[string]string{annProvisioner: state.ProvisionerName,
+		annSelectedNode: "node"}))
+	if err := w.syncPVC(t.Context(), "bank/data-bank-0"); err != nil {
 		t.Fatal(err)
 	}
 	volume, err := w.client.CoreV1().PersistentVolumes().Get(t.Context(), "pvc-c1", metav1.GetOptions{})
@@ -27,20 +28,20 @@ func TestAVolumeHasTheReclaimPolicyOfItsClass(t *testing.T) {
 }
 
 // Data belongs to the PV: it is visible to any PVC that binds the PV, and a retained PV keeps it without a PVC.
-func TestDataFollowsItsVolume(t *testing.T) {
+func TestDiskIDFollowsPV(t *testing.T) {
 	volume := func(name string, policy corev1.PersistentVolumeReclaimPolicy) *corev1.PersistentVolume {
 		return &corev1.PersistentVolume{
 			ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: policy},
 		}
 	}
-	claim := testClaim(nil)
+	claim := newTestPVC(nil)
 	claim.Spec.VolumeName = "pvc-former"
-	w := testWork(t, claim, volume("pvc-former", corev1.PersistentVolumeReclaimDelete),
+	w := newTestWorker(t, claim, volume("pvc-former", corev1.PersistentVolumeReclaimDelete),
 		volume("pvc-retained", corev1.PersistentVolumeReclaimRetain), volume("pvc-released", corev1.PersistentVolumeReclaimDelete))
-	if disk := w.diskOf("bank")(claim.Name); disk != "former" {
+	if disk := w.pvcDiskIDLookup("bank")(claim.Name); disk != "former" {
 		t.Errorf("the PVC has disk %q", disk)
 	}
-	if disks := slices.Sorted(maps.Keys(w.disks())); !slices.Equal(disks, []string{"former", "retained"}) {
+	if disks := slices.Sorted(maps.Keys(w.existingDiskIDs())); !slices.Equal(disks, []string{"former", "retained"}) {
 		t.Errorf("the disks are %q", disks)
 	}
 }

@@ -15,35 +15,36 @@ import (
 )
 
 // servePortForward serves port-forward requests for DNS server pods and for database pods that use TLS.
-func (s *session) servePortForward(w http.ResponseWriter, r *http.Request) {
+func (s *clusterSession) servePortForward(w http.ResponseWriter, r *http.Request) {
 	options, err := portforward.NewV4Options(r)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	pod, err := s.pod(r.PathValue("namespace"), r.PathValue("pod"))
+	pod, err := s.getPod(r.PathValue("namespace"), r.PathValue("pod"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusNotFound)
 		return
 	}
-	portforward.ServePortForward(w, r, forwarder{s, pod}, pod.Name, string(pod.UID), options, execIdle, execCreation,
+	portforward.ServePortForward(w, r, podPortForwarder{s, pod}, pod.Name, string(pod.UID), options, streamIdleTimeout,
+		streamCreationTimeout,
 		portforward.SupportedProtocols)
 }
 
-type forwarder struct {
-	session *session
+type podPortForwarder struct {
+	session *clusterSession
 	pod     *corev1.Pod
 }
 
-var _ portforward.PortForwarder = forwarder{}
+var _ portforward.PortForwarder = podPortForwarder{}
 
 // PortForward proxies the stream to the pod's DNS server. For a database node, it only performs the TLS handshake, which presents the
 // node's certificate.
-func (f forwarder) PortForward(ctx context.Context, _, _ string, port int32, stream io.ReadWriteCloser) error {
-	if server := f.session.player.nameServers.of(f.pod.UID); server != nil && server.Address(port) != "" {
-		return converse(ctx, server.Address(port), stream)
+func (f podPortForwarder) PortForward(ctx context.Context, _, _ string, port int32, stream io.ReadWriteCloser) error {
+	if server := f.session.simulator.dnsServers.serverForPod(f.pod.UID); server != nil && server.LocalAddressForPort(port) != "" {
+		return proxyToDNSServer(ctx, server.LocalAddressForPort(port), stream)
 	}
-	config, err := f.session.node(f.pod)
+	config, err := f.session.databaseTLSConfig(f.pod)
 	if err != nil {
 		return err
 	}
@@ -53,8 +54,8 @@ func (f forwarder) PortForward(ctx context.Context, _, _ string, port int32, str
 	return tls.Server(streamConn{stream}, config).HandshakeContext(ctx)
 }
 
-// converse copies data in both directions until the server closes the connection.
-func converse(ctx context.Context, address string, stream io.ReadWriteCloser) error {
+// proxyToDNSServer copies data in both directions until the server closes the connection.
+func proxyToDNSServer(ctx context.Context, address string, stream io.ReadWriteCloser) error {
 	var dialer net.Dialer
 	connection, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {

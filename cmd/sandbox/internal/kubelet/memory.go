@@ -12,41 +12,41 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// memory is persisted on disk, so that a restarted simulator keeps database node IDs and does not reuse pod IPs.
-type memory struct {
+// savedState is persisted on disk, so that a restarted simulator keeps database node IDs and does not reuse pod IPs.
+type savedState struct {
 	FormatVersion string                `json:"format_version"`
 	Settings      admin.Settings        `json:"settings"`
-	World         *database.World       `json:"world"`
-	Addresses     map[string]netip.Addr `json:"addresses"` // by cluster
+	World         *database.Simulation  `json:"world"`
+	LastPodIPs    map[string]netip.Addr `json:"addresses"` // by cluster
 }
 
-// loadMemory reads the state file, or returns the initial state if it does not exist.
-func loadMemory(path string) (memory, error) {
-	fresh := memory{Settings: admin.DefaultSettings(), World: &database.World{}, Addresses: map[string]netip.Addr{}}
+// loadSavedState reads the state file, or returns the initial state if it does not exist.
+func loadSavedState(path string) (savedState, error) {
+	saved := savedState{Settings: admin.DefaultSettings(), World: &database.Simulation{}, LastPodIPs: map[string]netip.Addr{}}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return fresh, nil
+		return saved, nil
 	}
 	if err != nil {
-		return fresh, fmt.Errorf("read the simulator state: %w", err)
+		return saved, fmt.Errorf("read the simulator state: %w", err)
 	}
-	if err := json.Unmarshal(data, &fresh); err != nil {
-		return fresh, fmt.Errorf("read the simulator state from %s: %w", path, err)
+	if err := json.Unmarshal(data, &saved); err != nil {
+		return saved, fmt.Errorf("read the simulator state from %s: %w", path, err)
 	}
-	return fresh, nil
+	return saved, nil
 }
 
-// remember writes the state file. It only logs errors, because they have no effect until the simulator restarts.
-func (p *Player) remember() {
-	kept := memory{FormatVersion: state.FormatVersion, Settings: p.settings, World: p.world, Addresses: map[string]netip.Addr{}}
-	for cluster, addresses := range p.addresses {
-		kept.Addresses[cluster] = addresses.Last()
+// saveState writes the state file. It only logs errors, because they have no effect until the simulator restarts.
+func (sim *Simulator) saveState() {
+	saved := savedState{FormatVersion: state.FormatVersion, Settings: sim.settings, World: sim.world, LastPodIPs: map[string]netip.Addr{}}
+	for cluster, addresses := range sim.ipAllocators {
+		saved.LastPodIPs[cluster] = addresses.LastAllocated()
 	}
-	data, err := json.Marshal(kept)
+	data, err := json.Marshal(saved)
 	if err == nil {
-		err = state.WriteFile(p.dir.PlayerState(), data)
+		err = state.WriteFileAtomic(sim.dir.SimulatorStateFile(), data)
 	}
 	if err != nil {
-		p.log.Error("cannot save the simulator state", "err", err)
+		sim.log.Error("cannot save the simulator state", "err", err)
 	}
 }

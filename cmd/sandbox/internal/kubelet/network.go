@@ -17,96 +17,100 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/policies"
 )
 
-// network holds the caches that NetworkPolicy enforcement reads. They keep their last contents while the control plane is down.
-type network struct {
+// policyListers holds the caches that NetworkPolicy enforcement reads. They keep their last contents while the control plane is down.
+type policyListers struct {
 	pods     corelisters.PodLister
 	policies networkinglisters.NetworkPolicyLister
 }
 
-// watchPolicies starts watching NetworkPolicies, and re-evaluates connectivity whenever one changes.
-func (w *work) watchPolicies() *network {
+// watchNetworkPolicies starts watching NetworkPolicies, and re-evaluates connectivity whenever one changes.
+func (w *clusterWorker) watchNetworkPolicies() *policyListers {
 	informer := w.factory.Networking().V1().NetworkPolicies()
-	changed := func(any) { w.session.player.reconnect() }
+	changed := func(any) { w.session.simulator.reevaluateConnectivity() }
 	_, _ = informer.Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
 		AddFunc: changed, UpdateFunc: func(_, object any) { changed(object) }, DeleteFunc: changed,
 	})
-	return &network{w.podLister, informer.Lister()}
+	return &policyListers{w.podLister, informer.Lister()}
 }
 
-// reconnect requeues the database pods whose readiness changed with their connectivity.
-func (p *Player) reconnect() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.wakeChanged(p.now())
+// reevaluateConnectivity requeues the database pods whose readiness changed with their connectivity.
+func (sim *Simulator) reevaluateConnectivity() {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	sim.requeueReadinessChanges(sim.now())
 }
 
-// apart reports whether a NetworkPolicy blocks connections between two database nodes in either direction.
-func (p *Player) apart(a, b database.Replica) bool { return !p.opens(a, b) || !p.opens(b, a) }
+// isBlockedByPolicy reports whether a NetworkPolicy blocks connections between two database nodes in either direction.
+func (sim *Simulator) isBlockedByPolicy(a, b database.Replica) bool {
+	return !sim.policiesAllowConnection(a, b) || !sim.policiesAllowConnection(b, a)
+}
 
-// opens reports whether the egress policies of the source and the ingress policies of the destination both allow a connection.
-func (p *Player) opens(from, to database.Replica) bool {
+// policiesAllowConnection reports whether the egress policies of the source and the ingress policies of the destination both allow a
+// connection.
+func (sim *Simulator) policiesAllowConnection(from, to database.Replica) bool {
 	_, port, _ := strings.Cut(to.Address, ":")
 	number, err := strconv.ParseInt(port, 10, 32)
 	if err != nil {
 		return false
 	}
-	here, there := p.sessions[from.Cluster], p.sessions[to.Cluster]
-	at := policies.Port{Protocol: "TCP", Number: int32(number)}
-	return here.admits(here.end(from), here.end(to), networkingv1.PolicyTypeEgress, at) &&
-		there.admits(there.end(to), there.end(from), networkingv1.PolicyTypeIngress, at)
+	source, destination := sim.sessions[from.Cluster], sim.sessions[to.Cluster]
+	targetPort := policies.TargetPort{Protocol: "TCP", Number: int32(number)}
+	return source.allowsTraffic(source.replicaEndpoint(from), source.replicaEndpoint(to), networkingv1.PolicyTypeEgress, targetPort) &&
+		destination.allowsTraffic(destination.replicaEndpoint(to), destination.replicaEndpoint(from), networkingv1.PolicyTypeIngress,
+			targetPort)
 }
 
-// end returns a replica as this cluster's NetworkPolicies see it. A replica in another cluster is only an IP address.
-func (s *session) end(r database.Replica) policies.End {
+// replicaEndpoint returns a replica as this cluster's NetworkPolicies see it. A replica in another cluster is only an IP address.
+func (s *clusterSession) replicaEndpoint(r database.Replica) policies.Endpoint {
 	address, _ := netip.ParseAddr(r.IP)
 	if r.Cluster != s.cluster.Name {
-		return policies.End{Address: address}
+		return policies.Endpoint{Address: address}
 	}
-	end := policies.End{Address: address, Namespace: r.Namespace}
+	endpoint := policies.Endpoint{Address: address, Namespace: r.Namespace}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.network != nil {
-		if pod, err := s.network.pods.Pods(r.Namespace).Get(r.Pod); err == nil {
-			end.Pod = pod.Labels
+	if s.policyListers != nil {
+		if pod, err := s.policyListers.pods.Pods(r.Namespace).Get(r.Pod); err == nil {
+			endpoint.PodLabels = pod.Labels
 		}
 	}
-	return end
+	return endpoint
 }
 
-// admits evaluates the cluster's NetworkPolicies. It allows all traffic if they are not enforced.
-func (s *session) admits(pod, other policies.End, way networkingv1.PolicyType, port policies.Port) bool {
+// allowsTraffic evaluates the cluster's NetworkPolicies. It allows all traffic if they are not enforced.
+func (s *clusterSession) allowsTraffic(pod, peer policies.Endpoint, direction networkingv1.PolicyType, port policies.TargetPort) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.network == nil {
+	if s.policyListers == nil {
 		return true
 	}
-	found, err := s.network.policies.NetworkPolicies(pod.Namespace).List(labels.Everything())
-	return err != nil || policies.Admit(found, pod, other, way, port)
+	found, err := s.policyListers.policies.NetworkPolicies(pod.Namespace).List(labels.Everything())
+	return err != nil || policies.AllowsConnection(found, pod, peer, direction, port)
 }
 
 // Host names and ports of the API server and the cluster DNS. As with kubeadm, they have the first and the tenth address of the Service
 // CIDR.
 const (
-	apiHost  = "kubernetes.default.svc"
-	apiPort  = 443
-	namePort = 53
+	apiServerHost = "kubernetes.default.svc"
+	apiServerPort = 443
+	dnsPort       = 53
 )
 
-func (s *session) findsNames(pod *corev1.Pod) bool {
-	servers := policies.End{Address: s.service(10), Namespace: "kube-system", Pod: labels.Set{"k8s-app": "kube-dns"}}
-	return s.admits(podEnd(pod), servers, networkingv1.PolicyTypeEgress, policies.Port{Protocol: "UDP", Number: namePort})
+func (s *clusterSession) canReachClusterDNS(pod *corev1.Pod) bool {
+	servers := policies.Endpoint{Address: s.nthServiceIP(10), Namespace: "kube-system", PodLabels: labels.Set{"k8s-app": "kube-dns"}}
+	return s.allowsTraffic(podEndpoint(pod), servers, networkingv1.PolicyTypeEgress, policies.TargetPort{Protocol: "UDP", Number: dnsPort})
 }
 
-func (s *session) findsAPI(pod *corev1.Pod) bool {
-	return s.admits(podEnd(pod), policies.End{Address: s.service(1)}, networkingv1.PolicyTypeEgress,
-		policies.Port{Protocol: "TCP", Number: apiPort})
+func (s *clusterSession) canReachAPIServer(pod *corev1.Pod) bool {
+	return s.allowsTraffic(podEndpoint(pod), policies.Endpoint{Address: s.nthServiceIP(1)}, networkingv1.PolicyTypeEgress,
+		policies.TargetPort{Protocol: "TCP", Number: apiServerPort})
 }
 
-func podEnd(pod *corev1.Pod) policies.End {
-	return policies.End{Namespace: pod.Namespace, Pod: pod.Labels}
+func podEndpoint(pod *corev1.Pod) policies.Endpoint {
+	return policies.Endpoint{Namespace: pod.Namespace, PodLabels: pod.Labels}
 }
 
-func (s *session) service(n int) netip.Addr {
+func (s *clusterSession) nthServiceIP(n int) netip.Addr {
 	prefix, err := netip.ParsePrefix(s.cluster.ServiceCIDR)
 	if err != nil {
 		return netip.Addr{}
@@ -118,26 +122,27 @@ func (s *session) service(n int) netip.Addr {
 	return address
 }
 
-// timeout simulates the only supported use of timeout(1): a TCP connection check in bash. Only a NetworkPolicy can make it fail.
-func (e execution) timeout(argv []string) cockroach.Result {
+// runTimeoutCommand simulates the only supported use of timeout(1): a TCP connection check in bash. Only a NetworkPolicy can make it fail.
+func (e podExecutor) runTimeoutCommand(argv []string) cockroach.CommandResult {
 	if len(argv) != 7 || argv[2] != "bash" || !strings.HasPrefix(argv[4], `exec 3<>"/dev/tcp/`) {
-		return cockroach.Result{Stderr: "timeout: the sandbox simulates this command only for TCP connection checks\n", Code: 127}
+		return cockroach.CommandResult{Stderr: "timeout: the sandbox simulates this command only for TCP connection checks\n",
+			ExitCode: 127}
 	}
-	if !e.connects(argv[5]) {
-		return cockroach.Result{Code: 124} // the exit code of timeout(1) when the time limit expires
+	if !e.canConnectToHost(argv[5]) {
+		return cockroach.CommandResult{ExitCode: 124} // the exit code of timeout(1) when the time limit expires
 	}
-	return cockroach.Result{}
+	return cockroach.CommandResult{}
 }
 
-func (e execution) connects(host string) bool {
-	if host == apiHost {
-		return e.session.findsNames(e.pod) && e.session.findsAPI(e.pod)
+func (e podExecutor) canConnectToHost(host string) bool {
+	if host == apiServerHost {
+		return e.session.canReachClusterDNS(e.pod) && e.session.canReachAPIServer(e.pod)
 	}
-	if _, err := netip.ParseAddr(host); err != nil && !e.session.findsNames(e.pod) {
+	if _, err := netip.ParseAddr(host); err != nil && !e.session.canReachClusterDNS(e.pod) {
 		return false
 	}
-	e.player.mu.Lock()
-	defer e.player.mu.Unlock()
-	_, _, reach := e.player.world.Dial(host, string(e.pod.UID), e.player.now())
-	return reach != database.Silent
+	e.simulator.mu.Lock()
+	defer e.simulator.mu.Unlock()
+	_, _, reach := e.simulator.world.Dial(host, string(e.pod.UID), e.simulator.now())
+	return reach != database.Unreachable
 }

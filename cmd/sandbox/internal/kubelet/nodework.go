@@ -15,12 +15,12 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// heartbeatEvery matches the kubelet's nodeStatusReportFrequency. It is longer than the informer resync period, and much shorter than the
-// sandbox's node monitor grace period.
-const heartbeatEvery = 5 * time.Minute
+// nodeHeartbeatInterval matches the kubelet's nodeStatusReportFrequency. It is longer than the informer resync period, and much shorter
+// than the sandbox's node monitor grace period.
+const nodeHeartbeatInterval = 5 * time.Minute
 
-// handleNode updates the status of a node that the sandbox created.
-func (w *work) handleNode(ctx context.Context, name string) error {
+// syncNode updates the status of a node that the sandbox created.
+func (w *clusterWorker) syncNode(ctx context.Context, name string) error {
 	node, err := w.nodeLister.Get(name)
 	if apierrors.IsNotFound(err) {
 		return nil
@@ -28,12 +28,12 @@ func (w *work) handleNode(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("find node %s: %w", name, err)
 	}
-	now := w.session.player.now()
-	if node.Annotations[state.NodeAddress] == "" || isWell(node, now) {
+	now := w.session.simulator.now()
+	if node.Annotations[state.AnnotationNodeInternalIP] == "" || hasRecentReadyHeartbeat(node, now) {
 		return nil
 	}
 	changed := node.DeepCopy()
-	changed.Status = nodeStatus(node, w.session.cluster.Ports.Kubelet, w.session.player.version, now)
+	changed.Status = healthyNodeStatus(node, w.session.cluster.Ports.Kubelet, w.session.simulator.kubernetesVersion, now)
 	_, err = w.client.CoreV1().Nodes().UpdateStatus(ctx, changed, metav1.UpdateOptions{FieldManager: "kubelet"})
 	if err == nil || apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
 		return nil // After a conflict, the watch delivers the newer Node.
@@ -41,28 +41,28 @@ func (w *work) handleNode(ctx context.Context, name string) error {
 	return fmt.Errorf("write the status of node %s: %w", name, err)
 }
 
-func isWell(node *corev1.Node, now time.Time) bool {
+func hasRecentReadyHeartbeat(node *corev1.Node, now time.Time) bool {
 	for _, condition := range node.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
-			return condition.Status == corev1.ConditionTrue && now.Sub(condition.LastHeartbeatTime.Time) < heartbeatEvery
+			return condition.Status == corev1.ConditionTrue && now.Sub(condition.LastHeartbeatTime.Time) < nodeHeartbeatInterval
 		}
 	}
 	return false
 }
 
-// nodeStatus returns the status that a healthy kubelet of the given Kubernetes version reports. The ExternalIP is the loopback address,
-// where the simulator serves the kubelet API for all of the cluster's nodes on port.
-func nodeStatus(node *corev1.Node, port int, version string, now time.Time) corev1.NodeStatus {
+// healthyNodeStatus returns the status that a healthy kubelet of the given Kubernetes version reports. The ExternalIP is the loopback
+// address, where the simulator serves the kubelet API for all of the cluster's nodes on port.
+func healthyNodeStatus(node *corev1.Node, port int, version string, now time.Time) corev1.NodeStatus {
 	capacity := corev1.ResourceList{
 		corev1.ResourceCPU: resource.MustParse("64"), corev1.ResourceMemory: resource.MustParse("512Gi"),
 		corev1.ResourcePods: resource.MustParse("250"), corev1.ResourceEphemeralStorage: resource.MustParse("1Ti"),
 	}
 	return corev1.NodeStatus{
-		Capacity: capacity, Allocatable: capacity, Conditions: nodeConditions(node, now),
+		Capacity: capacity, Allocatable: capacity, Conditions: healthyNodeConditions(node, now),
 		Addresses: []corev1.NodeAddress{
 			{Type: corev1.NodeHostName, Address: node.Name},
-			{Type: corev1.NodeInternalIP, Address: node.Annotations[state.NodeAddress]},
-			{Type: corev1.NodeExternalIP, Address: admin.Host},
+			{Type: corev1.NodeInternalIP, Address: node.Annotations[state.AnnotationNodeInternalIP]},
+			{Type: corev1.NodeExternalIP, Address: admin.ListenHost},
 		},
 		DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: int32(port)}},
 		NodeInfo: corev1.NodeSystemInfo{
@@ -72,8 +72,8 @@ func nodeStatus(node *corev1.Node, port int, version string, now time.Time) core
 	}
 }
 
-// nodeConditions returns the conditions of a healthy node. Unchanged conditions keep their LastTransitionTime.
-func nodeConditions(node *corev1.Node, now time.Time) []corev1.NodeCondition {
+// healthyNodeConditions returns the conditions of a healthy node. Unchanged conditions keep their LastTransitionTime.
+func healthyNodeConditions(node *corev1.Node, now time.Time) []corev1.NodeCondition {
 	conditions := []corev1.NodeCondition{
 		{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", Message: "kubelet is posting ready status"},
 		{
@@ -95,9 +95,9 @@ func nodeConditions(node *corev1.Node, now time.Time) []corev1.NodeCondition {
 	}
 	for i := range conditions {
 		conditions[i].LastHeartbeatTime, conditions[i].LastTransitionTime = metav1.NewTime(now), metav1.NewTime(now)
-		for _, former := range node.Status.Conditions {
-			if former.Type == conditions[i].Type && former.Status == conditions[i].Status {
-				conditions[i].LastTransitionTime = former.LastTransitionTime
+		for _, previous := range node.Status.Conditions {
+			if previous.Type == conditions[i].Type && previous.Status == conditions[i].Status {
+				conditions[i].LastTransitionTime = previous.LastTransitionTime
 			}
 		}
 	}

@@ -12,19 +12,20 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func TestNodesAreKept(t *testing.T) {
-	p, clock := testPlayer(t, t.TempDir())
+func TestSyncNodeReportsStatusAndHeartbeats(t *testing.T) {
+	sim, clock := newTestSimulator(t, t.TempDir())
 	client := fake.NewClientset(
-		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "played", Annotations: map[string]string{state.NodeAddress: "10.192.0.1"}}},
+		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "played",
+			Annotations: map[string]string{state.AnnotationNodeInternalIP: "10.192.0.1"}}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "foreign"}},
 	)
 	factory := informers.NewSharedInformerFactory(client, 0)
-	s := newSession(p, state.Cluster{Name: "use1", Ports: state.Ports{Kubelet: 7}})
-	w := newWork(s, client, factory)
-	defer w.shutDown()
+	s := newClusterSession(sim, state.Cluster{Name: "use1", Ports: state.Ports{Kubelet: 7}})
+	w := newClusterWorker(s, client, factory)
+	defer w.shutDownQueues()
 	store := factory.Core().V1().Nodes().Informer().GetStore()
 	// syncAndGet syncs the current version of a node and returns its new status.
-	look := func(name string) corev1.NodeStatus {
+	syncAndGet := func(name string) corev1.NodeStatus {
 		t.Helper()
 		for _, refresh := range []bool{true, false} {
 			node, err := client.CoreV1().Nodes().Get(t.Context(), name, metav1.GetOptions{})
@@ -37,13 +38,13 @@ func TestNodesAreKept(t *testing.T) {
 			if err := store.Add(node); err != nil {
 				t.Fatal(err)
 			}
-			if err := w.handleNode(t.Context(), name); err != nil {
+			if err := w.syncNode(t.Context(), name); err != nil {
 				t.Fatal(err)
 			}
 		}
 		panic("unreachable")
 	}
-	first := look("played")
+	first := syncAndGet("played")
 	ready := first.Conditions[0]
 	if ready.Type != corev1.NodeReady || ready.Status != corev1.ConditionTrue || first.DaemonEndpoints.KubeletEndpoint.Port != 7 ||
 		first.Allocatable.Pods().IsZero() {
@@ -55,15 +56,15 @@ func TestNodesAreKept(t *testing.T) {
 	if addresses := first.Addresses; len(addresses) != 3 || addresses[1].Address != "10.192.0.1" || addresses[2].Address != "127.0.0.1" {
 		t.Errorf("addresses %+v", addresses)
 	}
-	if other := look("foreign"); len(other.Conditions) != 0 {
+	if other := syncAndGet("foreign"); len(other.Conditions) != 0 {
 		t.Errorf("a node that is not the sandbox's became %+v", other)
 	}
-	clock.add(time.Minute)
-	if again := look("played").Conditions[0]; !again.LastHeartbeatTime.Equal(&ready.LastHeartbeatTime) {
+	clock.advance(time.Minute)
+	if again := syncAndGet("played").Conditions[0]; !again.LastHeartbeatTime.Equal(&ready.LastHeartbeatTime) {
 		t.Error("a healthy node is updated again after a minute")
 	}
-	clock.add(heartbeatEvery)
-	again := look("played").Conditions[0]
+	clock.advance(nodeHeartbeatInterval)
+	again := syncAndGet("played").Conditions[0]
 	if !again.LastHeartbeatTime.After(ready.LastHeartbeatTime.Time) || !again.LastTransitionTime.Equal(&ready.LastTransitionTime) {
 		t.Errorf("its next heartbeat: %+v", again)
 	}
@@ -75,7 +76,7 @@ func TestNodesAreKept(t *testing.T) {
 	if _, err := client.CoreV1().Nodes().UpdateStatus(t.Context(), node, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if healed := look("played").Conditions[0]; healed.Status != corev1.ConditionTrue {
+	if healed := syncAndGet("played").Conditions[0]; healed.Status != corev1.ConditionTrue {
 		t.Errorf("a node that was marked unreachable stays %s", healed.Status)
 	}
 }

@@ -26,258 +26,261 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Player holds the simulated state of all clusters of a sandbox.
-type Player struct {
-	sandbox string
-	version string // reported by the nodes
-	dir     state.Dir
-	log     *slog.Logger
-	now     func() time.Time
+// Simulator holds the simulated state of all clusters of a sandbox.
+type Simulator struct {
+	sandbox           string
+	kubernetesVersion string // reported by the nodes
+	dir               state.Dir
+	log               *slog.Logger
+	now               func() time.Time
 
-	sessions map[string]*session // by cluster; read-only after startup
-	policies bool
+	sessions        map[string]*clusterSession // by cluster; read-only after startup
+	enforcePolicies bool
 
-	processes   *processes
-	nameServers *nameServers
+	processes  *databaseProcesses
+	dnsServers *dnsServerManager
 
-	mu        sync.Mutex // guards the fields below
-	settings  admin.Settings
-	world     *database.World
-	addresses map[string]*pods.Addresses
-	played    map[types.UID]*playedPod
-	wake      map[string]func(namespacedName string) // by cluster
+	mu           sync.Mutex // guards the fields below
+	settings     admin.Settings
+	world        *database.Simulation
+	ipAllocators map[string]*pods.IPAllocator
+	trackedPods  map[types.UID]*trackedPod
+	requeueFuncs map[string]func(namespacedName string) // by cluster
 }
 
-var _ admin.Player = (*Player)(nil)
+var _ admin.Simulator = (*Simulator)(nil)
 
-// playedPod is the simulator's state for one pod.
-type playedPod struct {
-	cluster  string
-	key      string // namespace/name
-	line     pods.Timeline
-	ip       netip.Addr
-	database bool
-	ready    bool // the last readiness written for a database pod
+// trackedPod is the simulator's state for one pod.
+type trackedPod struct {
+	cluster    string
+	key        string // namespace/name
+	timeline   pods.Timeline
+	ip         netip.Addr
+	isDatabase bool
+	ready      bool // the last readiness written for a database pod
 }
 
-// podView is a pod with the node, PVC and Secret state that determines its status.
-type podView struct {
-	cluster string
-	pod     *corev1.Pod
-	hostIP  string
-	claim   func(name string) types.UID // empty for a missing or unbound PVC
+// podSyncInput is a pod with the node, PVC and Secret state that determines its status.
+type podSyncInput struct {
+	cluster     string
+	pod         *corev1.Pod
+	hostIP      string
+	diskIDOfPVC func(name string) types.UID // empty for a missing or unbound PVC
 	// mountPending means that a mounted Secret is missing. failsOnStart means that the process exits immediately, for example because of
 	// invalid certificates.
-	unmounted, fails bool
+	mountPending, failsOnStart bool
 	// reportsReadiness is set for a DNS server pod, whose readiness is in ready.
-	judged, ready bool
+	reportsReadiness, ready bool
 }
 
-// newPlayer returns a Simulator that resumes from the sandbox's saved state.
-func newPlayer(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Player, error) {
-	saved, err := loadMemory(dir.PlayerState())
+// newSimulator returns a Simulator that resumes from the sandbox's saved state.
+func newSimulator(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Simulator, error) {
+	saved, err := loadSavedState(dir.SimulatorStateFile())
 	if err != nil {
 		return nil, err
 	}
-	p := &Player{
-		sandbox: spec.Name, version: cmp.Or(spec.Kubernetes, binaries.KubernetesVersion), dir: dir, log: log, now: time.Now,
-		settings: saved.Settings, world: saved.World, policies: spec.Policies,
-		addresses: map[string]*pods.Addresses{}, played: map[types.UID]*playedPod{}, wake: map[string]func(string){},
-		processes: &processes{byID: map[types.UID]*process{}},
+	sim := &Simulator{
+		sandbox: spec.Name, kubernetesVersion: cmp.Or(spec.Kubernetes, binaries.KubernetesVersion), dir: dir, log: log, now: time.Now,
+		settings: saved.Settings, world: saved.World, enforcePolicies: spec.NetworkPolicies,
+		ipAllocators: map[string]*pods.IPAllocator{}, trackedPods: map[types.UID]*trackedPod{}, requeueFuncs: map[string]func(string){},
+		processes: &databaseProcesses{byPodUID: map[types.UID]*databaseProcess{}},
 	}
-	p.nameServers = newNameServers(dir, guests.Program(spec.Quorate), func() time.Time { return p.now() })
-	p.world.Settings = p.settings.Database
-	p.world.Apart = func(a, b database.Replica) bool { return spec.Policies && p.apart(a, b) || p.processes.strangers(a, b) }
-	p.world.Certified = p.processes.certified
+	sim.dnsServers = newDNSServerManager(dir, guests.FindQuorateBinary(spec.QuorateBinary), func() time.Time { return sim.now() })
+	sim.world.Settings = sim.settings.Database
+	sim.world.IsPartitioned = func(a, b database.Replica) bool {
+		return spec.NetworkPolicies && sim.isBlockedByPolicy(a, b) || sim.processes.failsMutualTLS(a, b)
+	}
+	sim.world.CertificateCoversHost = sim.processes.certificateCoversHost
 	for _, cluster := range spec.Clusters {
-		p.addresses[cluster.Name], err = pods.NewAddresses(cluster.PodCIDR, saved.Addresses[cluster.Name])
+		sim.ipAllocators[cluster.Name], err = pods.NewIPAllocator(cluster.PodCIDR, saved.LastPodIPs[cluster.Name])
 		if err != nil {
 			return nil, fmt.Errorf("cluster %s: %w", cluster.Name, err)
 		}
 	}
-	return p, nil
+	return sim, nil
 }
 
-// decide starts or stops the pod's database node, if it has one, and returns the pod's next status.
-func (p *Player) decide(view podView) (pods.Decision, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := p.now()
-	played := p.track(view)
-	if err := p.assignAddress(played, view); err != nil {
-		return pods.Decision{}, err
+// decidePodStatus starts or stops the pod's database node, if it has one, and returns the pod's next status.
+func (sim *Simulator) decidePodStatus(input podSyncInput) (pods.StatusDecision, error) {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	now := sim.now()
+	tracked := sim.trackPod(input)
+	if err := sim.assignPodIP(tracked, input); err != nil {
+		return pods.StatusDecision{}, err
 	}
-	facts := pods.Facts{
-		PodIP: played.ip.String(), HostIP: view.hostIP, Delays: p.settings.Of(view.cluster), Unmounted: view.unmounted, Fails: view.fails,
-		Judged: view.judged, Ready: view.ready, Lasts: len(guests.FindProbe(view.pod)) > 0,
+	facts := pods.StatusInputs{
+		PodIP: tracked.ip.String(), HostIP: input.hostIP, Delays: sim.settings.DelaysForCluster(input.cluster),
+		MountPending: input.mountPending, FailsOnStart: input.failsOnStart,
+		ReportsReadiness: input.reportsReadiness, Ready: input.ready, NeverCompletes: len(guests.FindProbePorts(input.pod)) > 0,
 	}
-	if view.pod.Spec.HostNetwork {
-		facts.PodIP = view.hostIP
+	if input.pod.Spec.HostNetwork {
+		facts.PodIP = input.hostIP
 	}
-	invocation, isDatabase := database.FindInvocation(view.pod, facts.PodIP, facts.HostIP)
-	played.database, facts.Judged = isDatabase, isDatabase || view.judged
-	decision := pods.Decide(view.pod, &played.line, facts, now)
+	invocation, isDatabase := database.FindStartCommand(input.pod, facts.PodIP, facts.HostIP)
+	tracked.isDatabase, facts.ReportsReadiness = isDatabase, isDatabase || input.reportsReadiness
+	decision := pods.DecideStatus(input.pod, &tracked.timeline, facts, now)
 	if !isDatabase {
 		return decision, nil
 	}
 	changed := false
 	if decision.Running {
-		replica := replicaOf(view, invocation, facts.PodIP)
-		if replica.Disk == "" {
-			return pods.Decision{}, fmt.Errorf("pod %s: PVC %s has not been observed yet", played.key, invocation.StoreClaim)
+		replica := replicaForPod(input, invocation, facts.PodIP)
+		if replica.VolumeID == "" {
+			return pods.StatusDecision{}, fmt.Errorf("pod %s: PVC %s has not been observed yet", tracked.key, invocation.StorePVC)
 		}
-		changed = p.world.Start(replica, played.line.Started.Add(facts.Delays.Start), now, uuid.NewString)
+		changed = sim.world.StartNode(replica, tracked.timeline.StartedAt.Add(facts.Delays.Start), now, uuid.NewString)
 	} else {
-		changed = p.world.Stop(string(view.pod.UID), now)
+		changed = sim.world.StopNode(string(input.pod.UID), now)
 	}
-	changed = p.world.Settle(now) || changed
+	changed = sim.world.JoinPendingNodes(now) || changed
 	if changed {
-		p.remember()
+		sim.saveState()
 	}
-	facts.Ready = p.world.Ready(string(view.pod.UID), now)
-	played.ready = facts.Ready
-	p.wakeChanged(now)
-	return pods.Decide(view.pod, &played.line, facts, now), nil
+	facts.Ready = sim.world.IsPodReady(string(input.pod.UID), now)
+	tracked.ready = facts.Ready
+	sim.requeueReadinessChanges(now)
+	return pods.DecideStatus(input.pod, &tracked.timeline, facts, now), nil
 }
 
-// track returns the pod's state, creating it if necessary.
-func (p *Player) track(view podView) *playedPod {
-	played, ok := p.played[view.pod.UID]
+// trackPod returns the pod's state, creating it if necessary.
+func (sim *Simulator) trackPod(input podSyncInput) *trackedPod {
+	tracked, ok := sim.trackedPods[input.pod.UID]
 	if !ok {
-		played = &playedPod{cluster: view.cluster, key: view.pod.Namespace + "/" + view.pod.Name}
-		p.played[view.pod.UID] = played
+		tracked = &trackedPod{cluster: input.cluster, key: input.pod.Namespace + "/" + input.pod.Name}
+		sim.trackedPods[input.pod.UID] = tracked
 	}
-	return played
+	return tracked
 }
 
-// assignAddress allocates an IP address for a new pod, or adopts the one in its status.
-func (p *Player) assignAddress(played *playedPod, view podView) error {
-	if played.ip.IsValid() || view.pod.Spec.HostNetwork {
+// assignPodIP allocates an IP address for a new pod, or adopts the one in its status.
+func (sim *Simulator) assignPodIP(tracked *trackedPod, input podSyncInput) error {
+	if tracked.ip.IsValid() || input.pod.Spec.HostNetwork {
 		return nil
 	}
-	addresses := p.addresses[view.cluster]
-	if existing, err := netip.ParseAddr(view.pod.Status.PodIP); err == nil {
-		played.ip = existing
-		addresses.Use(existing)
+	allocator := sim.ipAllocators[input.cluster]
+	if existing, err := netip.ParseAddr(input.pod.Status.PodIP); err == nil {
+		tracked.ip = existing
+		allocator.MarkUsed(existing)
 		return nil
 	}
-	address, err := addresses.Next()
+	address, err := allocator.AllocateNext()
 	if err != nil {
-		return fmt.Errorf("assign an IP address to pod %s in cluster %s: %w", played.key, view.cluster, err)
+		return fmt.Errorf("assign an IP address to pod %s in cluster %s: %w", tracked.key, input.cluster, err)
 	}
-	played.ip = address
-	p.remember()
+	tracked.ip = address
+	sim.saveState()
 	return nil
 }
 
-func replicaOf(view podView, invocation database.Invocation, ip string) database.Replica {
-	disk := string(view.pod.UID)
-	if invocation.StoreClaim != "" {
-		disk = string(view.claim(invocation.StoreClaim))
+func replicaForPod(input podSyncInput, invocation database.StartCommand, ip string) database.Replica {
+	disk := string(input.pod.UID)
+	if invocation.StorePVC != "" {
+		disk = string(input.diskIDOfPVC(invocation.StorePVC))
 	}
 	return database.Replica{
-		Cluster: view.cluster, Namespace: view.pod.Namespace, Pod: view.pod.Name, PodUID: string(view.pod.UID), Disk: disk,
+		Cluster: input.cluster, Namespace: input.pod.Namespace, Pod: input.pod.Name, PodUID: string(input.pod.UID), VolumeID: disk,
 		Address: invocation.Host + ":" + invocation.Port, IP: ip, Locality: invocation.Locality, Build: invocation.Build,
 		Seeds: invocation.Seeds, SingleNode: invocation.SingleNode, ClusterName: invocation.ClusterName,
 	}
 }
 
-// wakeChanged requeues every database pod whose readiness differs from its last written status.
-func (p *Player) wakeChanged(now time.Time) {
-	for uid, played := range p.played {
-		if played.database && played.ready != p.world.Ready(string(uid), now) && p.wake[played.cluster] != nil {
-			p.wake[played.cluster](played.key)
+// requeueReadinessChanges requeues every database pod whose readiness differs from its last written status.
+func (sim *Simulator) requeueReadinessChanges(now time.Time) {
+	for uid, tracked := range sim.trackedPods {
+		if tracked.isDatabase && tracked.ready != sim.world.IsPodReady(string(uid), now) && sim.requeueFuncs[tracked.cluster] != nil {
+			sim.requeueFuncs[tracked.cluster](tracked.key)
 		}
 	}
 }
 
-func (p *Player) gone(uid types.UID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.forget(uid)
-	if p.world.Stop(string(uid), p.now()) {
-		p.remember()
-		p.wakeChanged(p.now())
+func (sim *Simulator) handlePodDeleted(uid types.UID) {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	sim.untrackPod(uid)
+	if sim.world.StopNode(string(uid), sim.now()) {
+		sim.saveState()
+		sim.requeueReadinessChanges(sim.now())
 	}
 }
 
-// forget drops the pod's state, stops its DNS server and releases its IP address.
-func (p *Player) forget(uid types.UID) {
-	p.processes.forget(uid)
-	p.nameServers.forget(uid)
-	played, ok := p.played[uid]
+// untrackPod drops the pod's state, stops its DNS server and releases its IP address.
+func (sim *Simulator) untrackPod(uid types.UID) {
+	sim.processes.removePod(uid)
+	sim.dnsServers.removePod(uid)
+	tracked, ok := sim.trackedPods[uid]
 	if !ok {
 		return
 	}
-	if played.ip.IsValid() {
-		p.addresses[played.cluster].Free(played.ip)
+	if tracked.ip.IsValid() {
+		sim.ipAllocators[tracked.cluster].Release(tracked.ip)
 	}
-	delete(p.played, uid)
+	delete(sim.trackedPods, uid)
 }
 
-// retain drops the state of all pods and disks of the cluster, except those listed.
-func (p *Player) retain(cluster string, podUIDs, claimUIDs map[string]bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for uid, played := range p.played {
-		if played.cluster == cluster && !podUIDs[string(uid)] {
-			p.forget(uid)
+// pruneDeletedObjects drops the state of all pods and disks of the cluster, except those listed.
+func (sim *Simulator) pruneDeletedObjects(cluster string, podUIDs, diskIDs map[string]bool) {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	for uid, tracked := range sim.trackedPods {
+		if tracked.cluster == cluster && !podUIDs[string(uid)] {
+			sim.untrackPod(uid)
 		}
 	}
-	if p.world.Retain(cluster, podUIDs, claimUIDs, p.now()) {
-		p.remember()
-		p.wakeChanged(p.now())
+	if sim.world.PruneDeletedPodsAndVolumes(cluster, podUIDs, diskIDs, sim.now()) {
+		sim.saveState()
+		sim.requeueReadinessChanges(sim.now())
 	}
 }
 
-// serve registers the function that requeues a pod of the cluster, or nil while the cluster is not watched.
-func (p *Player) serve(cluster string, wake func(key string)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.wake[cluster] = wake
+// setRequeueFunc registers the function that requeues a pod of the cluster, or nil while the cluster is not watched.
+func (sim *Simulator) setRequeueFunc(cluster string, requeue func(key string)) {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	sim.requeueFuncs[cluster] = requeue
 }
 
 // State returns the current simulated state.
-func (p *Player) State() admin.State {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return admin.Describe(p.sandbox, p.settings, p.world, p.now())
+func (sim *Simulator) State() admin.State {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	return admin.BuildState(sim.sandbox, sim.settings, sim.world, sim.now())
 }
 
-// Change updates the settings and requeues all pods.
-func (p *Player) Change(change admin.Change) (admin.Settings, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if _, ok := p.addresses[change.Cluster]; change.Cluster != "" && !ok {
-		return admin.Settings{}, fmt.Errorf("sandbox %s has no cluster %q", p.sandbox, change.Cluster)
+// PatchSettings updates the settings and requeues all pods.
+func (sim *Simulator) PatchSettings(change admin.SettingsPatch) (admin.Settings, error) {
+	sim.mu.Lock()
+	defer sim.mu.Unlock()
+	if _, ok := sim.ipAllocators[change.Cluster]; change.Cluster != "" && !ok {
+		return admin.Settings{}, fmt.Errorf("sandbox %s has no cluster %q", sim.sandbox, change.Cluster)
 	}
-	p.settings = change.Apply(p.settings)
-	p.world.Settings = p.settings.Database
-	p.remember()
-	for _, played := range p.played {
-		if p.wake[played.cluster] != nil {
-			p.wake[played.cluster](played.key)
+	sim.settings = change.Apply(sim.settings)
+	sim.world.Settings = sim.settings.Database
+	sim.saveState()
+	for _, tracked := range sim.trackedPods {
+		if sim.requeueFuncs[tracked.cluster] != nil {
+			sim.requeueFuncs[tracked.cluster](tracked.key)
 		}
 	}
-	return p.settings, nil
+	return sim.settings, nil
 }
 
 // Run runs the simulator until ctx is done.
 func Run(ctx context.Context, dir state.Dir, spec *state.Spec, log *slog.Logger) error {
-	player, err := newPlayer(dir, spec, log)
+	sim, err := newSimulator(dir, spec, log)
 	if err != nil {
 		return err
 	}
-	if err := guests.Clear(ctx, player.nameServers.dir); err != nil {
+	if err := guests.RemoveOrphanedDNSServers(ctx, sim.dnsServers.dir); err != nil {
 		return err
 	}
-	defer player.nameServers.endAll()
-	sessions := map[string]*session{}
-	player.sessions = sessions
+	defer sim.dnsServers.stopAll()
+	sessions := map[string]*clusterSession{}
+	sim.sessions = sessions
 	for _, cluster := range spec.Clusters {
-		sessions[cluster.Name] = newSession(player, cluster)
+		sessions[cluster.Name] = newClusterSession(sim, cluster)
 	}
-	stop, err := listen(ctx, player, spec, sessions)
+	stop, err := startHTTPServers(ctx, sim, spec, sessions)
 	if err != nil {
 		return err
 	}
@@ -285,7 +288,7 @@ func Run(ctx context.Context, dir state.Dir, spec *state.Spec, log *slog.Logger)
 	log.Info("playing", "sandbox", spec.Name, "clusters", len(spec.Clusters))
 	var group sync.WaitGroup
 	for _, session := range sessions {
-		group.Go(func() { session.run(ctx) })
+		group.Go(func() { session.runWithReconnect(ctx) })
 	}
 	group.Wait()
 	log.Info("stopped", "sandbox", spec.Name)

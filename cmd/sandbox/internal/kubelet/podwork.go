@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/guests"
 )
 
-// handlePod updates a pod's status, or deletes the pod once it has terminated.
-func (w *work) handlePod(ctx context.Context, key string) error {
+// syncPod updates a pod's status, or deletes the pod once it has terminated.
+func (w *clusterWorker) syncPod(ctx context.Context, key string) error {
 	namespace, name, err := cache.SplitMetaNamespaceKey(key)
 	if err != nil {
 		return fmt.Errorf("pod %q: %w", key, err)
@@ -31,46 +31,46 @@ func (w *work) handlePod(ctx context.Context, key string) error {
 	if err != nil {
 		return fmt.Errorf("find the node of pod %s: %w", key, err)
 	}
-	decision, err := w.session.player.decide(w.view(ctx, pod, node))
+	decision, err := w.session.simulator.decidePodStatus(w.buildPodSyncInput(ctx, pod, node))
 	if err != nil {
 		return err
 	}
 	if decision.Remove {
-		return w.removePod(ctx, pod)
+		return w.deleteTerminatedPod(ctx, pod)
 	}
-	if decision.Wake > 0 {
-		w.podQueue.AddAfter(key, decision.Wake)
+	if decision.RequeueAfter > 0 {
+		w.podQueue.AddAfter(key, decision.RequeueAfter)
 	}
 	if decision.Status == nil || equality.Semantic.DeepEqual(*decision.Status, pod.Status) {
 		return nil
 	}
-	return w.writeStatus(ctx, pod, decision.Status)
+	return w.updatePodStatus(ctx, pod, decision.Status)
 }
 
-// view collects the state that determines the pod's status. It also syncs the pod's DNS server, if it has one.
-func (w *work) view(ctx context.Context, pod *corev1.Pod, node *corev1.Node) podView {
-	unmounted, unfit := w.session.unfit(pod)
-	if unfit != nil {
-		w.session.player.log.Info("cannot start", "pod", pod.Namespace+"/"+pod.Name, "why", unfit)
+// buildPodSyncInput collects the state that determines the pod's status. It also syncs the pod's DNS server, if it has one.
+func (w *clusterWorker) buildPodSyncInput(ctx context.Context, pod *corev1.Pod, node *corev1.Node) podSyncInput {
+	mountPending, startErr := w.session.checkDatabaseCanStart(pod)
+	if startErr != nil {
+		w.session.simulator.log.Info("cannot start", "pod", pod.Namespace+"/"+pod.Name, "why", startErr)
 	}
-	view := podView{
-		cluster: w.session.cluster.Name, pod: pod, hostIP: internalIP(node), claim: w.diskOf(pod.Namespace),
-		unmounted: unmounted, fails: unfit != nil && !unmounted && !running(pod),
+	input := podSyncInput{
+		cluster: w.session.cluster.Name, pod: pod, hostIP: nodeInternalIP(node), diskIDOfPVC: w.pvcDiskIDLookup(pod.Namespace),
+		mountPending: mountPending, failsOnStart: startErr != nil && !mountPending && !hasRunningContainer(pod),
 	}
-	if server, isOne := guests.FindNameServer(pod); isOne {
-		view.judged = true
-		view.ready, view.fails = w.keepNameServer(ctx, pod, server)
+	if server, ok := guests.FindDNSServer(pod); ok {
+		input.reportsReadiness = true
+		input.ready, input.failsOnStart = w.syncDNSServer(ctx, pod, server)
 	}
-	return view
+	return input
 }
 
-// running reports whether any container is running. Invalid certificates do not stop a running container.
-func running(pod *corev1.Pod) bool {
+// hasRunningContainer reports whether any container is running. Invalid certificates do not stop a running container.
+func hasRunningContainer(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil })
 }
 
-// writeStatus writes a pod's status. It ignores conflicts, because the watch delivers the newer pod.
-func (w *work) writeStatus(ctx context.Context, pod *corev1.Pod, status *corev1.PodStatus) error {
+// updatePodStatus writes a pod's status. It ignores conflicts, because the watch delivers the newer pod.
+func (w *clusterWorker) updatePodStatus(ctx context.Context, pod *corev1.Pod, status *corev1.PodStatus) error {
 	changed := pod.DeepCopy()
 	changed.Status = *status
 	_, err := w.client.CoreV1().Pods(pod.Namespace).UpdateStatus(ctx, changed, metav1.UpdateOptions{FieldManager: "kubelet"})
@@ -80,11 +80,11 @@ func (w *work) writeStatus(ctx context.Context, pod *corev1.Pod, status *corev1.
 	return fmt.Errorf("write the status of pod %s/%s: %w", pod.Namespace, pod.Name, err)
 }
 
-// removePod completes a pod's deletion, as the kubelet does after its containers have stopped.
-func (w *work) removePod(ctx context.Context, pod *corev1.Pod) error {
-	var now int64
+// deleteTerminatedPod completes a pod's deletion, as the kubelet does after its containers have stopped.
+func (w *clusterWorker) deleteTerminatedPod(ctx context.Context, pod *corev1.Pod) error {
+	var noGracePeriod int64
 	err := w.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
-		GracePeriodSeconds: &now, Preconditions: &metav1.Preconditions{UID: &pod.UID},
+		GracePeriodSeconds: &noGracePeriod, Preconditions: &metav1.Preconditions{UID: &pod.UID},
 	})
 	if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
 		return nil
@@ -92,7 +92,7 @@ func (w *work) removePod(ctx context.Context, pod *corev1.Pod) error {
 	return fmt.Errorf("remove pod %s/%s: %w", pod.Namespace, pod.Name, err)
 }
 
-func internalIP(node *corev1.Node) string {
+func nodeInternalIP(node *corev1.Node) string {
 	for _, address := range node.Status.Addresses {
 		if address.Type == corev1.NodeInternalIP {
 			return address.Address

@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	tripMicros  = 100 // connection time between any two simulated pods
-	questionFor = 5 * time.Second
+	podLatencyMicros    = 100 // connection time between any two simulated pods
+	networkProbeTimeout = 5 * time.Second
 )
 
-// asked returns the probes in a command that `quorate preflight` runs: quorate in a probe pod, or a script in a replica. It returns nil
-// for any other command.
-func asked(argv []string) []string {
+// parsePreflightProbes returns the probes in a command that `quorate preflight` runs: quorate in a probe pod, or a script in a replica.
+// It returns nil for any other command.
+func parsePreflightProbes(argv []string) []string {
 	switch {
 	case len(argv) > 3 && path.Base(argv[0]) == "quorate" && argv[1] == "probe" && argv[2] == "reach":
 		return argv[3:]
@@ -38,23 +38,23 @@ func asked(argv []string) []string {
 	return nil
 }
 
-// answers prints one line for each KIND=TARGET probe: the kind, the target, "ok" or "failed", and the duration or error.
-func (e execution) answers(ctx context.Context, questions []string) cockroach.Result {
-	ctx, cancel := context.WithTimeout(ctx, questionFor)
+// runPreflightProbes prints one line for each KIND=TARGET probe: the kind, the target, "ok" or "failed", and the duration or error.
+func (e podExecutor) runPreflightProbes(ctx context.Context, probes []string) cockroach.CommandResult {
+	ctx, cancel := context.WithTimeout(ctx, networkProbeTimeout)
 	defer cancel()
-	lines := make([]string, len(questions))
+	lines := make([]string, len(probes))
 	var group sync.WaitGroup
-	for i, question := range questions {
+	for i, spec := range probes {
 		group.Go(func() {
-			kind, target, _ := strings.Cut(question, "=")
+			kind, target, _ := strings.Cut(spec, "=")
 			micros, err := 0, error(nil)
 			switch kind {
 			case "tcp":
-				micros, err = tripMicros, e.connect(target)
+				micros, err = podLatencyMicros, e.probeTCP(target)
 			case "name":
-				_, err = e.lookUp(ctx, target)
+				_, err = e.resolveName(ctx, target)
 			case "authority":
-				err = e.askAuthority(ctx, target)
+				err = e.probeAuthoritativeServer(ctx, target)
 			default:
 				err = errors.New("the sandbox does not simulate this kind of probe")
 			}
@@ -65,23 +65,23 @@ func (e execution) answers(ctx context.Context, questions []string) cockroach.Re
 		})
 	}
 	group.Wait()
-	return cockroach.Result{Stdout: strings.Join(lines, "")}
+	return cockroach.CommandResult{Stdout: strings.Join(lines, "")}
 }
 
-// connect simulates a TCP connection to a pod in any cluster.
-func (e execution) connect(target string) error {
+// probeTCP simulates a TCP connection to a pod in any cluster.
+func (e podExecutor) probeTCP(target string) error {
 	to, err := netip.ParseAddrPort(target)
 	if err != nil {
 		return fmt.Errorf("the sandbox can connect to pods only by IP address: %w", err)
 	}
-	for _, session := range e.player.sessions {
-		pods := session.podsWhere(func(p *corev1.Pod) bool { return p.Status.PodIP == to.Addr().String() && running(p) })
+	for _, session := range e.simulator.sessions {
+		pods := session.listPodsMatching(func(p *corev1.Pod) bool { return p.Status.PodIP == to.Addr().String() && hasRunningContainer(p) })
 		switch {
 		case len(pods) == 0:
 			continue
-		case !e.player.opens(endOf(e.session, e.pod, ""), endOf(session, pods[0], target)):
+		case !e.simulator.policiesAllowConnection(podAsReplica(e.session, e.pod, ""), podAsReplica(session, pods[0], target)):
 			return errors.New("i/o timeout")
-		case !listens(pods[0], int32(to.Port())):
+		case !podListensOnPort(pods[0], int32(to.Port())):
 			return errors.New("connection refused")
 		}
 		return nil
@@ -89,22 +89,22 @@ func (e execution) connect(target string) error {
 	return errors.New("no route to host")
 }
 
-// endOf converts a pod to a Replica with only the fields that NetworkPolicy evaluation needs.
-func endOf(in *session, pod *corev1.Pod, address string) database.Replica {
+// podAsReplica converts a pod to a Replica with only the fields that NetworkPolicy evaluation needs.
+func podAsReplica(owner *clusterSession, pod *corev1.Pod, address string) database.Replica {
 	_, port, _ := strings.Cut(address, ":")
 	return database.Replica{
-		Cluster: in.cluster.Name, Namespace: pod.Namespace, Pod: pod.Name, IP: pod.Status.PodIP, Address: ":" + port,
+		Cluster: owner.cluster.Name, Namespace: pod.Namespace, Pod: pod.Name, IP: pod.Status.PodIP, Address: ":" + port,
 	}
 }
 
-func listens(pod *corev1.Pod, port int32) bool {
-	return slices.Contains(guests.FindProbe(pod), port) || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
+func podListensOnPort(pod *corev1.Pod, port int32) bool {
+	return slices.Contains(guests.FindProbePorts(pod), port) || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port })
 	})
 }
 
-// podsWhere returns the cluster's matching pods, or nil while the cluster is not watched.
-func (s *session) podsWhere(is func(*corev1.Pod) bool) []*corev1.Pod {
+// listPodsMatching returns the cluster's matching pods, or nil while the cluster is not watched.
+func (s *clusterSession) listPodsMatching(matches func(*corev1.Pod) bool) []*corev1.Pod {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.pods == nil {
@@ -114,24 +114,24 @@ func (s *session) podsWhere(is func(*corev1.Pod) bool) []*corev1.Pod {
 	if err != nil {
 		return nil // Cache-backed listers never fail.
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(p *corev1.Pod) bool { return !is(p) })
+	return slices.DeleteFunc(slices.Clone(all), func(p *corev1.Pod) bool { return !matches(p) })
 }
 
-// lookUp resolves a name as the pod's resolver would. A pod whose dnsConfig points to in-cluster DNS servers queries them. For other
+// resolveName resolves a name as the pod's resolver would. A pod whose dnsConfig points to in-cluster DNS servers queries them. For other
 // pods, the cluster DNS resolves the advertised names of database nodes.
-func (e execution) lookUp(ctx context.Context, name string) ([]netip.Addr, error) {
+func (e podExecutor) resolveName(ctx context.Context, name string) ([]netip.Addr, error) {
 	unknown := fmt.Errorf("lookup %s: no such host", name)
-	switch server := e.nameServer(); {
-	case !e.session.findsNames(e.pod):
+	switch server := e.customDNSServerIP(); {
+	case !e.session.canReachClusterDNS(e.pod):
 		return nil, fmt.Errorf("lookup %s: i/o timeout", name)
-	case name == apiHost:
-		return []netip.Addr{e.session.service(1)}, nil
+	case name == apiServerHost:
+		return []netip.Addr{e.session.nthServiceIP(1)}, nil
 	case server != "":
-		return e.askServer(ctx, server, name)
+		return e.queryInClusterDNS(ctx, server, name)
 	}
-	e.player.mu.Lock()
-	defer e.player.mu.Unlock()
-	if _, member, _ := e.player.world.Dial(name, string(e.pod.UID), e.player.now()); member != nil {
+	e.simulator.mu.Lock()
+	defer e.simulator.mu.Unlock()
+	if _, member, _ := e.simulator.world.Dial(name, string(e.pod.UID), e.simulator.now()); member != nil {
 		if address, err := netip.ParseAddr(member.IP); err == nil {
 			return []netip.Addr{address}, nil
 		}
@@ -139,16 +139,16 @@ func (e execution) lookUp(ctx context.Context, name string) ([]netip.Addr, error
 	return nil, unknown
 }
 
-// nameServer returns the first DNS server in the pod's dnsConfig, or "" if the pod uses the cluster DNS.
-func (e execution) nameServer() string {
+// customDNSServerIP returns the first DNS server in the pod's dnsConfig, or "" if the pod uses the cluster DNS.
+func (e podExecutor) customDNSServerIP() string {
 	if e.pod.Spec.DNSPolicy != corev1.DNSNone || e.pod.Spec.DNSConfig == nil || len(e.pod.Spec.DNSConfig.Nameservers) == 0 {
 		return ""
 	}
 	return e.pod.Spec.DNSConfig.Nameservers[0]
 }
 
-func (e execution) askServer(ctx context.Context, server, name string) ([]netip.Addr, error) {
-	address, err := e.behind(server)
+func (e podExecutor) queryInClusterDNS(ctx context.Context, server, name string) ([]netip.Addr, error) {
+	address, err := e.resolveDNSServiceBackend(server)
 	if err != nil {
 		return nil, err
 	}
@@ -158,29 +158,29 @@ func (e execution) askServer(ctx context.Context, server, name string) ([]netip.
 	return resolver.LookupNetIP(ctx, "ip4", strings.TrimSuffix(name, ".")+".")
 }
 
-// behind returns the loopback address of a ready DNS server behind the Service IP. Like the real forwarder, it refuses clients outside
-// the cluster's pod CIDRs.
-func (e execution) behind(service string) (string, error) {
-	selector := e.session.selectorOf(service)
+// resolveDNSServiceBackend returns the loopback address of a ready DNS server behind the Service IP. Like the real forwarder, it refuses
+// clients outside the cluster's pod CIDRs.
+func (e podExecutor) resolveDNSServiceBackend(serviceIP string) (string, error) {
+	selector := e.session.selectorForServiceIP(serviceIP)
 	if selector == nil {
-		return "", fmt.Errorf("no Service of cluster %s has the address %s: i/o timeout", e.session.cluster.Name, service)
+		return "", fmt.Errorf("no Service of cluster %s has the address %s: i/o timeout", e.session.cluster.Name, serviceIP)
 	}
-	for _, pod := range e.session.podsWhere(func(p *corev1.Pod) bool { return selector.Matches(labels.Set(p.Labels)) }) {
-		server := e.player.nameServers.of(pod.UID)
-		if server == nil || !server.Ready() {
+	for _, pod := range e.session.listPodsMatching(func(p *corev1.Pod) bool { return selector.Matches(labels.Set(p.Labels)) }) {
+		server := e.simulator.dnsServers.serverForPod(pod.UID)
+		if server == nil || !server.IsReady() {
 			continue
 		}
-		if address, err := netip.ParseAddr(e.pod.Status.PodIP); err != nil || !server.Admits(address) {
+		if address, err := netip.ParseAddr(e.pod.Status.PodIP); err != nil || !server.ContainsPodIP(address) {
 			return "", fmt.Errorf("the DNS server returned REFUSED: %s is not in the podCIDRs of cluster %s", e.pod.Status.PodIP,
 				e.session.cluster.Name)
 		}
-		return server.Address(server.Listen), nil
+		return server.LocalAddressForPort(server.ListenPort), nil
 	}
 	return "", errors.New("connection refused")
 }
 
-// selectorOf returns the selector of the Service with this cluster IP, or nil if there is none.
-func (s *session) selectorOf(address string) labels.Selector {
+// selectorForServiceIP returns the selector of the Service with this cluster IP, or nil if there is none.
+func (s *clusterSession) selectorForServiceIP(address string) labels.Selector {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.services == nil {
@@ -198,23 +198,23 @@ func (s *session) selectorOf(address string) labels.Selector {
 	return nil
 }
 
-// askAuthority runs quorate to check that a DNS server is authoritative for a name. The target has the form HOST:PORT/NAME. Outside the
-// sandbox, only loopback addresses are reachable.
-func (e execution) askAuthority(ctx context.Context, target string) error {
+// probeAuthoritativeServer runs quorate to check that a DNS server is authoritative for a name. The target has the form HOST:PORT/NAME.
+// Outside the sandbox, only loopback addresses are reachable.
+func (e podExecutor) probeAuthoritativeServer(ctx context.Context, target string) error {
 	server, name, _ := strings.Cut(target, "/")
 	host, _, err := net.SplitHostPort(server)
 	if err != nil {
 		return fmt.Errorf("parse the DNS server address: %w", err)
 	}
 	if address, err := netip.ParseAddr(host); err != nil || !address.IsLoopback() {
-		if server, err = e.behind(host); err != nil {
+		if server, err = e.resolveDNSServiceBackend(host); err != nil {
 			return err
 		}
 	}
-	if e.player.nameServers.program == "" {
-		return errNoProgram
+	if e.simulator.dnsServers.quorateBinary == "" {
+		return errNoQuorateBinary
 	}
-	out, err := exec.CommandContext(ctx, e.player.nameServers.program, "probe", "reach", "authority="+server+"/"+name).Output()
+	out, err := exec.CommandContext(ctx, e.simulator.dnsServers.quorateBinary, "probe", "reach", "authority="+server+"/"+name).Output()
 	if err != nil {
 		return fmt.Errorf("query the DNS server: %w", err)
 	}
@@ -225,17 +225,17 @@ func (e execution) askAuthority(ctx context.Context, target string) error {
 	return errors.New(fields[len(fields)-1])
 }
 
-// getent prints the addresses of a name in a pod that uses in-cluster DNS servers. Other pods behave as if getent were not installed,
+// runGetent prints the addresses of a name in a pod that uses in-cluster DNS servers. Other pods behave as if getent were not installed,
 // because the cluster DNS is simulated only for databases.
-func (e execution) getent(ctx context.Context, argv []string) cockroach.Result {
-	if len(argv) != 3 || e.nameServer() == "" {
-		return notFound(argv[0])
+func (e podExecutor) runGetent(ctx context.Context, argv []string) cockroach.CommandResult {
+	if len(argv) != 3 || e.customDNSServerIP() == "" {
+		return executableNotFound(argv[0])
 	}
-	ctx, cancel := context.WithTimeout(ctx, questionFor)
+	ctx, cancel := context.WithTimeout(ctx, networkProbeTimeout)
 	defer cancel()
-	addresses, err := e.lookUp(ctx, argv[2])
+	addresses, err := e.resolveName(ctx, argv[2])
 	if err != nil {
-		return cockroach.Result{Code: 2}
+		return cockroach.CommandResult{ExitCode: 2}
 	}
 	var out strings.Builder
 	for _, address := range addresses {
@@ -245,5 +245,5 @@ func (e execution) getent(ctx context.Context, argv []string) cockroach.Result {
 			fmt.Fprintf(&out, "%-15s %s\n", address, argv[2])
 		}
 	}
-	return cockroach.Result{Stdout: out.String()}
+	return cockroach.CommandResult{Stdout: out.String()}
 }

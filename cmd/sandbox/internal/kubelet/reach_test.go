@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// probePod returns a `quorate preflight` probe pod that listens on port 26257.
-func probePod(cluster string) podView {
+// newProbePodInput returns a `quorate preflight` probe pod that listens on port 26257.
+func newProbePodInput(cluster string) podSyncInput {
 	job := metav1.OwnerReference{Kind: "Job", Name: "look", Controller: new(true)}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -29,53 +29,54 @@ func probePod(cluster string) podView {
 			Command: []string{"/usr/local/bin/quorate"}, Args: []string{"probe", "listen", "--port=26257"},
 		}}},
 	}
-	return podView{cluster: cluster, pod: pod, hostIP: "10.192.0.1"}
+	return podSyncInput{cluster: cluster, pod: pod, hostIP: "10.192.0.1"}
 }
 
-// watching returns a Simulator with one pod per cluster, each running for a minute.
-func watching(t *testing.T, pods ...podView) *Player {
+// newSimulatorWithRunningPods returns a Simulator with one pod per cluster, each running for a minute.
+func newSimulatorWithRunningPods(t *testing.T, pods ...podSyncInput) *Simulator {
 	t.Helper()
-	p, clock := testPlayer(t, t.TempDir())
-	p.sessions = map[string]*session{}
-	for _, view := range pods {
-		decide(t, p, view)
+	sim, clock := newTestSimulator(t, t.TempDir())
+	sim.sessions = map[string]*clusterSession{}
+	for _, input := range pods {
+		mustDecideAndApplyStatus(t, sim, input)
 	}
-	clock.add(time.Minute)
-	for _, view := range pods {
-		decide(t, p, view)
+	clock.advance(time.Minute)
+	for _, input := range pods {
+		mustDecideAndApplyStatus(t, sim, input)
 		indexer := cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{})
-		if err := indexer.Add(view.pod); err != nil {
+		if err := indexer.Add(input.pod); err != nil {
 			t.Fatal(err)
 		}
-		s := newSession(p, state.Cluster{Name: view.cluster, ServiceCIDR: "10.128.0.0/16"})
-		s.watched(objects{pods: corelisters.NewPodLister(indexer)})
-		p.sessions[view.cluster] = s
+		s := newClusterSession(sim, state.Cluster{Name: input.cluster, ServiceCIDR: "10.128.0.0/16"})
+		s.setListers(objectListers{pods: corelisters.NewPodLister(indexer)})
+		sim.sessions[input.cluster] = s
 	}
-	return p
+	return sim
 }
 
 // A probe pod keeps running although a Job owns it, and reaches listening pods in other clusters.
-func TestAProbeReachesWhatListens(t *testing.T) {
-	here, there := probePod("use1"), probePod("euw1")
-	p := watching(t, here, there)
-	if there.pod.Status.Phase != corev1.PodRunning || !ready(there.pod) {
-		t.Fatalf("the pod is %s, ready %t", there.pod.Status.Phase, ready(there.pod))
+func TestPreflightProbeReachesListeningPod(t *testing.T) {
+	usPod, euPod := newProbePodInput("use1"), newProbePodInput("euw1")
+	sim := newSimulatorWithRunningPods(t, usPod, euPod)
+	if euPod.pod.Status.Phase != corev1.PodRunning || !isPodReady(euPod.pod) {
+		t.Fatalf("the pod is %s, ready %t", euPod.pod.Status.Phase, isPodReady(euPod.pod))
 	}
-	address := there.pod.Status.PodIP
-	result := execution{player: p, session: p.sessions["use1"], pod: here.pod, container: "probe"}.run(t.Context(), []string{
-		"/usr/local/bin/quorate", "probe", "reach", "tcp=" + address + ":26257", "tcp=" + address + ":80", "tcp=10.1.1.1:80",
-		"name=kubernetes.default.svc", "name=nobody.example.com",
-	})
+	address := euPod.pod.Status.PodIP
+	result := podExecutor{simulator: sim, session: sim.sessions["use1"], pod: usPod.pod, container: "probe"}.runCommand(t.Context(),
+		[]string{
+			"/usr/local/bin/quorate", "probe", "reach", "tcp=" + address + ":26257", "tcp=" + address + ":80", "tcp=10.1.1.1:80",
+			"name=kubernetes.default.svc", "name=nobody.example.com",
+		})
 	want := fmt.Sprintf("tcp\t%[1]s:26257\tok\t100\ntcp\t%[1]s:80\tfailed\tconnection refused\n"+
 		"tcp\t10.1.1.1:80\tfailed\tno route to host\n"+
 		"name\tkubernetes.default.svc\tok\t0\nname\tnobody.example.com\tfailed\tlookup nobody.example.com: no such host\n", address)
-	if result.Code != 0 || result.Stdout != want {
-		t.Errorf("exit %d:\n%s%s\nwant\n%s", result.Code, result.Stdout, result.Stderr, want)
+	if result.ExitCode != 0 || result.Stdout != want {
+		t.Errorf("exit %d:\n%s%s\nwant\n%s", result.ExitCode, result.Stdout, result.Stderr, want)
 	}
 }
 
 // The response is forwarded even after the client has closed its write side.
-func TestAConversationWithANameServer(t *testing.T) {
+func TestProxyToDNSServerHandlesHalfClose(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -86,26 +87,26 @@ func TestAConversationWithANameServer(t *testing.T) {
 		if err != nil {
 			return
 		}
-		question, _ := io.ReadAll(connection)
-		_, _ = io.WriteString(connection, strings.ToUpper(string(question)))
+		request, _ := io.ReadAll(connection)
+		_, _ = io.WriteString(connection, strings.ToUpper(string(request)))
 		_ = connection.Close()
 	}()
 	near, far := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		done <- converse(t.Context(), listener.Addr().String(), halfClosed{strings.NewReader("who?"), far})
+		done <- proxyToDNSServer(t.Context(), listener.Addr().String(), halfClosedStream{strings.NewReader("who?"), far})
 	}()
-	answer := make([]byte, 4)
-	if _, err := io.ReadFull(near, answer); err != nil || string(answer) != "WHO?" {
-		t.Errorf("answered %q, %v", answer, err)
+	response := make([]byte, 4)
+	if _, err := io.ReadFull(near, response); err != nil || string(response) != "WHO?" {
+		t.Errorf("answered %q, %v", response, err)
 	}
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
 }
 
-// halfClosed returns EOF once Reader is exhausted, but remains writable.
-type halfClosed struct {
+// halfClosedStream returns EOF once Reader is exhausted, but remains writable.
+type halfClosedStream struct {
 	io.Reader
 	io.WriteCloser
 }

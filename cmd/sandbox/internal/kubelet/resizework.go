@@ -17,19 +17,19 @@ import (
 
 // StorageClass annotations configure the simulated driver. Parameters are not used, because they are immutable.
 const (
-	// annResize is resizeAtMount or resizeDetached. Any other value selects online expansion.
-	annResize      = "sandbox.quorate.dev/resize"
+	// annResizeMode is resizeAtMount or resizeDetached. Any other value selects online expansion.
+	annResizeMode  = "sandbox.quorate.dev/resize"
 	resizeAtMount  = "at-mount" // expands the file system only at the next mount
 	resizeDetached = "detached" // expands the volume only while detached, and the file system at the next mount
-	// annResizeFails is a comma-separated list of PVCs whose expansion fails.
-	annResizeFails = "sandbox.quorate.dev/resize-fails"
+	// annResizeFailingPVCs is a comma-separated list of PVCs whose expansion fails.
+	annResizeFailingPVCs = "sandbox.quorate.dev/resize-fails"
 )
 
-// annGrewUnder is a PV annotation with the UID of the pod that mounted the PV during its last expansion.
-const annGrewUnder = "sandbox.quorate.dev/grew-under"
+// annMountedByAtExpansion is a PV annotation with the UID of the pod that mounted the PV during its last expansion.
+const annMountedByAtExpansion = "sandbox.quorate.dev/grew-under"
 
-// resizeRecheck is how often a PVC that is being expanded is re-read.
-const resizeRecheck = 500 * time.Millisecond
+// resizePollInterval is how often a PVC that is being expanded is re-read.
+const resizePollInterval = 500 * time.Millisecond
 
 // external-resizer retries a failed expansion with exponential backoff (--retry-interval-start, --retry-interval-max). A new size triggers
 // an attempt at once; deleting a pod does not.
@@ -47,21 +47,21 @@ type resizeBackoff struct {
 
 // The simulated driver's errors, in gRPC's format.
 const (
-	answerInUse  = "rpc error: code = FailedPrecondition desc = the volume is attached to a node"
-	answerFailed = "rpc error: code = ResourceExhausted desc = the storage pool has no room"
+	driverErrVolumeInUse   = "rpc error: code = FailedPrecondition desc = the volume is attached to a node"
+	driverErrPoolExhausted = "rpc error: code = ResourceExhausted desc = the storage pool has no room"
 )
 
-// resize advances a PVC expansion by one step. It makes the next write that external-resizer (pkg/controller, expand_and_recover.go and
+// pvcResizer advances a PVC expansion by one step. It makes the next write that external-resizer (pkg/controller, expand_and_recover.go and
 // resize_status.go) or the kubelet (operationexecutor/node_expander.go) would make. The resulting watch event triggers the next step.
-type resize struct {
-	w      *work
-	claim  *corev1.PersistentVolumeClaim // a mutable copy
-	volume *corev1.PersistentVolume      // read from the API server, not the cache
-	driver map[string]string
+type pvcResizer struct {
+	worker           *clusterWorker
+	claim            *corev1.PersistentVolumeClaim // a mutable copy
+	volume           *corev1.PersistentVolume      // read from the API server, not the cache
+	classAnnotations map[string]string
 }
 
-// resizeClaim advances the expansion of a PVC that is bound to a sandbox PV and requests more than its capacity.
-func (w *work) resizeClaim(ctx context.Context, key string, claim *corev1.PersistentVolumeClaim) error {
+// resizePVC advances the expansion of a PVC that is bound to a sandbox PV and requests more than its capacity.
+func (w *clusterWorker) resizePVC(ctx context.Context, key string, claim *corev1.PersistentVolumeClaim) error {
 	if claim.Status.Phase != corev1.ClaimBound || claim.Status.Capacity.Storage().Cmp(*claim.Spec.Resources.Requests.Storage()) >= 0 {
 		return nil
 	}
@@ -69,88 +69,88 @@ func (w *work) resizeClaim(ctx context.Context, key string, claim *corev1.Persis
 	if err != nil {
 		return fmt.Errorf("get the PV of PVC %s: %w", key, err)
 	}
-	if volume.Annotations[annProvisionedBy] != state.Provisioner {
+	if volume.Annotations[annProvisionedBy] != state.ProvisionerName {
 		return nil
 	}
-	r := resize{w: w, claim: claim.DeepCopy(), volume: volume}
+	r := pvcResizer{worker: w, claim: claim.DeepCopy(), volume: volume}
 	if class, err := w.client.StorageV1().StorageClasses().Get(ctx, volume.Spec.StorageClassName, metav1.GetOptions{}); err == nil {
-		r.driver = class.Annotations
+		r.classAnnotations = class.Annotations
 	} else if !apierrors.IsNotFound(err) {
 		return fmt.Errorf("get the StorageClass of PVC %s: %w", key, err)
 	}
-	w.claimQueue.AddAfter(key, resizeRecheck) // StorageClass changes and pod deletions do not requeue the PVC.
-	if err := r.next(ctx); err != nil && !apierrors.IsConflict(err) {
+	w.pvcQueue.AddAfter(key, resizePollInterval) // StorageClass changes and pod deletions do not requeue the PVC.
+	if err := r.advanceResize(ctx); err != nil && !apierrors.IsConflict(err) {
 		return fmt.Errorf("resize PVC %s: %w", key, err)
 	}
 	return nil
 }
 
-func (r resize) next(ctx context.Context) error {
+func (r pvcResizer) advanceResize(ctx context.Context) error {
 	status := &r.claim.Status
-	asked := r.claim.Spec.Resources.Requests.Storage()
+	requested := r.claim.Spec.Resources.Requests.Storage()
 	switch stage := status.AllocatedResourceStatuses[corev1.ResourceStorage]; {
 	case stage == corev1.PersistentVolumeClaimNodeResizePending:
-		return r.onNode(ctx)
+		return r.startFileSystemResize(ctx)
 	case stage == corev1.PersistentVolumeClaimNodeResizeInProgress:
 		status.Capacity, status.AllocatedResourceStatuses = r.volume.Spec.Capacity, nil
-		r.clearConditions()
-		return r.write(ctx)
-	case stage == "" || status.AllocatedResources.Storage().Cmp(*asked) != 0:
-		status.AllocatedResources = corev1.ResourceList{corev1.ResourceStorage: *asked}
-		r.clearConditions()
+		r.clearResizeConditions()
+		return r.updatePVCStatus(ctx)
+	case stage == "" || status.AllocatedResources.Storage().Cmp(*requested) != 0:
+		status.AllocatedResources = corev1.ResourceList{corev1.ResourceStorage: *requested}
+		r.clearResizeConditions()
 		r.addCondition(corev1.PersistentVolumeClaimResizing, "")
-		return r.enter(ctx, corev1.PersistentVolumeClaimControllerResizeInProgress)
+		return r.setResizeStatus(ctx, corev1.PersistentVolumeClaimControllerResizeInProgress)
 	}
-	return r.inController(ctx)
+	return r.controllerExpandVolume(ctx)
 }
 
-// inController simulates the driver's expansion of the PV. Conditions from earlier errors remain after it succeeds.
-func (r resize) inController(ctx context.Context) error {
-	stored, _ := r.w.resizeBackoffs.Load(r.claim.UID)
+// controllerExpandVolume simulates the driver's expansion of the PV. Conditions from earlier errors remain after it succeeds.
+func (r pvcResizer) controllerExpandVolume(ctx context.Context) error {
+	stored, _ := r.worker.resizeBackoffs.Load(r.claim.UID)
 	last, _ := stored.(resizeBackoff)
-	now, asked := r.w.session.player.now(), r.claim.Spec.Resources.Requests.Storage().String()
-	if last.size == asked && now.Before(last.until) {
+	now, requested := r.worker.session.simulator.now(), r.claim.Spec.Resources.Requests.Storage().String()
+	if last.size == requested && now.Before(last.until) {
 		return nil
 	}
-	user, answer := r.user(), ""
+	podUID, driverErr := r.mountingPodUID(), ""
 	switch {
-	case slices.Contains(strings.Split(r.driver[annResizeFails], ","), r.claim.Name):
-		answer = answerFailed
-	case r.driver[annResize] == resizeDetached && user != "":
-		answer = answerInUse
+	case slices.Contains(strings.Split(r.classAnnotations[annResizeFailingPVCs], ","), r.claim.Name):
+		driverErr = driverErrPoolExhausted
+	case r.classAnnotations[annResizeMode] == resizeDetached && podUID != "":
+		driverErr = driverErrVolumeInUse
 	}
-	if answer != "" {
-		if err := r.fail(ctx, answer); err != nil {
+	if driverErr != "" {
+		if err := r.reportDriverError(ctx, driverErr); err != nil {
 			return err
 		}
 		interval := min(max(resizerMinBackoff, 2*last.interval), resizerMaxBackoff)
-		r.w.resizeBackoffs.Store(r.claim.UID, resizeBackoff{asked, interval, now.Add(interval)})
+		r.worker.resizeBackoffs.Store(r.claim.UID, resizeBackoff{requested, interval, now.Add(interval)})
 		return nil
 	}
-	r.w.resizeBackoffs.Delete(r.claim.UID)
+	r.worker.resizeBackoffs.Delete(r.claim.UID)
 	if size := r.claim.Status.AllocatedResources; r.volume.Spec.Capacity.Storage().Cmp(*size.Storage()) < 0 {
-		r.volume.Spec.Capacity, r.volume.Annotations[annGrewUnder] = size, user
-		if _, err := r.w.client.CoreV1().PersistentVolumes().Update(ctx, r.volume, metav1.UpdateOptions{}); err != nil {
+		r.volume.Spec.Capacity, r.volume.Annotations[annMountedByAtExpansion] = size, podUID
+		if _, err := r.worker.client.CoreV1().PersistentVolumes().Update(ctx, r.volume, metav1.UpdateOptions{}); err != nil {
 			return fmt.Errorf("expand the PV: %w", err)
 		}
 	}
 	r.addCondition(corev1.PersistentVolumeClaimFileSystemResizePending,
 		"Waiting for user to (re-)start a pod to finish file system resize of volume on node.")
-	return r.enter(ctx, corev1.PersistentVolumeClaimNodeResizePending)
+	return r.setResizeStatus(ctx, corev1.PersistentVolumeClaimNodeResizePending)
 }
 
-// onNode starts the node-side resize, if a pod has mounted the volume and the resize mode allows it.
-func (r resize) onNode(ctx context.Context) error {
-	user, how := r.user(), r.driver[annResize]
-	if user == "" || (how == resizeAtMount || how == resizeDetached) && user == r.volume.Annotations[annGrewUnder] {
+// startFileSystemResize starts the node-side resize, if a pod has mounted the volume and the resize mode allows it.
+func (r pvcResizer) startFileSystemResize(ctx context.Context) error {
+	podUID, mode := r.mountingPodUID(), r.classAnnotations[annResizeMode]
+	if podUID == "" || (mode == resizeAtMount || mode == resizeDetached) && podUID == r.volume.Annotations[annMountedByAtExpansion] {
 		return nil
 	}
-	return r.enter(ctx, corev1.PersistentVolumeClaimNodeResizeInProgress)
+	return r.setResizeStatus(ctx, corev1.PersistentVolumeClaimNodeResizeInProgress)
 }
 
-// user returns the UID of the scheduled pod that uses the PVC, or "" if there is none.
-func (r resize) user() string {
-	pods, _ := r.w.podLister.Pods(r.claim.Namespace).List(labels.Everything()) // Cache-backed listers never fail.
+// mountingPodUID returns the UID of the scheduled pod that uses the PVC, or "" if there is none.
+func (r pvcResizer) mountingPodUID() string {
+	pods, _ := r.worker.podLister.Pods(r.claim.Namespace).List(labels.Everything()) // Cache-backed listers never fail.
 	for _, pod := range pods {
 		if pod.Spec.NodeName != "" && slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == r.claim.Name
@@ -161,23 +161,23 @@ func (r resize) user() string {
 	return ""
 }
 
-// fail records the driver's first error as a PVC condition and an Event.
-func (r resize) fail(ctx context.Context, answer string) error {
-	if !r.addCondition(corev1.PersistentVolumeClaimControllerResizeError, "failed to expand pvc with "+answer) {
+// reportDriverError records the driver's first error as a PVC condition and an Event.
+func (r pvcResizer) reportDriverError(ctx context.Context, driverErr string) error {
+	if !r.addCondition(corev1.PersistentVolumeClaimControllerResizeError, "failed to expand pvc with "+driverErr) {
 		return nil
 	}
-	if err := r.write(ctx); err != nil {
+	if err := r.updatePVCStatus(ctx); err != nil {
 		return err
 	}
-	now := metav1.NewTime(r.w.session.player.now())
-	_, err := r.w.client.CoreV1().Events(r.claim.Namespace).Create(ctx, &corev1.Event{
+	now := metav1.NewTime(r.worker.session.simulator.now())
+	_, err := r.worker.client.CoreV1().Events(r.claim.Namespace).Create(ctx, &corev1.Event{
 		ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%s.%x", r.claim.Name, now.UnixNano())},
 		InvolvedObject: corev1.ObjectReference{
 			APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: r.claim.Namespace, Name: r.claim.Name, UID: r.claim.UID,
 		},
 		Type: corev1.EventTypeWarning, Reason: "VolumeResizeFailed", FirstTimestamp: now, LastTimestamp: now, Count: 1,
-		Message: fmt.Sprintf("resize volume %q by resizer %q failed: %s", r.volume.Name, state.Provisioner, answer),
-		Source:  corev1.EventSource{Component: "external-resizer " + state.Provisioner},
+		Message: fmt.Sprintf("resize volume %q by resizer %q failed: %s", r.volume.Name, state.ProvisionerName, driverErr),
+		Source:  corev1.EventSource{Component: "external-resizer " + state.ProvisionerName},
 	}, metav1.CreateOptions{})
 	if err != nil {
 		return fmt.Errorf("record an Event for the driver error: %w", err)
@@ -186,30 +186,30 @@ func (r resize) fail(ctx context.Context, answer string) error {
 }
 
 // addCondition reports whether the condition was added. An existing condition keeps its timestamp and message.
-func (r resize) addCondition(kind corev1.PersistentVolumeClaimConditionType, message string) bool {
+func (r pvcResizer) addCondition(kind corev1.PersistentVolumeClaimConditionType, message string) bool {
 	conditions := &r.claim.Status.Conditions
 	if slices.ContainsFunc(*conditions, func(c corev1.PersistentVolumeClaimCondition) bool { return c.Type == kind }) {
 		return false
 	}
 	*conditions = append(*conditions, corev1.PersistentVolumeClaimCondition{
-		Type: kind, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(r.w.session.player.now()), Message: message,
+		Type: kind, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(r.worker.session.simulator.now()), Message: message,
 	})
 	return true
 }
 
-func (r resize) clearConditions() {
+func (r pvcResizer) clearResizeConditions() {
 	r.claim.Status.Conditions = slices.DeleteFunc(r.claim.Status.Conditions, func(c corev1.PersistentVolumeClaimCondition) bool {
 		return strings.Contains(string(c.Type), "Resiz")
 	})
 }
 
-func (r resize) enter(ctx context.Context, stage corev1.ClaimResourceStatus) error {
+func (r pvcResizer) setResizeStatus(ctx context.Context, stage corev1.ClaimResourceStatus) error {
 	r.claim.Status.AllocatedResourceStatuses = map[corev1.ResourceName]corev1.ClaimResourceStatus{corev1.ResourceStorage: stage}
-	return r.write(ctx)
+	return r.updatePVCStatus(ctx)
 }
 
-func (r resize) write(ctx context.Context) error {
-	claims := r.w.client.CoreV1().PersistentVolumeClaims(r.claim.Namespace)
+func (r pvcResizer) updatePVCStatus(ctx context.Context) error {
+	claims := r.worker.client.CoreV1().PersistentVolumeClaims(r.claim.Namespace)
 	if _, err := claims.UpdateStatus(ctx, r.claim, metav1.UpdateOptions{}); err != nil {
 		return fmt.Errorf("update the PVC status: %w", err)
 	}

@@ -13,35 +13,35 @@ import (
 )
 
 // Each case expands a PVC from 50Gi to 100Gi while the listed pods mount it in turn. An empty UID means that no pod mounts it.
-func TestPlayedDriversResize(t *testing.T) {
+func TestSimulatedDriverResizeModes(t *testing.T) {
 	const (
-		grown  = "100Gi 100Gi  []"
-		onNode = "100Gi 50Gi NodeResizePending [Resizing FileSystemResizePending]"
-		failed = "50Gi 50Gi ControllerResizeInProgress [Resizing ControllerResizeError]"
-		freed  = "100Gi 50Gi NodeResizePending [Resizing ControllerResizeError FileSystemResizePending]"
+		expanded          = "100Gi 100Gi  []"
+		nodePending       = "100Gi 50Gi NodeResizePending [Resizing FileSystemResizePending]"
+		failed            = "50Gi 50Gi ControllerResizeInProgress [Resizing ControllerResizeError]"
+		pendingAfterError = "100Gi 50Gi NodeResizePending [Resizing ControllerResizeError FileSystemResizePending]"
 	)
 	for name, c := range map[string]struct {
 		driver map[string]string
 		pods   []types.UID
 		want   string // PV size, file system size, resize status and conditions
 	}{
-		"mounted":               {nil, []types.UID{"a"}, grown},
-		"without a pod":         {nil, []types.UID{""}, onNode},
-		"at mount, same pod":    {map[string]string{annResize: resizeAtMount}, []types.UID{"a"}, onNode},
-		"at mount, next pod":    {map[string]string{annResize: resizeAtMount}, []types.UID{"a", "b"}, grown},
-		"detached, next pod":    {map[string]string{annResize: resizeDetached}, []types.UID{"a", "b"}, failed},
-		"detached, no pod":      {map[string]string{annResize: resizeDetached}, []types.UID{"a", ""}, freed},
-		"detached, then a pod":  {map[string]string{annResize: resizeDetached}, []types.UID{"a", "", "b"}, grown},
-		"fails for this PVC":    {map[string]string{annResizeFails: "other,data-bank-0"}, []types.UID{"a"}, failed},
-		"fails for another PVC": {map[string]string{annResizeFails: "data-bank-01"}, []types.UID{"a"}, grown},
+		"mounted":               {nil, []types.UID{"a"}, expanded},
+		"without a pod":         {nil, []types.UID{""}, nodePending},
+		"at mount, same pod":    {map[string]string{annResizeMode: resizeAtMount}, []types.UID{"a"}, nodePending},
+		"at mount, next pod":    {map[string]string{annResizeMode: resizeAtMount}, []types.UID{"a", "b"}, expanded},
+		"detached, next pod":    {map[string]string{annResizeMode: resizeDetached}, []types.UID{"a", "b"}, failed},
+		"detached, no pod":      {map[string]string{annResizeMode: resizeDetached}, []types.UID{"a", ""}, pendingAfterError},
+		"detached, then a pod":  {map[string]string{annResizeMode: resizeDetached}, []types.UID{"a", "", "b"}, expanded},
+		"fails for this PVC":    {map[string]string{annResizeFailingPVCs: "other,data-bank-0"}, []types.UID{"a"}, failed},
+		"fails for another PVC": {map[string]string{annResizeFailingPVCs: "data-bank-01"}, []types.UID{"a"}, expanded},
 	} {
-		claim := testClaim(nil)
-		volume := volumeFor(claim, "us-east1-b")
+		claim := newTestPVC(nil)
+		volume := newPVForPVC(claim, "us-east1-b")
 		volume.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("50Gi")}
 		claim.Spec.VolumeName, claim.Status.Phase, claim.Status.Capacity = volume.Name, corev1.ClaimBound, volume.Spec.Capacity
 		class := &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "fast-ssd", Annotations: c.driver}}
 		for _, uid := range c.pods {
-			claim, volume = settle(t, testWork(t, claim, volume, class, podOn(claim, uid)), claim)
+			claim, volume = resizeUntilStable(t, newTestWorker(t, claim, volume, class, newPodUsingPVC(claim, uid)), claim)
 		}
 		var conditions []corev1.PersistentVolumeClaimConditionType
 		for _, condition := range claim.Status.Conditions {
@@ -57,31 +57,31 @@ func TestPlayedDriversResize(t *testing.T) {
 
 // Deleting the pod does not trigger a retry: the volume is expanded only when the backoff has passed.
 func TestSimulatedResizerBacksOff(t *testing.T) {
-	claim := testClaim(nil)
-	volume := volumeFor(claim, "us-east1-b")
+	claim := newTestPVC(nil)
+	volume := newPVForPVC(claim, "us-east1-b")
 	volume.Spec.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("50Gi")}
 	claim.Spec.VolumeName, claim.Status.Phase, claim.Status.Capacity = volume.Name, corev1.ClaimBound, volume.Spec.Capacity
 	class := &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "fast-ssd"}}
-	class.Annotations = map[string]string{annResize: resizeDetached}
-	w, now := testWork(t, claim, volume, class, podOn(claim, "a")), time.Unix(0, 0)
-	w.session.player.now = func() time.Time { return now }
+	class.Annotations = map[string]string{annResizeMode: resizeDetached}
+	w, now := newTestWorker(t, claim, volume, class, newPodUsingPVC(claim, "a")), time.Unix(0, 0)
+	w.session.simulator.now = func() time.Time { return now }
 	for range 12 {
 		now = now.Add(resizerMaxBackoff)
-		claim, _ = settle(t, w, claim)
+		claim, _ = resizeUntilStable(t, w, claim)
 	}
-	if err := w.factory.Core().V1().Pods().Informer().GetStore().Delete(podOn(claim, "a")); err != nil {
+	if err := w.factory.Core().V1().Pods().Informer().GetStore().Delete(newPodUsingPVC(claim, "a")); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"50Gi", "100Gi"} {
 		now = now.Add(resizerMaxBackoff * 3 / 4)
-		if claim, volume = settle(t, w, claim); volume.Spec.Capacity.Storage().String() != want {
+		if claim, volume = resizeUntilStable(t, w, claim); volume.Spec.Capacity.Storage().String() != want {
 			t.Errorf("the PV has %s, want %s", volume.Spec.Capacity.Storage(), want)
 		}
 	}
 }
 
-// podOn returns a pod that references the PVC. With an empty UID, the pod is unscheduled.
-func podOn(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.Pod {
+// newPodUsingPVC returns a pod that references the PVC. With an empty UID, the pod is unscheduled.
+func newPodUsingPVC(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "bank-0", Namespace: claim.Namespace, UID: uid}}
 	pod.Spec.NodeName = string(uid)
 	pod.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{
@@ -90,11 +90,12 @@ func podOn(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.Pod {
 	return pod
 }
 
-// settle syncs the PVC more times than an expansion has steps.
-func settle(t *testing.T, w *work, claim *corev1.PersistentVolumeClaim) (*corev1.PersistentVolumeClaim, *corev1.PersistentVolume) {
+// resizeUntilStable syncs the PVC more times than an expansion has steps.
+func resizeUntilStable(t *testing.T, w *clusterWorker, claim *corev1.PersistentVolumeClaim) (*corev1.PersistentVolumeClaim,
+	*corev1.PersistentVolume) {
 	t.Helper()
 	for range 6 {
-		err := w.resizeClaim(t.Context(), "bank/data-bank-0", claim)
+		err := w.resizePVC(t.Context(), "bank/data-bank-0", claim)
 		if err == nil {
 			claim, err = w.client.CoreV1().PersistentVolumeClaims("bank").Get(t.Context(), claim.Name, metav1.GetOptions{})
 		}

@@ -14,33 +14,34 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/security"
 )
 
-// node returns the server TLS configuration of the pod's database. It returns nil if the pod runs no database or an insecure one.
-func (s *session) node(pod *corev1.Pod) (*tls.Config, error) {
-	invocation, isDatabase := database.FindInvocation(pod, "", "")
+// databaseTLSConfig returns the server TLS configuration of the pod's database. It returns nil if the pod runs no database or an insecure
+// one.
+func (s *clusterSession) databaseTLSConfig(pod *corev1.Pod) (*tls.Config, error) {
+	invocation, isDatabase := database.FindStartCommand(pod, "", "")
 	if !isDatabase || invocation.CertsDir == "" {
 		return nil, nil
 	}
-	files, err := s.files(pod, invocation.Container, invocation.CertsDir)
+	files, err := s.mountedFiles(pod, invocation.Container, invocation.CertsDir)
 	if err != nil {
 		return nil, err
 	}
-	return s.player.processes.use(pod, files, false).Node()
+	return s.simulator.processes.loadCertificates(pod, files, false).NodeTLSConfig()
 }
 
-// files returns the files that a container has in dir.
-func (s *session) files(pod *corev1.Pod, container, dir string) (security.Files, error) {
+// mountedFiles returns the files that a container has in dir.
+func (s *clusterSession) mountedFiles(pod *corev1.Pod, container, dir string) (security.MountedFiles, error) {
 	i := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == container })
 	if i < 0 {
-		return security.Files{}, fmt.Errorf("container not found (%q)", container)
+		return security.MountedFiles{}, fmt.Errorf("container not found (%q)", container)
 	}
-	copied := security.Copied(pod, &pod.Spec.Containers[i], dir)
-	return security.Mounted(pod, &pod.Spec.Containers[i], dir, func(name string) *corev1.Secret {
-		return s.player.processes.bring(pod, name, s.secret(pod.Namespace, name), copied)
+	copied := security.IsCopiedByInitContainer(pod, &pod.Spec.Containers[i], dir)
+	return security.ReadMountedFiles(pod, &pod.Spec.Containers[i], dir, func(name string) *corev1.Secret {
+		return s.simulator.processes.mountSecret(pod, name, s.getSecret(pod.Namespace, name), copied)
 	})
 }
 
-// secret returns a Secret from the cache, or nil if it does not exist.
-func (s *session) secret(namespace, name string) *corev1.Secret {
+// getSecret returns a Secret from the cache, or nil if it does not exist.
+func (s *clusterSession) getSecret(namespace, name string) *corev1.Secret {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.secrets == nil {
@@ -53,51 +54,53 @@ func (s *session) secret(namespace, name string) *corev1.Secret {
 	return secret
 }
 
-// meet returns a function that connects a client in the given container to a database node, using the certificates of both pods.
-func (p *Player) meet(from *corev1.Pod, in *session, container string) func(cockroach.Credentials, string, *database.Member) error {
-	return func(with cockroach.Credentials, host string, to *database.Member) error {
-		other := p.sessions[to.Cluster]
-		if other == nil {
+// newTLSHandshakeFunc returns a function that connects a client in the given container to a database node, using the certificates of both
+// pods.
+func (sim *Simulator) newTLSHandshakeFunc(from *corev1.Pod, source *clusterSession, container string) func(cockroach.Credentials,
+	string, *database.Member) error {
+	return func(credentials cockroach.Credentials, host string, to *database.Member) error {
+		destination := sim.sessions[to.Cluster]
+		if destination == nil {
 			return errors.New("no such cluster")
 		}
-		target, err := other.pod(to.Namespace, to.Pod)
+		target, err := destination.getPod(to.Namespace, to.Pod)
 		if err != nil {
 			return fmt.Errorf("dial %s: %w", host, err)
 		}
-		server, err := other.node(target)
+		server, err := destination.databaseTLSConfig(target)
 		switch {
 		case err != nil:
 			return err
-		case server == nil && with.Dir == "":
+		case server == nil && credentials.CertsDir == "":
 			return nil
 		case server == nil:
 			return errors.New("server closed the connection.\nIs this a CockroachDB node?\nThe node runs without certificates: use " +
 				"--insecure")
-		case with.Dir == "":
+		case credentials.CertsDir == "":
 			return errors.New("node is running secure mode, SSL connection required\nSQLSTATE: 08P01")
 		}
-		files, err := in.files(from, container, with.Dir)
+		files, err := source.mountedFiles(from, container, credentials.CertsDir)
 		if err != nil {
 			return err
 		}
-		client, err := files.Client(with.User)
+		client, err := files.ClientTLSConfig(credentials.User)
 		if err != nil {
 			return err
 		}
 		if host == "" || strings.HasPrefix(host, "127.") {
 			host = "localhost"
 		}
-		return security.Meet(client, server, host)
+		return security.Handshake(client, server, host)
 	}
 }
 
-// unfit returns an error if the pod's database has invalid flags or certificates, or a missing Secret. The last case also sets
-// mountPending.
-func (s *session) unfit(pod *corev1.Pod) (unmounted bool, why error) {
-	if invocation, _ := database.FindInvocation(pod, "", ""); invocation.Validate() != nil {
+// checkDatabaseCanStart returns an error if the pod's database has invalid flags or certificates, or a missing Secret. The last case also
+// sets mountPending.
+func (s *clusterSession) checkDatabaseCanStart(pod *corev1.Pod) (mountPending bool, startErr error) {
+	if invocation, _ := database.FindStartCommand(pod, "", ""); invocation.Validate() != nil {
 		return false, invocation.Validate()
 	}
-	_, err := s.node(pod)
-	_, unmounted = errors.AsType[security.MissingSecret](err)
-	return unmounted, err
+	_, err := s.databaseTLSConfig(pod)
+	_, mountPending = errors.AsType[security.MissingSecretError](err)
+	return mountPending, err
 }

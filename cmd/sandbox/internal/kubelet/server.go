@@ -15,11 +15,11 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-const headerTimeout = 10 * time.Second
+const readHeaderTimeout = 10 * time.Second
 
-// listen starts one kubelet API server per cluster and the admin server for `sandbox db`, all on loopback. It returns a function that
-// closes them.
-func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[string]*session) (func(), error) {
+// startHTTPServers starts one kubelet API server per cluster and the admin server for `sandbox db`, all on loopback. It returns a
+// function that closes them.
+func startHTTPServers(ctx context.Context, sim *Simulator, spec *state.Spec, sessions map[string]*clusterSession) (func(), error) {
 	var servers []*http.Server
 	stop := func() {
 		for _, server := range servers {
@@ -27,7 +27,7 @@ func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[
 		}
 	}
 	open := func(port int, handler http.Handler, config *tls.Config) error {
-		listener, err := net.Listen("tcp", admin.Address(port))
+		listener, err := net.Listen("tcp", admin.ListenAddress(port))
 		if err != nil {
 			return fmt.Errorf("listen on the simulator's port: %w; if another program is using it, run `sandbox down` and `sandbox up` "+
 				"to choose new ports", err)
@@ -35,25 +35,25 @@ func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[
 		if config != nil {
 			listener = tls.NewListener(listener, config)
 		}
-		server := &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout, BaseContext: func(net.Listener) context.Context {
+		server := &http.Server{Handler: handler, ReadHeaderTimeout: readHeaderTimeout, BaseContext: func(net.Listener) context.Context {
 			return ctx
 		}}
 		servers = append(servers, server)
 		go func() {
 			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-				player.log.Error("a listener of the simulator closed", "port", port, "err", err)
+				sim.log.Error("a listener of the simulator closed", "port", port, "err", err)
 			}
 		}()
 		return nil
 	}
-	err := open(spec.AdminPort, admin.NewHandler(player, spec.AdminToken), nil)
+	err := open(spec.AdminPort, admin.NewHandler(sim, spec.AdminToken), nil)
 	for _, cluster := range spec.Clusters {
 		if err != nil {
 			break
 		}
 		var certificate tls.Certificate
-		if certificate, err = certificateOf(player.dir.Credentials(cluster.Name)); err == nil {
-			err = open(cluster.Ports.Kubelet, sessions[cluster.Name].handler(), &tls.Config{
+		if certificate, err = loadKubeletCertificate(sim.dir.CredentialsDir(cluster.Name)); err == nil {
+			err = open(cluster.Ports.Kubelet, sessions[cluster.Name].kubeletAPIHandler(), &tls.Config{
 				Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
 			})
 		}
@@ -65,9 +65,9 @@ func listen(ctx context.Context, player *Player, spec *state.Spec, sessions map[
 	return stop, nil
 }
 
-// certificateOf reads the serving certificate that all kubelets of a cluster share.
-func certificateOf(credentials string) (tls.Certificate, error) {
-	file := filepath.Join(credentials, kubernetes.KubeletFile)
+// loadKubeletCertificate reads the serving certificate that all kubelets of a cluster share.
+func loadKubeletCertificate(credentialsDir string) (tls.Certificate, error) {
+	file := filepath.Join(credentialsDir, kubernetes.KubeletCertName)
 	certificate, err := tls.LoadX509KeyPair(file+".crt", file+".key")
 	if err != nil {
 		return certificate, fmt.Errorf("read the kubelet certificate: %w; run `sandbox up` to create it", err)

@@ -20,40 +20,40 @@ import (
 )
 
 const (
-	workers       = 4
-	probeEvery    = 300 * time.Millisecond
-	probeTimeout  = 2 * time.Second
-	probeFailures = 3 // consecutive failures that stop the watches
-	resync        = 30 * time.Second
+	workersPerQueue          = 4
+	apiProbeInterval         = 300 * time.Millisecond
+	apiProbeTimeout          = 2 * time.Second
+	apiProbeFailureThreshold = 3 // consecutive failures that stop the watches
+	informerResyncPeriod     = 30 * time.Second
 )
 
-// session watches one cluster. When the API server becomes unreachable, it stops its informers. It creates new ones as soon as the server
-// is back, which avoids their long backoff.
-type session struct {
-	player  *Player
-	cluster state.Cluster
+// clusterSession watches one cluster. When the API server becomes unreachable, it stops its informers. It creates new ones as soon as the
+// server is back, which avoids their long backoff.
+type clusterSession struct {
+	simulator *Simulator
+	cluster   state.Cluster
 
 	mu sync.RWMutex
-	objects
-	network *network // nil if NetworkPolicies are not enforced
+	objectListers
+	policyListers *policyListers // nil if NetworkPolicies are not enforced
 }
 
-// objects reads the cluster's cached objects. It is the zero value while the cluster is not watched.
-type objects struct {
+// objectListers reads the cluster's cached objects. It is the zero value while the cluster is not watched.
+type objectListers struct {
 	pods     corelisters.PodLister
 	secrets  corelisters.SecretLister
 	services corelisters.ServiceLister
 }
 
-func newSession(player *Player, cluster state.Cluster) *session {
-	return &session{player: player, cluster: cluster}
+func newClusterSession(sim *Simulator, cluster state.Cluster) *clusterSession {
+	return &clusterSession{simulator: sim, cluster: cluster}
 }
 
-// run watches the cluster until ctx is done.
-func (s *session) run(ctx context.Context) {
-	log := s.player.log.With("cluster", s.cluster.Name)
+// runWithReconnect watches the cluster until ctx is done.
+func (s *clusterSession) runWithReconnect(ctx context.Context) {
+	log := s.simulator.log.With("cluster", s.cluster.Name)
 	for ctx.Err() == nil {
-		client, err := s.connect(ctx)
+		client, err := s.connectWhenReady(ctx)
 		if err != nil {
 			if ctx.Err() == nil {
 				log.Error("cannot connect", "err", err)
@@ -61,15 +61,15 @@ func (s *session) run(ctx context.Context) {
 			return
 		}
 		log.Info("watching")
-		if err := s.watch(ctx, client); err != nil && ctx.Err() == nil {
+		if err := s.watchUntilUnreachable(ctx, client); err != nil && ctx.Err() == nil {
 			log.Info("no longer watching", "why", err)
 		}
 	}
 }
 
-// connect waits until the API server is ready, and returns a client.
-func (s *session) connect(ctx context.Context) (*kubernetes.Clientset, error) {
-	loading := &clientcmd.ClientConfigLoadingRules{ExplicitPath: s.player.dir.Kubeconfig()}
+// connectWhenReady waits until the API server is ready, and returns a client.
+func (s *clusterSession) connectWhenReady(ctx context.Context) (*kubernetes.Clientset, error) {
+	loading := &clientcmd.ClientConfigLoadingRules{ExplicitPath: s.simulator.dir.KubeconfigFile()}
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: s.cluster.Name}
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(loading, overrides).ClientConfig()
 	if err != nil {
@@ -80,65 +80,65 @@ func (s *session) connect(ctx context.Context) (*kubernetes.Clientset, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to cluster %s: %w", s.cluster.Name, err)
 	}
-	return client, wait.PollUntilContextCancel(ctx, probeEvery, true, func(ctx context.Context) (bool, error) {
-		return probe(ctx, client, "/readyz") == nil, nil
+	return client, wait.PollUntilContextCancel(ctx, apiProbeInterval, true, func(ctx context.Context) (bool, error) {
+		return probeAPIServer(ctx, client, "/readyz") == nil, nil
 	})
 }
 
-func probe(ctx context.Context, client kubernetes.Interface, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+func probeAPIServer(ctx context.Context, client kubernetes.Interface, path string) error {
+	ctx, cancel := context.WithTimeout(ctx, apiProbeTimeout)
 	defer cancel()
 	return client.Discovery().RESTClient().Get().AbsPath(path).Do(ctx).Error()
 }
 
-// watch simulates the cluster's nodes until the API server is unreachable or ctx is done, and returns the cause.
-func (s *session) watch(ctx context.Context, client kubernetes.Interface) error {
+// watchUntilUnreachable simulates the cluster's nodes until the API server is unreachable or ctx is done, and returns the cause.
+func (s *clusterSession) watchUntilUnreachable(ctx context.Context, client kubernetes.Interface) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	factory := informers.NewSharedInformerFactory(client, resync)
-	work := newWork(s, client, factory)
-	defer work.shutDown()
-	var enforced *network
-	if s.player.policies {
-		enforced = work.watchPolicies()
+	factory := informers.NewSharedInformerFactory(client, informerResyncPeriod)
+	worker := newClusterWorker(s, client, factory)
+	defer worker.shutDownQueues()
+	var enforced *policyListers
+	if s.simulator.enforcePolicies {
+		enforced = worker.watchNetworkPolicies()
 	}
 	factory.StartWithContext(ctx)
-	if err := work.sync(ctx); err != nil {
+	if err := worker.waitForCacheSync(ctx); err != nil {
 		return err
 	}
 	core := factory.Core().V1()
-	s.watched(objects{core.Pods().Lister(), core.Secrets().Lister(), core.Services().Lister()})
+	s.setListers(objectListers{core.Pods().Lister(), core.Secrets().Lister(), core.Services().Lister()})
 	s.mu.Lock()
-	s.network = enforced
+	s.policyListers = enforced
 	s.mu.Unlock()
-	s.player.serve(s.cluster.Name, func(key string) { work.podQueue.Add(key) })
-	defer s.player.serve(s.cluster.Name, nil)
-	defer s.watched(objects{})
-	work.start(ctx)
+	s.simulator.setRequeueFunc(s.cluster.Name, func(key string) { worker.podQueue.Add(key) })
+	defer s.simulator.setRequeueFunc(s.cluster.Name, nil)
+	defer s.setListers(objectListers{})
+	worker.startWorkers(ctx)
 	failures := 0
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		// Polling /readyz three times a second would account for a quarter of an idle cluster's load.
-		err := probe(ctx, client, "/livez/ping")
+		err := probeAPIServer(ctx, client, "/livez/ping")
 		if err == nil {
 			failures = 0
 			return
 		}
-		if failures++; failures >= probeFailures {
+		if failures++; failures >= apiProbeFailureThreshold {
 			cancel(fmt.Errorf("the API server is unreachable: %w", err))
 		}
-	}, probeEvery)
+	}, apiProbeInterval)
 	err := context.Cause(ctx)
 	factory.Shutdown()
 	return err
 }
 
-func (s *session) watched(found objects) {
+func (s *clusterSession) setListers(listers objectListers) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.objects = found
+	s.objectListers = listers
 }
 
-func (s *session) pod(namespace, name string) (*corev1.Pod, error) {
+func (s *clusterSession) getPod(namespace, name string) (*corev1.Pod, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.pods == nil {
@@ -147,53 +147,54 @@ func (s *session) pod(namespace, name string) (*corev1.Pod, error) {
 	return s.pods.Pods(namespace).Get(name)
 }
 
-// work syncs the nodes, pods, PVCs and PVs of one cluster, each kind from its own work queue.
-type work struct {
-	session     *session
-	client      kubernetes.Interface
-	factory     informers.SharedInformerFactory
-	podLister   corelisters.PodLister
-	nodeLister  corelisters.NodeLister
-	claimLister corelisters.PersistentVolumeClaimLister
-	podQueue    workqueue.TypedRateLimitingInterface[string]
-	claimQueue  workqueue.TypedRateLimitingInterface[string]
-	volumeQueue workqueue.TypedRateLimitingInterface[string]
-	nodeQueue   workqueue.TypedRateLimitingInterface[string]
+// clusterWorker syncs the nodes, pods, PVCs and PVs of one cluster, each kind from its own work queue.
+type clusterWorker struct {
+	session    *clusterSession
+	client     kubernetes.Interface
+	factory    informers.SharedInformerFactory
+	podLister  corelisters.PodLister
+	nodeLister corelisters.NodeLister
+	pvcLister  corelisters.PersistentVolumeClaimLister
+	podQueue   workqueue.TypedRateLimitingInterface[string]
+	pvcQueue   workqueue.TypedRateLimitingInterface[string]
+	pvQueue    workqueue.TypedRateLimitingInterface[string]
+	nodeQueue  workqueue.TypedRateLimitingInterface[string]
 
 	resizeBackoffs sync.Map // PVC UID → resizeBackoff
 }
 
-func newQueue() workqueue.TypedRateLimitingInterface[string] {
+func newWorkQueue() workqueue.TypedRateLimitingInterface[string] {
 	return workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](10*time.Millisecond,
 		2*time.Second))
 }
 
-// newWork creates the work queues and connects them to the informers.
-func newWork(s *session, client kubernetes.Interface, factory informers.SharedInformerFactory) *work {
+// newClusterWorker creates the work queues and connects them to the informers.
+func newClusterWorker(s *clusterSession, client kubernetes.Interface, factory informers.SharedInformerFactory) *clusterWorker {
 	core := factory.Core().V1()
-	w := &work{
+	w := &clusterWorker{
 		session: s, client: client, factory: factory,
-		podLister: core.Pods().Lister(), nodeLister: core.Nodes().Lister(), claimLister: core.PersistentVolumeClaims().Lister(),
-		podQueue: newQueue(), claimQueue: newQueue(), volumeQueue: newQueue(), nodeQueue: newQueue(),
+		podLister: core.Pods().Lister(), nodeLister: core.Nodes().Lister(), pvcLister: core.PersistentVolumeClaims().Lister(),
+		podQueue: newWorkQueue(), pvcQueue: newWorkQueue(), pvQueue: newWorkQueue(), nodeQueue: newWorkQueue(),
 	}
-	w.enqueue(core.Pods().Informer(), w.podQueue, func(object any) {
+	w.addEventHandlers(core.Pods().Informer(), w.podQueue, func(object any) {
 		if pod, ok := object.(*corev1.Pod); ok {
-			s.player.gone(pod.UID)
+			s.simulator.handlePodDeleted(pod.UID)
 		}
 	})
 	// Services are needed to route queries to in-cluster DNS servers.
 	_ = core.Services().Informer()
 	_, _ = core.Secrets().Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{ // Fails only on a stopped informer.
-		AddFunc: w.bringSecret, UpdateFunc: func(_, object any) { w.bringSecret(object) },
+		AddFunc: w.enqueueDNSPodsForSecret, UpdateFunc: func(_, object any) { w.enqueueDNSPodsForSecret(object) },
 	})
-	w.enqueue(core.PersistentVolumeClaims().Informer(), w.claimQueue, func(any) { w.retain() })
-	w.enqueue(core.PersistentVolumes().Informer(), w.volumeQueue, func(any) { w.retain() })
-	w.enqueue(core.Nodes().Informer(), w.nodeQueue, func(any) {})
+	w.addEventHandlers(core.PersistentVolumeClaims().Informer(), w.pvcQueue, func(any) { w.pruneDeletedObjects() })
+	w.addEventHandlers(core.PersistentVolumes().Informer(), w.pvQueue, func(any) { w.pruneDeletedObjects() })
+	w.addEventHandlers(core.Nodes().Informer(), w.nodeQueue, func(any) {})
 	return w
 }
 
-// enqueue enqueues added and updated objects, and calls onDelete for deleted ones.
-func (w *work) enqueue(informer cache.SharedIndexInformer, queue workqueue.TypedRateLimitingInterface[string], gone func(any)) {
+// addEventHandlers enqueues added and updated objects, and calls onDelete for deleted ones.
+func (w *clusterWorker) addEventHandlers(informer cache.SharedIndexInformer, queue workqueue.TypedRateLimitingInterface[string],
+	onDelete func(any)) {
 	add := func(object any) {
 		if key, err := cache.MetaNamespaceKeyFunc(object); err == nil {
 			queue.Add(key)
@@ -206,25 +207,25 @@ func (w *work) enqueue(informer cache.SharedIndexInformer, queue workqueue.Typed
 			if unknown, ok := object.(cache.DeletedFinalStateUnknown); ok {
 				object = unknown.Obj
 			}
-			gone(object)
+			onDelete(object)
 		},
 	})
 }
 
-// sync waits for the initial lists, then prunes objects that were deleted while the cluster was not watched.
-func (w *work) sync(ctx context.Context) error {
+// waitForCacheSync waits for the initial lists, then prunes objects that were deleted while the cluster was not watched.
+func (w *clusterWorker) waitForCacheSync(ctx context.Context) error {
 	for kind, synced := range w.factory.WaitForCacheSync(ctx.Done()) {
 		if !synced {
 			return fmt.Errorf("list %v: %w", kind, context.Cause(ctx))
 		}
 	}
-	w.retain()
+	w.pruneDeletedObjects()
 	return nil
 }
 
-// retain drops the simulator's state for deleted pods and disks. A pod without a PVC uses its UID as its disk ID.
-func (w *work) retain() {
-	podUIDs, disks := map[string]bool{}, w.disks()
+// pruneDeletedObjects drops the simulator's state for deleted pods and disks. A pod without a PVC uses its UID as its disk ID.
+func (w *clusterWorker) pruneDeletedObjects() {
+	podUIDs, disks := map[string]bool{}, w.existingDiskIDs()
 	pods, err := w.podLister.List(labels.Everything())
 	if err != nil {
 		return // Cache-backed listers never fail.
@@ -232,28 +233,28 @@ func (w *work) retain() {
 	for _, pod := range pods {
 		podUIDs[string(pod.UID)], disks[string(pod.UID)] = true, true
 	}
-	w.session.player.retain(w.session.cluster.Name, podUIDs, disks)
+	w.session.simulator.pruneDeletedObjects(w.session.cluster.Name, podUIDs, disks)
 }
 
-// start starts the worker goroutines, which exit when the queues shut down.
-func (w *work) start(ctx context.Context) {
-	for range workers {
-		go w.consume(ctx, w.podQueue, w.handlePod)
-		go w.consume(ctx, w.claimQueue, w.handleClaim)
-		go w.consume(ctx, w.volumeQueue, w.handleVolume)
-		go w.consume(ctx, w.nodeQueue, w.handleNode)
+// startWorkers starts the worker goroutines, which exit when the queues shut down.
+func (w *clusterWorker) startWorkers(ctx context.Context) {
+	for range workersPerQueue {
+		go w.processQueue(ctx, w.podQueue, w.syncPod)
+		go w.processQueue(ctx, w.pvcQueue, w.syncPVC)
+		go w.processQueue(ctx, w.pvQueue, w.deleteReleasedPV)
+		go w.processQueue(ctx, w.nodeQueue, w.syncNode)
 	}
 }
 
-func (w *work) shutDown() {
+func (w *clusterWorker) shutDownQueues() {
 	w.podQueue.ShutDown()
-	w.claimQueue.ShutDown()
-	w.volumeQueue.ShutDown()
+	w.pvcQueue.ShutDown()
+	w.pvQueue.ShutDown()
 	w.nodeQueue.ShutDown()
 }
 
-// consume handles keys until the queue shuts down, and retries failures with backoff.
-func (w *work) consume(
+// processQueue handles keys until the queue shuts down, and retries failures with backoff.
+func (w *clusterWorker) processQueue(
 	ctx context.Context, queue workqueue.TypedRateLimitingInterface[string], handle func(context.Context, string) error,
 ) {
 	for {
@@ -263,7 +264,7 @@ func (w *work) consume(
 		}
 		if err := handle(ctx, key); err != nil {
 			if ctx.Err() == nil {
-				w.session.player.log.Warn("will try again", "cluster", w.session.cluster.Name, "key", key, "err", err)
+				w.session.simulator.log.Warn("will try again", "cluster", w.session.cluster.Name, "key", key, "err", err)
 			}
 			queue.AddRateLimited(key)
 		} else {

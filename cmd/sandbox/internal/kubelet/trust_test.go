@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/security"
 )
 
-// selfSigned returns a Secret with a node certificate that is also its own CA.
-func selfSigned(t *testing.T) *corev1.Secret {
+// newSelfSignedNodeSecret returns a Secret with a node certificate that is also its own CA.
+func newSelfSignedNodeSecret(t *testing.T) *corev1.Secret {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -47,10 +47,10 @@ func selfSigned(t *testing.T) *corev1.Secret {
 }
 
 // A node uses the certificates that it has loaded, keeps its established connections, and keeps the files of a deleted Secret.
-func TestWhomNodesKnow(t *testing.T) {
+func TestNodeTrustAcrossCertificateRotation(t *testing.T) {
 	t.Parallel()
-	p := &processes{byID: map[types.UID]*process{}}
-	present := map[types.UID]*corev1.Secret{}
+	p := &databaseProcesses{byPodUID: map[types.UID]*databaseProcess{}}
+	secrets := map[types.UID]*corev1.Secret{}
 	pod := func(uid types.UID, restarts int32) *corev1.Pod {
 		mode := int32(0o400)
 		return &corev1.Pod{
@@ -69,38 +69,38 @@ func TestWhomNodesKnow(t *testing.T) {
 			}}},
 		}
 	}
-	reads := func(of *corev1.Pod, again bool) {
+	loadCerts := func(target *corev1.Pod, reload bool) {
 		t.Helper()
-		files, err := security.Mounted(of, &of.Spec.Containers[0], "/certs", func(name string) *corev1.Secret {
-			return p.bring(of, name, present[of.UID], false)
+		files, err := security.ReadMountedFiles(target, &target.Spec.Containers[0], "/certs", func(name string) *corev1.Secret {
+			return p.mountSecret(target, name, secrets[target.UID], false)
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.use(of, files, again)
+		p.loadCertificates(target, files, reload)
 	}
-	strangers := func(want bool, when string) {
+	assertTLSFails := func(want bool, when string) {
 		t.Helper()
-		if got := p.strangers(database.Replica{PodUID: "a"}, database.Replica{PodUID: "b"}); got != want {
+		if got := p.failsMutualTLS(database.Replica{PodUID: "a"}, database.Replica{PodUID: "b"}); got != want {
 			t.Errorf("%s, the nodes distrust each other: %t", when, got)
 		}
 	}
-	present["a"] = selfSigned(t)
-	present["b"] = present["a"]
-	reads(pod("a", 0), false)
-	reads(pod("b", 0), false)
-	strangers(false, "with certificates from one CA")
-	present["b"] = selfSigned(t)
-	reads(pod("b", 0), true)
-	strangers(false, "while their connection lasts")
-	reads(pod("a", 1), false)
-	strangers(true, "after a restart")
-	present["a"] = present["b"]
-	reads(pod("a", 1), false)
-	strangers(true, "before it reads its new files")
-	reads(pod("a", 1), true)
-	strangers(false, "once it has read them")
-	delete(present, "a")
-	reads(pod("a", 2), false)
-	strangers(false, "though its Secret was deleted")
+	secrets["a"] = newSelfSignedNodeSecret(t)
+	secrets["b"] = secrets["a"]
+	loadCerts(pod("a", 0), false)
+	loadCerts(pod("b", 0), false)
+	assertTLSFails(false, "with certificates from one CA")
+	secrets["b"] = newSelfSignedNodeSecret(t)
+	loadCerts(pod("b", 0), true)
+	assertTLSFails(false, "while their connection lasts")
+	loadCerts(pod("a", 1), false)
+	assertTLSFails(true, "after a restart")
+	secrets["a"] = secrets["b"]
+	loadCerts(pod("a", 1), false)
+	assertTLSFails(true, "before it reads its new files")
+	loadCerts(pod("a", 1), true)
+	assertTLSFails(false, "once it has read them")
+	delete(secrets, "a")
+	loadCerts(pod("a", 2), false)
+	assertTLSFails(false, "though its Secret was deleted")
 }

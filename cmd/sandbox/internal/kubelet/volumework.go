@@ -19,14 +19,14 @@ const (
 	annProvisionedBy = "pv.kubernetes.io/provisioned-by"
 )
 
-// handleClaim provisions a PV for a PVC of the sandbox's provisioner once a node has been selected, or resizes a bound PVC. Like a cloud
+// syncPVC provisions a PV for a PVC of the sandbox's provisioner once a node has been selected, or resizes a bound PVC. Like a cloud
 // disk, the PV is restricted to the node's zone. The PV controller binds it.
-func (w *work) handleClaim(ctx context.Context, key string) error {
+func (w *clusterWorker) syncPVC(ctx context.Context, key string) error {
 	namespace, name, err := cache.SplitMetaNamespaceKey(key)
 	if err != nil {
 		return fmt.Errorf("PVC %q: %w", key, err)
 	}
-	claim, err := w.claimLister.PersistentVolumeClaims(namespace).Get(name)
+	claim, err := w.pvcLister.PersistentVolumeClaims(namespace).Get(name)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
@@ -34,17 +34,17 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 		return fmt.Errorf("get PVC %s: %w", key, err)
 	}
 	if claim.Spec.VolumeName != "" {
-		return w.resizeClaim(ctx, key, claim)
+		return w.resizePVC(ctx, key, claim)
 	}
 	selected := claim.Annotations[annSelectedNode]
-	if claim.Annotations[annProvisioner] != state.Provisioner || selected == "" || claim.DeletionTimestamp != nil {
+	if claim.Annotations[annProvisioner] != state.ProvisionerName || selected == "" || claim.DeletionTimestamp != nil {
 		return nil // Another provisioner's PVC, not scheduled yet, or terminating.
 	}
 	node, err := w.nodeLister.Get(selected)
 	if err != nil {
 		return fmt.Errorf("get node %s, selected for PVC %s: %w", selected, key, err)
 	}
-	volume := volumeFor(claim, node.Labels[corev1.LabelTopologyZone])
+	volume := newPVForPVC(claim, node.Labels[corev1.LabelTopologyZone])
 	class, err := w.client.StorageV1().StorageClasses().Get(ctx, volume.Spec.StorageClassName, metav1.GetOptions{})
 	switch {
 	case err == nil && class.ReclaimPolicy != nil:
@@ -59,22 +59,22 @@ func (w *work) handleClaim(ctx context.Context, key string) error {
 	return nil
 }
 
-// volumeFor returns the PV for a PVC. Its host path is never used, because no container runs.
-func volumeFor(claim *corev1.PersistentVolumeClaim, zone string) *corev1.PersistentVolume {
+// newPVForPVC returns the PV for a PVC. Its host path is never used, because no container runs.
+func newPVForPVC(claim *corev1.PersistentVolumeClaim, zone string) *corev1.PersistentVolume {
 	class := ""
 	if claim.Spec.StorageClassName != nil {
 		class = *claim.Spec.StorageClassName
 	}
-	name := volumePrefix + string(claim.UID)
-	asked := claim.Spec.Resources.Requests[corev1.ResourceStorage]
+	name := pvNamePrefix + string(claim.UID)
+	requested := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	return &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{
 			Name:        name,
-			Annotations: map[string]string{annProvisionedBy: state.Provisioner},
+			Annotations: map[string]string{annProvisionedBy: state.ProvisionerName},
 			Labels:      map[string]string{corev1.LabelTopologyZone: zone},
 		},
 		Spec: corev1.PersistentVolumeSpec{
-			Capacity:                      corev1.ResourceList{corev1.ResourceStorage: asked},
+			Capacity:                      corev1.ResourceList{corev1.ResourceStorage: requested},
 			AccessModes:                   claim.Spec.AccessModes,
 			VolumeMode:                    claim.Spec.VolumeMode,
 			StorageClassName:              class,
@@ -86,12 +86,12 @@ func volumeFor(claim *corev1.PersistentVolumeClaim, zone string) *corev1.Persist
 			PersistentVolumeSource: corev1.PersistentVolumeSource{
 				HostPath: &corev1.HostPathVolumeSource{Path: "/var/lib/sandbox/" + name},
 			},
-			NodeAffinity: zoneAffinity(zone),
+			NodeAffinity: pvZoneAffinity(zone),
 		},
 	}
 }
 
-func zoneAffinity(zone string) *corev1.VolumeNodeAffinity {
+func pvZoneAffinity(zone string) *corev1.VolumeNodeAffinity {
 	return &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{
 		MatchExpressions: []corev1.NodeSelectorRequirement{{
 			Key: corev1.LabelTopologyZone, Operator: corev1.NodeSelectorOpIn, Values: []string{zone},
@@ -99,8 +99,8 @@ func zoneAffinity(zone string) *corev1.VolumeNodeAffinity {
 	}}}}
 }
 
-// handleVolume deletes a sandbox PV if it is Released and its reclaim policy is Delete.
-func (w *work) handleVolume(ctx context.Context, name string) error {
+// deleteReleasedPV deletes a sandbox PV if it is Released and its reclaim policy is Delete.
+func (w *clusterWorker) deleteReleasedPV(ctx context.Context, name string) error {
 	volume, err := w.factory.Core().V1().PersistentVolumes().Lister().Get(name)
 	if apierrors.IsNotFound(err) {
 		return nil
@@ -110,7 +110,7 @@ func (w *work) handleVolume(ctx context.Context, name string) error {
 	}
 	released := volume.Status.Phase == corev1.VolumeReleased &&
 		volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete
-	if volume.Annotations[annProvisionedBy] != state.Provisioner || !released || volume.DeletionTimestamp != nil {
+	if volume.Annotations[annProvisionedBy] != state.ProvisionerName || !released || volume.DeletionTimestamp != nil {
 		return nil
 	}
 	err = w.client.CoreV1().PersistentVolumes().Delete(ctx, name,

@@ -16,23 +16,23 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// testWork returns a clusterWorker with synced caches, backed by a fake client that contains the objects.
-func testWork(t *testing.T, objects ...runtime.Object) *work {
+// newTestWorker returns a clusterWorker with synced caches, backed by a fake client that contains the objects.
+func newTestWorker(t *testing.T, objects ...runtime.Object) *clusterWorker {
 	t.Helper()
-	player, _ := testPlayer(t, t.TempDir())
+	sim, _ := newTestSimulator(t, t.TempDir())
 	client := fake.NewClientset(objects...)
 	factory := informers.NewSharedInformerFactory(client, 0)
-	w := newWork(newSession(player, state.Cluster{Name: "use1"}), client, factory)
+	w := newClusterWorker(newClusterSession(sim, state.Cluster{Name: "use1"}), client, factory)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	t.Cleanup(func() { cancel(); factory.Shutdown(); w.shutDown() })
+	t.Cleanup(func() { cancel(); factory.Shutdown(); w.shutDownQueues() })
 	factory.StartWithContext(ctx)
-	if err := w.sync(ctx); err != nil {
+	if err := w.waitForCacheSync(ctx); err != nil {
 		t.Fatal(err)
 	}
 	return w
 }
 
-func testClaim(annotations map[string]string) *corev1.PersistentVolumeClaim {
+func newTestPVC(annotations map[string]string) *corev1.PersistentVolumeClaim {
 	class := "fast-ssd"
 	return &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Name: "data-bank-0", Namespace: "bank", UID: "c1", Annotations: annotations},
@@ -45,15 +45,15 @@ func testClaim(annotations map[string]string) *corev1.PersistentVolumeClaim {
 	}
 }
 
-func testNode() *corev1.Node {
+func newTestNode() *corev1.Node {
 	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node", Labels: map[string]string{corev1.LabelTopologyZone: "us-east1-b"}}}
 }
 
-func TestAClaimGetsAVolumeInItsNodesZone(t *testing.T) {
-	w := testWork(t, testNode(), testClaim(map[string]string{annProvisioner: state.Provisioner, annSelectedNode: "node"}))
+func TestPVIsProvisionedInSelectedNodeZone(t *testing.T) {
+	w := newTestWorker(t, newTestNode(), newTestPVC(map[string]string{annProvisioner: state.ProvisionerName, annSelectedNode: "node"}))
 	ctx := context.Background()
 	for range 2 { // Provisioning is idempotent.
-		if err := w.handleClaim(ctx, "bank/data-bank-0"); err != nil {
+		if err := w.syncPVC(ctx, "bank/data-bank-0"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -69,13 +69,13 @@ func TestAClaimGetsAVolumeInItsNodesZone(t *testing.T) {
 	}
 }
 
-func TestClaimsThatAreNotOursOrNotWantedYetGetNothing(t *testing.T) {
+func TestForeignOrUnscheduledPVCIsNotProvisioned(t *testing.T) {
 	for name, annotations := range map[string]map[string]string{
 		"another provisioner's": {annProvisioner: "other", annSelectedNode: "node"},
-		"no pod wants it yet":   {annProvisioner: state.Provisioner},
+		"no pod wants it yet":   {annProvisioner: state.ProvisionerName},
 	} {
-		w := testWork(t, testNode(), testClaim(annotations))
-		if err := w.handleClaim(context.Background(), "bank/data-bank-0"); err != nil {
+		w := newTestWorker(t, newTestNode(), newTestPVC(annotations))
+		if err := w.syncPVC(context.Background(), "bank/data-bank-0"); err != nil {
 			t.Fatal(err)
 		}
 		if list, err := w.client.CoreV1().PersistentVolumes().List(context.Background(), metav1.ListOptions{}); err != nil ||
@@ -85,25 +85,25 @@ func TestClaimsThatAreNotOursOrNotWantedYetGetNothing(t *testing.T) {
 	}
 }
 
-func TestOnlyReleasedVolumesOfOursAreDeleted(t *testing.T) {
-	volume := func(name, by string, phase corev1.PersistentVolumePhase,
+func TestOnlyReleasedSandboxPVsAreDeleted(t *testing.T) {
+	volume := func(name, provisioner string, phase corev1.PersistentVolumePhase,
 		policy corev1.PersistentVolumeReclaimPolicy,
 	) *corev1.PersistentVolume {
 		return &corev1.PersistentVolume{
-			ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{annProvisionedBy: by}},
+			ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{annProvisionedBy: provisioner}},
 			Spec:       corev1.PersistentVolumeSpec{PersistentVolumeReclaimPolicy: policy},
 			Status:     corev1.PersistentVolumeStatus{Phase: phase},
 		}
 	}
 	const reclaim, retain = corev1.PersistentVolumeReclaimDelete, corev1.PersistentVolumeReclaimRetain
-	w := testWork(t,
-		volume("released", state.Provisioner, corev1.VolumeReleased, reclaim),
-		volume("bound", state.Provisioner, corev1.VolumeBound, reclaim),
-		volume("kept", state.Provisioner, corev1.VolumeReleased, retain),
+	w := newTestWorker(t,
+		volume("released", state.ProvisionerName, corev1.VolumeReleased, reclaim),
+		volume("bound", state.ProvisionerName, corev1.VolumeBound, reclaim),
+		volume("kept", state.ProvisionerName, corev1.VolumeReleased, retain),
 		volume("other", "other", corev1.VolumeReleased, reclaim))
 	ctx := context.Background()
 	for name, stays := range map[string]bool{"released": false, "bound": true, "kept": true, "other": true, "never-was": false} {
-		if err := w.handleVolume(ctx, name); err != nil {
+		if err := w.deleteReleasedPV(ctx, name); err != nil {
 			t.Fatal(err)
 		}
 		_, err := w.client.CoreV1().PersistentVolumes().Get(ctx, name, metav1.GetOptions{})
@@ -113,21 +113,21 @@ func TestOnlyReleasedVolumesOfOursAreDeleted(t *testing.T) {
 	}
 }
 
-func TestHandlePodWritesTheStatusAndRemovesThePod(t *testing.T) {
-	node := testNode()
+func TestSyncPodUpdatesStatusAndDeletesTerminatedPod(t *testing.T) {
+	node := newTestNode()
 	node.Status.Addresses = []corev1.NodeAddress{
 		{Type: corev1.NodeHostName, Address: "x"}, {Type: corev1.NodeInternalIP, Address: "10.192.0.7"},
 	}
-	running := databaseView("use1", "web", "w0").pod
+	running := newDatabasePodInput("use1", "web", "w0").pod
 	running.Spec.Containers[0].Command = nil
 	now, grace := metav1.Now(), int64(0)
-	ending := databaseView("use1", "ending", "e0").pod
-	ending.Finalizers = []string{"test/keeps-it-readable"}
-	ending.DeletionTimestamp, ending.DeletionGracePeriodSeconds = &now, &grace
-	w := testWork(t, node, running, ending)
+	terminating := newDatabasePodInput("use1", "ending", "e0").pod
+	terminating.Finalizers = []string{"test/keeps-it-readable"}
+	terminating.DeletionTimestamp, terminating.DeletionGracePeriodSeconds = &now, &grace
+	w := newTestWorker(t, node, running, terminating)
 	ctx := context.Background()
 	for _, name := range []string{"web", "ending", "never-was"} {
-		if err := w.handlePod(ctx, "bank/"+name); err != nil {
+		if err := w.syncPod(ctx, "bank/"+name); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,88 +19,91 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Socket is the path of containerd's socket inside a node.
-const Socket = "/run/containerd/containerd.sock"
+// ContainerdSocket is the path of containerd's socket inside a node.
+const ContainerdSocket = "/run/containerd/containerd.sock"
 
 // Base names of the certificate files that other packages use.
 const (
-	AdminFile   = "admin"   // the cluster administrator's client certificate
-	KubeletFile = "kubelet" // the simulator's serving certificate for a cluster's nodes
+	AdminCertName   = "admin"   // the cluster administrator's client certificate
+	KubeletCertName = "kubelet" // the simulator's serving certificate for a cluster's nodes
 )
 
 //go:embed templates
-var templates embed.FS
+var configTemplates embed.FS
 
 // Cluster holds the inputs for rendering the configuration of one cluster.
 type Cluster struct {
-	Sandbox  *state.Spec
-	Index    int // in Sandbox.Clusters
-	Dir      state.Dir
-	Binaries binaries.Set
-	Places   places.Map
-	CgroupOf func(place string) string
+	Sandbox       *state.Spec
+	Index         int // in Sandbox.Clusters
+	Dir           state.Dir
+	Binaries      binaries.Set
+	Layout        places.Layout
+	PodCgroupRoot func(host string) string
 }
 
-func (c Cluster) spec() state.Cluster  { return c.Sandbox.Clusters[c.Index] }
-func (c Cluster) plan() addresses.Plan { return c.Places.Plan }
+func (c Cluster) clusterSpec() state.Cluster  { return c.Sandbox.Clusters[c.Index] }
+func (c Cluster) addressPlan() addresses.Plan { return c.Layout.Plan }
 
-// Server returns the API server's URL, which is reachable from all emulated hosts and from this machine.
-func (c Cluster) Server() string {
-	return "https://" + netip.AddrPortFrom(c.plan().ControlPlane(c.Index), 6443).String()
+// APIServerURL returns the API server's URL, which is reachable from all emulated hosts and from this machine.
+func (c Cluster) APIServerURL() string {
+	return "https://" + netip.AddrPortFrom(c.addressPlan().ControlPlaneIP(c.Index), 6443).String()
 }
 
-func (c Cluster) credentials() string { return c.Dir.Credentials(c.spec().Name) }
+func (c Cluster) credentialsDir() string { return c.Dir.CredentialsDir(c.clusterSpec().Name) }
 
-func (c Cluster) etc(place string) string { return filepath.Join(c.Dir.Place(place), "etc") }
+func (c Cluster) hostConfigDir(host string) string { return filepath.Join(c.Dir.HostDir(host), "etc") }
 
-func (c Cluster) nodes() []places.Place {
-	var nodes []places.Place
-	for _, place := range c.Places.Of(c.spec().Name) {
-		if place.Kind == places.Node {
-			nodes = append(nodes, place)
+func (c Cluster) nodeHosts() []places.Host {
+	var nodes []places.Host
+	for _, host := range c.Layout.HostsOnPartitionSide(c.clusterSpec().Name) {
+		if host.Kind == places.Node {
+			nodes = append(nodes, host)
 		}
 	}
 	return nodes
 }
 
-// Subjects returns the subjects of all certificates that the cluster needs.
-func (c Cluster) Subjects() []credentials.Subject {
-	subjects := append(ControlPlaneSubjects(credentials.Subject{
-		Addresses: []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), c.plan().ControlPlane(c.Index), c.plan().APIService(c.Index)},
+// CertificateSubjects returns the subjects of all certificates that the cluster needs.
+func (c Cluster) CertificateSubjects() []credentials.Subject {
+	subjects := append(ControlPlaneCertSubjects(credentials.Subject{
+		IPAddresses: []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), c.addressPlan().ControlPlaneIP(c.Index),
+			c.addressPlan().APIServiceIP(c.Index)},
 	}),
 		credentials.Subject{File: "controller-manager", User: "system:kube-controller-manager"},
 		credentials.Subject{File: "kube-proxy", User: "system:kube-proxy"},
 	)
-	if c.Sandbox.Policies {
+	if c.Sandbox.NetworkPolicies {
 		subjects = append(subjects, credentials.Subject{File: "kube-router", User: "kube-router"})
 	}
-	for _, node := range c.nodes() {
+	for _, node := range c.nodeHosts() {
 		subjects = append(subjects,
 			credentials.Subject{File: node.Name, User: "system:node:" + node.Name, Group: "system:nodes"},
 			credentials.Subject{
 				File: node.Name + "-server", User: "system:node:" + node.Name, Group: "system:nodes",
-				Names: []string{node.Name}, Addresses: []netip.Addr{node.Address},
+				DNSNames: []string{node.Name}, IPAddresses: []netip.Addr{node.Address},
 			},
 		)
 	}
 	return subjects
 }
 
-// Objects returns the cluster's initial objects as YAML documents.
-func (c Cluster) Objects() ([]byte, error) {
-	return render("cluster.yaml", map[string]any{
-		"Sandbox": strconv.Quote(c.Sandbox.Name), "Cluster": strconv.Quote(c.spec().Name), "Region": strconv.Quote(c.spec().Region),
-		"Nodes": c.nodes(), "Plan": c.plan(), "Policies": c.Sandbox.Policies, "DNS": c.plan().DNS(c.Index),
+// RenderBootstrapManifests returns the cluster's initial objects as YAML documents.
+func (c Cluster) RenderBootstrapManifests() ([]byte, error) {
+	return renderTemplate("cluster.yaml", map[string]any{
+		"Sandbox": strconv.Quote(c.Sandbox.Name), "Cluster": strconv.Quote(c.clusterSpec().Name),
+		"Region": strconv.Quote(c.clusterSpec().Region),
+		"Nodes":  c.nodeHosts(), "Plan": c.addressPlan(), "Policies": c.Sandbox.NetworkPolicies,
+		"DNS":      c.addressPlan().DNSServiceIP(c.Index),
 		"DNSImage": binaries.CoreDNSImage,
 	})
 }
 
-// families returns the network as a comma-separated list of CIDRs, one per IP family of the sandbox.
-func (c Cluster) families(network netip.Prefix) string {
-	return joined(c.plan().Networks(network))
+// cidrsForAllIPFamilies returns the network as a comma-separated list of CIDRs, one per IP family of the sandbox.
+func (c Cluster) cidrsForAllIPFamilies(network netip.Prefix) string {
+	return joinWithCommas(c.addressPlan().Networks(network))
 }
 
-func joined[T fmt.Stringer](all []T) string {
+func joinWithCommas[T fmt.Stringer](all []T) string {
 	texts := make([]string, len(all))
 	for i, one := range all {
 		texts[i] = one.String()
@@ -108,8 +111,8 @@ func joined[T fmt.Stringer](all []T) string {
 	return strings.Join(texts, ",")
 }
 
-// featureGates parses the Name=bool,… flag syntax, for components that read feature gates from a file.
-func (c Cluster) featureGates() (map[string]bool, error) {
+// parseFeatureGates parses the Name=bool,… flag syntax, for components that read feature gates from a file.
+func (c Cluster) parseFeatureGates() (map[string]bool, error) {
 	gates := map[string]bool{}
 	for pair := range strings.SplitSeq(c.Sandbox.FeatureGates, ",") {
 		if pair == "" {
@@ -125,8 +128,8 @@ func (c Cluster) featureGates() (map[string]bool, error) {
 	return gates, nil
 }
 
-func render(name string, data any) ([]byte, error) {
-	parsed, err := template.New(name).Option("missingkey=error").ParseFS(templates, "templates/"+name)
+func renderTemplate(name string, data any) ([]byte, error) {
+	parsed, err := template.New(name).Option("missingkey=error").ParseFS(configTemplates, "templates/"+name)
 	if err != nil {
 		return nil, fmt.Errorf("parse the template %s: %w", name, err)
 	}

@@ -7,114 +7,118 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/credentials"
 )
 
-// Process is the command line of one control plane component.
-type Process struct {
-	Name     string
-	Args     []string // Args[0] is the path of the executable
-	NeedsAPI bool     // exits if the API server is not ready soon
+// ComponentProcess is the command line of one control plane component.
+type ComponentProcess struct {
+	Name           string
+	Args           []string // Args[0] is the path of the executable
+	NeedsAPIServer bool     // exits if the API server is not ready soon
 }
 
-// Plane holds the paths and addresses of one control plane. Each runtime adds its own flags.
-type Plane struct {
-	Cluster     string
-	Binaries    binaries.Set
-	Dir         string // contains etc/ and etcd's data
-	Credentials string
-	Server      string // https://host:port
-	Etcd, Peer  string // http://host:port
-	Services    string // comma-separated
-	Gates       string // Name=bool,…
+// ControlPlane holds the paths and addresses of one control plane. Each runtime adds its own flags.
+type ControlPlane struct {
+	Cluster                    string
+	Binaries                   binaries.Set
+	Dir                        string // contains etc/ and etcd's data
+	CredentialsDir             string
+	APIServerURL               string // https://host:port
+	EtcdClientURL, EtcdPeerURL string // http://host:port
+	ServiceCIDRs               string // comma-separated
+	FeatureGates               string // Name=bool,…
 
-	APIServer, ControllerManager, Scheduler []string // added by the runtime
+	APIServerFlags, ControllerManagerFlags, SchedulerFlags []string // added by the runtime
 }
 
-// ProcessNames returns the control plane components in start order.
-func ProcessNames() []string {
+// ComponentNames returns the control plane components in start order.
+func ComponentNames() []string {
 	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 }
 
-// Processes returns the command line of each component, in start order.
-func (p Plane) Processes() []Process {
-	all := []Process{
-		{Args: p.etcd()}, {Args: p.apiServer()}, {Args: p.controllerManager(), NeedsAPI: true}, {Args: p.scheduler(), NeedsAPI: true},
+// ComponentProcesses returns the command line of each component, in start order.
+func (p ControlPlane) ComponentProcesses() []ComponentProcess {
+	all := []ComponentProcess{
+		{Args: p.etcdArgs()}, {Args: p.apiServerArgs()}, {Args: p.controllerManagerArgs(), NeedsAPIServer: true},
+		{Args: p.schedulerArgs(), NeedsAPIServer: true},
 	}
-	for i, name := range ProcessNames() {
+	for i, name := range ComponentNames() {
 		all[i].Name, all[i].Args = name, append([]string{p.Binaries.Path(name)}, all[i].Args...)
-		if p.Gates != "" && name != "etcd" {
-			all[i].Args = append(all[i].Args, "--feature-gates="+p.Gates)
+		if p.FeatureGates != "" && name != "etcd" {
+			all[i].Args = append(all[i].Args, "--feature-gates="+p.FeatureGates)
 		}
 	}
 	return all
 }
 
-// WriteFiles writes the kubeconfigs of the controller manager and the scheduler.
-func (p Plane) WriteFiles() error {
+// WriteKubeconfigs writes the kubeconfigs of the controller manager and the scheduler.
+func (p ControlPlane) WriteKubeconfigs() error {
 	for _, name := range []string{"controller-manager", "scheduler"} {
-		if err := credentials.WriteKubeconfig(p.kubeconfig(name), p.Credentials, name, p.Cluster, p.Server); err != nil {
+		if err := credentials.WriteKubeconfig(p.kubeconfigPath(name), p.CredentialsDir, name, p.Cluster, p.APIServerURL); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p Plane) kubeconfig(component string) string {
+func (p ControlPlane) kubeconfigPath(component string) string {
 	return filepath.Join(p.Dir, "etc", component+".kubeconfig")
 }
 
-func (p Plane) key(name string) string { return filepath.Join(p.Credentials, name) }
+func (p ControlPlane) credentialPath(name string) string {
+	return filepath.Join(p.CredentialsDir, name)
+}
 
-// etcd disables fsync: killing the process loses no data, but a power failure may.
-func (p Plane) etcd() []string {
+// etcdArgs disables fsync: killing the process loses no data, but a power failure may.
+func (p ControlPlane) etcdArgs() []string {
 	return []string{
 		"--name=" + p.Cluster, "--data-dir=" + filepath.Join(p.Dir, "etcd"),
-		"--listen-client-urls=" + p.Etcd, "--advertise-client-urls=" + p.Etcd,
-		"--listen-peer-urls=" + p.Peer, "--initial-advertise-peer-urls=" + p.Peer,
-		"--initial-cluster=" + p.Cluster + "=" + p.Peer, "--unsafe-no-fsync", "--log-level=warn",
+		"--listen-client-urls=" + p.EtcdClientURL, "--advertise-client-urls=" + p.EtcdClientURL,
+		"--listen-peer-urls=" + p.EtcdPeerURL, "--initial-advertise-peer-urls=" + p.EtcdPeerURL,
+		"--initial-cluster=" + p.Cluster + "=" + p.EtcdPeerURL, "--unsafe-no-fsync", "--log-level=warn",
 	}
 }
 
-func (p Plane) apiServer() []string {
+func (p ControlPlane) apiServerArgs() []string {
 	return append([]string{
-		"--etcd-servers=" + p.Etcd, "--service-cluster-ip-range=" + p.Services,
+		"--etcd-servers=" + p.EtcdClientURL, "--service-cluster-ip-range=" + p.ServiceCIDRs,
 		"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--allow-privileged=true",
-		"--client-ca-file=" + p.key("ca.crt"), "--tls-cert-file=" + p.key("apiserver.crt"),
-		"--tls-private-key-file=" + p.key("apiserver.key"), "--kubelet-certificate-authority=" + p.key("ca.crt"),
-		"--kubelet-client-certificate=" + p.key("apiserver-kubelet.crt"), "--kubelet-client-key=" + p.key("apiserver-kubelet.key"),
+		"--client-ca-file=" + p.credentialPath("ca.crt"), "--tls-cert-file=" + p.credentialPath("apiserver.crt"),
+		"--tls-private-key-file=" + p.credentialPath("apiserver.key"), "--kubelet-certificate-authority=" + p.credentialPath("ca.crt"),
+		"--kubelet-client-certificate=" + p.credentialPath("apiserver-kubelet.crt"),
+		"--kubelet-client-key=" + p.credentialPath("apiserver-kubelet.key"),
 		"--service-account-issuer=https://kubernetes.default.svc.cluster.local",
-		"--service-account-key-file=" + p.key("service-accounts.pub"),
-		"--service-account-signing-key-file=" + p.key("service-accounts.key"), "--profiling=false",
-	}, p.APIServer...)
+		"--service-account-key-file=" + p.credentialPath("service-accounts.pub"),
+		"--service-account-signing-key-file=" + p.credentialPath("service-accounts.key"), "--profiling=false",
+	}, p.APIServerFlags...)
 }
 
-func (p Plane) controllerManager() []string {
+func (p ControlPlane) controllerManagerArgs() []string {
 	return append([]string{
-		"--kubeconfig=" + p.kubeconfig("controller-manager"),
+		"--kubeconfig=" + p.kubeconfigPath("controller-manager"),
 		"--bind-address=127.0.0.1", "--leader-elect=false", "--profiling=false",
-		"--root-ca-file=" + p.key("ca.crt"), "--service-account-private-key-file=" + p.key("service-accounts.key"),
-		"--cluster-signing-cert-file=" + p.key("ca.crt"), "--cluster-signing-key-file=" + p.key("ca.key"),
+		"--root-ca-file=" + p.credentialPath("ca.crt"), "--service-account-private-key-file=" + p.credentialPath("service-accounts.key"),
+		"--cluster-signing-cert-file=" + p.credentialPath("ca.crt"), "--cluster-signing-key-file=" + p.credentialPath("ca.key"),
 		// The address plan already assigns the nodes' pod CIDRs.
 		"--allocate-node-cidrs=false",
 		"--flex-volume-plugin-dir=" + filepath.Join(p.Dir, "volume-plugins"),
-	}, p.ControllerManager...)
+	}, p.ControllerManagerFlags...)
 }
 
-func (p Plane) scheduler() []string {
+func (p ControlPlane) schedulerArgs() []string {
 	return append([]string{
-		"--kubeconfig=" + p.kubeconfig("scheduler"), "--bind-address=127.0.0.1", "--leader-elect=false", "--profiling=false",
-	}, p.Scheduler...)
+		"--kubeconfig=" + p.kubeconfigPath("scheduler"), "--bind-address=127.0.0.1", "--leader-elect=false", "--profiling=false",
+	}, p.SchedulerFlags...)
 }
 
-// ControlPlaneSubjects returns the certificate subjects of a control plane and its administrator. The server argument has the API
+// ControlPlaneCertSubjects returns the certificate subjects of a control plane and its administrator. The server argument has the API
 // server's names and addresses. Each runtime adds the controller manager's subject, because its permissions differ.
-func ControlPlaneSubjects(server credentials.Subject) []credentials.Subject {
+func ControlPlaneCertSubjects(server credentials.Subject) []credentials.Subject {
 	server.File, server.User = "apiserver", "kube-apiserver"
-	server.Names = append([]string{
+	server.DNSNames = append([]string{
 		"localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local",
-	}, server.Names...)
+	}, server.DNSNames...)
 	return []credentials.Subject{
 		server,
 		{File: "apiserver-kubelet", User: "kube-apiserver-kubelet-client", Group: "system:masters"},
-		{File: AdminFile, User: "sandbox-admin", Group: "system:masters"},
+		{File: AdminCertName, User: "sandbox-admin", Group: "system:masters"},
 		{File: "scheduler", User: "system:kube-scheduler"},
 	}
 }

@@ -19,16 +19,16 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// testCluster returns the second cluster of a sandbox with two nodes per cluster, and generates its credentials.
-func testCluster(t *testing.T, changes ...func(*state.Spec)) Cluster {
+// newTestCluster returns the second cluster of a sandbox with two nodes per cluster, and generates its credentials.
+func newTestCluster(t *testing.T, changes ...func(*state.Spec)) Cluster {
 	t.Helper()
 	root := t.TempDir()
-	dir, err := state.Paths{Cache: root, Sandboxes: root}.Sandbox("s")
+	dir, err := state.Paths{Cache: root, Sandboxes: root}.SandboxDir("s")
 	if err != nil {
 		t.Fatal(err)
 	}
 	spec := &state.Spec{
-		Name: "s", Runtime: state.Containers, Nodes: 2, Network: "198.18.0.0/18", FeatureGates: "MaxUnavailableStatefulSet=false",
+		Name: "s", Runtime: state.RuntimeContainers, Nodes: 2, Network: "198.18.0.0/18", FeatureGates: "MaxUnavailableStatefulSet=false",
 		Clusters: []state.Cluster{
 			{Name: "use1", Region: "us-east1", Zones: []string{"b", "c"}, ServiceCIDR: "198.18.1.0/24"},
 			{Name: "euw1", Region: "europe-west1", Zones: []string{"d"}, ServiceCIDR: "198.18.2.0/24"},
@@ -37,23 +37,23 @@ func testCluster(t *testing.T, changes ...func(*state.Spec)) Cluster {
 	for _, change := range changes {
 		change(spec)
 	}
-	layout, err := places.Of(spec)
+	layout, err := places.NewLayout(spec)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := Cluster{
-		Sandbox: spec, Index: 1, Dir: dir, Binaries: binaries.Set{Dir: "/cache/bin/set"}, Places: layout,
-		CgroupOf: func(place string) string { return "/group/" + place },
+		Sandbox: spec, Index: 1, Dir: dir, Binaries: binaries.Set{Dir: "/cache/bin/set"}, Layout: layout,
+		PodCgroupRoot: func(host string) string { return "/group/" + host },
 	}
-	if err := credentials.Ensure(dir.Credentials("euw1"), "euw1", c.Subjects(), time.Now()); err != nil {
+	if err := credentials.Ensure(dir.CredentialsDir("euw1"), "euw1", c.CertificateSubjects(), time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func rendered(t *testing.T, c Cluster, place, file string) map[string]any {
+func readRenderedYAML(t *testing.T, c Cluster, host, file string) map[string]any {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(c.etc(place), file))
+	data, err := os.ReadFile(filepath.Join(c.hostConfigDir(host), file))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,26 +64,26 @@ func rendered(t *testing.T, c Cluster, place, file string) map[string]any {
 	return document
 }
 
-func TestANodeIsDescribed(t *testing.T) {
-	c := testCluster(t)
-	place, err := c.Places.Find("euw1-n1", places.Node)
+func TestConfigureNodeHost(t *testing.T) {
+	c := newTestCluster(t)
+	host, err := c.Layout.FindHost("euw1-n1", places.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
-	description, err := c.Describe(place)
+	config, err := c.ConfigureHost(host)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var names []string
-	for _, component := range description.Components {
+	for _, component := range config.Components {
 		names = append(names, component.Name)
 	}
-	if !slices.Equal(names, []string{"containerd", "kubelet", "kube-proxy"}) || !description.Forward || len(description.Sysctls) == 0 {
-		t.Errorf("described as %+v", description)
+	if !slices.Equal(names, []string{"containerd", "kubelet", "kube-proxy"}) || !config.IPForward || len(config.Sysctls) == 0 {
+		t.Errorf("described as %+v", config)
 	}
-	kubelet := rendered(t, c, "euw1-n1", "kubelet.yaml")
+	kubelet := readRenderedYAML(t, c, "euw1-n1", "kubelet.yaml")
 	for key, want := range map[string]any{
-		"cgroupRoot": "/group/euw1-n1", "failCgroupV1": false, "containerRuntimeEndpoint": "unix://" + Socket,
+		"cgroupRoot": "/group/euw1-n1", "failCgroupV1": false, "containerRuntimeEndpoint": "unix://" + ContainerdSocket,
 	} {
 		if kubelet[key] != want {
 			t.Errorf("kubelet: %s is %v, want %v", key, kubelet[key], want)
@@ -92,32 +92,33 @@ func TestANodeIsDescribed(t *testing.T) {
 	if dns, ok := kubelet["clusterDNS"].([]any); !ok || len(dns) != 1 || dns[0] != "198.18.2.10" {
 		t.Errorf("clusterDNS %v", kubelet["clusterDNS"])
 	}
-	if proxy := rendered(t, c, "euw1-n1", "kube-proxy.yaml"); proxy["mode"] != "nftables" || proxy["clusterCIDR"] != "198.18.16.0/21" {
+	if proxy := readRenderedYAML(t, c, "euw1-n1", "kube-proxy.yaml"); proxy["mode"] != "nftables" ||
+		proxy["clusterCIDR"] != "198.18.16.0/21" {
 		t.Errorf("kube-proxy: %v", proxy)
 	}
-	if network, err := json.Marshal(rendered(t, c, "euw1-n1", "cni/pods.conflist")); err != nil ||
+	if network, err := json.Marshal(readRenderedYAML(t, c, "euw1-n1", "cni/pods.conflist")); err != nil ||
 		!strings.Contains(string(network), `"subnet":"198.18.17.0/24"`) {
 		t.Errorf("network: %s, %v", network, err)
 	}
 }
 
 // The dual-stack and NetworkPolicy settings reach every component that needs them.
-func TestBothFamiliesAndPolicies(t *testing.T) {
-	c := testCluster(t, func(spec *state.Spec) { spec.Policies, spec.DualStack = true, true })
+func TestDualStackWithNetworkPolicies(t *testing.T) {
+	c := newTestCluster(t, func(spec *state.Spec) { spec.NetworkPolicies, spec.DualStack = true, true })
 	args := map[string][]string{}
 	for name, kind := range map[string]places.Kind{"euw1": places.ControlPlane, "euw1-n1": places.Node} {
-		place, err := c.Places.Find(name, kind)
+		host, err := c.Layout.FindHost(name, kind)
 		if err != nil {
 			t.Fatal(err)
 		}
-		description, err := c.Describe(place)
+		config, err := c.ConfigureHost(host)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !description.IPv6 {
+		if !config.IPv6 {
 			t.Errorf("%s has no IPv6", name)
 		}
-		for _, component := range description.Components {
+		for _, component := range config.Components {
 			args[component.Name] = component.Args
 		}
 	}
@@ -132,30 +133,30 @@ func TestBothFamiliesAndPolicies(t *testing.T) {
 	if !slices.Contains(args["kube-router"], "--enable-ipv6=true") {
 		t.Errorf("kube-router leaves IPv6 open: %v", args["kube-router"])
 	}
-	if proxy := rendered(t, c, "euw1-n1", "kube-proxy.yaml"); proxy["clusterCIDR"] != "198.18.16.0/21,2001:db8::c612:1000/117" {
+	if proxy := readRenderedYAML(t, c, "euw1-n1", "kube-proxy.yaml"); proxy["clusterCIDR"] != "198.18.16.0/21,2001:db8::c612:1000/117" {
 		t.Errorf("kube-proxy: %v", proxy)
 	}
-	network, err := json.Marshal(rendered(t, c, "euw1-n1", "cni/pods.conflist"))
+	network, err := json.Marshal(readRenderedYAML(t, c, "euw1-n1", "cni/pods.conflist"))
 	if err != nil || !strings.Contains(string(network), `[[{"subnet":"198.18.17.0/24"}],[{"subnet":"2001:db8::c612:1100/120"}]]`) {
 		t.Errorf("network: %s, %v", network, err)
 	}
-	objects, err := c.Objects()
+	objects, err := c.RenderBootstrapManifests()
 	if err != nil || !strings.Contains(string(objects), `podCIDRs: ["198.18.17.0/24", "2001:db8::c612:1100/120"]`) {
 		t.Errorf("the node's pod networks are missing: %v\n%s", err, objects)
 	}
 }
 
-func TestAControlPlaneIsDescribed(t *testing.T) {
-	c := testCluster(t)
-	place, err := c.Places.Find("euw1", places.ControlPlane)
+func TestConfigureControlPlaneHost(t *testing.T) {
+	c := newTestCluster(t)
+	host, err := c.Layout.FindHost("euw1", places.ControlPlane)
 	if err != nil {
 		t.Fatal(err)
 	}
-	description, err := c.Describe(place)
+	config, err := c.ConfigureHost(host)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, component := range description.Components {
+	for _, component := range config.Components {
 		gates := slices.Contains(component.Args, "--feature-gates=MaxUnavailableStatefulSet=false")
 		if want := component.Name != "etcd"; gates != want {
 			t.Errorf("%s is given feature gates: %t", component.Name, gates)
@@ -166,14 +167,14 @@ func TestAControlPlaneIsDescribed(t *testing.T) {
 			}
 		}
 	}
-	if description.Forward || description.Images != nil || c.Server() != "https://198.18.0.32:6443" {
-		t.Errorf("described as %+v, server %s", description, c.Server())
+	if config.IPForward || config.Images != nil || c.APIServerURL() != "https://198.18.0.32:6443" {
+		t.Errorf("described as %+v, server %s", config, c.APIServerURL())
 	}
 }
 
-func TestObjectsOfACluster(t *testing.T) {
-	c := testCluster(t)
-	documents, err := c.Objects()
+func TestRenderBootstrapManifests(t *testing.T) {
+	c := newTestCluster(t)
+	documents, err := c.RenderBootstrapManifests()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,14 +204,14 @@ func TestObjectsOfACluster(t *testing.T) {
 	}
 }
 
-func TestFeatureGatesAreChecked(t *testing.T) {
-	c := testCluster(t)
+func TestParseFeatureGates(t *testing.T) {
+	c := newTestCluster(t)
 	c.Sandbox.FeatureGates = "A=true,B=false"
-	if gates, err := c.featureGates(); err != nil || len(gates) != 2 || !gates["A"] || gates["B"] {
+	if gates, err := c.parseFeatureGates(); err != nil || len(gates) != 2 || !gates["A"] || gates["B"] {
 		t.Errorf("%v, %v", gates, err)
 	}
 	c.Sandbox.FeatureGates = "A"
-	if _, err := c.featureGates(); err == nil {
+	if _, err := c.parseFeatureGates(); err == nil {
 		t.Error("a gate without a value was accepted")
 	}
 }

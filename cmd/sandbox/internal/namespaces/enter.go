@@ -22,17 +22,17 @@ const (
 	Network Kind = "net"
 	Mount   Kind = "mnt"
 	PID     Kind = "pid"
-	Host    Kind = "uts"
+	UTS     Kind = "uts"
 )
 
-// Run runs cmd in the given namespaces of process pid and waits for it. A command that must not outlive this process should start through
-// ExecWithParentDeathSignal.
-func Run(pid int, cmd *exec.Cmd, kinds ...Kind) error {
+// RunInNamespaces runs cmd in the given namespaces of process pid and waits for it. A command that must not outlive this process should
+// start through ExecWithParentDeathSignal.
+func RunInNamespaces(pid int, cmd *exec.Cmd, kinds ...Kind) error {
 	done := make(chan error, 1)
 	go func() {
 		// The thread is never unlocked, so it exits with the goroutine and no other code runs in the namespaces.
 		runtime.LockOSThread()
-		if err := enter(pid, kinds); err != nil {
+		if err := enterNamespaces(pid, kinds); err != nil {
 			done <- err
 			return
 		}
@@ -41,9 +41,9 @@ func Run(pid int, cmd *exec.Cmd, kinds ...Kind) error {
 	return <-done
 }
 
-// EndWithParent replaces this process with the given program, which is killed when the parent's thread exits (PR_SET_PDEATHSIG(2const)).
-// SysProcAttr.Pdeathsig cannot be used: it treats a parent outside the PID namespace as dead.
-func EndWithParent(path string, args, env []string) error {
+// ExecWithParentDeathSignal replaces this process with the given program, which is killed when the parent's thread exits
+// (PR_SET_PDEATHSIG(2const)). SysProcAttr.Pdeathsig cannot be used: it treats a parent outside the PID namespace as dead.
+func ExecWithParentDeathSignal(path string, args, env []string) error {
 	runtime.LockOSThread()
 	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
 		return fmt.Errorf("set the parent-death signal: %w", err)
@@ -54,9 +54,9 @@ func EndWithParent(path string, args, env []string) error {
 	return nil
 }
 
-// enter moves the calling thread into the namespaces. The thread must unshare its file system attributes to change its mount namespace,
-// and a PID namespace applies only to its children (setns(2)).
-func enter(pid int, kinds []Kind) error {
+// enterNamespaces moves the calling thread into the namespaces. The thread must unshare its file system attributes to change its mount
+// namespace, and a PID namespace applies only to its children (setns(2)).
+func enterNamespaces(pid int, kinds []Kind) error {
 	if err := unix.Unshare(unix.CLONE_FS); err != nil {
 		return fmt.Errorf("unshare the file system attributes: %w", err)
 	}

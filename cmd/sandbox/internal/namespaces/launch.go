@@ -17,21 +17,21 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/processes"
 )
 
-// InitName is the hidden sandbox command that runs as PID 1 of an emulated host. It is also the name in the machine's process list.
-const InitName = "node-init"
+// InitCommandName is the hidden sandbox command that runs as PID 1 of an emulated host. It is also the name in the machine's process list.
+const InitCommandName = "node-init"
 
-// Proceed is the line on stdin that tells a launched init process to continue.
-const Proceed = "proceed\n"
+// ProceedMessage is the line on stdin that tells a launched init process to continue.
+const ProceedMessage = "proceed\n"
 
-// Init is a launched PID 1 that waits for SignalProceed.
-type Init struct {
-	PID     int
-	proceed io.WriteCloser
+// InitProcess is a launched PID 1 that waits for SignalProceed.
+type InitProcess struct {
+	PID         int
+	proceedPipe io.WriteCloser
 }
 
-// Launch starts this executable as PID 1 of new namespaces, in its own session. The new process waits for SignalProceed, and exits if
+// LaunchInit starts this executable as PID 1 of new namespaces, in its own session. The new process waits for SignalProceed, and exits if
 // this process exits first.
-func Launch(file, log string, env []string) (*Init, error) {
+func LaunchInit(configFile, log string, env []string) (*InitProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("locate the sandbox executable to start an emulated host: %w", err)
@@ -45,8 +45,8 @@ func Launch(file, log string, env []string) (*Init, error) {
 	}
 	defer func() { _ = out.Close() }()
 	cmd := exec.Command(self)
-	cmd.Args = []string{InitName, InitName, "--file", file}
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = filepath.Dir(file), env, out, out
+	cmd.Args = []string{InitCommandName, InitCommandName, "--file", configFile}
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = filepath.Dir(configFile), env, out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Setsid:     true,
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
@@ -59,53 +59,55 @@ func Launch(file, log string, env []string) (*Init, error) {
 		return nil, fmt.Errorf("start a process in new namespaces (run `sandbox preflight`): %w", err)
 	}
 	go func() { _ = cmd.Wait() }() // Reap the child if it exits before this process.
-	return &Init{cmd.Process.Pid, proceed}, nil
+	return &InitProcess{cmd.Process.Pid, proceed}, nil
 }
 
-// Proceed tells the init process to continue.
-func (i *Init) Proceed() error {
-	_, err := io.WriteString(i.proceed, Proceed)
-	if err = errors.Join(err, i.proceed.Close()); err != nil {
+// SignalProceed tells the init process to continue.
+func (i *InitProcess) SignalProceed() error {
+	_, err := io.WriteString(i.proceedPipe, ProceedMessage)
+	if err = errors.Join(err, i.proceedPipe.Close()); err != nil {
 		return fmt.Errorf("signal the host's init process (pid %d) to continue: %w", i.PID, err)
 	}
 	return nil
 }
 
-// Inits returns the init processes whose configuration is under dir, regardless of which process started them.
-func Inits(dir string) ([]processes.Process, error) { return processes.Under(dir, InitName) }
+// FindInitProcesses returns the init processes whose configuration is under dir, regardless of which process started them.
+func FindInitProcesses(dir string) ([]processes.Process, error) {
+	return processes.FindByArgsUnderDir(dir, InitCommandName)
+}
 
-// Description returns the configuration file with which an init process was started.
-func Description(init processes.Process) string {
+// InitConfigPath returns the configuration file with which an init process was started.
+func InitConfigPath(init processes.Process) string {
 	if len(init.Args) < 4 {
 		return ""
 	}
 	return init.Args[3]
 }
 
-// killPoll limits each poll for a killed process, so that the context is checked regularly.
-const killPoll = 50
+// killPollMillis limits each poll for a killed process, so that the context is checked regularly.
+const killPollMillis = 50
 
-// Kill kills init processes and waits for them to exit. By then, all processes and mounts of their hosts are gone: the kernel kills the
-// rest of a PID namespace before it reports the exit of PID 1 (pid_namespaces(7)).
+// KillInitProcesses kills init processes and waits for them to exit. By then, all processes and mounts of their hosts are gone: the
+// kernel kills the rest of a PID namespace before it reports the exit of PID 1 (pid_namespaces(7)).
 //
 // A failure to kill one process does not stop the others from being killed. A reused PID counts as exited.
-func Kill(ctx context.Context, inits ...processes.Process) error {
-	var waiting []int
+func KillInitProcesses(ctx context.Context, inits ...processes.Process) error {
+	var pidfds []int
 	var failures []error
 	defer func() {
-		for _, fd := range waiting {
+		for _, fd := range pidfds {
 			_ = unix.Close(fd)
 		}
 	}()
 	for _, process := range inits {
-		fd, err := signalKill(process)
+		fd, err := killViaPidfd(process)
 		if fd >= 0 {
-			waiting = append(waiting, fd)
+			pidfds = append(pidfds, fd)
 		}
 		failures = append(failures, err)
 	}
-	for _, fd := range waiting {
-		if err := awaitEnd(ctx, fd); err != nil {
+	for _, fd := range pidfds {
+		if err := waitForProcessExit(ctx, fd); err != nil {
 			failures = append(failures, fmt.Errorf("wait for %d killed hosts to exit: %w", len(inits), err))
 			break
 		}
@@ -113,9 +115,9 @@ func Kill(ctx context.Context, inits ...processes.Process) error {
 	return errors.Join(failures...)
 }
 
-// signalKill sends SIGKILL and returns a pidfd to wait on, or -1 if the process has already exited. It opens the pidfd before checking
+// killViaPidfd sends SIGKILL and returns a pidfd to wait on, or -1 if the process has already exited. It opens the pidfd before checking
 // the command line, so that it never kills a process that reused the PID.
-func signalKill(process processes.Process) (int, error) {
+func killViaPidfd(process processes.Process) (int, error) {
 	fd, err := unix.PidfdOpen(process.PID, 0)
 	if errors.Is(err, unix.ESRCH) {
 		return -1, nil
@@ -123,19 +125,19 @@ func signalKill(process processes.Process) (int, error) {
 	if err != nil {
 		return -1, fmt.Errorf("open pid %d: %w", process.PID, err)
 	}
-	if !process.Runs() {
+	if !process.MayBeRunning() {
 		return -1, unix.Close(fd)
 	}
 	if err := unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fd, fmt.Errorf("kill pid %d (%s): %w", process.PID, Description(process), err)
+		return fd, fmt.Errorf("kill pid %d (%s): %w", process.PID, InitConfigPath(process), err)
 	}
 	return fd, nil
 }
 
-// awaitEnd waits until the pidfd becomes readable (pidfd_open(2)).
-func awaitEnd(ctx context.Context, fd int) error {
+// waitForProcessExit waits until the pidfd becomes readable (pidfd_open(2)).
+func waitForProcessExit(ctx context.Context, fd int) error {
 	for {
-		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, killPoll)
+		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, killPollMillis)
 		if err != nil && !errors.Is(err, unix.EINTR) {
 			return err
 		}

@@ -10,31 +10,31 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
-// table contains all of the sandbox's rules on a host. kube-proxy uses its own tables.
-const table = "inet quorate"
+// nftTable contains all of the sandbox's rules on a host. kube-proxy uses its own tables.
+const nftTable = "inet quorate"
 
-// Ruleset renders a host's packet filter as an nft(8) script that atomically replaces the previous rules.
+// RenderNftRuleset renders a host's packet filter as an nft(8) script that atomically replaces the previous rules.
 //
 // Packets are dropped at the receiver, in prerouting, so that a sending host or pod times out as it would on a broken link. A blackhole
 // route would make the sender fail immediately with EINVAL. DropNewFrom drops only the first packet of a TCP connection (SYN without ACK;
 // RFC 9293, section 3.5) and new flows of other protocols, so established connections keep working.
-func Ruleset(filter places.Filter) string {
+func RenderNftRuleset(filter places.PacketFilter) string {
 	var rules strings.Builder
-	fmt.Fprintf(&rules, "table %s\ndelete table %s\n", table, table)
-	if len(filter.Silent)+len(filter.Deaf) == 0 {
+	fmt.Fprintf(&rules, "table %s\ndelete table %s\n", nftTable, nftTable)
+	if len(filter.DropAllFrom)+len(filter.DropNewFrom) == 0 {
 		return rules.String()
 	}
-	fmt.Fprintf(&rules, "table %s {\n", table)
-	if len(filter.Silent) > 0 {
+	fmt.Fprintf(&rules, "table %s {\n", nftTable)
+	if len(filter.DropAllFrom) > 0 {
 		rules.WriteString("\tchain silent {\n\t\ttype filter hook prerouting priority raw; policy accept;\n")
-		for _, from := range senders(filter.Silent) {
+		for _, from := range nftSourceMatches(filter.DropAllFrom) {
 			fmt.Fprintf(&rules, "\t\t%s counter drop\n", from)
 		}
 		rules.WriteString("\t}\n")
 	}
-	if len(filter.Deaf) > 0 {
+	if len(filter.DropNewFrom) > 0 {
 		rules.WriteString("\tchain deaf {\n\t\ttype filter hook prerouting priority mangle; policy accept;\n")
-		for _, from := range senders(filter.Deaf) {
+		for _, from := range nftSourceMatches(filter.DropNewFrom) {
 			fmt.Fprintf(&rules, "\t\t%s tcp flags & (syn | ack) == syn counter drop\n", from)
 			fmt.Fprintf(&rules, "\t\t%s meta l4proto != tcp ct state new counter drop\n", from)
 		}
@@ -44,8 +44,8 @@ func Ruleset(filter places.Filter) string {
 	return rules.String()
 }
 
-// senders returns one source address match per IP family.
-func senders(networks []netip.Prefix) []string {
+// nftSourceMatches returns one source address match per IP family.
+func nftSourceMatches(networks []netip.Prefix) []string {
 	var v4, v6, matches []string
 	for _, network := range networks {
 		if network.Addr().Is4() {

@@ -12,16 +12,16 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
-func TestRuleset(t *testing.T) {
-	silent := []netip.Prefix{netip.MustParsePrefix("198.18.0.16/28"), netip.MustParsePrefix("198.18.8.0/21")}
-	deaf := []netip.Prefix{netip.MustParsePrefix("198.18.0.128/32")}
+func TestRenderNftRuleset(t *testing.T) {
+	dropAll := []netip.Prefix{netip.MustParsePrefix("198.18.0.16/28"), netip.MustParsePrefix("198.18.8.0/21")}
+	dropNew := []netip.Prefix{netip.MustParsePrefix("198.18.0.128/32")}
 	const reset = "table inet quorate\ndelete table inet quorate\n"
 	tests := map[string]struct {
-		filter places.Filter
+		filter places.PacketFilter
 		want   string
 	}{
-		"nothing": {places.Filter{}, reset},
-		"silent": {places.Filter{Silent: silent}, reset + `table inet quorate {
+		"nothing": {places.PacketFilter{}, reset},
+		"silent": {places.PacketFilter{DropAllFrom: dropAll}, reset + `table inet quorate {
 	chain silent {
 		type filter hook prerouting priority raw; policy accept;
 		ip saddr { 198.18.0.16/28, 198.18.8.0/21 } counter drop
@@ -29,7 +29,7 @@ func TestRuleset(t *testing.T) {
 }
 `},
 		"of both families": {
-			places.Filter{Silent: append(slices.Clip(silent[:1]), netip.MustParsePrefix("2001:db8::c612:10/124"))},
+			places.PacketFilter{DropAllFrom: append(slices.Clip(dropAll[:1]), netip.MustParsePrefix("2001:db8::c612:10/124"))},
 			reset + `table inet quorate {
 	chain silent {
 		type filter hook prerouting priority raw; policy accept;
@@ -39,7 +39,7 @@ func TestRuleset(t *testing.T) {
 }
 `,
 		},
-		"deaf": {places.Filter{Deaf: deaf}, reset + `table inet quorate {
+		"deaf": {places.PacketFilter{DropNewFrom: dropNew}, reset + `table inet quorate {
 	chain deaf {
 		type filter hook prerouting priority mangle; policy accept;
 		ip saddr { 198.18.0.128/32 } tcp flags & (syn | ack) == syn counter drop
@@ -49,25 +49,26 @@ func TestRuleset(t *testing.T) {
 `},
 	}
 	for name, test := range tests {
-		if got := Ruleset(test.filter); got != test.want {
+		if got := RenderNftRuleset(test.filter); got != test.want {
 			t.Errorf("%s:\n%s", name, got)
 		}
 	}
 }
 
-func TestNamesFitAndAddressesStay(t *testing.T) {
+func TestLinkNameLengthAndStableMACAddress(t *testing.T) {
 	one, other := Network{Tag: "01234567"}, Network{Tag: "76543210"}
-	plan := addresses.Plans()[7]
-	last := plan.Outside(addresses.MaxOutside - 1)
-	for _, name := range []string{one.bridge(), one.cable(last)} {
+	plan := addresses.AllPlans()[7]
+	last := plan.ClientHostIP(addresses.MaxClientHosts - 1)
+	for _, name := range []string{one.bridgeName(), one.vethName(last)} {
 		if len(name) > 15 || !strings.Contains(name, one.Tag) {
 			t.Errorf("%q is not a valid link name, or belongs to another sandbox", name)
 		}
 	}
-	if got := one.hardware(last).String(); got != (Network{Tag: one.Tag}).hardware(last).String() || got == other.hardware(last).String() {
+	if got := one.macAddress(last).String(); got != (Network{Tag: one.Tag}).macAddress(last).String() ||
+		got == other.macAddress(last).String() {
 		t.Errorf("hardware address %s is not fixed, or shared", got)
 	}
-	if first := one.hardware(last)[0]; first&0b11 != 0b10 {
+	if first := one.macAddress(last)[0]; first&0b11 != 0b10 {
 		t.Errorf("%08b does not start a locally administered unicast address", first)
 	}
 }

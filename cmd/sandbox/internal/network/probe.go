@@ -17,22 +17,22 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// Free returns nil if at least one of the plans is unused on this machine. Otherwise the error lists the conflicts.
-func Free(plans []addresses.Plan) error {
-	var uses []string
+// CheckSubnetAvailable returns nil if at least one of the plans is unused on this machine. Otherwise the error lists the conflicts.
+func CheckSubnetAvailable(plans []addresses.Plan) error {
+	var conflicts []string
 	for _, plan := range plans {
-		err := (Network{}).checkUnused(plan.Block())
+		err := (Network{}).checkCIDRUnused(plan.CIDR())
 		if !errors.Is(err, state.ErrNetworkInUse) {
 			return err
 		}
-		uses = append(uses, err.Error())
+		conflicts = append(conflicts, err.Error())
 	}
 	return fmt.Errorf("no /18 subnet of %s is free (%s): remove a sandbox with `sandbox down`, or delete the conflicting links or "+
-		"routes", addresses.Range(), strings.Join(uses, "; "))
+		"routes", addresses.ReservedCIDR(), strings.Join(conflicts, "; "))
 }
 
-// Probe tries to create a bridge and a veth pair. Call it only in a temporary network namespace.
-func Probe() error {
+// ProbeLinkCreation tries to create a bridge and a veth pair. Call it only in a temporary network namespace.
+func ProbeLinkCreation() error {
 	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "probe0"}}
 	if err := netlink.LinkAdd(bridge); err != nil {
 		return fmt.Errorf("bridge: %w", err)
@@ -43,15 +43,15 @@ func Probe() error {
 	return nil
 }
 
-// ProbeFilter tries to install the rules of a network partition. Call it only in a temporary network namespace.
-func ProbeFilter(ctx context.Context) error {
-	everybody := []netip.Prefix{addresses.Range()}
+// ProbeNftRules tries to install the rules of a network partition. Call it only in a temporary network namespace.
+func ProbeNftRules(ctx context.Context) error {
+	allSources := []netip.Prefix{addresses.ReservedCIDR()}
 	nft, err := exec.LookPath("nft")
 	if err != nil {
 		return nil //nolint:nilerr // that it is not installed is told by itself
 	}
 	cmd := exec.CommandContext(ctx, nft, "-f", "-")
-	cmd.Stdin = strings.NewReader(Ruleset(places.Filter{Silent: everybody, Deaf: everybody}))
+	cmd.Stdin = strings.NewReader(RenderNftRuleset(places.PacketFilter{DropAllFrom: allSources, DropNewFrom: allSources}))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
 	}

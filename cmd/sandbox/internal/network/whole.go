@@ -8,13 +8,13 @@ import (
 	"github.com/vishvananda/netlink/nl"
 )
 
-// rereads is ample even while other sandboxes are starting or stopping.
-const rereads = 100
+// maxDumpRetries is ample even while other sandboxes are starting or stopping.
+const maxDumpRetries = 100
 
-// Whole repeats a netlink dump while concurrent changes interrupt it (NLM_F_DUMP_INTR). An interrupted dump may omit entries that did not
-// change.
-func Whole[T any](list func() ([]T, error)) ([]T, error) {
-	for range rereads {
+// RetryInterruptedDump repeats a netlink dump while concurrent changes interrupt it (NLM_F_DUMP_INTR). An interrupted dump may omit
+// entries that did not change.
+func RetryInterruptedDump[T any](list func() ([]T, error)) ([]T, error) {
+	for range maxDumpRetries {
 		if found, err := list(); !errors.Is(err, nl.ErrDumpInterrupted) {
 			return found, err
 		}

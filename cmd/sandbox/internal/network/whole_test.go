@@ -10,10 +10,10 @@ import (
 )
 
 // An interrupted dump is retried; any other error is returned immediately.
-func TestWhole(t *testing.T) {
+func TestRetryInterruptedDump(t *testing.T) {
 	t.Parallel()
 	reads := 0
-	found, err := Whole(func() ([]int, error) {
+	found, err := RetryInterruptedDump(func() ([]int, error) {
 		if reads++; reads < 5 {
 			return []int{1}, nl.ErrDumpInterrupted
 		}
@@ -24,10 +24,10 @@ func TestWhole(t *testing.T) {
 	}
 	other := errors.New("no rights")
 	reads = 0
-	if _, err := Whole(func() ([]int, error) { reads++; return nil, other }); !errors.Is(err, other) || reads != 1 {
+	if _, err := RetryInterruptedDump(func() ([]int, error) { reads++; return nil, other }); !errors.Is(err, other) || reads != 1 {
 		t.Errorf("%v after %d reads", err, reads)
 	}
-	if _, err := Whole(func() ([]int, error) { return nil, nl.ErrDumpInterrupted }); !errors.Is(err, nl.ErrDumpInterrupted) {
+	if _, err := RetryInterruptedDump(func() ([]int, error) { return nil, nl.ErrDumpInterrupted }); !errors.Is(err, nl.ErrDumpInterrupted) {
 		t.Errorf("a list that keeps changing returns %v", err)
 	}
 }

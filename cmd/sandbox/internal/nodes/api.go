@@ -12,33 +12,33 @@ import (
 )
 
 const (
-	apiPoll    = 100 * time.Millisecond
-	apiTimeout = 2 * time.Second
+	apiServerPollInterval   = 100 * time.Millisecond
+	apiServerRequestTimeout = 2 * time.Second
 )
 
-// awaitAPI polls /readyz, which needs no authentication (https://kubernetes.io/docs/reference/using-api/health-checks/). It returns false
-// if ctx is done first.
-func (s supervisor) awaitAPI(ctx context.Context, api *API) bool {
+// waitForAPIServer polls /readyz, which needs no authentication (https://kubernetes.io/docs/reference/using-api/health-checks/). It
+// returns false if ctx is done first.
+func (s supervisor) waitForAPIServer(ctx context.Context, api *APIServer) bool {
 	if api == nil {
 		return ctx.Err() == nil
 	}
-	client := &http.Client{Timeout: apiTimeout, Transport: &http.Transport{
+	client := &http.Client{Timeout: apiServerRequestTimeout, Transport: &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12},
 	}}
-	authority, err := os.ReadFile(api.Authority)
-	if err != nil || !client.Transport.(*http.Transport).TLSClientConfig.RootCAs.AppendCertsFromPEM(authority) {
-		s.say("read the CA certificate of %s from %s: %v; starting without waiting for the API server", api.URL, api.Authority, err)
+	caCert, err := os.ReadFile(api.CAFile)
+	if err != nil || !client.Transport.(*http.Transport).TLSClientConfig.RootCAs.AppendCertsFromPEM(caCert) {
+		s.logf("read the CA certificate of %s from %s: %v; starting without waiting for the API server", api.URL, api.CAFile, err)
 		return ctx.Err() == nil
 	}
-	for !isReady(ctx, client, api.URL+"/readyz") {
-		if !pause(ctx, apiPoll) {
+	for !isAPIServerReady(ctx, client, api.URL+"/readyz") {
+		if !sleepWithContext(ctx, apiServerPollInterval) {
 			return false
 		}
 	}
 	return ctx.Err() == nil
 }
 
-func isReady(ctx context.Context, client *http.Client, url string) bool {
+func isAPIServerReady(ctx context.Context, client *http.Client, url string) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return false

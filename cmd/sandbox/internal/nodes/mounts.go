@@ -12,38 +12,38 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// prepare sets up the mounts, host name and sysctls of the emulated host. None of the changes are visible outside it.
-func (d Description) prepare() error {
+// setUpNamespaces sets up the mounts, host name and sysctls of the emulated host. None of the changes are visible outside it.
+func (c HostConfig) setUpNamespaces() error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make mounts private: %w", err)
 	}
 	if err := unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, ""); err != nil {
 		return fmt.Errorf("mount /proc: %w", err)
 	}
-	for _, cover := range d.Covers {
-		if err := cover.mount(d.Keep); err != nil {
-			return fmt.Errorf("mount over %s: %w", cover.Target, err)
+	for _, mount := range c.Mounts {
+		if err := mount.mountOverTarget(c.KeepVisible); err != nil {
+			return fmt.Errorf("mount over %s: %w", mount.Target, err)
 		}
 	}
-	for _, name := range d.Sysctls {
-		if err := coverSysctl(name, d.SysctlDir); err != nil {
+	for _, name := range c.Sysctls {
+		if err := mountPrivateSysctl(name, c.SysctlDir); err != nil {
 			return fmt.Errorf("mount a private copy over sysctl %s: %w", name, err)
 		}
 	}
-	if err := unix.Sethostname([]byte(d.HostName)); err != nil {
+	if err := unix.Sethostname([]byte(c.HostName)); err != nil {
 		return fmt.Errorf("set the host name: %w", err)
 	}
-	return d.setNetworkSysctls()
+	return c.setNetworkSysctls()
 }
 
 // setNetworkSysctls sets the sysctls of the host's network namespace. IPv6 is disabled unless the sandbox is dual-stack, so that the host
 // cannot learn or use addresses of the machine's real network.
-func (d Description) setNetworkSysctls() error {
+func (c HostConfig) setNetworkSysctls() error {
 	settings := map[string]string{}
-	if !d.IPv6 {
+	if !c.IPv6 {
 		settings["net/ipv6/conf/all/disable_ipv6"], settings["net/ipv6/conf/default/disable_ipv6"] = "1", "1"
 	}
-	if d.Forward {
+	if c.IPForward {
 		settings["net/ipv4/ip_forward"], settings["net/ipv6/conf/all/forwarding"] = "1", "1"
 	}
 	for name, value := range settings {
@@ -55,14 +55,14 @@ func (d Description) setNetworkSysctls() error {
 	return nil
 }
 
-// mount mounts over the target, then bind-mounts the keep directories under it so that they stay visible.
-func (c Cover) mount(keep []string) error {
-	if c.Make {
-		if err := os.MkdirAll(c.Target, 0o755); err != nil {
+// mountOverTarget mounts over the target, then bind-mounts the keep directories under it so that they stay visible.
+func (m PrivateMount) mountOverTarget(keep []string) error {
+	if m.CreateTarget {
+		if err := os.MkdirAll(m.Target, 0o755); err != nil {
 			return fmt.Errorf("cannot create a directory for the node's mounts: %w", err)
 		}
 	}
-	target, err := filepath.EvalSymlinks(c.Target)
+	target, err := filepath.EvalSymlinks(m.Target)
 	if err != nil {
 		return err
 	}
@@ -78,10 +78,10 @@ func (c Cover) mount(keep []string) error {
 		defer func() { _ = file.Close() }()
 		kept[dir] = file
 	}
-	if c.Source == "" {
+	if m.Source == "" {
 		err = unix.Mount("tmpfs", target, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755")
 	} else {
-		err = unix.Mount(c.Source, target, "", unix.MS_BIND, "")
+		err = unix.Mount(m.Source, target, "", unix.MS_BIND, "")
 	}
 	if err != nil {
 		return err
@@ -97,8 +97,8 @@ func (c Cover) mount(keep []string) error {
 	return nil
 }
 
-// coverSysctl bind-mounts a private copy over a machine-wide sysctl. It skips sysctls that the kernel does not have.
-func coverSysctl(name, dir string) error {
+// mountPrivateSysctl bind-mounts a private copy over a machine-wide sysctl. It skips sysctls that the kernel does not have.
+func mountPrivateSysctl(name, dir string) error {
 	path := filepath.Join("/proc/sys", name)
 	value, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {

@@ -12,28 +12,28 @@ import (
 	"time"
 )
 
-// reaper starts child processes and reaps all processes of the host, including orphans, as PID 1 must (pid_namespaces(7)). os/exec can
+// childReaper starts child processes and reaps all processes of the host, including orphans, as PID 1 must (pid_namespaces(7)). os/exec can
 // wait only for the processes that it started.
-type reaper struct {
-	mu      sync.Mutex // held until a new child is registered, so that its exit is not missed
-	waiting map[int]chan syscall.WaitStatus
+type childReaper struct {
+	mu           sync.Mutex // held until a new child is registered, so that its exit is not missed
+	waitersByPID map[int]chan syscall.WaitStatus
 }
 
-// newReaper returns a reaper that handles SIGCHLD for the lifetime of the process.
-func newReaper() *reaper {
-	r := &reaper{waiting: map[int]chan syscall.WaitStatus{}}
-	ended := make(chan os.Signal, 1)
-	signal.Notify(ended, syscall.SIGCHLD)
+// startChildReaper returns a reaper that handles SIGCHLD for the lifetime of the process.
+func startChildReaper() *childReaper {
+	r := &childReaper{waitersByPID: map[int]chan syscall.WaitStatus{}}
+	exited := make(chan os.Signal, 1)
+	signal.Notify(exited, syscall.SIGCHLD)
 	go func() {
-		for range ended {
-			r.reap()
+		for range exited {
+			r.reapExitedChildren()
 		}
 	}()
 	return r
 }
 
-// reap reaps all exited processes, because one SIGCHLD may represent several.
-func (r *reaper) reap() {
+// reapExitedChildren reaps all exited processes, because one SIGCHLD may represent several.
+func (r *childReaper) reapExitedChildren() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for {
@@ -45,33 +45,33 @@ func (r *reaper) reap() {
 		if err != nil || pid <= 0 {
 			return
 		}
-		if waiting, ok := r.waiting[pid]; ok {
-			waiting <- status
-			delete(r.waiting, pid)
+		if waiter, ok := r.waitersByPID[pid]; ok {
+			waiter <- status
+			delete(r.waitersByPID, pid)
 		}
 	}
 }
 
-// run runs a process to completion, with its output redirected to log.
-func (r *reaper) run(args, env []string, log *os.File) error {
+// runAndWait runs a process to completion, with its output redirected to log.
+func (r *childReaper) runAndWait(args, env []string, log *os.File) error {
 	null, err := os.Open(os.DevNull)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = null.Close() }()
-	ended := make(chan syscall.WaitStatus, 1)
+	exited := make(chan syscall.WaitStatus, 1)
 	r.mu.Lock()
 	pid, err := syscall.ForkExec(args[0], args, &syscall.ProcAttr{
 		Dir: "/", Env: env, Files: []uintptr{null.Fd(), log.Fd(), log.Fd()}, Sys: &syscall.SysProcAttr{Setsid: true},
 	})
 	if err == nil {
-		r.waiting[pid] = ended
+		r.waitersByPID[pid] = exited
 	}
 	r.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("start %s: %w", args[0], err)
 	}
-	status := <-ended
+	status := <-exited
 	if status.Signaled() {
 		return fmt.Errorf("%s was terminated by signal %s", args[0], status.Signal())
 	}
@@ -83,14 +83,14 @@ func (r *reaper) run(args, env []string, log *os.File) error {
 
 // The restart backoff of a component doubles up to the maximum, and resets after the component has run for backoffResetAfter.
 const (
-	firstWait   = 200 * time.Millisecond
-	longestWait = 5 * time.Second
-	steady      = 10 * time.Second
+	initialRestartBackoff = 200 * time.Millisecond
+	maxRestartBackoff     = 5 * time.Second
+	backoffResetAfter     = 10 * time.Second
 )
 
-func backOff(last, ran time.Duration) time.Duration {
-	if last == 0 || ran >= steady {
-		return firstWait
+func nextRestartBackoff(last, ran time.Duration) time.Duration {
+	if last == 0 || ran >= backoffResetAfter {
+		return initialRestartBackoff
 	}
-	return min(2*last, longestWait)
+	return min(2*last, maxRestartBackoff)
 }

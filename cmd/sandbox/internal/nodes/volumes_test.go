@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-func TestOpenVolumes(t *testing.T) {
+func TestExistingAndNewVolumesBecomeWorldWritable(t *testing.T) {
 	dir := t.TempDir()
-	made := func(name string) string {
+	createVolume := func(name string) string {
 		volume := filepath.Join(dir, name)
 		if err := os.Mkdir(volume, 0o750); err != nil {
 			t.Fatal(err)
 		}
 		return volume
 	}
-	before := made("before")
-	s := supervisor{Description: Description{Volumes: dir}, narrate: t.Output()}
-	if err := s.openVolumes(t.Context()); err != nil {
+	before := createVolume("before")
+	s := supervisor{HostConfig: HostConfig{VolumeDir: dir}, logOutput: t.Output()}
+	if err := s.keepVolumesWorldWritable(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for _, volume := range []string{before, made("after")} {
+	for _, volume := range []string{before, createVolume("after")} {
 		deadline := time.Now().Add(30 * time.Second)
 		for info, err := os.Stat(volume); err != nil || info.Mode().Perm() != 0o777; info, err = os.Stat(volume) {
 			if time.Now().After(deadline) {

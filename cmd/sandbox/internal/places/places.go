@@ -20,80 +20,80 @@ type Kind string
 const (
 	ControlPlane Kind = "control plane"
 	Node         Kind = "node"
-	Outside      Kind = "outside"
+	Client       Kind = "outside"
 )
 
-// Place is one emulated host.
-type Place struct {
-	Name    string
-	Kind    Kind
-	Side    string       // the name that partitions use: the cluster's, or the client host's own
-	Index   int          // of the cluster or client host in the sandbox's spec
-	Number  int          // within the cluster; nodes only
-	Zone    string       // nodes only
-	Address netip.Addr   // on the bridge
-	Pods    netip.Prefix // the pod CIDR; nodes only
+// Host is one emulated host.
+type Host struct {
+	Name          string
+	Kind          Kind
+	PartitionSide string       // the name that partitions use: the cluster's, or the client host's own
+	Index         int          // of the cluster or client host in the sandbox's spec
+	NodeIndex     int          // within the cluster; nodes only
+	Zone          string       // nodes only
+	Address       netip.Addr   // on the bridge
+	Pods          netip.Prefix // the pod CIDR; nodes only
 }
 
-// Map lists the emulated hosts of one sandbox and their addresses.
-type Map struct {
-	Plan   addresses.Plan
-	Places []Place // each cluster's control plane and nodes, then the client hosts
-	spec   *state.Spec
+// Layout lists the emulated hosts of one sandbox and their addresses.
+type Layout struct {
+	Plan  addresses.Plan
+	Hosts []Host // each cluster's control plane and nodes, then the client hosts
+	spec  *state.Spec
 }
 
-// Of computes the layout of a sandbox from its spec.
-func Of(spec *state.Spec) (Map, error) {
+// NewLayout computes the layout of a sandbox from its spec.
+func NewLayout(spec *state.Spec) (Layout, error) {
 	plan, err := addresses.Parse(spec.Network)
 	if err != nil {
-		return Map{}, fmt.Errorf("read the network of sandbox %s: %w", spec.Name, err)
+		return Layout{}, fmt.Errorf("read the network of sandbox %s: %w", spec.Name, err)
 	}
 	plan.DualStack = spec.DualStack
-	m := Map{Plan: plan, spec: spec}
+	l := Layout{Plan: plan, spec: spec}
 	for c, cluster := range spec.Clusters {
-		m.Places = append(m.Places, Place{
-			Name: cluster.Name, Kind: ControlPlane, Side: cluster.Name, Index: c, Address: plan.ControlPlane(c),
+		l.Hosts = append(l.Hosts, Host{
+			Name: cluster.Name, Kind: ControlPlane, PartitionSide: cluster.Name, Index: c, Address: plan.ControlPlaneIP(c),
 		})
 		for n := range spec.Nodes {
-			m.Places = append(m.Places, Place{
-				Name: NodeName(cluster.Name, n), Kind: Node, Side: cluster.Name, Index: c, Number: n,
-				Zone: cluster.Zones[n%len(cluster.Zones)], Address: plan.Node(c, n), Pods: plan.PodsOf(c, n),
+			l.Hosts = append(l.Hosts, Host{
+				Name: NodeName(cluster.Name, n), Kind: Node, PartitionSide: cluster.Name, Index: c, NodeIndex: n,
+				Zone: cluster.Zones[n%len(cluster.Zones)], Address: plan.NodeIP(c, n), Pods: plan.NodePodCIDR(c, n),
 			})
 		}
 	}
-	for k, name := range spec.Outside {
-		m.Places = append(m.Places, Place{Name: name, Kind: Outside, Side: name, Index: k, Address: plan.Outside(k)})
+	for k, name := range spec.ClientHosts {
+		l.Hosts = append(l.Hosts, Host{Name: name, Kind: Client, PartitionSide: name, Index: k, Address: plan.ClientHostIP(k)})
 	}
-	return m, nil
+	return l, nil
 }
 
 // NodeName returns the name of a cluster's nth node, which is also its host name.
 func NodeName(cluster string, n int) string { return fmt.Sprintf("%s-n%d", cluster, n) }
 
-// Of returns the hosts on one side of a partition: a whole cluster, or one client host.
-func (m Map) Of(side string) []Place {
-	var found []Place
-	for _, place := range m.Places {
-		if place.Side == side {
-			found = append(found, place)
+// HostsOnPartitionSide returns the hosts on one side of a partition: a whole cluster, or one client host.
+func (l Layout) HostsOnPartitionSide(side string) []Host {
+	var found []Host
+	for _, host := range l.Hosts {
+		if host.PartitionSide == side {
+			found = append(found, host)
 		}
 	}
 	return found
 }
 
-// Find returns the host with the given name and kind, or an error that lists the hosts of that kind.
-func (m Map) Find(name string, kind Kind) (Place, error) {
+// FindHost returns the host with the given name and kind, or an error that lists the hosts of that kind.
+func (l Layout) FindHost(name string, kind Kind) (Host, error) {
 	var known []string
-	for _, place := range m.Places {
-		if place.Kind != kind {
+	for _, host := range l.Hosts {
+		if host.Kind != kind {
 			continue
 		}
-		if place.Name == name {
-			return place, nil
+		if host.Name == name {
+			return host, nil
 		}
-		known = append(known, place.Name)
+		known = append(known, host.Name)
 	}
-	return Place{}, fmt.Errorf("sandbox %s has no %s %q; available: %v", m.spec.Name, kind, name, known)
+	return Host{}, fmt.Errorf("sandbox %s has no %s %q; available: %v", l.spec.Name, kind, name, known)
 }
 
 // Route is a destination network and its gateway.
@@ -102,16 +102,16 @@ type Route struct {
 	Via netip.Addr
 }
 
-// Routes returns the routes from a host to the pods of all other nodes. The zero Host means this machine, which gets no IPv6 routes. Host
-// addresses need no routes, because they are on the bridge.
-func (m Map) Routes(from Place) []Route {
+// PodRoutes returns the routes from a host to the pods of all other nodes. The zero Host means this machine, which gets no IPv6 routes.
+// Host addresses need no routes, because they are on the bridge.
+func (l Layout) PodRoutes(from Host) []Route {
 	var routes []Route
-	for _, place := range m.Places {
-		if place.Kind != Node || place.Name == from.Name {
+	for _, host := range l.Hosts {
+		if host.Kind != Node || host.Name == from.Name {
 			continue
 		}
-		via := m.Plan.Addresses(place.Address)
-		for family, pods := range m.Plan.Networks(place.Pods) {
+		via := l.Plan.DualStackAddresses(host.Address)
+		for family, pods := range l.Plan.Networks(host.Pods) {
 			if family == 0 || from.Name != "" {
 				routes = append(routes, Route{To: pods, Via: via[family]})
 			}
@@ -120,49 +120,49 @@ func (m Map) Routes(from Place) []Route {
 	return routes
 }
 
-// sources returns the host and pod CIDRs of one side of a partition.
-func (m Map) sources(side string) []netip.Prefix {
-	for c, cluster := range m.spec.Clusters {
+// sourceCIDRs returns the host and pod CIDRs of one side of a partition.
+func (l Layout) sourceCIDRs(side string) []netip.Prefix {
+	for c, cluster := range l.spec.Clusters {
 		if cluster.Name == side {
-			return append(m.Plan.Networks(m.Plan.HostsOf(c)), m.Plan.Networks(m.Plan.Pods(c))...)
+			return append(l.Plan.Networks(l.Plan.ClusterHostCIDR(c)), l.Plan.Networks(l.Plan.PodCIDR(c))...)
 		}
 	}
-	for k, name := range m.spec.Outside {
+	for k, name := range l.spec.ClientHosts {
 		if name == side {
-			address := m.Plan.Outside(k)
-			return m.Plan.Networks(netip.PrefixFrom(address, address.BitLen()))
+			address := l.Plan.ClientHostIP(k)
+			return l.Plan.Networks(netip.PrefixFrom(address, address.BitLen()))
 		}
 	}
 	return nil
 }
 
-// Filter lists the sources whose packets a host drops during network partitions.
-type Filter struct {
-	Silent []netip.Prefix
-	Deaf   []netip.Prefix // drops new connections, but accepts replies
+// PacketFilter lists the sources whose packets a host drops during network partitions.
+type PacketFilter struct {
+	DropAllFrom []netip.Prefix
+	DropNewFrom []netip.Prefix // drops new connections, but accepts replies
 }
 
-// Filter returns the filter that enforces the sandbox's partitions on a host.
-func (m Map) Filter(at Place) Filter {
-	var filter Filter
-	for _, partition := range m.spec.Partitions {
+// PacketFilterFor returns the filter that enforces the sandbox's partitions on a host.
+func (l Layout) PacketFilterFor(host Host) PacketFilter {
+	var filter PacketFilter
+	for _, partition := range l.spec.Partitions {
 		switch {
-		case at.Side == partition.To && partition.OneWay:
-			filter.Deaf = append(filter.Deaf, m.sources(partition.From)...)
-		case at.Side == partition.To:
-			filter.Silent = append(filter.Silent, m.sources(partition.From)...)
-		case at.Side == partition.From && !partition.OneWay:
-			filter.Silent = append(filter.Silent, m.sources(partition.To)...)
+		case host.PartitionSide == partition.To && partition.OneWay:
+			filter.DropNewFrom = append(filter.DropNewFrom, l.sourceCIDRs(partition.From)...)
+		case host.PartitionSide == partition.To:
+			filter.DropAllFrom = append(filter.DropAllFrom, l.sourceCIDRs(partition.From)...)
+		case host.PartitionSide == partition.From && !partition.OneWay:
+			filter.DropAllFrom = append(filter.DropAllFrom, l.sourceCIDRs(partition.To)...)
 		}
 	}
 	return filter
 }
 
-// Sides returns the names that a partition can refer to: the clusters, then the client hosts.
-func (m Map) Sides() []string {
+// PartitionSides returns the names that a partition can refer to: the clusters, then the client hosts.
+func (l Layout) PartitionSides() []string {
 	var sides []string
-	for _, cluster := range m.spec.Clusters {
+	for _, cluster := range l.spec.Clusters {
 		sides = append(sides, cluster.Name)
 	}
-	return append(sides, m.spec.Outside...)
+	return append(sides, l.spec.ClientHosts...)
 }

@@ -10,56 +10,58 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-type phase int
+type startupPhase int
 
 const (
-	phasePulling phase = iota
-	phaseStarted       // containers are running or have failed to start
+	phasePulling startupPhase = iota
+	phaseStarted              // containers are running or have failed to start
 )
 
-// statusOf updates a copy of a scheduled pod's status. It preserves the fields of other writers and the timestamps of unchanged
+// buildPodStatus updates a copy of a scheduled pod's status. It preserves the fields of other writers and the timestamps of unchanged
 // conditions.
-func statusOf(pod *corev1.Pod, line *Timeline, facts Facts, phase phase, now time.Time) *corev1.PodStatus {
+func buildPodStatus(pod *corev1.Pod, timeline *Timeline, inputs StatusInputs, phase startupPhase, now time.Time) *corev1.PodStatus {
 	status := pod.Status.DeepCopy()
 	status.ObservedGeneration = pod.Generation
-	status.HostIP, status.HostIPs = facts.HostIP, []corev1.HostIP{{IP: facts.HostIP}}
-	status.PodIP, status.PodIPs = facts.PodIP, []corev1.PodIP{{IP: facts.PodIP}}
+	status.HostIP, status.HostIPs = inputs.HostIP, []corev1.HostIP{{IP: inputs.HostIP}}
+	status.PodIP, status.PodIPs = inputs.PodIP, []corev1.PodIP{{IP: inputs.PodIP}}
 	if status.StartTime == nil {
-		status.StartTime = stampOf(line.Bound)
+		status.StartTime = toAPITimePtr(timeline.ScheduledAt)
 	}
-	ready := phase == phaseStarted && isReady(pod, line, facts, now)
-	completed := ready && runsToCompletion(pod) && !facts.Lasts
+	ready := phase == phaseStarted && passesReadinessProbe(pod, timeline, inputs, now)
+	completed := ready && isJobPod(pod) && !inputs.NeverCompletes
 	status.ContainerStatuses = nil
 	for i := range pod.Spec.Containers {
-		status.ContainerStatuses = append(status.ContainerStatuses, containerStatus(pod, &pod.Spec.Containers[i], line, phase, ready,
+		status.ContainerStatuses = append(status.ContainerStatuses, buildContainerStatus(pod, &pod.Spec.Containers[i], timeline, phase,
+			ready,
 			completed, now))
 	}
 	status.InitContainerStatuses = nil
 	for i := range pod.Spec.InitContainers {
-		status.InitContainerStatuses = append(status.InitContainerStatuses, initStatus(pod, &pod.Spec.InitContainers[i], line, phase))
+		status.InitContainerStatuses = append(status.InitContainerStatuses, buildInitContainerStatus(pod, &pod.Spec.InitContainers[i],
+			timeline, phase))
 	}
-	status.Phase = podPhase(status.ContainerStatuses, completed)
-	setConditions(pod, status, phase, ready, completed, now)
+	status.Phase = computePodPhase(status.ContainerStatuses, completed)
+	setKubeletConditions(pod, status, phase, ready, completed, now)
 	return status
 }
 
-func isReady(pod *corev1.Pod, line *Timeline, facts Facts, now time.Time) bool {
-	if anyTagged(pod, BrokenTag) || !line.Crashed.IsZero() || now.Sub(line.Started) < facts.Delays.Start {
+func passesReadinessProbe(pod *corev1.Pod, timeline *Timeline, inputs StatusInputs, now time.Time) bool {
+	if anyImageHasTag(pod, BrokenImageTag) || !timeline.LastCrashAt.IsZero() || now.Sub(timeline.StartedAt) < inputs.Delays.Start {
 		return false
 	}
-	if facts.Judged {
-		return facts.Ready && pod.DeletionTimestamp == nil // A draining database reports not ready.
+	if inputs.ReportsReadiness {
+		return inputs.Ready && pod.DeletionTimestamp == nil // A draining database reports not ready.
 	}
 	return true
 }
 
-func runsToCompletion(pod *corev1.Pod) bool {
+func isJobPod(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOf(pod)
 	return owner != nil && owner.Kind == "Job"
 }
 
-// podPhase returns Pending until every container has started once.
-func podPhase(containers []corev1.ContainerStatus, completed bool) corev1.PodPhase {
+// computePodPhase returns Pending until every container has started once.
+func computePodPhase(containers []corev1.ContainerStatus, completed bool) corev1.PodPhase {
 	if completed {
 		return corev1.PodSucceeded
 	}
@@ -71,18 +73,18 @@ func podPhase(containers []corev1.ContainerStatus, completed bool) corev1.PodPha
 	return corev1.PodRunning
 }
 
-func containerStatus(
-	pod *corev1.Pod, container *corev1.Container, line *Timeline, phase phase, ready, completed bool, now time.Time,
+func buildContainerStatus(
+	pod *corev1.Pod, container *corev1.Container, timeline *Timeline, phase startupPhase, ready, completed bool, now time.Time,
 ) corev1.ContainerStatus {
 	status := corev1.ContainerStatus{Name: container.Name, Image: container.Image, Started: new(bool)}
-	started := stamp(line.Started)
+	started := toAPITime(timeline.StartedAt)
 	switch {
 	case phase == phasePulling:
 		status.State.Waiting = &corev1.ContainerStateWaiting{Reason: "ContainerCreating"}
-	case tagged(container.Image, BrokenTag):
-		status.State.Waiting = pullFailure(container.Image, now.Sub(line.Started))
-	case !line.Crashed.IsZero():
-		setCrashed(&status, pod, line)
+	case imageHasTag(container.Image, BrokenImageTag):
+		status.State.Waiting = imagePullFailureState(container.Image, now.Sub(timeline.StartedAt))
+	case !timeline.LastCrashAt.IsZero():
+		setCrashLoopStatus(&status, pod, timeline)
 	case completed:
 	default:
 		*status.Started = true
@@ -90,21 +92,21 @@ func containerStatus(
 		status.State.Running = &corev1.ContainerStateRunning{StartedAt: started}
 	}
 	if status.State.Waiting == nil || status.LastTerminationState.Terminated != nil {
-		status.ImageID = imageID(container.Image)
-		status.ContainerID = containerID(pod, container.Name, status.RestartCount)
+		status.ImageID = fakeImageID(container.Image)
+		status.ContainerID = fakeContainerID(pod, container.Name, status.RestartCount)
 	}
 	if completed {
 		status.State.Terminated = &corev1.ContainerStateTerminated{
-			Reason: "Completed", StartedAt: started, FinishedAt: stamp(now), ContainerID: status.ContainerID,
+			Reason: "Completed", StartedAt: started, FinishedAt: toAPITime(now), ContainerID: status.ContainerID,
 		}
 	}
 	return status
 }
 
-// pullFailure returns ErrImagePull at first and ImagePullBackOff later, with the kubelet's messages.
-func pullFailure(image string, since time.Duration) *corev1.ContainerStateWaiting {
+// imagePullFailureState returns ErrImagePull at first and ImagePullBackOff later, with the kubelet's messages.
+func imagePullFailureState(image string, since time.Duration) *corev1.ContainerStateWaiting {
 	cause := fmt.Sprintf("failed to pull and unpack image %q: failed to resolve reference %q: %s: not found", image, image, image)
-	if since < pullRetry {
+	if since < imagePullRetryDelay {
 		return &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "rpc error: code = NotFound desc = " + cause}
 	}
 	return &corev1.ContainerStateWaiting{
@@ -113,30 +115,30 @@ func pullFailure(image string, since time.Duration) *corev1.ContainerStateWaitin
 	}
 }
 
-func setCrashed(status *corev1.ContainerStatus, pod *corev1.Pod, line *Timeline) {
-	status.RestartCount = line.Crashes
+func setCrashLoopStatus(status *corev1.ContainerStatus, pod *corev1.Pod, timeline *Timeline) {
+	status.RestartCount = timeline.Restarts
 	status.State.Waiting = &corev1.ContainerStateWaiting{
 		Reason: "CrashLoopBackOff",
 		Message: fmt.Sprintf("back-off restarting failed container=%s pod=%s_%s(%s)",
 			status.Name, pod.Name, pod.Namespace, pod.UID),
 	}
 	status.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{
-		ExitCode: 1, Reason: "Error", StartedAt: stamp(line.Started), FinishedAt: stamp(line.Crashed),
-		ContainerID: containerID(pod, status.Name, line.Crashes),
+		ExitCode: 1, Reason: "Error", StartedAt: toAPITime(timeline.StartedAt), FinishedAt: toAPITime(timeline.LastCrashAt),
+		ContainerID: fakeContainerID(pod, status.Name, timeline.Restarts),
 	}
 }
 
-// initStatus returns the status of a completed init container or a running sidecar.
-func initStatus(pod *corev1.Pod, container *corev1.Container, line *Timeline, phase phase) corev1.ContainerStatus {
+// buildInitContainerStatus returns the status of a completed init container or a running sidecar.
+func buildInitContainerStatus(pod *corev1.Pod, container *corev1.Container, timeline *Timeline, phase startupPhase) corev1.ContainerStatus {
 	status := corev1.ContainerStatus{Name: container.Name, Image: container.Image, Started: new(bool)}
 	if phase == phasePulling {
 		status.State.Waiting = &corev1.ContainerStateWaiting{Reason: "PodInitializing"}
 		return status
 	}
-	started := stamp(line.Started)
+	started := toAPITime(timeline.StartedAt)
 	status.Ready = true
-	status.ImageID = imageID(container.Image)
-	status.ContainerID = containerID(pod, container.Name, 0)
+	status.ImageID = fakeImageID(container.Image)
+	status.ContainerID = fakeContainerID(pod, container.Name, 0)
 	if container.RestartPolicy != nil && *container.RestartPolicy == corev1.ContainerRestartPolicyAlways {
 		*status.Started = true
 		status.State.Running = &corev1.ContainerStateRunning{StartedAt: started}
@@ -148,11 +150,11 @@ func initStatus(pod *corev1.Pod, container *corev1.Container, line *Timeline, ph
 	return status
 }
 
-func setConditions(pod *corev1.Pod, status *corev1.PodStatus, phase phase, ready, completed bool, now time.Time) {
+func setKubeletConditions(pod *corev1.Pod, status *corev1.PodStatus, phase startupPhase, ready, completed bool, now time.Time) {
 	set := func(kind corev1.PodConditionType, value bool, reason, message string) {
-		setCondition(status, corev1.PodCondition{
-			Type: kind, Status: conditionStatus(value), Reason: reason, Message: message,
-			ObservedGeneration: pod.Generation, LastTransitionTime: stamp(now),
+		setPodCondition(status, corev1.PodCondition{
+			Type: kind, Status: toConditionStatus(value), Reason: reason, Message: message,
+			ObservedGeneration: pod.Generation, LastTransitionTime: toAPITime(now),
 		})
 	}
 	reason, message := "", ""
@@ -160,7 +162,7 @@ func setConditions(pod *corev1.Pod, status *corev1.PodStatus, phase phase, ready
 	case completed:
 		reason, ready = "PodCompleted", false
 	case !ready:
-		reason, message = "ContainersNotReady", "containers with unready status: "+fmt.Sprint(unready(status))
+		reason, message = "ContainersNotReady", "containers with unready status: "+fmt.Sprint(unreadyContainerNames(status))
 	}
 	set(corev1.PodReadyToStartContainers, !completed, "", "")
 	set(corev1.PodInitialized, phase == phaseStarted, "", "")
@@ -169,7 +171,7 @@ func setConditions(pod *corev1.Pod, status *corev1.PodStatus, phase phase, ready
 	set(corev1.PodScheduled, true, "", "")
 }
 
-func unready(status *corev1.PodStatus) []string {
+func unreadyContainerNames(status *corev1.PodStatus) []string {
 	var names []string
 	for _, container := range status.ContainerStatuses {
 		if !container.Ready {
@@ -179,23 +181,23 @@ func unready(status *corev1.PodStatus) []string {
 	return names
 }
 
-// stamp truncates t to whole seconds, as the API does, so that a status compares equal after a round trip.
-func stamp(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
+// toAPITime truncates t to whole seconds, as the API does, so that a status compares equal after a round trip.
+func toAPITime(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
-func stampOf(t time.Time) *metav1.Time {
-	stamped := stamp(t)
+func toAPITimePtr(t time.Time) *metav1.Time {
+	stamped := toAPITime(t)
 	return &stamped
 }
 
-func conditionStatus(value bool) corev1.ConditionStatus {
+func toConditionStatus(value bool) corev1.ConditionStatus {
 	if value {
 		return corev1.ConditionTrue
 	}
 	return corev1.ConditionFalse
 }
 
-// setCondition adds or replaces a condition. LastTransitionTime changes only if the status does.
-func setCondition(status *corev1.PodStatus, condition corev1.PodCondition) {
+// setPodCondition adds or replaces a condition. LastTransitionTime changes only if the status does.
+func setPodCondition(status *corev1.PodStatus, condition corev1.PodCondition) {
 	for i := range status.Conditions {
 		existing := &status.Conditions[i]
 		if existing.Type != condition.Type {
@@ -211,16 +213,16 @@ func setCondition(status *corev1.PodStatus, condition corev1.PodCondition) {
 	status.Conditions = append(status.Conditions, condition)
 }
 
-func imageID(image string) string {
-	return image + "@sha256:" + digest(image)
+func fakeImageID(image string) string {
+	return image + "@sha256:" + sha256Hex(image)
 }
 
-// containerID returns a deterministic ID for one run of a container.
-func containerID(pod *corev1.Pod, container string, restarts int32) string {
-	return "containerd://" + digest(fmt.Sprintf("%s/%s/%d", pod.UID, container, restarts))
+// fakeContainerID returns a deterministic ID for one run of a container.
+func fakeContainerID(pod *corev1.Pod, container string, restarts int32) string {
+	return "containerd://" + sha256Hex(fmt.Sprintf("%s/%s/%d", pod.UID, container, restarts))
 }
 
-func digest(text string) string {
+func sha256Hex(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
 }

@@ -12,31 +12,32 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// End is the source or destination of a connection.
-type End struct {
+// Endpoint is the source or destination of a connection.
+type Endpoint struct {
 	Address   netip.Addr
 	Namespace string // empty unless the endpoint is a pod in the policies' cluster
-	Pod       labels.Set
+	PodLabels labels.Set
 }
 
-// Port is the destination port of a connection.
-type Port struct {
+// TargetPort is the destination port of a connection.
+type TargetPort struct {
 	Protocol string // TCP or UDP
 	Number   int32
 	Name     string // the container port's name in the destination pod
 }
 
-// Admit reports whether the policies in the pod's namespace allow a connection to the peer (Egress) or from it (Ingress). A pod that no
-// policy selects is unrestricted.
-func Admit(policies []*networkingv1.NetworkPolicy, pod, other End, way networkingv1.PolicyType, port Port) bool {
+// AllowsConnection reports whether the policies in the pod's namespace allow a connection to the peer (Egress) or from it (Ingress). A
+// pod that no policy selects is unrestricted.
+func AllowsConnection(policies []*networkingv1.NetworkPolicy, pod, peer Endpoint, direction networkingv1.PolicyType, port TargetPort) bool {
 	isolated := false
 	for _, p := range policies {
-		if p.Namespace != pod.Namespace || !slices.Contains(p.Spec.PolicyTypes, way) || !selects(&p.Spec.PodSelector, pod.Pod) {
+		if p.Namespace != pod.Namespace || !slices.Contains(p.Spec.PolicyTypes, direction) || !selectorMatches(&p.Spec.PodSelector,
+			pod.PodLabels) {
 			continue
 		}
 		isolated = true
-		for _, r := range rules(p, way) {
-			if hasPort(r.ports, port) && hasPeer(r.peers, pod.Namespace, other) {
+		for _, r := range rulesForDirection(p, direction) {
+			if matchesPort(r.ports, port) && matchesPeer(r.peers, pod.Namespace, peer) {
 				return true
 			}
 		}
@@ -44,28 +45,28 @@ func Admit(policies []*networkingv1.NetworkPolicy, pod, other End, way networkin
 	return !isolated
 }
 
-// rule is an ingress or egress rule.
-type rule struct {
+// policyRule is an ingress or egress rule.
+type policyRule struct {
 	ports []networkingv1.NetworkPolicyPort
 	peers []networkingv1.NetworkPolicyPeer
 }
 
-func rules(p *networkingv1.NetworkPolicy, way networkingv1.PolicyType) []rule {
-	var out []rule
-	if way == networkingv1.PolicyTypeIngress {
+func rulesForDirection(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) []policyRule {
+	var out []policyRule
+	if direction == networkingv1.PolicyTypeIngress {
 		for _, r := range p.Spec.Ingress {
-			out = append(out, rule{r.Ports, r.From})
+			out = append(out, policyRule{r.Ports, r.From})
 		}
 		return out
 	}
 	for _, r := range p.Spec.Egress {
-		out = append(out, rule{r.Ports, r.To})
+		out = append(out, policyRule{r.Ports, r.To})
 	}
 	return out
 }
 
-// hasPort reports whether port is in the list. An empty list matches all ports.
-func hasPort(ports []networkingv1.NetworkPolicyPort, port Port) bool {
+// matchesPort reports whether port is in the list. An empty list matches all ports.
+func matchesPort(ports []networkingv1.NetworkPolicyPort, port TargetPort) bool {
 	return len(ports) == 0 || slices.ContainsFunc(ports, func(p networkingv1.NetworkPolicyPort) bool {
 		switch {
 		case p.Protocol != nil && string(*p.Protocol) != port.Protocol, p.Protocol == nil && port.Protocol != "TCP":
@@ -81,31 +82,31 @@ func hasPort(ports []networkingv1.NetworkPolicyPort, port Port) bool {
 	})
 }
 
-// hasPeer reports whether peer is in the list. An empty list matches all peers.
-func hasPeer(peers []networkingv1.NetworkPolicyPeer, namespace string, other End) bool {
+// matchesPeer reports whether peer is in the list. An empty list matches all peers.
+func matchesPeer(peers []networkingv1.NetworkPolicyPeer, namespace string, peer Endpoint) bool {
 	return len(peers) == 0 || slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool {
 		switch {
 		case p.IPBlock != nil:
-			return contains(p.IPBlock.CIDR, other.Address) && !slices.ContainsFunc(p.IPBlock.Except, func(cidr string) bool {
-				return contains(cidr, other.Address)
+			return cidrContains(p.IPBlock.CIDR, peer.Address) && !slices.ContainsFunc(p.IPBlock.Except, func(cidr string) bool {
+				return cidrContains(cidr, peer.Address)
 			})
-		case other.Namespace == "":
+		case peer.Namespace == "":
 			return false
-		case p.NamespaceSelector == nil && other.Namespace != namespace:
+		case p.NamespaceSelector == nil && peer.Namespace != namespace:
 			return false
-		case p.NamespaceSelector != nil && !selects(p.NamespaceSelector, labels.Set{corev1.LabelMetadataName: other.Namespace}):
+		case p.NamespaceSelector != nil && !selectorMatches(p.NamespaceSelector, labels.Set{corev1.LabelMetadataName: peer.Namespace}):
 			return false
 		}
-		return p.PodSelector == nil || selects(p.PodSelector, other.Pod)
+		return p.PodSelector == nil || selectorMatches(p.PodSelector, peer.PodLabels)
 	})
 }
 
-func contains(cidr string, address netip.Addr) bool {
+func cidrContains(cidr string, address netip.Addr) bool {
 	prefix, err := netip.ParsePrefix(cidr)
 	return err == nil && prefix.Contains(address)
 }
 
-func selects(selector *metav1.LabelSelector, set labels.Set) bool {
+func selectorMatches(selector *metav1.LabelSelector, set labels.Set) bool {
 	s, err := metav1.LabelSelectorAsSelector(selector)
 	return err == nil && s.Matches(set)
 }

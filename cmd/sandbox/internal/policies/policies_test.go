@@ -9,7 +9,7 @@ import (
 )
 
 // The policies are based on the examples in the Kubernetes documentation (kubernetes.io, "Network Policies").
-func TestAdmit(t *testing.T) {
+func TestAllowsConnection(t *testing.T) {
 	const example = `
 metadata: {name: example, namespace: default}
 spec:
@@ -33,37 +33,37 @@ spec:
   ingress:
   - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: alice}}, podSelector: {matchLabels: {role: client}}}]
 `
-	db, other := End{Namespace: "default", Pod: map[string]string{"role": "db"}},
-		End{Namespace: "default", Pod: map[string]string{"role": "other"}}
-	at := func(address string) End { return End{Address: netip.MustParseAddr(address)} }
-	pod := func(namespace, role string) End {
-		return End{Namespace: namespace, Pod: map[string]string{"role": role}}
+	db, otherPod := Endpoint{Namespace: "default", PodLabels: map[string]string{"role": "db"}},
+		Endpoint{Namespace: "default", PodLabels: map[string]string{"role": "other"}}
+	ipEndpoint := func(address string) Endpoint { return Endpoint{Address: netip.MustParseAddr(address)} }
+	pod := func(namespace, role string) Endpoint {
+		return Endpoint{Namespace: namespace, PodLabels: map[string]string{"role": role}}
 	}
-	redis := Port{"TCP", 6379, ""}
+	redis := TargetPort{"TCP", 6379, ""}
 	const in, out = networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress
 	for name, c := range map[string]struct {
-		pod, far End
-		way      networkingv1.PolicyType
-		port     Port
-		admitted bool
+		pod, peer Endpoint
+		direction networkingv1.PolicyType
+		port      TargetPort
+		allowed   bool
 	}{
-		"from the IP block":                 {db, at("172.17.2.1"), in, redis, true},
-		"from an excepted range":            {db, at("172.17.1.1"), in, redis, false},
+		"from the IP block":                 {db, ipEndpoint("172.17.2.1"), in, redis, true},
+		"from an excepted range":            {db, ipEndpoint("172.17.1.1"), in, redis, false},
 		"from a namespace":                  {db, pod("myproject", "any"), in, redis, true},
 		"from another namespace":            {db, pod("theirs", "frontend"), in, redis, false},
 		"from a pod in the same namespace":  {db, pod("default", "frontend"), in, redis, true},
-		"another protocol":                  {db, pod("default", "frontend"), in, Port{"UDP", 6379, ""}, false},
-		"another port":                      {db, pod("default", "frontend"), in, Port{"TCP", 6380, ""}, false},
-		"to a port":                         {db, at("10.0.0.9"), out, Port{"TCP", 5978, ""}, true},
-		"to a port in a range":              {db, at("10.0.0.9"), out, Port{"TCP", 32768, ""}, true},
-		"beyond the range":                  {db, at("10.0.0.9"), out, Port{"TCP", 32769, ""}, false},
-		"to a named port":                   {db, at("10.0.0.9"), out, Port{"TCP", 80, "web"}, true},
-		"to another destination":            {db, at("10.0.1.9"), out, Port{"TCP", 5978, ""}, false},
-		"from a pod that no policy selects": {other, at("10.0.1.9"), out, redis, true},
-		"by the other policy":               {other, pod("alice", "client"), in, redis, true},
-		"partial match of the other policy": {other, pod("alice", "server"), in, redis, false},
-		"policies are additive":             {db, pod("alice", "client"), in, Port{"TCP", 1, ""}, true},
-		"another namespace has no policies": {pod("free", "db"), at("10.0.1.9"), in, redis, true},
+		"another protocol":                  {db, pod("default", "frontend"), in, TargetPort{"UDP", 6379, ""}, false},
+		"another port":                      {db, pod("default", "frontend"), in, TargetPort{"TCP", 6380, ""}, false},
+		"to a port":                         {db, ipEndpoint("10.0.0.9"), out, TargetPort{"TCP", 5978, ""}, true},
+		"to a port in a range":              {db, ipEndpoint("10.0.0.9"), out, TargetPort{"TCP", 32768, ""}, true},
+		"beyond the range":                  {db, ipEndpoint("10.0.0.9"), out, TargetPort{"TCP", 32769, ""}, false},
+		"to a named port":                   {db, ipEndpoint("10.0.0.9"), out, TargetPort{"TCP", 80, "web"}, true},
+		"to another destination":            {db, ipEndpoint("10.0.1.9"), out, TargetPort{"TCP", 5978, ""}, false},
+		"from a pod that no policy selects": {otherPod, ipEndpoint("10.0.1.9"), out, redis, true},
+		"by the other policy":               {otherPod, pod("alice", "client"), in, redis, true},
+		"partial match of the other policy": {otherPod, pod("alice", "server"), in, redis, false},
+		"policies are additive":             {db, pod("alice", "client"), in, TargetPort{"TCP", 1, ""}, true},
+		"another namespace has no policies": {pod("free", "db"), ipEndpoint("10.0.1.9"), in, redis, true},
 	} {
 		var policies []*networkingv1.NetworkPolicy
 		for _, text := range []string{example, both} {
@@ -73,8 +73,8 @@ spec:
 			}
 			policies = append(policies, p)
 		}
-		if Admit(policies, c.pod, c.far, c.way, c.port) != c.admitted {
-			t.Errorf("%s: want admitted = %t", name, c.admitted)
+		if AllowsConnection(policies, c.pod, c.peer, c.direction, c.port) != c.allowed {
+			t.Errorf("%s: want admitted = %t", name, c.allowed)
 		}
 	}
 }

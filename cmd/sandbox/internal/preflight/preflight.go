@@ -24,23 +24,23 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-// ProbeCommand is the hidden sandbox command that runs ProbePrivileges in new namespaces.
-const ProbeCommand = "preflight-probe"
+// ProbeCommandName is the hidden sandbox command that runs ProbePrivileges in new namespaces.
+const ProbeCommandName = "preflight-probe"
 
-// Missing returns one message, including the fix, for each unmet prerequisite of running containers under dir.
-func Missing(ctx context.Context, dir string) []string {
+// MissingPrerequisites returns one message, including the fix, for each unmet prerequisite of running containers under dir.
+func MissingPrerequisites(ctx context.Context, dir string) []string {
 	if os.Geteuid() != 0 {
 		return []string{"not root: run as root (namespaces, mounts, cgroups and network links need it)"}
 	}
-	missing := slices.Concat(tools(), controlGroups(ctx), fileSystem(dir))
-	if err := network.Free(addresses.Plans()); err != nil {
+	missing := slices.Concat(missingRuntimeTools(), checkCgroups(ctx), checkFileSystem(dir))
+	if err := network.CheckSubnetAvailable(addresses.AllPlans()); err != nil {
 		missing = append(missing, err.Error())
 	}
-	return append(missing, namespaceRights(ctx)...)
+	return append(missing, checkNamespacePrivileges(ctx)...)
 }
 
-// MissingToBuild lists the missing C toolchain packages, which runc needs for its startup code.
-func MissingToBuild(ctx context.Context) []string {
+// MissingBuildTools lists the missing C toolchain packages, which runc needs for its startup code.
+func MissingBuildTools(ctx context.Context) []string {
 	compiler, err := exec.LookPath("cc")
 	if err != nil {
 		return []string{"no C compiler (cc), needed to build runc: install package gcc"}
@@ -51,26 +51,27 @@ func MissingToBuild(ctx context.Context) []string {
 	return nil
 }
 
-type tool struct{ name, who, pkg string }
+type requiredTool struct{ name, neededBy, debianPackage string }
 
-func tools() []string {
-	return absent(tool{"nft", "kube-proxy and partitions", "nftables"}, tool{"mount", "the kubelet", "mount"},
-		tool{"umount", "the kubelet", "mount"})
+func missingRuntimeTools() []string {
+	return toolsNotInPath(requiredTool{"nft", "kube-proxy and partitions", "nftables"}, requiredTool{"mount", "the kubelet", "mount"},
+		requiredTool{"umount", "the kubelet", "mount"})
 }
 
-func absent(tools ...tool) []string {
+func toolsNotInPath(tools ...requiredTool) []string {
 	var missing []string
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool.name); err != nil {
-			missing = append(missing, fmt.Sprintf("no %s in PATH, needed by %s: install package %s", tool.name, tool.who, tool.pkg))
+			missing = append(missing, fmt.Sprintf("no %s in PATH, needed by %s: install package %s", tool.name, tool.neededBy,
+				tool.debianPackage))
 		}
 	}
 	return missing
 }
 
-// MissingForPolicies lists the additional unmet prerequisites of enforcing NetworkPolicies.
-func MissingForPolicies(ctx context.Context) []string {
-	missing := absent(tool{"ipset", "network policies", "ipset"}, tool{"iptables", "network policies", "iptables"})
+// MissingNetworkPolicyTools lists the additional unmet prerequisites of enforcing NetworkPolicies.
+func MissingNetworkPolicyTools(ctx context.Context) []string {
+	missing := toolsNotInPath(requiredTool{"ipset", "network policies", "ipset"}, requiredTool{"iptables", "network policies", "iptables"})
 	if len(missing) > 0 {
 		return missing
 	}
@@ -81,43 +82,43 @@ func MissingForPolicies(ctx context.Context) []string {
 	return nil
 }
 
-// fileSystem rejects a dir on overlayfs, which cannot hold the upper layers of containers
+// checkFileSystem rejects a dir on overlayfs, which cannot hold the upper layers of containers
 // (https://docs.kernel.org/filesystems/overlayfs.html).
-func fileSystem(dir string) []string {
+func checkFileSystem(dir string) []string {
 	var found unix.Statfs_t
 	for err := unix.Statfs(dir, &found); err != nil; err = unix.Statfs(dir, &found) {
 		if dir == filepath.Dir(dir) {
-			return []string{fmt.Sprintf("cannot determine the file system of the sandbox directory (%v): set %s", err, state.EnvSandboxes)}
+			return []string{fmt.Sprintf("cannot determine the file system of the sandbox directory (%v): set %s", err, state.EnvSandboxDir)}
 		}
 		dir = filepath.Dir(dir) // It does not exist yet.
 	}
 	if found.Type == unix.OVERLAYFS_SUPER_MAGIC {
 		return []string{fmt.Sprintf("%s is on overlayfs, which cannot store container file systems: set %s to a directory on another "+
-			"file system", dir, state.EnvSandboxes)}
+			"file system", dir, state.EnvSandboxDir)}
 	}
 	return nil
 }
 
-// controllers returns the controllers that the kubelet needs (pkg/kubelet/cm), plus freezer and devices for runc.
-func controllers() []string {
+// requiredCgroupControllers returns the controllers that the kubelet needs (pkg/kubelet/cm), plus freezer and devices for runc.
+func requiredCgroupControllers() []string {
 	return []string{"cpu", "cpuacct", "cpuset", "memory", "devices", "freezer", "pids"}
 }
 
-// controlGroups checks that the cgroup v1 hierarchies are mounted and writable.
-func controlGroups(ctx context.Context) []string {
-	hierarchies, err := cgroups.Mounted()
+// checkCgroups checks that the cgroup v1 hierarchies are mounted and writable.
+func checkCgroups(ctx context.Context) []string {
+	hierarchies, err := cgroups.MountedHierarchies()
 	if err != nil {
 		return []string{err.Error()}
 	}
-	var have, missing []string
+	var available, missing []string
 	for _, hierarchy := range hierarchies {
-		have = append(have, hierarchy.Controllers...)
+		available = append(available, hierarchy.Controllers...)
 	}
-	if len(have) == 0 {
+	if len(available) == 0 {
 		return []string{"no cgroup v1 hierarchy (a pure cgroup v2 machine is not supported): boot with systemd.unified_cgroup_hierarchy=0"}
 	}
-	for _, controller := range controllers() {
-		if !slices.Contains(have, controller) {
+	for _, controller := range requiredCgroupControllers() {
+		if !slices.Contains(available, controller) {
 			missing = append(missing, fmt.Sprintf("no cgroup v1 controller %s: boot with systemd.unified_cgroup_hierarchy=0 and without "+
 				"cgroup_disable=%s", controller, controller))
 		}
@@ -125,21 +126,21 @@ func controlGroups(ctx context.Context) []string {
 	if len(missing) > 0 {
 		return missing
 	}
-	trial := cgroups.Path(fmt.Sprintf("preflight-%d", os.Getpid()))
-	if err := errors.Join(cgroups.Make(trial), cgroups.Remove(ctx, trial)); err != nil {
+	probeCgroup := cgroups.SandboxPath(fmt.Sprintf("preflight-%d", os.Getpid()))
+	if err := errors.Join(cgroups.Create(probeCgroup), cgroups.Remove(ctx, probeCgroup)); err != nil {
 		missing = append(missing, fmt.Sprintf("cannot create cgroups (%v): mount the cgroup hierarchies writable", err))
 	}
 	return missing
 }
 
-// namespaceRights runs ProbePrivileges in new namespaces, and returns its failures.
-func namespaceRights(ctx context.Context) []string {
+// checkNamespacePrivileges runs ProbePrivileges in new namespaces, and returns its failures.
+func checkNamespacePrivileges(ctx context.Context) []string {
 	self, err := os.Executable()
 	if err != nil {
 		return []string{fmt.Sprintf("cannot locate the sandbox executable: %v", err)}
 	}
 	var out bytes.Buffer
-	cmd := exec.CommandContext(ctx, self, ProbeCommand)
+	cmd := exec.CommandContext(ctx, self, ProbeCommandName)
 	cmd.Stdout = &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
@@ -151,34 +152,34 @@ func namespaceRights(ctx context.Context) []string {
 	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == '\n' })
 }
 
-// Probe tries every privileged operation that an emulated host needs, and returns the failures. It modifies the current namespaces, so it
-// must run in a dedicated process.
-func Probe(ctx context.Context) []string {
+// ProbePrivileges tries every privileged operation that an emulated host needs, and returns the failures. It modifies the current
+// namespaces, so it must run in a dedicated process.
+func ProbePrivileges(ctx context.Context) []string {
 	var missing []string
-	for _, trial := range []struct {
-		what, mend string
-		try        func(context.Context) error
+	for _, check := range []struct {
+		failure, fix string
+		try          func(context.Context) error
 	}{
-		{"cannot mount file systems", "grant CAP_SYS_ADMIN", mounts},
-		{"overlayfs cannot be mounted", "load the kernel module overlay, or build it into the kernel", overlay},
+		{"cannot mount file systems", "grant CAP_SYS_ADMIN", probeMounts},
+		{"overlayfs cannot be mounted", "load the kernel module overlay, or build it into the kernel", probeOverlayFS},
 		{"the host name cannot be set", "grant CAP_SYS_ADMIN", func(context.Context) error { return unix.Sethostname([]byte("probe")) }},
 		{"cannot create network links", "grant CAP_NET_ADMIN, and use a kernel with bridge and veth", func(context.Context) error {
-			return network.Probe()
+			return network.ProbeLinkCreation()
 		}},
 		{"cannot enable IP forwarding", "grant CAP_NET_ADMIN, and mount /proc/sys writable", func(context.Context) error {
 			return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0)
 		}},
-		{"nft cannot set rules", "grant CAP_NET_ADMIN, and use a kernel with nf_tables and nft_ct (5.13 or newer)", network.ProbeFilter},
+		{"nft cannot set rules", "grant CAP_NET_ADMIN, and use a kernel with nf_tables and nft_ct (5.13 or newer)", network.ProbeNftRules},
 	} {
-		if err := trial.try(ctx); err != nil {
-			missing = append(missing, fmt.Sprintf("%s (%v): %s", trial.what, err, trial.mend))
+		if err := check.try(ctx); err != nil {
+			missing = append(missing, fmt.Sprintf("%s (%v): %s", check.failure, err, check.fix))
 		}
 	}
 	return missing
 }
 
-// mounts tries the first mounts that a host's init process makes.
-func mounts(context.Context) error {
+// probeMounts tries the first mounts that a host's init process makes.
+func probeMounts(context.Context) error {
 	return errors.Join(
 		unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""),
 		unix.Mount("proc", "/proc", "proc", 0, ""),
@@ -186,8 +187,8 @@ func mounts(context.Context) error {
 	)
 }
 
-// overlay mounts an overlay, as containerd's snapshotter does, in the tmpfs that probeMounts mounted on /run.
-func overlay(context.Context) error {
+// probeOverlayFS mounts an overlay, as containerd's snapshotter does, in the tmpfs that probeMounts mounted on /run.
+func probeOverlayFS(context.Context) error {
 	var options []string
 	for _, layer := range []string{"lowerdir", "upperdir", "workdir"} {
 		dir := filepath.Join("/run", layer)

@@ -18,8 +18,8 @@ import (
 
 // TestMain runs the probe when checkNamespacePrivileges re-executes the test binary.
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == ProbeCommand {
-		for _, line := range Probe(context.Background()) {
+	if len(os.Args) == 2 && os.Args[1] == ProbeCommandName {
+		for _, line := range ProbePrivileges(context.Background()) {
 			fmt.Println(line)
 		}
 		os.Exit(0)
@@ -27,11 +27,11 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// programs replaces PATH with a directory of scripts that exit with the given codes.
-func programs(t *testing.T, exits map[string]int) {
+// stubPathWithPrograms replaces PATH with a directory of scripts that exit with the given codes.
+func stubPathWithPrograms(t *testing.T, exitCodes map[string]int) {
 	t.Helper()
 	dir := t.TempDir()
-	for name, code := range exits {
+	for name, code := range exitCodes {
 		script := fmt.Sprintf("#!/bin/sh\nexit %d\n", code)
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(script), 0o700); err != nil {
 			t.Fatal(err)
@@ -40,49 +40,49 @@ func programs(t *testing.T, exits map[string]int) {
 	t.Setenv("PATH", dir)
 }
 
-// says asserts that there is one message per text, in order, and that each ends with a fix.
-func says(t *testing.T, missing []string, texts ...string) {
+// assertMissing asserts that there is one message per text, in order, and that each ends with a fix.
+func assertMissing(t *testing.T, missing []string, texts ...string) {
 	t.Helper()
 	if len(missing) != len(texts) {
 		t.Fatalf("%d are missing, want %d: %q", len(missing), len(texts), missing)
 	}
 	for i, text := range texts {
-		_, mend, told := strings.Cut(missing[i], ": ")
-		if !strings.Contains(missing[i], text) || !told || mend == "" {
+		_, fix, hasFix := strings.Cut(missing[i], ": ")
+		if !strings.Contains(missing[i], text) || !hasFix || fix == "" {
 			t.Errorf("%q lacks %q followed by a colon and a fix", missing[i], text)
 		}
 	}
 }
 
-func TestTools(t *testing.T) {
-	programs(t, map[string]int{"mount": 0, "umount": 0, "nft": 0})
-	says(t, tools())
-	programs(t, map[string]int{"mount": 0})
-	says(t, tools(), "nftables", "umount")
-	programs(t, nil)
-	says(t, tools(), "nft", "mount", "umount")
+func TestMissingRuntimeTools(t *testing.T) {
+	stubPathWithPrograms(t, map[string]int{"mount": 0, "umount": 0, "nft": 0})
+	assertMissing(t, missingRuntimeTools())
+	stubPathWithPrograms(t, map[string]int{"mount": 0})
+	assertMissing(t, missingRuntimeTools(), "nftables", "umount")
+	stubPathWithPrograms(t, nil)
+	assertMissing(t, missingRuntimeTools(), "nft", "mount", "umount")
 }
 
-func TestMissingForPolicies(t *testing.T) {
-	programs(t, nil)
-	says(t, MissingForPolicies(t.Context()), "ipset", "iptables")
-	programs(t, map[string]int{"ipset": 1, "iptables": 0})
-	says(t, MissingForPolicies(t.Context()), "ip_set")
-	programs(t, map[string]int{"ipset": 0, "iptables": 0})
-	says(t, MissingForPolicies(t.Context()))
+func TestMissingNetworkPolicyTools(t *testing.T) {
+	stubPathWithPrograms(t, nil)
+	assertMissing(t, MissingNetworkPolicyTools(t.Context()), "ipset", "iptables")
+	stubPathWithPrograms(t, map[string]int{"ipset": 1, "iptables": 0})
+	assertMissing(t, MissingNetworkPolicyTools(t.Context()), "ip_set")
+	stubPathWithPrograms(t, map[string]int{"ipset": 0, "iptables": 0})
+	assertMissing(t, MissingNetworkPolicyTools(t.Context()))
 }
 
-func TestMissingToBuild(t *testing.T) {
-	programs(t, nil)
-	says(t, MissingToBuild(t.Context()), "gcc")
-	programs(t, map[string]int{"cc": 1})
-	says(t, MissingToBuild(t.Context()), "libseccomp-dev")
-	programs(t, map[string]int{"cc": 0})
-	says(t, MissingToBuild(t.Context()))
+func TestMissingBuildTools(t *testing.T) {
+	stubPathWithPrograms(t, nil)
+	assertMissing(t, MissingBuildTools(t.Context()), "gcc")
+	stubPathWithPrograms(t, map[string]int{"cc": 1})
+	assertMissing(t, MissingBuildTools(t.Context()), "libseccomp-dev")
+	stubPathWithPrograms(t, map[string]int{"cc": 0})
+	assertMissing(t, MissingBuildTools(t.Context()))
 }
 
 // A directory that does not exist yet is checked through its nearest existing ancestor.
-func TestFileSystem(t *testing.T) {
+func TestCheckFileSystem(t *testing.T) {
 	dir := t.TempDir()
 	var found unix.Statfs_t
 	if err := unix.Statfs(dir, &found); err != nil {
@@ -92,45 +92,45 @@ func TestFileSystem(t *testing.T) {
 	if found.Type == unix.OVERLAYFS_SUPER_MAGIC {
 		want = []string{dir}
 	}
-	says(t, fileSystem(dir), want...)
-	says(t, fileSystem(filepath.Join(dir, "not", "made", "yet")), want...)
-	says(t, fileSystem("/proc"))
+	assertMissing(t, checkFileSystem(dir), want...)
+	assertMissing(t, checkFileSystem(filepath.Join(dir, "not", "made", "yet")), want...)
+	assertMissing(t, checkFileSystem("/proc"))
 	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	says(t, fileSystem(filepath.Join(dir, "file", "below")), want...)
+	assertMissing(t, checkFileSystem(filepath.Join(dir, "file", "below")), want...)
 }
 
 // The result must match the machine's mounted hierarchies, and the probe cgroup must be removed.
-func TestControlGroups(t *testing.T) {
-	hierarchies, err := cgroups.Mounted()
+func TestCheckCgroups(t *testing.T) {
+	hierarchies, err := cgroups.MountedHierarchies()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var have []string
+	var available []string
 	for _, hierarchy := range hierarchies {
-		have = append(have, hierarchy.Controllers...)
+		available = append(available, hierarchy.Controllers...)
 	}
-	missing := strings.Join(controlGroups(t.Context()), "\n")
-	for _, controller := range controllers() {
-		if known := strings.Contains(strings.Join(have, " ")+" ", controller+" "); len(have) > 0 &&
+	missing := strings.Join(checkCgroups(t.Context()), "\n")
+	for _, controller := range requiredCgroupControllers() {
+		if known := strings.Contains(strings.Join(available, " ")+" ", controller+" "); len(available) > 0 &&
 			known == strings.Contains(missing, "controller "+controller+":") {
 			t.Errorf("controller %s exists: %v; reported: %q", controller, known, missing)
 		}
 	}
-	if len(have) == 0 && !strings.Contains(missing, "cgroup v1") {
+	if len(available) == 0 && !strings.Contains(missing, "cgroup v1") {
 		t.Errorf("there is no version 1 hierarchy; reported: %q", missing)
 	}
-	trial := cgroups.Path(fmt.Sprintf("preflight-%d", os.Getpid()))
+	probeCgroup := cgroups.SandboxPath(fmt.Sprintf("preflight-%d", os.Getpid()))
 	for _, hierarchy := range hierarchies {
-		if _, err := os.Stat(filepath.Join(hierarchy.Dir, trial)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(hierarchy.Dir, probeCgroup)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the trial cgroup is left in %s: %v", hierarchy.Dir, err)
 		}
 	}
 }
 
 // The host name and mounts must not change, and each missing privilege must come with a fix.
-func TestNamespaceRights(t *testing.T) {
+func TestCheckNamespacePrivilegesLeavesMachineUnchanged(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -139,9 +139,9 @@ func TestNamespaceRights(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	missing := namespaceRights(t.Context())
+	missing := checkNamespacePrivileges(t.Context())
 	if os.Geteuid() != 0 {
-		says(t, missing, "CAP_SYS_ADMIN")
+		assertMissing(t, missing, "CAP_SYS_ADMIN")
 	}
 	for _, line := range missing {
 		if !strings.Contains(line, "): ") {
@@ -157,10 +157,10 @@ func TestNamespaceRights(t *testing.T) {
 }
 
 // Other failures are omitted, because they would all have the same cause.
-func TestMissingWithoutRoot(t *testing.T) {
-	missing := Missing(t.Context(), t.TempDir())
+func TestNonRootUserGetsOnlyRootError(t *testing.T) {
+	missing := MissingPrerequisites(t.Context(), t.TempDir())
 	if os.Geteuid() != 0 {
-		says(t, missing, "not root")
+		assertMissing(t, missing, "not root")
 		return
 	}
 	for _, line := range missing {

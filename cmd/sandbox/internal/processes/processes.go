@@ -23,36 +23,36 @@ type Process struct {
 	Args []string
 }
 
-// Name returns the base name of argv[0].
-func (p Process) Name() string {
+// ExecutableName returns the base name of argv[0].
+func (p Process) ExecutableName() string {
 	if len(p.Args) == 0 {
 		return ""
 	}
 	return filepath.Base(p.Args[0])
 }
 
-// Under returns the processes that have one of the executable names and an argument with a path under dir, sorted by PID.
-func Under(dir string, names ...string) ([]Process, error) {
-	return find(dir, func(process Process, prefix string) bool {
-		return slices.Contains(names, process.Name()) && mentions(process.Args, prefix)
+// FindByArgsUnderDir returns the processes that have one of the executable names and an argument with a path under dir, sorted by PID.
+func FindByArgsUnderDir(dir string, names ...string) ([]Process, error) {
+	return findMatching(dir, func(process Process, prefix string) bool {
+		return slices.Contains(names, process.ExecutableName()) && anyArgContains(process.Args, prefix)
 	})
 }
 
-// From returns the processes whose argv[0] is under dir, sorted by PID.
-func From(dir string) ([]Process, error) {
-	return find(dir, func(process Process, prefix string) bool { return strings.HasPrefix(process.Args[0], prefix) })
+// FindByExecutableUnderDir returns the processes whose argv[0] is under dir, sorted by PID.
+func FindByExecutableUnderDir(dir string) ([]Process, error) {
+	return findMatching(dir, func(process Process, prefix string) bool { return strings.HasPrefix(process.Args[0], prefix) })
 }
 
-// find returns the matching processes, excluding this one.
-func find(dir string, belongs func(process Process, prefix string) bool) ([]Process, error) {
-	all, err := list()
+// findMatching returns the matching processes, excluding this one.
+func findMatching(dir string, matches func(process Process, prefix string) bool) ([]Process, error) {
+	all, err := listAllProcesses()
 	if err != nil {
 		return nil, fmt.Errorf("list the processes of %s: %w", dir, err)
 	}
 	prefix := filepath.Clean(dir) + string(filepath.Separator)
 	var found []Process
 	for _, process := range all {
-		if process.PID != os.Getpid() && belongs(process, prefix) {
+		if process.PID != os.Getpid() && matches(process, prefix) {
 			found = append(found, process)
 		}
 	}
@@ -60,8 +60,8 @@ func find(dir string, belongs func(process Process, prefix string) bool) ([]Proc
 	return found, nil
 }
 
-// mentions reports whether an argument contains the path prefix, as in --data-dir=/path.
-func mentions(args []string, prefix string) bool {
+// anyArgContains reports whether an argument contains the path prefix, as in --data-dir=/path.
+func anyArgContains(args []string, prefix string) bool {
 	for _, arg := range args {
 		if strings.Contains(arg, prefix) {
 			return true
@@ -70,11 +70,11 @@ func mentions(args []string, prefix string) bool {
 	return false
 }
 
-// list reads /proc, and falls back to ps.
-func list() ([]Process, error) {
+// listAllProcesses reads /proc, and falls back to ps.
+func listAllProcesses() ([]Process, error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil || len(entries) == 0 {
-		return listByPS()
+		return listProcessesWithPS()
 	}
 	var all []Process
 	for _, entry := range entries {
@@ -82,15 +82,15 @@ func list() ([]Process, error) {
 		if err != nil {
 			continue
 		}
-		if args := arguments(pid); args != nil {
+		if args := readCmdline(pid); args != nil {
 			all = append(all, Process{PID: pid, Args: args})
 		}
 	}
 	return all, nil
 }
 
-// arguments reads a process's command line from /proc. It returns nil for exited processes, zombies and kernel threads.
-func arguments(pid int) []string {
+// readCmdline reads a process's command line from /proc. It returns nil for exited processes, zombies and kernel threads.
+func readCmdline(pid int) []string {
 	data, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "cmdline"))
 	if err != nil || len(data) == 0 {
 		return nil
@@ -98,14 +98,14 @@ func arguments(pid int) []string {
 	return strings.Split(strings.TrimRight(string(data), "\x00"), "\x00")
 }
 
-// Runs returns false only if the PID now has a different command line. A process without a command line may still be exiting.
-func (p Process) Runs() bool {
-	now := arguments(p.PID)
-	return now == nil || slices.Equal(now, p.Args)
+// MayBeRunning returns false only if the PID now has a different command line. A process without a command line may still be exiting.
+func (p Process) MayBeRunning() bool {
+	current := readCmdline(p.PID)
+	return current == nil || slices.Equal(current, p.Args)
 }
 
-// listByPS supports systems without /proc, such as macOS.
-func listByPS() ([]Process, error) {
+// listProcessesWithPS supports systems without /proc, such as macOS.
+func listProcessesWithPS() ([]Process, error) {
 	out, err := exec.Command("ps", "-axww", "-o", "pid=,args=").Output()
 	if err != nil {
 		return nil, fmt.Errorf("ps: %w", err)
@@ -123,58 +123,59 @@ func listByPS() ([]Process, error) {
 	return all, nil
 }
 
-// endPoll is needed because only child processes can be waited for.
-const endPoll = 20 * time.Millisecond
+// exitPollInterval is needed because only child processes can be waited for.
+const exitPollInterval = 20 * time.Millisecond
 
-// End sends SIGTERM to the processes that find returns, and SIGKILL after grace. It fails if ctx is done while some are still running. It
-// succeeds only after two consecutive empty scans, because a process has no recognizable command line between fork and exec.
-func End(ctx context.Context, grace time.Duration, find func() ([]Process, error)) error {
+// TerminateAll sends SIGTERM to the processes that find returns, and SIGKILL after grace. It fails if ctx is done while some are still
+// running. It succeeds only after two consecutive empty scans, because a process has no recognizable command line between fork and exec.
+func TerminateAll(ctx context.Context, grace time.Duration, find func() ([]Process, error)) error {
 	deadline := time.Now().Add(grace)
-	ticker := time.NewTicker(endPoll)
+	ticker := time.NewTicker(exitPollInterval)
 	defer ticker.Stop()
-	asked := map[int]bool{}
-	for unseen := 0; unseen < 2; {
+	signalled := map[int]bool{}
+	for emptyScans := 0; emptyScans < 2; {
 		running, err := find()
 		if err != nil {
 			return err
 		}
-		if unseen++; len(running) > 0 {
-			unseen = 0
+		if emptyScans++; len(running) > 0 {
+			emptyScans = 0
 		}
 		for _, process := range running {
 			kill := grace == 0 || time.Now().After(deadline)
-			if err := process.end(kill, asked); err != nil {
+			if err := process.sendStopSignal(kill, signalled); err != nil {
 				return err
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return stillThere(running, context.Cause(ctx))
+			return stillRunningError(running, context.Cause(ctx))
 		case <-ticker.C:
 		}
 	}
 	return nil
 }
 
-// end sends SIGKILL if kill is set, and otherwise SIGTERM, at most once.
-func (p Process) end(kill bool, asked map[int]bool) error {
+// sendStopSignal sends SIGKILL if kill is set, and otherwise SIGTERM, at most once.
+func (p Process) sendStopSignal(kill bool, signalled map[int]bool) error {
 	signal := syscall.SIGTERM
 	if kill {
 		signal = syscall.SIGKILL
-	} else if asked[p.PID] {
+	} else if signalled[p.PID] {
 		return nil
 	}
-	asked[p.PID] = true
+	signalled[p.PID] = true
 	if err := syscall.Kill(p.PID, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
-		return fmt.Errorf("terminate %s (pid %d): %w", p.Name(), p.PID, err)
+		return fmt.Errorf("terminate %s (pid %d): %w", p.ExecutableName(), p.PID, err)
 	}
 	return nil
 }
 
-// stillThere returns nil if running is empty.
-func stillThere(running []Process, why error) error {
+// stillRunningError returns nil if running is empty.
+func stillRunningError(running []Process, cause error) error {
 	if len(running) == 0 {
 		return nil
 	}
-	return fmt.Errorf("wait for %d processes to exit, including %s (pid %d): %w", len(running), running[0].Name(), running[0].PID, why)
+	return fmt.Errorf("wait for %d processes to exit, including %s (pid %d): %w", len(running), running[0].ExecutableName(),
+		running[0].PID, cause)
 }

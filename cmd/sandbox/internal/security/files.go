@@ -12,47 +12,48 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Files is the contents of a directory in a container, as the kubelet would mount it.
-type Files struct {
+// MountedFiles is the contents of a directory in a container, as the kubelet would mount it.
+type MountedFiles struct {
 	data map[string][]byte
 	mode int32 // the same for all files
 	// The files are owned by root:fileGID. processGID is the primary group of the process that reads them.
-	group, process int64
-	// trusting is set by COCKROACH_SKIP_KEY_PERMISSION_CHECK.
-	trusting bool
+	fileGID, processGID int64
+	// skipPermissionCheck is set by COCKROACH_SKIP_KEY_PERMISSION_CHECK.
+	skipPermissionCheck bool
 }
 
-// Read returns the contents of a file, and whether it exists.
-func (f Files) Read(name string) (content []byte, found bool) {
+// ReadFile returns the contents of a file, and whether it exists.
+func (f MountedFiles) ReadFile(name string) (content []byte, found bool) {
 	content, found = f.data[name]
 	return content, found
 }
 
-// errNone is CockroachDB's error for a directory without certificates.
-var errNone = errors.New("problem using security settings: no certificates found; does certs dir exist?")
+// errNoCertificates is CockroachDB's error for a directory without certificates.
+var errNoCertificates = errors.New("problem using security settings: no certificates found; does certs dir exist?")
 
-// Mounted returns the files that a container has in dir. A MissingSecretError means that the pod cannot start.
-func Mounted(pod *corev1.Pod, container *corev1.Container, dir string, secret func(name string) *corev1.Secret) (Files, error) {
-	files := Files{data: map[string][]byte{}, process: primaryGroup(pod, container)}
+// ReadMountedFiles returns the files that a container has in dir. A MissingSecretError means that the pod cannot start.
+func ReadMountedFiles(pod *corev1.Pod, container *corev1.Container, dir string,
+	getSecret func(name string) *corev1.Secret) (MountedFiles, error) {
+	files := MountedFiles{data: map[string][]byte{}, processGID: containerPrimaryGID(pod, container)}
 	for _, v := range container.Env {
-		files.trusting = files.trusting || v.Name == "COCKROACH_SKIP_KEY_PERMISSION_CHECK" && v.Value == "true"
+		files.skipPermissionCheck = files.skipPermissionCheck || v.Name == "COCKROACH_SKIP_KEY_PERMISSION_CHECK" && v.Value == "true"
 	}
-	volume := volumeAt(pod, container, dir)
-	if source := sourceOf(pod, volume); source != nil {
-		err := files.read(pod, *source, secret)
+	volume := volumeMountedAt(pod, container, dir)
+	if source := initContainerSourceVolume(pod, volume); source != nil {
+		err := files.loadSecretVolume(pod, *source, getSecret)
 		files.mode = 0o400
 		return files, err
 	}
-	return files, files.read(pod, volume, secret)
+	return files, files.loadSecretVolume(pod, volume, getSecret)
 }
 
-// Copied reports whether the files in dir were copied from a Secret when the pod started.
-func Copied(pod *corev1.Pod, container *corev1.Container, dir string) bool {
-	return sourceOf(pod, volumeAt(pod, container, dir)) != nil
+// IsCopiedByInitContainer reports whether the files in dir were copied from a Secret when the pod started.
+func IsCopiedByInitContainer(pod *corev1.Pod, container *corev1.Container, dir string) bool {
+	return initContainerSourceVolume(pod, volumeMountedAt(pod, container, dir)) != nil
 }
 
-// volumeAt returns the volume that a container mounts at dir, or the zero value.
-func volumeAt(pod *corev1.Pod, container *corev1.Container, dir string) corev1.Volume {
+// volumeMountedAt returns the volume that a container mounts at dir, or the zero value.
+func volumeMountedAt(pod *corev1.Pod, container *corev1.Container, dir string) corev1.Volume {
 	for _, mount := range container.VolumeMounts {
 		for _, volume := range pod.Spec.Volumes {
 			if volume.Name == mount.Name && strings.TrimSuffix(mount.MountPath, "/") == strings.TrimSuffix(dir, "/") {
@@ -63,9 +64,9 @@ func volumeAt(pod *corev1.Pod, container *corev1.Container, dir string) corev1.V
 	return corev1.Volume{}
 }
 
-// sourceOf returns the Secret or projected volume that an init container mounts together with the emptyDir, or nil. The init container is
-// assumed to copy the files and restrict the keys' permissions, as in CockroachDB's Helm chart.
-func sourceOf(pod *corev1.Pod, empty corev1.Volume) *corev1.Volume {
+// initContainerSourceVolume returns the Secret or projected volume that an init container mounts together with the emptyDir, or nil. The
+// init container is assumed to copy the files and restrict the keys' permissions, as in CockroachDB's Helm chart.
+func initContainerSourceVolume(pod *corev1.Pod, empty corev1.Volume) *corev1.Volume {
 	for _, c := range pod.Spec.InitContainers {
 		mounts := func(v corev1.Volume) bool {
 			return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == v.Name })
@@ -79,13 +80,13 @@ func sourceOf(pod *corev1.Pod, empty corev1.Volume) *corev1.Volume {
 	return nil
 }
 
-// MissingSecret is the name of a mounted Secret that does not exist.
-type MissingSecret string
+// MissingSecretError is the name of a mounted Secret that does not exist.
+type MissingSecretError string
 
-func (m MissingSecret) Error() string { return fmt.Sprintf("secret %q not found", string(m)) }
+func (m MissingSecretError) Error() string { return fmt.Sprintf("secret %q not found", string(m)) }
 
-// read loads the Secret data of a Secret or projected volume.
-func (f *Files) read(pod *corev1.Pod, volume corev1.Volume, secret func(name string) *corev1.Secret) error {
+// loadSecretVolume loads the Secret data of a Secret or projected volume.
+func (f *MountedFiles) loadSecretVolume(pod *corev1.Pod, volume corev1.Volume, getSecret func(name string) *corev1.Secret) error {
 	f.mode = corev1.SecretVolumeSourceDefaultMode
 	var sources []corev1.SecretProjection
 	switch {
@@ -106,29 +107,29 @@ func (f *Files) read(pod *corev1.Pod, volume corev1.Volume, secret func(name str
 			}
 		}
 	default:
-		return errNone
+		return errNoCertificates
 	}
 	if context := pod.Spec.SecurityContext; context != nil && context.FSGroup != nil {
-		f.group = *context.FSGroup
+		f.fileGID = *context.FSGroup
 		f.mode |= 0o440 // With fsGroup, the kubelet adds group read permission (pkg/volume/volume_linux.go).
 	}
 	for _, source := range sources {
-		held := secret(source.Name)
-		if held == nil {
-			return MissingSecret(source.Name)
+		secret := getSecret(source.Name)
+		if secret == nil {
+			return MissingSecretError(source.Name)
 		}
 		if len(source.Items) == 0 {
-			maps.Copy(f.data, held.Data)
+			maps.Copy(f.data, secret.Data)
 		}
 		for _, item := range source.Items {
-			f.data[item.Path] = held.Data[item.Key]
+			f.data[item.Path] = secret.Data[item.Key]
 		}
 	}
 	return nil
 }
 
-// primaryGroup returns the container's effective runAsGroup. It defaults to 0, because the image runs as root.
-func primaryGroup(pod *corev1.Pod, container *corev1.Container) int64 {
+// containerPrimaryGID returns the container's effective runAsGroup. It defaults to 0, because the image runs as root.
+func containerPrimaryGID(pod *corev1.Pod, container *corev1.Container) int64 {
 	if context := container.SecurityContext; context != nil && context.RunAsGroup != nil {
 		return *context.RunAsGroup
 	}

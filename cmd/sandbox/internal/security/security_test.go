@@ -15,15 +15,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-type ca struct {
+type testCA struct {
 	t           *testing.T
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
 
-func newCA(t *testing.T) ca {
+func newTestCA(t *testing.T) testCA {
 	t.Helper()
-	c := ca{t: t, certificate: &x509.Certificate{
+	c := testCA{t: t, certificate: &x509.Certificate{
 		Subject: pkix.Name{CommonName: "CA"}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageCertSign,
 	}}
@@ -38,7 +38,7 @@ func newCA(t *testing.T) ca {
 	return c
 }
 
-func (c ca) newKey() *ecdsa.PrivateKey {
+func (c testCA) newKey() *ecdsa.PrivateKey {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		c.t.Fatal(err)
@@ -46,8 +46,8 @@ func (c ca) newKey() *ecdsa.PrivateKey {
 	return key
 }
 
-// issue adds the CA certificate, and a certificate and key for user, to a Secret's data.
-func (c ca) issue(data map[string][]byte, file, user string, usages []x509.ExtKeyUsage, names ...string) {
+// issueCertificate adds the CA certificate, and a certificate and key for user, to a Secret's data.
+func (c testCA) issueCertificate(data map[string][]byte, file, user string, usages []x509.ExtKeyUsage, names ...string) {
 	c.t.Helper()
 	key := c.newKey()
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
@@ -65,12 +65,12 @@ func (c ca) issue(data map[string][]byte, file, user string, usages []x509.ExtKe
 	data[file+".key"] = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})
 }
 
-func both() []x509.ExtKeyUsage {
+func serverAndClientAuthUsages() []x509.ExtKeyUsage {
 	return []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 }
 
-// mounted returns the files of a pod that mounts data as a Secret, with the given mode and security context.
-func mounted(t *testing.T, data map[string][]byte, mode int32, context *corev1.PodSecurityContext) (Files, error) {
+// mountSecretInTestPod returns the files of a pod that mounts data as a Secret, with the given mode and security context.
+func mountSecretInTestPod(t *testing.T, data map[string][]byte, mode int32, context *corev1.PodSecurityContext) (MountedFiles, error) {
 	t.Helper()
 	pod := &corev1.Pod{Spec: corev1.PodSpec{
 		SecurityContext: context,
@@ -79,7 +79,7 @@ func mounted(t *testing.T, data map[string][]byte, mode int32, context *corev1.P
 			Name: "certs", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: "s", DefaultMode: &mode}},
 		}},
 	}}
-	return Mounted(pod, &pod.Spec.Containers[0], "/certs/", func(name string) *corev1.Secret {
+	return ReadMountedFiles(pod, &pod.Spec.Containers[0], "/certs/", func(name string) *corev1.Secret {
 		if data == nil {
 			return nil
 		}
@@ -88,46 +88,46 @@ func mounted(t *testing.T, data map[string][]byte, mode int32, context *corev1.P
 }
 
 // Like CockroachDB, the simulator rejects wrong file permissions, users, key usages and host names.
-func TestNodesAndClients(t *testing.T) {
+func TestNodeAndClientCertificateValidation(t *testing.T) {
 	t.Parallel()
 	group := func(process, files int64) *corev1.PodSecurityContext {
 		return &corev1.PodSecurityContext{RunAsGroup: &process, FSGroup: &files}
 	}
 	for name, test := range map[string]struct {
-		change  func(c ca, data map[string][]byte)
+		change  func(c testCA, data map[string][]byte)
 		mode    int32
 		context *corev1.PodSecurityContext
 		host    string
-		fails   bool
+		wantErr bool
 	}{
 		"good":                           {mode: 0o400},
 		"readable by the volume's group": {mode: 0o440, context: group(1000, 1000)},
-		"readable by another group":      {mode: 0o400, context: group(1000, 2000), fails: true},
-		"world-readable":                 {mode: 0o444, fails: true},
-		"another host":                   {mode: 0o400, host: "bank-0.euw1.bank.example", fails: true},
-		"another CA": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
-			newCA(c.t).issue(data, "client.root", "root", both())
+		"readable by another group":      {mode: 0o400, context: group(1000, 2000), wantErr: true},
+		"world-readable":                 {mode: 0o444, wantErr: true},
+		"another host":                   {mode: 0o400, host: "bank-0.euw1.bank.example", wantErr: true},
+		"another CA": {mode: 0o400, wantErr: true, change: func(c testCA, data map[string][]byte) {
+			newTestCA(c.t).issueCertificate(data, "client.root", "root", serverAndClientAuthUsages())
 		}},
-		"a node of another user": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
-			c.issue(data, "node", "bank", both(), "*.use1.bank.example")
+		"a node of another user": {mode: 0o400, wantErr: true, change: func(c testCA, data map[string][]byte) {
+			c.issueCertificate(data, "node", "bank", serverAndClientAuthUsages(), "*.use1.bank.example")
 		}},
-		"a node certificate without client usage": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
-			c.issue(data, "node", "node", both()[:1], "*.use1.bank.example")
+		"a node certificate without client usage": {mode: 0o400, wantErr: true, change: func(c testCA, data map[string][]byte) {
+			c.issueCertificate(data, "node", "node", serverAndClientAuthUsages()[:1], "*.use1.bank.example")
 		}},
-		"a client of another user": {mode: 0o400, fails: true, change: func(c ca, data map[string][]byte) {
-			c.issue(data, "client.root", "shop", both())
+		"a client of another user": {mode: 0o400, wantErr: true, change: func(c testCA, data map[string][]byte) {
+			c.issueCertificate(data, "client.root", "shop", serverAndClientAuthUsages())
 		}},
-		"no client": {mode: 0o400, fails: true, change: func(_ ca, data map[string][]byte) { delete(data, "client.root.key") }},
+		"no client": {mode: 0o400, wantErr: true, change: func(_ testCA, data map[string][]byte) { delete(data, "client.root.key") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, data := newCA(t), map[string][]byte{}
-			c.issue(data, "node", "node", both(), "*.use1.bank.example")
-			c.issue(data, "client.root", "root", both()[1:])
+			c, data := newTestCA(t), map[string][]byte{}
+			c.issueCertificate(data, "node", "node", serverAndClientAuthUsages(), "*.use1.bank.example")
+			c.issueCertificate(data, "client.root", "root", serverAndClientAuthUsages()[1:])
 			if test.change != nil {
 				test.change(c, data)
 			}
-			files, err := mounted(t, data, test.mode, test.context)
+			files, err := mountSecretInTestPod(t, data, test.mode, test.context)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -135,18 +135,18 @@ func TestNodesAndClients(t *testing.T) {
 			if test.host != "" {
 				host = test.host
 			}
-			server, serverErr := files.Node()
-			client, clientErr := files.Client("root")
+			server, serverErr := files.NodeTLSConfig()
+			client, clientErr := files.ClientTLSConfig("root")
 			err = errors.Join(serverErr, clientErr)
 			if err == nil {
-				err = Meet(client, server, host)
+				err = Handshake(client, server, host)
 			}
-			if (err != nil) != test.fails {
+			if (err != nil) != test.wantErr {
 				t.Errorf("handshake returned %v", err)
 			}
 		})
 	}
-	if _, err := mounted(t, nil, 0o400, nil); !errors.As(err, new(MissingSecret)) {
+	if _, err := mountSecretInTestPod(t, nil, 0o400, nil); !errors.As(err, new(MissingSecretError)) {
 		t.Errorf("a Secret that does not exist gives %v", err)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Node returns a node's server configuration, or the error that CockroachDB would report at startup.
-func (f Files) Node() (*tls.Config, error) {
-	pair, authorities, err := f.pair("node")
+// NodeTLSConfig returns a node's server configuration, or the error that CockroachDB would report at startup.
+func (f MountedFiles) NodeTLSConfig() (*tls.Config, error) {
+	pair, caPool, err := f.loadKeyPairAndCAs("node")
 	if err != nil {
 		return nil, fmt.Errorf("problem with node certificate: %w", err)
 	}
@@ -26,26 +26,26 @@ func (f Files) Node() (*tls.Config, error) {
 		return nil, fmt.Errorf("problem with node certificate: it is for user %q, expected \"node\"", leaf.Subject.CommonName)
 	}
 	return &tls.Config{
-		Certificates: []tls.Certificate{pair}, ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert,
+		Certificates: []tls.Certificate{pair}, ClientCAs: caPool, ClientAuth: tls.RequireAndVerifyClientCert,
 		MinVersion: tls.VersionTLS12,
 	}, nil
 }
 
-// Client returns the configuration with which a client connects as user.
-func (f Files) Client(user string) (*tls.Config, error) {
-	pair, authorities, err := f.pair("client." + user)
+// ClientTLSConfig returns the configuration with which a client connects as user.
+func (f MountedFiles) ClientTLSConfig(user string) (*tls.Config, error) {
+	pair, caPool, err := f.loadKeyPairAndCAs("client." + user)
 	if err != nil {
 		return nil, fmt.Errorf("problem with client cert for user %s: %w", user, err)
 	}
 	if pair.Leaf.Subject.CommonName != user {
 		return nil, fmt.Errorf("problem with client cert for user %s: it is for user %q", user, pair.Leaf.Subject.CommonName)
 	}
-	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: authorities, MinVersion: tls.VersionTLS12}, nil
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: caPool, MinVersion: tls.VersionTLS12}, nil
 }
 
-func (f Files) pair(name string) (tls.Certificate, *x509.CertPool, error) {
-	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(f.data["ca.crt"]) {
+func (f MountedFiles) loadKeyPairAndCAs(name string) (tls.Certificate, *x509.CertPool, error) {
+	caPool := x509.NewCertPool()
+	if !caPool.AppendCertsFromPEM(f.data["ca.crt"]) {
 		return tls.Certificate{}, nil, errors.New("ca.crt: not found")
 	}
 	if len(f.data[name+".crt"]) == 0 || len(f.data[name+".key"]) == 0 {
@@ -53,24 +53,24 @@ func (f Files) pair(name string) (tls.Certificate, *x509.CertPool, error) {
 	}
 	// As in checkFilePermissions (pkg/security/certificate_loader.go), only the owner may access a key. A root-owned key may also be
 	// readable by the process's primary group.
-	most := int32(0o700)
-	if f.group == f.process {
-		most = 0o740
+	maxMode := int32(0o700)
+	if f.fileGID == f.processGID {
+		maxMode = 0o740
 	}
-	if !f.trusting && f.mode&^most != 0 {
-		return tls.Certificate{}, nil, fmt.Errorf("key file %s.key has permissions %#o, exceeds %#o", name, f.mode, most)
+	if !f.skipPermissionCheck && f.mode&^maxMode != 0 {
+		return tls.Certificate{}, nil, fmt.Errorf("key file %s.key has permissions %#o, exceeds %#o", name, f.mode, maxMode)
 	}
 	pair, err := tls.X509KeyPair(f.data[name+".crt"], f.data[name+".key"])
-	return pair, authorities, err
+	return pair, caPool, err
 }
 
-// Accepts returns an error unless the peer's node certificate is signed by a CA that this node trusts.
-func (f Files) Accepts(other Files) error {
-	_, authorities, err := f.pair("node")
+// VerifyPeerNode returns an error unless the peer's node certificate is signed by a CA that this node trusts.
+func (f MountedFiles) VerifyPeerNode(peer MountedFiles) error {
+	_, caPool, err := f.loadKeyPairAndCAs("node")
 	if err != nil {
 		return err
 	}
-	pair, _, err := other.pair("node")
+	pair, _, err := peer.loadKeyPairAndCAs("node")
 	if err != nil {
 		return err
 	}
@@ -81,39 +81,39 @@ func (f Files) Accepts(other Files) error {
 		}
 	}
 	_, err = pair.Leaf.Verify(x509.VerifyOptions{
-		Roots: authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		Roots: caPool, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	return err
 }
 
-// handshakeTime is ample for an in-process connection.
-const handshakeTime = 5 * time.Second
+// handshakeTimeout is ample for an in-process connection.
+const handshakeTimeout = 5 * time.Second
 
-// Meet performs an in-memory TLS handshake with host as the server name, and returns the errors of both sides.
-func Meet(client, server *tls.Config, host string) error {
-	near, far := net.Pipe()
-	defer func() { _, _ = near.Close(), far.Close() }()
-	deadline := time.Now().Add(handshakeTime)
-	if err := errors.Join(near.SetDeadline(deadline), far.SetDeadline(deadline)); err != nil {
+// Handshake performs an in-memory TLS handshake with host as the server name, and returns the errors of both sides.
+func Handshake(client, server *tls.Config, host string) error {
+	clientEnd, serverEnd := net.Pipe()
+	defer func() { _, _ = clientEnd.Close(), serverEnd.Close() }()
+	deadline := time.Now().Add(handshakeTimeout)
+	if err := errors.Join(clientEnd.SetDeadline(deadline), serverEnd.SetDeadline(deadline)); err != nil {
 		return err
 	}
-	answered := make(chan error, 1)
+	serverErr := make(chan error, 1)
 	go func() {
-		conn := tls.Server(far, server)
+		conn := tls.Server(serverEnd, server)
 		err := conn.Handshake()
 		if err == nil {
 			_, err = conn.Write([]byte{1}) // In TLS 1.3, the client learns that its certificate was accepted only by reading.
 		}
-		_ = far.Close()
-		answered <- err
+		_ = serverEnd.Close()
+		serverErr <- err
 	}()
-	named := client.Clone()
-	named.ServerName = host
-	conn := tls.Client(near, named)
+	clientConfig := client.Clone()
+	clientConfig.ServerName = host
+	conn := tls.Client(clientEnd, clientConfig)
 	err := conn.Handshake()
 	if err == nil {
 		_, err = conn.Read(make([]byte, 1))
 	}
-	_ = near.Close()
-	return errors.Join(err, <-answered)
+	_ = clientEnd.Close()
+	return errors.Join(err, <-serverErr)
 }

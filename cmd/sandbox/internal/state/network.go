@@ -13,26 +13,26 @@ import (
 // ErrNetworkInUse is wrapped by the reserve function of AssignNetwork if the machine already uses addresses in the block.
 var ErrNetworkInUse = errors.New("the network is in use")
 
-// runtime validates the runtime-specific options and copies them into spec. With RuntimeContainers, zones are assigned to nodes
+// applyRuntimeOptions validates the runtime-specific options and copies them into spec. With RuntimeContainers, zones are assigned to nodes
 // round-robin, and AssignNetwork sets the CIDRs later.
-func (r Request) runtime(spec *Spec) error {
+func (r UpRequest) applyRuntimeOptions(spec *Spec) error {
 	switch r.Runtime {
-	case "", Simulated:
+	case "", RuntimeSimulated:
 		if r.Nodes != 0 {
 			return fmt.Errorf("cannot set the node count (%d): --nodes requires --runtime %s; with the %s runtime, use "+
-				"--nodes-per-zone", r.Nodes, Containers, Simulated)
+				"--nodes-per-zone", r.Nodes, RuntimeContainers, RuntimeSimulated)
 		}
 		if r.DualStack {
-			return fmt.Errorf("dual-stack clusters require real pods: use --runtime %s", Containers)
+			return fmt.Errorf("dual-stack clusters require real pods: use --runtime %s", RuntimeContainers)
 		}
-		spec.Policies = r.Policies
+		spec.NetworkPolicies = r.NetworkPolicies
 		return nil
-	case Containers:
+	case RuntimeContainers:
 	default:
-		return fmt.Errorf("runtime %q: choose %s or %s", r.Runtime, Simulated, Containers)
+		return fmt.Errorf("runtime %q: choose %s or %s", r.Runtime, RuntimeSimulated, RuntimeContainers)
 	}
-	spec.Runtime, spec.Nodes = Containers, max(r.Nodes, 1)
-	spec.Policies, spec.DualStack = r.Policies, r.DualStack
+	spec.Runtime, spec.Nodes = RuntimeContainers, max(r.Nodes, 1)
+	spec.NetworkPolicies, spec.DualStack = r.NetworkPolicies, r.DualStack
 	var problems error
 	if r.Nodes < 0 || r.Nodes > addresses.MaxNodes {
 		problems = errors.Join(problems, fmt.Errorf("a cluster must have 1 to %d real nodes, got %d", addresses.MaxNodes, r.Nodes))
@@ -51,10 +51,10 @@ func (r Request) runtime(spec *Spec) error {
 			}
 		}
 	}
-	for _, asked := range r.Clusters {
-		if asked.NodesPerZone != 0 {
+	for _, requested := range r.Clusters {
+		if requested.NodesPerZone != 0 {
 			problems = errors.Join(problems, fmt.Errorf("cluster %q: nodesPerZone requires the %s runtime; set nodes (--nodes) instead",
-				asked.Name, Simulated))
+				requested.Name, RuntimeSimulated))
 		}
 	}
 	return problems
@@ -62,63 +62,63 @@ func (r Request) runtime(spec *Spec) error {
 
 // AssignNetwork allocates an address block that no other sandbox under p uses, and saves spec. reserve makes the block visible to the
 // rest of the machine, or returns ErrNetworkInUse. It runs under a lock that all sandboxes with the same cache share.
-func (p Paths) AssignNetwork(ctx context.Context, dir Dir, spec *Spec, claim func(addresses.Plan) error) error {
-	unlock, err := LockFile(ctx, filepath.Join(p.Locks(), "ports.lock"), "another sandbox to finish allocating IP addresses")
+func (p Paths) AssignNetwork(ctx context.Context, dir Dir, spec *Spec, reserve func(addresses.Plan) error) error {
+	unlock, err := AcquireFileLock(ctx, filepath.Join(p.LockDir(), "ports.lock"), "another sandbox to finish allocating IP addresses")
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	taken, err := p.takenNetworks()
+	taken, err := p.allocatedNetworks()
 	if err != nil {
 		return err
 	}
-	for _, plan := range addresses.Plans() {
-		if taken[plan.Block().String()] {
+	for _, plan := range addresses.AllPlans() {
+		if taken[plan.CIDR().String()] {
 			continue
 		}
-		spec.setNetwork(plan)
-		if err := dir.Save(spec); err != nil {
+		spec.setCIDRsFromPlan(plan)
+		if err := dir.SaveSpec(spec); err != nil {
 			return err
 		}
-		if err := claim(plan); !errors.Is(err, ErrNetworkInUse) {
+		if err := reserve(plan); !errors.Is(err, ErrNetworkInUse) {
 			return err
 		}
 	}
 	return fmt.Errorf("allocate IP addresses for sandbox %s: all eight /18 subnets of %s are in use; remove another sandbox with "+
-		"`sandbox down`", spec.Name, addresses.Range())
+		"`sandbox down`", spec.Name, addresses.ReservedCIDR())
 }
 
-func (s *Spec) setNetwork(plan addresses.Plan) {
-	s.Network = plan.Block().String()
+func (s *Spec) setCIDRsFromPlan(plan addresses.Plan) {
+	s.Network = plan.CIDR().String()
 	for i := range s.Clusters {
-		s.Clusters[i].PodCIDR = plan.Pods(i).String()
-		s.Clusters[i].ServiceCIDR = plan.Services(i).String()
-		s.Clusters[i].NodeCIDR = plan.HostsOf(i).String()
+		s.Clusters[i].PodCIDR = plan.PodCIDR(i).String()
+		s.Clusters[i].ServiceCIDR = plan.ServiceCIDR(i).String()
+		s.Clusters[i].NodeCIDR = plan.ClusterHostCIDR(i).String()
 	}
 }
 
-// takenNetworks returns the address blocks of all sandboxes under p.
-func (p Paths) takenNetworks() (map[string]bool, error) {
-	names, err := p.List()
+// allocatedNetworks returns the address blocks of all sandboxes under p.
+func (p Paths) allocatedNetworks() (map[string]bool, error) {
+	names, err := p.ListSandboxNames()
 	if err != nil {
 		return nil, err
 	}
 	taken := map[string]bool{}
 	for _, name := range names {
-		dir, err := p.Sandbox(name)
+		dir, err := p.SandboxDir(name)
 		if err != nil {
 			return nil, err
 		}
-		if spec, err := dir.Load(); err == nil { // Otherwise it is being created or removed, or is corrupt.
+		if spec, err := dir.LoadSpec(); err == nil { // Otherwise it is being created or removed, or is corrupt.
 			taken[spec.Network] = true
 		}
 	}
 	return taken, nil
 }
 
-// CheckOutside rejects a name that is invalid, or that conflicts with a cluster or its nodes.
-func (s *Spec) CheckOutside(name string) error {
-	if !validName.MatchString(name) {
+// ValidateClientHostName rejects a name that is invalid, or that conflicts with a cluster or its nodes.
+func (s *Spec) ValidateClientHostName(name string) error {
+	if !namePattern.MatchString(name) {
 		return fmt.Errorf("client host name %q: use lower-case letters, digits and '-', at most 32 characters", name)
 	}
 	for _, cluster := range s.Clusters {

@@ -15,14 +15,14 @@ import (
 
 // Environment variables that override the sandbox's directories.
 const (
-	// EnvCache is the directory of built binaries and lock files.
-	EnvCache = "QUORATE_CACHE"
-	// EnvSandboxes is the directory that holds one directory per running sandbox.
-	EnvSandboxes = "QUORATE_SANDBOX_DIR"
+	// EnvCacheDir is the directory of built binaries and lock files.
+	EnvCacheDir = "QUORATE_CACHE"
+	// EnvSandboxDir is the directory that holds one directory per running sandbox.
+	EnvSandboxDir = "QUORATE_SANDBOX_DIR"
 )
 
-// DefaultName is used when a command is run without --name.
-const DefaultName = "default"
+// DefaultSandboxName is used when a command is run without --name.
+const DefaultSandboxName = "default"
 
 // Paths holds the root directories of all files that the sandbox writes.
 type Paths struct {
@@ -30,22 +30,22 @@ type Paths struct {
 	Sandboxes string // one directory per sandbox, which `down` removes
 }
 
-// FindPaths returns the absolute paths of ${QUORATE_CACHE:-${XDG_CACHE_HOME:-~/.cache}/quorate} and
+// PathsFromEnv returns the absolute paths of ${QUORATE_CACHE:-${XDG_CACHE_HOME:-~/.cache}/quorate} and
 // ${QUORATE_SANDBOX_DIR:-<cache>/sandbox}.
-func FindPaths(getenv func(string) string) (Paths, error) {
-	cache := getenv(EnvCache)
+func PathsFromEnv(getenv func(string) string) (Paths, error) {
+	cache := getenv(EnvCacheDir)
 	if cache == "" {
 		base := getenv("XDG_CACHE_HOME")
 		if base == "" {
 			home, err := os.UserHomeDir()
 			if err != nil {
-				return Paths{}, fmt.Errorf("find a cache directory: %w; set %s", err, EnvCache)
+				return Paths{}, fmt.Errorf("find a cache directory: %w; set %s", err, EnvCacheDir)
 			}
 			base = filepath.Join(home, ".cache")
 		}
 		cache = filepath.Join(base, "quorate")
 	}
-	sandboxes := getenv(EnvSandboxes)
+	sandboxes := getenv(EnvSandboxDir)
 	if sandboxes == "" {
 		sandboxes = filepath.Join(cache, "sandbox")
 	}
@@ -60,25 +60,25 @@ func FindPaths(getenv func(string) string) (Paths, error) {
 }
 
 var (
-	validName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`)
-	validZone = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
+	namePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`)
+	zonePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 )
 
-// Sandbox returns the directory of the named sandbox. The name must be a DNS label of at most 32 characters, because it is used in
+// SandboxDir returns the directory of the named sandbox. The name must be a DNS label of at most 32 characters, because it is used in
 // clusters, nodes and other objects.
-func (p Paths) Sandbox(name string) (Dir, error) {
-	if !validName.MatchString(name) {
+func (p Paths) SandboxDir(name string) (Dir, error) {
+	if !namePattern.MatchString(name) {
 		return Dir{}, fmt.Errorf("sandbox name %q: use lower-case letters, digits and '-', at most 32 characters", name)
 	}
-	return Dir{Name: name, Path: filepath.Join(p.Sandboxes, name), locks: p.Locks()}, nil
+	return Dir{Name: name, Path: filepath.Join(p.Sandboxes, name), lockDir: p.LockDir()}, nil
 }
 
-// Locks returns the directory of lock files. They outlive their sandbox, because deleting a lock file that another process waits on
+// LockDir returns the directory of lock files. They outlive their sandbox, because deleting a lock file that another process waits on
 // breaks mutual exclusion.
-func (p Paths) Locks() string { return filepath.Join(p.Cache, "locks") }
+func (p Paths) LockDir() string { return filepath.Join(p.Cache, "locks") }
 
-// List returns the sorted names of all sandboxes that have a directory.
-func (p Paths) List() ([]string, error) {
+// ListSandboxNames returns the sorted names of all sandboxes that have a directory.
+func (p Paths) ListSandboxNames() ([]string, error) {
 	entries, err := os.ReadDir(p.Sandboxes)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -88,7 +88,7 @@ func (p Paths) List() ([]string, error) {
 	}
 	var names []string
 	for _, entry := range entries {
-		if entry.IsDir() && validName.MatchString(entry.Name()) {
+		if entry.IsDir() && namePattern.MatchString(entry.Name()) {
 			names = append(names, entry.Name())
 		}
 	}
@@ -98,31 +98,31 @@ func (p Paths) List() ([]string, error) {
 
 // Dir is the directory of one sandbox.
 type Dir struct {
-	Name  string
-	Path  string
-	locks string
+	Name    string
+	Path    string
+	lockDir string
 }
 
 // SpecFile returns the path of the sandbox's spec, which is written first and removed last.
 func (d Dir) SpecFile() string { return filepath.Join(d.Path, "sandbox.json") }
 
-// Kubeconfig returns the path of a kubeconfig with embedded credentials and one context per cluster, named after it.
-func (d Dir) Kubeconfig() string { return filepath.Join(d.Path, "kubeconfig") }
+// KubeconfigFile returns the path of a kubeconfig with embedded credentials and one context per cluster, named after it.
+func (d Dir) KubeconfigFile() string { return filepath.Join(d.Path, "kubeconfig") }
 
-// Player returns the directory of the simulator's state, log, PID and lock files.
-func (d Dir) Player() string { return filepath.Join(d.Path, "player") }
+// SimulatorDir returns the directory of the simulator's state, log, PID and lock files.
+func (d Dir) SimulatorDir() string { return filepath.Join(d.Path, "player") }
 
-// PlayerLog returns the path of the simulator's log.
-func (d Dir) PlayerLog() string { return filepath.Join(d.Player(), "player.log") }
+// SimulatorLogFile returns the path of the simulator's log.
+func (d Dir) SimulatorLogFile() string { return filepath.Join(d.SimulatorDir(), "player.log") }
 
-// PlayerState returns the path of the state that survives simulator restarts, such as node IDs and allocated pod IPs.
-func (d Dir) PlayerState() string { return filepath.Join(d.Player(), "state.json") }
+// SimulatorStateFile returns the path of the state that survives simulator restarts, such as node IDs and allocated pod IPs.
+func (d Dir) SimulatorStateFile() string { return filepath.Join(d.SimulatorDir(), "state.json") }
 
-// PlayerPID returns the path of the simulator's PID file, which is valid only while the lock is held.
-func (d Dir) PlayerPID() string { return filepath.Join(d.Player(), "pid") }
+// SimulatorPIDFile returns the path of the simulator's PID file, which is valid only while the lock is held.
+func (d Dir) SimulatorPIDFile() string { return filepath.Join(d.SimulatorDir(), "pid") }
 
-// PlayerLock returns the path of the lock that a running simulator holds.
-func (d Dir) PlayerLock() string { return filepath.Join(d.Player(), "lock") }
+// SimulatorLockFile returns the path of the lock that a running simulator holds.
+func (d Dir) SimulatorLockFile() string { return filepath.Join(d.SimulatorDir(), "lock") }
 
 // Exists reports whether the sandbox's directory exists, whether or not the sandbox is running.
 func (d Dir) Exists() bool {
@@ -130,21 +130,23 @@ func (d Dir) Exists() bool {
 	return err == nil
 }
 
-// Tag returns eight hex digits that identify the sandbox in link and cgroup names. The name alone is not unique, because sandboxes can be
-// in different directories.
-func (d Dir) Tag() string {
+// UniqueTag returns eight hex digits that identify the sandbox in link and cgroup names. The name alone is not unique, because sandboxes
+// can be in different directories.
+func (d Dir) UniqueTag() string {
 	sum := sha256.Sum256([]byte(d.Path))
 	return hex.EncodeToString(sum[:4])
 }
 
-// Place returns the directory with the configuration, logs and data of an emulated host, or of the named cluster's control plane.
-func (d Dir) Place(name string) string { return filepath.Join(d.Path, "places", name) }
+// HostDir returns the directory with the configuration, logs and data of an emulated host, or of the named cluster's control plane.
+func (d Dir) HostDir(name string) string { return filepath.Join(d.Path, "places", name) }
 
-// Credentials returns the directory of a cluster's certificates and keys.
-func (d Dir) Credentials(cluster string) string { return filepath.Join(d.Path, "credentials", cluster) }
+// CredentialsDir returns the directory of a cluster's certificates and keys.
+func (d Dir) CredentialsDir(cluster string) string {
+	return filepath.Join(d.Path, "credentials", cluster)
+}
 
-// Volumes returns the directory of a cluster's PVs in the containers runtime. All of its nodes share it.
-func (d Dir) Volumes(cluster string) string { return filepath.Join(d.Path, "volumes", cluster) }
+// VolumesDir returns the directory of a cluster's PVs in the containers runtime. All of its nodes share it.
+func (d Dir) VolumesDir(cluster string) string { return filepath.Join(d.Path, "volumes", cluster) }
 
-// Images returns the directory of image archives that nodes import at startup.
-func (d Dir) Images() string { return filepath.Join(d.Path, "images") }
+// ImagesDir returns the directory of image archives that nodes import at startup.
+func (d Dir) ImagesDir() string { return filepath.Join(d.Path, "images") }

@@ -10,15 +10,15 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Request holds the options of `sandbox up`. It is also the schema of the YAML file for --config.
-type Request struct {
-	Clusters     []RequestedCluster `json:"clusters"`
-	Kubernetes   string             `json:"kubernetes,omitempty"` // a supported version; empty means the newest
-	FeatureGates string             `json:"featureGates,omitempty"`
-	Runtime      string             `json:"runtime,omitempty"` // RuntimeSimulated (default) or RuntimeContainers
-	Nodes        int                `json:"nodes,omitempty"`   // per cluster, default 1; containers runtime only
-	Policies     bool               `json:"networkPolicies,omitempty"`
-	DualStack    bool               `json:"dualStack,omitempty"` // containers runtime only
+// UpRequest holds the options of `sandbox up`. It is also the schema of the YAML file for --config.
+type UpRequest struct {
+	Clusters        []RequestedCluster `json:"clusters"`
+	Kubernetes      string             `json:"kubernetes,omitempty"` // a supported version; empty means the newest
+	FeatureGates    string             `json:"featureGates,omitempty"`
+	Runtime         string             `json:"runtime,omitempty"` // RuntimeSimulated (default) or RuntimeContainers
+	Nodes           int                `json:"nodes,omitempty"`   // per cluster, default 1; containers runtime only
+	NetworkPolicies bool               `json:"networkPolicies,omitempty"`
+	DualStack       bool               `json:"dualStack,omitempty"` // containers runtime only
 }
 
 // RequestedCluster is one cluster of an UpRequest. Zones default to <region>-a, <region>-b, and so on.
@@ -36,23 +36,23 @@ const (
 	maxNodesPerZone = 200
 )
 
-// ReadRequest reads an UpRequest from a YAML file, and rejects unknown fields.
-func ReadRequest(path string) (Request, error) {
+// ReadUpRequest reads an UpRequest from a YAML file, and rejects unknown fields.
+func ReadUpRequest(path string) (UpRequest, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return Request{}, fmt.Errorf("cannot read the sandbox configuration file: %w", err)
+		return UpRequest{}, fmt.Errorf("cannot read the sandbox configuration file: %w", err)
 	}
-	var request Request
+	var request UpRequest
 	if err := yaml.UnmarshalStrict(data, &request); err != nil {
-		return Request{}, fmt.Errorf("invalid sandbox configuration file %s: %w", path, err)
+		return UpRequest{}, fmt.Errorf("invalid sandbox configuration file %s: %w", path, err)
 	}
 	return request, nil
 }
 
-// ParseCluster parses NAME=REGION or NAME=REGION:ZONE,ZONE,…
-func ParseCluster(text string) (RequestedCluster, error) {
-	name, place, ok := strings.Cut(text, "=")
-	region, zones, hasZones := strings.Cut(place, ":")
+// ParseClusterFlag parses NAME=REGION or NAME=REGION:ZONE,ZONE,…
+func ParseClusterFlag(text string) (RequestedCluster, error) {
+	name, location, ok := strings.Cut(text, "=")
+	region, zones, hasZones := strings.Cut(location, ":")
 	if !ok || name == "" || region == "" || (hasZones && zones == "") {
 		return RequestedCluster{}, fmt.Errorf("cluster %q: expected NAME=REGION or NAME=REGION:ZONE,ZONE,…, such as use1=us-east1", text)
 	}
@@ -63,17 +63,17 @@ func ParseCluster(text string) (RequestedCluster, error) {
 	return cluster, nil
 }
 
-// Spec converts the request to the spec of the named sandbox, without ports, and reports all validation errors at once. Cluster i gets
+// ToSpec converts the request to the spec of the named sandbox, without ports, and reports all validation errors at once. Cluster i gets
 // the CIDRs 10.(64+i).0.0/16 for pods, 10.(128+i).0.0/16 for Services and 10.(192+i).0.0/16 for nodes.
-func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, error) {
+func (r UpRequest) ToSpec(name string, zonesPerRegion, nodesPerZone int) (*Spec, error) {
 	spec := &Spec{Name: name, Kubernetes: r.Kubernetes, FeatureGates: r.FeatureGates}
 	var problems error
 	if len(r.Clusters) == 0 || len(r.Clusters) > maxClusters {
 		problems = errors.Join(problems, fmt.Errorf("a sandbox must have 1 to %d clusters, got %d", maxClusters, len(r.Clusters)))
 	}
 	seen := map[string]bool{}
-	for i, asked := range r.Clusters {
-		cluster, err := asked.cluster(i, zonesPerRegion, nodesPerZone)
+	for i, requested := range r.Clusters {
+		cluster, err := requested.defaultAndValidate(i, zonesPerRegion, nodesPerZone)
 		if err != nil {
 			problems = errors.Join(problems, err)
 			continue
@@ -84,15 +84,15 @@ func (r Request) Spec(name string, zonesPerRegion, nodesPerZone int) (*Spec, err
 		seen[cluster.Name] = true
 		spec.Clusters = append(spec.Clusters, cluster)
 	}
-	if err := r.runtime(spec); err != nil {
+	if err := r.applyRuntimeOptions(spec); err != nil {
 		problems = errors.Join(problems, err)
 	}
 	return spec, problems
 }
 
-// cluster returns the cluster with defaults applied. Its index i determines its CIDRs.
-func (c RequestedCluster) cluster(i, zonesPerRegion, nodesPerZone int) (Cluster, error) {
-	if !validName.MatchString(c.Name) || !validName.MatchString(c.Region) {
+// defaultAndValidate returns the cluster with defaults applied. Its index i determines its CIDRs.
+func (c RequestedCluster) defaultAndValidate(i, zonesPerRegion, nodesPerZone int) (Cluster, error) {
+	if !namePattern.MatchString(c.Name) || !namePattern.MatchString(c.Region) {
 		return Cluster{}, fmt.Errorf("cluster %q in region %q: names must consist of lower-case letters, digits and '-', at most 32 "+
 			"characters", c.Name, c.Region)
 	}
@@ -112,18 +112,18 @@ func (c RequestedCluster) cluster(i, zonesPerRegion, nodesPerZone int) (Cluster,
 	}
 	seen := map[string]bool{}
 	for _, zone := range c.Zones {
-		if len(zone) > 63 || !validZone.MatchString(zone) || seen[zone] {
+		if len(zone) > 63 || !zonePattern.MatchString(zone) || seen[zone] {
 			return Cluster{}, fmt.Errorf("cluster %q: zone %q is not a valid label value, or is listed twice", c.Name, zone)
 		}
 		seen[zone] = true
 	}
 	return Cluster{
 		Name: c.Name, Region: c.Region, Zones: c.Zones, NodesPerZone: c.NodesPerZone,
-		PodCIDR: network(64 + i), ServiceCIDR: network(128 + i), NodeCIDR: network(192 + i),
+		PodCIDR: privateSlash16CIDR(64 + i), ServiceCIDR: privateSlash16CIDR(128 + i), NodeCIDR: privateSlash16CIDR(192 + i),
 	}, nil
 }
 
-// network returns 10.n.0.0/16.
-func network(n int) string {
+// privateSlash16CIDR returns 10.n.0.0/16.
+func privateSlash16CIDR(n int) string {
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(n), 0, 0}), 16).String()
 }

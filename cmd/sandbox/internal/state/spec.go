@@ -12,53 +12,53 @@ import (
 // FormatVersion is the version of the commands' JSON output and of the simulator's state file.
 const FormatVersion = "1.0"
 
-// specVersion is the version of sandbox.json. A sandbox with another version has different processes and files.
-const specVersion = "2.0"
+// specFormatVersion is the version of sandbox.json. A sandbox with another version has different processes and files.
+const specFormatVersion = "2.0"
 
-// Provisioner identifies the simulator as the provisioner in the sandbox's StorageClasses.
-const Provisioner = "sandbox.quorate.dev/volume"
+// ProvisionerName identifies the simulator as the provisioner in the sandbox's StorageClasses.
+const ProvisionerName = "sandbox.quorate.dev/volume"
 
-// NodeAddress marks a simulated node and holds its InternalIP.
-const NodeAddress = "sandbox.quorate.dev/internal-ip"
+// AnnotationNodeInternalIP marks a simulated node and holds its InternalIP.
+const AnnotationNodeInternalIP = "sandbox.quorate.dev/internal-ip"
 
 // Spec describes a sandbox: the options of `up`, and the ports and networks that it allocated.
 type Spec struct {
-	FormatVersion string    `json:"format_version"`
-	Name          string    `json:"name"`
-	Kubernetes    string    `json:"kubernetes,omitempty"`    // an older version, such as v1.35.3; empty means the newest
-	FeatureGates  string    `json:"feature_gates,omitempty"` // Name=bool,…
-	Binaries      string    `json:"binaries"`                // the binaries with which the sandbox was created
-	Light         bool      `json:"light,omitempty"`
-	Policies      bool      `json:"policies,omitempty"`
-	Quorate       string    `json:"quorate,omitempty"` // runs the in-cluster DNS servers
-	AdminPort     int       `json:"admin_port"`        // the simulator's port for `sandbox db`
-	AdminToken    string    `json:"admin_token"`       // authenticates requests to AdminPort
-	Clusters      []Cluster `json:"clusters"`
+	FormatVersion     string    `json:"format_version"`
+	Name              string    `json:"name"`
+	Kubernetes        string    `json:"kubernetes,omitempty"`    // an older version, such as v1.35.3; empty means the newest
+	FeatureGates      string    `json:"feature_gates,omitempty"` // Name=bool,…
+	BinariesDir       string    `json:"binaries"`                // the binaries with which the sandbox was created
+	LightControlPlane bool      `json:"light,omitempty"`
+	NetworkPolicies   bool      `json:"policies,omitempty"`
+	QuorateBinary     string    `json:"quorate,omitempty"` // runs the in-cluster DNS servers
+	AdminPort         int       `json:"admin_port"`        // the simulator's port for `sandbox db`
+	AdminToken        string    `json:"admin_token"`       // authenticates requests to AdminPort
+	Clusters          []Cluster `json:"clusters"`
 
 	// The remaining fields apply only to RuntimeContainers.
-	Runtime    string      `json:"runtime,omitempty"` // empty means RuntimeSimulated
-	Nodes      int         `json:"nodes,omitempty"`   // per cluster
-	DualStack  bool        `json:"dual_stack,omitempty"`
-	Network    string      `json:"network,omitempty"`    // the sandbox's address block; see package addresses
-	Outside    []string    `json:"outside,omitempty"`    // in address order
-	Partitions []Partition `json:"partitions,omitempty"` // currently active
+	Runtime     string             `json:"runtime,omitempty"` // empty means RuntimeSimulated
+	Nodes       int                `json:"nodes,omitempty"`   // per cluster
+	DualStack   bool               `json:"dual_stack,omitempty"`
+	Network     string             `json:"network,omitempty"`    // the sandbox's address block; see package addresses
+	ClientHosts []string           `json:"outside,omitempty"`    // in address order
+	Partitions  []NetworkPartition `json:"partitions,omitempty"` // currently active
 }
 
 // The supported runtimes.
 const (
-	Simulated  = "simulated"  // simulated nodes
-	Containers = "containers" // real kubelets and containers in Linux namespaces
+	RuntimeSimulated  = "simulated"  // simulated nodes
+	RuntimeContainers = "containers" // real kubelets and containers in Linux namespaces
 )
 
-// Partition blocks traffic between two sides, each a cluster or a client host.
-type Partition struct {
+// NetworkPartition blocks traffic between two sides, each a cluster or a client host.
+type NetworkPartition struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
 	OneWay bool   `json:"one_way,omitempty"` // blocks only new connections from From to To
 }
 
-// Is reports whether the partition separates a and b, in either order.
-func (p Partition) Is(a, b string) bool {
+// IsBetween reports whether the partition separates a and b, in either order.
+func (p NetworkPartition) IsBetween(a, b string) bool {
 	return (p.From == a && p.To == b) || (p.From == b && p.To == a)
 }
 
@@ -84,12 +84,12 @@ type Ports struct {
 	Kubelet           int `json:"kubelet"` // the simulator's kubelet API for all nodes
 }
 
-func (p *Ports) all() []*int {
+func (p *Ports) portPointers() []*int {
 	return []*int{&p.APIServer, &p.Etcd, &p.EtcdPeer, &p.ControllerManager, &p.Scheduler, &p.Kubelet}
 }
 
-// Cluster returns the named cluster, or an error that lists the existing ones.
-func (s *Spec) Cluster(name string) (Cluster, error) {
+// FindCluster returns the named cluster, or an error that lists the existing ones.
+func (s *Spec) FindCluster(name string) (Cluster, error) {
 	var known []string
 	for _, cluster := range s.Clusters {
 		if cluster.Name == name {
@@ -100,19 +100,19 @@ func (s *Spec) Cluster(name string) (Cluster, error) {
 	return Cluster{}, fmt.Errorf("sandbox %s has no cluster %q; available: %v", s.Name, name, known)
 }
 
-// SameShape reports whether both specs have the same clusters and options. It ignores allocated ports and networks, the binaries,
-// LightControlPlane, client hosts and partitions.
-func (s *Spec) SameShape(other *Spec) bool {
+// EqualIgnoringAllocations reports whether both specs have the same clusters and options. It ignores allocated ports and networks, the
+// binaries, LightControlPlane, client hosts and partitions.
+func (s *Spec) EqualIgnoringAllocations(other *Spec) bool {
 	return s.Kubernetes == other.Kubernetes && s.FeatureGates == other.FeatureGates && s.Runtime == other.Runtime &&
-		s.Nodes == other.Nodes && s.Quorate == other.Quorate &&
-		s.Policies == other.Policies && s.DualStack == other.DualStack &&
+		s.Nodes == other.Nodes && s.QuorateBinary == other.QuorateBinary &&
+		s.NetworkPolicies == other.NetworkPolicies && s.DualStack == other.DualStack &&
 		slices.EqualFunc(s.Clusters, other.Clusters, func(a, b Cluster) bool {
 			return a.Name == b.Name && a.Region == b.Region && slices.Equal(a.Zones, b.Zones) && a.NodesPerZone == b.NodesPerZone
 		})
 }
 
-// Load reads the sandbox's spec. If the sandbox does not exist, the error wraps os.ErrNotExist.
-func (d Dir) Load() (*Spec, error) {
+// LoadSpec reads the sandbox's spec. If the sandbox does not exist, the error wraps os.ErrNotExist.
+func (d Dir) LoadSpec() (*Spec, error) {
 	data, err := os.ReadFile(d.SpecFile())
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("sandbox %s is not up: run `sandbox up --name %s` (%w)", d.Name, d.Name, err)
@@ -124,25 +124,25 @@ func (d Dir) Load() (*Spec, error) {
 	if err := json.Unmarshal(data, spec); err != nil {
 		return nil, fmt.Errorf("read %s: %w; run `sandbox down --name %s` to remove the sandbox", d.SpecFile(), err, d.Name)
 	}
-	if spec.FormatVersion != specVersion {
+	if spec.FormatVersion != specFormatVersion {
 		return nil, fmt.Errorf("sandbox %s was created by a different version of this program (%s has format %s, expected %s); remove "+
-			"it with `sandbox down --name %s`", d.Name, d.SpecFile(), spec.FormatVersion, specVersion, d.Name)
+			"it with `sandbox down --name %s`", d.Name, d.SpecFile(), spec.FormatVersion, specFormatVersion, d.Name)
 	}
 	return spec, nil
 }
 
-// Save writes the sandbox's spec atomically.
-func (d Dir) Save(spec *Spec) error {
-	spec.FormatVersion = specVersion
+// SaveSpec writes the sandbox's spec atomically.
+func (d Dir) SaveSpec(spec *Spec) error {
+	spec.FormatVersion = specFormatVersion
 	data, err := json.MarshalIndent(spec, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode sandbox %s: %w", d.Name, err)
 	}
-	return WriteFile(d.SpecFile(), append(data, '\n'))
+	return WriteFileAtomic(d.SpecFile(), append(data, '\n'))
 }
 
-// WriteFile replaces the file at path atomically, with mode 0600.
-func WriteFile(path string, data []byte) error {
+// WriteFileAtomic replaces the file at path atomically, with mode 0600.
+func WriteFileAtomic(path string, data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return fmt.Errorf("create %s: %w", filepath.Dir(path), err)
 	}

@@ -13,28 +13,28 @@ import (
 
 // The operations in a log.
 const (
-	OpWrite = "write" // writes a new key
-	OpRead  = "read"  // reads the last acknowledged write, linearizably
-	OpFind  = "find"  // lists all keys at the end of the run
-	OpMark  = "mark"  // starts a phase; not an etcd request
+	OpWrite     = "write" // writes a new key
+	OpRead      = "read"  // reads the last acknowledged write, linearizably
+	OpReadAll   = "find"  // lists all keys at the end of the run
+	OpMarkPhase = "mark"  // starts a phase; not an etcd request
 )
 
-// Entry is one operation and its result. A log has one JSON object per line.
-type Entry struct {
-	At       time.Time `json:"at"` // when the operation completed
-	Op       string    `json:"op"`
-	N        int       `json:"n"` // the sequence number written or read
-	Took     float64   `json:"took_ms"`
-	Endpoint string    `json:"endpoint,omitempty"`
-	Found    []int     `json:"found,omitempty"`   // OpReadAll: all sequence numbers, ascending
-	Missing  bool      `json:"missing,omitempty"` // OpRead: the acknowledged write was not found
-	Phase    string    `json:"phase,omitempty"`   // OpMarkPhase: the name of the phase
-	Error    string    `json:"error,omitempty"`   // a failed write may still have been committed
+// LogEntry is one operation and its result. A log has one JSON object per line.
+type LogEntry struct {
+	At             time.Time `json:"at"` // when the operation completed
+	Op             string    `json:"op"`
+	Sequence       int       `json:"n"` // the sequence number written or read
+	DurationMillis float64   `json:"took_ms"`
+	Endpoint       string    `json:"endpoint,omitempty"`
+	Found          []int     `json:"found,omitempty"`   // OpReadAll: all sequence numbers, ascending
+	Missing        bool      `json:"missing,omitempty"` // OpRead: the acknowledged write was not found
+	Phase          string    `json:"phase,omitempty"`   // OpMarkPhase: the name of the phase
+	Error          string    `json:"error,omitempty"`   // a failed write may still have been committed
 }
 
-// Mark logs the start of a phase. A Checker may write to the same log concurrently.
-func Mark(log io.Writer, at time.Time, phase string) error {
-	line, err := json.Marshal(Entry{At: at, Op: OpMark, Phase: phase})
+// MarkPhase logs the start of a phase. A Checker may write to the same log concurrently.
+func MarkPhase(log io.Writer, at time.Time, phase string) error {
+	line, err := json.Marshal(LogEntry{At: at, Op: OpMarkPhase, Phase: phase})
 	if err == nil {
 		_, err = log.Write(append(line, '\n')) // A single write keeps concurrent lines from interleaving.
 	}
@@ -45,9 +45,9 @@ func Mark(log io.Writer, at time.Time, phase string) error {
 }
 
 // ReadLog decodes a log, ignoring a truncated last line.
-func ReadLog(from io.Reader) ([]Entry, error) {
-	var entries []Entry
-	lines := bufio.NewReader(from)
+func ReadLog(r io.Reader) ([]LogEntry, error) {
+	var entries []LogEntry
+	lines := bufio.NewReader(r)
 	for number := 1; ; number++ {
 		line, err := lines.ReadBytes('\n')
 		if err == io.EOF {
@@ -56,7 +56,7 @@ func ReadLog(from io.Reader) ([]Entry, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read line %d of the witness's log: %w", number, err)
 		}
-		var entry Entry
+		var entry LogEntry
 		if err := json.Unmarshal(line, &entry); err != nil {
 			return nil, fmt.Errorf("read line %d of the witness's log: %w", number, err)
 		}

@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// Answer records that a name resolves to new addresses as of At.
-type Answer struct {
+// DNSChange records that a name resolves to new addresses as of At.
+type DNSChange struct {
 	At        time.Time `json:"at"`
 	Name      string    `json:"name"`
 	Addresses []string  `json:"addresses"`
 }
 
-// Resolver returns a resolver for the DNS server at address (host:port), or for those in /etc/resolv.conf if address is empty.
-func Resolver(address string) *net.Resolver {
+// NewResolver returns a resolver for the DNS server at address (host:port), or for those in /etc/resolv.conf if address is empty.
+func NewResolver(address string) *net.Resolver {
 	if address == "" {
 		return &net.Resolver{PreferGo: true}
 	}
@@ -28,23 +28,23 @@ func Resolver(address string) *net.Resolver {
 	}}
 }
 
-// FollowNames resolves the IPv4 addresses of each name at every interval until ctx is done, and writes each DNSChange as a JSON line. A
+// WatchDNSNames resolves the IPv4 addresses of each name at every interval until ctx is done, and writes each DNSChange as a JSON line. A
 // name that does not exist has no addresses; failed lookups are ignored.
-func FollowNames(
-	ctx context.Context, resolver *net.Resolver, names []string, every time.Duration, now func() time.Time, out io.Writer,
+func WatchDNSNames(
+	ctx context.Context, resolver *net.Resolver, names []string, interval time.Duration, now func() time.Time, out io.Writer,
 ) error {
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	known := map[string][]string{}
 	encoder := json.NewEncoder(out)
 	for {
 		for _, name := range names {
-			addresses, err := addresses(ctx, resolver, name)
-			if before, asked := known[name]; err != nil || asked && slices.Equal(addresses, before) {
+			addresses, err := lookupIPv4Addresses(ctx, resolver, name)
+			if previous, seen := known[name]; err != nil || seen && slices.Equal(addresses, previous) {
 				continue
 			}
 			known[name] = addresses
-			if err := encoder.Encode(Answer{now(), name, addresses}); err != nil {
+			if err := encoder.Encode(DNSChange{now(), name, addresses}); err != nil {
 				return fmt.Errorf("print the addresses of %s: %w", name, err)
 			}
 		}
@@ -56,10 +56,10 @@ func FollowNames(
 	}
 }
 
-const questionTimeout = time.Second
+const dnsLookupTimeout = time.Second
 
-func addresses(ctx context.Context, resolver *net.Resolver, name string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
+func lookupIPv4Addresses(ctx context.Context, resolver *net.Resolver, name string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, dnsLookupTimeout)
 	defer cancel()
 	found, err := resolver.LookupIP(ctx, "ip4", name+".")
 	var failure *net.DNSError

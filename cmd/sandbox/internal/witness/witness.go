@@ -20,53 +20,53 @@ import (
 )
 
 const (
-	prefix = "/quorate/witness/"
-	// answerTimeout limits one request to one member, after which the next member is used.
-	answerTimeout = time.Second
-	readEvery     = 5
-	// findTimeout limits the final read of all keys, including retries.
-	findTimeout = 30 * time.Second
+	etcdKeyPrefix = "/quorate/witness/"
+	// requestTimeout limits one request to one member, after which the next member is used.
+	requestTimeout    = time.Second
+	writesPerReadBack = 5
+	// readAllTimeout limits the final read of all keys, including retries.
+	readAllTimeout = 30 * time.Second
 )
 
-// Witness writes to and reads from an etcd cluster. It uses one member until a request fails, then switches to the next.
-type Witness struct {
-	Endpoints []string // URLs with DNS names, such as http://etcd-0.eu1.etcd.example.com:2379
-	Pause     time.Duration
-	Log       io.Writer // receives one LogEntry per line
-	Now       func() time.Time
-	// Certificates contains ca.crt, client.witness.crt and client.witness.key. If it is empty, TLS is not used.
-	Certificates string
+// Checker writes to and reads from an etcd cluster. It uses one member until a request fails, then switches to the next.
+type Checker struct {
+	Endpoints     []string // URLs with DNS names, such as http://etcd-0.eu1.etcd.example.com:2379
+	WriteInterval time.Duration
+	Log           io.Writer // receives one LogEntry per line
+	Now           func() time.Time
+	// CertDir contains ca.crt, client.witness.crt and client.witness.key. If it is empty, TLS is not used.
+	CertDir string
 
-	members []*clientv3.Client
-	current int
-	number  int
-	acked   int // 0 before the first acknowledged write
+	clients       []*clientv3.Client
+	currentClient int
+	sequence      int
+	lastAcked     int // 0 before the first acknowledged write
 }
 
 // Run writes until ctx is done, then reads all keys back. It returns an error only if the check itself cannot run; database errors are
 // recorded in the log.
-func (w *Witness) Run(ctx context.Context) (err error) {
-	if len(w.Endpoints) == 0 {
+func (c *Checker) Run(ctx context.Context) (err error) {
+	if len(c.Endpoints) == 0 {
 		return errors.New("no etcd endpoints specified: use --endpoints")
 	}
-	defer func() { err = errors.Join(err, w.close()) }()
-	security, err := w.security()
+	defer func() { err = errors.Join(err, c.closeClients()) }()
+	tlsConfig, err := c.loadTLSConfig()
 	if err != nil {
 		return err
 	}
-	for _, endpoint := range w.Endpoints {
+	for _, endpoint := range c.Endpoints {
 		client, err := clientv3.New(clientv3.Config{
-			Endpoints: []string{endpoint}, DialTimeout: answerTimeout, Logger: zap.NewNop(), TLS: security,
+			Endpoints: []string{endpoint}, DialTimeout: requestTimeout, Logger: zap.NewNop(), TLS: tlsConfig,
 		})
 		if err != nil {
 			return fmt.Errorf("create an etcd client for %s: %w", endpoint, err)
 		}
-		w.members = append(w.members, client)
+		c.clients = append(c.clients, client)
 	}
-	tick := time.NewTicker(w.Pause)
+	tick := time.NewTicker(c.WriteInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		if err := w.round(ctx); err != nil {
+		if err := c.writeNextAndReadBack(ctx); err != nil {
 			return err
 		}
 		select {
@@ -74,41 +74,41 @@ func (w *Witness) Run(ctx context.Context) (err error) {
 		case <-tick.C:
 		}
 	}
-	return w.find(context.WithoutCancel(ctx))
+	return c.readAllKeys(context.WithoutCancel(ctx))
 }
 
-// security returns the mutual TLS configuration, or nil if CertDir is empty.
-func (w *Witness) security() (*tls.Config, error) {
-	if w.Certificates == "" {
+// loadTLSConfig returns the mutual TLS configuration, or nil if CertDir is empty.
+func (c *Checker) loadTLSConfig() (*tls.Config, error) {
+	if c.CertDir == "" {
 		return nil, nil
 	}
-	file := filepath.Join(w.Certificates, "client.witness")
+	file := filepath.Join(c.CertDir, "client.witness")
 	pair, err := tls.LoadX509KeyPair(file+".crt", file+".key")
 	if err != nil {
 		return nil, fmt.Errorf("read the witness's client certificate: %w", err)
 	}
-	trusted, err := os.ReadFile(filepath.Join(w.Certificates, "ca.crt"))
+	caPEM, err := os.ReadFile(filepath.Join(c.CertDir, "ca.crt"))
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificate: %w", err)
 	}
-	authorities := x509.NewCertPool()
-	authorities.AppendCertsFromPEM(trusted)
-	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: authorities, MinVersion: tls.VersionTLS12}, nil
+	caPool := x509.NewCertPool()
+	caPool.AppendCertsFromPEM(caPEM)
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: caPool, MinVersion: tls.VersionTLS12}, nil
 }
 
-// round writes the next sequence number, and periodically reads back the last acknowledged one.
-func (w *Witness) round(ctx context.Context) error {
-	w.number++
-	n := w.number
-	err := w.try(ctx, OpWrite, n, func(ctx context.Context, member *clientv3.Client, _ *Entry) error {
-		_, err := member.Put(ctx, key(n), strconv.Itoa(n))
+// writeNextAndReadBack writes the next sequence number, and periodically reads back the last acknowledged one.
+func (c *Checker) writeNextAndReadBack(ctx context.Context) error {
+	c.sequence++
+	n := c.sequence
+	err := c.runAndLogOperation(ctx, OpWrite, n, func(ctx context.Context, member *clientv3.Client, _ *LogEntry) error {
+		_, err := member.Put(ctx, keyForSequence(n), strconv.Itoa(n))
 		return err
 	})
-	if err != nil || n%readEvery != 0 || w.acked == 0 {
+	if err != nil || n%writesPerReadBack != 0 || c.lastAcked == 0 {
 		return err
 	}
-	return w.try(ctx, OpRead, w.acked, func(ctx context.Context, member *clientv3.Client, entry *Entry) error {
-		got, err := member.Get(ctx, key(entry.N))
+	return c.runAndLogOperation(ctx, OpRead, c.lastAcked, func(ctx context.Context, member *clientv3.Client, entry *LogEntry) error {
+		got, err := member.Get(ctx, keyForSequence(entry.Sequence))
 		if err == nil {
 			entry.Missing = got.Count == 0
 		}
@@ -116,42 +116,43 @@ func (w *Witness) round(ctx context.Context) error {
 	})
 }
 
-// try runs one operation on the current member and logs it. After a failure, it switches to the next member. It returns an error only if
-// the log cannot be written.
-func (w *Witness) try(ctx context.Context, op string, n int, do func(context.Context, *clientv3.Client, *Entry) error) error {
-	entry := Entry{Op: op, N: n, Endpoint: w.Endpoints[w.current]}
-	started := w.Now()
-	bounded, cancel := context.WithTimeout(ctx, answerTimeout)
-	err := do(bounded, w.members[w.current], &entry)
+// runAndLogOperation runs one operation on the current member and logs it. After a failure, it switches to the next member. It returns an
+// error only if the log cannot be written.
+func (c *Checker) runAndLogOperation(ctx context.Context, op string, n int, do func(context.Context, *clientv3.Client,
+	*LogEntry) error) error {
+	entry := LogEntry{Op: op, Sequence: n, Endpoint: c.Endpoints[c.currentClient]}
+	started := c.Now()
+	bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+	err := do(bounded, c.clients[c.currentClient], &entry)
 	cancel()
 	if err != nil && ctx.Err() != nil {
 		return nil // Cancelled by the caller, so not a database failure.
 	}
-	entry.At = w.Now()
-	entry.Took = float64(entry.At.Sub(started).Microseconds()) / 1000
+	entry.At = c.Now()
+	entry.DurationMillis = float64(entry.At.Sub(started).Microseconds()) / 1000
 	switch {
 	case err != nil:
 		entry.Error = err.Error()
-		w.current = (w.current + 1) % len(w.members)
+		c.currentClient = (c.currentClient + 1) % len(c.clients)
 	case op == OpWrite:
-		w.acked = n
+		c.lastAcked = n
 	}
-	return w.log(entry)
+	return c.appendLogEntry(entry)
 }
 
-// find reads all keys from the first member that responds.
-func (w *Witness) find(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+// readAllKeys reads all keys from the first member that responds.
+func (c *Checker) readAllKeys(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readAllTimeout)
 	defer cancel()
 	for {
 		var found []int
-		err := w.try(ctx, OpFind, 0, func(ctx context.Context, member *clientv3.Client, entry *Entry) error {
-			got, err := member.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+		err := c.runAndLogOperation(ctx, OpReadAll, 0, func(ctx context.Context, member *clientv3.Client, entry *LogEntry) error {
+			got, err := member.Get(ctx, etcdKeyPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
 			if err != nil {
 				return err
 			}
 			for _, kv := range got.Kvs {
-				n, err := strconv.Atoi(strings.TrimPrefix(string(kv.Key), prefix))
+				n, err := strconv.Atoi(strings.TrimPrefix(string(kv.Key), etcdKeyPrefix))
 				if err != nil {
 					return fmt.Errorf("found an unexpected key that the witness did not write: %q", kv.Key)
 				}
@@ -161,19 +162,19 @@ func (w *Witness) find(ctx context.Context) error {
 			entry.Found = found
 			return nil
 		})
-		if err != nil || found != nil || w.acked == 0 {
+		if err != nil || found != nil || c.lastAcked == 0 {
 			return err
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("read back all keys: no etcd member responded within %s", findTimeout)
+			return fmt.Errorf("read back all keys: no etcd member responded within %s", readAllTimeout)
 		}
 	}
 }
 
-func (w *Witness) log(entry Entry) error {
+func (c *Checker) appendLogEntry(entry LogEntry) error {
 	line, err := json.Marshal(entry)
 	if err == nil {
-		_, err = w.Log.Write(append(line, '\n'))
+		_, err = c.Log.Write(append(line, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("write the witness's log: %w", err)
@@ -181,13 +182,13 @@ func (w *Witness) log(entry Entry) error {
 	return nil
 }
 
-func (w *Witness) close() error {
+func (c *Checker) closeClients() error {
 	var failures []error
-	for _, member := range w.members {
+	for _, member := range c.clients {
 		failures = append(failures, member.Close())
 	}
 	return errors.Join(failures...)
 }
 
-// key zero-pads n, so that keys sort numerically.
-func key(n int) string { return fmt.Sprintf("%s%09d", prefix, n) }
+// keyForSequence zero-pads n, so that keys sort numerically.
+func keyForSequence(n int) string { return fmt.Sprintf("%s%09d", etcdKeyPrefix, n) }

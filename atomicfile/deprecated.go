@@ -1,0 +1,4 @@
+package atomicfile
+
+// Deprecated: Use [OSFiles].
+type Machine = OSFiles
