@@ -10,14 +10,14 @@
  *   - that no run writes to a StatefulSet that a later one has marked.
  *
  * Where the parts are in the code:
- *   take     planner/rollout/lock.go, take; regions/kube/lease.go, AcquireLease
- *   read     planner/rollout/fence.go, readTerms
- *   tell     planner/rollout/fence.go, tellTerms; regions/kube/lease.go, RenewLease: only the holder of the Lease writes into it
- *   stands   regions/standing.go, Stands
- *   carried  regions/electorate.go, Carries
- *   moves    regions/electorate.go, Toward
- *   marks    regions/kube/term.go, MarkStatefulSet
- *   writes   planner/rollout/guard.go, attempt; regions/kube/statefulset.go, SetRollout under a resourceVersion
+ *   take     planner/rollout/lock.go, take; regions/kube/lock_lease.go, AcquireLease
+ *   read     planner/rollout/lock_fencing.go, readTerms
+ *   tell     planner/rollout/lock_fencing.go, tellTerms; regions/kube/lock_lease.go, RenewLease: only the holder of the Lease writes into it
+ *   stands   regions/lock_quorum_resolve.go, Stands
+ *   carried  regions/lock_quorum.go, Carries
+ *   moves    regions/lock_quorum.go, Toward
+ *   marks    regions/kube/lock_fence.go, MarkStatefulSet
+ *   writes   planner/rollout/guard.go, attempt; regions/kube/sts_apply.go, SetRollout under a resourceVersion
  */
 
 #ifndef CLUSTERS

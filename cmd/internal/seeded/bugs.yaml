@@ -17,57 +17,57 @@
   is: "\t\tl.lostErr = nil"
   tests: [planner/fleet]
 - bug: half of the regions are a majority
-  file: regions/electorate.go
+  file: regions/lock_quorum.go
   was: "\treturn n > len(voters)/2"
   is: "\treturn n >= len(voters)/2"
   tests: [regions]
 - bug: while the electorate changes, the new voters decide alone
-  file: regions/electorate.go
+  file: regions/lock_quorum.go
   was: "\treturn isMajority(e.Voters, has) && (len(e.Former) == 0 || isMajority(e.Former, has))"
   is: "\treturn isMajority(e.Voters, has)"
   tests: [regions, planner/fleet]
 - bug: the electorate changes in one move
-  file: regions/electorate.go
+  file: regions/lock_quorum.go
   was: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false"
   is: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters}, false"
   tests: [regions, planner/fleet]
 - bug: of two electorates the older one counts
-  file: regions/electorate.go
+  file: regions/lock_quorum.go
   was: "cmp.Compare(other.Version, e.Version)) > 0 {"
   is: "cmp.Compare(other.Version, e.Version)) < 0 {"
   tests: [regions, planner/fleet]
 - bug: a Lease that alone names its cluster as the only voter decides
-  file: regions/standing.go
+  file: regions/lock_quorum_resolve.go
   was: "return EffectiveLockQuorum{Electorate: newest, Beside: &fromTopology, By: by}"
   is: "return EffectiveLockQuorum{Electorate: newest}"
   tests: [regions]
 - bug: what any cluster tells counts in all
-  file: regions/votes.go
+  file: regions/state_quorum.go
   was: "\t\tif 2*len(clusters) > c.voters {"
   is: "\t\tif len(clusters) > 0 && (key != \"\" || len(c.clustersByValue) == 1) {"
   tests: [regions]
 - bug: two runs have the same epoch
-  file: planner/rollout/fence.go
+  file: planner/rollout/lock_fencing.go
   was: "regions.LatestEpoch(epochs)) + 1, nil"
   is: "regions.LatestEpoch(epochs), 1), nil"
   tests: [planner/fleet]
 - bug: a Lease is taken from a run that is alive
-  file: regions/kube/lease_end.go
+  file: regions/kube/lock_lease_delete.go
   was: "if !now.Before(expires) {"
   is: "if now.Before(expires) {"
   tests: [regions/kube]
 - bug: no StatefulSet is marked
-  file: planner/rollout/fence.go
+  file: planner/rollout/lock_fencing.go
   was: "\treturn c.fenceStatefulSets(ctx, epoch)"
   is: "\treturn nil"
   tests: [planner/fleet]
 - bug: a run that was overtaken does not notice
-  file: planner/rollout/fence.go
+  file: planner/rollout/lock_fencing.go
   was: "\t\t\tif regions.IsLaterEpoch(sts.Epoch, l.currentEpoch()) {"
   is: "\t\t\tif sts.Epoch < 0 {"
   tests: [planner/fleet]
 - bug: a run without a majority changes who decides
-  file: planner/rollout/fence.go
+  file: planner/rollout/lock_fencing.go
   was: "\t\tif err != nil || len(c.excludedRegions()) > 0 {"
   is: "\t\tif err != nil {"
   tests: [planner/fleet]
@@ -102,77 +102,77 @@
   is: "\tchecksHealth := false"
   tests: [planner/fleet]
 - bug: a replica that is about to be replaced counts as up
-  file: planner/rollout/unhealthy.go
+  file: planner/rollout/guard_unhealthy_replicas.go
   was: "\t\t\tif out[id] == \"\" {"
   is: "\t\t\tif out[id] == \"-\" {"
   tests: [planner/fleet]
 - bug: a partition is moved whatever happened since the look
-  file: planner/rollout/pools.go
+  file: planner/rollout/sts_client.go
   was: "SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, sts.ResourceVersion)"
   is: "SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, \"\")"
   tests: [planner/fleet]
 - bug: somebody else's pod template is rolled out
-  file: planner/rollout/planned.go
+  file: planner/rollout/guard_sts_drift.go
   was: "\tif changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil {"
   is: "\tif changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil && x.plan == nil {"
   tests: [planner/fleet]
 - bug: a paused run goes on
-  file: planner/rollout/permission.go
+  file: planner/rollout/guard_approval.go
   was: "\tif by := g.describePause(v); by != \"\" && !g.policy.ignorePause {"
   is: "\tif by := g.describePause(v); by != \"\" && g.Run == \"\" {"
   tests: [planner/fleet]
 - bug: one approval is enough for all regions
-  file: planner/rollout/permission.go
+  file: planner/rollout/guard_approval.go
   was: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.Run) {"
   is: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, rollout.Approve[0], g.Run) {"
   tests: [planner/fleet]
 - bug: windows are not waited for
-  file: planner/rollout/permission.go
+  file: planner/rollout/guard_approval.go
   was: "\tif opens := rollout.NextWindowStart(g.Now()); !opens.IsZero() {"
   is: "\tif opens := rollout.NextWindowStart(g.Now()); opens.Year() == 1 && region == \"-\" {"
   tests: [planner/fleet]
 - bug: a write is not in the journal before it is made
-  file: planner/rollout/step.go
+  file: planner/rollout/step_base.go
   was: "\treturn b.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepIntended,"
   is: "\treturn b.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepWrote,"
   tests: [planner/fleet]
 - bug: a run that owes a look at the database does not say so
-  file: planner/rollout/verified.go
+  file: planner/rollout/state_pending_verification.go
   was: "\tif !x.needsVerification() {\n\t\treturn nil\n\t}\n\treturn x.setUnverifiedEverywhere(ctx, \"unverified\""
   is: "\tif x.plan != nil {\n\t\treturn nil\n\t}\n\treturn x.setUnverifiedEverywhere(ctx, \"unverified\""
   tests: [planner/fleet]
 - bug: the intent to initialise is not on record
-  file: planner/rollout/step_database.go
+  file: planner/rollout/step_db_init.go
   was: "\t\td.IntentRun, d.IntentReplica = i.Run, i.targetReplica().String()"
   is: "\t\td.IntentRun = \"\""
   tests: [planner/fleet]
 - bug: a second database is initialised beside the first
-  file: planner/rollout/step_database.go
+  file: planner/rollout/step_db_init.go
   was: "\tif record.ClusterID != \"\" {"
   is: "\tif record.ClusterID == \"-\" {"
   tests: [planner/fleet]
 - bug: what a newer quorate has on record is lost
-  file: regions/kube/record.go
+  file: regions/kube/state_configmap.go
   was: "\tdata := maps.Clone(stored)"
   is: "\tdata := map[string]string{}"
   tests: [regions/kube]
 - bug: a record of a later format is overwritten
-  file: regions/runs.go
+  file: regions/history_runs.go
   was: "\tif _, later := errors.AsType[unsupportedFormatError](err); later {\n\t\treturn r, err"
   is: "\tif _, later := errors.AsType[unsupportedFormatError](err); later && r == \"\" {\n\t\treturn r, err"
   tests: [regions]
 - bug: the cluster that knows least of a run is believed
-  file: regions/runs.go
+  file: regions/history_runs.go
   was: "\treturn cmp.Or(cmp.Compare(ended(o), ended(r)), o.Told.Compare(r.Told), cmp.Compare(o.Done, r.Done))"
   is: "\treturn cmp.Or(cmp.Compare(ended(r), ended(o)), r.Told.Compare(o.Told))"
   tests: [regions]
 - bug: an upgrade that was rolled back starts again by itself
-  file: planner/refuse_back.go
+  file: planner/rollback_refusals.go
   was: "\tcase ps.Again:"
   is: "\tcase ps.Topology != nil:"
   tests: [planner/fleet]
 - bug: looking at a topology starts the program that it names
-  file: cmd/internal/session/backup.go
+  file: cmd/internal/session/db_backup.go
   was: "\tcase len(command) > 0 && !w.AllowPrograms:"
   is: "\tcase len(command) > 0 && w.PartialInput.ReadOnly:"
   tests: [cmd/internal/session]

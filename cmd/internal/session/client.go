@@ -2,117 +2,235 @@ package session
 
 import (
 	"context"
-	"fmt"
-	"strings"
+	"errors"
+	"io"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
 
 	"github.com/hashicorp/go-multierror"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/cmd/internal/issuing"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/planner/access"
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
-// ExecTarget is a replica in whose container the user can run the database client.
-type ExecTarget struct {
-	ID      regions.ReplicaID
-	Profile kustomize.Profile // adapted to the commands that this replica can run
-	ready   bool
+// Clusters is a deployment with a client for each of its clusters.
+type Clusters struct {
+	*Deployment
+	ObserveOptions
+	RunOptions
+	ByName map[string]*kube.Cluster
+	Scopes map[string]kube.Scope
+	Now    Clock
+	Log    *slog.Logger
+	// Narration receives progress messages.
+	Narration io.Writer
+	// EndpointsErr names the API servers that have no address usable by the in-cluster DNS servers of other clusters.
+	EndpointsErr error
+	// PartialInput holds the command-line options and the query results. PlanInput adds the rest of a plan's input.
+	PartialInput     planner.Input
+	replicationCache replicationCache
+	caState          issuing.SharedCAState
+	removedClusters  removedClusterSet
+	kubeletCache     sync.Map // kubeletResponse by cluster and node
 }
 
-// FindExecTarget returns a ready replica from the cluster that responds first, which is usually the nearest. Without permission to read
-// pods, it returns a replica of unknown readiness. If cluster is set, only that cluster is searched.
-func (w *Clusters) FindExecTarget(ctx context.Context, cluster string) (ExecTarget, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type answer struct {
-		target ExecTarget
-		err    error
+// ObserveOptions controls how the clusters are observed.
+type ObserveOptions struct {
+	// AllowPrograms permits running the programs named in the topology if the plan needs their output. Read-only commands leave it unset,
+	// because the topology may not have been reviewed yet.
+	AllowPrograms bool
+	// Timeout limits the observation of one cluster. If it is zero, only the request timeouts apply.
+	Timeout time.Duration
+	// RunOptionalChecks also queries the API servers for facts that not every plan needs.
+	RunOptionalChecks bool
+	// waitForBuild waits for the overlays and reports whether they were built. It is nil if they already are.
+	waitForBuild      func() bool
+	alwaysQueryVoters bool // even without a diff
+	alwaysDiscoverCA  bool // even if the plan does not need it
+}
+
+// RunOptions describes the purpose of a run and how it handles failures.
+type RunOptions struct {
+	// IsMaintenance marks a run that does not apply the topology, and so is no evidence that the topology works or is wanted.
+	IsMaintenance bool
+	// RollbackFrom is the digest of the StatefulSets that a rollback reverts. It is empty for other runs.
+	RollbackFrom string
+	// AutoRollback is what the run rolls back to if it fails, or nil if automatic rollback is not requested.
+	AutoRollback *AutoRollbackTarget
+	// Drill is nil unless the run is a drill.
+	Drill *DrillMeasurement
+	// CanContinueWithout reports whether the run can continue without a cluster that became unreachable (see [rollout.RunConfig]).
+	CanContinueWithout func(ctx context.Context, unreachable string) bool
+	// RequiresRerun means that the run only reports that it could continue; the user must re-run the command.
+	RequiresRerun bool
+}
+
+// createClusterClients creates a client for every cluster without contacting any.
+func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
+	d = d.withRemovedClusters(nil) // removed clusters are discovered during observation
+	if err := s.validateRebuiltFlag(d); err != nil {
+		return nil, err
 	}
-	var candidates []string
-	for _, name := range w.ClusterNames() {
-		if cluster == "" || cluster == name {
-			candidates = append(candidates, name)
+	contexts := map[string]string{}
+	scopes := map[string]kube.Scope{}
+	for _, c := range d.Topology.OrderedClusters() {
+		contexts[c.Name] = c.Context
+		scopes[c.Name] = newClusterScope(d, c, s.PlanOptions.ReadOnly)
+	}
+	options := kube.Options{Version: s.Version, Logger: s.Log}
+	clusters, err := kube.Open(s.Kubeconfig, contexts, options)
+	if err != nil {
+		return nil, failure.WithHint(failure.InvalidInput(err), "use contexts listed by `kubectl config get-contexts`, or specify the "+
+			"correct "+
+			"kubeconfig with --kubeconfig")
+	}
+	w := &Clusters{Deployment: d, ByName: clusters, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration,
+		PartialInput: s.PlanOptions}
+	w.IsMaintenance = s.PlanOptions.LoseDisk != regions.ReplicaID{} // the run only discards that volume
+	w.configureDNSServerScopes()
+	w.removedClusters.connect = func(l regions.RemovedCluster) error { return w.connectRemovedCluster(l.Cluster, s.Kubeconfig, options) }
+	return w, nil
+}
+
+// connectRemovedCluster creates the client of a cluster that is being removed. If its context no longer exists, the cluster counts as
+// unreachable.
+func (w *Clusters) connectRemovedCluster(c regions.Cluster, kubeconfig string, options kube.Options) error {
+	w.Scopes[c.Name] = w.newRemovedClusterScope(c)
+	opened, err := kube.Open(kubeconfig, map[string]string{c.Name: c.Context}, options)
+	if w.ByName[c.Name] = opened[c.Name]; err == nil {
+		return nil
+	}
+	if all, isMulti := errors.AsType[*multierror.Error](err); isMulti {
+		err = all.Errors[0]
+	}
+	w.removedClusters.connectErrors[c.Name] = err
+	w.ByName[c.Name], err = kube.NewUnreachableCluster(c.Name, err, options)
+	return err
+}
+
+// newClusterScope returns the deployment's location in a cluster and the objects to read there.
+func newClusterScope(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope {
+	scope := kube.Scope{
+		Deployment: d.Topology.Metadata.Name, Namespace: c.Namespace,
+		Region: d.Topology.RegionOf(c.Name), Container: d.databaseContainer(), ReadOnly: readOnly,
+		MemberList: d.Topology.HasDynamicMembership(),
+	}
+	if d.Topology.MountsCertificates() {
+		scope.Certificates, scope.CertificatesBrought = kube.CertificatesPublic, d.Topology.HasExternalCertificates()
+		scope.CertificatesIssued, scope.CertificatesHandedOn = d.certManagerFiles(), regions.DistributesCertificates(d.Topology)
+		if issuer := d.Topology.Spec.TLS.Issuer; issuer != nil {
+			scope.CertificatesIssuer = *issuer
 		}
 	}
-	answers := make(chan answer, len(candidates))
-	for _, name := range candidates {
-		go func() {
-			target, err := w.findExecTargetIn(ctx, name)
-			answers <- answer{target, err}
-		}()
+	for _, p := range d.Topology.Pools(c) {
+		scope.Pools = append(scope.Pools, p.Name)
 	}
-	var unverified ExecTarget
+	// Also read StatefulSets created under a previous locality.zone, so that the plan can refuse to abandon them.
+	scope.Pools = append(scope.Pools, d.Topology.OtherLocalityPools(c)...)
+	return scope
+}
+
+// certManagerFiles returns the file names of the certificates that cert-manager issues, each into its own Secret.
+func (d *Deployment) certManagerFiles() []string {
+	var out []string
+	for _, f := range d.Profile.Certificates.Issued {
+		if d.Topology.UsesCertManager() {
+			out = append(out, f.File)
+		}
+	}
+	return out
+}
+
+// configureDNSServerScopes adds to each scope the clusters that its in-cluster DNS server watches.
+func (w *Clusters) configureDNSServerScopes() {
+	if w.Topology.InClusterDNSServer() == nil {
+		return
+	}
 	var problems *multierror.Error
-	for range candidates {
-		switch a := <-answers; {
-		case a.target.ready:
-			return a.target, nil
-		case a.err != nil:
-			problems = multierror.Append(problems, a.err)
-		default:
-			unverified = a.target
-		}
+	endpoints := map[string]kube.Endpoint{}
+	for _, c := range w.Topology.OrderedClusters() {
+		endpoint, err := w.ByName[c.Name].Endpoint(c.APIServer)
+		problems = multierror.Append(problems, err)
+		endpoints[c.Name] = endpoint
 	}
-	if unverified.ID != (regions.ReplicaID{}) {
-		return unverified, nil
+	for name, scope := range w.Scopes {
+		watches := maps.Clone(endpoints)
+		delete(watches, name)
+		scope.Authority = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
+		w.Scopes[name] = scope
 	}
-	if ctx.Err() != nil {
-		return ExecTarget{}, context.Cause(ctx)
-	}
-	return ExecTarget{}, failure.WithHint(problems.ErrorOrNil(), "see `quorate status`")
+	w.EndpointsErr = problems.ErrorOrNil()
 }
 
-// ExecTargetForReplica returns the given replica, even if it is not ready.
-func (w *Clusters) ExecTargetForReplica(ctx context.Context, id regions.ReplicaID) (ExecTarget, error) {
-	c, scope := w.clientAndScope(id.Cluster)
-	pod, _, err := c.ReadPod(ctx, scope.Namespace, id.Pod())
-	switch {
-	case isForbidden(err):
-		return ExecTarget{ID: id, Profile: w.Profile}, nil
-	case err != nil:
-		return ExecTarget{}, failure.WithHint(err, "see `quorate status`")
+// EnableSecretReads makes observations read the Secrets with credentials, which is required to issue credentials or to plan that.
+func (w *Clusters) EnableSecretReads() {
+	for name, scope := range w.Scopes {
+		if scope.Authority != nil {
+			scope.Authority.Published = false
+		}
+		if scope.Certificates != kube.CertificatesNone {
+			scope.Certificates = kube.CertificatesWithKeys
+			w.Scopes[name] = scope
+		}
 	}
-	return ExecTarget{ID: id, Profile: planner.EffectiveProfileForPod(w.Topology, w.Profile, pod)}, nil
 }
 
-// findExecTargetIn returns the first ready replica of a cluster.
-func (w *Clusters) findExecTargetIn(ctx context.Context, name string) (ExecTarget, error) {
-	c, scope := w.clientAndScope(name)
-	var missing []string
-	for _, r := range w.Topology.Replicas() {
-		if r.ID.Cluster != name {
-			continue
+// EnableCertMountChecks makes observations detect pods that cannot mount quorate's certificates, and newer certificates from
+// cert-manager. No private key is read.
+func EnableCertMountChecks(w *Clusters) {
+	for name, scope := range w.Scopes {
+		if scope.Certificates == kube.CertificatesPublic && (!scope.CertificatesBrought || len(scope.CertificatesIssued) > 0) {
+			scope.Certificates = kube.CertificatesMounted
+			w.Scopes[name] = scope
 		}
-		pod, ready, err := c.ReadPod(ctx, scope.Namespace, r.ID.Pod())
-		switch {
-		case ready:
-			return ExecTarget{ID: r.ID, Profile: planner.EffectiveProfileForPod(w.Topology, w.Profile, pod), ready: true}, nil
-		case isForbidden(err):
-			return ExecTarget{ID: r.ID, Profile: w.Profile}, nil
-		case err != nil && !apierrors.IsNotFound(err):
-			return ExecTarget{}, err
-		}
-		missing = append(missing, r.ID.Pod())
 	}
-	return ExecTarget{}, fmt.Errorf("%s: no replica is ready (%s)", name, strings.Join(missing, ", "))
 }
 
-// RunDatabaseClient runs the database client in a replica's container and returns its exit code.
-func (w *Clusters) RunDatabaseClient(ctx context.Context, target ExecTarget, streams kube.Streams, args ...string) (int, error) {
-	c, scope := w.clientAndScope(target.ID.Cluster)
-	argv := target.Profile.Client.Command(w.currentAdvertisedHost(ctx, target.ID), target.Profile.SeedPort, args...)
-	request := kube.ExecRequest{Namespace: scope.Namespace, Pod: target.ID.Pod(), Container: scope.Container, Argv: argv}
-	if w.Topology.Spec.Base != "" {
-		request.Argv = clientArgvWithoutShadowedFlags(ctx, c.Exec, target.Profile, planner.Hostname(w.Topology, target.ID), request)
+// CloseTunnels closes all connections to pods.
+func (w *Clusters) CloseTunnels() {
+	for _, c := range w.ByName {
+		c.CloseTunnels()
 	}
-	code, err := c.Attach(ctx, request, streams)
-	if isForbidden(err) {
-		err = failure.WithHint(err, fmt.Sprintf("ask a cluster administrator to grant the permissions printed by `quorate rbac --mode %s "+
-			"--cluster %s --user NAME`", access.SQL, target.ID.Cluster))
+}
+
+// OpenClusters loads the deployment and creates its clients without contacting any cluster.
+func (s *Session) OpenClusters(ctx context.Context) (*Clusters, error) {
+	d, err := s.LoadDeployment(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return code, err
+	return s.createClusterClients(d)
+}
+
+func (d *Deployment) databaseContainer() string {
+	if d.Topology.Spec.Container != "" {
+		return d.Topology.Spec.Container
+	}
+	return d.Profile.Container
+}
+
+// PlanInput returns the complete input for a plan.
+func (w *Clusters) PlanInput(observed []planner.Observation) planner.Input {
+	in := w.DesiredInputWith(w.PartialInput)
+	in.Observed, in.Replication, in.Now, in.GoesBack = observed, w.ReplicationRules(), w.Now(), w.RollbackFrom != ""
+	return in
+}
+
+func (w *Clusters) enginePorts(dnsServer rollout.DNSServers, lease leaseOptions) rollout.Ports {
+	leases := leasesPort{w, lease}
+	return rollout.Ports{
+		Observer: observerPort{w}, Objects: objectsPort{w}, StatefulSets: statefulSetsPort{w}, Pods: PodsPort{w},
+		Records: stateConfigMapPort{w}, Leases: leases, Fence: fencePort{leases}, Evictions: evictionsPort{w}, Authority: dnsServer,
+		Credentials: credentialsPort{w}, Certificates: NewCertificateIssuer(w), Files: NewCertificateIssuer(w),
+		HandingOn: NewCertificateIssuer(w),
+		Faults:    faultsPort{w, &sync.Map{}}, Removal: removalPort{w}, MemberLists: memberListsPort{w}, Now: w.Now,
+		Volumes: volumesPort{w}, Disposal: volumesPort{w}, Withdrawal: clusterRemovalPort{w}, Resizing: resizingPort{w},
+		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: removalPort{w},
+	}
 }

@@ -1,156 +1,241 @@
 package session
 
 import (
-	"errors"
-	"fmt"
-	"slices"
+	"cmp"
+	"context"
+	"runtime/debug"
 	"strings"
-
-	"github.com/hashicorp/go-multierror"
+	"sync"
+	"sync/atomic"
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
 )
 
-// VerifyClusterIdentities returns an error if a context points to a different cluster than the recorded one. In an evacuated region, it
-// instead marks the cluster as unreachable in observed.
-func (w *Clusters) VerifyClusterIdentities(observed []planner.Observation) error {
-	in := w.PlanInput(observed)
-	copy(observed, planner.MaskUnusableClusters(in))
-	var problems *multierror.Error
-	for _, r := range in.WrongClusters() {
-		problems = multierror.Append(problems, errors.New(regions.SafeLine(r.Message+"; "+r.Hint)))
+// LoadAndObserve loads the deployment and observes every cluster. The overlays are built concurrently, and only the diff waits for them.
+// A build error cancels the observation and takes precedence over other errors.
+func (s *Session) LoadAndObserve(ctx context.Context, compare bool, options ...func(*Clusters)) (*Clusters, []planner.Observation, error) {
+	parsed, err := s.ReadTopology(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
-	if err := problems.ErrorOrNil(); err != nil {
-		return failure.UnsafePlan(err)
+	d, err := s.renderOverlays(parsed)
+	if err != nil {
+		return nil, nil, err
 	}
-	return nil
+	defer s.tuneGarbageCollector(len(parsed.Topology.OrderedClusters()))()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	built := make(chan struct{})
+	var buildErr error
+	build := func() {
+		defer close(built)
+		if buildErr = d.buildOverlays(); buildErr != nil {
+			cancel()
+		}
+	}
+	if len(parsed.Topology.OrderedClusters()) > manyClustersThreshold {
+		build() // with many clusters, peak memory matters more than latency
+	} else {
+		go build()
+	}
+	awaitBuild := func(w *Clusters) { w.waitForBuild = func() bool { <-built; return buildErr == nil } }
+	w, observed, err := s.ConnectAndObserve(ctx, d, compare, append([]func(*Clusters){awaitBuild}, options...)...)
+	<-built
+	if buildErr != nil {
+		return nil, nil, buildErr
+	}
+	return w, observed, err
 }
 
-// UnreachableError names the unreachable clusters with the reasons. It returns nil if all are reachable.
-func UnreachableError(observed []planner.Observation) error {
-	return newUnreachableError(observed, func(o planner.Observation) string {
-		return fmt.Sprintf("%s (%s)", o.Cluster, regions.SafeLine(o.Unreachable))
+// manyClustersThreshold is the number of clusters above which observation is tuned to save memory.
+const manyClustersThreshold = 10
+
+// tuneGarbageCollector sets the GC percentage until the returned function is called, unless GOGC is set. With few clusters, the default
+// spends a quarter of the CPU time on GC, so the heap may triple; a larger heap is slower again, because new pages are expensive in
+// virtual machines. With many clusters, it collects earlier than the default to save memory.
+func (s *Session) tuneGarbageCollector(clusters int) (restore func()) {
+	const rarely, often = 200, 50
+	if s.Env("GOGC") != "" {
+		return func() {}
+	}
+	percent := rarely
+	if clusters > manyClustersThreshold {
+		percent = often
+	}
+	before := debug.SetGCPercent(percent)
+	return func() { debug.SetGCPercent(before) }
+}
+
+// ConnectAndObserve creates the clients of a deployment and observes every cluster.
+func (s *Session) ConnectAndObserve(
+	ctx context.Context, d *Deployment, compare bool, options ...func(*Clusters),
+) (*Clusters, []planner.Observation, error) {
+	w, err := s.createClusterClients(d)
+	if err != nil {
+		return nil, nil, err
+	}
+	IncludeRemovedClusters(w)
+	for _, option := range options {
+		option(w)
+	}
+	if compare && w.EndpointsErr != nil {
+		return nil, nil, failure.WithHint(failure.InvalidInput(w.EndpointsErr), HintSetAPIServers)
+	}
+	observed, err := w.Observe(ctx, compare)
+	if err == nil && compare {
+		s.recoverPreviousTemplates(ctx, w, observed)
+	}
+	return w, observed, err
+}
+
+// WatchChanges signals changes in any cluster. Signals are coalesced until they are received.
+func (w *Clusters) WatchChanges(ctx context.Context) <-chan struct{} {
+	out := make(chan struct{}, 1)
+	for _, name := range w.ClusterNames() {
+		c, scope := w.clientAndScope(name)
+		go func() {
+			for range c.Watch(ctx, scope) {
+				select {
+				case out <- struct{}{}:
+				default: // a signal is already pending
+				}
+			}
+		}()
+	}
+	return out
+}
+
+// Observe reads all clusters in parallel. If compare is set, it also diffs them against the overlays and runs the queries that a plan
+// needs. Unreachable clusters are part of the result, with the reason, and cause no error.
+func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observation, error) {
+	if compare && !w.PartialInput.ReadOnly {
+		w.EnableSecretReads() // the plan may be applied
+	}
+	out, err := w.observeAllClusters(ctx, compare)
+	if err != nil || !compare {
+		return out, err
+	}
+	if out, err = w.waitForTerminatingObjects(ctx, out); err != nil {
+		return nil, err
+	}
+	w.discoverCAIfNeeded(ctx, out)
+	if planner.SetTrustAnnotation(planner.WithoutRemovedClusters(w.PlanInput(out))) {
+		return w.Observe(ctx, compare) // the pod templates include the number of CA changes, which is known only now
+	}
+	out = w.queryForMembershipChanges(ctx, out)
+	w.queryForPlan(ctx, out)
+	w.checkUserProvidedSecrets(ctx, out)
+	w.readConfigMaps(ctx, out)
+	w.checkBackupIfRequired(ctx, out)
+	w.QueryStorageCapabilities(ctx, out)
+	if w.PartialInput.Prechecks = nil; planner.NeedsPrecheck(w.PlanInput(out)) {
+		w.runPrechecks(ctx, out, planner.Build)
+	}
+	return out, nil
+}
+
+// observeAllClusters includes the clusters that are being removed.
+func (w *Clusters) observeAllClusters(ctx context.Context, compare bool) ([]planner.Observation, error) {
+	out, err := w.observeLeavers(ctx, w.observeClusters(ctx, regions.ClusterNames(regions.WithoutRemovedClusters(w.Topology)), compare))
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return planner.MajorityView(w.Topology, w.PartialInput.Without, out), nil
+}
+
+// observeClusters observes the named clusters in parallel.
+func (w *Clusters) observeClusters(ctx context.Context, names []string, compare bool) []planner.Observation {
+	out := make([]planner.Observation, len(names))
+	responded := make([]atomic.Bool, len(names))
+	defer (&noticePrinter{out: w.Narration}).printFuncIfSlow(func() string { return describePendingClusters(names, responded) })()
+	var group sync.WaitGroup
+	for i, name := range names {
+		group.Go(func() {
+			out[i] = w.ObserveCluster(ctx, name, compare)
+			responded[i].Store(true)
+		})
+	}
+	group.Wait()
+	return out
+}
+
+// describePendingClusters returns "" if all clusters have responded.
+func describePendingClusters(names []string, responded []atomic.Bool) string {
+	var pending []string
+	for i, name := range names {
+		if !responded[i].Load() {
+			pending = append(pending, name)
+		}
+	}
+	if len(pending) == 0 {
+		return ""
+	}
+	return "waiting for a response from " + strings.Join(pending, ", ")
+}
+
+// waitForDesiredObjects returns nil if the overlays cannot be built.
+func (w *Clusters) waitForDesiredObjects(cluster string) []map[string]any {
+	if w.waitForBuild != nil && !w.waitForBuild() {
+		return nil
+	}
+	return w.Desired[cluster]
+}
+
+func (w *Clusters) shouldQueryVoters(cluster string, compare bool) bool {
+	return (compare || w.alwaysQueryVoters) && !w.PartialInput.ReadOnly && !regions.IsClusterBeingRemoved(w.Topology, cluster)
+}
+
+// ObserveCluster observes one cluster.
+func (w *Clusters) ObserveCluster(ctx context.Context, name string, compare bool) planner.Observation {
+	if w.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, w.Timeout)
+		defer cancel()
+	}
+	cluster := w.ByName[name]
+	o := planner.Observation{Cluster: name}
+	var observeErr, compareErr error
+	var group sync.WaitGroup
+	scope := w.Scopes[name]
+	scope.AskZoneCopy = (compare || w.RunOptionalChecks) && !w.PartialInput.ReadOnly && w.Topology.Spec.Locality.Zone == "podLabel"
+	if compare {
+		scope.Wanted = func() []map[string]any { return w.waitForDesiredObjects(name) }
+	}
+	group.Go(func() {
+		o.State, observeErr = cluster.Observe(ctx, scope)
+		if observeErr == nil && w.shouldQueryVoters(name, compare) {
+			w.queryReplicationRules(ctx, o.State)
+		}
 	})
-}
-
-// BriefUnreachableError is UnreachableError without the reasons, for callers that have already printed them.
-func BriefUnreachableError(observed []planner.Observation) error {
-	return newUnreachableError(observed, func(o planner.Observation) string { return o.Cluster })
-}
-
-func newUnreachableError(observed []planner.Observation, describe func(planner.Observation) string) error {
-	var unreachable []string
-	for _, o := range observed {
-		if o.Unreachable != "" {
-			unreachable = append(unreachable, describe(o))
+	if compare {
+		compare := cluster.Compare
+		if w.PartialInput.ReadOnly {
+			compare = cluster.CompareReadOnly
+		}
+		group.Go(func() {
+			if desired := w.waitForDesiredObjects(name); desired != nil {
+				o.Objects, compareErr = compare(ctx, w.Scopes[name], desired)
+			}
+		})
+	}
+	group.Wait()
+	if err := cmp.Or(observeErr, compareErr); err != nil {
+		o.Unreachable = kube.WithoutClusterName(err).Error()
+	}
+	if why := cmp.Or(w.removedClusters.describeIdentityProblem(o), o.Unreachable); why != "" {
+		return planner.Observation{
+			Cluster: name, Unreachable: why,
+			State: regions.ClusterState{Cluster: name, Region: w.Scopes[name].Region, Namespace: w.Scopes[name].Namespace},
 		}
 	}
-	if len(unreachable) == 0 {
-		return nil
+	if o.State.Lease != nil {
+		cluster.ObserveLease(w.Scopes[name].Namespace, regions.StateConfigMapName(w.Topology.Metadata.Name), *o.State.Lease, w.Now())
 	}
-	return failure.UnreachableClusters(fmt.Errorf("unreachable: %s", strings.Join(unreachable, ", ")))
-}
-
-// CheckPlanRunnable returns an error if the plan is refused. The error blames unreachable clusters if they may be the only cause.
-func CheckPlanRunnable(plan *planner.Plan) error {
-	var codes []string
-	for _, r := range plan.Refusals {
-		codes = append(codes, r.Code)
-	}
-	if len(codes) == 0 {
-		return nil
-	}
-	if unreachable := plan.UnreachableClusters(); len(unreachable) > 0 && !plan.IsRefusedRegardlessOfOutage() {
-		return AdviseRestoreFirst(failure.UnreachableClusters(fmt.Errorf("cannot proceed while a cluster is unreachable: %s",
-			strings.Join(unreachable, ", "))),
-			plan.RestorableRegions(), "re-run the command when "+strings.Join(unreachable, ", ")+" can be reached")
-	}
-	if terminating := plan.ClustersWithTerminatingNamespace(); len(terminating) > 0 {
-		next := "re-run the command when the namespace has been deleted"
-		if !plan.Destroys {
-			next += ". Alternatively, run `quorate apply`, which waits for the deletion"
-		}
-		return failure.WithHint(failure.UnreachableClusters(fmt.Errorf("cannot proceed while the namespace is being deleted in %s",
-			strings.Join(terminating,
-				", "))), next)
-	}
-	if plan.HasOnlyTransientRefusals() {
-		return failure.WithHint(failure.UnreachableClusters(errors.New("cannot proceed yet (nothing was changed)")),
-			"re-run the command later")
-	}
-	slices.Sort(codes)
-	return failure.UnsafePlan(fmt.Errorf("refused: %s (nothing was changed)", strings.Join(slices.Compact(codes), ", ")))
-}
-
-// DeferredStepsError returns an error if the plan omits work, for example in unreachable clusters, so that the deployment will not match
-// the topology after the run.
-func DeferredStepsError(plan *planner.Plan) error {
-	unreachable, terminating := plan.UnreachableClusters(), plan.ClustersWithTerminatingNamespace()
-	switch {
-	case len(plan.Held) == 0 && (len(unreachable)+len(terminating) == 0 ||
-		plan.HasStep(func(t planner.Traits) bool { return t.Completes })):
-		return nil
-	case len(unreachable) == 0 && len(terminating) > 0:
-		return newDeferredError(fmt.Errorf("some steps were deferred because the namespace is being deleted in %s",
-			strings.Join(terminating, ", ")), plan,
-			"re-run the command when the namespace has been deleted")
-	case len(unreachable)+len(plan.EvacuatedRegions()) == 0 && len(plan.ToReplace) > 0:
-		return failure.WithHint(failure.UnreachableClusters(errors.New("some steps were deferred until "+plan.DeferredUntil())),
-			"run `quorate replace "+plan.ToReplace[0].String()+"`. To list all replicas that need replacing, run `quorate status`")
-	case len(unreachable)+len(plan.EvacuatedRegions())+len(plan.DisksAtRisk) == 0 && plan.DeferredUntil() != "":
-		return failure.WithHint(failure.UnreachableClusters(errors.New("some steps were deferred")),
-			"re-run the command when "+plan.DeferredUntil())
-	case len(unreachable)+len(plan.EvacuatedRegions()) == 0:
-		return failure.WithHint(failure.UnreachableClusters(errors.New("some steps were deferred because volumes are at risk of "+
-			"deletion: some "+
-			"replicas have a terminating or lost PVC")),
-			"run `quorate plan` and follow its notes")
-	case len(unreachable) == 0:
-		evacuated := plan.EvacuatedRegions()
-		return failure.WithHint(failure.UnreachableClusters(fmt.Errorf("some steps were deferred because %s is evacuated",
-			strings.Join(evacuated, ", "))),
-			"end the evacuation with "+planner.RestoreRegionsHint(evacuated))
-	}
-	return newDeferredError(fmt.Errorf("some steps were deferred because these clusters could not be reached: %s",
-		strings.Join(unreachable, ", ")), plan,
-		"re-run the command when "+strings.Join(unreachable, ", ")+" can be reached")
-}
-
-func newDeferredError(err error, plan *planner.Plan, rerunHint string) error {
-	return AdviseRestoreFirst(failure.WithHint(failure.UnreachableClusters(err), rerunHint), plan.RestorableRegions(), rerunHint)
-}
-
-// AdviseRestoreFirst advises restoring evacuated regions before waiting for unreachable clusters: without both, the database may have no
-// quorum.
-func AdviseRestoreFirst(err error, evacuated []string, then string) error {
-	if err == nil || len(evacuated) == 0 {
-		return err
-	}
-	return failure.WithHint(err, "end the evacuation with "+planner.RestoreRegionsHint(evacuated)+". Then "+then)
-}
-
-// ValidateExcludedRegions rejects --exclude-region for reachable or unknown regions. It ignores a region that has since been removed, so
-// that the command that removed it can be re-run.
-func (w *Clusters) ValidateExcludedRegions(observed []planner.Observation) error {
-	var problems *multierror.Error
-	reachable := planner.ReachableClusters(observed)
-	for _, region := range w.PartialInput.Without {
-		clusters := planner.ClustersInRegions(w.Topology, []string{region})
-		switch {
-		case len(clusters) == 0 && regions.WasRegionRecorded(planner.ReachableStates(observed), region):
-			w.PartialInput.Without = slices.DeleteFunc(slices.Clone(w.PartialInput.Without),
-				func(name string) bool { return name == region })
-		case len(clusters) == 0:
-			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: no such region in the topology", region))
-		case !slices.ContainsFunc(clusters, func(c string) bool { return !slices.Contains(reachable, c) }):
-			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: the region is reachable, and only unreachable "+
-				"regions can be excluded. Remove the flag", region))
-		}
-	}
-	if err := problems.ErrorOrNil(); err != nil {
-		return failure.InvalidInput(err)
-	}
-	return nil
+	return o
 }

@@ -33,7 +33,7 @@ func mayNameDatabase(s sourceFile, word string) bool {
 		return strings.Contains(word, "quorate init --name") // a usage example
 	case "kustomize/adopt/topology.go":
 		return strings.Contains(word, "(etcd, ZooKeeper)") // examples in a generated topology comment
-	case "dns/stub/conflicts.go":
+	case "dns/stub/corefile_conflicts.go":
 		return word == `"etcd"` // a CoreDNS plugin
 	}
 	row, _ := findLayerRule(layerRules(), s.packageDir())

@@ -13,7 +13,7 @@ import (
 )
 
 // stepKindTableFiles lists the only files that may compare step kinds. Any other comparison would need a review for each new kind.
-func stepKindTableFiles() []string { return []string{"planner/kinds.go", "planner/rollout/steps.go"} }
+func stepKindTableFiles() []string { return []string{"planner/step_kinds.go", "planner/rollout/step_registry.go"} }
 
 var stepKindConstPattern = regexp.MustCompile(`^(Kind|Hook)[A-Z]\w*$`)
 
@@ -38,7 +38,7 @@ func findStepKindComparisons(file, body string, kinds []string) []string {
 			allowed[n.Sel] = allowed[n] || allowed[n.Sel]
 		case *ast.Ident:
 			if slices.Contains(kinds, n.Name) && !allowed[n] {
-				found = append(found, fmt.Sprintf("%s: compares %s: use the step's traits, defined in planner/kinds.go",
+				found = append(found, fmt.Sprintf("%s: compares %s: use the step's traits, defined in planner/step_kinds.go",
 					fset.Position(n.Pos()), n.Name))
 			}
 		}

@@ -1,0 +1,49 @@
+//go:build linux
+
+package kubernetes
+
+import (
+	"path/filepath"
+
+	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
+	"quorate.dev/quorate/cmd/sandbox/internal/places"
+)
+
+// etcd listens on loopback in the control plane's own network namespace, so the default ports are always free.
+const (
+	etcdClientURL = "http://127.0.0.1:2379"
+	etcdPeerURL   = "http://127.0.0.1:2380"
+)
+
+func (c Cluster) controlPlaneConfig(host places.Host) ControlPlane {
+	return ControlPlane{
+		Cluster: host.Name, Binaries: c.Binaries, Dir: c.Dir.HostDir(host.Name), CredentialsDir: c.credentialsDir(),
+		APIServerURL: c.APIServerURL(), EtcdClientURL: etcdClientURL, EtcdPeerURL: etcdPeerURL,
+		ServiceCIDRs: c.cidrsForAllIPFamilies(c.addressPlan().ServiceCIDR(c.Index)),
+		FeatureGates: c.Sandbox.FeatureGates,
+		APIServerFlags: []string{
+			"--advertise-address=" + host.Address.String(), "--bind-address=0.0.0.0", "--secure-port=6443",
+			"--kubelet-preferred-address-types=InternalIP",
+			// The control plane runs no kube-proxy, so it reaches Services, such as webhooks, through their endpoints.
+			"--enable-aggregator-routing=true",
+		},
+		ControllerManagerFlags: []string{"--use-service-account-credentials=true", "--enable-hostpath-provisioner=true"},
+	}
+}
+
+func (c Cluster) controlPlaneComponents(host places.Host) []nodes.Component {
+	var all []nodes.Component
+	for _, process := range c.controlPlaneConfig(host).ComponentProcesses() {
+		component := nodes.Component{Name: process.Name, Args: process.Args}
+		if process.NeedsAPIServer {
+			component.WaitForAPIServer = c.apiServerDependency()
+		}
+		all = append(all, component)
+	}
+	return all
+}
+
+// apiServerDependency identifies the API server for components that must wait for it.
+func (c Cluster) apiServerDependency() *nodes.APIServer {
+	return &nodes.APIServer{URL: c.APIServerURL(), CAFile: filepath.Join(c.credentialsDir(), "ca.crt")}
+}
