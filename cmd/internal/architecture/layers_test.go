@@ -90,13 +90,13 @@ func layerRules() []layerRule {
 		{"cmd/devtools/*", layerTestSupport, []string{"..."}},
 		{"cmd/internal/e2e/...", layerTestSupport, []string{"..."}},
 		{"cmd/internal/bench", layerTestSupport, []string{"..."}},
-		{"cmd/internal/border", layerCommand, nil},
-		{"cmd/internal/nameservers", layerCommand, append(slices.Clone(running), "regions/kube", "dns/*")},
+		{"cmd/internal/confinedfs", layerCommand, nil},
+		{"cmd/internal/dnsservers", layerCommand, append(slices.Clone(running), "regions/kube", "dns/*")},
 		{"cmd/internal/clusterdns", layerCommand, []string{"regions", "regions/kube", "dns", "dns/stub", "planner/preflight"}},
-		{"cmd/internal/drills", layerCommand, append(slices.Clone(running), "dns/query", "cmd/internal/programs")},
+		{"cmd/internal/drillprobe", layerCommand, append(slices.Clone(running), "dns/query", "cmd/internal/extcommand")},
 		{"cmd/internal/failure", layerCommand, nil},
-		{"cmd/internal/issuing", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/failure")},
-		{"cmd/internal/programs", layerCommand, nil},
+		{"cmd/internal/certissuer", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/failure")},
+		{"cmd/internal/extcommand", layerCommand, nil},
 		{"cmd/internal/netcheck", layerCommand, []string{"regions", "regions/kube", "dns", "planner", "planner/preflight",
 			"planner/rollout"}},
 		{"cmd/internal/fieldsgen", layerCommand, []string{"docs/schema"}},
@@ -109,7 +109,7 @@ func layerRules() []layerRule {
 
 // wiringFiles lists the files that may construct adapters. The rest of the CLI may use only their values and errors.
 func wiringFiles() []string {
-	return []string{"cmd/internal/session/*", "cmd/internal/nameservers/*", "cmd/internal/cli/wire*.go"}
+	return []string{"cmd/internal/session/*", "cmd/internal/dnsservers/*", "cmd/internal/cli/wire*.go"}
 }
 
 // constructorPrefixes lists the name prefixes of functions that construct an adapter.
@@ -130,7 +130,7 @@ func restrictedLibraries() []restrictedLibrary {
 	return []restrictedLibrary{
 		{
 			"k8s.io/client-go", []string{
-				"regions/kube", "dns/*", "cmd/internal/cli", "cmd/internal/session", "cmd/internal/nameservers", "cmd/internal/e2e/...",
+				"regions/kube", "dns/*", "cmd/internal/cli", "cmd/internal/session", "cmd/internal/dnsservers", "cmd/internal/e2e/...",
 				"cmd/internal/bench",
 			}, "only adapters talk to clusters",
 		},

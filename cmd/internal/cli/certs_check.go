@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/certissuer"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/issuing"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
@@ -64,7 +64,7 @@ func (a certsCmd) checkCertificates(ctx context.Context) error {
 			"if another cluster has the key, run `quorate certs rotate` to copy it. Otherwise, restore the key from a backup. If there "+
 				"is no backup, replace the CA with `quorate certs rotate --ca`"))
 	}
-	if missing := issuing.DescribeUnmountedCertificates(w.Topology, observed); len(missing) > 0 {
+	if missing := certissuer.DescribeUnmountedCertificates(w.Topology, observed); len(missing) > 0 {
 		err = errors.Join(err, failure.WithHint(fmt.Errorf("replicas cannot restart, because certificates are missing: %s",
 			strings.Join(missing, "; ")), "run `quorate apply`"))
 	}

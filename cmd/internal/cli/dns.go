@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/dns/serve"
@@ -37,9 +37,9 @@ func dnsCommand(a *app) *cobra.Command {
 }
 
 // seedsKnownOption configures whether the DNS server knows which replicas the seed DNS names point to, based on the observations.
-func seedsKnownOption(observed []planner.Observation) nameservers.ServeOption {
+func seedsKnownOption(observed []planner.Observation) dnsservers.ServeOption {
 	return func(c *serve.Config) {
-		c.SeedsUnknown = nameservers.CheckSeedsKnown(observed, session.UnreachableError(observed)) != nil
+		c.SeedsUnknown = dnsservers.CheckSeedsKnown(observed, session.UnreachableError(observed)) != nil
 	}
 }
 

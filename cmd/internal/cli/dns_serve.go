@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/planner"
@@ -90,7 +90,7 @@ func (a dnsServeCmd) serveStandalone(ctx context.Context, o inClusterOptions) er
 	}
 	listening := func(c *serve.Config) {
 		if o.listen != "" {
-			c.Addresses = nameservers.AdvertisedAddresses(o.listen)
+			c.Addresses = dnsservers.AdvertisedAddresses(o.listen)
 		}
 	}
 	w, err := a.session.OpenClusters(ctx)
@@ -106,7 +106,7 @@ func (a dnsServeCmd) serveStandalone(ctx context.Context, o inClusterOptions) er
 	if err != nil {
 		return err
 	}
-	listenAddress := cmp.Or(o.listen, nameservers.ListenAddress(w.Topology))
+	listenAddress := cmp.Or(o.listen, dnsservers.ListenAddress(w.Topology))
 	if listenAddress == "" {
 		return failure.WithHint(failure.InvalidInput(errors.New("no listen address is configured for the DNS server")),
 			"set spec.dns.publish.serve.listen in the topology, or pass --listen")
@@ -120,7 +120,7 @@ func (a dnsServeCmd) serveStandalone(ctx context.Context, o inClusterOptions) er
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return server.Run(ctx) })
 	group.Go(func() error { known.VerifyPendingClusters(ctx); return nil })
-	seeds := nameservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
+	seeds := dnsservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
 	group.Go(func() error { seeds.PollStateConfigMaps(ctx); return nil })
 	if health != nil {
 		group.Go(func() error {

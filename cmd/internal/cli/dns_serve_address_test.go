@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 )
 
 func TestOnlyRoutableListenAddressIsPublished(t *testing.T) {
@@ -14,7 +14,7 @@ func TestOnlyRoutableListenAddressIsPublished(t *testing.T) {
 		"0.0.0.0:53": "[]", "[::]:53": "[]", "127.0.0.1:5300": "[]", "[::1]:53": "[]", "localhost:53": "[]", "[fe80::1%eth0]:53": "[]",
 		"": "[]",
 	} {
-		if got := fmt.Sprint(nameservers.AdvertisedAddresses(listen)); got != want {
+		if got := fmt.Sprint(dnsservers.AdvertisedAddresses(listen)); got != want {
 			t.Errorf("%q: %s, want %s", listen, got, want)
 		}
 	}

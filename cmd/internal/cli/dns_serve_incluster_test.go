@@ -10,7 +10,7 @@ import (
 
 	mdns "github.com/miekg/dns"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/regions"
@@ -60,7 +60,7 @@ func TestInClusterServerSkipsPoolWithoutService(t *testing.T) {
 	if strings.Count(logged.String(), "--service shop-large=") != 2 {
 		t.Errorf("said\n%s", logged.String())
 	}
-	sources := previous.endpointSources(topology, map[string]nameservers.ClusterConnector{"a": nil, "b": nil})
+	sources := previous.endpointSources(topology, map[string]dnsservers.ClusterConnector{"a": nil, "b": nil})
 	if len(sources) != 1 || sources[0].Cluster != "a" || len(sources[0].Services) != 1 {
 		t.Errorf("watched sources: %+v", sources)
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/clusterdns"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/dns/stub"
@@ -31,7 +31,7 @@ func (a dnsStubCmd) planStubEdits(ctx context.Context, o dnsStubOptions) (stubEd
 		return stubEdits{}, err
 	}
 	if o.chain && !o.remove {
-		if err := nameservers.CheckSeedsKnown(observed, session.UnreachableError(observed)); err != nil {
+		if err := dnsservers.CheckSeedsKnown(observed, session.UnreachableError(observed)); err != nil {
 			return stubEdits{}, err
 		}
 	}

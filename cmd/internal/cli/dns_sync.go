@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/serve"
@@ -64,7 +64,7 @@ func (a dnsSyncCmd) syncZones(ctx context.Context, o dnsSyncOptions) error {
 	if a.dryRun {
 		return dnsPublishCmd(a).dnsPlan(ctx, o.zones, false)
 	}
-	w, targets, err := a.loadPublishTargets(ctx, nameservers.WriterMaxAttempts)
+	w, targets, err := a.loadPublishTargets(ctx, dnsservers.WriterMaxAttempts)
 	if err != nil {
 		return err
 	}
@@ -88,8 +88,8 @@ func (a dnsSyncCmd) syncZones(ctx context.Context, o dnsSyncOptions) error {
 	if err != nil {
 		return err
 	}
-	seeds := nameservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
-	followed := &nameservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: seeds.CheckKnown}
+	seeds := dnsservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
+	followed := &dnsservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: seeds.CheckKnown}
 	writer, err := followed.NewZoneWriter(targets, elector, o.zones)
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/dns/matrix"
@@ -135,7 +135,7 @@ func verificationHint(doc matrix.Document, usesRFC2136 bool) string {
 	noLookupTool, failed := 0, 0
 	for _, row := range doc.Rows {
 		switch {
-		case strings.Contains(row.Problem, nameservers.ReasonNoLookupTool):
+		case strings.Contains(row.Problem, dnsservers.ReasonNoLookupTool):
 			noLookupTool++
 		case row.Problem != "":
 			failed++

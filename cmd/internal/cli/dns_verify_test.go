@@ -7,7 +7,7 @@ import (
 
 	"gotest.tools/v3/golden"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/dns/matrix"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestDNSVerifyErrorHints(t *testing.T) {
 	t.Parallel()
 	row := func(problem string) matrix.Row { return matrix.Row{Problem: problem} }
-	noTool, refused, wrongAnswer := row("cannot be asked: "+nameservers.ReasonNoLookupTool), row("cannot be asked: refused"),
+	noTool, refused, wrongAnswer := row("cannot be asked: "+dnsservers.ReasonNoLookupTool), row("cannot be asked: refused"),
 		[]matrix.FailedLookup{{Name: "a."}}
 	var output strings.Builder
 	for _, tt := range []struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/internal/drills"
+	"quorate.dev/quorate/cmd/internal/drillprobe"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
@@ -54,8 +54,8 @@ func (o drillOptions) validate() error {
 			fmt.Sprintf("%s must be between 0s and %s, not %s", o.settingName("observe"), maxDrillDuration, o.observe),
 		},
 		{
-			o.maxRecoveryTime < drills.MinRecoveryTimeObjective, fmt.Sprintf("%s must be at least %s, because %s is too short to measure",
-				o.settingName("max-recovery-time"), drills.MinRecoveryTimeObjective, o.maxRecoveryTime),
+			o.maxRecoveryTime < drillprobe.MinRecoveryTimeObjective, fmt.Sprintf("%s must be at least %s, because %s is too short to measure",
+				o.settingName("max-recovery-time"), drillprobe.MinRecoveryTimeObjective, o.maxRecoveryTime),
 		},
 		{o.maxReplicas < 0, o.settingName("max-replicas") + " must not be negative"},
 		{o.maxLostWrites < 0, o.settingName("max-lost-writes") + " must not be negative"},
@@ -209,7 +209,7 @@ func testWriteReplica(w *session.Clusters, loss fleet.Failure, o drillOptions) *
 }
 
 // buildDrillProbes returns a database probe for each unaffected region, and the probes for the --probe addresses.
-func buildDrillProbes(w *session.Clusters, loss fleet.Failure, o drillOptions) ([]drills.Probe, error) {
+func buildDrillProbes(w *session.Clusters, loss fleet.Failure, o drillOptions) ([]drillprobe.Probe, error) {
 	probes := w.DrillDatabase().DefaultProbes(loss.Replicas, o.maxRecoveryTime)
 	var problems *multierror.Error
 	for _, address := range o.probes {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
@@ -69,7 +69,7 @@ func (a statusCmd) printStatus(ctx context.Context) error {
 // collectStatus builds the status from the observations and database queries. mismatchErr reports clusters whose UID differs from the
 // recorded one.
 func (a statusCmd) collectStatus(ctx context.Context, w *session.Clusters, observed []planner.Observation, mismatchErr error) *view.Status {
-	usage := make(chan *fullness.Report, 1)
+	usage := make(chan *diskusage.Report, 1)
 	go func(observed []planner.Observation) { usage <- w.QueryDiskUsage(ctx, observed) }(observed)
 	if in := w.PlanInput(observed); planner.NeedsMemberList(in) || planner.CanDetectCorruption(in) {
 		observed = w.QueryMembers(ctx, observed)

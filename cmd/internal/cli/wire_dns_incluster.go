@@ -5,8 +5,8 @@ import (
 	"net"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -24,7 +24,7 @@ type inClusterResources struct {
 }
 
 // newInClusterServer creates the in-cluster DNS server and binds its addresses.
-func (a dnsServeCmd) newInClusterServer(ctx context.Context, t *regions.Topology, o inClusterOptions) (*nameservers.InClusterServer,
+func (a dnsServeCmd) newInClusterServer(ctx context.Context, t *regions.Topology, o inClusterOptions) (*dnsservers.InClusterServer,
 	inClusterResources, error) {
 	options := kube.Options{Version: Version, Logger: a.log, RequestTimeout: inClusterRequestTimeout}
 	local, err := a.connectLocalCluster(t, o.cluster, options)
@@ -32,7 +32,7 @@ func (a dnsServeCmd) newInClusterServer(ctx context.Context, t *regions.Topology
 		return nil, inClusterResources{}, err
 	}
 	connectors, mounted := o.clusterConnectors(t, local, options)
-	in := &nameservers.InClusterServer{Topology: t, LocalCluster: o.cluster, Connectors: connectors, Now: a.now}
+	in := &dnsservers.InClusterServer{Topology: t, LocalCluster: o.cluster, Connectors: connectors, Now: a.now}
 	self, _ := t.ClusterByName(o.cluster)
 	config := serve.Config{
 		Topology: t, Slots: regions.AssignSeeds(t, nil), SeedsUnknown: true, Sources: o.endpointSources(t, connectors), Now: a.now,
@@ -45,7 +45,7 @@ func (a dnsServeCmd) newInClusterServer(ctx context.Context, t *regions.Topology
 	if in.Server, err = serve.New(ctx, config); err != nil {
 		return nil, inClusterResources{}, err
 	}
-	in.Seeds = nameservers.NewSeedTracker(t, func(cluster string) nameservers.ClusterConnector { return connectors[cluster] },
+	in.Seeds = dnsservers.NewSeedTracker(t, func(cluster string) dnsservers.ClusterConnector { return connectors[cluster] },
 		in.Server, a.now, a.log)
 	out := inClusterResources{credentials: mounted, renewal: a.newTokenRenewal(t, local, self, mounted)}
 	if out.address, out.health, err = bindDNSAndHealth(ctx, in.Server, t.Spec.DNS.Zone, o.listen, o.health); err != nil {
@@ -55,7 +55,7 @@ func (a dnsServeCmd) newInClusterServer(ctx context.Context, t *regions.Topology
 }
 
 // endpointSources returns the clusters to watch, omitting those for which no headless Service is known.
-func (o inClusterOptions) endpointSources(t *regions.Topology, connectors map[string]nameservers.ClusterConnector) (out []serve.Source) {
+func (o inClusterOptions) endpointSources(t *regions.Topology, connectors map[string]dnsservers.ClusterConnector) (out []serve.Source) {
 	for _, c := range t.OrderedClusters() {
 		source := serve.Source{Cluster: c.Name, Namespace: c.Namespace, Connector: connectors[c.Name], Services: map[string]string{}}
 		for _, pool := range t.Pools(c) {
@@ -84,7 +84,7 @@ func (a dnsServeCmd) newTokenRenewal(t *regions.Topology, local *kube.Cluster, s
 
 // clusterConnectors returns a connector for each cluster. Remote clusters use the mounted credentials.
 func (o inClusterOptions) clusterConnectors(t *regions.Topology, local *kube.Cluster,
-	options kube.Options) (map[string]nameservers.ClusterConnector, *kube.MountedCredentials) {
+	options kube.Options) (map[string]dnsservers.ClusterConnector, *kube.MountedCredentials) {
 	var others []string
 	for _, c := range t.OrderedClusters() {
 		if c.Name != o.cluster {
@@ -92,12 +92,12 @@ func (o inClusterOptions) clusterConnectors(t *regions.Topology, local *kube.Clu
 		}
 	}
 	mounted := kube.OpenMountedCredentials(o.credentialsDir, others, options)
-	connectors := map[string]nameservers.ClusterConnector{o.cluster: func() (nameservers.ClusterClient, <-chan struct{},
+	connectors := map[string]dnsservers.ClusterConnector{o.cluster: func() (dnsservers.ClusterClient, <-chan struct{},
 		error) {
 		return local, nil, nil
 	}}
 	for _, name := range others {
-		connectors[name] = func() (nameservers.ClusterClient, <-chan struct{}, error) { return mounted.Cluster(name) }
+		connectors[name] = func() (dnsservers.ClusterClient, <-chan struct{}, error) { return mounted.Cluster(name) }
 	}
 	return connectors, mounted
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
@@ -62,12 +62,12 @@ func (*dnsServerOptions) describeIneffectiveFlag(flags *pflag.FlagSet, manifests
 }
 
 // buildServeOption converts the flags to a server option, and reports all invalid values together.
-func (o *dnsServerOptions) buildServeOption(log *slog.Logger) (nameservers.ServeOption, error) {
+func (o *dnsServerOptions) buildServeOption(log *slog.Logger) (dnsservers.ServeOption, error) {
 	var transfers serve.Transfers
 	var problems []error
 	transfers.AllowPrefixes, problems = o.parseTransferPrefixes()
 	for _, file := range o.keyFiles {
-		key, warnings, err := nameservers.ReadTSIGKeyFile(file, "")
+		key, warnings, err := dnsservers.ReadTSIGKeyFile(file, "")
 		if err != nil {
 			problems = append(problems, fmt.Errorf("--transfer-key %s: %w", file, err))
 			continue
@@ -125,7 +125,7 @@ func (o *dnsServerOptions) parseTransferPrefixes() (prefixes []netip.Prefix, pro
 func (o *dnsServerOptions) parsePublishedAddresses() (addresses []netip.Addr, problems []error) {
 	for _, text := range o.addresses {
 		address, err := netip.ParseAddr(text)
-		if err != nil || !nameservers.IsRemotelyReachable(address) {
+		if err != nil || !dnsservers.IsRemotelyReachable(address) {
 			problems = append(problems, fmt.Errorf("--address %s is invalid: expected an IP address that other hosts can reach, such as "+
 				"10.0.0.53", text))
 		}
@@ -156,7 +156,7 @@ func (o *dnsServerOptions) configureInClusterServer(t *regions.Topology, log *sl
 	if err != nil {
 		return failure.InvalidInput(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err))
 	}
-	c.Ports = nameservers.SRVPorts(profile)
+	c.Ports = dnsservers.SRVPorts(profile)
 	option, err := o.buildServeOption(log)
 	if err != nil {
 		return failure.WithHint(failure.InvalidInput(err), "fix the flags; see `quorate dns serve --help`")

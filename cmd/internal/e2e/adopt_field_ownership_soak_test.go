@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/planner"
 )
 
@@ -21,7 +21,7 @@ func TestFieldOwnershipIsFullyAdopted(t *testing.T) {
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "whole")
 	d.writeTopology(func(s *topologySettings) { s.Replicas = replicasPerCluster(3) })
 	d.mustApply()
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "whole")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "whole")
 	d.rewriteWithOtherFieldManagers()
 	d.expectOwnershipTransferPlan(map[string]string{"use1": "kubectl-client-side-apply", "usw1": "kubectl", "euw1": "velero-server"})
 	d.mustApply()

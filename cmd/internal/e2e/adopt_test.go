@@ -15,7 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
 
@@ -311,9 +311,9 @@ func (a *adoptedDeployment) checkRollingUpdate() {
 		a.t.Fatal(err)
 	}
 	shared := a.namespaces["usw1"] == a.namespaces["use1"]
-	var podEvents *podwatch.Recorder
+	var podEvents *podaudit.Recorder
 	if shared {
-		podEvents = podwatch.StartRecording(a.t, a.sandbox.clients, a.namespaces["usw1"])
+		podEvents = podaudit.StartRecording(a.t, a.sandbox.clients, a.namespaces["usw1"])
 	}
 	uids := a.podUIDsByCluster()
 	a.mustApply()

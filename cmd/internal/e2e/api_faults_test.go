@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 func apiFaultsByName() map[string]apiFault {
@@ -38,7 +38,7 @@ func TestUpgradeSurvivesAPIServerFaults(t *testing.T) {
 			proxy := d.routeThroughProxy()
 			d.mustApply()
 			before := len(d.journalEntries())
-			podEvents := podwatch.StartRecording(t, d.sandbox.clients, d.settings.Name)
+			podEvents := podaudit.StartRecording(t, d.sandbox.clients, d.settings.Name)
 			d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 			proxy.setFault(apiFaultsByName()[name])
 			d.retryApplyUntilSuccess()

@@ -13,7 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -28,7 +28,7 @@ func TestLostCAIsReplacedWithoutDowntime(t *testing.T) {
 	})
 	d.mustApply()
 	for name, all := range map[string]bool{"with the replicas' certificates": true, "alone": false} {
-		podEvents := podwatch.StartRecording(t, d.sandbox.clients, d.settings.Name)
+		podEvents := podaudit.StartRecording(t, d.sandbox.clients, d.settings.Name)
 		previous, keys := d.trustBundle("use1"), d.nodePrivateKey("use1")
 		d.deleteCASecrets(all)
 		if all {

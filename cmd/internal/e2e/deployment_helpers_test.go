@@ -14,7 +14,7 @@ import (
 	"text/template"
 	"time"
 
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
 	"quorate.dev/quorate/regions"
@@ -253,7 +253,7 @@ type statusOutput struct {
 	} `json:"upgrade"`
 	WayOut      *regions.RollbackSuggestion `json:"way_out"`
 	Replication []regions.ReplicationRule   `json:"replication"`
-	Fullness    fullness.Report             `json:"fullness"`
+	Fullness    diskusage.Report            `json:"fullness"`
 	Exposure    struct {
 		Survives map[string]bool `json:"survives"`
 		Slack    int             `json:"slack"`

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/matrix"
@@ -54,7 +54,7 @@ func (n *bindDeployment) checkDNSVerify() {
 	for _, cluster := range clusterNames {
 		if !slices.ContainsFunc(rows, func(r matrix.Row) bool {
 			return r.Kind == matrix.FromReplica && strings.Contains(r.From, cluster+" (bind-0)") &&
-				strings.Contains(r.Problem, nameservers.ReasonNoLookupTool)
+				strings.Contains(r.Problem, dnsservers.ReasonNoLookupTool)
 		}) {
 			n.t.Errorf("queried in %s: %+v", cluster, rows)
 		}

@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // External changes are reported with their field manager, invalidate saved plans, and are reverted or adopted only on request. `release`
@@ -33,7 +33,7 @@ func TestDriftDetectionAndRelease(t *testing.T) {
 	file := filepath.Join(d.dir, "offline.plan")
 	d.expectExit(0, "plan", "--offline", "-o", file)
 	d.expectExit(0, "apply", file) // needs no approval and no terminal
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "hands")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "hands")
 	d.checkManualImageChange()
 	d.checkDeletedObjectIsRecreated()
 	d.checkManualScaleUp()

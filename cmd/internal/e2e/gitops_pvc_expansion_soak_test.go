@@ -13,7 +13,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 func (d *testDeployment) writeSizeWithScaleInProtection(size string) {
@@ -49,7 +49,7 @@ func TestPVCExpansionUnderGitOps(t *testing.T) {
 		d.newGitOpsSyncFunc("flux", "kustomize-controller", "use1")()
 	}
 	syncAll()
-	podEvents, sets := podwatch.StartRecording(t, d.sandbox.clients, "synced"), d.statefulSetUIDs()
+	podEvents, sets := podaudit.StartRecording(t, d.sandbox.clients, "synced"), d.statefulSetUIDs()
 
 	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
 	notes := strings.Join(d.mustPlan().Notes, "\n")

@@ -10,7 +10,7 @@ import (
 	"gotest.tools/v3/assert"
 	"sigs.k8s.io/yaml"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // writeGitOpsKustomization combines an overlay with the patches of the Argo CD or Flux example, and returns the directory.
@@ -71,7 +71,7 @@ func TestOverlaysAppliedByGitOpsTools(t *testing.T) {
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "gitops")
 	d.mustApply()
 	before := len(d.journalEntries())
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "gitops")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "gitops")
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	rendered := filepath.Join(d.dir, "rendered")
 	d.expectExit(0, "render", "-o", rendered)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/journal"
@@ -66,7 +66,7 @@ func (d *testDeployment) checkInstall() {
 func (d *testDeployment) checkUpgrade() {
 	d.t.Helper()
 	before := len(d.journalEntries())
-	podEvents := podwatch.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
+	podEvents := podaudit.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
 	previous := d.saveTopologyCopy()
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	tolerated := regions.FailureZone
@@ -99,7 +99,7 @@ func (d *testDeployment) checkUpgrade() {
 // checkScaleUp checks that adding replicas restarts none of the existing ones.
 func (d *testDeployment) checkScaleUp() {
 	d.t.Helper()
-	podEvents := podwatch.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
+	podEvents := podaudit.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
 	previous := d.saveTopologyCopy()
 	d.writeTopology(func(s *topologySettings) { s.Replicas["use1"] = 5; s.Replicas["euw1"] = 4 })
 	d.applyAndCompareWithRehearsal(previous)

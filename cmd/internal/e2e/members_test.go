@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // One node is decommissioned although the command is killed while its data moves, and another node gets a new volume. No other replica
@@ -19,7 +19,7 @@ func TestDecommissionAndReplaceMembers(t *testing.T) {
 	d := newTestDeployment(t, reserveLegacySandbox(t), "fewer")
 	d.mustApply()
 	before, journalOffset := d.boundPVNames("euw1"), len(d.journalEntries())
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "fewer")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "fewer")
 
 	setTransferDuration := func(duration string) {
 		d.sandbox.mustRunSandboxCLI(t, "db", "set", "--name", d.sandbox.name, "--hand-over-for", duration)

@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/planner"
 )
 
@@ -30,7 +30,7 @@ func TestApplyWithTerminatingNamespace(t *testing.T) {
 	assert.NilError(t, err)
 	assert.NilError(t, core.Namespaces().Delete(t.Context(), "spaces", metav1.DeleteOptions{}))
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "spaces")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "spaces")
 	plan := d.planWithExitCode(17)
 	assert.DeepEqual(t, plan.ClustersWithTerminatingNamespace(), []string{"euw1"})
 	assert.Assert(t, !slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Cluster == "euw1" }))

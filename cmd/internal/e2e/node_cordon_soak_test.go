@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // An upgrade does not restart a replica while all nodes in its volume's availability zone are cordoned, and the plan says so. It
@@ -29,7 +29,7 @@ func TestUpgradeWaitsForCordonedZone(t *testing.T) {
 	zone := d.getPodInUse1("cordoned-1").Labels[corev1.LabelTopologyZone]
 	d.setZoneCordoned(zone, true)
 	defer d.setZoneCordoned(zone, false)
-	podEvents := podwatch.StartRecording(t, h.clients, "cordoned")
+	podEvents := podaudit.StartRecording(t, h.clients, "cordoned")
 	before := d.getPodInUse1("cordoned-1")
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	const awaited = "a node on which use1/cordoned-1 can be rescheduled (cordoned: "

@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 const tolerationPolicyManifest = `apiVersion: admissionregistration.k8s.io/v1
@@ -56,7 +56,7 @@ func TestTolerationsAddedAtAdmission(t *testing.T) {
 	d := newTestDeployment(t, h, "admitted")
 	d.mustApply() // includes the preflight checks, before the namespace exists
 	d.expectExit(0, "preflight")
-	podEvents, journalOffset := podwatch.StartRecording(t, h.clients, "admitted"), len(d.journalEntries())
+	podEvents, journalOffset := podaudit.StartRecording(t, h.clients, "admitted"), len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	notes := strings.Join(d.mustPlan().Notes, "\n")
 	assert.Assert(t, !strings.Contains(notes, "spot=true"), notes)

@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // A backup tool restores two of three pods before their StatefulSet. Recreating the StatefulSet keeps both running and starts only the
@@ -41,7 +41,7 @@ func TestPodsRestoredBeforeTheirStatefulSet(t *testing.T) {
 		list, err := pods.List(ctx, metav1.ListOptions{})
 		return err == nil && !slices.ContainsFunc(list.Items, func(pod corev1.Pod) bool { return !isPodReady(pod) })
 	})
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "restored")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "restored")
 	d.mustApply()
 	podEvents.Close()
 	assert.DeepEqual(t, replicasThatWentDown(podEvents), []string{"use1/restored-2"})
@@ -91,7 +91,7 @@ func TestUpgradeAfterCascadingStatefulSetDelete(t *testing.T) {
 	})
 	entries := len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "cascaded")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "cascaded")
 	d.mustApply()
 	podEvents.Close()
 	assert.Equal(t, len(podEvents.AssertOneDownAtATime(t, d.journalEntries()[entries:])), 9)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/planner"
 )
@@ -117,7 +117,7 @@ func (g *genericDeployment) hasMultiReplicaCluster() bool {
 func (g *genericDeployment) checkScaleUp() {
 	g.t.Helper()
 	g.waitForAllPodsReady()
-	podEvents := podwatch.StartRecording(g.t, g.sandbox.clients, g.settings.Name)
+	podEvents := podaudit.StartRecording(g.t, g.sandbox.clients, g.settings.Name)
 	existing := g.replicasInUpdateOrder()
 	g.writeTopology(func(s *topologySettings) { s.Replicas = maps.Clone(g.example.scaledReplicas) })
 	g.mustApply()
@@ -138,7 +138,7 @@ func (g *genericDeployment) checkRollingUpdate() {
 	g.t.Helper()
 	g.waitForAllPodsReady()
 	before := len(g.journalEntries())
-	podEvents := podwatch.StartRecording(g.t, g.sandbox.clients, g.settings.Name)
+	podEvents := podaudit.StartRecording(g.t, g.sandbox.clients, g.settings.Name)
 	g.writeKustomization(g.example.update)
 	g.writeTopology(func(s *topologySettings) { s.Image = g.example.updatedTag })
 	g.mustApply()

@@ -9,7 +9,7 @@ import (
 	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // A switch to smaller volumes of another StorageClass recreates the StatefulSets without deleting a pod. The replicas are then replaced
@@ -19,7 +19,7 @@ func TestMigrationToAnotherStorageClass(t *testing.T) {
 	d := newTestDeployment(t, reserveLegacySandbox(t), "moves")
 	d.writeTopology(func(s *topologySettings) { s.Storage = "8Gi" })
 	d.mustApply()
-	podEvents, journalOffset := podwatch.StartRecording(t, d.sandbox.clients, "moves"), len(d.journalEntries())
+	podEvents, journalOffset := podaudit.StartRecording(t, d.sandbox.clients, "moves"), len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Class, s.Storage = "fast-ssd", "4Gi" })
 	d.waitForRefusalInClusters("other-disks", clusterNames...)
 	d.expectExit(0, "apply", "--auto-approve", "--new-volumes-only")
@@ -49,7 +49,7 @@ func TestOfflinePVCExpansionResumesAfterKill(t *testing.T) {
 	d.createStorageClass("detaches")
 	d.writeTopology(func(s *topologySettings) { s.Replicas, s.Class = replicasPerCluster(3), "detaches" })
 	d.mustApply()
-	podEvents, sets := podwatch.StartRecording(t, d.sandbox.clients, "detaches"), d.statefulSetUIDs()
+	podEvents, sets := podaudit.StartRecording(t, d.sandbox.clients, "detaches"), d.statefulSetUIDs()
 	d.configureSimulatedCSIDriver("usw1", "resize", "detached")
 	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
 	command := []string{"apply", "--auto-approve", "--restart-to-expand"}

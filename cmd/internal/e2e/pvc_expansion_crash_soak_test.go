@@ -15,7 +15,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // An expansion is killed after each write to a PVC, StatefulSet or pod, and re-run immediately while pods are still terminating. The test
@@ -33,7 +33,7 @@ func TestPVCExpansionKilledAfterEachWrite(t *testing.T) {
 			d.createStorageClass(d.settings.Name)
 			d.writeTopology(func(s *topologySettings) { s.Class = s.Name })
 			d.mustApply()
-			podEvents, sets := podwatch.StartRecording(t, h.clients, d.settings.Name), d.statefulSetUIDs()
+			podEvents, sets := podaudit.StartRecording(t, h.clients, d.settings.Name), d.statefulSetUIDs()
 			d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
 			var flags, restarted []string
 			if test.detaches {

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/planner"
 )
 
@@ -32,7 +32,7 @@ func TestPVCExpansion(t *testing.T) {
 	var usage *permissionRecorder
 	d.sandbox, usage = admin.sandbox.impersonateUser(t, user)
 	d.mustApply()
-	podEvents, sets := podwatch.StartRecording(t, d.sandbox.clients, "grows"), d.statefulSetUIDs()
+	podEvents, sets := podaudit.StartRecording(t, d.sandbox.clients, "grows"), d.statefulSetUIDs()
 
 	wrote := usage.writeRequests()
 	d.writeTopology(func(s *topologySettings) { s.Storage = "2Gi" })
@@ -144,7 +144,7 @@ func (d *testDeployment) checkManualExpansionIsAdopted() {
 
 // checkExpansionWithRestart uses drivers that cannot expand an attached volume (usw1) or a mounted file system (use1). The replicas in
 // euw1 must not restart.
-func (d *testDeployment) checkExpansionWithRestart(podEvents *podwatch.Recorder) {
+func (d *testDeployment) checkExpansionWithRestart(podEvents *podaudit.Recorder) {
 	d.t.Helper()
 	sets, journalOffset := d.statefulSetUIDs(), len(d.journalEntries())
 	d.configureSimulatedCSIDriver("usw1", "resize", "detached")

@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/planner"
 )
 
@@ -87,7 +87,7 @@ func (d *testDeployment) statefulSetUIDs() map[string]types.UID {
 }
 
 // replicasWithRecreatedPods returns the replicas that had more than one pod, sorted.
-func replicasWithRecreatedPods(podEvents *podwatch.Recorder) []string {
+func replicasWithRecreatedPods(podEvents *podaudit.Recorder) []string {
 	var out []string
 	for replica, pods := range podEvents.PodCountsByReplica() {
 		if pods > 1 {

@@ -13,7 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
 
@@ -28,7 +28,7 @@ func TestUpgradeWithTerminatingPVCs(t *testing.T) {
 	if plan := d.mustPlan(); !plan.Empty() || len(plan.DisksAtRisk) != 2 {
 		t.Errorf("volumes at risk: %v", plan.DisksAtRisk)
 	}
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "claims")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "claims")
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	d.expectExit(17, "apply", "--auto-approve")
 	podEvents.Close()

@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner"
@@ -228,7 +228,7 @@ func (s expansionScenario) checkExpansion() {
 	}
 	assert.Equal(s.t, at("reload") >= 0, s.variant.hasTLS && !s.variant.copiesCerts)
 	assert.Equal(s.t, strings.Contains(strings.Join(plan.Notes, "\n"), "TLS cannot be enabled later"), !s.variant.hasTLS)
-	podEvents, journalOffset := podwatch.StartRecording(s.t, s.sandbox.clients, s.namespace), len(s.journalEntries())
+	podEvents, journalOffset := podaudit.StartRecording(s.t, s.sandbox.clients, s.namespace), len(s.journalEntries())
 
 	setRebalanceDuration := func(duration string) {
 		s.sandbox.mustRunSandboxCLI(s.t, "db", "set", "--name", s.sandbox.name, "--hand-over-for", duration)

@@ -8,7 +8,7 @@ import (
 	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/regions"
 )
 
@@ -31,7 +31,7 @@ func TestRebuiltClustersRejoin(t *testing.T) {
 
 	d.expectExit(0, "region", "evacuate", "us-east1", "--auto-approve")
 	h.rebuildCluster(t, "use1")
-	podEvents := podwatch.StartRecording(t, h.clients, d.settings.Name)
+	podEvents := podaudit.StartRecording(t, h.clients, d.settings.Name)
 	d.mustApply() // the other clusters still work
 	d.expectExit(17, "pause")
 	d.expectExit(17, "resume")

@@ -13,7 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // deleteStatefulSet deletes a cluster's StatefulSet and waits until it is gone.
@@ -41,7 +41,7 @@ func (d *testDeployment) pollUntil(what string, condition func(context.Context) 
 }
 
 // replicasThatWentDown returns the replicas that were down at any time during the recording, as cluster/pod.
-func replicasThatWentDown(podEvents *podwatch.Recorder) []string {
+func replicasThatWentDown(podEvents *podaudit.Recorder) []string {
 	var out []string
 	for _, cluster := range clusterNames {
 		for _, e := range podEvents.Events(cluster) {
@@ -60,7 +60,7 @@ func TestOrphanDeletedStatefulSetsAreRecreated(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "orphans")
 	d.mustApply()
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "orphans")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "orphans")
 	for _, clusters := range [][]string{{"use1", "euw1"}, clusterNames} {
 		for _, cluster := range clusters {
 			d.deleteStatefulSet(cluster, metav1.DeletePropagationOrphan)
@@ -77,7 +77,7 @@ func TestOrphanDeletedStatefulSetsAreRecreated(t *testing.T) {
 	assert.DeepEqual(t, replicasThatWentDown(podEvents), []string(nil))
 
 	d.deleteStatefulSet("usw1", metav1.DeletePropagationOrphan)
-	podEvents = podwatch.StartRecording(t, d.sandbox.clients, "orphans")
+	podEvents = podaudit.StartRecording(t, d.sandbox.clients, "orphans")
 	entries := len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Image, s.Storage = "v25.4.1", "2Gi" })
 	d.deleteStatefulSet("euw1", metav1.DeletePropagationOrphan) // the run itself recreates the one in use1

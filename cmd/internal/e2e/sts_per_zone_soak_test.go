@@ -9,7 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,7 +44,7 @@ func TestStatefulSetPerZone(t *testing.T) {
 	d.expectReplicasInZones("v25.4.0", "euw1/europe-west1-a europe-west1-b", "use1/us-east1-a us-east1-b us-east1-c", "usw1/us-west1-a")
 	d.expectEmptyPlan()
 
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "zoned")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "zoned")
 	before := len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	d.mustApply()

@@ -9,7 +9,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
@@ -17,7 +17,7 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "broken")
 	d.mustApply()
 	before := len(d.journalEntries())
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "broken")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "broken")
 	d.writeTopology(func(s *topologySettings) { s.Image = "broken"; s.Timeout = "20s" })
 	r := d.expectExit(1, "apply", "--auto-approve")
 	for _, want := range []string{"usw1/broken-1", "ImagePull", "use1", "euw1"} {
@@ -44,7 +44,7 @@ func TestRevertingImageRestartsOnlyUpdatedReplica(t *testing.T) {
 	d.mustApply()
 	d.writeTopology(func(s *topologySettings) { s.Image = "broken"; s.Timeout = "20s" })
 	d.expectExit(1, "apply", "--auto-approve")
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "former")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "former")
 	before := len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.0"; s.Timeout = longStepTimeout })
 	d.mustApply()
@@ -62,7 +62,7 @@ func TestUpgradeWaitsForManuallyDeletedPod(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) { s.Soak = "1s" })
 	d.mustApply()
 	before := len(d.journalEntries())
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "byhand")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "byhand")
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	run := d.startQuorate("apply", "--auto-approve")
 	run.waitForProgress(t, "usw1/byhand-1")

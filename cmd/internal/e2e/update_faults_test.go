@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner/journal"
 )
@@ -73,7 +73,7 @@ func TestSavedPlanResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "killed")
 	d.mustApply()
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "killed")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "killed")
 	before := len(d.journalEntries())
 	d.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
 	file := filepath.Join(d.dir, "killed.plan")

@@ -8,7 +8,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 )
 
 // Every replica restarts exactly once, although the command is killed midway. No pod template changes, and the plan is empty afterwards.
@@ -25,7 +25,7 @@ func TestRollingRestartResumesAfterKill(t *testing.T) {
 		return out
 	}
 	before, journalOffset := revisions(), len(d.journalEntries())
-	podEvents := podwatch.StartRecording(t, d.sandbox.clients, "again")
+	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "again")
 
 	run := d.startQuorate("restart", "--auto-approve")
 	run.waitForProgress(t, "Restart use1/again-1")

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"quorate.dev/quorate/cmd/internal/issuing"
+	"quorate.dev/quorate/cmd/internal/certissuer"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -12,12 +12,12 @@ import (
 )
 
 // NewCertificateIssuer returns the service that issues and checks a deployment's certificates.
-func NewCertificateIssuer(w *Clusters) issuing.Issuer {
-	keepers := map[string]issuing.CertificateStore{}
+func NewCertificateIssuer(w *Clusters) certissuer.Issuer {
+	keepers := map[string]certissuer.CertificateStore{}
 	for name, c := range w.ByName {
 		keepers[name] = c
 	}
-	return issuing.New(issuing.Deployment{
+	return certissuer.New(certissuer.Deployment{
 		Topology: regions.WithoutRemovedClusters(w.Topology), Profile: w.Profile, Scopes: w.Scopes, Stores: keepers, Now: w.Now,
 		ReadOnly: w.PartialInput.ReadOnly, PlanInput: w.PlanInput, Exec: PodsPort{w}.Exec, CA: &w.caState,
 		Observe: func(ctx context.Context) ([]planner.Observation, error) { return w.Observe(ctx, false) },

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/cmd/internal/certissuer"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/issuing"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -35,7 +35,7 @@ type Clusters struct {
 	// PartialInput holds the command-line options and the query results. PlanInput adds the rest of a plan's input.
 	PartialInput     planner.Input
 	replicationCache replicationCache
-	caState          issuing.SharedCAState
+	caState          certissuer.SharedCAState
 	removedClusters  removedClusterSet
 	kubeletCache     sync.Map // kubeletResponse by cluster and node
 }

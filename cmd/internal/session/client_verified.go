@@ -9,7 +9,7 @@ import (
 	gosync "sync"
 	"time"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/dns/serve"
 	"quorate.dev/quorate/planner"
 )
@@ -69,8 +69,8 @@ func (w *Clusters) newVerifiedClusters(observed []planner.Observation) *Verified
 }
 
 // ConnectorFor returns a connector that succeeds once the cluster is verified.
-func (r *VerifiedClusters) ConnectorFor(name string) nameservers.ClusterConnector {
-	return func() (nameservers.ClusterClient, <-chan struct{}, error) {
+func (r *VerifiedClusters) ConnectorFor(name string) dnsservers.ClusterConnector {
+	return func() (dnsservers.ClusterClient, <-chan struct{}, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if a := r.pending[name]; a != nil && a.err != nil {
@@ -147,7 +147,7 @@ func (r *VerifiedClusters) verifyIdentity(o planner.Observation) error {
 		a.err = errors.New(evacuated)
 		return a.err
 	}
-	if err := nameservers.CheckSeedsKnown(known, r.unreachableError()); err != nil &&
+	if err := dnsservers.CheckSeedsKnown(known, r.unreachableError()); err != nil &&
 		r.w.Now().Sub(a.reachableSince) < stateConfigMapGracePeriod {
 		a.err = fmt.Errorf("waiting up to %s to verify this cluster's UID against another cluster's state ConfigMap. If none can be "+
 			"read in that time, the cluster is accepted unverified. Cause: %w", stateConfigMapGracePeriod, err)
@@ -185,7 +185,7 @@ func (r *VerifiedClusters) refreshStateConfigMaps(ctx context.Context) {
 	group.Wait()
 }
 
-func (r *VerifiedClusters) refreshStateConfigMap(ctx context.Context, name string, cluster nameservers.ClusterClient) {
+func (r *VerifiedClusters) refreshStateConfigMap(ctx context.Context, name string, cluster dnsservers.ClusterClient) {
 	ctx, cancel := context.WithTimeout(ctx, unreachableClusterTimeout)
 	defer cancel()
 	record, err := cluster.ReadState(ctx, r.w.Scopes[name].Namespace, r.w.Topology.Metadata.Name)

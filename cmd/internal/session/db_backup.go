@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/cmd/internal/programs"
+	"quorate.dev/quorate/cmd/internal/extcommand"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions/kube"
@@ -88,8 +88,8 @@ func (w *Clusters) queryLatestBackupTime(ctx context.Context, observed []planner
 func (w *Clusters) runBackupCommand(ctx context.Context, argv []string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupCommandTimeout)
 	defer cancel()
-	cmd := programs.Command(ctx, filepath.Dir(w.File), secretEnvVars(w.Topology), argv...)
-	var stdout, stderr programs.OutputTail
+	cmd := extcommand.Command(ctx, filepath.Dir(w.File), secretEnvVars(w.Topology), argv...)
+	var stdout, stderr extcommand.OutputTail
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	if ctx.Err() != nil {
@@ -98,7 +98,7 @@ func (w *Clusters) runBackupCommand(ctx context.Context, argv []string) (time.Ti
 	if err != nil {
 		return time.Time{}, fmt.Errorf("rollout.backupCommand %s: %w%s", argv[0], err, stderr.ErrorSuffix())
 	}
-	finished, err := answers.ReadTime(programs.LastLine(string(stdout)))
+	finished, err := answers.ReadTime(extcommand.LastLine(string(stdout)))
 	if err != nil {
 		return time.Time{}, fmt.Errorf("rollout.backupCommand %s: %w", argv[0], err)
 	}

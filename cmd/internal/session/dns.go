@@ -3,24 +3,24 @@ package session
 import (
 	"context"
 
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/nameservers"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/sync"
 	"quorate.dev/quorate/planner"
 )
 
 // DNSZone returns what DNS servers and their clients need to know about the deployment.
-func (w *Clusters) DNSZone() nameservers.Zone {
-	return nameservers.Zone{
-		Topology: w.Topology, TopologyFile: w.File, Ports: nameservers.SRVPorts(w.Profile), Services: w.GoverningServices,
+func (w *Clusters) DNSZone() dnsservers.Zone {
+	return dnsservers.Zone{
+		Topology: w.Topology, TopologyFile: w.File, Ports: dnsservers.SRVPorts(w.Profile), Services: w.GoverningServices,
 		Clusters: w.ByName, Exec: PodsPort{w}.Exec, Now: w.Now, Log: w.Log, Progress: w.Narration,
 	}
 }
 
 // OpenDNSClient returns a client for the topology's DNS servers, a description of them, and a close function. If the topology has none, it
 // starts one in this process, which the planner allows only in a sandbox.
-func (w *Clusters) OpenDNSClient(ctx context.Context, observed []planner.Observation) (nameservers.Client, string, func() error, error) {
+func (w *Clusters) OpenDNSClient(ctx context.Context, observed []planner.Observation) (dnsservers.Client, string, func() error, error) {
 	if configured, where, ok := w.DNSZone().ClientForTopology(planner.ReachableClusters(observed)); ok {
 		return configured, where, func() error { w.CloseTunnels(); return nil }, nil
 	}
@@ -57,7 +57,7 @@ func (w *Clusters) WatchDesiredDNSRecords(ctx context.Context, observed []planne
 	if len(planner.ReachableClusters(observed)) == 0 {
 		return nil, nil, UnreachableError(observed)
 	}
-	if err := nameservers.CheckSeedsKnown(observed, UnreachableError(observed)); err != nil {
+	if err := dnsservers.CheckSeedsKnown(observed, UnreachableError(observed)); err != nil {
 		return nil, nil, err
 	}
 	return w.DNSZone().WatchDesiredRecords(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed))

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/cmd/internal/nameservers"
+	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/sync"
 	"quorate.dev/quorate/planner"
@@ -21,7 +21,7 @@ import (
 func (s *Session) startDNSPublishing(
 	ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan,
 ) (text string, stop func() error, err error) {
-	targets, err := w.DNSUpdateTargets(s.Env, nameservers.WriterMaxAttempts)
+	targets, err := w.DNSUpdateTargets(s.Env, dnsservers.WriterMaxAttempts)
 	if err != nil || len(targets) == 0 {
 		return "", func() error { return nil }, err
 	}
@@ -50,7 +50,7 @@ func (s *Session) startDNSPublishing(
 }
 
 // newRunDNSSource returns the source of the desired DNS records during a run. Its server is not started yet.
-func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*nameservers.RecordSource,
+func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*dnsservers.RecordSource,
 	error) {
 	out := plan.UntouchedRemovedClusters()
 	watched := slices.DeleteFunc(w.ClusterNames(), func(cluster string) bool { return slices.Contains(out, cluster) })
@@ -59,7 +59,7 @@ func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Obser
 		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
 	known := func() (<-chan struct{}, error) { return nil, nil } // the run itself assigns the seed DNS names
-	return &nameservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: known, RemovedClusters: out,
+	return &dnsservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: known, RemovedClusters: out,
 		Retired: plan.RemovedReplicas()}, nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"quorate.dev/quorate/cmd/internal/drills"
+	"quorate.dev/quorate/cmd/internal/drillprobe"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/rollout"
@@ -15,7 +15,7 @@ import (
 
 // DrillMeasurement holds the probes of a drill and, after the run, their results.
 type DrillMeasurement struct {
-	Probes []drills.Probe
+	Probes []drillprobe.Probe
 	// WriteReplica is the replica through which the drill writes to the database, or nil if it does not write.
 	WriteReplica *regions.ReplicaID
 	Run          string
@@ -23,8 +23,8 @@ type DrillMeasurement struct {
 }
 
 // DrillDatabase returns what a drill needs to query the deployment's database.
-func (w *Clusters) DrillDatabase() drills.Database {
-	return drills.Database{
+func (w *Clusters) DrillDatabase() drillprobe.Database {
+	return drillprobe.Database{
 		Topology: w.Topology, Profile: w.Profile, Exec: PodsPort{w}.Exec, SecretEnvVars: secretEnvVars(w.Topology), Progress: w.Narration,
 		AdvertisedHost: func(ctx context.Context, id regions.ReplicaID) string { return w.currentAdvertisedHost(ctx, id) },
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"quorate.dev/quorate/cmd/internal/border"
+	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
@@ -42,7 +42,7 @@ func (d TopologyFile) addReferencedFiles(r kustomize.Rendering, t *regions.Topol
 	if !slices.ContainsFunc(r.Overlays, referencesFiles) {
 		return nil
 	}
-	topologyDir, err := border.TopologyDirFS(d.File)
+	topologyDir, err := confinedfs.TopologyDirFS(d.File)
 	if err != nil {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s references component or patch files, but its directory \"%s\" %w",
 			d.File,

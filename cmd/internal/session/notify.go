@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"quorate.dev/quorate/cmd/internal/extcommand"
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/cmd/internal/programs"
 	"quorate.dev/quorate/planner/rollout"
 )
 
@@ -165,9 +165,9 @@ func (n *notifier) runCommand(body []byte) error {
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, notifyTimeout)
 	defer cancel()
-	cmd := programs.Command(ctx, "", n.secretEnvVars, n.Command)
+	cmd := extcommand.Command(ctx, "", n.secretEnvVars, n.Command)
 	cmd.Stdin = bytes.NewReader(append(body, '\n'))
-	var output programs.OutputTail
+	var output extcommand.OutputTail
 	cmd.Stdout, cmd.Stderr = &output, &output
 	err := cmd.Run()
 	if ctx.Err() != nil {

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -27,17 +27,17 @@ const (
 )
 
 type kubeletResponse struct {
-	fullness.KubeletStats
+	diskusage.KubeletStats
 	at time.Time
 }
 
 // QueryDiskUsage queries disk usage from the database in every cluster and, where permitted, from the kubelets, all in parallel.
-func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observation) *fullness.Report {
+func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observation) *diskusage.Report {
 	states, hooks := planner.ReachableStates(observed), w.PlanInput(observed).EffectiveProfile().Hooks
 	if !regions.DatabaseHasData(w.Topology, states) {
 		return nil
 	}
-	readings := make([]fullness.ClusterObservation, len(states))
+	readings := make([]diskusage.ClusterObservation, len(states))
 	var group sync.WaitGroup
 	for i, state := range states {
 		readings[i].State = state
@@ -55,11 +55,11 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 			unreachable = append(unreachable, o.Cluster)
 		}
 	}
-	return fullness.BuildReport(w.Topology, hooks, readings, unreachable)
+	return diskusage.BuildReport(w.Topology, hooks, readings, unreachable)
 }
 
 // queryDatabaseSizes queries one cluster's replica for the database's disk and quota usage.
-func (w *Clusters) queryDatabaseSizes(ctx context.Context, hooks kustomize.Hooks, into *fullness.ClusterObservation) error {
+func (w *Clusters) queryDatabaseSizes(ctx context.Context, hooks kustomize.Hooks, into *diskusage.ClusterObservation) error {
 	var disksErr, membersErr error
 	if spec := hooks.Stores; spec != nil {
 		disksErr = w.database().StorageUsage(ctx, into.State, spec.Show, func(stdout string) (err error) {
@@ -77,7 +77,7 @@ func (w *Clusters) queryDatabaseSizes(ctx context.Context, hooks kustomize.Hooks
 }
 
 // queryKubelets queries each node that runs a replica once, and stops after the first permission error.
-func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState) map[string]fullness.KubeletStats {
+func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState) map[string]diskusage.KubeletStats {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
 	defer cancel()
 	var nodes []string
@@ -86,7 +86,7 @@ func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState
 			nodes = append(nodes, pod.Node)
 		}
 	}
-	results, now := make([]fullness.KubeletStats, len(nodes)), w.Now()
+	results, now := make([]diskusage.KubeletStats, len(nodes)), w.Now()
 	var denied atomic.Bool
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentKubeletQueries)
@@ -104,7 +104,7 @@ func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState
 		})
 	}
 	_ = group.Wait() // no goroutine returns an error
-	out := map[string]fullness.KubeletStats{}
+	out := map[string]diskusage.KubeletStats{}
 	for i, node := range nodes {
 		out[node] = results[i]
 	}
@@ -112,22 +112,22 @@ func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState
 }
 
 func (w *Clusters) queryKubeletVolumeStats(ctx context.Context, state regions.ClusterState, node string,
-	denied *atomic.Bool) fullness.KubeletStats {
+	denied *atomic.Bool) diskusage.KubeletStats {
 	switch {
 	case denied.Load():
-		return fullness.KubeletStats{Problem: kube.ErrKubeletsDenied.Error()}
+		return diskusage.KubeletStats{Problem: kube.ErrKubeletsDenied.Error()}
 	case slices.ContainsFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == node && !n.Ready }):
-		return fullness.KubeletStats{Problem: "the node is not ready"}
+		return diskusage.KubeletStats{Problem: "the node is not ready"}
 	}
 	c, scope := w.clientAndScope(state.Cluster)
 	pvcs, err := c.VolumeUse(ctx, node, scope.Namespace)
 	switch {
 	case err == nil:
-		return fullness.KubeletStats{PVCs: pvcs}
+		return diskusage.KubeletStats{PVCs: pvcs}
 	case errors.Is(err, kube.ErrKubeletsDenied):
 		denied.Store(true)
 	case ctx.Err() != nil:
-		return fullness.KubeletStats{Problem: "the kubelet request timed out after " + kubeletTimeout.String()}
+		return diskusage.KubeletStats{Problem: "the kubelet request timed out after " + kubeletTimeout.String()}
 	}
-	return fullness.KubeletStats{Problem: err.Error()}
+	return diskusage.KubeletStats{Problem: err.Error()}
 }

@@ -12,7 +12,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -67,7 +67,7 @@ func TestKubeletResponsesAreCached(t *testing.T) {
 		requests int64
 	}{{0, 2}, {time.Second, 2}, {kubeletCacheTTL, 4}} {
 		now = now.Add(step.after)
-		assert.DeepEqual(t, w.QueryDiskUsage(t.Context(), observed).Disks, []fullness.ReplicaUsage{
+		assert.DeepEqual(t, w.QueryDiskUsage(t.Context(), observed).Disks, []diskusage.ReplicaUsage{
 			{ID: observed[0].State.Pods[1].ID, PVC: "data-bank-1", Used: 850, Capacity: 1000, Percent: 85},
 		})
 		assert.Equal(t, requests.Load(), step.requests)

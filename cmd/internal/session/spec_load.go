@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
-	"quorate.dev/quorate/cmd/internal/border"
+	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
@@ -137,7 +137,7 @@ func (d TopologyFile) resolveKustomizeBase(allowedDirs []string) (root fs.FS, di
 		return nil, "", nil
 	}
 	found := filepath.Join(filepath.Dir(d.File), base)
-	root, dir, err = border.ReferencedDirFS(d.File, found, allowedDirs)
+	root, dir, err = confinedfs.ReferencedDirFS(d.File, found, allowedDirs)
 	var info fs.FileInfo
 	if err == nil {
 		info, err = fs.Stat(root, dir)
@@ -147,7 +147,7 @@ func (d TopologyFile) resolveKustomizeBase(allowedDirs []string) (root fs.FS, di
 		Hint: "set spec.base to the path of your kustomize directory, relative to the topology file",
 	}
 	what := ""
-	outside, isOutside := errors.AsType[border.OutsideWorkTreeError](err)
+	outside, isOutside := errors.AsType[confinedfs.OutsideWorkTreeError](err)
 	switch {
 	case isOutside:
 		what, p.Code = outside.Error(), regions.CodeInvalidBase

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"quorate.dev/quorate/cmd/internal/border"
+	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
@@ -56,7 +56,7 @@ func rejectEscapingSymlink(file string, allowedDirs []string) error {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return nil // a pipe, such as /dev/stdin
 	}
-	if err := border.CheckSymlinks(file, allowedDirs); err != nil {
+	if err := confinedfs.CheckSymlinks(file, allowedDirs); err != nil {
 		return failure.WithHint(failure.InvalidInput(err),
 			"specify the file's real path instead of the symlink. To keep using the symlink, pass its target directory to --also-read")
 	}
@@ -65,7 +65,7 @@ func rejectEscapingSymlink(file string, allowedDirs []string) error {
 
 // CheckOutputDir rejects a directory that is reached through a symlink that leaves a git work tree.
 func CheckOutputDir(dir string) error {
-	if err := border.CheckSymlinks(dir, nil); err != nil {
+	if err := confinedfs.CheckSymlinks(dir, nil); err != nil {
 		return failure.WithHint(failure.InvalidInput(err), "specify the directory's real path instead of the symlink")
 	}
 	return nil

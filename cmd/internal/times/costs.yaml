@@ -104,7 +104,7 @@ tests:
   - {test: regions/kube.TestPodCreationFailureIsReported, stage: test-integration, took: 7, processor: 2}
   - {test: dns/rfc2136.TestGuideGrantsExactlyRequiredPermissions, stage: test-names, took: 5, processor: 2}
   - {test: regions/kube.TestBlockEvictions, stage: test-integration, took: 5, processor: 2}
-  - {test: cmd/internal/drills.TestMeasuredBoundsContainRealOutage, stage: test-unit, took: 4, processor: 2}
+  - {test: cmd/internal/drillprobe.TestMeasuredBoundsContainRealOutage, stage: test-unit, took: 4, processor: 2}
   - {test: cmd/internal/view.TestPlanAndStatusPreventLineInjection, stage: test-wide, took: 3, processor: 2}
   - {test: planner.TestSavedPlanResumesAfterCrash, stage: test-unit, took: 3, processor: 2}
   - {test: planner/fleet.TestExternalTemplateEditFailsRun, stage: test-wide, took: 3, processor: 2}
@@ -140,7 +140,7 @@ tests:
   - {test: regions/kube.TestEndFaultIsIdempotent, stage: test-integration, took: 2, processor: 1}
   - {test: regions/kube.TestObserveAndDeletePod, stage: test-integration, took: 2, processor: 1}
   - {test: cmd/internal/cli.TestSavedPlanOverridesMustBeRepeated, stage: test-unit, took: 1, processor: 1}
-  - {test: cmd/internal/drills.TestCommandProbeKillsChildrenAndTruncatesOutput, stage: test-unit, took: 1, processor: 1}
+  - {test: cmd/internal/drillprobe.TestCommandProbeKillsChildrenAndTruncatesOutput, stage: test-unit, took: 1, processor: 1}
   - {test: dns/dnstest/servers.TestPrimaryConfigOptions, stage: test-names, took: 1, processor: 1}
   - {test: dns/matrix.TestMatrixReportsLookupResults, stage: test-unit, took: 1, processor: 1}
   - {test: dns/matrix.TestMatrixRetriesWhenPodIPChanges, stage: test-unit, took: 1, processor: 1}
@@ -175,8 +175,8 @@ tests:
   - {test: dns/serve.TestTransferEnforcesMinimumThroughput, stage: test-unit, took: 1, processor: 0}
   - {test: dns/sync.TestWritersConverge, stage: test-names, took: 1, processor: 0}
   - {test: cmd/internal/e2e.TestPrivateKeyDetection, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/podwatch.TestAssertOneDownAtATime, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/podwatch.TestAssertOneDownAtATime, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/podaudit.TestAssertOneDownAtATime, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/podaudit.TestAssertOneDownAtATime, stage: test-unit, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-integration, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-unit, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestOutputErrorIncludesStderr, stage: test-integration, took: 0, processor: 0}

@@ -14,7 +14,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/internal/sampling"
@@ -203,13 +203,13 @@ func TestVolumeStatusPreventsLineInjection(t *testing.T) {
 	state := &in.Observed[0].State
 	state.Claims[0].Capacity, state.Claims[0].Resize = "1Mi", regions.Resize{Stage: regions.ResizeInfeasible, Answer: "no"}
 	pod := state.Pods[0]
-	readings := []fullness.ClusterObservation{{State: *state, Nodes: map[string]fullness.KubeletStats{pod.Node: {Problem: "none"}}}}
+	readings := []diskusage.ClusterObservation{{State: *state, Nodes: map[string]diskusage.KubeletStats{pod.Node: {Problem: "none"}}}}
 	shown := 0
 	show := func(path string) {
 		status := view.NewStatus(in.Topology, in.Observed, in.Now)
 		status.CompareVolumes(in.Desired)
-		status.DiskUsage = fullness.BuildReport(in.Topology, in.Profile.Hooks, readings, nil)
-		status.DiskUsage.Disks = []fullness.ReplicaUsage{{ID: pod.ID, PVC: state.Claims[0].Name, Percent: 90}}
+		status.DiskUsage = diskusage.BuildReport(in.Topology, in.Profile.Hooks, readings, nil)
+		status.DiskUsage.Disks = []diskusage.ReplicaUsage{{ID: pod.ID, PVC: state.Claims[0].Name, Percent: 90}}
 		var out bytes.Buffer
 		status.WriteText(&out, view.Style{})
 		assertNoInjectedLine(t, path, out.String())

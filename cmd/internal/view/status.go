@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -43,8 +43,8 @@ type Status struct {
 	MembershipChanges []MembershipChangeStatus `json:"moves,omitempty"`
 	Replacements      []ReplicaReplacement     `json:"replace,omitempty"`
 	// DiskUsage is omitted until the database exists. Volumes lists those that differ from the topology.
-	DiskUsage *fullness.Report `json:"fullness,omitempty"`
-	Volumes   []VolumeStatus   `json:"volumes,omitempty"`
+	DiskUsage *diskusage.Report `json:"fullness,omitempty"`
+	Volumes   []VolumeStatus    `json:"volumes,omitempty"`
 	// Certificates describes the certificate that expires first, if any.
 	Certificates *CertificateStatus `json:"certificates,omitempty"`
 	Zone         string             `json:"zone"`

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,7 +25,7 @@ func formatBytes(bytes int64) string {
 	return fmt.Sprintf("%.1f %s", value, unit)
 }
 
-func describeDiskUsage(f fullness.ReplicaUsage) string {
+func describeDiskUsage(f diskusage.ReplicaUsage) string {
 	name, source := "the volume of "+regions.SafeValue(f.ID.String()), "the database"
 	if f.PVC != "" {
 		name, source = "PVC "+f.ID.Cluster+"/"+regions.SafeValue(f.PVC), "the kubelet"
@@ -34,7 +34,7 @@ func describeDiskUsage(f fullness.ReplicaUsage) string {
 		formatBytes(f.Capacity), source)
 }
 
-func describeQuotaUsage(f fullness.ReplicaUsage) string {
+func describeQuotaUsage(f diskusage.ReplicaUsage) string {
 	return fmt.Sprintf("%s uses %d%% of its storage quota (%s of %s; %s after defragmentation)", regions.SafeValue(f.ID.String()),
 		f.Percent,
 		formatBytes(f.Used), formatBytes(f.Capacity), formatBytes(f.InUse))
@@ -48,7 +48,7 @@ func (g diskUsageSection) diskAdvice() condition.Issue {
 	f := g.s.DiskUsage.Disks[0]
 	out := condition.Issue{Summary: describeDiskUsage(f)}
 	switch {
-	case f.Percent < fullness.WarningPercent:
+	case f.Percent < diskusage.WarningPercent:
 	case slices.ContainsFunc(g.s.Volumes, func(v VolumeStatus) bool { return v.ID == f.ID && v.Fit == regions.VolumeTooSmall }):
 		out.Next = "the topology already specifies a larger size"
 	default:
@@ -82,11 +82,11 @@ func (g diskUsageSection) quotaAdvice() condition.Issue {
 		return out
 	}
 	switch raise := "increase " + r.Remediation.Field + " (keep it below " + g.quotaLimitField() + "), then run `quorate apply`"; {
-	case r.Remediation.Needs == fullness.NeedsAlarmDisarm:
+	case r.Remediation.Needs == diskusage.NeedsAlarmDisarm:
 		out.Next = "all members are below the quota again, so clear the alarm with `" + r.Remediation.Disarm + "`"
 	case len(r.Quotas) > 0 && regions.QuantityBytes(g.s.topology.Spec.DataQuota) > r.Quotas[0].Capacity:
 		out.Next = "run `quorate apply` to roll out the larger quota in the topology"
-	case r.Remediation.Needs == fullness.NeedsCapacity || len(r.Remediation.Defragment) == 0:
+	case r.Remediation.Needs == diskusage.NeedsCapacity || len(r.Remediation.Defragment) == 0:
 		out.Next = raise
 	default:
 		out.Next = "defragment the members with the commands below. Alternatively, " + raise
@@ -151,7 +151,7 @@ func (s *Status) formatAdvice(style Style, a condition.Issue) string {
 	return a.Summary
 }
 
-func (g diskUsageSection) describeUnknownUsage(u fullness.MissingUsage) string {
+func (g diskUsageSection) describeUnknownUsage(u diskusage.MissingUsage) string {
 	all := 0
 	g.s.forEachReplica(func(ClusterStatus, PoolStatus, ReplicaStatus) { all++ })
 	scope := " for " + regions.SafeValue(u.Replicas[0].String()) + andMoreSuffix(len(u.Replicas)-1)
@@ -162,7 +162,7 @@ func (g diskUsageSection) describeUnknownUsage(u fullness.MissingUsage) string {
 }
 
 // writeFreeSpaceSteps does not wrap the commands, so that they can be copied.
-func writeFreeSpaceSteps(w io.Writer, style Style, remedy fullness.QuotaRemediation, limit string) {
+func writeFreeSpaceSteps(w io.Writer, style Style, remedy diskusage.QuotaRemediation, limit string) {
 	step := func(text string, commands ...string) {
 		if commands = slices.DeleteFunc(slices.Clone(commands), func(c string) bool { return c == "" }); len(commands) == 0 {
 			return
@@ -173,10 +173,10 @@ func writeFreeSpaceSteps(w io.Writer, style Style, remedy fullness.QuotaRemediat
 		}
 	}
 	style.writeHeading(w, "To free up space")
-	style.writeWrapped(w, "  "+map[fullness.RequiredAction]string{
-		fullness.NeedsCapacity:   "Defragmentation alone will not free enough space: most of the quota holds live data.",
-		fullness.NeedsDefragment: "Defragmentation will free enough space.",
-		fullness.MayNeedCapacity: "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
+	style.writeWrapped(w, "  "+map[diskusage.RequiredAction]string{
+		diskusage.NeedsCapacity:   "Defragmentation alone will not free enough space: most of the quota holds live data.",
+		diskusage.NeedsDefragment: "Defragmentation will free enough space.",
+		diskusage.MayNeedCapacity: "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
 	}[remedy.Needs], 2)
 	raise := "Either increase " + remedy.Field + " (keep it below " + limit + ") and apply the change, which restarts one member at a time"
 	if remedy.Disarm != "" {

@@ -10,7 +10,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
@@ -20,29 +20,29 @@ import (
 const gibibyte = 1 << 30
 
 // setUsageReadings calls fill for each replica of the reachable clusters. Kubelet queries are forbidden.
-func (s *statusFixture) setUsageReadings(fill func(h *fullness.ClusterObservation, id regions.ReplicaID, host string)) {
+func (s *statusFixture) setUsageReadings(fill func(h *diskusage.ClusterObservation, id regions.ReplicaID, host string)) {
 	profile, err := kustomize.LoadProfile(s.topology.Spec.Profile)
 	assert.NilError(s.t, err)
-	var readings []fullness.ClusterObservation
+	var readings []diskusage.ClusterObservation
 	var unreachable []string
 	for _, o := range s.observed {
 		if o.Unreachable != "" {
 			unreachable = append(unreachable, o.Cluster)
 			continue
 		}
-		h := fullness.ClusterObservation{State: o.State, Nodes: map[string]fullness.KubeletStats{}}
+		h := diskusage.ClusterObservation{State: o.State, Nodes: map[string]diskusage.KubeletStats{}}
 		for _, pod := range o.State.Pods {
-			h.Nodes[pod.Node] = fullness.KubeletStats{Problem: "no permission to query the kubelets (nodes/proxy)"}
+			h.Nodes[pod.Node] = diskusage.KubeletStats{Problem: "no permission to query the kubelets (nodes/proxy)"}
 			fill(&h, pod.ID, planner.Hostname(s.topology, pod.ID))
 		}
 		readings = append(readings, h)
 	}
-	s.diskUsage = fullness.BuildReport(s.topology, profile.Hooks, readings, unreachable)
+	s.diskUsage = diskusage.BuildReport(s.topology, profile.Hooks, readings, unreachable)
 }
 
 // setDiskUsage makes usw1/bank-1 use the given GiB of 100, and all other replicas 30.
 func (s *statusFixture) setDiskUsage(used int64) {
-	s.setUsageReadings(func(h *fullness.ClusterObservation, id regions.ReplicaID, host string) {
+	s.setUsageReadings(func(h *diskusage.ClusterObservation, id regions.ReplicaID, host string) {
 		disk := answers.Disk{Host: host, Capacity: 100 * gibibyte, Available: 70 * gibibyte}
 		if id == bankReplica("usw1", 1) {
 			disk.Available = (100 - used) * gibibyte
@@ -54,7 +54,7 @@ func (s *statusFixture) setDiskUsage(used int64) {
 // setEtcdQuotaUsage switches to etcd, with sizes in percent of the quota.
 func (s *statusFixture) setEtcdQuotaUsage(size, inUse int64, alarm bool) {
 	s.useEtcd("")
-	s.setUsageReadings(func(h *fullness.ClusterObservation, _ regions.ReplicaID, host string) {
+	s.setUsageReadings(func(h *diskusage.ClusterObservation, _ regions.ReplicaID, host string) {
 		const part = 2*gibibyte/100 + 1
 		h.Members = append(h.Members, answers.QuotaUsage{
 			Host: host, Size: size * part, InUse: inUse * part, Quota: 2 * gibibyte, Revision: 4711, Alarm: alarm,
@@ -114,7 +114,7 @@ func volumeStatusCases() map[string]statusCase {
 		"filling":         {condition.HighDiskUsage, func(s *statusFixture) { s.setDiskUsage(80) }},
 		"filling-silent":  {condition.ClustersUnreachable, func(s *statusFixture) { s.markUnreachable("euw1"); s.setDiskUsage(91) }},
 		"fullness-unknown": {condition.Healthy, func(s *statusFixture) {
-			s.setUsageReadings(func(h *fullness.ClusterObservation, _ regions.ReplicaID, _ string) {
+			s.setUsageReadings(func(h *diskusage.ClusterObservation, _ regions.ReplicaID, _ string) {
 				h.DatabaseProblem = "no permission to query the database (pods/exec)"
 			})
 		}},

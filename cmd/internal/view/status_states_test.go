@@ -12,7 +12,7 @@ import (
 	"gotest.tools/v3/golden"
 
 	"quorate.dev/quorate/cmd/internal/condition"
-	"quorate.dev/quorate/cmd/internal/fullness"
+	"quorate.dev/quorate/cmd/internal/diskusage"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -29,7 +29,7 @@ type statusFixture struct {
 	healthProblems    []string
 	desiredDigest     string
 	desired           map[string][]map[string]any
-	diskUsage         *fullness.Report
+	diskUsage         *diskusage.Report
 	corrupt           *planner.Corruption
 }
 

@@ -8,7 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/cmd/internal/e2e/variants"
 )
@@ -130,7 +130,7 @@ func mapValues(m map[string]string) []string {
 func (d *etcdDeployment) checkUpgradeWithRegionOutage(c *workloadClient) {
 	d.t.Helper()
 	before := len(d.journalEntries())
-	podEvents := podwatch.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
+	podEvents := podaudit.StartRecording(d.t, d.sandbox.clients, d.settings.Name)
 	d.writeTopology(func(s *topologySettings) { s.Version, s.Canary = "v3.7.3", "6s" })
 	d.checkPlannedFaultTolerance()
 	c.beginPhase("upgrade")

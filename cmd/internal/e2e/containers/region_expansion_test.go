@@ -12,7 +12,7 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/cmd/internal/e2e/podwatch"
+	"quorate.dev/quorate/cmd/internal/e2e/podaudit"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -29,7 +29,7 @@ func runExpansionScenario(t *testing.T, namespace string, f installVariant, repl
 	c := s.startWorkloadPod("eu1")
 	c.beginPhase("nothing happens")
 	c.waitForWrites(100)
-	podEvents, before := podwatch.StartRecording(t, s.sandbox.clients, namespace), s.containerStates()
+	podEvents, before := podaudit.StartRecording(t, s.sandbox.clients, namespace), s.containerStates()
 
 	c.beginPhase("taken over")
 	s.adoptAndStartDNSServer()
@@ -141,7 +141,7 @@ func (s *expansionScenario) expectToleratesRegionLoss(want bool) {
 
 // expectOriginalMembersRestartedOnce checks that each original member had two pods and each new member one, and that no current container
 // has restarted.
-func (s *expansionScenario) expectOriginalMembersRestartedOnce(podEvents *podwatch.Recorder) {
+func (s *expansionScenario) expectOriginalMembersRestartedOnce(podEvents *podaudit.Recorder) {
 	s.t.Helper()
 	want := map[string]int{"eu1/" + workloadPodName: 1}
 	for _, replica := range s.desiredReplicas() {

@@ -9,7 +9,7 @@ import (
 
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/containers"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -83,7 +83,7 @@ func (a containerCommands) newHealCommand() *cobra.Command {
 
 // validatePartitionSides requires two different clusters or client hosts.
 func validatePartitionSides(spec *state.Spec, sides []string) error {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
-	"quorate.dev/quorate/cmd/sandbox/internal/player"
+	"quorate.dev/quorate/cmd/sandbox/internal/daemon"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -33,7 +33,7 @@ func (a *app) runRebuild(runtime runtime, ctx context.Context, spec *state.Spec,
 		return fmt.Errorf("cannot rebuild cluster %s: rebuild requires simulated nodes, but sandbox %s runs real containers",
 			cluster.Name, a.name)
 	}
-	if err := player.Stop(ctx, a.dir); err != nil {
+	if err := daemon.Stop(ctx, a.dir); err != nil {
 		return err
 	}
 	if err := runtime.Stop(ctx, spec, cluster); err != nil {

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/containers"
+	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
-	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
 	"quorate.dev/quorate/cmd/sandbox/internal/preflight"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
@@ -66,7 +66,7 @@ func (a containerCommands) newNodeInitCommand() *cobra.Command {
 			if os.Getpid() != 1 {
 				return fmt.Errorf("%s must run as PID 1 in new namespaces; use `sandbox up` instead", namespaces.InitCommandName)
 			}
-			return nodes.Run(cmd.Context(), file, os.Stdin, a.stderr)
+			return hostinit.Run(cmd.Context(), file, os.Stdin, a.stderr)
 		},
 	}
 	cmd.Flags().StringVar(&file, "file", "", "path of the host's configuration file")

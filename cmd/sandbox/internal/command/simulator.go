@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/admin"
+	"quorate.dev/quorate/cmd/sandbox/internal/daemon"
 	"quorate.dev/quorate/cmd/sandbox/internal/kubelet"
-	"quorate.dev/quorate/cmd/sandbox/internal/player"
 )
 
 // newSimulatorCommand returns `sandbox play`, the background process that `up` starts.
@@ -27,7 +27,7 @@ func (a *app) newSimulatorCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			release, err := player.AcquireLock(cmd.Context(), a.dir)
+			release, err := daemon.AcquireLock(cmd.Context(), a.dir)
 			if err != nil {
 				return err
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
-	"quorate.dev/quorate/cmd/sandbox/internal/player"
+	"quorate.dev/quorate/cmd/sandbox/internal/daemon"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -85,7 +85,7 @@ func (a *app) readStatus(ctx context.Context) (sandboxStatus, error) {
 	status.Up = true
 	if spec.Runtime == state.RuntimeContainers {
 		status.Runtime, status.ClientHosts, status.Partitions = spec.Runtime, clientHostStatuses(spec), spec.Partitions
-	} else if status.SimulatorRunning, err = player.IsRunning(a.dir); err != nil {
+	} else if status.SimulatorRunning, err = daemon.IsRunning(a.dir); err != nil {
 		return status, err
 	} else {
 		status.Up = status.SimulatorRunning

@@ -5,19 +5,19 @@ import (
 	"io"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
 // clientHostStatuses lists all client hosts, whether or not they are running.
 func clientHostStatuses(spec *state.Spec) []clusters.HostStatus {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return nil // reading the cluster statuses has already reported this error
 	}
 	var clientHosts []clusters.HostStatus
 	for _, host := range layout.Hosts {
-		if host.Kind == places.Client {
+		if host.Kind == hosts.Client {
 			clientHosts = append(clientHosts, clusters.HostStatus{Name: host.Name, Address: host.Address.String()})
 		}
 	}
@@ -28,16 +28,16 @@ func (d sandboxStatus) writeHostsAndPartitions(table io.Writer) {
 	fmt.Fprintln(table, "\nHOST\tKIND\tRUNNING\tADDRESS\tPOD CIDR\tZONE")
 	for _, cluster := range d.Clusters {
 		for _, host := range cluster.Hosts {
-			kind := places.ControlPlane
+			kind := hosts.ControlPlane
 			if host.PodCIDR != "" {
-				kind = places.Node
+				kind = hosts.Node
 			}
 			fmt.Fprintf(table, "%s\t%s\t%t\t%s\t%s\t%s\n", host.Name, kind, host.Running, host.Address, orDash(host.PodCIDR),
 				orDash(host.Zone))
 		}
 	}
 	for _, host := range d.ClientHosts {
-		fmt.Fprintf(table, "%s\t%s\t-\t%s\t-\t-\n", host.Name, places.Client, host.Address)
+		fmt.Fprintf(table, "%s\t%s\t-\t%s\t-\t-\n", host.Name, hosts.Client, host.Address)
 	}
 	fmt.Fprintln(table)
 	for _, partition := range d.Partitions {

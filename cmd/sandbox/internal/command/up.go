@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
-	"quorate.dev/quorate/cmd/sandbox/internal/player"
+	"quorate.dev/quorate/cmd/sandbox/internal/daemon"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -222,7 +222,7 @@ func (a *app) startSandbox(ctx context.Context, spec *state.Spec, set binaries.S
 	}
 	// Start both concurrently: the clusters wait for the simulator to make their nodes Ready.
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return player.EnsureRunning(ctx, a.paths, a.dir, spec) })
+	group.Go(func() error { return daemon.EnsureRunning(ctx, a.paths, a.dir, spec) })
 	group.Go(func() error { return runtime.Up(ctx, spec, a.stderr) })
 	return group.Wait()
 }
@@ -256,7 +256,7 @@ func (a *app) newDownCommand() *cobra.Command {
 			defer cancel()
 			return a.withSandboxLock(ctx, func() error {
 				existed := a.dir.Exists()
-				if err := player.Stop(ctx, a.dir); err != nil {
+				if err := daemon.Stop(ctx, a.dir); err != nil {
 					return err
 				}
 				if err := tearDownContainers(ctx, a.dir); err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/witness"
+	"quorate.dev/quorate/cmd/sandbox/internal/writecheck"
 )
 
 // witnessCommands implements `sandbox witness`, a test client that checks etcd for lost writes.
@@ -26,14 +26,14 @@ func (a witnessCommands) newWitnessCommand() *cobra.Command {
 }
 
 func (a witnessCommands) newWriteLoopCommand() *cobra.Command {
-	w := &witness.Checker{Now: time.Now}
+	w := &writecheck.Checker{Now: time.Now}
 	var server, file string
 	cmd := &cobra.Command{
 		Use:   "write",
 		Short: "Write and read continuously until interrupted, then verify all writes",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			net.DefaultResolver = witness.NewResolver(server) // the only way to configure gRPC's resolver
+			net.DefaultResolver = writecheck.NewResolver(server) // the only way to configure gRPC's resolver
 			out, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 			if err != nil {
 				return fmt.Errorf("open the witness log: %w", err)
@@ -63,7 +63,7 @@ func (a witnessCommands) newMarkPhaseCommand() *cobra.Command {
 				return fmt.Errorf("open the witness log: %w", err)
 			}
 			defer func() { err = errors.Join(err, file.Close()) }()
-			return witness.MarkPhase(file, time.Now(), args[1])
+			return writecheck.MarkPhase(file, time.Now(), args[1])
 		},
 	}
 }
@@ -91,11 +91,11 @@ func (a witnessCommands) newCheckLostWritesCommand() *cobra.Command {
 const totalPhaseName = "all of it"
 
 func reportLostWrites(out io.Writer, log io.Reader, output string) error {
-	entries, err := witness.ReadLog(log)
+	entries, err := writecheck.ReadLog(log)
 	if err != nil {
 		return err
 	}
-	phases := append(witness.AnalyzePhases(entries), witness.PhaseReport{Name: totalPhaseName, Report: witness.Analyze(entries,
+	phases := append(writecheck.AnalyzePhases(entries), writecheck.PhaseReport{Name: totalPhaseName, Report: writecheck.Analyze(entries,
 		time.Time{}, time.Time{})})
 	switch output {
 	case "json":
@@ -117,7 +117,7 @@ func reportLostWrites(out io.Writer, log io.Reader, output string) error {
 	return nil
 }
 
-func writePhaseSummaryTable(out io.Writer, phases []witness.PhaseReport) error {
+func writePhaseSummaryTable(out io.Writer, phases []writecheck.PhaseReport) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "phase\tacknowledged\tlost\tfailed writes\tfailed reads\tlongest gap\t")
 	for _, phase := range phases {
@@ -147,5 +147,5 @@ func (a witnessCommands) newWatchDNSCommand() *cobra.Command {
 }
 
 func watchDNSNames(ctx context.Context, server string, names []string, interval time.Duration, out io.Writer) error {
-	return witness.WatchDNSNames(ctx, witness.NewResolver(server), names, interval, time.Now, out)
+	return writecheck.WatchDNSNames(ctx, writecheck.NewResolver(server), names, interval, time.Now, out)
 }

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"os/exec"
 
+	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/kubernetes"
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
 	"quorate.dev/quorate/cmd/sandbox/internal/network"
-	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -22,7 +22,7 @@ func (m Manager) EnsureClientHost(ctx context.Context, spec *state.Spec, name st
 	if err != nil {
 		return 0, err
 	}
-	host, err := layout.FindHost(name, places.Client)
+	host, err := layout.FindHost(name, hosts.Client)
 	if err != nil {
 		return 0, err
 	}
@@ -36,8 +36,8 @@ func (m Manager) EnsureClientHost(ctx context.Context, spec *state.Spec, name st
 	return process.PID, nil
 }
 
-func (m Manager) startClientHost(ctx context.Context, layout places.Layout, host places.Host) error {
-	_, err := m.ensureHostRunning(ctx, layout, host, func(host places.Host) (nodes.HostConfig, error) {
+func (m Manager) startClientHost(ctx context.Context, layout hosts.Layout, host hosts.Host) error {
+	_, err := m.ensureHostRunning(ctx, layout, host, func(host hosts.Host) (hostinit.HostConfig, error) {
 		return kubernetes.BaseHostConfig(m.Dir, layout.Plan, host.Name), nil
 	})
 	if err != nil {
@@ -46,9 +46,9 @@ func (m Manager) startClientHost(ctx context.Context, layout places.Layout, host
 	return nil
 }
 
-func (m Manager) startAllClientHosts(ctx context.Context, spec *state.Spec, layout places.Layout) error {
+func (m Manager) startAllClientHosts(ctx context.Context, spec *state.Spec, layout hosts.Layout) error {
 	for _, name := range spec.ClientHosts {
-		host, err := layout.FindHost(name, places.Client)
+		host, err := layout.FindHost(name, hosts.Client)
 		if err == nil {
 			err = m.startClientHost(ctx, layout, host)
 		}
@@ -67,7 +67,7 @@ func RunOnHost(pid int, cmd *exec.Cmd) error {
 
 // ApplyPartitions enforces the spec's network partitions on every running host. Other hosts apply them when they start.
 func (m Manager) ApplyPartitions(ctx context.Context, spec *state.Spec) error {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return err
 	}

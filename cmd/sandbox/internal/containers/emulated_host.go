@@ -15,9 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/cgroups"
+	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
-	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 	"quorate.dev/quorate/cmd/sandbox/internal/processes"
 )
 
@@ -57,7 +57,7 @@ func (m Manager) runningInitProcess(host string) (processes.Process, bool, error
 
 // ensureHostRunning reports whether it had to start the host.
 func (m Manager) ensureHostRunning(
-	ctx context.Context, layout places.Layout, host places.Host, buildConfig func(places.Host) (nodes.HostConfig, error),
+	ctx context.Context, layout hosts.Layout, host hosts.Host, buildConfig func(hosts.Host) (hostinit.HostConfig, error),
 ) (bool, error) {
 	process, isRunning, err := m.runningInitProcess(host.Name)
 	if err != nil {
@@ -78,7 +78,7 @@ func (m Manager) ensureHostRunning(
 			return false, err
 		}
 	}
-	if host.Kind == places.Node {
+	if host.Kind == hosts.Node {
 		if err := cgroups.Create(m.cgroupPath(host.Name)); err != nil {
 			return false, err
 		}
@@ -87,7 +87,7 @@ func (m Manager) ensureHostRunning(
 }
 
 // launchHost starts the host's init process, attaches it to the network, and waits until it has started.
-func (m Manager) launchHost(ctx context.Context, layout places.Layout, host places.Host, hostConfig nodes.HostConfig) error {
+func (m Manager) launchHost(ctx context.Context, layout hosts.Layout, host hosts.Host, hostConfig hostinit.HostConfig) error {
 	file := m.hostConfigPath(host.Name)
 	if err := hostConfig.WriteFile(file); err != nil {
 		return err

@@ -13,11 +13,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/images"
 	"quorate.dev/quorate/cmd/sandbox/internal/kubernetes"
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
-	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -36,13 +36,13 @@ func (m Manager) LoadImage(ctx context.Context, spec *state.Spec, ref string, bi
 	if err := images.WriteArchive(archive, ref, binaries...); err != nil {
 		return err
 	}
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return err
 	}
 	var failures error
 	for _, host := range layout.Hosts {
-		if host.Kind == places.Node {
+		if host.Kind == hosts.Node {
 			failures = errors.Join(failures, m.importImageOnNode(ctx, host, archive))
 		}
 	}
@@ -50,12 +50,12 @@ func (m Manager) LoadImage(ctx context.Context, spec *state.Spec, ref string, bi
 }
 
 // importImageOnNode does nothing if the node is down.
-func (m Manager) importImageOnNode(ctx context.Context, host places.Host, archive string) error {
+func (m Manager) importImageOnNode(ctx context.Context, host hosts.Host, archive string) error {
 	process, isRunning, err := m.runningInitProcess(host.Name)
 	if err != nil || !isRunning {
 		return err
 	}
-	hostConfig, err := nodes.ReadHostConfig(m.hostConfigPath(host.Name))
+	hostConfig, err := hostinit.ReadHostConfig(m.hostConfigPath(host.Name))
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 )
 
 const fieldManager = "quorate-sandbox"
@@ -67,7 +67,7 @@ func createIfAbsent(ctx context.Context, client rest.Interface, object *unstruct
 }
 
 // setMissingPodCIDRs patches the Nodes that their kubelet registered before `up` could create them.
-func setMissingPodCIDRs(ctx context.Context, client kubernetes.Interface, plan addresses.Plan, nodes []places.Host) error {
+func setMissingPodCIDRs(ctx context.Context, client kubernetes.Interface, plan addresses.Plan, nodes []hosts.Host) error {
 	for _, host := range nodes {
 		node, err := client.CoreV1().Nodes().Get(ctx, host.Name, metav1.GetOptions{})
 		if err == nil && node.Spec.PodCIDR == "" {

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/cgroups"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 	"quorate.dev/quorate/cmd/sandbox/internal/processes"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
@@ -22,7 +22,7 @@ func (m Manager) imagesImportedMarkerPath(node string) string {
 
 // Stop kills a cluster's control plane and nodes simultaneously, as in a regional power failure, and keeps their data.
 func (m Manager) Stop(ctx context.Context, spec *state.Spec, cluster state.Cluster) error {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return err
 	}
@@ -31,19 +31,19 @@ func (m Manager) Stop(ctx context.Context, spec *state.Spec, cluster state.Clust
 
 // KillNode sends SIGKILL to all processes of a node.
 func (m Manager) KillNode(ctx context.Context, spec *state.Spec, node string) error {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return err
 	}
-	host, err := layout.FindHost(node, places.Node)
+	host, err := layout.FindHost(node, hosts.Node)
 	if err != nil {
 		return err
 	}
-	return m.killHosts(ctx, []places.Host{host})
+	return m.killHosts(ctx, []hosts.Host{host})
 }
 
 // killHosts kills the hosts simultaneously, then cleans up after each.
-func (m Manager) killHosts(ctx context.Context, targets []places.Host) error {
+func (m Manager) killHosts(ctx context.Context, targets []hosts.Host) error {
 	var inits []processes.Process
 	for _, host := range targets {
 		found, err := m.findInitProcesses(host.Name)

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package containers creates, stops, starts and removes clusters with real kubelets and containers in Linux namespaces. Each control
-// plane and node runs on an emulated host ([places.Host]) with its own init process ([nodes.Run]). Running hosts are discovered from the
+// plane and node runs on an emulated host ([hosts.Host]) with its own init process ([nodes.Run]). Running hosts are discovered from the
 // process table, so a crash at any point can be repaired or cleaned up. Start with [Manager.Up].
 package containers
 
@@ -22,9 +22,9 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/cgroups"
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
 	"quorate.dev/quorate/cmd/sandbox/internal/credentials"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/kubernetes"
 	"quorate.dev/quorate/cmd/sandbox/internal/network"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -45,7 +45,7 @@ func (m Manager) cgroupPath(host ...string) string {
 func (m Manager) CreateBridge(plan addresses.Plan) error { return m.bridgeNetwork().EnsureBridge(plan) }
 
 // clusterConfig returns the values from which a cluster's configuration files are rendered.
-func (m Manager) clusterConfig(spec *state.Spec, layout places.Layout, index int) kubernetes.Cluster {
+func (m Manager) clusterConfig(spec *state.Spec, layout hosts.Layout, index int) kubernetes.Cluster {
 	return kubernetes.Cluster{
 		Sandbox: spec, Index: index, Dir: m.Dir, Binaries: m.Binaries, Layout: layout,
 		PodCgroupRoot: func(host string) string { return m.cgroupPath(host) },
@@ -75,8 +75,8 @@ func (m Manager) Up(ctx context.Context, spec *state.Spec, progressOut io.Writer
 }
 
 // ensureNetwork creates the bridge and this machine's routes, and returns the host layout.
-func (m Manager) ensureNetwork(spec *state.Spec) (places.Layout, error) {
-	layout, err := places.NewLayout(spec)
+func (m Manager) ensureNetwork(spec *state.Spec) (hosts.Layout, error) {
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return layout, err
 	}
@@ -87,7 +87,7 @@ func (m Manager) ensureNetwork(spec *state.Spec) (places.Layout, error) {
 }
 
 // ensureClusterRunning brings a cluster from any state to running, and returns a description of the action taken.
-func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, layout places.Layout, cluster state.Cluster) (string, error) {
+func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, layout hosts.Layout, cluster state.Cluster) (string, error) {
 	index := clusterIndex(spec, cluster.Name)
 	clusterConfig := m.clusterConfig(spec, layout, index)
 	existed := fileExists(m.Dir.CredentialsDir(cluster.Name))
@@ -117,8 +117,8 @@ func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, lay
 }
 
 // ensureHostsRunning starts the stopped hosts concurrently and returns their names.
-func (m Manager) ensureHostsRunning(ctx context.Context, layout places.Layout, cluster kubernetes.Cluster,
-	wanted []places.Host) ([]string, error) {
+func (m Manager) ensureHostsRunning(ctx context.Context, layout hosts.Layout, cluster kubernetes.Cluster,
+	wanted []hosts.Host) ([]string, error) {
 	var mu sync.Mutex
 	var started []string
 	var all *multierror.Error
@@ -147,7 +147,7 @@ func (m Manager) WriteKubeconfig(spec *state.Spec) error {
 }
 
 func (m Manager) adminKubeconfig(spec *state.Spec, cluster string) (*clientcmdapi.Config, error) {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return nil, err
 	}

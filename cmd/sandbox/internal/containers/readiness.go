@@ -16,8 +16,8 @@ import (
 	client "k8s.io/client-go/kubernetes"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/kubernetes"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -29,7 +29,7 @@ const dnsQueryTimeout = time.Second
 type readinessWaiter struct {
 	Manager
 	spec          *state.Spec
-	layout        places.Layout
+	layout        hosts.Layout
 	cluster       state.Cluster
 	index         int
 	hostStartedAt map[string]time.Time // hosts that were just started; earlier heartbeats are ignored
@@ -108,8 +108,8 @@ func (r readinessWaiter) pollReadinessChecks(ctx context.Context, clientset clie
 }
 
 // nodeHosts returns the cluster's nodes. There is always at least one.
-func (r readinessWaiter) nodeHosts() []places.Host {
-	return slices.DeleteFunc(r.layout.HostsOnPartitionSide(r.cluster.Name), func(host places.Host) bool { return host.Kind != places.Node })
+func (r readinessWaiter) nodeHosts() []hosts.Host {
+	return slices.DeleteFunc(r.layout.HostsOnPartitionSide(r.cluster.Name), func(host hosts.Host) bool { return host.Kind != hosts.Node })
 }
 
 // checkNodesReady requires every node to be Ready, with a heartbeat since its last start.

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/clusters"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -19,7 +19,7 @@ const statusTimeout = 3 * time.Second
 
 // ClusterStatuses reads all clusters concurrently. An unreachable cluster is reported in its status, not as an error.
 func (m Manager) ClusterStatuses(ctx context.Context, spec *state.Spec) ([]clusters.ClusterStatus, error) {
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (m Manager) ClusterStatuses(ctx context.Context, spec *state.Spec) ([]clust
 	return all, err
 }
 
-func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout places.Layout,
+func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout hosts.Layout,
 	cluster state.Cluster) (clusters.ClusterStatus, error) {
 	clusterConfig := m.clusterConfig(spec, layout, clusterIndex(spec, cluster.Name))
 	status := clusters.ClusterStatus{
@@ -49,7 +49,7 @@ func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout
 			status.Components = append(status.Components, host.Name)
 		}
 		hostStatus := clusters.HostStatus{Name: host.Name, Zone: host.Zone, Address: host.Address.String(), Running: isRunning}
-		if host.Kind == places.Node {
+		if host.Kind == hosts.Node {
 			hostStatus.PodCIDR = host.Pods.String()
 		}
 		status.Hosts = append(status.Hosts, hostStatus)

@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/guests"
+	"quorate.dev/quorate/cmd/sandbox/internal/quoratepods"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -43,7 +43,7 @@ type dnsServerManager struct {
 // podDNSServer is the DNS server of one pod. Only the worker that syncs the pod uses the timestamps; dnsServerManager.mu guards the other
 // fields.
 type podDNSServer struct {
-	server           *guests.DNSServerProcess // nil until started
+	server           *quoratepods.DNSServerProcess // nil until started
 	startErr         error
 	lastStartAttempt time.Time
 	tokenIssuedAt    time.Time
@@ -80,7 +80,7 @@ func (m *dnsServerManager) removePod(uid types.UID) {
 	}
 }
 
-func (m *dnsServerManager) stopAsync(uid types.UID, server *guests.DNSServerProcess) {
+func (m *dnsServerManager) stopAsync(uid types.UID, server *quoratepods.DNSServerProcess) {
 	m.stopping.Go(func() {
 		server.Stop()
 		_ = os.RemoveAll(m.podDir(uid)) // Leftovers are removed with the sandbox.
@@ -88,7 +88,7 @@ func (m *dnsServerManager) stopAsync(uid types.UID, server *guests.DNSServerProc
 }
 
 // recordStartResult stores the result of a start attempt. It stops the server if its pod was deleted or shutdown began in the meantime.
-func (m *dnsServerManager) recordStartResult(uid types.UID, entry *podDNSServer, server *guests.DNSServerProcess, startErr error) {
+func (m *dnsServerManager) recordStartResult(uid types.UID, entry *podDNSServer, server *quoratepods.DNSServerProcess, startErr error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	entry.server, entry.startErr = server, startErr
@@ -100,7 +100,7 @@ func (m *dnsServerManager) recordStartResult(uid types.UID, entry *podDNSServer,
 func (m *dnsServerManager) podDir(uid types.UID) string { return filepath.Join(m.dir, string(uid)) }
 
 // serverForPod returns the pod's DNS server, or nil if it has none.
-func (m *dnsServerManager) serverForPod(uid types.UID) *guests.DNSServerProcess {
+func (m *dnsServerManager) serverForPod(uid types.UID) *quoratepods.DNSServerProcess {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if found := m.byPodUID[uid]; found != nil {
@@ -125,7 +125,7 @@ func (m *dnsServerManager) readLog(uid types.UID) string {
 	if found := m.byPodUID[uid]; found != nil && found.startErr != nil {
 		return found.startErr.Error() + "\n"
 	}
-	text, _ := os.ReadFile(filepath.Join(m.podDir(uid), guests.LogFile)) // The file does not exist before the first start.
+	text, _ := os.ReadFile(filepath.Join(m.podDir(uid), quoratepods.LogFile)) // The file does not exist before the first start.
 	return string(text)
 }
 
@@ -135,7 +135,7 @@ var errNoQuorateBinary = errors.New("the sandbox cannot find a quorate binary to
 
 // syncDNSServer updates the mounted files of a pod's DNS server, and starts the server if it is not running. The result failed means
 // that the server has exited or cannot be started.
-func (w *clusterWorker) syncDNSServer(ctx context.Context, pod *corev1.Pod, invocation guests.DNSServerConfig) (ready, failed bool) {
+func (w *clusterWorker) syncDNSServer(ctx context.Context, pod *corev1.Pod, invocation quoratepods.DNSServerConfig) (ready, failed bool) {
 	manager := w.session.simulator.dnsServers
 	entry, server := manager.getOrCreateEntry(pod.UID), manager.serverForPod(pod.UID)
 	isRunning := server != nil && server.ExitError() == nil
@@ -158,8 +158,8 @@ func (w *clusterWorker) syncDNSServer(ctx context.Context, pod *corev1.Pod, invo
 }
 
 // startDNSServer writes the server's kubeconfig and topology, and starts quorate.
-func (w *clusterWorker) startDNSServer(ctx context.Context, pod *corev1.Pod, server guests.DNSServerConfig,
-	manager *dnsServerManager) (*guests.DNSServerProcess, error) {
+func (w *clusterWorker) startDNSServer(ctx context.Context, pod *corev1.Pod, server quoratepods.DNSServerConfig,
+	manager *dnsServerManager) (*quoratepods.DNSServerProcess, error) {
 	if manager.quorateBinary == "" {
 		return nil, errNoQuorateBinary
 	}
@@ -168,7 +168,7 @@ func (w *clusterWorker) startDNSServer(ctx context.Context, pod *corev1.Pod, ser
 		return nil, fmt.Errorf("get the DNS server's topology: %w", err)
 	}
 	topology := configMap.Data[server.Topology.Key]
-	home, err := guests.FindLocalCluster(topology, server.Cluster)
+	home, err := quoratepods.FindLocalCluster(topology, server.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -178,19 +178,19 @@ func (w *clusterWorker) startDNSServer(ctx context.Context, pod *corev1.Pod, ser
 	}
 	dir, podConfig := manager.podDir(pod.UID), clientcmdapi.NewConfig()
 	podConfig.Clusters[home.Context] = config.Clusters[config.Contexts[w.session.cluster.Name].Cluster]
-	podConfig.AuthInfos[home.Context] = &clientcmdapi.AuthInfo{TokenFile: filepath.Join(dir, guests.TokenFile)}
+	podConfig.AuthInfos[home.Context] = &clientcmdapi.AuthInfo{TokenFile: filepath.Join(dir, quoratepods.TokenFile)}
 	podConfig.Contexts[home.Context] = &clientcmdapi.Context{Cluster: home.Context, AuthInfo: home.Context}
 	kubeconfig, err := clientcmd.Write(*podConfig)
 	if err != nil {
 		return nil, fmt.Errorf("encode the DNS server's kubeconfig: %w", err)
 	}
-	err = errors.Join(state.WriteFileAtomic(filepath.Join(dir, guests.KubeconfigFile), kubeconfig),
-		state.WriteFileAtomic(filepath.Join(dir, guests.TopologyFile), []byte(topology)))
+	err = errors.Join(state.WriteFileAtomic(filepath.Join(dir, quoratepods.KubeconfigFile), kubeconfig),
+		state.WriteFileAtomic(filepath.Join(dir, quoratepods.TopologyFile), []byte(topology)))
 	if err != nil {
 		return nil, err
 	}
 	cluster, key := w.session.cluster.Name, pod.Namespace+"/"+pod.Name
-	return guests.StartDNSServer(ctx, manager.quorateBinary, dir, server, home, func() { w.session.simulator.requeuePod(cluster, key) })
+	return quoratepods.StartDNSServer(ctx, manager.quorateBinary, dir, server, home, func() { w.session.simulator.requeuePod(cluster, key) })
 }
 
 func (sim *Simulator) requeuePod(cluster, key string) {
@@ -203,13 +203,13 @@ func (sim *Simulator) requeuePod(cluster, key string) {
 
 // syncTokenAndSecretFiles writes the files that a kubelet keeps up to date in a running pod: the ServiceAccount token and the credentials
 // for other clusters. The files of a deleted Secret are kept.
-func (w *clusterWorker) syncTokenAndSecretFiles(ctx context.Context, pod *corev1.Pod, server guests.DNSServerConfig,
+func (w *clusterWorker) syncTokenAndSecretFiles(ctx context.Context, pod *corev1.Pod, server quoratepods.DNSServerConfig,
 	entry *podDNSServer, dir string) error {
 	now := w.session.simulator.now()
 	if now.Sub(entry.tokenIssuedAt) >= tokenRefreshInterval {
 		token, err := w.requestServiceAccountToken(ctx, pod, server.ServiceAccount)
 		if err == nil {
-			err = state.WriteFileAtomic(filepath.Join(dir, guests.TokenFile), []byte(token))
+			err = state.WriteFileAtomic(filepath.Join(dir, quoratepods.TokenFile), []byte(token))
 		}
 		if err != nil {
 			return err
@@ -220,7 +220,7 @@ func (w *clusterWorker) syncTokenAndSecretFiles(ctx context.Context, pod *corev1
 	if secret == nil {
 		return nil
 	}
-	credentials := filepath.Join(dir, guests.CredentialsDir)
+	credentials := filepath.Join(dir, quoratepods.CredentialsDir)
 	existing, err := os.ReadDir(credentials)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("list the DNS server's credentials: %w", err)
@@ -253,7 +253,7 @@ func (w *clusterWorker) enqueueDNSPodsForSecret(object any) {
 		return // Cache-backed listers never fail.
 	}
 	for _, pod := range pods {
-		if server, found := guests.FindDNSServer(pod); found && server.Secret == secret.Name {
+		if server, found := quoratepods.FindDNSServer(pod); found && server.Secret == secret.Name {
 			w.podQueue.Add(pod.Namespace + "/" + pod.Name)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 	"quorate.dev/quorate/cmd/sandbox/internal/cockroach"
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
-	"quorate.dev/quorate/cmd/sandbox/internal/guests"
+	"quorate.dev/quorate/cmd/sandbox/internal/quoratepods"
 )
 
 const (
@@ -98,7 +98,7 @@ func podAsReplica(owner *clusterSession, pod *corev1.Pod, address string) databa
 }
 
 func podListensOnPort(pod *corev1.Pod, port int32) bool {
-	return slices.Contains(guests.FindProbePorts(pod), port) || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
+	return slices.Contains(quoratepods.FindProbePorts(pod), port) || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port })
 	})
 }

@@ -17,7 +17,7 @@ import (
 	utilexec "k8s.io/utils/exec"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/cockroach"
-	"quorate.dev/quorate/cmd/sandbox/internal/guests"
+	"quorate.dev/quorate/cmd/sandbox/internal/quoratepods"
 )
 
 const (
@@ -210,7 +210,7 @@ func (s *clusterSession) serveLogs(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		if server, ok := guests.FindDNSServer(pod); ok && server.Container == status.Name {
+		if server, ok := quoratepods.FindDNSServer(pod); ok && server.Container == status.Name {
 			_, _ = io.WriteString(w, s.simulator.dnsServers.readLog(pod.UID))
 			return
 		}

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/guests"
+	"quorate.dev/quorate/cmd/sandbox/internal/quoratepods"
 )
 
 // syncPod updates a pod's status, or deletes the pod once it has terminated.
@@ -57,7 +57,7 @@ func (w *clusterWorker) buildPodSyncInput(ctx context.Context, pod *corev1.Pod, 
 		cluster: w.session.cluster.Name, pod: pod, hostIP: nodeInternalIP(node), diskIDOfPVC: w.pvcDiskIDLookup(pod.Namespace),
 		mountPending: mountPending, failsOnStart: startErr != nil && !mountPending && !hasRunningContainer(pod),
 	}
-	if server, ok := guests.FindDNSServer(pod); ok {
+	if server, ok := quoratepods.FindDNSServer(pod); ok {
 		input.reportsReadiness = true
 		input.ready, input.failsOnStart = w.syncDNSServer(ctx, pod, server)
 	}

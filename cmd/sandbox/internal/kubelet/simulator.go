@@ -21,8 +21,8 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/admin"
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/database"
-	"quorate.dev/quorate/cmd/sandbox/internal/guests"
 	"quorate.dev/quorate/cmd/sandbox/internal/pods"
+	"quorate.dev/quorate/cmd/sandbox/internal/quoratepods"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -85,7 +85,7 @@ func newSimulator(dir state.Dir, spec *state.Spec, log *slog.Logger) (*Simulator
 		ipAllocators: map[string]*pods.IPAllocator{}, trackedPods: map[types.UID]*trackedPod{}, requeueFuncs: map[string]func(string){},
 		processes: &databaseProcesses{byPodUID: map[types.UID]*databaseProcess{}},
 	}
-	sim.dnsServers = newDNSServerManager(dir, guests.FindQuorateBinary(spec.QuorateBinary), func() time.Time { return sim.now() })
+	sim.dnsServers = newDNSServerManager(dir, quoratepods.FindQuorateBinary(spec.QuorateBinary), func() time.Time { return sim.now() })
 	sim.world.Settings = sim.settings.Database
 	sim.world.IsPartitioned = func(a, b database.Replica) bool {
 		return spec.NetworkPolicies && sim.isBlockedByPolicy(a, b) || sim.processes.failsMutualTLS(a, b)
@@ -112,7 +112,7 @@ func (sim *Simulator) decidePodStatus(input podSyncInput) (pods.StatusDecision, 
 	facts := pods.StatusInputs{
 		PodIP: tracked.ip.String(), HostIP: input.hostIP, Delays: sim.settings.DelaysForCluster(input.cluster),
 		MountPending: input.mountPending, FailsOnStart: input.failsOnStart,
-		ReportsReadiness: input.reportsReadiness, Ready: input.ready, NeverCompletes: len(guests.FindProbePorts(input.pod)) > 0,
+		ReportsReadiness: input.reportsReadiness, Ready: input.ready, NeverCompletes: len(quoratepods.FindProbePorts(input.pod)) > 0,
 	}
 	if input.pod.Spec.HostNetwork {
 		facts.PodIP = input.hostIP
@@ -271,7 +271,7 @@ func Run(ctx context.Context, dir state.Dir, spec *state.Spec, log *slog.Logger)
 	if err != nil {
 		return err
 	}
-	if err := guests.RemoveOrphanedDNSServers(ctx, sim.dnsServers.dir); err != nil {
+	if err := quoratepods.RemoveOrphanedDNSServers(ctx, sim.dnsServers.dir); err != nil {
 		return err
 	}
 	defer sim.dnsServers.stopAll()

@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/credentials"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -37,7 +37,7 @@ type Cluster struct {
 	Index         int // in Sandbox.Clusters
 	Dir           state.Dir
 	Binaries      binaries.Set
-	Layout        places.Layout
+	Layout        hosts.Layout
 	PodCgroupRoot func(host string) string
 }
 
@@ -53,10 +53,10 @@ func (c Cluster) credentialsDir() string { return c.Dir.CredentialsDir(c.cluster
 
 func (c Cluster) hostConfigDir(host string) string { return filepath.Join(c.Dir.HostDir(host), "etc") }
 
-func (c Cluster) nodeHosts() []places.Host {
-	var nodes []places.Host
+func (c Cluster) nodeHosts() []hosts.Host {
+	var nodes []hosts.Host
 	for _, host := range c.Layout.HostsOnPartitionSide(c.clusterSpec().Name) {
-		if host.Kind == places.Node {
+		if host.Kind == hosts.Node {
 			nodes = append(nodes, host)
 		}
 	}

@@ -5,8 +5,8 @@ package kubernetes
 import (
 	"path/filepath"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 )
 
 // etcd listens on loopback in the control plane's own network namespace, so the default ports are always free.
@@ -15,7 +15,7 @@ const (
 	etcdPeerURL   = "http://127.0.0.1:2380"
 )
 
-func (c Cluster) controlPlaneConfig(host places.Host) ControlPlane {
+func (c Cluster) controlPlaneConfig(host hosts.Host) ControlPlane {
 	return ControlPlane{
 		Cluster: host.Name, Binaries: c.Binaries, Dir: c.Dir.HostDir(host.Name), CredentialsDir: c.credentialsDir(),
 		APIServerURL: c.APIServerURL(), EtcdClientURL: etcdClientURL, EtcdPeerURL: etcdPeerURL,
@@ -31,10 +31,10 @@ func (c Cluster) controlPlaneConfig(host places.Host) ControlPlane {
 	}
 }
 
-func (c Cluster) controlPlaneComponents(host places.Host) []nodes.Component {
-	var all []nodes.Component
+func (c Cluster) controlPlaneComponents(host hosts.Host) []hostinit.Component {
+	var all []hostinit.Component
 	for _, process := range c.controlPlaneConfig(host).ComponentProcesses() {
-		component := nodes.Component{Name: process.Name, Args: process.Args}
+		component := hostinit.Component{Name: process.Name, Args: process.Args}
 		if process.NeedsAPIServer {
 			component.WaitForAPIServer = c.apiServerDependency()
 		}
@@ -44,6 +44,6 @@ func (c Cluster) controlPlaneComponents(host places.Host) []nodes.Component {
 }
 
 // apiServerDependency identifies the API server for components that must wait for it.
-func (c Cluster) apiServerDependency() *nodes.APIServer {
-	return &nodes.APIServer{URL: c.APIServerURL(), CAFile: filepath.Join(c.credentialsDir(), "ca.crt")}
+func (c Cluster) apiServerDependency() *hostinit.APIServer {
+	return &hostinit.APIServer{URL: c.APIServerURL(), CAFile: filepath.Join(c.credentialsDir(), "ca.crt")}
 }

@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/credentials"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -37,7 +37,7 @@ func newTestCluster(t *testing.T, changes ...func(*state.Spec)) Cluster {
 	for _, change := range changes {
 		change(spec)
 	}
-	layout, err := places.NewLayout(spec)
+	layout, err := hosts.NewLayout(spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func readRenderedYAML(t *testing.T, c Cluster, host, file string) map[string]any
 
 func TestConfigureNodeHost(t *testing.T) {
 	c := newTestCluster(t)
-	host, err := c.Layout.FindHost("euw1-n1", places.Node)
+	host, err := c.Layout.FindHost("euw1-n1", hosts.Node)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestConfigureNodeHost(t *testing.T) {
 func TestDualStackWithNetworkPolicies(t *testing.T) {
 	c := newTestCluster(t, func(spec *state.Spec) { spec.NetworkPolicies, spec.DualStack = true, true })
 	args := map[string][]string{}
-	for name, kind := range map[string]places.Kind{"euw1": places.ControlPlane, "euw1-n1": places.Node} {
+	for name, kind := range map[string]hosts.Kind{"euw1": hosts.ControlPlane, "euw1-n1": hosts.Node} {
 		host, err := c.Layout.FindHost(name, kind)
 		if err != nil {
 			t.Fatal(err)
@@ -148,7 +148,7 @@ func TestDualStackWithNetworkPolicies(t *testing.T) {
 
 func TestConfigureControlPlaneHost(t *testing.T) {
 	c := newTestCluster(t)
-	host, err := c.Layout.FindHost("euw1", places.ControlPlane)
+	host, err := c.Layout.FindHost("euw1", hosts.ControlPlane)
 	if err != nil {
 		t.Fatal(err)
 	}

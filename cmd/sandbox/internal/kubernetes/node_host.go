@@ -12,14 +12,14 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
 	"quorate.dev/quorate/cmd/sandbox/internal/binaries"
 	"quorate.dev/quorate/cmd/sandbox/internal/credentials"
-	"quorate.dev/quorate/cmd/sandbox/internal/nodes"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hostinit"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
-func (c Cluster) nodeComponents(host places.Host) []nodes.Component {
+func (c Cluster) nodeComponents(host hosts.Host) []hostinit.Component {
 	etc := c.hostConfigDir(host.Name)
-	components := []nodes.Component{
+	components := []hostinit.Component{
 		{
 			Name: "containerd", Args: []string{
 				c.Binaries.Path("containerd"), "--config", filepath.Join(etc, "containerd.toml"), "--log-level", "warn",
@@ -45,8 +45,8 @@ func (c Cluster) nodeComponents(host places.Host) []nodes.Component {
 }
 
 // kubeRouterComponent runs kube-router only to enforce NetworkPolicies.
-func (c Cluster) kubeRouterComponent(host places.Host) nodes.Component {
-	return nodes.Component{Name: "kube-router", WaitForAPIServer: c.apiServerDependency(), Args: []string{
+func (c Cluster) kubeRouterComponent(host hosts.Host) hostinit.Component {
+	return hostinit.Component{Name: "kube-router", WaitForAPIServer: c.apiServerDependency(), Args: []string{
 		c.Binaries.Path("kube-router"), "--kubeconfig=" + filepath.Join(c.hostConfigDir(host.Name), "kube-router.kubeconfig"),
 		"--hostname-override=" + host.Name, "--run-firewall=true", "--run-router=false", "--run-service-proxy=false", "--enable-cni=false",
 		"--health-port=0", "--service-cluster-ip-range=" + c.cidrsForAllIPFamilies(c.addressPlan().ServiceCIDR(c.Index)),
@@ -54,7 +54,7 @@ func (c Cluster) kubeRouterComponent(host places.Host) nodes.Component {
 	}}
 }
 
-func (c Cluster) writeNodeConfigFiles(host places.Host) error {
+func (c Cluster) writeNodeConfigFiles(host hosts.Host) error {
 	gates, err := c.parseFeatureGates()
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (c Cluster) wrapperScriptDir(host string) string {
 
 // writeWrapperScripts installs wrappers for the programs that kube-router calls in a dual-stack cluster. Each script explains its
 // workaround.
-func (c Cluster) writeWrapperScripts(host places.Host) error {
+func (c Cluster) writeWrapperScripts(host hosts.Host) error {
 	dir := c.wrapperScriptDir(host.Name)
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("remove the previous wrapper scripts: %w", err)
@@ -130,7 +130,7 @@ func kubeletGlobalSysctls() []string {
 }
 
 // ConfigureHost writes the files of a control plane or node host, and returns the configuration of its init process.
-func (c Cluster) ConfigureHost(host places.Host) (nodes.HostConfig, error) {
+func (c Cluster) ConfigureHost(host hosts.Host) (hostinit.HostConfig, error) {
 	dir := c.Dir.HostDir(host.Name)
 	config := BaseHostConfig(c.Dir, c.addressPlan(), host.Name)
 	// The binaries may be links into a sibling directory.
@@ -140,17 +140,17 @@ func (c Cluster) ConfigureHost(host places.Host) (nodes.HostConfig, error) {
 		"HOME=/run")
 	// The hostPath provisioner's directory is hard-coded (pkg/volume/hostpath). All nodes of the cluster share it, so a volume follows
 	// its pod.
-	volumes := nodes.PrivateMount{Target: "/tmp/hostpath_pv", Source: c.Dir.VolumesDir(c.clusterSpec().Name), CreateTarget: true}
-	config.Mounts = []nodes.PrivateMount{{Target: "/run"}, {Target: "/tmp"}, volumes}
+	volumes := hostinit.PrivateMount{Target: "/tmp/hostpath_pv", Source: c.Dir.VolumesDir(c.clusterSpec().Name), CreateTarget: true}
+	config.Mounts = []hostinit.PrivateMount{{Target: "/run"}, {Target: "/tmp"}, volumes}
 	directories := []string{c.Dir.VolumesDir(c.clusterSpec().Name), config.LogDir}
 	var err error
-	if host.Kind == places.ControlPlane {
+	if host.Kind == hosts.ControlPlane {
 		config.Components, config.VolumeDir = c.controlPlaneComponents(host), volumes.Target
 		err = c.controlPlaneConfig(host).WriteKubeconfigs()
 	} else {
 		config.IPForward, config.Sysctls, config.SysctlDir = true, kubeletGlobalSysctls(), filepath.Join(dir, "sysctls")
 		config.Components = c.nodeComponents(host)
-		config.Images = &nodes.ImageImportConfig{
+		config.Images = &hostinit.ImageImportConfig{
 			Command:   []string{c.Binaries.Path("ctr"), "--address", ContainerdSocket, "--namespace", "k8s.io", "images", "import"},
 			APIServer: *c.apiServerDependency(),
 			ExtraDir:  c.Dir.ImagesDir(), MarkerDir: filepath.Join(dir, "imported"), DoneFile: filepath.Join(dir, "images-imported"),
@@ -164,7 +164,7 @@ func (c Cluster) ConfigureHost(host places.Host) (nodes.HostConfig, error) {
 			}
 		}
 		for _, name := range []string{"lib", "log"} {
-			config.Mounts = append(config.Mounts, nodes.PrivateMount{Target: "/var/" + name, Source: filepath.Join(dir, name)})
+			config.Mounts = append(config.Mounts, hostinit.PrivateMount{Target: "/var/" + name, Source: filepath.Join(dir, name)})
 			directories = append(directories, filepath.Join(dir, name))
 		}
 		directories = append(directories, config.SysctlDir)
@@ -180,8 +180,8 @@ func (c Cluster) ConfigureHost(host places.Host) (nodes.HostConfig, error) {
 }
 
 // BaseHostConfig returns the configuration of an emulated host that runs no components.
-func BaseHostConfig(dir state.Dir, plan addresses.Plan, host string) nodes.HostConfig {
-	return nodes.HostConfig{
+func BaseHostConfig(dir state.Dir, plan addresses.Plan, host string) hostinit.HostConfig {
+	return hostinit.HostConfig{
 		HostName: host, StartedFile: filepath.Join(dir.HostDir(host), "started"),
 		LogDir: filepath.Join(dir.HostDir(host), "logs"), KeepVisible: []string{dir.Path}, IPv6: plan.DualStack,
 	}

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -102,7 +102,7 @@ func (n Network) checkCIDRUnused(block netip.Prefix) error {
 }
 
 // AddMachineRoutesToPods adds routes from this machine to all pods.
-func (n Network) AddMachineRoutesToPods(layout places.Layout) error {
+func (n Network) AddMachineRoutesToPods(layout hosts.Layout) error {
 	link, err := netlink.LinkByName(n.bridgeName())
 	if err != nil {
 		return fmt.Errorf("find bridge %s: %w", n.bridgeName(), err)
@@ -112,7 +112,7 @@ func (n Network) AddMachineRoutesToPods(layout places.Layout) error {
 		return fmt.Errorf("open a netlink socket for routes: %w", err)
 	}
 	defer handle.Close()
-	return syncRoutes(handle, link, layout.PodRoutes(places.Host{}))
+	return syncRoutes(handle, link, layout.PodRoutes(hosts.Host{}))
 }
 
 // DeleteLinks deletes the bridge and all veth pairs, along with their addresses and routes. Missing links are not an error.

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 )
 
 // nftTable contains all of the sandbox's rules on a host. kube-proxy uses its own tables.
@@ -18,7 +18,7 @@ const nftTable = "inet quorate"
 // Packets are dropped at the receiver, in prerouting, so that a sending host or pod times out as it would on a broken link. A blackhole
 // route would make the sender fail immediately with EINVAL. DropNewFrom drops only the first packet of a TCP connection (SYN without ACK;
 // RFC 9293, section 3.5) and new flows of other protocols, so established connections keep working.
-func RenderNftRuleset(filter places.PacketFilter) string {
+func RenderNftRuleset(filter hosts.PacketFilter) string {
 	var rules strings.Builder
 	fmt.Fprintf(&rules, "table %s\ndelete table %s\n", nftTable, nftTable)
 	if len(filter.DropAllFrom)+len(filter.DropNewFrom) == 0 {

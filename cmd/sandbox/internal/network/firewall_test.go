@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 )
 
 func TestRenderNftRuleset(t *testing.T) {
@@ -17,11 +17,11 @@ func TestRenderNftRuleset(t *testing.T) {
 	dropNew := []netip.Prefix{netip.MustParsePrefix("198.18.0.128/32")}
 	const reset = "table inet quorate\ndelete table inet quorate\n"
 	tests := map[string]struct {
-		filter places.PacketFilter
+		filter hosts.PacketFilter
 		want   string
 	}{
-		"nothing": {places.PacketFilter{}, reset},
-		"silent": {places.PacketFilter{DropAllFrom: dropAll}, reset + `table inet quorate {
+		"nothing": {hosts.PacketFilter{}, reset},
+		"silent": {hosts.PacketFilter{DropAllFrom: dropAll}, reset + `table inet quorate {
 	chain silent {
 		type filter hook prerouting priority raw; policy accept;
 		ip saddr { 198.18.0.16/28, 198.18.8.0/21 } counter drop
@@ -29,7 +29,7 @@ func TestRenderNftRuleset(t *testing.T) {
 }
 `},
 		"of both families": {
-			places.PacketFilter{DropAllFrom: append(slices.Clip(dropAll[:1]), netip.MustParsePrefix("2001:db8::c612:10/124"))},
+			hosts.PacketFilter{DropAllFrom: append(slices.Clip(dropAll[:1]), netip.MustParsePrefix("2001:db8::c612:10/124"))},
 			reset + `table inet quorate {
 	chain silent {
 		type filter hook prerouting priority raw; policy accept;
@@ -39,7 +39,7 @@ func TestRenderNftRuleset(t *testing.T) {
 }
 `,
 		},
-		"deaf": {places.PacketFilter{DropNewFrom: dropNew}, reset + `table inet quorate {
+		"deaf": {hosts.PacketFilter{DropNewFrom: dropNew}, reset + `table inet quorate {
 	chain deaf {
 		type filter hook prerouting priority mangle; policy accept;
 		ip saddr { 198.18.0.128/32 } tcp flags & (syn | ack) == syn counter drop

@@ -15,8 +15,8 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/namespaces"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
 )
 
 // hostInterfaceName is the name of the veth interface inside every emulated host.
@@ -27,14 +27,14 @@ const sandboxRouteProtocol = netlink.RouteProtocol(155)
 
 // AttachHost connects the emulated host whose init process is pid, and configures its addresses, routes and packet filter. It is
 // idempotent.
-func (n Network) AttachHost(ctx context.Context, layout places.Layout, host places.Host, pid int) error {
+func (n Network) AttachHost(ctx context.Context, layout hosts.Layout, host hosts.Host, pid int) error {
 	if err := n.configureHostNetwork(ctx, layout, host, pid); err != nil {
 		return fmt.Errorf("connect %s: %w", host.Name, err)
 	}
 	return nil
 }
 
-func (n Network) configureHostNetwork(ctx context.Context, layout places.Layout, host places.Host, pid int) error {
+func (n Network) configureHostNetwork(ctx context.Context, layout hosts.Layout, host hosts.Host, pid int) error {
 	namespace, err := netns.GetFromPid(pid)
 	if err != nil {
 		return fmt.Errorf("open its network namespace (pid %d): %w", pid, err)
@@ -63,7 +63,7 @@ func (n Network) configureHostNetwork(ctx context.Context, layout places.Layout,
 }
 
 // ensureVethPair returns the host's end of its veth pair, and ensures that the other end is attached to the bridge.
-func (n Network) ensureVethPair(handle *netlink.Handle, host places.Host, namespace netns.NsHandle) (netlink.Link, error) {
+func (n Network) ensureVethPair(handle *netlink.Handle, host hosts.Host, namespace netns.NsHandle) (netlink.Link, error) {
 	link, err := handle.LinkByName(hostInterfaceName)
 	if errors.As(err, &netlink.LinkNotFoundError{}) {
 		if err := n.createVethPair(host, namespace); err != nil {
@@ -89,7 +89,7 @@ func (n Network) ensureVethPair(handle *netlink.Handle, host places.Host, namesp
 }
 
 // createVethPair creates the host's veth pair with one end on the bridge, replacing any stale pair from a previous run.
-func (n Network) createVethPair(host places.Host, namespace netns.NsHandle) error {
+func (n Network) createVethPair(host hosts.Host, namespace netns.NsHandle) error {
 	bridge, err := netlink.LinkByName(n.bridgeName())
 	if err != nil {
 		return fmt.Errorf("find bridge %s: %w", n.bridgeName(), err)
@@ -120,8 +120,8 @@ const PodBridgeName = "cni0"
 // ensurePodBridge creates a node's pod bridge before the CNI plugin does, with a fixed MAC address. Otherwise the bridge would use the
 // lowest MAC address of its ports, which changes as pods are created and deleted. Pods would then lose packets to their gateway for
 // several seconds, until they refreshed their ARP caches.
-func (n Network) ensurePodBridge(handle *netlink.Handle, host places.Host) error {
-	if host.Kind != places.Node {
+func (n Network) ensurePodBridge(handle *netlink.Handle, host hosts.Host) error {
+	if host.Kind != hosts.Node {
 		return nil
 	}
 	attributes := netlink.NewLinkAttrs()
@@ -155,7 +155,7 @@ func configureInterfaces(handle *netlink.Handle, link netlink.Link, addresses []
 }
 
 // syncRoutes adds the wanted routes, and removes any other route that the sandbox added to the link.
-func syncRoutes(handle *netlink.Handle, link netlink.Link, wanted []places.Route) error {
+func syncRoutes(handle *netlink.Handle, link netlink.Link, wanted []hosts.Route) error {
 	index, keep := link.Attrs().Index, map[netip.Prefix]bool{}
 	for _, route := range wanted {
 		keep[route.To] = true
@@ -185,7 +185,7 @@ func syncRoutes(handle *netlink.Handle, link netlink.Link, wanted []places.Route
 }
 
 // ApplyPartitionRules enforces the sandbox's network partitions on one host.
-func ApplyPartitionRules(ctx context.Context, layout places.Layout, host places.Host, pid int) error {
+func ApplyPartitionRules(ctx context.Context, layout hosts.Layout, host hosts.Host, pid int) error {
 	nft, err := exec.LookPath("nft")
 	if err != nil {
 		return fmt.Errorf("find nft (package nftables): %w", err)

@@ -13,7 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"quorate.dev/quorate/cmd/sandbox/internal/addresses"
-	"quorate.dev/quorate/cmd/sandbox/internal/places"
+	"quorate.dev/quorate/cmd/sandbox/internal/hosts"
 	"quorate.dev/quorate/cmd/sandbox/internal/state"
 )
 
@@ -51,7 +51,7 @@ func ProbeNftRules(ctx context.Context) error {
 		return nil //nolint:nilerr // that it is not installed is told by itself
 	}
 	cmd := exec.CommandContext(ctx, nft, "-f", "-")
-	cmd.Stdin = strings.NewReader(RenderNftRuleset(places.PacketFilter{DropAllFrom: allSources, DropNewFrom: allSources}))
+	cmd.Stdin = strings.NewReader(RenderNftRuleset(hosts.PacketFilter{DropAllFrom: allSources, DropNewFrom: allSources}))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
 	}

@@ -1,0 +1,52 @@
+package dnsservers
+
+import (
+	"context"
+	"os"
+
+	"quorate.dev/quorate/dns/sync"
+	"quorate.dev/quorate/regions"
+)
+
+// leaseCluster is the cluster whose Lease elects the DNS zone writer.
+type leaseCluster struct {
+	zone         Zone
+	connect      ClusterConnector // fails until the cluster's identity is verified, so a wrong cluster elects no leader
+	name, holder string
+}
+
+var _ sync.HomeCluster = leaseCluster{}
+
+// LeaseCluster returns the named cluster for the leader election of the DNS zone writer. id identifies this process.
+func (z Zone) LeaseCluster(name string, connect ClusterConnector, id string) sync.HomeCluster {
+	host, err := os.Hostname()
+	if err != nil {
+		host = "unknown"
+	}
+	return leaseCluster{zone: z, connect: connect, name: name, holder: host + "_" + id}
+}
+
+// Elect waits until the cluster's identity is verified, and then calls lead whenever this process holds the Lease.
+func (h leaseCluster) Elect(ctx context.Context, lead func(context.Context), onLeader func(leader string)) error {
+	if _, verified, err := h.connect(); err != nil {
+		select {
+		case <-verified:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	lease := regions.DNSSyncLeaseName(h.zone.Topology.Metadata.Name)
+	return h.zone.Clusters[h.name].Elect(ctx, h.zone.namespaceIn(h.name), lease, h.holder, lead, onLeader)
+}
+
+// Answers reports whether the cluster is reachable and is the recorded one.
+func (h leaseCluster) Answers(ctx context.Context) bool {
+	cluster, _, err := h.connect()
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiServerTimeout)
+	defer cancel()
+	_, err = cluster.ReadState(ctx, h.zone.namespaceIn(h.name), h.zone.Topology.Metadata.Name)
+	return err == nil
+}

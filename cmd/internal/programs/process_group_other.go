@@ -1,8 +1,0 @@
-//go:build !unix
-
-package programs
-
-import "os/exec"
-
-// killProcessGroupOnCancel does nothing, because process groups are specific to Unix.
-func killProcessGroupOnCancel(*exec.Cmd) {}
