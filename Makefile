@@ -240,19 +240,19 @@ test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with sp
 	.ci/lock-model
 
 .PHONY: test-times
-test-times: ## profile test and compile times of an uncached .ci/run (Linux, over an hour); RECORD=1 updates cmd/internal/times/costs.yaml
-	go build -o $(BIN)/times ./cmd/internal/times
+test-times: ## profile test and compile times of an uncached .ci/run (Linux, over an hour); RECORD=1 updates cmd/devtools/times/costs.yaml
+	go build -o $(BIN)/times ./cmd/devtools/times
 	rm -rf $(BIN)/noted; mkdir -p $(BIN)/noted
 	$(BIN)/times watch $(BIN)/noted/processor & watch=$$!; trap 'kill $$watch' EXIT; status=0; \
 	TIMES=$(BIN)/noted QUORATE_COMPILED=$(BIN)/noted/compiled GOFLAGS="$$GOFLAGS -toolexec=$(BIN)/times" \
 		$(MAKE) --no-print-directory bench-build WHAT=ci || status=$$?; \
-	[ $$status != 0 ] || export COSTS=$(if $(filter 1,$(RECORD)),cmd/internal/times/costs.yaml); \
+	[ $$status != 0 ] || export COSTS=$(if $(filter 1,$(RECORD)),cmd/devtools/times/costs.yaml); \
 	$(BIN)/times list $(BIN)/noted; exit $$status
 
 BUGS ?= 1
 .PHONY: test-bugs
-test-bugs: ## inject BUGS=1 bugs from cmd/internal/seeded/bugs.yaml into the lock, safety checks and state code, and verify that tests catch them
-	QUORATE_BUGS=$(BUGS) $(GOTESTSUM) --post-run-command '$(COUNT_AS) bugs all' -- -count 1 -timeout 3h -run TestSeededBugsAreCaught ./cmd/internal/seeded
+test-bugs: ## inject BUGS=1 bugs from cmd/devtools/seeded/bugs.yaml into the lock, safety checks and state code, and verify that tests catch them
+	QUORATE_BUGS=$(BUGS) $(GOTESTSUM) --post-run-command '$(COUNT_AS) bugs all' -- -count 1 -timeout 3h -run TestSeededBugsAreCaught ./cmd/devtools/seeded
 
 .PHONY: soak
 soak: needs-cc soak-versions ## run soak-versions, then the randomised tests with many more seeds: SEEDS=5000 CHECKS=5000 (needs cc; takes hours)
@@ -298,7 +298,7 @@ fuzz: ## run each fuzz target in turn: FUZZTIME=20s
 
 .PHONY: bench
 bench: needs-names needs-runc build sandbox-binaries container-binaries ## benchmark quorate against its performance targets and comparable tools (up to 15 minutes once built); RECORD=1 updates docs/benchmarks.md
-	go build -o $(BIN)/bench ./cmd/internal/bench
+	go build -o $(BIN)/bench ./cmd/devtools/bench
 	$(BIN)/bench -quorate $(BIN)/quorate -sandbox $(SANDBOX) -version $(VERSION) $(if $(filter 1,$(RECORD)),-record docs/benchmarks.md)
 
 # Measured as people run it.
@@ -306,7 +306,7 @@ bench microbench: export GOGC := 100
 
 .PHONY: bench-build
 bench-build: ## time `make demo`, `make test` and .ci/run with cold and warm caches, and update docs/build-times.md: WHAT='demo test ci', FETCH=1 (takes hours)
-	go build -o $(BIN)/bench ./cmd/internal/bench
+	go build -o $(BIN)/bench ./cmd/devtools/bench
 	$(BIN)/bench -waits '$(WHAT)' -version $(VERSION) $(if $(filter 1,$(FETCH)),-modules) -record docs/build-times.md
 
 .PHONY: microbench
@@ -339,7 +339,7 @@ generate-check: ## fail if a generated file is stale
 
 .PHONY: pictures
 pictures: needs-terminal needs-browser build sandbox-binaries ## regenerate the terminal captures and screenshots in docs/ from real runs (needs tmux, Chromium)
-	go build -o $(BIN)/pictures ./cmd/internal/pictures
+	go build -o $(BIN)/pictures ./cmd/devtools/pictures
 	bash docs/terminal/capture.sh
 
 .PHONY: clean

@@ -1,6 +1,6 @@
 package regions
 
-//go:generate go run quorate.dev/quorate/cmd/internal/problemsgen ../docs/reference/problems.md
+//go:generate go run quorate.dev/quorate/cmd/devtools/problemsgen ../docs/reference/problems.md
 
 // Problem codes. They are stable, because scripts match them. ProblemCodes documents each.
 const (

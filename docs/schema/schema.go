@@ -3,9 +3,9 @@ package schema
 
 import _ "embed" // for go:embed
 
-//go:generate -command schemagen go run quorate.dev/quorate/cmd/internal/schemagen
+//go:generate -command schemagen go run quorate.dev/quorate/cmd/devtools/schemagen
 //go:generate schemagen topology.schema.json ../../regions/spec_topology.go ../../regions/spec_rollout.go ../../regions/spec_tls.go
-//go:generate go run quorate.dev/quorate/cmd/internal/fieldsgen ../reference/topology.md
+//go:generate go run quorate.dev/quorate/cmd/devtools/fieldsgen ../reference/topology.md
 
 // topologySchemaJSON is the generated schema.
 //

@@ -89,7 +89,6 @@ func layerRules() []layerRule {
 		{"cmd/internal/architecture", layerTestSupport, nil},
 		{"cmd/devtools/*", layerTestSupport, []string{"..."}},
 		{"cmd/internal/e2e/...", layerTestSupport, []string{"..."}},
-		{"cmd/internal/bench", layerTestSupport, []string{"..."}},
 		{"cmd/internal/confinedfs", layerCommand, nil},
 		{"cmd/internal/dnsservers", layerCommand, append(slices.Clone(running), "regions/kube", "dns/*")},
 		{"cmd/internal/clusterdns", layerCommand, []string{"regions", "regions/kube", "dns", "dns/stub", "planner/preflight"}},
@@ -99,7 +98,6 @@ func layerRules() []layerRule {
 		{"cmd/internal/extcommand", layerCommand, nil},
 		{"cmd/internal/netcheck", layerCommand, []string{"regions", "regions/kube", "dns", "planner", "planner/preflight",
 			"planner/rollout"}},
-		{"cmd/internal/fieldsgen", layerCommand, []string{"docs/schema"}},
 		{"cmd/internal/session", layerCommand, all},
 		{"cmd/internal/cli", layerCommand, all},
 		{"cmd/internal/...", layerCommand, append(slices.Clone(running), "cmd/internal/*", "dns/matrix", "regions/edit",
@@ -131,7 +129,7 @@ func restrictedLibraries() []restrictedLibrary {
 		{
 			"k8s.io/client-go", []string{
 				"regions/kube", "dns/*", "cmd/internal/cli", "cmd/internal/session", "cmd/internal/dnsservers", "cmd/internal/e2e/...",
-				"cmd/internal/bench",
+				"cmd/devtools/bench",
 			}, "only adapters talk to clusters",
 		},
 		{"sigs.k8s.io/kustomize/api", []string{"kustomize/build"}, "krusty changes process-wide state: one door, one lock"},
