@@ -1,6 +1,6 @@
 //go:build race
 
-package testSimulator
+package fleet
 
 // raceEnabled reports whether the race detector is on, which makes tests several times slower.
 const raceEnabled = true
