@@ -46,55 +46,57 @@ func installOperations() []operation {
 	}
 }
 
-// operations returns the operations for an initialised database, in step order. Replicas that are down are repaired before any healthy
-// replica is restarted. To add an operation, put it in its own file and list it here.
+// operations returns the operations for an initialised database, in step order. To add an operation, put it in its own file and list it
+// in one of the phases. The scale-down is listed three times, and runs at the point that chooseScaleDownPhase selects.
 func operations() []operation {
+	return slices.Concat(preparePhase(), repairPhase(), updatePhase(), volumePhase(), scalePhase(), finishPhase())
+}
+
+// preparePhase applies what all later steps need: objects, DNS servers and certificates. The partitions are pinned, so no pod restarts.
+func preparePhase() []operation {
 	return []operation{
-		scaleDownAt(scaleDownFirst),
-		applyObjects,
-		noteStatefulSetStates,
-		startDNSServers,
-		ensureCertificates,
-		checkUpgradePath,
-		refuseDowngradeAfterFinalize,
-		checkDataQuota,
-		recordDatabaseIDEarly,
-		markRegionsRestored,
-		expandPVCs,
-		checkConnectivityBeforeRepair,
-		repairReplicas,
-		disarmQuotaAlarmBeforeUpdate,
-		scaleDownAt(scaleDownAfterRepair),
-		disableBootstrap,
-		checkUserCertificates,
-		refuseMissingSecrets,
-		reloadUserCertificates,
-		checkConnectivityBeforeUpdate,
-		applyTemplateAfterRecovery,
-		raiseReplicationBeforeUpdate,
-		awaitPlacementBeforeUpdate,
-		blockAutoFinalization,
-		suggestDynamicMembership,
-		updateReplicas,
-		refusePartialHostnameChange,
-		pinPartitions,
-		disarmQuotaAlarmAfterUpdate,
-		distributeCertificatesAfterRestart,
-		restartToExpandPVCs,
-		recreateStatefulSets,
-		scaleUp,
-		relaxScaleUpHealthChecks,
-		raiseReplicationForNewRegions,
-		awaitPlacementAfterScaling,
-		scaleDownAt(scaleDownLast),
-		raiseReplicationAfterScaling,
-		awaitPlacementAfterScaling,
-		noteUnplaceableData,
-		noteRegionExpansionCosts,
-		finalizeUpgrade,
-		recordDatabaseIDLate,
-		pruneObjects,
+		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
+		applyObjects, noteStatefulSetStates, startDNSServers, ensureCertificates,
+		checkUpgradePath, refuseDowngradeAfterFinalize, checkDataQuota, recordDatabaseIDEarly,
 	}
+}
+
+// repairPhase recovers the replicas that are down. It precedes the update, because no healthy replica may restart while another is down.
+func repairPhase() []operation {
+	return []operation{
+		markRegionsRestored, // the replicas of a restored region then count as missing
+		expandPVCs,          // a full volume may be why a replica is down
+		checkConnectivityBeforeRepair, repairReplicas, disarmQuotaAlarmBeforeUpdate,
+		scaleDownAt(scaleDownAfterRepair), disableBootstrap,
+	}
+}
+
+// updatePhase restarts the outdated replicas one at a time. It first does whatever makes those restarts safer.
+func updatePhase() []operation {
+	return []operation{
+		checkUserCertificates, refuseMissingSecrets, reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
+		raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization, suggestDynamicMembership,
+		updateReplicas,
+		refusePartialHostnameChange, pinPartitions, disarmQuotaAlarmAfterUpdate, distributeCertificatesAfterRestart,
+	}
+}
+
+// volumePhase completes volume changes. It follows the update, because those restarts may have resized the file systems already, and
+// because a recreated StatefulSet has only one pod template.
+func volumePhase() []operation { return []operation{restartToExpandPVCs, recreateStatefulSets} }
+
+// scalePhase adds and removes replicas. New replicas start with the final pod and volume claim templates, and take over the data and the
+// votes before surplus replicas are removed.
+func scalePhase() []operation {
+	return []operation{
+		scaleUp, relaxScaleUpHealthChecks, raiseReplicationForNewRegions, awaitPlacementAfterScaling,
+		scaleDownAt(scaleDownLast), raiseReplicationAfterScaling, awaitPlacementAfterScaling,
+	}
+}
+
+// finishPhase comes last, because finalizing an upgrade prevents a rollback, and pods of the previous template may use the pruned objects.
+func finishPhase() []operation {
+	return []operation{noteUnplaceableData, noteRegionExpansionCosts, finalizeUpgrade, recordDatabaseIDLate, pruneObjects}
 }
 
 // runOperations builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
