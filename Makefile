@@ -182,7 +182,7 @@ test-more: ## run only the tests that `make test` skips
 	@.ci/stages --more $(MORE)
 
 # What goes on beside a run in the model: renewals, watches, others that take its place. `make soak` races all of it.
-BESIDE     := Lease|Renew|Watch|Evictions|Pause|Stop|Abort|Overtaken|Runner|SecondRun|Interrupted|EndTheir
+BESIDE     := Lease|Renew|Watch|Evictions|Pause|Stop|Abort|Fenced|Runner|SecondRun|Interrupted|Goroutines
 # Everything is compiled once more for it.
 .PHONY: test-race
 test-race: needs-cc ## run the unit tests of quorate's concurrent packages with the race detector (needs cc)
@@ -203,7 +203,7 @@ test-integration: build sandbox-binaries ## run the integration tests against re
 	$(SANDBOX) down --name $(SHARED); \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/stories all' -- -p 1 -parallel 6 $(call FRESH,quorate sandbox $(SERVERS)) -timeout 40m "$${without[@]}" ./cmd/internal/e2e/... || status=1; \
 	cd cmd/sandbox; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/sandbox all' -- $(call FRESH,sandbox) -timeout 20m -run '^TestSandboxLifecycle' . || status=1; \
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/sandbox all' -- $(call FRESH,sandbox) -timeout 20m -run '^TestSandbox' . || status=1; \
 	exit $$status
 
 # Name servers of others, on loopback.
@@ -232,7 +232,7 @@ test-containers: ## run the tests that need real nodes and containers, in isolat
 	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_COREDNS="$$tools/coredns" QUORATE_KUBECTL="$$tools/kubectl" QUORATE_CONTAINERS=1; \
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers all' -- $(call FRESH,quorate sandbox busybox) -timeout 45m $(VARIANTS) ./cmd/internal/e2e/containers; \
 	cd cmd/sandbox; \
-	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/sandbox all' -- $(call FRESH,sandbox busybox) -timeout 20m -run '^TestContainersLifecycle' .
+	$(GOTESTSUM) --post-run-command '$(COUNT_AS) containers/sandbox all' -- $(call FRESH,sandbox busybox) -timeout 20m -run '^TestContainers' .
 
 .PHONY: test-lock
 test-lock: ## model-check the deployment lock, planner/rollout/lock.pml, with spin (needs cc)
@@ -272,7 +272,7 @@ KUBERNETES ?= $(patsubst cmd/sandbox/components/kubernetes-%.mod,%,$(wildcard cm
 STORY      := ^(TestLifecycle|TestStatefulSetPerZone|TestBrokenImageStopsAfterOneReplica|TestRevertingImageRestartsOnlyUpdatedReplica|TestInstallRecoversFromBrokenImage)$$
 
 .PHONY: soak-stories
-soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdoptWithoutRestart
+soak-stories: build sandbox-binaries ## run every variant of the end-to-end scenarios (`make test-integration` runs a sample): STORIES=TestAdopt
 	@mkdir -p $(BIN); $(TOLD); \
 	$(GOTESTSUM) -- -tags soak -parallel 6 -count 1 -timeout 90m "$${without[@]}" -run '$(or $(STORIES),.)' ./cmd/internal/e2e
 

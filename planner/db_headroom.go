@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
 // Headroom is the database's disk usage and load before replicas are stopped or removed. It is zero if no data moves, or if it was not
 // queried.
 type Headroom struct {
-	Disks   []Disk
+	Disks   []answers.Disk
 	Problem string // why it is unknown
 }
 

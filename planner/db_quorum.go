@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
 )
 
@@ -25,23 +26,24 @@ func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID 
 
 // PossibleQuorumReason explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod
 // reported that there is no quorum.
-func PossibleQuorumReason(profile kustomize.Profile, unreachable []string, running []regions.ReplicaID, answers []QuorumAnswer) string {
+func PossibleQuorumReason(profile kustomize.Profile, unreachable []string, running []regions.ReplicaID,
+	statuses []answers.QuorumStatus) string {
 	switch {
 	case len(unreachable) > 0:
 		return "replicas may be serving in " + strings.Join(unreachable, ", ") + ", which cannot be reached"
-	case len(running) > 0 && !KnowsQuorum(profile.Hooks):
+	case len(running) > 0 && !answers.SupportsQuorumQuery(profile.Hooks):
 		return fmt.Sprintf("replicas are running, and profile \"%s\" has no quorum check", profile.Name)
 	}
 	var reasons []string
 	for _, id := range running {
-		at := slices.IndexFunc(answers, func(a QuorumAnswer) bool { return a.Replica == id })
+		at := slices.IndexFunc(statuses, func(a answers.QuorumStatus) bool { return a.Replica == id })
 		switch {
 		case at < 0:
 			reasons = append(reasons, id.String()+" is running and was not queried")
-		case answers[at].Serves:
+		case statuses[at].Serves:
 			return id.String() + " reports that the database has quorum"
-		case answers[at].Problem != "":
-			reasons = append(reasons, fmt.Sprintf("%s is running but did not respond (%s)", id, answers[at].Problem))
+		case statuses[at].Problem != "":
+			reasons = append(reasons, fmt.Sprintf("%s is running but did not respond (%s)", id, statuses[at].Problem))
 		}
 	}
 	const shown = 3
@@ -56,7 +58,8 @@ func PossibleQuorumReason(profile kustomize.Profile, unreachable []string, runni
 func ReplicasToQueryForQuorum(in Input) []regions.ReplicaID {
 	ps := newPlanState(in)
 	states, unreachable := ps.splitByReachability()
-	if !ps.initialised || !KnowsQuorum(ps.Profile.Hooks) || len(unreachable) > 0 || len(ps.poolsWithMissingMembers()) == 0 ||
+	if !ps.initialised || !answers.SupportsQuorumQuery(ps.Profile.Hooks) || len(unreachable) > 0 ||
+		len(ps.poolsWithMissingMembers()) == 0 ||
 		ps.newPlanBuilder().hasQuorum() {
 		return nil
 	}

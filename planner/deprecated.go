@@ -652,3 +652,72 @@ func WaitsFor(pod regions.PodState) string { return PodWaitingReason(pod) }
 
 // Deprecated: Use [IntendedChanges].
 func WhatChanges(in Input, p *Plan) []regions.Change { return IntendedChanges(in, p) }
+
+// Deprecated: Use [answers.HealthResponse].
+type Answer = answers.HealthResponse
+
+// Deprecated: Use [answers.Output].
+type Output = answers.Output
+
+// Deprecated: Use [answers.QuorumStatus].
+type QuorumAnswer = answers.QuorumStatus
+
+// Deprecated: Use [answers.Disk].
+type Disk = answers.Disk
+
+// Deprecated: Use the constants of package answers.
+const (
+	QuorumPatience = answers.QuorumQueryTimeout
+	QuorumAtOnce   = answers.QuorumQueryConcurrency
+)
+
+// Deprecated: Use [answers.EvaluateHealth].
+func Judge(gate kustomize.Gate, port int, responses []Answer, hosts []string) []string {
+	return answers.EvaluateHealth(gate, port, responses, hosts)
+}
+
+// Deprecated: Use [answers.EvaluateHealthForScaleUp].
+func JudgeGrowing(gate kustomize.Gate, port int, responses []Answer, hosts, absent []string) []string {
+	return answers.EvaluateHealthForScaleUp(gate, port, responses, hosts, absent)
+}
+
+// Deprecated: Use [answers.EvaluateHealthExcluding].
+func JudgeWithout(gate kustomize.Gate, port int, responses []Answer, hosts, absent []string) []string {
+	return answers.EvaluateHealthExcluding(gate, port, responses, hosts, absent)
+}
+
+// Deprecated: Use [answers.ReadLeader].
+func ReadLeader(ask kustomize.LeaderQuery, stdout string) (self string, leader string, err error) {
+	return answers.ReadLeader(ask, stdout)
+}
+
+// Deprecated: Use [answers.ReadAddress].
+func ReadAddress(cfg kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
+	return answers.ReadAddress(cfg, stdout, host, port)
+}
+
+// Deprecated: Use [answers.ReadReplication].
+func ReadReplication(cfg kustomize.Replication, stdout string) ([]regions.ReplicationRule, error) {
+	return answers.ReadReplication(cfg, stdout)
+}
+
+// Deprecated: Use [answers.ReadVoters].
+func ReadVoters(cfg kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
+	return answers.ReadVoters(cfg, stdout)
+}
+
+// Deprecated: Use [answers.ReadDisks].
+func ReadDisks(cfg kustomize.DiskUsageQuery, stdout string) ([]Disk, error) {
+	return answers.ReadDisks(cfg, stdout)
+}
+
+// Deprecated: Use [answers.ReadQuorum].
+func ReadQuorum(hooks kustomize.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumAnswer {
+	return answers.ReadQuorum(hooks, id, serves, noQuorum)
+}
+
+// Deprecated: Use [answers.SupportsQuorumQuery].
+func KnowsQuorum(hooks kustomize.Hooks) bool { return answers.SupportsQuorumQuery(hooks) }
+
+// Deprecated: Use [answers.FailedOutput].
+func Unanswered(argv []string, reason string) Output { return answers.FailedOutput(argv, reason) }

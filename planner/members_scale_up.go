@@ -40,7 +40,8 @@ func replicasToAdd(ps *planState, b *planBuilder, evenly bool) iter.Seq[replica]
 		for len(queues) > 0 {
 			at := 0
 			for i, queue := range queues {
-				if evenly && b.countMembersInRegion(queue[0].pool.cluster.region) < b.countMembersInRegion(queues[at][0].pool.cluster.region) {
+				if evenly &&
+					b.countMembersInRegion(queue[0].pool.cluster.region) < b.countMembersInRegion(queues[at][0].pool.cluster.region) {
 					at = i
 				}
 			}

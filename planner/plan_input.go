@@ -101,7 +101,7 @@ type Input struct {
 	// RemovalCheck is the result of the database's dry run, if members are removed or replaced (CheckRemoval).
 	RemovalCheck RemovalCheck
 	// Quorum has the replicas' quorum reports, if they were queried (see ReplicasToQueryForQuorum).
-	Quorum []QuorumAnswer
+	Quorum []answers.QuorumStatus
 	// Now is the time at which the clusters were observed.
 	Now time.Time
 	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.

@@ -19,7 +19,7 @@ type Model string
 
 // The supported quorum models.
 const (
-	ModelNone        Model = "none"         // promises nothing
+	ModelNone        Model = "none"         // no guarantee
 	ModelQuorumGroup Model = "quorum-group" // one group in which every replica votes: etcd
 	ModelRanges      Model = "ranges"       // many groups of N voters placed by rules: CockroachDB
 )

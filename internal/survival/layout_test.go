@@ -32,7 +32,7 @@ func TestFaultToleranceOfDocumentedLayouts(t *testing.T) {
 	tests := []struct {
 		name   string
 		layout Layout
-		down   int // any so many replicas
+		down   int // any set of that many replicas
 		want   Failure
 		slack  int
 	}{

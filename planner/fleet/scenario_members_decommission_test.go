@@ -88,7 +88,9 @@ func TestRegionExpansionRejectsLocalityFile(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		f.mustApply(adoptedCockroach(3), "install")
-		f.assertRefused(f.prepareApply(adoptedCockroach(3).withCrossClusterDNSNames().withAdoptedEdit(func(o *adoptedDatabase) { o.base = "locality-file" }), "spread"), "not-spread")
+		useLocalityFile := func(o *adoptedDatabase) { o.base = "locality-file" }
+		f.assertRefused(f.prepareApply(adoptedCockroach(3).withCrossClusterDNSNames().withAdoptedEdit(useLocalityFile), "spread"),
+			"not-spread")
 	})
 }
 

@@ -148,7 +148,9 @@ func TestCorruptAlarmWithoutIntactQuorum(t *testing.T) {
 		}
 	}
 	runScenarios(t, map[string]func(*testSimulator){
-		"unidentified member":    isRefused(func(f *testSimulator) { f.mutateLocked(func() { etcdAlarms{f.asEtcd()}.raiseCorruptAlarm(0) }) }),
+		"unidentified member": isRefused(func(f *testSimulator) {
+			f.mutateLocked(func() { etcdAlarms{f.asEtcd()}.raiseCorruptAlarm(0) })
+		}),
 		"another member is lost": isRefused(func(f *testSimulator) { f.loseVolume(replicaIn("west", 0)); f.markCorrupt(id) }),
 	})
 }

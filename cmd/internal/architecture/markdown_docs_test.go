@@ -126,7 +126,7 @@ func TestRefusalCodesAreDocumented(t *testing.T) {
 	}
 	code, count := regexp.MustCompile(`(?:Code: +|const code\w+ = )"([a-z-]+)"`), 0
 	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "planner/stale") {
+		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "planner/saved_drift") {
 			continue // these codes describe drift of a saved plan
 		}
 		text, err := fs.ReadFile(root, file)

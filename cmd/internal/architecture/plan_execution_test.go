@@ -11,7 +11,9 @@ import (
 )
 
 // planExecutionFuncs lists the functions that check and run a plan. A command that called them directly could omit a check.
-func planExecutionFuncs() []string { return []string{"CheckRights", "CheckReceivers", "RunPlan"} }
+func planExecutionFuncs() []string {
+	return []string{"RequirePermissions", "CheckReceivers", "RunPlan"}
+}
 
 // findPlanExecutionOutsideChange reports files other than change.go that check or run a plan.
 func findPlanExecutionOutsideChange(sources []sourceFile) []string {

@@ -54,7 +54,8 @@ func (o drillOptions) validate() error {
 			fmt.Sprintf("%s must be between 0s and %s, not %s", o.settingName("observe"), maxDrillDuration, o.observe),
 		},
 		{
-			o.maxRecoveryTime < drillprobe.MinRecoveryTimeObjective, fmt.Sprintf("%s must be at least %s, because %s is too short to measure",
+			o.maxRecoveryTime < drillprobe.MinRecoveryTimeObjective, fmt.Sprintf("%s must be at least %s, because %s is too short to "+
+				"measure",
 				o.settingName("max-recovery-time"), drillprobe.MinRecoveryTimeObjective, o.maxRecoveryTime),
 		},
 		{o.maxReplicas < 0, o.settingName("max-replicas") + " must not be negative"},

@@ -17,6 +17,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -121,7 +122,7 @@ func TestQuorumIsQueriedOnEveryRunningReplica(t *testing.T) {
 	w, observed := newClustersForServer(t, newFakeExecServer(t, map[string]string{"bank-0": none, "bank-2": ""})), oneSurvivingCluster()
 	got := w.queryQuorumIfNeeded(t.Context(), w.PlanInput(observed))
 	assert.Equal(t, len(got), 3)
-	assert.DeepEqual(t, got[0], planner.QuorumAnswer{Replica: observed[0].State.Pods[0].ID})
+	assert.DeepEqual(t, got[0], answers.QuorumStatus{Replica: observed[0].State.Pods[0].ID})
 	assert.Assert(t, !got[1].Serves && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
 	assert.Assert(t, got[2].Serves, "%+v", got[2])
 

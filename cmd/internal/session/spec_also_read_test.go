@@ -40,7 +40,8 @@ func TestSymlinkedDirectoriesCannotEscapeWorkTree(t *testing.T) {
 		"o/deploy/k/kustomization.yaml": minimalKustomization, "o/deploy/k/db.yaml": statefulSetYAML,
 	}))
 	for _, file := range []string{"w/deploy/t.yaml", "w/far/deploy/t.yaml", "w/none/t.yaml", "by/t.yaml", "home/../w/deploy/t.yaml"} {
-		assert.ErrorContains(t, tryLoadTopology(t, dir, file), confinedfs.OutsideWorkTreeError{WorkTree: filepath.Join(dir, "w")}.Error(), file)
+		assert.ErrorContains(t, tryLoadTopology(t, dir, file), confinedfs.OutsideWorkTreeError{WorkTree: filepath.Join(dir,
+			"w")}.Error(), file)
 	}
 	assert.NilError(t, tryLoadTopology(t, dir, "home/deploy/t.yaml"))
 	assert.NilError(t, tryLoadTopology(t, dir, "w/deploy/own.yaml", "o"))

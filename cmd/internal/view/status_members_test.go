@@ -170,7 +170,10 @@ func TestStatusListsReplicasToReplace(t *testing.T) {
 	t.Parallel()
 	all := allStatusCases()
 	all["bad image"] = statusCase{edit: func(s *statusFixture) { s.addCrashLoopingReplica(); s.setUpdateProgress("usw1/bank-2") }}
-	all["crashing CockroachDB"] = statusCase{edit: func(s *statusFixture) { s.addCrashLoopingReplica(); s.topology.Spec.Profile = "cockroachdb" }}
+	all["crashing CockroachDB"] = statusCase{edit: func(s *statusFixture) {
+		s.addCrashLoopingReplica()
+		s.topology.Spec.Profile = "cockroachdb"
+	}}
 	all["between two starts"] = statusCase{edit: func(s *statusFixture) {
 		s.addCrashLoopingReplica()
 		pod := &s.observationOf("usw1").State.Pods[2]

@@ -190,7 +190,10 @@ func (w *clusterWorker) startDNSServer(ctx context.Context, pod *corev1.Pod, ser
 		return nil, err
 	}
 	cluster, key := w.session.cluster.Name, pod.Namespace+"/"+pod.Name
-	return quoratepods.StartDNSServer(ctx, manager.quorateBinary, dir, server, home, func() { w.session.simulator.requeuePod(cluster, key) })
+	return quoratepods.StartDNSServer(ctx, manager.quorateBinary, dir, server, home, func() {
+		w.session.simulator.requeuePod(cluster,
+			key)
+	})
 }
 
 func (sim *Simulator) requeuePod(cluster, key string) {

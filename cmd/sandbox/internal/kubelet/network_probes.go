@@ -98,9 +98,10 @@ func podAsReplica(owner *clusterSession, pod *corev1.Pod, address string) databa
 }
 
 func podListensOnPort(pod *corev1.Pod, port int32) bool {
-	return slices.Contains(quoratepods.FindProbePorts(pod), port) || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
-		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port })
-	})
+	return slices.Contains(quoratepods.FindProbePorts(pod), port) || slices.ContainsFunc(pod.Spec.Containers,
+		func(c corev1.Container) bool {
+			return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort == port })
+		})
 }
 
 // listPodsMatching returns the cluster's matching pods, or nil while the cluster is not watched.
