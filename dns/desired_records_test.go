@@ -112,8 +112,10 @@ func TestDesiredPrefersNewestRunningPod(t *testing.T) {
 }
 
 func TestDesiredKeepsPodsBeyondReplicaCount(t *testing.T) {
-	unknownPool := dns.Endpoint{Replica: regions.ReplicaID{Cluster: "use1", Pool: "web", Ordinal: 0}, PodUID: "w",
-		IPs: []string{"10.9.9.9"}}
+	unknownPool := dns.Endpoint{
+		Replica: regions.ReplicaID{Cluster: "use1", Pool: "web", Ordinal: 0}, PodUID: "w",
+		IPs: []string{"10.9.9.9"},
+	}
 	got := formatRecordSets(dns.Desired(bankTopology(), nil, []dns.Endpoint{podEndpoint("use1", 7, "x", "10.1.0.7"), unknownPool}))
 	for _, want := range []string{
 		"bank-7.use1.bank.db.example.com. 15 A 10.1.0.7", "\nus-east1.bank.db.example.com. 15 A 10.1.0.7",

@@ -140,8 +140,11 @@ func TestReconcileHandlesUnusualRecords(t *testing.T) {
 		zone []dns.RecordSet
 		want string // substring of the formatted plan
 	}{
-		{"a DNAME at the name hides its ownership", []dns.RecordSet{recordSet(host, dns.TypeDNAME, 60, "elsewhere.net.")},
-			"obstacle " + host},
+		{
+			"a DNAME at the name hides its ownership",
+			[]dns.RecordSet{recordSet(host, dns.TypeDNAME, 60, "elsewhere.net.")},
+			"obstacle " + host,
+		},
 		{
 			"an alias where the ownership goes",
 			[]dns.RecordSet{recordSet(dns.OwnershipRecordName(host), dns.TypeCNAME, 60, "elsewhere.net.")},

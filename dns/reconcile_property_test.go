@@ -58,8 +58,10 @@ func genForeignRecords(t *rapid.T) []dns.RecordSet {
 		case 2:
 			zone = append(zone, recordSet(n.Name, dns.TypeTXT, 60, `"theirs"`))
 		case 3:
-			zone = append(zone, recordSet(dns.OwnershipRecordName(n.Name), dns.TypeTXT, 60, dns.Ownership{Deployment: "other",
-				Hash: "1"}.Text()))
+			zone = append(zone, recordSet(dns.OwnershipRecordName(n.Name), dns.TypeTXT, 60, dns.Ownership{
+				Deployment: "other",
+				Hash:       "1",
+			}.Text()))
 		}
 	}
 	return zone

@@ -45,8 +45,10 @@ func TestReconcileWithWildcards(t *testing.T) {
 			name: "two labels above it, existing names unknown", zone: []dns.RecordSet{soa("example.com."), wildcard("example.com.")},
 			wanted: desiredBankZone(allPods()), partialRead: true,
 		},
-		{name: "in the deployment's zone", zone: []dns.RecordSet{wildcard("bank.db.example.com.")}, wanted: desiredBankZone(allPods()),
-			want: 6},
+		{
+			name: "in the deployment's zone", zone: []dns.RecordSet{wildcard("bank.db.example.com.")}, wanted: desiredBankZone(allPods()),
+			want: 6,
+		},
 		{name: "above the only name", zone: []dns.RecordSet{wildcard("bank.db.example.com.")}, wanted: single, want: 1},
 		{name: "of addresses beside it", zone: []dns.RecordSet{ptr("0.7.10.in-addr.arpa.")}, wanted: reverse},
 		{name: "of addresses of others", zone: []dns.RecordSet{ptr("10.in-addr.arpa.")}, wanted: reverse, want: 2},

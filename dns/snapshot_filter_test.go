@@ -29,8 +29,10 @@ func TestRelevantToDoesNotChangeReconcileResult(t *testing.T) {
 			}
 			if kind := rapid.SampledFrom([]dns.Type{"", "", dns.TypeA, dns.TypeCNAME, dns.TypeDNAME, dns.TypeNS}).Draw(t,
 				name); kind != "" {
-				sets = append(sets, recordSet(name, kind, 60, map[bool]string{true: "192.0.2.7",
-					false: "elsewhere.net."}[kind == dns.TypeA]))
+				sets = append(sets, recordSet(name, kind, 60, map[bool]string{
+					true:  "192.0.2.7",
+					false: "elsewhere.net.",
+				}[kind == dns.TypeA]))
 			}
 			if owner := rapid.SampledFrom([]string{"", "bank", "other"}).Draw(t, "owner of "+name); owner != "" {
 				sets = append(sets, recordSet(dns.OwnershipRecordName(name), dns.TypeTXT, 60,

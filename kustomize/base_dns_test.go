@@ -42,8 +42,10 @@ func TestBaseDNSSearchesAndOptionsArePreserved(t *testing.T) {
 			top.Spec.Regions[0].Clusters[0].DNSServers = []string{"10.0.0.53"}
 			manifest := strings.Replace(strings.ReplaceAll(statefulSetYAML+headlessServiceYAML, "NAME", "db"), "spec: {containers",
 				"spec: {"+test.podSpec+"containers", 1)
-			base := fstest.MapFS{"kustomization.yaml": textFile("resources: [db.yaml]\n" + test.kustomization),
-				"db.yaml": textFile(manifest)}
+			base := fstest.MapFS{
+				"kustomization.yaml": textFile("resources: [db.yaml]\n" + test.kustomization),
+				"db.yaml":            textFile(manifest),
+			}
 			if strings.Contains(test.name, "component") {
 				base["clusters/c/kustomization.yaml"] = textFile("apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: " +
 					"Component\npatches:\n- patch: |-\n    " + dnsPatch)

@@ -139,8 +139,10 @@ func TestInvalidUserBaseIsRejected(t *testing.T) {
 		{"missing", fstest.MapFS{"kustomization.yaml": list("nope.yaml"), "db.yaml": statefulSetFile("db")}},
 		{
 			"a symbolic link", fstest.MapFS{
-				"kustomization.yaml": list("x.yaml"), "db.yaml": statefulSetFile("db"), "x.yaml": {Data: []byte("/etc/passwd"),
-					Mode: fs.ModeSymlink},
+				"kustomization.yaml": list("x.yaml"), "db.yaml": statefulSetFile("db"), "x.yaml": {
+					Data: []byte("/etc/passwd"),
+					Mode: fs.ModeSymlink,
+				},
 			},
 		},
 		{"not YAML", fstest.MapFS{"kustomization.yaml": textFile("resources: [db.yaml]"), "db.yaml": textFile("a: [")}},
@@ -173,8 +175,10 @@ func TestImageContainerSelection(t *testing.T) {
 	two := textFile(strings.ReplaceAll(strings.Replace(statefulSetYAML, "[{name: db", "[{name: proxy, image: p}, {name: db", 1), "NAME",
 		"db"))
 	base := func(manifest *fstest.MapFile) fstest.MapFS {
-		return fstest.MapFS{"kustomization.yaml": textFile("resources: [db.yaml, svc.yaml]"), "db.yaml": manifest,
-			"svc.yaml": textFile(headlessServiceYAML)}
+		return fstest.MapFS{
+			"kustomization.yaml": textFile("resources: [db.yaml, svc.yaml]"), "db.yaml": manifest,
+			"svc.yaml": textFile(headlessServiceYAML),
+		}
 	}
 	tests := []struct {
 		name      string

@@ -26,8 +26,10 @@ func TestSupportedBaseLayouts(t *testing.T) {
 		name, dir string
 		root      fstest.MapFS
 	}{
-		{"one directory", ".", fstest.MapFS{"kustomization.yaml": textFile("resources: [db.yaml]" + markerLabelYAML),
-			"db.yaml": statefulSetAndServiceFile()}},
+		{"one directory", ".", fstest.MapFS{
+			"kustomization.yaml": textFile("resources: [db.yaml]" + markerLabelYAML),
+			"db.yaml":            statefulSetAndServiceFile(),
+		}},
 		{"an overlay beside its base", "k8s/overlays/prod", fstest.MapFS{
 			"k8s/overlays/prod/kustomization.yaml": textFile("resources: [../../base]" + markerLabelYAML),
 			"k8s/base/kustomization.yml":           textFile("resources: [db.yaml]"), "k8s/base/db.yaml": statefulSetAndServiceFile(),
@@ -132,8 +134,10 @@ func TestInvalidBaseLayoutsAreRejected(t *testing.T) {
 		name string
 		root fstest.MapFS
 	}{
-		{"a file of another directory", fstest.MapFS{"k/prod/kustomization.yaml": textFile("resources: [../db.yaml]"),
-			"k/db.yaml": statefulSetAndServiceFile()}},
+		{"a file of another directory", fstest.MapFS{
+			"k/prod/kustomization.yaml": textFile("resources: [../db.yaml]"),
+			"k/db.yaml":                 statefulSetAndServiceFile(),
+		}},
 		{
 			"a patch of another directory", fstest.MapFS{
 				"k/prod/kustomization.yaml": textFile("resources: [db.yaml]\npatches: [{path: ../p.yaml}]"),
@@ -152,8 +156,10 @@ func TestInvalidBaseLayoutsAreRejected(t *testing.T) {
 				"k/prod/kustomization.yaml": textFile("resources: [..]"), "k/kustomization.yaml": textFile("resources: []"),
 			},
 		},
-		{"no kustomization there", fstest.MapFS{"k/prod/kustomization.yaml": textFile("resources: [../base]"),
-			"k/base/db.yaml": statefulSetAndServiceFile()}},
+		{"no kustomization there", fstest.MapFS{
+			"k/prod/kustomization.yaml": textFile("resources: [../base]"),
+			"k/base/db.yaml":            statefulSetAndServiceFile(),
+		}},
 		{"a fault in the base", fstest.MapFS{
 			"k/prod/kustomization.yaml": textFile("resources: [../base]"), "k/base/kustomization.yaml": textFile("resources:\n- db.yaml"),
 			"k/base/db.yaml": textFile("a: 1\n\tb: 2\n"),

@@ -105,8 +105,10 @@ func (r *baseReader) readDir(dir string, outer parentContext) {
 	if root == nil {
 		return
 	}
-	inner := parentContext{prefix: outer.prefix + yamlString(root, "namePrefix"), suffix: yamlString(root, "nameSuffix") + outer.suffix,
-		firstPatchable: outer.firstPatchable}
+	inner := parentContext{
+		prefix: outer.prefix + yamlString(root, "namePrefix"), suffix: yamlString(root, "nameSuffix") + outer.suffix,
+		firstPatchable: outer.firstPatchable,
+	}
 	for _, field := range []string{"resources", "bases", "components", "generators", "transformers", "validators"} {
 		for _, entry := range yamlScalarsAt(root, field) {
 			r.readEntry(file, field, entry, inner)

@@ -18,8 +18,10 @@ func certManagerCertificates(t *regions.Topology, c regions.Cluster, p Profile) 
 	}
 	var out []certManagerCertificate
 	for _, want := range certificates.RequiredForCluster(t, c, p.Certificates) {
-		issued := certManagerCertificate{want, regions.IssuedSecretName(t.Metadata.Name, want.File),
-			regions.IssuedSecretName(t.Metadata.Name, want.File)}
+		issued := certManagerCertificate{
+			want, regions.IssuedSecretName(t.Metadata.Name, want.File),
+			regions.IssuedSecretName(t.Metadata.Name, want.File),
+		}
 		if regions.DistributesCertificates(t) {
 			issued.Filled = regions.StagingSecretName(t.Metadata.Name, want.File)
 		}

@@ -142,8 +142,10 @@ func TestDNSServerPodsAreUnprivileged(t *testing.T) {
 			assertEqual(t, name+" mount", valueAt(m, "readOnly"), true)
 		}
 	}
-	assertEqual(t, "mounts", mounts, map[string][]string{"quorate": {"topology", "credentials", "account", "state"},
-		"coredns": {"corefile"}})
+	assertEqual(t, "mounts", mounts, map[string][]string{
+		"quorate": {"topology", "credentials", "account", "state"},
+		"coredns": {"corefile"},
+	})
 	for _, v := range valueAt(pod, "volumes").([]any) {
 		if valueAt(v, "name") == "credentials" {
 			assertEqual(t, "credentials", valueAt(v, "secret", "secretName"), regions.CredentialsSecretName("on"))

@@ -98,8 +98,13 @@ func (r Rendering) CheckEncodings() regions.Problems {
 
 // convertReferencedToUTF8 converts the manifests and patches that a kustomization references, but not generator data files.
 func (r *referenceReader) convertReferencedToUTF8(dir string, root *yaml.Node) error {
-	for _, at := range slices.Concat(manifestFileFields(), [][]string{{"resources"}, {"bases"}, {"generators"}, {"transformers"},
-		{"validators"}}) {
+	for _, at := range slices.Concat(manifestFileFields(), [][]string{
+		{"resources"},
+		{"bases"},
+		{"generators"},
+		{"transformers"},
+		{"validators"},
+	}) {
 		for _, entry := range yamlScalarsAt(root, at...) {
 			file := path.Join(dir, entry.Value)
 			if _, isFile := r.files[file]; !isFile || at[0] == "openapi" { // an OpenAPI schema may be binary

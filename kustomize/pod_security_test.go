@@ -36,6 +36,8 @@ func TestDNSServerSetsNoUIDOnOpenShift(t *testing.T) {
 	top := mustParseTopology(t, "inside")
 	top.Spec.PodSecurity = regions.PodSecurityOpenShift
 	context := valueAt(buildDNSServerObjects(t, top, "par1")["Deployment"], "spec", "template", "spec", "securityContext")
-	assertEqual(t, "securityContext", context, map[string]any{"runAsNonRoot": true,
-		"seccompProfile": map[string]any{"type": "RuntimeDefault"}})
+	assertEqual(t, "securityContext", context, map[string]any{
+		"runAsNonRoot":   true,
+		"seccompProfile": map[string]any{"type": "RuntimeDefault"},
+	})
 }

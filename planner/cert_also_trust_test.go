@@ -21,8 +21,10 @@ func TestPlanNotesExpiredAlsoTrust(t *testing.T) {
 	tls := regions.TLS{Mode: regions.TLSCertManager, Issuer: &regions.Issuer{Name: "ours"}, AlsoTrust: string(ca.Certificate())}
 	for now, expired := range map[time.Time]bool{created: false, created.Add(2 * certificates.CALifetime): true} {
 		d := &planBuilder{plan: &Plan{}}
-		ensureCertificates(&planState{Input: Input{Topology: &regions.Topology{Spec: regions.Spec{Profile: "cockroachdb", TLS: tls}},
-			Now: now}}, d)
+		ensureCertificates(&planState{Input: Input{
+			Topology: &regions.Topology{Spec: regions.Spec{Profile: "cockroachdb", TLS: tls}},
+			Now:      now,
+		}}, d)
 		noted := slices.ContainsFunc(d.plan.Notes, func(note string) bool { return strings.Contains(note, regions.CodeTrustedExpired) })
 		assert.Equal(t, noted, expired, d.plan.Notes)
 		assert.Equal(t, len(d.plan.Refusals), 0)

@@ -96,8 +96,10 @@ func TestUnverifiedCertificatesAreVerifiedByNextRun(t *testing.T) {
 	for run, steps := range map[string]int{"": 0, "20260301T120000Z-abcdef": 1} {
 		chains := map[string]string{"node": "a certificate"}
 		s := &targetCluster{
-			name: "use1", state: regions.ClusterState{Cluster: "use1",
-				Record: regions.StateConfigMap{Trust: regions.TrustRecord{Unproven: run}}},
+			name: "use1", state: regions.ClusterState{
+				Cluster: "use1",
+				Record:  regions.StateConfigMap{Trust: regions.TrustRecord{Unproven: run}},
+			},
 		}
 		pic := &planState{clusters: []*targetCluster{s}, Input: Input{Topology: &regions.Topology{}}}
 		d := &planBuilder{plan: &Plan{}}

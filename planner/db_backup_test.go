@@ -19,8 +19,10 @@ func TestRequireBackup(t *testing.T) {
 		unchecked []string
 	}{
 		"not queried": {},
-		"query pending": {backup: planner.Backup{Unasked: []string{"./last-backup"}},
-			unchecked: []string{"rollout.backupCommand"}},
+		"query pending": {
+			backup:    planner.Backup{Unasked: []string{"./last-backup"}},
+			unchecked: []string{"rollout.backupCommand"},
+		},
 		"query forbidden":          {backup: planner.Backup{Forbidden: true}, unchecked: []string{"rollout.requireBackup"}},
 		"query pending, no change": {backup: planner.Backup{Unasked: []string{"./last-backup"}}, unchanged: true},
 		"no backup":                {backup: planner.Backup{Asked: true}, refused: true},

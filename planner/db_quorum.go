@@ -27,7 +27,8 @@ func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID 
 // PossibleQuorumReason explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod
 // reported that there is no quorum.
 func PossibleQuorumReason(profile kustomize.Profile, unreachable []string, running []regions.ReplicaID,
-	statuses []answers.QuorumStatus) string {
+	statuses []answers.QuorumStatus,
+) string {
 	switch {
 	case len(unreachable) > 0:
 		return "replicas may be serving in " + strings.Join(unreachable, ", ") + ", which cannot be reached"

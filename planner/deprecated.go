@@ -181,7 +181,8 @@ func ExposureNow(t *regions.Topology, states []regions.ClusterState) regions.Fau
 
 // Deprecated: Use [DisplayedFaultTolerance].
 func ExposureShown(rules []regions.ReplicationRule, t *regions.Topology, states []regions.ClusterState,
-	known regions.DepartingReplicas) regions.FaultTolerance {
+	known regions.DepartingReplicas,
+) regions.FaultTolerance {
 	return DisplayedFaultTolerance(rules, t, states, known)
 }
 
@@ -630,7 +631,8 @@ func TrustUnrecorded(in Input) map[string]string { return UnrecordedTrustBundles
 
 // Deprecated: Use [CertificateProblems].
 func UnfitCertificates(t *regions.Topology, seeds []regions.ReplicaID, cluster string, states []regions.ClusterState,
-	now time.Time) []string {
+	now time.Time,
+) []string {
 	return CertificateProblems(t, seeds, cluster, states, now)
 }
 

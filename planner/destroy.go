@@ -139,8 +139,10 @@ func (s *targetCluster) workloadsToStop() (statefulSets []regions.ObjectRef, rep
 		}
 	}
 	for _, name := range names {
-		statefulSets = append(statefulSets, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.spec.Namespace,
-			Name: name})
+		statefulSets = append(statefulSets, regions.ObjectRef{
+			APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: s.spec.Namespace,
+			Name: name,
+		})
 	}
 	for _, pod := range s.state.Pods {
 		if !slices.Contains(replicas, pod.ID) { // orphaned by the user or by an interrupted run

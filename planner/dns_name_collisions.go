@@ -156,7 +156,8 @@ func currentAdvertisedAddresses(t *regions.Topology, state regions.ClusterState)
 // advertisedAddressesFunc returns a function that computes each replica's addresses from a pod template. A profile's own manifests always
 // give unique hostnames, so for them it returns no addresses.
 func advertisedAddressesFunc(t *regions.Topology, c regions.Cluster, template map[string]any,
-	service string) func(regions.ReplicaID) advertisedAddresses {
+	service string,
+) func(regions.ReplicaID) advertisedAddresses {
 	if t.Spec.Base == "" || template == nil {
 		return func(id regions.ReplicaID) advertisedAddresses { return advertisedAddresses{id: id} }
 	}

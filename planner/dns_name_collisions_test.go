@@ -68,8 +68,10 @@ func TestHostnameCollisions(t *testing.T) {
 		"distinct cluster domains":                           {one, threeRegions, everywhere(localName), domains, false, false},
 		"a name known only inside the pod":                   {one, threeRegions, everywhere("$(cat /etc/name)"), nil, false, false},
 		"all already running":                                {threeRegions, threeRegions, everywhere(localName), nil, false, true},
-		"all already running, one added in two clusters": {threeRegions, "us: use1*3; west: usw1*4; eu: euw1*4", everywhere(localName), nil,
-			true, true},
+		"all already running, one added in two clusters": {
+			threeRegions, "us: use1*3; west: usw1*4; eu: euw1*4", everywhere(localName), nil,
+			true, true,
+		},
 		"all already running, one added in one cluster": {
 			threeRegions, "us: use1*3; west: usw1*3; eu: euw1*4", everywhere(localName), nil, false, true,
 		},
@@ -104,8 +106,10 @@ func TestHostnamesChangeBeforeNewClusterStarts(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "generic", "us: use1*3"))
 	w.topology = mustParseTopology(t, "generic", "us: use1*3; west: usw1*3")
 	w.addMissingClusters()
-	w.clusters["usw1"].statefulSets["bank"] = &fakeStatefulSet{partition: 3, image: w.image, current: w.image,
-		history: []string{w.image}, pods: map[int]*fakePod{}}
+	w.clusters["usw1"].statefulSets["bank"] = &fakeStatefulSet{
+		partition: 3, image: w.image, current: w.image,
+		history: []string{w.image}, pods: map[int]*fakePod{},
+	}
 	in := withAdvertisedHosts(w.buildInput(), map[string]string{
 		"use1": "$(hostname).use1.bank.example.com", "usw1": "$(hostname).usw1.bank.example.com",
 	})

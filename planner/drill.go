@@ -54,12 +54,14 @@ func (r Drill) KeepsReplicasDown() bool {
 
 // BuildDrill builds the plan that injects a failure and then recovers from it. It is refused unless the deployment is fully healthy.
 func BuildDrill(in Input, drill Drill) *Plan {
-	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, closeMemberListsFirst, drill.refuseIfUnsafe,
+	return runOperations(newPlanState(in), []operation{
+		listClusters, refuseWrongClusters, closeMemberListsFirst, drill.refuseIfUnsafe,
 		func(ps *planState, b *planBuilder) {
 			if len(b.plan.Refusals) == 0 {
 				drill.addSteps(ps, b)
 			}
-		}})
+		},
+	})
 }
 
 func (r Drill) addSteps(ps *planState, b *planBuilder) {
@@ -142,7 +144,8 @@ func addFailbackSteps(ps *planState, b *planBuilder, region string, replicas []r
 func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan {
 	in.Returns = append(slices.Clone(in.Returns), region)
 	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, closeMemberListsFirst, func(ps *planState,
-		b *planBuilder) {
+		b *planBuilder,
+	) {
 		if !ps.isMarkedEvacuated(region) || len(b.plan.Refusals) > 0 {
 			return
 		}
@@ -178,8 +181,10 @@ func refuseQuorumLoss(b *planBuilder, what string, replicas []regions.ReplicaID,
 	switch {
 	case acceptsOutage:
 	case b.members.Layout.Model == regions.ModelNone:
-		b.addRefusal(Refusal{Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what,
-			Hint: hint})
+		b.addRefusal(Refusal{
+			Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + what,
+			Hint: hint,
+		})
 	case !tolerance.HasQuorum():
 		b.addRefusal(Refusal{
 			Code: "drill-outage", Message: fmt.Sprintf("this drill would cause an outage: the database would lose quorum without %s "+

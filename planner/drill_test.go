@@ -48,8 +48,10 @@ func TestDrillRefusals(t *testing.T) {
 		}), "us", true, []string{"silent-cluster"}},
 		"nothing is installed": {newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal),
 			"A"), "us", true, []string{"not-installed"}},
-		"fault tolerance unknown": {installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), "us", false,
-			[]string{"drill-unknown"}},
+		"fault tolerance unknown": {
+			installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), "us", false,
+			[]string{"drill-unknown"},
+		},
 	} {
 		drill := planner.Drill{
 			What: "it", Fault: planner.FaultStop, Replicas: replicasInRegion(test.fixture.topology, test.region), Hold: time.Minute,
@@ -82,7 +84,8 @@ func TestNetworkPartitionDrillRefusals(t *testing.T) {
 		},
 		"no pod CIDRs": {"etcd", planner.FaultIsolate, false, nil, []string{"no-pod-ranges"}},
 		"both sides are open": {
-			"etcd", planner.FaultIsolate, true, map[string]planner.AllowingPolicies{"use1": open, "euw1": open},
+			"etcd", planner.FaultIsolate, true,
+			map[string]planner.AllowingPolicies{"use1": open, "euw1": open},
 			[]string{"policy-lets-through"},
 		},
 		"no egress allowed": {

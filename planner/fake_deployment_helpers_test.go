@@ -93,8 +93,10 @@ func (w *fakeDeployment) addMissingClusters() {
 				Name: fmt.Sprint("node-", i), Zone: zone, Region: state.Region, Ready: true,
 			})
 		}
-		w.clusters[c.Name] = &fakeCluster{state: state, objects: map[regions.ObjectRef]map[string]any{},
-			statefulSets: map[string]*fakeStatefulSet{}}
+		w.clusters[c.Name] = &fakeCluster{
+			state: state, objects: map[regions.ObjectRef]map[string]any{},
+			statefulSets: map[string]*fakeStatefulSet{},
+		}
 	}
 }
 

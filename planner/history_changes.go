@@ -181,8 +181,10 @@ func (c *changeCollector) addReplicaCountChanges() {
 		case delta > 0 && slices.ContainsFunc(steps, func(step Step) bool { return step.Payload.Missing }):
 			c.addOnce(regions.Change{Kind: regions.ChangeRepaired, Where: s.name})
 		default:
-			c.addOnce(regions.Change{Kind: regions.ChangeReplicas, Where: s.name, From: strconv.Itoa(before),
-				To: strconv.Itoa(before + delta)})
+			c.addOnce(regions.Change{
+				Kind: regions.ChangeReplicas, Where: s.name, From: strconv.Itoa(before),
+				To: strconv.Itoa(before + delta),
+			})
 		}
 	}
 }

@@ -21,8 +21,10 @@ func TestIntendedChangesSummary(t *testing.T) {
 		build   func(planner.Input) *planner.Plan
 		want    string
 	}{
-		"installation": {newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "db:v1"),
-			planner.Build, "installed v1"},
+		"installation": {
+			newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "db:v1"),
+			planner.Build, "installed v1",
+		},
 		"nothing": {baseline(same), planner.Build, ""},
 		"update":  {baseline(func(w *fakeDeployment) { w.image = "B" }), planner.Build, "A → B"},
 		"half done": {

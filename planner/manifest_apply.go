@@ -45,8 +45,10 @@ func applyClusterObjects(ps *planState, b *planBuilder, s *targetCluster) {
 	b.applied[s.name] = b.addStep(Step{
 		ID: s.name + "/apply", Kind: KindApply, Cluster: s.name, Region: s.region,
 		Summary: applySummary(b, s, rest), Why: applyReason(s),
-		Payload: Payload{Objects: rest, Former: s.previousTemplateStatefulSets(), Anew: hookJobsToRecreate(s),
-			TakeOver: sharedOwnershipObjects(s), Force: ps.forcedObjects(s)},
+		Payload: Payload{
+			Objects: rest, Former: s.previousTemplateStatefulSets(), Anew: hookJobsToRecreate(s),
+			TakeOver: sharedOwnershipObjects(s), Force: ps.forcedObjects(s),
+		},
 	}, append(slices.Clone(b.rebuiltSteps), before)...)
 }
 

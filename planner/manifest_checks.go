@@ -77,7 +77,8 @@ func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s
 // classifyPlacementFinding refuses weaker scheduling rules only if they violate the survival goal. A user's own base may never have had
 // the rules.
 func classifyPlacementFinding(ps *planState, b *planBuilder, deployed deployedFindings, s *targetCluster,
-	f manifest.Finding) findingVerdict {
+	f manifest.Finding,
+) findingVerdict {
 	ownBase := ps.Topology.Spec.Base != ""
 	switch {
 	case ownBase && (len(ps.deployedWorkloads(s, f.Name)) == 0 || deployed.isDeployed(s, f)):

@@ -33,8 +33,10 @@ func TestChangedHelmHookJobsAreRecreated(t *testing.T) {
 		"hook with a delete policy": {
 			map[string]any{"helm.sh/hook": "post-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"}, false,
 		},
-		"hook that is not deleted before creation": {map[string]any{"helm.sh/hook": "post-install",
-			"helm.sh/hook-delete-policy": "hook-succeeded"}, true},
+		"hook that is not deleted before creation": {map[string]any{
+			"helm.sh/hook":               "post-install",
+			"helm.sh/hook-delete-policy": "hook-succeeded",
+		}, true},
 		"plain Job":           {map[string]any{}, true},
 		"without annotations": {nil, true},
 	} {

@@ -52,10 +52,14 @@ func withNestedValue(object map[string]any, path, value string) map[string]any {
 func TestRejectionsOfMutableFields(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ kind, reason, inHint string }{
-		{"StatefulSet", typedPatchErrorPrefix + ".spec.template.spec.volumeMounts: field not declared in schema",
-			"spec.template.spec.volumeMounts"},
-		{"StatefulSet", typedPatchErrorPrefix + `.spec.template.spec.containers[name="db"].env: duplicate entries for key [name="A"]`,
-			`[name="db"].env`},
+		{
+			"StatefulSet", typedPatchErrorPrefix + ".spec.template.spec.volumeMounts: field not declared in schema",
+			"spec.template.spec.volumeMounts",
+		},
+		{
+			"StatefulSet", typedPatchErrorPrefix + `.spec.template.spec.containers[name="db"].env: duplicate entries for key [name="A"]`,
+			`[name="db"].env`,
+		},
 		{
 			"StatefulSet", typedPatchErrorPrefix + `.spec.template.spec.containers[name="db"].env[name="A"].value: expected string, got ` +
 				"&value.valueUnstructured{Value:1}", `env[name="A"].value`,
@@ -65,8 +69,10 @@ func TestRejectionsOfMutableFields(t *testing.T) {
 				`spec.template.spec.tolerations[0].effect: Unsupported value: "noSchedule": supported values: ` +
 				`"NoSchedule", "PreferNoSchedule", "NoExecute"`, "tolerations[0].effect",
 		},
-		{"StatefulSet", invalidStatefulSetPrefix + `spec.template.spec.containers[0].volumeMounts[0].name: Not found: "nope"`,
-			"volumeMounts[0].name"},
+		{
+			"StatefulSet", invalidStatefulSetPrefix + `spec.template.spec.containers[0].volumeMounts[0].name: Not found: "nope"`,
+			"volumeMounts[0].name",
+		},
 		{"StatefulSet", invalidStatefulSetPrefix + longPortNameError, "ports[0].name"},
 		{"Job", `Job.batch "bank" is invalid: spec.backoffLimit: Invalid value: -1: must be greater than or equal to 0`, "backoffLimit"},
 		{

@@ -56,9 +56,11 @@ func TestPlanWaitsForTransientRejections(t *testing.T) {
 		"the server has just started": {
 			fresh().withEdit(rejectWith(`services "bank" is forbidden: not yet ready to handle request`)), true, true, "not-yet",
 		},
-		"a previous object is terminating": {baseline().withEdit(rejectWith(`object is being deleted: services "bank" already exists`)),
+		"a previous object is terminating": {
+			baseline().withEdit(rejectWith(`object is being deleted: services "bank" already exists`)),
 			true,
-			true, "not-yet"},
+			true, "not-yet",
+		},
 		"the object is invalid": {fresh().withEdit(rejectWith("spec.ports: Required value")), false, false, "rejected"},
 	} {
 		in := test.fixture.buildInput()

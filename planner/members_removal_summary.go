@@ -60,8 +60,10 @@ func (r *Removal) replicasIn(cluster string) []regions.ReplicaID {
 
 // summariseRemoval sets Plan.Removal if the plan removes replicas or clusters.
 func summariseRemoval(ps *planState, b *planBuilder) {
-	removal := &Removal{Replicas: b.plan.RemovedReplicas(), Clusters: removedClusterNames(ps.removedClusters),
-		Before: b.plan.Promise.AtRest}
+	removal := &Removal{
+		Replicas: b.plan.RemovedReplicas(), Clusters: removedClusterNames(ps.removedClusters),
+		Before: b.plan.Promise.AtRest,
+	}
 	if len(removal.Replicas)+len(removal.Clusters) == 0 {
 		return
 	}

@@ -11,7 +11,8 @@ import (
 // and volume are recorded, so that re-running the command resumes an interrupted replacement.
 func BuildReplace(in Input, id regions.ReplicaID) *Plan {
 	p := runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, func(ps *planState,
-		b *planBuilder) {
+		b *planBuilder,
+	) {
 		if refuseDuringCorruption(ps, b, id) { // first, since the advice of other refusals does not work during the alarm
 			return
 		}

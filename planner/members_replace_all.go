@@ -21,8 +21,10 @@ func replaceMismatchedVolumes(ps *planState, b *planBuilder) {
 		return
 	}
 	due := ps.orderedReplacements()
-	for _, refuse := range []func(*planState, *planBuilder, []replacement){refuseOutdatedPVCTemplates, refuseWithoutReplicationCheck,
-		refuseUnsafeReplacements, refuseUnusableNewVolumes} {
+	for _, refuse := range []func(*planState, *planBuilder, []replacement){
+		refuseOutdatedPVCTemplates, refuseWithoutReplicationCheck,
+		refuseUnsafeReplacements, refuseUnusableNewVolumes,
+	} {
 		if refuse(ps, b, due); len(b.plan.Refusals) > 0 {
 			return
 		}

@@ -49,8 +49,10 @@ func replacementOf(ps *planState, id regions.ReplicaID) replacement {
 }
 
 func (r replacement) safetyChecks() []func(*planBuilder) {
-	return []func(*planBuilder){r.refuseStaticMembership, r.refuseIfPodCannotStart, r.refuseOtherMembershipChange,
-		r.refuseWithoutPVPermission, r.refuseWithoutQuorum}
+	return []func(*planBuilder){
+		r.refuseStaticMembership, r.refuseIfPodCannotStart, r.refuseOtherMembershipChange,
+		r.refuseWithoutPVPermission, r.refuseWithoutQuorum,
+	}
 }
 
 // passesAllChecks runs the checks until one refuses.

@@ -22,8 +22,10 @@ func TestMembershipChangesAreRecorded(t *testing.T) {
 			c.findMember("use1/bank-1").Learner = true
 			c.setPoolState("use1/bank", "pods=A,A~")
 		}},
-		"euw1/bank-0 replaced": {"etcd", threeMemberLayout,
-			func(c *memberFixture) { c.setBootstrapMemberLists(); c.replace = "euw1/bank-0" }},
+		"euw1/bank-0 replaced": {
+			"etcd", threeMemberLayout,
+			func(c *memberFixture) { c.setBootstrapMemberLists(); c.replace = "euw1/bank-0" },
+		},
 		"removal of use1/bank-2 cancelled": {"cockroachdb", nineReplicaLayout, func(c *memberFixture) {
 			c.recordMembershipChange("use1/bank-2", regions.MemberLeaving)
 			c.findMember("use1/bank-2").Leaving = true

@@ -134,8 +134,10 @@ func scaleDown(ps *planState, b *planBuilder) {
 // region with the most members, so that no region holds a majority of votes for longer than necessary.
 func nextReplicaToRemove(ps *planState, b *planBuilder, remaining []replica) replica {
 	highest := slices.DeleteFunc(slices.Clone(remaining), func(r replica) bool {
-		return slices.Contains(remaining, replica{r.pool,
-			r.ordinal + 1})
+		return slices.Contains(remaining, replica{
+			r.pool,
+			r.ordinal + 1,
+		})
 	})
 	urgency := func(r replica) int {
 		switch {

@@ -103,8 +103,11 @@ func TestStaticMemberListChangeIsRefused(t *testing.T) {
 		codes   []string
 		added   string
 	}{
-		"region added": {installedOnce().withEdit(scaleToLayout(t, threeMemberLayout+"; asia: as1*1")), []string{"members-changed"},
-			"as1/bank-0"},
+		"region added": {
+			installedOnce().withEdit(scaleToLayout(t, threeMemberLayout+"; asia: as1*1")),
+			[]string{"members-changed"},
+			"as1/bank-0",
+		},
 		"replica added": {
 			installedOnce().withEdit(scaleToLayout(t, "us: use1*2; west: usw1*2; eu: euw1*1")),
 			[]string{"members-changed"},

@@ -78,8 +78,10 @@ func (c *memberFixture) findMember(replica string) *regions.DatabaseMember {
 // recordMembershipChange records that a run has started a membership change for a replica and its current member.
 func (c *memberFixture) recordMembershipChange(replica string, kind regions.MembershipChangeKind) {
 	id := mustParseReplicaID(c, replica)
-	c.clusters[id.Cluster].state.Record.SetMembershipChange(regions.MembershipChange{Replica: id, Kind: kind,
-		Members: c.members.ForReplica(id).IDs()})
+	c.clusters[id.Cluster].state.Record.SetMembershipChange(regions.MembershipChange{
+		Replica: id, Kind: kind,
+		Members: c.members.ForReplica(id).IDs(),
+	})
 }
 
 func (c *memberFixture) plannerInput() planner.Input {
@@ -171,11 +173,15 @@ func TestMembershipChangeSteps(t *testing.T) {
 				c.setPoolState("use1/bank", "replicas=2 partition=2 pods=A,A~")
 			}, "use1/join/bank-1",
 		},
-		"missing member list": {"etcd", threeMemberLayout,
+		"missing member list": {
+			"etcd", threeMemberLayout,
 			func(c *memberFixture) { c.clusters["usw1"].state.MemberList = &regions.MemberList{} },
-			"usw1/list"},
-		"all members have bootstrapped": {"etcd", threeMemberLayout, (*memberFixture).setBootstrapMemberLists,
-			"use1/list usw1/list euw1/list"},
+			"usw1/list",
+		},
+		"all members have bootstrapped": {
+			"etcd", threeMemberLayout, (*memberFixture).setBootstrapMemberLists,
+			"use1/list usw1/list euw1/list",
+		},
 		"an initial member is late": {
 			"etcd", threeMemberLayout, func(c *memberFixture) {
 				c.setBootstrapMemberLists()
@@ -183,11 +189,13 @@ func TestMembershipChangeSteps(t *testing.T) {
 				c.setPoolState("euw1/bank", "replicas=0 claims=0 pods=.")
 			}, "euw1/scale/bank-0 use1/close usw1/close euw1/close",
 		},
-		"a member without a volume is not started": {"etcd", threeMemberLayout, func(c *memberFixture) {
-			c.setPoolState("euw1/bank",
-				"replicas=0 claims=0 pods=.")
+		"a member without a volume is not started": {
+			"etcd", threeMemberLayout, func(c *memberFixture) {
+				c.setPoolState("euw1/bank",
+					"replicas=0 claims=0 pods=.")
+			},
+			"",
 		},
-			""},
 		"a member is replaced": {
 			"etcd", threeMemberLayout, func(c *memberFixture) { c.replace = "usw1/bank-0" },
 			"usw1/give-up/bank-0 usw1/remove/bank-0 usw1/disk/bank-0 usw1/join/bank-0",
@@ -206,8 +214,10 @@ func TestMembershipChangeSteps(t *testing.T) {
 		"a node keeps its new volume": {
 			"cockroachdb", nineReplicaLayout, func(c *memberFixture) {
 				c.replace = "usw1/bank-0"
-				c.members = append(c.members, regions.DatabaseMember{ID: "10", Replica: mustParseReplicaID(c, c.replace), Started: true,
-					Live: true})
+				c.members = append(c.members, regions.DatabaseMember{
+					ID: "10", Replica: mustParseReplicaID(c, c.replace), Started: true,
+					Live: true,
+				})
 			}, "usw1/give-up/bank-0 usw1/remove/bank-0",
 		},
 	} {
@@ -233,8 +243,10 @@ func TestMembershipChangeRefusals(t *testing.T) {
 			c.image = "B"
 			c.setPoolState("euw1/bank", "template=B")
 		}},
-		{"a region is silent", "silent-cluster", "etcd",
-			func(c *memberFixture) { c.setLayout(threeMemberLayout); c.clusters["euw1"].unreachable = "no route" }},
+		{
+			"a region is silent", "silent-cluster", "etcd",
+			func(c *memberFixture) { c.setLayout(threeMemberLayout); c.clusters["euw1"].unreachable = "no route" },
+		},
 		{"no rights on volumes", "volumes-denied", "etcd", func(c *memberFixture) { c.setLayout(threeMemberLayout); c.editInput = denied }},
 		{"nor to replace", "volumes-denied", "cockroachdb", func(c *memberFixture) {
 			c.replace, c.editInput = "use1/bank-0", func(in *planner.Input) { denied(in); in.LeaveClaims = true }

@@ -29,8 +29,10 @@ func TestPlanWaitsForPendingDeletions(t *testing.T) {
 	}{
 		"nothing is deleted":       {},
 		"StatefulSet just deleted": {edits: observationEdits(deleted("StatefulSet", 0), unlisted), waits: true, transient: true},
-		"StatefulSet deleted long ago": {edits: observationEdits(deleted("StatefulSet", time.Hour), unlisted), waits: true,
-			transient: true},
+		"StatefulSet deleted long ago": {
+			edits: observationEdits(deleted("StatefulSet", time.Hour), unlisted), waits: true,
+			transient: true,
+		},
 		"StatefulSet deleted after listing": {edits: observationEdits(deleted("StatefulSet", 0)), waits: true, transient: true},
 		"StatefulSet only in the diff":      {edits: observationEdits(unlisted), waits: true, transient: true},
 		"StatefulSet only in the list": {
@@ -112,8 +114,10 @@ func TestTerminatingStatefulSetIsNotReportedMissing(t *testing.T) {
 			state := &in.Observed[0].State
 			state.StatefulSets, state.Ending = nil, []string{"bank"}
 			for i, pod := range state.Pods {
-				state.Pods[i].Loose = &regions.OrphanedPod{Labels: planner.SelectorOf(desiredStatefulSet(in, "use1")),
-					Claims: pvcNamesOfReplica(in, pod.ID)}
+				state.Pods[i].Loose = &regions.OrphanedPod{
+					Labels: planner.SelectorOf(desiredStatefulSet(in, "use1")),
+					Claims: pvcNamesOfReplica(in, pod.ID),
+				}
 			}
 			if !test.pods {
 				state.Pods = nil

@@ -77,9 +77,12 @@ func (in Input) conflictingRecordedUID(state regions.ClusterState, states []regi
 }
 
 func (in Input) uidMismatchRefusal(c regions.Cluster, state regions.ClusterState, recorded, where string,
-	states []regions.ClusterState) Refusal {
-	mismatch := ClusterUIDMismatch{UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state),
-		Empty: state.IsEmpty()}
+	states []regions.ClusterState,
+) Refusal {
+	mismatch := ClusterUIDMismatch{
+		UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state),
+		Empty: state.IsEmpty(),
+	}
 	return Refusal{
 		Code: "wrong-cluster", Cluster: c.Name, Stranger: &mismatch,
 		Message: fmt.Sprintf("context %q points to a different cluster: it has UID %s (%s), but the state ConfigMap in %s records %s "+
@@ -158,7 +161,8 @@ func describeClusterContents(state regions.ClusterState) string {
 // sharedNamespaceRefusals refuses two clusters of the topology that use the same namespace of the same Kubernetes cluster. Each pair is
 // reported once.
 func sharedNamespaceRefusals(t *regions.Topology, c regions.Cluster, state regions.ClusterState,
-	byName map[string]regions.ClusterState) []Refusal {
+	byName map[string]regions.ClusterState,
+) []Refusal {
 	var out []Refusal
 	for _, other := range t.OrderedClusters() {
 		if state.UID == "" || other.Name >= c.Name || other.Namespace != c.Namespace || byName[other.Name].UID != state.UID {

@@ -105,8 +105,10 @@ func retainWrites(s *targetCluster, pvcs []regions.PVCState) []regions.PlannedWr
 			out = append(out, plannedWrite(regions.WriteDelete, s.pvcRef(pvc.Name)))
 		}
 		if hasVolume(pvc) {
-			retained := plannedWrite(regions.WriteRetainedPVC, s.pvcRef(regions.ReleasedVolume{Claim: pvc.Name,
-				UID: pvc.UID}.RetainedPVCName()))
+			retained := plannedWrite(regions.WriteRetainedPVC, s.pvcRef(regions.ReleasedVolume{
+				Claim: pvc.Name,
+				UID:   pvc.UID,
+			}.RetainedPVCName()))
 			retained.Volume = pvc.Volume
 			out = append(out, reclaimPolicyWrite(pvc.Volume, regions.ReclaimRetain), retained)
 		}

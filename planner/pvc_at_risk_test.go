@@ -77,12 +77,18 @@ func TestReplicasWithVolumeAtRiskAreNotRestarted(t *testing.T) {
 		deferred string // replicas whose update is deferred
 	}{
 		"nothing changes": {baseline(), markPVCTerminating, build, nil, 3, ""},
-		"an update": {baseline().withEdit(setImage("B")), markPVCTerminating, build, nil, 3,
-			"use1/bank-2 use1/bank-1 use1/bank-0"},
-		"update with retained volumes": {baseline().withEdit(setImage("B")), markPVCTerminatingRetainPV, build, nil, 3,
-			"use1/bank-2 use1/bank-1 use1/bank-0"},
-		"update with one lost volume": {baseline().withEdit(setImage("B")), onlyForOrdinal(1, markPVCLost), build, nil, 1,
-			"use1/bank-1 use1/bank-0"},
+		"an update": {
+			baseline().withEdit(setImage("B")), markPVCTerminating, build, nil, 3,
+			"use1/bank-2 use1/bank-1 use1/bank-0",
+		},
+		"update with retained volumes": {
+			baseline().withEdit(setImage("B")), markPVCTerminatingRetainPV, build, nil, 3,
+			"use1/bank-2 use1/bank-1 use1/bank-0",
+		},
+		"update with one lost volume": {
+			baseline().withEdit(setImage("B")), onlyForOrdinal(1, markPVCLost), build, nil, 1,
+			"use1/bank-1 use1/bank-0",
+		},
 		"stuck replica, volume retained": {
 			baseline().withEdit(setImage("C")).withEdit(badImage), onlyForOrdinal(1, markPVCTerminating), build, nil, 1,
 			"use1/bank-1 use1/bank-0",
@@ -170,18 +176,24 @@ func TestDiscardVolume(t *testing.T) {
 		"in the middle of a change": {baseline().withEdit(setImage("B")).withEdit(func(w *fakeDeployment) {
 			w.setPoolState("use1/bank", "template=B partition=2 pods=A,A,B")
 		}), markPVCTerminatingRetainPV, second, nil, both},
-		"reading PVs is forbidden": {baseline(), func(c *regions.PVCState) { markPVCTerminatingRetainPV(c); c.Reclaim = "" },
-			second, nil, both},
+		"reading PVs is forbidden": {
+			baseline(), func(c *regions.PVCState) { markPVCTerminatingRetainPV(c); c.Reclaim = "" },
+			second, nil, both,
+		},
 		"PV would be deleted": {baseline(), markPVCTerminating, second, []string{"volume-not-kept"}, nil},
 		"PV is lost":          {baseline(), markPVCLost, second, []string{"disk-goes"}, nil},
-		"PV is lost and PVC is terminating": {baseline(),
-			func(c *regions.PVCState) { markPVCTerminatingRetainPV(c); markPVCLost(c); c.Reclaim = "" }, second, nil, both},
+		"PV is lost and PVC is terminating": {
+			baseline(),
+			func(c *regions.PVCState) { markPVCTerminatingRetainPV(c); markPVCLost(c); c.Reclaim = "" }, second, nil, both,
+		},
 		"volume is intact": {baseline(), func(*regions.PVCState) {}, second, nil, nil},
 		"replica is starting": {baseline().withEdit(func(w *fakeDeployment) {
 			w.setPoolState("use1/bank", "pods=A,A,A~")
 		}), func(*regions.PVCState) {}, second, nil, []planner.Kind{planner.KindWait, planner.KindHealthCheck}},
-		"replica fails to start": {baseline().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "pods=A,A,A!") }),
-			markPVCTerminatingRetainPV, second, nil, both[1:]},
+		"replica fails to start": {
+			baseline().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "pods=A,A,A!") }),
+			markPVCTerminatingRetainPV, second, nil, both[1:],
+		},
 		"a cluster is unreachable": {baseline().withEdit(func(w *fakeDeployment) {
 			w.clusters["euw1"].unreachable = "connection refused"
 		}), markPVCTerminatingRetainPV, second, []string{"silent-cluster"}, nil},
@@ -193,15 +205,23 @@ func TestDiscardVolume(t *testing.T) {
 			w.setPoolState("euw1/bank", "pods=A~,A~,A~")
 			w.setPoolState("use1/bank", "pods=A~,A,A!")
 		}), markPVCTerminatingRetainPV, second, []string{"breaks-promise"}, nil},
-		"static member list": {installedDeployment(t, mustParseTopology(t, "etcd", nineReplicaLayout)), markPVCTerminatingRetainPV,
-			second, []string{"member-lost-its-data"}, nil},
+		"static member list": {
+			installedDeployment(t, mustParseTopology(t, "etcd", nineReplicaLayout)), markPVCTerminatingRetainPV,
+			second,
+			[]string{"member-lost-its-data"},
+			nil,
+		},
 		"there is no such replica": {
-			baseline(), markPVCTerminatingRetainPV, regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 3},
-			[]string{"no-such-replica"}, nil,
+			baseline(), markPVCTerminatingRetainPV,
+			regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 3},
+			[]string{"no-such-replica"},
+			nil,
 		},
 		"nothing is installed": {
 			newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A"),
-			markPVCTerminatingRetainPV, second, []string{"no-such-replica"}, nil,
+			markPVCTerminatingRetainPV, second,
+			[]string{"no-such-replica"},
+			nil,
 		},
 	} {
 		in := inputWithEditedPVCs(test.fixture, "use1", test.pvc)

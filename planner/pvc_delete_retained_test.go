@@ -21,8 +21,10 @@ func newReleasedVolume(cluster, pvc string, ordinal int) regions.ReleasedVolume 
 // addRetainedPVC adds a retained PVC to a cluster. With leftInPlace, the PVC has kept its original name.
 func addRetainedPVC(w *fakeDeployment, cluster, pvc string, leftInPlace bool) {
 	volume, state := newReleasedVolume(cluster, pvc, 3), &w.clusters[cluster].state
-	state.Kept = append(state.Kept, regions.RetainedVolume{Claim: pvc, UID: volume.UID, Replica: volume.Replica, Volume: volume.Volume,
-		Left: leftInPlace})
+	state.Kept = append(state.Kept, regions.RetainedVolume{
+		Claim: pvc, UID: volume.UID, Replica: volume.Replica, Volume: volume.Volume,
+		Left: leftInPlace,
+	})
 }
 
 // refusalsAndDeletedPVCs lists a plan's refusal codes, followed by the PVCs that it deletes.
@@ -89,8 +91,10 @@ func TestDestroyDataDeletesRetainedPVCs(t *testing.T) {
 	plain := planner.BuildDestroy(w.buildInput(), false)
 	assert.Assert(t, len(refusalsAndDeletedPVCs(plain)) == 0 && !slices.ContainsFunc(plain.Objects, list))
 	halfRemoved := newReleasedVolume("euw1", "data-bank-3", 3)
-	w.clusters["euw1"].state.Record.SetMembershipChange(regions.MembershipChange{Replica: halfRemoved.Replica,
-		Kind: regions.MemberLeaving, Disks: []regions.ReleasedVolume{halfRemoved}})
+	w.clusters["euw1"].state.Record.SetMembershipChange(regions.MembershipChange{
+		Replica: halfRemoved.Replica,
+		Kind:    regions.MemberLeaving, Disks: []regions.ReleasedVolume{halfRemoved},
+	})
 	in := w.buildInput()
 	assert.DeepEqual(t, refusalsAndDeletedPVCs(planner.BuildDestroy(in, false)), []string{"members-moving"})
 	plan := planner.BuildDestroy(in, true)

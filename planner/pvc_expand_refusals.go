@@ -107,8 +107,10 @@ func (ps *planState) offlineExpansionRefusals(s *targetCluster, small []regions.
 	if at < 0 || ps.RestartToGrow {
 		return nil
 	}
-	return []Refusal{{Code: "volume-in-use", Cluster: s.name, Message: OnlineExpansionFailedMessage(small[at]),
-		Hint: RestartToExpandAdvice()}}
+	return []Refusal{{
+		Code: "volume-in-use", Cluster: s.name, Message: OnlineExpansionFailedMessage(small[at]),
+		Hint: RestartToExpandAdvice(),
+	}}
 }
 
 // RestartToGrowHint is the earlier wording of RestartToExpandAdvice, kept for API compatibility.

@@ -236,20 +236,32 @@ func TestVolumeChangeRefusals(t *testing.T) {
 		"smaller":                              {func(s *volumeFixture) { s.want.Size = "5Gi" }, "other-disks"},
 		"smaller than a manually expanded PVC": {func(s *volumeFixture) { s.pvcs["euw1"] = provisionedPVC("30Gi", "ssd") }, "other-disks"},
 		"another class":                        {func(s *volumeFixture) { s.want.Class = "nvme" }, "other-disks"},
-		"the StorageClass forbids expansion": {func(s *volumeFixture) { s.offer.Refused = map[string]string{"data-bank-0": "no"} },
-			"cannot-grow"},
+		"the StorageClass forbids expansion": {
+			func(s *volumeFixture) { s.offer.Refused = map[string]string{"data-bank-0": "no"} },
+			"cannot-grow",
+		},
 		"check timed out": {func(s *volumeFixture) { s.offer.Problem = "timeout" }, "cannot-grow"},
 		"storage quota":   {func(s *volumeFixture) { s.offer = quota("requests.storage") }, "cannot-grow"},
-		"quota of the StorageClass": {func(s *volumeFixture) { s.offer = quota("ssd.storageclass.storage.k8s.io/requests.storage") },
-			"cannot-grow"},
-		"quota of another StorageClass": {func(s *volumeFixture) { s.offer = quota("hdd.storageclass.storage.k8s.io/requests.storage") },
-			""},
-		"infeasible": {func(s *volumeFixture) { s.pvcs["use1"] = resizingPVC("20Gi", regions.ResizeInfeasible, 0) },
-			"cannot-grow"},
-		"in use": {func(s *volumeFixture) { s.pvcs["use1"] = resizingPVC("20Gi", regions.ResizeInUse, 0) },
-			"volume-in-use"},
-		"no online expansion": {func(s *volumeFixture) { s.pvcs["use1"] = resizingPVC("20Gi", regions.ResizeOnNode, time.Hour) },
-			"volume-in-use"},
+		"quota of the StorageClass": {
+			func(s *volumeFixture) { s.offer = quota("ssd.storageclass.storage.k8s.io/requests.storage") },
+			"cannot-grow",
+		},
+		"quota of another StorageClass": {
+			func(s *volumeFixture) { s.offer = quota("hdd.storageclass.storage.k8s.io/requests.storage") },
+			"",
+		},
+		"infeasible": {
+			func(s *volumeFixture) { s.pvcs["use1"] = resizingPVC("20Gi", regions.ResizeInfeasible, 0) },
+			"cannot-grow",
+		},
+		"in use": {
+			func(s *volumeFixture) { s.pvcs["use1"] = resizingPVC("20Gi", regions.ResizeInUse, 0) },
+			"volume-in-use",
+		},
+		"no online expansion": {
+			func(s *volumeFixture) { s.pvcs["use1"] = resizingPVC("20Gi", regions.ResizeOnNode, time.Hour) },
+			"volume-in-use",
+		},
 		"in use, restart allowed": {func(s *volumeFixture) {
 			s.pvcs["use1"], s.editInput = resizingPVC("20Gi", regions.ResizeInUse, 0),
 				allowRestartForExpansion

@@ -25,8 +25,10 @@ func TestEvacuationRefusals(t *testing.T) {
 		want          []string
 	}{
 		"healthy": {baseline(), false, nil},
-		"a replica is down in the region": {baseline().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "pods=A,A~,A") }),
-			false, nil},
+		"a replica is down in the region": {
+			baseline().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "pods=A,A~,A") }),
+			false, nil,
+		},
 		"a replica is down in another region": {baseline().withEdit(func(w *fakeDeployment) {
 			w.setPoolState("euw1/bank", "pods=A,A~,A")
 		}), false, []string{"replicas-down"}},
@@ -41,8 +43,10 @@ func TestEvacuationRefusals(t *testing.T) {
 			newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A"), false,
 			[]string{"not-installed"},
 		},
-		"fault tolerance unknown": {installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), false,
-			[]string{"drill-unknown"}},
+		"fault tolerance unknown": {
+			installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), false,
+			[]string{"drill-unknown"},
+		},
 		"fault tolerance unknown, with override": {installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout)), true, nil},
 	} {
 		p := planner.BuildEvacuate(test.fixture.buildInput(), planner.Evacuation{

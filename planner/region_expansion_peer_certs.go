@@ -144,7 +144,8 @@ func checkMemberCertificates(ps *planState, b *planBuilder) {
 }
 
 func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id regions.ReplicaID, cert UserCertificate, currentHost,
-	required string) {
+	required string,
+) {
 	if cert == (UserCertificate{}) {
 		b.addNote("the certificates of " + id.String() + " were not checked against its new hostname; `quorate apply` checks them before " +
 			"making changes")

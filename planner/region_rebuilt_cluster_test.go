@@ -41,10 +41,16 @@ func TestRebuiltFlag(t *testing.T) {
 			rebuildCluster("use1", "second")(w)
 			w.clusters["use1"].state.Claims = []regions.PVCState{{Name: "data-bank-0", Phase: "Bound"}}
 		}, rebuiltUIDs{"use1": ""}, []string{"wrong-cluster"}},
-		{"it does not answer", func(w *fakeDeployment) { w.clusters["use1"].unreachable = "timed out" }, rebuiltUIDs{"use1": ""},
-			[]string{"not-rebuilt"}},
-		{"new in the topology", scaleToLayout(t, "us: use1*3; west: usw1*3; eu: euw1*3; asia: as1*3"), rebuiltUIDs{"as1": ""},
-			[]string{"not-rebuilt"}},
+		{
+			"it does not answer", func(w *fakeDeployment) { w.clusters["use1"].unreachable = "timed out" },
+			rebuiltUIDs{"use1": ""},
+			[]string{"not-rebuilt"},
+		},
+		{
+			"new in the topology", scaleToLayout(t, "us: use1*3; west: usw1*3; eu: euw1*3; asia: as1*3"),
+			rebuiltUIDs{"as1": ""},
+			[]string{"not-rebuilt"},
+		},
 	} {
 		w := installedDeployment(t, topology).withEdit(test.edit)
 		in := w.buildInput()

@@ -67,8 +67,10 @@ func TestClusterRemovalSteps(t *testing.T) {
 		edit            func(*memberFixture)
 		want            string
 	}{
-		"members": {"etcd", fourRegionLayout, func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout) },
-			members + "ase1/withdraw ase1/forget"},
+		"members": {
+			"etcd", fourRegionLayout, func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout) },
+			members + "ase1/withdraw ase1/forget",
+		},
 		"nodes": {
 			"cockroachdb", fourRegionLayout, func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout) },
 			"remove ase1/shrink/bank-1 ase1/shrink/bank-0 ase1/withdraw ase1/forget",
@@ -81,11 +83,15 @@ func TestClusterRemovalSteps(t *testing.T) {
 			"etcd", fourRegionLayout, func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout + "; south: sa1*1") },
 			members + "ase1/withdraw ase1/forget sa1/namespace sa1/list sa1/join/bank-0",
 		},
-		"no replicas, generic profile": {"generic", fiveReplicaLayout + "; asia: ase1*0",
+		"no replicas, generic profile": {
+			"generic", fiveReplicaLayout + "; asia: ase1*0",
 			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout) },
-			"ase1/withdraw ase1/forget"},
-		"only the recorded state remains": {"etcd", fourRegionLayout,
-			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout); c.wipeCluster("ase1", true) }, "ase1/forget"},
+			"ase1/withdraw ase1/forget",
+		},
+		"only the recorded state remains": {
+			"etcd", fourRegionLayout,
+			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout); c.wipeCluster("ase1", true) }, "ase1/forget",
+		},
 		"emptied": {
 			"etcd", fourRegionLayout, func(c *memberFixture) {
 				c.setLayoutRemovingClusters(fiveReplicaLayout)
@@ -145,8 +151,10 @@ func TestClusterRemovalRefusals(t *testing.T) {
 				c.clusters["euw1"].unreachable = "no"
 			},
 		},
-		"another cluster is evacuated": {"etcd", fourRegionLayout, "silent-cluster",
-			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout); c.evacuateCluster("euw1") }},
+		"another cluster is evacuated": {
+			"etcd", fourRegionLayout, "silent-cluster",
+			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout); c.evacuateCluster("euw1") },
+		},
 		"the context points to a different cluster": {
 			"etcd", fourRegionLayout, "wrong-cluster", func(c *memberFixture) {
 				c.setLayoutRemovingClusters(fiveReplicaLayout)
@@ -158,8 +166,10 @@ func TestClusterRemovalRefusals(t *testing.T) {
 				c.setLayoutRemovingClusters(two+"; south: sa1*1", "survive: {failure: region}")
 			},
 		},
-		"the profile cannot remove members": {"generic", fourRegionLayout, "scale-in",
-			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout) }},
+		"the profile cannot remove members": {
+			"generic", fourRegionLayout, "scale-in",
+			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout) },
+		},
 		"lost, and the profile cannot remove members": {
 			"generic", fourRegionLayout, "scale-in", func(c *memberFixture) {
 				c.setLayoutRemovingClusters(fiveReplicaLayout)
@@ -177,8 +187,10 @@ func TestClusterRemovalRefusals(t *testing.T) {
 			c.excludeUnreachableRegion("asia", "ase1")
 			c.setPoolState("usw1/bank", "pods=A,A~")
 		}},
-		"concurrent replace": {"etcd", fourRegionLayout, "dropped-cluster",
-			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout); c.replace = "use1/bank-0" }},
+		"concurrent replace": {
+			"etcd", fourRegionLayout, "dropped-cluster",
+			func(c *memberFixture) { c.setLayoutRemovingClusters(fiveReplicaLayout); c.replace = "use1/bank-0" },
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newMemberFixture(t, tt.profile, tt.layout)

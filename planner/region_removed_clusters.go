@@ -59,8 +59,10 @@ func findRemovedClusters(in Input) ([]removedCluster, Input) {
 	var out []removedCluster
 	for _, c := range regions.ClustersBeingRemoved(in.Topology) {
 		observed := in.observationOf(c.Name)
-		l := removedCluster{RemovedClusterView: RemovedClusterView{Name: c.Name, Region: in.Topology.RegionOf(c.Name),
-			Context: c.Context, Namespace: c.Namespace}}
+		l := removedCluster{RemovedClusterView: RemovedClusterView{
+			Name: c.Name, Region: in.Topology.RegionOf(c.Name),
+			Context: c.Context, Namespace: c.Namespace,
+		}}
 		evacuation, evacuated := EvacuationOf(c.Name, in.Observed, in.Now)
 		l.evacuated = evacuated && evacuation.Doubt == "" && evacuation.Until.IsZero()
 		switch {

@@ -80,34 +80,48 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindCheckConnectivity, requirements: []payloadRequirement{requireTargets}, Serves: true},
 	{Kind: KindInit, requirements: []payloadRequirement{requireOneTarget}, Everywhere: true, Initialises: true},
 	{
-		Kind: KindPartition, matches: func(p Payload) bool { return p.Ordinal != nil }, requirements: []payloadRequirement{requirePool,
-			requirePartition, requireOneTarget},
+		Kind: KindPartition, matches: func(p Payload) bool { return p.Ordinal != nil }, requirements: []payloadRequirement{
+			requirePool,
+			requirePartition, requireOneTarget,
+		},
 		Replicas: EffectRestarts, Renews: true, Backup: true, Undo: undoUpdate,
 	},
 	{
-		Kind: KindPartition, matches: func(p Payload) bool { return p.Release }, requirements: []payloadRequirement{requirePool,
-			requirePartition}, Renews: true,
+		Kind: KindPartition, matches: func(p Payload) bool { return p.Release }, requirements: []payloadRequirement{
+			requirePool,
+			requirePartition,
+		}, Renews: true,
 		Undo: undoRelease,
 	},
 	{
-		Kind: KindPartition, matches: func(p Payload) bool { return p.TakeBack }, requirements: []payloadRequirement{requirePool,
-			requirePartition}, Renews: true,
+		Kind: KindPartition, matches: func(p Payload) bool { return p.TakeBack }, requirements: []payloadRequirement{
+			requirePool,
+			requirePartition,
+		}, Renews: true,
 		Undo: undoPin,
 	},
 	{Kind: KindPartition, requirements: []payloadRequirement{requirePool, requirePartition}, Renews: true},
 	{
-		Kind: KindRecreatePod, matches: func(p Payload) bool { return p.LoseDisk }, requirements: []payloadRequirement{requirePool,
-			requireTargets}, Replicas: EffectRestarts,
+		Kind: KindRecreatePod, matches: func(p Payload) bool { return p.LoseDisk }, requirements: []payloadRequirement{
+			requirePool,
+			requireTargets,
+		}, Replicas: EffectRestarts,
 		Destroys: true, Final: "the data on the old volume is discarded", News: regions.ChangeRepaired,
 	},
-	{Kind: KindRecreatePod, requirements: []payloadRequirement{requirePool, requireTargets}, Replicas: EffectRestarts,
-		News: regions.ChangeRepaired},
+	{
+		Kind: KindRecreatePod, requirements: []payloadRequirement{requirePool, requireTargets}, Replicas: EffectRestarts,
+		News: regions.ChangeRepaired,
+	},
 	{Kind: KindRestart, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, AsTheyWere: true, Named: true},
 	{Kind: KindWait, Replicas: EffectChecks, Whole: true},
-	{Kind: KindHealthCheck, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, Serves: true, Gate: true,
-		Beside: "gate"},
-	{Kind: KindSoak, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, Serves: true, Soaks: true,
-		Beside: "soak"},
+	{
+		Kind: KindHealthCheck, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, Serves: true, Gate: true,
+		Beside: "gate",
+	},
+	{
+		Kind: KindSoak, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, Serves: true, Soaks: true,
+		Beside: "soak",
+	},
 	{
 		Kind: KindScale, matches: Payload.isScaleUp, requirements: []payloadRequirement{requirePool, requireReplicas}, Replicas: EffectAdds,
 		Undo: undoUpdate, Open: "data replication",
@@ -166,10 +180,14 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		News: regions.ChangeStorage, Open: "volume expansion",
 		Final: "volumes cannot shrink",
 	},
-	{Kind: KindRemount, requirements: []payloadRequirement{requirePool, requireOneTarget}, Replicas: EffectRestarts, Named: true,
-		Resizes: true, Orphans: true},
-	{Kind: KindRecreateStatefulSet, requirements: []payloadRequirement{requirePool}, Resizes: true, Orphans: true,
-		News: regions.ChangeStorage, Undo: undoChange},
+	{
+		Kind: KindRemount, requirements: []payloadRequirement{requirePool, requireOneTarget}, Replicas: EffectRestarts, Named: true,
+		Resizes: true, Orphans: true,
+	},
+	{
+		Kind: KindRecreateStatefulSet, requirements: []payloadRequirement{requirePool}, Resizes: true, Orphans: true,
+		News: regions.ChangeStorage, Undo: undoChange,
+	},
 	{Kind: KindMemberList, News: regions.ChangeMemberList},
 	{
 		Kind: KindJoin, matches: Payload.isReplacement, requirements: joinRequirements(), Replicas: EffectAdds, Counts: true,
@@ -187,8 +205,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Removes: true, Backup: true, Everywhere: true,
 		Final: reasonDecommissionIrreversible,
 	},
-	{Kind: KindCancelRemoval, requirements: []payloadRequirement{requireTargets}, Replicas: EffectChangesMembership, Undo: undoChange,
-		News: regions.ChangeRemovalCancelled},
+	{
+		Kind: KindCancelRemoval, requirements: []payloadRequirement{requireTargets}, Replicas: EffectChangesMembership, Undo: undoChange,
+		News: regions.ChangeRemovalCancelled,
+	},
 	{
 		Kind: KindScaleDown, requirements: []payloadRequirement{requirePool, requireReplicas, requireOneTarget}, Replicas: EffectStops,
 		Removes: true, KeepsDisks: true,
@@ -203,9 +223,13 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		AsTheyWere: true, Named: true, KeepsDisks: true,
 		News: regions.ChangeReplaced,
 	},
-	{Kind: KindForceRemoveMembers, requirements: []payloadRequirement{requireRemovedClusters}, Replicas: EffectChangesMembership,
-		Counts: true, Everywhere: true, Final: reasonDecommissionIrreversible},
+	{
+		Kind: KindForceRemoveMembers, requirements: []payloadRequirement{requireRemovedClusters}, Replicas: EffectChangesMembership,
+		Counts: true, Everywhere: true, Final: reasonDecommissionIrreversible,
+	},
 	{Kind: KindUninstallCluster, requirements: []payloadRequirement{requireObjects}, Destroys: true, DeletesObjects: true},
-	{Kind: KindUnregisterCluster, Everywhere: true, News: regions.ChangeClusterRemoved,
-		Final: "a removed cluster can only be added again as a new cluster"},
+	{
+		Kind: KindUnregisterCluster, Everywhere: true, News: regions.ChangeClusterRemoved,
+		Final: "a removed cluster can only be added again as a new cluster",
+	},
 }

@@ -5,15 +5,19 @@ import "slices"
 // payloadRequirement returns the name of a required field that the payload lacks, or "".
 type payloadRequirement func(Payload) string
 
-func requirePool(p Payload) string            { return nameIfMissing("pool", p.Pool == "") }
-func requirePartition(p Payload) string       { return nameIfMissing("partition", p.Partition == nil) }
-func requireReplicas(p Payload) string        { return nameIfMissing("replicas", p.Replicas == nil) }
-func requireOneTarget(p Payload) string       { return nameIfMissing("target", len(p.Targets) != 1) }
+func requirePool(p Payload) string      { return nameIfMissing("pool", p.Pool == "") }
+func requirePartition(p Payload) string { return nameIfMissing("partition", p.Partition == nil) }
+
+func requireReplicas(p Payload) string { return nameIfMissing("replicas", p.Replicas == nil) }
+
+func requireOneTarget(p Payload) string { return nameIfMissing("target", len(p.Targets) != 1) }
+
 func requireTargets(p Payload) string         { return nameIfMissing("target", len(p.Targets) == 0) }
 func requireDuration(p Payload) string        { return nameIfMissing("duration", p.Duration == "") }
 func requireObjects(p Payload) string         { return nameIfMissing("object", len(p.Objects) == 0) }
 func requireVolumesToDelete(p Payload) string { return nameIfMissing("disk", len(p.Discards) == 0) }
 func requireRemovedClusters(p Payload) string { return nameIfMissing("cluster", len(p.Leavers) == 0) }
+
 func requirePVCAndSize(p Payload) string {
 	return nameIfMissing("claim", p.Claim == "" || p.Size == "")
 }

@@ -47,11 +47,19 @@ func TestTemplateForAdoptingOrphans(t *testing.T) {
 		want      string
 	}{
 		{"no pods", nil, revisions, previous, "new"},
-		{"update in progress", []regions.PodState{newOrphanedPod(0, "db-a", nil), newOrphanedPod(1, "db-b", nil)}, revisions, previous,
-			"a"},
-		{"the revision of the lowest ordinal is gone", []regions.PodState{newOrphanedPod(0, "db-x", nil), newOrphanedPod(1, "db-b",
-			nil)}, revisions,
-			previous, "b"},
+		{
+			"update in progress",
+			[]regions.PodState{newOrphanedPod(0, "db-a", nil), newOrphanedPod(1, "db-b", nil)},
+			revisions, previous,
+			"a",
+		},
+		{
+			"the revision of the lowest ordinal is gone",
+			[]regions.PodState{newOrphanedPod(0, "db-x", nil), newOrphanedPod(1, "db-b",
+				nil)},
+			revisions,
+			previous, "b",
+		},
 		{"all revisions are gone", []regions.PodState{newOrphanedPod(0, "db-a", nil)}, nil, previous, "recorded"},
 		{"no revision or recorded template", []regions.PodState{newOrphanedPod(0, "db-a", nil)}, nil, nil, "new"},
 	}

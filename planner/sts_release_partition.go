@@ -15,14 +15,16 @@ func BuildRelease(in Input, clusters []string, undo bool) *Plan {
 	if undo {
 		change = repinPartition
 	}
-	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, refuseDuringMembershipChange,
+	return runOperations(newPlanState(in), []operation{
+		listClusters, refuseWrongClusters, refuseDuringMembershipChange,
 		closeMemberListsFirst, func(ps *planState, b *planBuilder) {
 			for _, p := range ps.allPools() {
 				if !p.cluster.isUnavailable() && slices.Contains(clusters, p.cluster.name) {
 					change(ps, b, p)
 				}
 			}
-		}})
+		},
+	})
 }
 
 // releasePartition sets a partition to 0. The replica count keeps its field manager, because an unowned field reverts to its default of one

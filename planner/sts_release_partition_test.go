@@ -36,10 +36,14 @@ func TestBuildReleasePartition(t *testing.T) {
 		{"an update that has not ended", steadyState().withEdit(func(w *fakeDeployment) {
 			w.setPoolState("use1/bank", "template=B partition=2 pods=A,A,B")
 		}), false},
-		{"an update that nobody began", steadyState().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "template=B") }),
-			false},
-		{"another cluster behind the context",
-			steadyState().withEdit(func(w *fakeDeployment) { w.clusters["euw1"].state.UID = "other" }), false},
+		{
+			"an update that nobody began", steadyState().withEdit(func(w *fakeDeployment) { w.setPoolState("use1/bank", "template=B") }),
+			false,
+		},
+		{
+			"another cluster behind the context",
+			steadyState().withEdit(func(w *fakeDeployment) { w.clusters["euw1"].state.UID = "other" }), false,
+		},
 		{"taken back", newReleasedPartitionDeployment(t), true},
 		{"held", steadyState(), true},
 	} {

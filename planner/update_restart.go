@@ -42,8 +42,10 @@ func (r Restart) ReplicasIn(t *regions.Topology, state regions.ClusterState) []r
 // BuildRestart builds the plan that restarts replicas one at a time, with the same checks as an update, and changes no template. The pods
 // to restart are recorded, so that re-running the command resumes an interrupted restart.
 func BuildRestart(in Input, r Restart) *Plan {
-	p := runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, closeMemberListsFirst,
-		r.addSteps})
+	p := runOperations(newPlanState(in), []operation{
+		listClusters, refuseWrongClusters, refuseDroppedClusters, closeMemberListsFirst,
+		r.addSteps,
+	})
 	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }
@@ -159,8 +161,10 @@ func (progress *restartProgress) recordStartStep() Step {
 func (progress *restartProgress) recordCompletionStep() Step {
 	return Step{
 		ID: "restarted", Kind: KindHook, Cluster: progress.Cluster, Summary: "Mark the restart as complete",
-		Why: "the next `quorate restart` starts from the beginning", Payload: Payload{Hook: HookRestarted,
-			Targets: progress.namedReplica()},
+		Why: "the next `quorate restart` starts from the beginning", Payload: Payload{
+			Hook:    HookRestarted,
+			Targets: progress.namedReplica(),
+		},
 	}
 }
 

@@ -63,10 +63,12 @@ func TestBuildRestart(t *testing.T) {
 			w.clusters["use1"].state.Record.Restart.Ended = true
 		}), cluster},
 		{"something else is not finished", steadyState(func(w *fakeDeployment) { recordRestartInProgress(w, "use1", "use1", 0) }), all},
-		{"something else is given up", steadyState(func(w *fakeDeployment) { recordRestartInProgress(w, "use1/bank-2", "use1", 2) }),
+		{
+			"something else is given up", steadyState(func(w *fakeDeployment) { recordRestartInProgress(w, "use1/bank-2", "use1", 2) }),
 			planner.Restart{
 				Cluster: "euw1", Instead: true,
-			}},
+			},
+		},
 		{"not installed", newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A"), all},
 		{"a held partition above a template that somebody changed", steadyState(put("use1/bank", "template=B")), one},
 		{"an update that ended in the middle", steadyState(put("use1/bank", "template=B partition=2 pods=A,A,B")), cluster},

@@ -26,8 +26,10 @@ func invalidDNSServerCases() []invalidTopologyCase {
 		{code: codeInvalidPublisher, old: listen, new: "      - serve: {} # here"},
 		{code: codeInvalidPublisher, old: listen, new: in(images) + "\n" + strings.Replace(in(images), problemMarker, "", 1), line: 22},
 		{code: codeInvalidAddress, old: listen, new: "      - serve: {listen: '', inCluster: {" + images + "}} # here"},
-		{code: codeInvalidDNSZone, zone: "svc.cluster.local", old: listen, new: strings.Replace(in(images), problemMarker, "", 1),
-			line: 18},
+		{
+			code: codeInvalidDNSZone, zone: "svc.cluster.local", old: listen, new: strings.Replace(in(images), problemMarker, "", 1),
+			line: 18,
+		},
 		{code: codeInvalidDNSZone, zone: "local", old: listen, new: strings.Replace(in(images), problemMarker, "", 1), line: 18},
 		{code: codeMissingImage, old: listen, new: in("forwarder: coredns:1")},
 		{code: codeMissingImage, old: listen, new: in("image: q:1")},

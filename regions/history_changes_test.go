@@ -46,8 +46,10 @@ func TestChangeHistoryIsBounded(t *testing.T) {
 func TestRecordedChangesFollowMajority(t *testing.T) {
 	t.Parallel()
 	state := func(to string) ClusterState {
-		return ClusterState{Record: StateConfigMap{Changes: PrependRunChanges(nil, "run", []Change{{Kind: ChangeVersion, From: "v1",
-			To: to}})}}
+		return ClusterState{Record: StateConfigMap{Changes: PrependRunChanges(nil, "run", []Change{{
+			Kind: ChangeVersion, From: "v1",
+			To: to,
+		}})}}
 	}
 	assert.Equal(t, RecordedChanges([]ClusterState{state("v9"), state("v2"), {}, state("v2")}, "run")[0].To, "v2")
 	assert.Equal(t, len(RecordedChanges([]ClusterState{state("v9"), state("v2")}, "run")), 0)

@@ -71,8 +71,10 @@ func TestPVCBelongsToExactlyOnePool(t *testing.T) {
 
 func TestIsClusterEmptied(t *testing.T) {
 	pinned := func() []ClusterState {
-		one := StateConfigMap{Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b"},
-			Database: DatabaseRecord{Installed: "r1"}}
+		one := StateConfigMap{
+			Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b"},
+			Database: DatabaseRecord{Installed: "r1"},
+		}
 		return []ClusterState{{Cluster: "a", Record: one}, {Cluster: "b"}}
 	}
 	tests := map[string]struct {

@@ -80,8 +80,10 @@ func (c ClusterRemovalRecord) IsSameCluster(other ClusterRemovalRecord) bool {
 func (c ClusterRemovalRecord) UnverifiedVolumes() []RetainedVolume {
 	var out []RetainedVolume
 	for _, disk := range c.Volumes {
-		out = append(out, RetainedVolume{Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since, Volume: disk.Volume,
-			Unverified: true})
+		out = append(out, RetainedVolume{
+			Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since, Volume: disk.Volume,
+			Unverified: true,
+		})
 	}
 	return out
 }

@@ -114,8 +114,10 @@ func TestRemovedClusterMustProveOwnership(t *testing.T) {
 		"another, and empty":  {ClusterState{UID: "uid-x"}, false},
 		"pods, and no record": {ClusterState{UID: "uid-d", Pods: pods}, false},
 		"another deployment of that name": {
-			ClusterState{UID: "uid-d", Record: StateConfigMap{Exists: true, Clusters: map[string]string{"d": "uid-d",
-				"a": "uid-other"}}}, false,
+			ClusterState{UID: "uid-d", Record: StateConfigMap{Exists: true, Clusters: map[string]string{
+				"d": "uid-d",
+				"a": "uid-other",
+			}}}, false,
 		},
 	} {
 		tt.state.Cluster = "d"

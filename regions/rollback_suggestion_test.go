@@ -36,8 +36,10 @@ func TestRollbackIsSuggestedOnlyAfterFailure(t *testing.T) {
 				"")
 			p.markFailedByUnreachableCluster()
 		}, 2, nil},
-		"stopped by a user": {func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeStopped, "") }, 2,
-			nil},
+		"stopped by a user": {
+			func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeStopped, "") }, 2,
+			nil,
+		},
 		"the installation failed": {func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, "") }, 1, nil},
 		"a repair failed": {func(p *historyBuilder) {
 			p.addRun(v(1), OutcomeDone, "")

@@ -85,10 +85,14 @@ func TestFindRollbackTarget(t *testing.T) {
 			p.addRun(v(1), OutcomeDone, "")
 			p.addRun(v(2), OutcomeFailed, "")
 		}, want: 1, reverts: 2},
-		"an upgrade that died": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), "", "") }, want: 1,
-			reverts: 2},
-		"a successful upgrade": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeDone, "") },
-			want: 1, reverts: 2},
+		"an upgrade that died": {
+			runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), "", "") }, want: 1,
+			reverts: 2,
+		},
+		"a successful upgrade": {
+			runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, ""); p.addRun(v(2), OutcomeDone, "") },
+			want: 1, reverts: 2,
+		},
 		"no successful run": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, ""); p.addRun(v(2), OutcomeFailed, "") }},
 		"only rollout settings differ": {runs: func(p *historyBuilder) {
 			p.addRun(v(1), OutcomeDone, "")
@@ -140,8 +144,10 @@ func TestFindRollbackTarget(t *testing.T) {
 			p.addRun(v(2), OutcomeDone, "")
 			p.addRun(v(3), OutcomeDone, "")
 		}, to: "run-1", want: 1, reverts: 3},
-		"a run that failed": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, ""); p.addRun(v(2), OutcomeDone, "") },
-			to: "run-1"},
+		"a run that failed": {
+			runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeFailed, ""); p.addRun(v(2), OutcomeDone, "") },
+			to:   "run-1",
+		},
 		"an unknown run": {runs: func(p *historyBuilder) { p.addRun(v(1), OutcomeDone, "") }, to: "run-9"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -245,9 +251,15 @@ func TestRollbackTargetIgnoresMinorityHistory(t *testing.T) {
 			p.addRun(v(9), OutcomeDone, "")
 			p.addRun(v(8), OutcomeFailed, "")
 		}, []string{"a", "b", "c"}, "", 1, false},
-		"one cluster forges a run, selected by name": {func(p *historyBuilder) { p.addRun(v(9), OutcomeDone, "") }, []string{"a", "b",
-			"c"}, "run-3",
-			9, true},
+		"one cluster forges a run, selected by name": {
+			func(p *historyBuilder) { p.addRun(v(9), OutcomeDone, "") },
+			[]string{
+				"a", "b",
+				"c",
+			},
+			"run-3",
+			9, true,
+		},
 		"one cluster forges a success": {func(p *historyBuilder) {
 			p.setOutcome("run-2", OutcomeDone)
 			p.addRun(v(3), OutcomeFailed, "")
@@ -260,14 +272,22 @@ func TestRollbackTargetIgnoresMinorityHistory(t *testing.T) {
 			p.addRun(v(9), OutcomeDone, "")
 			p.addRun(v(8), OutcomeFailed, "")
 		}, []string{"a", "b"}, "", 0, false},
-		"and then the run is named": {func(p *historyBuilder) { p.addRun(v(9), OutcomeDone, "") }, []string{"a", "b"}, "run-1",
-			1, false},
+		"and then the run is named": {
+			func(p *historyBuilder) { p.addRun(v(9), OutcomeDone, "") },
+			[]string{"a", "b"},
+			"run-1",
+			1, false,
+		},
 		"one of two has lost a run":     {func(p *historyBuilder) { p.removeRun("run-2") }, []string{"a", "b"}, "", 0, false},
 		"one of two records a rollback": {func(p *historyBuilder) { p.addRun(v(1), "", v(2)) }, []string{"a", "b"}, "", 1, false},
 		"the others are unreachable":    {func(*historyBuilder) {}, []string{"a", "x", "y"}, "", 0, false},
 		"and the run is named":          {func(*historyBuilder) {}, []string{"a", "x", "y"}, "run-1", 1, true},
-		"one cluster disagrees about a run": {func(p *historyBuilder) { p.setTopology("run-1", v(9)) }, []string{"a", "b", "c"}, "", 1,
-			false},
+		"one cluster disagrees about a run": {
+			func(p *historyBuilder) { p.setTopology("run-1", v(9)) },
+			[]string{"a", "b", "c"},
+			"", 1,
+			false,
+		},
 	} {
 		tampered := honest()
 		c.tamper(tampered)

@@ -101,7 +101,8 @@ func (d *strictDecoder) decodeMap(n *yaml.Node, into reflect.Value, path string)
 
 // forEachKey visits each distinct key of a mapping, in file order.
 func (d *strictDecoder) forEachKey(n *yaml.Node, path, want string, visit func(key string, value *yaml.Node, at string,
-	where sourcePosition)) {
+	where sourcePosition),
+) {
 	if n.Kind != yaml.MappingNode {
 		d.reportWrongType(n, path, want)
 		return

@@ -34,8 +34,10 @@ func TestValidTopologies(t *testing.T) {
 		remaining []string // codes of warnings and notes
 	}{
 		{"bank.yaml", Survive{FailureRegion, 5, FailureZone, ModelRanges}, nil},
-		{"smallest.yaml", Survive{FailureZone, 3, FailureNone, ModelRanges}, []string{codeSurvivalGoalDefaulted,
-			codeSurvivalGoalDefaulted}},
+		{"smallest.yaml", Survive{FailureZone, 3, FailureNone, ModelRanges}, []string{
+			codeSurvivalGoalDefaulted,
+			codeSurvivalGoalDefaulted,
+		}},
 		{"in-cluster.yaml", Survive{FailureNone, 3, FailureNone, ModelRanges}, []string{codeSurvivalGoalDefaulted, codeTwoRegions}},
 		{"generic.yaml", Survive{FailureNone, 0, FailureNone, ModelNone}, []string{codeNoSurvivalGoal, codeTwoRegions}},
 		{"pools.yaml", Survive{FailureZone, 7, FailureNode, ModelQuorumGroup}, []string{codeSurvivalGoalDefaulted}},

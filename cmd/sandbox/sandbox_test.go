@@ -147,8 +147,10 @@ func (b *sandboxTestbed) deployDatabase(cluster string) {
 
 func (b *sandboxTestbed) getPodField(cluster, name, path string) string {
 	b.t.Helper()
-	out, _, _ := b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs(cluster, []string{"get", "pod", name, "-o",
-		"jsonpath=" + path})...)
+	out, _, _ := b.runCommand(filepath.Join(b.toolsDir, "kubectl"), b.kubectlArgs(cluster, []string{
+		"get", "pod", name, "-o",
+		"jsonpath=" + path,
+	})...)
 	return out
 }
 

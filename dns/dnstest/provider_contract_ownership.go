@@ -69,8 +69,10 @@ func changesWithOwnership(action dns.Action, before, after string) []dns.Change 
 	}
 	return []dns.Change{
 		{Action: action, Name: "a." + Origin, Type: dns.TypeA, Before: value(before), After: value(after), TTL: ttl},
-		{Action: action, Name: dns.OwnershipRecordName("a." + Origin), Type: dns.TypeTXT, Before: text(before), After: text(after),
-			TTL: ttl},
+		{
+			Action: action, Name: dns.OwnershipRecordName("a." + Origin), Type: dns.TypeTXT, Before: text(before), After: text(after),
+			TTL: ttl,
+		},
 	}
 }
 

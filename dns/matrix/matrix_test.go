@@ -149,8 +149,10 @@ func TestMatrixReportsLookupResults(t *testing.T) {
 	}
 	t.Run("all right", func(t *testing.T) {
 		doc := mustRunLookups(t, 0, fakeVantagePoint(FromAuthority, "a", 4, right))
-		if doc.HasFailures() || len(doc.Holes) != 0 || !slices.Equal(doc.Columns, []string{"e1", "e2", "w1", "regions", "seeds", "SRV",
-			"PTR"}) {
+		if doc.HasFailures() || len(doc.Holes) != 0 || !slices.Equal(doc.Columns, []string{
+			"e1", "e2", "w1", "regions", "seeds", "SRV",
+			"PTR",
+		}) {
 			t.Errorf("%+v", doc)
 		}
 		want := map[string]Cell{

@@ -22,8 +22,10 @@ func edgeCases() []compatCase {
 		{name: "long names, odd texts", test: testLongNamesAndEscapedText},
 		{name: "delegation or DNAME above", cfg: servers.Config{Records: delegations}, test: testNamesBelowDelegation},
 		{name: "delegation or DNAME above 200 names", cfg: servers.Config{Records: delegations}, test: testManyNamesBelowDelegation},
-		{name: "policies over what the zone holds", cfg: servers.Config{Records: conflictingForeignRecords()},
-			test: testReconcileFindsObstacles},
+		{
+			name: "policies over what the zone holds", cfg: servers.Config{Records: conflictingForeignRecords()},
+			test: testReconcileFindsObstacles,
+		},
 		{name: "serial wraps", cfg: servers.Config{Serial: 4294967295}, test: testSerialWraparound},
 		{name: "four writers, 80 names each", test: testFourConcurrentWriters},
 		{name: "transfer refused, DNSSEC-signed", cfg: servers.Config{NoTransfer: true, Signed: true}, test: testSignedZoneWithoutTransfer},

@@ -193,8 +193,10 @@ func createWithOwnership(name string, sets ...dns.RecordSet) dns.ChangeSet {
 	for _, s := range append(sets, dns.RecordSet{
 		Name: owner, Type: "TXT", TTL: 60, Values: []string{`"v1;tool=quorate;deployment=bank;zone=70a8c851;cluster=use1"`},
 	}) {
-		changeSet.Changes = append(changeSet.Changes, dns.Change{Action: dns.Create, Name: s.Name, Type: s.Type, After: s.Values,
-			TTL: s.TTL})
+		changeSet.Changes = append(changeSet.Changes, dns.Change{
+			Action: dns.Create, Name: s.Name, Type: s.Type, After: s.Values,
+			TTL: s.TTL,
+		})
 	}
 	return changeSet
 }

@@ -21,8 +21,10 @@ func refusalCases() []compatCase {
 		{name: "no key", test: testNoKey},
 		{name: "clock 301 s ahead", test: func(c *compatTest) { testClockSkew(c, 301) }},
 		{name: "clock 301 s behind", test: func(c *compatTest) { testClockSkew(c, -301) }},
-		{name: "CNAME in the way", cfg: servers.Config{Records: []string{"bank-0.use1 60 CNAME elsewhere.example.com."}},
-			test: testConflictingCNAME},
+		{
+			name: "CNAME in the way", cfg: servers.Config{Records: []string{"bank-0.use1 60 CNAME elsewhere.example.com."}},
+			test: testConflictingCNAME,
+		},
 		{name: "wildcard above", cfg: servers.Config{Records: []string{"*.use1 60 A 192.0.2.9"}}, test: testWildcardAnswers},
 		{
 			name: "transfer refused", cfg: servers.Config{NoTransfer: true, Records: []string{"orphan 60 A 192.0.2.9"}},

@@ -22,8 +22,10 @@ func scaleCases() []compatCase {
 	return []compatCase{
 		{name: "2,000 names", test: testThousandsOfNames},
 		{name: "AXFR of more than 64 KiB with TSIG", cfg: servers.Config{Records: records}, test: testLargeTransfer},
-		{name: "AXFR of a signed zone, more than 64 KiB", cfg: servers.Config{Records: records[:400], Signed: true},
-			test: testLargeTransfer},
+		{
+			name: "AXFR of a signed zone, more than 64 KiB", cfg: servers.Config{Records: records[:400], Signed: true},
+			test: testLargeTransfer,
+		},
 		{name: "100-record SRV", test: func(c *compatTest) { testLargeSRVSet(c, 100) }},
 		{name: "101-record SRV", test: func(c *compatTest) { testLargeSRVSet(c, 101) }},
 		{

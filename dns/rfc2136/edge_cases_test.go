@@ -54,8 +54,10 @@ func TestDroppedUpdateBelowWildcardIsDetected(t *testing.T) {
 			return rr.Header().Class == mdns.ClassINET && m.Opcode == mdns.OpcodeUpdate
 		})
 		if m.Opcode == mdns.OpcodeUpdate { // a policy that allows deletions and drops additions
-			m.Ns = append(m.Ns, &mdns.ANY{Hdr: mdns.RR_Header{Name: "_owner.a.usw1." + testZone, Rrtype: mdns.TypeTXT,
-				Class: mdns.ClassANY}})
+			m.Ns = append(m.Ns, &mdns.ANY{Hdr: mdns.RR_Header{
+				Name: "_owner.a.usw1." + testZone, Rrtype: mdns.TypeTXT,
+				Class: mdns.ClassANY,
+			}})
 		}
 		return injectedFault{}
 	}

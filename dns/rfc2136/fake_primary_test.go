@@ -58,8 +58,10 @@ type injectedFault struct {
 // newFakePrimary returns a server without a listener, for in-memory connections.
 func newFakePrimary(t *testing.T, script func(n int, m *mdns.Msg) injectedFault) *fakePrimary {
 	t.Helper()
-	p := &fakePrimary{t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[string]mdns.RR{},
-		serial: 1}
+	p := &fakePrimary{
+		t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[string]mdns.RR{},
+		serial: 1,
+	}
 	p.addZoneLines("contract.example.com. 300 IN NS ns.example.net.")
 	return p
 }

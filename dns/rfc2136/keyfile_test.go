@@ -175,8 +175,10 @@ func TestPrintingKeyHidesSecret(t *testing.T) {
 		slog.New(slog.NewJSONHandler(&out, nil)).Info("a", "v", v)
 	}
 	raw := "\x35\x66\x24\x0d" // the secret's first bytes
-	for _, shown := range []string{testSecret, testSecret[:12], raw, fmt.Sprintf("%x", raw), fmt.Sprintf("%v", []byte(raw))[1:12],
-		`"0x35, 0x66`} {
+	for _, shown := range []string{
+		testSecret, testSecret[:12], raw, fmt.Sprintf("%x", raw), fmt.Sprintf("%v", []byte(raw))[1:12],
+		`"0x35, 0x66`,
+	} {
 		if strings.Contains(out.String(), shown) {
 			t.Errorf("%q shows in\n%s", shown, out.String())
 		}

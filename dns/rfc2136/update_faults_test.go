@@ -196,8 +196,10 @@ func TestConcurrentUpdateBeforeVerification(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			server.applyUpdateRecord(&mdns.ANY{Hdr: mdns.RR_Header{Name: rr.Header().Name, Rrtype: rr.Header().Rrtype,
-				Class: mdns.ClassANY}})
+			server.applyUpdateRecord(&mdns.ANY{Hdr: mdns.RR_Header{
+				Name: rr.Header().Name, Rrtype: rr.Header().Rrtype,
+				Class: mdns.ClassANY,
+			}})
 			server.storeRecord(rr)
 		}
 		return injectedFault{}

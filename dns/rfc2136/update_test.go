@@ -91,8 +91,10 @@ func TestUpdateMessageLayout(t *testing.T) {
 	mustApply(t, p, createOwnedName("a", "10.0.0.1"))
 	name := "a." + testZone
 	mustApply(t, p, dns.ChangeSet{Name: name, Changes: []dns.Change{
-		{Action: dns.Update, Name: dns.OwnershipRecordName(name), Type: "TXT", Before: []string{ownershipTXTValue},
-			After: []string{`"v1;hash=2"`}, TTL: 10},
+		{
+			Action: dns.Update, Name: dns.OwnershipRecordName(name), Type: "TXT", Before: []string{ownershipTXTValue},
+			After: []string{`"v1;hash=2"`}, TTL: 10,
+		},
 		{Action: dns.Update, Name: name, Type: dns.TypeA, Before: []string{"10.0.0.1"}, After: []string{"10.0.0.2"}, TTL: 10},
 		{Action: dns.Create, Name: name, Type: dns.TypeAAAA, After: []string{"fd00::1"}, TTL: 10},
 	}})

@@ -141,8 +141,10 @@ func TestKill9(t *testing.T) {
 	k.sendCommand(t, "up")
 	waitForAddressAndGetSerial(t, k.address, "10.1.0.1")
 	for i, kind := range kinds {
-		servers.StartSecondary(t, kind, k.address, zoneOrigin, servers.DownstreamConfig{Address: k.notify[i],
-			Extra: fastRefreshOptions[kind]})
+		servers.StartSecondary(t, kind, k.address, zoneOrigin, servers.DownstreamConfig{
+			Address: k.notify[i],
+			Extra:   fastRefreshOptions[kind],
+		})
 	}
 	waitForSecondaries := func(address string) {
 		t.Helper()

@@ -38,8 +38,10 @@ func TestNotifyIsResentAfterFailedBINDRefresh(t *testing.T) {
 		})
 	})
 	startUDPProxy(t, proxy, p.address, func() {})
-	servers.StartSecondary(t, servers.BIND, proxy, zoneOrigin, servers.DownstreamConfig{Address: secondary,
-		Extra: fastRefreshOptions[servers.BIND]})
+	servers.StartSecondary(t, servers.BIND, proxy, zoneOrigin, servers.DownstreamConfig{
+		Address: secondary,
+		Extra:   fastRefreshOptions[servers.BIND],
+	})
 	waitForSecondarySync(t, p, secondary, "10.1.0.1", 10*time.Second)
 }
 
@@ -59,8 +61,10 @@ func TestWarnsWhenRealSecondarySerialIsAhead(t *testing.T) {
 			}}
 			p.start(t)
 			t.Cleanup(func() { p.stop() })
-			servers.StartSecondary(t, kind, p.address, zoneOrigin, servers.DownstreamConfig{Address: secondary,
-				Extra: fastRefreshOptions[kind]})
+			servers.StartSecondary(t, kind, p.address, zoneOrigin, servers.DownstreamConfig{
+				Address: secondary,
+				Extra:   fastRefreshOptions[kind],
+			})
 			waitForSecondarySync(t, p, secondary, "10.1.0.1", 20*time.Second)
 			p.stop()
 			p.config.Now, p.config.Log = time.Now, log.logger()

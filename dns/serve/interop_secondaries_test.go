@@ -118,8 +118,10 @@ func runSecondaryScenario(t *testing.T, kind servers.Kind, key servers.TSIGKey) 
 		transfers.Keys = []serve.Key{{Name: key.Name, Algorithm: key.Algorithm, Secret: keyBytes}}
 	}
 	p := &restartablePrimary{address: servers.FreeAddress(t), config: serve.Config{
-		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, Ports: []dns.Port{{Name: "sql",
-			Number: 26257}},
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()}, Ports: []dns.Port{{
+			Name:   "sql",
+			Number: 26257,
+		}},
 		Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, Transfers: transfers,
 		Now: func() time.Time { return time.Unix(int64(now), 0) }, State: &memoryState{},
 	}}

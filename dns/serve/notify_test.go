@@ -85,8 +85,10 @@ func TestNotifyWaitsForSyncDebouncesAndRetries(t *testing.T) {
 	server, _ := startServer(t, serve.Config{
 		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
 		Transfers: serve.Transfers{
-			Keys: []serve.Key{testTSIGKey}, NotifyTo: []serve.NotifyTarget{{Address: signed.address, Key: "transfer"},
-				{Address: slow.address}},
+			Keys: []serve.Key{testTSIGKey}, NotifyTo: []serve.NotifyTarget{
+				{Address: signed.address, Key: "transfer"},
+				{Address: slow.address},
+			},
 		},
 	})
 	waitForCondition(t, "the first cluster", func() bool { return server.Synced("use1") })

@@ -43,8 +43,10 @@ func TestRejectsExpiredOrFutureDatedState(t *testing.T) {
 
 // An unreachable cluster's records are served indefinitely, also across restarts if the state was saved within the last week.
 func TestRecordsSurviveLongClusterOutage(t *testing.T) {
-	for description, config := range map[string]serve.Config{"its own state": {State: &memoryState{}},
-		"the shared one": {Shared: &fakeSharedState{}}} {
+	for description, config := range map[string]serve.Config{
+		"its own state":  {State: &memoryState{}},
+		"the shared one": {Shared: &fakeSharedState{}},
+	} {
 		t.Run(description, func(t *testing.T) {
 			use1, euw1 := newFakeClusterPair(t)
 			config.Topology, config.Sources = bankTopology(), []serve.Source{use1.asSource(), euw1.asSource()}

@@ -41,8 +41,10 @@ func stateFileWithBothClusters(t *testing.T) (file string, data []byte) {
 	t.Helper()
 	use1, euw1 := newFakeClusterPair(t)
 	file = filepath.Join(t.TempDir(), "state.json")
-	runServerUntil(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
-		State: serve.StateFile(file)}, allClustersSynced)
+	runServerUntil(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
+		State: serve.StateFile(file),
+	}, allClustersSynced)
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -66,8 +68,10 @@ func TestColdStartServesSavedRecords(t *testing.T) {
 	use1, euw1 := newFakeCluster(t, "use1"), newFakeCluster(t, "euw1")
 	euw1.down.Store(true)
 	use1.addEndpoints(t, "slice", newSliceEndpoint("bank-0", "c", "10.1.0.9"))
-	config := serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
-		State: serve.StateFile(file)}
+	config := serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource(), euw1.asSource()},
+		State: serve.StateFile(file),
+	}
 	serial := uint32(0)
 	for range 2 {
 		server := runServerUntil(t, config, func(s *serve.Server) bool {

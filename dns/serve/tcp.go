@@ -31,8 +31,10 @@ type tcpListener struct {
 }
 
 func newTCPListener(a responder, l Limits, t *transferHandler, listener net.Listener) *tcpListener {
-	return &tcpListener{responder: a, limits: l, transfers: t, listener: listener, open: map[net.Conn]netip.Addr{},
-		clients: connectionsByClient{}}
+	return &tcpListener{
+		responder: a, limits: l, transfers: t, listener: listener, open: map[net.Conn]netip.Addr{},
+		clients: connectionsByClient{},
+	}
 }
 
 func (s *tcpListener) String() string { return "tcp " + s.listener.Addr().String() }

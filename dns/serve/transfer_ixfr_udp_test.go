@@ -39,7 +39,8 @@ func TestIXFROverUDP(t *testing.T) {
 		"with EDNS":         {byAddress, edns, false, mdns.RcodeSuccess},
 		"with a later EDNS": {byAddress, futureEDNS, false, mdns.RcodeBadVers},
 		"from another address": {
-			serve.Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, newIXFRQuery(1), false,
+			serve.Transfers{AllowPrefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}},
+			newIXFRQuery(1), false,
 			mdns.RcodeRefused,
 		},
 		"without the key":         {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, newIXFRQuery(1), false, mdns.RcodeRefused},

@@ -111,10 +111,16 @@ func TestTransferAccessControl(t *testing.T) {
 		},
 		"without the key": {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, nil, mdns.RcodeRefused},
 		"with the key":    {serve.Transfers{Keys: []serve.Key{testTSIGKey}}, &testTSIGKey, mdns.RcodeSuccess},
-		"with a wrong secret": {serve.Transfers{Keys: []serve.Key{testTSIGKey}, AllowPrefixes: loopbackPrefixes}, &wrongKey,
-			mdns.RcodeNotAuth},
-		"with a key not known": {serve.Transfers{Keys: []serve.Key{testTSIGKey}, AllowPrefixes: loopbackPrefixes}, &wrongName,
-			mdns.RcodeNotAuth},
+		"with a wrong secret": {
+			serve.Transfers{Keys: []serve.Key{testTSIGKey}, AllowPrefixes: loopbackPrefixes},
+			&wrongKey,
+			mdns.RcodeNotAuth,
+		},
+		"with a key not known": {
+			serve.Transfers{Keys: []serve.Key{testTSIGKey}, AllowPrefixes: loopbackPrefixes},
+			&wrongName,
+			mdns.RcodeNotAuth,
+		},
 		"signed, no key is known": {serve.Transfers{AllowPrefixes: loopbackPrefixes}, &testTSIGKey, mdns.RcodeNotAuth},
 	}
 	for name, test := range tests {
@@ -134,8 +140,10 @@ func TestTransferAccessControl(t *testing.T) {
 		})
 	}
 	euw1.down.Store(true)
-	_, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: sources,
-		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes}})
+	_, address := startServer(t, serve.Config{
+		Topology: bankTopology(), Sources: sources,
+		Transfers: serve.Transfers{AllowPrefixes: loopbackPrefixes},
+	})
 	for _, query := range []*mdns.Msg{newAXFRQuery(), newIXFRQuery(1)} {
 		if rrs, _, rcode := requestTransfer(t, address, query, nil); rcode != mdns.RcodeServerFailure || len(rrs) > 0 {
 			t.Errorf("a cluster was never read: got %s with %d records", mdns.RcodeToString[rcode], len(rrs))

@@ -45,8 +45,10 @@ func TestIgnoresSlicesFromMultiClusterControllers(t *testing.T) {
 	use1 := newFakeCluster(t, "use1")
 	use1.addEndpoints(t, "hand-made", newSliceEndpoint("bank-0", "a", "10.1.0.1"))
 	log := &capturedLog{}
-	server, address := startSyncedServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1.asSource()},
-		Log: log.logger()})
+	server, address := startSyncedServer(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1.asSource()},
+		Log: log.logger(),
+	})
 	for manager, pod := range map[string]discoveryv1.Endpoint{
 		"endpointslice-mesh-controller.cilium.io":      newSliceEndpoint("bank-0", "", "10.2.0.1"),
 		"endpointslice-dispatch-controller.karmada.io": newSliceEndpoint("bank-0", "b", "10.3.0.1"),

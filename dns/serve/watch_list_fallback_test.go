@@ -67,8 +67,10 @@ func TestFallsBackToListWithoutWatchList(t *testing.T) {
 	use1.Client = newClientWithoutWatchList(t, releaseList, newEndpointSlice("slice", "bank-headless", newSliceEndpoint("bank-0", "c",
 		"10.1.0.9")))
 	log := &capturedLog{}
-	_, address := startServer(t, serve.Config{Topology: bankTopology(), Sources: []serve.Source{use1}, State: &memoryState{data: data},
-		Log: log.logger()})
+	_, address := startServer(t, serve.Config{
+		Topology: bankTopology(), Sources: []serve.Source{use1}, State: &memoryState{data: data},
+		Log: log.logger(),
+	})
 	time.AfterFunc(100*time.Millisecond, func() { close(releaseList) }) // a server that did not wait would have answered by then
 	answer, err := query.Client{}.LookupAddresses(t.Context(), address, "bank-0.use1."+zoneOrigin)
 	if err != nil || len(answer.Addresses) != 1 || answer.Addresses[0].String() != "10.1.0.9" {

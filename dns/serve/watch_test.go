@@ -100,8 +100,10 @@ func newEndpointSlice(name, service string, endpoints ...discoveryv1.Endpoint) *
 		}
 	}
 	return &discoveryv1.EndpointSlice{
-		ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: name,
-			Labels: map[string]string{discoveryv1.LabelServiceName: service}},
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: testNamespace, Name: name,
+			Labels: map[string]string{discoveryv1.LabelServiceName: service},
+		},
 		AddressType: family, Endpoints: endpoints,
 	}
 }

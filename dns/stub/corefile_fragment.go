@@ -73,8 +73,10 @@ func (c *corefile) findMarkedFragment(deployment string) (*managedFragment, erro
 				"including this quorate:begin line", deployment),
 		}
 	}
-	f := &managedFragment{start: begin.start, end: end.end, line: begin.line, body: c.data[begin.end:end.start],
-		hash: strings.Join(hash, " ")}
+	f := &managedFragment{
+		start: begin.start, end: end.end, line: begin.line, body: c.data[begin.end:end.start],
+		hash: strings.Join(hash, " "),
+	}
 	f.editReason = f.describeExternalEdit(begin.text, end.text, deployment)
 	return f, nil
 }

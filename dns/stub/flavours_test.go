@@ -73,8 +73,10 @@ func TestEKSValuesChangeOnlyCorefile(t *testing.T) {
 		"yaml, in quotes": {"corefile: " + string(encoded) + "\nreplicaCount: 3\n", "corefile: |2\n  .:53 {\n", "\nreplicaCount: 3\n"},
 	} {
 		in := Input{
-			Flavour: EKS, Entry: e, Main: Config{Object: "the values", Data: map[string]string{ValuesKey: test.text,
-				CorefileKey: kubeadmCorefile}},
+			Flavour: EKS, Entry: e, Main: Config{Object: "the values", Data: map[string]string{
+				ValuesKey:   test.text,
+				CorefileKey: kubeadmCorefile,
+			}},
 		}
 		edit := mustPlan(t, in)
 		got, _, err := corefileFromValues(edit.After)

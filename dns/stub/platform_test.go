@@ -86,8 +86,11 @@ func TestPlatformOutputAndNotes(t *testing.T) {
 		{"AKS LocalDNS", e, aks, Absent, false},
 		{"OpenShift", e, Input{Flavour: DNSOperator, Main: operator("")}, Absent, false},
 		{"OpenShift, as wanted", e, Input{Flavour: DNSOperator, Main: operator(existingBlock)}, Present, false},
-		{"OpenShift, another server", mustDelegationEntry(t, "10.0.0.99"), Input{Flavour: DNSOperator, Main: operator(existingBlock)},
-			Outdated, false},
+		{
+			"OpenShift, another server", mustDelegationEntry(t, "10.0.0.99"),
+			Input{Flavour: DNSOperator, Main: operator(existingBlock)},
+			Outdated, false,
+		},
 		{"OpenShift, removed", e, Input{Flavour: DNSOperator, Main: operator(existingBlock), Remove: true}, Present, false},
 		{"OpenShift, chained", chain, Input{Flavour: DNSOperator, Main: operator("")}, Absent, true},
 	} {

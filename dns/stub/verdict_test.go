@@ -8,8 +8,10 @@ import (
 
 func TestCombinedVerdict(t *testing.T) {
 	t.Parallel()
-	present := ClusterEdit{Cluster: "a", Flavour: Corefile, Edit: Edit{State: Present, Existed: true, Exists: true, Before: "x",
-		After: "x"}}
+	present := ClusterEdit{Cluster: "a", Flavour: Corefile, Edit: Edit{
+		State: Present, Existed: true, Exists: true, Before: "x",
+		After: "x",
+	}}
 	absent := ClusterEdit{Cluster: "b", Flavour: Corefile, Edit: Edit{State: Absent, Exists: true, After: "x"}}
 	foreign := ClusterEdit{Cluster: "c", Flavour: Corefile, Edit: Edit{State: Foreign, Refusal: errors.New("taken")}}
 	addOn := ClusterEdit{Cluster: "d", Flavour: EKS, Edit: Edit{State: Absent, Exists: true, After: "x"}}

@@ -36,8 +36,10 @@ type faultyProvider struct {
 
 func newFaultyProvider(t *testing.T) *faultyProvider {
 	t.Helper()
-	p := &faultyProvider{zones: map[string]*dnstest.Zone{}, unreadable: map[string]bool{}, nameErrors: map[string]error{},
-		zoneErrors: map[string]error{}}
+	p := &faultyProvider{
+		zones: map[string]*dnstest.Zone{}, unreadable: map[string]bool{}, nameErrors: map[string]error{},
+		zoneErrors: map[string]error{},
+	}
 	for _, origin := range []string{forwardZone, reverseZone} {
 		zone, err := dnstest.NewZone(origin)
 		if err != nil {
@@ -115,7 +117,8 @@ func withForwardAndReverseWriter(t *testing.T, edit func(*faultyProvider), body 
 	edit(p)
 	target := sync.Target{Server: "ns:53", Zone: forwardZone, Reverse: []string{reverseZone}, Provider: p}
 	withRunningWriter(t, 0, func(r *writerFixture) { r.targets = []sync.Target{target} }, func(r *writerFixture,
-		w *sync.Writer) {
+		w *sync.Writer,
+	) {
 		body(r, p, w)
 	})
 }
@@ -127,7 +130,8 @@ const shorterThanBackoff = sync.DefaultBackoff / 2
 func TestUnreadableReverseZoneDoesNotBlockForwardZone(t *testing.T) {
 	const host, ptrName = "bank-0.w1.bank.example.com.", "9.9.9.10.in-addr.arpa."
 	withForwardAndReverseWriter(t, func(p *faultyProvider) { p.unreadable[reverseZone] = true }, func(r *writerFixture,
-		p *faultyProvider, w *sync.Writer) {
+		p *faultyProvider, w *sync.Writer,
+	) {
 		if p.recordValues(t, forwardZone, host) == "" {
 			t.Fatal("the names are not written")
 		}
@@ -169,7 +173,8 @@ func TestRejectedNameDoesNotBlockOthers(t *testing.T) {
 	} {
 		t.Run(label, func(t *testing.T) {
 			withForwardAndReverseWriter(t, func(p *faultyProvider) { p.nameErrors[bad] = nameErr }, func(r *writerFixture,
-				p *faultyProvider, w *sync.Writer) {
+				p *faultyProvider, w *sync.Writer,
+			) {
 				advanceTime(10 * time.Minute)
 				r.assertRecordFollowsPod(p, host)
 				snapshot, err := p.zones[reverseZone].Read(t.Context(), reverseZone, nil)
@@ -244,7 +249,8 @@ func TestReadOnlyReverseZoneDoesNotBlockForwardZone(t *testing.T) {
 
 func TestDeleteCapCountsUnconfirmedDeletions(t *testing.T) {
 	withForwardAndReverseWriter(t, func(p *faultyProvider) { p.unconfirmedDeletes = true }, func(r *writerFixture, p *faultyProvider,
-		_ *sync.Writer) {
+		_ *sync.Writer,
+	) {
 		fewer := mustParseTopology(t, "bank: 20", "bank: 2")
 		r.source.mutateAndNotify(func() { r.source.topology = fewer })
 		advanceTime(time.Second)

@@ -99,8 +99,10 @@ func (l fakeElector) Lead(ctx context.Context, lead func(context.Context)) error
 // Losing the Lease aborts the current pass. After regaining it, the writer reads before it writes.
 func TestWriterStopsWhenLeaseIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &writerFixture{T: t, source: newFakeSource(mustParseTopology(t)), log: &strings.Builder{},
-			servers: []*fakeDNSServer{newFakeDNSServer(t, "bank.example.com.")}}
+		r := &writerFixture{
+			T: t, source: newFakeSource(mustParseTopology(t)), log: &strings.Builder{},
+			servers: []*fakeDNSServer{newFakeDNSServer(t, "bank.example.com.")},
+		}
 		s, elector := r.servers[0], make(fakeElector)
 		w := r.newWriter(elector, dns.Options{})
 		ctx, cancel := context.WithCancel(t.Context())

@@ -58,8 +58,10 @@ func (c sharedZoneProvider) Read(context.Context, string, []string) (dns.Snapsho
 
 func TestChangeCostIsIndependentOfForeignRecords(t *testing.T) {
 	const others = 20_000
-	server := sharedZoneProvider{sets: []dns.RecordSet{{Name: "example.com.", Type: dns.TypeSOA, TTL: 60,
-		Values: []string{"ns. host. 1 2 3 4 5"}}}}
+	server := sharedZoneProvider{sets: []dns.RecordSet{{
+		Name: "example.com.", Type: dns.TypeSOA, TTL: 60,
+		Values: []string{"ns. host. 1 2 3 4 5"},
+	}}}
 	for i := range others {
 		server.sets = append(server.sets, dns.RecordSet{
 			Name: fmt.Sprintf("host-%d.example.com.", i), Type: dns.TypeA, TTL: 60, Values: []string{"192.0.2.7"},
@@ -94,8 +96,10 @@ func (timingOutProvider) Read(context.Context, string, []string) (dns.Snapshot, 
 
 func TestReadTimesOutOnceForAllZones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		target := sync.Target{Server: "ns:53", Zone: forwardZone, Reverse: []string{reverseZone, "0.0.d.f.ip6.arpa"},
-			Provider: timingOutProvider{}}
+		target := sync.Target{
+			Server: "ns:53", Zone: forwardZone, Reverse: []string{reverseZone, "0.0.d.f.ip6.arpa"},
+			Provider: timingOutProvider{},
+		}
 		start := time.Now()
 		for _, p := range sync.Read(t.Context(), target, dns.DesiredZone{}).Plan(dns.DesiredZone{}, dns.Options{}) {
 			if p.Err == nil {

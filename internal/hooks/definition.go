@@ -73,14 +73,18 @@ func (d Definition[C, T, R]) Validate() []error {
 	if d.Model == "" {
 		errs = append(errs, errors.New("the field \"model\" is missing"))
 	}
-	for fieldPath, h := range map[string]*Hook{"hooks.init": d.Hooks.Init, "hooks.serves": d.Hooks.Serves,
-		"hooks.noQuorum": d.Hooks.NoQuorum} {
+	for fieldPath, h := range map[string]*Hook{
+		"hooks.init": d.Hooks.Init, "hooks.serves": d.Hooks.Serves,
+		"hooks.noQuorum": d.Hooks.NoQuorum,
+	} {
 		if h != nil {
 			errs = append(errs, h.validate(fieldPath, d.SeedPort)...)
 		}
 	}
-	for fieldPath, h := range map[string]*Hook{"hooks.clusterID": d.Hooks.ClusterID, "hooks.backup": d.Hooks.Backup,
-		"hooks.who": d.Hooks.Who} {
+	for fieldPath, h := range map[string]*Hook{
+		"hooks.clusterID": d.Hooks.ClusterID, "hooks.backup": d.Hooks.Backup,
+		"hooks.who": d.Hooks.Who,
+	} {
 		if h == nil {
 			continue
 		}

@@ -91,11 +91,15 @@ func (w *Workload) locateStorage(c corev1.Container, file string) storageLocatio
 	source := w.podVolume(mount.Name)
 	switch {
 	case source.PersistentVolumeClaim != nil:
-		return storageLocation{volume: "shared PVC " + source.PersistentVolumeClaim.ClaimName, path: inVolume, onPVC: true,
-			persistent: true}
+		return storageLocation{
+			volume: "shared PVC " + source.PersistentVolumeClaim.ClaimName, path: inVolume, onPVC: true,
+			persistent: true,
+		}
 	case source.HostPath != nil:
-		return storageLocation{volume: "the node's file system (hostPath)", path: path.Join(source.HostPath.Path, inVolume),
-			persistent: true}
+		return storageLocation{
+			volume: "the node's file system (hostPath)", path: path.Join(source.HostPath.Path, inVolume),
+			persistent: true,
+		}
 	case source.NFS != nil:
 		return storageLocation{volume: "NFS server " + source.NFS.Server, path: path.Join(source.NFS.Path, inVolume), persistent: true}
 	}

@@ -40,15 +40,21 @@ func TestFaultToleranceOfDocumentedLayouts(t *testing.T) {
 		{"ranges: the usual layout, one down", threeByThreeShape().toLayout(ModelRanges, 5, FailureRegion), 1, FailureZone, 1},
 		{"ranges: the usual layout, two down", threeByThreeShape().toLayout(ModelRanges, 5, FailureRegion), 2, FailureNone, 0},
 		{"ranges: the usual layout, three down", threeByThreeShape().toLayout(ModelRanges, 5, FailureRegion), 3, FailureNone, -1},
-		{"ranges: zone survival keeps all voters in the home region", threeByThreeShape().toLayout(ModelRanges, 3, FailureZone), 0,
-			FailureZone, 1},
+		{
+			"ranges: zone survival keeps all voters in the home region", threeByThreeShape().toLayout(ModelRanges, 3, FailureZone), 0,
+			FailureZone, 1,
+		},
 		{"ranges: zone survival, one down", threeByThreeShape().toLayout(ModelRanges, 3, FailureZone), 1, FailureNone, 0},
-		{"ranges: two regions never survive one", layoutShape{{1, 1, 1}, {1, 1, 1}}.toLayout(ModelRanges, 5, FailureRegion), 0,
-			FailureZone, 2},
+		{
+			"ranges: two regions never survive one", layoutShape{{1, 1, 1}, {1, 1, 1}}.toLayout(ModelRanges, 5, FailureRegion), 0,
+			FailureZone, 2,
+		},
 		{"ranges: a region of one zone", layoutShape{{3}}.toLayout(ModelRanges, 3, FailureZone), 0, FailureNode, 1},
 		{"ranges: two zones", layoutShape{{2, 2}}.toLayout(ModelRanges, 3, FailureZone), 0, FailureNode, 1},
-		{"ranges: small regions push voters together", layoutShape{{1}, {1}, {1, 1, 1}}.toLayout(ModelRanges, 5, FailureRegion), 0,
-			FailureZone, 2},
+		{
+			"ranges: small regions push voters together", layoutShape{{1}, {1}, {1, 1, 1}}.toLayout(ModelRanges, 5, FailureRegion), 0,
+			FailureZone, 2,
+		},
 		{
 			"ranges: five regions do not help the home region", layoutShape{{1, 1, 1}, {1}, {1}, {1}, {1}}.toLayout(ModelRanges, 5,
 				FailureRegion),
@@ -59,11 +65,15 @@ func TestFaultToleranceOfDocumentedLayouts(t *testing.T) {
 			"ranges: fewer replicas than voters, all of them down", layoutShape{{1, 1}, {1}}.toLayout(ModelRanges, 5, FailureRegion), 4,
 			FailureNone, -3,
 		},
-		{"ranges: four voters over four regions", layoutShape{{2}, {2}, {2}, {2}}.toLayout(ModelRanges, 4, FailureRegion), 0,
-			FailureRegion, 1},
+		{
+			"ranges: four voters over four regions", layoutShape{{2}, {2}, {2}, {2}}.toLayout(ModelRanges, 4, FailureRegion), 0,
+			FailureRegion, 1,
+		},
 		{"group: three in three regions", layoutShape{{1}, {1}, {1}}.toLayout(ModelQuorumGroup, 0, FailureRegion), 0, FailureRegion, 1},
-		{"group: three in three regions, one down", layoutShape{{1}, {1}, {1}}.toLayout(ModelQuorumGroup, 0, FailureRegion), 1,
-			FailureNone, 0},
+		{
+			"group: three in three regions, one down", layoutShape{{1}, {1}, {1}}.toLayout(ModelQuorumGroup, 0, FailureRegion), 1,
+			FailureNone, 0,
+		},
 		{
 			"group: five in three regions in steady state", layoutShape{{1, 1}, {1, 1}, {1}}.toLayout(ModelQuorumGroup, 5,
 				FailureRegion), 0,
@@ -81,8 +91,10 @@ func TestFaultToleranceOfDocumentedLayouts(t *testing.T) {
 			"group: seven in four regions, one down", layoutShape{{2}, {2}, {2}, {1}}.toLayout(ModelQuorumGroup, 7, FailureRegion), 1,
 			FailureRegion, 2,
 		},
-		{"group: nine in three regions, one down", layoutShape{{3}, {3}, {3}}.toLayout(ModelQuorumGroup, 9, FailureRegion), 1,
-			FailureRegion, 3},
+		{
+			"group: nine in three regions, one down", layoutShape{{3}, {3}, {3}}.toLayout(ModelQuorumGroup, 9, FailureRegion), 1,
+			FailureRegion, 3,
+		},
 		{"group: all in one zone", layoutShape{{3}}.toLayout(ModelQuorumGroup, 3, FailureNode), 0, FailureNode, 1},
 		{"group: one member", layoutShape{{1}}.toLayout(ModelQuorumGroup, 1, FailureNone), 0, FailureNone, 0},
 		{"group: no members", layoutShape{}.toLayout(ModelQuorumGroup, 0, FailureNone), 0, FailureNone, -1},
@@ -150,9 +162,11 @@ func TestFaultToleranceString(t *testing.T) {
 	}{
 		{usualLayout.WorstFaultTolerance(0), "tolerates the loss of one region (quorum margin 2)"},
 		{usualLayout.WorstFaultTolerance(1), "tolerates the loss of one zone, but not a region (quorum margin 1)"},
-		{layoutShape{{3}}.toLayout(ModelQuorumGroup, 3, FailureNode).WorstFaultTolerance(0),
+		{
+			layoutShape{{3}}.toLayout(ModelQuorumGroup, 3, FailureNode).WorstFaultTolerance(0),
 			"tolerates the loss of one node, but not a zone (quorum " +
-				"margin 1)"},
+				"margin 1)",
+		},
 		{usualLayout.WorstFaultTolerance(2), "tolerates no further failure (quorum margin 0)"},
 		{usualLayout.WorstFaultTolerance(4), "has no quorum (quorum margin -2)"},
 	}

@@ -87,8 +87,10 @@ func TestGenerateFilesGolden(t *testing.T) {
 		"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": map[string]any{"name": "db"},
 		"spec": map[string]any{"maxUnavailable": int64(1), "selector": map[string]any{"matchLabels": map[string]any{"app": "db"}}},
 	})
-	result, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com", Authorities: []string{"10.0.0.53:53"},
-		Model: "quorum-group"})
+	result, err := adopt.GenerateFiles(cs, adopt.Options{
+		Zone: "db.example.com", Authorities: []string{"10.0.0.53:53"},
+		Model: "quorum-group",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -215,8 +215,10 @@ func factorCommonList(versions [][]any, pointer string) (any, [][]jsonPatchOpera
 		for j := range more {
 			if len(more[j]) > 0 && (strings.HasSuffix(pointer, "/containers") || strings.HasSuffix(pointer, "/initContainers")) {
 				// The patch must fail, not change another container, if one is later inserted into the base.
-				operations[j] = append(operations[j], jsonPatchOperation{"test", fmt.Sprintf("%s/%d/name", pointer, i),
-					nestedString(value, "name")})
+				operations[j] = append(operations[j], jsonPatchOperation{
+					"test", fmt.Sprintf("%s/%d/name", pointer, i),
+					nestedString(value, "name"),
+				})
 			}
 			operations[j] = append(operations[j], more[j]...)
 		}

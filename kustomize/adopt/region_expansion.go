@@ -46,10 +46,13 @@ func (w *regionExpansion) addNote(format string, args ...any) {
 
 // generateRegionExpansion adds the files and notes for Options.Into.
 func generateRegionExpansion(out Result, sources []clusterInventory, statefulSets []string, db detectedDatabase, o Options) (Result,
-	error) {
+	error,
+) {
 	db.expanding = true
-	w := &regionExpansion{db: db, stsName: statefulSets[0], clusters: slices.Clone(sources), sourceCount: len(sources),
-		skipDataVolumeChecks: o.SkipDataVolumeChecks}
+	w := &regionExpansion{
+		db: db, stsName: statefulSets[0], clusters: slices.Clone(sources), sourceCount: len(sources),
+		skipDataVolumeChecks: o.SkipDataVolumeChecks,
+	}
 	for _, c := range sources {
 		for _, problem := range c.certRotatorProblems() {
 			w.addRefusal(c.Name, "%s", problem)

@@ -50,7 +50,8 @@ func joinCIDRs(ranges []netip.Prefix) string {
 
 // applicablePolicies returns the names and rules of the policies that select the database's pods in one direction.
 func (w *regionExpansion) applicablePolicies(c clusterInventory, direction networkingv1.PolicyType) (names []string,
-	rules []networkPolicyRule) {
+	rules []networkPolicyRule,
+) {
 	for _, object := range c.Policies {
 		var p networkingv1.NetworkPolicy
 		if runtime.DefaultUnstructuredConverter.FromUnstructured(object, &p) != nil || !slices.Contains(p.Spec.PolicyTypes, direction) {

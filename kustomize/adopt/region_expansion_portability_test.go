@@ -24,9 +24,11 @@ const (
 func addToPVCSpec(line string) []string {
 	return []string{pvcSpecAnchor, "      " + line + "\n" + pvcSpecAnchor}
 }
+
 func addToPodSpec(line string) []string {
 	return []string{podSpecAnchor, "      " + line + "\n" + podSpecAnchor}
 }
+
 func addPVCAnnotation(entry string) []string {
 	return []string{pvcMetadataAnchor, "metadata: {name: data, annotations: {" + entry + "}}"}
 }
@@ -63,8 +65,10 @@ func TestSourceOnlySettingsAreRemovedInNewClusters(t *testing.T) {
 		"empty class":       {addToPVCSpec(`storageClassName: ""`), "storageClassName"},
 		"beta class":        {addPVCAnnotation(betaStorageClassAnnotation + ": gp2"), betaStorageClassAnnotation},
 		"empty beta class":  {addPVCAnnotation(betaStorageClassAnnotation + `: ""`), betaStorageClassAnnotation},
-		"alpha class": {addPVCAnnotation("volume.alpha.kubernetes.io/storage-class: anything"),
-			"volume.alpha.kubernetes.io/storage-class"},
+		"alpha class": {
+			addPVCAnnotation("volume.alpha.kubernetes.io/storage-class: anything"),
+			"volume.alpha.kubernetes.io/storage-class",
+		},
 		"selected node":    {addPVCAnnotation("volume.kubernetes.io/selected-node: a"), "volume.kubernetes.io/selected-node"},
 		"attributes class": {addToPVCSpec("volumeAttributesClassName: gold"), "volumeAttributesClassName"},
 		"priority class":   {addToPodSpec("priorityClassName: high\n      priority: 1000"), "priority"},

@@ -113,8 +113,11 @@ const (
 )
 
 func healthyEtcdResponse(cluster string) HealthResponse {
-	return HealthResponse{Cluster: cluster, Outputs: []Output{{Stdout: etcdHealthJSON}, {Stdout: etcdMembersJSON},
-		{Stdout: etcdStatusJSON}}}
+	return HealthResponse{Cluster: cluster, Outputs: []Output{
+		{Stdout: etcdHealthJSON},
+		{Stdout: etcdMembersJSON},
+		{Stdout: etcdStatusJSON},
+	}}
 }
 
 func TestEtcdHealthCheck(t *testing.T) {

@@ -14,8 +14,10 @@ import (
 // that all members were removed.
 func ReadMembers(query kustomize.MemberTable, stdout string) (regions.DatabaseMembers, error) {
 	columns := slices.DeleteFunc([]string{query.Address, query.Live, query.State, query.Holds}, func(c string) bool { return c == "" })
-	parsed, err := parseTable(kustomize.HealthTable{Name: "members", Format: query.Format, Rows: query.Rows, Key: query.Member,
-		Same: columns}, stdout)
+	parsed, err := parseTable(kustomize.HealthTable{
+		Name: "members", Format: query.Format, Rows: query.Rows, Key: query.Member,
+		Same: columns,
+	}, stdout)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ func (n escapingFS) WriteFile(name string, data []byte) error {
 func (n escapingFS) ReadFile(name string) ([]byte, error) {
 	return n.FileSystem.ReadFile(escapeFileName(name))
 }
+
 func (n escapingFS) Exists(name string) bool     { return n.FileSystem.Exists(escapeFileName(name)) }
 func (n escapingFS) IsDir(name string) bool      { return n.FileSystem.IsDir(escapeFileName(name)) }
 func (n escapingFS) RemoveAll(name string) error { return n.FileSystem.RemoveAll(escapeFileName(name)) }

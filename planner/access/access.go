@@ -87,8 +87,10 @@ type Requirement struct {
 // Requirements returns the permissions that a mode needs in one cluster, sorted and without duplicates.
 func Requirements(mode Mode, s TargetCluster) []Requirement {
 	b := &requirementsBuilder{cluster: s}
-	if add, standalone := map[Mode]func(){SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention,
-		Resize: b.addVolumeExpansion}[mode]; standalone {
+	if add, standalone := map[Mode]func(){
+		SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention,
+		Resize: b.addVolumeExpansion,
+	}[mode]; standalone {
 		add() // these modes do not identify the cluster
 		return b.sortedRequirements()
 	}

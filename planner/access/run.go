@@ -41,8 +41,10 @@ func (b *requirementsBuilder) addDisruptiveRun() {
 // addCommonRun adds the permissions that every run needs.
 func (b *requirementsBuilder) addCommonRun() {
 	stateName := regions.StateConfigMapName(b.cluster.Deployment)
-	for _, r := range [][2]string{{appsGroup, "statefulsets"}, {appsGroup, "controllerrevisions"}, {coreGroup, "pods"}, {coreGroup,
-		"persistentvolumeclaims"}} {
+	for _, r := range [][2]string{{appsGroup, "statefulsets"}, {appsGroup, "controllerrevisions"}, {coreGroup, "pods"}, {
+		coreGroup,
+		"persistentvolumeclaims",
+	}} {
 		b.addNamespaced("to watch the status of the replicas during a run", r[0], r[1], "", "watch")
 	}
 	b.addNamespaced("to acquire and renew the deployment lock", coordinationGroup, "leases", stateName, "update")

@@ -57,8 +57,10 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 	}
 	short := Timeline{Begun: at(0), Struck: at(60), Ended: at(70), Whole: at(75)}
 	for lasts, want := range map[time.Duration]Verdict{10 * time.Second: Inconclusive, 0: Passed} { // 0: it recovers by itself
-		verdict, _ := Evaluate(Objectives{Recover: time.Minute, Lasts: lasts}, Measurements{Accounts: reportsWith(out(61, 72)),
-			Times: short})
+		verdict, _ := Evaluate(Objectives{Recover: time.Minute, Lasts: lasts}, Measurements{
+			Accounts: reportsWith(out(61, 72)),
+			Times:    short,
+		})
 		assert.Equal(t, verdict, want)
 	}
 	verdict, _ := Evaluate(Objectives{}, Measurements{Accounts: reportsWith(), Times: Timeline{Begun: at(0)}})

@@ -109,13 +109,17 @@ spec:
 
 // adoptedEtcd and adoptedCockroach return topologies as `quorate adopt` generates them.
 func adoptedEtcd(n int) testTopology {
-	return testTopology{database: "etcd", image: etcdImageV1, replicas: map[string]int{"east": n},
-		adopted: &adoptedDatabase{base: "etcd", survive: "failure: node"}}
+	return testTopology{
+		database: "etcd", image: etcdImageV1, replicas: map[string]int{"east": n},
+		adopted: &adoptedDatabase{base: "etcd", survive: "failure: node"},
+	}
 }
 
 func adoptedCockroach(n int) testTopology {
-	return testTopology{image: imageV1, replicas: map[string]int{"east": n}, adopted: &adoptedDatabase{base: "cockroachdb",
-		survive: "failure: node, voters: 3"}}
+	return testTopology{image: imageV1, replicas: map[string]int{"east": n}, adopted: &adoptedDatabase{
+		base:    "cockroachdb",
+		survive: "failure: node, voters: 3",
+	}}
 }
 
 func (w testTopology) withAdoptedEdit(change func(*adoptedDatabase)) testTopology {

@@ -24,8 +24,10 @@ func (p certificatesPort) Issue(ctx context.Context, cluster string, generation 
 		if err := p.ensureCAs(generation); err != nil {
 			return err
 		}
-		state := &regions.CertificatesState{Trusted: string(p.ca.TrustBundle(generation)), Chains: map[string]string{},
-			Generation: generation}
+		state := &regions.CertificatesState{
+			Trusted: string(p.ca.TrustBundle(generation)), Chains: map[string]string{},
+			Generation: generation,
+		}
 		declared, _ := p.topology.ClusterByName(cluster)
 		wanted := certificates.RequiredForCluster(p.topology, declared, p.profileCertificates())
 		if chains, ok := p.ca.CarryOverChains(generation, c.certificateChains(), wanted, p.now()); ok {

@@ -146,8 +146,10 @@ func (f *Simulator) checkMutualTrust(changed string) {
 	for _, verifier := range trusting {
 		for _, peer := range presenting {
 			for _, want := range certificates.RequiredForCluster(f.topology, peer.clusterSpec(), facts) {
-				if reason := (certificates.ClusterFiles{Trusted: verifier.loadedFiles.trusted,
-					Chains: peer.loadedFiles.chains}).DescribeProblem(want, nil, f.now()); reason != "" {
+				if reason := (certificates.ClusterFiles{
+					Trusted: verifier.loadedFiles.trusted,
+					Chains:  peer.loadedFiles.chains,
+				}).DescribeProblem(want, nil, f.now()); reason != "" {
 					f.reportViolation("after %s, %s rejects the certificate of %s: %s %s", changed, verifier.id, peer.id, want.File, reason)
 				}
 			}

@@ -128,8 +128,10 @@ func maintenanceCases() []commandCase {
 			return func(f *testSimulator, id string) *preparedRun { return f.prepareRotationOrNoop(w, id, rotation) }
 		}
 		out = append(out,
-			commandCase{name: "rotate" + name, target: w, setup: installed, verify: done,
-				newRun: rotateCommand(planner.RotateCertificates)},
+			commandCase{
+				name: "rotate" + name, target: w, setup: installed, verify: done,
+				newRun: rotateCommand(planner.RotateCertificates),
+			},
 			commandCase{name: "rotate-ca" + name, target: w, setup: installed, verify: done, newRun: rotateCommand(planner.RotateCA)},
 			commandCase{
 				name: "rotate-finish" + name, target: w, setup: startCARotation, newRun: rotateCommand(planner.RotateFinish),
@@ -146,7 +148,8 @@ func maintenanceCases() []commandCase {
 		}
 		out = append(out,
 			commandCase{name: "evacuate" + name, target: w, setup: installed, verify: verifyEvacuated, newRun: func(f *testSimulator,
-				id string) *preparedRun {
+				id string,
+			) *preparedRun {
 				return f.prepareEvacuate(w, "r-east", id)
 			}},
 			commandCase{name: "restore" + name, target: w, setup: func(f *testSimulator) {
@@ -263,7 +266,8 @@ func drillCases() []commandCase {
 			return f.preparePlan(in, planner.BuildDrill(in, lost), id)
 		})},
 		{name: "failover", target: w, setup: installed, newRun: drill(func(f *testSimulator,
-			id string) *preparedRun {
+			id string,
+		) *preparedRun {
 			return f.prepareFailoverDrill(w, id)
 		})},
 	}

@@ -23,8 +23,10 @@ type verifiedConditions struct {
 
 // recordConditions starts recording the conditions that runs verify.
 func (f *testSimulator) recordConditions() *verifiedConditions {
-	s := &verifiedConditions{durations: map[string]time.Duration{}, initialCertificates: map[string]string{},
-		initialPods: map[string]bool{}}
+	s := &verifiedConditions{
+		durations: map[string]time.Duration{}, initialCertificates: map[string]string{},
+		initialPods: map[string]bool{},
+	}
 	f.mutateLocked(func() {
 		for name, c := range f.clusters {
 			s.initialCertificates[name] = fmt.Sprint(c.certificateChains())

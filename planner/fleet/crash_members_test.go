@@ -37,11 +37,13 @@ func TestCrashDuringMembershipChange(t *testing.T) {
 
 // membershipChangeCase is an apply from one topology to another that retains the given number of PVCs and restarts no replica.
 func membershipChangeCase(name string, from, to testTopology, retained int) commandCase {
-	return commandCase{name: name, target: to, setup: func(f *testSimulator) { f.mustApply(from, "install") },
+	return commandCase{
+		name: name, target: to, setup: func(f *testSimulator) { f.mustApply(from, "install") },
 		verify: func(f *testSimulator) {
 			f.assertMembersConverged(to, retained)
 			f.assertNoRestartsExcept()
-		}}
+		},
+	}
 }
 
 func (k commandCase) withExtraSetup(more func(*testSimulator)) commandCase {
@@ -73,8 +75,10 @@ func membershipCases() []commandCase {
 		return func(f *testSimulator) { f.mutateLocked(func() { f.asEtcd().setLeader(id) }) }
 	}
 	out := []commandCase{
-		{name: "founding", target: three, setup: func(*testSimulator) {},
-			verify: func(f *testSimulator) { f.assertMembersConverged(three, 0) }},
+		{
+			name: "founding", target: three, setup: func(*testSimulator) {},
+			verify: func(f *testSimulator) { f.assertMembersConverged(three, 0) },
+		},
 		membershipChangeCase("three-to-five", three, five, 0),
 		membershipChangeCase("five-to-three", five, three, 2).withExtraSetup(makeLeader(replicaIn("west", 1))),
 		membershipChangeCase("decommission", sevenNodeCockroach(), fiveNodeCockroach(), 2),

@@ -111,8 +111,10 @@ func (r writeRecorder) sampleCrashPoints(f writeFault, stride int) []crashPoint 
 
 // After a crash before or after any write, re-running the command leads to the same state.
 func TestCrashAtEveryWrite(t *testing.T) {
-	runCrashTests(t, slices.Concat(applyCases(), rollbackAndOutageCases(), maintenanceCases()), 23, []writeFault{faultCrashBeforeWrite,
-		faultCrashAfterWrite}, func(f *testSimulator, k commandCase) *preparedRun {
+	runCrashTests(t, slices.Concat(applyCases(), rollbackAndOutageCases(), maintenanceCases()), 23, []writeFault{
+		faultCrashBeforeWrite,
+		faultCrashAfterWrite,
+	}, func(f *testSimulator, k commandCase) *preparedRun {
 		return k.prepareRun(f, "killed")
 	},
 		func(f *testSimulator, k commandCase) {
@@ -124,7 +126,8 @@ func TestCrashAtEveryWrite(t *testing.T) {
 
 // runCrashTests crashes each case at its crash points, resumes it and checks the final state.
 func runCrashTests(t *testing.T, cases []commandCase, stride int, faults []writeFault, begin func(*testSimulator,
-	commandCase) *preparedRun, resume func(*testSimulator, commandCase)) {
+	commandCase) *preparedRun, resume func(*testSimulator, commandCase),
+) {
 	wide := sampling.Wide(t)
 	for n, k := range cases {
 		for _, f := range faults {

@@ -29,7 +29,8 @@ func (f *Simulator) Course(ctx context.Context, in planner.Input, plan *planner.
 
 // Deprecated: Use [Simulator.RunWithFailure].
 func (f *Simulator) Lose(ctx context.Context, in planner.Input, plan *planner.Plan, t FailureScenario,
-	emit func(rollout.Event)) (ScenarioOutcome, error) {
+	emit func(rollout.Event),
+) (ScenarioOutcome, error) {
 	return f.RunWithFailure(ctx, in, plan, t, emit)
 }
 

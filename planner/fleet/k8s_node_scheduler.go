@@ -38,8 +38,10 @@ func (c *fakeCluster) nodeStates() []regions.NodeState {
 	var out []regions.NodeState
 	for i := range c.nodeCount() {
 		_, cordoned := c.cordoned[i]
-		out = append(out, regions.NodeState{Name: nodeName(c, i), Zone: c.nodeZone(i), Region: c.region, Ready: !lost[i],
-			Cordoned: cordoned})
+		out = append(out, regions.NodeState{
+			Name: nodeName(c, i), Zone: c.nodeZone(i), Region: c.region, Ready: !lost[i],
+			Cordoned: cordoned,
+		})
 	}
 	return out
 }

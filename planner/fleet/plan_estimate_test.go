@@ -45,8 +45,10 @@ func TestEstimatedDurationMatchesRehearsal(t *testing.T) {
 // The estimate also holds for adding, removing and replacing members. It excludes the time to move their data.
 func TestEstimatedDurationOfMembershipChanges(t *testing.T) {
 	t.Parallel()
-	for name, sizes := range map[string][2]testTopology{"etcd": {threeMemberEtcd(), fiveMemberEtcd()},
-		"cockroachdb": {fiveNodeCockroach(), sevenNodeCockroach()}} {
+	for name, sizes := range map[string][2]testTopology{
+		"etcd":        {threeMemberEtcd(), fiveMemberEtcd()},
+		"cockroachdb": {fiveNodeCockroach(), sevenNodeCockroach()},
+	} {
 		f := New(sizes[0].buildTopology(t), Assumptions{Restart: 30 * time.Second})
 		check := func(what string, in planner.Input, plan *planner.Plan) {
 			timing, err := f.MeasureRun(t.Context(), in, plan)

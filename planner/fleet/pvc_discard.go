@@ -14,7 +14,8 @@ const pvReclaimDelay = 5 * time.Second
 type discardPort struct{ *simulatedRun }
 
 func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (remains regions.DeletionRemnants,
-	err error) {
+	err error,
+) {
 	c := p.clusters[cluster]
 	var retained, hasPVC bool
 	p.mutateLocked(func() {

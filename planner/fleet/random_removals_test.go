@@ -163,8 +163,10 @@ func (o *simulatedUser) injectRandomInterruption(c *preparedRun) {
 	at := 1 + o.rng.IntN(60)
 	switch o.rng.IntN(4) {
 	case 0:
-		o.denyRequests(pickRandom(o.rng, o.clusterNames()), pickRandom(o.rng, []string{"delete persistentvolumeclaims",
-			"patch persistentvolumes"}))
+		o.denyRequests(pickRandom(o.rng, o.clusterNames()), pickRandom(o.rng, []string{
+			"delete persistentvolumeclaims",
+			"patch persistentvolumes",
+		}))
 	case 1:
 		c.fault = func(_ string, write int) writeFault {
 			if write == at {

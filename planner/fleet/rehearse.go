@@ -70,7 +70,8 @@ type rehearsal struct {
 // RunWithFailure runs a plan and injects a failure. Then it re-runs the command as an operator would, immediately and again after the
 // recovery, until the deployment matches the topology.
 func (f *Simulator) RunWithFailure(ctx context.Context, in planner.Input, plan *planner.Plan, t FailureScenario,
-	emit func(rollout.Event)) (ScenarioOutcome, error) {
+	emit func(rollout.Event),
+) (ScenarioOutcome, error) {
 	p := &rehearsal{Simulator: f, FailureScenario: t, in: in, emit: emit, began: f.now()}
 	f.mutateLocked(func() { f.opts.leaseTTL = defaultLeaseTTL }) // later runs must be able to acquire the lock
 	var err error

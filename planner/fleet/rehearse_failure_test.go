@@ -44,7 +44,8 @@ func rehearseFailure(t *testing.T, before, after testTopology, at func(planner.S
 }
 
 func rehearseFailureLasting(t *testing.T, duration time.Duration, before, after testTopology, at func(planner.Step) bool,
-	loss string) ScenarioOutcome {
+	loss string,
+) ScenarioOutcome {
 	t.Helper()
 	return rehearseFailureWithEvents(t, duration, before, after, at, loss, func(rollout.Event) {})
 }
@@ -150,10 +151,14 @@ func TestRegionOutageInSteadyState(t *testing.T) {
 // command succeeds.
 func TestPlannedFaultToleranceHoldsAtEachStep(t *testing.T) {
 	t.Parallel()
-	domains := map[FailureDomain]regions.Failure{DomainRegion: regions.FailureRegion, DomainZone: regions.FailureZone,
-		DomainNode: regions.FailureNode}
-	for _, w := range [][2]testTopology{{cockroachTopology(imageV1), cockroachTopology(imageV2)}, {etcdTopology(etcdImageV1),
-		etcdTopology(etcdImageV2)}} {
+	domains := map[FailureDomain]regions.Failure{
+		DomainRegion: regions.FailureRegion, DomainZone: regions.FailureZone,
+		DomainNode: regions.FailureNode,
+	}
+	for _, w := range [][2]testTopology{{cockroachTopology(imageV1), cockroachTopology(imageV2)}, {
+		etcdTopology(etcdImageV1),
+		etcdTopology(etcdImageV2),
+	}} {
 		f := New(w[0].buildTopology(t), testAssumptions)
 		applyAllAndCollectEvents(t, f, w[0])
 		_, plan := observeAndPlan(t, f, w[1])

@@ -154,8 +154,10 @@ func mustRehearse(t testing.TB, sim *fleet.Simulator, in planner.Input, run stri
 // A database scales up to several times its size. Replicas that have not joined yet must not count as voters.
 func TestRehearseScaleUpIntoMoreRegions(t *testing.T) {
 	t.Parallel()
-	l := topologyParams{profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "zone", gateInterval: "20s",
-		replicas: [][]int{{3}}}
+	l := topologyParams{
+		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "zone", gateInterval: "20s",
+		replicas: [][]int{{3}},
+	}
 	in, _ := l.plannerInput(t)
 	sim := fleet.New(in.Topology, fleet.Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second})
 	mustRehearse(t, sim, in, "install")
@@ -168,8 +170,11 @@ func TestRehearseScaleUpIntoMoreRegions(t *testing.T) {
 func TestRehearseCustomAdvertisedNames(t *testing.T) {
 	t.Parallel()
 	l := topologyParams{
-		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "region", gateInterval: "20s", replicas: [][]int{{3},
-			{3}, {3}},
+		profile: "cockroachdb", image: "v1.1.0", locality: "podLabel", failure: "region", gateInterval: "20s", replicas: [][]int{
+			{3},
+			{3},
+			{3},
+		},
 	}
 	in, _ := l.plannerInput(t)
 	in.Topology.Spec.Advertised = "{pod}.cockroachdb.{namespace}.svc.{cluster}.example"

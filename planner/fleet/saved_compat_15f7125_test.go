@@ -31,11 +31,15 @@ func savedPlanCasesAt15f7125() []commandCase {
 		{name: "install-with-certificates", setup: nothing, target: withBuiltinTLS(small(cockroachTopology(imageV1)))},
 		{name: "static-install", setup: nothing, target: etcdTopology(etcdImageV1)},
 		{name: "upgrade", setup: installed(withLateFinalize(cockroachV25Image)), target: withLateFinalize(cockroachV26Image)},
-		{name: "finalize", setup: installed(small(cockroachTopology(cockroachV25Image))),
-			target: small(cockroachTopology(cockroachV26Image))},
+		{
+			name: "finalize", setup: installed(small(cockroachTopology(cockroachV25Image))),
+			target: small(cockroachTopology(cockroachV26Image)),
+		},
 		{name: "without-name-servers", setup: installed(cockroachWithInClusterDNS(imageV1)), target: small(cockroachTopology(imageV1))},
-		{name: "corrected", setup: func(f *testSimulator) { _ = f.runApply(small(cockroachTopology(imageBroken)), "bad") },
-			target: small(cockroachTopology(imageV3))},
+		{
+			name: "corrected", setup: func(f *testSimulator) { _ = f.runApply(small(cockroachTopology(imageBroken)), "bad") },
+			target: small(cockroachTopology(imageV3)),
+		},
 	}
 }
 

@@ -25,7 +25,8 @@ func TestSavedPlanCrashAtEveryWrite(t *testing.T) {
 
 // runSavedPlanCrashTests is runCrashTests for a plan that is saved just before it runs.
 func runSavedPlanCrashTests(t *testing.T, cases []commandCase, stride int, faults []writeFault, resume func(*testSimulator, commandCase,
-	*planner.SavedPlan)) {
+	*planner.SavedPlan),
+) {
 	var saved sync.Map // the saved plan of each simulator
 	begin := func(sim *testSimulator, k commandCase) *preparedRun {
 		in := sim.observeInput(k.target, "saved")

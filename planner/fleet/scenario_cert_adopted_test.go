@@ -137,8 +137,10 @@ const (
 
 func TestUserProvidedCertificateSANsAreValidated(t *testing.T) {
 	t.Parallel()
-	client, peer, names := []string{clusterLocalWildcardSAN, dnsZoneWildcardSAN, "127.0.0.1"}, []string{clusterLocalWildcardSAN,
-		dnsZonePodSAN}, []string{"certificate-names"}
+	client, peer, names := []string{clusterLocalWildcardSAN, dnsZoneWildcardSAN, "127.0.0.1"}, []string{
+		clusterLocalWildcardSAN,
+		dnsZonePodSAN,
+	}, []string{"certificate-names"}
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		from := adoptedEtcd(3).withBase("secure").withTLS(tlsUserSecret)
 		f.mustRun(f.prepareApply(from, "adopted"))

@@ -16,8 +16,10 @@ import (
 // withCertManager makes cert-manager issue the replicas' certificates, and quorate distribute them.
 func withCertManager(w testTopology) testTopology {
 	w.edit = func(t *regions.Topology) {
-		t.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, HandOn: regions.CertDistributionEnabled,
-			Issuer: &regions.Issuer{Name: "ours"}}
+		t.Spec.TLS = regions.TLS{
+			Mode: regions.TLSCertManager, HandOn: regions.CertDistributionEnabled,
+			Issuer: &regions.Issuer{Name: "ours"},
+		}
 	}
 	return w
 }
@@ -56,8 +58,10 @@ func TestCertManagerRenewsCA(t *testing.T) {
 	if isExhaustiveMode() {
 		crashPoints = []int{0, 1, 2, 3, 5, 8, 13, 21, 34}
 	}
-	for name, w := range map[string]testTopology{"cockroachdb": withCertManager(cockroachTopology(imageV1)),
-		"etcd": withCertManager(etcdTopology(etcdImageV1))} {
+	for name, w := range map[string]testTopology{
+		"cockroachdb": withCertManager(cockroachTopology(imageV1)),
+		"etcd":        withCertManager(etcdTopology(etcdImageV1)),
+	} {
 		for _, renewed := range [][]string{{"west"}, {"east", "west", "north"}} {
 			for _, crashAt := range sampling.Subset(t, 1, crashPoints) {
 				t.Run(fmt.Sprint(name, " ", len(renewed), " ", crashAt), func(t *testing.T) {

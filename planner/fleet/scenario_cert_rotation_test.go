@@ -59,8 +59,10 @@ func (f *testSimulator) observeCA() planner.CA {
 // wherever the run crashes and even if another rotation was in progress.
 func TestRotateCAWithLostKey(t *testing.T) {
 	t.Parallel()
-	for name, w := range map[string]testTopology{"cockroachdb": withBuiltinTLS(cockroachTopology(imageV1)),
-		"etcd": withBuiltinTLS(etcdTopology(etcdImageV1))} {
+	for name, w := range map[string]testTopology{
+		"cockroachdb": withBuiltinTLS(cockroachTopology(imageV1)),
+		"etcd":        withBuiltinTLS(etcdTopology(etcdImageV1)),
+	} {
 		for _, inProgress := range []bool{false, true} {
 			for _, crashAt := range sampling.Subset(t, 1, []int{0, 1, 2, 3, 4, 5, 7, 9, 12, 16, 21, 28}) {
 				t.Run(fmt.Sprint(name, " ", inProgress, " ", crashAt), func(t *testing.T) {
@@ -173,8 +175,10 @@ func (f *testSimulator) assertTrustBundleRecorded() {
 // point, a re-run resumes the rotation.
 func TestRotateCAResumesAfterCrash(t *testing.T) {
 	t.Parallel()
-	for name, w := range map[string]testTopology{"cockroachdb": withBuiltinTLS(cockroachTopology(imageV1)),
-		"etcd": withBuiltinTLS(etcdTopology(etcdImageV1))} {
+	for name, w := range map[string]testTopology{
+		"cockroachdb": withBuiltinTLS(cockroachTopology(imageV1)),
+		"etcd":        withBuiltinTLS(etcdTopology(etcdImageV1)),
+	} {
 		for _, crashAt := range sampling.Subset(t, 2, []int{0, 1, 2, 3, 4, 5, 6, 8, 10, 13, 17, 20, 24, 28, 32, 36, 40}) {
 			t.Run(fmt.Sprint(name, " ", crashAt), func(t *testing.T) {
 				t.Parallel()

@@ -49,8 +49,10 @@ func (f *testSimulator) assertWritableAgain(w testTopology) {
 // quotaIncreaseCases are applies that make a full database writable again.
 func quotaIncreaseCases() []commandCase {
 	raised := etcdWithDataQuota("128Mi")
-	return []commandCase{{name: "quota", setup: installEtcdAtQuota, target: raised,
-		verify: func(f *testSimulator) { f.assertWritableAgain(raised) }}}
+	return []commandCase{{
+		name: "quota", setup: installEtcdAtQuota, target: raised,
+		verify: func(f *testSimulator) { f.assertWritableAgain(raised) },
+	}}
 }
 
 // The alarm does not block the update that raises the quota, whether it fired before planning or during the run.
@@ -128,8 +130,10 @@ func TestOnlyQuotaIncreaseBypassesNoSpaceAlarm(t *testing.T) {
 		injectFailure func(*fakeEtcd)
 		message       string
 	}{
-		"another alarm": {etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.backend.alarms = append(d.backend.alarms, "CORRUPT") },
-			"CORRUPT"},
+		"another alarm": {
+			etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.backend.alarms = append(d.backend.alarms, "CORRUPT") },
+			"CORRUPT",
+		},
 		"an isolated member": {etcdWithDataQuota("128Mi"), func(d *fakeEtcd) { d.isolateReplica(north) }, "bank-0.north"},
 		"another update":     {etcdWithDataQuota("64Mi").withImage(etcdImageV2), func(*fakeEtcd) {}, "spec.dataQuota"},
 	} {

@@ -21,8 +21,10 @@ func (f *testSimulator) editPodTemplate(cluster string, e templateEdit) {
 	s := f.clusters[cluster].statefulSets["bank"]
 	template := deepCopy(s.spec.template).(map[string]any)
 	e.change(template["spec"].(map[string]any)["containers"].([]any)[0].(map[string]any), template)
-	s.templateWriters = append(s.templateWriters, regions.FieldConflict{Manager: "kubectl-edit", Time: f.now(),
-		Field: ".spec.template." + e.field})
+	s.templateWriters = append(s.templateWriters, regions.FieldConflict{
+		Manager: "kubectl-edit", Time: f.now(),
+		Field: ".spec.template." + e.field,
+	})
 	s.lastWriter = externalWriter
 	s.updateSpec(func(n *statefulSetSpec) { n.template = template })
 }

@@ -26,8 +26,10 @@ func TestCommandsPassClusterNameFlag(t *testing.T) {
 			f.assertMembersConverged(nodes(4), 2)
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){"literal": withBase("cluster-name"),
-		"from a ConfigMap": withBase("cluster-name-variable")})
+	runScenarios(t, map[string]func(*testSimulator){
+		"literal":          withBase("cluster-name"),
+		"from a ConfigMap": withBase("cluster-name-variable"),
+	})
 }
 
 func TestDecommissionSurvivesRestartOfRemainingReplica(t *testing.T) {

@@ -107,8 +107,10 @@ func TestLostVolumeIsReplacedBeforePendingReplacement(t *testing.T) {
 			f.assertMembersConverged(w, 1)
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){"etcd": replacesLostFirst(fiveMemberEtcd()),
-		"cockroachdb": replacesLostFirst(sevenNodeCockroach())})
+	runScenarios(t, map[string]func(*testSimulator){
+		"etcd":        replacesLostFirst(fiveMemberEtcd()),
+		"cockroachdb": replacesLostFirst(sevenNodeCockroach()),
+	})
 }
 
 // A topology file without `membership: dynamic` would remove the protection against bootstrapping a second cluster.

@@ -60,8 +60,10 @@ func TestScaleInProtection(t *testing.T) {
 				codeRemovalNotAllowed)
 			in, disable := f.prepareApplyWithFlags(seven.withScaleInProtectionSetTo(regions.ScaleInProtectionDisabled), "disable",
 				func(*planner.Input) {})
-			assert.DeepEqual(f.t, planner.IntendedChanges(in, disable.plan), []regions.Change{{Kind: regions.ChangeScaleInProtection,
-				To: "disabled"}})
+			assert.DeepEqual(f.t, planner.IntendedChanges(in, disable.plan), []regions.Change{{
+				Kind: regions.ChangeScaleInProtection,
+				To:   "disabled",
+			}})
 			f.mustRun(disable)
 			f.mustRun(f.prepareApply(five, "unprotected"))
 			f.assertMembersConverged(five, 2)

@@ -74,8 +74,10 @@ func TestRollbackOfScaleUp(t *testing.T) {
 			f.assertNoRestartsExcept()
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){"etcd": reverts(threeMemberEtcd(), fiveMemberEtcd()),
-		"cockroachdb": reverts(fiveNodeCockroach(), sevenNodeCockroach())})
+	runScenarios(t, map[string]func(*testSimulator){
+		"etcd":        reverts(threeMemberEtcd(), fiveMemberEtcd()),
+		"cockroachdb": reverts(fiveNodeCockroach(), sevenNodeCockroach()),
+	})
 }
 
 // A run that resumes between two removals soaks first, as the crashed run would have.
@@ -242,8 +244,10 @@ func TestScaleDownKeepingPVCNames(t *testing.T) {
 			f.assertMembersConverged(many, 1)
 		}
 	}
-	runScenarios(t, map[string]func(*testSimulator){"etcd": keepsNames(fiveMemberEtcd(), threeMemberEtcd()),
-		"cockroachdb": keepsNames(sevenNodeCockroach(), fiveNodeCockroach())})
+	runScenarios(t, map[string]func(*testSimulator){
+		"etcd":        keepsNames(fiveMemberEtcd(), threeMemberEtcd()),
+		"cockroachdb": keepsNames(sevenNodeCockroach(), fiveNodeCockroach()),
+	})
 }
 
 // Whatever fails at whichever step, a re-run finishes the change after the recovery.

@@ -75,11 +75,13 @@ func volumeDeletionCases() []commandCase {
 		return f.prepareVolumesDelete(id, names.([]string)...)
 	}
 	return []commandCase{
-		{name: "discard", target: w, setup: func(f *testSimulator) { named.Store(f, f.installAndScaleDown()) }, newRun: byName,
+		{
+			name: "discard", target: w, setup: func(f *testSimulator) { named.Store(f, f.installAndScaleDown()) }, newRun: byName,
 			verify: func(f *testSimulator) {
 				named.Delete(f)
 				expectPVs(5)(f)
-			}},
+			},
+		},
 		{
 			name: "destroy-kept", target: w, setup: func(f *testSimulator) { f.installAndScaleDown() }, verify: expectPVs(0),
 			newRun: func(f *testSimulator, id string) *preparedRun { return f.prepareDestroy(w, id, true) },

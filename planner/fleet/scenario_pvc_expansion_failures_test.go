@@ -231,8 +231,10 @@ func firstReplicaOfEachCluster() []regions.ReplicaID {
 // Without a quorum, volumes are expanded and StatefulSets recreated, also when the run is killed while a StatefulSet is missing.
 func TestExpansionWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	for database, w := range map[string]testTopology{"cockroachdb": fiveNodeCockroach(), "static": etcdTopology(etcdImageV1),
-		"dynamic": fiveMemberEtcd()} {
+	for database, w := range map[string]testTopology{
+		"cockroachdb": fiveNodeCockroach(), "static": etcdTopology(etcdImageV1),
+		"dynamic": fiveMemberEtcd(),
+	} {
 		for how, takeDown := range replicaFailureModes() {
 			for _, killed := range []bool{false, true} {
 				t.Run(fmt.Sprint(database, "-", how, "-", killed), func(t *testing.T) {

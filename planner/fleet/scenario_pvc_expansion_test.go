@@ -185,9 +185,11 @@ func TestExpandPVCsWithOtherChanges(t *testing.T) {
 		"fewer members":             {fiveMemberEtcd(), threeMemberEtcd(), 0, 3},
 		"moved":                     {sevenNodeCockroach(), sevenNodeCockroach().withReplicas(2, 3, 2), 0, 6},
 		"region":                    {threeMemberEtcd(), threeMemberEtcd().withEdit(addFourthRegion), 0, 3},
-		"per zone": {withStatefulSetPerZone(fiveNodeCockroach(), fiveNodeCockroach().replicas),
+		"per zone": {
+			withStatefulSetPerZone(fiveNodeCockroach(), fiveNodeCockroach().replicas),
 			withStatefulSetPerZone(sevenNodeCockroach(), sevenNodeCockroach().replicas).withImage(imageV2),
-			5, 5},
+			5, 5,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runVolumeScenario(t, expandOnline, test.from, func(f *testSimulator) {
@@ -236,10 +238,14 @@ func (f *testSimulator) fillVolumes(ids ...regions.ReplicaID) {
 // Replicas that are down because their volumes are full do not block the expansion, even without quorum.
 func TestExpandFullVolumes(t *testing.T) {
 	t.Parallel()
-	one, majority := []regions.ReplicaID{replicaIn("north", 0)}, []regions.ReplicaID{replicaIn("north", 0), replicaIn("east", 0),
-		replicaIn("west", 0)}
-	for name, w := range map[string]testTopology{"cockroachdb": fiveNodeCockroach(), "static": etcdTopology(etcdImageV1),
-		"dynamic": threeMemberEtcd()} {
+	one, majority := []regions.ReplicaID{replicaIn("north", 0)}, []regions.ReplicaID{
+		replicaIn("north", 0), replicaIn("east", 0),
+		replicaIn("west", 0),
+	}
+	for name, w := range map[string]testTopology{
+		"cockroachdb": fiveNodeCockroach(), "static": etcdTopology(etcdImageV1),
+		"dynamic": threeMemberEtcd(),
+	} {
 		for _, full := range [][]regions.ReplicaID{one, majority} {
 			t.Run(fmt.Sprint(name, "-", len(full)), func(t *testing.T) {
 				runVolumeScenario(t, expandOnline, w, func(f *testSimulator) {

@@ -227,8 +227,10 @@ func TestFinalizersFailDeletions(t *testing.T) {
 		"cluster-removal":         {withFourthRegion(w, 1), "south", "StatefulSet", "bank", apply},
 		"cluster-removal-service": {withFourthRegion(w, 1), "south", "Service", "bank", apply},
 		"cluster-removal-state":   {withFourthRegion(w, 1), "south", "ConfigMap", "quorate-bank", apply},
-		"object-removed-from-overlay": {cockroachWithInClusterDNS(imageV1).withReplicas(2, 2, 1), "east", "Deployment",
-			regions.DNSServerName("bank"), apply},
+		"object-removed-from-overlay": {
+			cockroachWithInClusterDNS(imageV1).withReplicas(2, 2, 1), "east", "Deployment",
+			regions.DNSServerName("bank"), apply,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -132,8 +132,10 @@ func TestRegionExpansionValidatesUserCertificates(t *testing.T) {
 			"without seeds":             {presented: old, file: issue(ca, local, clients, zone), missing: "join-4.bank.example.com"},
 			"without the old name":      {file: issue(ca, seeds, zone), missing: "bank-0.peers.bank.svc.cluster.local"},
 			"without the client name":   {presented: old, file: issue(ca, local, seeds, zone), missing: clients},
-			"signed by another CA": {presented: old, file: issue(other, local, clients, seeds, zone),
-				missing: "no chain to a trusted CA"},
+			"signed by another CA": {
+				presented: old, file: issue(other, local, clients, seeds, zone),
+				missing: "no chain to a trusted CA",
+			},
 		} {
 			in.OwnSecrets.Certificates = map[regions.ReplicaID]planner.UserCertificate{
 				{Cluster: "east", Pool: "bank"}: {Shown: c.presented, File: c.file, Trusted: string(ca.Certificate())},

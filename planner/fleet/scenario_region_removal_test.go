@@ -71,11 +71,13 @@ func (f *testSimulator) prepareApplyExcludingRegion(w testTopology, region, id s
 
 // regionRemovalCase is an apply that removes the fourth region.
 func regionRemovalCase(name string, w testTopology, replicas int) commandCase {
-	return commandCase{name: name, target: w, setup: func(f *testSimulator) { f.mustApply(withFourthRegion(w, replicas), "install") },
+	return commandCase{
+		name: name, target: w, setup: func(f *testSimulator) { f.mustApply(withFourthRegion(w, replicas), "install") },
 		verify: func(f *testSimulator) {
 			f.assertClusterRemoved(w, "south")
 			f.assertClusterCleanedUp("south", replicas)
-		}}
+		},
+	}
 }
 
 // lostRegionRemovalCase removes a region that is permanently lost.
@@ -162,7 +164,8 @@ func TestCrashDuringRegionRemoval(t *testing.T) {
 		kinds = append(kinds, rareRegionRemovalCases()...)
 	}
 	runCrashTests(t, kinds, 61, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite}, func(f *testSimulator,
-		k commandCase) *preparedRun {
+		k commandCase,
+	) *preparedRun {
 		return k.prepareRun(f, "killed")
 	},
 		func(f *testSimulator, k commandCase) { f.mustRun(k.prepareRun(f, "again")) })

@@ -261,8 +261,10 @@ func TestRehearseRebuiltClusterRecovery(t *testing.T) {
 	t.Parallel()
 	w := cockroachTopology(imageV1)
 	newSim := func(uids map[string]string) *testSimulator {
-		return &testSimulator{Simulator: New(w.buildTopology(t), Assumptions{Start: time.Unix(0, 0), Restart: 20 * time.Second,
-			UIDs: uids}), t: t}
+		return &testSimulator{Simulator: New(w.buildTopology(t), Assumptions{
+			Start: time.Unix(0, 0), Restart: 20 * time.Second,
+			UIDs: uids,
+		}), t: t}
 	}
 	run := func(f *testSimulator, in planner.Input, plan *planner.Plan) {
 		t.Helper()

@@ -74,8 +74,10 @@ func TestRollbackKeepsExpandedVolumes(t *testing.T) {
 // The pod returns with its own volume, whether the same run or a re-run recreates the StatefulSet.
 func TestPodDeletedWhileStatefulSetIsRecreated(t *testing.T) {
 	t.Parallel()
-	for name, w := range map[string]testTopology{"cockroachdb": fiveNodeCockroach(), "static": fiveMemberStaticEtcd(etcdImageV1),
-		"dynamic": fiveMemberEtcd()} {
+	for name, w := range map[string]testTopology{
+		"cockroachdb": fiveNodeCockroach(), "static": fiveMemberStaticEtcd(etcdImageV1),
+		"dynamic": fiveMemberEtcd(),
+	} {
 		for _, ordinals := range [][]int{{0}, {1}, {0, 1}} {
 			for _, killed := range []bool{false, true} {
 				t.Run(fmt.Sprint(name, ordinals, killed), func(t *testing.T) {
@@ -176,8 +178,10 @@ func TestRehearseSavedPVCExpansion(t *testing.T) {
 			in, c := f.prepareApplyWithFlags(w.withVolumeSize("2Gi"), "saved", func(in *planner.Input) { in.RestartToGrow = restarts })
 			saved := planner.Save(c.plan, in)
 			before, _ := InputBeforePlan(saved, in)
-			sim := New(in.Topology, Assumptions{Start: testAssumptions.Start, Restart: time.Minute, UIDs: ClusterUIDs(saved),
-				GrowsAtMount: restarts})
+			sim := New(in.Topology, Assumptions{
+				Start: testAssumptions.Start, Restart: time.Minute, UIDs: ClusterUIDs(saved),
+				GrowsAtMount: restarts,
+			})
 			before = sim.Observe(before)
 			assert.NilError(f.t, sim.RunSetup(f.t.Context(), before, planner.Build(before)))
 			_, err := sim.MeasureRun(f.t.Context(), sim.Observe(in), saved.Plan)

@@ -62,12 +62,16 @@ func TestFinalizeAfterDelaysFinalization(t *testing.T) {
 			return f.runApply(withLateFinalize(cockroachV26Image),
 				"early")
 		}, "25.4"},
-		"an apply after the finalization delay": {73 * time.Hour,
+		"an apply after the finalization delay": {
+			73 * time.Hour,
 			func(f *testSimulator) error { return f.runApply(withLateFinalize(cockroachV26Image), "later") },
-			"26.2"},
+			"26.2",
+		},
 		"the finalize command": {time.Hour, finalize, "26.2"},
-		"back to the previous version": {time.Hour,
-			func(f *testSimulator) error { return f.runApply(withLateFinalize(cockroachV25Image), "back") }, "25.4"},
+		"back to the previous version": {
+			time.Hour,
+			func(f *testSimulator) error { return f.runApply(withLateFinalize(cockroachV25Image), "back") }, "25.4",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runSimulation(t, defaultOptions(), func(f *testSimulator) {

@@ -42,8 +42,10 @@ func TestAddressFindings(t *testing.T) {
 			a.Ground.Services.Taken[netip.MustParseAddr("10.96.0.53")] = "bank/quorate-dns-bank"
 		}, nil},
 		{"an address outside", func(a, _ *TargetCluster) { a.DNSServers = []string{"10.90.0.53"} }, []string{"one/dns-servers failed"}},
-		{"that of the cluster DNS", func(a, _ *TargetCluster) { a.DNSServers = []string{"10.96.0.10"} },
-			[]string{"one/dns-servers failed"}},
+		{
+			"that of the cluster DNS", func(a, _ *TargetCluster) { a.DNSServers = []string{"10.96.0.10"} },
+			[]string{"one/dns-servers failed"},
+		},
 		{"one family of two is wrong", func(a, _ *TargetCluster) {
 			a.DNSServers = []string{"10.96.0.53", "fd00:96::53"}
 		}, []string{"one/dns-servers failed"}},

@@ -41,16 +41,20 @@ func TestNetworkProbeFindings(t *testing.T) {
 			results[1].Error = "i/o timeout"
 			return NewProbeReport("one", "p", queries, results)
 		}, []string{"one/network failed"}},
-		{"no answer of the probe", func() *ProbeReport { return NewProbeReport("one", "p", queries, good()[1:]) },
-			[]string{"one/network failed"}},
+		{
+			"no answer of the probe", func() *ProbeReport { return NewProbeReport("one", "p", queries, good()[1:]) },
+			[]string{"one/network failed"},
+		},
 		{"no cluster DNS", func() *ProbeReport {
 			results := good()
 			results[2].Error, results[3].Error = "no such host", "it answers REFUSED"
 			return NewProbeReport("one", "p", queries, results)
 		}, []string{"one/pod-dns failed", "one/pod-dns failed"}},
 		{"no pod", func() *ProbeReport { return &ProbeReport{Problem: "no image", Mend: "x"} }, []string{"one/network failed"}},
-		{"no bash", func() *ProbeReport { return &ProbeReport{Problem: "no bash", Mend: "x", Doubt: true} },
-			[]string{"one/network warning"}},
+		{
+			"no bash", func() *ProbeReport { return &ProbeReport{Problem: "no bash", Mend: "x", Doubt: true} },
+			[]string{"one/network warning"},
+		},
 	} {
 		clusters := newHealthyClusters()
 		clusters[0].Probe = test.probe()

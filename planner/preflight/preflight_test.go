@@ -71,10 +71,14 @@ func TestClusterFindings(t *testing.T) {
 		{"odd version", func(a, _ *TargetCluster) { a.Ground.ServerVersion = "x" }, []string{"one/server-version warning"}},
 		{"a right missing", func(a, _ *TargetCluster) { a.Lacking = []string{"get x"} }, []string{"one/rights failed"}},
 		{"pods admitted", func(a, _ *TargetCluster) { a.Trials = []regions.PodAdmissionResult{{}} }, nil},
-		{"pods refused", func(a, _ *TargetCluster) { a.Trials = []regions.PodAdmissionResult{{Refused: "why"}, {}} },
-			[]string{"one/pod-security failed"}},
-		{"pods not tried", func(a, _ *TargetCluster) { a.Trials = []regions.PodAdmissionResult{{Unknown: "why"}, {}} },
-			[]string{"one/pod-security warning"}},
+		{
+			"pods refused", func(a, _ *TargetCluster) { a.Trials = []regions.PodAdmissionResult{{Refused: "why"}, {}} },
+			[]string{"one/pod-security failed"},
+		},
+		{
+			"pods not tried", func(a, _ *TargetCluster) { a.Trials = []regions.PodAdmissionResult{{Unknown: "why"}, {}} },
+			[]string{"one/pod-security warning"},
+		},
 		{"DNS without an entry", func(a, b *TargetCluster) {
 			a.DNS, b.DNS = &ClusterDNS{Program: "kube-dns"}, &ClusterDNS{Program: "CoreDNS", Direct: true}
 		}, nil},
@@ -117,8 +121,10 @@ func TestClusterFindings(t *testing.T) {
 				s.Pools[0].Pod.Containers = []corev1.Container{{Name: "db", Lifecycle: sleep}}
 			}
 		}, []string{"one/server-version failed", "one/server-version failed", "two/server-version failed"}},
-		{"crowded zones", func(a, _ *TargetCluster) { a.Pools[0].OnePerNode, a.Ground.Nodes[1].Pods = false, 0 },
-			[]string{"one/capacity warning"}},
+		{
+			"crowded zones", func(a, _ *TargetCluster) { a.Pools[0].OnePerNode, a.Ground.Nodes[1].Pods = false, 0 },
+			[]string{"one/capacity warning"},
+		},
 		{"pinned to a full zone", func(a, _ *TargetCluster) {
 			a.Pools[0].OnePerNode, a.Pools[0].Zones = false, []string{"one-a"}
 		}, []string{"one/capacity failed"}},

@@ -97,7 +97,8 @@ func firstReadyReplica(state regions.ClusterState) (regions.ReplicaID, bool) {
 
 // execInReplica runs argv in a replica's container, with its own timeout.
 func (d databaseClient) execInReplica(ctx context.Context, id regions.ReplicaID, argv []string, timeout time.Duration) (answers.Output,
-	error) {
+	error,
+) {
 	return d.client().Run(ctx, id, argv, timeout)
 }
 

@@ -80,7 +80,8 @@ func (g healthChecker) waitUntilHealthyFor(ctx context.Context, interval time.Du
 
 // checkHealthAndIdentity checks health and, in parallel if last is set, the database cluster ID.
 func (g healthChecker) checkHealthAndIdentity(ctx context.Context, v clusterSnapshot, last bool) (missing []string,
-	fullyReplicated bool, err error) {
+	fullyReplicated bool, err error,
+) {
 	group := g.Clock.Group()
 	if last {
 		group.Go(func() error { return g.databaseClient().verifyClusterID(ctx, v) })

@@ -25,7 +25,8 @@ var errNoReadyReplica = errors.New("no replica is ready")
 // execOnFirstReady runs a hook that has the same result on every replica in the first ready one, in rollout order. target replaces
 // {target}.
 func (d databaseClient) execOnFirstReady(ctx context.Context, v clusterSnapshot, hook kustomize.Hook, target string) (answers.Output,
-	error) {
+	error,
+) {
 	for _, cluster := range d.activeClusters() {
 		id, found := firstReadyReplica(v.states[cluster])
 		if !found {

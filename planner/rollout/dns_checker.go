@@ -54,7 +54,8 @@ const maxParallelLookups = 16
 
 // findRecordMismatches checks every expected replica that is not already known to be unhealthy.
 func (n dnsChecker) findRecordMismatches(ctx context.Context, v clusterSnapshot,
-	unhealthy map[regions.ReplicaID]string) map[regions.ReplicaID]string {
+	unhealthy map[regions.ReplicaID]string,
+) map[regions.ReplicaID]string {
 	out := map[regions.ReplicaID]string{}
 	var mu sync.Mutex
 	group := n.Clock.Group()

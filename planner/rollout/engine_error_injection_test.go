@@ -33,8 +33,10 @@ func TestErrorsEscapeControlCharacters(t *testing.T) {
 			Cluster: "e1", StatefulSets: []regions.StatefulSetState{sts}, Pods: []regions.PodState{pod},
 		}),
 		"a command's last output line": errors.New(lastLine("one\n" + strings.ReplaceAll(forged, "\n", "\r"))),
-		"a pause": errPaused((&planExecution{RunConfig: RunConfig{Topology: &regions.Topology{}},
-			plan: &planner.Plan{}}).describePause(clusterSnapshot{
+		"a pause": errPaused((&planExecution{
+			RunConfig: RunConfig{Topology: &regions.Topology{}},
+			plan:      &planner.Plan{},
+		}).describePause(clusterSnapshot{
 			states: map[string]regions.ClusterState{
 				"e1": {Record: regions.StateConfigMap{Control: regions.RunControl{Pause: &regions.Pause{On: true, By: forged, At: now}}}},
 			},

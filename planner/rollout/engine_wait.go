@@ -192,8 +192,10 @@ func (w waiter) replicaWaitSpec(
 		}
 		return missing, nil
 	}
-	return waitSpec{clusters: planner.ClustersOfReplicas(targets), timeout: w.waitTimeout(), pollInterval: dnsPollInterval,
-		pending: pending}
+	return waitSpec{
+		clusters: planner.ClustersOfReplicas(targets), timeout: w.waitTimeout(), pollInterval: dnsPollInterval,
+		pending: pending,
+	}
 }
 
 // pendingError is not a failure: it describes what to wait for before retrying.

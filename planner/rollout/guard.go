@@ -56,14 +56,16 @@ const guardPollInterval = defaultHeartbeat / 10
 // If the action is blocked, it waits for up to the run's timeout. The database may then have to catch up, so it must pass the full health
 // check again. If nothing was blocked, its health is checked once.
 func (g disruptionGuard) runWhenSafe(ctx context.Context, targets []regions.ReplicaID, act func(context.Context,
-	clusterSnapshot) error) error {
+	clusterSnapshot) error,
+) error {
 	return g.prepareAndRunWhenSafe(ctx, targets, nil, act)
 }
 
 // prepareAndRunWhenSafe is runWhenSafe with a non-disruptive prepare function, which runs once all checks pass and may be slow. The
 // checks are then repeated.
 func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []regions.ReplicaID, prepare, act func(context.Context,
-	clusterSnapshot) error) error {
+	clusterSnapshot) error,
+) error {
 	act = g.withVolumeLossCheck(targets, act)
 	for began := g.Now(); ; {
 		err := g.attemptWhenSafe(ctx, targets, prepare, act)
@@ -88,7 +90,8 @@ func (g disruptionGuard) prepareAndRunWhenSafe(ctx context.Context, targets []re
 }
 
 func (g disruptionGuard) attemptWhenSafe(ctx context.Context, targets []regions.ReplicaID, prepare, act func(context.Context,
-	clusterSnapshot) error) error {
+	clusterSnapshot) error,
+) error {
 	waited := false
 	return g.waiter().pollUntil(ctx, waitSpec{
 		clusters: g.activeClusters(), timeout: g.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,

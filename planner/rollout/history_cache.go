@@ -44,7 +44,8 @@ func (w *historyCache) appendTopology(before regions.TopologyHistory, text strin
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.topologies.getOrCompute(before, func(t regions.TopologyHistory) (regions.TopologyHistory,
-		error) {
+		error,
+	) {
 		return t.WithTopology(text)
 	})
 }

@@ -33,8 +33,10 @@ type deploymentLock struct {
 }
 
 func newDeploymentLock(now func() time.Time, ttl time.Duration) *deploymentLock {
-	return &deploymentLock{now: now, ttl: ttl, renewed: map[string]time.Time{}, lostLeases: map[string]error{},
-		leaseRetirement: newLeaseRetirement()}
+	return &deploymentLock{
+		now: now, ttl: ttl, renewed: map[string]time.Time{}, lostLeases: map[string]error{},
+		leaseRetirement: newLeaseRetirement(),
+	}
 }
 
 func (l *deploymentLock) setQuorum(e regions.EffectiveLockQuorum, epoch int) {

@@ -61,7 +61,8 @@ func (l lockCheckedStatefulSets) Install(ctx context.Context, cluster string, ob
 }
 
 func (l lockCheckedStatefulSets) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int,
-	resourceVersion string) (string, error) {
+	resourceVersion string,
+) (string, error) {
 	return withLock(l.lock, func() (string, error) {
 		return l.ports.StatefulSets.SetRollout(ctx, cluster, pool, replicas, partition, resourceVersion)
 	})
@@ -202,7 +203,8 @@ func (l lockCheckedVolumeExpander) Orphan(ctx context.Context, cluster string, s
 type lockCheckedVolumeDiscarder struct{ lockCheckedPorts }
 
 func (l lockCheckedVolumeDiscarder) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (regions.DeletionRemnants,
-	error) {
+	error,
+) {
 	return withLock(l.lock, func() (regions.DeletionRemnants, error) { return l.ports.Disposal.Discard(ctx, cluster, disk) })
 }
 

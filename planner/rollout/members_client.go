@@ -81,7 +81,8 @@ func (r memberClient) listMembersOutsideRegion(ctx context.Context, seen cluster
 }
 
 func (r memberClient) listMembersFrom(ctx context.Context, seen clusterSnapshot, peers []regions.ReplicaID) (regions.DatabaseMembers,
-	error) {
+	error,
+) {
 	r.alarms = r.alarms || r.hasNoReadyPeer(seen) // the answer of an unready member only counts if it proves a quorum
 	reported, errs := make([]regions.DatabaseMembers, len(peers)), make([]error, len(peers))
 	group := r.Clock.Group()
@@ -122,7 +123,8 @@ func (r memberClient) queryMembers(ctx context.Context, id regions.ReplicaID) (r
 
 // pollMembers re-reads all clusters and the member list and calls do, until do returns neither ErrConflict nor a pendingError.
 func (r memberClient) pollMembers(ctx context.Context, limit time.Duration, do func(context.Context, clusterSnapshot,
-	regions.DatabaseMembers) error) error {
+	regions.DatabaseMembers) error,
+) error {
 	return r.pollAllClusters(ctx, limit, func(ctx context.Context, seen clusterSnapshot) error {
 		members, err := r.listMembers(ctx, seen)
 		if err != nil {
@@ -157,14 +159,16 @@ func (r memberClient) waitForMembers(ctx context.Context) (seen clusterSnapshot,
 // changeMembership runs a membership command in a remaining replica. If subject is set, {host} is its DNS name instead of that of the
 // executing replica. A failure that is transient, or whose outcome is unknown, yields a pendingError.
 func (r memberClient) changeMembership(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, subject *regions.ReplicaID,
-	members []string) error {
+	members []string,
+) error {
 	_, err := r.runMemberCommand(ctx, seen, hook, subject, members)
 	return err
 }
 
 // runMemberCommand is changeMembership that also returns the command's output.
 func (r memberClient) runMemberCommand(ctx context.Context, seen clusterSnapshot, hook kustomize.Hook, subject *regions.ReplicaID,
-	members []string) (string, error) {
+	members []string,
+) (string, error) {
 	return r.runMemberCommandIn(ctx, r.readyPeers(seen), hook, subject, members)
 }
 
@@ -235,7 +239,8 @@ func unidentifiedDeadMembers(members regions.DatabaseMembers, seen clusterSnapsh
 
 // recordMembershipChange updates a replica's entry in its cluster's state ConfigMap. change may be called several times.
 func (b stepBase) recordMembershipChange(ctx context.Context, id regions.ReplicaID, kind regions.MembershipChangeKind,
-	change func(*regions.MembershipChange)) error {
+	change func(*regions.MembershipChange),
+) error {
 	err := b.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
 		move := regions.MembershipChange{Replica: id}
 		if earlier := r.MembershipChangeOf(id); earlier != nil && !earlier.Ended {

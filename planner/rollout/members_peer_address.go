@@ -50,8 +50,10 @@ func (s stepBase) waitForMemberList(ctx context.Context) error {
 		}
 		return nil, nil // no updated replica is up, so there is no address to register
 	}
-	return s.waiter().pollUntil(ctx, waitSpec{clusters: s.activeClusters(), timeout: s.waitTimeout(),
-		pollInterval: electionPollInterval, pending: pending})
+	return s.waiter().pollUntil(ctx, waitSpec{
+		clusters: s.activeClusters(), timeout: s.waitTimeout(),
+		pollInterval: electionPollInterval, pending: pending,
+	})
 }
 
 // managesMemberAddresses reports whether the profile registers member addresses and the database is initialised.
@@ -132,7 +134,8 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 // execOnAnyPeer runs a hook with {host} set to the subject's stable DNS name and {target} to member. It tries one replica of each cluster
 // in turn until the hook succeeds.
 func (d databaseClient) execOnAnyPeer(ctx context.Context, seen clusterSnapshot, subject regions.ReplicaID, hook kustomize.Hook,
-	member string) (string, error) {
+	member string,
+) (string, error) {
 	argv, err := hook.CommandFor(d.stableHost(subject), d.Profile.SeedPort, member)
 	if err != nil {
 		return "", err

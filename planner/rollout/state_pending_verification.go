@@ -59,7 +59,8 @@ func (s stepBase) waitForAllDNSRecords(ctx context.Context) error {
 
 // setUnverifiedEverywhere updates all clusters in parallel.
 func (x *planExecution) setUnverifiedEverywhere(ctx context.Context, step, detail string,
-	needsUpdate func(*regions.DatabaseRecord) bool, run string) error {
+	needsUpdate func(*regions.DatabaseRecord) bool, run string,
+) error {
 	if err := x.Journal.Append(journal.Entry{Event: journal.StepIntended, Step: step, Detail: detail}); err != nil {
 		return err
 	}

@@ -90,7 +90,8 @@ func (a applyStep) applyObject(ctx context.Context, object map[string]any) error
 // quorate may not have created the StatefulSet. Raising a partition restarts no pods.
 func (a applyStep) pinPartition(ctx context.Context, pool string) error {
 	return a.statefulSetClient().retryOnFreshStatefulSet(ctx, pool, func(ctx context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		owned := slices.Contains(sts.PartitionManagers, planner.RolloutManager) &&
 			slices.Contains(sts.ReplicasManagers, planner.RolloutManager)
 		if owned && sts.Partition >= sts.Replicas {

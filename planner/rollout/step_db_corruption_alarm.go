@@ -16,7 +16,8 @@ type disarmCorruptionStep struct{ stepBase }
 func (s disarmCorruptionStep) performStep(ctx context.Context) error {
 	config := s.Profile.Members.Recovery
 	return s.memberClient().withAlarms().pollMembers(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot,
-		members regions.DatabaseMembers) error {
+		members regions.DatabaseMembers,
+	) error {
 		if err := s.failIfCorrupt(members); err != nil {
 			return err
 		}

@@ -54,7 +54,8 @@ func (x *planExecution) startFaultRenewal(ctx context.Context, clusters []string
 
 // forEachCluster calls do for all clusters in parallel. It reports and returns those for which it failed.
 func (x *planExecution) forEachCluster(ctx context.Context, clusters []string, operation string, do func(context.Context,
-	string) error) (failed []string) {
+	string) error,
+) (failed []string) {
 	errs := make([]error, len(clusters))
 	group := x.Clock.Group()
 	for i, cluster := range clusters {

@@ -74,7 +74,8 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 // finishRetaining retains the PVs whose original PVCs are terminating or gone. If the replica's member still depends on one of them, the
 // replacement can no longer be cancelled: it stays recorded, and the error says how to finish it.
 func (r cancelRemovalStep) finishRetaining(ctx context.Context, state regions.ClusterState, change regions.MembershipChange,
-	disks []regions.ReleasedVolume) error {
+	disks []regions.ReleasedVolume,
+) error {
 	if len(disks) == 0 {
 		return nil
 	}

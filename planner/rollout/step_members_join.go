@@ -113,7 +113,8 @@ func (j joinMemberStep) waitUntilMemberStarted(ctx context.Context) error {
 	}
 	failures := newStartFailureTracker(j.waitTimeout(), j.Now)
 	return j.memberClient().pollMembers(ctx, max(j.waitTimeout(), learnerCatchUpTimeout), func(ctx context.Context,
-		seen clusterSnapshot, members regions.DatabaseMembers) error {
+		seen clusterSnapshot, members regions.DatabaseMembers,
+	) error {
 		own := members.ForReplica(id)
 		switch {
 		case len(own) == 0:
@@ -155,7 +156,8 @@ func (j joinMemberStep) promoteLearner(ctx context.Context, seen clusterSnapshot
 // replicasForPromotion returns the replicas in which to run the promotion: the leader, if it can be found and queried. A follower
 // forwards the request without the user of the client certificate, so the leader rejects it once authentication is enabled.
 func (j joinMemberStep) replicasForPromotion(ctx context.Context, seen clusterSnapshot,
-	members regions.DatabaseMembers) []regions.ReplicaID {
+	members regions.DatabaseMembers,
+) []regions.ReplicaID {
 	peers := j.memberClient().readyPeers(seen)
 	if j.Profile.Hooks.Handover == nil {
 		return peers

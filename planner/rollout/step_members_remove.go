@@ -45,7 +45,8 @@ func (r removeMembersStep) performStep(ctx context.Context) error {
 	switch {
 	case r.step.Payload.Replaces:
 		err = r.runGuardedReplacement(ctx, r.step.Disrupts, func(_ context.Context,
-			seen clusterSnapshot) error {
+			seen clusterSnapshot,
+		) error {
 			return r.journalIntent(r.step.Summary, seen)
 		})
 	case len(leaving) == 0 && r.isRemovalRecorded(seen):

@@ -14,7 +14,8 @@ import (
 // runGuardedReplacement runs an action on a replica that is being replaced. If that takes the replica down, it is guarded like a restart.
 // A down replica that the user named waits for no other, since those may have lost their volumes too.
 func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions.ReplicaID, act func(context.Context,
-	clusterSnapshot) error) error {
+	clusterSnapshot) error,
+) error {
 	id := b.step.Payload.Targets[0]
 	pod := planner.FindPod(b.observeAll(ctx, []string{id.Cluster}).states[id.Cluster], id)
 	if len(takesDown) == 0 || !b.step.Payload.NewDisks && (pod == nil || !pod.IsUp()) {

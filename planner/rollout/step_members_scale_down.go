@@ -34,7 +34,8 @@ func (s scaleDownStep) performStep(ctx context.Context) error {
 		return err
 	}
 	if err := s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context,
-		seen clusterSnapshot) error {
+		seen clusterSnapshot,
+	) error {
 		return s.terminateReplica(ctx, seen, retainer)
 	}); err != nil {
 		return withHintIfDenied(err, hintIfDeleteDenied)
@@ -218,7 +219,8 @@ func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk region
 }
 
 func (k pvRetention) forEachVolume(ctx context.Context, operation string, do func(context.Context, string,
-	regions.ReleasedVolume) error) error {
+	regions.ReleasedVolume) error,
+) error {
 	for _, disk := range k.disks {
 		pvc := "PersistentVolumeClaim/" + regions.SafeValue(disk.Claim)
 		if err := do(ctx, k.step.Cluster, disk); err != nil {

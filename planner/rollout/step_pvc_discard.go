@@ -76,7 +76,8 @@ func (s discardVolumesStep) deleteRecordedVolumes(ctx context.Context) error {
 
 // discardVolume deletes one volume, and returns the objects whose deletion is pending. It records in retained whether the PV remains.
 func (s discardVolumesStep) discardVolume(ctx context.Context, seen clusterSnapshot, disk regions.ReleasedVolume,
-	retained map[regions.ReleasedVolume]bool) ([]string, error) {
+	retained map[regions.ReleasedVolume]bool,
+) ([]string, error) {
 	cluster, pvc := disk.Replica.Cluster, regions.SafeValue(disk.Claim)
 	if id, mounted := regions.ReplicaUsingPVC(seen.states[cluster], disk.Claim); mounted {
 		return nil, fmt.Errorf("not deleting PVC %s in %s: replica %s started using it after the plan was created", pvc, cluster, id)

@@ -42,7 +42,8 @@ func (stepBase) isVolumeLossApproved(state regions.ClusterState, id regions.Repl
 
 // withVolumeLossCheck wraps a disruptive action so that refuseVolumeLoss runs immediately before it.
 func (b stepBase) withVolumeLossCheck(targets []regions.ReplicaID, act func(context.Context,
-	clusterSnapshot) error) func(context.Context, clusterSnapshot) error {
+	clusterSnapshot) error,
+) func(context.Context, clusterSnapshot) error {
 	return func(ctx context.Context, seen clusterSnapshot) error {
 		if err := b.refuseVolumeLoss(seen, targets); err != nil {
 			return err
@@ -65,7 +66,8 @@ func (s loseVolumeStep) targetReplica() regions.ReplicaID { return s.step.Payloa
 
 func (s loseVolumeStep) performStep(ctx context.Context) error {
 	return s.disruptionGuard().prepareAndRunWhenSafe(ctx, s.step.Disrupts, s.transferLeadership, func(ctx context.Context,
-		seen clusterSnapshot) error {
+		seen clusterSnapshot,
+	) error {
 		state := seen.states[s.step.Cluster]
 		pod := planner.FindPod(state, s.targetReplica())
 		if pod == nil || planner.VolumeAtRiskReason(state, s.targetReplica()) == "" {

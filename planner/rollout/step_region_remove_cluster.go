@@ -110,8 +110,10 @@ func (w cleanUpClusterStep) deleteObjects(ctx context.Context, state regions.Clu
 		}
 	}
 	for _, name := range state.Ending {
-		refs = append(refs, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: w.stateConfigMapRef().Namespace,
-			Name: name})
+		refs = append(refs, regions.ObjectRef{
+			APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: w.stateConfigMapRef().Namespace,
+			Name: name,
+		})
 	}
 	return w.waitForDeletion(ctx, refs...)
 }
@@ -150,8 +152,10 @@ func (w cleanUpClusterStep) deleteStateConfigMap(ctx context.Context, state regi
 		return deleteDataStep(w).deleteObjectsAndWait(ctx, []regions.ObjectRef{w.stateConfigMapRef()})
 	}
 	err = w.Records.Update(ctx, w.step.Cluster, func(r *regions.StateConfigMap) error {
-		*r = regions.StateConfigMap{Exists: r.Exists, Epoch: r.Epoch, Runs: r.Runs, Topologies: r.Topologies, Left: r.Left,
-			Retained: r.Retained}
+		*r = regions.StateConfigMap{
+			Exists: r.Exists, Epoch: r.Epoch, Runs: r.Runs, Topologies: r.Topologies, Left: r.Left,
+			Retained: r.Retained,
+		}
 		return nil
 	})
 	if err != nil {
@@ -242,7 +246,8 @@ func (f deregisterClusterStep) recordRemovedCluster(ctx context.Context, seen cl
 
 // readRemovedCluster describes the removed cluster. read is false if it is unreachable, so that its retained PVs are unknown.
 func (f deregisterClusterStep) readRemovedCluster(ctx context.Context, seen clusterSnapshot) (removed regions.ClusterRemovalRecord,
-	read bool, err error) {
+	read bool, err error,
+) {
 	var planned planner.RemovedClusterView
 	if at := slices.IndexFunc(f.plan.Leavers, func(l planner.RemovedClusterView) bool { return l.Name == f.step.Cluster }); at >= 0 {
 		planned = f.plan.Leavers[at]

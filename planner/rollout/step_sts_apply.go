@@ -84,7 +84,8 @@ func (a applyStep) waitUntilNotTerminating(ctx context.Context, pool string) (re
 // replicas from the first template it observes, even if the partition is pinned.
 func (a applyStep) waitForFirstRevision(ctx context.Context, pool string) error {
 	return a.statefulSetClient().retryOnFreshStatefulSet(ctx, pool, func(_ context.Context, _ clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if sts.CurrentRevision == "" {
 			return pendingError(fmt.Sprintf("the StatefulSet controller in %s to observe StatefulSet %s", a.step.Cluster, pool))
 		}

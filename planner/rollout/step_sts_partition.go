@@ -40,7 +40,8 @@ func (h setPartitionStep) performStep(ctx context.Context) error {
 func (h setPartitionStep) findUnpinnedDownReplica(ctx context.Context) (*regions.ReplicaID, error) {
 	var unpinned *regions.ReplicaID
 	err := h.statefulSetClient().retryOnFreshStatefulSet(ctx, h.step.Payload.Pool, func(_ context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if *h.step.Payload.Partition >= sts.Replicas {
 			return nil
 		}
@@ -84,7 +85,8 @@ func (h setPartitionStep) setPartitionBeforeInit(ctx context.Context) error {
 		return err
 	}
 	return h.statefulSetClient().retryOnFreshStatefulSet(ctx, h.step.Payload.Pool, func(ctx context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if hasReadyOutdatedPod(seen.states[h.step.Cluster], sts) && h.databaseClient().mayBeServing(ctx) {
 			return stalePlanError(fmt.Sprintf("a pod of StatefulSet %s/%s has become ready since the plan was created, and this step "+
 				"would "+

@@ -25,7 +25,8 @@ func (r recreateStatefulSetStep) isAlreadyDone(ctx context.Context) (bool, strin
 func (r recreateStatefulSetStep) performStep(ctx context.Context) error {
 	var deleted *deletedStatefulSet
 	err := r.statefulSetClient().retryOnFreshStatefulSet(ctx, r.step.Payload.Pool, func(ctx context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) (err error) {
+		sts *regions.StatefulSetState,
+	) (err error) {
 		if err = r.checkSafeToRecreate(seen.states[r.step.Cluster], sts); err == nil {
 			deleted, err = statefulSetRecreator(r).deleteOrphaningPods(ctx, seen)
 		}
@@ -137,7 +138,8 @@ func (r statefulSetRecreator) setRecreating(recreating bool) {
 
 // finishRecreation recreates the StatefulSet even after a failure or an abort, because lost pods are not replaced until then.
 func (r statefulSetRecreator) finishRecreation(ctx context.Context, deleted deletedStatefulSet, volumes []regions.VolumeTemplate,
-	failed error) error {
+	failed error,
+) error {
 	ctx, cancel := r.Clock.WithTimeout(context.WithoutCancel(ctx), r.waitTimeout())
 	defer cancel()
 	if err := r.createAndAdoptPods(ctx, deleted, regions.WithVolumeTemplates(r.desiredStatefulSet(), volumes), failed != nil); err != nil {
@@ -153,7 +155,8 @@ func (r statefulSetRecreator) finishRecreation(ctx context.Context, deleted dele
 
 // createAndAdoptPods creates the StatefulSet with the running template and all its replicas, and then applies the desired object.
 func (r statefulSetRecreator) createAndAdoptPods(ctx context.Context, deleted deletedStatefulSet, object map[string]any,
-	failed bool) error {
+	failed bool,
+) error {
 	apply, previous := applyStep(r), deleted.sts
 	state, err := apply.waitUntilNotTerminating(ctx, previous.Name)
 	switch {
@@ -173,7 +176,8 @@ func (r statefulSetRecreator) createAndAdoptPods(ctx context.Context, deleted de
 		return err
 	}
 	err = r.statefulSetClient().retryOnFreshStatefulSet(ctx, previous.Name, func(ctx context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if sts.Replicas >= previous.Replicas {
 			return nil
 		}
@@ -187,7 +191,8 @@ func (r statefulSetRecreator) createAndAdoptPods(ctx context.Context, deleted de
 		return err
 	}
 	return r.statefulSetClient().retryOnFreshStatefulSet(ctx, previous.Name, func(_ context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if sts.ObservedGeneration < sts.Generation || len(seen.states[r.step.Cluster].OrphanedPods(sts.Name)) > 0 {
 			return pendingError(fmt.Sprintf("the StatefulSet controller in %s to adopt the pods of %s", r.step.Cluster, sts.Name))
 		}

@@ -37,7 +37,8 @@ func (r releasePartitionStep) performStep(ctx context.Context) error {
 		return err
 	}
 	return r.statefulSetClient().retryOnFreshStatefulSet(ctx, pool, func(ctx context.Context, seen clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if err := r.checkSafeToRelease(ctx, seen, sts); err != nil {
 			return err
 		}
@@ -67,7 +68,8 @@ func (r releasePartitionStep) checkSafeToRelease(_ context.Context, seen cluster
 
 func (r releasePartitionStep) verifyStep(ctx context.Context) error {
 	return r.statefulSetClient().retryOnFreshStatefulSet(ctx, r.step.Payload.Pool, func(_ context.Context, _ clusterSnapshot,
-		sts *regions.StatefulSetState) error {
+		sts *regions.StatefulSetState,
+	) error {
 		if sts.Partition > 0 {
 			r.emitEvent(r.newStepEvent(EventNote, r.step, fmt.Sprintf("StatefulSet %s/%s still has rolling-update partition %d. quorate "+
 				"left "+

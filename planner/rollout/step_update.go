@@ -29,7 +29,8 @@ func (u updateReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
 
 func (u updateReplicaStep) performStep(ctx context.Context) error {
 	return u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.preparationFunc(), func(ctx context.Context,
-		seen clusterSnapshot) error {
+		seen clusterSnapshot,
+	) error {
 		sts, err := requireStatefulSet(seen, u.step.Cluster, u.step.Payload.Pool)
 		if err != nil {
 			return err

@@ -36,7 +36,8 @@ func (r restartReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
 
 func (r restartReplicaStep) performStep(ctx context.Context) error {
 	return r.disruptionGuard().prepareAndRunWhenSafe(ctx, r.step.Disrupts, r.transferLeadership, func(ctx context.Context,
-		seen clusterSnapshot) error {
+		seen clusterSnapshot,
+	) error {
 		state := seen.states[r.step.Cluster]
 		if r.describePendingRestart(state, r.targetReplica()) == "" {
 			return nil // already restarted; verifyStep waits for the replica

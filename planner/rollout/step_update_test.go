@@ -38,8 +38,10 @@ func TestPartitionUpdatesOnlyTarget(t *testing.T) {
 				}
 			}
 			target := regions.ReplicaID{Cluster: "a", Pool: "db", Ordinal: c.target}
-			step := updateReplicaStep{stepBase{step: planner.Step{Cluster: "a",
-				Payload: planner.Payload{Targets: []regions.ReplicaID{target}}}}}
+			step := updateReplicaStep{stepBase{step: planner.Step{
+				Cluster: "a",
+				Payload: planner.Payload{Targets: []regions.ReplicaID{target}},
+			}}}
 			got, err := step.partitionForTarget(state, &sts)
 			if (err != nil) != c.refused || got != c.want {
 				t.Errorf("partition %d, %v; want %d, refused %t", got, err, c.want, c.refused)

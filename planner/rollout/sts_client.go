@@ -15,7 +15,8 @@ type statefulSetClient struct{ stepBase }
 
 // setReplicasAndPartition writes both fields with a resourceVersion precondition, and journals the old and new values.
 func (p statefulSetClient) setReplicasAndPartition(ctx context.Context, seen clusterSnapshot, sts *regions.StatefulSetState, replicas,
-	partition int) error {
+	partition int,
+) error {
 	if partition < sts.Partition || replicas > sts.Replicas { // the controller will create pods
 		if err := p.checkTemplateUnchanged(p.step.Cluster, sts); err != nil {
 			return err
@@ -35,7 +36,8 @@ func (p statefulSetClient) setReplicasAndPartition(ctx context.Context, seen clu
 
 // retryOnFreshStatefulSet re-reads a StatefulSet and calls act, and retries on ErrConflict or a pendingError.
 func (p statefulSetClient) retryOnFreshStatefulSet(ctx context.Context, pool string, act func(context.Context, clusterSnapshot,
-	*regions.StatefulSetState) error) error {
+	*regions.StatefulSetState) error,
+) error {
 	return p.pollStepCluster(ctx, time.Second, func(ctx context.Context, seen clusterSnapshot) error {
 		sts, err := requireStatefulSet(seen, p.step.Cluster, pool)
 		if err != nil {
@@ -47,7 +49,8 @@ func (p statefulSetClient) retryOnFreshStatefulSet(ctx context.Context, pool str
 
 // pollStepCluster re-reads the step's cluster and calls do, until do returns neither ErrConflict nor a pendingError.
 func (p statefulSetClient) pollStepCluster(ctx context.Context, recheck time.Duration, do func(context.Context,
-	clusterSnapshot) error) error {
+	clusterSnapshot) error,
+) error {
 	clusters := []string{p.step.Cluster}
 	return p.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: p.waitTimeout(), pollInterval: recheck,

@@ -34,31 +34,43 @@ func TestInferPodCIDRs(t *testing.T) {
 		source Source
 	}{
 		"nothing": {Pods{}, nil, nil, SourceUnknown},
-		"each node its own": {Pods{Nodes: mustParsePrefixes("10.4.1.0/24", "10.4.0.0/24")}, nil, mustParsePrefixes("10.4.0.0/16"),
-			SourceNodeCIDRs},
+		"each node its own": {
+			Pods{Nodes: mustParsePrefixes("10.4.1.0/24", "10.4.0.0/24")},
+			nil, mustParsePrefixes("10.4.0.0/16"),
+			SourceNodeCIDRs,
+		},
 		"named for all": {
 			Pods{Nodes: mustParsePrefixes("10.4.1.0/24"), Named: mustParsePrefixes("10.4.0.0/14"), Seen: mustParseAddrs("10.4.1.9")},
 			nil, mustParsePrefixes("10.4.0.0/14"), SourceClusterCIDR,
 		},
 		"named, and not used": {
-			Pods{Named: mustParsePrefixes("10.244.0.0/16"), Seen: mustParseAddrs("10.0.1.9", "10.0.3.9")}, nil,
+			Pods{Named: mustParsePrefixes("10.244.0.0/16"), Seen: mustParseAddrs("10.0.1.9", "10.0.3.9")},
+			nil,
 			mustParsePrefixes("10.0.0.0/16"), SourcePodIPs,
 		},
 		"a network with ranges of its own": {
-			Pods{Nodes: mustParsePrefixes("10.244.0.0/24"), Seen: mustParseAddrs("192.168.9.1", "192.168.77.2")}, nil,
+			Pods{Nodes: mustParsePrefixes("10.244.0.0/24"), Seen: mustParseAddrs("192.168.9.1", "192.168.77.2")},
+			nil,
 			mustParsePrefixes("192.168.0.0/16"), SourcePodIPs,
 		},
-		"beside others": {Pods{Nodes: mustParsePrefixes("10.4.1.0/24", "10.4.2.0/24")}, mustParsePrefixes("10.4.64.0/18"),
-			mustParsePrefixes("10.4.0.0/18"), SourceNodeCIDRs},
+		"beside others": {
+			Pods{Nodes: mustParsePrefixes("10.4.1.0/24", "10.4.2.0/24")},
+			mustParsePrefixes("10.4.64.0/18"),
+			mustParsePrefixes("10.4.0.0/18"), SourceNodeCIDRs,
+		},
 		"in turn with others": {
 			Pods{Nodes: mustParsePrefixes("10.4.0.0/24", "10.4.1.0/24", "10.4.4.0/24")},
 			mustParsePrefixes("10.4.3.0/24"),
 			mustParsePrefixes("10.4.0.0/23", "10.4.4.0/24"), SourceNodeCIDRs,
 		},
-		"adjacent ranges are merged": {Pods{Nodes: mustParsePrefixes("10.4.0.0/24", "10.5.0.0/24")}, nil,
-			mustParsePrefixes("10.4.0.0/15"), SourceNodeCIDRs},
+		"adjacent ranges are merged": {
+			Pods{Nodes: mustParsePrefixes("10.4.0.0/24", "10.5.0.0/24")},
+			nil,
+			mustParsePrefixes("10.4.0.0/15"), SourceNodeCIDRs,
+		},
 		"both families": {
-			Pods{Nodes: mustParsePrefixes("fd00:1::/64", "10.42.0.0/24")}, nil, mustParsePrefixes("10.42.0.0/16", "fd00:1::/56"),
+			Pods{Nodes: mustParsePrefixes("fd00:1::/64", "10.42.0.0/24")},
+			nil, mustParsePrefixes("10.42.0.0/16", "fd00:1::/56"),
 			SourceNodeCIDRs,
 		},
 	} {

@@ -128,17 +128,27 @@ func TestRenewalReasonsAndProblemMessages(t *testing.T) {
 		{name: "a clock behind", chain: mustIssue(t, ca, want, fixedNow()), at: fixedNow().Add(-2 * time.Hour), due: true, bad: true},
 		{name: "a clock a bit off", chain: mustIssue(t, ca, want, fixedNow()), at: fixedNow().Add(-30 * time.Minute)},
 		{name: "another CA", chain: mustIssue(t, other, want, fixedNow()), due: true, bad: true},
-		{name: "another user", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.User = "root" }), fixedNow()),
-			due: true, bad: true},
-		{name: "no client", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Client = false }), fixedNow()),
-			due: true, bad: true},
-		{name: "no server", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Server = false }), fixedNow()),
-			due: true, bad: true},
-		{name: "no name", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Names = nil }), fixedNow()), due: true,
-			bad: true},
 		{
-			name: "wildcard depth", chain: mustIssue(t, ca, want, fixedNow()), names: []string{"a.b.use1.bank.example",
-				"bank-0.use1.bank.example"},
+			name: "another user", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.User = "root" }), fixedNow()),
+			due: true, bad: true,
+		},
+		{
+			name: "no client", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Client = false }), fixedNow()),
+			due: true, bad: true,
+		},
+		{
+			name: "no server", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Server = false }), fixedNow()),
+			due: true, bad: true,
+		},
+		{
+			name: "no name", chain: mustIssue(t, ca, with(func(w *certificates.Requirement) { w.Names = nil }), fixedNow()), due: true,
+			bad: true,
+		},
+		{
+			name: "wildcard depth", chain: mustIssue(t, ca, want, fixedNow()), names: []string{
+				"a.b.use1.bank.example",
+				"bank-0.use1.bank.example",
+			},
 			bad: true,
 		},
 	} {

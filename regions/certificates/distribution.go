@@ -52,8 +52,10 @@ func StateAfterTrustUpdate(t *regions.Topology, cluster string, all []regions.Cl
 // StateAfterDistribution returns a cluster's state with the newly issued certificates and its current trust bundle.
 func StateAfterDistribution(t *regions.Topology, cluster string, all []regions.ClusterState) regions.CertificatesState {
 	recorded := recordedCertificates(all, cluster)
-	return regions.CertificatesState{Trusted: recorded.Trusted, Chains: ExternallyIssued(t, cluster, all).Chains,
-		Generation: recorded.Generation}
+	return regions.CertificatesState{
+		Trusted: recorded.Trusted, Chains: ExternallyIssued(t, cluster, all).Chains,
+		Generation: recorded.Generation,
+	}
 }
 
 // DropsCAAfterDistribution reports whether a cluster's trust bundle shrinks once all clusters use their newly issued certificates.

@@ -75,12 +75,16 @@ func TestValidateExternal(t *testing.T) {
 	}{
 		{name: "good", states: statesWithExternalCertificates(t, d, same), names: []string{name}},
 		{name: "one is missing", states: statesWithExternalCertificates(t, d, map[string]*certificates.CA{"euw1": ours}), problems: 1},
-		{name: "another name", states: statesWithExternalCertificates(t, d, same), names: []string{name, "bank.other.example.com."},
-			problems: 1},
+		{
+			name: "another name", states: statesWithExternalCertificates(t, d, same), names: []string{name, "bank.other.example.com."},
+			problems: 1,
+		},
 		{name: "ended", states: statesWithExternalCertificates(t, d, same), at: fixedNow().AddDate(3, 0, 0), problems: 2},
 		{
-			name: "another authority", states: statesWithExternalCertificates(t, d, map[string]*certificates.CA{"use1": otherCA,
-				"euw1": ours, "euw2": ours}),
+			name: "another authority", states: statesWithExternalCertificates(t, d, map[string]*certificates.CA{
+				"use1": otherCA,
+				"euw1": ours, "euw2": ours,
+			}),
 			problems: 4,
 		},
 	} {
@@ -111,8 +115,10 @@ func TestPerClusterIssuersAreTrustedEverywhere(t *testing.T) {
 	d, _ := mustParseTopology(t, "etcd")
 	next := mustNewCA(t)
 	d.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, Issuer: &regions.Issuer{Name: "ours"}, AlsoTrust: string(next.Certificate())}
-	states := statesWithExternalCertificates(t, d, map[string]*certificates.CA{"use1": mustNewCA(t), "euw1": mustNewCA(t),
-		"euw2": mustNewCA(t)})
+	states := statesWithExternalCertificates(t, d, map[string]*certificates.CA{
+		"use1": mustNewCA(t), "euw1": mustNewCA(t),
+		"euw2": mustNewCA(t),
+	})
 	trusted := ""
 	for i, s := range states {
 		if problems := certificates.ValidateExternal(d, s.Cluster, states, nil, fixedNow()); len(problems) > 0 {

@@ -37,8 +37,10 @@ func TestComputeMajorityTrust(t *testing.T) {
 		"nobody":                         {},
 		"all replicas agree":             {[]TrustReport{replica("a", a, ""), replica("b", a, ""), replica("c", a, "")}, []string{a}},
 		"in the middle of a replacement": {[]TrustReport{replica("a", n+a, ""), replica("b", a, ""), replica("c", a, "")}, []string{a}},
-		"a majority has switched": {[]TrustReport{replica("a", n+a, ""), replica("b", n+a, ""), replica("c", a, "")}, []string{a,
-			n}},
+		"a majority has switched": {[]TrustReport{replica("a", n+a, ""), replica("b", n+a, ""), replica("c", a, "")}, []string{
+			a,
+			n,
+		}},
 		"replicas count before records": {
 			[]TrustReport{replica("a", a, ""), record("a", o), replica("b", a, ""), record("b", o)}, []string{a},
 		},

@@ -140,8 +140,11 @@ func TestLocalityModeChoice(t *testing.T) {
 		{"no version", bankChoices(), []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Version = "" })}, "statefulSetPerZone"},
 		{"older, unlabelled", bankChoices(), []Facts{newClusterFacts("a", "r1", older, unlabelled)}, "none"},
 		{"older, no nodes", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes = nil })}, "none"},
-		{"older, odd zones", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes[0].Zone = "Zone_1" })},
-			"none"},
+		{
+			"older, odd zones", bankChoices(),
+			[]Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes[0].Zone = "Zone_1" })},
+			"none",
+		},
 		{"older, long zones", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) {
 			f.Nodes[0].Zone = strings.Repeat("z", 50)
 		})}, "none"},

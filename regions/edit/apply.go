@@ -47,8 +47,10 @@ func Apply(data []byte, changes []Change) ([]byte, error) {
 }
 
 func applyToUTF8(data []byte, changes []Change) ([]byte, error) {
-	e := &yamlEditor{sourceText: newSourceText(data), aliased: map[*yaml.Node]bool{}, newValues: map[*yaml.Node]int{},
-		insertedCounts: map[*yaml.Node]int{}}
+	e := &yamlEditor{
+		sourceText: newSourceText(data), aliased: map[*yaml.Node]bool{}, newValues: map[*yaml.Node]int{},
+		insertedCounts: map[*yaml.Node]int{},
+	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(regions.ToUTF8(data), &doc); err != nil || len(doc.Content) != 1 {
 		return nil, errors.Join(errUnsafeEdit, err)

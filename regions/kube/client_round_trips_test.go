@@ -103,8 +103,10 @@ func sendPlanRequests(t *testing.T, c *Cluster, objects []map[string]any) {
 	if err != nil {
 		t.Error(err)
 	}
-	permissions := []regions.Permission{{Verb: "patch", Group: "apps", Resource: "statefulsets", Namespace: "n"}, {Verb: "list",
-		Resource: "nodes"}}
+	permissions := []regions.Permission{{Verb: "patch", Group: "apps", Resource: "statefulsets", Namespace: "n"}, {
+		Verb:     "list",
+		Resource: "nodes",
+	}}
 	if _, err := c.MissingPermissions(t.Context(), permissions); err != nil {
 		t.Error(err)
 	}

@@ -108,8 +108,10 @@ func TestDiscoverOnlyReads(t *testing.T) {
 			Items: []storagev1.StorageClass{
 				{ObjectMeta: metav1.ObjectMeta{Name: "slow"}},
 				{
-					ObjectMeta: metav1.ObjectMeta{Name: "fast",
-						Annotations: map[string]string{annotationDefaultStorageClass: "true"}},
+					ObjectMeta: metav1.ObjectMeta{
+						Name:        "fast",
+						Annotations: map[string]string{annotationDefaultStorageClass: "true"},
+					},
 					VolumeBindingMode: &waitForConsumer,
 				},
 			},

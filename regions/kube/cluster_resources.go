@@ -97,7 +97,8 @@ func listIfPermitted[T any](
 // measureClockSkew also returns the server version. It reads the server's time from the Date header (RFC 9110 section 6.6.1), so the
 // uncertainty is half a second plus half the round trip.
 func (s clusterInspector) measureClockSkew(ctx context.Context, now func() time.Time) (version string, skew, uncertainty time.Duration,
-	err error) {
+	err error,
+) {
 	if version, err = s.info.serverVersion(ctx); err != nil {
 		return "", 0, 0, err // on success, the connection is established before the measurement
 	}

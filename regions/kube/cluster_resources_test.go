@@ -31,8 +31,10 @@ func TestPodResourceRequests(t *testing.T) {
 		pod         *corev1.Pod
 		cpu, memory int64
 	}{
-		"sum": {pod(nil, newContainerWithRequests("1", "1Gi", false), newContainerWithRequests("500m", "1Gi", false)), 1500,
-			2 << 30},
+		"sum": {
+			pod(nil, newContainerWithRequests("1", "1Gi", false), newContainerWithRequests("500m", "1Gi", false)), 1500,
+			2 << 30,
+		},
 		"larger before": {pod([]corev1.Container{newContainerWithRequests("2", "1Mi", false)}, newContainerWithRequests("1", "1Gi",
 			false)), 2000, 1 << 30},
 		"sidecar": {

@@ -31,7 +31,8 @@ func (r objectRemover) OrphanStatefulSet(ctx context.Context, namespace string, 
 }
 
 func (r objectRemover) deleteStatefulSetWithPolicy(ctx context.Context, namespace string, observed regions.StatefulSetState,
-	policy metav1.DeletionPropagation) error {
+	policy metav1.DeletionPropagation,
+) error {
 	ref := regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: namespace, Name: observed.Name}
 	uid := metav1.NewUIDPreconditions(observed.UID).UID
 	err := r.doRequest(ctx, "delete "+ref.String(), func(ctx context.Context) error {

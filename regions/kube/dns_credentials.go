@@ -121,7 +121,8 @@ func (h *credentialSet) credentialStates(scope DNSServerScope) []regions.Credent
 
 // credentialStatesFromMetadata returns every credential that exists or should exist, with the renewal reason for watched clusters.
 func credentialStatesFromMetadata(metadata map[string]tokenMetadata, scope DNSServerScope,
-	renewalReason func(cluster string) string) []regions.Credential {
+	renewalReason func(cluster string) string,
+) []regions.Credential {
 	var out []regions.Credential
 	for cluster := range scope.Watches {
 		if _, exists := metadata[cluster]; !exists {

@@ -82,7 +82,8 @@ func (a dnsServerReader) readDNSServerState(ctx context.Context, scope Scope) (s
 // credentialStatesFromSecret also reports whether the DNS server supports per-cluster ServiceAccounts. readable is false if reading the
 // Secret is forbidden.
 func (s credentialStore) credentialStatesFromSecret(ctx context.Context, scope Scope) (states []regions.Credential, perClusterAccounts,
-	readable bool, err error) {
+	readable bool, err error,
+) {
 	secret, err := s.getCredentialsSecret(ctx, scope)
 	switch {
 	case apierrors.IsForbidden(err):

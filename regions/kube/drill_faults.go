@@ -105,8 +105,10 @@ func (s faultInjector) startDeadlineJob(ctx context.Context, f Fault) (*batchv1.
 // quota exempts pods with activeDeadlineSeconds, which wakeup pods have and StatefulSet pods cannot have.
 func (s faultInjector) blockPodCreation(ctx context.Context, f Fault, owner *batchv1.Job) (created *corev1.ResourceQuota, err error) {
 	quota := &corev1.ResourceQuota{
-		ObjectMeta: metav1.ObjectMeta{Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels(),
-			OwnerReferences: jobOwnerReferences(owner)},
+		ObjectMeta: metav1.ObjectMeta{
+			Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels(),
+			OwnerReferences: jobOwnerReferences(owner),
+		},
 		Spec: corev1.ResourceQuotaSpec{
 			Hard:   corev1.ResourceList{corev1.ResourcePods: quantity.MustParse("0")},
 			Scopes: []corev1.ResourceQuotaScope{corev1.ResourceQuotaScopeNotTerminating},
@@ -124,8 +126,10 @@ func (s faultInjector) blockPodCreation(ctx context.Context, f Fault, owner *bat
 	if err != nil {
 		return nil, err
 	}
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: f.objectName() + "-", Labels: f.objectLabels()},
-		Spec: f.placeholderPodSpec()}
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{GenerateName: f.objectName() + "-", Labels: f.objectLabels()},
+		Spec:       f.placeholderPodSpec(),
+	}
 	return created, s.pollUntil(ctx, what+" to block pod creation", func(ctx context.Context) (bool, error) {
 		_, err := s.comparer.dryRunPod(ctx, f.Namespace, pod)
 		if err != nil && strings.Contains(err.Error(), "exceeded quota") {

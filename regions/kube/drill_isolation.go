@@ -135,8 +135,10 @@ func containerPorts(pods []corev1.Pod) []int32 {
 // isolationPolicy returns a NetworkPolicy that allows everything except the blocked traffic.
 func (f Fault) isolationPolicy(i Isolation, blocked blockedTraffic, podPorts []int32, owner *batchv1.Job) *networkingv1.NetworkPolicy {
 	policy := &networkingv1.NetworkPolicy{
-		ObjectMeta: metav1.ObjectMeta{Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels(),
-			OwnerReferences: jobOwnerReferences(owner)},
+		ObjectMeta: metav1.ObjectMeta{
+			Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels(),
+			OwnerReferences: jobOwnerReferences(owner),
+		},
 		Spec: networkingv1.NetworkPolicySpec{
 			PodSelector: metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{
 				Key:      statefulSetPodNameLabel,

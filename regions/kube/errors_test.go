@@ -122,8 +122,10 @@ func TestHTTPErrorClassification(t *testing.T) {
 		},
 		{"quota", apiStatusHandler(403, metav1.StatusReasonForbidden, "exceeded quota: pods"), other},
 		{"500", apiStatusHandler(500, metav1.StatusReasonInternalError, "etcdserver: no leader"), unreachable},
-		{"500 of a webhook", apiStatusHandler(500, metav1.StatusReasonInternalError, "conversion webhook for example.com/v1 failed"),
-			other},
+		{
+			"500 of a webhook", apiStatusHandler(500, metav1.StatusReasonInternalError, "conversion webhook for example.com/v1 failed"),
+			other,
+		},
 		{"503", apiStatusHandler(503, metav1.StatusReasonServiceUnavailable, "etcdserver: no leader"), unreachable},
 		{"504", apiStatusHandler(504, metav1.StatusReasonTimeout, "etcdserver: request timed out"), unreachable},
 	}
@@ -166,8 +168,10 @@ func TestConnectionFailuresAreUnreachable(t *testing.T) {
 		c := openClusterAt(t, address, Options{RequestTimeout: 5 * time.Second})
 		for name, err := range map[string]error{
 			"observe": errorOnly(c.Observe(t.Context(), newTestScope("n"))),
-			"compare": errorOnly(c.Compare(t.Context(), newTestScope("n"), []map[string]any{newConfigMapManifest("n", "a", nil),
-				newConfigMapManifest("n", "b", nil)})),
+			"compare": errorOnly(c.Compare(t.Context(), newTestScope("n"), []map[string]any{
+				newConfigMapManifest("n", "a", nil),
+				newConfigMapManifest("n", "b", nil),
+			})),
 			"exec":  errorOnly(c.Exec(t.Context(), ExecRequest{Namespace: "n", Pod: "p", Argv: []string{"true"}})),
 			"lease": errorOnly(c.AcquireLease(t.Context(), "n", "l", LeaseRequest{Holder: "h", Duration: time.Second}, time.Now)),
 		} {

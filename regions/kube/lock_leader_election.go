@@ -30,7 +30,8 @@ const (
 //
 // The Lease is compatible with client-go's leaderelection package, which is not used because it imports the informers of all API groups.
 func (l leaseClient) Elect(ctx context.Context, namespace, name, holder string, lead func(context.Context),
-	onNewLeader func(leader string)) error {
+	onNewLeader func(leader string),
+) error {
 	e := &leaderElection{
 		leases: l, namespace: namespace, name: name, onNewLeader: onNewLeader,
 		request: LeaseRequest{Holder: holder, Duration: electionLeaseDuration},

@@ -205,8 +205,10 @@ func TestElectTimesOutEachAttempt(t *testing.T) {
 		cluster, _ := newFakeElectionCluster()
 		cluster.timeout = time.Hour
 		e := &leaderElection{
-			leases: cluster.leaseClient, namespace: "bank", name: "writer", request: LeaseRequest{Holder: "us",
-				Duration: electionLeaseDuration},
+			leases: cluster.leaseClient, namespace: "bank", name: "writer", request: LeaseRequest{
+				Holder:   "us",
+				Duration: electionLeaseDuration,
+			},
 			errorLog: errorDeduplicator{log: func(error) {}},
 		}
 		first := &firstRequest{done: make(chan struct{})} // a pending first request, which blocks all others

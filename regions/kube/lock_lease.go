@@ -170,7 +170,8 @@ func (l leaseClient) checkLeaseHolder(lease *coordinationv1.Lease, namespace, na
 // compareAndSwapLease reads a Lease, calls edit and writes the result, starting over after a conflict. If the Lease does not exist, edit
 // receives an empty one.
 func (l leaseClient) compareAndSwapLease(ctx context.Context, namespace, name string,
-	edit func(*coordinationv1.Lease) error) (regions.LeaseState, error) {
+	edit func(*coordinationv1.Lease) error,
+) (regions.LeaseState, error) {
 	var last error
 	for range maxLeaseAttempts {
 		lease, err := l.getLease(ctx, namespace, name)

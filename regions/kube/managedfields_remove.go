@@ -32,7 +32,8 @@ func (w objectWriter) RemoveFieldManagers(ctx context.Context, ref regions.Objec
 }
 
 func (w objectWriter) removeManagerEntries(ctx context.Context, t resolvedObject, live *unstructured.Unstructured,
-	managers []string) error {
+	managers []string,
+) error {
 	kept := slices.DeleteFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return isEntryOfManagers(e, managers) })
 	if len(kept) == len(live.GetManagedFields()) {
 		return nil

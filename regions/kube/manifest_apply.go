@@ -61,7 +61,8 @@ func (w objectWriter) Apply(ctx context.Context, object map[string]any, opts App
 // applyAndTakeOwnership applies over the given live version, and then removes co-owners from the applied fields. If it is interrupted in
 // between, Compare reports the fields as shared and a retry completes the takeover.
 func (w objectWriter) applyAndTakeOwnership(ctx context.Context, t resolvedObject, live *unstructured.Unstructured,
-	opts ApplyOptions) (Applied, error) {
+	opts ApplyOptions,
+) (Applied, error) {
 	applied, err := w.applyAtResourceVersion(ctx, t, live, opts)
 	if err != nil {
 		return applied, err
@@ -72,7 +73,8 @@ func (w objectWriter) applyAndTakeOwnership(ctx context.Context, t resolvedObjec
 // applyAtResourceVersion applies with the resourceVersion of live as a precondition. It forces the apply only if a forced dry run shows
 // that opts permits every conflict.
 func (w objectWriter) applyAtResourceVersion(ctx context.Context, t resolvedObject, live *unstructured.Unstructured,
-	opts ApplyOptions) (Applied, error) {
+	opts ApplyOptions,
+) (Applied, error) {
 	manager := opts.Manager
 	unversioned := fieldsToApply(t.object, live)
 	object := unversioned.DeepCopy()
@@ -110,7 +112,8 @@ func (w objectWriter) applyAtResourceVersion(ctx context.Context, t resolvedObje
 }
 
 func (w objectWriter) applyAndDetectChange(ctx context.Context, t resolvedObject, object, live *unstructured.Unstructured,
-	opts metav1.ApplyOptions) (Applied, error) {
+	opts metav1.ApplyOptions,
+) (Applied, error) {
 	after, err := w.serverSideApply(ctx, t, object, opts)
 	if err != nil {
 		return Applied{}, w.classifyConflict(t.ref, err)

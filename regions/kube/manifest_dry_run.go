@@ -25,7 +25,8 @@ type dryRunResult struct {
 
 // dryRunApply dry-runs an apply. On conflicts it repeats the dry run with force, to distinguish value conflicts from ownership conflicts.
 func (o objectClient) dryRunApply(ctx context.Context, t resolvedObject, object, live *unstructured.Unstructured,
-	manager string) (dryRunResult, error) {
+	manager string,
+) (dryRunResult, error) {
 	opts := metav1.ApplyOptions{FieldManager: manager, DryRun: []string{metav1.DryRunAll}}
 	after, err := o.serverSideApply(ctx, t, object, opts)
 	conflicts := parseFieldConflicts(err)

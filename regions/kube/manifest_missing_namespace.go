@@ -13,7 +13,8 @@ import (
 // dryRunInDefaultNamespace validates an object whose namespace does not exist yet, by dry-running it under a unique name in namespace
 // default. It ignores results that are specific to that namespace: permissions, quotas, limits, policies and Pod Security.
 func (c objectComparer) dryRunInDefaultNamespace(ctx context.Context, t resolvedObject, original dryRunResult,
-	collector *warningCollector) (dryRunResult, error) {
+	collector *warningCollector,
+) (dryRunResult, error) {
 	ref := t.ref
 	ref.Namespace, ref.Name = metav1.NamespaceDefault, c.uniqueDryRunName(ref.Name)
 	fallback, err := c.resolveRef(ctx, ref)

@@ -106,12 +106,16 @@ func TestTakeOverFailsOnStaleResourceVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	applyAsManager(t, c, newConfigMapManifest(namespace, "cm", map[string]any{"a": "2"}), "kubectl", false)
-	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, observed, ApplyOptions{Manager: ManagerQuorate,
-		TakeOver: true}); !errors.Is(err, ErrChanged) {
+	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, observed, ApplyOptions{
+		Manager:  ManagerQuorate,
+		TakeOver: true,
+	}); !errors.Is(err, ErrChanged) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
-	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, nil, ApplyOptions{Manager: ManagerQuorate,
-		TakeOver: true}); !errors.Is(err, ErrChanged) {
+	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, nil, ApplyOptions{
+		Manager:  ManagerQuorate,
+		TakeOver: true,
+	}); !errors.Is(err, ErrChanged) {
 		t.Errorf("assumed absent: %v, want ErrChanged", err)
 	}
 }

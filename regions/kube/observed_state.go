@@ -119,8 +119,10 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, dnsServer, certificates
 	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, memberList
 	state.MarkRetainedInPlace()
-	recordUnreadableResources(&state, map[string]bool{regions.UnreadOtherNamespaces: others.readable,
-		regions.UnreadDNSCredentials: credentialsReadable})
+	recordUnreadableResources(&state, map[string]bool{
+		regions.UnreadOtherNamespaces: others.readable,
+		regions.UnreadDNSCredentials:  credentialsReadable,
+	})
 	if scope.AskZoneCopy {
 		state.ZoneCopy, state.ZoneCopyUnknown = o.detectZoneLabelCopy(ctx, scope, info, objects)
 	}
@@ -130,7 +132,8 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 // addDiagnostics adds details that need further requests only in some states: schedulability, reclaim policies, missing nodes, pod creation
 // failures and volume expansion failures.
 func (o stateObserver) addDiagnostics(ctx context.Context, scope Scope, info clusterInfo, l workloadObjects,
-	state *regions.ClusterState) error {
+	state *regions.ClusterState,
+) error {
 	state.APIServer = redactedAPIServerURL(o.config)
 	var missingNodes map[string]string
 	// Take a copy, because the other tasks modify state concurrently.

@@ -18,8 +18,10 @@ func TestPrecheckClassifiesResponses(t *testing.T) {
 	responses := map[string]metav1.Status{
 		"allowed": {Code: 200},
 		"missing": {Code: 404, Reason: metav1.StatusReasonNotFound},
-		"rbac": {Code: 403, Reason: metav1.StatusReasonForbidden,
-			Message: `forbidden: User "u" cannot delete resource "x" in API group ""`},
+		"rbac": {
+			Code: 403, Reason: metav1.StatusReasonForbidden,
+			Message: `forbidden: User "u" cannot delete resource "x" in API group ""`,
+		},
 		"policy":       {Code: 422, Reason: metav1.StatusReasonInvalid, Message: "ValidatingAdmissionPolicy denied request"},
 		"webhook-down": {Code: 500, Reason: metav1.StatusReasonInternalError, Message: "failed calling webhook"},
 		"quota":        {Code: 403, Reason: metav1.StatusReasonForbidden, Message: "forbidden: exceeded quota: storage"},

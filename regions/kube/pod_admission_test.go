@@ -59,14 +59,18 @@ func TestUpdatedPodKeepsAdmissionChanges(t *testing.T) {
 		"node selector removed":                {nodes: cordonOwn, original: inOld, admitted: inOld, node: "a2"},
 		"injected node selector overridden":    {nodes: cordonOwn, admitted: inOld, next: inNew, node: "a2"},
 		"injected node affinity":               {nodes: cordonOwn, admitted: podSpecWithNodeAffinity(oldPool)},
-		"injected affinity and a new one": {nodes: cordonOwn, admitted: podSpecWithNodeAffinity(oldPool),
-			next: podSpecWithNodeAffinity(zone)},
+		"injected affinity and a new one": {
+			nodes: cordonOwn, admitted: podSpecWithNodeAffinity(oldPool),
+			next: podSpecWithNodeAffinity(zone),
+		},
 		"affinity changed beside an injected one": {
 			nodes: cordonOwn, original: podSpecWithNodeAffinity(oldPool), admitted: podSpecWithNodeAffinity(oldPool, zone),
 			next: podSpecWithNodeAffinity(newPool), node: "a2",
 		},
-		"node affinity removed": {nodes: cordonOwn, original: podSpecWithNodeAffinity(oldPool),
-			admitted: podSpecWithNodeAffinity(oldPool), node: "a2"},
+		"node affinity removed": {
+			nodes: cordonOwn, original: podSpecWithNodeAffinity(oldPool),
+			admitted: podSpecWithNodeAffinity(oldPool), node: "a2",
+		},
 		"injected anti-affinity": {nodes: func(s *schedulingFixture) { cordonOwn(s); s.peer.Spec.NodeName = "a2" }, admitted: antiAffinity},
 	} {
 		s := newSchedulingFixture()

@@ -21,7 +21,8 @@ const podSecurityEnforceLabel = "pod-security.kubernetes.io/enforce"
 // DryRunWorkloadPods dry-runs one pod of each workload among the objects. Pod Security admission accepts any StatefulSet, and only
 // rejects its pods (https://kubernetes.io/docs/concepts/security/pod-security-admission/).
 func (c objectComparer) DryRunWorkloadPods(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.PodAdmissionResult,
-	error) {
+	error,
+) {
 	var out []regions.PodAdmissionResult
 	for _, object := range objects {
 		t, err := c.resolveObject(ctx, object, scope.Namespace)

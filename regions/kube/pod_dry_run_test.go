@@ -49,8 +49,10 @@ func TestDryRunWorkloadPods(t *testing.T) {
 			}
 			return violates
 		}, refused: violates},
-		{name: "no namespace yet, in a cluster with a level of its own", rejection: rejectWith(violates), noNamespace: true,
-			refused: violates},
+		{
+			name: "no namespace yet, in a cluster with a level of its own", rejection: rejectWith(violates), noNamespace: true,
+			refused: violates,
+		},
 		{
 			name: "no namespace yet, and another's level", rejection: rejectWith(violates), noNamespace: true, level: "baseline",
 			unknown: "its own Pod Security level",

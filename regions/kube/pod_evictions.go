@@ -105,7 +105,8 @@ func (e evictionBlocker) updateEachPDB(ctx context.Context, scope Scope, change 
 }
 
 func (e evictionBlocker) updatePDBStatus(ctx context.Context, b *policyv1.PodDisruptionBudget) (written *policyv1.PodDisruptionBudget,
-	err error) {
+	err error,
+) {
 	err = e.doRequest(ctx, "update the status of PodDisruptionBudget/"+b.Namespace+"/"+b.Name, func(ctx context.Context) (err error) {
 		written, err = e.clientset.PolicyV1().PodDisruptionBudgets(b.Namespace).UpdateStatus(ctx, b,
 			metav1.UpdateOptions{FieldManager: ManagerRollout})

@@ -82,11 +82,18 @@ func TestMarkAndClearDisruptedPods(t *testing.T) {
 		"no disruption allowed":   {newTestPDB(3), nil, nil, nil, 0},
 		"another one is missing":  {missingPod, []string{"db-1"}, []string{"db-1"}, nil, 0},
 		"its spec is new":         {staleStatus, []string{"db-0", "db-1", "db-2"}, []string{"db-0", "db-1", "db-2"}, nil, 0},
-		"refused before": {newTestPDB(2).withDisruptedPods(t, ManagerRollout, before, "db-0"), []string{"db-0"},
-			[]string{"db-0"}, nil, 0},
+		"refused before": {
+			newTestPDB(2).withDisruptedPods(t, ManagerRollout, before, "db-0"),
+			[]string{"db-0"},
+			[]string{"db-0"},
+			nil, 0,
+		},
 		"one eviction in progress": {
-			newTestPDB(2).withDisruptedPods(t, "kube-apiserver", before, "db-0"), []string{"db-0", "db-1"}, []string{"db-1"},
-			[]string{"db-0"}, 1,
+			newTestPDB(2).withDisruptedPods(t, "kube-apiserver", before, "db-0"),
+			[]string{"db-0", "db-1"},
+			[]string{"db-1"},
+			[]string{"db-0"},
+			1,
 		},
 		"one eviction in progress, refused before": {
 			newTestPDB(2).withDisruptedPods(t, "kube-apiserver", before, "db-1").withDisruptedPods(t, ManagerRollout, before, "db-2"),

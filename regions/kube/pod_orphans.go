@@ -65,7 +65,8 @@ func podPVCNames(pod *corev1.Pod) []string {
 // classifyPodOwnership reports whether a replica's pod is orphaned, or will be garbage-collected because its StatefulSet is gone or is
 // being deleted with cascading.
 func classifyPodOwnership(pod *corev1.Pod, pool string, statefulSets []*appsv1.StatefulSet) (orphaned *regions.OrphanedPod,
-	willBeDeleted bool) {
+	willBeDeleted bool,
+) {
 	owner := metav1.GetControllerOf(pod)
 	switch {
 	case owner == nil:

@@ -48,8 +48,10 @@ func TestClassifyPodOwnership(t *testing.T) {
 		owner         string
 		unmatched     []string
 	}{
-		"StatefulSet exists": {pod: newPodWithOwner("StatefulSet", "db", "1"),
-			statefulSets: []*appsv1.StatefulSet{sts("1")}},
+		"StatefulSet exists": {
+			pod:          newPodWithOwner("StatefulSet", "db", "1"),
+			statefulSets: []*appsv1.StatefulSet{sts("1")},
+		},
 		"StatefulSet deleted with its pods": {pod: newPodWithOwner("StatefulSet", "db", "1"), willBeDeleted: true},
 		"another StatefulSet has the owner's name": {
 			pod: newPodWithOwner("StatefulSet", "db", "1"), statefulSets: []*appsv1.StatefulSet{sts("2")}, willBeDeleted: true,

@@ -67,7 +67,8 @@ func (f *fakePortForwardServer) ServeHTTP(w http.ResponseWriter, r *http.Request
 
 // upgradeConnection upgrades a POST to SPDY, and a GET to WebSocket (KEP-4006).
 func (f *fakePortForwardServer) upgradeConnection(w http.ResponseWriter, r *http.Request,
-	accept httpstream.NewStreamHandler) httpstream.Connection {
+	accept httpstream.NewStreamHandler,
+) httpstream.Connection {
 	if r.Method == http.MethodPost {
 		if _, err := httpstream.Handshake(r, w, []string{"portforward.k8s.io"}); err != nil {
 			return nil

@@ -38,7 +38,8 @@ type schedulingSnapshot struct {
 // addSchedulability records where each serving replica's pod could be scheduled if it were recreated. It reads PVs only for pods that no
 // longer fit their current node.
 func (o stateObserver) addSchedulability(ctx context.Context, scope Scope, info clusterInfo, l workloadObjects,
-	state *regions.ClusterState) error {
+	state *regions.ClusterState,
+) error {
 	if info.nodesResourceVersion == "" {
 		return nil
 	}

@@ -17,7 +17,8 @@ import (
 //
 // If the check is not possible, unknown gives the reason.
 func (o stateObserver) detectZoneLabelCopy(ctx context.Context, scope Scope, info clusterInfo,
-	l workloadObjects) (found regions.ZoneLabelCopy, unknown string) {
+	l workloadObjects,
+) (found regions.ZoneLabelCopy, unknown string) {
 	for _, pod := range l.pods {
 		if _, ours := podReplicaID(pod, scope.Pools); ours && pod.Labels[corev1.LabelTopologyZone] != "" {
 			return regions.ZoneCopied, ""

@@ -14,7 +14,8 @@ import (
 //
 // A PVC that still has its replica's name is deleted even without permissions on PVs, because their absence is why it was never renamed.
 func (k volumeRetainer) DiscardVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (remains regions.DeletionRemnants,
-	err error) {
+	err error,
+) {
 	hasReplicaName := disk.MatchesReplica(scope.Pools)
 	err = retryOnConflict(func() error {
 		d, err := k.readLiveVolume(ctx, scope, disk)

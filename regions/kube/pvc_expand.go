@@ -29,7 +29,8 @@ func (r pvcResizer) ExpandPVC(ctx context.Context, namespace string, observed re
 
 // patchRequestedSize includes the immutable UID in the patch, so that it fails for another PVC of the same name.
 func (r pvcResizer) patchRequestedSize(ctx context.Context, namespace string, observed regions.PVCState, size string,
-	dryRun []string) error {
+	dryRun []string,
+) error {
 	ref := pvcObjectRef(namespace, observed.Name)
 	patch, err := json.Marshal(mergePatch{
 		"metadata": mergePatch{"uid": observed.UID}, "spec": mergePatch{"resources": mergePatch{"requests": mergePatch{"storage": size}}},

@@ -46,8 +46,10 @@ type volumeFixture struct {
 func newVolumeFixture(t *testing.T) *volumeFixture {
 	t.Helper()
 	admin, namespace := newSandboxNamespace(t)
-	r := &volumeFixture{t: t, admin: admin, crashingClient: loadSandboxKubeconfig(t).openCluster(t, Options{}),
-		scope: newTestScope(namespace)}
+	r := &volumeFixture{
+		t: t, admin: admin, crashingClient: loadSandboxKubeconfig(t).openCluster(t, Options{}),
+		scope: newTestScope(namespace),
+	}
 	r.transport = &crashAfterWriteTransport{RoundTripper: r.crashingClient.http.Transport}
 	r.crashingClient.http.Transport = r.transport
 	applyAsManager(t, admin, newStatefulSetManifest(namespace, 1), "test", false)

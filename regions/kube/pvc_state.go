@@ -46,7 +46,8 @@ func (o stateObserver) addReclaimPolicies(ctx context.Context, pvcs []regions.PV
 // getPVs reads PVs concurrently. A PV that is missing or forbidden maps to nil. PVs are cluster-scoped, so namespaced credentials often
 // cannot read them.
 func (o stateObserver) getPVs(ctx context.Context, names []string) (volumes map[string]*corev1.PersistentVolume, anyForbidden bool,
-	err error) {
+	err error,
+) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	found, tasks := make([]*corev1.PersistentVolume, len(names)), make([]func() error, len(names))
 	var forbidden atomic.Bool

@@ -16,8 +16,10 @@ func TestClusterStateMarksTerminatingObjects(t *testing.T) {
 	}
 	volume := corev1.PersistentVolumeClaimSpec{VolumeName: "pv"}
 	state := buildClusterState("use1", Scope{Namespace: "bank", Pools: []string{"bank"}},
-		clusterInfo{namespaceExists: true, namespaceTerminating: true, nodes: []corev1.Node{{ObjectMeta: object("a", nil)},
-			{ObjectMeta: object("b", &now)}}},
+		clusterInfo{namespaceExists: true, namespaceTerminating: true, nodes: []corev1.Node{
+			{ObjectMeta: object("a", nil)},
+			{ObjectMeta: object("b", &now)},
+		}},
 		workloadObjects{resourceVersions: map[string]string{}, pvcs: []*corev1.PersistentVolumeClaim{
 			{ObjectMeta: object("data-bank-0", nil), Spec: volume}, {ObjectMeta: object("data-bank-1", &now), Spec: volume},
 		}})

@@ -79,7 +79,8 @@ func (a accessReviewer) reviewNamespaceRules(
 }
 
 func (a accessReviewer) reviewSinglePermission(ctx context.Context, r regions.Permission, missing map[regions.Permission]bool,
-	mu *sync.Mutex) error {
+	mu *sync.Mutex,
+) error {
 	resource, sub, _ := strings.Cut(r.Resource, "/")
 	review := &authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{
 		ResourceAttributes: &authorizationv1.ResourceAttributes{

@@ -25,8 +25,10 @@ func TestStateRoundTripsEvacuationsAndDrills(t *testing.T) {
 	assert.DeepEqual(t, same, previous)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	record.Evacuations = map[string]regions.Evacuation{"use1": {On: true, By: "run", At: at}}
-	record.Drills = regions.AppendDrill(nil, regions.DrillRecord{Run: "run", Began: at, Drill: "region-loss", Lost: "eu",
-		Verdict: "passed"})
+	record.Drills = regions.AppendDrill(nil, regions.DrillRecord{
+		Run: "run", Began: at, Drill: "region-loss", Lost: "eu",
+		Verdict: "passed",
+	})
 	with, err := encodeState(record, previous)
 	assert.NilError(t, err)
 	assert.Equal(t, len(with), len(previous)+2)

@@ -108,7 +108,8 @@ func (s statefulSetWriter) replicasToAdoptOrphans(ctx context.Context, t resolve
 
 // transferRolloutFields makes ManagerRollout the owner of replicas and partition, keeping the live replicas and pinning the partition.
 func (s statefulSetWriter) transferRolloutFields(ctx context.Context, ref regions.ObjectRef, live *unstructured.Unstructured,
-	partition int) error {
+	partition int,
+) error {
 	switch {
 	case live == nil:
 		return s.notFoundError(ref)
@@ -156,7 +157,8 @@ func (s statefulSetWriter) ApplyStatefulSet(ctx context.Context, object map[stri
 // It also applies updateStrategy.type, because an OnDelete StatefulSet rejects rollingUpdate. That only conflicts with an overlay that
 // specifies OnDelete, which is intended.
 func (s statefulSetWriter) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string,
-	error) {
+	error,
+) {
 	if want.Replicas < 0 || want.Partition < 0 {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: replicas (%d) and the rolling-update partition (%d) must "+
 			"not be negative. Report this bug in quorate", s.name, namespace, name, want.Replicas, want.Partition)

@@ -11,7 +11,8 @@ import (
 // RollingUpdateStatefulSetStrategy), and the controller rolls out template changes by itself. ManagerRollout keeps replicas at the given
 // value, which would otherwise default to 1. resourceVersion is a precondition, as in SetRollout, and the new one is returned.
 func (s statefulSetWriter) ReleasePartition(ctx context.Context, namespace, name string, replicas int, resourceVersion string) (string,
-	error) {
+	error,
+) {
 	if replicas < 0 || resourceVersion == "" {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: releasing the rolling-update partition requires the "+
 			"observed replica count and resourceVersion, got %d replicas and %q. Report this bug in quorate", s.name, namespace, name,

@@ -51,8 +51,10 @@ func (w stateWatcher) Watch(ctx context.Context, scope Scope) <-chan Snapshot {
 			if synced {
 				backoff = reconnectBackoff()
 			}
-			replaceSnapshot(out, Snapshot{State: regions.ClusterState{Cluster: w.name, Region: scope.Region,
-				Namespace: scope.Namespace}, Err: err})
+			replaceSnapshot(out, Snapshot{State: regions.ClusterState{
+				Cluster: w.name, Region: scope.Region,
+				Namespace: scope.Namespace,
+			}, Err: err})
 			utilnet.CloseIdleConnectionsFor(w.http.Transport)
 			sleepWithContext(ctx, backoff.Step())
 		}

@@ -77,8 +77,10 @@ func TestCompareAPIsFollowsAliasesAcrossPackages(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			merge := func(internal, public string) string {
 				known := packageMap{}
-				for _, p := range [][2]string{{"internal/x", "package x;" + internal}, {"a", "package a;" + public}, {"b",
-					"package b;" + user}} {
+				for _, p := range [][2]string{{"internal/x", "package x;" + internal}, {"a", "package a;" + public}, {
+					"b",
+					"package b;" + user,
+				}} {
 					known[modulePrefix+p[0]] = typeCheck(t, modulePrefix+p[0], p[1], known)
 				}
 				return mergePackages([]*types.Package{known[modulePrefix+"a"], known[modulePrefix+"b"]})
@@ -123,7 +125,8 @@ func loadPublicPackages(t *testing.T, dir string) []*types.Package {
 		exportFiles[path] = file
 	}
 	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser,
-		error) {
+		error,
+	) {
 		return os.Open(exportFiles[path])
 	})
 	var packages []*types.Package

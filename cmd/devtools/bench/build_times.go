@@ -38,8 +38,10 @@ func buildScenarios(name string) []buildScenario {
 			{title: "`make test`", condition: "after `make demo`", command: test},
 		}
 	case "test":
-		return []buildScenario{{title: "`make test`", condition: "cold cache", command: test}, {title: "`make test`",
-			condition: "warm cache", command: test}}
+		return []buildScenario{{title: "`make test`", condition: "cold cache", command: test}, {
+			title:     "`make test`",
+			condition: "warm cache", command: test,
+		}}
 	case "ci":
 		return []buildScenario{
 			{title: "`.ci/run`", condition: "cold cache", command: ci},

@@ -92,8 +92,10 @@ func benchmarkDNSQueryRate(ctx context.Context, b *benchRun) (_ []resultRow, err
 	defer func() { err = errors.Join(err, ours.stop()) }()
 	targets := []loadTarget{{name: "quorate", address: ours.address}}
 	for _, kind := range []servers.Kind{servers.CoreDNS, servers.BIND, servers.Knot, servers.NSD} {
-		server, err := b.launchThirdPartyDNSServer(ctx, kind, servers.Config{Zone: dnsZone, Records: zoneFileLines(servedNameCount),
-			Workers: runtime.NumCPU()})
+		server, err := b.launchThirdPartyDNSServer(ctx, kind, servers.Config{
+			Zone: dnsZone, Records: zoneFileLines(servedNameCount),
+			Workers: runtime.NumCPU(),
+		})
 		if err != nil {
 			return nil, err
 		}

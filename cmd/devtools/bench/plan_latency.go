@@ -54,8 +54,10 @@ func measurePlan(ctx context.Context, b *benchRun, n int) ([]resultRow, error) {
 	}}
 	const memoryBenchmarkSize = 100
 	if n == memoryBenchmarkSize {
-		rows = append(rows, resultRow{name: "peak memory of the plan for 100 clusters", result: formatMegabytes(memory),
-			target: "≤ 200 MB"})
+		rows = append(rows, resultRow{
+			name: "peak memory of the plan for 100 clusters", result: formatMegabytes(memory),
+			target: "≤ 200 MB",
+		})
 	}
 	return rows, nil
 }
@@ -80,7 +82,8 @@ func (b *benchRun) createNamespaces(ctx context.Context, n int, name func(int) s
 
 // timePlanWithAndWithoutLatency alternates plans without and with latency, and returns the best time of each and the lowest peak memory.
 func (b *benchRun) timePlanWithAndWithoutLatency(ctx context.Context, n int, file string) (localTime, remoteTime time.Duration,
-	memory int64, err error) {
+	memory int64, err error,
+) {
 	fastest := []time.Duration{0, 0}
 	var kubeconfigs []string
 	for _, rtt := range []time.Duration{0, simulatedRTT} {

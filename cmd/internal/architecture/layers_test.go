@@ -96,8 +96,10 @@ func layerRules() []layerRule {
 		{"cmd/internal/failure", layerCommand, nil},
 		{"cmd/internal/certissuer", layerCommand, append(slices.Clone(running), "regions/kube", "cmd/internal/failure")},
 		{"cmd/internal/extcommand", layerCommand, nil},
-		{"cmd/internal/netcheck", layerCommand, []string{"regions", "regions/kube", "dns", "planner", "planner/preflight",
-			"planner/rollout"}},
+		{"cmd/internal/netcheck", layerCommand, []string{
+			"regions", "regions/kube", "dns", "planner", "planner/preflight",
+			"planner/rollout",
+		}},
 		{"cmd/internal/session", layerCommand, all},
 		{"cmd/internal/cli", layerCommand, all},
 		{"cmd/internal/...", layerCommand, append(slices.Clone(running), "cmd/internal/*", "dns/matrix", "regions/edit",

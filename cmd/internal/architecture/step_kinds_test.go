@@ -13,7 +13,9 @@ import (
 )
 
 // stepKindTableFiles lists the only files that may compare step kinds. Any other comparison would need a review for each new kind.
-func stepKindTableFiles() []string { return []string{"planner/step_kinds.go", "planner/rollout/step_registry.go"} }
+func stepKindTableFiles() []string {
+	return []string{"planner/step_kinds.go", "planner/rollout/step_registry.go"}
+}
 
 var stepKindConstPattern = regexp.MustCompile(`^(Kind|Hook)[A-Z]\w*$`)
 

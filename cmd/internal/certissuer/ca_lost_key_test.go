@@ -163,8 +163,10 @@ func TestNewCARequiresConfirmation(t *testing.T) {
 		"only PVCs remain":                    {database: fakeDatabase{hasPVCs: true}, fails: true},
 		"PVCs and the state ConfigMap remain": {database: fakeDatabase{hasPVCs: true, record: installed}, fails: true},
 		"only PVCs remain, with override":     {database: fakeDatabase{hasPVCs: true}, confirmed: true},
-		"replicas are running, with override": {database: fakeDatabase{running: true, hasPVCs: true, record: installed},
-			confirmed: true, fails: true},
+		"replicas are running, with override": {
+			database:  fakeDatabase{running: true, hasPVCs: true, record: installed},
+			confirmed: true, fails: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -65,7 +65,8 @@ func (k *fakeCertificateStore) UserProvidedCertificates(context.Context, kube.Sc
 }
 
 func (k *fakeCertificateStore) StoreCertificates(_ context.Context, _ kube.Scope, generation int, trusted []byte,
-	issued []kube.Certificate) error {
+	issued []kube.Certificate,
+) error {
 	k.state = regions.CertificatesState{Trusted: string(trusted), Generation: generation, Chains: map[string]string{}}
 	for _, c := range issued {
 		k.state.Chains[c.File] = string(c.Chain)
@@ -213,8 +214,10 @@ func TestClientCertificatesStayValidDuringCARotation(t *testing.T) {
 			longLived["client.shop"] = string(client.Certificate)
 		}
 		for name, c := range w.clusters {
-			files := certificates.ClusterFiles{Trusted: c.state.Trusted,
-				Chains: map[string]string{"client.shop": string(client.Certificate)}}
+			files := certificates.ClusterFiles{
+				Trusted: c.state.Trusted,
+				Chains:  map[string]string{"client.shop": string(client.Certificate)},
+			}
 			want := certificates.Requirement{File: "client.shop", User: "shop", Client: true}
 			if reason := files.DescribeProblem(want, nil, w.Now()); reason != "" {
 				t.Errorf("generation %d: in %s a new client's certificate %s", generation, name, reason)

@@ -55,7 +55,8 @@ func (a podNetworkAPIServer) podIP() string {
 // startPodNetworkClusters starts three fake clusters, and returns a function that runs quorate against them. The first has the given
 // objects, and the last has the pod CIDR 10.<lastSubnet>.0.0/24.
 func startPodNetworkClusters(t *testing.T, objects []jsonObject, lastSubnet int) (run func(code int, args ...string) string, dir string,
-	writes *atomic.Int32) {
+	writes *atomic.Int32,
+) {
 	t.Helper()
 	dir, writes = t.TempDir(), &atomic.Int32{}
 	kubeconfig := writeKubeconfig(t, map[string]string{

@@ -24,8 +24,10 @@ type readOnlyAPIServer struct {
 func (a readOnlyAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	status, body := a.responseFor(r)
 	labels := jsonObject{"app": "shop"}
-	template := jsonObject{"metadata": jsonObject{"labels": labels}, "spec": jsonObject{"containers": []jsonObject{{"name": "db",
-		"image": "shop:1"}}}}
+	template := jsonObject{"metadata": jsonObject{"labels": labels}, "spec": jsonObject{"containers": []jsonObject{{
+		"name":  "db",
+		"image": "shop:1",
+	}}}}
 	meta := jsonObject{"name": "shop", "namespace": "default", "uid": "s", "generation": 1}
 	sts := jsonObject{
 		"kind": "StatefulSet", "apiVersion": "apps/v1", "metadata": meta,
@@ -74,8 +76,10 @@ func (a readOnlyAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestAdoptRefusesWithoutWritePermissions(t *testing.T) {
 	t.Parallel()
 	writes := &atomic.Int32{}
-	kubeconfig := writeKubeconfig(t, map[string]string{"par1": startAPIServer(t, readOnlyAPIServer{emptyAPIServer{"par1", "paris",
-		"v1.35.0"}, writes})})
+	kubeconfig := writeKubeconfig(t, map[string]string{"par1": startAPIServer(t, readOnlyAPIServer{emptyAPIServer{
+		"par1", "paris",
+		"v1.35.0",
+	}, writes})})
 	dir := filepath.Join(t.TempDir(), "shop")
 	var out, stderr bytes.Buffer
 	p := &process{

@@ -34,8 +34,10 @@ func (e emptyAPIServer) responseFor(r *http.Request) (int, jsonObject) {
 	case r.URL.Path == "/version":
 		return 200, jsonObject{"gitVersion": e.version}
 	case r.Method == http.MethodPost && parts[len(parts)-1] == "selfsubjectaccessreviews":
-		return 201, jsonObject{"kind": "SelfSubjectAccessReview", "apiVersion": "authorization.k8s.io/v1",
-			"status": jsonObject{"allowed": true}}
+		return 201, jsonObject{
+			"kind": "SelfSubjectAccessReview", "apiVersion": "authorization.k8s.io/v1",
+			"status": jsonObject{"allowed": true},
+		}
 	case r.Method == http.MethodPost && parts[len(parts)-1] == "selfsubjectrulesreviews":
 		all := jsonObject{"verbs": []string{"*"}, "apiGroups": []string{"*"}, "resources": []string{"*"}}
 		return 201, jsonObject{
@@ -57,8 +59,10 @@ func (e emptyAPIServer) responseFor(r *http.Request) (int, jsonObject) {
 			"message": "nothing can be written here",
 		}
 	case strings.HasSuffix(r.URL.Path, "/namespaces/kube-system"):
-		return 200, jsonObject{"kind": "Namespace", "apiVersion": "v1", "metadata": jsonObject{"name": "kube-system",
-			"uid": "uid-of-" + e.name}}
+		return 200, jsonObject{"kind": "Namespace", "apiVersion": "v1", "metadata": jsonObject{
+			"name": "kube-system",
+			"uid":  "uid-of-" + e.name,
+		}}
 	case strings.HasSuffix(r.URL.Path, "/nodes"):
 		return 200, jsonObject{"kind": "NodeList", "apiVersion": "v1", "items": e.nodeObjects()}
 	case strings.HasSuffix(r.URL.Path, "/storageclasses"):
@@ -84,8 +88,10 @@ func (e emptyAPIServer) responseFor(r *http.Request) (int, jsonObject) {
 			"statefulsets": "StatefulSet", "controllerrevisions": "ControllerRevision", "pods": "Pod",
 			"persistentvolumeclaims": "PersistentVolumeClaim",
 		}[rest[0]]
-		return 200, jsonObject{"kind": kind + "List", "apiVersion": version, "metadata": jsonObject{"resourceVersion": "1"},
-			"items": []jsonObject{}}
+		return 200, jsonObject{
+			"kind": kind + "List", "apiVersion": version, "metadata": jsonObject{"resourceVersion": "1"},
+			"items": []jsonObject{},
+		}
 	}
 	return 404, jsonObject{
 		"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": "NotFound", "code": 404, "message": r.URL.Path + " not found",

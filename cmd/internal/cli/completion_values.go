@@ -132,7 +132,8 @@ func (a shellCompleter) regionOrClusterCompletion(includeRegions, clusters bool,
 
 // completeReplicaArg completes a command's only argument with the replicas in the topology.
 func (a shellCompleter) completeReplicaArg(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
-	cobra.ShellCompDirective) {
+	cobra.ShellCompDirective,
+) {
 	if len(given) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -47,8 +47,10 @@ func (p *singlePodAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case strings.HasSuffix(r.URL.Path, "/namespaces/kube-system"):
-		respond(200, jsonObject{"kind": "Namespace", "apiVersion": "v1", "metadata": jsonObject{"name": "kube-system",
-			"uid": p.uid.Load()}})
+		respond(200, jsonObject{"kind": "Namespace", "apiVersion": "v1", "metadata": jsonObject{
+			"name": "kube-system",
+			"uid":  p.uid.Load(),
+		}})
 	case strings.HasSuffix(r.URL.Path, "/configmaps/quorate-shop") && p.state != nil:
 		state := p.state
 		if later := p.updatedState.Load(); later != nil {

@@ -68,7 +68,8 @@ func (a dnsCredentialsCmd) revokeTokens(ctx context.Context, w *session.Clusters
 
 // reissueSharedTokens replaces the tokens that other clusters lost when a shared ServiceAccount was revoked.
 func (a dnsCredentialsCmd) reissueSharedTokens(ctx context.Context, w *session.Clusters, cluster string) (map[string][]kube.TokenGrant,
-	error) {
+	error,
+) {
 	if w.EndpointsErr != nil {
 		return nil, w.EndpointsErr
 	}

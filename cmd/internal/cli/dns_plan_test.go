@@ -20,8 +20,10 @@ func TestOverwriteRejectsUnpublishedNames(t *testing.T) {
 	if err := validateOverwriteNames(targets, w, []string{"Bank-0.use1.bank.example.com", "1.0.0.10.in-addr.arpa."}); err != nil {
 		t.Errorf("desired names: %v", err)
 	}
-	err := validateOverwriteNames(targets, w, []string{"bank-0.use1.bank.example.com", "bank-O.use1.bank.example.com",
-		"2.0.0.10.in-addr.arpa"})
+	err := validateOverwriteNames(targets, w, []string{
+		"bank-0.use1.bank.example.com", "bank-O.use1.bank.example.com",
+		"2.0.0.10.in-addr.arpa",
+	})
 	if exitCode(err) != 10 || !strings.Contains(err.Error(), "--overwrite bank-O.use1.bank.example.com, 2.0.0.10.in-addr.arpa:") {
 		t.Errorf("unknown names: %v", err)
 	}

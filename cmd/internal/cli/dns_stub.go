@@ -103,8 +103,10 @@ func (o dnsStubOptions) validate(inTerminal bool) error {
 		violated      bool
 		message, hint string
 	}{
-		{!slices.Contains(stub.Flavours(), flavour), fmt.Sprintf("unknown --flavour %q", o.flavour),
-			"specify one of: " + clusterDNSFlavourNames()},
+		{
+			!slices.Contains(stub.Flavours(), flavour), fmt.Sprintf("unknown --flavour %q", o.flavour),
+			"specify one of: " + clusterDNSFlavourNames(),
+		},
 		{len(o.addresses) > 0 && !o.chain, "--dns-address has no effect without --chain", "add --chain or remove --dns-address"},
 		{o.autoApprove && !o.apply, "--auto-approve has no effect without --apply", "add --apply or remove --auto-approve"},
 		{

@@ -147,7 +147,8 @@ func (o dnsSyncOptions) selectLeaseCluster(w *session.Clusters) (string, error) 
 
 // newLeaderElector returns nil if leader election is disabled.
 func (a dnsSyncCmd) newLeaderElector(w *session.Clusters, name string, known *session.VerifiedClusters,
-	targets []sync.Target) (sync.Elector, error) {
+	targets []sync.Target,
+) (sync.Elector, error) {
 	if name == "" {
 		return nil, nil
 	}

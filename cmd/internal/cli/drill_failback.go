@@ -50,7 +50,8 @@ func (a drillCmd) restoreRegion(
 	w.Drill = nil // the drill is over
 	return true, a.planAndRun(ctx, changeRequest{
 		approvalOptions: approvalOptions{autoApprove: true}, buildPlan: func(context.Context) (preparedPlan,
-			error) {
+			error,
+		) {
 			return preparedPlan{w, observed, plan}, nil
 		},
 	})

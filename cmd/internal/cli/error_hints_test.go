@@ -62,8 +62,10 @@ func TestEveryErrorKindHasHintAndExitCode(t *testing.T) {
 				Err: rollout.ErrStopped, Where: []string{"  use1: fine"}, Next: "run the same command again to go on",
 			}, ExitAborted,
 		},
-		{"stopped by an error", &rollout.StoppedError{Err: failure.InvalidInput(errors.New("bad")), Next: "correct the cause"},
-			ExitInvalid},
+		{
+			"stopped by an error", &rollout.StoppedError{Err: failure.InvalidInput(errors.New("bad")), Next: "correct the cause"},
+			ExitInvalid,
+		},
 		{"anything else", errors.New("odd"), ExitError},
 	} {
 		text := printedErrorText(test.err)

@@ -38,14 +38,18 @@ func (o outdatedImageAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request
 			"selector": jsonObject{"matchLabels": jsonObject{"app": "db"}},
 			"template": template, "updateStrategy": jsonObject{"rollingUpdate": jsonObject{"partition": 3}},
 		},
-		"status": jsonObject{"observedGeneration": 1, "replicas": 3, "readyReplicas": 3, "currentRevision": "db-1",
-			"updateRevision": "db-1"},
+		"status": jsonObject{
+			"observedGeneration": 1, "replicas": 3, "readyReplicas": 3, "currentRevision": "db-1",
+			"updateRevision": "db-1",
+		},
 	}
 	switch {
 	case strings.HasSuffix(r.URL.Path, "/configmaps/quorate-db"):
 		status, body = 200, jsonObject{
-			"kind": "ConfigMap", "apiVersion": "v1", "metadata": jsonObject{"name": "quorate-db", "namespace": "db",
-				"resourceVersion": "1"},
+			"kind": "ConfigMap", "apiVersion": "v1", "metadata": jsonObject{
+				"name": "quorate-db", "namespace": "db",
+				"resourceVersion": "1",
+			},
 			"data": jsonObject{"inventory.json": "[]", "clusters.json": `{"par1": "uid-of-par1"}`, "database.json": `{"clusterID": "id"}`},
 		}
 	case strings.HasSuffix(r.URL.Path, "/statefulsets"):
@@ -59,11 +63,15 @@ func (o outdatedImageAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request
 		var pods []jsonObject
 		for _, name := range []string{"db-0", "db-1", "db-2"} {
 			pods = append(pods, jsonObject{
-				"metadata": jsonObject{"name": name, "namespace": "db", "uid": name, "labels": labels,
-					"ownerReferences": []jsonObject{owner}},
+				"metadata": jsonObject{
+					"name": name, "namespace": "db", "uid": name, "labels": labels,
+					"ownerReferences": []jsonObject{owner},
+				},
 				"spec": template["spec"],
-				"status": jsonObject{"phase": "Running", "podIP": "10.0.0.1", "conditions": []jsonObject{{"type": "Ready",
-					"status": "True"}}},
+				"status": jsonObject{"phase": "Running", "podIP": "10.0.0.1", "conditions": []jsonObject{{
+					"type":   "Ready",
+					"status": "True",
+				}}},
 			})
 		}
 		body["items"] = pods

@@ -85,8 +85,11 @@ func startHistoryClusters(t *testing.T) (kubeconfig string) {
 	}
 	running := regions.RunRecord{ID: "running", Who: "ana@laptop", Started: minutesAgo(10), Told: minutesAgo(1), Steps: 9, Done: 4}
 	return writeKubeconfig(t, map[string]string{
-		"use1": startAPIServer(t, runHistoryAPIServer{emptyAPIServer{"use1", "us-east1", "v1.37.2"}, encodeRunHistory(t, dead, failed),
-			"running"}),
+		"use1": startAPIServer(t, runHistoryAPIServer{
+			emptyAPIServer{"use1", "us-east1", "v1.37.2"},
+			encodeRunHistory(t, dead, failed),
+			"running",
+		}),
 		"usw1": startAPIServer(t, runHistoryAPIServer{emptyAPIServer{"usw1", "us-west1", "v1.37.2"}, encodeRunHistory(t, older, failed,
 			running), "running"}),
 		"euw1": startForbiddenAPIServer(t),

@@ -73,8 +73,10 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 	}
 	var trials []fleet.FailureScenario
 	for _, loss := range distinctFailures(fleet.PossibleFailures(s.topologyWithAllReplicas())) {
-		trials = append(trials, baseline.trialsPerStep(plan, fleet.FailureScenario{Loss: loss, Away: o.outageDuration,
-			Usual: baseline.duration, Replaces: s.replace})...)
+		trials = append(trials, baseline.trialsPerStep(plan, fleet.FailureScenario{
+			Loss: loss, Away: o.outageDuration,
+			Usual: baseline.duration, Replaces: s.replace,
+		})...)
 	}
 	outcomes, err := findWorstOutcomes(ctx, s, trials)
 	if err != nil {

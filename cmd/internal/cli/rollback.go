@@ -150,21 +150,24 @@ func (a *app) addRollbackNote(ctx context.Context, w *session.Clusters, observed
 
 func (a *app) runRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget, approval approvalOptions) error {
 	return a.planAndRun(ctx, changeRequest{approvalOptions: approval, buildPlan: func(ctx context.Context) (preparedPlan,
-		error) {
+		error,
+	) {
 		return a.observeAndPlanRollback(ctx, w, target)
 	}})
 }
 
 // runAutomaticRollback rolls back without a prompt, for rollout.onFailure.
 func runAutomaticRollback(ctx context.Context, a *app, w *session.Clusters, target regions.RollbackTarget) error {
-	return a.planAndRun(ctx, changeRequest{approvalOptions: approvalOptions{autoApprove: true},
+	return a.planAndRun(ctx, changeRequest{
+		approvalOptions: approvalOptions{autoApprove: true},
 		buildPlan: func(ctx context.Context) (preparedPlan, error) {
 			p, err := a.observeAndPlanRollback(ctx, w, target)
 			if err != nil {
 				return p, err
 			}
 			return p, refuseUnattendedRemoval(p.plan)
-		}})
+		},
+	})
 }
 
 // refuseUnattendedRemoval rejects an automatic rollback that removes replicas, because removal is irreversible and the plan was not
@@ -188,7 +191,8 @@ func (a *app) observeAndPlanRollback(ctx context.Context, w *session.Clusters, t
 // resumeRollback finishes an interrupted automatic rollback, and returns errRolledBack if that succeeds. In a dry run, it returns the plan
 // instead.
 func (a *app) resumeRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget,
-	approval approvalOptions) (preparedPlan, error) {
+	approval approvalOptions,
+) (preparedPlan, error) {
 	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n",
 		regions.SafeValue(target.To.ID))
 	if approval.dryRun {

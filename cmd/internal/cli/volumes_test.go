@@ -50,11 +50,13 @@ func (d *retainedPVCAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request)
 
 func TestVolumesListsAndDeletesRetainedPVCs(t *testing.T) {
 	t.Parallel()
-	par1 := &retainedPVCAPIServer{singlePodAPIServer: singlePodAPIServer{emptyAPIServer: emptyAPIServer{"par1", "paris", "v1.35.0"},
+	par1 := &retainedPVCAPIServer{singlePodAPIServer: singlePodAPIServer{
+		emptyAPIServer: emptyAPIServer{"par1", "paris", "v1.35.0"},
 		state: jsonObject{
 			"inventory.json": "[]", "database.json": `{"clusterID": "id"}`,
 			"left-claims.json": `[{"replica": "par1/shop-4", "claim": "data-shop-4", "uid": "left", "since": "2026-03-01T09:00:00Z"}]`,
-		}}}
+		},
+	}}
 	par2 := &singlePodAPIServer{emptyAPIServer: emptyAPIServer{"par2", "paris", "v1.35.0"}}
 	par1.uid.Store("uid-of-par1")
 	par2.uid.Store("uid-of-par2")

@@ -25,7 +25,8 @@ type inClusterResources struct {
 
 // newInClusterServer creates the in-cluster DNS server and binds its addresses.
 func (a dnsServeCmd) newInClusterServer(ctx context.Context, t *regions.Topology, o inClusterOptions) (*dnsservers.InClusterServer,
-	inClusterResources, error) {
+	inClusterResources, error,
+) {
 	options := kube.Options{Version: Version, Logger: a.log, RequestTimeout: inClusterRequestTimeout}
 	local, err := a.connectLocalCluster(t, o.cluster, options)
 	if err != nil {
@@ -72,7 +73,8 @@ func (o inClusterOptions) endpointSources(t *regions.Topology, connectors map[st
 
 // newTokenRenewal returns the task that renews the mounted tokens before they expire.
 func (a dnsServeCmd) newTokenRenewal(t *regions.Topology, local *kube.Cluster, self regions.Cluster,
-	mounted *kube.MountedCredentials) *kube.TokenRenewer {
+	mounted *kube.MountedCredentials,
+) *kube.TokenRenewer {
 	scope := kube.TokenRenewalScope{Deployment: t.Metadata.Name, Namespace: self.Namespace, Namespaces: map[string]string{}, Now: a.now}
 	for _, c := range t.OrderedClusters() {
 		if c.Name != self.Name {
@@ -84,7 +86,8 @@ func (a dnsServeCmd) newTokenRenewal(t *regions.Topology, local *kube.Cluster, s
 
 // clusterConnectors returns a connector for each cluster. Remote clusters use the mounted credentials.
 func (o inClusterOptions) clusterConnectors(t *regions.Topology, local *kube.Cluster,
-	options kube.Options) (map[string]dnsservers.ClusterConnector, *kube.MountedCredentials) {
+	options kube.Options,
+) (map[string]dnsservers.ClusterConnector, *kube.MountedCredentials) {
 	var others []string
 	for _, c := range t.OrderedClusters() {
 		if c.Name != o.cluster {
@@ -93,7 +96,8 @@ func (o inClusterOptions) clusterConnectors(t *regions.Topology, local *kube.Clu
 	}
 	mounted := kube.OpenMountedCredentials(o.credentialsDir, others, options)
 	connectors := map[string]dnsservers.ClusterConnector{o.cluster: func() (dnsservers.ClusterClient, <-chan struct{},
-		error) {
+		error,
+	) {
 		return local, nil, nil
 	}}
 	for _, name := range others {

@@ -178,7 +178,8 @@ func listenForHealthChecks(ctx context.Context, address string) (net.Listener, e
 }
 
 func bindDNSAndHealth(ctx context.Context, server *serve.Server, zone, dnsAddr, healthAddr string) (address string, health net.Listener,
-	err error) {
+	err error,
+) {
 	if health, err = listenForHealthChecks(ctx, healthAddr); err != nil {
 		return "", nil, err
 	}

@@ -117,7 +117,8 @@ func TestDetectService(t *testing.T) {
 		want     *preflight.ClusterDNS
 	}{
 		"CoreDNS": {
-			fakeDNSCluster{corefiles: map[string]string{"coredns": coredns}}, &regions.Topology{},
+			fakeDNSCluster{corefiles: map[string]string{"coredns": coredns}},
+			&regions.Topology{},
 			&preflight.ClusterDNS{Program: "CoreDNS"},
 		},
 		"not needed": {

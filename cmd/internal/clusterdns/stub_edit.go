@@ -97,8 +97,10 @@ func (p *ConfigMapEdit) planNodeLocalCacheEdit(in stub.Input, config kube.Config
 		p.Edit.Notes = append(p.Edit.Notes, edit.Notes...)
 		return
 	}
-	p.cacheEdit = &ConfigMapEdit{ClusterEdit: stub.ClusterEdit{Cluster: p.Cluster, Flavour: stub.Corefile, Edit: edit}, Config: config,
-		cluster: p.cluster}
+	p.cacheEdit = &ConfigMapEdit{
+		ClusterEdit: stub.ClusterEdit{Cluster: p.Cluster, Flavour: stub.Corefile, Edit: edit}, Config: config,
+		cluster: p.cluster,
+	}
 	if err != nil {
 		p.cacheEdit.markUnreadable(err)
 	}

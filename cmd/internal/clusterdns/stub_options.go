@@ -24,7 +24,8 @@ type StubOptions struct {
 // DesiredEntry returns the stub domain entry for one cluster. services maps each pool to its governing Service, and seeds are the
 // replicas that the seed DNS names point to.
 func (w StubOptions) DesiredEntry(t *regions.Topology, services map[string]string, seeds []regions.ReplicaID,
-	cluster string) (stub.Entry, error) {
+	cluster string,
+) (stub.Entry, error) {
 	if w.Remove { // removal needs no forwarding targets
 		return stub.Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}, nil
 	}

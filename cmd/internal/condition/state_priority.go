@@ -67,7 +67,8 @@ func statesByPriority() []stateRule {
 		{SurvivalGoalNotMet, SeverityCritical, Facts.violatesSurvivalGoal, describeSurvivalGoalNotMet},
 		{ClustersUnreachable, SeverityCritical, func(f Facts) bool { return len(f.Unreachable) > 0 }, describeUnreachableClusters},
 		{CertificateProblem, SeverityCritical, func(f Facts) bool { return f.CertificateError != "" }, func(f Facts) (string,
-			string) {
+			string,
+		) {
 			return f.CertificateError, ""
 		}},
 		{"", SeverityWarning, func(f Facts) bool { return f.ActiveRun != nil }, describeActiveRun}, // the code is the run's operation
@@ -77,20 +78,26 @@ func statesByPriority() []stateRule {
 		{ReplicasDown, SeverityWarning, func(f Facts) bool { return len(f.Down) > 0 }, describeReplicasDown},
 		{RegionEvacuated, SeverityWarning, func(f Facts) bool { return len(f.Evacuated) > 0 }, describeEvacuatedRegion},
 		{NeedsAttention, SeverityWarning, func(f Facts) bool { return f.OtherProblem != "" }, describeOtherProblem},
-		{VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.LowPriority },
-			describeVolumeMismatch},
+		{
+			VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil && !f.Volumes.LowPriority },
+			describeVolumeMismatch,
+		},
 		{HighDiskUsage, SeverityWarning, func(f Facts) bool { return f.HighUsage != nil }, describeHighDiskUsage},
 		{CertificateProblem, SeverityWarning, func(f Facts) bool { return f.CertificateWarning != "" }, func(f Facts) (string,
-			string) {
+			string,
+		) {
 			return f.CertificateWarning, ""
 		}},
 		{UpgradeUnfinalized, SeverityWarning, func(f Facts) bool { return f.UnfinalizedUpgrade != "" }, func(f Facts) (string,
-			string) {
+			string,
+		) {
 			return f.UnfinalizedUpgrade, ""
 		}},
 		{Paused, SeverityWarning, func(f Facts) bool { return f.Paused != "" }, describePaused},
-		{ReplicasOutdated, SeverityWarning, func(f Facts) bool { return f.Outdated+len(f.Missing) > 0 || f.Ready < f.Desired },
-			describeOutdated},
+		{
+			ReplicasOutdated, SeverityWarning, func(f Facts) bool { return f.Outdated+len(f.Missing) > 0 || f.Ready < f.Desired },
+			describeOutdated,
+		},
 		{VolumesOutOfSync, SeverityWarning, func(f Facts) bool { return f.Volumes != nil }, describeVolumeMismatch},
 		{ChecksSkipped, SeverityWarning, func(f Facts) bool { return f.SkippedChecks != "" }, describeChecksSkipped},
 		{Healthy, SeverityOK, func(Facts) bool { return true }, describeHealthy},

@@ -119,8 +119,10 @@ func (r *Report) addDiskUsage(h ClusterObservation, pod regions.PodState, host s
 	before := len(r.Disks)
 	add := func(pvc string, use regions.VolumeUse) {
 		if used := use.Capacity - use.Available; use.Capacity > 0 && use.Available >= 0 && used >= 0 {
-			r.Disks = append(r.Disks, ReplicaUsage{ID: pod.ID, PVC: pvc, Used: used, Capacity: use.Capacity,
-				Percent: cappedPercent(used, use.Capacity)})
+			r.Disks = append(r.Disks, ReplicaUsage{
+				ID: pod.ID, PVC: pvc, Used: used, Capacity: use.Capacity,
+				Percent: cappedPercent(used, use.Capacity),
+			})
 		}
 	}
 	for _, disk := range h.Disks {
@@ -158,8 +160,10 @@ func (r *Report) addQuotaUsage(h ClusterObservation, id regions.ReplicaID, host 
 		return nil
 	}
 	if m := h.Members[at]; m.Quota > 0 {
-		r.Quotas = append(r.Quotas, ReplicaUsage{ID: id, Used: m.Size, Capacity: m.Quota, Percent: cappedPercent(m.Size, m.Quota),
-			InUse: m.InUse})
+		r.Quotas = append(r.Quotas, ReplicaUsage{
+			ID: id, Used: m.Size, Capacity: m.Quota, Percent: cappedPercent(m.Size, m.Quota),
+			InUse: m.InUse,
+		})
 	} else {
 		r.addMissingUsage(KindQuota, id, "the database does not report its quota")
 	}

@@ -61,11 +61,13 @@ func reportFromEtcdOutput(t *testing.T, states ...string) *Report {
 // The alarm is raised again as long as any member is too large.
 func TestDefragmentsOversizedAndUnreachableMembers(t *testing.T) {
 	t.Parallel()
-	want := &QuotaRemediation{Needs: NeedsDefragment, Field: "spec.dataQuota", Disarm: "quorate client -- alarm disarm",
+	want := &QuotaRemediation{
+		Needs: NeedsDefragment, Field: "spec.dataQuota", Disarm: "quorate client -- alarm disarm",
 		Defragment: []string{
 			"quorate client --replica use1/store-0 -- defrag --command-timeout=10m",
 			"quorate client --replica euw1/store-0 -- defrag --command-timeout=10m",
-		}}
+		},
+	}
 	assert.DeepEqual(t, reportFromEtcdOutput(t, "defragmented-one").Remediation, want)
 	down := reportFromEtcdOutput(t, "one-down")
 	assert.DeepEqual(t, down.Remediation, want)
@@ -84,13 +86,17 @@ func TestAlarmRequiresMajorityOfClusters(t *testing.T) {
 // It also checks that a single cluster cannot determine the compaction revision.
 func TestKeyDeletionOnlyIfDefragmentationIsInsufficient(t *testing.T) {
 	t.Parallel()
-	for want, inUse := range map[RequiredAction][3]int64{NeedsCapacity: {99, 80, 99}, MayNeedCapacity: {99, 5, 99},
-		NeedsDefragment: {79, 5, 5}} {
+	for want, inUse := range map[RequiredAction][3]int64{
+		NeedsCapacity: {99, 80, 99}, MayNeedCapacity: {99, 5, 99},
+		NeedsDefragment: {79, 5, 5},
+	} {
 		topology, hooks, observations := newThreeClusterFixture(t, "etcd")
 		for i, revision := range []int64{1 << 40, 7, 7} {
 			host := "store-0." + observations[i].State.Cluster + ".store.internal"
-			observations[i].Members = []answers.QuotaUsage{{Host: host, Size: 100, InUse: inUse[i], Quota: 100, Revision: revision,
-				Alarm: true}}
+			observations[i].Members = []answers.QuotaUsage{{
+				Host: host, Size: 100, InUse: inUse[i], Quota: 100, Revision: revision,
+				Alarm: true,
+			}}
 		}
 		remediation := BuildReport(topology, hooks, observations, nil).Remediation
 		assert.Equal(t, remediation.Needs, want)
@@ -112,12 +118,16 @@ func TestIgnoresForeignAndImplausibleUsage(t *testing.T) {
 		}},
 		"other": {PVCs: map[string]regions.VolumeUse{"data-store-0": {Capacity: 100}}},
 	}
-	observations[1].Disks = []answers.Disk{{Host: "store-0.usw1.store.internal"}, {Host: "store-0.usw1.store.internal", Capacity: 1,
-		Available: 2}}
+	observations[1].Disks = []answers.Disk{{Host: "store-0.usw1.store.internal"}, {
+		Host: "store-0.usw1.store.internal", Capacity: 1,
+		Available: 2,
+	}}
 	r := BuildReport(topology, hooks, observations[:2], []string{"euw1"})
 	assert.DeepEqual(t, r.Disks, []ReplicaUsage{
-		{ID: replicaInCluster("use1"), PVC: "data-store-0", Used: 45, Capacity: 100, Percent: 45}, {ID: replicaInCluster("use1"),
-			Used: 40, Capacity: 100, Percent: 40},
+		{ID: replicaInCluster("use1"), PVC: "data-store-0", Used: 45, Capacity: 100, Percent: 45}, {
+			ID:   replicaInCluster("use1"),
+			Used: 40, Capacity: 100, Percent: 40,
+		},
 	})
 	assert.Assert(t, len(r.Unknown) == 2 && r.Unknown[0].Replicas[0] == replicaInCluster("usw1") &&
 		r.Unknown[1].Replicas[0] == replicaInCluster("euw1"), r.Unknown)

@@ -74,8 +74,10 @@ func TestQuotaAdviceWithBase(t *testing.T) {
 	profile, err := kustomize.ProfileOf(topology)
 	assert.NilError(t, err)
 	for i := range observations {
-		observations[i].Members = []answers.QuotaUsage{{Host: planner.Hostname(topology, observations[i].State.Pods[0].ID), Size: 100,
-			Quota: 100, Alarm: true}}
+		observations[i].Members = []answers.QuotaUsage{{
+			Host: planner.Hostname(topology, observations[i].State.Pods[0].ID), Size: 100,
+			Quota: 100, Alarm: true,
+		}}
 	}
 	field := BuildReport(topology, profile.Hooks, observations, nil).Remediation.Field
 	assert.Assert(t, field != "spec.dataQuota" && field == profile.Hooks.Space.WayOut.BaseField, field)

@@ -125,7 +125,8 @@ func (in *inClusterClient) lookupInCluster(ctx context.Context, cluster, name st
 
 // queryEachPod runs a query against every ready pod of a cluster.
 func (in *inClusterClient) queryEachPod(ctx context.Context, cluster string, lookup func(stream net.Conn, label string) (ServerAnswer,
-	error)) ([]ServerAnswer, error) {
+	error),
+) ([]ServerAnswer, error) {
 	pods, err := in.readyPods(ctx, cluster, podListCacheTTL)
 	if err != nil {
 		return nil, err

@@ -28,8 +28,10 @@ const (
 // replicaQuerySource runs lookups in the first ready replica of a cluster.
 func (z Zone) replicaQuerySource(o planner.Observation) matrix.VantagePoint {
 	isAddressQuery := func(q matrix.Question) bool { return q.Kind == matrix.KindAddress } // the tools in images only resolve addresses
-	v := matrix.VantagePoint{Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: maxConcurrentPodQueries,
-		Asks: isAddressQuery}
+	v := matrix.VantagePoint{
+		Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: maxConcurrentPodQueries,
+		Asks: isAddressQuery,
+	}
 	for _, pod := range o.State.Pods {
 		if pod.IsUp() {
 			v.Label += " (" + pod.ID.Pod() + ")"

@@ -27,8 +27,10 @@ func TestParseGetentAndNslookupAddresses(t *testing.T) {
 			[]string{"10.1.0.4", "fd00::4"},
 		},
 		{"getent, mapped", parseGetentAddresses, "::ffff:10.1.0.4 STREAM a\n", []string{"10.1.0.4"}},
-		{"getent of musl", parseGetentAddresses, "10.1.0.5 bank-1.use1 bank-1.use1\n10.1.0.4 bank-1.use1\n", []string{"10.1.0.4",
-			"10.1.0.5"}},
+		{"getent of musl", parseGetentAddresses, "10.1.0.5 bank-1.use1 bank-1.use1\n10.1.0.4 bank-1.use1\n", []string{
+			"10.1.0.4",
+			"10.1.0.5",
+		}},
 		{"nothing", parseGetentAddresses, "", nil},
 		{
 			"nslookup of BIND", parseNslookupAddresses,

@@ -43,8 +43,10 @@ var existingInstallations = []existingInstallation{
 		image: "gcr.io/google-samples/cassandra:v13", upgradeTag: "v14",
 	},
 	{
-		name: "etcd", pool: "etcd", fieldManager: "kubectl-client-side-apply", profile: "generic", adoptFlags: []string{"--model",
-			"quorum-group"},
+		name: "etcd", pool: "etcd", fieldManager: "kubectl-client-side-apply", profile: "generic", adoptFlags: []string{
+			"--model",
+			"quorum-group",
+		},
 		image: "registry.k8s.io/etcd:", upgradeTag: "3.9.9-0",
 	},
 	{

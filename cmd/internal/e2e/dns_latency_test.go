@@ -144,8 +144,10 @@ func (n *bindDeployment) startDNSServeAndSync() []measuredDNSServer {
 	n.startDNSSync()
 	return []measuredDNSServer{
 		{address, &latencyStats{label: "dns serve, from the event to the answer", target: dnsServeLatencyTarget, tb: n.t}},
-		{n.primary.Address, &latencyStats{label: "dns sync into BIND, from the event to the answer", target: dnsSyncLatencyTarget,
-			tb: n.t}},
+		{n.primary.Address, &latencyStats{
+			label: "dns sync into BIND, from the event to the answer", target: dnsSyncLatencyTarget,
+			tb: n.t,
+		}},
 	}
 }
 

@@ -65,8 +65,10 @@ func TestDNSStubDomainAddAndRemove(t *testing.T) {
 	d := *admin
 	var usage *permissionRecorder
 	d.sandbox, usage = admin.sandbox.impersonateUser(t, "stub-user")
-	if got := d.stubDomainStates(1); !maps.Equal(got, map[string]stub.State{"usw1": stub.Absent, "use1": stub.Absent,
-		"euw1": stub.Absent}) {
+	if got := d.stubDomainStates(1); !maps.Equal(got, map[string]stub.State{
+		"usw1": stub.Absent, "use1": stub.Absent,
+		"euw1": stub.Absent,
+	}) {
 		t.Errorf("checked: %v", got)
 	}
 	if r := d.expectExit(0, "dns", "stub", "--to", "10.0.0.53"); strings.Count(r.stdout, "    forward . 10.0.0.53") != 4 ||
@@ -90,8 +92,10 @@ func TestDNSStubDomainAddAndRemove(t *testing.T) {
 	}
 	admin.overwriteCorefile(strings.Replace(written, "cache 5", "cache 500", 1))
 	d.expectExit(12, "dns", "stub", "--to", "10.0.0.53")
-	if got := d.stubDomainStates(1); !maps.Equal(got, map[string]stub.State{"usw1": stub.Edited, "use1": stub.Present,
-		"euw1": stub.Present}) {
+	if got := d.stubDomainStates(1); !maps.Equal(got, map[string]stub.State{
+		"usw1": stub.Edited, "use1": stub.Present,
+		"euw1": stub.Present,
+	}) {
 		t.Errorf("after a manual edit: %v", got)
 	}
 	d.expectExit(12, "dns", "stub", "--remove", "--apply", "--auto-approve")

@@ -56,8 +56,10 @@ func guidePages() []guidePage {
 		{name: "upgrading-quorate"},
 		{name: "uninstalling"},
 		{name: "adopting", setupCommand: unmanagedInstallScript, replacements: []string{authorityFlag, ""}},
-		{name: "multi-region", ownClusters: true, setupCommand: singleClusterInstallScript, replacements: []string{authorityFlag, "",
-			probeImageFlag, " --skip-probe"}},
+		{name: "multi-region", ownClusters: true, setupCommand: singleClusterInstallScript, replacements: []string{
+			authorityFlag, "",
+			probeImageFlag, " --skip-probe",
+		}},
 	}
 }
 

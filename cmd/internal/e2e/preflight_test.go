@@ -155,7 +155,8 @@ func (d *testDeployment) waitForProbePods() {
 	d.t.Helper()
 	var names []string
 	err := wait.PollUntilContextTimeout(d.t.Context(), 100*time.Millisecond, waitTimeout, true, func(ctx context.Context) (_ bool,
-		err error) {
+		err error,
+	) {
 		names, err = d.listProbeObjects(ctx)
 		return len(names) == 2*len(clusterNames), err
 	})

@@ -44,10 +44,12 @@ spec:
 // newGenericDeployment copies the example's manifests unchanged into a kustomize base.
 func newGenericDeployment(t *testing.T, example upstreamExample, module string) *genericDeployment {
 	t.Helper()
-	g := &genericDeployment{example: example, testDeployment: &testDeployment{t: t, sandbox: sharedSandbox(t, "gate-on"),
+	g := &genericDeployment{example: example, testDeployment: &testDeployment{
+		t: t, sandbox: sharedSandbox(t, "gate-on"),
 		dir: t.TempDir(), settings: topologySettings{
 			Name: "guest-" + example.name, Image: example.tag, Replicas: maps.Clone(example.initialReplicas),
-		}}}
+		},
+	}}
 	manifests, err := filepath.Glob(filepath.Join(module, "test/e2e/testing-manifests/statefulset", example.name, "*.yaml"))
 	if err != nil || len(manifests) < 2 {
 		t.Fatalf("the module's manifests of %s: %v, %v", example.name, manifests, err)

@@ -137,8 +137,10 @@ func requiredPermission(request *http.Request) (regions.Permission, bool) {
 	if len(parts) > 2 {
 		permission.Resource += "/" + parts[2]
 	}
-	permission.Verb = map[string]string{"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch",
-		"DELETE": "delete"}[request.Method]
+	permission.Verb = map[string]string{
+		"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch",
+		"DELETE": "delete",
+	}[request.Method]
 	if permission.Verb == "get" && permission.Name == "" {
 		permission.Verb = "list"
 		if request.URL.Query().Get("watch") != "" {

@@ -45,8 +45,10 @@ var helmSelfSignerEdits = []string{
 func TestRegionExpansionOfDefaultHelmChart(t *testing.T) {
 	t.Parallel()
 	s := newExpansionScenario(t, installVariant{
-		existingInstallation: existingInstallation{name: "self-signed", pool: "bank-cockroachdb", manifests: "helm.yaml",
-			fieldManager: "helm", hasTLS: true},
+		existingInstallation: existingInstallation{
+			name: "self-signed", pool: "bank-cockroachdb", manifests: "helm.yaml",
+			fieldManager: "helm", hasTLS: true,
+		},
 		edits: slices.Concat(helmSingleClusterEdits, helmProvidedCertsEdits), copiesCerts: true,
 	})
 	s.installDefaultChart()

@@ -62,13 +62,19 @@ var (
 
 var installVariants = []installVariant{
 	{existingInstallation: existingInstallation{name: "secure", pool: "cockroachdb", manifests: "one-cluster.yaml", hasTLS: true}},
-	{existingInstallation: existingInstallation{name: "insecure", pool: "cockroachdb", manifests: "one-cluster.yaml"},
-		edits: disableTLSEdits},
-	{existingInstallation: existingInstallation{name: "chart", pool: "bank-cockroachdb", manifests: "helm.yaml", fieldManager: "helm"},
-		edits: helmSingleClusterEdits},
 	{
-		existingInstallation: existingInstallation{name: "chart-secure", pool: "bank-cockroachdb", manifests: "helm.yaml",
-			fieldManager: "helm", hasTLS: true},
+		existingInstallation: existingInstallation{name: "insecure", pool: "cockroachdb", manifests: "one-cluster.yaml"},
+		edits:                disableTLSEdits,
+	},
+	{
+		existingInstallation: existingInstallation{name: "chart", pool: "bank-cockroachdb", manifests: "helm.yaml", fieldManager: "helm"},
+		edits:                helmSingleClusterEdits,
+	},
+	{
+		existingInstallation: existingInstallation{
+			name: "chart-secure", pool: "bank-cockroachdb", manifests: "helm.yaml",
+			fieldManager: "helm", hasTLS: true,
+		},
 		edits: slices.Concat(helmSingleClusterEdits, helmProvidedCertsEdits), copiesCerts: true,
 	},
 }
@@ -101,8 +107,10 @@ type expansionScenario struct {
 
 func newExpansionScenario(t *testing.T, f installVariant) expansionScenario {
 	t.Helper()
-	s := expansionScenario{adoptedDeployment: newAdoptedDeployment(t, reserveLegacySandbox(t), f.existingInstallation), variant: f,
-		namespace: "spreads-" + f.name}
+	s := expansionScenario{
+		adoptedDeployment: newAdoptedDeployment(t, reserveLegacySandbox(t), f.existingInstallation), variant: f,
+		namespace: "spreads-" + f.name,
+	}
 	s.settings.Image, s.settings.Replicas = "v25.4.0", map[string]int{"usw1": 2, "use1": 2, "euw1": 1}
 	for _, cluster := range clusterNames {
 		s.namespaces[cluster] = s.namespace

@@ -93,7 +93,8 @@ func (p *networkProber) checkFromReplicas(ctx context.Context) map[string]*prefl
 }
 
 func (p *networkProber) checkFromReplica(ctx context.Context, replica regions.ReplicaID,
-	checks []preflight.ProbeQuery) *preflight.ProbeReport {
+	checks []preflight.ProbeQuery,
+) *preflight.ProbeReport {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	argv := preflight.ReplicaProbeCommand(checks)

@@ -177,7 +177,8 @@ func (p *networkProber) probeJobSpec(cluster, name string, o Options) kube.Probe
 
 // startProbePod creates a cluster's probe Job and waits until its pod listens. On failure, the second result describes the problem.
 func (p *networkProber) startProbePod(ctx context.Context, name string, job kube.Probe, o Options) (kube.ProbeState,
-	*preflight.ProbeReport) {
+	*preflight.ProbeReport,
+) {
 	cluster := p.Clusters[name]
 	problem := func(format string, args ...any) *preflight.ProbeReport {
 		return &preflight.ProbeReport{
@@ -230,7 +231,8 @@ func (p *networkProber) waitForProbePod(
 }
 
 func (p *networkProber) checkFromProbePod(ctx context.Context, cluster string, job kube.Probe, pod string,
-	checks []preflight.ProbeQuery) *preflight.ProbeReport {
+	checks []preflight.ProbeQuery,
+) *preflight.ProbeReport {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	args := []string{"probe", "reach"}

@@ -19,8 +19,10 @@ func renderDrillSection(r Report) safeHTML {
 	marks, legend := renderDrillEvents(d.Times, timeline)
 	return htmlSection("drill", "Downtime",
 		renderDefinitionList(
-			labeledValue{"Drill", d.Drill}, labeledValue{"Target", d.Lost}, labeledValue{"Recovery time objective",
-				d.RecoveryTimeObjective.String()},
+			labeledValue{"Drill", d.Drill}, labeledValue{"Target", d.Lost}, labeledValue{
+				"Recovery time objective",
+				d.RecoveryTimeObjective.String(),
+			},
 			labeledValue{"Measured recovery time", describeRecoveryTime(*d)}, labeledValue{"Writes", view.DescribeWriteLoss(d.Writes)},
 			labeledValue{"Predicted by simulation", d.Expected},
 		),

@@ -227,8 +227,10 @@ func renderStepOutcome(r *RunRecord, planned planner.Step) (status safeHTML, mes
 	if end.IsZero() {
 		end = timeline.to
 	}
-	style, statusStyle := stylePlain, map[StepState]styleClass{StepRunning: styleWarning, StepFailed: styleBad, StepDone: styleGood,
-		StepSkipped: styleGood}[s.State]
+	style, statusStyle := stylePlain, map[StepState]styleClass{
+		StepRunning: styleWarning, StepFailed: styleBad, StepDone: styleGood,
+		StepSkipped: styleGood,
+	}[s.State]
 	switch {
 	case s.State == StepFailed:
 		style = styleBad

@@ -115,8 +115,10 @@ func buildPlanSuite(p PlanRecord) junitTestSuite {
 		summaries[step.ID] = step
 	}
 	for _, step := range p.Run.Steps {
-		c := junitTestCase{Class: "step", Name: step.ID + ": " + summaries[step.ID].Summary,
-			Time: formatJUnitSeconds(step.Ended.Sub(step.Began))}
+		c := junitTestCase{
+			Class: "step", Name: step.ID + ": " + summaries[step.ID].Summary,
+			Time: formatJUnitSeconds(step.Ended.Sub(step.Began)),
+		}
 		switch step.State {
 		case StepFailed:
 			c.Failure = newJUnitProblem(step.Message)
@@ -130,10 +132,14 @@ func buildPlanSuite(p PlanRecord) junitTestSuite {
 }
 
 func buildDrillSuite(d DrillResult) junitTestSuite {
-	s := junitTestSuite{Name: "drill: " + d.Lost, At: formatJUnitTimestamp(d.Times.Begun),
-		Time: formatJUnitSeconds(d.Times.Whole.Sub(d.Times.Begun))}
-	verdict := junitTestCase{Class: "drill", Name: fmt.Sprintf("recovers within %s of the loss of %s", d.RecoveryTimeObjective, d.Lost),
-		Time: s.Time}
+	s := junitTestSuite{
+		Name: "drill: " + d.Lost, At: formatJUnitTimestamp(d.Times.Begun),
+		Time: formatJUnitSeconds(d.Times.Whole.Sub(d.Times.Begun)),
+	}
+	verdict := junitTestCase{
+		Class: "drill", Name: fmt.Sprintf("recovers within %s of the loss of %s", d.RecoveryTimeObjective, d.Lost),
+		Time: s.Time,
+	}
 	reasons := newJUnitProblem(strings.Join(d.Reasons, "; "))
 	switch d.Verdict {
 	case drill.Passed:

@@ -89,8 +89,10 @@ func sampleDrillResult(r Report) *DrillResult {
 		Lost: "eu", Verdict: drill.Failed, Reasons: []string{"recovery took at least 35s, which exceeds the recovery time objective of " +
 			"30s"},
 		RecoveryTimeObjective: 30 * time.Second,
-		Expected:              "The database kept its quorum.", Times: drill.Timeline{Begun: r.Began, Struck: at(60), Ended: at(120),
-			Whole: at(150)},
+		Expected:              "The database kept its quorum.", Times: drill.Timeline{
+			Begun: r.Began, Struck: at(60), Ended: at(120),
+			Whole: at(150),
+		},
 		Accounts: []drill.ProbeReport{
 			{Probe: "the database", From: "us-east1", Interval: time.Second, Samples: 200, Unseen: time.Second},
 			{

@@ -90,8 +90,10 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 			"correct "+
 			"kubeconfig with --kubeconfig")
 	}
-	w := &Clusters{Deployment: d, ByName: clusters, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration,
-		PartialInput: s.PlanOptions}
+	w := &Clusters{
+		Deployment: d, ByName: clusters, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration,
+		PartialInput: s.PlanOptions,
+	}
 	w.IsMaintenance = s.PlanOptions.LoseDisk != regions.ReplicaID{} // the run only discards that volume
 	w.configureDNSServerScopes()
 	w.removedClusters.connect = func(l regions.RemovedCluster) error { return w.connectRemovedCluster(l.Cluster, s.Kubeconfig, options) }

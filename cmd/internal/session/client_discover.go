@@ -22,7 +22,8 @@ const discoverTimeout = 5 * time.Second
 // DiscoverClusters queries the clusters of the contexts in parallel, without changing them. Failed clusters are returned as unreachable
 // and cause no error. If services is set, it also finds the Service CIDR, which takes a dry run in older clusters.
 func (s *Session) DiscoverClusters(ctx context.Context, contexts []string, services bool) ([]discover.Facts,
-	[]discover.UnreachableContext, error) {
+	[]discover.UnreachableContext, error,
+) {
 	targets := map[string]string{}
 	for _, name := range contexts {
 		targets[name] = name

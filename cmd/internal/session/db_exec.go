@@ -13,7 +13,8 @@ type execFunc func(context.Context, kube.ExecRequest) (kube.ExecResult, error)
 // execDroppingShadowedFlags runs a profile's command, and retries without each flag that the client rejects because the container sets
 // the matching environment variable. The client rejects such flags before doing anything. It also returns the dropped flags.
 func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *kustomize.EnvFlagConflict,
-	request kube.ExecRequest) (kube.ExecResult, []string, error) {
+	request kube.ExecRequest,
+) (kube.ExecResult, []string, error) {
 	var dropped []string
 	for {
 		result, err := exec(ctx, request)
@@ -32,7 +33,8 @@ func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *kustomize.
 // clientArgvWithoutShadowedFlags finds the shadowed flags with a read-only command first, because the client's output goes straight to
 // the user.
 func clientArgvWithoutShadowedFlags(ctx context.Context, exec execFunc, p kustomize.Profile, host string,
-	request kube.ExecRequest) []string {
+	request kube.ExecRequest,
+) []string {
 	argv, hook := request.Argv, p.Hooks.ClusterID
 	if p.Shadowing == nil || hook == nil {
 		return argv

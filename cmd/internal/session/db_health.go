@@ -39,7 +39,8 @@ func (w *Clusters) CheckDatabaseHealth(ctx context.Context, observed []planner.O
 
 // evaluateHealth returns the problems in the database's responses, ignoring members that are joining or leaving.
 func evaluateHealth(t *regions.Topology, healthCheck kustomize.Gate, port int, states []regions.ClusterState,
-	responses []answers.HealthResponse) []string {
+	responses []answers.HealthResponse,
+) []string {
 	var hosts []string
 	absent, changes := planner.UnavailableHostnames(t, states), regions.PendingMembershipChanges(states...)
 	for _, m := range changes {

@@ -21,8 +21,10 @@ const namespaceEmptyTimeout = 30 * time.Second
 func (s *Session) CleanUpAfterDestroy(ctx context.Context, w *Clusters) (remaining []string, err error) {
 	printer := &noticePrinter{out: w.Narration}
 	defer printer.printIfSlow(fmt.Sprintf("waiting up to %s for the namespaces to become empty", namespaceEmptyTimeout))()
-	f := destroyCleaner{w, leaseOptions{ttl: leaseTTL,
-		hasFinished: func(run string) bool { return s.HasLocalRunExited(w.Topology.Metadata.Name, run) }}, printer}
+	f := destroyCleaner{w, leaseOptions{
+		ttl:         leaseTTL,
+		hasFinished: func(run string) bool { return s.HasLocalRunExited(w.Topology.Metadata.Name, run) },
+	}, printer}
 	byCluster := make([][]string, len(w.ClusterNames()))
 	errs := make([]error, len(w.ClusterNames()))
 	var group sync.WaitGroup

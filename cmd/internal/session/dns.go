@@ -50,7 +50,8 @@ func (w *Clusters) DesiredDNSRecords(ctx context.Context, observed []planner.Obs
 
 // WatchDesiredDNSRecords watches the reachable clusters until stop is called. current returns their desired records.
 func (w *Clusters) WatchDesiredDNSRecords(ctx context.Context, observed []planner.Observation) (current func() dns.DesiredZone,
-	stop func() error, err error) {
+	stop func() error, err error,
+) {
 	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return nil, nil, err
 	}

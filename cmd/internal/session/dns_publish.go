@@ -51,7 +51,8 @@ func (s *Session) startDNSPublishing(
 
 // newRunDNSSource returns the source of the desired DNS records during a run. Its server is not started yet.
 func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*dnsservers.RecordSource,
-	error) {
+	error,
+) {
 	out := plan.UntouchedRemovedClusters()
 	watched := slices.DeleteFunc(w.ClusterNames(), func(cluster string) bool { return slices.Contains(out, cluster) })
 	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), watched)
@@ -59,8 +60,10 @@ func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Obser
 		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
 	known := func() (<-chan struct{}, error) { return nil, nil } // the run itself assigns the seed DNS names
-	return &dnsservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: known, RemovedClusters: out,
-		Retired: plan.RemovedReplicas()}, nil
+	return &dnsservers.RecordSource{
+		Zone: w.DNSZone(), Server: server, SeedsKnown: known, RemovedClusters: out,
+		Retired: plan.RemovedReplicas(),
+	}, nil
 }
 
 const dnsFlushTimeout = 15 * time.Second

@@ -33,7 +33,8 @@ func (w *Clusters) DrillDatabase() drillprobe.Database {
 // startProbes probes until the returned function is called. It wraps newListener to see the run's events first. It does nothing if d is
 // nil.
 func (d *DrillMeasurement) startProbes(ctx context.Context, w *Clusters, plan *planner.Plan,
-	newListener *func(banner string) RunListener) (finish func()) {
+	newListener *func(banner string) RunListener,
+) (finish func()) {
 	if d == nil {
 		return func() {}
 	}

@@ -86,7 +86,8 @@ func (w *Clusters) PrepareDrill(ctx context.Context, d planner.Drill, observed [
 
 // findNetworkPolicyLeaks finds the NetworkPolicies in reachable clusters that would allow traffic across a drill's network partition.
 func (w *Clusters) findNetworkPolicyLeaks(ctx context.Context, d planner.Drill,
-	observed []planner.Observation) (map[string]planner.AllowingPolicies, error) {
+	observed []planner.Observation,
+) (map[string]planner.AllowingPolicies, error) {
 	if !d.Fault.IsNetworkPartition() {
 		return nil, nil
 	}

@@ -21,7 +21,8 @@ import (
 // RunInstallPreflight refuses to install a deployment that the clusters cannot run. It is skipped once every cluster has a StatefulSet.
 // Warnings do not block the installation.
 func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan,
-	skip bool) error {
+	skip bool,
+) error {
 	observed = planner.WithoutRemovedClusters(w.PlanInput(observed)).Observed
 	installs := slices.ContainsFunc(observed, func(o planner.Observation) bool {
 		return o.Unreachable == "" && len(o.State.StatefulSets) == 0
@@ -103,7 +104,8 @@ func (s *Session) ProbeNetwork(
 
 // GatherPreflightFacts reads the resources of all reachable clusters in parallel. If mode is set, it also checks that mode's permissions.
 func (w *Clusters) GatherPreflightFacts(ctx context.Context, mode access.Mode,
-	observed []planner.Observation) ([]preflight.TargetCluster, error) {
+	observed []planner.Observation,
+) ([]preflight.TargetCluster, error) {
 	var reachable []planner.Observation
 	for _, o := range observed {
 		if o.Unreachable == "" {

@@ -39,7 +39,8 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, reportW
 // retryUntilLeaseFree calls try until the Lease's holder is known to have finished or the Lease expires. It fails if the holder renews
 // the Lease.
 func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, reportWait func(string),
-	try func(finishedRun string) error) error {
+	try func(finishedRun string) error,
+) error {
 	tick := time.NewTicker(leasePollInterval)
 	defer tick.Stop()
 	var first *kube.LeaseHeldError

@@ -196,16 +196,20 @@ func TestManifestFaultsInScriptsAndConfigMaps(t *testing.T) {
 	fromFile := etcdContainerWithScript("exec etcd --config-file=/etc/etcd/etcd.yaml")
 	for name, test := range map[string]struct{ container, kustomization, code string }{
 		"script": {etcdContainerWithScript(etcdStartCommand + dataDir), "", ""},
-		"directory in a script": {etcdContainerWithScript("D=/var/etcd; " + etcdStartCommand + " --data-dir $D"), "",
-			regions.CodeDataNotOnPVC},
+		"directory in a script": {
+			etcdContainerWithScript("D=/var/etcd; " + etcdStartCommand + " --data-dir $D"), "",
+			regions.CodeDataNotOnPVC,
+		},
 		"unknown directory": {etcdContainerWithScript(etcdStartCommand + " --data-dir $(cat /etc/dir)"), "", ""},
 		"no directory, no PVC": {
 			"command: [sh, -c, '" + etcdStartCommand + "']}, {name: other, image: 'a:1', volumeMounts: [{name: data, mountPath: " +
 				"/data}]", "",
 			regions.CodeDataNotOnPVC,
 		},
-		"directory from envFrom": {etcdContainerWithScript(etcdStartCommand) + envFrom,
-			configMapGeneratorYAML("ETCD_DATA_DIR=/var/etcd"), regions.CodeDataNotOnPVC},
+		"directory from envFrom": {
+			etcdContainerWithScript(etcdStartCommand) + envFrom,
+			configMapGeneratorYAML("ETCD_DATA_DIR=/var/etcd"), regions.CodeDataNotOnPVC,
+		},
 		"conflict from envFrom": {
 			etcdContainerWithScript(etcdStartCommand+dataDir) + envFrom, configMapGeneratorYAML("ETCD_DATA_DIR=/data"),
 			regions.CodeFlagAndVariable,
@@ -216,12 +220,18 @@ func TestManifestFaultsInScriptsAndConfigMaps(t *testing.T) {
 		},
 		"variable not exported": {etcdContainerWithScript("ETCD_DATA_DIR=/data; " + etcdStartCommand +
 			" --data-dir $ETCD_DATA_DIR"), "", ""},
-		"variable exported": {etcdContainerWithScript("export ETCD_DATA_DIR=/data; " + etcdStartCommand + dataDir), "",
-			regions.CodeFlagAndVariable},
-		"inline variable": {etcdContainerWithScript("ETCD_FORCE_NEW_CLUSTER=true " + etcdStartCommand + dataDir), "",
-			regions.CodeDestructiveFlag},
-		"env command": {etcdContainerWithScript("exec env ETCD_FORCE_NEW_CLUSTER=1 etcd" + dataDir), "",
-			regions.CodeDestructiveFlag},
+		"variable exported": {
+			etcdContainerWithScript("export ETCD_DATA_DIR=/data; " + etcdStartCommand + dataDir), "",
+			regions.CodeFlagAndVariable,
+		},
+		"inline variable": {
+			etcdContainerWithScript("ETCD_FORCE_NEW_CLUSTER=true " + etcdStartCommand + dataDir), "",
+			regions.CodeDestructiveFlag,
+		},
+		"env command": {
+			etcdContainerWithScript("exec env ETCD_FORCE_NEW_CLUSTER=1 etcd" + dataDir), "",
+			regions.CodeDestructiveFlag,
+		},
 		"variable of another program": {etcdContainerWithScript("ETCD_DATA_DIR=/x prepare; " + etcdStartCommand + dataDir), "", ""},
 		"default directory":           {etcdContainerWithScript(etcdStartCommand) + ", workingDir: /tmp", "", regions.CodeDataNotOnPVC},
 		"default directory after cd":  {etcdContainerWithScript("cd /data && "+etcdStartCommand) + ", workingDir: /tmp", "", ""},
@@ -232,8 +242,10 @@ func TestManifestFaultsInScriptsAndConfigMaps(t *testing.T) {
 		},
 		"file":              {fromFile, configMapGeneratorYAML("etcd.yaml=data-dir: /data/etcd"), ""},
 		"directory in file": {fromFile, configMapGeneratorYAML("etcd.yaml=data-dir: /var/etcd"), regions.CodeDataNotOnPVC},
-		"flag in file": {fromFile, configMapGeneratorYAML("etcd.yaml={data-dir: /data, force-new-cluster: true}"),
-			regions.CodeDestructiveFlag},
+		"flag in file": {
+			fromFile, configMapGeneratorYAML("etcd.yaml={data-dir: /data, force-new-cluster: true}"),
+			regions.CodeDestructiveFlag,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var codes []string

@@ -51,7 +51,9 @@ spec:
 func jsonPatchAdd(path, value string) string {
 	return "- {op: add, path: " + path + ", value: " + value + "}\n"
 }
+
 func addArgPatch(arg string) string { return jsonPatchAdd(firstContainerPath+"/args/-", "'"+arg+"'") }
+
 func addEnvPatch(name, value string) string {
 	return jsonPatchAdd(firstContainerPath+"/env/-", "{name: "+name+", value: '"+value+"'}")
 }
@@ -64,6 +66,7 @@ func mountEmptyDirPatch(path string) string {
 func statefulSetMergePatch(spec string) string {
 	return "{kind: StatefulSet, metadata: {name: any}, spec: " + spec + "}"
 }
+
 func podSpecMergePatch(spec string) string {
 	return statefulSetMergePatch("{template: {spec: " + spec + "}}")
 }
@@ -101,8 +104,10 @@ func dataVolumeCases() []manifestCase {
 	return []manifestCase{
 		{"replaced volumeMounts", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts", "[]")), code, false},
 		{"another mountPath", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/data")), code, false},
-		{"only a string prefix", "etcd", one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/var/lib/etcd/dat")), code,
-			false},
+		{
+			"only a string prefix", "etcd", one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/var/lib/etcd/dat")), code,
+			false,
+		},
 		{"second store", crdb, one(addArgPatch("--store=path=/mnt/two,attrs=ssd")), code, false},
 		{"second store, short flag", crdb, one(addArgPatch("-s") + addArgPatch("/mnt/two")), code, false},
 		{"second store, attached value", crdb, one(addArgPatch("-s/mnt/two")), code, false},
@@ -117,8 +122,10 @@ func dataVolumeCases() []manifestCase {
 		{"emptyDir over a part of the data", "etcd", one(mountEmptyDirPatch("/var/lib/etcd/data/member")), code, false},
 		{"emptyDir elsewhere", crdb, one(mountEmptyDirPatch("/tmp")), "", false},
 		{"emptyDir for logs", crdb, one(mountEmptyDirPatch("/cockroach/cockroach-data/logs")), "", false},
-		{"trailing slash", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/cockroach/cockroach-data/")), "",
-			false},
+		{
+			"trailing slash", crdb, one(jsonPatchAdd(firstContainerPath+"/volumeMounts/0/mountPath", "/cockroach/cockroach-data/")), "",
+			false,
+		},
 		{"WAL failover among stores", crdb, one(addArgPatch("--wal-failover=among-stores")), "", false},
 		{"WAL on the PVC", "etcd", one(addArgPatch("--wal-dir=/var/lib/etcd/wal")), "", false},
 	}

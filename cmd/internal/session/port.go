@@ -97,7 +97,8 @@ func (p statefulSetsPort) Install(ctx context.Context, cluster string, object ma
 }
 
 func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int,
-	resourceVersion string) (string, error) {
+	resourceVersion string,
+) (string, error) {
 	fields := kube.RolloutFields{Replicas: replicas, Partition: partition}
 	c, scope := p.w.clientAndScope(cluster)
 	version, err := c.SetRollout(ctx, scope.Namespace, pool, fields, resourceVersion)

@@ -64,7 +64,8 @@ func (s *Session) ReadRemovedClusters(ctx context.Context, w *Clusters, observed
 }
 
 func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, removed regions.ClusterRemovalRecord) ([]regions.RetainedVolume,
-	error) {
+	error,
+) {
 	ctx, cancel := context.WithTimeout(ctx, removedClusterTimeout)
 	defer cancel()
 	options := kube.Options{Version: s.Version, Logger: s.Log}

@@ -112,7 +112,8 @@ func (w *Clusters) queryKubelets(ctx context.Context, state regions.ClusterState
 }
 
 func (w *Clusters) queryKubeletVolumeStats(ctx context.Context, state regions.ClusterState, node string,
-	denied *atomic.Bool) diskusage.KubeletStats {
+	denied *atomic.Bool,
+) diskusage.KubeletStats {
 	switch {
 	case denied.Load():
 		return diskusage.KubeletStats{Problem: kube.ErrKubeletsDenied.Error()}

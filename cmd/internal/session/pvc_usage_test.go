@@ -77,7 +77,8 @@ func TestKubeletResponsesAreCached(t *testing.T) {
 func TestDiskUsageIsUnknownWithoutPermissions(t *testing.T) {
 	t.Parallel()
 	w, observed, requests := newClusterWithFakeKubelets(t, 100, func(w http.ResponseWriter,
-		_ *http.Request) {
+		_ *http.Request,
+	) {
 		w.WriteHeader(http.StatusForbidden)
 	})
 	r := w.QueryDiskUsage(t.Context(), observed)

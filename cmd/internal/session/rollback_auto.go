@@ -55,7 +55,8 @@ func (s *Session) verifyTemplatesMatch(ctx context.Context, w *Clusters, target 
 
 // ObserveForRollback observes the clusters against an earlier run's topology. It keeps only those plan options that concern the clusters.
 func (s *Session) ObserveForRollback(ctx context.Context, current *Clusters, target regions.RollbackTarget) (*Clusters,
-	[]planner.Observation, error) {
+	[]planner.Observation, error,
+) {
 	if len(current.removedClusters.known) > 0 { // a run may have removed them since, and a rollback cannot restore them
 		if _, err := current.Observe(ctx, false); err != nil {
 			return nil, nil, err

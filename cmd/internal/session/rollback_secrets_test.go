@@ -32,8 +32,10 @@ func TestRollbackUsesCurrentSecretValues(t *testing.T) {
 	redacted, hadSecrets, err := regions.RedactSecrets(topology)
 	assert.NilError(t, err)
 	assert.Assert(t, hadSecrets && !strings.Contains(redacted, "hunter2"))
-	target := regions.RollbackTarget{Text: redacted, To: regions.KnownRun{RunRecord: regions.RunRecord{ID: "r1",
-		Sets: planner.StatefulSetsDigest(previous.Desired)}}}
+	target := regions.RollbackTarget{Text: redacted, To: regions.KnownRun{RunRecord: regions.RunRecord{
+		ID:   "r1",
+		Sets: planner.StatefulSetsDigest(previous.Desired),
+	}}}
 
 	topology, files = topologyWithSecretPatch("hunter3")
 	current, err := buildDeployment(t, topology, files...)

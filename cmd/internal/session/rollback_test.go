@@ -20,8 +20,10 @@ func TestRollbackSkipsClustersNotInCurrentTopology(t *testing.T) {
 	assert.Assert(t, text != patchedTopologyYAML)
 	previous, err := buildDeployment(t, text)
 	assert.NilError(t, err)
-	target := regions.RollbackTarget{Text: text, To: regions.KnownRun{RunRecord: regions.RunRecord{ID: "r1",
-		Sets: planner.StatefulSetsDigest(previous.Desired)}}}
+	target := regions.RollbackTarget{Text: text, To: regions.KnownRun{RunRecord: regions.RunRecord{
+		ID:   "r1",
+		Sets: planner.StatefulSetsDigest(previous.Desired),
+	}}}
 	rollback, err := (&Session{}).buildPreviousDeployment(&Clusters{Deployment: current}, target)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, rollback.ClusterNames(), own)

@@ -70,8 +70,10 @@ func (s *Session) RunPlan(
 	defer func() { err = errors.Join(err, unlockLiveness()) }()
 	listener := newListener(fmt.Sprintf("run %s; journal %s\n%s\n%s", run, file.Name(), where, publishNote))
 	defer listener.Close()
-	ports, notifications := w.enginePorts(dnsServer, leaseOptions{holderInfo: s.leaseHolderInfo(), ttl: leaseTTL,
-		hasFinished: s.newRunFinishedCheck(w.Topology, observed)}),
+	ports, notifications := w.enginePorts(dnsServer, leaseOptions{
+		holderInfo: s.leaseHolderInfo(), ttl: leaseTTL,
+		hasFinished: s.newRunFinishedCheck(w.Topology, observed),
+	}),
 		s.newNotifier(plan.Deployment, run, tsigKeyEnvVars(w.Topology)...)
 	ports.Journal, ports.Emit = journal.New(file, run, s.Now), func(e rollout.Event) { listener.Event(e); notifications.handleEvent(e) }
 	work := rollout.RunConfig{

@@ -78,20 +78,28 @@ func TestFilesOutsideWorkTreeAreNotRead(t *testing.T) {
 	withBase := func(base string) string { return strings.Replace(customBaseTopologyYAML, "BASE", base, 1) }
 	withExtra := func(more string) string { return patchedTopologyYAML + more }
 	for name, files := range map[string]map[string]string{
-		"a symlink to a symlink": {"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": fileEmbeddingKustomization,
-			"w/k/d": "-> DIR/out", "w/k/x": "-> d/x"},
+		"a symlink to a symlink": {
+			"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": fileEmbeddingKustomization,
+			"w/k/d": "-> DIR/out", "w/k/x": "-> d/x",
+		},
 		"a symlink behind a relative symlink": {
 			"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": fileEmbeddingKustomization, "w/k/d": "-> ../../out", "w/k/x": "-> d/x",
 		},
-		"a link": {"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": fileEmbeddingKustomization,
-			"w/k/x": "-> DIR/out/x"},
+		"a link": {
+			"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": fileEmbeddingKustomization,
+			"w/k/x": "-> DIR/out/x",
+		},
 		"a base":                 {"w/t.yaml": withBase("../out")},
 		"a base that is a link":  {"w/t.yaml": withBase("k"), "w/k": "-> DIR/out"},
 		"a dependency of a base": {"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": "resources: [../../out]\n"},
-		"the target of a symlink in a base": {"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": "resources: [../o]\n",
-			"w/o": "-> ../out"},
-		"a file in .git": {"w/t.yaml": withBase("."), "w/kustomization.yaml": fileEmbeddingKustomization, "w/db.yaml": statefulSetYAML,
-			"w/x": "-> .git/x"},
+		"the target of a symlink in a base": {
+			"w/t.yaml": withBase("k"), "w/k/kustomization.yaml": "resources: [../o]\n",
+			"w/o": "-> ../out",
+		},
+		"a file in .git": {
+			"w/t.yaml": withBase("."), "w/kustomization.yaml": fileEmbeddingKustomization, "w/db.yaml": statefulSetYAML,
+			"w/x": "-> .git/x",
+		},
 		"a file in .git, via a directory": {
 			"w/t.yaml": withBase("a/b/k"), "w/a/b/k/kustomization.yaml": "resources: [../../../zz]\n", "w/zz": "-> .git/zz",
 			"w/.git/zz/kustomization.yaml": fileEmbeddingKustomization, "w/.git/zz/db.yaml": statefulSetYAML, "w/.git/zz/x": secretMarker,
@@ -100,8 +108,10 @@ func TestFilesOutsideWorkTreeAreNotRead(t *testing.T) {
 			"w/t.yaml": withExtra("  components: [p]\n"), "w/p/kustomization.yaml": fileEmbeddingComponent, "w/p/d": "-> ../../out",
 			"w/p/x": "-> d/x",
 		},
-		"a component's link to git": {"w/t.yaml": withExtra("  components: [p]\n"), "w/p/kustomization.yaml": fileEmbeddingComponent,
-			"w/p/x": "-> ../.git/x"},
+		"a component's link to git": {
+			"w/t.yaml": withExtra("  components: [p]\n"), "w/p/kustomization.yaml": fileEmbeddingComponent,
+			"w/p/x": "-> ../.git/x",
+		},
 		"a patch":         {"w/t.yaml": withExtra("    - {path: p}\n"), "w/p": "-> ../out/x"},
 		"a patch in .git": {"w/t.yaml": withExtra("    - {path: .git/x}\n")},
 		"the topology":    {"w/t.yaml": "-> ../out/x"},

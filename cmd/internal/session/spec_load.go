@@ -104,8 +104,10 @@ func (s *Session) renderOverlays(parsed TopologyFile) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Deployment{File: parsed.File, Topology: t, Problems: parsed.Problems, ReplicaSourceLines: parsed.replicaSourceLines(),
-		topologyFile: parsed}
+	d := &Deployment{
+		File: parsed.File, Topology: t, Problems: parsed.Problems, ReplicaSourceLines: parsed.replicaSourceLines(),
+		topologyFile: parsed,
+	}
 	if d.Profile, err = kustomize.ProfileOf(t); err != nil {
 		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err)), hintFixOverlays)
 	}

@@ -23,8 +23,10 @@ func TestLoadingTopologyNeverUsesNetworkOrGit(t *testing.T) {
 	topology := strings.Replace(customBaseTopologyYAML, "BASE", "k", 1)
 	for name, files := range map[string]map[string]string{
 		"inline in a base": {"t.yaml": topology, "k/kustomization.yaml": minimalKustomization + inline},
-		"in a file of a base": {"t.yaml": topology, "k/kustomization.yaml": minimalKustomization + "generators: [g.yaml]\n",
-			"k/g.yaml": file},
+		"in a file of a base": {
+			"t.yaml": topology, "k/kustomization.yaml": minimalKustomization + "generators: [g.yaml]\n",
+			"k/g.yaml": file,
+		},
 		"a repository in a base": {"t.yaml": topology, "k/kustomization.yaml": git},
 		"inline in a component":  {"t.yaml": patchedTopologyYAML + "  components: [p]\n", "p/kustomization.yaml": component + inline},
 		"in a file of a component": {

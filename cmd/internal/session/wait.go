@@ -123,7 +123,8 @@ func (s *Session) WaitUntilSettled(ctx context.Context, w *Clusters, observed []
 // WaitUntilSettledForDestroy is WaitUntilSettled for a destroy, which does not diff the overlays.
 func (w *Clusters) WaitUntilSettledForDestroy(ctx context.Context, observed []planner.Observation) ([]planner.Observation, error) {
 	return pollUntilSettled(ctx, w, observed, planner.DestroyWaitConditions, func() ([]planner.Observation,
-		error) {
+		error,
+	) {
 		return w.Observe(ctx, false)
 	})
 }
@@ -157,7 +158,8 @@ func (w *Clusters) waitForTerminatingObjects(ctx context.Context, observed []pla
 		return observed, nil
 	}
 	return pollUntilSettled(ctx, w, observed, planner.PendingDeletions, func() ([]planner.Observation,
-		error) {
+		error,
+	) {
 		return w.observeAllClusters(ctx, true)
 	})
 }

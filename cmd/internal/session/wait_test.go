@@ -36,8 +36,10 @@ func TestSlowDNSServersAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		targets := []sync.Target{
-			{Server: "ns1:53", Zone: "bank.example.com", Reverse: []string{"10.in-addr.arpa"},
-				Provider: slowDNSProvider{delay: 20 * time.Second}},
+			{
+				Server: "ns1:53", Zone: "bank.example.com", Reverse: []string{"10.in-addr.arpa"},
+				Provider: slowDNSProvider{delay: 20 * time.Second},
+			},
 			{Server: "ns2:53", Zone: "bank.example.com", Provider: slowDNSProvider{delay: time.Second}},
 		}
 		ReportSlowDNSServers(targets, &out)

@@ -139,8 +139,10 @@ func writeZoneChanges(w io.Writer, s Style, z DNSZoneChanges) {
 	}
 	var rows [][]string
 	for _, c := range z.Changes {
-		rows = append(rows, []string{formatAction(s, string(c.Action)), strings.TrimSuffix(c.Name, "."), string(c.Type),
-			describeRecordSetChange(s, c)})
+		rows = append(rows, []string{
+			formatAction(s, string(c.Action)), strings.TrimSuffix(c.Name, "."), string(c.Type),
+			describeRecordSetChange(s, c),
+		})
 	}
 	s.writeIndentedTable(w, rows)
 	for _, o := range z.Obstacles {

@@ -11,8 +11,10 @@ import (
 )
 
 func TestDNSPlanSummaryMentionsProblems(t *testing.T) {
-	blocked := DNSZoneChanges{Zone: "example.com.", Server: "ns:53", Obstacles: []dns.Obstacle{{Name: "a.example.com.",
-		Why: "it is taken"}}}
+	blocked := DNSZoneChanges{Zone: "example.com.", Server: "ns:53", Obstacles: []dns.Obstacle{{
+		Name: "a.example.com.",
+		Why:  "it is taken",
+	}}}
 	create := dns.Change{Action: dns.Create, Name: "b.example.com.", Type: dns.TypeA, After: []string{"10.0.0.1"}}
 	var summaries strings.Builder
 	for _, c := range []struct {

@@ -18,8 +18,10 @@ func TestStubDomainTextShowsDiff(t *testing.T) {
 			Before: "a\nb\nc\nd\ne\nf", After: "a\nb\nc\ne\nf",
 		},
 		{Cluster: "euw1", State: "unreachable", Why: "no route"},
-		{Cluster: "euw4", State: "absent", Object: "the values", Key: "configurationValues", Changes: true, After: "{}\n",
-			ShowFullText: true},
+		{
+			Cluster: "euw4", State: "absent", Object: "the values", Key: "configurationValues", Changes: true, After: "{}\n",
+			ShowFullText: true,
+		},
 	}
 	var out bytes.Buffer
 	s.WriteText(&out, Style{})

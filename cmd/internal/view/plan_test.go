@@ -76,8 +76,10 @@ func TestRefusedPlanText(t *testing.T) {
 }
 
 func TestEmptyPlanMentionsDownReplicas(t *testing.T) {
-	p := &planner.Plan{Promise: planner.SurvivalGoal{InForce: true, AtRest: regions.FaultTolerance{Slack: 2},
-		Now: regions.FaultTolerance{Slack: 2}}}
+	p := &planner.Plan{Promise: planner.SurvivalGoal{
+		InForce: true, AtRest: regions.FaultTolerance{Slack: 2},
+		Now: regions.FaultTolerance{Slack: 2},
+	}}
 	healthy := planSummary(p)
 	p.Promise.Now.Slack = -1
 	if down := planSummary(p); down == healthy || !strings.Contains(down, "`quorate status`") {

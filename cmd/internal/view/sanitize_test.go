@@ -72,10 +72,12 @@ func TestRunOutputSanitizesUntrustedText(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	var out, narration bytes.Buffer
-	p := NewProgressPrinter(OutputOptions{Out: NewSanitizingWriter(&out), Err: NewSanitizingWriter(&narration),
+	p := NewProgressPrinter(OutputOptions{
+		Out: NewSanitizingWriter(&out), Err: NewSanitizingWriter(&narration),
 		Style: Style{Colour: true}, Now: func() time.Time {
 			return start
-		}}, &planner.Plan{Deployment: "bank"})
+		},
+	}, &planner.Plan{Deployment: "bank"})
 	model := liveDisplayModel{style: Style{Colour: true, Width: 80}, state: &runState{deployment: "bank"}, now: func() time.Time {
 		return start
 	}, height: 40}

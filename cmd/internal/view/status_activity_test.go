@@ -50,8 +50,10 @@ func TestInterruptedReplaceAllResumesWithAll(t *testing.T) {
 	}
 	assert.Check(t, strings.Contains(plan.SummaryLine(), "Replicas: 2 "), plan.SummaryLine())
 
-	s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{Replica: bankReplica("usw1", 2),
-		Kind: regions.MemberBeingReplaced})
+	s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{
+		Replica: bankReplica("usw1", 2),
+		Kind:    regions.MemberBeingReplaced,
+	})
 	s.recordRun("quorate replace", regions.OutcomeStopped, changes...)
 	status := s.buildStatus()
 	status.evaluateCondition()

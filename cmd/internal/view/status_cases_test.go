@@ -104,8 +104,10 @@ func allStatusCases() map[string]statusCase {
 			s.markNotReady("usw1", 2)
 		}},
 		"evacuated": {condition.RegionEvacuated, func(s *statusFixture) { s.evacuateFirstRegion(0) }},
-		"attention": {condition.NeedsAttention,
-			func(s *statusFixture) { s.observationOf("usw1").State.Pods[1].IPs = []string{"10.0.0.7"} }},
+		"attention": {
+			condition.NeedsAttention,
+			func(s *statusFixture) { s.observationOf("usw1").State.Pods[1].IPs = []string{"10.0.0.7"} },
+		},
 		"set-being-deleted": {condition.NeedsAttention, func(s *statusFixture) {
 			state := &s.observationOf("use1").State
 			state.StatefulSets, state.Ending = nil, []string{"bank"}
@@ -151,8 +153,10 @@ func activeRunStatusCases() map[string]statusCase {
 		}},
 		"updating-paused":  {condition.Code(condition.Updating), func(s *statusFixture) { update(s); s.pauseRuns() }},
 		"updating-exposed": {condition.SurvivalGoalNotMet, func(s *statusFixture) { update(s); s.markNotReady("usw1", 0, 1, 2) }},
-		"restarting": {condition.Code(condition.Restarting),
-			func(s *statusFixture) { s.setRestartProgress(1); s.recordRun("quorate restart", "") }},
+		"restarting": {
+			condition.Code(condition.Restarting),
+			func(s *statusFixture) { s.setRestartProgress(1); s.recordRun("quorate restart", "") },
+		},
 		"adding-replicas": {condition.Code(condition.ScalingUp), func(s *statusFixture) {
 			s.topology.Spec.Regions[1].Clusters[0].Replicas = 4
 			s.recordRun("quorate apply", "", regions.Change{Kind: regions.ChangeReplicas, Where: "usw1", From: "3", To: "4"})
@@ -187,8 +191,10 @@ func activeRunStatusCases() map[string]statusCase {
 			s.markNotReady("usw1", 0, 1, 2)
 			s.observationOf("euw1").State.Pods = nil
 		}},
-		"changing": {condition.Code(condition.Applying), withActiveRun("quorate apply", regions.Change{Kind: regions.ChangeObjects,
-			To: "ConfigMap"})},
+		"changing": {condition.Code(condition.Applying), withActiveRun("quorate apply", regions.Change{
+			Kind: regions.ChangeObjects,
+			To:   "ConfigMap",
+		})},
 	}
 }
 

@@ -83,8 +83,10 @@ func (s *Status) addClusterFacts(f *condition.Facts, c ClusterStatus) {
 		f.Evacuated[len(f.Evacuated)-1].Remaining += s.countPodsIn(c.Name)
 		return
 	case !c.Reachable:
-		f.Unreachable = append(f.Unreachable, condition.UnreachableCluster{Cluster: c.Name, Context: s.kubeContextOf(c.Name),
-			Replicas: desired})
+		f.Unreachable = append(f.Unreachable, condition.UnreachableCluster{
+			Cluster: c.Name, Context: s.kubeContextOf(c.Name),
+			Replicas: desired,
+		})
 	case current < desired:
 		f.Missing = append(f.Missing, condition.ReplicaShortfall{Cluster: c.Name, Current: current, Desired: desired})
 	}

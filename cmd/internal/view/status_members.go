@@ -45,8 +45,10 @@ func retainedPVCsIn(state regions.ClusterState) []RetainedPVCStatus {
 	var out []RetainedPVCStatus
 	for _, k := range state.Kept {
 		if !k.Terminating {
-			out = append(out, RetainedPVCStatus{Claim: k.Claim, Replica: k.Replica, Since: k.Since.UTC(), Size: k.Size,
-				HasOriginalName: k.Left})
+			out = append(out, RetainedPVCStatus{
+				Claim: k.Claim, Replica: k.Replica, Since: k.Since.UTC(), Size: k.Size,
+				HasOriginalName: k.Left,
+			})
 		}
 	}
 	return out
@@ -150,7 +152,8 @@ func (s membersSection) replacementReason(state regions.ClusterState, id regions
 
 // joinFailureReason explains why a replica cannot join a database that has a member list, if that is known.
 func joinFailureReason(state regions.ClusterState, id regions.ReplicaID, sts regions.StatefulSetState, pod *regions.PodState) (reason,
-	why string) {
+	why string,
+) {
 	members := state.Members.ForReplica(id)
 	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Record.Returning[id.Pool]
 	switch {

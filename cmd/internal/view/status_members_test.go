@@ -78,8 +78,10 @@ func (s *statusFixture) addFourthReplica(kind regions.MembershipChangeKind) {
 		state.Record.SetMembershipChange(regions.MembershipChange{Replica: pod.ID, Kind: kind})
 	case regions.MemberLeaving:
 		s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Leaving, m.Holds = true, 412 }, pod.ID)
-		state.Record.SetMembershipChange(regions.MembershipChange{Replica: pod.ID, Kind: kind,
-			Members: state.Members.ForReplica(pod.ID).IDs()})
+		state.Record.SetMembershipChange(regions.MembershipChange{
+			Replica: pod.ID, Kind: kind,
+			Members: state.Members.ForReplica(pod.ID).IDs(),
+		})
 	default:
 	}
 }
@@ -111,8 +113,10 @@ func memberStatusCases() map[string]statusCase {
 			state := &s.observationOf("usw1").State
 			state.Pods, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = nil, 0, 0
 		}},
-		"list-open": {condition.MemberListInvalid,
-			func(s *statusFixture) { s.useEtcd(regions.MembershipDynamic); s.setMemberList(bootstrapList, "usw1") }},
+		"list-open": {
+			condition.MemberListInvalid,
+			func(s *statusFixture) { s.useEtcd(regions.MembershipDynamic); s.setMemberList(bootstrapList, "usw1") },
+		},
 		"list-missing": {condition.MemberListInvalid, func(s *statusFixture) {
 			s.addCrashLoopingReplica() // nothing indicates that its volume is the cause
 			s.setMemberList(bootstrapList, "use1")
@@ -124,12 +128,16 @@ func memberStatusCases() map[string]statusCase {
 		}},
 		"unwanted": {condition.NeedsAttention, func(s *statusFixture) { s.addFourthReplica("") }},
 		"kept": {condition.Healthy, func(s *statusFixture) {
-			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{Claim: "kept-datadir-bank-3-v0a1b2c3d",
-				Replica: bankReplica("use1", 3), Size: "1Gi"}}
+			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{
+				Claim:   "kept-datadir-bank-3-v0a1b2c3d",
+				Replica: bankReplica("use1", 3), Size: "1Gi",
+			}}
 		}},
 		"left-claim": {condition.NeedsAttention, func(s *statusFixture) {
-			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{Claim: "datadir-bank-3", Replica: bankReplica("use1", 3),
-				Left: true}}
+			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{
+				Claim: "datadir-bank-3", Replica: bankReplica("use1", 3),
+				Left: true,
+			}}
 		}},
 	}
 }
@@ -139,13 +147,17 @@ func membershipChangeStatusCases() map[string]statusCase {
 	replaced := func(s *statusFixture, outcome regions.Outcome) {
 		s.addCrashLoopingReplica()
 		s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", Terminating: true}}
-		s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{Replica: bankReplica("usw1", 2),
-			Kind: regions.MemberBeingReplaced})
+		s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{
+			Replica: bankReplica("usw1", 2),
+			Kind:    regions.MemberBeingReplaced,
+		})
 		s.recordRun("quorate replace", outcome, regions.Change{Kind: regions.ChangeReplaced, Where: "usw1/bank-2"})
 	}
 	return map[string]statusCase{
-		"joining": {condition.Code(condition.ScalingUp),
-			func(s *statusFixture) { s.addFourthReplica(regions.MemberJoining); s.recordRun("quorate scale", "") }},
+		"joining": {
+			condition.Code(condition.ScalingUp),
+			func(s *statusFixture) { s.addFourthReplica(regions.MemberJoining); s.recordRun("quorate scale", "") },
+		},
 		"leaving": {condition.Code(condition.ScalingDown), func(s *statusFixture) {
 			s.addFourthReplica(regions.MemberLeaving)
 			s.recordRun("quorate scale", "", scaleDown)

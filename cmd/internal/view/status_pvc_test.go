@@ -178,10 +178,14 @@ func TestStatusSuggestsVolumeCommand(t *testing.T) {
 		"in use":                       {stage(regions.ResizeInUse, 1), restart},
 		"node resize just started":     {stage(regions.ResizeOnNode, 1), apply},
 		"node resize pending for long": {stage(regions.ResizeOnNode, 5), restart},
-		"as long as a run": {func(s *statusFixture) { stage(regions.ResizeOnNode, 2)(s); s.topology.Spec.Rollout.Timeout = "2m" },
-			restart},
-		"on no node": {func(s *statusFixture) { stage(regions.ResizeOnNode, 5)(s); s.observed[1].State.Pods[1].Node = "" },
-			apply},
+		"as long as a run": {
+			func(s *statusFixture) { stage(regions.ResizeOnNode, 2)(s); s.topology.Spec.Rollout.Timeout = "2m" },
+			restart,
+		},
+		"on no node": {
+			func(s *statusFixture) { stage(regions.ResizeOnNode, 5)(s); s.observed[1].State.Pods[1].Node = "" },
+			apply,
+		},
 		"larger":             {func(s *statusFixture) { s.setDesiredVolumes("5Gi", "standard") }, "quorate apply --new-volumes-only"},
 		"larger, and remade": {func(s *statusFixture) { s.setDesiredVolumes("5Gi", "standard"); s.updateClaimTemplates() }, all},
 		"class, and remade":  {func(s *statusFixture) { s.setDesiredVolumes("10Gi", "fast"); s.updateClaimTemplates() }, all},

@@ -209,13 +209,17 @@ func TestStatusWithWarningsIsNeverHealthy(t *testing.T) {
 func TestStatusSuggestsUnlockAfterCrash(t *testing.T) {
 	t.Parallel()
 	const run = "20260302T141000Z-0a1b2c"
-	for outcome, code := range map[regions.Outcome]condition.Code{regions.OutcomeDone: condition.NeedsAttention,
-		"": condition.RunIncomplete} {
+	for outcome, code := range map[regions.Outcome]condition.Code{
+		regions.OutcomeDone: condition.NeedsAttention,
+		"":                  condition.RunIncomplete,
+	} {
 		s := newStatusFixture(t)
 		s.recordRun("quorate apply", outcome)
 		for i := range s.observed {
-			s.observed[i].State.Lease = &regions.LeaseState{Holder: run, HolderInfo: "on laptop", RenewTime: s.minutesAgo(2),
-				DurationSeconds: 30}
+			s.observed[i].State.Lease = &regions.LeaseState{
+				Holder: run, HolderInfo: "on laptop", RenewTime: s.minutesAgo(2),
+				DurationSeconds: 30,
+			}
 		}
 		status := s.buildStatus()
 		status.evaluateCondition()

@@ -114,8 +114,10 @@ func TestStatusShowsTerminatingObjects(t *testing.T) {
 // A database without StatefulSets does not count as uninstalled.
 func TestStatusShowsOrphanedPods(t *testing.T) {
 	t.Parallel()
-	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Ready: true,
-		Loose: &regions.OrphanedPod{}}
+	pod := regions.PodState{
+		ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Ready: true,
+		Loose: &regions.OrphanedPod{},
+	}
 	state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{pod}}
 	s := &Status{topology: &regions.Topology{}, podIPs: map[string][]string{}}
 	if got := s.newPoolStatus(state, regions.PoolSize{Name: "bank", Replicas: 3}); got.PartitionState != "gone" || got.Replicas != 1 ||

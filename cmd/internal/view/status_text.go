@@ -14,8 +14,10 @@ import (
 // WriteText prints the status as a summary sentence, an overview, tables and details.
 func (s *Status) WriteText(w io.Writer, style Style) {
 	s.evaluateCondition()
-	style.writeWrapped(w, style.colourise(map[condition.Severity]string{condition.SeverityOK: ansiGreen,
-		condition.SeverityWarning: ansiYellow, condition.SeverityCritical: ansiRed}[s.tone],
+	style.writeWrapped(w, style.colourise(map[condition.Severity]string{
+		condition.SeverityOK:      ansiGreen,
+		condition.SeverityWarning: ansiYellow, condition.SeverityCritical: ansiRed,
+	}[s.tone],
 		s.summary), 2)
 	if s.nextStep != "" {
 		style.writeWrapped(w, s.nextStep, 2)

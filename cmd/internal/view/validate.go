@@ -14,7 +14,8 @@ const problemHangingIndent = 4
 
 // WriteValidation prints a topology's problems and the verdict. guaranteed is set if the manifests guarantee less than the survival goal.
 func WriteValidation(w io.Writer, s Style, file string, t *regions.Topology, problems regions.Problems,
-	guaranteed *planner.SchedulingGuarantee) {
+	guaranteed *planner.SchedulingGuarantee,
+) {
 	WriteProblems(w, s, file, problems)
 	if n := len(problems.Errors()); n > 0 {
 		fmt.Fprintf(w, "%s: invalid, %s\n", file, pluralise(n, "error", "errors"))

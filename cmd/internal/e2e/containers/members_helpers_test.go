@@ -37,8 +37,10 @@ func (d *etcdDeployment) checkMembershipChanges(c *workloadClient) {
 		s.Survives, s.Clusters = "region", all
 		s.Clusters[0].Replicas, s.Clusters[1].Replicas = 1, 1
 	})
-	assert.DeepEqual(d.t, d.replicasWithRetainedVolumes(), []string{"ap1/" + d.firstPodName(), "eu1/" + second, "us1/" + second,
-		"us1/" + second})
+	assert.DeepEqual(d.t, d.replicasWithRetainedVolumes(), []string{
+		"ap1/" + d.firstPodName(), "eu1/" + second, "us1/" + second,
+		"us1/" + second,
+	})
 	d.expectEmptyPlan()
 }
 

@@ -48,8 +48,10 @@ type expansionScenario struct {
 // installInOneCluster applies the manifests in eu1 and writes some data. It adapts them to a single node and shortens the probe delays.
 func installInOneCluster(t *testing.T, namespace string, f installVariant, replicas []int) *expansionScenario {
 	t.Helper()
-	s := &expansionScenario{etcdDeployment: newEtcdDeployment(t, namespace, 0), installVariant: f,
-		workloadClusters: map[*workloadClient]string{}}
+	s := &expansionScenario{
+		etcdDeployment: newEtcdDeployment(t, namespace, 0), installVariant: f,
+		workloadClusters: map[*workloadClient]string{},
+	}
 	assert.NilError(t, os.Remove(s.etcdDeployment.topologyPath()))
 	s.topologyFile = "spread.yaml"
 	for i, n := range replicas {

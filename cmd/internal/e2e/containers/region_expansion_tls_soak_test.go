@@ -51,8 +51,10 @@ func TestEnableTLSAfterRegionExpansion(t *testing.T) {
 		t.Errorf("a client without a certificate was accepted: %s", r.Stdout)
 	}
 	const certDir = "/etc/quorate/certificates/"
-	s.etcdctlTLSFlags = []string{"--cacert=" + certDir + "ca.crt", "--cert=" + certDir + "client.root.crt",
-		"--key=" + certDir + "client.root.key"}
+	s.etcdctlTLSFlags = []string{
+		"--cacert=" + certDir + "ca.crt", "--cert=" + certDir + "client.root.crt",
+		"--key=" + certDir + "client.root.key",
+	}
 	s.expectSameDatabase("us1", id, members)
 	s.mustRunAndLog("certs", "check")
 }

@@ -21,8 +21,10 @@ func (s *expansionScenario) startWorkloadPod(cluster string) *workloadClient {
 	assert.NilError(s.t, err)
 	c := &workloadClient{etcdDeployment: s.etcdDeployment, dir: dir}
 	assert.NilError(s.t, os.WriteFile(c.logPath(), nil, 0o600))
-	args := []string{"witness", "write", "--endpoints", s.urlScheme() + "://" + s.service + ":2379", "--log", c.logPath(), "--pause",
-		"50ms"}
+	args := []string{
+		"witness", "write", "--endpoints", s.urlScheme() + "://" + s.service + ":2379", "--log", c.logPath(), "--pause",
+		"50ms",
+	}
 	if s.settings.Secure {
 		s.writeClientCerts(dir)
 		args = append(args, "--certificates", dir)

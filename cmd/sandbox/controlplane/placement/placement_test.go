@@ -56,8 +56,10 @@ func TestSelectNode(t *testing.T) {
 	}{
 		"the first":                            {pod: newReplicaPod(""), want: "a1"},
 		"the empty zone, ignoring a lost zone": {running: []*corev1.Pod{newReplicaPod("a1")}, pod: newReplicaPod(""), want: "b1"},
-		"a dedicated node": {running: []*corev1.Pod{newReplicaPod("a1"), newReplicaPod("b1")},
-			pod: newReplicaPod(""), want: "a2"},
+		"a dedicated node": {
+			running: []*corev1.Pod{newReplicaPod("a1"), newReplicaPod("b1")},
+			pod:     newReplicaPod(""), want: "a2",
+		},
 		"the location of its volume": {
 			running: []*corev1.Pod{newReplicaPod("b1")}, pod: newReplicaPod(""), volumes: []*corev1.PersistentVolume{newPVInZone("b")},
 			want: "b2",

@@ -45,8 +45,11 @@ func TestCommandOutputAndExitCodes(t *testing.T) {
 		args          []string
 		want          CommandResult
 	}{
-		"init": {true, []string{"init", "--insecure", host + ":26257"},
-			CommandResult{Stdout: "Cluster successfully initialized\n"}},
+		"init": {
+			true,
+			[]string{"init", "--insecure", host + ":26257"},
+			CommandResult{Stdout: "Cluster successfully initialized\n"},
+		},
 		"init on localhost": {true, []string{"init", "--insecure"}, CommandResult{Stdout: "Cluster successfully initialized\n"}},
 		"a second init": {
 			false,
@@ -147,8 +150,10 @@ func TestCommandOutputAndExitCodes(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			client := &Client{Simulation: newThreeNodeSimulation(t, !test.uninitialised), PodUID: "bank-0-uid", Now: testTime,
-				NewClusterID: newTestClusterID}
+			client := &Client{
+				Simulation: newThreeNodeSimulation(t, !test.uninitialised), PodUID: "bank-0-uid", Now: testTime,
+				NewClusterID: newTestClusterID,
+			}
 			if got := client.Run(test.args); got != test.want {
 				t.Errorf("got  %+v\nwant %+v", got, test.want)
 			}

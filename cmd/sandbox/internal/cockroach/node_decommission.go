@@ -130,15 +130,19 @@ func decommissionHeaders() []string {
 
 // decommissionRow takes the replica count from the ranges, so it is also correct for a node that is down.
 func (c *Client) decommissionRow(view database.MemberView, m *database.Member) []string {
-	return append([]string{strconv.Itoa(m.NodeID), strconv.FormatBool(view.IsLive(m)),
-		strconv.Itoa(m.RangeReplicaCount(c.Simulation.Settings, c.Now))},
+	return append([]string{
+		strconv.Itoa(m.NodeID), strconv.FormatBool(view.IsLive(m)),
+		strconv.Itoa(m.RangeReplicaCount(c.Simulation.Settings, c.Now)),
+	},
 		membershipColumns(m)...)
 }
 
 // membershipColumns returns the columns is_decommissioning, membership and is_draining.
 func membershipColumns(m *database.Member) []string {
-	return []string{strconv.FormatBool(m.Membership() != database.MembershipActive), m.Membership(),
-		strconv.FormatBool(m.Decommissioned || m.Draining)}
+	return []string{
+		strconv.FormatBool(m.Membership() != database.MembershipActive), m.Membership(),
+		strconv.FormatBool(m.Decommissioned || m.Draining),
+	}
 }
 
 // gossipedReplicasColumn returns the replica count that the node itself gossips: 0 while it is unreachable, regardless of its data.
@@ -161,8 +165,10 @@ func (c *Client) queryMemberList(d *database.Database, gateway *database.Member,
 		if m.Decommissioned && !m.IsInGossip(c.Now) {
 			address = sqlNull
 		}
-		rows = append(rows, []string{strconv.Itoa(m.NodeID), address, formatSQLBool(view.IsLive(m)), c.gossipedReplicasColumn(view, m),
-			m.Membership()})
+		rows = append(rows, []string{
+			strconv.Itoa(m.NodeID), address, formatSQLBool(view.IsLive(m)), c.gossipedReplicasColumn(view, m),
+			m.Membership(),
+		})
 	}
 	return formatRows(format, []string{"id", "address", "is_live", "gossiped_replicas", "membership"}, rows)
 }

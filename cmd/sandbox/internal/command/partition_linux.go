@@ -42,12 +42,15 @@ func (a containerCommands) newPartitionCommand() *cobra.Command {
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withContainersManager(cmd.Context(), "partition", func(ctx context.Context, m containers.Manager,
-				spec *state.Spec) error {
+				spec *state.Spec,
+			) error {
 				if err := validatePartitionSides(spec, args); err != nil {
 					return err
 				}
-				return a.applyPartitions(ctx, m, spec, addPartition(spec.Partitions, state.NetworkPartition{From: args[0], To: args[1],
-					OneWay: oneWay}))
+				return a.applyPartitions(ctx, m, spec, addPartition(spec.Partitions, state.NetworkPartition{
+					From: args[0], To: args[1],
+					OneWay: oneWay,
+				}))
 			})
 		},
 	}

@@ -133,7 +133,8 @@ func (a containerCommands) newLoadImageCommand() *cobra.Command {
 		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withContainersManager(cmd.Context(), "load-image", func(ctx context.Context, m containers.Manager,
-				spec *state.Spec) error {
+				spec *state.Spec,
+			) error {
 				return m.LoadImage(ctx, spec, args[0], args[1:]...)
 			})
 		},

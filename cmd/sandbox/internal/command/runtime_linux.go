@@ -48,8 +48,10 @@ type containerCommands struct{ *app }
 
 func (a *app) linuxCommands() []*cobra.Command {
 	c := containerCommands{a}
-	return []*cobra.Command{c.newPartitionCommand(), c.newHealCommand(), c.newKillCommand(), c.newRunCommand(), c.newLoadImageCommand(),
-		c.newRunInsideCommand(), c.newNodeInitCommand(), c.newPrivilegeProbeCommand()}
+	return []*cobra.Command{
+		c.newPartitionCommand(), c.newHealCommand(), c.newKillCommand(), c.newRunCommand(), c.newLoadImageCommand(),
+		c.newRunInsideCommand(), c.newNodeInitCommand(), c.newPrivilegeProbeCommand(),
+	}
 }
 
 // newNodeInitCommand returns the init process of an emulated host, which `up`, `start` and `run` launch.

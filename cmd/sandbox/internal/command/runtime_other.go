@@ -23,6 +23,8 @@ func networkCreator(state.Dir) func(addresses.Plan) error {
 
 func tearDownContainers(context.Context, state.Dir) error { return nil }
 
-func (a *app) missingPrerequisites(context.Context, bool, bool) []string { return []string{errNeedsLinux.Error()} }
+func (a *app) missingPrerequisites(context.Context, bool, bool) []string {
+	return []string{errNeedsLinux.Error()}
+}
 
 func (a *app) linuxCommands() []*cobra.Command { return nil }

@@ -118,7 +118,8 @@ func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, lay
 
 // ensureHostsRunning starts the stopped hosts concurrently and returns their names.
 func (m Manager) ensureHostsRunning(ctx context.Context, layout hosts.Layout, cluster kubernetes.Cluster,
-	wanted []hosts.Host) ([]string, error) {
+	wanted []hosts.Host,
+) ([]string, error) {
 	var mu sync.Mutex
 	var started []string
 	var all *multierror.Error

@@ -87,8 +87,10 @@ func (r readinessWaiter) createInitialObjects(ctx context.Context, clientset cli
 
 func (r readinessWaiter) pollReadinessChecks(ctx context.Context, clientset client.Interface) error {
 	last := unmetCondition{"a response from the API server", r.componentLogPath(r.cluster.Name, "kube-apiserver")}
-	checks := []func(context.Context, client.Interface) (unmetCondition, bool){r.checkNodesReady, r.checkImagesImported,
-		r.checkDefaultServiceAccount, r.checkClusterDNS}
+	checks := []func(context.Context, client.Interface) (unmetCondition, bool){
+		r.checkNodesReady, r.checkImagesImported,
+		r.checkDefaultServiceAccount, r.checkClusterDNS,
+	}
 	err := wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
 		for len(checks) > 0 {
 			unmet, done := checks[0](ctx, clientset)

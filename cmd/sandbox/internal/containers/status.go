@@ -34,7 +34,8 @@ func (m Manager) ClusterStatuses(ctx context.Context, spec *state.Spec) ([]clust
 }
 
 func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout hosts.Layout,
-	cluster state.Cluster) (clusters.ClusterStatus, error) {
+	cluster state.Cluster,
+) (clusters.ClusterStatus, error) {
 	clusterConfig := m.clusterConfig(spec, layout, clusterIndex(spec, cluster.Name))
 	status := clusters.ClusterStatus{
 		Name: cluster.Name, Region: cluster.Region, Zones: cluster.Zones, State: clusters.StateStopped,

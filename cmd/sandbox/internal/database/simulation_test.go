@@ -305,7 +305,8 @@ func TestInvariantsHoldUnderRandomOperations(t *testing.T) {
 
 // assertSimulationInvariants checks that at most one init succeeds, node IDs are unique and stable, and no node is ready before init.
 func assertSimulationInvariants(t *rapid.T, w *Simulation, running map[string]int, nodeIDByVolume map[string]int, accepted int,
-	now time.Time) {
+	now time.Time,
+) {
 	if accepted > 1 {
 		t.Fatalf("%d inits were accepted", accepted)
 	}

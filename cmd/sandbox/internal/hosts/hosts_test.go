@@ -97,8 +97,10 @@ func TestPacketFilterForPartitions(t *testing.T) {
 		"none": {nil, map[string]PacketFilter{"a": {}, "b-n1": {}, "client": {}}},
 		"both ways": {
 			[]state.NetworkPartition{{From: "a", To: "b"}},
-			map[string]PacketFilter{"a": {DropAllFrom: b}, "a-n2": {DropAllFrom: b}, "b": {DropAllFrom: a}, "b-n0": {DropAllFrom: a},
-				"client": {}},
+			map[string]PacketFilter{
+				"a": {DropAllFrom: b}, "a-n2": {DropAllFrom: b}, "b": {DropAllFrom: a}, "b-n0": {DropAllFrom: a},
+				"client": {},
+			},
 		},
 		"one way": {
 			[]state.NetworkPartition{{From: "a", To: "b", OneWay: true}},

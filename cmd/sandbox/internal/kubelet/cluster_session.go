@@ -194,7 +194,8 @@ func newClusterWorker(s *clusterSession, client kubernetes.Interface, factory in
 
 // addEventHandlers enqueues added and updated objects, and calls onDelete for deleted ones.
 func (w *clusterWorker) addEventHandlers(informer cache.SharedIndexInformer, queue workqueue.TypedRateLimitingInterface[string],
-	onDelete func(any)) {
+	onDelete func(any),
+) {
 	add := func(object any) {
 		if key, err := cache.MetaNamespaceKeyFunc(object); err == nil {
 			queue.Add(key)

@@ -50,8 +50,10 @@ type podDNSServer struct {
 }
 
 func newDNSServerManager(dir state.Dir, program string, now func() time.Time) *dnsServerManager {
-	return &dnsServerManager{quorateBinary: program, dir: filepath.Join(dir.SimulatorDir(), "name-servers"), now: now,
-		byPodUID: map[types.UID]*podDNSServer{}}
+	return &dnsServerManager{
+		quorateBinary: program, dir: filepath.Join(dir.SimulatorDir(), "name-servers"), now: now,
+		byPodUID: map[types.UID]*podDNSServer{},
+	}
 }
 
 // stopAll stops all DNS servers and waits for them to exit.
@@ -159,7 +161,8 @@ func (w *clusterWorker) syncDNSServer(ctx context.Context, pod *corev1.Pod, invo
 
 // startDNSServer writes the server's kubeconfig and topology, and starts quorate.
 func (w *clusterWorker) startDNSServer(ctx context.Context, pod *corev1.Pod, server quoratepods.DNSServerConfig,
-	manager *dnsServerManager) (*quoratepods.DNSServerProcess, error) {
+	manager *dnsServerManager,
+) (*quoratepods.DNSServerProcess, error) {
 	if manager.quorateBinary == "" {
 		return nil, errNoQuorateBinary
 	}
@@ -207,7 +210,8 @@ func (sim *Simulator) requeuePod(cluster, key string) {
 // syncTokenAndSecretFiles writes the files that a kubelet keeps up to date in a running pod: the ServiceAccount token and the credentials
 // for other clusters. The files of a deleted Secret are kept.
 func (w *clusterWorker) syncTokenAndSecretFiles(ctx context.Context, pod *corev1.Pod, server quoratepods.DNSServerConfig,
-	entry *podDNSServer, dir string) error {
+	entry *podDNSServer, dir string,
+) error {
 	now := w.session.simulator.now()
 	if now.Sub(entry.tokenIssuedAt) >= tokenRefreshInterval {
 		token, err := w.requestServiceAccountToken(ctx, pod, server.ServiceAccount)

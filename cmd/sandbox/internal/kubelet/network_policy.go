@@ -125,8 +125,10 @@ func (s *clusterSession) nthServiceIP(n int) netip.Addr {
 // runTimeoutCommand simulates the only supported use of timeout(1): a TCP connection check in bash. Only a NetworkPolicy can make it fail.
 func (e podExecutor) runTimeoutCommand(argv []string) cockroach.CommandResult {
 	if len(argv) != 7 || argv[2] != "bash" || !strings.HasPrefix(argv[4], `exec 3<>"/dev/tcp/`) {
-		return cockroach.CommandResult{Stderr: "timeout: the sandbox simulates this command only for TCP connection checks\n",
-			ExitCode: 127}
+		return cockroach.CommandResult{
+			Stderr:   "timeout: the sandbox simulates this command only for TCP connection checks\n",
+			ExitCode: 127,
+		}
 	}
 	if !e.canConnectToHost(argv[5]) {
 		return cockroach.CommandResult{ExitCode: 124} // the exit code of timeout(1) when the time limit expires

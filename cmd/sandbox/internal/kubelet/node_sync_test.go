@@ -15,8 +15,10 @@ import (
 func TestSyncNodeReportsStatusAndHeartbeats(t *testing.T) {
 	sim, clock := newTestSimulator(t, t.TempDir())
 	client := fake.NewClientset(
-		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "played",
-			Annotations: map[string]string{state.AnnotationNodeInternalIP: "10.192.0.1"}}},
+		&corev1.Node{ObjectMeta: metav1.ObjectMeta{
+			Name:        "played",
+			Annotations: map[string]string{state.AnnotationNodeInternalIP: "10.192.0.1"},
+		}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "foreign"}},
 	)
 	factory := informers.NewSharedInformerFactory(client, 0)

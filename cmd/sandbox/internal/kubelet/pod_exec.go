@@ -125,7 +125,8 @@ func isInteractiveSQL(argv []string) bool {
 
 // runSQLShell executes the statements on stdin until the input ends.
 func (e podExecutor) runSQLShell(ctx context.Context, argv []string, stdin io.Reader, stdout io.Writer,
-	tty bool) (cockroach.CommandResult, error) {
+	tty bool,
+) (cockroach.CommandResult, error) {
 	shell := cockroach.SQLShell{In: stdin, Out: stdout, Execute: func(statement string) cockroach.CommandResult {
 		words := append(slices.Clone(argv), "--execute="+statement)
 		if tty {

@@ -16,8 +16,10 @@ func TestPVInheritsStorageClassReclaimPolicy(t *testing.T) {
 	class := &storagev1.StorageClass{
 		ObjectMeta: metav1.ObjectMeta{Name: "fast-ssd"}, ReclaimPolicy: new(corev1.PersistentVolumeReclaimRetain),
 	}
-	w := newTestWorker(t, newTestNode(), class, newTestPVC(map[string]string{annProvisioner: state.ProvisionerName,
-		annSelectedNode: "node"}))
+	w := newTestWorker(t, newTestNode(), class, newTestPVC(map[string]string{
+		annProvisioner:  state.ProvisionerName,
+		annSelectedNode: "node",
+	}))
 	if err := w.syncPVC(t.Context(), "bank/data-bank-0"); err != nil {
 		t.Fatal(err)
 	}

@@ -92,7 +92,8 @@ func newPodUsingPVC(claim *corev1.PersistentVolumeClaim, uid types.UID) *corev1.
 
 // resizeUntilStable syncs the PVC more times than an expansion has steps.
 func resizeUntilStable(t *testing.T, w *clusterWorker, claim *corev1.PersistentVolumeClaim) (*corev1.PersistentVolumeClaim,
-	*corev1.PersistentVolume) {
+	*corev1.PersistentVolume,
+) {
 	t.Helper()
 	for range 6 {
 		err := w.resizePVC(t.Context(), "bank/data-bank-0", claim)

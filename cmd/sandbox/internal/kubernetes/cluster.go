@@ -66,8 +66,10 @@ func (c Cluster) nodeHosts() []hosts.Host {
 // CertificateSubjects returns the subjects of all certificates that the cluster needs.
 func (c Cluster) CertificateSubjects() []credentials.Subject {
 	subjects := append(ControlPlaneCertSubjects(credentials.Subject{
-		IPAddresses: []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), c.addressPlan().ControlPlaneIP(c.Index),
-			c.addressPlan().APIServiceIP(c.Index)},
+		IPAddresses: []netip.Addr{
+			netip.AddrFrom4([4]byte{127, 0, 0, 1}), c.addressPlan().ControlPlaneIP(c.Index),
+			c.addressPlan().APIServiceIP(c.Index),
+		},
 	}),
 		credentials.Subject{File: "controller-manager", User: "system:kube-controller-manager"},
 		credentials.Subject{File: "kube-proxy", User: "system:kube-proxy"},

@@ -36,7 +36,9 @@ func ComponentNames() []string {
 // ComponentProcesses returns the command line of each component, in start order.
 func (p ControlPlane) ComponentProcesses() []ComponentProcess {
 	all := []ComponentProcess{
-		{Args: p.etcdArgs()}, {Args: p.apiServerArgs()}, {Args: p.controllerManagerArgs(), NeedsAPIServer: true},
+		{Args: p.etcdArgs()},
+		{Args: p.apiServerArgs()},
+		{Args: p.controllerManagerArgs(), NeedsAPIServer: true},
 		{Args: p.schedulerArgs(), NeedsAPIServer: true},
 	}
 	for i, name := range ComponentNames() {

@@ -50,7 +50,8 @@ const (
 // StartDNSServer runs program with the files in dir until Stop is called. It calls onChange whenever the result of IsReady or ExitError
 // changes.
 func StartDNSServer(ctx context.Context, program, dir string, config DNSServerConfig, localCluster LocalCluster,
-	onChange func()) (*DNSServerProcess, error) {
+	onChange func(),
+) (*DNSServerProcess, error) {
 	healthAddress, err := freeLoopbackAddress()
 	if err != nil {
 		return nil, err
@@ -71,8 +72,10 @@ func StartDNSServer(ctx context.Context, program, dir string, config DNSServerCo
 		cancel()
 		return nil, fmt.Errorf("start the DNS server: %w", err)
 	}
-	s := &DNSServerProcess{DNSServerConfig: config, LocalCluster: localCluster, cancel: cancel, exited: make(chan struct{}),
-		healthAddress: healthAddress}
+	s := &DNSServerProcess{
+		DNSServerConfig: config, LocalCluster: localCluster, cancel: cancel, exited: make(chan struct{}),
+		healthAddress: healthAddress,
+	}
 	go s.waitUntilReady(ctx, filepath.Join(dir, LogFile), onChange)
 	go func() {
 		err := cmd.Wait()

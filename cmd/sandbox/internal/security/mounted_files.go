@@ -33,7 +33,8 @@ var errNoCertificates = errors.New("problem using security settings: no certific
 
 // ReadMountedFiles returns the files that a container has in dir. A MissingSecretError means that the pod cannot start.
 func ReadMountedFiles(pod *corev1.Pod, container *corev1.Container, dir string,
-	getSecret func(name string) *corev1.Secret) (MountedFiles, error) {
+	getSecret func(name string) *corev1.Secret,
+) (MountedFiles, error) {
 	files := MountedFiles{data: map[string][]byte{}, processGID: containerPrimaryGID(pod, container)}
 	for _, v := range container.Env {
 		files.skipPermissionCheck = files.skipPermissionCheck || v.Name == "COCKROACH_SKIP_KEY_PERMISSION_CHECK" && v.Value == "true"

@@ -119,7 +119,8 @@ func (c *Checker) writeNextAndReadBack(ctx context.Context) error {
 // runAndLogOperation runs one operation on the current member and logs it. After a failure, it switches to the next member. It returns an
 // error only if the log cannot be written.
 func (c *Checker) runAndLogOperation(ctx context.Context, op string, n int, do func(context.Context, *clientv3.Client,
-	*LogEntry) error) error {
+	*LogEntry) error,
+) error {
 	entry := LogEntry{Op: op, Sequence: n, Endpoint: c.Endpoints[c.currentClient]}
 	started := c.Now()
 	bounded, cancel := context.WithTimeout(ctx, requestTimeout)

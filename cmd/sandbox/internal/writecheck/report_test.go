@@ -89,8 +89,10 @@ func TestAnalyzePhasesSplitsLogAtMarks(t *testing.T) {
 		t.Fatal(err)
 	}
 	entries := []LogEntry{ackedWrite(50, 1), {At: timeAtMillis(60), Op: OpMarkPhase, Phase: "calm"}, ackedWrite(70, 2), ackedWrite(110, 3)}
-	entries = append(append(entries, marked...), failedWrite(300, 4), ackedWrite(900, 5), LogEntry{At: timeAtMillis(5000),
-		Op: OpReadAll, Found: []int{1, 3, 5}})
+	entries = append(append(entries, marked...), failedWrite(300, 4), ackedWrite(900, 5), LogEntry{
+		At: timeAtMillis(5000),
+		Op: OpReadAll, Found: []int{1, 3, 5},
+	})
 	phases := AnalyzePhases(entries)
 	if len(phases) != 2 || phases[0].Name != "calm" || phases[1].Name != "partition" {
 		t.Fatalf("phases %+v", phases)
