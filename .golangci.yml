@@ -1,10 +1,10 @@
-# golangci-lint v2; its version is pinned in .tools/go.mod. Run it with `make lint`.
-# Nothing is on by default: what is listed here is what the project holds itself to.
+# golangci-lint v2; its version is pinned in .tools/lint/go.mod. Run it with `make lint`.
+# Only the linters listed here are enabled.
 version: "2"
 
 run:
-  build-tags: [soak] # the files with every other tag are few, and short
-  timeout: 45m # on a cold cache everything is compiled within it
+  build-tags: [soak] # other build tags cover only a few short files
+  timeout: 45m # includes compiling everything with a cold cache
   allow-serial-runners: true # a second run waits for the first
   relative-path-mode: cfg
   modules-download-mode: readonly
@@ -48,7 +48,7 @@ linters:
     cyclop:
       max-complexity: 15
     errcheck:
-      # A terminal that cannot be written to is noticed by the command's last flush, not by each line.
+      # Output errors are detected by the command's final flush, not on each write.
       # Closing an os.Root flushes nothing.
       exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln, (*os.Root).Close]
     exhaustive:
@@ -76,7 +76,7 @@ linters:
         - name: error-naming
         - name: error-strings
     staticcheck:
-      checks: [all, -QF*, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022] # no matters of taste; names and docs are revive's
+      checks: [all, -QF*, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022] # no style checks; revive checks names and doc comments
     forbidigo:
       analyze-types: true
       forbid:
@@ -89,34 +89,34 @@ linters:
         - pattern: ^time\.(Now|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$
           msg: a pure package has no clock; take the time as a value
     depguard:
-      # A first line of defence that editors show; cmd/internal/architecture proves the same rules, and more.
+      # Shows violations in editors. The tests in cmd/internal/architecture enforce these rules and others.
       rules:
         pure:
           list-mode: lax
           files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{hooks,manifest,survival}/*.go", "!$test"]
           deny:
             - {pkg: os$, desc: pure packages take an fs.FS}
-            - {pkg: os/exec, desc: pure packages start no process}
+            - {pkg: os/exec, desc: pure packages must not start processes}
             - {pkg: path/filepath, desc: "paths inside an fs.FS are slash-separated: use path"}
             - {pkg: net/http, desc: pure packages do no I/O}
-            - {pkg: crypto/rand, desc: randomness is passed in}
-            - {pkg: math/rand, desc: randomness is passed in}
-            - {pkg: k8s.io/client-go, desc: only adapters talk to clusters}
+            - {pkg: crypto/rand, desc: pure packages take their source of randomness as a parameter}
+            - {pkg: math/rand, desc: pure packages take their source of randomness as a parameter}
+            - {pkg: k8s.io/client-go, desc: only adapters may call the Kubernetes API}
             - {pkg: sigs.k8s.io/kustomize/api, desc: only kustomize/build calls krusty}
-            - {pkg: github.com/miekg/dns, desc: only the adapters below dns speak the wire format}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: pure packages do not know adapters}
-            - {pkg: quorate.dev/quorate/kustomize/build, desc: pure packages do not know adapters}
-            - {pkg: quorate.dev/quorate/kustomize/tree, desc: pure packages do not know adapters}
-            - {pkg: quorate.dev/quorate/dns/, desc: pure packages do not know adapters}
-            - {pkg: quorate.dev/quorate/planner/, desc: "imports point down: the plan does not know the engine"}
+            - {pkg: github.com/miekg/dns, desc: only the adapters under dns/ may use the DNS wire format}
+            - {pkg: quorate.dev/quorate/regions/kube, desc: pure packages must not import adapters}
+            - {pkg: quorate.dev/quorate/kustomize/build, desc: pure packages must not import adapters}
+            - {pkg: quorate.dev/quorate/kustomize/tree, desc: pure packages must not import adapters}
+            - {pkg: quorate.dev/quorate/dns/, desc: pure packages must not import adapters}
+            - {pkg: quorate.dev/quorate/planner/, desc: pure packages must not import the engine}
         regions:
           list-mode: lax
           files: ["${config-path}/regions/**", "!$test"]
           allow: [quorate.dev/quorate/kustomize/profiles] # it imports only internal/hooks
           deny:
-            - {pkg: quorate.dev/quorate/dns, desc: "imports point down: regions is the bottom"}
-            - {pkg: quorate.dev/quorate/kustomize, desc: "imports point down: regions is the bottom"}
-            - {pkg: quorate.dev/quorate/planner, desc: "imports point down: regions is the bottom"}
+            - {pkg: quorate.dev/quorate/dns, desc: "regions must not import dns, kustomize or planner"}
+            - {pkg: quorate.dev/quorate/kustomize, desc: "regions must not import dns, kustomize or planner"}
+            - {pkg: quorate.dev/quorate/planner, desc: "regions must not import dns, kustomize or planner"}
         survival:
           list-mode: lax
           files: ["${config-path}/internal/survival/*.go", "!$test"]
@@ -127,56 +127,56 @@ linters:
           files: ["${config-path}/internal/hooks/*.go", "!$test"]
           allow: [quorate.dev/quorate/internal/survival]
           deny:
-            - {pkg: quorate.dev/quorate, desc: "imports point down: only internal/survival is below hooks"}
+            - {pkg: quorate.dev/quorate, desc: internal/hooks may import only internal/survival from this module}
         dns:
           list-mode: lax
           files: ["${config-path}/dns/**", "!$test"]
           deny:
-            - {pkg: quorate.dev/quorate/kustomize, desc: dns and kustomize do not know each other}
-            - {pkg: quorate.dev/quorate/planner, desc: "imports point down: planner is above dns"}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: adapters do not import each other}
+            - {pkg: quorate.dev/quorate/kustomize, desc: dns and kustomize must not import each other}
+            - {pkg: quorate.dev/quorate/planner, desc: dns must not import planner}
+            - {pkg: quorate.dev/quorate/regions/kube, desc: adapters must not import each other}
         kustomize:
           list-mode: lax
           files: ["${config-path}/kustomize/**", "!$test"]
           deny:
-            - {pkg: quorate.dev/quorate/dns, desc: dns and kustomize do not know each other}
-            - {pkg: quorate.dev/quorate/planner, desc: "imports point down: planner is above kustomize"}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: adapters do not import each other}
+            - {pkg: quorate.dev/quorate/dns, desc: dns and kustomize must not import each other}
+            - {pkg: quorate.dev/quorate/planner, desc: kustomize must not import planner}
+            - {pkg: quorate.dev/quorate/regions/kube, desc: adapters must not import each other}
         engine:
           list-mode: lax
           files: ["${config-path}/planner/*/**", "!$test"]
           deny:
-            - {pkg: k8s.io/client-go, desc: the engine acts through its ports}
-            - {pkg: github.com/miekg/dns, desc: the engine acts through its ports}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: the engine acts through its ports}
-            - {pkg: quorate.dev/quorate/kustomize/build, desc: the engine acts through its ports}
-            - {pkg: quorate.dev/quorate/kustomize/tree, desc: the engine acts through its ports}
-            - {pkg: quorate.dev/quorate/dns/, desc: the engine acts through its ports}
+            - {pkg: k8s.io/client-go, desc: the engine must use its port interfaces instead of adapters or clients}
+            - {pkg: github.com/miekg/dns, desc: the engine must use its port interfaces instead of adapters or clients}
+            - {pkg: quorate.dev/quorate/regions/kube, desc: the engine must use its port interfaces instead of adapters or clients}
+            - {pkg: quorate.dev/quorate/kustomize/build, desc: the engine must use its port interfaces instead of adapters or clients}
+            - {pkg: quorate.dev/quorate/kustomize/tree, desc: the engine must use its port interfaces instead of adapters or clients}
+            - {pkg: quorate.dev/quorate/dns/, desc: the engine must use its port interfaces instead of adapters or clients}
         command:
           list-mode: lax
           files: ["${config-path}/{regions,dns,kustomize,planner}/**"]
           deny:
-            - {pkg: quorate.dev/quorate/cmd, desc: "imports point down: nothing knows the command line"}
-            - {pkg: github.com/spf13/cobra, desc: only cmd has a command line}
-            - {pkg: github.com/spf13/viper, desc: only cmd/internal/cli has settings}
+            - {pkg: quorate.dev/quorate/cmd, desc: library packages must not import cmd}
+            - {pkg: github.com/spf13/cobra, desc: only cmd may parse the command line}
+            - {pkg: github.com/spf13/viper, desc: only cmd/internal/cli may read CLI configuration}
 
   exclusions:
     generated: strict
     rules:
-      # The clock is forbidden where the core must be pure, not where it is read to be passed in.
+      # Only pure packages are forbidden to read the clock.
       - path-except: ^(regions|dns|kustomize|planner|internal/hooks|internal/survival)/[^/]+\.go$
         linters: [forbidigo]
         text: a pure package has no clock
-      - path: ^cmd/(quorate|sandbox|internal/times|internal/e2e/certmanager)/(.*/)?main\.go$
+      - path: ^cmd/(quorate|sandbox|devtools/times|internal/e2e/certmanager)/(.*/)?main\.go$
         linters: [forbidigo]
         text: only main exits
-      # Tests are laxer in size and in what they share, never in what they check.
+      # Tests are exempt from the complexity, global variable and style rules, but not from error checks.
       - path: _test\.go$
         linters: [cyclop, gochecknoglobals, unparam, contextcheck, revive, exhaustive]
       - path: _test\.go$
         linters: [forbidigo]
         text: (a pure package has no clock|write to the writer|only main exits)
-      # In testing/synctest a sleep is how virtual time passes; elsewhere it paces a poll that has a deadline.
+      # Tests may sleep: to advance virtual time in testing/synctest, or between polls that have a deadline.
       - path: _test\.go$
         linters: [forbidigo]
         text: wait for a condition

@@ -28,41 +28,41 @@ SANDBOX   := $(BIN)/sandbox
 RESULTS   := $(BIN)/test-results
 MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager
 LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
-# Each kind of tool has a module of its own, so that tests wait for no linter.
+# Each group of tools has its own module, so that running tests does not build the linter.
 TOOL       = go tool -modfile=$(CURDIR)/.tools/$(1)/go.mod
 LINT      := $(call TOOL,lint) golangci-lint
 FORMAT     = --format pkgname --format-hide-empty-pkg $(if $(TIMES),--jsonfile "$(TIMES)/$$(date +%s%N).json")
 GOTESTSUM  = $(call TOOL,test) gotestsum $(FORMAT)
-# The race detector needs cgo. The runner, which does not, is the one that the other tests have.
+# The race detector needs cgo. gotestsum does not, so reuse the binary that the other test targets build.
 RACE       = CGO_ENABLED=1 "$$($(call TOOL,test) -n gotestsum)" $(FORMAT)
 COUNT_AS  := $(CURDIR)/.ci/record $(RESULTS)
 
-# What is compiled once serves every target, and a clone in another directory: no path is in it, and cgo is for the race detector alone.
-# Tests do not vet: `make lint` does, and they would read all of Kubernetes' client once more for it, minutes where nothing is cached.
-# The version comes from LDFLAGS, so that Go need not ask git, which trusts no clone of another user.
-# Nobody debugs what is built here, and what a debugger needs is a tenth of the compilers' work.
+# All targets and clones share the build cache: -trimpath removes paths, and only the race detector enables cgo.
+# Tests skip vet, which `make lint` runs: analysing client-go again takes minutes with a cold cache.
+# The version comes from LDFLAGS, so Go does not call git, which rejects a repository owned by another user.
+# DWARF debug information is omitted, which saves a tenth of the compile time.
 ALWAYS             := -trimpath -vet=off -buildvcs=false -gcflags=all=-dwarf=false
 export GOFLAGS     := $(strip $(filter-out $(ALWAYS),$(shell go env GOFLAGS 2>/dev/null)) $(ALWAYS))
-# The directory in which `make test-times` has tests and compilers note what they cost.
+# The directory in which `make test-times` logs test and compile times.
 TIMES ?=
 export CGO_ENABLED := 0
-# Compilers collect their garbage less often: an eighth to a third less processor time, for up to 700 MB each.
+# Less frequent garbage collection saves an eighth to a third of the compilers' CPU time, and uses up to 700 MB per compiler.
 GOGC ?= 400
 export GOGC
 
-# The packages of a module that have tests which run without a sandbox. What has none is compiled by what uses it, or by `make lint`.
+# The packages with tests that need no sandbox. Packages without tests are compiled as dependencies, or by `make lint`.
 TESTED      = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -vE '/e2e(/containers)?$$'
-# Those of them that start goroutines: most of what can race. Kubernetes' client would be compiled once more for it: what is tested with that,
-# and what only holds locks, runs with the race detector in `make soak`.
+# The TESTED packages that start goroutines. Packages whose tests import client-go (slow to recompile with -race),
+# and packages that only use mutexes, run with the race detector in `make soak`.
 RACING      = go list -f '{{range .GoFiles}}{{$$.Dir}}/{{.}} {{end}}' \
 	$$(go list -test -f '{{.ImportPath}} {{.Deps}}' $$($(TESTED)) | grep '^[^ ]*\.test ' | grep -v k8s.io/client-go | cut -d' ' -f1 | sed 's/\.test$$//') | \
 	xargs grep -lE '^\s*go [a-z]|\.Go\(|errgroup"' | xargs -n 1 dirname | sort -u
-# Those of them that run name servers of others.
+# The end-to-end tests that need third-party DNS servers.
 NAMED       := ^(TestDNSPropagationLatency|TestDNSRecordsSurviveAPIServerOutages|TestConcurrentDNSSyncsConverge|TestDNSRecordsPublishedToBIND|TestDNSSyncReloadsTSIGKey|TestChainedCoreDNSResolvesAllClusters)$$
-# Tests that drive programs run anew each time, unless REUSE=1 says that a former result will do where the programs are the same too.
+# Tests that run external programs bypass the test cache. With REUSE=1, cached results are used if those programs are unchanged too.
 FRESH        = $(if $(REUSE),-ldflags "-X quorate.dev/quorate.Inputs=$$($(CURDIR)/.ci/inputs $(1) || date +%s%N)",-count 1)
 SERVERS     := named knotd pdns_server nsd unbound
-# What end-to-end tests are told of, in bash: the programs that they drive, and in `without` what they skip where there are no name servers.
+# Shell setup for end-to-end tests: exports the paths of their programs, and sets `without` to skip NAMED if DNS servers are missing.
 TOLD = tools="$$($(SANDBOX) build --print-path)"; \
 	export QUORATE_SANDBOX=$(SANDBOX) QUORATE_KUBECTL="$$tools/kubectl" QUORATE_KUSTOMIZE="$$tools/kustomize"; \
 	QUORATE_TERRAFORM="$$(.ci/terraform)"; export QUORATE_TERRAFORM QUORATE_E2E=1 QUORATE_SANDBOX_IT=1; \
@@ -73,9 +73,9 @@ TOLD = tools="$$($(SANDBOX) build --print-path)"; \
 		echo "skipped: end-to-end DNS server tests: missing dependencies (see above)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; \
 		without=(-skip '$(NAMED)'); \
 	fi
-# The sandbox that those tests share; down again when they end, however they end.
+# The sandbox that the integration tests share. It is stopped on exit, even after a failure.
 SHARED      := make-test
-# Ends a stage that cannot run here: one line, and a skip by name. On CI it is a failure.
+# Exits a stage that cannot run on this machine, and records it as skipped. In CI, the stage fails instead.
 SKIP         = { echo "skipped: $(1)" | tee -a $(RESULTS); [ -z "$${CI:-}" ]; exit; }
 
 .PHONY: help
@@ -122,7 +122,7 @@ container-binaries: needs-runc build-sandbox ## build and cache the binaries for
 
 ##@ Install and release
 
-# Under sudo, what was built before is installed: root has other caches, and git trusts no clone of another user.
+# Under sudo, install the existing binary: root has a separate build cache, and git rejects a repository owned by another user.
 BUILT := $(if $(and $(SUDO_USER),$(wildcard bin/quorate)),,build-quorate)
 SHARE  = $(DESTDIR)$(PREFIX)/share
 BASH   = $(SHARE)/bash-completion/completions/quorate
@@ -170,7 +170,7 @@ test-wide: ## rerun the tests that `make test` only samples, with more seeds, cr
 	@mkdir -p $(BIN); selection="$$(.ci/sampled)"; \
 	QUORATE_SAMPLE=wide $(GOTESTSUM) --hide-summary skipped --post-run-command '$(COUNT_AS) wide' -- -timeout 20m $$selection
 
-# What `make test` leaves out, cheapest first.
+# The stages that `make test` skips, cheapest first.
 MORE := test-lock test-wide test-bugs test-race test-integration test-names test-browser test-containers
 
 .PHONY: test-all
@@ -181,9 +181,9 @@ test-all: ## run all tests, including the race detector, real control planes, DN
 test-more: ## run only the tests that `make test` skips
 	@.ci/stages --more $(MORE)
 
-# What goes on beside a run in the model: renewals, watches, others that take its place. `make soak` races all of it.
+# Simulator tests with concurrency: Lease renewals, watches and competing runs. `make soak` runs all simulator tests with -race.
 BESIDE     := Lease|Renew|Watch|Evictions|Pause|Stop|Abort|Fenced|Runner|SecondRun|Interrupted|Goroutines
-# Everything is compiled once more for it.
+# The race detector recompiles every package.
 .PHONY: test-race
 test-race: needs-cc ## run the unit tests of quorate's concurrent packages with the race detector (needs cc)
 	@mkdir -p $(BIN); packages="$$($(RACING) | grep -v '/planner/fleet$$')"; status=0; \
@@ -191,7 +191,7 @@ test-race: needs-cc ## run the unit tests of quorate's concurrent packages with 
 	QUORATE_SAMPLE=wide $(RACE) --post-run-command '$(COUNT_AS) race/fleet' -- -race -timeout 15m -run '$(BESIDE)' ./planner/fleet || status=1; \
 	exit $$status
 
-# Here nothing may be skipped: a skipped test means that it was not given what it needs.
+# A skipped test fails this stage, because it indicates a missing dependency.
 .PHONY: test-integration
 test-integration: build sandbox-binaries ## run the integration tests against real control planes on loopback
 	@mkdir -p $(BIN); $(TOLD); \
@@ -206,7 +206,7 @@ test-integration: build sandbox-binaries ## run the integration tests against re
 	$(GOTESTSUM) --post-run-command '$(COUNT_AS) integration/sandbox all' -- $(call FRESH,sandbox) -timeout 20m -run '^TestSandbox' . || status=1; \
 	exit $$status
 
-# Name servers of others, on loopback.
+# Runs third-party DNS servers on loopback.
 .PHONY: test-names
 test-names: ## run the DNS tests against BIND, Knot, PowerDNS, NSD and Unbound, and print a compatibility matrix
 	@mkdir -p $(BIN); .ci/packages names runc || $(call SKIP,DNS server tests: missing dependencies); \
@@ -266,9 +266,9 @@ soak: needs-cc soak-versions ## run soak-versions, then the randomised tests wit
 	$(MAKE) --no-print-directory test-bugs BUGS=1000
 	cat $(BIN)/figures.txt
 
-# One of a series: what the sandbox has module files of.
+# One version per Kubernetes minor release for which the sandbox has module files.
 KUBERNETES ?= $(patsubst cmd/sandbox/components/kubernetes-%.mod,%,$(wildcard cmd/sandbox/components/kubernetes-*.mod))
-# The whole story; zones without the API server's help; and pods that never become ready, which some controllers do not replace.
+# Covers the full lifecycle, zone placement without API server support, and never-ready pods, which some controller versions do not replace.
 STORY      := ^(TestLifecycle|TestStatefulSetPerZone|TestBrokenImageStopsAfterOneReplica|TestRevertingImageRestartsOnlyUpdatedReplica|TestInstallRecoversFromBrokenImage)$$
 
 .PHONY: soak-stories
@@ -301,7 +301,7 @@ bench: needs-names needs-runc build sandbox-binaries container-binaries ## bench
 	go build -o $(BIN)/bench ./cmd/devtools/bench
 	$(BIN)/bench -quorate $(BIN)/quorate -sandbox $(SANDBOX) -version $(VERSION) $(if $(filter 1,$(RECORD)),-record docs/benchmarks.md)
 
-# Measured as people run it.
+# Benchmark with the default garbage collector setting, as in production.
 bench microbench: export GOGC := 100
 
 .PHONY: bench-build
@@ -316,7 +316,7 @@ microbench: ## run the Go benchmarks and save the results to bin/microbench.txt 
 
 ##@ Maintain
 
-# These read all that a module is built with: a minute for cert-manager, which one short file starts.
+# These linters analyse all dependencies, which takes a minute for the cert-manager module although it has only one short file.
 DEEP := staticcheck,govet,unparam,contextcheck,unused,modernize,exhaustive,nolintlint
 
 .PHONY: lint

@@ -1,46 +1,45 @@
 /*
- * The lock of runs as a model for spin (https://spinroot.com): `make test-lock`.
+ * A model of the deployment lock for spin (https://spinroot.com): `make test-lock`.
  *
- * Runs take Leases, find out which clusters decide, take an epoch, change the electorate, mark the StatefulSet and write to it. Each may
- * be delayed between any two lines, for any length of time. A Lease can be taken from its holder at any moment, as if it had expired by
- * some clock, so nothing here depends on clocks. With LIAR, the Lease of the first cluster may name other voters than it was told. The
- * model checks
+ * Each run acquires Leases, resolves the lock quorum, claims an epoch, changes the quorum, fences the StatefulSet and writes to it. A run
+ * may be delayed indefinitely between any two statements. A Lease can be taken over at any time, as if it had expired, so the model does
+ * not depend on clocks. With LIAR, the first cluster's Lease may report a forged set of voters. The model checks
  *
  *   - that no two runs ever have the same epoch, and
- *   - that no run writes to a StatefulSet that a later one has marked.
+ *   - that no run writes to a StatefulSet that a later run has fenced.
  *
- * Where the parts are in the code:
- *   take     planner/rollout/lock.go, take; regions/kube/lock_lease.go, AcquireLease
- *   read     planner/rollout/lock_fencing.go, readTerms
- *   tell     planner/rollout/lock_fencing.go, tellTerms; regions/kube/lock_lease.go, RenewLease: only the holder of the Lease writes into it
- *   stands   regions/lock_quorum_resolve.go, Stands
- *   carried  regions/lock_quorum.go, Carries
- *   moves    regions/lock_quorum.go, Toward
- *   marks    regions/kube/lock_fence.go, MarkStatefulSet
- *   writes   planner/rollout/guard.go, attempt; regions/kube/sts_apply.go, SetRollout under a resourceVersion
+ * The corresponding Go code:
+ *   acquire     planner/rollout/lock.go, acquireLeases; regions/kube/lock_lease.go, AcquireLease
+ *   read        planner/rollout/lock_fencing.go, readTerms
+ *   TELL        planner/rollout/lock_fencing.go, writeTerms; regions/kube/lock_lease.go, RenewLease: only the holder can update a Lease
+ *   resolve     regions/lock_quorum_resolve.go, ResolveLockQuorum
+ *   CARRIED     regions/lock_quorum.go, HasMajority
+ *   transition  regions/lock_quorum.go, NextTransition
+ *   fence       regions/kube/lock_fence.go, FenceStatefulSet
+ *   write       planner/rollout/guard.go, attemptWhenSafe; regions/kube/sts_apply.go, SetRollout with a resourceVersion precondition
  */
 
 #ifndef CLUSTERS
-#define CLUSTERS 3   /* those that may have a vote */
+#define CLUSTERS 3   /* number of clusters that can be voters */
 #endif
 #ifndef VOTERS
-#define VOTERS 7     /* those that have one at first, as bits */
+#define VOTERS 7     /* the initial voters, as a bit mask */
 #endif
 #ifndef WANTED
-#define WANTED VOTERS /* by the topology of the second run */
+#define WANTED VOTERS /* the voters in the second run's topology */
 #endif
 #ifndef RUNS
-#define RUNS 2       /* one after the other, or at once */
+#define RUNS 2       /* number of runs, sequential or concurrent */
 #endif
 #define EPOCHS 8
 
-byte holder[CLUSTERS];   /* of the Lease: a run, or 0 */
+byte holder[CLUSTERS];   /* the run that holds the Lease, or 0 */
 byte promised[CLUSTERS]; /* Term.Epoch */
 byte named[CLUSTERS];    /* Term.Electorate: its Epoch * 4 + its Version */
 byte voters[CLUSTERS];
 byte former[CLUSTERS];
-byte owner[EPOCHS];      /* the run that has an epoch */
-byte mark;               /* of the StatefulSet */
+byte owner[EPOCHS];      /* the run that claimed each epoch */
+byte mark;               /* the StatefulSet's fencing epoch */
 byte version;            /* its resourceVersion */
 
 #define BIT(i) (1 << (i))
@@ -49,7 +48,7 @@ byte version;            /* its resourceVersion */
 #define CARRIED(v, f, have) (MOST(v, have) && ((f) == 0 || MOST(f, have)))
 #define ALL (BIT(CLUSTERS) - 1)
 
-/* what the newest of some Leases names, and whose Lease that is: the first by name. */
+/* NEWEST finds the newest quorum in a set of Leases, and the cluster that stores it. Ties go to the first cluster. */
 #define NEWEST(among, n, by, v, f) \
 	n = 0; v = 0; f = 0; by = 0; i = 0; \
 	do \
@@ -58,7 +57,7 @@ byte version;            /* its resourceVersion */
 	:: i >= CLUSTERS -> break \
 	od
 
-/* tell writes into each Lease that the run still has, one at a time; took are those that were written. */
+/* TELL updates each Lease that the run still holds, one at a time. took is the set of updated Leases. */
 #define TELL(what) \
 	took = 0; \
 	i = 0; \
@@ -72,12 +71,12 @@ byte version;            /* its resourceVersion */
 
 proctype Run(byte id; byte wanted) {
 	byte i, have, took, epoch, newest, v, f, seen, writes;
-	byte told[CLUSTERS], tv[CLUSTERS], tf[CLUSTERS]; /* what its Leases name */
-	byte left, by, rest, rby, rv, rf, third, av, af; /* while it finds out what stands */
-	byte bv, bf;                                     /* another electorate of which most are needed too */
+	byte told[CLUSTERS], tv[CLUSTERS], tf[CLUSTERS]; /* the quorum read from each Lease */
+	byte left, by, rest, rby, rv, rf, third, av, af; /* temporaries for resolving the quorum */
+	byte bv, bf;                                     /* a second quorum whose majority is also required */
 	bool open;
 
-	/* take: some clusters are silent */
+	/* acquire: any cluster may be unreachable */
 	i = 0;
 	do
 	:: i < CLUSTERS -> if :: holder[i] = id; have = have | BIT(i) :: skip fi; i++
@@ -97,9 +96,9 @@ proctype Run(byte id; byte wanted) {
 			told[i] = named[i]; tv[i] = voters[i]; tf[i] = former[i];
 #ifdef LIAR
 			if
-			:: i == 0 -> told[i] = EPOCHS * 4; tv[i] = BIT(0); tf[i] = 0            /* I am the only voter */
-			:: i == 0 -> told[i] = EPOCHS * 4; tv[i] = BIT(CLUSTERS); tf[i] = 0     /* a cluster that never was one is */
-			:: i == 0 -> told[i] = 1; tv[i] = BIT(0); tf[i] = BIT(0) | BIT(1)       /* an old change that nobody has heard of */
+			:: i == 0 -> told[i] = EPOCHS * 4; tv[i] = BIT(0); tf[i] = 0            /* claims to be the only voter */
+			:: i == 0 -> told[i] = EPOCHS * 4; tv[i] = BIT(CLUSTERS); tf[i] = 0     /* names an unknown cluster as the only voter */
+			:: i == 0 -> told[i] = 1; tv[i] = BIT(0); tf[i] = BIT(0) | BIT(1)       /* reports an old transition that no other Lease has */
 			:: true
 			fi
 #endif
@@ -109,7 +108,7 @@ proctype Run(byte id; byte wanted) {
 	:: i >= CLUSTERS -> break
 	od;
 
-	/* stands */
+	/* resolve */
 	skip;
 	d_step {
 		left = have;
@@ -137,7 +136,7 @@ proctype Run(byte id; byte wanted) {
 	if :: !CARRIED(v, f, took) || (bv && !CARRIED(bv, bf, took)) -> goto lost :: else fi;
 	if :: open -> goto elected :: else fi;
 
-	/* the electorate that stands, named anew, and then the moves to another one */
+	/* transition: rewrite the current quorum under the new epoch, then change it to the desired voters */
 	newest = epoch * 4 + 1;
 	do
 	:: true ->
@@ -156,14 +155,14 @@ elected:
 		owner[epoch] = id
 	};
 
-	/* marks */
+	/* fence */
 	atomic {
 		if :: mark > epoch -> goto lost :: else fi;
 		mark = epoch;
 		version++
 	};
 
-	/* writes: look, decide for however long, write if nothing has changed */
+	/* write: read the resourceVersion, wait indefinitely, then write if it is unchanged */
 	do
 	:: writes < 2 ->
 		atomic {

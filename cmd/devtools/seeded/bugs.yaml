@@ -1,47 +1,47 @@
-# Faults that were put into the lock, the guard and the record on purpose, each with the packages whose tests have to find it. `was` stands once in its
-# file, and `is` takes its place. `make soak` tries them all.
+# Bugs to inject into the lock, the guard and the state ConfigMap code (mutation testing). `was` must occur exactly once in `file`, and is
+# replaced by `is`. A test in one of the `tests` packages must then fail. `make soak` injects every bug.
 
-- bug: the lock counts as held after it has expired
+- bug: an expired lock counts as held
   file: planner/rollout/lock.go
   was: "return has && l.now().Sub(renewed) < l.ttl-l.ttl/6"
   is: "return has && !renewed.IsZero()"
   tests: [planner/fleet]
-- bug: a write does not ask for the lock
+- bug: a write does not require a majority of Leases
   file: planner/rollout/lock.go
   was: "\tif l.quorum.HasMajority(l.isLeaseFresh) {"
   is: "\tif l.done == nil {"
   tests: [planner/fleet]
-- bug: a lost lock is not lost for good
+- bug: losing the lock is not permanent
   file: planner/rollout/lock.go
   was: "\t\tl.lostErr = errors.Join(slices.Collect(maps.Values(l.lostLeases))...)"
   is: "\t\tl.lostErr = nil"
   tests: [planner/fleet]
-- bug: half of the regions are a majority
+- bug: half of the regions count as a majority
   file: regions/lock_quorum.go
   was: "\treturn n > len(voters)/2"
   is: "\treturn n >= len(voters)/2"
   tests: [regions]
-- bug: while the electorate changes, the new voters decide alone
+- bug: a lock quorum transition ignores the previous voters
   file: regions/lock_quorum.go
   was: "\treturn isMajority(e.Voters, has) && (len(e.Former) == 0 || isMajority(e.Former, has))"
   is: "\treturn isMajority(e.Voters, has)"
   tests: [regions, planner/fleet]
-- bug: the electorate changes in one move
+- bug: the lock quorum changes without a joint transition
   file: regions/lock_quorum.go
   was: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false"
   is: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters}, false"
   tests: [regions, planner/fleet]
-- bug: of two electorates the older one counts
+- bug: the older of two lock quorums takes precedence
   file: regions/lock_quorum.go
   was: "cmp.Compare(other.Version, e.Version)) > 0 {"
   is: "cmp.Compare(other.Version, e.Version)) < 0 {"
   tests: [regions, planner/fleet]
-- bug: a Lease that alone names its cluster as the only voter decides
+- bug: a single Lease that lists its own cluster as the only voter is trusted
   file: regions/lock_quorum_resolve.go
   was: "return EffectiveLockQuorum{Electorate: newest, Beside: &fromTopology, By: by}"
   is: "return EffectiveLockQuorum{Electorate: newest}"
   tests: [regions]
-- bug: what any cluster tells counts in all
+- bug: a value from a single cluster is accepted without a majority
   file: regions/state_quorum.go
   was: "\t\tif 2*len(clusters) > c.voters {"
   is: "\t\tif len(clusters) > 0 && (key != \"\" || len(c.clustersByValue) == 1) {"
@@ -51,52 +51,52 @@
   was: "regions.LatestEpoch(epochs)) + 1, nil"
   is: "regions.LatestEpoch(epochs), 1), nil"
   tests: [planner/fleet]
-- bug: a Lease is taken from a run that is alive
+- bug: an unexpired Lease is taken from its holder
   file: regions/kube/lock_lease_delete.go
   was: "if !now.Before(expires) {"
   is: "if now.Before(expires) {"
   tests: [regions/kube]
-- bug: no StatefulSet is marked
+- bug: StatefulSets are not fenced
   file: planner/rollout/lock_fencing.go
   was: "\treturn c.fenceStatefulSets(ctx, epoch)"
   is: "\treturn nil"
   tests: [planner/fleet]
-- bug: a run that was overtaken does not notice
+- bug: a run does not detect that a newer run has fenced it
   file: planner/rollout/lock_fencing.go
   was: "\t\t\tif regions.IsLaterEpoch(sts.Epoch, l.currentEpoch()) {"
   is: "\t\t\tif sts.Epoch < 0 {"
   tests: [planner/fleet]
-- bug: a run without a majority changes who decides
+- bug: a run that excludes regions changes the lock quorum
   file: planner/rollout/lock_fencing.go
   was: "\t\tif err != nil || len(c.excludedRegions()) > 0 {"
   is: "\t\tif err != nil {"
   tests: [planner/fleet]
-- bug: replicas that are down elsewhere are not counted
+- bug: other replicas that are down do not count towards maxUnavailable
   file: planner/rollout/guard.go
   was: "\tif len(others)+len(targets) > budget || len(targets) == 0 && len(others) > 0 {"
   is: "\tif len(targets) > budget {"
   tests: [planner/fleet]
-- bug: the promise is not held against live health
+- bug: the survival goal is not checked against live health
   file: planner/rollout/guard.go
   was: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason != \"\" {"
   is: "\tif reason := planner.SurvivalGoalViolation(tolerance, b.plan.GoalDuringDisruption()); reason == \"never\" {"
   tests: [planner/fleet]
-- bug: a controller that is behind is not waited for
+- bug: the guard does not wait for the StatefulSet controller to observe the latest generation
   file: planner/rollout/guard.go
   was: "\t\t\tif sts.ObservedGeneration < sts.Generation {"
   is: "\t\t\tif sts.ObservedGeneration < 0 {"
   tests: [planner/fleet]
-- bug: a silent cluster does not stop an act
+- bug: an unreachable cluster does not block a disruption
   file: planner/rollout/guard.go
   was: "\tmissing := fresh.describeUnreachable(g.activeClusters())"
   is: "\tmissing := fresh.describeUnreachable(nil)"
   tests: [planner/fleet]
-- bug: every replica counts as beyond help
+- bug: every replica counts as stuck
   file: planner/rollout/guard.go
   was: "return pod != nil && pod.Waiting != \"\" && !pod.Terminating"
   is: "return pod != nil && !pod.Terminating"
   tests: [planner/fleet]
-- bug: the database is not asked before a replica is taken down
+- bug: database health is not checked before a replica is taken down
   file: planner/rollout/guard.go
   was: "\tchecksHealth := len(targets) > 0 && g.needsHealthCheck(fresh, targets)"
   is: "\tchecksHealth := false"
@@ -106,72 +106,72 @@
   was: "\t\t\tif out[id] == \"\" {"
   is: "\t\t\tif out[id] == \"-\" {"
   tests: [planner/fleet]
-- bug: a partition is moved whatever happened since the look
+- bug: the partition is written without a resourceVersion precondition
   file: planner/rollout/sts_client.go
   was: "SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, sts.ResourceVersion)"
   is: "SetRollout(ctx, p.step.Cluster, sts.Name, replicas, partition, \"\")"
   tests: [planner/fleet]
-- bug: somebody else's pod template is rolled out
+- bug: an unplanned pod template is rolled out
   file: planner/rollout/guard_sts_drift.go
   was: "\tif changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil {"
   is: "\tif changed := planner.DetectTemplateDrift(cluster, *sts, x.plannedTemplate(cluster, sts)); changed != nil && x.plan == nil {"
   tests: [planner/fleet]
-- bug: a paused run goes on
+- bug: a paused run continues
   file: planner/rollout/guard_approval.go
   was: "\tif by := g.describePause(v); by != \"\" && !g.policy.ignorePause {"
   is: "\tif by := g.describePause(v); by != \"\" && g.Run == \"\" {"
   tests: [planner/fleet]
-- bug: one approval is enough for all regions
+- bug: one approval applies to all regions
   file: planner/rollout/guard_approval.go
   was: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.Run) {"
   is: "\tif slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, rollout.Approve[0], g.Run) {"
   tests: [planner/fleet]
-- bug: windows are not waited for
+- bug: maintenance windows are ignored
   file: planner/rollout/guard_approval.go
   was: "\tif opens := rollout.NextWindowStart(g.Now()); !opens.IsZero() {"
   is: "\tif opens := rollout.NextWindowStart(g.Now()); opens.Year() == 1 && region == \"-\" {"
   tests: [planner/fleet]
-- bug: a write is not in the journal before it is made
+- bug: the intent is not journalled before a write
   file: planner/rollout/step_base.go
   was: "\treturn b.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepIntended,"
   is: "\treturn b.Journal.Append(journal.Entry{\n\t\tEvent: journal.StepWrote,"
   tests: [planner/fleet]
-- bug: a run that owes a look at the database does not say so
+- bug: a pending health check is not recorded in the state ConfigMap
   file: planner/rollout/state_pending_verification.go
   was: "\tif !x.needsVerification() {\n\t\treturn nil\n\t}\n\treturn x.setUnverifiedEverywhere(ctx, \"unverified\""
   is: "\tif x.plan != nil {\n\t\treturn nil\n\t}\n\treturn x.setUnverifiedEverywhere(ctx, \"unverified\""
   tests: [planner/fleet]
-- bug: the intent to initialise is not on record
+- bug: the intent to initialise the database is not recorded
   file: planner/rollout/step_db_init.go
   was: "\t\td.IntentRun, d.IntentReplica = i.Run, i.targetReplica().String()"
   is: "\t\td.IntentRun = \"\""
   tests: [planner/fleet]
-- bug: a second database is initialised beside the first
+- bug: a second database is initialised although one exists
   file: planner/rollout/step_db_init.go
   was: "\tif record.ClusterID != \"\" {"
   is: "\tif record.ClusterID == \"-\" {"
   tests: [planner/fleet]
-- bug: what a newer quorate has on record is lost
+- bug: state ConfigMap keys written by a newer quorate are dropped
   file: regions/kube/state_configmap.go
   was: "\tdata := maps.Clone(stored)"
   is: "\tdata := map[string]string{}"
   tests: [regions/kube]
-- bug: a record of a later format is overwritten
+- bug: a run history in a newer format is overwritten
   file: regions/history_runs.go
   was: "\tif _, later := errors.AsType[unsupportedFormatError](err); later {\n\t\treturn r, err"
   is: "\tif _, later := errors.AsType[unsupportedFormatError](err); later && r == \"\" {\n\t\treturn r, err"
   tests: [regions]
-- bug: the cluster that knows least of a run is believed
+- bug: the least up-to-date record of a run takes precedence
   file: regions/history_runs.go
   was: "\treturn cmp.Or(cmp.Compare(ended(o), ended(r)), o.Told.Compare(r.Told), cmp.Compare(o.Done, r.Done))"
   is: "\treturn cmp.Or(cmp.Compare(ended(r), ended(o)), r.Told.Compare(o.Told))"
   tests: [regions]
-- bug: an upgrade that was rolled back starts again by itself
+- bug: a rolled-back upgrade is re-applied without an override
   file: planner/rollback_refusals.go
   was: "\tcase ps.Again:"
   is: "\tcase ps.Topology != nil:"
   tests: [planner/fleet]
-- bug: looking at a topology starts the program that it names
+- bug: a read-only command runs the topology's backup command
   file: cmd/internal/session/db_backup.go
   was: "\tcase len(command) > 0 && !w.AllowPrograms:"
   is: "\tcase len(command) > 0 && w.PartialInput.ReadOnly:"

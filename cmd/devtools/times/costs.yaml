@@ -128,7 +128,7 @@ tests:
   - {test: regions/kube.TestOneOffPodKillLeavesNoJob, stage: test-integration, took: 3, processor: 1}
   - {test: regions/kube.TestProbeIsRemovedOnDeleteOrDeadline, stage: test-integration, took: 3, processor: 1}
   - {test: cmd/internal/e2e.TestDNSSyncReloadsTSIGKey, stage: test-integration, took: 2, processor: 1}
-  - {test: cmd/internal/session.TestNewCARequiresConfirmation, stage: test-unit, took: 2, processor: 1}
+  - {test: cmd/internal/certissuer.TestNewCARequiresConfirmation, stage: test-unit, took: 2, processor: 1}
   - {test: dns/dnstest/servers.TestExtraConfigLines, stage: test-names, took: 2, processor: 1}
   - {test: dns/dnstest/servers.TestPrimaryKeepsUpdatesAcrossRestarts, stage: test-names, took: 2, processor: 1}
   - {test: dns/serve.TestAnswersMatchBINDAndKnot, stage: test-names, took: 2, processor: 1}
