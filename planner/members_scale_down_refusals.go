@@ -78,8 +78,8 @@ func refuseUnretainableVolumes(ps *planState, b *planBuilder, removed []replica)
 		}
 		switch {
 		case !ps.LeaveClaims:
-			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so a manual scale-up would " +
-				"start new pods with the old data"
+			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so do not scale up " +
+				"manually: the new pods would start with the data of removed members"
 		case r.pool.live != nil && r.pool.live.DropsClaims:
 			refusal.Hint += ". Alternatively, set persistentVolumeClaimRetentionPolicy.whenScaled to Retain, so that the StatefulSet " +
 				"does not delete the PVCs. Then re-run with --keep-pvc-names"
@@ -87,8 +87,8 @@ func refuseUnretainableVolumes(ps *planState, b *planBuilder, removed []replica)
 			refusal.Hint += ". Alternatively, finish the scale-down with the lower replica count first, because a new replica would " +
 				"reuse one of these PVCs"
 		default:
-			b.addNote(fmt.Sprintf("%s: the PVCs of %s keep their names (--keep-pvc-names), so scaling up manually would reuse them",
-				s.name, joinIDs(replicaIDs(here))))
+			b.addNote(fmt.Sprintf("%s: the PVCs of %s keep their names (--keep-pvc-names), so scaling up manually would reuse them and "+
+				"start pods with the data of removed members", s.name, joinIDs(replicaIDs(here))))
 			continue
 		}
 		b.addRefusal(*refusal)
@@ -98,8 +98,8 @@ func refuseUnretainableVolumes(ps *planState, b *planBuilder, removed []replica)
 func pvPermissionRefusal(cluster string, ids []regions.ReplicaID) Refusal {
 	return Refusal{
 		Code: "volumes-denied", Cluster: cluster,
-		Message: fmt.Sprintf("%s: no permission to modify PVs, so the volumes of %s cannot be retained under new PVC names", cluster,
-			joinIDs(ids)),
+		Message: fmt.Sprintf("%s: no permission to modify PVs, so the volumes of %s cannot be retained. quorate moves a removed "+
+			"replica's PV to a PVC with a new name, so that no new pod mounts its outdated data", cluster, joinIDs(ids)),
 		Hint: "grant the permissions printed by `quorate rbac --mode volumes --cluster " + cluster + "`",
 	}
 }

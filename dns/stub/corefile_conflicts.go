@@ -48,12 +48,14 @@ func (c *corefile) findConflicts(where string, e Entry, own *managedFragment, po
 		notes, err = append(notes, more...), errors.Join(err, errors.Join(problems...))
 		if i := slices.IndexFunc(b.zoneKeys, func(k corefileToken) bool { return parseServerBlockKey(k.text).hasEnvVar }); i >= 0 {
 			notes = append(notes, fmt.Sprintf("%s, line %d: cannot determine which DNS zone %s expands to. Check manually that this "+
-				"server block does not conflict with the stub entry", where, b.zoneKeys[i].line, b.zoneKeys[i].text))
+				"server block does not conflict with quorate's forwarding rule for the database's DNS zone (the stub entry)", where,
+				b.zoneKeys[i].line, b.zoneKeys[i].text))
 		}
 	}
 	for _, d := range c.imports {
 		notes = append(notes, fmt.Sprintf("%s, line %d: quorate cannot read the files that `import %s` loads. Check manually that those "+
-			"files do not conflict with the stub entry", where, d.line, strings.Join(d.args, " ")))
+			"files do not conflict with quorate's forwarding rule for the database's DNS zone (the stub entry)", where, d.line,
+			strings.Join(d.args, " ")))
 	}
 	return notes, err
 }

@@ -92,8 +92,8 @@ func (f File) WithCorefile(corefile string) (string, error) {
 	}
 	if !ok {
 		return "", &SyntaxError{
-			Line: f.value.Line, Why: "cannot add the stub entry to this " + CorefileKey + " without changing other parts of the " +
-				"manifest. Rewrite the value as a YAML block scalar (`" + CorefileKey + ": |`)",
+			Line: f.value.Line, Why: "cannot add quorate's DNS forwarding rule (the stub entry) to this " + CorefileKey +
+				" without changing other parts of the manifest. Rewrite the value as a YAML block scalar (`" + CorefileKey + ": |`)",
 		}
 	}
 	return out, nil

@@ -225,8 +225,8 @@ func (c *corefile) checkAppendable(where string) error {
 	for _, b := range c.blocks {
 		if !b.hasBraces {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: b.line, Why: "this server block has no braces, so it extends to the end of the file and the stub entry cannot " +
-					"follow it. Add braces to the block",
+				Line: b.line, Why: "this server block has no braces, so it extends to the end of the file and quorate's DNS forwarding " +
+					"rule (the stub entry) cannot follow it. Add braces to the block",
 			})
 		}
 	}
@@ -234,8 +234,9 @@ func (c *corefile) checkAppendable(where string) error {
 		if imported := c.expandSnippets([]pluginDirective{d}, 0); len(imported) > 0 && imported[0].name != "import" &&
 			!imported[len(imported)-1].nested {
 			return fmt.Errorf("%s: %w", where, &SyntaxError{
-				Line: d.line, Why: "cannot add the stub entry after this import: the imported server block has no braces, so CoreDNS " +
-					"would read the entry as part of it. Move the import inside a server block that has braces",
+				Line: d.line, Why: "cannot add quorate's DNS forwarding rule (the stub entry) after this import: the imported server " +
+					"block has no braces, so CoreDNS would read the entry as part of it. Move the import inside a server block that has " +
+					"braces",
 			})
 		}
 	}

@@ -50,8 +50,8 @@ func (c *corefile) serverSettings() (CoreDNSSettings, error) {
 			out.Bind = append(out.Bind, slices.DeleteFunc(bound, func(a string) bool { return slices.Contains(out.Bind, a) })...)
 			if bindsAll && len(out.Bind) > 0 {
 				return out, &SyntaxError{
-					Line: b.line, Why: "cannot determine the listen addresses for the stub entry, because only some server blocks for " +
-						"the root zone (`.`) have a `bind` directive. Set `bind` in all of them",
+					Line: b.line, Why: "cannot determine the listen addresses for quorate's DNS forwarding rule (the stub entry), " +
+						"because only some server blocks for the root zone (`.`) have a `bind` directive. Set `bind` in all of them",
 				}
 			}
 		}
@@ -69,8 +69,8 @@ func (c *corefile) bindAddresses(b serverBlock) ([]string, error) {
 		switch {
 		case d.name == "bind" && d.nested:
 			return nil, &SyntaxError{
-				Line: d.line, Why: "quorate cannot copy a `bind` directive with `except` into the stub entry. List the addresses " +
-					"explicitly in `bind`",
+				Line: d.line, Why: "quorate cannot copy a `bind` directive with `except` into its DNS forwarding rule (the stub entry). " +
+					"List the addresses explicitly in `bind`",
 			}
 		case d.name == "bind":
 			out = append(out, d.args...)

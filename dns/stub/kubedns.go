@@ -195,7 +195,8 @@ func (in Input) checkStubDomainState(edit *Edit, o *editableJSONObject, annotati
 	case bodyDigest(string(o.members[i].value)) != annotation.Hash:
 		edit.State, edit.Why = Edited, "the stub entry was modified outside quorate"
 	case annotation.Zone != zone || string(o.members[i].value) != want:
-		edit.State, edit.Why = Outdated, "the stub entry was generated from an earlier version of the topology"
+		edit.State, edit.Why = Outdated, "quorate's DNS forwarding rule (the stub entry) was generated from an earlier version of the "+
+			"topology"
 	default:
 		edit.State = Present
 	}

@@ -161,7 +161,7 @@ func (in Input) planConfigMapKey(config Config, key string, main Config) (Edit, 
 	if !ok {
 		return edit, fmt.Errorf("%s contains no %s", main.Object, CorefileKey)
 	}
-	c, settings, err := in.parseMainCorefile(main.Object+" "+CorefileKey, corefile)
+	c, settings, err := in.parseMainCorefile(describeKey(main.Object, CorefileKey), corefile)
 	if err != nil {
 		return edit, err
 	}
@@ -171,7 +171,7 @@ func (in Input) planConfigMapKey(config Config, key string, main Config) (Edit, 
 			return edit, err
 		}
 	}
-	after, err := in.planCorefileText(&edit, config.Object+" "+key, text, settings)
+	after, err := in.planCorefileText(&edit, describeKey(config.Object, key), text, settings)
 	edit.After, edit.Exists = after, existed
 	if in.Flavour == AKS { // the key contains only the entry
 		edit.Exists = after != ""
@@ -186,8 +186,9 @@ func (in Input) checkRelatedConfigs(edit *Edit, main *corefile, h CoreDNSSetting
 	if in.Flavour == AKS {
 		where := in.Main.Object + " " + CorefileKey
 		if !imported {
-			return fmt.Errorf("%s does not import %s, so CoreDNS would ignore a stub entry in ConfigMap coredns-custom. Re-run without "+
-				"--flavour to detect the cluster's DNS setup automatically", where, customServerImport)
+			return fmt.Errorf("%s does not import %s, so CoreDNS would ignore the rule that forwards the database's DNS zone (the stub "+
+				"entry) in ConfigMap coredns-custom. Re-run without --flavour to detect the cluster's DNS setup automatically", where,
+				customServerImport)
 		}
 		_, err := main.findConflicts(where, in.Entry, nil, h.Port)
 		problems = errors.Join(err, main.checkAppendable(where))
@@ -209,6 +210,14 @@ func (in Input) checkRelatedConfigs(edit *Edit, main *corefile, h CoreDNSSetting
 		edit.addRefusal(Foreign, problems)
 	}
 	return nil
+}
+
+// describeKey omits the key if the object is a file that is named after it.
+func describeKey(object, key string) string {
+	if strings.Contains(object, key) {
+		return object
+	}
+	return object + " " + key
 }
 
 func parseCorefileAt(where, text string) (*corefile, error) {
@@ -277,7 +286,8 @@ func fragmentState(own *managedFragment, body string) (State, string) {
 		return Outdated, "the comments that mark quorate's stub entry are missing. `kubeadm upgrade` removes such comments when it " +
 			"migrates the Corefile"
 	case strings.ReplaceAll(own.body, "\r\n", "\n") != body:
-		return Outdated, "the stub entry was generated from an earlier version of the topology or the state ConfigMap"
+		return Outdated, "quorate's DNS forwarding rule (the stub entry) was generated from an earlier version of the topology or the " +
+			"state ConfigMap"
 	}
 	return Present, ""
 }

@@ -80,8 +80,8 @@ func (s Platform) setupNotes(f Flavour, e Entry) []string {
 		out = append(out, uses+" converts the stub entry into a forwarding zone. "+cloudDNSForwardingHint)
 	}
 	if s.EKSAutoMode && f != Route53 {
-		out = append(out, "pods on EKS Auto Mode nodes do not use this stub entry. To print a Route 53 Resolver rule for them, run "+
-			"`quorate dns stub` without --flavour")
+		out = append(out, "pods on EKS Auto Mode nodes do not use this DNS forwarding rule (the stub entry). To print a Route 53 "+
+			"Resolver rule for them, run `quorate dns stub` without --flavour")
 	}
 	if s.LocalDNS {
 		out = append(out, "by default, AKS LocalDNS can return a pod's old IP address from its cache after the pod is rescheduled. To "+

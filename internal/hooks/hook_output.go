@@ -27,7 +27,8 @@ func (h Hook) Extract(output string) (string, error) {
 	}
 	m := re.FindStringSubmatch(output)
 	if len(m) != 2 {
-		return "", fmt.Errorf("the output of %q does not match the pattern %s: %q", strings.Join(h.Argv, " "), h.Value, output)
+		return "", fmt.Errorf("quorate ran %q in a database pod, but its output does not match the pattern %s: %q. Check that the pod "+
+			"runs a supported database version", strings.Join(h.Argv, " "), h.Value, output)
 	}
 	return m[1], nil
 }

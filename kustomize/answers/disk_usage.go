@@ -32,7 +32,8 @@ func ReadDisks(query kustomize.DiskUsageQuery, stdout string) ([]Disk, error) {
 		bytes := map[string]int64{}
 		for _, column := range []string{query.Capacity, query.Available, query.Used} {
 			if bytes[column], err = strconv.ParseInt(r.columnText(column), 10, 64); err != nil {
-				return nil, fmt.Errorf("the disk usage query returned an invalid byte count for %s: %q", column, r.columnText(column))
+				return nil, fmt.Errorf("quorate queried the database's disk usage, but got an invalid byte count for %s: %q. Check that "+
+					"the pod runs a supported database version", column, r.columnText(column))
 			}
 		}
 		host, _, _ := strings.Cut(r.columnText(query.Address), ":")

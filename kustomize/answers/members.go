@@ -25,13 +25,14 @@ func ReadMembers(query kustomize.MemberTable, stdout string) (regions.DatabaseMe
 	for _, r := range parsed.rows {
 		m := parseMemberRow(query, r)
 		if m.ID == "" || strings.Trim(m.ID, "0123456789") != "" { // the ID is later passed as an argument
-			return nil, fmt.Errorf("the member list has a non-numeric value in field \"%s\": %s", query.Member,
-				r.describeColumn(query.Member))
+			return nil, fmt.Errorf("quorate listed the database's members, but the output has a non-numeric value in field \"%s\": %s. "+
+				"Check that the pod runs a supported database version", query.Member, r.describeColumn(query.Member))
 		}
 		out = append(out, m)
 	}
 	if len(out) == 0 {
-		return nil, errors.New("the database returned an empty member list")
+		return nil, errors.New("quorate listed the database's members, but the output is empty. Check that the pod runs a supported " +
+			"database version")
 	}
 	return out, nil
 }

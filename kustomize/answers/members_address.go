@@ -11,7 +11,8 @@ import (
 func ReadAddress(query kustomize.Address, stdout, host string, port int) (member string, upToDate bool, err error) {
 	rows, err := parseJSONRows(query.Rows, stdout)
 	if err != nil {
-		return "", false, fmt.Errorf("the member list %w", err)
+		return "", false, fmt.Errorf("quorate listed the database's members, but the output %w. Check that the pod runs a supported "+
+			"database version", err)
 	}
 	name := query.MemberName(host, port)
 	for _, r := range rows {

@@ -36,8 +36,8 @@ func ReadQuotaUsage(query kustomize.QuotaHooks, stdout string) ([]QuotaUsage, er
 	for _, r := range parsed.rows {
 		address, err := url.Parse(r.columnText(query.Address))
 		if err != nil || address.Hostname() == "" || r.columnValue(query.Size) == nil {
-			return nil, fmt.Errorf("the database size query returned an incomplete row: expected a URL in column \"%s\" and a value in "+
-				"column \"%s\"", query.Address, query.Size)
+			return nil, fmt.Errorf("quorate queried the database's size, but got an incomplete row: expected a URL in column \"%s\" and "+
+				"a value in column \"%s\". Check that the pod runs a supported database version", query.Address, query.Size)
 		}
 		member := QuotaUsage{Host: address.Hostname(), Alarm: alarm.MatchString(r.columnText(query.Errors))}
 		for _, field := range []struct {
@@ -48,8 +48,8 @@ func ReadQuotaUsage(query kustomize.QuotaHooks, stdout string) ([]QuotaUsage, er
 				continue // zero values are omitted
 			}
 			if *field.into, err = strconv.ParseInt(r.columnText(field.column), 10, 64); err != nil || *field.into < 0 {
-				return nil, fmt.Errorf("the database size query returned a non-numeric %s: %s", field.column,
-					r.describeColumn(field.column))
+				return nil, fmt.Errorf("quorate queried the database's size, but got a non-numeric %s: %s. Check that the pod runs a "+
+					"supported database version", field.column, r.describeColumn(field.column))
 			}
 		}
 		out = append(out, member)

@@ -65,7 +65,8 @@ func ReadPlacement(query kustomize.Hook, stdout string) (regions.RangePlacement,
 func ReadVoters(query kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
 	rows, err := parseJSONRows(query.Rows, stdout)
 	if err != nil {
-		return nil, fmt.Errorf("the member list %w", err)
+		return nil, fmt.Errorf("quorate listed the database's members, but the output %w. Check that the pod runs a supported database "+
+			"version", err)
 	}
 	voters := 0
 	for _, r := range rows {
@@ -74,7 +75,8 @@ func ReadVoters(query kustomize.Voters, stdout string) ([]regions.ReplicationRul
 		}
 	}
 	if voters == 0 {
-		return nil, errors.New("the member list contains no voting members")
+		return nil, errors.New("quorate listed the database's members, but the output contains no voting members. Check that the pod " +
+			"runs a supported database version")
 	}
 	return []regions.ReplicationRule{{Of: query.Of, Voters: voters}}, nil
 }

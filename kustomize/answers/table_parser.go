@@ -23,12 +23,14 @@ type tableRow map[string]any
 // parseTable parses output in the table's format.
 func parseTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 	if strings.TrimSpace(text) == "" {
-		return nil, fmt.Errorf("the %s query returned no output", t.Name)
+		return nil, fmt.Errorf("quorate ran the %s query in the database, but it returned no output. Check that the pod runs a "+
+			"supported database version", t.Name)
 	}
 	if t.Format == kustomize.FormatJSON {
 		rows, err := parseJSONRows(t.Rows, text)
 		if err != nil {
-			return nil, fmt.Errorf("the output of the %s query %w", t.Name, err)
+			return nil, fmt.Errorf("quorate ran the %s query in the database, but its output %w. Check that the pod runs a supported "+
+				"database version", t.Name, err)
 		}
 		return &parsedTable{rows}, nil
 	}
@@ -38,10 +40,12 @@ func parseTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 func parseCSVTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 	records, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil {
-		return nil, fmt.Errorf("the output of the %s query is not valid CSV: %w", t.Name, err)
+		return nil, fmt.Errorf("quorate ran the %s query in the database, but its output is not valid CSV: %w. Check that the pod runs "+
+			"a supported database version", t.Name, err)
 	}
 	if len(records) == 0 {
-		return nil, fmt.Errorf("the %s query returned no output", t.Name)
+		return nil, fmt.Errorf("quorate ran the %s query in the database, but it returned no output. Check that the pod runs a "+
+			"supported database version", t.Name)
 	}
 	header := records[0]
 	var missing []string
@@ -51,7 +55,8 @@ func parseCSVTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 		}
 	}
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("the output of the %s query has no column %s", t.Name, strings.Join(missing, ", "))
+		return nil, fmt.Errorf("quorate ran the %s query in the database, but its output has no column %s. Check that the pod runs a "+
+			"supported database version", t.Name, strings.Join(missing, ", "))
 	}
 	out := &parsedTable{}
 	for _, record := range records[1:] {

@@ -193,12 +193,15 @@ func (ch *checker) checkDNSResolution(check string, p *ProbeReport) {
 		failed = true
 		if n.Kind == QueryDNSServer {
 			server, name, _ := strings.Cut(n.Target, "/")
-			ch.addFinding(Failed, check, fmt.Sprintf("a pod cannot query DNS server %s for %s: %s", server, name, n.Error),
-				"check that the DNS server is running, and that pods can reach its port over UDP and TCP")
+			hint := "check that the DNS server is running, and that pods can reach its port over UDP and TCP"
+			if strings.Contains(n.Error, "not authoritative") { // the probe pod reports errors as text
+				hint = "the DNS server is reachable. Configure it to serve this zone to pods, or correct its address in the topology"
+			}
+			ch.addFinding(Failed, check, fmt.Sprintf("a pod cannot query DNS server %s for %s: %s", server, name, n.Error), hint)
 			continue
 		}
 		ch.addFinding(Failed, check, fmt.Sprintf("a pod cannot resolve %s: %s", n.Target, n.Error),
-			"check that the cluster DNS is working, and that it forwards queries for the database's DNS zone")
+			"check that the cluster DNS is working, and that it forwards queries for the database's DNS zone (see `quorate dns stub`)")
 	}
 	if !failed && len(p.Names) > 0 {
 		ch.addFinding(OK, check, fmt.Sprintf("all %d DNS queries from a pod succeeded", len(p.Names)), "")

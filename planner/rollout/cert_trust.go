@@ -56,10 +56,11 @@ func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
 				}
 				for _, id := range c.readyTLSReplicas(state) {
 					if arrived, err := c.Files.Arrived(ctx, id, *state.Certificates); err != nil {
-						missing = append(missing, fmt.Sprintf("pod %s to receive its new certificate (%v)", id, err))
+						missing = append(missing, fmt.Sprintf("pod %s to receive its new certificate (retrying after an error: %v)", id,
+							err))
 					} else if !arrived {
-						missing = append(missing, "pod "+id.String()+" to receive its new certificate (the kubelet updates mounted "+
-							"Secrets within a minute or two)")
+						missing = append(missing, "pod "+id.String()+" to receive its new certificate (this is normal: the kubelet "+
+							"updates mounted Secrets within a minute or two)")
 					}
 				}
 			}

@@ -82,11 +82,12 @@ func (d databaseClient) queryClusterID(ctx context.Context, id regions.ReplicaID
 	hook := d.Profile.Hooks.ClusterID
 	result, err := d.runHook(ctx, id, *hook)
 	if err != nil {
-		return "", fmt.Sprintf("%s to report its database cluster ID (%v)", id, err)
+		return "", fmt.Sprintf("%s to report its database cluster ID (retrying after an error: %v)", id, err)
 	}
 	clusterID, err = hook.Extract(result.Stdout)
 	if err != nil {
-		return "", fmt.Sprintf("%s to report its database cluster ID (%s)", id, firstLine(result.Stderr+result.Stdout))
+		return "", fmt.Sprintf("%s to report its database cluster ID (retrying after an error: %s)", id,
+			firstLine(result.Stderr+result.Stdout))
 	}
 	return clusterID, ""
 }
@@ -200,7 +201,7 @@ func (d databaseClient) queryLeaderStatus(ctx context.Context, id regions.Replic
 	hook := d.Profile.Hooks.Handover.Ask
 	result, err := d.runHook(ctx, id, hook.Hook)
 	if err != nil {
-		return leaderStatus{}, pendingError(fmt.Sprintf("%s to report whether it is the leader (%v)", id, err))
+		return leaderStatus{}, pendingError(fmt.Sprintf("%s to report whether it is the leader (retrying after an error: %v)", id, err))
 	}
 	if result.ExitCode != 0 {
 		return leaderStatus{}, fmt.Errorf("%w: exit code %d: %s", errLeaderQueryFailed, result.ExitCode,

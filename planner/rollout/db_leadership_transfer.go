@@ -29,7 +29,7 @@ type leaderStatus struct {
 func (s leaderStatus) isLeader() bool { return s.member == s.leader }
 
 // errLeaderQueryFailed means that the query ran but failed, so it is unknown whether the replica is the leader.
-var errLeaderQueryFailed = errors.New("the leader query failed")
+var errLeaderQueryFailed = errors.New("the database's status command failed in the pod")
 
 // leadershipTransfer moves leadership away from a replica before it is taken down.
 type leadershipTransfer struct {

@@ -191,7 +191,8 @@ func (r memberClient) runMemberCommandIn(
 		case r.lock.checkNotLost() != nil:
 			return "", r.lock.checkNotLost()
 		case err != nil:
-			pending = pendingError(fmt.Sprintf("pod %s to accept the membership command (%s)", id, describeClusterError(err)))
+			pending = pendingError(fmt.Sprintf("pod %s to accept the membership command (retrying after an error: %s)", id,
+				describeClusterError(err)))
 		case result.Succeeded(hook):
 			return result.Stdout, nil
 		case r.Profile.Members.IsRetryable(output):

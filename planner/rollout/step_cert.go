@@ -98,7 +98,8 @@ func (c certificatesStep) waitUntilPresented(ctx context.Context, trusted *strin
 			v := c.observeAll(ctx, clusters)
 			missing := v.describeUnreachable(clusters)
 			if why := c.updateReason(v); len(missing) == 0 && why != "" && !c.trustsRequiredCAs(v) {
-				missing = append(missing, fmt.Sprintf("the certificates in %s to be updated (%s)", c.step.Cluster, why))
+				missing = append(missing, fmt.Sprintf("the certificates in %s to be updated (normally takes seconds; reason for the "+
+					"update: %s)", c.step.Cluster, why))
 			}
 			if len(missing) > 0 {
 				return missing, nil
@@ -120,7 +121,7 @@ func (c certificatesStep) checkPresentedOrReload(
 ) []string {
 	presented, err := c.Certificates.Shown(ctx, id, state)
 	if err != nil {
-		return []string{fmt.Sprintf("pod %s to present its certificate (%v)", id, err)}
+		return []string{fmt.Sprintf("pod %s to present its certificate (retrying after an error: %v)", id, err)}
 	}
 	if presented {
 		return nil
@@ -128,8 +129,9 @@ func (c certificatesStep) checkPresentedOrReload(
 	if reload := c.Profile.Certificates.Reload; len(reload) > 0 && c.Now().Sub(reloaded[id]) >= certReloadInterval {
 		reloaded[id] = c.Now()
 		if _, err := c.databaseClient().execInReplica(ctx, id, reload, certReloadInterval); err != nil {
-			return []string{fmt.Sprintf("pod %s to reload its certificate (%v)", id, err)}
+			return []string{fmt.Sprintf("pod %s to reload its certificate (retrying after an error: %v)", id, err)}
 		}
 	}
-	return []string{"pod " + id.String() + " to present its new certificate (the kubelet updates mounted Secrets within a minute or two)"}
+	return []string{"pod " + id.String() + " to present its new certificate (this is normal: the kubelet updates mounted Secrets within " +
+		"a minute or two)"}
 }

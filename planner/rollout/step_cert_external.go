@@ -161,10 +161,10 @@ func (c certificatesStep) reloadCABundle(ctx context.Context) error {
 				}
 				switch {
 				case err != nil:
-					missing = append(missing, fmt.Sprintf("pod %s to reload its CA bundle (%v)", id, err))
+					missing = append(missing, fmt.Sprintf("pod %s to reload its CA bundle (retrying after an error: %v)", id, err))
 				case !arrived:
-					missing = append(missing, "pod "+id.String()+" to receive the new CA bundle (the kubelet updates mounted Secrets "+
-						"within a minute or two)")
+					missing = append(missing, "pod "+id.String()+" to receive the new CA bundle (this is normal: the kubelet updates "+
+						"mounted Secrets within a minute or two)")
 				default:
 					done[id] = state.Certificates.Trusted
 				}

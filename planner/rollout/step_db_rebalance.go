@@ -60,7 +60,7 @@ func (s *rebalanceProgress) checkProgress(ctx context.Context, _ clusterSnapshot
 		now, err = answers.ReadPlacement(hook, stdout)
 	}
 	if err != nil {
-		s.missing = []string{fmt.Sprintf("the database to report the placement of its voting replicas (%v)", err)}
+		s.missing = []string{fmt.Sprintf("the database to report the placement of its voting replicas (retrying after an error: %v)", err)}
 		return s.missing, nil
 	}
 	s.missing = []string{"the database to rebalance " + now.String()}

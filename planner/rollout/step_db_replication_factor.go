@@ -38,7 +38,7 @@ func (r setReplicationFactorStep) queryReplicationFactor(ctx context.Context) (v
 		rules, err = answers.ReadReplication(*config, stdout)
 	}
 	if err != nil {
-		return 0, fmt.Sprintf("the database to report its replication factor (%v)", err), err
+		return 0, fmt.Sprintf("the database to report its replication factor (retrying after an error: %v)", err), err
 	}
 	return regions.VotersOfRule(rules, config.Default), "", nil
 }

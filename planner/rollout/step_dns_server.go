@@ -89,8 +89,9 @@ func (c dnsCredentialsStep) verifyStep(ctx context.Context) error {
 			v := c.observeAll(ctx, c.clustersToRead())
 			missing := append(v.describeUnreachable(c.clustersToRead()), c.describeMissingPermission(v)...)
 			if due := c.credentialsToIssue(v); len(missing) == 0 && len(due.Peers)+len(due.Extra) > 0 {
-				missing = append(missing, fmt.Sprintf("%s in %s to be updated with the DNS server's credentials for %s (%s)",
-					c.secretName(), c.step.Cluster, strings.Join(append(due.Peers, due.Extra...), ", "), due.Why))
+				missing = append(missing, fmt.Sprintf("%s in %s to be updated with the DNS server's credentials for %s (normally takes "+
+					"seconds; reason for the update: %s)", c.secretName(), c.step.Cluster, strings.Join(append(due.Peers, due.Extra...),
+					", "), due.Why))
 			}
 			return missing, nil
 		},
@@ -134,7 +135,7 @@ func (a waitForDNSServerStep) describeNotReady(ctx context.Context) []string {
 		return []string{fmt.Sprintf("the DNS server in %s to become ready (%s)", a.step.Cluster, missing)}
 	}
 	if err := a.Authority.Answers(ctx, a.step.Cluster); err != nil {
-		return []string{fmt.Sprintf("the DNS server in %s to serve the DNS zone (%v)", a.step.Cluster, err)}
+		return []string{fmt.Sprintf("the DNS server in %s to serve the DNS zone (retrying after an error: %v)", a.step.Cluster, err)}
 	}
 	return nil
 }

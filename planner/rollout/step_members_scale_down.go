@@ -53,8 +53,8 @@ func (s scaleDownStep) performStep(ctx context.Context) error {
 }
 
 // The member is decommissioned by now, so the scale-down can only be finished.
-const hintIfScaleDownDenied = "allow the denied request, then re-run the command. To finish the scale-down without renaming the PVC " +
-	"instead, run `quorate apply --keep-pvc-names`"
+const hintIfScaleDownDenied = "allow the denied request, then re-run the command. quorate moves the PV to a PVC with a new name, so " +
+	"that no new pod mounts its outdated data. To finish the scale-down without this protection, run `quorate apply --keep-pvc-names`"
 
 // scaleDownFirstIfUnmounted scales the StatefulSet down before the PVCs are deleted if no pod has mounted them, and returns a
 // pendingError until then. Otherwise they would be removed immediately, and the replica would start as a new member with new PVCs.

@@ -86,13 +86,13 @@ func (r connectivityCheckStep) runProbes(ctx context.Context, seen clusterSnapsh
 func (r connectivityCheckStep) probeIdentity(ctx context.Context, seen clusterSnapshot, c dialProbe) string {
 	want, err := r.queryIdentityAt(ctx, c.to, planner.CurrentHostname(r.Topology, seen.states[c.to.Cluster], c.to))
 	if err != nil && !errors.Is(err, errEndpointOverridden) {
-		return fmt.Sprintf("%s to report its member ID (%v)", c.to, err)
+		return fmt.Sprintf("%s to report its member ID (retrying after an error: %v)", c.to, err)
 	}
 	switch got, err := r.queryIdentityAt(ctx, c.from, c.name); {
 	case errors.Is(err, errEndpointOverridden):
 		return r.probeAnyMember(ctx, c)
 	case err != nil:
-		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
+		return fmt.Sprintf("%s to reach %s (retrying after an error: %v)", c.from, c.name, err)
 	case got != want && want != "":
 		return fmt.Sprintf("%s to reach %s at %s (a different database member currently responds at that DNS name)", c.from, c.to, c.name)
 	}
@@ -108,7 +108,7 @@ func (r connectivityCheckStep) probeAnyMember(ctx context.Context, c dialProbe) 
 	result, err := r.databaseClient().execInReplica(ctx, c.from, hook.Command(c.name, r.Profile.SeedPort), hook.TimeoutDuration())
 	switch {
 	case err != nil:
-		return fmt.Sprintf("%s to reach %s (%v)", c.from, c.name, err)
+		return fmt.Sprintf("%s to reach %s (retrying after an error: %v)", c.from, c.name, err)
 	case !hook.IsAlreadyDone(result.Stderr + result.Stdout):
 		return fmt.Sprintf("%s to reach %s (exit code %d: %s)", c.from, c.name, result.ExitCode, cmp.Or(describeCommandFailure(result),
 			"no output"))

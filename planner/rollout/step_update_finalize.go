@@ -132,7 +132,7 @@ func (w *finalizationWaiter) runFinalizeStatement(ctx context.Context, v cluster
 	w.behind = err != nil
 	switch {
 	case err != nil:
-		return pendingError(fmt.Sprintf("the database to confirm data version %s (%v)", want, err))
+		return pendingError(fmt.Sprintf("the database to confirm data version %s (retrying after an error: %v)", want, err))
 	case result.ExitCode != 0:
 		return fmt.Errorf("the database refused to finalize the upgrade: %s", firstLine(result.Stderr+result.Stdout))
 	}

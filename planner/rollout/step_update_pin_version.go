@@ -18,7 +18,7 @@ type dataVersionStep struct{ stepBase }
 func (s dataVersionStep) queryVersion(ctx context.Context, v clusterSnapshot, hook kustomize.Hook) (version, missing string) {
 	stdout, err := s.databaseClient().runQueryHook(ctx, v, hook)
 	if err != nil {
-		return "", fmt.Sprintf("the database to report its data version (%v)", err)
+		return "", fmt.Sprintf("the database to report its data version (retrying after an error: %v)", err)
 	}
 	version, err = hook.Extract(stdout)
 	if err != nil {

@@ -53,7 +53,7 @@ func (a dnsStubCmd) printEditedFile(ctx context.Context, o dnsStubOptions) error
 	}
 	if edit.Refusal != nil {
 		return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refused: %w", edit.Refusal)),
-			"fix the problem in the file, then re-run the command")
+			"resolve the problem as described above, then re-run the command")
 	}
 	if _, err := fmt.Fprint(a.dataOut, edit.After); err != nil {
 		return fmt.Errorf("cannot print the result: %w", err)

@@ -53,9 +53,8 @@ func (a drillCmd) revertInjectedFailures(ctx context.Context) error {
 		problems = multierror.Append(problems, failed[cluster])
 	}
 	if err := problems.ErrorOrNil(); err != nil {
-		return failure.WithHint(revertIncompleteError{err}, "re-run the command when the clusters are reachable. Any remaining injected "+
-			"failure "+
-			"expires one minute after the drill's process exits")
+		return failure.WithHint(revertIncompleteError{err}, "fix the errors above, then re-run the command. Any remaining injected "+
+			"failure expires one minute after the drill's process exits")
 	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil {

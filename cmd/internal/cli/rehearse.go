@@ -183,9 +183,9 @@ func addRehearsalHint(err error) error {
 	case !hasErrorType[*rollout.StoppedError](err):
 		return err
 	}
-	return failure.WithHint(err, "this was only a simulation, so no cluster was changed. Fix the topology, then re-run the command to "+
-		"simulate from the beginning. If the step timed out, the simulated replicas may start too slowly: set --restart-time to the "+
-		"time that your replicas really take")
+	return failure.WithHint(err, "this was only a simulation, so no cluster was changed. Fix the cause shown above, then re-run the "+
+		"command to simulate from the beginning. If the step timed out, the simulated replicas may start too slowly: set --restart-time "+
+		"to the time that your replicas really take")
 }
 
 // invariantViolationError returns an error that lists the safety rules that the engine violated in the simulation, or nil.

@@ -14,7 +14,7 @@ import (
 // Hints for a missing in-cluster DNS server, and for missing API server addresses.
 const (
 	HintEnableInClusterDNS = "set spec.dns.publish.serve.inCluster in the topology, then run `quorate apply`"
-	HintSetAPIServers      = "set apiServer in the topology for each cluster listed above, then re-run the command"
+	HintSetAPIServers      = "fix the kubeconfig entry or the topology as described above for each cluster, then re-run the command"
 )
 
 // IssueDNSCredentials issues the credentials that are due to each in-cluster DNS server. A failure in one cluster does not stop the others.

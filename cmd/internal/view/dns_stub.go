@@ -68,7 +68,8 @@ func (c ClusterStubDomain) writeText(w io.Writer, s Style) {
 	if c.Object != "" {
 		where = fmt.Sprintf("  %s, %s", c.Object, c.Key)
 	}
-	fmt.Fprintf(w, "%s  %s%s\n", s.colourise(ansiBold, c.Cluster), s.colourise(code, c.State), where)
+	label := strings.NewReplacer("unreadable", "unusable", "foreign", "conflict", "unseen", "not checked").Replace(c.State)
+	fmt.Fprintf(w, "%s  %s%s\n", s.colourise(ansiBold, c.Cluster), s.colourise(code, label), where)
 	for line := range strings.Lines(c.Why) {
 		s.writeWrapped(w, "  "+strings.TrimRight(line, "\n"), 2)
 	}
