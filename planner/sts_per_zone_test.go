@@ -196,7 +196,7 @@ func TestPodLabelLocalityRequiresServerSupport(t *testing.T) {
 		if got := strings.Join(refusalCodes(p), " "); got != tt.code {
 			t.Errorf("%q, %q: refused with %q, want %q", tt.version, tt.copied, got, tt.code)
 		}
-		fmt.Fprintf(&out, "version %q, zone %q, reason unknown %q:\n%s", tt.version, tt.copied, tt.unknown, formatNotesAndRefusals(p))
+		fmt.Fprintf(&out, "version %q, zone %q, why not known %q:\n%s", tt.version, tt.copied, tt.unknown, formatNotesAndRefusals(p))
 		w.topology = perZoneTopology(t, nineReplicaLayout)
 		if got := refusalCodes(w.buildPlan()); len(got) > 0 {
 			t.Errorf("%q: a StatefulSet per zone is refused with %v", tt.version, got)

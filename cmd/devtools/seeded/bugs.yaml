@@ -9,7 +9,7 @@
 - bug: a write does not require a majority of Leases
   file: planner/rollout/lock.go
   was: "\tif l.quorum.HasMajority(l.isLeaseFresh) {"
-  is: "\tif l.done == nil {"
+  is: "\tif l.lostErr == nil {"
   tests: [planner/fleet]
 - bug: losing the lock is not permanent
   file: planner/rollout/lock.go
