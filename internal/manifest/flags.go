@@ -74,7 +74,7 @@ func (w *Workload) checkConflictingSettings() []Finding {
 		name, _, _ := strings.Cut(word, "=")
 		flag := "--" + strings.TrimLeft(name, "-")
 		variable := line.rules.VariableFor(flag)
-		if _, sts := line.env[variable]; !sts || !strings.HasPrefix(word, "-") {
+		if _, isSet := line.env[variable]; !isSet || !strings.HasPrefix(word, "-") {
 			continue
 		}
 		f := w.newFinding(regions.CodeFlagAndVariable, flag, w.conflictHint(flag, variable),

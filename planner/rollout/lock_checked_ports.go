@@ -8,8 +8,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// lockCheckedPorts allows writes only while the run holds the lock, so that no step can forget to check. Withdrawal and Retention are not
-// wrapped: their callers check the lock.
+// lockCheckedPorts allows writes only while the run holds the lock, so that no step can forget to check.
 type lockCheckedPorts struct {
 	ports Ports
 	lock  *deploymentLock

@@ -31,8 +31,8 @@ tests:
   - {test: cmd/internal/report.TestHTMLReportInBrowser, stage: test-browser, took: 37, processor: 35, why: "reports are readable on mobile, on desktop and with a screen reader"}
   - {test: cmd/internal/e2e.TestDrillPassesFailsAndAborts, stage: test-integration, took: 105, processor: 34, why: "drills inject the specified failure and then revert it"}
   - {test: cmd/internal/e2e.TestPipelineAppliesReviewedPlan, stage: test-integration, took: 98, processor: 31, why: "a plan that was reviewed in a pull request is applied unchanged"}
-  - {test: cmd/internal/e2e.TestRebuiltClustersRejoin, stage: test-integration, took: 90, processor: 30, why: "a rebuilt cluster rejoins with its replicas"}
   - {test: cmd/internal/e2e.TestAddAndRemoveRegion, stage: test-integration, took: 90, processor: 30, why: "a region is added and removed, and only its volumes are retained"}
+  - {test: cmd/internal/e2e.TestRebuiltClustersRejoin, stage: test-integration, took: 90, processor: 30, why: "a rebuilt cluster rejoins with its replicas"}
   - {test: dns/rfc2136.TestServerCompatibilityMatrix, stage: test-names, took: 73, processor: 28, why: "every supported DNS server accepts the same updates"}
   - {test: cmd/internal/e2e.TestTenantCannotAffectOtherClusters, stage: test-integration, took: 81, processor: 26}
   - {test: cmd/internal/e2e.TestTerraformLifecycle, stage: test-integration, took: 77, processor: 25, why: "quorate works when run by real Terraform"}
@@ -41,8 +41,8 @@ tests:
   - {test: cmd/internal/e2e.TestGenericProfileWithUpstreamManifests, stage: test-integration, took: 77, processor: 24}
   - {test: cmd/internal/e2e.TestUpgradeWithTerminatingPVCs, stage: test-integration, took: 74, processor: 23, why: "no run deletes a pod whose PVC is being deleted; most of the time is spent waiting for the sandbox"}
   - {test: cmd/internal/e2e.TestDNSRecordsPublishedToBIND, stage: test-integration, took: 69, processor: 23}
-  - {test: cmd/internal/e2e.TestSavedPlanResumesAfterKill, stage: test-integration, took: 67, processor: 22}
   - {test: cmd/internal/e2e.TestRegionExpansion, stage: test-integration, took: 67, processor: 22, why: "migrates a secure CockroachDB from one cluster to three regions, even if the run is killed"}
+  - {test: cmd/internal/e2e.TestSavedPlanResumesAfterKill, stage: test-integration, took: 67, processor: 22}
   - {test: cmd/internal/e2e.TestUpgradeWithUnreachableCluster, stage: test-integration, took: 63, processor: 21}
   - {test: cmd/internal/e2e.TestRunVerifiesRecordsOnStandaloneDNSServer, stage: test-integration, took: 67, processor: 20}
   - {test: cmd/internal/e2e.TestPreflightFindsInstallBlockers, stage: test-integration, took: 60, processor: 20}
@@ -53,8 +53,8 @@ tests:
   - {test: cmd/internal/e2e.TestOverlaysAppliedByGitOpsTools, stage: test-integration, took: 59, processor: 18}
   - {test: cmd/internal/e2e.TestUpgradeIsFinalizedLater, stage: test-integration, took: 54, processor: 17}
   - {test: cmd/internal/e2e.TestRevokeDNSCredentialsOfOneCluster, stage: test-integration, took: 50, processor: 16}
-  - {test: cmd/internal/e2e.TestUserProvidedCertificates, stage: test-integration, took: 48, processor: 16}
   - {test: cmd/internal/e2e.TestRepairAfterQuorumLoss, stage: test-integration, took: 48, processor: 16}
+  - {test: cmd/internal/e2e.TestUserProvidedCertificates, stage: test-integration, took: 48, processor: 16}
   - {test: cmd/internal/e2e.TestAdoptWithoutRestart, stage: test-integration, took: 50, processor: 15, why: "existing installations are adopted without a restart"}
   - {test: planner/fleet.TestSavedPlanCrashAtEveryWrite, stage: test-wide, took: 15, processor: 15}
   - {test: cmd/internal/cli.TestDNSSyncVerifiesUIDOfLeaseCluster, stage: test-unit, took: 34, processor: 14}
@@ -107,14 +107,14 @@ tests:
   - {test: cmd/internal/drillprobe.TestMeasuredBoundsContainRealOutage, stage: test-unit, took: 4, processor: 2}
   - {test: cmd/internal/view.TestPlanAndStatusPreventLineInjection, stage: test-wide, took: 3, processor: 2}
   - {test: planner.TestSavedPlanResumesAfterCrash, stage: test-unit, took: 3, processor: 2}
-  - {test: planner/fleet.TestExternalTemplateEditFailsRun, stage: test-wide, took: 3, processor: 2}
   - {test: planner/fleet.TestEnableAndDisableTLS, stage: test-wide, took: 3, processor: 2}
+  - {test: planner/fleet.TestExternalTemplateEditFailsRun, stage: test-wide, took: 3, processor: 2}
   - {test: regions.TestSuggestedChangeIsSufficientAndMinimal, stage: test-unit, took: 3, processor: 2}
   - {test: regions/kube.TestBlockEvictionsPreservesAllowedEviction, stage: test-integration, took: 3, processor: 2}
   - {test: cmd/internal/cli.TestScaleEditsFileOnlyAfterApproval, stage: test-unit, took: 2, processor: 2}
   - {test: planner.TestScenariosResumeAfterCrash, stage: test-unit, took: 2, processor: 2}
-  - {test: planner/fleet.TestRepeatedScaleUpAndDown, stage: test-unit, took: 2, processor: 2}
   - {test: planner/fleet.TestFailuresDuringMembershipChange, stage: test-unit, took: 2, processor: 2}
+  - {test: planner/fleet.TestRepeatedScaleUpAndDown, stage: test-unit, took: 2, processor: 2}
   - {test: regions/kube.TestWakeupPodRestoresReplicasDespiteBackoff, stage: test-integration, took: 20, processor: 1}
   - {test: dns/sync.TestConcurrentWritersWithBIND, stage: test-names, took: 16, processor: 1}
   - {test: dns/sync.TestWriterLatencyWithBIND, stage: test-names, took: 16, processor: 1}
@@ -127,15 +127,15 @@ tests:
   - {test: dns/serve.TestNSDFallsBackFromUDPIXFRToTCP, stage: test-names, took: 3, processor: 1}
   - {test: regions/kube.TestOneOffPodKillLeavesNoJob, stage: test-integration, took: 3, processor: 1}
   - {test: regions/kube.TestProbeIsRemovedOnDeleteOrDeadline, stage: test-integration, took: 3, processor: 1}
-  - {test: cmd/internal/e2e.TestDNSSyncReloadsTSIGKey, stage: test-integration, took: 2, processor: 1}
   - {test: cmd/internal/certissuer.TestNewCARequiresConfirmation, stage: test-unit, took: 2, processor: 1}
+  - {test: cmd/internal/e2e.TestDNSSyncReloadsTSIGKey, stage: test-integration, took: 2, processor: 1}
   - {test: dns/dnstest/servers.TestExtraConfigLines, stage: test-names, took: 2, processor: 1}
   - {test: dns/dnstest/servers.TestPrimaryKeepsUpdatesAcrossRestarts, stage: test-names, took: 2, processor: 1}
   - {test: dns/serve.TestAnswersMatchBINDAndKnot, stage: test-names, took: 2, processor: 1}
   - {test: dns/serve.TestSuccessfulListDoesNotClearWatchError, stage: test-names, took: 2, processor: 1}
   - {test: dns/serve.TestTransferEnforcesMinimumThroughput, stage: test-names, took: 2, processor: 1}
-  - {test: planner.TestRandomPlansAreValidAndConverge, stage: test-unit, took: 2, processor: 1}
   - {test: planner.TestPerZoneRolloutOrderMatchesSingleStatefulSet, stage: test-unit, took: 2, processor: 1}
+  - {test: planner.TestRandomPlansAreValidAndConverge, stage: test-unit, took: 2, processor: 1}
   - {test: planner/fleet.TestUpdateRespectsMaintenanceWindows, stage: test-unit, took: 2, processor: 1}
   - {test: regions/kube.TestEndFaultIsIdempotent, stage: test-integration, took: 2, processor: 1}
   - {test: regions/kube.TestObserveAndDeletePod, stage: test-integration, took: 2, processor: 1}
@@ -146,15 +146,15 @@ tests:
   - {test: dns/matrix.TestMatrixRetriesWhenPodIPChanges, stage: test-unit, took: 1, processor: 1}
   - {test: dns/sync.TestWritersConverge, stage: test-unit, took: 1, processor: 1}
   - {test: kustomize/build.TestLinknameSignaturesMatchUpstream, stage: test-unit, took: 1, processor: 1}
-  - {test: planner.TestSavedPlanDetectsManualFieldEdits, stage: test-unit, took: 1, processor: 1}
   - {test: planner.TestExternalChangeMakesSavedPlanStale, stage: test-unit, took: 1, processor: 1}
+  - {test: planner.TestSavedPlanDetectsManualFieldEdits, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestEveryClusterRecordsProgressOfCrashedRun, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestMembershipChangeSurvivesOutages, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestMembershipChangeWithOtherChanges, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestRandomMembershipChanges, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestReleaseCrashAtEveryWrite, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestSelfRecoveredReplicaIsNotRepaired, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestReplaceReplicaVolume, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestSelfRecoveredReplicaIsNotRepaired, stage: test-unit, took: 1, processor: 1}
   - {test: regions.TestMaliciousFilesUseBoundedResources, stage: test-unit, took: 1, processor: 1}
   - {test: cmd/internal/e2e/subprocess.TestScriptIsExecutableDuringConcurrentForks, stage: test-integration, took: 0, processor: 1}
   - {test: dns/serve.TestAnswersThroughRecursiveResolvers, stage: test-names, took: 12, processor: 0}
@@ -162,27 +162,27 @@ tests:
   - {test: cmd/internal/cli.TestDNSServeWatchesRebuiltCluster, stage: test-unit, took: 4, processor: 0}
   - {test: dns/serve.TestNotifyWaitsForSyncDebouncesAndRetries, stage: test-unit, took: 4, processor: 0}
   - {test: dns/stub.TestForwardingLoopsAreBounded, stage: test-names, took: 4, processor: 0}
-  - {test: dns/serve.TestSuccessfulListDoesNotClearWatchError, stage: test-unit, took: 2, processor: 0}
   - {test: dns/serve.TestSaveFailureIsLoggedAndServingContinues, stage: test-names, took: 2, processor: 0}
   - {test: dns/serve.TestSaveFailureIsLoggedAndServingContinues, stage: test-unit, took: 2, processor: 0}
+  - {test: dns/serve.TestSuccessfulListDoesNotClearWatchError, stage: test-unit, took: 2, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestScriptIsExecutableDuringConcurrentForks, stage: test-unit, took: 1, processor: 0}
   - {test: dns/matrix.TestMatrixReportsLookupResults, stage: test-names, took: 1, processor: 0}
   - {test: dns/matrix.TestMatrixRetriesWhenPodIPChanges, stage: test-names, took: 1, processor: 0}
   - {test: dns/serve.TestCoreDNSAsSecondary, stage: test-names, took: 1, processor: 0}
   - {test: dns/serve.TestNotifyIsResentAfterFailedBINDRefresh, stage: test-names, took: 1, processor: 0}
+  - {test: dns/serve.TestTransferEnforcesMinimumThroughput, stage: test-unit, took: 1, processor: 0}
   - {test: dns/serve.TestUnsignedNotifyAckIsIgnored, stage: test-names, took: 1, processor: 0}
   - {test: dns/serve.TestUnsignedNotifyAckIsIgnored, stage: test-unit, took: 1, processor: 0}
-  - {test: dns/serve.TestTransferEnforcesMinimumThroughput, stage: test-unit, took: 1, processor: 0}
   - {test: dns/sync.TestWritersConverge, stage: test-names, took: 1, processor: 0}
   - {test: cmd/internal/e2e.TestPrivateKeyDetection, stage: test-integration, took: 0, processor: 0}
   - {test: cmd/internal/e2e/podaudit.TestAssertOneDownAtATime, stage: test-integration, took: 0, processor: 0}
   - {test: cmd/internal/e2e/podaudit.TestAssertOneDownAtATime, stage: test-unit, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-integration, took: 0, processor: 0}
-  - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-unit, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestOutputErrorIncludesStderr, stage: test-integration, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestOutputErrorIncludesStderr, stage: test-unit, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestRunReturnsOutputAndExitCode, stage: test-integration, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestRunReturnsOutputAndExitCode, stage: test-unit, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-integration, took: 0, processor: 0}
+  - {test: cmd/internal/e2e/subprocess.TestStartOnTerminalSendsInput, stage: test-unit, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestWaitForOutputAfterExit, stage: test-integration, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestWaitForOutputAfterExit, stage: test-unit, took: 0, processor: 0}
   - {test: cmd/internal/e2e/subprocess.TestWaitForOutputOfRunningProcess, stage: test-integration, took: 0, processor: 0}

@@ -82,9 +82,9 @@ func flagForDrillField(field string) string {
 
 // explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
 func explainFlagGroup(err error) error {
-	_, sts, found := strings.Cut(err.Error(), "none of the others can be; [")
-	sts, _, _ = strings.Cut(sts, "]")
-	names := strings.Fields(sts)
+	_, flags, found := strings.Cut(err.Error(), "none of the others can be; [")
+	flags, _, _ = strings.Cut(flags, "]")
+	names := strings.Fields(flags)
 	if !found || len(names) < 2 {
 		return err
 	}
