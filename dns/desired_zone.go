@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -66,18 +67,14 @@ func (w DesiredZone) ForReverseZones(zones []string) map[string]DesiredZone {
 
 // OwnerNames returns the sorted names to pass to Provider.Read.
 func (w DesiredZone) OwnerNames() []string {
-	var names []string
-	for _, n := range w.Names {
-		names = append(names, Canonical(n.Name))
-	}
+	names := lists.Map(w.Names, func(n Name) string { return Canonical(n.Name) })
 	for _, s := range w.Sets {
 		names = append(names, Canonical(s.Name))
 	}
 	for _, id := range w.Retired {
 		names = append(names, replicaName(w.Zone, id))
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.SortedUnique(names)
 }
 
 // UnknownSRVTargets returns, sorted, the replica names that the zone's SRV records point to and that OwnerNames lacks. A caller that
@@ -95,8 +92,7 @@ func (w DesiredZone) UnknownSRVTargets(actual Snapshot) []string {
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortedUnique(out)
 }
 
 // validateNames reports the names that cannot be published in any state of the zone.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -26,12 +27,8 @@ type Name struct {
 
 // Clusters returns the sorted clusters of the name's replicas.
 func (n Name) Clusters() []string {
-	clusters := make([]string, len(n.Replicas))
-	for i, id := range n.Replicas {
-		clusters[i] = id.Cluster
-	}
-	slices.Sort(clusters)
-	return slices.Compact(clusters)
+	clusters := lists.Map(n.Replicas, func(id regions.ReplicaID) string { return id.Cluster })
+	return lists.SortedUnique(clusters)
 }
 
 // Canonical returns the name with a trailing dot and with ASCII letters in lower case (RFC 4343). Names are stored and compared in this

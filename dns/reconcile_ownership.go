@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // ownershipChanges returns the changes that give each name an up-to-date ownership record, or delete it if the name has no records left.
@@ -36,17 +38,13 @@ func (r *reconciler) ownershipChanges(changes []Change) []Change {
 
 // namesWithWritableOwnership returns the changed names, plus owned names that are publishable or empty, except those of unread clusters.
 func (r *reconciler) namesWithWritableOwnership(changes []Change) []string {
-	var names []string
-	for _, c := range changes {
-		names = append(names, c.Name)
-	}
+	names := lists.Map(changes, func(c Change) string { return c.Name })
 	for name, owner := range r.owners {
 		if (r.publishable[name] || !r.existingNames[name]) && !slices.Contains(r.unread, owner.Cluster) {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.SortedUnique(names)
 }
 
 // ownershipChange returns the change that sets a name's ownership record, or deletes it if want is empty.

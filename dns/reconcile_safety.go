@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-multierror"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // The delete cap: deleting more than this share of a cluster's names is probably a mistake. Updates are not capped, because a rolling
@@ -133,11 +135,7 @@ func (k *unreadClusterFilter) isPTROfUnreadCluster(c Change) bool {
 
 // srvTargetClusters returns the clusters of an SRV set's old and new targets.
 func (k *unreadClusterFilter) srvTargetClusters(c Change) []string {
-	var clusters []string
-	for _, v := range slices.Concat(c.Before, c.After) {
-		clusters = append(clusters, k.clusterOrUnreadPool(srvTarget(v)))
-	}
-	return clusters
+	return lists.Map(slices.Concat(c.Before, c.After), func(v string) string { return k.clusterOrUnreadPool(srvTarget(v)) })
 }
 
 func (k *unreadClusterFilter) mayBelongToUnreadCluster(t Type, value string) bool {
@@ -219,11 +217,7 @@ func namesByCluster(zone string, sets []RecordSet) map[string]map[string]bool {
 
 // JoinErrorsOnOneLine is a multierror.ErrorFormatFunc for errors that are embedded in other messages or logs.
 func JoinErrorsOnOneLine(errs []error) string {
-	texts := make([]string, len(errs))
-	for i, err := range errs {
-		texts[i] = err.Error()
-	}
-	return strings.Join(texts, "; ")
+	return strings.Join(lists.Map(errs, error.Error), "; ")
 }
 
 // setsAfterChanges applies the changes without checking prerequisites.

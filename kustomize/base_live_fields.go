@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -16,12 +17,7 @@ import (
 // stripLiveFields removes server-populated fields from the documents, and rewrites the file only if it had any.
 func (r *baseReader) stripLiveFields(file string, docs []*yaml.Node) []*yaml.Node {
 	changed := false
-	var kept []*yaml.Node
-	for _, doc := range docs {
-		if len(doc.Content) == 1 && sanitizeObject(doc.Content[0], &changed) {
-			kept = append(kept, doc)
-		}
-	}
+	kept := lists.Filter(docs, func(doc *yaml.Node) bool { return len(doc.Content) == 1 && sanitizeObject(doc.Content[0], &changed) })
 	if !changed {
 		return docs
 	}

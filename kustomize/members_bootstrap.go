@@ -4,15 +4,13 @@ import (
 	"fmt"
 	"path"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
 // BootstrapMemberList returns the member list with which the replicas bootstrap the database.
 func BootstrapMemberList(t *regions.Topology, p Profile) regions.MemberList {
-	var entries []string
-	for _, host := range replicaDNSNames(t) {
-		entries = append(entries, p.Members.ListEntry(host, p.SeedPort))
-	}
+	entries := lists.Map(replicaDNSNames(t), func(host string) string { return p.Members.ListEntry(host, p.SeedPort) })
 	return regions.BootstrapMemberList(entries)
 }
 

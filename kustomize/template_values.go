@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/hooks"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -203,20 +204,14 @@ func seedAddressList(zone string, port int) string {
 
 // replicaDNSNames returns the stable names of all replicas. They are sorted, so that reordering regions changes no argument.
 func replicaDNSNames(t *regions.Topology) []string {
-	var out []string
-	for _, r := range t.Replicas() {
-		out = append(out, r.ID.Pod()+"."+r.ID.Cluster+"."+normalizedDNSZone(t))
-	}
+	out := lists.Map(t.Replicas(), func(r regions.Replica) string { return r.ID.Pod() + "." + r.ID.Cluster + "." + normalizedDNSZone(t) })
 	slices.Sort(out)
 	return out
 }
 
 // joinReplicas expands format, which has the placeholders of Hook, for every replica, and joins the results with commas.
 func joinReplicas(names []string, format string, port int) string {
-	out := make([]string, len(names))
-	for i, name := range names {
-		out[i] = hooks.ExpandPlaceholders(format, name, port)
-	}
+	out := lists.Map(names, func(name string) string { return hooks.ExpandPlaceholders(format, name, port) })
 	return strings.Join(out, ",")
 }
 

@@ -21,7 +21,7 @@ func ensureCertificates(ps *planState, b *planBuilder) {
 		return
 	}
 	_, present := certificates.GenerationRange(ps.clusterStates)
-	target := ps.targetCertificateGeneration()
+	target := certificateGenerationAfterPlan(ps.Input)
 	refuseUnusableCA(ps, b)
 	issueDueCertificates(ps, b, present, target)
 	rotateCA(ps, b, target)

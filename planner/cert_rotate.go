@@ -142,10 +142,6 @@ func (p *Plan) changesExistingObjects() bool {
 	})
 }
 
-func (ps *planState) targetCertificateGeneration() int {
-	return certificateGenerationAfterPlan(ps.Input)
-}
-
 func certificateGenerationAfterPlan(in Input) int {
 	_, highest := certificates.GenerationRange(in.availableStates())
 	if len(in.unavailableClusters()) > 0 {

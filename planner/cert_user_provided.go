@@ -62,22 +62,20 @@ func (ps *planState) renewalHint(s *targetCluster) string {
 }
 
 // CertificateProblems validates the user-provided certificates of a cluster, and returns one sentence per problem.
-func CertificateProblems(
-	t *regions.Topology, seeds []regions.ReplicaID, cluster string, states []regions.ClusterState, now time.Time,
-) []string {
+func CertificateProblems(t *regions.Topology, seeds []regions.ReplicaID, name string, all []regions.ClusterState, now time.Time) []string {
 	var names []string
 	for _, n := range dns.Names(t, seeds) {
-		if slices.Contains(n.Clusters(), cluster) {
+		if slices.Contains(n.Clusters(), name) {
 			names = append(names, n.Name)
 		}
 	}
-	c, _ := t.ClusterByName(cluster)
-	if NoReplicaUsesTLS(t, states) {
-		states = withOnlyUserProvidedCertificates(states)
+	c, _ := t.ClusterByName(name)
+	if NoReplicaUsesTLS(t, all) {
+		all = withOnlyUserProvidedCertificates(all)
 	}
-	out := certificates.ValidateExternal(t, cluster, states, names, now)
-	if at := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == cluster }); at >= 0 {
-		if why := shortLifetimeProblem(t, states[at], states); why != "" {
+	out := certificates.ValidateExternal(t, name, all, names, now)
+	if at := slices.IndexFunc(all, func(s regions.ClusterState) bool { return s.Cluster == name }); at >= 0 {
+		if why := shortLifetimeProblem(t, all[at], all); why != "" {
 			out = append(out, why)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -36,10 +37,7 @@ func refuseInsufficientHeadroom(ps *planState, b *planBuilder, removed []regions
 		b.addNote("cannot determine whether " + labels.place + " have enough capacity for the data and the load: " + ps.Room.Problem)
 		return
 	}
-	var hosts []string
-	for _, id := range removed {
-		hosts = append(hosts, ps.currentHostname(id))
-	}
+	hosts := lists.Map(removed, ps.currentHostname)
 	ps.Room.refuseInsufficientStorage(b, hosts, labels)
 	ps.Room.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.Stores, labels)
 }

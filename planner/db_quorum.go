@@ -26,14 +26,12 @@ func PossiblyRunningReplicas(states []regions.ClusterState) []regions.ReplicaID 
 
 // PossibleQuorumReason explains why the database may have a quorum. It is empty only if every cluster is reachable, and every running pod
 // reported that there is no quorum.
-func PossibleQuorumReason(profile kustomize.Profile, unreachable []string, running []regions.ReplicaID,
-	statuses []answers.QuorumStatus,
-) string {
+func PossibleQuorumReason(p kustomize.Profile, unreachable []string, running []regions.ReplicaID, statuses []answers.QuorumStatus) string {
 	switch {
 	case len(unreachable) > 0:
 		return "replicas may be serving in " + strings.Join(unreachable, ", ") + ", which cannot be reached"
-	case len(running) > 0 && !answers.SupportsQuorumQuery(profile.Hooks):
-		return fmt.Sprintf("replicas are running, and profile \"%s\" has no quorum check", profile.Name)
+	case len(running) > 0 && !answers.SupportsQuorumQuery(p.Hooks):
+		return fmt.Sprintf("replicas are running, and profile \"%s\" has no quorum check", p.Name)
 	}
 	var reasons []string
 	for _, id := range running {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -48,10 +49,7 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 func noteRemovedClusterVolumes(ps *planState, b *planBuilder) {
 	agreed, disputed := regions.RecordedClusterRemovals(ps.clusterStates)
 	for _, c := range slices.Concat(agreed, disputed) {
-		var volumes []string
-		for _, volume := range c.Volumes {
-			volumes = append(volumes, regions.SafeValue(volume.Volume))
-		}
+		volumes := lists.Map(c.Volumes, func(volume regions.ReleasedVolume) string { return regions.SafeValue(volume.Volume) })
 		what := "the cluster was unreachable when it was removed, and may still have PVCs and retained PVs"
 		if len(volumes) > 0 {
 			what = "the cluster had these retained PVs when it was removed: " + strings.Join(volumes, ", ")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -121,10 +122,7 @@ func uniqueHostnamesHint(t *regions.Topology, id regions.ReplicaID) string {
 
 // FindNameCollisions returns the hostnames that several running replicas advertise.
 func FindNameCollisions(t *regions.Topology, states []regions.ClusterState) []NameCollision {
-	var all []advertisedAddresses
-	for _, state := range states {
-		all = append(all, currentAdvertisedAddresses(t, state)...)
-	}
+	all := lists.FlatMap(states, func(state regions.ClusterState) []advertisedAddresses { return currentAdvertisedAddresses(t, state) })
 	return nameCollisionsAmong(all)
 }
 

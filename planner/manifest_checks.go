@@ -76,14 +76,12 @@ func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s
 
 // classifyPlacementFinding refuses weaker scheduling rules only if they violate the survival goal. A user's own base may never have had
 // the rules.
-func classifyPlacementFinding(ps *planState, b *planBuilder, deployed deployedFindings, s *targetCluster,
-	f manifest.Finding,
-) findingVerdict {
+func classifyPlacementFinding(ps *planState, b *planBuilder, known deployedFindings, s *targetCluster, f manifest.Finding) findingVerdict {
 	ownBase := ps.Topology.Spec.Base != ""
 	switch {
-	case ownBase && (len(ps.deployedWorkloads(s, f.Name)) == 0 || deployed.isDeployed(s, f)):
+	case ownBase && (len(ps.deployedWorkloads(s, f.Name)) == 0 || known.isDeployed(s, f)):
 		return findingIgnored // the plan's survival goal shows the effect
-	case b.plan.Promise.Guaranteed == nil, ps.GoesBack, deployed.isDeployed(s, f):
+	case b.plan.Promise.Guaranteed == nil, ps.GoesBack, known.isDeployed(s, f):
 		return findingNoted
 	}
 	return findingRefused

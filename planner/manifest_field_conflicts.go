@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -38,12 +39,7 @@ func refuseFieldConflicts(ps *planState, b *planBuilder, s *targetCluster, o reg
 }
 
 func conflictManagers(conflicts []regions.FieldConflict) []string {
-	var out []string
-	for _, c := range conflicts {
-		out = append(out, c.Manager)
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortedUnique(lists.Map(conflicts, func(c regions.FieldConflict) string { return c.Manager }))
 }
 
 func conflictFields(conflicts []regions.FieldConflict, manager string) []string {

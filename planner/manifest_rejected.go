@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -46,10 +47,7 @@ func refuseRejectedObject(ps *planState, b *planBuilder, s *targetCluster, o reg
 		refusal.Hint += immutableFieldHint(s.spec, o.Ref) + ps.recreateStatefulSetHint(s, o.Ref)
 	}
 	if fields := changedImmutableFields(o); len(fields) > 0 && onlyImmutable {
-		var texts []string
-		for _, f := range fields {
-			texts = append(texts, f.String())
-		}
+		texts := lists.Map(fields, FieldChange.String)
 		refusal.Message = fmt.Sprintf("%s: %s: %s immutable: %s", s.name, o.Ref, fieldsAreClause(fields), strings.Join(texts, "; "))
 	}
 	refusal.Hint = cmp.Or(refusal.Hint, "correct the object in the topology or in your manifests; nothing was changed")

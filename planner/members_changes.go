@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -254,11 +255,7 @@ func (ps *planState) joiningReplicas() []replica {
 }
 
 func replicaIDs(replicas []replica) []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, r := range replicas {
-		out = append(out, r.id())
-	}
-	return out
+	return lists.Map(replicas, replica.id)
 }
 
 // applyMembershipChange updates the simulated membership, and returns the fault tolerance afterwards.

@@ -13,11 +13,9 @@ import (
 
 // ReadMembers parses the output of the profile's member list command, and matches members to replicas by address. The states identify
 // replicas whose hostnames differ from those in the topology.
-func ReadMembers(
-	t *regions.Topology, cfg kustomize.MemberTable, stdout string, states ...regions.ClusterState,
-) (regions.DatabaseMembers, error) {
-	members, err := answers.ReadMembers(cfg, stdout)
-	clusters, past := regions.ClusterNames(t), replicasByPastHostnames(t, states)
+func ReadMembers(t *regions.Topology, cfg kustomize.MemberTable, out string, all ...regions.ClusterState) (regions.DatabaseMembers, error) {
+	members, err := answers.ReadMembers(cfg, out)
+	clusters, past := regions.ClusterNames(t), replicasByPastHostnames(t, all)
 	for i, m := range members {
 		found := past[m.Host]
 		if len(found) == 0 {

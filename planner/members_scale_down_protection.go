@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -110,11 +111,7 @@ func (ps *planState) removalNotAllowedRefusal(removal *Removal, missing, needed 
 }
 
 func allowRemovalFlags(clusters []string) []string {
-	var flags []string
-	for _, cluster := range clusters {
-		flags = append(flags, "--allow-removal "+ShellQuote(cluster))
-	}
-	return flags
+	return lists.Map(clusters, func(cluster string) string { return "--allow-removal " + ShellQuote(cluster) })
 }
 
 // recordScaleInState adds the steps that keep the clusters' ScaleInRecords current. An approval is recorded before anything else, and

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -99,21 +100,17 @@ func (ps *planState) diffStaticMembers(p *pool) (added, removed []string) {
 	if len(before) == 0 && len(after) > 0 { // membership was dynamic until now
 		return p.diffReplicaCounts()
 	}
-	return setDifference(after, before), setDifference(before, after)
+	return lists.Difference(after, before), lists.Difference(before, after)
 }
 
 // diffReplicaCounts compares the replicas that were ever created with those in the topology.
 func (p *pool) diffReplicaCounts() (added, removed []string) {
 	had, wanted := replicaIDStrings(p.firstReplicas(p.created)), replicaIDStrings(p.firstReplicas(p.want))
-	return setDifference(wanted, had), setDifference(had, wanted)
+	return lists.Difference(wanted, had), lists.Difference(had, wanted)
 }
 
 func replicaIDStrings(ids []regions.ReplicaID) []string {
-	var out []string
-	for _, id := range ids {
-		out = append(out, id.String())
-	}
-	return out
+	return lists.Map(ids, regions.ReplicaID.String)
 }
 
 // staticMembersOf returns the members that a StatefulSet lists, without URL schemes, which may change during a rolling update.
@@ -129,10 +126,6 @@ func (ps *planState) staticMembersOf(sts map[string]any) []string {
 func (ps *planState) addsStaticMembers(p *pool) bool {
 	added, _ := ps.diffStaticMembers(p)
 	return len(added) > 0
-}
-
-func setDifference(list, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
 }
 
 func describeMemberDiff(added, removed []string) string {

@@ -109,7 +109,7 @@ func noteZonesWithoutNodes(ps *planState, b *planBuilder, s *targetCluster) {
 	for _, size := range ps.Topology.Pools(s.spec) {
 		if size.Replicas > 0 && !s.hasNodeInZone(size.Zone) {
 			b.addNote(fmt.Sprintf("%s: no node has label topology.kubernetes.io/zone=%s, which the pods of StatefulSet %s require. %s "+
-				"Pending until a node has that label", s.name, size.Zone, size.Name, replicasStayClause(size.Replicas)))
+				"Pending until a node has that label", s.name, size.Zone, size.Name, replicasWithVerb(size.Replicas, "stays", "stay")))
 		}
 	}
 }

@@ -76,18 +76,16 @@ func (in Input) conflictingRecordedUID(state regions.ClusterState, states []regi
 	return uid, where
 }
 
-func (in Input) uidMismatchRefusal(c regions.Cluster, state regions.ClusterState, recorded, where string,
-	states []regions.ClusterState,
-) Refusal {
+func (in Input) uidMismatchRefusal(c regions.Cluster, s regions.ClusterState, uid, where string, states []regions.ClusterState) Refusal {
 	mismatch := ClusterUIDMismatch{
-		UID: state.UID, Recorded: recorded, APIServer: state.APIServer, Regions: nodeRegions(state),
-		Empty: state.IsEmpty(),
+		UID: s.UID, Recorded: uid, APIServer: s.APIServer, Regions: nodeRegions(s),
+		Empty: s.IsEmpty(),
 	}
 	return Refusal{
 		Code: "wrong-cluster", Cluster: c.Name, Stranger: &mismatch,
 		Message: fmt.Sprintf("context %q points to a different cluster: it has UID %s (%s), but the state ConfigMap in %s records %s "+
-			"with UID %s", c.Context, state.UID, mismatch.describeLocation(state), where, c.Name, recorded),
-		Hint: in.uidMismatchHint(c, state, recorded, states),
+			"with UID %s", c.Context, s.UID, mismatch.describeLocation(s), where, c.Name, uid),
+		Hint: in.uidMismatchHint(c, s, uid, states),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/answers"
 	"quorate.dev/quorate/regions"
@@ -154,11 +155,7 @@ func (in Input) LockTerm() regions.Term {
 }
 
 func (in Input) availableStates() []regions.ClusterState {
-	var out []regions.ClusterState
-	for _, o := range in.availableObservations() {
-		out = append(out, o.State)
-	}
-	return out
+	return lists.Map(in.availableObservations(), func(o Observation) regions.ClusterState { return o.State })
 }
 
 // forcedManagers returns the field managers that the user named and that have conflicting values in the object.

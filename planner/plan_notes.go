@@ -24,7 +24,7 @@ func noteUnfinishedUpdates(b *planBuilder, s *targetCluster) {
 		}
 		b.addNote(fmt.Sprintf("%s: StatefulSet %s is not fully updated: %s not run its current pod template. Either an update was "+
 			"interrupted, or the template was changed outside quorate. The update steps show which fields differ", s.name, p.name,
-			replicasDoClause(len(p.outdatedOrdinals()))))
+			replicasWithVerb(len(p.outdatedOrdinals()), "does", "do")))
 	}
 }
 

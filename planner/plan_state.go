@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,11 +45,7 @@ func SeedReplicas(in Input) []regions.ReplicaID {
 func (ps *planState) hasUnavailableCluster() bool { return len(ps.unavailableClusters()) > 0 }
 
 func (ps *planState) allPools() []*pool {
-	var out []*pool
-	for _, s := range ps.clusters {
-		out = append(out, s.pools...)
-	}
-	return out
+	return lists.FlatMap(ps.clusters, func(s *targetCluster) []*pool { return s.pools })
 }
 
 // findPool returns a replica's pool, or nil if the topology has none.
@@ -61,11 +58,7 @@ func (ps *planState) findPool(id regions.ReplicaID) *pool {
 }
 
 func (ps *planState) desiredReplicas() []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, p := range ps.allPools() {
-		out = append(out, p.firstReplicas(p.want)...)
-	}
-	return out
+	return lists.FlatMap(ps.allPools(), func(p *pool) []regions.ReplicaID { return p.firstReplicas(p.want) })
 }
 
 func (ps *planState) isReady(id regions.ReplicaID) bool {

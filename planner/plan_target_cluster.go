@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -59,11 +60,7 @@ func (s *targetCluster) hasNoListedMembers(ps *planState) bool {
 func (s *targetCluster) isUnavailable() bool { return s.unavailable != "" }
 
 func (s *targetCluster) desiredReplicas() []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, p := range s.pools {
-		out = append(out, p.firstReplicas(p.want)...)
-	}
-	return out
+	return lists.FlatMap(s.pools, func(p *pool) []regions.ReplicaID { return p.firstReplicas(p.want) })
 }
 
 func (s *targetCluster) hasCreatedReplicas() bool {
@@ -76,10 +73,7 @@ func (s *targetCluster) hasNodeInZone(zone string) bool {
 
 // desiredRefs returns the references of the desired objects, sorted.
 func (s *targetCluster) desiredRefs() []regions.ObjectRef {
-	var out []regions.ObjectRef
-	for _, o := range s.desired {
-		out = append(out, RefOf(o))
-	}
+	out := lists.Map(s.desired, RefOf)
 	slices.SortFunc(out, regions.ObjectRef.Compare)
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -36,11 +37,7 @@ func (s *targetCluster) replicasWithVolumeAtRisk() []regions.ReplicaID {
 }
 
 func (ps *planState) replicasWithVolumeAtRisk() []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, s := range ps.clusters {
-		out = append(out, s.replicasWithVolumeAtRisk()...)
-	}
-	return out
+	return lists.FlatMap(ps.clusters, (*targetCluster).replicasWithVolumeAtRisk)
 }
 
 // deferIfVolumeAtRisk defers a step that restarts a replica whose volume is at risk, and reports whether it did.

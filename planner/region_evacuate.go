@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -71,11 +72,7 @@ func (ps *planState) firstReplicasInRegion(region string, n func(*pool) int) []r
 }
 
 func (ps *planState) desiredReplicasInRegion(region string) []regions.ReplicaID {
-	var out []regions.ReplicaID
-	for _, s := range ps.clustersInRegion(region) {
-		out = append(out, s.desiredReplicas()...)
-	}
-	return out
+	return lists.FlatMap(ps.clustersInRegion(region), (*targetCluster).desiredReplicas)
 }
 
 // isMarkedEvacuated reports whether a region is recorded as evacuated, even if this plan restores it.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -126,9 +127,6 @@ func (p *Plan) RestorableRegions() []string {
 
 // RestoreRegionsHint returns the commands that restore evacuated regions, as part of a sentence.
 func RestoreRegionsHint(regions []string) string {
-	var out []string
-	for _, region := range regions {
-		out = append(out, "`quorate region restore "+region+"`")
-	}
+	out := lists.Map(regions, func(region string) string { return "`quorate region restore " + region + "`" })
 	return strings.Join(out, ", then ")
 }

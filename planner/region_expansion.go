@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -126,10 +127,7 @@ func addConnectivityCheck(ps *planState, b *planBuilder, id string) {
 	if len(ps.replicasWithLocalHostnames()) == 0 || ps.Profile.Hooks.Who == nil {
 		return
 	}
-	var running []regions.ReplicaID
-	for _, p := range ps.allPools() {
-		running = append(running, p.firstReplicas(p.liveReplicas())...)
-	}
+	running := lists.FlatMap(ps.allPools(), func(p *pool) []regions.ReplicaID { return p.firstReplicas(p.liveReplicas()) })
 	running = slices.DeleteFunc(running, func(id regions.ReplicaID) bool { return b.members.Down[id] })
 	if len(running) == 0 {
 		return

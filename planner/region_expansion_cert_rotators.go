@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -13,11 +14,7 @@ func ClustersToCheckForRotators(in Input) []string {
 	if !usesUserSecrets(in) || !in.Topology.Secure() || in.Profile.Running.Spread.Rotator.Command == "" {
 		return nil
 	}
-	var out []string
-	for _, o := range in.availableObservations() {
-		out = append(out, o.Cluster)
-	}
-	return out
+	return lists.Map(in.availableObservations(), func(o Observation) string { return o.Cluster })
 }
 
 // checkCertificateRotators refuses a multi-region expansion while a CronJob would replace the certificates. `adopt --into` makes the same

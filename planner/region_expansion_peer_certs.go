@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -101,10 +102,7 @@ func (r peerCertificateRules) describeRequiredNames(cluster string, running []re
 	case !r.verifiesPeerAddress():
 		return text + ", and the peer certificate for " + all
 	}
-	var hosts []string
-	for _, id := range running {
-		hosts = append(hosts, Hostname(r.topology, id))
-	}
+	hosts := lists.Map(running, func(id regions.ReplicaID) string { return Hostname(r.topology, id) })
 	for _, replica := range r.topology.Replicas() {
 		if replica.ID.Cluster == cluster {
 			hosts = append(hosts, Hostname(r.topology, replica.ID))
@@ -143,9 +141,7 @@ func checkMemberCertificates(ps *planState, b *planBuilder) {
 	}
 }
 
-func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id regions.ReplicaID, cert UserCertificate, currentHost,
-	required string,
-) {
+func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id regions.ReplicaID, cert UserCertificate, host, required string) {
 	if cert == (UserCertificate{}) {
 		b.addNote("the certificates of " + id.String() + " were not checked against its new hostname; `quorate apply` checks them before " +
 			"making changes")
@@ -157,7 +153,7 @@ func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id region
 			Hint:    "quorate reads them through the API server, which requires permission for pods/portforward (`quorate rbac`)",
 		})
 	}
-	for _, why := range r.certificateProblems(id, cert, currentHost, Hostname(r.topology, id)) {
+	for _, why := range r.certificateProblems(id, cert, host, Hostname(r.topology, id)) {
 		b.addRefusal(Refusal{
 			Code: "certificate-names", Cluster: id.Cluster, Message: why,
 			Hint: "in addition to their current names, " + required + ". Reissue the certificates from the same CA and update the " +

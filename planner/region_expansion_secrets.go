@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -71,7 +72,7 @@ func SecretsToCheck(in Input) map[string][]string {
 				needed = append(needed, requiredSecrets(pods.Spec)...)
 			}
 		}
-		if names := slices.Compact(slices.Sorted(slices.Values(setDifference(needed, made)))); len(names) > 0 {
+		if names := slices.Compact(slices.Sorted(slices.Values(lists.Difference(needed, made)))); len(names) > 0 {
 			out[o.Cluster] = names
 		}
 	}
@@ -251,7 +252,7 @@ func (ps *planState) reissueUserCertificateHint(cert UserCertificate) string {
 		has = certificateSANs(leafCertificate(cert.File))
 	}
 	var words []string
-	for _, name := range append(has, setDifference(wildcardNames(ps.Topology, regions.ClusterNames(ps.Topology)...), has)...) {
+	for _, name := range append(has, lists.Difference(wildcardNames(ps.Topology, regions.ClusterNames(ps.Topology)...), has)...) {
 		words = append(words, ShellQuote(regions.SafeValue(name)))
 	}
 	tools := "cert-manager: dnsNames and ipAddresses"

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -78,12 +79,7 @@ func ClustersInRegions(t *regions.Topology, names []string) []string {
 
 // ClustersOfReplicas returns the clusters that have any of the replicas, sorted.
 func ClustersOfReplicas(ids []regions.ReplicaID) []string {
-	var out []string
-	for _, id := range ids {
-		out = append(out, id.Cluster)
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortedUnique(lists.Map(ids, func(id regions.ReplicaID) string { return id.Cluster }))
 }
 
 // GoalDuringDisruption returns the failure that the database must still tolerate while a replica is down. An unreachable or evacuated

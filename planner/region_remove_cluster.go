@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -105,11 +106,7 @@ func (ps *planState) remainingClustersReady() bool {
 }
 
 func removedClusterNames(removed []removedCluster) []string {
-	var out []string
-	for _, l := range removed {
-		out = append(out, l.Name)
-	}
-	return out
+	return lists.Map(removed, func(l removedCluster) string { return l.Name })
 }
 
 // clustersToForceRemove returns the removed clusters that may have members that will never run again.

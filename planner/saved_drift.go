@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -101,7 +102,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	}
 	if saved, is := s.Basis.DatabaseID, in.databaseID(); saved != "" && saved != is {
 		drift = append(drift, Drift{Code: "database", Message: fmt.Sprintf("the recorded database ID was %s and is now %s", saved,
-			orNone(is))})
+			cmp.Or(is, "none"))})
 	}
 	if s.Promise.InForce && !fresh.Promise.InForce && len(fresh.UnavailableClusters()) == 0 {
 		drift = append(drift, Drift{Code: "database", Message: "the database existed when the plan was saved, but can no longer be found"})
@@ -116,13 +117,6 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	}
 	fresh.Digest = s.Digest
 	return fresh, drift
-}
-
-func orNone(text string) string {
-	if text == "" {
-		return "none"
-	}
-	return text
 }
 
 // clusterDrift checks the cluster's UID, and that each pool's size is between its saved and its planned size.

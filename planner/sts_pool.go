@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -95,10 +96,7 @@ func (p *pool) compareTemplates(ps *planState) {
 // countReplicasWithPVCs returns the pool's highest ordinal that has a PVC, plus one, regardless of the topology. It returns 0 if there is
 // no PVC.
 func countReplicasWithPVCs(state regions.ClusterState, pool string, sizes []regions.PoolSize) int {
-	names := make([]string, len(sizes))
-	for i, size := range sizes {
-		names[i] = size.Name
-	}
+	names := lists.Map(sizes, func(size regions.PoolSize) string { return size.Name })
 	n := 0
 	for _, id := range regions.ReplicasWithPVCs(state, names) {
 		if id.Pool == pool {

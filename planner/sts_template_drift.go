@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -38,10 +39,7 @@ type TemplateDriftError struct {
 
 func (f *TemplateDriftError) Error() string {
 	const shown = 3
-	var fields []string
-	for _, c := range f.Changes[:min(shown, len(f.Changes))] {
-		fields = append(fields, c.String())
-	}
+	fields := lists.Map(f.Changes[:min(shown, len(f.Changes))], FieldChange.String)
 	if more := len(f.Changes) - shown; more > 0 {
 		fields = append(fields, fmt.Sprintf("and %d more fields", more))
 	}

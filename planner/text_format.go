@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -18,18 +19,11 @@ func formatCount(n int, noun string) string {
 
 func formatReplicaCount(n int) string { return formatCount(n, "replica") }
 
-func replicasDoClause(n int) string {
+func replicasWithVerb(n int, singular, plural string) string {
 	if n == 1 {
-		return "1 replica does"
+		return "1 replica " + singular
 	}
-	return fmt.Sprintf("%d replicas do", n)
-}
-
-func replicasStayClause(n int) string {
-	if n == 1 {
-		return "1 replica stays"
-	}
-	return fmt.Sprintf("%d replicas stay", n)
+	return fmt.Sprintf("%d replicas %s", n, plural)
 }
 
 func isOrAre(n int) string {
@@ -55,11 +49,7 @@ func lowerFirst(summary string) string {
 }
 
 func joinIDs(ids []regions.ReplicaID) string {
-	texts := make([]string, len(ids))
-	for i, id := range ids {
-		texts[i] = id.String()
-	}
-	return strings.Join(texts, ", ")
+	return strings.Join(lists.Map(ids, regions.ReplicaID.String), ", ")
 }
 
 // joinWithAnd returns "a", "a and b", or "a, b and c".

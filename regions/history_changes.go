@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Change is one planned change of a run.
@@ -109,10 +111,7 @@ func (c Change) IsScaleDown() bool {
 
 // SummarizeChanges joins the first changes, up to limit, and counts the rest.
 func SummarizeChanges(changes []Change, limit int) string {
-	var out []string
-	for _, c := range changes[:min(limit, len(changes))] {
-		out = append(out, c.String())
-	}
+	out := lists.Map(changes[:min(limit, len(changes))], Change.String)
 	text := strings.Join(out, ", ")
 	if more := len(changes) - limit; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)

@@ -2,6 +2,7 @@ package regions
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -54,10 +55,5 @@ func ActivePause(states []ClusterState) *Pause {
 
 // IsRegionApproved reports whether a user has approved the run for a region.
 func IsRegionApproved(states []ClusterState, region, run string) bool {
-	for _, s := range states {
-		if s.Record.Control.Approved[region] == run {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(states, func(s ClusterState) bool { return s.Record.Control.Approved[region] == run })
 }

@@ -1,6 +1,9 @@
 package regions
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // ObjectRef names one Kubernetes object.
 type ObjectRef struct {
@@ -34,7 +37,7 @@ func (r ObjectRef) String() string {
 
 // Compare orders references by namespace, kind, name, API version.
 func (r ObjectRef) Compare(other ObjectRef) int {
-	return compareStringPairs(
-		[2]string{r.Namespace, other.Namespace}, [2]string{r.Kind, other.Kind},
-		[2]string{r.Name, other.Name}, [2]string{r.APIVersion, other.APIVersion})
+	return cmp.Or(
+		cmp.Compare(r.Namespace, other.Namespace), cmp.Compare(r.Kind, other.Kind),
+		cmp.Compare(r.Name, other.Name), cmp.Compare(r.APIVersion, other.APIVersion))
 }

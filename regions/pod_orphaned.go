@@ -1,6 +1,10 @@
 package regions
 
-import "slices"
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/lists"
+)
 
 // OrphanedPod is a replica's pod that no StatefulSet owns, so it is not recreated when it terminates. Its StatefulSet was deleted with
 // --cascade=orphan or released it, or a backup tool restored the pod first.
@@ -24,12 +28,7 @@ func (s ClusterState) OrphanedPods(pool string) []PodState {
 	if slices.ContainsFunc(s.StatefulSets, func(set StatefulSetState) bool { return set.Name == pool }) {
 		return nil
 	}
-	var out []PodState
-	for _, pod := range s.Pods {
-		if pod.ID.Pool == pool && pod.Loose != nil && !pod.Terminating {
-			out = append(out, pod)
-		}
-	}
+	out := lists.Filter(s.Pods, func(pod PodState) bool { return pod.ID.Pool == pool && pod.Loose != nil && !pod.Terminating })
 	slices.SortFunc(out, func(a, b PodState) int { return a.ID.Compare(b.ID) })
 	return out
 }

@@ -1,6 +1,9 @@
 package regions
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // CloudDiskType returns the cloud disk type that a StorageClass provisions, such as gp3 or pd-ssd, or "" for an unknown provisioner. It
 // ignores the class name, because names such as "standard" mean something different in each cluster.
@@ -18,10 +21,7 @@ func CloudDiskType(provisioner string, parameters map[string]string) string {
 	// The defaults come from the drivers' documentation: aws-ebs-csi-driver, docs/parameters.md; azuredisk-csi-driver,
 	// docs/driver-parameters.md; gcp-compute-persistent-disk-csi-driver, README.md.
 	otherwise := func(value, usual string) string {
-		if value == "" {
-			return usual
-		}
-		return value
+		return cmp.Or(value, usual)
 	}
 	switch provisioner {
 	case "kubernetes.io/gce-pd", "pd.csi.storage.gke.io":

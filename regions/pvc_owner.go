@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // ParsePVCName returns the pool and ordinal that a PVC belongs to. A StatefulSet names its PVCs <template>-<pool>-<ordinal>
@@ -48,10 +50,7 @@ func IsPVCOfReplica(state ClusterState, pvc PVCState, id ReplicaID) bool {
 }
 
 func (s ClusterState) observedPoolNames() []string {
-	var out []string
-	for _, set := range s.StatefulSets {
-		out = append(out, set.Name)
-	}
+	out := lists.Map(s.StatefulSets, func(set StatefulSetState) string { return set.Name })
 	for _, pod := range s.Pods {
 		if !slices.Contains(out, pod.ID.Pool) {
 			out = append(out, pod.ID.Pool)

@@ -1,6 +1,10 @@
 package regions
 
-import "slices"
+import (
+	"slices"
+
+	"quorate.dev/quorate/internal/lists"
+)
 
 // ReclaimRetain is the reclaim policy of PVs that outlive their PVCs.
 const ReclaimRetain = "Retain"
@@ -19,13 +23,7 @@ func TerminatingPVCs(state ClusterState, id ReplicaID) []PVCState {
 	if i < 0 || state.Pods[i].Terminating {
 		return nil
 	}
-	var out []PVCState
-	for _, c := range state.Claims {
-		if (c.Terminating || c.IsLost()) && IsPVCOfReplica(state, c, id) {
-			out = append(out, c)
-		}
-	}
-	return out
+	return lists.Filter(state.Claims, func(c PVCState) bool { return (c.Terminating || c.IsLost()) && IsPVCOfReplica(state, c, id) })
 }
 
 // IsCrashLooping reports whether the container keeps restarting without becoming ready. The kubelet reports CrashLoopBackOff only for part

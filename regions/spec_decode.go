@@ -1,6 +1,7 @@
 package regions
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -195,10 +196,7 @@ func isDurationField(path string) bool {
 }
 
 func describePath(path string) string {
-	if path == "" {
-		return "the topology"
-	}
-	return path
+	return cmp.Or(path, "the topology")
 }
 
 func describeYAMLNode(n *yaml.Node) string {

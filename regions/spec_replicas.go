@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // PoolSize is one StatefulSet of a cluster and its declared number of replicas.
@@ -22,11 +24,7 @@ func (t *Topology) Pools(c Cluster) []PoolSize {
 	if len(c.Pools) == 0 {
 		return []PoolSize{{Name: t.Metadata.Name, Replicas: c.Replicas}}
 	}
-	var pools []PoolSize
-	for _, name := range slices.Sorted(maps.Keys(c.Pools)) {
-		pools = append(pools, PoolSize{Name: name, Replicas: c.Pools[name]})
-	}
-	return pools
+	return lists.Map(slices.Sorted(maps.Keys(c.Pools)), func(name string) PoolSize { return PoolSize{Name: name, Replicas: c.Pools[name]} })
 }
 
 // PoolNames returns the names of the pools of all clusters, sorted, including those without replicas.
@@ -39,8 +37,7 @@ func (t *Topology) PoolNames() []string {
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortedUnique(out)
 }
 
 // Replicas returns all declared replicas, by region and cluster in file order, then by pool and ordinal. Replica i of a pool is assigned
@@ -100,11 +97,7 @@ func (t *Topology) RegionOf(cluster string) string {
 
 // ClusterNames returns the names of all clusters, in the order of OrderedClusters.
 func ClusterNames(t *Topology) []string {
-	var out []string
-	for _, c := range t.OrderedClusters() {
-		out = append(out, c.Name)
-	}
-	return out
+	return lists.Map(t.OrderedClusters(), func(c Cluster) string { return c.Name })
 }
 
 // OrderedClusters returns all clusters in rollout.order, and within a region in file order. Regions that the order omits come last.
@@ -121,11 +114,7 @@ func (t *Topology) OrderedClusters() []Cluster {
 	}
 	regions := slices.Clone(t.Spec.Regions)
 	slices.SortStableFunc(regions, func(a, b Region) int { return position(a) - position(b) })
-	var out []Cluster
-	for _, r := range regions {
-		out = append(out, r.Clusters...)
-	}
-	return out
+	return lists.FlatMap(regions, func(r Region) []Cluster { return r.Clusters })
 }
 
 // TTLDuration returns the TTL of the DNS records. Valid after Parse.

@@ -2,6 +2,7 @@ package regions
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 
@@ -49,10 +50,7 @@ func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Nod
 }
 
 func displayFileName(file string) string {
-	if file == "" {
-		return "the topology"
-	}
-	return file
+	return cmp.Or(file, "the topology")
 }
 
 func rootNode(doc *yaml.Node) *yaml.Node {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // HasStatefulSetPerZone reports whether each availability zone has its own StatefulSet, named <deployment>-<zone> (locality.zone
@@ -43,11 +45,7 @@ func (t *Topology) OtherLocalityPools(c Cluster) []string {
 	if t.HasStatefulSetPerZone() {
 		return []string{t.Metadata.Name}
 	}
-	var out []string
-	for _, zone := range c.Zones {
-		out = append(out, t.zonePoolName(zone))
-	}
-	return out
+	return lists.Map(c.Zones, t.zonePoolName)
 }
 
 // IsOtherLocalityPool reports whether a StatefulSet's name is only possible with a different locality.zone, whatever the zones were then.

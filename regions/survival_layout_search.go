@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Limits that keep validation fast for large layouts. If the search reaches one, nothing is suggested.
@@ -238,10 +240,7 @@ func layoutSignature(t *Topology) string {
 				uses[zone]++
 			}
 		}
-		var clusters []string
-		for _, c := range region.Clusters {
-			clusters = append(clusters, clusterSignature(t, c, uses))
-		}
+		clusters := lists.Map(region.Clusters, func(c Cluster) string { return clusterSignature(t, c, uses) })
 		slices.Sort(clusters)
 		all = append(all, strings.Join(clusters, "+"))
 	}

@@ -5,15 +5,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // describeEdits returns the instruction, such as "add 1 replica to cluster use1 and set survive.voters: 5". If votersSet is true, it
 // includes the new voter count of a quorum group.
 func (c layoutChange) describeEdits(t *Topology, votersSet bool) string {
-	var parts []string
-	for _, g := range c.additions {
-		parts = append(parts, g.describeEdits(t)...)
-	}
+	parts := lists.FlatMap(c.additions, func(g clusterAddition) []string { return g.describeEdits(t) })
 	parts = append(parts, c.describeNewRegions()...)
 	if c.maxUnavailable > 0 {
 		parts = append(parts, fmt.Sprintf("set rollout.maxUnavailable: %d", c.maxUnavailable))

@@ -107,10 +107,5 @@ func hasOverlongLabel(name string) bool {
 
 // looksLikeIPv4 reports whether a host has only digits and dots, which no valid host name does (RFC 1123 §2.1).
 func looksLikeIPv4(host string) bool {
-	for _, r := range host {
-		if r != '.' && (r < '0' || r > '9') {
-			return false
-		}
-	}
-	return true
+	return strings.Trim(host, ".0123456789") == ""
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Severity distinguishes errors, which make a topology invalid, from warnings and informational notes.
@@ -71,9 +73,5 @@ func (ps Problems) withSeverity(s Severity) Problems {
 
 // Error lists one problem per line.
 func (ps Problems) Error() string {
-	lines := make([]string, len(ps))
-	for i, p := range ps {
-		lines[i] = p.String()
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(lists.Map(ps, Problem.String), "\n")
 }

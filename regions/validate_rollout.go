@@ -3,6 +3,8 @@ package regions
 import (
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 type rolloutValidator struct{ validator }
@@ -102,10 +104,7 @@ func (c rolloutValidator) replicasIfValid() []Replica {
 
 // validateRegionOrder checks that rollout.order lists each region exactly once.
 func (c rolloutValidator) validateRegionOrder(order []string) {
-	var known []string
-	for _, r := range c.t.Spec.Regions {
-		known = append(known, r.Name)
-	}
+	known := lists.Map(c.t.Spec.Regions, func(r Region) string { return r.Name })
 	seen := map[string]bool{}
 	for i, name := range order {
 		at := indexPath("spec.rollout.order", i)
@@ -129,10 +128,7 @@ func (c rolloutValidator) validateRegionOrder(order []string) {
 }
 
 func (c rolloutValidator) validateApproveRegions(regions []string) {
-	var known []string
-	for _, r := range c.t.Spec.Regions {
-		known = append(known, r.Name)
-	}
+	known := lists.Map(c.t.Spec.Regions, func(r Region) string { return r.Name })
 	for i, name := range regions {
 		if !slices.Contains(known, name) {
 			c.errorf(indexPath("spec.rollout.approve", i), codeOrderUnknownRegion, didYouMeanHint(name, known),

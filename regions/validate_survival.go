@@ -1,6 +1,7 @@
 package regions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -39,9 +40,7 @@ func (c survivalValidator) resolveQuorumModel() {
 	switch own := Model(c.t.profileFacts().Model); own {
 	case "": // unknown profile
 	case ModelNone:
-		if s.Model == "" {
-			s.Model = ModelNone
-		}
+		s.Model = cmp.Or(s.Model, ModelNone)
 	default:
 		if s.Model != "" && s.Model != own && slices.Contains(modelValues(), string(s.Model)) {
 			c.errorf("spec.survive.model", codeModelMismatch, "remove survive.model; the profile defines it",

@@ -27,7 +27,7 @@ func (c workloadValidator) validate() {
 		c.validateStorage()
 		c.warnMissingRequests()
 	}
-	c.validateResources()
+	c.validateResourcesAt("spec.resources", c.t.Spec.Resources)
 	c.validateUnits()
 	c.validateDataQuota()
 }
@@ -66,10 +66,6 @@ func (c workloadValidator) warnMissingRequests() {
 				"no %s request is set, so the database can be starved of %s on a busy node", name, name)
 		}
 	}
-}
-
-func (c workloadValidator) validateResources() {
-	c.validateResourcesAt("spec.resources", c.t.Spec.Resources)
 }
 
 func (c workloadValidator) validateResourcesAt(at string, r Resources) {

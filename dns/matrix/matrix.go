@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -275,10 +276,7 @@ func (m *Matrix) Document() Document {
 
 // DescribeWait returns a progress message for RunLookups.
 func (m *Matrix) DescribeWait(timeout time.Duration) string {
-	labels := make([]string, len(m.vantagePoints))
-	for i, v := range m.vantagePoints {
-		labels[i] = v.Label
-	}
+	labels := lists.Map(m.vantagePoints, func(v VantagePoint) string { return v.Label })
 	text := fmt.Sprintf("waiting for lookups of %d DNS names via %s", len(m.Names), strings.Join(labels, ", "))
 	if timeout > 0 {
 		text += fmt.Sprintf("; incorrect results are retried for up to %s", timeout)

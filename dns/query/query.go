@@ -15,6 +15,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Defaults of a Client.
@@ -47,10 +48,7 @@ type Answer struct {
 // VerifyAddresses returns an error unless the answer is authoritative and contains exactly the wanted addresses. At least one address
 // must be given.
 func (a Answer) VerifyAddresses(wanted ...netip.Addr) error {
-	want := make([]netip.Addr, len(wanted))
-	for i, ip := range wanted {
-		want[i] = ip.Unmap()
-	}
+	want := lists.Map(wanted, netip.Addr.Unmap)
 	slices.SortFunc(want, netip.Addr.Compare)
 	want = slices.Compact(want)
 	switch {
@@ -72,11 +70,7 @@ func formatAddresses(ips []netip.Addr) string {
 	if len(ips) == 0 {
 		return "no address"
 	}
-	texts := make([]string, len(ips))
-	for i, ip := range ips {
-		texts[i] = ip.String()
-	}
-	return strings.Join(texts, ", ")
+	return strings.Join(lists.Map(ips, netip.Addr.String), ", ")
 }
 
 // LookupAddresses queries server (host:port) for the A and AAAA records of a fully qualified name. It uses UDP, falls back to TCP on

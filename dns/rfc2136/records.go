@@ -9,6 +9,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // recordSetKey identifies a record set by canonical name and type.
@@ -32,10 +33,7 @@ func parseRecords(name string, rtype dns.Type, ttl int, values []string) ([]mdns
 		}
 	}
 	slices.Sort(texts)
-	sorted := make([]mdns.RR, len(texts))
-	for i, text := range texts {
-		sorted[i] = rrs[text]
-	}
+	sorted := lists.Map(texts, func(text string) mdns.RR { return rrs[text] })
 	return sorted, texts, nil
 }
 

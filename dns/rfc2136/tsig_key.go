@@ -1,6 +1,7 @@
 package rfc2136
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1" // RFC 8945 §6 still allows it; Key.Warnings reports it
 	"crypto/sha256"
@@ -42,9 +43,7 @@ func NewKey(name, algorithm, secret string) (Key, error) {
 	if _, ok := mdns.IsDomainName(name); !ok || strings.ContainsAny(name, "\" \t\r\n") {
 		return Key{}, errors.New("the TSIG key name is not a valid domain name (RFC 8945 §4.2)")
 	}
-	if algorithm == "" {
-		algorithm = DefaultAlgorithm
-	}
+	algorithm = cmp.Or(algorithm, DefaultAlgorithm)
 	algorithm = strings.TrimSuffix(strings.ToLower(algorithm), ".")
 	newHash, err := hashForAlgorithm(algorithm)
 	if err != nil {

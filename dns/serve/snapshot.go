@@ -200,12 +200,7 @@ func (s *zoneSnapshot) mayHaveUnknownPods(n dns.Name) bool {
 
 // isInUnknownSubtree reports whether a name, in lowercase wire format, is at or below one of unknownSubtrees.
 func (s *zoneSnapshot) isInUnknownSubtree(name []byte) bool {
-	for _, subtree := range s.unknownSubtrees {
-		if isEqualOrSubdomain(name, subtree) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.unknownSubtrees, func(subtree []byte) bool { return isEqualOrSubdomain(name, subtree) })
 }
 
 // isComplete reports whether all pods and seeds are known, so that an absent record really does not exist.

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -133,10 +134,7 @@ func (s *Server) importSeeds(saved []savedSeed) {
 	if !s.seedsGuessed || len(saved) == 0 {
 		return
 	}
-	var seeds []regions.ReplicaID
-	for _, seed := range saved {
-		seeds = append(seeds, regions.ReplicaID(seed))
-	}
+	seeds := lists.Map(saved, func(seed savedSeed) regions.ReplicaID { return regions.ReplicaID(seed) })
 	s.seeds, s.seedsGuessed = regions.AssignSeeds(s.topology, seeds), false
 	s.requestRebuild()
 }
@@ -148,9 +146,6 @@ func isInvalidIP(text string) bool {
 
 // formatServices lists the Service of each pool in the format of --service.
 func formatServices(services map[string]string) string {
-	var pairs []string
-	for _, pool := range slices.Sorted(maps.Keys(services)) {
-		pairs = append(pairs, pool+"="+services[pool])
-	}
+	pairs := lists.Map(slices.Sorted(maps.Keys(services)), func(pool string) string { return pool + "=" + services[pool] })
 	return strings.Join(pairs, " ")
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -63,10 +64,5 @@ func (w *clusterWatcher) labelSelector() string {
 }
 
 func (w *clusterWatcher) serviceNames() []string {
-	var services []string
-	for _, s := range w.source.Services {
-		services = append(services, s)
-	}
-	slices.Sort(services)
-	return slices.Compact(services)
+	return slices.Compact(slices.Sorted(maps.Values(w.source.Services)))
 }

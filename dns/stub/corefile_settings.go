@@ -1,6 +1,7 @@
 package stub
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -159,9 +160,7 @@ func parseServerBlockKey(key string) serverBlockKey {
 	if i := strings.LastIndexByte(key, ':'); i >= 0 {
 		name, port = key[:i], key[i+1:]
 	}
-	if name == "" {
-		name = "."
-	}
+	name = cmp.Or(name, ".")
 	return serverBlockKey{name: dns.Canonical(name), port: port}
 }
 

@@ -8,6 +8,7 @@ import (
 	gosync "sync"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Target is a DNS server to which records are published.
@@ -185,10 +186,9 @@ func hasPTRToAny(s dns.ChangeSet, names map[string]bool) bool {
 }
 
 func applyZoneChanges(ctx context.Context, t Target, zone string, sets []dns.ChangeSet) []Outcome {
-	out := make([]Outcome, len(sets))
-	for i, s := range sets {
-		out[i] = Outcome{Server: t.Server, Zone: zone, Name: s.Name, Changes: s.Changes}
-	}
+	out := lists.Map(sets, func(s dns.ChangeSet) Outcome {
+		return Outcome{Server: t.Server, Zone: zone, Name: s.Name, Changes: s.Changes}
+	})
 	if len(sets) == 0 {
 		return nil
 	}

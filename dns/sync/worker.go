@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // maxConflictAttempts is how many consecutive conflicts are allowed before backing off.
@@ -156,10 +157,7 @@ func (k *serverWorker) readAllZones(ctx context.Context) error {
 	r := Read(ctx, k.target, w)
 	if len(r.snapshots) == 0 {
 		k.recordReadFailures(r.zoneErrors)
-		var errs []error
-		for _, zone := range k.target.Zones() {
-			errs = append(errs, r.zoneErrors[zone])
-		}
+		errs := lists.Map(k.target.Zones(), func(zone string) error { return r.zoneErrors[zone] })
 		return errors.Join(errs...)
 	}
 	wanted := k.target.desiredByZone(w)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 )
 
 // logOnce calls log unless the condition was already logged and has not cleared since.
@@ -158,9 +159,5 @@ func (k *serverWorker) isInSync() bool {
 func (k *serverWorker) zoneStatuses() []ZoneStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var out []ZoneStatus
-	for _, zone := range k.target.Zones() {
-		out = append(out, *k.zones[zone])
-	}
-	return out
+	return lists.Map(k.target.Zones(), func(zone string) ZoneStatus { return *k.zones[zone] })
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/profiles"
 	"quorate.dev/quorate/regions"
 )
@@ -83,10 +84,7 @@ func (w *Workload) workingDir() string {
 func (l commandLine) configuredPaths(rule profiles.Directory) []string {
 	var paths []string
 	for _, call := range l.invocations {
-		var settings []flagSetting
-		for _, flag := range rule.Flags {
-			settings = append(settings, l.flagOrEnvSettings(call, flag)...)
-		}
+		settings := lists.FlatMap(rule.Flags, func(flag string) []flagSetting { return l.flagOrEnvSettings(call, flag) })
 		if len(settings) == 0 {
 			settings = l.envSetting(rule.Variable)
 		}
@@ -97,8 +95,7 @@ func (l commandLine) configuredPaths(rule profiles.Directory) []string {
 			paths = append(paths, pathsInValue(rule, s.value)...)
 		}
 	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
+	return lists.SortedUnique(paths)
 }
 
 func pathsInValue(rule profiles.Directory, value string) []string {

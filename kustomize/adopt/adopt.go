@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -98,10 +99,7 @@ func GenerateFiles(clusters []Cluster, o Options) (Result, error) {
 		return Result{}, err
 	}
 	var out Result
-	all := make([]clusterInventory, len(clusters))
-	for i, c := range clusters {
-		all[i] = collectInventory(c, statefulSets)
-	}
+	all := lists.Map(clusters, func(c Cluster) clusterInventory { return collectInventory(c, statefulSets) })
 	out.Notes = mergeNotes(all)
 	db := detectDatabase(all, statefulSets, o)
 	db.substituteClusterDomain(all)

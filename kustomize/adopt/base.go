@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // generateBase writes what all clusters share to base/, and the rest to a component per cluster, base/clusters/<cluster>. If a value
@@ -206,10 +208,7 @@ func factorCommonMap(versions []map[string]any, pointer string) (any, [][]jsonPa
 func factorCommonList(versions [][]any, pointer string) (any, [][]jsonPatchOperation) {
 	out, operations := make([]any, len(versions[0])), make([][]jsonPatchOperation, len(versions))
 	for i := range out {
-		var values []any
-		for _, v := range versions {
-			values = append(values, v[i])
-		}
+		values := lists.Map(versions, func(v []any) any { return v[i] })
 		value, more := factorCommonValue(values, fmt.Sprintf("%s/%d", pointer, i))
 		out[i] = value
 		for j := range more {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/profiles"
 	"quorate.dev/quorate/regions"
 )
@@ -87,9 +88,5 @@ func (db *detectedDatabase) setCommonImage(containers, images []string) {
 func allEqual[T comparable](values []T) bool { return len(slices.Compact(slices.Clone(values))) == 1 }
 
 func quorumModels(configs []startupConfig) []string {
-	out := make([]string, len(configs))
-	for i, s := range configs {
-		out[i] = s.model
-	}
-	return out
+	return lists.Map(configs, func(s startupConfig) string { return s.model })
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -38,10 +39,7 @@ func (db *detectedDatabase) substituteClusterDomain(clusters []clusterInventory)
 	if !strings.Contains(db.advertised, "{domain}") {
 		return
 	}
-	var domains []string
-	for _, c := range clusters {
-		domains = append(domains, c.Domain)
-	}
+	domains := lists.Map(clusters, func(c clusterInventory) string { return c.Domain })
 	if allEqual(domains) {
 		db.advertised = strings.ReplaceAll(db.advertised, "{domain}", domains[0])
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -45,12 +46,10 @@ func (w *regionExpansion) addNote(format string, args ...any) {
 }
 
 // generateRegionExpansion adds the files and notes for Options.Into.
-func generateRegionExpansion(out Result, sources []clusterInventory, statefulSets []string, db detectedDatabase, o Options) (Result,
-	error,
-) {
+func generateRegionExpansion(out Result, sources []clusterInventory, sets []string, db detectedDatabase, o Options) (Result, error) {
 	db.expanding = true
 	w := &regionExpansion{
-		db: db, stsName: statefulSets[0], clusters: slices.Clone(sources), sourceCount: len(sources),
+		db: db, stsName: sets[0], clusters: slices.Clone(sources), sourceCount: len(sources),
 		skipDataVolumeChecks: o.SkipDataVolumeChecks,
 	}
 	for _, c := range sources {
@@ -77,7 +76,7 @@ func generateRegionExpansion(out Result, sources []clusterInventory, statefulSet
 	if w.problems != nil {
 		return Result{}, &NotAdoptableError{w.problems}
 	}
-	topology, failure, err := generateTopology(w.clusters, statefulSets, db, o)
+	topology, failure, err := generateTopology(w.clusters, sets, db, o)
 	if err != nil {
 		return Result{}, err
 	}
@@ -202,10 +201,7 @@ func (w *regionExpansion) generateComponent(change startup.ContainerChange) (map
 			container[key] = words
 		}
 	}
-	var env []map[string]any
-	for _, name := range change.Removed {
-		env = append(env, map[string]any{"name": name, "$patch": "delete"})
-	}
+	env := lists.Map(change.Removed, func(name string) map[string]any { return map[string]any{"name": name, "$patch": "delete"} })
 	for _, e := range change.Added {
 		env = append(env, map[string]any{"name": e.Name, "value": e.Value})
 	}

@@ -11,6 +11,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // networkPolicyRule is an ingress or egress rule.
@@ -41,11 +43,7 @@ func (w *regionExpansion) checkNetworkPolicies() {
 }
 
 func joinCIDRs(ranges []netip.Prefix) string {
-	out := make([]string, len(ranges))
-	for i, r := range ranges {
-		out[i] = r.String()
-	}
-	return strings.Join(out, " and ")
+	return strings.Join(lists.Map(ranges, netip.Prefix.String), " and ")
 }
 
 // applicablePolicies returns the names and rules of the policies that select the database's pods in one direction.

@@ -6,10 +6,12 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -147,15 +149,7 @@ func writeDNSSettings(line func(string, ...any), db detectedDatabase, o Options)
 			"publish.serve.inCluster.")
 		return
 	}
-	line("    authorities: [%s]", strings.Join(quoteAll(o.Authorities), ", "))
-}
-
-func quoteAll(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = fmt.Sprintf("%q", s)
-	}
-	return out
+	line("    authorities: [%s]", strings.Join(lists.Map(o.Authorities, strconv.Quote), ", "))
 }
 
 func writeRegions(line func(string, ...any), clusters []clusterInventory, name string, statefulSets []string) {
@@ -179,7 +173,7 @@ func writeRegions(line func(string, ...any), clusters []clusterInventory, name s
 			}
 			line("          %s", formatReplicaCounts(c, name, statefulSets))
 			if zones := replicaZones(c); len(zones) > 0 {
-				line("          zones: [%s]", strings.Join(formatYAMLScalars(zones), ", "))
+				line("          zones: [%s]", strings.Join(lists.Map(zones, formatYAMLScalar), ", "))
 			}
 			if len(c.patches) > 0 {
 				line("          patches:\n            %s", strings.Join(c.patches, "\n            "))
@@ -220,14 +214,6 @@ func replicaZones(c clusterInventory) []string {
 		}
 	}
 	return zones
-}
-
-func formatYAMLScalars(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = formatYAMLScalar(s)
-	}
-	return out
 }
 
 // formatYAMLScalar quotes a string if needed, so that YAML reads it back unchanged.

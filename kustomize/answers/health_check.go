@@ -1,6 +1,7 @@
 package answers
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -198,9 +199,7 @@ func describeNonZeroColumn(column string, members []memberRow) string {
 // describeMemberDisagreement returns "" if all members report the same non-zero value in a column.
 func describeMemberDisagreement(t kustomize.HealthTable, column string, members []memberRow) string {
 	what := t.Words[column]
-	if what == "" {
-		what = column
-	}
+	what = cmp.Or(what, column)
 	var reports []string
 	values := map[string]bool{}
 	for _, m := range members {

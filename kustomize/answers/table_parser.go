@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
@@ -48,12 +49,7 @@ func parseCSVTable(t kustomize.HealthTable, text string) (*parsedTable, error) {
 			"supported database version", t.Name)
 	}
 	header := records[0]
-	var missing []string
-	for _, column := range t.Columns() {
-		if !slices.Contains(header, column) {
-			missing = append(missing, column)
-		}
-	}
+	missing := lists.Filter(t.Columns(), func(column string) bool { return !slices.Contains(header, column) })
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("quorate ran the %s query in the database, but its output has no column %s. Check that the pod runs a "+
 			"supported database version", t.Name, strings.Join(missing, ", "))
@@ -214,10 +210,7 @@ func (t parsedTable) rowIndexesByKey(by kustomize.HealthTable) map[string][]int 
 func (t parsedTable) crossClusterColumns(want kustomize.HealthTable) map[string]string {
 	out := map[string]string{}
 	for _, r := range t.rows {
-		var columns []string
-		for _, column := range want.Same {
-			columns = append(columns, column+" "+truncateToOneLine(r.columnText(column)))
-		}
+		columns := lists.Map(want.Same, func(column string) string { return column + " " + truncateToOneLine(r.columnText(column)) })
 		out[r.memberKey(want)] = strings.Join(columns, ", ")
 	}
 	return out

@@ -5,6 +5,7 @@ package access
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -153,13 +154,7 @@ func (b *requirementsBuilder) addDNSMode(mode Mode) {
 
 // MissingRequirements returns the non-optional requirements whose permission is denied.
 func MissingRequirements(required []Requirement, denied []regions.Permission) []Requirement {
-	var out []Requirement
-	for _, n := range required {
-		if !n.Optional && slices.Contains(denied, n.Right) {
-			out = append(out, n)
-		}
-	}
-	return out
+	return lists.Filter(required, func(n Requirement) bool { return !n.Optional && slices.Contains(denied, n.Right) })
 }
 
 // PermissionsOf returns the permission of each requirement.

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // Subject is the identity that the permissions are granted to.
@@ -138,9 +140,6 @@ func describeReason(n Requirement) string {
 }
 
 func joinQuoted(names []string) string {
-	out := make([]string, 0, len(names))
-	for _, n := range names {
-		out = append(out, fmt.Sprintf("%q", n))
-	}
+	out := lists.Map(names, func(n string) string { return fmt.Sprintf("%q", n) })
 	return strings.Join(out, ", ")
 }

@@ -1,10 +1,8 @@
 package fleet
 
 import (
-	"strconv"
 	"time"
 
-	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
 
@@ -37,8 +35,4 @@ func (d *fakeCockroachDB) rangesToRebalance() int {
 	}
 	d.rebalancedUntil = d.now()
 	return d.rangeReplicaCount(&databaseMember{movedFor: d.rebalancedFor})
-}
-
-func (d *fakeCockroachDB) placementQueryResult() rollout.ExecResult {
-	return resultWithLines("ranges", strconv.Itoa(d.rangesToRebalance()))
 }

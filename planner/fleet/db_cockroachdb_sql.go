@@ -71,7 +71,7 @@ func (d *fakeCockroachDB) runStatement(id regions.ReplicaID, argv []string) roll
 		return rollout.ExecResult{Stdout: d.formatMembership()}
 	}
 	if strings.Contains(statement, "ranges_no_leases") {
-		return d.placementQueryResult()
+		return resultWithLines("ranges", strconv.Itoa(d.rangesToRebalance()))
 	}
 	if strings.Contains(statement, "kv_store_status") {
 		return rollout.ExecResult{Stdout: d.formatStoreUsage()}

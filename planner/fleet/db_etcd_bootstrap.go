@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -102,10 +103,7 @@ func (d *fakeEtcd) isAnyMemberReachable() bool { return len(d.reachableReplicas(
 // joinExistingCluster starts an empty volume with initial-cluster-state=existing. The list must have the peer URLs of all members. The
 // volume takes the identity of the member with its URL, even if that member has started before (ValidateClusterAndAssignIDs).
 func (d *fakeEtcd) joinExistingCluster(p *fakePod, urls []string) (waiting string) {
-	var known []string
-	for _, e := range d.members.currentMembers() {
-		known = append(known, peerURL(d.peerSchemes[e.replica], e.peerHost))
-	}
+	known := lists.Map(d.members.currentMembers(), func(e *databaseMember) string { return peerURL(d.peerSchemes[e.replica], e.peerHost) })
 	slices.Sort(known)
 	member := d.members.byReplica(p.id)
 	switch {

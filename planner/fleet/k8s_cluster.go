@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 )
@@ -187,19 +188,11 @@ func (f *Simulator) isServing() (serves bool) {
 }
 
 func (c *fakeCluster) sortedPods() []*fakePod {
-	var out []*fakePod
-	for _, name := range slices.Sorted(maps.Keys(c.pods)) {
-		out = append(out, c.pods[name])
-	}
-	return out
+	return lists.Map(slices.Sorted(maps.Keys(c.pods)), func(name string) *fakePod { return c.pods[name] })
 }
 
 func (c *fakeCluster) sortedStatefulSets() []*fakeStatefulSet {
-	var out []*fakeStatefulSet
-	for _, name := range slices.Sorted(maps.Keys(c.statefulSets)) {
-		out = append(out, c.statefulSets[name])
-	}
-	return out
+	return lists.Map(slices.Sorted(maps.Keys(c.statefulSets)), func(name string) *fakeStatefulSet { return c.statefulSets[name] })
 }
 
 // observedState returns the cluster as its API server shows it. Most of the result is cached between changes.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -100,9 +101,7 @@ func (s *fakeStatefulSet) syncStatefulSet() {
 		return // it was deleted
 	}
 	s.updateRevision = s.ensureRevision(s.observedSpec.template)
-	if s.currentRevision == "" {
-		s.currentRevision = s.updateRevision
-	}
+	s.currentRevision = cmp.Or(s.currentRevision, s.updateRevision)
 	for _, p := range s.sortedPods() {
 		if p.id.Pool == s.setName && p.id.Ordinal >= s.observedSpec.replicas {
 			s.terminatePod(p, p.scaleDownCause())

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -24,11 +25,7 @@ func (s *fakeStatefulSet) adoptOrphans() int {
 }
 
 func (p *fakePod) pvcNames() []string {
-	var out []string
-	for _, name := range planner.PVCTemplateNames(p.object) {
-		out = append(out, name+"-"+p.id.Pod())
-	}
-	return out
+	return lists.Map(planner.PVCTemplateNames(p.object), func(name string) string { return name + "-" + p.id.Pod() })
 }
 
 // removeFromCluster also stops the StatefulSet's controller.

@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -81,11 +82,5 @@ func (r *simulatedRun) checkHoldsLock(cluster, op string) {
 }
 
 func (r *simulatedRun) activeClusters() []string {
-	var out []string
-	for _, name := range r.clusterNames() {
-		if !r.skippedClusters[name] {
-			out = append(out, name)
-		}
-	}
-	return out
+	return lists.Filter(r.clusterNames(), func(name string) bool { return !r.skippedClusters[name] })
 }

@@ -13,9 +13,7 @@ const pvReclaimDelay = 5 * time.Second
 // discardPort deletes retained volumes with the same sequence of writes as on a real cluster.
 type discardPort struct{ *simulatedRun }
 
-func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (remains regions.DeletionRemnants,
-	err error,
-) {
+func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (left regions.DeletionRemnants, err error) {
 	c := p.clusters[cluster]
 	var retained, hasPVC bool
 	p.mutateLocked(func() {
@@ -26,27 +24,27 @@ func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.R
 	})
 	if retained {
 		if err := p.sendWrite(ctx, c, "reclaim", func() error { return p.restoreReclaimPolicy(c, disk) }); err != nil {
-			return remains, err
+			return left, err
 		}
 	}
 	if hasPVC {
 		if err := p.sendWrite(ctx, c, "discard", func() error { return p.deleteRetainedPVC(c, disk) }); err != nil {
-			return remains, err
+			return left, err
 		}
 	}
 	p.mutateLocked(func() {
 		switch v := findPV(c, disk); {
 		case findPVC(c, disk) != nil:
-			remains.Awaited = "PVC " + disk.Claim + " to be deleted"
+			left.Awaited = "PVC " + disk.Claim + " to be deleted"
 		case v != nil && v.reclaimPolicy == regions.ReclaimRetain:
-			remains.Stays, remains.Retained = "PV "+v.name+" is retained", true
+			left.Stays, left.Retained = "PV "+v.name+" is retained", true
 		case c.pvAccessDenied:
-			remains.Stays = "there is no permission to read its PV"
+			left.Stays = "there is no permission to read its PV"
 		case v != nil:
-			remains.Awaited = "PV " + v.name + " to be deleted"
+			left.Awaited = "PV " + v.name + " to be deleted"
 		}
 	})
-	return remains, nil
+	return left, nil
 }
 
 // findPVC returns the PVC with the disk's name and UID, retained or not, or nil.

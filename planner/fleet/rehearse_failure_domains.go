@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -120,10 +121,7 @@ func ParseFailure(t *regions.Topology, name string) (Failure, error) {
 			"and its "+
 			"node as node:use1/bank-0): %s", t.Metadata.Name, name, regions.SuggestName(name, known))
 	}
-	var all []string
-	for _, l := range found {
-		all = append(all, l.String())
-	}
+	all := lists.Map(found, Failure.String)
 	return Failure{}, fmt.Errorf("%q is ambiguous: specify %s", name, strings.Join(all, " or "))
 }
 

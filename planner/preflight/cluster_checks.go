@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -116,10 +117,7 @@ func (ch *checker) checkStorageClass(check, name string, size int64) {
 }
 
 func joinStorageClassNames(all []regions.StorageClass) string {
-	var names []string
-	for _, c := range all {
-		names = append(names, c.Name)
-	}
+	names := lists.Map(all, func(c regions.StorageClass) string { return c.Name })
 	if len(names) == 0 {
 		return "none"
 	}
@@ -139,7 +137,7 @@ func (ch *checker) checkZones() {
 		}
 		live = append(live, n.Zone)
 	}
-	live = sortedUnique(live)
+	live = lists.SortedUnique(live)
 	failed := false
 	if len(unlabelled) > 0 && ch.settings.ZoneLabels {
 		failed = true

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions/addresses"
 )
 
@@ -64,7 +65,7 @@ func (ch *checker) checkPodCIDRs() {
 		return
 	}
 	// Ignore pod IPs of an IP family that the deployment does not use.
-	used := append(parseIPs(ch.cluster.DNSServers), networkAddresses(declared)...)
+	used := append(parseIPs(ch.cluster.DNSServers), lists.Map(declared, netip.Prefix.Addr)...)
 	seen := slices.DeleteFunc(slices.Clone(ch.cluster.Ground.Pods.Seen), func(a netip.Addr) bool {
 		return !slices.ContainsFunc(used, func(u netip.Addr) bool { return u.Is4() == a.Is4() })
 	})
@@ -99,10 +100,7 @@ func (ch *checker) checkPodCIDROverlap(clusters []TargetCluster) {
 		return
 	}
 	clean := true
-	used := make([]addresses.UsedRanges, len(clusters))
-	for i, s := range clusters {
-		used[i] = podAddressesOf(s).UsedRanges()
-	}
+	used := lists.Map(clusters, func(s TargetCluster) addresses.UsedRanges { return podAddressesOf(s).UsedRanges() })
 	for i, a := range clusters {
 		for k, b := range clusters[i+1:] {
 			if shared, found := addresses.Overlap(parseCIDRs(a.PodCIDRs), parseCIDRs(b.PodCIDRs)); found {
@@ -164,22 +162,10 @@ func parseIPs(all []string) []netip.Addr {
 	return out
 }
 
-func networkAddresses(all []netip.Prefix) []netip.Addr {
-	var out []netip.Addr
-	for _, p := range all {
-		out = append(out, p.Addr())
-	}
-	return out
-}
-
 func anyCIDRContains(all []netip.Prefix, addr netip.Addr) bool {
 	return slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 func formatCIDRs(all []netip.Prefix) string {
-	out := make([]string, len(all))
-	for i, p := range all {
-		out[i] = p.String()
-	}
-	return strings.Join(out, ", ")
+	return strings.Join(lists.Map(all, netip.Prefix.String), ", ")
 }

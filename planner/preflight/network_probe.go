@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // The kinds of ProbeQuery.
@@ -177,10 +179,7 @@ func (ch *checker) checkTCPConnectivity(check string, p *ProbeReport) {
 	if failed || len(p.Paths) == 0 {
 		return
 	}
-	var rtts []string
-	for _, to := range order {
-		rtts = append(rtts, to+" in "+FormatRTT(slowest[to]))
-	}
+	rtts := lists.Map(order, func(to string) string { return to + " in " + FormatRTT(slowest[to]) })
 	ch.addFinding(OK, check, "pods reach "+strings.Join(rtts, ", "), "")
 }
 

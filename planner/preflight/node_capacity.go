@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -47,12 +48,7 @@ func (ch *checker) checkZoneCapacity(check string, p Pool, fit int64) {
 		if len(p.Zones) > 0 && !slices.Contains(p.Zones, zone) {
 			continue
 		}
-		var nodes []regions.NodeHeadroom
-		for _, n := range ch.cluster.Ground.Nodes {
-			if n.Zone == zone && p.canScheduleOn(n) {
-				nodes = append(nodes, n)
-			}
-		}
+		nodes := lists.Filter(ch.cluster.Ground.Nodes, func(n regions.NodeHeadroom) bool { return n.Zone == zone && p.canScheduleOn(n) })
 		if len(nodes) > 0 && CountFittingReplicas(nodes, p) == 0 {
 			ch.addFinding(Warning, check, fmt.Sprintf("%s: no capacity for a replica in availability zone %s", p.Name, zone),
 				"add node capacity in that zone. Otherwise the replicas will be spread unevenly across zones")

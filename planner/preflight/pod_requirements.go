@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -44,7 +45,7 @@ func Ports(objects []map[string]any) []int {
 			}
 		}
 	}
-	return sortedUnique(out)
+	return lists.SortedUnique(out)
 }
 
 // SetPodSpec sets the pod spec whose scheduling constraints the checks use, such as the template as mutated by admission.

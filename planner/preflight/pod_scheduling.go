@@ -11,6 +11,7 @@ import (
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -46,7 +47,7 @@ func describeUntoleratedTaints(nodes []regions.NodeHeadroom, p Pool) string {
 		return ""
 	}
 	return fmt.Sprintf(" (%d of %d nodes have taints that the pods do not tolerate: %s)", len(taints), len(nodes),
-		strings.Join(sortedUnique(taints), ", "))
+		strings.Join(lists.SortedUnique(taints), ", "))
 }
 
 // schedulableNodes returns the nodes on which replicas of at least one pool may run.

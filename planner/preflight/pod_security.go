@@ -3,6 +3,8 @@ package preflight
 import (
 	"fmt"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // checkPodSecurity checks that the namespace admits the pods. A rejection would otherwise appear only when their controller creates them.
@@ -25,7 +27,7 @@ func (ch *checker) checkPodSecurity() {
 	}
 	switch {
 	case len(unknown) > 0:
-		ch.addFinding(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+sortedUnique(unknown)[0],
+		ch.addFinding(Warning, check, "cannot check with a dry run whether the namespace admits the pods: "+lists.SortedUnique(unknown)[0],
 			"grant permission to create pods, which the dry run needs (see `quorate rbac --mode plan`). If you cannot, check the pods "+
 				"manually against the namespace's Pod Security labels (pod-security.kubernetes.io/…)")
 	case len(admitted) == len(ch.cluster.Trials):

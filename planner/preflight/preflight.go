@@ -3,7 +3,6 @@
 package preflight
 
 import (
-	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -170,10 +169,4 @@ func (ch *checker) skipIfForbidden(check string, resources ...string) bool {
 		}
 	}
 	return false
-}
-
-func sortedUnique[T cmp.Ordered](values []T) []T {
-	out := slices.Clone(values)
-	slices.Sort(out)
-	return slices.Compact(out)
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // TrustReport is the trust bundle reported by one replica or by a cluster's state ConfigMap.
@@ -153,10 +155,7 @@ func Fingerprint(c *x509.Certificate) string {
 }
 
 func formatFingerprints(authorities []*x509.Certificate) string {
-	var out []string
-	for _, c := range authorities {
-		out = append(out, Fingerprint(c))
-	}
+	out := lists.Map(authorities, Fingerprint)
 	slices.Sort(out)
 	return strings.Join(slices.Compact(out), " and ")
 }

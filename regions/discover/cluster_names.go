@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,8 +49,5 @@ func toDNSLabel(text, fallback string) string {
 	if len(name) > maxClusterNameLength {
 		name = strings.TrimRight(name[:maxClusterNameLength], "-")
 	}
-	if name == "" {
-		return fallback
-	}
-	return name
+	return cmp.Or(name, fallback)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -69,11 +70,7 @@ func (b *proposalBuilder) regionSurvivalHint(p survivalGoal) string {
 
 // regionNames returns the regions in file order.
 func (b *proposalBuilder) regionNames() []string {
-	var out []string
-	for _, f := range b.clusters {
-		out = append(out, f.Region)
-	}
-	return slices.Compact(out)
+	return slices.Compact(lists.Map(b.clusters, func(f ProposedCluster) string { return f.Region }))
 }
 
 // rolloutOrder puts the regions with the fewest replicas first, to limit the impact of a bad change.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/addresses"
 )
@@ -161,11 +162,7 @@ func summarizeCIDRs(ranges []netip.Prefix) string {
 }
 
 func prefixStrings(ranges []netip.Prefix) []string {
-	out := make([]string, len(ranges))
-	for i, r := range ranges {
-		out[i] = r.String()
-	}
-	return out
+	return lists.Map(ranges, netip.Prefix.String)
 }
 
 // writeNetwork writes a cluster's podCIDRs and dnsServers.
@@ -177,10 +174,7 @@ func (b *proposalBuilder) writeNetwork(w *yamlWriter, f ProposedCluster) {
 	}
 	w.writeComment(10, n.comments[1])
 	if len(n.dnsServerIPs) > 0 {
-		var texts []string
-		for _, addr := range n.dnsServerIPs {
-			texts = append(texts, addr.String())
-		}
+		texts := lists.Map(n.dnsServerIPs, netip.Addr.String)
 		w.writeLinef("          dnsServers: %s", yamlFlowSequence(texts))
 	}
 }

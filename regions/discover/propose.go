@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -60,10 +61,7 @@ func (b *proposalBuilder) addClusters(facts []Facts) {
 			seen[f.UID] = f.Context
 		}
 	}
-	var taken []string
-	for _, f := range b.clusters {
-		taken = append(taken, f.Region)
-	}
+	taken := lists.Map(b.clusters, func(f ProposedCluster) string { return f.Region })
 	for i := range b.clusters {
 		b.clusters[i].Cluster = clusterNameFromContext(b.clusters[i].Context, taken)
 		taken = append(taken, b.clusters[i].Cluster)
@@ -99,8 +97,7 @@ func nodeZones(f Facts) []string {
 			out = append(out, n.Zone)
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return lists.SortedUnique(out)
 }
 
 // sortClusters sorts clusters by region and name, and skipped contexts by name.
@@ -140,10 +137,7 @@ func (b *proposalBuilder) addClusterComments() {
 
 func describeNodes(f ProposedCluster) string {
 	text := pluralize(f.Nodes, "node", "nodes")
-	var ranges []string
-	for _, n := range f.facts.Nodes {
-		ranges = append(ranges, n.PodCIDRs...)
-	}
+	ranges := lists.FlatMap(f.facts.Nodes, func(n Node) []string { return n.PodCIDRs })
 	slices.Sort(ranges)
 	ranges = slices.Compact(ranges)
 	switch {

@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -98,10 +99,7 @@ func (b storageClassChooser) chooseClusterClass(f ProposedCluster) (name string,
 		slow, _ := regions.ExplainSlowDisk(ranked[at].Disk, b.volumeBytes())
 		text = fmt.Sprintf("StorageClass %s was chosen because the default StorageClass (%s) is slow: %s", best.Name, ranked[at].Name, slow)
 	}
-	var others []string
-	for _, c := range ranked[1:] {
-		others = append(others, c.Name)
-	}
+	others := lists.Map(ranked[1:], func(c Class) string { return c.Name })
 	if len(others) > 0 {
 		text += "; also available: " + strings.Join(others, ", ")
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -130,10 +131,7 @@ func currentReplicaCount(t *regions.Topology, c regions.Cluster, pool string) (C
 		}
 		return change, nil
 	}
-	var names []string
-	for _, p := range t.Pools(c) {
-		names = append(names, p.Name)
-	}
+	names := lists.Map(t.Pools(c), func(p regions.PoolSize) string { return p.Name })
 	slices.Sort(names)
 	switch {
 	case pool == "" && len(names) > 1:

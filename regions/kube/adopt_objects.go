@@ -77,12 +77,10 @@ func (s clusterInspector) CronJobs(ctx context.Context, namespace string) ([]map
 }
 
 // listUnstructured lists one resource in a namespace, without managedFields.
-func (s clusterInspector) listUnstructured(ctx context.Context, kind schema.GroupVersionResource, namespace string) ([]map[string]any,
-	error,
-) {
+func (s clusterInspector) listUnstructured(ctx context.Context, kind schema.GroupVersionResource, ns string) ([]map[string]any, error) {
 	var list *unstructured.UnstructuredList
-	err := s.doRead(ctx, "list "+kind.Resource+" in namespace "+namespace, func(ctx context.Context) (err error) {
-		list, err = s.dynamic.Resource(kind).Namespace(namespace).List(ctx, metav1.ListOptions{})
+	err := s.doRead(ctx, "list "+kind.Resource+" in namespace "+ns, func(ctx context.Context) (err error) {
+		list, err = s.dynamic.Resource(kind).Namespace(ns).List(ctx, metav1.ListOptions{})
 		return err
 	})
 	if err != nil {

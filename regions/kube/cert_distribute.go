@@ -85,11 +85,7 @@ func (s certificateStore) DistributeCertificates(ctx context.Context, scope Scop
 // readIssuedKeyPair returns the key pair in a cert-manager Secret, provided that it still has the validated chain.
 func (s certificateStore) readIssuedKeyPair(ctx context.Context, scope Scope, file, chain string) (map[string]any, error) {
 	name := regions.StagingSecretName(scope.Deployment, file)
-	var secret *corev1.Secret
-	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
-		secret, err = s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
+	secret, err := getObject(ctx, s.connection, "Secret", s.clientset.CoreV1().Secrets, scope.Namespace, name)
 	if err != nil {
 		return nil, err
 	}

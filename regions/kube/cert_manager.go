@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -93,9 +94,7 @@ func (s certificateStore) findKeyRotatingCACertificate(ctx context.Context, scop
 		return ""
 	}
 	secret, _, _ := unstructured.NestedString(issuer.Object, "spec", "ca", "secretName")
-	if namespace == "" {
-		namespace = defaultClusterIssuerNamespace
-	}
+	namespace = cmp.Or(namespace, defaultClusterIssuerNamespace)
 	certificates, err := s.dynamic.Resource(certManagerResource("certificates")).Namespace(namespace).List(ctx, metav1.ListOptions{})
 	if secret == "" || err != nil {
 		return ""

@@ -4,9 +4,7 @@ import (
 	"context"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/regions"
 )
@@ -15,11 +13,7 @@ import (
 // caller must write the keys nowhere but back to that Secret.
 func (s certificateStore) MountedCertificates(ctx context.Context, scope Scope) ([]Certificate, error) {
 	name := regions.CertificatesName(scope.Deployment)
-	var secret *corev1.Secret
-	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
-		secret, err = s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
+	secret, err := getObject(ctx, s.connection, "Secret", s.clientset.CoreV1().Secrets, scope.Namespace, name)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}

@@ -82,11 +82,7 @@ func certStateFromConfigMap(public map[string]string) *regions.CertificatesState
 // readCertConfigMap returns the ConfigMap's data, or nil if it does not exist.
 func (s certificateStore) readCertConfigMap(ctx context.Context, scope Scope) (map[string]string, error) {
 	name := regions.CertificatesName(scope.Deployment)
-	var found *corev1.ConfigMap
-	err := s.doRead(ctx, "get ConfigMap/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
-		found, err = s.clientset.CoreV1().ConfigMaps(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
+	found, err := getObject(ctx, s.connection, "ConfigMap", s.clientset.CoreV1().ConfigMaps, scope.Namespace, name)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
@@ -216,11 +212,7 @@ func (s certificateStore) forceApply(ctx context.Context, object map[string]any)
 // ReadCA returns the data of this cluster's CA Secret, or nil if it does not exist.
 func (s certificateStore) ReadCA(ctx context.Context, deployment string) (map[string][]byte, error) {
 	name := regions.CASecretName(deployment)
-	var secret *corev1.Secret
-	err := s.doRead(ctx, "get Secret/"+name+"/"+name, func(ctx context.Context) (err error) {
-		secret, err = s.clientset.CoreV1().Secrets(name).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
+	secret, err := getObject(ctx, s.connection, "Secret", s.clientset.CoreV1().Secrets, name, name)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}

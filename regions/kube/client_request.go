@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
@@ -20,6 +22,47 @@ func (c *connection) doRead(ctx context.Context, operation string, do func(conte
 	bounded, cancel := context.WithTimeout(c.contextWithLogger(ctx), c.timeout)
 	defer cancel()
 	return c.dial.runRequest(bounded, do, func(err error) error { return c.classifyReadError(ctx, operation, err) })
+}
+
+// objectGetter and objectLister are the read methods of a typed client.
+type (
+	objectGetter[T any] interface {
+		Get(ctx context.Context, name string, opts metav1.GetOptions) (T, error)
+	}
+	objectLister[T any] interface {
+		List(ctx context.Context, opts metav1.ListOptions) (T, error)
+	}
+)
+
+// getObject reads a namespaced object with doRead. kind appears in error messages.
+func getObject[T any, C objectGetter[T]](ctx context.Context, c *connection, kind string, in func(string) C, ns, name string) (T, error) {
+	var object T
+	err := c.doRead(ctx, "get "+kind+"/"+ns+"/"+name, func(ctx context.Context) (err error) {
+		object, err = in(ns).Get(ctx, name, metav1.GetOptions{})
+		return err
+	})
+	return object, err
+}
+
+// nilIfNotFound converts the result of getObject, so that a missing object is nil and not an error.
+func nilIfNotFound[T any](object *T, err error) (*T, error) {
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return object, nil
+}
+
+// listObjects lists all objects of a resource in a namespace with doRead. resource appears in error messages.
+func listObjects[T any, C objectLister[T]](ctx context.Context, c *connection, resource string, in func(string) C, ns string) (T, error) {
+	var list T
+	err := c.doRead(ctx, "list "+resource+" in namespace "+ns, func(ctx context.Context) (err error) {
+		list, err = in(ns).List(ctx, metav1.ListOptions{})
+		return err
+	})
+	return list, err
 }
 
 // doWithRetry sends an idempotent request, and retries after a lost connection or a 5xx. client-go itself retries a 429 after Retry-After.

@@ -90,11 +90,7 @@ func (d clusterDNSClient) WriteConfigMap(ctx context.Context, m ConfigMap, data,
 
 // DNSAddresses returns the IPs of the cluster DNS Service and its load balancers, or nil if the Service does not exist.
 func (d clusterDNSClient) DNSAddresses(ctx context.Context) ([]netip.Addr, error) {
-	var service *corev1.Service
-	err := d.doRead(ctx, "get Service/"+systemNamespace+"/"+clusterDNSService, func(ctx context.Context) (err error) {
-		service, err = d.clientset.CoreV1().Services(systemNamespace).Get(ctx, clusterDNSService, metav1.GetOptions{})
-		return err
-	})
+	service, err := getObject(ctx, d.connection, "Service", d.clientset.CoreV1().Services, systemNamespace, clusterDNSService)
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil, nil

@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
@@ -82,11 +81,7 @@ func (s credentialStore) readCredentials(ctx context.Context, scope Scope) (*cre
 // getCredentialsSecret returns an empty Secret without a resourceVersion if it does not exist.
 func (s credentialStore) getCredentialsSecret(ctx context.Context, scope Scope) (*corev1.Secret, error) {
 	name := regions.CredentialsSecretName(scope.Deployment)
-	var secret *corev1.Secret
-	err := s.doRead(ctx, "get Secret/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
-		secret, err = s.clientset.CoreV1().Secrets(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
+	secret, err := getObject(ctx, s.connection, "Secret", s.clientset.CoreV1().Secrets, scope.Namespace, name)
 	if apierrors.IsNotFound(err) {
 		return &corev1.Secret{}, nil
 	}

@@ -48,9 +48,7 @@ func (s credentialStore) publishTokenMetadata(ctx context.Context, scope Scope, 
 }
 
 // credentialStatesFromConfigMap returns false if the published metadata is missing, unreadable or expired.
-func (s credentialStore) credentialStatesFromConfigMap(ctx context.Context, scope Scope) (states []regions.Credential, known bool,
-	err error,
-) {
+func (s credentialStore) credentialStatesFromConfigMap(ctx context.Context, scope Scope) (all []regions.Credential, known bool, err error) {
 	var stored *corev1.ConfigMap
 	err = s.doRead(ctx, "get ConfigMap/"+scope.Namespace+"/"+regions.CredentialsSecretName(scope.Deployment),
 		func(ctx context.Context) (err error) {

@@ -105,35 +105,13 @@ func (s credentialStore) sharedAccountUID(ctx context.Context, scope Scope) (str
 
 // getServiceAccount returns nil if the ServiceAccount does not exist.
 func (s credentialStore) getServiceAccount(ctx context.Context, namespace, name string) (*corev1.ServiceAccount, error) {
-	var account *corev1.ServiceAccount
-	err := s.doRead(ctx, "get ServiceAccount/"+namespace+"/"+name, func(ctx context.Context) (err error) {
-		account, err = s.clientset.CoreV1().ServiceAccounts(namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
-	switch {
-	case apierrors.IsNotFound(err):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	return account, nil
+	return nilIfNotFound(getObject(ctx, s.connection, "ServiceAccount", s.clientset.CoreV1().ServiceAccounts, namespace, name))
 }
 
 // getDNSServerDeployment returns nil if the Deployment does not exist.
 func (s credentialStore) getDNSServerDeployment(ctx context.Context, scope Scope) (*appsv1.Deployment, error) {
 	name := regions.DNSServerName(scope.Deployment)
-	var deployment *appsv1.Deployment
-	err := s.doRead(ctx, "get Deployment/"+scope.Namespace+"/"+name, func(ctx context.Context) (err error) {
-		deployment, err = s.clientset.AppsV1().Deployments(scope.Namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
-	switch {
-	case apierrors.IsNotFound(err):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	return deployment, nil
+	return nilIfNotFound(getObject(ctx, s.connection, "Deployment", s.clientset.AppsV1().Deployments, scope.Namespace, name))
 }
 
 func toDNSServerState(d *appsv1.Deployment) *regions.DNSServerState {

@@ -144,11 +144,7 @@ func (s faultInjector) killPods(ctx context.Context, f Fault) error {
 	deletedUIDs := map[string]types.UID{}
 	grace := int64(crashGracePeriodSeconds)
 	for _, name := range f.Pods {
-		var pod *corev1.Pod
-		err := s.doRead(ctx, "get Pod/"+f.Namespace+"/"+name, func(ctx context.Context) (err error) {
-			pod, err = s.clientset.CoreV1().Pods(f.Namespace).Get(ctx, name, metav1.GetOptions{})
-			return err
-		})
+		pod, err := getObject(ctx, s.connection, "Pod", s.clientset.CoreV1().Pods, f.Namespace, name)
 		if apierrors.IsNotFound(err) {
 			continue
 		}
@@ -166,11 +162,7 @@ func (s faultInjector) killPods(ctx context.Context, f Fault) error {
 		}
 	}
 	return s.pollUntil(ctx, "the pods to terminate", func(ctx context.Context) (bool, error) {
-		var list *corev1.PodList
-		err := s.doRead(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
-			list, err = s.clientset.CoreV1().Pods(f.Namespace).List(ctx, metav1.ListOptions{})
-			return err
-		})
+		list, err := listObjects(ctx, s.connection, "pods", s.clientset.CoreV1().Pods, f.Namespace)
 		if err != nil {
 			return false, err
 		}

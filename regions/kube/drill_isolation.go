@@ -50,11 +50,7 @@ func (s faultInjector) PoliciesBypassingIsolation(ctx context.Context, f Fault, 
 	if err != nil {
 		return nil, nil, err
 	}
-	var list *networkingv1.NetworkPolicyList
-	err = s.doRead(ctx, "list NetworkPolicies in namespace "+f.Namespace, func(ctx context.Context) (err error) {
-		list, err = s.clientset.NetworkingV1().NetworkPolicies(f.Namespace).List(ctx, metav1.ListOptions{})
-		return err
-	})
+	list, err := listObjects(ctx, s.connection, "NetworkPolicies", s.clientset.NetworkingV1().NetworkPolicies, f.Namespace)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -65,11 +61,7 @@ func (s faultInjector) PoliciesBypassingIsolation(ctx context.Context, f Fault, 
 
 // resolveIsolation returns the traffic to block and the fault's pods.
 func (s faultInjector) resolveIsolation(ctx context.Context, f Fault, i Isolation) (blockedTraffic, []corev1.Pod, error) {
-	var list *corev1.PodList
-	err := s.doRead(ctx, "list pods in namespace "+f.Namespace, func(ctx context.Context) (err error) {
-		list, err = s.clientset.CoreV1().Pods(f.Namespace).List(ctx, metav1.ListOptions{})
-		return err
-	})
+	list, err := listObjects(ctx, s.connection, "pods", s.clientset.CoreV1().Pods, f.Namespace)
 	if err != nil {
 		return blockedTraffic{}, nil, err
 	}

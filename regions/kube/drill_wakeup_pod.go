@@ -35,11 +35,7 @@ func (s faultInjector) createWakeupPods(ctx context.Context, f Fault, quota *cor
 		return nil // the run that created the quota also created the pods
 	}
 	for _, name := range f.Sets {
-		var sts *appsv1.StatefulSet
-		err := s.doRead(ctx, "get StatefulSet/"+f.Namespace+"/"+name, func(ctx context.Context) (err error) {
-			sts, err = s.clientset.AppsV1().StatefulSets(f.Namespace).Get(ctx, name, metav1.GetOptions{})
-			return err
-		})
+		sts, err := getObject(ctx, s.connection, "StatefulSet", s.clientset.AppsV1().StatefulSets, f.Namespace, name)
 		if apierrors.IsNotFound(err) {
 			continue
 		}

@@ -219,18 +219,7 @@ func (l leaseClient) updateLease(ctx context.Context, lease *coordinationv1.Leas
 
 // getLease returns nil if the Lease does not exist.
 func (l leaseClient) getLease(ctx context.Context, namespace, name string) (*coordinationv1.Lease, error) {
-	var lease *coordinationv1.Lease
-	err := l.doRead(ctx, fmt.Sprintf("get Lease/%s/%s", namespace, name), func(ctx context.Context) (err error) {
-		lease, err = l.clientset.CoordinationV1().Leases(namespace).Get(ctx, name, metav1.GetOptions{})
-		return err
-	})
-	switch {
-	case apierrors.IsNotFound(err):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	return lease, nil
+	return nilIfNotFound(getObject(ctx, l.connection, "Lease", l.clientset.CoordinationV1().Leases, namespace, name))
 }
 
 // readLeaseState returns nil if the Lease does not exist.

@@ -10,6 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 	"sigs.k8s.io/structured-merge-diff/v6/value"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 func replicasPath() fieldpath.Path { return fieldpath.MakePathOrDie("spec", "replicas") }
@@ -27,8 +29,7 @@ func fieldOwners(managed []metav1.ManagedFieldsEntry, path fieldpath.Path) []str
 			names = append(names, entry.Manager)
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.SortedUnique(names)
 }
 
 // fieldWriteTime returns when the given manager of a field last wrote, or any of its managers if manager is empty. It returns zero if
@@ -46,12 +47,8 @@ func fieldWriteTime(managed []metav1.ManagedFieldsEntry, path fieldpath.Path, ma
 
 // fieldManagerNames returns the sorted names of an object's field managers.
 func fieldManagerNames(object metav1.Object) []string {
-	var names []string
-	for _, entry := range object.GetManagedFields() {
-		names = append(names, entry.Manager)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	names := lists.Map(object.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) string { return entry.Manager })
+	return lists.SortedUnique(names)
 }
 
 func parseFieldSet(entry metav1.ManagedFieldsEntry) (*fieldpath.Set, bool) {

@@ -31,10 +31,8 @@ func (w objectWriter) RemoveFieldManagers(ctx context.Context, ref regions.Objec
 	})
 }
 
-func (w objectWriter) removeManagerEntries(ctx context.Context, t resolvedObject, live *unstructured.Unstructured,
-	managers []string,
-) error {
-	kept := slices.DeleteFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return isEntryOfManagers(e, managers) })
+func (w objectWriter) removeManagerEntries(ctx context.Context, t resolvedObject, live *unstructured.Unstructured, names []string) error {
+	kept := slices.DeleteFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return isEntryOfManagers(e, names) })
 	if len(kept) == len(live.GetManagedFields()) {
 		return nil
 	}

@@ -131,9 +131,7 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 
 // addDiagnostics adds details that need further requests only in some states: schedulability, reclaim policies, missing nodes, pod creation
 // failures and volume expansion failures.
-func (o stateObserver) addDiagnostics(ctx context.Context, scope Scope, info clusterInfo, l workloadObjects,
-	state *regions.ClusterState,
-) error {
+func (o stateObserver) addDiagnostics(ctx context.Context, s Scope, ci clusterInfo, l workloadObjects, state *regions.ClusterState) error {
 	state.APIServer = redactedAPIServerURL(o.config)
 	var missingNodes map[string]string
 	// Take a copy, because the other tasks modify state concurrently.
@@ -141,15 +139,15 @@ func (o stateObserver) addDiagnostics(ctx context.Context, scope Scope, info clu
 		Cluster: state.Cluster, StatefulSets: state.StatefulSets, Pods: slices.Clone(state.Pods), Claims: slices.Clone(state.Claims),
 	}
 	err := runConcurrently(
-		func() error { return o.addSchedulability(ctx, scope, info, l, state) },
+		func() error { return o.addSchedulability(ctx, s, ci, l, state) },
 		func() error { return o.addReclaimPolicies(ctx, state.Claims) },
-		func() (err error) { missingNodes, err = o.findStrandedPVCs(ctx, info, before); return err },
+		func() (err error) { missingNodes, err = o.findStrandedPVCs(ctx, ci, before); return err },
 	)
 	for i := range state.Claims {
 		state.Claims[i].NodeGone = missingNodes[state.Claims[i].Name]
 	}
 	if statefulSets := statefulSetsMissingPods(state); err == nil && len(statefulSets) > 0 {
-		setCreateFailures(statefulSets, o.workloads.listCreateFailures(ctx, scope.Namespace))
+		setCreateFailures(statefulSets, o.workloads.listCreateFailures(ctx, s.Namespace))
 	}
 	if err == nil {
 		o.workloads.addResizeEvents(ctx, l, state)

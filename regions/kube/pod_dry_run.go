@@ -20,11 +20,9 @@ const podSecurityEnforceLabel = "pod-security.kubernetes.io/enforce"
 
 // DryRunWorkloadPods dry-runs one pod of each workload among the objects. Pod Security admission accepts any StatefulSet, and only
 // rejects its pods (https://kubernetes.io/docs/concepts/security/pod-security-admission/).
-func (c objectComparer) DryRunWorkloadPods(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.PodAdmissionResult,
-	error,
-) {
+func (c objectComparer) DryRunWorkloadPods(ctx context.Context, scope Scope, objs []map[string]any) ([]regions.PodAdmissionResult, error) {
 	var out []regions.PodAdmissionResult
-	for _, object := range objects {
+	for _, object := range objs {
 		t, err := c.resolveObject(ctx, object, scope.Namespace)
 		if err != nil {
 			continue // Compare reports this error

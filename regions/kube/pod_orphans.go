@@ -64,30 +64,28 @@ func podPVCNames(pod *corev1.Pod) []string {
 
 // classifyPodOwnership reports whether a replica's pod is orphaned, or will be garbage-collected because its StatefulSet is gone or is
 // being deleted with cascading.
-func classifyPodOwnership(pod *corev1.Pod, pool string, statefulSets []*appsv1.StatefulSet) (orphaned *regions.OrphanedPod,
-	willBeDeleted bool,
-) {
+func classifyPodOwnership(pod *corev1.Pod, pool string, sets []*appsv1.StatefulSet) (orphaned *regions.OrphanedPod, willBeDeleted bool) {
 	owner := metav1.GetControllerOf(pod)
 	switch {
 	case owner == nil:
 	case owner.Kind != "StatefulSet":
 		return newOrphanedPod(pod, owner.Kind+"/"+owner.Name, nil), false
 	default:
-		i := slices.IndexFunc(statefulSets, func(sts *appsv1.StatefulSet) bool { return sts.UID == owner.UID })
+		i := slices.IndexFunc(sets, func(sts *appsv1.StatefulSet) bool { return sts.UID == owner.UID })
 		switch {
 		case i < 0:
 			return nil, true
-		case statefulSets[i].DeletionTimestamp == nil:
+		case sets[i].DeletionTimestamp == nil:
 			return nil, false
-		case !slices.Contains(statefulSets[i].Finalizers, metav1.FinalizerOrphanDependents):
+		case !slices.Contains(sets[i].Finalizers, metav1.FinalizerOrphanDependents):
 			return nil, true
 		}
 	}
-	i := slices.IndexFunc(statefulSets, func(sts *appsv1.StatefulSet) bool { return sts.Name == pool && sts.DeletionTimestamp == nil })
+	i := slices.IndexFunc(sets, func(sts *appsv1.StatefulSet) bool { return sts.Name == pool && sts.DeletionTimestamp == nil })
 	if i < 0 {
 		return newOrphanedPod(pod, "", nil), false
 	}
-	unmatched := unmatchedSelectorTerms(pod, statefulSets[i].Spec.Selector)
+	unmatched := unmatchedSelectorTerms(pod, sets[i].Spec.Selector)
 	if len(unmatched) == 0 {
 		return nil, false // the StatefulSet is about to adopt the pod
 	}

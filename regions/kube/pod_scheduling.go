@@ -14,6 +14,7 @@ import (
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -105,10 +106,7 @@ func desiredPodSpecs(statefulSets []*appsv1.StatefulSet, scope Scope) map[string
 
 // loadPodPVs reads the pods' PVs. If that is forbidden, each PV is assumed to be in its pod's zone.
 func (o stateObserver) loadPodPVs(ctx context.Context, g *schedulingSnapshot, pods []*corev1.Pod) (err error) {
-	var names []string
-	for _, pod := range pods {
-		names = append(names, g.podPVNames(pod)...)
-	}
+	names := lists.FlatMap(pods, g.podPVNames)
 	g.volumes, g.pvsForbidden, err = o.getPVs(ctx, names)
 	return err
 }

@@ -28,10 +28,8 @@ func (r pvcResizer) ExpandPVC(ctx context.Context, namespace string, observed re
 }
 
 // patchRequestedSize includes the immutable UID in the patch, so that it fails for another PVC of the same name.
-func (r pvcResizer) patchRequestedSize(ctx context.Context, namespace string, observed regions.PVCState, size string,
-	dryRun []string,
-) error {
-	ref := pvcObjectRef(namespace, observed.Name)
+func (r pvcResizer) patchRequestedSize(ctx context.Context, ns string, observed regions.PVCState, size string, dryRun []string) error {
+	ref := pvcObjectRef(ns, observed.Name)
 	patch, err := json.Marshal(mergePatch{
 		"metadata": mergePatch{"uid": observed.UID}, "spec": mergePatch{"resources": mergePatch{"requests": mergePatch{"storage": size}}},
 	})
@@ -39,7 +37,7 @@ func (r pvcResizer) patchRequestedSize(ctx context.Context, namespace string, ob
 		return fmt.Errorf("cluster %s: cannot encode the patch of %s: %w", r.name, ref, err)
 	}
 	return r.doWithRetry(ctx, "patch "+ref.String(), func(ctx context.Context) error {
-		_, err := r.clientset.CoreV1().PersistentVolumeClaims(namespace).Patch(ctx, observed.Name, types.MergePatchType, patch,
+		_, err := r.clientset.CoreV1().PersistentVolumeClaims(ns).Patch(ctx, observed.Name, types.MergePatchType, patch,
 			metav1.PatchOptions{FieldManager: ManagerQuorate, DryRun: dryRun})
 		return err
 	})

@@ -45,9 +45,7 @@ func (o stateObserver) addReclaimPolicies(ctx context.Context, pvcs []regions.PV
 
 // getPVs reads PVs concurrently. A PV that is missing or forbidden maps to nil. PVs are cluster-scoped, so namespaced credentials often
 // cannot read them.
-func (o stateObserver) getPVs(ctx context.Context, names []string) (volumes map[string]*corev1.PersistentVolume, anyForbidden bool,
-	err error,
-) {
+func (o stateObserver) getPVs(ctx context.Context, names []string) (pvs map[string]*corev1.PersistentVolume, anyForbidden bool, err error) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	found, tasks := make([]*corev1.PersistentVolume, len(names)), make([]func() error, len(names))
 	var forbidden atomic.Bool
@@ -70,9 +68,9 @@ func (o stateObserver) getPVs(ctx context.Context, names []string) (volumes map[
 		}
 	}
 	err = runConcurrently(tasks...)
-	volumes = map[string]*corev1.PersistentVolume{}
+	pvs = map[string]*corev1.PersistentVolume{}
 	for i, name := range names {
-		volumes[name] = found[i]
+		pvs[name] = found[i]
 	}
-	return volumes, forbidden.Load(), err
+	return pvs, forbidden.Load(), err
 }

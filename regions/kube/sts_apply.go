@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -88,11 +87,7 @@ func (s statefulSetWriter) createPinnedStatefulSet(ctx context.Context, t resolv
 
 // replicasToAdoptOrphans returns the highest ordinal of the StatefulSet's orphaned pods plus one, or 0 if there are none.
 func (s statefulSetWriter) replicasToAdoptOrphans(ctx context.Context, t resolvedObject) (int, error) {
-	var pods *corev1.PodList
-	err := s.doRead(ctx, "list pods in namespace "+t.ref.Namespace, func(ctx context.Context) (err error) {
-		pods, err = s.clientset.CoreV1().Pods(t.ref.Namespace).List(ctx, metav1.ListOptions{})
-		return err
-	})
+	pods, err := listObjects(ctx, s.connection, "pods", s.clientset.CoreV1().Pods, t.ref.Namespace)
 	if err != nil {
 		return 0, err
 	}
@@ -156,14 +151,12 @@ func (s statefulSetWriter) ApplyStatefulSet(ctx context.Context, object map[stri
 //
 // It also applies updateStrategy.type, because an OnDelete StatefulSet rejects rollingUpdate. That only conflicts with an overlay that
 // specifies OnDelete, which is intended.
-func (s statefulSetWriter) SetRollout(ctx context.Context, namespace, name string, want RolloutFields, resourceVersion string) (string,
-	error,
-) {
+func (s statefulSetWriter) SetRollout(ctx context.Context, ns, name string, want RolloutFields, resourceVersion string) (string, error) {
 	if want.Replicas < 0 || want.Partition < 0 {
 		return "", fmt.Errorf("cluster %s: StatefulSet/%s/%s: internal error: replicas (%d) and the rolling-update partition (%d) must "+
-			"not be negative. Report this bug in quorate", s.name, namespace, name, want.Replicas, want.Partition)
+			"not be negative. Report this bug in quorate", s.name, ns, name, want.Replicas, want.Partition)
 	}
-	metadata := map[string]any{"name": name, "namespace": namespace}
+	metadata := map[string]any{"name": name, "namespace": ns}
 	if resourceVersion != "" {
 		metadata["resourceVersion"] = resourceVersion
 	}

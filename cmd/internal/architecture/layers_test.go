@@ -40,6 +40,7 @@ func layerRules() []layerRule {
 		{"atomicfile", layerAdapter, nil},
 		{"internal/sampling", layerTestSupport, nil},
 
+		{"internal/lists", layerPure, nil},
 		{"regions/addresses", layerPure, nil},
 		{"internal/survival", layerPure, nil},
 		{"regions", layerPure, []string{"kustomize/profiles", "regions/addresses", "internal/survival"}},

@@ -131,13 +131,11 @@ func (a shellCompleter) regionOrClusterCompletion(includeRegions, clusters bool,
 }
 
 // completeReplicaArg completes a command's only argument with the replicas in the topology.
-func (a shellCompleter) completeReplicaArg(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
-	cobra.ShellCompDirective,
-) {
-	if len(given) > 0 {
+func (a shellCompleter) completeReplicaArg(cmd *cobra.Command, args []string, text string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.completionFromTopology(replicaNames)(cmd, given, prefix)
+	return a.completionFromTopology(replicaNames)(cmd, args, text)
 }
 
 func replicaNames(t *regions.Topology) (out []string) {

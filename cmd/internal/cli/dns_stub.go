@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/dns/stub"
+	"quorate.dev/quorate/internal/lists"
 )
 
 type dnsStubOptions struct {
@@ -85,10 +86,7 @@ func dnsStubCommand(a *app) *cobra.Command {
 }
 
 func clusterDNSFlavourNames() string {
-	var names []string
-	for _, f := range stub.Flavours() {
-		names = append(names, string(f))
-	}
+	names := lists.Map(stub.Flavours(), func(f stub.Flavour) string { return string(f) })
 	return strings.Join(names, ", ")
 }
 

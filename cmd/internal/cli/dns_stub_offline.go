@@ -62,11 +62,9 @@ func (a dnsStubCmd) printEditedFile(ctx context.Context, o dnsStubOptions) error
 }
 
 // planFileEdit plans the edit of the local file. The edit's After field holds the whole file.
-func (o dnsStubOptions) planFileEdit(ctx context.Context, request clusterdns.StubOptions, cluster string, entry stub.Entry) (stub.Edit,
-	error,
-) {
+func (o dnsStubOptions) planFileEdit(ctx context.Context, req clusterdns.StubOptions, cluster string, entry stub.Entry) (stub.Edit, error) {
 	in := stub.Input{
-		Flavour: stub.Corefile, Entry: entry, Remove: o.remove, Force: o.force, Own: request.Servers[cluster],
+		Flavour: stub.Corefile, Entry: entry, Remove: o.remove, Force: o.force, Own: req.Servers[cluster],
 		Main: stub.Config{Object: cmp.Or(o.values, o.corefile), Data: map[string]string{}},
 	}
 	var notes []string

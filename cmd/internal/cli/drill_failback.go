@@ -32,9 +32,7 @@ func (a drillCmd) failBackIfAborted(ctx context.Context, w *session.Clusters, pl
 		"run `quorate region restore "+region+"` to finish restoring the region")
 }
 
-func (a drillCmd) restoreRegion(
-	ctx context.Context, w *session.Clusters, region string, replicas []regions.ReplicaID,
-) (restored bool, err error) {
+func (a drillCmd) restoreRegion(ctx context.Context, w *session.Clusters, region string, ids []regions.ReplicaID) (done bool, err error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
@@ -42,7 +40,7 @@ func (a drillCmd) restoreRegion(
 	if err != nil {
 		return false, err
 	}
-	plan := planner.BuildFailback(w.PlanInput(observed), region, replicas)
+	plan := planner.BuildFailback(w.PlanInput(observed), region, ids)
 	if err := session.CheckPlanRunnable(plan); err != nil || plan.Empty() {
 		return false, err
 	}

@@ -21,11 +21,6 @@ func withFallbackHint(err error, next string) error {
 	return failure.WithHint(err, next)
 }
 
-// appendNextStep appends the "Next:" line to an error message.
-func appendNextStep(text string, err error) string {
-	return text + "\nNext: " + nextStepHint(err)
-}
-
 // nextStepHint returns the hint attached to err, or else the default for its kind.
 func nextStepHint(err error) string {
 	if advised, ok := errors.AsType[failure.HintedError](err); ok {

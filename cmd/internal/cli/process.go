@@ -10,7 +10,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"log"
 	"log/slog"
@@ -28,6 +27,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/regions"
 )
 
 // Version is set at link time.
@@ -139,20 +139,7 @@ func (p *process) handleOutputError(writeErr, err error) int {
 	return exitCode(err)
 }
 
-// formatErrorList formats a single error as is, and several errors one per line.
-func formatErrorList(errs []error) string {
-	if len(errs) == 1 {
-		return errs[0].Error()
-	}
-	var text strings.Builder
-	fmt.Fprintf(&text, "%d problems:", len(errs))
-	for _, err := range errs {
-		text.WriteString("\n  " + strings.ReplaceAll(err.Error(), "\n", "\n  "))
-	}
-	return text.String()
-}
-
-// reformatMultierrorText converts text from multierror.ListFormatFunc to the format of formatErrorList.
+// reformatMultierrorText converts text from multierror.ListFormatFunc to the format of regions.FormatErrors.
 func reformatMultierrorText(text string) string {
 	text = strings.ReplaceAll(text, "1 error occurred:\n\t* ", "")
 	text = regexp.MustCompile(`(\d+) errors occurred:`).ReplaceAllString(text, "$1 problems:")
@@ -164,7 +151,7 @@ func formatError(err error) string {
 	var detailed interface{ Report() string }
 	var multi *multierror.Error
 	if errors.As(err, &multi) && multi.ErrorFormat == nil {
-		multi.ErrorFormat = formatErrorList
+		multi.ErrorFormat = regions.FormatErrors
 	}
 	if errors.As(err, &detailed) {
 		return reformatMultierrorText(detailed.Report())
@@ -174,7 +161,7 @@ func formatError(err error) string {
 
 // printError prints err and the suggested next step to standard error.
 func (p *process) printError(err error) {
-	text := appendNextStep(formatError(err), err)
+	text := formatError(err) + "\nNext: " + nextStepHint(err)
 	style := view.Style{}
 	if p.errScreen != nil && p.termWidth != nil {
 		style.Width = p.termWidth()

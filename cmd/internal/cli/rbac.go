@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/regions"
 )
@@ -54,10 +55,7 @@ func rbacCommand(a *app) *cobra.Command {
 }
 
 func rbacModeNames() string {
-	var names []string
-	for _, m := range access.Modes() {
-		names = append(names, string(m))
-	}
+	names := lists.Map(access.Modes(), func(m access.Mode) string { return string(m) })
 	return strings.Join(names, ", ")
 }
 

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -78,10 +79,7 @@ func checkRegionExists(ctx context.Context, a *app, name string) error {
 	if err != nil {
 		return err
 	}
-	var known []string
-	for _, r := range declared.Topology.Spec.Regions {
-		known = append(known, r.Name)
-	}
+	known := lists.Map(declared.Topology.Spec.Regions, func(r regions.Region) string { return r.Name })
 	if !slices.Contains(known, name) {
 		return failure.InvalidInput(fmt.Errorf("region %q not found in the topology (%s)", name, regions.SuggestName(name, known)))
 	}

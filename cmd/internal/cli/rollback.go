@@ -190,15 +190,13 @@ func (a *app) observeAndPlanRollback(ctx context.Context, w *session.Clusters, t
 
 // resumeRollback finishes an interrupted automatic rollback, and returns errRolledBack if that succeeds. In a dry run, it returns the plan
 // instead.
-func (a *app) resumeRollback(ctx context.Context, w *session.Clusters, target regions.RollbackTarget,
-	approval approvalOptions,
-) (preparedPlan, error) {
+func (a *app) resumeRollback(ctx context.Context, w *session.Clusters, to regions.RollbackTarget, o approvalOptions) (preparedPlan, error) {
 	fmt.Fprintf(a.err, "run %s started rolling back this change but did not finish: resuming the rollback\n",
-		regions.SafeValue(target.To.ID))
-	if approval.dryRun {
-		return a.observeAndPlanRollback(ctx, w, target)
+		regions.SafeValue(to.To.ID))
+	if o.dryRun {
+		return a.observeAndPlanRollback(ctx, w, to)
 	}
-	return preparedPlan{}, cmp.Or(a.runRollback(ctx, w, target, approval), failure.WithHint(errRolledBack, hintAfterRollback))
+	return preparedPlan{}, cmp.Or(a.runRollback(ctx, w, to, o), failure.WithHint(errRolledBack, hintAfterRollback))
 }
 
 const hintAfterRollback = "fix the topology, then run `quorate apply`. To retry the same change instead, run `quorate apply --reapply`"

@@ -112,10 +112,5 @@ func canQueryDNS(w *session.Clusters, observed []planner.Observation) bool {
 	if _, _, configured := w.DNSZone().ClientForTopology(planner.ReachableClusters(observed)); configured {
 		return true
 	}
-	for _, o := range observed {
-		if o.Unreachable != "" || !o.State.Sandbox {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(observed, func(o planner.Observation) bool { return o.Unreachable != "" || !o.State.Sandbox })
 }

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -125,10 +126,7 @@ func terraformResult(in planner.Input, plan *planner.Plan) map[string]string {
 	if len(unreachable) > 0 {
 		needsChange = "unknown"
 	}
-	var refused []string
-	for _, r := range plan.Refusals {
-		refused = append(refused, r.Message)
-	}
+	refused := lists.Map(plan.Refusals, func(r planner.Refusal) string { return r.Message })
 	return map[string]string{
 		"schema_version": "1", "deployment": plan.Deployment, "wanted": wanted.Digest, "needs_change": needsChange,
 		"survives": string(plan.Promise.Now.LargestTolerated()), "silent": strings.Join(unreachable, ","),

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hashicorp/go-multierror"
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/cmd/internal/session"
@@ -71,7 +70,7 @@ func (a validateCmd) checkOverlays(declared session.TopologyFile) (regions.Probl
 		path = "spec.profile"
 	}
 	problems := slices.Clone(declared.Problems)
-	for _, line := range flattenErrorMessages(err) {
+	for _, line := range session.FlattenErrorMessages(err) {
 		problems = append(problems, regions.Problem{
 			Severity: regions.SeverityError, Code: regions.CodeOverlay, Path: path, Line: regions.LineOfPath(declared.Data,
 				declared.File, path),
@@ -79,17 +78,6 @@ func (a validateCmd) checkOverlays(declared session.TopologyFile) (regions.Probl
 		})
 	}
 	return problems, nil, session.InvalidTopologyError{File: declared.File, Problems: problems}
-}
-
-func flattenErrorMessages(err error) []string {
-	if multi, ok := errors.AsType[*multierror.Error](err); ok {
-		var out []string
-		for _, nested := range multi.Errors {
-			out = append(out, flattenErrorMessages(nested)...)
-		}
-		return out
-	}
-	return []string{err.Error()}
 }
 
 // markAsPrinted keeps the exit code of err but suppresses its message, which a view has already printed.

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -139,10 +140,7 @@ func validateNotifyTarget(target serve.NotifyTarget, keys []serve.Key) error {
 	if _, err := netip.ParseAddrPort(target.Address); err != nil {
 		return errors.New("expected address:port, such as 10.0.0.53:53, or KEY@address:port for TSIG-signed notifications")
 	}
-	var names []string
-	for _, key := range keys {
-		names = append(names, strings.TrimSuffix(key.Name, "."))
-	}
+	names := lists.Map(keys, func(key serve.Key) string { return strings.TrimSuffix(key.Name, ".") })
 	if target.Key != "" && !slices.Contains(names, strings.TrimSuffix(strings.ToLower(target.Key), ".")) {
 		return fmt.Errorf("TSIG key %s not found in any --transfer-key file; available keys: %s", target.Key, cmp.Or(strings.Join(names,
 			", "), "none"))

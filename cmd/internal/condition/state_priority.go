@@ -1,6 +1,10 @@
 package condition
 
-import "quorate.dev/quorate/regions"
+import (
+	"slices"
+
+	"quorate.dev/quorate/regions"
+)
 
 // Code is the machine-readable state of a deployment. New codes may be added, but existing codes never change their meaning.
 type Code string
@@ -151,12 +155,7 @@ func (f Facts) firstMatchingState() stateRule {
 
 // hasActiveRun reports whether a run with one of these operations is in progress.
 func (f Facts) hasActiveRun(operations ...Operation) bool {
-	for _, w := range operations {
-		if f.ActiveRun != nil && f.ActiveRun.Operation == w {
-			return true
-		}
-	}
-	return false
+	return f.ActiveRun != nil && slices.Contains(operations, f.ActiveRun.Operation)
 }
 
 // violatesSurvivalGoal reports whether the fault tolerance is below the current survival goal. During a run the whileUpdating goal

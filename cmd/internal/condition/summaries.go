@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -141,10 +142,7 @@ func (f Facts) restoreRegionHint() string {
 
 // formatDegradationCauses explains why the fault tolerance is reduced.
 func (f Facts) formatDegradationCauses() string {
-	var out []string
-	for _, e := range f.Evacuated {
-		out = append(out, "region "+e.Region+" is evacuated")
-	}
+	out := lists.Map(f.Evacuated, func(e EvacuatedRegion) string { return "region " + e.Region + " is evacuated" })
 	if len(f.Missing) > 0 {
 		out = append(out, f.formatMissingReplicas())
 	}

@@ -70,9 +70,7 @@ func (z Zone) resolveTopologyPath(file string) string {
 }
 
 // openPublisher returns a publisher with the current keys, and warnings about weak keys.
-func (z Zone) openPublisher(
-	env func(string) string, path string, p regions.RFC2136Publisher, attempts int,
-) (dns.Provider, []string, error) {
+func (z Zone) openPublisher(env func(string) string, path string, p regions.RFC2136Publisher, tries int) (dns.Provider, []string, error) {
 	key, warnings, err := z.loadTSIGKey(env, tsigKeySource{path, "key", p.KeyName, p.KeyFile, p.KeyEnv, p.Algorithm})
 	if err != nil {
 		return nil, nil, err
@@ -88,7 +86,7 @@ func (z Zone) openPublisher(
 		warnings = append(warnings, more...)
 	}
 	opened, err := rfc2136.Open(rfc2136.Config{
-		Server: p.Server, Key: key, Transfer: transfer, Blind: p.Transfer == "query", Attempts: attempts, Now: z.Now, Log: z.Log,
+		Server: p.Server, Key: key, Transfer: transfer, Blind: p.Transfer == "query", Attempts: tries, Now: z.Now, Log: z.Log,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", path, err)

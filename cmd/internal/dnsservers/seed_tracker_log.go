@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns/serve"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -22,18 +23,11 @@ func (u stateReadErrors) Error() string {
 
 // Unwrap returns the clusters' errors.
 func (u stateReadErrors) Unwrap() []error {
-	var errs []error
-	for _, r := range u {
-		errs = append(errs, r.err)
-	}
-	return errs
+	return lists.Map(u, func(r stateReadFailure) error { return r.err })
 }
 
 func (u stateReadErrors) joinFormatted(separator string, describe func(stateReadFailure) string) string {
-	var out []string
-	for _, r := range u {
-		out = append(out, describe(r))
-	}
+	out := lists.Map(u, describe)
 	return strings.Join(out, separator)
 }
 

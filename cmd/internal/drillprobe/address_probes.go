@@ -19,10 +19,6 @@ import (
 
 type probeFactory func(address string, u *url.URL) (drill.ProbeFunc, error)
 
-func probeFactoriesByScheme() map[string]probeFactory {
-	return map[string]probeFactory{"http": newHTTPProbe, "https": newHTTPProbe, "tcp": newTCPProbe, "dns": newDNSProbe}
-}
-
 // NewAddressProbe returns a probe that runs on this machine. The address determines what counts as success:
 //   - http:// or https://: a status below 400
 //   - tcp://host:port: an accepted connection
@@ -39,7 +35,8 @@ func NewAddressProbe(address string, rto time.Duration, secretEnvVars ...string)
 	if err != nil {
 		return p, fmt.Errorf("%q is not a valid URL: %w", address, err)
 	}
-	probe, known := probeFactoriesByScheme()[u.Scheme]
+	factories := map[string]probeFactory{"http": newHTTPProbe, "https": newHTTPProbe, "tcp": newTCPProbe, "dns": newDNSProbe}
+	probe, known := factories[u.Scheme]
 	if !known {
 		return p, fmt.Errorf("%q has no supported scheme: a probe must start with exec:, pod:, http://, https://, tcp:// or dns://",
 			address)

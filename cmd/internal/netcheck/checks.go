@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/preflight"
 	"quorate.dev/quorate/regions"
 )
@@ -15,12 +16,7 @@ import (
 // probePorts returns the database's ports from the overlay, except those below 1024, which an unprivileged probe pod cannot bind.
 func (p *networkProber) probePorts(cluster string) []int {
 	const fallbackPort = 26257 // any unprivileged port works in a new pod
-	var out []int
-	for _, port := range preflight.Ports(p.Desired[cluster]) {
-		if port >= 1024 {
-			out = append(out, port)
-		}
-	}
+	out := lists.Filter(preflight.Ports(p.Desired[cluster]), func(port int) bool { return port >= 1024 })
 	if len(out) == 0 {
 		return []int{fallbackPort}
 	}
@@ -92,13 +88,11 @@ func (p *networkProber) checkFromReplicas(ctx context.Context) map[string]*prefl
 	})
 }
 
-func (p *networkProber) checkFromReplica(ctx context.Context, replica regions.ReplicaID,
-	checks []preflight.ProbeQuery,
-) *preflight.ProbeReport {
+func (p *networkProber) checkFromReplica(ctx context.Context, id regions.ReplicaID, checks []preflight.ProbeQuery) *preflight.ProbeReport {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	argv := preflight.ReplicaProbeCommand(checks)
-	result, err := p.Exec(ctx, replica, argv)
+	result, err := p.Exec(ctx, id, argv)
 	problem := ""
 	switch {
 	case err != nil && strings.Contains(err.Error(), "executable file not found"), err == nil && result.ExitCode == 127:
@@ -110,9 +104,9 @@ func (p *networkProber) checkFromReplica(ctx context.Context, replica regions.Re
 	}
 	if problem != "" {
 		return &preflight.ProbeReport{
-			Doubt: true, Problem: fmt.Sprintf("could not run the network check from replica %s: %s", replica.Pod(), problem),
+			Doubt: true, Problem: fmt.Sprintf("could not run the network check from replica %s: %s", id.Pod(), problem),
 			Mend: "pass --probe-image to run the check from dedicated probe pods",
 		}
 	}
-	return preflight.NewProbeReport(replica.Cluster, "replica "+replica.Pod(), checks, preflight.ParseProbeResults(result.Stdout))
+	return preflight.NewProbeReport(id.Cluster, "replica "+id.Pod(), checks, preflight.ParseProbeResults(result.Stdout))
 }

@@ -176,25 +176,23 @@ func (p *networkProber) probeJobSpec(cluster, name string, o Options) kube.Probe
 }
 
 // startProbePod creates a cluster's probe Job and waits until its pod listens. On failure, the second result describes the problem.
-func (p *networkProber) startProbePod(ctx context.Context, name string, job kube.Probe, o Options) (kube.ProbeState,
-	*preflight.ProbeReport,
-) {
+func (p *networkProber) startProbePod(ctx context.Context, name string, j kube.Probe, o Options) (kube.ProbeState, *preflight.ProbeReport) {
 	cluster := p.Clusters[name]
 	problem := func(format string, args ...any) *preflight.ProbeReport {
 		return &preflight.ProbeReport{
 			Problem: fmt.Sprintf(format, args...),
-			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + job.Namespace + ". To see the required " +
+			Mend: "make sure that a pod with image " + o.Image + " can run in namespace " + j.Namespace + ". To see the required " +
 				"permissions, run `quorate rbac --mode probe`",
 		}
 	}
-	if err := cluster.StartProbe(ctx, job); err != nil {
+	if err := cluster.StartProbe(ctx, j); err != nil {
 		var forbidden *kube.Forbidden
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.jobForbidden[name] = errors.As(err, &forbidden)
 		return kube.ProbeState{}, problem("could not start the network probe pod: %v", err)
 	}
-	state, err := p.waitForProbePod(ctx, cluster, job, o.PodStartTimeout)
+	state, err := p.waitForProbePod(ctx, cluster, j, o.PodStartTimeout)
 	switch {
 	case state.Ended != "":
 		return state, problem("the network probe pod exited immediately: %s", state.Ended)

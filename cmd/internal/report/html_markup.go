@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"html"
 	"strings"
+
+	"quorate.dev/quorate/internal/lists"
 )
 
 // safeHTML is an HTML fragment. Untrusted text must be converted with escapeText.
@@ -40,10 +42,7 @@ func concatHTML(parts ...safeHTML) safeHTML {
 }
 
 func renderEach[T any](list []T, render func(T) safeHTML) safeHTML {
-	parts := make([]safeHTML, len(list))
-	for i, item := range list {
-		parts[i] = render(item)
-	}
+	parts := lists.Map(list, render)
 	return concatHTML(parts...)
 }
 

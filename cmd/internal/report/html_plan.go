@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/view"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -30,10 +31,7 @@ func renderPlan(p PlanRecord, id string) safeHTML {
 		out = htmlElement("p", "", escapeText(p.Plan.SummaryLine()))
 	}
 	if removal := p.Plan.Removal; removal != nil {
-		var facts []labeledValue
-		for _, f := range view.DescribeRemoval(removal) {
-			facts = append(facts, labeledValue{f[0], f[1]})
-		}
+		facts := lists.Map(view.DescribeRemoval(removal), func(f [2]string) labeledValue { return labeledValue{f[0], f[1]} })
 		out += renderDefinitionList(facts...)
 	}
 	if p.Run == nil {

@@ -41,14 +41,12 @@ func (w *Clusters) discoverCAIfNeeded(ctx context.Context, observed []planner.Ob
 
 // RequestCertRotation makes later plans rotate the certificates or their CA, and observes the clusters again. next is an optional
 // user-provided CA, which must be able to issue all required certificates.
-func (w *Clusters) RequestCertRotation(ctx context.Context, rotation planner.Rotation, next *certificates.CA) ([]planner.Observation,
-	error,
-) {
+func (w *Clusters) RequestCertRotation(ctx context.Context, r planner.Rotation, next *certificates.CA) ([]planner.Observation, error) {
 	if next != nil {
 		if err := NewCertificateIssuer(w).ValidateUserCA(next); err != nil {
 			return nil, err
 		}
 	}
-	w.PartialInput.Rotation, w.caState.Next = rotation, next
+	w.PartialInput.Rotation, w.caState.Next = r, next
 	return w.Observe(ctx, true)
 }

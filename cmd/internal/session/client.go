@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -211,10 +212,7 @@ func (s *Session) OpenClusters(ctx context.Context) (*Clusters, error) {
 }
 
 func (d *Deployment) databaseContainer() string {
-	if d.Topology.Spec.Container != "" {
-		return d.Topology.Spec.Container
-	}
-	return d.Profile.Container
+	return cmp.Or(d.Topology.Spec.Container, d.Profile.Container)
 }
 
 // PlanInput returns the complete input for a plan.

@@ -32,17 +32,15 @@ func execDroppingShadowedFlags(ctx context.Context, exec execFunc, s *kustomize.
 
 // clientArgvWithoutShadowedFlags finds the shadowed flags with a read-only command first, because the client's output goes straight to
 // the user.
-func clientArgvWithoutShadowedFlags(ctx context.Context, exec execFunc, p kustomize.Profile, host string,
-	request kube.ExecRequest,
-) []string {
-	argv, hook := request.Argv, p.Hooks.ClusterID
+func clientArgvWithoutShadowedFlags(ctx context.Context, exec execFunc, p kustomize.Profile, host string, req kube.ExecRequest) []string {
+	argv, hook := req.Argv, p.Hooks.ClusterID
 	if p.Shadowing == nil || hook == nil {
 		return argv
 	}
 	ctx, cancel := context.WithTimeout(ctx, hook.TimeoutDuration())
 	defer cancel()
-	request.Argv = hook.Command(host, p.SeedPort)
-	_, dropped, _ := execDroppingShadowedFlags(ctx, exec, p.Shadowing, request) // the client itself reports any error
+	req.Argv = hook.Command(host, p.SeedPort)
+	_, dropped, _ := execDroppingShadowedFlags(ctx, exec, p.Shadowing, req) // the client itself reports any error
 	for _, flag := range dropped {
 		argv, _ = p.Shadowing.RemoveFlag(argv, flag)
 	}

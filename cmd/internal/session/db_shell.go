@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
@@ -32,12 +33,7 @@ func (w *Clusters) FindExecTarget(ctx context.Context, cluster string) (ExecTarg
 		target ExecTarget
 		err    error
 	}
-	var candidates []string
-	for _, name := range w.ClusterNames() {
-		if cluster == "" || cluster == name {
-			candidates = append(candidates, name)
-		}
-	}
+	candidates := lists.Filter(w.ClusterNames(), func(name string) bool { return cluster == "" || cluster == name })
 	answers := make(chan answer, len(candidates))
 	for _, name := range candidates {
 		go func() {

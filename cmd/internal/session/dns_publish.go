@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/dnsservers"
 	"quorate.dev/quorate/dns"
 	"quorate.dev/quorate/dns/sync"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 )
 
@@ -42,20 +43,15 @@ func (s *Session) startDNSPublishing(
 		cancel()
 		return cmp.Or(<-results, <-results)
 	}
-	var servers []string
-	for _, t := range targets {
-		servers = append(servers, t.Server)
-	}
+	servers := lists.Map(targets, func(t sync.Target) string { return t.Server })
 	return "this run also publishes DNS records to " + strings.Join(servers, ", ") + "\n", stop, nil
 }
 
 // newRunDNSSource returns the source of the desired DNS records during a run. Its server is not started yet.
-func (w *Clusters) newRunDNSSource(ctx context.Context, observed []planner.Observation, plan *planner.Plan) (*dnsservers.RecordSource,
-	error,
-) {
+func (w *Clusters) newRunDNSSource(ctx context.Context, seen []planner.Observation, plan *planner.Plan) (*dnsservers.RecordSource, error) {
 	out := plan.UntouchedRemovedClusters()
 	watched := slices.DeleteFunc(w.ClusterNames(), func(cluster string) bool { return slices.Contains(out, cluster) })
-	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), watched)
+	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(seen)), watched)
 	if err != nil {
 		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/clusterdns"
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/netcheck"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/planner/preflight"
@@ -20,17 +21,15 @@ import (
 
 // RunInstallPreflight refuses to install a deployment that the clusters cannot run. It is skipped once every cluster has a StatefulSet.
 // Warnings do not block the installation.
-func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan,
-	skip bool,
-) error {
-	observed = planner.WithoutRemovedClusters(w.PlanInput(observed)).Observed
-	installs := slices.ContainsFunc(observed, func(o planner.Observation) bool {
+func (s *Session) RunInstallPreflight(ctx context.Context, w *Clusters, seen []planner.Observation, plan *planner.Plan, skip bool) error {
+	seen = planner.WithoutRemovedClusters(w.PlanInput(seen)).Observed
+	installs := slices.ContainsFunc(seen, func(o planner.Observation) bool {
 		return o.Unreachable == "" && len(o.State.StatefulSets) == 0
 	})
 	if skip || !installs || plan.Empty() {
 		return nil
 	}
-	sites, err := w.GatherPreflightFacts(ctx, "", observed)
+	sites, err := w.GatherPreflightFacts(ctx, "", seen)
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -106,12 +105,7 @@ func (s *Session) ProbeNetwork(
 func (w *Clusters) GatherPreflightFacts(ctx context.Context, mode access.Mode,
 	observed []planner.Observation,
 ) ([]preflight.TargetCluster, error) {
-	var reachable []planner.Observation
-	for _, o := range observed {
-		if o.Unreachable == "" {
-			reachable = append(reachable, o)
-		}
-	}
+	reachable := lists.Filter(observed, func(o planner.Observation) bool { return o.Unreachable == "" })
 	sites := make([]preflight.TargetCluster, len(reachable))
 	errs := make([]error, len(reachable))
 	var group sync.WaitGroup

@@ -38,23 +38,21 @@ func (p leasesPort) Acquire(ctx context.Context, cluster, holder string, reportW
 
 // retryUntilLeaseFree calls try until the Lease's holder is known to have finished or the Lease expires. It fails if the holder renews
 // the Lease.
-func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, reportWait func(string),
-	try func(finishedRun string) error,
-) error {
+func (t leaseOptions) retryUntilLeaseFree(ctx context.Context, cluster string, reportWait func(string), try func(run string) error) error {
 	tick := time.NewTicker(leasePollInterval)
 	defer tick.Stop()
 	var first *kube.LeaseHeldError
-	finishedRun := ""
+	run := ""
 	for {
-		err := try(finishedRun)
+		err := try(run)
 		var held *kube.LeaseHeldError
 		if !errors.As(err, &held) {
 			return err
 		}
-		if finishedRun != held.Holder && t.hasFinished(held.Holder) {
+		if run != held.Holder && t.hasFinished(held.Holder) {
 			reportWait(fmt.Sprintf("%s was locked by %s, which exited without releasing the lock; taking over the lock", cluster,
 				describeLeaseHolder(held)))
-			finishedRun = held.Holder
+			run = held.Holder
 			continue
 		}
 		if first == nil {

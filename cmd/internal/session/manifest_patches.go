@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/regions"
@@ -120,7 +121,7 @@ func (a *patchChecker) recordProblem(addition regions.Customization, err error) 
 	if addition.Component != "" {
 		p.Code = regions.CodeInvalidComponent
 	}
-	for _, message := range flattenErrorMessages(err) {
+	for _, message := range FlattenErrorMessages(err) {
 		p.Message = strings.ReplaceAll(message, "spec.base", addition.Path)
 		a.problems = append(a.problems, p)
 	}
@@ -151,14 +152,11 @@ func (d *Deployment) buildOverlayWith(cluster string, subset []regions.Customiza
 	return overlay, build.All(rendering.Files, []string{overlay.Dir})[0], nil
 }
 
-func flattenErrorMessages(err error) []string {
+// FlattenErrorMessages returns one message for each error in a multierror, including nested ones.
+func FlattenErrorMessages(err error) []string {
 	multi, ok := errors.AsType[*multierror.Error](err)
 	if !ok {
 		return []string{err.Error()}
 	}
-	var out []string
-	for _, nested := range multi.Errors {
-		out = append(out, flattenErrorMessages(nested)...)
-	}
-	return out
+	return lists.FlatMap(multi.Errors, FlattenErrorMessages)
 }

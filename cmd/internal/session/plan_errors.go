@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -55,10 +56,7 @@ func newUnreachableError(observed []planner.Observation, describe func(planner.O
 
 // CheckPlanRunnable returns an error if the plan is refused. The error blames unreachable clusters if they may be the only cause.
 func CheckPlanRunnable(plan *planner.Plan) error {
-	var codes []string
-	for _, r := range plan.Refusals {
-		codes = append(codes, r.Code)
-	}
+	codes := lists.Map(plan.Refusals, func(r planner.Refusal) string { return r.Code })
 	if len(codes) == 0 {
 		return nil
 	}

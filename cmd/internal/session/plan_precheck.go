@@ -9,11 +9,9 @@ import (
 )
 
 // BuildPrecheckedPlan builds a plan after dry-running its destructive writes (planner.Input.Prechecks).
-func BuildPrecheckedPlan(
-	ctx context.Context, w *Clusters, observed []planner.Observation, build func(planner.Input) *planner.Plan,
-) *planner.Plan {
-	w.runPrechecks(ctx, observed, build)
-	return build(w.PlanInput(observed))
+func BuildPrecheckedPlan(ctx context.Context, w *Clusters, seen []planner.Observation, fn func(planner.Input) *planner.Plan) *planner.Plan {
+	w.runPrechecks(ctx, seen, fn)
+	return fn(w.PlanInput(seen))
 }
 
 // runPrechecks dry-runs the writes of the plan in all clusters at once. A read-only plan skips this: a dry run needs write permissions.

@@ -96,12 +96,10 @@ func (p statefulSetsPort) Install(ctx context.Context, cluster string, object ma
 	return c.InstallStatefulSet(ctx, object, partition)
 }
 
-func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int,
-	resourceVersion string,
-) (string, error) {
+func (p statefulSetsPort) SetRollout(ctx context.Context, cluster, pool string, replicas, partition int, rv string) (string, error) {
 	fields := kube.RolloutFields{Replicas: replicas, Partition: partition}
 	c, scope := p.w.clientAndScope(cluster)
-	version, err := c.SetRollout(ctx, scope.Namespace, pool, fields, resourceVersion)
+	version, err := c.SetRollout(ctx, scope.Namespace, pool, fields, rv)
 	return version, toEngineError(err)
 }
 

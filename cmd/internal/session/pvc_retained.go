@@ -63,28 +63,26 @@ func (s *Session) ReadRemovedClusters(ctx context.Context, w *Clusters, observed
 	return out
 }
 
-func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, removed regions.ClusterRemovalRecord) ([]regions.RetainedVolume,
-	error,
-) {
+func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, r regions.ClusterRemovalRecord) ([]regions.RetainedVolume, error) {
 	ctx, cancel := context.WithTimeout(ctx, removedClusterTimeout)
 	defer cancel()
 	options := kube.Options{Version: s.Version, Logger: s.Log}
-	opened, err := kube.Open(s.Kubeconfig, map[string]string{removed.Name: removed.Context}, options)
+	opened, err := kube.Open(s.Kubeconfig, map[string]string{r.Name: r.Context}, options)
 	if err != nil {
-		return nil, fmt.Errorf("context %s cannot be used: %w", regions.SafeValue(removed.Context), err)
+		return nil, fmt.Errorf("context %s cannot be used: %w", regions.SafeValue(r.Context), err)
 	}
-	c, scope := opened[removed.Name], kube.Scope{Deployment: w.Topology.Metadata.Name, Namespace: removed.Namespace, ReadOnly: true}
-	for _, disk := range removed.Volumes {
+	c, scope := opened[r.Name], kube.Scope{Deployment: w.Topology.Metadata.Name, Namespace: r.Namespace, ReadOnly: true}
+	for _, disk := range r.Volumes {
 		scope.Pools = append(scope.Pools, disk.Replica.Pool)
 	}
 	state, err := c.Observe(ctx, scope)
 	if err != nil {
 		return nil, kube.WithoutClusterName(err)
 	}
-	if state.UID != removed.UID {
-		return nil, fmt.Errorf("context %s now points to a different cluster", regions.SafeValue(removed.Context))
+	if state.UID != r.UID {
+		return nil, fmt.Errorf("context %s now points to a different cluster", regions.SafeValue(r.Context))
 	}
-	state.Record.Retained = state.Record.Retained.WithVolumes(removed.Volumes)
+	state.Record.Retained = state.Record.Retained.WithVolumes(r.Volumes)
 	if err := c.FindRetainedVolumes(ctx, scope, &state); err != nil {
 		return nil, kube.WithoutClusterName(err)
 	}

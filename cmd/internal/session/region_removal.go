@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
@@ -59,10 +60,7 @@ func (w *Clusters) observeLeavers(ctx context.Context, remaining []planner.Obser
 			return nil, err
 		}
 	}
-	var names []string
-	for _, l := range w.removedClusters.known {
-		names = append(names, l.Cluster.Name)
-	}
+	names := lists.Map(w.removedClusters.known, func(l regions.RemovedCluster) string { return l.Cluster.Name })
 	if len(names) == 0 {
 		return remaining, nil
 	}

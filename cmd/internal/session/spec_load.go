@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/build"
 	"quorate.dev/quorate/planner"
@@ -173,10 +174,7 @@ func (d *Deployment) buildOverlays() error {
 	d.Desired = map[string][]map[string]any{}
 	checker := &patchChecker{Deployment: d, faultyPaths: map[string]bool{}}
 	var problems *multierror.Error
-	dirs := make([]string, len(d.Rendering.Overlays))
-	for i, overlay := range d.Rendering.Overlays {
-		dirs[i] = overlay.Dir
-	}
+	dirs := lists.Map(d.Rendering.Overlays, func(overlay kustomize.Overlay) string { return overlay.Dir })
 	for i, built := range build.All(d.Rendering.Files, dirs) {
 		overlay := d.Rendering.Overlays[i]
 		objects, err := d.validateOverlay(overlay, built)

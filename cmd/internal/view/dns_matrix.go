@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns/matrix"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 )
 
@@ -85,11 +86,7 @@ func describeDNSFailureCounts(answers, locations int) string {
 }
 
 func paintAllFaint(s Style, words []string) []string {
-	var out []string
-	for _, word := range words {
-		out = append(out, s.colourise(ansiFaint, word))
-	}
-	return out
+	return lists.Map(words, func(word string) string { return s.colourise(ansiFaint, word) })
 }
 
 func formatDNSMatrixCell(s Style, r matrix.Row, column string) string {
@@ -157,10 +154,10 @@ func describeWrongAnswer(h matrix.FailedLookup) string {
 		return "got " + formatDNSAnswer(h.Type, h.Got) + "; expected " + formatDNSAnswer(h.Type, h.Wanted)
 	}
 	var parts []string
-	if missing := sliceDifference(h.Wanted, h.Got); len(missing) > 0 {
+	if missing := lists.Difference(h.Wanted, h.Got); len(missing) > 0 {
 		parts = append(parts, "is missing "+abbreviateDNSNames(missing))
 	}
-	if more := sliceDifference(h.Got, h.Wanted); len(more) > 0 {
+	if more := lists.Difference(h.Got, h.Wanted); len(more) > 0 {
 		parts = append(parts, "has unexpected "+abbreviateDNSNames(more))
 	}
 	return h.Type + " " + strings.Join(parts, ", and ")
@@ -179,11 +176,6 @@ func formatDNSAnswer(kind string, values []string) string {
 		return "no address"
 	}
 	return "no " + kind + " record"
-}
-
-// sliceDifference returns the values of a that are not in b.
-func sliceDifference(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(value string) bool { return slices.Contains(b, value) })
 }
 
 func writeDNSMatrixNotes(w io.Writer, s Style, d matrix.Document) {

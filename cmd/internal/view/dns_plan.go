@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 )
 
@@ -192,10 +193,10 @@ func describeRecordSetChange(s Style, c dns.Change) string {
 // summariseRecordSetChange counts the added and removed records of a large set.
 func summariseRecordSetChange(c dns.Change) string {
 	var parts []string
-	if n := len(sliceDifference(c.After, c.Before)); n > 0 {
+	if n := len(lists.Difference(c.After, c.Before)); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d added", n))
 	}
-	if n := len(sliceDifference(c.Before, c.After)); n > 0 {
+	if n := len(lists.Difference(c.Before, c.After)); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d removed", n))
 	}
 	if len(parts) == 0 {
@@ -219,10 +220,9 @@ func formatRecordValues(recordType dns.Type, all []string) string {
 }
 
 func formatRecordSets(sets []dns.RecordSet) string {
-	var out []string
-	for _, set := range sets {
-		out = append(out, string(set.Type)+" "+formatRecordValues(set.Type, set.Values))
-	}
+	out := lists.Map(sets, func(set dns.RecordSet) string {
+		return string(set.Type) + " " + formatRecordValues(set.Type, set.Values)
+	})
 	if len(out) == 0 {
 		return "no records"
 	}
@@ -232,10 +232,7 @@ func formatRecordSets(sets []dns.RecordSet) string {
 // abbreviateDNSNames returns the first few names and the number of the others.
 func abbreviateDNSNames(names []string) string {
 	const shown = 5
-	out := make([]string, 0, shown)
-	for _, name := range names[:min(shown, len(names))] {
-		out = append(out, strings.TrimSuffix(name, "."))
-	}
+	out := lists.Map(names[:min(shown, len(names))], func(name string) string { return strings.TrimSuffix(name, ".") })
 	text := strings.Join(out, ", ")
 	if more := len(names) - shown; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)

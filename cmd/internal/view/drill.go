@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -57,10 +58,7 @@ func WriteDrillResult(t OutputOptions, sentence string, verdict drill.Verdict, r
 	}
 	rows := [][]string{{"PROBE", "FROM", "SAMPLES", "DOWNTIME", "ERROR"}}
 	for _, a := range result.Accounts {
-		from := a.From
-		if from == "" {
-			from = "this machine"
-		}
+		from := cmp.Or(a.From, "this machine")
 		if len(a.Outages) == 0 {
 			rows = append(rows, []string{a.Probe, from, fmt.Sprint(a.Samples), DescribeNoDowntime(a), ""})
 		}

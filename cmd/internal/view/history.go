@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -185,9 +186,7 @@ func (r RecordedRun) formatDuration() string {
 // describeState returns the run's state and, unless it is done, its progress.
 func (r RecordedRun) describeState(style Style, progressFormat string) string {
 	code := map[string]string{"done": ansiGreen, "running": ansiBold, "failed": ansiRed, "dead": ansiRed}[r.State]
-	if code == "" {
-		code = ansiYellow
-	}
+	code = cmp.Or(code, ansiYellow)
 	text := style.colourise(code, sanitizeValue(r.State))
 	if r.State != "done" {
 		text += " " + fmt.Sprintf(progressFormat, r.Done, r.Steps)

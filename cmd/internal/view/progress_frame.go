@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -116,10 +117,7 @@ func collapseHealthyClusters(rows []clusterRow) (shown []clusterRow, summary []s
 
 // clusterLines shows the clusters in columns. Replicas that do not fit continue on the next line.
 func (s Style) clusterLines(rows []clusterRow, isPending func(regions.ReplicaID) bool) []string {
-	var names [][]string
-	for _, row := range rows {
-		names = append(names, []string{"  " + row.region, row.cluster, ""})
-	}
+	names := lists.Map(rows, func(row clusterRow) []string { return []string{"  " + row.region, row.cluster, ""} })
 	var out []string
 	for i, name := range alignColumns(names) {
 		hangingIndent := displayWidth(name)
@@ -172,11 +170,7 @@ func groupReplicasByCluster(h *rollout.Health) []clusterRow {
 }
 
 func (row clusterRow) formatReplicas(s Style, isPending func(regions.ReplicaID) bool) []string {
-	var parts []string
-	for _, replica := range row.replicas {
-		parts = append(parts, s.formatReplica(replica, isPending(replica.ID)))
-	}
-	return parts
+	return lists.Map(row.replicas, func(replica rollout.ReplicaHealth) string { return s.formatReplica(replica, isPending(replica.ID)) })
 }
 
 func (s Style) formatReplica(r rollout.ReplicaHealth, isPending bool) string {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/discover"
@@ -50,10 +51,7 @@ func WriteTopologyProposal(w io.Writer, s Style, file string, p discover.Proposa
 // FormatSkippedContexts lists the contexts that a generated topology omits.
 func FormatSkippedContexts(skipped []discover.SkippedContext) string {
 	var text strings.Builder
-	var rows [][]string
-	for _, l := range skipped {
-		rows = append(rows, []string{l.Context, l.Reason})
-	}
+	rows := lists.Map(skipped, func(l discover.SkippedContext) []string { return []string{l.Context, l.Reason} })
 	Style{}.writeIndentedTable(&text, rows)
 	return text.String()
 }

@@ -6,16 +6,14 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
 // detailLines returns the findings that fit neither the summary nor a table. Each names its object.
 func (p statusPage) detailLines() []string {
-	var all []string
-	for _, c := range p.Clusters {
-		all = append(all, p.clusterDetails(c)...)
-	}
+	all := lists.FlatMap(p.Clusters, p.clusterDetails)
 	all = slices.Concat(all, p.lockDetails(), p.deploymentDetails(), []string{volumeDriftSection{p.Status}.nextStepHint(p.style)},
 		diskUsageSection{p.Status}.detailLines(p.style))
 	return slices.DeleteFunc(all, func(line string) bool { return line == "" })

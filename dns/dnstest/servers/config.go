@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -53,15 +54,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Zone == "" {
-		c.Zone = DefaultZone
-	}
-	if c.Serial == 0 {
-		c.Serial = 1
-	}
-	if c.Algorithm == "" {
-		c.Algorithm = "hmac-sha256"
-	}
+	c.Zone = cmp.Or(c.Zone, DefaultZone)
+	c.Serial = cmp.Or(c.Serial, 1)
+	c.Algorithm = cmp.Or(c.Algorithm, "hmac-sha256")
 	if c.Key.IsZero() {
 		c.Key = NewKey("quorate.", c.Algorithm)
 	}

@@ -111,14 +111,12 @@ func addPartition(current []state.NetworkPartition, added state.NetworkPartition
 }
 
 // applyPartitions saves the partitions before it enforces them, so that `up` or a re-run can recover from a crash in between.
-func (a containerCommands) applyPartitions(
-	ctx context.Context, m containers.Manager, spec *state.Spec, partitions []state.NetworkPartition,
-) error {
-	spec.Partitions = partitions
-	if err := a.dir.SaveSpec(spec); err != nil {
+func (a containerCommands) applyPartitions(ctx context.Context, m containers.Manager, s *state.Spec, all []state.NetworkPartition) error {
+	s.Partitions = all
+	if err := a.dir.SaveSpec(s); err != nil {
 		return err
 	}
-	return m.ApplyPartitions(ctx, spec)
+	return m.ApplyPartitions(ctx, s)
 }
 
 func (a containerCommands) newKillCommand() *cobra.Command {

@@ -117,16 +117,14 @@ func (m Manager) ensureClusterRunning(ctx context.Context, spec *state.Spec, lay
 }
 
 // ensureHostsRunning starts the stopped hosts concurrently and returns their names.
-func (m Manager) ensureHostsRunning(ctx context.Context, layout hosts.Layout, cluster kubernetes.Cluster,
-	wanted []hosts.Host,
-) ([]string, error) {
+func (m Manager) ensureHostsRunning(ctx context.Context, layout hosts.Layout, c kubernetes.Cluster, wanted []hosts.Host) ([]string, error) {
 	var mu sync.Mutex
 	var started []string
 	var all *multierror.Error
 	var group sync.WaitGroup
 	for _, host := range wanted {
 		group.Go(func() {
-			wasStarted, err := m.ensureHostRunning(ctx, layout, host, cluster.ConfigureHost)
+			wasStarted, err := m.ensureHostRunning(ctx, layout, host, c.ConfigureHost)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

@@ -33,15 +33,13 @@ func (m Manager) ClusterStatuses(ctx context.Context, spec *state.Spec) ([]clust
 	return all, err
 }
 
-func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout hosts.Layout,
-	cluster state.Cluster,
-) (clusters.ClusterStatus, error) {
-	clusterConfig := m.clusterConfig(spec, layout, clusterIndex(spec, cluster.Name))
+func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, l hosts.Layout, c state.Cluster) (clusters.ClusterStatus, error) {
+	clusterConfig := m.clusterConfig(spec, l, clusterIndex(spec, c.Name))
 	status := clusters.ClusterStatus{
-		Name: cluster.Name, Region: cluster.Region, Zones: cluster.Zones, State: clusters.StateStopped,
+		Name: c.Name, Region: c.Region, Zones: c.Zones, State: clusters.StateStopped,
 		Server: clusterConfig.APIServerURL(), Nodes: spec.Nodes, Components: []string{},
 	}
-	for _, host := range layout.HostsOnPartitionSide(cluster.Name) {
+	for _, host := range l.HostsOnPartitionSide(c.Name) {
 		_, isRunning, err := m.runningInitProcess(host.Name)
 		if err != nil {
 			return status, err
@@ -59,7 +57,7 @@ func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, layout
 		return status, nil
 	}
 	status.State = clusters.StateBroken
-	ready, err := m.countReadyNodes(ctx, spec, cluster, status.Components)
+	ready, err := m.countReadyNodes(ctx, spec, c, status.Components)
 	if err != nil {
 		return status, nil //nolint:nilerr // not answering is the state that is reported
 	}

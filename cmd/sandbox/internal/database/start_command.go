@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"errors"
 	"path"
 	"strings"
@@ -210,10 +211,7 @@ func findStorePVC(pod *corev1.Pod, container *corev1.Container, store string) st
 }
 
 func podHostname(pod *corev1.Pod) string {
-	if pod.Spec.Hostname != "" {
-		return pod.Spec.Hostname
-	}
-	return pod.Name
+	return cmp.Or(pod.Spec.Hostname, pod.Name)
 }
 
 // podFQDN returns the output of `hostname -f` in the pod, assuming the cluster domain cluster.local.

@@ -62,12 +62,7 @@ func findMatching(dir string, matches func(process Process, prefix string) bool)
 
 // anyArgContains reports whether an argument contains the path prefix, as in --data-dir=/path.
 func anyArgContains(args []string, prefix string) bool {
-	for _, arg := range args {
-		if strings.Contains(arg, prefix) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, prefix) })
 }
 
 // listAllProcesses reads /proc, and falls back to ps.

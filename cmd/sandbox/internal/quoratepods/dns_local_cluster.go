@@ -3,6 +3,7 @@ package quoratepods
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"sigs.k8s.io/yaml"
 )
@@ -47,10 +48,5 @@ func FindLocalCluster(topology, cluster string) (LocalCluster, error) {
 
 // ContainsPodIP reports whether the address is in PodCIDRs, and may therefore query the forwarder.
 func (h LocalCluster) ContainsPodIP(address netip.Addr) bool {
-	for _, prefix := range h.PodCIDRs {
-		if prefix.Contains(address) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.PodCIDRs, func(prefix netip.Prefix) bool { return prefix.Contains(address) })
 }

@@ -32,14 +32,12 @@ func (f MountedFiles) ReadFile(name string) (content []byte, found bool) {
 var errNoCertificates = errors.New("problem using security settings: no certificates found; does certs dir exist?")
 
 // ReadMountedFiles returns the files that a container has in dir. A MissingSecretError means that the pod cannot start.
-func ReadMountedFiles(pod *corev1.Pod, container *corev1.Container, dir string,
-	getSecret func(name string) *corev1.Secret,
-) (MountedFiles, error) {
-	files := MountedFiles{data: map[string][]byte{}, processGID: containerPrimaryGID(pod, container)}
-	for _, v := range container.Env {
+func ReadMountedFiles(pod *corev1.Pod, c *corev1.Container, dir string, getSecret func(name string) *corev1.Secret) (MountedFiles, error) {
+	files := MountedFiles{data: map[string][]byte{}, processGID: containerPrimaryGID(pod, c)}
+	for _, v := range c.Env {
 		files.skipPermissionCheck = files.skipPermissionCheck || v.Name == "COCKROACH_SKIP_KEY_PERMISSION_CHECK" && v.Value == "true"
 	}
-	volume := volumeMountedAt(pod, container, dir)
+	volume := volumeMountedAt(pod, c, dir)
 	if source := initContainerSourceVolume(pod, volume); source != nil {
 		err := files.loadSecretVolume(pod, *source, getSecret)
 		files.mode = 0o400

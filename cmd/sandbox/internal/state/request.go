@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -96,9 +97,7 @@ func (c RequestedCluster) defaultAndValidate(i, zonesPerRegion, nodesPerZone int
 		return Cluster{}, fmt.Errorf("cluster %q in region %q: names must consist of lower-case letters, digits and '-', at most 32 "+
 			"characters", c.Name, c.Region)
 	}
-	if c.NodesPerZone == 0 {
-		c.NodesPerZone = nodesPerZone
-	}
+	c.NodesPerZone = cmp.Or(c.NodesPerZone, nodesPerZone)
 	if c.NodesPerZone < 1 || c.NodesPerZone > maxNodesPerZone {
 		return Cluster{}, fmt.Errorf("cluster %q: a zone must have 1 to %d nodes, got %d", c.Name, maxNodesPerZone, c.NodesPerZone)
 	}
