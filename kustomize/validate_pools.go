@@ -112,11 +112,7 @@ func podContainers(sts map[string]any) []map[string]any {
 func nestedField(object map[string]any, keys ...string) any {
 	var v any = object
 	for _, key := range keys {
-		m, ok := v.(map[string]any)
-		if !ok {
-			return nil
-		}
-		v = m[key]
+		v = asMap(v)[key]
 	}
 	return v
 }

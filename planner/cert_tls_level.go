@@ -41,8 +41,7 @@ func mountsCertificates(t *regions.Topology, template map[string]any) bool {
 // certificateSecretMounts reports whether a pod template mounts that Secret directly, or in a projected volume together with cert-manager's
 // Secrets.
 func certificateSecretMounts(t *regions.Topology, template map[string]any) (direct, viaProjection bool) {
-	spec, _ := template["spec"].(map[string]any)
-	volumes, _ := spec["volumes"].([]any)
+	volumes, _ := specOf(template)["volumes"].([]any)
 	name := regions.CertificatesName(t.Metadata.Name)
 	for _, v := range volumes {
 		volume, _ := v.(map[string]any)

@@ -143,8 +143,7 @@ func disablesDistribution(o regions.ObjectState) bool {
 }
 
 func issuerOf(certificate map[string]any) string {
-	spec, _ := certificate["spec"].(map[string]any)
-	issuer, _ := spec["issuerRef"].(map[string]any)
+	issuer, _ := specOf(certificate)["issuerRef"].(map[string]any)
 	return fmt.Sprint(issuer["kind"], "/", issuer["name"])
 }
 

@@ -121,8 +121,7 @@ func refuseUnsupportedStatefulSets(b *planBuilder, s *targetCluster) {
 }
 
 func updateStrategy(sts map[string]any) string {
-	spec, _ := sts["spec"].(map[string]any)
-	strategy, _ := spec["updateStrategy"].(map[string]any)
+	strategy, _ := specOf(sts)["updateStrategy"].(map[string]any)
 	text, _ := strategy["type"].(string)
 	return text
 }

@@ -8,8 +8,7 @@ import (
 )
 
 func podTemplate(sts map[string]any) map[string]any {
-	spec, _ := sts["spec"].(map[string]any)
-	template, _ := spec["template"].(map[string]any)
+	template, _ := specOf(sts)["template"].(map[string]any)
 	return template
 }
 
@@ -98,8 +97,7 @@ func imageTag(image any) string {
 
 // ContainerImage returns the image of a container in a pod template. It is empty if there is no such container.
 func ContainerImage(template map[string]any, container string) string {
-	spec, _ := template["spec"].(map[string]any)
-	containers, _ := spec["containers"].([]any)
+	containers, _ := specOf(template)["containers"].([]any)
 	for _, c := range containers {
 		if c, _ := c.(map[string]any); c["name"] == container {
 			image, _ := c["image"].(string)

@@ -131,8 +131,7 @@ func refuseServicesMissingFromCertificate(ps *planState, b *planBuilder, p *pool
 }
 
 func serviceSelectsPods(service, sts map[string]any) bool {
-	spec, _ := service["spec"].(map[string]any)
-	selector, _ := spec["selector"].(map[string]any)
+	selector, _ := specOf(service)["selector"].(map[string]any)
 	metadata, _ := podTemplate(sts)["metadata"].(map[string]any)
 	labels, _ := metadata["labels"].(map[string]any)
 	return len(selector) > 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(selector)), func(key string) bool {

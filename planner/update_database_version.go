@@ -86,8 +86,7 @@ func DatabaseImage(template map[string]any, t *regions.Topology, p kustomize.Pro
 }
 
 func databaseContainer(template map[string]any, t *regions.Topology, p kustomize.Profile) map[string]any {
-	spec, _ := template["spec"].(map[string]any)
-	containers, _ := spec["containers"].([]any)
+	containers, _ := specOf(template)["containers"].([]any)
 	var found map[string]any
 	for i, c := range containers {
 		if c, _ := c.(map[string]any); i == 0 || c["name"] == cmp.Or(t.Spec.Container, p.Container) {

@@ -39,7 +39,7 @@ func (p Patch) RedactSecrets() (Patch, bool) {
 		return p, false
 	}
 	for _, v := range read.values {
-		v.setValue(RedactedValue)
+		*v.node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: RedactedValue}
 	}
 	p.Patch = read.encodeYAML()
 	return p, true
@@ -52,10 +52,6 @@ func (p Patch) hasRedactedValues() bool {
 	}
 	read, err := p.parseSecretValues()
 	return err == nil && slices.ContainsFunc(read.values, func(v secretValue) bool { return v.node.Value == RedactedValue })
-}
-
-func (v secretValue) setValue(text string) {
-	*v.node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 }
 
 // parseSecretValues fails if the patch is not YAML, or if its aliases expand too far.

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -61,9 +62,7 @@ func (z *Zone) buildView(c Contents) View {
 		Names: current.declaredNames, Records: current.records, Serial: current.serial,
 		Unread: slices.Clone(c.Unread), Restored: c.Restored,
 	}
-	for cluster := range c.Restored {
-		v.Unread = append(v.Unread, cluster)
-	}
+	v.Unread = slices.AppendSeq(v.Unread, maps.Keys(c.Restored))
 	slices.Sort(v.Unread)
 	return v
 }

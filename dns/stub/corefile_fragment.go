@@ -129,12 +129,7 @@ func (f *managedFragment) describeExternalEdit(begin, end, deployment string) st
 }
 
 func (c *corefile) isTopLevelComment(m *lineComment) bool {
-	for _, b := range c.blocks {
-		if b.start < m.end && m.start < b.end {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.blocks, func(b serverBlock) bool { return b.start < m.end && m.start < b.end })
 }
 
 // renderFragment wraps body in markers, using the given line ending and omitting the final one.

@@ -26,7 +26,7 @@ func (ch *checker) checkDNSServerIPs() {
 			good = false
 			ch.addFinding(Failed, check, fmt.Sprintf("IP address %s is already used by Service %s", addr, holder),
 				"set \"dnsServers\" in the topology to an unused IP address"+ch.suggestFreeServiceIP(addr))
-		case anyCIDRContains(services.Ranges, addr):
+		case slices.ContainsFunc(services.Ranges, func(p netip.Prefix) bool { return p.Contains(addr) }):
 		case services.Assumed || len(services.Ranges) == 0:
 			known = false
 		default:
@@ -160,10 +160,6 @@ func parseIPs(all []string) []netip.Addr {
 		}
 	}
 	return out
-}
-
-func anyCIDRContains(all []netip.Prefix, addr netip.Addr) bool {
-	return slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 func formatCIDRs(all []netip.Prefix) string {

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -97,12 +98,8 @@ func hasHostnameAntiAffinity(template *corev1.PodSpec) bool {
 	if template.Affinity == nil || template.Affinity.PodAntiAffinity == nil {
 		return false
 	}
-	for _, term := range template.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-		if term.TopologyKey == corev1.LabelHostname {
-			return true
-		}
-	}
-	return false
+	terms := template.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	return slices.ContainsFunc(terms, func(term corev1.PodAffinityTerm) bool { return term.TopologyKey == corev1.LabelHostname })
 }
 
 // requiredZones returns the zones named by a node selector or a required node affinity. It ignores an affinity with several alternative

@@ -46,7 +46,8 @@ func WriteDNSMatrix(w io.Writer, s Style, d matrix.Document) {
 
 // dnsMatrixRows returns the rows with as many of the columns as fit, but at least one.
 func dnsMatrixRows(s Style, d matrix.Document, columns []string) (rows [][]string, fit int) {
-	rows = [][]string{append([]string{s.colourise(ansiFaint, "queried via")}, paintAllFaint(s, columns)...)}
+	faint := func(word string) string { return s.colourise(ansiFaint, word) }
+	rows = [][]string{append([]string{faint("queried via")}, lists.Map(columns, faint)...)}
 	for _, r := range d.Rows {
 		cells := []string{r.From}
 		for _, column := range columns {
@@ -83,10 +84,6 @@ func describeDNSFailureCounts(answers, locations int) string {
 		parts = append(parts, pluralise(locations, "location", "locations")+" could not be queried.")
 	}
 	return strings.Join(parts, " ")
-}
-
-func paintAllFaint(s Style, words []string) []string {
-	return lists.Map(words, func(word string) string { return s.colourise(ansiFaint, word) })
 }
 
 func formatDNSMatrixCell(s Style, r matrix.Row, column string) string {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -60,10 +62,7 @@ func newDNSServerManager(dir state.Dir, program string, now func() time.Time) *d
 func (m *dnsServerManager) stopAll() {
 	m.mu.Lock()
 	m.shuttingDown = true
-	var uids []types.UID
-	for uid := range m.byPodUID {
-		uids = append(uids, uid)
-	}
+	uids := slices.Collect(maps.Keys(m.byPodUID))
 	m.mu.Unlock()
 	for _, uid := range uids {
 		m.removePod(uid)

@@ -1,6 +1,7 @@
 package writecheck
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -125,12 +126,7 @@ func findLostWrites(entries []LogEntry) []int {
 			}
 		}
 	}
-	var all []int
-	for n := range missing {
-		all = append(all, n)
-	}
-	slices.Sort(all)
-	return all
+	return slices.Sorted(maps.Keys(missing))
 }
 
 // hasFinalReadAll reports whether all keys were read successfully after the last write.
