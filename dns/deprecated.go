@@ -71,3 +71,9 @@ func Within(name, zone string) bool { return IsInZone(name, zone) }
 
 // Deprecated: Use [ZoneHash].
 func ZoneMark(zone string) string { return ZoneHash(zone) }
+
+// Deprecated: Use [SRVName].
+func ServiceName(port, below string) string { return SRVName(port, below) }
+
+// Deprecated: Use [SRVRecordTTL].
+const ServiceTTL = SRVRecordTTL

@@ -143,20 +143,20 @@ func (r *reconciler) findUnknownClustersAndPools() (clusters []string) {
 		}
 	}
 	slices.Sort(clusters)
-	return slices.DeleteFunc(slices.Compact(clusters), func(c string) bool { return c == "" || r.isKnownOrForgotten(c) })
+	return slices.DeleteFunc(slices.Compact(clusters), func(c string) bool { return c == "" || r.isInTopologyOrForgetList(c) })
 }
 
 // unknownPoolKey returns the poolClusterKey of a replica name whose pool is not in the topology, or "".
 func (r *reconciler) unknownPoolKey(name string) string {
 	pool, cluster := poolFromReplicaName(r.desired.forwardZone(), name)
-	if pool == "" || r.isKnownOrForgotten(pool) || r.isInForgottenZone(r.owners[name]) {
+	if pool == "" || r.isInTopologyOrForgetList(pool) || r.isInForgottenZone(r.owners[name]) {
 		return ""
 	}
 	return poolClusterKey(pool, cluster)
 }
 
-// isKnownOrForgotten reports whether a region, cluster or pool is in the topology or in Options.Forget.
-func (r *reconciler) isKnownOrForgotten(name string) bool {
+// isInTopologyOrForgetList reports whether a region, cluster or pool is in the topology or in Options.Forget.
+func (r *reconciler) isInTopologyOrForgetList(name string) bool {
 	return slices.Contains(r.desired.Places, name) || slices.Contains(r.forget, name)
 }
 
@@ -170,7 +170,8 @@ func (r *reconciler) canDelete(name string) bool {
 	}
 	below := strings.TrimSuffix(name, "."+Canonical(r.desired.Zone))
 	label := below[strings.LastIndex(below, ".")+1:]
-	return (r.isKnownOrForgotten(label) || strings.HasPrefix(label, "_") || strings.HasPrefix(label, "join-")) && r.unknownPools[name] == ""
+	return (r.isInTopologyOrForgetList(label) || strings.HasPrefix(label, "_") || strings.HasPrefix(label,
+		"join-")) && r.unknownPools[name] == ""
 }
 
 // findObstacles divides the desired names into publishable ones and obstacles.

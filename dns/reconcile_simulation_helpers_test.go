@@ -233,7 +233,7 @@ func (h *zoneSimulation) editableNames() (names []string) {
 	for _, n := range dns.Names(h.topology, h.seeds()) {
 		names = append(names, n.Name)
 	}
-	return append(names, dns.ServiceName("sql", "us-east1.bank.db.example.com"))
+	return append(names, dns.SRVName("sql", "us-east1.bank.db.example.com"))
 }
 
 func (h *zoneSimulation) editExternally(t *rapid.T) {

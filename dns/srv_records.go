@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// ServiceTTL is the TTL of SRV records in seconds. The list of replicas rarely changes.
-	ServiceTTL = 30
+	// SRVRecordTTL is the TTL of SRV records in seconds. The list of replicas rarely changes.
+	SRVRecordTTL = 30
 	// MaxRecordsPerSet is the limit of BIND 9.18 (max-records-per-type). A secondary rejects a whole zone that exceeds it.
 	MaxRecordsPerSet = 100
 	// srvWeight is the same for every target (RFC 2782).
@@ -23,8 +23,8 @@ type Port struct {
 	Number int
 }
 
-// ServiceName returns a port's SRV name, _<port>._tcp.<below> (RFC 2782), where below is the zone or a region name.
-func ServiceName(port, below string) string { return Canonical("_" + port + "._tcp." + below) }
+// SRVName returns a port's SRV name, _<port>._tcp.<below> (RFC 2782), where below is the zone or a region name.
+func SRVName(port, below string) string { return Canonical("_" + port + "._tcp." + below) }
 
 // desiredSRVSets returns, for every port, one SRV set per region and one for the zone. Targets are the replicas that have an address. Above
 // MaxRecordsPerSet targets, the zone's set has only the seeds and a region's set is truncated.
@@ -43,10 +43,10 @@ func desiredSRVSets(t *regions.Topology, seeds []regions.ReplicaID, pods map[reg
 	}
 	var sets []RecordSet
 	for _, p := range ports {
-		sets = append(sets, newSRVSet(t, ServiceName(p.Name, t.Spec.DNS.Zone), p, all)...)
+		sets = append(sets, newSRVSet(t, SRVName(p.Name, t.Spec.DNS.Zone), p, all)...)
 		for _, r := range t.Spec.Regions {
 			targets := interleaveByCluster(byRegion[r.Name])
-			sets = append(sets, newSRVSet(t, ServiceName(p.Name, RegionName(t.Spec.DNS.Zone, r.Name)), p,
+			sets = append(sets, newSRVSet(t, SRVName(p.Name, RegionName(t.Spec.DNS.Zone, r.Name)), p,
 				targets[:min(len(targets), MaxRecordsPerSet)])...)
 		}
 	}
@@ -57,7 +57,7 @@ func newSRVSet(t *regions.Topology, name string, p Port, targets []regions.Repli
 	if len(targets) == 0 {
 		return nil
 	}
-	set := RecordSet{Name: name, Type: TypeSRV, TTL: ServiceTTL}
+	set := RecordSet{Name: name, Type: TypeSRV, TTL: SRVRecordTTL}
 	for _, id := range targets {
 		set.Values = append(set.Values, fmt.Sprintf("0 %d %d %s", srvWeight, p.Number, ReplicaName(t, id)))
 	}

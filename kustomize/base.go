@@ -36,7 +36,7 @@ func readUserBase(root fs.FS, dir string) (userBase, error) {
 		return userBase{}, missingKustomizationError(tree)
 	}
 	r := newBaseReader(tree)
-	r.readDir(dir, parentContext{})
+	r.readDir(dir, inheritedSettings{})
 	b := userBase{dns: map[string]map[string]podDNSSettings{"": r.dnsByStatefulSet()}}
 	r.readClusterComponents(b.dns)
 	if err := asError(r.problems); err != nil {

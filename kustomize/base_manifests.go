@@ -23,7 +23,7 @@ type baseStatefulSet struct {
 }
 
 // readManifest records the StatefulSets and Namespaces of a file.
-func (r *baseReader) readManifest(file string, names parentContext) {
+func (r *baseReader) readManifest(file string, names inheritedSettings) {
 	if !r.convertToUTF8(file) {
 		return
 	}
@@ -59,7 +59,7 @@ func parseYAMLDocuments(data []byte) ([]*yaml.Node, error) {
 	}
 }
 
-func (r *baseReader) readObject(file string, doc *yaml.Node, names parentContext) {
+func (r *baseReader) readObject(file string, doc *yaml.Node, names inheritedSettings) {
 	var object struct {
 		APIVersion string `yaml:"apiVersion"`
 		Kind       string
@@ -93,7 +93,7 @@ func (r *baseReader) readObject(file string, doc *yaml.Node, names parentContext
 
 func firstContentLine(doc *yaml.Node) int { return documentRoot(doc).Line }
 
-func (r *baseReader) readStatefulSet(file string, doc *yaml.Node, name string, names parentContext) {
+func (r *baseReader) readStatefulSet(file string, doc *yaml.Node, name string, names inheritedSettings) {
 	var sts struct {
 		Spec struct {
 			ServiceName string `yaml:"serviceName"`

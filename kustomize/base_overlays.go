@@ -50,19 +50,19 @@ func renderRegionExpansionPatch(files map[string][]byte, dir string, p Profile, 
 	return renderTemplateDir(files, p.userBaseTemplates, "own", dir, v)
 }
 
-// clusterComponentsDir holds a user base's per-cluster components, clusters/<cluster>. The cluster's overlay applies its component before
-// it sets the replica count and image.
-const clusterComponentsDir = "clusters"
+// userClusterComponentsDir holds a user base's per-cluster components, clusters/<cluster>. The cluster's overlay applies its component
+// before it sets the replica count and image.
+const userClusterComponentsDir = "clusters"
 
 // readClusterComponents reads each cluster's component and stores the resulting DNS settings in dns, by cluster name.
 func (r *baseReader) readClusterComponents(dns map[string]map[string]podDNSSettings) {
 	common := slices.Clone(r.statefulSets)
 	for _, file := range slices.Sorted(maps.Keys(r.tree.files)) {
 		dir := path.Dir(file)
-		if path.Dir(dir) != path.Join(r.tree.dir, clusterComponentsDir) || findKustomizationFile(r.tree.files, dir) != file {
+		if path.Dir(dir) != path.Join(r.tree.dir, userClusterComponentsDir) || findKustomizationFile(r.tree.files, dir) != file {
 			continue
 		}
-		r.readDir(dir, parentContext{})
+		r.readDir(dir, inheritedSettings{})
 		dns[path.Base(dir)] = r.dnsByStatefulSet()
 		copy(r.statefulSets, common)
 	}
@@ -70,7 +70,7 @@ func (r *baseReader) readClusterComponents(dns map[string]map[string]podDNSSetti
 
 // clusterComponentPath returns the path from the overlay to the cluster's component, or "" if there is none.
 func (b userBase) clusterComponentPath(c regions.Cluster) string {
-	dir := path.Join(b.dir, clusterComponentsDir, c.Name)
+	dir := path.Join(b.dir, userClusterComponentsDir, c.Name)
 	if strings.Contains(c.Name, "/") || findKustomizationFile(b.files, dir) == "" {
 		return ""
 	}

@@ -28,8 +28,8 @@ func newBaseReader(tree *baseFileTree) *baseReader {
 	return &baseReader{tree: tree, visited: map[directoryVisit]bool{}, inProgress: map[string]bool{}}
 }
 
-// parentContext is the effect of the enclosing kustomizations on a directory.
-type parentContext struct {
+// inheritedSettings is the effect of the enclosing kustomizations on a directory.
+type inheritedSettings struct {
 	prefix, suffix string // accumulated namePrefix and nameSuffix
 	// firstPatchable is the index of the first StatefulSet that the directory's patches can change. A component patches those of the
 	// including kustomization; any other directory patches only its own.
@@ -39,7 +39,7 @@ type parentContext struct {
 // directoryVisit identifies one inclusion of a directory. Several kustomizations may include it with different name prefixes.
 type directoryVisit struct {
 	dir string
-	parentContext
+	inheritedSettings
 }
 
 // unmarshalStructErrorPattern matches the YAML decoder's error for a non-mapping value, which exposes a Go type.
@@ -86,7 +86,7 @@ func findKustomizationFile(files map[string][]byte, dir string) string {
 }
 
 // readDir reads a directory's kustomization and everything that it references.
-func (r *baseReader) readDir(dir string, outer parentContext) {
+func (r *baseReader) readDir(dir string, outer inheritedSettings) {
 	this := directoryVisit{dir, outer}
 	if r.visited[this] || r.inProgress[dir] {
 		return
@@ -105,7 +105,7 @@ func (r *baseReader) readDir(dir string, outer parentContext) {
 	if root == nil {
 		return
 	}
-	inner := parentContext{
+	inner := inheritedSettings{
 		prefix: outer.prefix + yamlString(root, "namePrefix"), suffix: yamlString(root, "nameSuffix") + outer.suffix,
 		firstPatchable: outer.firstPatchable,
 	}
@@ -143,7 +143,7 @@ func (r *baseReader) parseKustomization(file string) *yaml.Node {
 }
 
 // readEntry reads a list entry of a kustomization: a manifest or another directory.
-func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer parentContext) {
+func (r *baseReader) readEntry(file, field string, entry *yaml.Node, outer inheritedSettings) {
 	dir := path.Dir(file)
 	target := path.Join(dir, entry.Value)
 	_, isFile := r.tree.files[target]

@@ -184,11 +184,11 @@ func profileGoverningServices(files map[string][]byte, t *regions.Topology) (map
 	tree := newBaseFileTree(nil, "base")
 	tree.files = files
 	r := newBaseReader(tree)
-	r.readDir("base", parentContext{})
+	r.readDir("base", inheritedSettings{})
 	if !t.HasStatefulSetPerZone() {
 		return r.servicesByStatefulSet(), asError(r.problems)
 	}
-	r.readDir("base/statefulset", parentContext{}) // only included by the overlays, once per zone
+	r.readDir("base/statefulset", inheritedSettings{}) // only included by the overlays, once per zone
 	services := r.servicesByStatefulSet()
 	for _, c := range t.OrderedClusters() {
 		for _, pool := range t.Pools(c) {

@@ -76,7 +76,7 @@ func TestBuiltinManifestsAvoidKnownPitfalls(t *testing.T) {
 		{"5 no requests and limits", assertRequestsEqualLimits},
 		{"6 no PodDisruptionBudget", assertPodDisruptionBudget},
 		{"7 addresses instead of names", assertUsesDNSNamesNotIPs},
-		{"12 a rolling upgrade of one cluster by itself", assertNoPartition},
+		{"12 a rolling upgrade of one cluster by itself", assertNoRollingUpdatePartition},
 		{"13 replicas are final", assertFinalReplicaCount},
 		{"a drain cut short", assertGracePeriodCoversDrain},
 		{"labels on an immutable field", assertPVCTemplateHasNoLabels},
@@ -169,7 +169,7 @@ func assertUsesDNSNamesNotIPs(t *testing.T, workload builtWorkload) {
 	}
 }
 
-func assertNoPartition(t *testing.T, workload builtWorkload) {
+func assertNoRollingUpdatePartition(t *testing.T, workload builtWorkload) {
 	assertEqual(t, "updateStrategy", valueAt(workload.sts, "spec", "updateStrategy"), map[string]any{"type": "RollingUpdate"})
 }
 

@@ -40,7 +40,7 @@ func diagnoseInvisibleKeyChars(text []byte, root *yaml.Node) (regions.SyntaxErro
 	return regions.SyntaxError{}, false
 }
 
-func (r *referenceReader) convertToUTF8(file string) error {
+func (r *referencedFileReader) convertToUTF8(file string) error {
 	text := regions.ToUTF8(r.files[file])
 	if found, invalid := diagnoseInvalidYAML(text); invalid {
 		return fmt.Errorf("%s is not valid YAML: %w", file, found)
@@ -97,7 +97,7 @@ func (r Rendering) CheckEncodings() regions.Problems {
 }
 
 // convertReferencedToUTF8 converts the manifests and patches that a kustomization references, but not generator data files.
-func (r *referenceReader) convertReferencedToUTF8(dir string, root *yaml.Node) error {
+func (r *referencedFileReader) convertReferencedToUTF8(dir string, root *yaml.Node) error {
 	for _, at := range slices.Concat(manifestFileFields(), [][]string{
 		{"resources"},
 		{"bases"},

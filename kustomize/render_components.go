@@ -12,7 +12,7 @@ import (
 
 // loadComponent reads a component and everything that it includes. All of it must be in the topology's directory, because remote content
 // could change after the plan is approved.
-func (r *referenceReader) loadComponent(dir string) error {
+func (r *referencedFileReader) loadComponent(dir string) error {
 	if err := r.loadKustomizeDir(dir); err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (r *referenceReader) loadComponent(dir string) error {
 }
 
 // loadKustomizeDir reads a kustomize directory and the directories that it includes, each once.
-func (r *referenceReader) loadKustomizeDir(dir string) error {
+func (r *referencedFileReader) loadKustomizeDir(dir string) error {
 	if r.visitedDirs[dir] {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (r *referenceReader) loadKustomizeDir(dir string) error {
 }
 
 // loadEntry reads a list entry of a kustomization: a file in its directory, or another kustomize directory.
-func (r *referenceReader) loadEntry(file string, entry *yaml.Node) error {
+func (r *referencedFileReader) loadEntry(file string, entry *yaml.Node) error {
 	target := path.Join(path.Dir(file), entry.Value)
 	if _, isFile := r.files[target]; isFile || strings.ContainsAny(entry.Value, "\n{") {
 		return nil
@@ -88,7 +88,7 @@ func (r *referenceReader) loadEntry(file string, entry *yaml.Node) error {
 	return nil
 }
 
-func (r *referenceReader) parseKustomization(file string) (*yaml.Node, error) {
+func (r *referencedFileReader) parseKustomization(file string) (*yaml.Node, error) {
 	if err := r.convertToUTF8(file); err != nil {
 		return nil, err
 	}

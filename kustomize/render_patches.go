@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// clusterComponentTemplates are the templates of the component in clusterComponentDir.
+// clusterComponentTemplates are the templates of the component in generatedComponentDir.
 //
 //go:embed own
 var clusterComponentTemplates embed.FS
@@ -19,9 +19,9 @@ var clusterComponentTemplates embed.FS
 const (
 	// referencedFilesDir holds copies of the components and patch files that a topology references, under their original paths.
 	referencedFilesDir = "topology"
-	// clusterComponentDir is the overlay component that holds quorate's patches if the topology has components. kustomize applies
+	// generatedComponentDir is the overlay component that holds quorate's patches if the topology has components. kustomize applies
 	// components before patches, but the user's components must see this cluster's flags to append their own.
-	clusterComponentDir = "cluster"
+	generatedComponentDir = "cluster"
 )
 
 // overlayLayers are the components and patches that an overlay adds to its base.
@@ -30,7 +30,7 @@ type overlayLayers struct {
 	Components []string
 	// Patches is the YAML of the overlay's patches list, if any.
 	Patches string
-	// componentPatches is the YAML of the patches list in clusterComponentDir, if any.
+	// componentPatches is the YAML of the patches list in generatedComponentDir, if any.
 	componentPatches string
 }
 
@@ -65,7 +65,7 @@ func buildOverlayLayers(t *regions.Topology, c regions.Cluster, hasUserBase bool
 	}
 	var err error
 	if len(l.Components) > 0 && len(builtin) > 0 {
-		l.Components = append([]string{clusterComponentDir}, l.Components...)
+		l.Components = append([]string{generatedComponentDir}, l.Components...)
 		if l.componentPatches, err = formatPatchList(builtin); err != nil {
 			return overlayLayers{}, err
 		}
@@ -138,16 +138,16 @@ func clusterOverridesPatch(t *regions.Topology, c regions.Cluster) (string, erro
 	return text, nil
 }
 
-// renderClusterComponent moves quorate's patches into clusterComponentDir, if the overlay needs that component.
+// renderClusterComponent moves quorate's patches into generatedComponentDir, if the overlay needs that component.
 func (l overlayLayers) renderClusterComponent(files map[string][]byte, dir string, v templateValues) error {
 	if l.componentPatches == "" {
 		return nil
 	}
 	if data, ok := files[path.Join(dir, "statefulset.yaml")]; ok && !v.PerZone {
-		files[path.Join(dir, clusterComponentDir, "statefulset.yaml")] = data
+		files[path.Join(dir, generatedComponentDir, "statefulset.yaml")] = data
 		delete(files, path.Join(dir, "statefulset.yaml"))
 	}
 	v.Patches = l.componentPatches
-	return renderTemplateFile(files, clusterComponentTemplates, "own/kustomization.yaml", path.Join(dir, clusterComponentDir,
+	return renderTemplateFile(files, clusterComponentTemplates, "own/kustomization.yaml", path.Join(dir, generatedComponentDir,
 		"kustomization.yaml"), v)
 }

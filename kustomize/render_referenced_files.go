@@ -15,12 +15,12 @@ const maxReferencedBytes = 16 << 20
 // AddReferencedFiles adds the components and patch files that the topology references to the rendering. Components are copied to
 // topology/, and patches into the overlays that use them; YAML files are converted to UTF-8. Problems have a field path but no line.
 func (r Rendering) AddReferencedFiles(t *regions.Topology, topologyDir fs.FS) regions.Problems {
-	reader := referenceReader{root: topologyDir, files: map[string][]byte{}, visitedDirs: map[string]bool{}}
+	reader := referencedFileReader{root: topologyDir, files: map[string][]byte{}, visitedDirs: map[string]bool{}}
 	var problems regions.Problems
 	seen := map[string]bool{}
 	for _, o := range r.Overlays {
 		for _, a := range t.CustomizationsOf(o.Cluster) {
-			p := reader.loadAddition(a)
+			p := reader.loadCustomization(a)
 			if a.Patch.Path != "" {
 				r.Files[path.Join(o.Dir, referencedFilesDir, a.Patch.Path)] = reader.files[path.Clean(a.Patch.Path)]
 			}
@@ -40,16 +40,16 @@ func (r Rendering) AddReferencedFiles(t *regions.Topology, topologyDir fs.FS) re
 	return problems
 }
 
-// referenceReader reads the files that a topology references.
-type referenceReader struct {
+// referencedFileReader reads the files that a topology references.
+type referencedFileReader struct {
 	root        fs.FS
 	files       map[string][]byte // by path relative to the topology
 	visitedDirs map[string]bool
 	size        int
 }
 
-// loadAddition reads a component or patch file. On success the returned problem has no message.
-func (r *referenceReader) loadAddition(a regions.Customization) regions.Problem {
+// loadCustomization reads a component or patch file. On success the returned problem has no message.
+func (r *referencedFileReader) loadCustomization(a regions.Customization) regions.Problem {
 	p, hint := regions.Problem{Severity: regions.SeverityError, Path: a.Path}, ""
 	var err error
 	switch {
@@ -83,7 +83,7 @@ type invalidPathError string
 // Error returns the message.
 func (m invalidPathError) Error() string { return string(m) }
 
-func (r *referenceReader) loadFile(name string) error {
+func (r *referencedFileReader) loadFile(name string) error {
 	if _, read := r.files[name]; read {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (r *referenceReader) loadFile(name string) error {
 }
 
 // loadDir reads a directory recursively.
-func (r *referenceReader) loadDir(dir string) error {
+func (r *referencedFileReader) loadDir(dir string) error {
 	return fs.WalkDir(r.root, dir, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
@@ -133,7 +133,7 @@ func (r *referenceReader) loadDir(dir string) error {
 	})
 }
 
-func (r *referenceReader) isSymlinkToDir(name string, d fs.DirEntry) bool {
+func (r *referencedFileReader) isSymlinkToDir(name string, d fs.DirEntry) bool {
 	if d.Type() != fs.ModeSymlink {
 		return false
 	}

@@ -22,7 +22,7 @@ type fileTemplate struct {
 
 func templateFuncs() map[string]any {
 	return map[string]any{
-		"scalar": formatYAMLScalar, "each": joinReplicas, "since": imageVersionAtLeast, "print": fmt.Sprint, "index": indexCollection,
+		"scalar": formatYAMLScalar, "each": formatReplicaList, "since": imageVersionAtLeast, "print": fmt.Sprint, "index": indexCollection,
 		"len": func(list any) int { return reflect.ValueOf(list).Len() },
 		"eq":  func(a, b string) bool { return a == b },
 		"gt":  func(a, b int) bool { return a > b },

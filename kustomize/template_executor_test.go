@@ -28,7 +28,7 @@ name: {{scalar .Name}} {{scalar "yes"}} {{print .Name "-" .Ports.http 1}}
 `
 	stdlib := template.Must(template.New("t").Option("missingkey=error").Funcs(template.FuncMap{
 		"scalar": formatYAMLScalar,
-		"each":   joinReplicas,
+		"each":   formatReplicaList,
 	}).Parse(text))
 	custom, err := parseTemplate("t", text)
 	if err != nil {

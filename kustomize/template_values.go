@@ -209,8 +209,8 @@ func replicaDNSNames(t *regions.Topology) []string {
 	return out
 }
 
-// joinReplicas expands format, which has the placeholders of Hook, for every replica, and joins the results with commas.
-func joinReplicas(names []string, format string, port int) string {
+// formatReplicaList expands format, which has the placeholders of Hook, for every replica, and joins the results with commas.
+func formatReplicaList(names []string, format string, port int) string {
 	out := lists.Map(names, func(name string) string { return hooks.ExpandPlaceholders(format, name, port) })
 	return strings.Join(out, ",")
 }

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-func TestPlanNotesExpiredAlsoTrust(t *testing.T) {
+func TestPlanNotesExpiredExtraCA(t *testing.T) {
 	t.Parallel()
 	created := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	ca, err := certificates.NewCA("next", created, rand.Reader)

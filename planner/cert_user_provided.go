@@ -118,7 +118,7 @@ func refuseUntrustedIssuer(ps *planState, b *planBuilder) {
 // cert-manager writes the mounted Secret directly, possibly with certificates from a CA that is not trusted yet.
 func refuseUndistributedCertificates(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
-		if certificates.RenewedSince(s.state.Certificates).IsZero() || !slices.ContainsFunc(s.objects, disablesDistribution) {
+		if certificates.RenewedSince(s.state.Certificates).IsZero() || !slices.ContainsFunc(s.objects, disablesCertDistribution) {
 			continue
 		}
 		b.addRefusal(Refusal{
@@ -132,8 +132,8 @@ func refuseUndistributedCertificates(ps *planState, b *planBuilder) {
 	}
 }
 
-// disablesDistribution reports whether the change makes cert-manager write directly to the Secret that the pods mount.
-func disablesDistribution(o regions.ObjectState) bool {
+// disablesCertDistribution reports whether the change makes cert-manager write directly to the Secret that the pods mount.
+func disablesCertDistribution(o regions.ObjectState) bool {
 	if !isCertificate(o.Ref) || o.Live == nil || o.After == nil {
 		return false
 	}

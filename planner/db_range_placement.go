@@ -14,8 +14,8 @@ import (
 // spec.spread, quorate therefore queries the actual placement, and assumes no tolerance of a region loss until no range depends on one
 // region.
 
-// tracksPlacement reports whether the database must place its data to tolerate the loss of a region, and can report its progress.
-func tracksPlacement(in Input) bool {
+// tracksRangePlacement reports whether the database must place its data to tolerate the loss of a region, and can report its progress.
+func tracksRangePlacement(in Input) bool {
 	t := in.Topology
 	return regions.HasRegionExpansion(t) && in.Profile.Hooks.Placement != nil && t.Spec.Survive.Failure == regions.FailureRegion &&
 		regions.DeclaredLayout(regions.WithoutRemovedClusters(t)).FaultTolerance(nil).Survives[regions.FailureRegion]
@@ -24,7 +24,7 @@ func tracksPlacement(in Input) bool {
 // PlacementQuery returns the command that counts the ranges that depend on one region, or nil if the result is irrelevant. While a region
 // is down, the database moves its voters to the others, so the count says nothing about its quorum.
 func PlacementQuery(in Input) *kustomize.Hook {
-	if !tracksPlacement(in) || in.Offline || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
+	if !tracksRangePlacement(in) || in.Offline || !regions.DatabaseHasData(in.Topology, in.availableStates()) {
 		return nil
 	}
 	members, regionUp := regions.ObservedMembership(in.Topology, in.availableStates(), regions.SurplusCountsAsMember), map[string]bool{}
@@ -71,7 +71,7 @@ func (ps *planState) describeUnplaceableData() []string {
 		switch name := regions.SafeValue(rule.Of); {
 		case rule.OneRegion:
 			out = append(out, name+" is constrained to one region")
-		case !ps.isRuleToRaise(rule) && !layout.CanSpreadVoters(rule.Voters):
+		case !ps.needsMoreVoters(rule) && !layout.CanSpreadVoters(rule.Voters):
 			out = append(out, fmt.Sprintf("%s has %s", name, formatCount(rule.Voters, "voter")))
 		}
 	}
@@ -81,14 +81,14 @@ func (ps *planState) describeUnplaceableData() []string {
 	return out
 }
 
-// isRuleToRaise reports whether this is the default rule and has fewer voters than survive.voters.
-func (ps *planState) isRuleToRaise(rule regions.ReplicationRule) bool {
+// needsMoreVoters reports whether this is the default rule and has fewer voters than survive.voters.
+func (ps *planState) needsMoreVoters(rule regions.ReplicationRule) bool {
 	return rule.Of == ps.Profile.Hooks.Replication.Default && rule.Voters < ps.Topology.Spec.Survive.Voters
 }
 
 // noteUnplaceableData names the user's replication rules that give some data a lower fault tolerance. quorate does not change them.
 func noteUnplaceableData(ps *planState, b *planBuilder) {
-	if !tracksPlacement(ps.Input) {
+	if !tracksRangePlacement(ps.Input) {
 		return
 	}
 	if stuck := ps.describeUnplaceableData(); len(stuck) > 0 {
@@ -97,7 +97,7 @@ func noteUnplaceableData(ps *planState, b *planBuilder) {
 			"replication settings or the number of replicas")
 	}
 	for _, rule := range ps.Replication {
-		if want := ps.Topology.Spec.Survive.Voters; ps.expandingRegions && rule.Voters < want && !ps.isRuleToRaise(rule) {
+		if want := ps.Topology.Spec.Survive.Voters; ps.expandingRegions && rule.Voters < want && !ps.needsMoreVoters(rule) {
 			b.addNote(fmt.Sprintf("%s is configured in the database with %s, but survive.voters is %d. quorate does not change that "+
 				"database setting", regions.SafeValue(rule.Of), formatCount(rule.Voters, "voter"), want))
 		}
@@ -125,7 +125,8 @@ func awaitPlacementAfterScaling(ps *planState, b *planBuilder) {
 
 // addPlacementStep adds the step if the members at this point of the plan allow the placement, and reports whether it did.
 func addPlacementStep(ps *planState, b *planBuilder) bool {
-	if !tracksPlacement(ps.Input) || b.plan.runsHook(HookPlacement) || ps.hasUnavailableCluster() || len(ps.describeUnplaceableData()) > 0 {
+	if !tracksRangePlacement(ps.Input) || b.plan.runsHook(HookPlacement) || ps.hasUnavailableCluster() ||
+		len(ps.describeUnplaceableData()) > 0 {
 		return false
 	}
 	layout, voters := &b.members.Layout, ps.Topology.Spec.Survive.Voters

@@ -34,7 +34,7 @@ func listSettingChanges(ps *planState, b *planBuilder) {
 	}
 }
 
-func unsetSettingChanges(ps *planState, _ Payload) []SettingChange {
+func changesForUnsetSettings(ps *planState, _ Payload) []SettingChange {
 	var out []SettingChange
 	for _, setting := range ps.Profile.Settings {
 		out = append(out, SettingChange{Name: setting.Name, Before: setting.Before, After: setting.After, Unless: true})

@@ -693,9 +693,9 @@ func ReadLeader(ask kustomize.LeaderQuery, stdout string) (self string, leader s
 	return answers.ReadLeader(ask, stdout)
 }
 
-// Deprecated: Use [answers.ReadAddress].
+// Deprecated: Use [answers.CheckMemberAddress].
 func ReadAddress(cfg kustomize.Address, stdout, host string, port int) (member string, right bool, err error) {
-	return answers.ReadAddress(cfg, stdout, host, port)
+	return answers.CheckMemberAddress(cfg, stdout, host, port)
 }
 
 // Deprecated: Use [answers.ReadReplication].
@@ -703,9 +703,9 @@ func ReadReplication(cfg kustomize.Replication, stdout string) ([]regions.Replic
 	return answers.ReadReplication(cfg, stdout)
 }
 
-// Deprecated: Use [answers.ReadVoters].
+// Deprecated: Use [answers.CountVotingMembers].
 func ReadVoters(cfg kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
-	return answers.ReadVoters(cfg, stdout)
+	return answers.CountVotingMembers(cfg, stdout)
 }
 
 // Deprecated: Use [answers.ReadDisks].

@@ -20,7 +20,7 @@ func BuildDestroy(in Input, deleteData bool) *Plan {
 	for _, s := range ps.clusters {
 		s.destroyed = true
 	}
-	return runOperations(ps, []operation{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
 		b.plan.Destroys = true
 		noteDroppedClusters(ps, b)
 		refuseUnsafeDestroy(ps, b, deleteData)
@@ -184,7 +184,7 @@ func dnsServerAccessObjects(deployment string, s *targetCluster) []regions.Objec
 	}
 	var out []regions.ObjectRef
 	for receiver := range dnsServer.Accounts {
-		for _, object := range regions.WatchAccountObjects(deployment, s.spec.Namespace, receiver) {
+		for _, object := range regions.PerClusterDNSAccountRBAC(deployment, s.spec.Namespace, receiver) {
 			out = append(out, RefOf(object))
 		}
 	}

@@ -41,7 +41,8 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 		return nil
 	}
 	id := regions.ReplicaID{Cluster: s.name, Pool: pool, Ordinal: ordinal}
-	return []VolumeToDelete{{GivenUp: regions.ReleasedVolume{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume}, Left: true}}
+	return []VolumeToDelete{{GivenUp: regions.RetainedVolumeRef{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
+		Left: true}}
 }
 
 // noteRemovedClusterVolumes lists the retained PVs of removed clusters. The plan does not touch those clusters, and deletes the last
@@ -49,7 +50,7 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 func noteRemovedClusterVolumes(ps *planState, b *planBuilder) {
 	agreed, disputed := regions.RecordedClusterRemovals(ps.clusterStates)
 	for _, c := range slices.Concat(agreed, disputed) {
-		volumes := lists.Map(c.Volumes, func(volume regions.ReleasedVolume) string { return regions.SafeValue(volume.Volume) })
+		volumes := lists.Map(c.Volumes, func(volume regions.RetainedVolumeRef) string { return regions.SafeValue(volume.Volume) })
 		what := "the cluster was unreachable when it was removed, and may still have PVCs and retained PVs"
 		if len(volumes) > 0 {
 			what = "the cluster had these retained PVs when it was removed: " + strings.Join(volumes, ", ")

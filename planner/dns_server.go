@@ -106,7 +106,7 @@ func changesDNSServer(b *planBuilder, s *targetCluster) bool {
 	return slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
 		return c.Cluster == s.name && (c.Action == ActionCreate || c.Action == ActionUpdate) &&
 			slices.ContainsFunc(s.desired, func(object map[string]any) bool {
-				return refersToSameObject(RefOf(object), c.Object) && isDNSServerObject(object)
+				return sameObjectNamespaceOptional(RefOf(object), c.Object) && isDNSServerObject(object)
 			})
 	})
 }

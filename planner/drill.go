@@ -54,8 +54,8 @@ func (r Drill) KeepsReplicasDown() bool {
 
 // BuildDrill builds the plan that injects a failure and then recovers from it. It is refused unless the deployment is fully healthy.
 func BuildDrill(in Input, drill Drill) *Plan {
-	return runOperations(newPlanState(in), []operation{
-		listClusters, refuseWrongClusters, closeMemberListsFirst, drill.refuseIfUnsafe,
+	return runPlanningPasses(newPlanState(in), []planningPass{
+		listClusters, refuseWrongClusters, ensureMemberListsFirst, drill.refuseIfUnsafe,
 		func(ps *planState, b *planBuilder) {
 			if len(b.plan.Refusals) == 0 {
 				drill.addSteps(ps, b)
@@ -143,7 +143,7 @@ func addFailbackSteps(ps *planState, b *planBuilder, region string, replicas []r
 // if the region is not evacuated.
 func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan {
 	in.Returns = append(slices.Clone(in.Returns), region)
-	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, closeMemberListsFirst, func(ps *planState,
+	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, ensureMemberListsFirst, func(ps *planState,
 		b *planBuilder,
 	) {
 		if !ps.isMarkedEvacuated(region) || len(b.plan.Refusals) > 0 {
@@ -159,7 +159,7 @@ func BuildFailback(in Input, region string, replicas []regions.ReplicaID) *Plan 
 
 // refuseIfUnsafe refuses a drill if the database is already unhealthy, or is not expected to tolerate the failure.
 func (r Drill) refuseIfUnsafe(ps *planState, b *planBuilder) {
-	steadyState{action: "a drill"}.refuseUnlessMet(ps, b)
+	healthPrecondition{action: "a drill"}.refuseUnlessMet(ps, b)
 	if r.Fault.IsNetworkPartition() {
 		r.refuseIneffectivePartition(ps, b)
 	}

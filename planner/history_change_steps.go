@@ -65,7 +65,7 @@ func stepChangesReplicasOf(s Step, c regions.Change) bool {
 func stepMakesScopedChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {
-	case regions.ChangeReleased, regions.ChangePartitionPinned:
+	case regions.ChangePartitionUnpinned, regions.ChangePartitionPinned:
 		return (s.Payload.Release || s.Payload.TakeBack) && changeLocation(c.Kind, s) == c.Where
 	case regions.ChangeEvacuated:
 		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == EffectStops)

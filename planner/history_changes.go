@@ -124,7 +124,7 @@ func (c *changeCollector) addStepChange(s Step) {
 	kind := s.Traits().News
 	switch {
 	case s.Payload.Release:
-		kind = regions.ChangeReleased
+		kind = regions.ChangePartitionUnpinned
 	case s.Payload.TakeBack:
 		kind = regions.ChangePartitionPinned
 	case kind == regions.ChangeCertificates && (s.Payload.Trust || certificates.RotationPhase(s.Payload.Generation) != 0):

@@ -57,7 +57,7 @@ func objectsToApply(b *planBuilder, s *targetCluster) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, ref := range s.desiredRefs() {
 		changed := slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
-			return c.Cluster == s.name && refersToSameObject(c.Object, ref) && (!c.changesOnlyPVCTemplates() ||
+			return c.Cluster == s.name && sameObjectNamespaceOptional(c.Object, ref) && (!c.changesOnlyPVCTemplates() ||
 				slices.Contains(sharedOwnershipObjects(s), ref))
 		})
 		if changed || !slices.Contains(s.state.Record.Inventory, ref) {
@@ -112,7 +112,7 @@ func (ps *planState) isStateConfigMapOutdated(s *targetCluster) bool {
 		record.Database.Zone != ps.Topology.Spec.DNS.Zone {
 		return true
 	}
-	if ps.initialised && record.Database.Installed == "" || hasStaleReleaseEntry(s.state) {
+	if ps.initialised && record.Database.Installed == "" || hasStaleReleasedPartition(s.state) {
 		return true
 	}
 	return !ps.hasCurrentClusterUIDs(s) ||
@@ -124,7 +124,10 @@ func (ps *planState) isStateConfigMapOutdated(s *targetCluster) bool {
 func sharedOwnershipObjects(s *targetCluster) []regions.ObjectRef {
 	var out []regions.ObjectRef
 	for _, ref := range s.desiredRefs() {
-		if slices.ContainsFunc(s.objects, func(o regions.ObjectState) bool { return len(o.Shared) > 0 && refersToSameObject(o.Ref, ref) }) {
+		if slices.ContainsFunc(s.objects, func(o regions.ObjectState) bool {
+			return len(o.Shared) > 0 &&
+				sameObjectNamespaceOptional(o.Ref, ref)
+		}) {
 			out = append(out, ref)
 		}
 	}
@@ -136,7 +139,7 @@ func (ps *planState) forcedObjects(s *targetCluster) []ForcedObject {
 	var out []ForcedObject
 	for _, ref := range s.desiredRefs() {
 		for _, o := range s.objects {
-			if managers := ps.forcedManagers(o); len(managers) > 0 && refersToSameObject(o.Ref, ref) {
+			if managers := ps.forcedManagers(o); len(managers) > 0 && sameObjectNamespaceOptional(o.Ref, ref) {
 				out = append(out, ForcedObject{ref, managers})
 			}
 		}
@@ -147,7 +150,10 @@ func (ps *planState) forcedObjects(s *targetCluster) []ForcedObject {
 func applySummary(b *planBuilder, s *targetCluster, refs []regions.ObjectRef) string {
 	created, updated := 0, 0
 	for _, c := range b.plan.Objects {
-		if c.Cluster != s.name || !slices.ContainsFunc(refs, func(r regions.ObjectRef) bool { return refersToSameObject(r, c.Object) }) {
+		if c.Cluster != s.name || !slices.ContainsFunc(refs, func(r regions.ObjectRef) bool {
+			return sameObjectNamespaceOptional(r,
+				c.Object)
+		}) {
 			continue
 		}
 		switch c.Action {

@@ -8,8 +8,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// refuseDestructiveStarts refuses any plan that starts a replica with a destructive flag, even if the running replicas have it.
-func refuseDestructiveStarts(ps *planState, b *planBuilder) {
+// refuseDestructiveFlags refuses any plan that starts a replica with a destructive flag, even if the running replicas have it.
+func refuseDestructiveFlags(ps *planState, b *planBuilder) {
 	if !ps.CheckManifests {
 		return
 	}
@@ -34,7 +34,7 @@ func refuseDestructiveStarts(ps *planState, b *planBuilder) {
 			}
 			if key := id.Cluster + "/" + id.Pool + "/" + revision; !checked[key] {
 				checked[key] = true
-				refuseDestructiveStart(b, step, id, ps.startingWorkload(p, revision, applies))
+				addDestructiveFlagRefusals(b, step, id, ps.workloadForNewPod(p, revision, applies))
 			}
 		}
 	}
@@ -51,8 +51,8 @@ func (ps *planState) trackLowestPartition(step Step, lowest map[*pool]int) {
 	}
 }
 
-// startingWorkload returns what a new pod of a pool is created from. An empty revision stands for the desired template.
-func (ps *planState) startingWorkload(p *pool, revision string, applies bool) *manifest.Workload {
+// workloadForNewPod returns what a new pod of a pool is created from. An empty revision stands for the desired template.
+func (ps *planState) workloadForNewPod(p *pool, revision string, applies bool) *manifest.Workload {
 	objects := ps.liveObjects(p.cluster)
 	if applies {
 		objects = ps.desiredObjects(p.cluster)
@@ -64,7 +64,7 @@ func (ps *planState) startingWorkload(p *pool, revision string, applies bool) *m
 	return ps.deployedWorkload(p, template, objects)
 }
 
-func refuseDestructiveStart(b *planBuilder, step Step, id regions.ReplicaID, w *manifest.Workload) {
+func addDestructiveFlagRefusals(b *planBuilder, step Step, id regions.ReplicaID, w *manifest.Workload) {
 	for _, f := range w.CheckDestructiveFlags() {
 		if !slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Code == f.Code && r.Cluster == id.Cluster }) {
 			b.addRefusal(Refusal{

@@ -27,7 +27,7 @@ func sameFieldValue(path string, a, b any) bool {
 			object = map[string]any{key: value}
 			value = object
 		}
-		return compactJSON(regions.NormalizeQuantities(object))
+		return compactJSON(regions.QuantitiesForDigest(object))
 	}
 	return normalized(a) == normalized(b)
 }

@@ -33,8 +33,8 @@ func fieldText(object map[string]any, path string) string {
 	}
 }
 
-// refersToSameObject also matches if only one of the references has a namespace.
-func refersToSameObject(a, b regions.ObjectRef) bool {
+// sameObjectNamespaceOptional also matches if only one of the references has a namespace.
+func sameObjectNamespaceOptional(a, b regions.ObjectRef) bool {
 	if a.Namespace == "" || b.Namespace == "" {
 		a.Namespace, b.Namespace = "", ""
 	}

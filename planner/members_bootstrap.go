@@ -39,9 +39,9 @@ func (ps *planState) databaseMembers() regions.DatabaseMembers {
 	return ps.clusterStates[0].Members
 }
 
-// closeMemberListsFirst closes open member lists and writes missing ones before any other step. No pod starts without a list, and an open
+// ensureMemberListsFirst closes open member lists and writes missing ones before any other step. No pod starts without a list, and an open
 // list lets a replica with an empty volume vote. A cluster without the namespace gets its list with its other objects.
-func closeMemberListsFirst(ps *planState, b *planBuilder) {
+func ensureMemberListsFirst(ps *planState, b *planBuilder) {
 	if ps.mayBootstrap() {
 		return
 	}

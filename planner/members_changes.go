@@ -33,7 +33,7 @@ func (ps *planState) withMembershipChanges() *planState {
 		if !ps.initialised || p.cluster.isUnavailable() {
 			continue
 		}
-		p.findStaleChanges(ps)
+		p.findStaleMembershipChanges(ps)
 		if ps.canRemoveMembers() && !p.wasScaledUpManually() {
 			p.findRemovals(ps)
 		}
@@ -51,23 +51,23 @@ func (p *pool) wasScaledUpManually() bool {
 			func(m regions.MembershipChange) bool { return !isActiveMember(state.Members, m.Replica) })
 }
 
-// pendingChange returns a replica's unfinished membership change, or nil.
-func (p *pool) pendingChange(ordinal int) *regions.MembershipChange {
+// pendingMembershipChange returns a replica's unfinished membership change, or nil.
+func (p *pool) pendingMembershipChange(ordinal int) *regions.MembershipChange {
 	if m := p.cluster.state.Record.MembershipChangeOf(p.replicaID(ordinal)); m != nil && !m.Ended && !slices.Contains(p.stale, ordinal) {
 		return m
 	}
 	return nil
 }
 
-func (p *pool) pendingChanges() []regions.MembershipChange {
+func (p *pool) pendingMembershipChanges() []regions.MembershipChange {
 	return slices.DeleteFunc(regions.PendingMembershipChanges(p.cluster.state), func(m regions.MembershipChange) bool {
 		return m.Replica.Pool != p.name || !m.Replica.HasPlausibleOrdinal()
 	})
 }
 
-// findStaleChanges finds recorded changes that no step could finish, and that would block other commands permanently.
-func (p *pool) findStaleChanges(ps *planState) {
-	for _, m := range p.pendingChanges() {
+// findStaleMembershipChanges finds recorded changes that no step could finish, and that would block other commands permanently.
+func (p *pool) findStaleMembershipChanges(ps *planState) {
+	for _, m := range p.pendingMembershipChanges() {
 		if p.isStaleChange(ps, m) {
 			p.stale = append(p.stale, m.Replica.Ordinal)
 		}
@@ -84,7 +84,7 @@ func (p *pool) isStaleChange(ps *planState, m regions.MembershipChange) bool {
 	case members == nil || unaddressed:
 		return false
 	case len(listed) == 0 && ordinal >= p.members && p.findPod(ordinal) == nil: // the replica does not exist
-		skipsOrdinals := ordinal > p.members && p.pendingChange(ordinal-1) == nil
+		skipsOrdinals := ordinal > p.members && p.pendingMembershipChange(ordinal-1) == nil
 		return skipsOrdinals || m.Kind == regions.MemberLeaving && len(m.Disks) == 0
 	}
 	// Neither a volume nor a previous member is left to remove.
@@ -96,7 +96,7 @@ func (p *pool) isStaleChange(ps *planState, m regions.MembershipChange) bool {
 // topology says: it and all higher ordinals are removed before new replicas take their place.
 func (p *pool) findRemovals(ps *planState) {
 	all, remaining := p.members, p.want
-	for _, m := range p.pendingChanges() {
+	for _, m := range p.pendingMembershipChanges() {
 		ordinal := m.Replica.Ordinal
 		if slices.Contains(p.stale, ordinal) {
 			continue
@@ -130,7 +130,7 @@ func (p *pool) truncateTo(n int) {
 // members, but never hides one that the database lists for the replica. Without a member list, only a deleted PVC proves the removal.
 func (ps *planState) isMemberRemoved(m regions.MembershipChange) bool {
 	members, state := ps.databaseMembers(), ps.findCluster(m.Replica.Cluster).state
-	hasOldVolume := slices.ContainsFunc(m.Disks, func(volume regions.ReleasedVolume) bool {
+	hasOldVolume := slices.ContainsFunc(m.Disks, func(volume regions.RetainedVolumeRef) bool {
 		c := volume.FindPVC(state)
 		return c != nil && !c.Terminating
 	})
@@ -149,7 +149,7 @@ func isActiveMember(members regions.DatabaseMembers, id regions.ReplicaID) bool 
 
 // findCancellations finds the changes that can be cancelled: the replica is in the topology, and still has its member and its volume.
 func (p *pool) findCancellations(ps *planState) {
-	for _, m := range p.pendingChanges() {
+	for _, m := range p.pendingMembershipChanges() {
 		ordinal := m.Replica.Ordinal
 		switch {
 		case slices.Contains(p.removals, ordinal):
@@ -166,7 +166,7 @@ func (p *pool) findCancellations(ps *planState) {
 
 // isReplacementUnstarted reports whether a replica marked for replacement is still ready with its old member and volumes.
 func (p *pool) isReplacementUnstarted(ps *planState, m regions.MembershipChange) bool {
-	isDeleted := func(volume regions.ReleasedVolume) bool {
+	isDeleted := func(volume regions.RetainedVolumeRef) bool {
 		c := volume.FindPVC(p.cluster.state)
 		return c == nil || c.Terminating
 	}
@@ -199,7 +199,7 @@ func (p *pool) findNonMembers(ps *planState) {
 	}
 	members := ps.databaseMembers()
 	for ordinal := range p.want {
-		listed, change := members.ForReplica(p.replicaID(ordinal)), p.pendingChange(ordinal)
+		listed, change := members.ForReplica(p.replicaID(ordinal)), p.pendingMembershipChange(ordinal)
 		switch {
 		case p.needsReplace[ordinal] != "" || slices.Contains(p.removals, ordinal):
 		case change != nil && change.Kind == regions.MemberJoining, len(listed) > 0 && listed[0].Learner,

@@ -10,14 +10,14 @@ import (
 // BuildReplace builds the plan that gives one replica an empty volume and adds it as a new member, and does nothing else. The old member
 // and volume are recorded, so that re-running the command resumes an interrupted replacement.
 func BuildReplace(in Input, id regions.ReplicaID) *Plan {
-	p := runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, func(ps *planState,
+	p := runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, refuseDroppedClusters, func(ps *planState,
 		b *planBuilder,
 	) {
 		if refuseDuringCorruption(ps, b, id) { // first, since the advice of other refusals does not work during the alarm
 			return
 		}
 		if r, possible := newReplacement(ps, b, id); possible {
-			closeMemberListsFirst(ps, b)
+			ensureMemberListsFirst(ps, b)
 			r.addSteps(b)
 		}
 	}})
@@ -76,8 +76,8 @@ func (r replacement) addSteps(b *planBuilder) {
 // mustStartOver reports whether a recorded replacement must start again: it has not affected the replica yet, or the new volume is lost or
 // corrupt too.
 func (r replacement) mustStartOver() bool {
-	hasNewVolume := slices.ContainsFunc(regions.VolumesToRelease(r.clusterState(), r.id(), r.Now), func(now regions.ReleasedVolume) bool {
-		return !slices.ContainsFunc(r.recorded.Disks, func(was regions.ReleasedVolume) bool { return was.UID == now.UID })
+	hasNewVolume := slices.ContainsFunc(regions.VolumesToRetain(r.clusterState(), r.id(), r.Now), func(now regions.RetainedVolumeRef) bool {
+		return !slices.ContainsFunc(r.recorded.Disks, func(was regions.RetainedVolumeRef) bool { return was.UID == now.UID })
 	})
 	pod := r.pool.findPod(r.ordinal)
 	joined := slices.ContainsFunc(r.databaseMembers().ForReplica(r.id()), func(m regions.DatabaseMember) bool {
@@ -107,7 +107,7 @@ func (r replacement) disruptsReplica() bool {
 // isOldVolumeInUse reports whether the member that an earlier run marked for replacement still has its volume and its vote.
 func (r replacement) isOldVolumeInUse() bool {
 	return slices.ContainsFunc(r.recorded.Disks,
-		func(volume regions.ReleasedVolume) bool { return volume.FindPVC(r.clusterState()) != nil }) &&
+		func(volume regions.RetainedVolumeRef) bool { return volume.FindPVC(r.clusterState()) != nil }) &&
 		(r.databaseMembers() == nil || !r.isMemberRemoved(*r.recorded))
 }
 
@@ -212,7 +212,7 @@ func (r replacement) replaceVolumeThenRemove(b *planBuilder) {
 // verifyRecovery waits until the database is fully replicated, unless other replicas are down.
 func (r replacement) verifyRecovery(b *planBuilder) {
 	b.markRecovered(r.id())
-	if down := (steadyState{}).downReplicas(r.planState, b); len(down) > 0 {
+	if down := (healthPrecondition{}).downReplicas(r.planState, b); len(down) > 0 {
 		b.addNote("the database will still be degraded after this run, because other replicas are down: " + joinWithAnd(down) +
 			"; see `quorate status`")
 		return

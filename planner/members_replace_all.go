@@ -11,7 +11,8 @@ import (
 // one at a time, and waits for full replication after each. Progress is derived from the volumes, so the command can be re-run after a
 // crash.
 func BuildReplaceAll(in Input) *Plan {
-	p := runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, refuseDroppedClusters, replaceMismatchedVolumes})
+	p := runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, refuseDroppedClusters,
+		replaceMismatchedVolumes})
 	p.Summary.Added = 0 // only an apply adds replicas
 	return p
 }
@@ -33,7 +34,7 @@ func replaceMismatchedVolumes(ps *planState, b *planBuilder) {
 		b.addNote("all volumes already have the size and StorageClass specified in the topology")
 		return
 	}
-	closeMemberListsFirst(ps, b)
+	ensureMemberListsFirst(ps, b)
 	for i, r := range due {
 		r.partOfAll, r.afterAnother = true, i > 0
 		r.addSteps(b)

@@ -12,7 +12,7 @@ func newReplacement(ps *planState, b *planBuilder, id regions.ReplicaID) (replac
 	if !checkReplacePreconditions(ps, b, id.Cluster) {
 		return replacement{}, false
 	}
-	if p := ps.findPool(id); p == nil || id.Ordinal >= p.members && p.pendingChange(id.Ordinal) == nil {
+	if p := ps.findPool(id); p == nil || id.Ordinal >= p.members && p.pendingMembershipChange(id.Ordinal) == nil {
 		b.addRefusal(Refusal{
 			Code: "no-such-replica", Cluster: id.Cluster, Message: fmt.Sprintf("%s is not a database member yet", id),
 			Hint: "specify a replica listed by `quorate status`; to start replicas added to the topology, run `quorate apply`",
@@ -143,8 +143,8 @@ func (r replacement) refuseOtherMembershipChange(b *planBuilder) {
 // reuse its current volume, which may be empty.
 func (r replacement) refuseWithoutPVPermission(b *planBuilder) {
 	id := r.id()
-	bound := slices.ContainsFunc(regions.VolumesToRelease(r.clusterState(), id, r.Now),
-		func(volume regions.ReleasedVolume) bool { return volume.Volume != "" })
+	bound := slices.ContainsFunc(regions.VolumesToRetain(r.clusterState(), id, r.Now),
+		func(volume regions.RetainedVolumeRef) bool { return volume.Volume != "" })
 	if !slices.Contains(r.VolumesDenied, id.Cluster) || r.hasNewVolume() || !bound && !r.LeaveClaims {
 		return
 	}
@@ -168,7 +168,7 @@ func (r replacement) refuseWithoutQuorum(b *planBuilder) {
 	refusal := Refusal{
 		Code: "replicas-down", Cluster: id.Cluster,
 		Message: fmt.Sprintf("%s cannot be replaced while the database has no quorum; these replicas are down: %s", id,
-			joinWithAnd((steadyState{}).downReplicas(r.planState, b))),
+			joinWithAnd((healthPrecondition{}).downReplicas(r.planState, b))),
 		Hint: "recover the replicas that still have their volumes (`quorate status` shows why they are down, and `quorate apply` starts " +
 			"missing replicas)",
 	}
@@ -179,7 +179,7 @@ func (r replacement) refuseWithoutQuorum(b *planBuilder) {
 		return
 	default:
 		refusal.Message = fmt.Sprintf("the database has no quorum, and the volume of %s may hold data needed to regain quorum, so the "+
-			"volume cannot be replaced. These replicas are down: %s", id, joinWithAnd((steadyState{}).downReplicas(r.planState, b)))
+			"volume cannot be replaced. These replicas are down: %s", id, joinWithAnd((healthPrecondition{}).downReplicas(r.planState, b)))
 		refusal.Hint += fmt.Sprintf(". If you are sure that the volume is lost, run: quorate replace %s --declare-lost %s", id, id)
 	}
 	b.addRefusal(refusal)
@@ -196,7 +196,7 @@ func (r replacement) pvcsToDiscard() []regions.PVCState {
 	}
 	return slices.DeleteFunc(pvcs, func(c regions.PVCState) bool {
 		return r.recorded == nil || !slices.ContainsFunc(r.recorded.Disks,
-			func(volume regions.ReleasedVolume) bool { return volume.UID == c.UID })
+			func(volume regions.RetainedVolumeRef) bool { return volume.UID == c.UID })
 	})
 }
 

@@ -54,19 +54,19 @@ func (ps *planState) isRemovalInProgress() bool {
 // hasPendingChange reports whether the replica has a recorded membership change that the database does not contradict. It affects only
 // the order of steps.
 func (r replica) hasPendingChange() bool {
-	return r.pool.pendingChange(r.ordinal) != nil && !isActiveMember(r.pool.cluster.state.Members, r.id())
+	return r.pool.pendingMembershipChange(r.ordinal) != nil && !isActiveMember(r.pool.cluster.state.Members, r.id())
 }
 
 // removalStarted reports whether the database confirms a recorded removal: the member is decommissioning, gone or a learner. Only such a
 // removal may finish without the survival goal and capacity checks.
 func (r replica) removalStarted() bool {
 	members := r.pool.cluster.state.Members
-	return r.pool.pendingChange(r.ordinal) != nil && members != nil &&
+	return r.pool.pendingMembershipChange(r.ordinal) != nil && members != nil &&
 		!slices.ContainsFunc(members.ForReplica(r.id()), func(m regions.DatabaseMember) bool { return !m.Leaving && !m.Learner })
 }
 
 // scaleDownAt returns an operation that scales down if this is the chosen phase.
-func scaleDownAt(phase scaleDownPhase) operation {
+func scaleDownAt(phase scaleDownPhase) planningPass {
 	return func(ps *planState, b *planBuilder) {
 		if ps.chooseScaleDownPhase() != phase {
 			return

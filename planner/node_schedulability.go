@@ -13,10 +13,10 @@ func (p *Plan) NodeWaitConditions(step Step, states []regions.ClusterState) []st
 	if p.ExpectsNodes {
 		return nil
 	}
-	return p.missingNodes(step, states)
+	return p.describeUnschedulable(step, states)
 }
 
-func (p *Plan) missingNodes(step Step, states []regions.ClusterState) []string {
+func (p *Plan) describeUnschedulable(step Step, states []regions.ClusterState) []string {
 	var out []string
 	for _, id := range p.replicasToReschedule(step) {
 		if state := findClusterState(states, id.Cluster); state != nil {
@@ -62,7 +62,7 @@ const expectNodesHint = "uncordon or add a node. If an autoscaler adds nodes on 
 func checkSchedulability(ps *planState, b *planBuilder) {
 	waits := false
 	for _, step := range b.plan.Steps {
-		for _, missing := range b.plan.missingNodes(step, ps.clusterStates) {
+		for _, missing := range b.plan.describeUnschedulable(step, ps.clusterStates) {
 			switch {
 			case ps.ExpectNodes:
 				b.addNote(fmt.Sprintf("step \"%s\" does not wait for %s, because you passed --expect-nodes", step.Summary, missing))

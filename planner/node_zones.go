@@ -23,8 +23,8 @@ func checkZoneLocality(ps *planState, b *planBuilder, s *targetCluster) {
 	case ps.Topology.Spec.Locality.Zone != "podLabel":
 		return
 	}
-	checkZoneCopyVersion(b, s)
-	checkZoneCopyEnabled(b, s)
+	checkPodZoneLabelSupported(b, s)
+	checkPodZoneLabelEnabled(b, s)
 	var unlabelled []string
 	for _, n := range s.state.Nodes {
 		if n.Zone == "" && n.IsSchedulable() {
@@ -41,7 +41,7 @@ func checkZoneLocality(ps *planState, b *planBuilder, s *targetCluster) {
 	noteUnverifiedZones(b, s)
 }
 
-func checkZoneCopyVersion(b *planBuilder, s *targetCluster) {
+func checkPodZoneLabelSupported(b *planBuilder, s *targetCluster) {
 	version := s.state.ServerVersion
 	switch {
 	case regions.PredatesZoneLabelCopy(version):
@@ -58,9 +58,9 @@ func checkZoneCopyVersion(b *planBuilder, s *targetCluster) {
 	}
 }
 
-// checkZoneCopyEnabled refuses if the API server does not copy node zone labels to pods. Even a recent version may have the feature
+// checkPodZoneLabelEnabled refuses if the API server does not copy node zone labels to pods. Even a recent version may have the feature
 // disabled.
-func checkZoneCopyEnabled(b *planBuilder, s *targetCluster) {
+func checkPodZoneLabelEnabled(b *planBuilder, s *targetCluster) {
 	state := s.state
 	switch {
 	case regions.PredatesZoneLabelCopy(state.ServerVersion):

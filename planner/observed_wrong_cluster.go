@@ -24,15 +24,15 @@ type ClusterUIDMismatch struct {
 // every cluster's UID (that of namespace kube-system) in all clusters, so any readable state ConfigMap reveals a wrong context. Two
 // contexts may point to the same Kubernetes cluster, but not to the same namespace. Pass only the states of reachable clusters.
 func WrongClusters(t *regions.Topology, states []regions.ClusterState) []Refusal {
-	return Input{Topology: t}.wrongClusters(states)
+	return Input{Topology: t}.wrongClusterRefusals(states)
 }
 
 // WrongClusters checks the reachable clusters, except those that the user declared rebuilt (Input.Rebuilt).
 func (in Input) WrongClusters() []Refusal {
-	return in.wrongClusters(in.reachableStates())
+	return in.wrongClusterRefusals(in.reachableStates())
 }
 
-func (in Input) wrongClusters(states []regions.ClusterState) []Refusal {
+func (in Input) wrongClusterRefusals(states []regions.ClusterState) []Refusal {
 	byName := map[string]regions.ClusterState{}
 	for _, s := range states {
 		byName[s.Cluster] = s

@@ -101,7 +101,7 @@ func (p *Plan) estimateDuration(start time.Duration, measured bool) DurationEsti
 		if starts {
 			out.Start, out.Seen = int(start.Seconds()), measured
 		}
-		if open := s.unboundedWork(); open != "" && !slices.Contains(out.Open, open) {
+		if open := s.workOfUnknownDuration(); open != "" && !slices.Contains(out.Open, open) {
 			out.Open = append(out.Open, open)
 		}
 	}
@@ -109,8 +109,8 @@ func (p *Plan) estimateDuration(start time.Duration, measured bool) DurationEsti
 	return out
 }
 
-// unboundedWork names the step's work of unknown duration, if any.
-func (s Step) unboundedWork() string {
+// workOfUnknownDuration names the step's work of unknown duration, if any.
+func (s Step) workOfUnknownDuration() string {
 	if s.Payload.MovesData {
 		return "data rebalancing"
 	}

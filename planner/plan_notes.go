@@ -93,7 +93,8 @@ func noteDeletedObjects(ps *planState, b *planBuilder, s *targetCluster) {
 	}
 	var gone []string
 	for _, o := range s.objects {
-		known := slices.ContainsFunc(s.state.Record.Inventory, func(ref regions.ObjectRef) bool { return refersToSameObject(ref, o.Ref) })
+		known := slices.ContainsFunc(s.state.Record.Inventory,
+			func(ref regions.ObjectRef) bool { return sameObjectNamespaceOptional(ref, o.Ref) })
 		if o.Live == nil && known && ps.initialised && !o.Ref.IsBuiltinKind("StatefulSet") {
 			gone = append(gone, o.Ref.String())
 		}

@@ -10,31 +10,31 @@ import (
 // marked unreachable. The same input gives the same plan, regardless of the order of its observations.
 func Build(in Input) *Plan {
 	ps := newPlanState(in)
-	steps := installOperations()
+	steps := installPasses()
 	if ps.initialised {
-		steps = operations()
+		steps = existingDatabasePasses()
 	}
 	if in.LoseDisk != (regions.ReplicaID{}) {
-		return runOperations(ps, []operation{listClusters, refuseWrongClusters, restartWithEmptyVolume})
+		return runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, restartWithEmptyVolume})
 	}
-	first, last := []operation{closeMemberListsFirst, removeClusters}, []operation{listDNSChanges}
-	return runOperations(ps.withMembershipChanges(), slices.Concat(validationOperations(), first, forRemainingClusters(steps...), last),
+	first, last := []planningPass{ensureMemberListsFirst, removeClusters}, []planningPass{listDNSChanges}
+	return runPlanningPasses(ps.withMembershipChanges(), slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
 		summariseRemoval, requireRemovalApproval, recordScaleInState)
 }
 
-// operation is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.
-type operation func(*planState, *planBuilder)
+// planningPass is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.
+type planningPass func(*planState, *planBuilder)
 
-// validationOperations returns the operations that diff the objects and refuse unsafe changes before any step is added.
-func validationOperations() []operation {
+// validationPasses returns the operations that diff the objects and refuse unsafe changes before any step is added.
+func validationPasses() []planningPass {
 	remaining := forRemainingClusters(compareObjects, checkVolumeChanges, noteVolumesNotRolledBack, markReadOnlyPlan,
 		noteUnusedForceManagers)
-	return append([]operation{listClusters, refuseUnsafeChanges, checkManifests}, remaining...)
+	return append([]planningPass{listClusters, refuseUnsafeChanges, checkManifests}, remaining...)
 }
 
-// installOperations returns the operations that install a new database, in step order.
-func installOperations() []operation {
-	return []operation{
+// installPasses returns the operations that install a new database, in step order.
+func installPasses() []planningPass {
+	return []planningPass{
 		applyObjects,
 		noteOrderedReadyPolicy,
 		noteManifestPitfalls,
@@ -46,15 +46,15 @@ func installOperations() []operation {
 	}
 }
 
-// operations returns the operations for an initialised database, in step order. To add an operation, put it in its own file and list it
-// in one of the phases. The scale-down is listed three times, and runs at the point that chooseScaleDownPhase selects.
-func operations() []operation {
+// existingDatabasePasses returns the operations for an initialised database, in step order. To add an operation, put it in its own file
+// and list it in one of the phases. The scale-down is listed three times, and runs at the point that chooseScaleDownPhase selects.
+func existingDatabasePasses() []planningPass {
 	return slices.Concat(preparePhase(), repairPhase(), updatePhase(), volumePhase(), scalePhase(), finishPhase())
 }
 
 // preparePhase applies what all later steps need: objects, DNS servers and certificates. The partitions are pinned, so no pod restarts.
-func preparePhase() []operation {
-	return []operation{
+func preparePhase() []planningPass {
+	return []planningPass{
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
 		applyObjects, noteStatefulSetStates, startDNSServers, ensureCertificates,
 		checkUpgradePath, refuseDowngradeAfterFinalize, checkDataQuota, recordDatabaseIDEarly,
@@ -62,8 +62,8 @@ func preparePhase() []operation {
 }
 
 // repairPhase recovers the replicas that are down. It precedes the update, because no healthy replica may restart while another is down.
-func repairPhase() []operation {
-	return []operation{
+func repairPhase() []planningPass {
+	return []planningPass{
 		markRegionsRestored, // the replicas of a restored region then count as missing
 		expandPVCs,          // a full volume may be why a replica is down
 		checkConnectivityBeforeRepair, repairReplicas, disarmQuotaAlarmBeforeUpdate,
@@ -72,8 +72,8 @@ func repairPhase() []operation {
 }
 
 // updatePhase restarts the outdated replicas one at a time. It first does whatever makes those restarts safer.
-func updatePhase() []operation {
-	return []operation{
+func updatePhase() []planningPass {
+	return []planningPass{
 		checkUserCertificates, refuseMissingSecrets, reloadUserCertificates, checkConnectivityBeforeUpdate, applyTemplateAfterRecovery,
 		raiseReplicationBeforeUpdate, awaitPlacementBeforeUpdate, blockAutoFinalization, suggestDynamicMembership,
 		updateReplicas,
@@ -83,36 +83,36 @@ func updatePhase() []operation {
 
 // volumePhase completes volume changes. It follows the update, because those restarts may have resized the file systems already, and
 // because a recreated StatefulSet has only one pod template.
-func volumePhase() []operation { return []operation{restartToExpandPVCs, recreateStatefulSets} }
+func volumePhase() []planningPass { return []planningPass{restartToExpandPVCs, recreateStatefulSets} }
 
 // scalePhase adds and removes replicas. New replicas start with the final pod and volume claim templates, and take over the data and the
 // votes before surplus replicas are removed.
-func scalePhase() []operation {
-	return []operation{
+func scalePhase() []planningPass {
+	return []planningPass{
 		scaleUp, relaxScaleUpHealthChecks, raiseReplicationForNewRegions, awaitPlacementAfterScaling,
 		scaleDownAt(scaleDownLast), raiseReplicationAfterScaling, awaitPlacementAfterScaling,
 	}
 }
 
 // finishPhase comes last, because finalizing an upgrade prevents a rollback, and pods of the previous template may use the pruned objects.
-func finishPhase() []operation {
-	return []operation{noteUnplaceableData, noteRegionExpansionCosts, finalizeUpgrade, recordDatabaseIDLate, pruneObjects}
+func finishPhase() []planningPass {
+	return []planningPass{noteUnplaceableData, noteRegionExpansionCosts, finalizeUpgrade, recordDatabaseIDLate, pruneObjects}
 }
 
-// runOperations builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
-func runOperations(ps *planState, ops []operation, final ...operation) *Plan {
+// runPlanningPasses builds a plan from the operations. The final operations see all steps, and run even if the others stopped early.
+func runPlanningPasses(ps *planState, ops []planningPass, final ...planningPass) *Plan {
 	b := ps.newPlanBuilder()
 	for _, plan := range ops {
 		if plan(ps, b); len(b.blocked) > 0 {
 			break // no healthy replica is restarted while another replica is down
 		}
 	}
-	dropUnneededSupportSteps(ps, b)
+	dropUnneededAuxiliarySteps(ps, b)
 	refuseFailedPrechecks(ps, b)
 	for _, op := range final {
 		op(ps, b)
 	}
-	refuseDestructiveStarts(ps, b)
+	refuseDestructiveFlags(ps, b)
 	refuseVolumeLoss(ps, b)
 	refuseWithoutBackup(ps, b)
 	refuseFailedRemovalCheck(ps, b)

@@ -19,7 +19,7 @@ func refuseUnsafeChanges(ps *planState, b *planBuilder) {
 	if ps.Offline {
 		return
 	}
-	for _, check := range []operation{
+	for _, check := range []planningPass{
 		refuseUnreachableMajority, refuseUnknownClusters, refuseRevertToLocalHostnames, refuseStaticMemberListChange,
 		refuseMissingDNSServer, refuseWrongClusters,
 		refuseLostLockState, refuseRolledBackTemplates, refuseChangedInitialMembers,
@@ -76,7 +76,7 @@ func refuseMissingDNSServer(ps *planState, b *planBuilder) {
 }
 
 func refuseWrongClusters(ps *planState, b *planBuilder) {
-	b.plan.Refusals = append(b.plan.Refusals, ps.wrongClusters(ps.clusterStates)...)
+	b.plan.Refusals = append(b.plan.Refusals, ps.wrongClusterRefusals(ps.clusterStates)...)
 	refuseInvalidRebuiltFlag(ps, b)
 }
 

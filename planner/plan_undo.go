@@ -24,16 +24,16 @@ type Undo struct {
 
 // The commands that revert steps. {names} stands for the regions or clusters of those steps.
 const (
-	undoInstall       = "quorate destroy --delete-data {names}" // {names} is the deployment
-	undoReinstall     = "quorate destroy"
-	undoRestore       = "quorate region evacuate {names}"
-	undoEvacuate      = "quorate region restore {names}"
-	undoUpdate        = "quorate rollback"
-	undoRelease       = "quorate release --undo {names}"
-	undoPin           = "quorate release {names}"
-	undoTakeOwnership = "quorate release"
-	undoDestroy       = "quorate apply"
-	undoChange        = "quorate apply" + needsTopologyRevertMarker
+	undoInstall          = "quorate destroy --delete-data {names}" // {names} is the deployment
+	undoReinstall        = "quorate destroy"
+	undoRegionRestore    = "quorate region evacuate {names}"
+	undoEvacuate         = "quorate region restore {names}"
+	undoUpdate           = "quorate rollback"
+	undoPartitionRelease = "quorate release --undo {names}"
+	undoPartitionPin     = "quorate release {names}"
+	undoTakeOwnership    = "quorate release"
+	undoDestroy          = "quorate apply"
+	undoTopologyChange   = "quorate apply" + needsTopologyRevertMarker
 )
 
 // needsTopologyRevertMarker marks a command that works only after the user has reverted the topology.
@@ -41,7 +41,8 @@ const needsTopologyRevertMarker = " #"
 
 // undoCommandsByPriority lists first the commands that also revert the effects of later ones.
 func undoCommandsByPriority() []string {
-	return []string{undoRestore, undoEvacuate, undoUpdate, undoRelease, undoPin, undoTakeOwnership, undoDestroy, undoChange}
+	return []string{undoRegionRestore, undoEvacuate, undoUpdate, undoPartitionRelease, undoPartitionPin, undoTakeOwnership, undoDestroy,
+		undoTopologyChange}
 }
 
 func (ps *planState) undoInstructions(p *Plan) Undo {
@@ -63,7 +64,7 @@ func (ps *planState) undoInstructions(p *Plan) Undo {
 		}
 	}
 	_, evacuates := names[undoEvacuate]
-	_, restores := names[undoRestore]
+	_, restores := names[undoRegionRestore]
 	switch {
 	case evacuates && restores, p.HasStep(func(t Traits) bool { return t.BringsBack && t.Whole }):
 		return Undo{} // a drill reverts itself

@@ -121,7 +121,7 @@ func (ps *planState) retentionRefusal(s *targetCluster) *Refusal {
 		return new(pvPermissionRefusal(s.name, ids))
 	}
 	pvcs = slices.DeleteFunc(pvcs, func(c regions.PVCState) bool { return c.Terminating }) // too late to keep their names
-	result, writes := ps.Prechecks[s.name], retainWrites(s, pvcs)
+	result, writes := ps.Prechecks[s.name], pvRetentionWrites(s, pvcs)
 	denial, exceeded := firstDenial(result, writes), exceededQuota(result.Quotas, retentionStorageChanges(pvcs))
 	refusal := &Refusal{
 		Cluster: s.name,

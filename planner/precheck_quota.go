@@ -32,7 +32,7 @@ func (ps *planState) plannedStorageChanges(plan *Plan, s *targetCluster) []stora
 			class, size := cmp.Or(fieldText(pvc, "spec.storageClassName"), defaultClass), fieldText(pvc, "spec.resources.requests.storage")
 			out = append(out, storageChange{class, regions.QuantityBytes(size), 1})
 		}
-		out = append(out, ps.growthStorageChanges(plan, s, step)...)
+		out = append(out, ps.storageAddedByStep(plan, s, step)...)
 	}
 	return out
 }
@@ -50,8 +50,8 @@ func retentionStorageChanges(pvcs []regions.PVCState) []storageChange {
 	return out
 }
 
-// growthStorageChanges returns the effect of a step that expands a PVC or adds replicas.
-func (ps *planState) growthStorageChanges(plan *Plan, s *targetCluster, step Step) []storageChange {
+// storageAddedByStep returns the effect of a step that expands a PVC or adds replicas.
+func (ps *planState) storageAddedByStep(plan *Plan, s *targetCluster, step Step) []storageChange {
 	var out []storageChange
 	for _, pvc := range s.state.Claims {
 		if more := regions.QuantityBytes(step.Payload.Size) - regions.QuantityBytes(pvc.Size); pvc.Name == step.Payload.Claim && more > 0 {

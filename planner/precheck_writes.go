@@ -74,7 +74,7 @@ func (ps *planState) plannedWrites(plan *Plan, s *targetCluster) []regions.Plann
 
 // volumeWrites returns the writes with which a step retains volumes, and those with which the controller then recreates the replica.
 func (ps *planState) volumeWrites(s *targetCluster, step Step) []regions.PlannedWrite {
-	out := retainWrites(s, ps.pvcsRetainedBy(step))
+	out := pvRetentionWrites(s, ps.pvcsRetainedBy(step))
 	if ps.SkipControllerChecks {
 		return out
 	}
@@ -97,15 +97,15 @@ func (ps *planState) volumeWrites(s *targetCluster, step Step) []regions.Planned
 	return out
 }
 
-// retainWrites returns the writes that move the PVs of these PVCs to retained PVCs.
-func retainWrites(s *targetCluster, pvcs []regions.PVCState) []regions.PlannedWrite {
+// pvRetentionWrites returns the writes that move the PVs of these PVCs to retained PVCs.
+func pvRetentionWrites(s *targetCluster, pvcs []regions.PVCState) []regions.PlannedWrite {
 	var out []regions.PlannedWrite
 	for _, pvc := range pvcs {
 		if !pvc.Terminating {
 			out = append(out, plannedWrite(regions.WriteDelete, s.pvcRef(pvc.Name)))
 		}
 		if hasVolume(pvc) {
-			retained := plannedWrite(regions.WriteRetainedPVC, s.pvcRef(regions.ReleasedVolume{
+			retained := plannedWrite(regions.WriteRetainedPVC, s.pvcRef(regions.RetainedVolumeRef{
 				Claim: pvc.Name,
 				UID:   pvc.UID,
 			}.RetainedPVCName()))

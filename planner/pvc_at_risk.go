@@ -188,7 +188,7 @@ func (s *targetCluster) unprotectedPVs(ids []regions.ReplicaID) []string {
 	var out []string
 	for _, id := range ids {
 		for _, c := range regions.TerminatingPVCs(s.state, id) {
-			if losesVolume(c) {
+			if isDeletingUnretainedPV(c) {
 				out = append(out, c.Volume)
 			}
 		}
@@ -220,11 +220,11 @@ func findLostPVC(state regions.ClusterState, id regions.ReplicaID) string {
 func IsRetainedByMembershipChange(state regions.ClusterState, id regions.ReplicaID) bool {
 	change := state.Record.MembershipChangeOf(id)
 	return change != nil && !change.Ended && change.Kind != regions.MemberJoining && !slices.ContainsFunc(regions.TerminatingPVCs(state,
-		id), losesVolume)
+		id), isDeletingUnretainedPV)
 }
 
-// losesVolume reports whether a PVC is terminating and its PV is not known to be retained.
-func losesVolume(c regions.PVCState) bool {
+// isDeletingUnretainedPV reports whether a PVC is terminating and its PV is not known to be retained.
+func isDeletingUnretainedPV(c regions.PVCState) bool {
 	return c.Terminating && !c.IsLost() && !c.RetainsPV() && c.Volume != ""
 }
 

@@ -19,7 +19,7 @@ type VolumeToDelete struct {
 // BuildDeleteRetainedPVCs builds the plan that deletes retained PVCs, and never one that a replica uses. Each name is <pvc> or
 // <cluster>/<pvc>.
 func BuildDeleteRetainedPVCs(in Input, names []string) *Plan {
-	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
 		b.plan.Discards = true
 		var volumes []regions.RetainedVolume
 		var unknown []string
@@ -105,7 +105,7 @@ func (b *planBuilder) refusePVCInUnavailableCluster(s *targetCluster, name strin
 func (ps *planState) deletionStarted(volume regions.RetainedVolume) bool {
 	return slices.ContainsFunc(ps.availableStates(), func(s regions.ClusterState) bool {
 		return s.Cluster == volume.Replica.Cluster &&
-			slices.ContainsFunc(s.Record.Discarded, func(g regions.ReleasedVolume) bool { return g.UID == volume.UID })
+			slices.ContainsFunc(s.Record.Discarded, func(g regions.RetainedVolumeRef) bool { return g.UID == volume.UID })
 	})
 }
 
@@ -115,7 +115,7 @@ func (b *planBuilder) deleteRetainedPVCs(ps *planState, id string, volumes []reg
 	var clusters []*targetCluster
 	for _, s := range ps.clusters {
 		for _, volume := range volumes {
-			target := VolumeToDelete{GivenUp: volume.AsReleased(), Left: volume.Left}
+			target := VolumeToDelete{GivenUp: volume.Ref(), Left: volume.Left}
 			if volume.Replica.Cluster != s.name || slices.Contains(step.Payload.Discards, target) {
 				continue
 			}
@@ -163,12 +163,12 @@ func (p *Plan) ModifiesRetainedVolumes(state regions.ClusterState) (pvcs, volume
 		if !s.Traits().KeepsDisks || s.Cluster != state.Cluster || s.Payload.LeaveClaims {
 			continue
 		}
-		released := regions.VolumesToRelease(state, s.Payload.Targets[0], time.Time{})
+		released := regions.VolumesToRetain(state, s.Payload.Targets[0], time.Time{})
 		if change := state.Record.MembershipChangeOf(s.Payload.Targets[0]); change != nil {
 			released = append(released, change.Disks...)
 		}
 		pvcs = pvcs || len(released) > 0
-		volumes = volumes || slices.ContainsFunc(released, func(volume regions.ReleasedVolume) bool { return volume.Volume != "" })
+		volumes = volumes || slices.ContainsFunc(released, func(volume regions.RetainedVolumeRef) bool { return volume.Volume != "" })
 	}
 	return pvcs, volumes
 }

@@ -12,8 +12,8 @@ import (
 
 const retainedPVCName = "kept-data-bank-3-vold"
 
-func newReleasedVolume(cluster, pvc string, ordinal int) regions.ReleasedVolume {
-	return regions.ReleasedVolume{
+func newReleasedVolume(cluster, pvc string, ordinal int) regions.RetainedVolumeRef {
+	return regions.RetainedVolumeRef{
 		Replica: regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}, Claim: pvc, UID: cluster + pvc, Volume: "pv",
 	}
 }
@@ -93,7 +93,7 @@ func TestDestroyDataDeletesRetainedPVCs(t *testing.T) {
 	halfRemoved := newReleasedVolume("euw1", "data-bank-3", 3)
 	w.clusters["euw1"].state.Record.SetMembershipChange(regions.MembershipChange{
 		Replica: halfRemoved.Replica,
-		Kind:    regions.MemberLeaving, Disks: []regions.ReleasedVolume{halfRemoved},
+		Kind:    regions.MemberLeaving, Disks: []regions.RetainedVolumeRef{halfRemoved},
 	})
 	in := w.buildInput()
 	assert.DeepEqual(t, refusalsAndDeletedPVCs(planner.BuildDestroy(in, false)), []string{"members-moving"})

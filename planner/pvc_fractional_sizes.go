@@ -30,7 +30,7 @@ func refuseFractionalSizes(ps *planState, b *planBuilder) {
 		}
 	}
 	quota := ps.Topology.Spec.DataQuota
-	if problem, hint := regions.ExplainFractionalSize(quota); problem != "" && ps.introducesQuota(regions.QuantityBytes(quota)) {
+	if problem, hint := regions.ExplainFractionalSize(quota); problem != "" && ps.introducesDataQuota(regions.QuantityBytes(quota)) {
 		b.addRefusal(Refusal{Code: regions.CodeFractionalSize, Message: "dataQuota " + problem, Hint: hint})
 	}
 }
@@ -45,8 +45,8 @@ func (ps *planState) usesVolumeSize(bytes int64) bool {
 	})
 }
 
-// introducesQuota reports whether the plan installs the database with this quota, or changes to it before any StatefulSet has it.
-func (ps *planState) introducesQuota(bytes int64) bool {
+// introducesDataQuota reports whether the plan installs the database with this quota, or changes to it before any StatefulSet has it.
+func (ps *planState) introducesDataQuota(bytes int64) bool {
 	applied := slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
 		sts := findStatefulSetObject(p.cluster.objects, p.name)
 		return sts != nil && configuredQuota(ps.Topology, ps.Profile, podTemplate(sts.Live)) == bytes

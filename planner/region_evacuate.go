@@ -24,7 +24,8 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 	if ps.isEvacuationComplete(e.Region) && ps.evacuationDisagreement(e.Region) == "" {
 		return e.buildIfAlreadyEvacuated(in)
 	}
-	p := runOperations(ps, []operation{listClusters, refuseWrongClusters, closeMemberListsFirst, func(ps *planState, b *planBuilder) {
+	p := runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, ensureMemberListsFirst, func(ps *planState,
+		b *planBuilder) {
 		e.refuseIfUnsafe(ps, b)
 		if len(b.plan.Refusals) > 0 {
 			return
@@ -41,7 +42,7 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 // buildIfAlreadyEvacuated adds the final health check if an earlier run stopped before it. Otherwise the plan is empty.
 func (e Evacuation) buildIfAlreadyEvacuated(in Input) *Plan {
 	in.Returns = slices.DeleteFunc(in.Returns, func(region string) bool { return region == e.Region })
-	return runOperations(newPlanState(in), []operation{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
+	return runPlanningPasses(newPlanState(in), []planningPass{listClusters, refuseWrongClusters, func(ps *planState, b *planBuilder) {
 		b.addNote("region " + e.Region + " is already evacuated")
 		if run := ps.unverifiedRun(); run != "" {
 			b.addNote("an earlier run (" + run + ") stopped before its final health check; this plan performs that check")
@@ -91,7 +92,7 @@ func (ps *planState) isEvacuationComplete(region string) bool {
 
 func (e Evacuation) refuseIfUnsafe(ps *planState, b *planBuilder) {
 	stopping := ps.requestedReplicasInRegion(e.Region)
-	steadyState{"an evacuation", e.Region}.refuseUnlessMet(ps, b)
+	healthPrecondition{"an evacuation", e.Region}.refuseUnlessMet(ps, b)
 	if len(b.plan.Refusals) > 0 {
 		return
 	}

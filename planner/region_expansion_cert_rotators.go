@@ -36,7 +36,7 @@ func checkCertificateRotators(ps *planState, b *planBuilder) {
 		if len(names) == 0 {
 			continue
 		}
-		message := fmt.Sprintf("%s: CronJob %s %s", s.name, strings.Join(names, ", "), startup.RotatorRisk)
+		message := fmt.Sprintf("%s: CronJob %s %s", s.name, strings.Join(names, ", "), startup.CertRotatorWarning)
 		hint := fmt.Sprintf("run `kubectl --context %s -n %s delete cronjob %s`. %s", ShellQuote(s.spec.Context), s.spec.Namespace,
 			strings.Join(names, " "), startup.RotatorNextSteps)
 		if ps.expandingRegions {

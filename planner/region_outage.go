@@ -120,9 +120,9 @@ func deferIfClusterUnavailable(ps *planState, b *planBuilder, s Step) bool {
 	return true
 }
 
-// dropUnneededSupportSteps removes an update's health checks and settings if all its other steps are deferred, so that re-running the
+// dropUnneededAuxiliarySteps removes an update's health checks and settings if all its other steps are deferred, so that re-running the
 // command during an outage does not repeat them.
-func dropUnneededSupportSteps(ps *planState, b *planBuilder) {
+func dropUnneededAuxiliarySteps(ps *planState, b *planBuilder) {
 	if len(b.plan.Held) == 0 || ps.unverifiedRun() != "" || slices.ContainsFunc(b.plan.Steps, Step.ChangesReplicas) {
 		return
 	}

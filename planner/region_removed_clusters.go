@@ -38,7 +38,7 @@ func WithoutRemovedClusters(in Input) Input {
 
 func withoutRemovedClustersWhere(in Input, matches func(regions.Cluster) bool) Input {
 	whole := in.Topology
-	if in.Topology = regions.DropRemovedClusters(whole, matches); in.Topology != whole {
+	if in.Topology = regions.WithoutRemovedClustersFunc(whole, matches); in.Topology != whole {
 		gone := func(o Observation) bool { return in.Topology.RegionOf(o.Cluster) == "" }
 		in.Observed = slices.DeleteFunc(slices.Clone(in.Observed), gone)
 	}
@@ -86,8 +86,8 @@ func (ps *planState) findCluster(cluster string) *targetCluster {
 }
 
 // forRemainingClusters wraps operations so that they see the deployment without the removed clusters.
-func forRemainingClusters(ops ...operation) []operation {
-	out := make([]operation, len(ops))
+func forRemainingClusters(ops ...planningPass) []planningPass {
+	out := make([]planningPass, len(ops))
 	for i, op := range ops {
 		out[i] = func(ps *planState, b *planBuilder) { op(ps.stateAfterClusterRemoval(), b) }
 	}

@@ -7,13 +7,13 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// steadyState is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
-type steadyState struct {
+// healthPrecondition is the precondition for a drill or an evacuation: all replicas are ready, and no other operation is in progress.
+type healthPrecondition struct {
 	action       string // for messages, such as "a drill"
 	exemptRegion string // a region that may already be down, if any
 }
 
-func (c steadyState) refuseUnlessMet(ps *planState, b *planBuilder) {
+func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 	if p := regions.ActivePause(ps.clusterStates); p != nil {
 		b.addRefusal(Refusal{Code: "paused", Message: p.Reason(), Hint: "find out why the deployment was paused, then run `quorate " +
 			"resume`"})
@@ -61,7 +61,7 @@ func (c steadyState) refuseUnlessMet(ps *planState, b *planBuilder) {
 	}
 }
 
-func (c steadyState) downReplicas(ps *planState, b *planBuilder) []string {
+func (c healthPrecondition) downReplicas(ps *planState, b *planBuilder) []string {
 	var out []string
 	for id, down := range b.members.Down {
 		if down && (c.exemptRegion == "" || ps.Topology.RegionOf(id.Cluster) != c.exemptRegion) {

@@ -155,9 +155,9 @@ func recreateMissingReplicas(ps *planState, b *planBuilder) int {
 	return n
 }
 
-// committedReplicas returns how many replicas a pool needs before any other change: its members, plus those that an interrupted run
+// minRequiredReplicas returns how many replicas a pool needs before any other change: its members, plus those that an interrupted run
 // created the StatefulSet for but did not start. The database may need those too, for example in an emptied cluster.
-func (p *pool) committedReplicas() int {
+func (p *pool) minRequiredReplicas() int {
 	if p.live == nil {
 		return p.members
 	}
@@ -170,7 +170,7 @@ func (ps *planState) replicasToStartFirst(p *pool) int {
 	if ps.Topology.HasDynamicMembership() || ps.expandingRegions {
 		return p.members // the others must first join, or wait for the new hostnames
 	}
-	if n := p.committedReplicas(); n == p.members || !ps.newReplicasWouldCollide(p, n) {
+	if n := p.minRequiredReplicas(); n == p.members || !ps.newReplicasWouldCollide(p, n) {
 		return n
 	}
 	return p.members

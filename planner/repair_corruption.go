@@ -202,7 +202,8 @@ func disarmCorruptionAlarm(r replacement, b *planBuilder) {
 	}
 	// An interrupted run may have disarmed it moments ago. The final health check must not be skipped because of that.
 	if r.Profile.Members.Recovery != nil && r.recorded != nil && r.databaseMembers() != nil && r.isMemberRemoved(*r.recorded) &&
-		slices.ContainsFunc(r.recorded.Disks, func(volume regions.ReleasedVolume) bool { return volume.FindPVC(r.clusterState()) != nil }) {
+		slices.ContainsFunc(r.recorded.Disks,
+			func(volume regions.RetainedVolumeRef) bool { return volume.FindPVC(r.clusterState()) != nil }) {
 		voters := replicasOfMembers(votingMembers(r.databaseMembers()))
 		b.markRecovered(slices.DeleteFunc(voters, func(id regions.ReplicaID) bool { return !r.planState.mayBecomeReady(id) })...)
 	}

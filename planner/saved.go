@@ -127,7 +127,7 @@ func comparableDigests(saved []RenderedDigest, desired []map[string]any) []Rende
 		object = withoutSecretValues(object)
 		digest := RenderedDigest{RefOf(object), digestOf(object)}
 		if !slices.Contains(saved, digest) {
-			digest.Digest = digestOf(regions.NormalizeQuantities(object))
+			digest.Digest = digestOf(regions.QuantitiesForDigest(object))
 		}
 		out = append(out, digest)
 	}

@@ -172,7 +172,7 @@ func describePoolDrift(before PoolBaseline, current *pool) string {
 // findObjectChange returns the saved plan's change to an object, or nil.
 func (s *SavedPlan) findObjectChange(cluster string, ref regions.ObjectRef) *ObjectChange {
 	for i, c := range s.Objects {
-		if c.Cluster == cluster && refersToSameObject(c.Object, ref) {
+		if c.Cluster == cluster && sameObjectNamespaceOptional(c.Object, ref) {
 			return &s.Objects[i]
 		}
 	}
@@ -216,7 +216,7 @@ func describeFieldManager(f FieldChange) string {
 func (s *SavedPlan) takesOwnershipOf(current ObjectChange) bool {
 	return slices.ContainsFunc(s.Steps, func(step Step) bool {
 		return step.Cluster == current.Cluster && slices.ContainsFunc(step.Payload.TakeOver, func(ref regions.ObjectRef) bool {
-			return refersToSameObject(ref, current.Object)
+			return sameObjectNamespaceOptional(ref, current.Object)
 		})
 	})
 }

@@ -73,7 +73,7 @@ const reasonDecommissionIrreversible = "a decommissioned member can rejoin only 
 var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindNamespace, requirements: []payloadRequirement{requireObjects}, First: true},
 	{Kind: KindApply, matches: func(p Payload) bool { return len(p.TakeOver) > 0 }, Overlay: true, Undo: undoTakeOwnership},
-	{Kind: KindApply, Overlay: true, Undo: undoChange},
+	{Kind: KindApply, Overlay: true, Undo: undoTopologyChange},
 	{Kind: KindCredentials},
 	{Kind: KindDNS}, // not used by any plan yet
 	{Kind: KindVerifyDNS},
@@ -91,14 +91,14 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 			requirePool,
 			requirePartition,
 		}, Renews: true,
-		Undo: undoRelease,
+		Undo: undoPartitionRelease,
 	},
 	{
 		Kind: KindPartition, matches: func(p Payload) bool { return p.TakeBack }, requirements: []payloadRequirement{
 			requirePool,
 			requirePartition,
 		}, Renews: true,
-		Undo: undoPin,
+		Undo: undoPartitionPin,
 	},
 	{Kind: KindPartition, requirements: []payloadRequirement{requirePool, requirePartition}, Renews: true},
 	{
@@ -127,13 +127,13 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Undo: undoUpdate, Open: "data replication",
 	},
 	{Kind: KindScale, requirements: []payloadRequirement{requirePool, requireReplicas}, Replicas: EffectAdds},
-	{Kind: KindPrune, requirements: []payloadRequirement{requireObjects}, DeletesObjects: true, Undo: undoChange},
+	{Kind: KindPrune, requirements: []payloadRequirement{requireObjects}, DeletesObjects: true, Undo: undoTopologyChange},
 	{Kind: KindHook, Hook: HookClusterID},
 	{Kind: KindHook, Hook: HookReplication, Open: "data replication", settingChanges: replicationSettingChange},
 	{Kind: KindHook, Hook: HookPlacement, Open: "data replication"},
 	{Kind: KindHook, Hook: HookReload, requirements: []payloadRequirement{requireTargets}, Serves: true},
 	{Kind: KindHook, Hook: HookCertificates, News: regions.ChangeCertificates},
-	{Kind: KindHook, Hook: HookSettings, Serves: true, settingChanges: unsetSettingChanges},
+	{Kind: KindHook, Hook: HookSettings, Serves: true, settingChanges: changesForUnsetSettings},
 	{Kind: KindHook, Hook: HookBlockFinalization, Serves: true, settingChanges: pinVersionSettingChange},
 	{Kind: KindHook, Hook: HookStartRollbackWindow},
 	{Kind: KindHook, Hook: HookFinalize, matches: func(p Payload) bool { return p.Back }, settingChanges: unpinVersionSettingChange},
@@ -143,7 +143,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Open: "data migrations", settingChanges: unpinVersionSettingChange,
 	},
 	{Kind: KindHook, Hook: HookEvacuated, Undo: undoEvacuate, News: regions.ChangeEvacuated},
-	{Kind: KindHook, Hook: HookRestored, BringsBack: true, Undo: undoRestore, News: regions.ChangeRestored},
+	{Kind: KindHook, Hook: HookRestored, BringsBack: true, Undo: undoRegionRestore, News: regions.ChangeRestored},
 	{Kind: KindHook, Hook: HookRebuilt, News: regions.ChangeRebuilt},
 	{Kind: KindHook, Hook: HookDisarm, News: regions.ChangeAlarmDisarmed},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
@@ -186,15 +186,15 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindRecreateStatefulSet, requirements: []payloadRequirement{requirePool}, Resizes: true, Orphans: true,
-		News: regions.ChangeStorage, Undo: undoChange,
+		News: regions.ChangeStorage, Undo: undoTopologyChange,
 	},
 	{Kind: KindMemberList, News: regions.ChangeMemberList},
 	{
-		Kind: KindJoin, matches: Payload.isReplacement, requirements: joinRequirements(), Replicas: EffectAdds, Counts: true,
+		Kind: KindJoin, matches: Payload.isReplacement, requirements: joinStepRequirements(), Replicas: EffectAdds, Counts: true,
 		AsTheyWere: true,
 		News:       regions.ChangeReplaced,
 	},
-	{Kind: KindJoin, requirements: joinRequirements(), Replicas: EffectAdds, Counts: true, Undo: undoUpdate},
+	{Kind: KindJoin, requirements: joinStepRequirements(), Replicas: EffectAdds, Counts: true, Undo: undoUpdate},
 	{
 		Kind: KindDecommission, matches: Payload.isReplacement, requirements: []payloadRequirement{requireOneTarget},
 		Replicas: EffectChangesMembership, Counts: true, AsTheyWere: true,
@@ -206,7 +206,8 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Final: reasonDecommissionIrreversible,
 	},
 	{
-		Kind: KindCancelRemoval, requirements: []payloadRequirement{requireTargets}, Replicas: EffectChangesMembership, Undo: undoChange,
+		Kind: KindCancelRemoval, requirements: []payloadRequirement{requireTargets}, Replicas: EffectChangesMembership,
+		Undo: undoTopologyChange,
 		News: regions.ChangeRemovalCancelled,
 	},
 	{

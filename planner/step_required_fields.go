@@ -42,7 +42,7 @@ func (s Step) missingPayloadField() string {
 	return ""
 }
 
-func joinRequirements() []payloadRequirement {
+func joinStepRequirements() []payloadRequirement {
 	return []payloadRequirement{requirePool, requireReplicas, requireOneTarget}
 }
 

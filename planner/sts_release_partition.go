@@ -15,9 +15,9 @@ func BuildRelease(in Input, clusters []string, undo bool) *Plan {
 	if undo {
 		change = repinPartition
 	}
-	return runOperations(newPlanState(in), []operation{
+	return runPlanningPasses(newPlanState(in), []planningPass{
 		listClusters, refuseWrongClusters, refuseDuringMembershipChange,
-		closeMemberListsFirst, func(ps *planState, b *planBuilder) {
+		ensureMemberListsFirst, func(ps *planState, b *planBuilder) {
 			for _, p := range ps.allPools() {
 				if !p.cluster.isUnavailable() && slices.Contains(clusters, p.cluster.name) {
 					change(ps, b, p)
@@ -114,8 +114,8 @@ func IsPartitionReleased(state regions.ClusterState, sts regions.StatefulSetStat
 	return slices.Contains(state.Record.Database.Released, sts.Name) && !slices.Contains(sts.PartitionManagers, RolloutManager)
 }
 
-// hasStaleReleaseEntry reports whether the state ConfigMap lists a partition as released that is pinned again.
-func hasStaleReleaseEntry(state regions.ClusterState) bool {
+// hasStaleReleasedPartition reports whether the state ConfigMap lists a partition as released that is pinned again.
+func hasStaleReleasedPartition(state regions.ClusterState) bool {
 	return slices.ContainsFunc(state.Record.Database.Released, func(pool string) bool {
 		sts := FindStatefulSet(state, pool)
 		return sts != nil && !IsPartitionReleased(state, *sts)

@@ -36,19 +36,19 @@ func DisplayedFaultTolerance(
 func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	survive := ps.Topology.Spec.Survive
 	p := SurvivalGoal{
-		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: basisDeclared,
+		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: goalBasisDeclared,
 		InForce: ps.initialised || ps.hasUnavailableCluster(), // an unavailable cluster may have data
 	}
 	layout := regions.DeclaredLayout(ps.Topology)
 	if ps.CheckManifests {
 		layout = manifest.WorstCaseLayout(ps.Topology, ps.Desired)
-		p.Guaranteed = weakerGuarantee(ps.Topology, layout)
+		p.Guaranteed = guaranteeIfBelowDeclared(ps.Topology, layout)
 	}
 	b.members = regions.Membership{Layout: layout, Down: map[regions.ReplicaID]bool{}}
 	if p.InForce {
 		b.members = regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)
 		if slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.Pods) > 0 }) {
-			p.Basis = basisLive
+			p.Basis = goalBasisLive
 		}
 		p.Replication = regions.DistinctRules(EffectiveReplicationRules(ps.Input))
 		b.members.Layout.Replication = p.Replication
@@ -64,10 +64,10 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 
 // SchedulingGuaranteeOf returns what the scheduling rules of the built manifests guarantee. It is nil if they guarantee the survival goal.
 func SchedulingGuaranteeOf(t *regions.Topology, desired map[string][]map[string]any) *SchedulingGuarantee {
-	return weakerGuarantee(t, manifest.WorstCaseLayout(t, desired))
+	return guaranteeIfBelowDeclared(t, manifest.WorstCaseLayout(t, desired))
 }
 
-func weakerGuarantee(t *regions.Topology, worst regions.Layout) *SchedulingGuarantee {
+func guaranteeIfBelowDeclared(t *regions.Topology, worst regions.Layout) *SchedulingGuarantee {
 	var g, declared SchedulingGuarantee
 	if slices.Equal(worst.Members, regions.DeclaredLayout(t).Members) {
 		return nil
@@ -81,8 +81,8 @@ func weakerGuarantee(t *regions.Topology, worst regions.Layout) *SchedulingGuara
 
 // The values of SurvivalGoal.Basis.
 const (
-	basisDeclared = "declared"
-	basisLive     = "live"
+	goalBasisDeclared = "declared"
+	goalBasisLive     = "live"
 )
 
 // SurvivalGoalViolation describes how a fault tolerance falls short of the goal during updates, or returns "" if it meets the goal.
@@ -163,7 +163,7 @@ func (b *planBuilder) describeWeakestRule() string {
 // noteUnmetSurvivalGoal adds a note if the goal is not met even with every replica ready.
 func noteUnmetSurvivalGoal(ps *planState, b *planBuilder) {
 	switch p := b.plan.Promise; {
-	case p.Basis != basisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:
+	case p.Basis != goalBasisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:
 	case ps.expandingRegions && b.members.Layout.FaultTolerance(nil).Survives[p.Failure]:
 		b.addNote(fmt.Sprintf("the database does not tolerate the loss of one %s yet (required by survive.failure); it will at the end of "+
 			"this plan", p.Failure))

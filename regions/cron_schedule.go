@@ -9,7 +9,7 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-const cronFields = "the fields are minute (0-59), hour (0-23), day (1-31), month (1-12) and weekday (0-6)"
+const cronFieldsHint = "the fields are minute (0-59), hour (0-23), day (1-31), month (1-12) and weekday (0-6)"
 
 // ValidateCronSchedule parses a CronJob schedule with the library that Kubernetes uses. @reboot is not supported, and Sunday is 0.
 func ValidateCronSchedule(when string) error {
@@ -26,12 +26,12 @@ func ValidateCronSchedule(when string) error {
 	schedule, err := cron.ParseStandard(when)
 	switch {
 	case err != nil && len(fields) == 5 && strings.Contains(fields[4], "7"):
-		return fmt.Errorf("%q is not a valid CronJob schedule: "+cronFields+"; use 0 for Sunday", when)
+		return fmt.Errorf("%q is not a valid CronJob schedule: "+cronFieldsHint+"; use 0 for Sunday", when)
 	case err != nil && strings.HasPrefix(when, "@"):
 		return fmt.Errorf("%q is not a valid CronJob schedule: use @hourly, @daily, @weekly, @monthly, @yearly, or five fields such as "+
 			"'0 9 * * 1'", when)
 	case err != nil:
-		return fmt.Errorf("%q is not a valid CronJob schedule: "+cronFields, when)
+		return fmt.Errorf("%q is not a valid CronJob schedule: "+cronFieldsHint, when)
 	case schedule.Next(time.Unix(0, 0).UTC()).IsZero():
 		return fmt.Errorf("cron schedule %q never matches a date", when)
 	}

@@ -47,7 +47,8 @@ func (c workloadValidator) validateDataQuota() {
 		return
 	}
 	if QuantityBytes(s.DataQuota) <= 0 {
-		c.errorf(dataQuotaPath, codeInvalidQuantity, "use a size such as "+rules.Default, "%q is too large", shorten(s.DataQuota))
+		c.errorf(dataQuotaPath, codeInvalidQuantity, "use a size such as "+rules.Default, "%q is too large",
+			truncateForMessage(s.DataQuota))
 		return
 	}
 	c.warnFractionalSize(dataQuotaPath, s.DataQuota)
@@ -74,9 +75,10 @@ func (c workloadValidator) validateQuotaFitsVolumes(rules profiles.DataQuota) {
 	case size == "": // already reported
 	case quota > QuantityBytes(size):
 		c.errorf(dataQuotaPath, codeQuotaOverVolume, hint, "dataQuota %s exceeds the volume size in cluster %s (%s)", written,
-			shorten(where), size)
+			truncateForMessage(where), size)
 	case quota > (QuantityBytes(size)-QuantityBytes(rules.Beside))/rules.Copies:
 		c.warnf(dataQuotaPath, codeQuotaFillsVolume, hint, "dataQuota %s is too large for the %s volumes in cluster %s. At peak, each "+
-			"volume must hold %d copies of the data, plus %s of other files", written, size, shorten(where), rules.Copies, rules.Beside)
+			"volume must hold %d copies of the data, plus %s of other files", written, size, truncateForMessage(where), rules.Copies,
+			rules.Beside)
 	}
 }

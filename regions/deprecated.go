@@ -25,9 +25,9 @@ func AuthorityName(deployment string) string { return DNSServerName(deployment) 
 // Deprecated: Use [DNSServerPodAccount].
 func AuthorityPodAccount(deployment string) string { return DNSServerPodAccount(deployment) }
 
-// Deprecated: Use [DNSServerWatchAccount].
+// Deprecated: Use [PerClusterDNSAccount].
 func AuthorityAccount(deployment, holder string) string {
-	return DNSServerWatchAccount(deployment, holder)
+	return PerClusterDNSAccount(deployment, holder)
 }
 
 // Deprecated: Use [Customization].
@@ -184,9 +184,9 @@ func DiskOf(provisioner string, parameters map[string]string) string {
 	return CloudDiskType(provisioner, parameters)
 }
 
-// Deprecated: Use [VolumesToRelease].
-func DisksOf(state ClusterState, id ReplicaID, now time.Time) []ReleasedVolume {
-	return VolumesToRelease(state, id, now)
+// Deprecated: Use [VolumesToRetain].
+func DisksOf(state ClusterState, id ReplicaID, now time.Time) []RetainedVolumeRef {
+	return VolumesToRetain(state, id, now)
 }
 
 // Deprecated: Use [DrillObjectName].
@@ -263,17 +263,17 @@ type Fit = VolumeMismatch
 // Deprecated: Use [BootstrapMemberList].
 func FoundingList(entries []string) MemberList { return BootstrapMemberList(entries) }
 
-// Deprecated: Use [ReleasedVolume].
-type GivenUp = ReleasedVolume
+// Deprecated: Use [RetainedVolumeRef].
+type GivenUp = RetainedVolumeRef
 
-// Deprecated: Use [ReleasedVolume.FindPVC].
-func (g ReleasedVolume) In(state ClusterState) *PVCState { return g.FindPVC(state) }
+// Deprecated: Use [RetainedVolumeRef.FindPVC].
+func (g RetainedVolumeRef) In(state ClusterState) *PVCState { return g.FindPVC(state) }
 
-// Deprecated: Use [ReleasedVolume.RetainedPVCName].
-func (g ReleasedVolume) KeptName() string { return g.RetainedPVCName() }
+// Deprecated: Use [RetainedVolumeRef.RetainedPVCName].
+func (g RetainedVolumeRef) KeptName() string { return g.RetainedPVCName() }
 
-// Deprecated: Use [ReleasedVolume.MatchesReplica].
-func (g ReleasedVolume) OfItsReplica(pools []string) bool { return g.MatchesReplica(pools) }
+// Deprecated: Use [RetainedVolumeRef.MatchesReplica].
+func (g RetainedVolumeRef) OfItsReplica(pools []string) bool { return g.MatchesReplica(pools) }
 
 // Deprecated: Use [WritesCertificateSecrets].
 func GivesCertificates(t *Topology) bool { return WritesCertificateSecrets(t) }
@@ -302,14 +302,14 @@ func Harmless(text string) string { return SafeText(text) }
 // Deprecated: Use [RedactedValue].
 const HiddenValue = RedactedValue
 
-// Deprecated: Use [WatchAccountObjects].
+// Deprecated: Use [PerClusterDNSAccountRBAC].
 func HolderObjects(deployment, namespace, holder string) []map[string]any {
-	return WatchAccountObjects(deployment, namespace, holder)
+	return PerClusterDNSAccountRBAC(deployment, namespace, holder)
 }
 
-// Deprecated: Use [WatchAccountOwner].
+// Deprecated: Use [ClusterOfDNSAccount].
 func HolderOf(deployment, account string) (string, bool) {
-	return WatchAccountOwner(deployment, account)
+	return ClusterOfDNSAccount(deployment, account)
 }
 
 // Deprecated: Use [DatabaseHasData].
@@ -349,8 +349,8 @@ func JoiningList(id ReplicaID, members DatabaseMembers) MemberList {
 // Deprecated: Use [RetainedVolume].
 type KeptDisk = RetainedVolume
 
-// Deprecated: Use [RetainedVolume.AsReleased].
-func (k RetainedVolume) Disk() ReleasedVolume { return k.AsReleased() }
+// Deprecated: Use [RetainedVolume.Ref].
+func (k RetainedVolume) Disk() RetainedVolumeRef { return k.Ref() }
 
 // Deprecated: Use [DistinctRules].
 func Kinds(rules []ReplicationRule) []ReplicationRule { return DistinctRules(rules) }
@@ -452,9 +452,9 @@ const MoveReplaced = MemberBeingReplaced
 // Deprecated: Use [PendingMembershipChanges].
 func Moving(states ...ClusterState) []MembershipChange { return PendingMembershipChanges(states...) }
 
-// Deprecated: Use [DNSServerWatchAccount].
+// Deprecated: Use [PerClusterDNSAccount].
 func NameServerAccount(deployment, holder string) string {
-	return DNSServerWatchAccount(deployment, holder)
+	return PerClusterDNSAccount(deployment, holder)
 }
 
 // Deprecated: Use [DNSServerComponent].
@@ -475,9 +475,9 @@ type NameServerState = DNSServerState
 // Deprecated: Use [DNSServerState.NotReadyReason].
 func (a *DNSServerState) Missing() string { return a.NotReadyReason() }
 
-// Deprecated: Use [DropRemovedClusters].
+// Deprecated: Use [WithoutRemovedClustersFunc].
 func Narrowed(t *Topology, shouldDrop func(Cluster) bool) *Topology {
-	return DropRemovedClusters(t, shouldDrop)
+	return WithoutRemovedClustersFunc(t, shouldDrop)
 }
 
 // Deprecated: Use [ColocatedDeployment].
@@ -571,7 +571,7 @@ func Recall(states []ClusterState, runs []KnownRun) { FillRunChanges(states, run
 type Record = StateConfigMap
 
 // Deprecated: Use [StateConfigMap.RecordVolumeDeletion].
-func (r *StateConfigMap) Discard(disk ReleasedVolume) { r.RecordVolumeDeletion(disk) }
+func (r *StateConfigMap) Discard(disk RetainedVolumeRef) { r.RecordVolumeDeletion(disk) }
 
 // Deprecated: Use [StateConfigMap.FinishMembershipChange].
 func (r *StateConfigMap) EndMove(id ReplicaID) { r.FinishMembershipChange(id) }
@@ -580,7 +580,7 @@ func (r *StateConfigMap) EndMove(id ReplicaID) { r.FinishMembershipChange(id) }
 func (r *StateConfigMap) Forget(cluster string) { r.ForgetCluster(cluster) }
 
 // Deprecated: Use [StateConfigMap.ForgetDeletedVolume].
-func (r *StateConfigMap) ForgetDisk(disk ReleasedVolume) { r.ForgetDeletedVolume(disk) }
+func (r *StateConfigMap) ForgetDisk(disk RetainedVolumeRef) { r.ForgetDeletedVolume(disk) }
 
 // Deprecated: Use [StateConfigMap.MembershipChangeOf].
 func (r StateConfigMap) MoveOf(id ReplicaID) *MembershipChange { return r.MembershipChangeOf(id) }
@@ -926,3 +926,6 @@ type ZoneCopy = ZoneLabelCopy
 
 // Deprecated: Use [MinZoneLabelCopyVersion].
 const ZoneCopyVersion = MinZoneLabelCopyVersion
+
+// Deprecated: Use [ChangePartitionUnpinned].
+const ChangeReleased = ChangePartitionUnpinned

@@ -47,7 +47,7 @@ const (
 	ChangeRestored          ChangeKind = "restored"
 	ChangeDrilled           ChangeKind = "drilled"
 	ChangeRebuilt           ChangeKind = "rebuilt"
-	ChangeReleased          ChangeKind = "released"
+	ChangePartitionUnpinned ChangeKind = "released"
 	ChangePartitionPinned   ChangeKind = "held"
 	ChangeFinalized         ChangeKind = "finalized"
 	ChangeRemoved           ChangeKind = "removed"
@@ -80,7 +80,7 @@ func changeTemplates() map[ChangeKind][2]string {
 		ChangeRestored:          {"{where} restored"},
 		ChangeDrilled:           {"drill: {to}", "drill"},
 		ChangeRebuilt:           {"{where} rebuilt"},
-		ChangeReleased:          {"{where} partition released"},
+		ChangePartitionUnpinned: {"{where} partition released"},
 		ChangePartitionPinned:   {"{where} partition pinned again"},
 		ChangeFinalized:         {"upgrade finalized"},
 		ChangeRemoved:           {"removed"},

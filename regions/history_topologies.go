@@ -118,8 +118,8 @@ func (t TopologyHistory) WithTopology(text string) (TopologyHistory, error) {
 	return before, nil
 }
 
-// cleanDigestMatches reports whether the text is unchanged since it was redacted.
-func (k topologyEntry) cleanDigestMatches() bool { return k.Clean == sha256Digest(k.Text) }
+// redactedDigestMatches reports whether the text is unchanged since it was redacted.
+func (k topologyEntry) redactedDigestMatches() bool { return k.Clean == sha256Digest(k.Text) }
 
 // isEntryFor reports whether this is a valid entry with exactly this text.
 func (k topologyEntry) isEntryFor(text string) bool { return k.Text == text && k.idMatchesText() }
@@ -128,7 +128,7 @@ func (k topologyEntry) isEntryFor(text string) bool { return k.Text == text && k
 func (k *versionedList) redactTopologies() (changed bool) {
 	for i, entry := range k.entries {
 		found := decodeTopologyEntry(entry)
-		if found.ID == "" || found.cleanDigestMatches() {
+		if found.ID == "" || found.redactedDigestMatches() {
 			continue
 		}
 		redacted, _, err := RedactSecrets(found.Text)
@@ -176,7 +176,7 @@ func majorityRedactedText(states []ClusterState, id string) string {
 	var texts []string
 	for _, s := range states {
 		if s.Record.Topologies != "" {
-			texts = append(texts, s.Record.Topologies.findText(id, topologyEntry.cleanDigestMatches))
+			texts = append(texts, s.Record.Topologies.findText(id, topologyEntry.redactedDigestMatches))
 		}
 	}
 	if text, times := mostCommon(texts, func(a, b string) bool { return a == b }); 2*times > len(texts) {

@@ -71,8 +71,8 @@ func CanonicalQuantities(object map[string]any) map[string]any {
 	})
 }
 
-// NormalizeQuantities returns an object in which equal quantities have the same text, for use in a digest.
-func NormalizeQuantities(object map[string]any) map[string]any {
+// QuantitiesForDigest returns an object in which equal quantities have the same text, for use in a digest.
+func QuantitiesForDigest(object map[string]any) map[string]any {
 	return mapQuantities(object, nil, func(value, _ any) any {
 		switch q, valid := parseQuantity(value); {
 		case !valid:

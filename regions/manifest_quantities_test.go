@@ -42,7 +42,7 @@ func TestQuantitiesCompareByValue(t *testing.T) {
 			a, b := parse(format, c.a), parse(format, c.b)
 			equal := func(x, y map[string]any) bool { return fmt.Sprint(x) == fmt.Sprint(y) }
 			assert.Check(t, equal(WithQuantitiesOf(a, b), b) == (isQuantity && c.same), "%s %v", format, c)
-			assert.Check(t, equal(NormalizeQuantities(a), NormalizeQuantities(b)) == (isQuantity && c.same), "%s %v", format, c)
+			assert.Check(t, equal(QuantitiesForDigest(a), QuantitiesForDigest(b)) == (isQuantity && c.same), "%s %v", format, c)
 			assert.Check(t, equal(CanonicalQuantities(a), CanonicalQuantities(b)) == (isQuantity && c.sameCanonical), "%s %v", format, c)
 			assert.DeepEqual(t, a, parse(format, c.a))
 		}

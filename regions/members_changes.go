@@ -20,7 +20,7 @@ type MembershipChange struct {
 	// Members are the database IDs of the members to remove. Some databases forget the address of a member that has left.
 	Members []string `json:"members,omitempty"`
 	// Disks are the volumes to release.
-	Disks []ReleasedVolume `json:"disks,omitempty"`
+	Disks []RetainedVolumeRef `json:"disks,omitempty"`
 	// Ended is true if a replaced replica is back, and only the final database check remains.
 	Ended bool `json:"ended,omitempty"`
 }

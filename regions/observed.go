@@ -217,9 +217,9 @@ type StateConfigMap struct {
 	// Moves are the unfinished membership changes of this cluster's replicas.
 	Moves []MembershipChange
 	// Left are the volumes that were retained under their original PVC names.
-	Left []ReleasedVolume
+	Left []RetainedVolumeRef
 	// Discarded are the volumes that a run began to delete, under the PVC names that they had then.
-	Discarded []ReleasedVolume
+	Discarded []RetainedVolumeRef
 	// ScaleIn is the scale-in protection setting, and the removal that a user has approved.
 	ScaleIn ScaleInRecord
 	// Retained are the PVs that runs may have set to Retain.

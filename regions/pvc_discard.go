@@ -14,9 +14,9 @@ type DeletionRemnants struct {
 	Retained bool
 }
 
-// AsReleased returns the volume under its current PVC name.
-func (k RetainedVolume) AsReleased() ReleasedVolume {
-	return ReleasedVolume{Replica: k.Replica, Claim: k.Claim, UID: k.UID, Volume: k.Volume, Since: k.Since}
+// Ref returns the volume under its current PVC name.
+func (k RetainedVolume) Ref() RetainedVolumeRef {
+	return RetainedVolumeRef{Replica: k.Replica, Claim: k.Claim, UID: k.UID, Volume: k.Volume, Since: k.Since}
 }
 
 // Name returns <cluster>/<pvc>, by which users refer to the volume.
@@ -58,7 +58,7 @@ func PartlyRetainedVolumes(state ClusterState) []RetainedVolume {
 	return out
 }
 
-func (g ReleasedVolume) asRetained(state ClusterState) RetainedVolume {
+func (g RetainedVolumeRef) asRetained(state ClusterState) RetainedVolume {
 	disk := RetainedVolume{Claim: g.Claim, UID: g.UID, Replica: g.Replica, Since: g.Since, Volume: g.Volume}
 	disk.Replica.Cluster = state.Cluster
 	_, _, disk.Left = ParsePVCName(g.Claim, []string{g.Replica.Pool})
@@ -78,16 +78,16 @@ func ReplicaUsingPVC(state ClusterState, pvcName string) (ReplicaID, bool) {
 }
 
 // RecordVolumeDeletion records that a volume is being deleted.
-func (r *StateConfigMap) RecordVolumeDeletion(disk ReleasedVolume) {
-	if !slices.ContainsFunc(r.Discarded, func(g ReleasedVolume) bool { return g.UID == disk.UID }) {
+func (r *StateConfigMap) RecordVolumeDeletion(disk RetainedVolumeRef) {
+	if !slices.ContainsFunc(r.Discarded, func(g RetainedVolumeRef) bool { return g.UID == disk.UID }) {
 		r.Discarded = append(slices.Clone(r.Discarded), disk)
 	}
 }
 
 // ForgetDeletedVolume removes a deleted volume from Discarded and Left.
-func (r *StateConfigMap) ForgetDeletedVolume(disk ReleasedVolume) {
-	for _, list := range []*[]ReleasedVolume{&r.Discarded, &r.Left} {
-		if *list = slices.DeleteFunc(slices.Clone(*list), func(g ReleasedVolume) bool { return g.UID == disk.UID }); len(*list) == 0 {
+func (r *StateConfigMap) ForgetDeletedVolume(disk RetainedVolumeRef) {
+	for _, list := range []*[]RetainedVolumeRef{&r.Discarded, &r.Left} {
+		if *list = slices.DeleteFunc(slices.Clone(*list), func(g RetainedVolumeRef) bool { return g.UID == disk.UID }); len(*list) == 0 {
 			*list = nil
 		}
 	}

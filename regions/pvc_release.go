@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// ReleasedVolume is a volume that no replica may use again. A StatefulSet mounts any PVC named after its pod, so the PV is rebound to a
+// RetainedVolumeRef is a volume that no replica may use again. A StatefulSet mounts any PVC named after its pod, so the PV is rebound to a
 // PVC with a different name (RetainedPVCName).
-type ReleasedVolume struct {
+type RetainedVolumeRef struct {
 	Replica ReplicaID `json:"replica"`
 	Claim   string    `json:"claim"`
 	UID     string    `json:"uid"`              // of the PVC
@@ -17,7 +17,7 @@ type ReleasedVolume struct {
 }
 
 // RetainedPVCName returns the name of the PVC that retains the volume. It does not end in an ordinal, so no StatefulSet can mount it.
-func (g ReleasedVolume) RetainedPVCName() string {
+func (g RetainedVolumeRef) RetainedPVCName() string {
 	const shown = 8
 	uid := strings.ReplaceAll(g.UID, "-", "")
 	return "kept-" + g.Claim + "-v" + uid[max(0, len(uid)-shown):]
@@ -25,24 +25,24 @@ func (g ReleasedVolume) RetainedPVCName() string {
 
 // MatchesReplica reports whether the PVC's name belongs to the volume's replica, in one of these pools. The state ConfigMap is untrusted
 // input.
-func (g ReleasedVolume) MatchesReplica(pools []string) bool {
+func (g RetainedVolumeRef) MatchesReplica(pools []string) bool {
 	pool, ordinal, ok := ParsePVCName(g.Claim, pools)
 	return ok && g.UID != "" && pool == g.Replica.Pool && ordinal == g.Replica.Ordinal
 }
 
-// VolumesToRelease returns a replica's volumes, as they would be released now.
-func VolumesToRelease(state ClusterState, id ReplicaID, now time.Time) []ReleasedVolume {
-	var out []ReleasedVolume
+// VolumesToRetain returns a replica's volumes, as they would be released now.
+func VolumesToRetain(state ClusterState, id ReplicaID, now time.Time) []RetainedVolumeRef {
+	var out []RetainedVolumeRef
 	for _, c := range state.Claims {
 		if IsPVCOfReplica(state, c, id) {
-			out = append(out, ReleasedVolume{Replica: id, Claim: c.Name, UID: c.UID, Volume: c.Volume, Since: now})
+			out = append(out, RetainedVolumeRef{Replica: id, Claim: c.Name, UID: c.UID, Volume: c.Volume, Since: now})
 		}
 	}
 	return out
 }
 
 // FindPVC returns the volume's PVC, or nil if it is gone. It compares the UID, because another PVC may have taken the name.
-func (g ReleasedVolume) FindPVC(state ClusterState) *PVCState {
+func (g RetainedVolumeRef) FindPVC(state ClusterState) *PVCState {
 	if i := slices.IndexFunc(state.Claims, func(c PVCState) bool { return c.Name == g.Claim && c.UID == g.UID }); i >= 0 {
 		return &state.Claims[i]
 	}

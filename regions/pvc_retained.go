@@ -10,9 +10,9 @@ import (
 const UnreadPVList = "the list of PersistentVolumes"
 
 // WithVolumes adds the volumes that have a PV and are not listed yet.
-func (v RetainedPVRecords) WithVolumes(disks []ReleasedVolume) RetainedPVRecords {
+func (v RetainedPVRecords) WithVolumes(disks []RetainedVolumeRef) RetainedPVRecords {
 	for _, disk := range disks {
-		if disk.Volume != "" && !slices.ContainsFunc(v, func(known ReleasedVolume) bool { return known.Volume == disk.Volume }) {
+		if disk.Volume != "" && !slices.ContainsFunc(v, func(known RetainedVolumeRef) bool { return known.Volume == disk.Volume }) {
 			v = append(slices.Clone(v), disk)
 		}
 	}
@@ -22,18 +22,18 @@ func (v RetainedPVRecords) WithVolumes(disks []ReleasedVolume) RetainedPVRecords
 // ForgetRetainedPV removes a PV from Retained once it is deleted or has its original reclaim policy again.
 func (r *StateConfigMap) ForgetRetainedPV(name string) {
 	if r.Retained = slices.DeleteFunc(slices.Clone(r.Retained),
-		func(g ReleasedVolume) bool { return g.Volume == name }); len(r.Retained) == 0 {
+		func(g RetainedVolumeRef) bool { return g.Volume == name }); len(r.Retained) == 0 {
 		r.Retained = nil
 	}
 }
 
 // UnaccountedRetainedPVs returns the PVs that the state ConfigMap names as possibly retained, and that no entry of Kept accounts for.
-func (s ClusterState) UnaccountedRetainedPVs() []ReleasedVolume {
+func (s ClusterState) UnaccountedRetainedPVs() []RetainedVolumeRef {
 	recorded := s.Record.Retained
 	for _, change := range s.Record.Moves {
 		recorded = recorded.WithVolumes(change.Disks)
 	}
-	return slices.DeleteFunc(slices.Clone(recorded), func(g ReleasedVolume) bool { return s.hasRetainedPVCFor(g.Volume) })
+	return slices.DeleteFunc(slices.Clone(recorded), func(g RetainedVolumeRef) bool { return s.hasRetainedPVCFor(g.Volume) })
 }
 
 func (s ClusterState) hasRetainedPVCFor(name string) bool {
@@ -42,7 +42,7 @@ func (s ClusterState) hasRetainedPVCFor(name string) bool {
 
 // AddRetained adds a retained PV to Retained, unless an entry of Kept accounts for it. disk names its replica's original PVC. While that
 // exists, the entry has its name; afterwards it has the name of the missing retained PVC, because the replica may have a new PVC by then.
-func (s *ClusterState) AddRetained(disk ReleasedVolume, size, reclaim string, verified bool) {
+func (s *ClusterState) AddRetained(disk RetainedVolumeRef, size, reclaim string, verified bool) {
 	if s.hasRetainedPVCFor(disk.Volume) {
 		return
 	}

@@ -5,7 +5,7 @@ import "encoding/json"
 // RetainedPVRecords are the PVs whose reclaim policy a run may have set to Retain, each under its replica's original PVC. An entry is only
 // a hint: the PV itself shows whether it exists and is still retained. The entries let credentials that may get PVs, but not list them,
 // find a PV that has no PVC.
-type RetainedPVRecords []ReleasedVolume
+type RetainedPVRecords []RetainedVolumeRef
 
 // MarshalJSON writes the versioned document.
 func (v RetainedPVRecords) MarshalJSON() ([]byte, error) { return encodeVersionedList("volumes", v) }
@@ -44,7 +44,7 @@ type ClusterRemovalRecord struct {
 	UID       string `json:"uid"`
 	// Volumes are the retained PVs at the time of the removal, under the names that `quorate volumes` gave them. There are none if the
 	// cluster was unreachable.
-	Volumes []ReleasedVolume `json:"volumes,omitempty"`
+	Volumes []RetainedVolumeRef `json:"volumes,omitempty"`
 }
 
 // ClusterRemovalRecords are the removed clusters that one state ConfigMap lists.

@@ -2,22 +2,22 @@ package regions
 
 import "strings"
 
-// DNSServerWatchAccount returns the name of the ServiceAccount with which the DNS server of the holder cluster watches another cluster.
+// PerClusterDNSAccount returns the name of the ServiceAccount with which the DNS server of the holder cluster watches another cluster.
 // Deployment and cluster names contain no dots, so the name is unique.
-func DNSServerWatchAccount(deployment, holder string) string {
+func PerClusterDNSAccount(deployment, holder string) string {
 	return DNSServerName(deployment) + "." + holder
 }
 
-// WatchAccountOwner returns the cluster whose DNS server uses this ServiceAccount exclusively. It returns false for other accounts, such
+// ClusterOfDNSAccount returns the cluster whose DNS server uses this ServiceAccount exclusively. It returns false for other accounts, such
 // as the legacy shared one.
-func WatchAccountOwner(deployment, account string) (holder string, own bool) {
+func ClusterOfDNSAccount(deployment, account string) (holder string, own bool) {
 	return strings.CutPrefix(account, DNSServerName(deployment)+".")
 }
 
-// WatchAccountObjects returns a holder's ServiceAccount and its RBAC in the watched cluster. They are created with the first token, and
-// are not part of any overlay.
-func WatchAccountObjects(deployment, namespace, holder string) []map[string]any {
-	name := DNSServerWatchAccount(deployment, holder)
+// PerClusterDNSAccountRBAC returns a holder's ServiceAccount and its RBAC in the watched cluster. They are created with the first token,
+// and are not part of any overlay.
+func PerClusterDNSAccountRBAC(deployment, namespace, holder string) []map[string]any {
+	name := PerClusterDNSAccount(deployment, holder)
 	account := newDNSServerObject("v1", "ServiceAccount", deployment, namespace, name)
 	account["automountServiceAccountToken"] = false
 	return append([]map[string]any{account}, roleAndBinding(deployment, namespace, name, name,

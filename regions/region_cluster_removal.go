@@ -165,11 +165,11 @@ func WithRemovedClusters(t *Topology, removed []RemovedCluster) *Topology {
 
 // WithoutRemovedClusters returns the topology as its file declares it.
 func WithoutRemovedClusters(t *Topology) *Topology {
-	return DropRemovedClusters(t, func(Cluster) bool { return true })
+	return WithoutRemovedClustersFunc(t, func(Cluster) bool { return true })
 }
 
-// DropRemovedClusters returns the topology without the clusters being removed that match shouldDrop, or t itself if none does.
-func DropRemovedClusters(t *Topology, shouldDrop func(Cluster) bool) *Topology {
+// WithoutRemovedClustersFunc returns the topology without the clusters being removed that match shouldDrop, or t itself if none does.
+func WithoutRemovedClustersFunc(t *Topology, shouldDrop func(Cluster) bool) *Topology {
 	drops := func(c Cluster) bool { return c.Leaves && shouldDrop(c) }
 	if !slices.ContainsFunc(t.Spec.Regions, func(r Region) bool { return slices.ContainsFunc(r.Clusters, drops) }) {
 		return t

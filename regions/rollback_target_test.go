@@ -170,7 +170,7 @@ func TestFindRollbackTarget(t *testing.T) {
 
 // If the pod templates have worked before, a failure is no reason for an automatic rollback: a repair or a certificate change may have
 // failed.
-func TestRollbackTargetFlagsTemplatesThatWorked(t *testing.T) {
+func TestRollbackTargetMarksKnownGoodPodTemplates(t *testing.T) {
 	t.Parallel()
 	v := topologyByVersion(t)
 	p := &historyBuilder{t: t}

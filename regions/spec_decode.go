@@ -84,7 +84,8 @@ func (d *strictDecoder) decodeStruct(n *yaml.Node, into reflect.Value, path stri
 	d.forEachKey(n, path, "a mapping of fields", func(key string, value *yaml.Node, at string, where sourcePosition) {
 		i := slices.Index(fields, key)
 		if i < 0 {
-			d.errorAt(where, at, codeUnknownField, unknownFieldHint(key, fields), "%s has no field %q", describePath(path), shorten(key))
+			d.errorAt(where, at, codeUnknownField, unknownFieldHint(key, fields), "%s has no field %q", describePath(path),
+				truncateForMessage(key))
 			return
 		}
 		d.decodeNode(value, into.Field(i), at)
@@ -122,7 +123,7 @@ func (d *strictDecoder) forEachKey(n *yaml.Node, path, want string, visit func(k
 				"YAML merge keys (<<) are not supported")
 		case twice:
 			d.errorAt(where, at, codeDuplicateKey, "remove one of the two", "duplicate key %q: already defined on line %d",
-				shorten(key.Value), first)
+				truncateForMessage(key.Value), first)
 		default:
 			seen[key.Value] = key.Line
 			d.positions[at] = where
@@ -208,17 +209,17 @@ func describeYAMLNode(n *yaml.Node) string {
 	case n.ShortTag() == "!!int", n.ShortTag() == "!!float":
 		return describeNumber(n)
 	case n.ShortTag() == "!!bool":
-		return "the boolean " + shorten(n.Value)
+		return "the boolean " + truncateForMessage(n.Value)
 	case n.ShortTag() == "!!timestamp":
-		return "the date " + shorten(n.Value)
+		return "the date " + truncateForMessage(n.Value)
 	case n.ShortTag() == "!!str":
-		return "the string " + strconv.Quote(shorten(n.Value))
+		return "the string " + strconv.Quote(truncateForMessage(n.Value))
 	}
 	return "a value of type " + n.ShortTag()
 }
 
-// shorten truncates a value to one short line for messages.
-func shorten(s string) string {
+// truncateForMessage truncates a value to one short line for messages.
+func truncateForMessage(s string) string {
 	s, _, cut := strings.Cut(s, "\n")
 	if r := []rune(s); len(r) > 60 {
 		return string(r[:60]) + "…"

@@ -2,13 +2,13 @@ package regions
 
 // Topology defaults. The survival goals default to what the layout tolerates (see validate_survival.go).
 const (
-	defaultTTL            = "10s"
-	defaultNetworkMode    = networkFlat
-	defaultZoneSource     = zoneByPodLabel
-	defaultMaxUnavailable = 1
-	defaultCanaryReplicas = 1
-	defaultSoak           = "30s"
-	defaultTimeout        = "15m"
+	defaultDNSTTL           = "10s"
+	defaultNetworkMode      = networkFlat
+	defaultLocalityZoneMode = localityPodLabel
+	defaultMaxUnavailable   = 1
+	defaultCanaryReplicas   = 1
+	defaultSoak             = "30s"
+	defaultRolloutTimeout   = "15m"
 )
 
 // applyDefaults fills in omitted fields. isSet distinguishes an omitted number from an explicit zero, which is left to validation.
@@ -23,9 +23,9 @@ func (t *Topology) applyDefaults(isSet func(path string) bool) {
 		setDefault(&s.TLS.Issuer.Kind, "ClusterIssuer")
 		setDefault(&s.TLS.Issuer.Group, "cert-manager.io")
 	}
-	setDefault(&s.Locality.Zone, defaultZoneSource)
+	setDefault(&s.Locality.Zone, defaultLocalityZoneMode)
 	if !isSet("spec.dns.ttl") {
-		s.DNS.TTL = defaultTTL
+		s.DNS.TTL = defaultDNSTTL
 	}
 	if in := t.InClusterDNSServer(); in != nil {
 		setDefault(&in.PodDNS, podDNSConfig)
@@ -66,7 +66,7 @@ func (t *Topology) applyRolloutDefaults(isSet func(path string) bool) {
 		r.Canary.Soak = r.Soak
 	}
 	if !isSet("spec.rollout.timeout") {
-		r.Timeout = defaultTimeout
+		r.Timeout = defaultRolloutTimeout
 	}
 }
 

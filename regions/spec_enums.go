@@ -4,11 +4,11 @@ package regions
 const (
 	profileGeneric = "generic" // for any database, with the user's own manifests
 
-	networkFlat       = "flat"
-	tlsDisabled       = "disabled"
-	zoneByPodLabel    = "podLabel"
-	zoneByStatefulSet = "statefulSetPerZone"
-	zoneNone          = "none"
+	networkFlat                = "flat"
+	tlsDisabled                = "disabled"
+	localityPodLabel           = "podLabel"
+	localityStatefulSetPerZone = "statefulSetPerZone"
+	localityNoZone             = "none"
 
 	podDNSConfig     = "dnsConfig"
 	podDNSStubDomain = "stubDomain"
@@ -56,12 +56,14 @@ func certificateRequirements() []string {
 	return []string{CertificatesRequired, CertificatesOptional}
 }
 func podDNSModes() []string { return []string{podDNSConfig, podDNSStubDomain} }
-func zoneSources() []string { return []string{zoneByPodLabel, zoneByStatefulSet, zoneNone} }
+func localityZoneModes() []string {
+	return []string{localityPodLabel, localityStatefulSetPerZone, localityNoZone}
+}
 
 func failureValues() []string {
 	return []string{string(FailureNone), string(FailureNode), string(FailureZone), string(FailureRegion)}
 }
 
-func modelValues() []string {
+func quorumModelValues() []string {
 	return []string{string(ModelNone), string(ModelQuorumGroup), string(ModelRanges)}
 }

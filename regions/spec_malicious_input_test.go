@@ -23,8 +23,8 @@ func TestMaliciousFilesUseBoundedResources(t *testing.T) {
 		name, text, code string
 		line             int
 	}{
-		{"ten megabytes", strings.Repeat("a: 1234567890abcdef\n", 10<<20/20), codeTooLarge, 1},
-		{"ten megabytes of one line", strings.Repeat("a", 10<<20), codeTooLarge, 1},
+		{"ten megabytes", strings.Repeat("a: 1234567890abcdef\n", 10<<20/20), codeFileTooLarge, 1},
+		{"ten megabytes of one line", strings.Repeat("a", 10<<20), codeFileTooLarge, 1},
 		{"a billion laughs", laughs + ours, codeUnknownField, 1},
 		{"a billion laughs in a field", laughs + "spec: {regions: [{name: *k, clusters: [{zones: *k}]}]}\n" + ours, codeWrongType, 11},
 		{"an alias of itself", "spec: &s {regions: *s}\n" + ours, codeMissingAPIVersion, 1},

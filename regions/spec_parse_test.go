@@ -38,8 +38,8 @@ func TestValidTopologies(t *testing.T) {
 			codeSurvivalGoalDefaulted,
 			codeSurvivalGoalDefaulted,
 		}},
-		{"in-cluster.yaml", Survive{FailureNone, 3, FailureNone, ModelRanges}, []string{codeSurvivalGoalDefaulted, codeTwoRegions}},
-		{"generic.yaml", Survive{FailureNone, 0, FailureNone, ModelNone}, []string{codeNoSurvivalGoal, codeTwoRegions}},
+		{"in-cluster.yaml", Survive{FailureNone, 3, FailureNone, ModelRanges}, []string{codeSurvivalGoalDefaulted, codeOnlyTwoRegions}},
+		{"generic.yaml", Survive{FailureNone, 0, FailureNone, ModelNone}, []string{codeNoSurvivalGoal, codeOnlyTwoRegions}},
 		{"pools.yaml", Survive{FailureZone, 7, FailureNode, ModelQuorumGroup}, []string{codeSurvivalGoalDefaulted}},
 		{"one-each.yaml", Survive{FailureRegion, 3, FailureNone, ModelQuorumGroup}, nil},
 	}

@@ -15,7 +15,7 @@ func DescribePlaceholder(value string) string {
 		return "the value is encrypted"
 	}
 	if found := placeholderPattern.FindString(value); found != "" {
-		return "the value contains the placeholder " + shorten(found)
+		return "the value contains the placeholder " + truncateForMessage(found)
 	}
 	return ""
 }

@@ -82,7 +82,7 @@ func workloadRules() map[string]func(*schemaNode) {
 		"spec.tls.handOn":           enumRule(CertDistributionDisabled, certDistributionModes()),
 		"spec.tls.services[]":       dnsLabelRule,
 		"spec.tls.files":            func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
-		"spec.locality.zone":        enumRule(defaultZoneSource, zoneSources()),
+		"spec.locality.zone":        enumRule(defaultLocalityZoneMode, localityZoneModes()),
 		"spec.dataChecks":           enumRule(DataChecksDisabled, dataCheckModes()),
 		"spec.scaleInProtection":    enumRule("", scaleInProtectionModes()),
 		"spec.spread":               enumRule(RegionExpansionDisabled, regionExpansionModes()),
@@ -127,7 +127,7 @@ func survivalRules() map[string]func(*schemaNode) {
 	return map[string]func(*schemaNode){
 		"spec.survive.failure":       enumRule("", failureValues()),
 		"spec.survive.whileUpdating": enumRule("", failureValues()),
-		"spec.survive.model":         enumRule("", modelValues()),
+		"spec.survive.model":         enumRule("", quorumModelValues()),
 		"spec.survive.voters":        integerRule(1, maxTotalReplicas),
 	}
 }
@@ -137,7 +137,7 @@ func dnsRules() map[string]func(*schemaNode) {
 	zone := func(s *schemaNode) { s.Pattern, s.MaxLength = patternDNSName, maxDNSName }
 	return map[string]func(*schemaNode){
 		"spec.dns.zone":                        zone,
-		"spec.dns.ttl":                         durationRule(defaultTTL),
+		"spec.dns.ttl":                         durationRule(defaultDNSTTL),
 		"spec.dns.publish[]":                   func(s *schemaNode) { s.MinProperties, s.MaxProperties = 1, 1 },
 		"spec.dns.authorities[]":               patternRule(patternHostPort, "10.96.0.53:53"),
 		serve:                                  func(s *schemaNode) { s.MinProperties = 1 },
@@ -174,7 +174,7 @@ func rolloutRules() map[string]func(*schemaNode) {
 		},
 		"spec.rollout.canary.soak":   durationRule(""),
 		"spec.rollout.soak":          durationRule(defaultSoak),
-		"spec.rollout.timeout":       durationRule(defaultTimeout),
+		"spec.rollout.timeout":       durationRule(defaultRolloutTimeout),
 		"spec.rollout.gateInterval":  durationRule(""),
 		"spec.rollout.finalizeAfter": durationRule(""),
 

@@ -46,14 +46,14 @@ func isOtherKind(n *yaml.Node) bool {
 // reportOtherKind reports only what the file is, not the topology fields that it lacks.
 func (f *problemCollector) reportOtherKind(n *yaml.Node, file string) {
 	h := readTypeMeta(n)
-	code, detail := codeUnknownKind, "its kind is "+shorten(h.kind)
+	code, detail := codeUnknownKind, "its kind is "+truncateForMessage(h.kind)
 	switch {
 	case h.kind == "" && h.apiVersion == "":
 		code, detail = codeMissingKind, "it has no apiVersion and no kind"
 	case h.kind == "":
-		code, detail = codeMissingKind, "its apiVersion is "+shorten(h.apiVersion)+", and it has no kind"
+		code, detail = codeMissingKind, "its apiVersion is "+truncateForMessage(h.apiVersion)+", and it has no kind"
 	case h.apiVersion != "":
-		detail += " (" + shorten(h.apiVersion) + ")"
+		detail += " (" + truncateForMessage(h.apiVersion) + ")"
 	}
 	f.errorAt(h.kindAt, "kind", code, notATopologyHint, "%s is not a topology: %s", displayFileName(file), detail)
 }

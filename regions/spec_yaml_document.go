@@ -16,7 +16,7 @@ const maxFileSize = 1 << 20
 // problem and returns nil.
 func readSingleDocument(data []byte, file string, f *problemCollector) *yaml.Node {
 	if len(data) > maxFileSize {
-		f.errorAt(sourcePosition{line: 1}, "", codeTooLarge, "check that this is the topology file",
+		f.errorAt(sourcePosition{line: 1}, "", codeFileTooLarge, "check that this is the topology file",
 			"%s is %d bytes; the limit is %d", displayFileName(file), len(data), maxFileSize)
 		return nil
 	}

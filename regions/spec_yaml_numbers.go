@@ -45,7 +45,7 @@ func isPlainNumber(n *yaml.Node, path string) bool {
 
 // describeNumber describes a number, including the value that YAML parses it as if that differs from its text.
 func describeNumber(n *yaml.Node) string {
-	written := "the number " + shorten(n.Value)
+	written := "the number " + truncateForMessage(n.Value)
 	var value any
 	if err := n.Decode(&value); err != nil {
 		return written

@@ -92,7 +92,7 @@ func syntaxHint(line string) string {
 		return "this line is indented with a tab: YAML only allows spaces for indentation"
 	case !strings.HasPrefix(strings.TrimSpace(line), "#") && placeholderPattern.MatchString(line):
 		return "check this line for an unclosed quote or bracket; it also contains the placeholder " +
-			shorten(placeholderPattern.FindString(line)) + preprocessHint
+			truncateForMessage(placeholderPattern.FindString(line)) + preprocessHint
 	}
 	return "check this line and the lines around it for incorrect indentation, a missing colon, or an unclosed quote"
 }

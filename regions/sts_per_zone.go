@@ -12,7 +12,7 @@ import (
 // statefulSetPerZone). This is for API servers that do not copy a node's zone label to its pods. Replicas are assigned to the zones
 // round-robin, in the declared order.
 func (t *Topology) HasStatefulSetPerZone() bool {
-	return t.Spec.Locality.Zone == zoneByStatefulSet && t.usesProfileManifests()
+	return t.Spec.Locality.Zone == localityStatefulSetPerZone && t.usesProfileManifests()
 }
 
 // usesProfileManifests reports whether the StatefulSets come from the profile instead of spec.base.

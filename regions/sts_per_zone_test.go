@@ -61,8 +61,8 @@ func TestInvalidPerZoneStatefulSetNames(t *testing.T) {
 		code  string
 		line  int
 	}{
-		{"upper case", []string{"[us-east1-b,", "[US-east1-b,"}, codeInvalidZone, 36},
-		{"a dot", []string{"[us-west1-a,", "[us.west1,"}, codeInvalidZone, 44},
+		{"upper case", []string{"[us-east1-b,", "[US-east1-b,"}, codeInvalidAvailabilityZone, 36},
+		{"a dot", []string{"[us-west1-a,", "[us.west1,"}, codeInvalidAvailabilityZone, 44},
 		{"too long by one", []string{"  name: bank\n", "  name: " + long[:42] + "\n"}, codeNameTooLong, 36},
 		{"generic", []string{
 			"  profile: cockroachdb", "  profile: generic\n  base: ./base", "  storage: {size: 100Gi, className: fast-ssd}\n", "",
@@ -102,7 +102,7 @@ func drawPerZoneCluster(r *rapid.T) (perZone, one *Topology, c Cluster) {
 			Profile: "cockroachdb", Locality: Locality{Zone: zoneSource}, Regions: []Region{{Name: "r", Clusters: []Cluster{c}}},
 		}}
 	}
-	return make(zoneByStatefulSet), make(zoneByPodLabel), c
+	return make(localityStatefulSetPerZone), make(localityPodLabel), c
 }
 
 // Names are unique, zones are balanced, a scale-up moves or renames no replica, and updates and scale-ups visit the zones in the same

@@ -12,9 +12,9 @@ import (
 
 // Limits that keep validation fast for large layouts. If the search reaches one, nothing is suggested.
 const (
-	maxSearchAdditions = 6 // added replicas, zones and regions in total
-	maxSearchLayouts   = 600
-	maxSearchWork      = 100_000 // members in all evaluated layouts, times the number of settings
+	maxSearchAdditions         = 6 // added replicas, zones and regions in total
+	maxSearchLayouts           = 600
+	maxSearchMemberEvaluations = 100_000 // members in all evaluated layouts, times the number of settings
 )
 
 // layoutSearch finds the smallest change with which a topology meets its survival goals.
@@ -60,7 +60,7 @@ func (r layoutSearch) findSmallestChange() (layoutChange, bool) {
 				tries++
 				work += (1 + len(layouts[len(layouts)-1].Members)) * len(settings)
 			}
-			if tries > maxSearchLayouts || work > maxSearchWork {
+			if tries > maxSearchLayouts || work > maxSearchMemberEvaluations {
 				return layoutChange{}, false
 			}
 		}

@@ -39,9 +39,9 @@ func (g clusterAddition) describeEdits(t *Topology) []string {
 	var parts []string
 	declared, _ := t.ClusterByName(g.cluster)
 	for _, pool := range slices.Sorted(maps.Keys(g.replicas)) {
-		what := "cluster " + shorten(g.cluster)
+		what := "cluster " + truncateForMessage(g.cluster)
 		if len(declared.Pools) > 0 {
-			what = "pool " + shorten(pool) + " of " + what
+			what = "pool " + truncateForMessage(pool) + " of " + what
 		}
 		if n := g.replicas[pool]; n > 0 {
 			parts = append(parts, fmt.Sprintf("add %s to %s", formatReplicas(n), what))
@@ -49,12 +49,13 @@ func (g clusterAddition) describeEdits(t *Topology) []string {
 	}
 	switch {
 	case g.zones > 0 && len(declared.Zones) == 0:
-		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list them in the cluster's \"zones\" field)", shorten(g.cluster),
+		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list them in the cluster's \"zones\" field)",
+			truncateForMessage(g.cluster),
 			pluralize(g.zones,
 				"zone")))
 	case g.zones > 0:
 		parts = append(parts, fmt.Sprintf("spread cluster %s over %s (list all %d in the cluster's \"zones\" field)",
-			shorten(g.cluster), pluralize(g.zones, "more zone"), len(declared.Zones)+g.zones))
+			truncateForMessage(g.cluster), pluralize(g.zones, "more zone"), len(declared.Zones)+g.zones))
 	}
 	return parts
 }

@@ -27,7 +27,7 @@ func (t *Topology) declaredMember(r Replica) Member {
 
 // zoneVisibleToDatabase returns "" if the database places its own voters but does not know its replicas' availability zones.
 func (t *Topology) zoneVisibleToDatabase(zone string) string {
-	if t.Spec.Locality.Zone == zoneNone && t.Spec.Survive.Model == ModelRanges {
+	if t.Spec.Locality.Zone == localityNoZone && t.Spec.Survive.Model == ModelRanges {
 		return ""
 	}
 	return zone

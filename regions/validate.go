@@ -27,13 +27,13 @@ func (c validator) validateTypeMeta() {
 		c.errorf("apiVersion", codeMissingAPIVersion, "set apiVersion: "+APIVersion, "apiVersion is missing")
 	case c.t.APIVersion != APIVersion:
 		c.errorf("apiVersion", codeUnknownAPIVersion, "set apiVersion: "+APIVersion,
-			"apiVersion %q is not supported by this version of quorate", shorten(c.t.APIVersion))
+			"apiVersion %q is not supported by this version of quorate", truncateForMessage(c.t.APIVersion))
 	}
 	switch {
 	case c.t.Kind == "":
 		c.errorf("kind", codeMissingKind, "set kind: "+Kind, "kind is missing")
 	case c.t.Kind != Kind:
-		c.errorf("kind", codeUnknownKind, "set kind: "+Kind, "kind must be %s, not %q", Kind, shorten(c.t.Kind))
+		c.errorf("kind", codeUnknownKind, "set kind: "+Kind, "kind must be %s, not %q", Kind, truncateForMessage(c.t.Kind))
 	}
 }
 
@@ -41,8 +41,9 @@ func (c validator) validateTypeMeta() {
 func (c validator) validateModes() {
 	s := c.t.Spec
 	c.validateSupported("spec.network.mode", s.Network.Mode, networkModes(), networkFlat)
-	c.validateSupported("spec.locality.zone", s.Locality.Zone, zoneSources(), zoneByPodLabel, zoneByStatefulSet, zoneNone)
-	perZoneValidator{c}.validate()
+	c.validateSupported("spec.locality.zone", s.Locality.Zone, localityZoneModes(), localityPodLabel, localityStatefulSetPerZone,
+		localityNoZone)
+	statefulSetPerZoneValidator{c}.validate()
 	c.validateTLS()
 }
 

@@ -46,7 +46,7 @@ func (c clusterOverrideValidator) validateStorageOverride(path string, cl Cluste
 		c.validateStorageClassName(path+".className", cl.Storage.ClassName)
 	case c.t.Spec.Storage.ClassName == "" && c.anyClusterSetsStorageClass():
 		c.errorf(path+".className", codeMissingStorageClass, "set storage: {className: …} for this cluster, as for the others",
-			"cluster %q has no StorageClass, and spec.storage.className is not set", shorten(cl.Name))
+			"cluster %q has no StorageClass, and spec.storage.className is not set", truncateForMessage(cl.Name))
 	}
 }
 
@@ -76,6 +76,6 @@ func (c clusterOverrideValidator) validateMergedResources(path string, cl Cluste
 		}
 		c.errorf(fieldPath(at, name), codeRequestsOverLimits, "set both the request and the limit for this cluster",
 			"in cluster %q, the %s request (%s) exceeds the limit (%s); one of the two is inherited from spec.resources",
-			shorten(cl.Name), shorten(name), &request, &limit)
+			truncateForMessage(cl.Name), truncateForMessage(name), &request, &limit)
 	}
 }

@@ -4,7 +4,7 @@ package regions
 
 // Problem codes. They are stable, because scripts match them. ProblemCodes documents each.
 const (
-	codeTooLarge         = "too-large"
+	codeFileTooLarge     = "too-large"
 	codeEmptyFile        = "empty-file"
 	codeNotYAML          = "not-yaml"
 	codeSeveralDocuments = "several-documents"
@@ -52,18 +52,18 @@ const (
 	codeInvalidComponent     = CodeInvalidComponent
 	codeInvalidPatch         = CodeInvalidPatch
 
-	codeMissingDNSZone       = "missing-dns-zone"
-	codeInvalidDNSZone       = "invalid-dns-zone"
-	codeZoneInClusterDomain  = "zone-in-cluster-domain"
-	codeInvalidTTL           = "invalid-ttl"
-	codeInvalidPublisher     = "invalid-publisher"
-	codeInvalidTSIGKey       = "invalid-tsig-key"
-	codeRefusedTSIGAlgorithm = "refused-tsig-algorithm"
-	codeWeakTSIGAlgorithm    = "weak-tsig-algorithm"
-	codePublisherZone        = "publisher-zone"
-	codeInvalidReverseZone   = "invalid-reverse-zone"
-	codeInvalidAddress       = "invalid-address"
-	codeInvalidIP            = "invalid-ip"
+	codeMissingDNSZone          = "missing-dns-zone"
+	codeInvalidDNSZone          = "invalid-dns-zone"
+	codeDNSZoneInClusterDomain  = "zone-in-cluster-domain"
+	codeInvalidTTL              = "invalid-ttl"
+	codeInvalidPublisher        = "invalid-publisher"
+	codeInvalidTSIGKey          = "invalid-tsig-key"
+	codeRefusedTSIGAlgorithm    = "refused-tsig-algorithm"
+	codeWeakTSIGAlgorithm       = "weak-tsig-algorithm"
+	codeInvalidPublisherDNSZone = "publisher-zone"
+	codeInvalidReverseZone      = "invalid-reverse-zone"
+	codeInvalidAddress          = "invalid-address"
+	codeInvalidIP               = "invalid-ip"
 
 	codeMissingDNSServer    = "missing-dns-server"
 	codeSeveralDNSServers   = "several-dns-servers"
@@ -85,26 +85,26 @@ const (
 	codeOrderRepeatsRegion    = "order-repeats-region"
 	codeOrderMissesRegion     = "order-misses-region"
 
-	codeNoRegions           = "no-regions"
-	codeNoClusters          = "no-clusters"
-	codeTwoRegions          = "two-regions"
-	codeDuplicateRegion     = "duplicate-region"
-	codeDuplicateCluster    = "duplicate-cluster"
-	codeDuplicateTarget     = "duplicate-target"
-	codeDuplicateContext    = "duplicate-context"
-	codeContextInTwoRegions = "context-in-two-regions"
-	codeMissingReplicas     = "missing-replicas"
-	codeInvalidReplicas     = "invalid-replicas"
-	codeReplicasAndPools    = "replicas-and-pools"
-	codeNoReplicas          = "no-replicas"
-	codeTooManyReplicas     = "too-many-replicas"
-	codeTooManyClusters     = "too-many-clusters"
-	codeInvalidZone         = "invalid-zone"
-	codeDuplicateZone       = "duplicate-zone"
-	codeZoneInTwoRegions    = "zone-in-two-regions"
-	codeZonesNotDeclared    = "zones-not-declared"
-	codeZonesRequired       = "zones-required"
-	codeDuplicateDNSEntry   = "duplicate-dns-server"
+	codeNoRegions                 = "no-regions"
+	codeNoClusters                = "no-clusters"
+	codeOnlyTwoRegions            = "two-regions"
+	codeDuplicateRegion           = "duplicate-region"
+	codeDuplicateCluster          = "duplicate-cluster"
+	codeSameContextAndNamespace   = "duplicate-target"
+	codeDuplicateContext          = "duplicate-context"
+	codeContextInTwoRegions       = "context-in-two-regions"
+	codeMissingReplicas           = "missing-replicas"
+	codeInvalidReplicas           = "invalid-replicas"
+	codeReplicasAndPools          = "replicas-and-pools"
+	codeNoReplicas                = "no-replicas"
+	codeTooManyReplicas           = "too-many-replicas"
+	codeTooManyClusters           = "too-many-clusters"
+	codeInvalidAvailabilityZone   = "invalid-zone"
+	codeDuplicateAvailabilityZone = "duplicate-zone"
+	codeZoneInTwoRegions          = "zone-in-two-regions"
+	codeZonesNotDeclared          = "zones-not-declared"
+	codeZonesRequired             = "zones-required"
+	codeDuplicateDNSEntry         = "duplicate-dns-server"
 
 	codeModelRequired         = "model-required"
 	codeModelMismatch         = "model-mismatch"
@@ -162,7 +162,7 @@ const (
 
 func fileCodeDocs() []CodeDoc {
 	return []CodeDoc{
-		{codeTooLarge, SeverityError, "the file is larger than 1 MiB"},
+		{codeFileTooLarge, SeverityError, "the file is larger than 1 MiB"},
 		{codeEmptyFile, SeverityError, "the file contains no YAML document"},
 		{codeNotYAML, SeverityError, "the file is not valid YAML"},
 		{codeSeveralDocuments, SeverityError, "the file contains more than one YAML document"},

@@ -37,7 +37,8 @@ func settingCodeDocs() []CodeDoc {
 		{codeMissingDNSZone, SeverityError, "dns.zone is required but missing"},
 		{codeInvalidDNSZone, SeverityError, "dns.zone is invalid. It must be a lower-case DNS name without a trailing dot, and must not " +
 			"hide a cluster's Service DNS names"},
-		{codeZoneInClusterDomain, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is authoritative"},
+		{codeDNSZoneInClusterDomain, SeverityWarning, "dns.zone is inside a cluster domain, for which the cluster's own DNS is " +
+			"authoritative"},
 		{codeInvalidTTL, SeverityError, "dns.ttl is not a whole number of seconds from 1s to 1h"},
 		{codeInvalidPublisher, SeverityError, "a dns.publish entry is incomplete or a duplicate. Each entry must set exactly one of " +
 			"\"serve\" and \"rfc2136\""},
@@ -45,7 +46,7 @@ func settingCodeDocs() []CodeDoc {
 			"environment variable that holds its secret"},
 		{codeRefusedTSIGAlgorithm, SeverityError, "the TSIG algorithm hmac-md5 is insecure and not allowed (RFC 8945 section 6)"},
 		{codeWeakTSIGAlgorithm, SeverityWarning, "the TSIG algorithm hmac-sha1 is no longer recommended (RFC 8945 section 6)"},
-		{codePublisherZone, SeverityError, "rfc2136.zone must be the same as dns.zone, or a parent zone of dns.zone"},
+		{codeInvalidPublisherDNSZone, SeverityError, "rfc2136.zone must be the same as dns.zone, or a parent zone of dns.zone"},
 		{codeInvalidReverseZone, SeverityError, "a reverse DNS zone is listed twice, is classless (RFC 2317), or does not end in " +
 			"in-addr.arpa or ip6.arpa"},
 		{codeInvalidAddress, SeverityError, "an address is not in host:port format"},
@@ -83,11 +84,11 @@ func layoutCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeNoRegions, SeverityError, "the topology has no regions"},
 		{codeNoClusters, SeverityError, "a region has no clusters"},
-		{codeTwoRegions, SeverityNote, "the topology has only two regions. If either region fails, quorate cannot acquire its lock, " +
+		{codeOnlyTwoRegions, SeverityNote, "the topology has only two regions. If either region fails, quorate cannot acquire its lock, " +
 			"which needs a majority of regions"},
 		{codeDuplicateRegion, SeverityError, "two regions have the same name"},
 		{codeDuplicateCluster, SeverityError, "two clusters have the same name"},
-		{codeDuplicateTarget, SeverityError, "two clusters use the same kubeconfig context and namespace"},
+		{codeSameContextAndNamespace, SeverityError, "two clusters use the same kubeconfig context and namespace"},
 		{codeDuplicateContext, SeverityWarning, "two \"clusters\" entries in a region point to the same Kubernetes cluster (in " +
 			"different namespaces), so their replicas may share nodes"},
 		{codeContextInTwoRegions, SeverityError, "the same kubeconfig context is used in two regions, so both regions would fail together"},
@@ -97,9 +98,10 @@ func layoutCodeDocs() []CodeDoc {
 		{codeNoReplicas, SeverityError, "the topology has no replicas"},
 		{codeTooManyClusters, SeverityError, fmt.Sprintf("the topology has more than %d clusters", maxClusters)},
 		{codeTooManyReplicas, SeverityError, fmt.Sprintf("the topology has more than %d replicas in total", maxTotalReplicas)},
-		{codeInvalidZone, SeverityError, "an availability zone name is invalid. It must be a non-empty Kubernetes label value, and " +
+		{codeInvalidAvailabilityZone, SeverityError, "an availability zone name is invalid. It must be a non-empty Kubernetes label " +
+			"value, and " +
 			"valid in a StatefulSet name if each zone has its own StatefulSet"},
-		{codeDuplicateZone, SeverityError, "a cluster lists an availability zone twice"},
+		{codeDuplicateAvailabilityZone, SeverityError, "a cluster lists an availability zone twice"},
 		{codeZoneInTwoRegions, SeverityError, "the same availability zone is listed in two regions. A zone whose name includes a region " +
 			"can only belong to that region"},
 		{codeZonesNotDeclared, SeverityWarning, "a cluster lists no availability zones, so its whole region counts as one zone"},

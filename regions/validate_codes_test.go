@@ -45,7 +45,7 @@ func TestInvalidWholeFiles(t *testing.T) {
 		{"empty", "", codeEmptyFile, 1},
 		{"comments", "# nothing\n", codeEmptyFile, 1},
 		{"null", "---\n", codeEmptyFile, 1},
-		{"too large", strings.Repeat("#\n", maxFileSize), codeTooLarge, 1},
+		{"too large", strings.Repeat("#\n", maxFileSize), codeFileTooLarge, 1},
 		{"a list", "- a # here\n", codeWrongType, 0},
 		{"a word", "hello # here\n", codeWrongType, 0},
 		{"control characters", "a: \x01\n", codeNotYAML, 1},
@@ -66,11 +66,11 @@ func TestInvalidWholeFiles(t *testing.T) {
 
 func TestEveryCodeIsDocumentedAndTested(t *testing.T) {
 	provoked := map[string]bool{
-		codeTooLarge: true, codeEmptyFile: true, codeTooManyAliases: true, codeVotersMismatch: true,
+		codeFileTooLarge: true, codeEmptyFile: true, codeTooManyAliases: true, codeVotersMismatch: true,
 		codeEvenVoters: true, codeUpdatesStopService: true, codeNoSurvivalGoal: true, codeTooManyReplicas: true,
 		codeTooManyClusters:   true, // by TestTopologySizeLimits
 		CodeFractionalSize:    true, // by TestFractionalSizesInTopology
-		codeTwoRegions:        true, // by TestValidTopologies
+		codeOnlyTwoRegions:    true, // by TestValidTopologies
 		codeSeveralDNSServers: true, // by TestDNSServerProblemMessages
 		CodeOverlay:           true, // by the script validate.txtar of the command line
 		CodeNoDataVolume:      true, // this and the next by [kustomize.TestCheckPitfallsWarnsAboutUserBase]
@@ -80,7 +80,7 @@ func TestEveryCodeIsDocumentedAndTested(t *testing.T) {
 		provoked[doc.Code] = true // by [session.TestManifestWarnings]
 	}
 	for _, cases := range [][]invalidTopologyCase{
-		invalidYAMLCases(), otherToolHabitCases(), invalidProfileCases(), invalidNameCases(), invalidDNSAndRolloutCases(),
+		invalidYAMLCases(), otherToolSyntaxCases(), invalidProfileCases(), invalidNameCases(), invalidDNSAndRolloutCases(),
 		invalidLayoutCases(), invalidSurvivalCases(), invalidDNSServerCases(),
 		invalidRFC2136Cases(),
 	} {

@@ -26,7 +26,8 @@ func (c customizationValidator) validateComponentsAndPatches(owner string, compo
 		c.validateLocalPath(at, dir, codeInvalidComponent, "./components/spot")
 		inAll := owner != "spec" && slices.Contains(c.t.Spec.Components, dir)
 		if dir != "" && (inAll || slices.Contains(components[:i], dir)) {
-			c.errorf(at, codeInvalidComponent, "remove one of the two", "component %q is already listed for this cluster", shorten(dir))
+			c.errorf(at, codeInvalidComponent, "remove one of the two", "component %q is already listed for this cluster",
+				truncateForMessage(dir))
 		}
 	}
 	for i, p := range patches {
@@ -39,7 +40,7 @@ func (c customizationValidator) validateLocalPath(at, name, code, example string
 	clean := path.Clean(name)
 	if name == "" || clean == "." || !fs.ValidPath(clean) || strings.ContainsAny(name, "\\\x00\n") || strings.Contains(name, "://") {
 		c.errorf(at, code, "use a relative path under the topology file's directory, such as "+example,
-			"%q is not a relative path under the topology file's directory", shorten(name))
+			"%q is not a relative path under the topology file's directory", truncateForMessage(name))
 	}
 }
 
@@ -80,7 +81,7 @@ func (c customizationValidator) validatePatchTarget(at string, target PatchTarge
 	} {
 		if _, err := regexp.Compile(f.value); err != nil {
 			c.errorf(at+"."+f.name, codeInvalidPatch, "use the full name, or a regular expression that matches it",
-				"%q is not a valid regular expression: %v", shorten(f.value), err)
+				"%q is not a valid regular expression: %v", truncateForMessage(f.value), err)
 		}
 	}
 	for _, f := range []struct{ name, value string }{
@@ -88,7 +89,7 @@ func (c customizationValidator) validatePatchTarget(at string, target PatchTarge
 	} {
 		if _, err := labels.Parse(f.value); err != nil {
 			c.errorf(at+"."+f.name, codeInvalidPatch, "use the syntax of kubectl get -l, such as app.kubernetes.io/component=database",
-				"%q is not a valid selector: %v", shorten(f.value), err)
+				"%q is not a valid selector: %v", truncateForMessage(f.value), err)
 		}
 	}
 }

@@ -24,12 +24,13 @@ func (c dnsValidator) validate() {
 	case d.Zone != "" && (len(validation.IsDNS1123Subdomain(d.Zone)) > 0 || hasOverlongLabel(d.Zone) || looksLikeIPv4(d.Zone)):
 		c.errorf("spec.dns.zone", codeInvalidDNSZone, "use lower-case labels of at most 63 characters, separated by dots, without a "+
 			"trailing dot",
-			"%q is not a valid DNS zone", shorten(d.Zone))
+			"%q is not a valid DNS zone", truncateForMessage(d.Zone))
 	}
 	c.validateOutsideClusterDomains(d.Zone)
 	ttl, err := time.ParseDuration(d.TTL)
 	if err != nil || ttl < time.Second || ttl > maxTTL || ttl%time.Second != 0 {
-		c.errorf("spec.dns.ttl", codeInvalidTTL, "use whole seconds from 1s to 3600s, such as 10s", "%q is not a valid TTL", shorten(d.TTL))
+		c.errorf("spec.dns.ttl", codeInvalidTTL, "use whole seconds from 1s to 3600s, such as 10s", "%q is not a valid TTL",
+			truncateForMessage(d.TTL))
 	}
 	for i, p := range d.Publish {
 		c.validatePublisher(indexPath("spec.dns.publish", i), p)
@@ -56,10 +57,10 @@ func (c dnsValidator) validateOutsideClusterDomains(zone string) {
 		case seen[domain]:
 		case c.t.InClusterDNSServer() != nil && (zone == services || strings.HasSuffix(services, "."+zone)):
 			c.errorf(path, codeInvalidDNSZone, hint, "DNS zone %q would shadow the DNS names of all Services in cluster %s, so they "+
-				"would no longer resolve", shorten(zone), shorten(cl.Name))
+				"would no longer resolve", truncateForMessage(zone), truncateForMessage(cl.Name))
 		case zone == domain, strings.HasSuffix(zone, "."+domain):
-			c.warnf(path, codeZoneInClusterDomain, hint, "DNS zone %q is inside %s, which is served by the cluster DNS of %s",
-				shorten(zone), domain, shorten(cl.Name))
+			c.warnf(path, codeDNSZoneInClusterDomain, hint, "DNS zone %q is inside %s, which is served by the cluster DNS of %s",
+				truncateForMessage(zone), domain, truncateForMessage(cl.Name))
 		}
 		seen[domain] = true
 	})
@@ -91,7 +92,7 @@ func (c dnsValidator) validateDNSServerIPs(path string, servers []string) {
 		switch {
 		case err != nil || addr.Zone() != "" || addr.IsUnspecified():
 			c.errorf(indexPath(path, i), codeInvalidIP, "use the fixed ClusterIP of the in-cluster DNS server, such as 10.96.0.53",
-				"%q is not an IP address", shorten(server))
+				"%q is not an IP address", truncateForMessage(server))
 		case seen[addr]:
 			c.errorf(indexPath(path, i), codeDuplicateDNSEntry, "remove the duplicate", "%s is listed twice", server)
 		}

@@ -52,13 +52,13 @@ func (c dnsServerValidator) validateInClusterServer(path string, in InClusterSer
 	if at := path + ".priorityClassName"; (in.PriorityClassName != "" || c.isSet(at)) &&
 		len(validation.IsDNS1123Subdomain(in.PriorityClassName)) > 0 {
 		c.errorf(at, codeInvalidPriorityClass, "use a name from kubectl get priorityclass",
-			"%q is not a valid PriorityClass name", shorten(in.PriorityClassName))
+			"%q is not a valid PriorityClass name", truncateForMessage(in.PriorityClassName))
 	}
 	// A Service name is an RFC 1035 label, and the DNS server's is longer than the deployment's name.
 	if name := DNSServerName(c.t.Metadata.Name); len(name) > validation.DNS1035LabelMaxLength {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters",
 			validation.DNS1035LabelMaxLength-len(DNSServerName(""))), "the DNS server's Service would be named %s, which has %d "+
-			"characters; at most %d are allowed", shorten(name), len(name), validation.DNS1035LabelMaxLength)
+			"characters; at most %d are allowed", truncateForMessage(name), len(name), validation.DNS1035LabelMaxLength)
 	}
 	c.forEachCluster(func(cl Cluster, _ Region, path string) { c.validateClusterAddresses(path, cl) })
 }
@@ -68,11 +68,12 @@ func (c dnsServerValidator) validateClusterAddresses(path string, cl Cluster) {
 	if len(cl.DNSServers) == 0 {
 		c.errorf(path+".dnsServers", codeMissingDNSServer, "set dnsServers to a free address at the low end of the cluster's Service "+
 			"CIDR, such as [10.96.0.53]",
-			"cluster %q has no dnsServers address for its in-cluster DNS server", shorten(cl.Name))
+			"cluster %q has no dnsServers address for its in-cluster DNS server", truncateForMessage(cl.Name))
 	}
 	if len(cl.PodCIDRs) == 0 {
 		c.errorf(path+".podCIDRs", codeMissingPodCIDRs, "set podCIDRs to the cluster's pod CIDR ranges, such as [10.1.0.0/16]",
-			"cluster %q has no podCIDRs. The in-cluster DNS server only answers queries from those address ranges", shorten(cl.Name))
+			"cluster %q has no podCIDRs. The in-cluster DNS server only answers queries from those address ranges",
+			truncateForMessage(cl.Name))
 	}
 	families := map[bool]string{}
 	for i, server := range cl.DNSServers {
@@ -102,7 +103,7 @@ func (c dnsServerValidator) validatePodCIDRs() {
 			at := indexPath(path+".podCIDRs", i)
 			prefix, err := netip.ParsePrefix(text)
 			if err != nil || prefix.Masked() != prefix || prefix.Addr().Is4In6() {
-				c.errorf(at, codeInvalidCIDR, invalidCIDRHint(prefix), "%q is not a valid CIDR range", shorten(text))
+				c.errorf(at, codeInvalidCIDR, invalidCIDRHint(prefix), "%q is not a valid CIDR range", truncateForMessage(text))
 				continue
 			}
 			if prefix.Bits() == 0 {
@@ -114,7 +115,7 @@ func (c dnsServerValidator) validatePodCIDRs() {
 				if c.t.Spec.Network.Mode == networkFlat && prefix.Overlaps(other.prefix) {
 					c.errorf(at, codeOverlappingPodCIDRs, "give every cluster its own pod CIDR range: pods connect across clusters by "+
 						"pod IP",
-						"%s overlaps with %s of cluster %s", prefix, other.prefix, shorten(other.cluster))
+						"%s overlaps with %s of cluster %s", prefix, other.prefix, truncateForMessage(other.cluster))
 				}
 			}
 			seen = append(seen, placed{prefix, cl.Name})
@@ -130,7 +131,7 @@ func (c dnsServerValidator) validateDNSOutsidePodCIDR(path string, cl Cluster, p
 		if addr, err := netip.ParseAddr(server); err == nil && pods.Contains(addr.Unmap()) {
 			c.errorf(indexPath(path+".dnsServers", i), codeDNSServerInPodCIDR,
 				"use a free address at the low end of the cluster's Service CIDR",
-				"%s is in the pod CIDR range of cluster %q (%s)", server, shorten(cl.Name), pods)
+				"%s is in the pod CIDR range of cluster %q (%s)", server, truncateForMessage(cl.Name), pods)
 		}
 	}
 }

@@ -48,15 +48,15 @@ func invalidYAMLCases() []invalidTopologyCase {
 	}
 }
 
-// otherToolHabitCases returns mistakes that come from the conventions of other tools.
-func otherToolHabitCases() []invalidTopologyCase {
+// otherToolSyntaxCases returns mistakes that come from the conventions of other tools.
+func otherToolSyntaxCases() []invalidTopologyCase {
 	const zone = "    zone: bank.db.example.com"
 	return []invalidTopologyCase{
 		{code: codeInvalidImage, old: "  image: cockroachdb/cockroach:v25.4.1", new: "  image: cockroachdb/cockroach:${TAG} # here"},
 		{code: codeWrongType, old: "  image: cockroachdb/cockroach:v25.4.1", new: "  image: {{ .Values.image }} # here"},
 		{code: codeNotYAML, old: "  network: {mode: flat}", new: "  network: {mode: ${MODE}} # here"},
-		{code: codeZoneInClusterDomain, old: zone, new: "    zone: cluster.local # here"},
-		{code: codeZoneInClusterDomain, old: zone, new: "    zone: bank.svc.cluster.local # here"},
+		{code: codeDNSZoneInClusterDomain, old: zone, new: "    zone: cluster.local # here"},
+		{code: codeDNSZoneInClusterDomain, old: zone, new: "    zone: bank.svc.cluster.local # here"},
 	}
 }
 
@@ -169,9 +169,9 @@ func invalidNameCases() []invalidTopologyCase {
 		{code: codeNameCollision, old: "name: use1", new: "name: us-west1 # here"},
 		{code: codeDuplicateRegion, old: "- name: us-west1", new: "- name: us-east1 # here"},
 		{code: codeDuplicateCluster, old: "name: usw1", new: "name: use1 # here"},
-		{code: codeDuplicateTarget, old: "context: gke_acme_europe-west1_prod", new: "context: gke_acme_us-east1_prod # here"},
+		{code: codeSameContextAndNamespace, old: "context: gke_acme_europe-west1_prod", new: "context: gke_acme_us-east1_prod # here"},
 		{
-			code: codeDuplicateTarget, old: "context: gke_acme_europe-west1_prod",
+			code: codeSameContextAndNamespace, old: "context: gke_acme_europe-west1_prod",
 			new: "context: gke_acme_us-west1_prod # here\n          namespace: bank-west",
 		},
 		{code: codeContextInTwoRegions, old: "context: gke_acme_us-west1_prod", new: "context: gke_acme_us-east1_prod # here"},
@@ -274,8 +274,8 @@ func invalidLayoutCases() []invalidTopologyCase {
 		{code: codeNoClusters, old: "    - name: us-east1\n", new: "    - {name: mars} # here\n    - name: us-east1\n"},
 		{code: codeMissingReplicas, old: "          replicas: 3", new: "          replicas: # here"},
 		{code: codeInvalidReplicas, old: "          replicas: 3", new: "          pools: {a: -1} # here"},
-		{code: codeInvalidZone, old: "[us-east1-b,", new: "[\"us east\",", line: 36},
-		{code: codeInvalidZone, old: "[us-east1-b,", new: "[" + strings.Repeat("z", 64) + ",", line: 36},
+		{code: codeInvalidAvailabilityZone, old: "[us-east1-b,", new: "[\"us east\",", line: 36},
+		{code: codeInvalidAvailabilityZone, old: "[us-east1-b,", new: "[" + strings.Repeat("z", 64) + ",", line: 36},
 		{code: codeNoRegions, old: "  regions:", new: "  regions: [] # here\n  rest:"},
 		{code: codeNoClusters, old: "    - name: us-east1\n", new: "    - {name: mars, clusters: []} # here\n    - name: us-east1\n"},
 		{code: codeMissingReplicas, old: "          replicas: 3\n", new: "", line: 33},
@@ -283,8 +283,8 @@ func invalidLayoutCases() []invalidTopologyCase {
 		{code: codeInvalidReplicas, old: "          replicas: 3", new: "          replicas: 300000 # here"},
 		{code: codeReplicasAndPools, old: "          replicas: 3", new: "          replicas: 3\n          pools: {a: 1} # here"},
 		{code: codeNoReplicas, old: "replicas: 3", new: "replicas: 0", line: 30},
-		{code: codeInvalidZone, old: "[us-east1-b,", new: "['',", line: 36},
-		{code: codeDuplicateZone, old: "[us-east1-b,", new: "[us-east1-c,", line: 36},
+		{code: codeInvalidAvailabilityZone, old: "[us-east1-b,", new: "['',", line: 36},
+		{code: codeDuplicateAvailabilityZone, old: "[us-east1-b,", new: "[us-east1-c,", line: 36},
 		{code: codeZoneInTwoRegions, old: "[us-west1-a,", new: "[us-east1-b,", line: 44},
 		{
 			code: codeZonesRequired, old: "{zone: podLabel}", new: "{zone: statefulSetPerZone}",
@@ -318,7 +318,7 @@ func invalidSurvivalCases() []invalidTopologyCase {
 func TestInvalidTopologies(t *testing.T) {
 	bank := string(mustReadFile(t, "testdata/good/bank.yaml"))
 	groups := map[string][]invalidTopologyCase{
-		"file": invalidYAMLCases(), "habits": otherToolHabitCases(), "profile": invalidProfileCases(), "names": invalidNameCases(),
+		"file": invalidYAMLCases(), "habits": otherToolSyntaxCases(), "profile": invalidProfileCases(), "names": invalidNameCases(),
 		"dns and rollout": invalidDNSAndRolloutCases(), "layout": invalidLayoutCases(), "promises": invalidSurvivalCases(),
 		"name server": invalidDNSServerCases(),
 		"update":      invalidRFC2136Cases(),

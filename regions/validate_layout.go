@@ -18,15 +18,16 @@ func (c layoutValidator) validate() {
 	for i, r := range regions {
 		if path := indexPath("spec.regions", i); len(r.Clusters) == 0 {
 			c.errorf(path+".clusters", codeNoClusters, "add at least one cluster, or remove the region", "region %q has no clusters",
-				shorten(r.Name))
+				truncateForMessage(r.Name))
 		}
 	}
 	c.forEachCluster(c.validateReplicaCounts)
 	c.validateTotalReplicas()
 	c.validateDistinctContexts()
-	zoneValidator(c).validate()
+	availabilityZoneValidator(c).validate()
 	if len(regions) == 2 && !c.hasCode(codeNoClusters) {
-		c.notef("spec.regions", codeTwoRegions, "add a third region. With only two regions, you must pass `--exclude-region REGION` to "+
+		c.notef("spec.regions", codeOnlyTwoRegions, "add a third region. With only two regions, you must pass `--exclude-region REGION` "+
+			"to "+
 			"`quorate apply` while a region is down",
 			"the topology has only two regions. If either region fails, quorate cannot acquire the deployment lock, which needs a "+
 				"majority of regions")
@@ -39,10 +40,10 @@ func (c layoutValidator) validateReplicaCounts(cl Cluster, _ Region, path string
 	case hasReplicas && hasPools:
 		c.errorf(path+".pools", codeReplicasAndPools, "if spec.base has several StatefulSets, remove \"replicas\". Otherwise, remove "+
 			"\"pools\"",
-			"cluster %q sets both \"replicas\" and \"pools\"; only one of these fields is allowed", shorten(cl.Name))
+			"cluster %q sets both \"replicas\" and \"pools\"; only one of these fields is allowed", truncateForMessage(cl.Name))
 	case !hasReplicas && (!hasPools || len(cl.Pools) == 0):
 		c.errorf(path+".replicas", codeMissingReplicas, "set the field \"replicas\" for this cluster",
-			"cluster %q has no replica count", shorten(cl.Name))
+			"cluster %q has no replica count", truncateForMessage(cl.Name))
 	}
 	if hasReplicas {
 		c.validatePoolSize(path+".replicas", cl.Replicas)
@@ -94,19 +95,22 @@ func (c layoutValidator) validateDistinctContexts() {
 		another := shared && other != cl.Name // a duplicate name is reported elsewhere
 		switch same, twice := seen[key]; {
 		case twice && same != cl.Name:
-			c.errorf(path+".context", codeDuplicateTarget, "give each cluster its own context or its own namespace",
-				"clusters %q and %q both use namespace %q of context %q", shorten(same), shorten(cl.Name), shorten(cl.Namespace),
-				shorten(cl.Context))
+			c.errorf(path+".context", codeSameContextAndNamespace, "give each cluster its own context or its own namespace",
+				"clusters %q and %q both use namespace %q of context %q", truncateForMessage(same), truncateForMessage(cl.Name),
+				truncateForMessage(cl.Namespace),
+				truncateForMessage(cl.Context))
 		case another && regionOf[cl.Context] != r.Name:
 			c.errorf(path+".context", codeContextInTwoRegions, "give each cluster its own context: a Kubernetes cluster belongs to one "+
 				"region",
-				"context %q is already used by cluster %q in region %q, so both regions would fail together", shorten(cl.Context),
-				shorten(other), shorten(regionOf[cl.Context]))
+				"context %q is already used by cluster %q in region %q, so both regions would fail together",
+				truncateForMessage(cl.Context),
+				truncateForMessage(other), truncateForMessage(regionOf[cl.Context]))
 		case another:
 			c.warnf(path+".context", codeDuplicateContext, "give each cluster its own context, unless you want them to share one "+
 				"Kubernetes cluster",
-				"clusters %q and %q both use context %q, so they fail together, and their replicas may share nodes", shorten(other),
-				shorten(cl.Name), shorten(cl.Context))
+				"clusters %q and %q both use context %q, so they fail together, and their replicas may share nodes",
+				truncateForMessage(other),
+				truncateForMessage(cl.Name), truncateForMessage(cl.Context))
 		}
 		if !shared {
 			first[cl.Context], regionOf[cl.Context] = cl.Name, r.Name

@@ -32,7 +32,7 @@ func (c nameValidator) validate() {
 		if cl.Domain != "" && len(validation.IsDNS1123Subdomain(cl.Domain)) > 0 {
 			c.errorf(path+".domain", codeInvalidName, "use the clusterDomain from the kubelet configuration, such as "+ClusterDomain+
 				", or omit the field",
-				"%q is not a valid cluster domain", shorten(cl.Domain))
+				"%q is not a valid cluster domain", truncateForMessage(cl.Domain))
 		}
 	})
 }
@@ -45,14 +45,15 @@ func (c nameValidator) validateDeploymentName() {
 	case len(validation.IsDNS1035Label(name)) > 0:
 		c.errorf("metadata.name", codeInvalidName, "use lower-case letters, digits and hyphens, starting with a letter (RFC 1035): the "+
 			"name is also used for a Service",
-			"%q is not a valid deployment name", shorten(name))
+			"%q is not a valid deployment name", truncateForMessage(name))
 	case len(name) > maxStatefulSetName:
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
-			"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
+			"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", truncateForMessage(name), len(name))
 	}
 	if !c.isSet("spec.namespace") && strings.HasPrefix(name, "kube-") {
 		c.errorf("metadata.name", codeReservedNamespace, "choose a different metadata.name, or set spec.namespace",
-			"the namespace would default to %q, but the prefix kube- is reserved for Kubernetes system namespaces", shorten(name))
+			"the namespace would default to %q, but the prefix kube- is reserved for Kubernetes system namespaces",
+			truncateForMessage(name))
 	}
 	c.validateNamespace("spec.namespace", c.t.Spec.Namespace, c.isSet("spec.namespace"))
 }
@@ -73,13 +74,13 @@ func (c nameValidator) validateRegionNames() {
 		c.validateLabelInDNSZone(path, r.Name, "region")
 		if seen[r.Name] && r.Name != "" {
 			c.errorf(path, codeDuplicateRegion, "put all clusters of this region into one entry", "region %q is defined twice",
-				shorten(r.Name))
+				truncateForMessage(r.Name))
 		}
 		seen[r.Name] = true
 		if size := maxSRVPrefixLength + len(r.Name+"."+c.t.Spec.DNS.Zone); size > maxDNSName {
 			c.errorf(path, codeNameTooLong, "shorten dns.zone or the region name",
 				"the SRV names _<port>._tcp.<region>.<zone> of region %q would have up to %d characters; DNS allows at most %d",
-				shorten(r.Name), size, maxDNSName)
+				truncateForMessage(r.Name), size, maxDNSName)
 		}
 	}
 }
@@ -98,10 +99,10 @@ func (c nameValidator) validateClusterNames() {
 		case cl.Name == "":
 		case twice:
 			c.errorf(path, codeDuplicateCluster, "cluster names must be unique across all regions",
-				"cluster %q is already defined in region %s", shorten(cl.Name), shorten(other))
+				"cluster %q is already defined in region %s", truncateForMessage(cl.Name), truncateForMessage(other))
 		case regions[cl.Name]:
-			c.errorf(path, codeNameCollision, fmt.Sprintf("rename the cluster, for example to %s-a", shorten(cl.Name)),
-				"cluster %q has the same name as a region, so their DNS names would collide", shorten(cl.Name))
+			c.errorf(path, codeNameCollision, fmt.Sprintf("rename the cluster, for example to %s-a", truncateForMessage(cl.Name)),
+				"cluster %q has the same name as a region, so their DNS names would collide", truncateForMessage(cl.Name))
 		}
 		if !twice {
 			seen[cl.Name] = r.Name
@@ -119,7 +120,7 @@ func (c nameValidator) validateLabelInDNSZone(path, value, kind string) {
 	for _, prefix := range []string{"join-", "ns", "_"} {
 		if strings.HasPrefix(value, prefix) {
 			c.errorf(path, codeReservedName, "choose a name with a different prefix",
-				"%s name %q starts with %s, which is reserved for quorate's own DNS records", kind, shorten(value), prefix)
+				"%s name %q starts with %s, which is reserved for quorate's own DNS records", kind, truncateForMessage(value), prefix)
 			return
 		}
 	}
@@ -132,7 +133,8 @@ func (c nameValidator) validatePoolNames(cl Cluster, _ Region, path string) {
 		at := fieldPath(path+".pools", name)
 		if c.validateDNSLabel(at, name, codeInvalidName) && len(name) > maxStatefulSetName {
 			c.errorf(at, codeNameTooLong, fmt.Sprintf("use at most %d characters", maxStatefulSetName),
-				"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", shorten(name), len(name))
+				"%q is too long (%d characters); a StatefulSet with such a long name cannot create pods", truncateForMessage(name),
+				len(name))
 		}
 	}
 	if c.t.Spec.DNS.Zone == "" {
@@ -147,7 +149,8 @@ func (c nameValidator) validatePoolNames(cl Cluster, _ Region, path string) {
 	}
 	if len(longest) > maxDNSName {
 		c.errorf(path+".name", codeNameTooLong, "shorten dns.zone or the cluster name",
-			"the longest replica DNS name in cluster %q has %d characters; DNS allows at most %d", shorten(cl.Name), len(longest),
+			"the longest replica DNS name in cluster %q has %d characters; DNS allows at most %d", truncateForMessage(cl.Name),
+			len(longest),
 			maxDNSName)
 	}
 }

@@ -30,7 +30,7 @@ func (c networkPolicyValidator) validate() {
 		if len(cl.PodCIDRs) == 0 {
 			c.errorf(at+".podCIDRs", codeMissingPodCIDRs, "set podCIDRs to the cluster's pod CIDR ranges, such as [10.1.0.0/16]",
 				"cluster %q has no podCIDRs; the NetworkPolicies in the other clusters need them to allow traffic from its replicas",
-				shorten(cl.Name))
+				truncateForMessage(cl.Name))
 		}
 	})
 }
@@ -49,13 +49,13 @@ func (c networkPolicyValidator) validatePeers(path string, peers []Peer) {
 			c.validateDNSLabel(at+".namespace", p.Namespace, codeInvalidNamespace)
 		}
 		if prefix, err := netip.ParsePrefix(p.CIDR); p.CIDR != "" && (err != nil || prefix.Masked() != prefix || prefix.Addr().Is4In6()) {
-			c.errorf(at+".cidr", codeInvalidCIDR, invalidCIDRHint(prefix), "%q is not a valid CIDR range", shorten(p.CIDR))
+			c.errorf(at+".cidr", codeInvalidCIDR, invalidCIDRHint(prefix), "%q is not a valid CIDR range", truncateForMessage(p.CIDR))
 		}
 		for _, key := range slices.Sorted(maps.Keys(p.Labels)) {
 			value := p.Labels[key]
 			if len(validation.IsQualifiedName(key))+len(validation.IsValidLabelValue(value)) > 0 {
 				c.errorf(at+".labels", codeInvalidPeer, "use a label from kubectl get pods --show-labels",
-					"%s=%s is not a valid label", shorten(key), shorten(value))
+					"%s=%s is not a valid label", truncateForMessage(key), truncateForMessage(value))
 			}
 		}
 	}

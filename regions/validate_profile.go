@@ -19,9 +19,10 @@ func (c profileValidator) validate() {
 		c.errorf("spec.profile", codeMissingProfile, "use one of: "+strings.Join(ProfileNames(), ", "), "spec.profile is missing")
 	case strings.HasPrefix(s.Profile, ".") || strings.HasPrefix(s.Profile, "/"):
 		c.errorf("spec.profile", codeNotSupportedYet, "set profile: generic, and set spec.base to your own kustomize directory",
-			"custom profiles (%s) are not supported yet", shorten(s.Profile))
+			"custom profiles (%s) are not supported yet", truncateForMessage(s.Profile))
 	case !slices.Contains(ProfileNames(), s.Profile):
-		c.errorf("spec.profile", codeUnknownProfile, didYouMeanHint(s.Profile, ProfileNames()), "unknown profile %q", shorten(s.Profile))
+		c.errorf("spec.profile", codeUnknownProfile, didYouMeanHint(s.Profile, ProfileNames()), "unknown profile %q",
+			truncateForMessage(s.Profile))
 	case s.Profile == profileGeneric:
 		c.validateGenericProfile()
 	case s.Base != "" && c.t.profileFacts().Topology.OwnBase:
@@ -99,11 +100,12 @@ func (c profileValidator) validateBasePath() {
 	switch {
 	case strings.HasPrefix(base, "/"):
 		c.errorf("spec.base", codeInvalidBase, hint, "spec.base %q is an absolute path, which is not portable between machines",
-			shorten(base))
+			truncateForMessage(base))
 	case strings.Contains(base, "://"), strings.Contains(base, "@"), strings.Contains(base, "?"):
-		c.errorf("spec.base", codeInvalidBase, hint, "spec.base %q is remote, so its content could change without notice", shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint, "spec.base %q is remote, so its content could change without notice",
+			truncateForMessage(base))
 	case strings.ContainsAny(base, "\\\x00\n"):
-		c.errorf("spec.base", codeInvalidBase, hint+", with forward slashes", "spec.base %q is not a valid path", shorten(base))
+		c.errorf("spec.base", codeInvalidBase, hint+", with forward slashes", "spec.base %q is not a valid path", truncateForMessage(base))
 	}
 }
 
@@ -141,6 +143,6 @@ func (c profileValidator) validateAdvertisedPattern() {
 	if !strings.Contains(s.Advertised, "{pod}") || len(validation.IsDNS1123Subdomain(expandAdvertisedPattern(s.Advertised, "pod",
 		Cluster{Name: "cluster", Namespace: "namespace"}))) > 0 {
 		c.errorf(path, codeInvalidName, "include {pod}, as in {pod}."+s.Profile+".{namespace}.svc."+ClusterDomain,
-			"%q does not expand to a valid, unique DNS name for each replica", shorten(s.Advertised))
+			"%q does not expand to a valid, unique DNS name for each replica", truncateForMessage(s.Advertised))
 	}
 }

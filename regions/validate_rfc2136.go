@@ -61,10 +61,12 @@ func (c rfc2136Validator) validatePublisherZone(path, zone string) {
 	switch {
 	case own == "" || c.hasCode(codeInvalidDNSZone): // already reported
 	case !isValidDNSZone(zone):
-		c.errorf(path, codePublisherZone, "use lower case, without a trailing dot", "%q is not a valid DNS zone", shorten(zone))
+		c.errorf(path, codeInvalidPublisherDNSZone, "use lower case, without a trailing dot", "%q is not a valid DNS zone",
+			truncateForMessage(zone))
 	case zone != own && !strings.HasSuffix(own, "."+zone):
-		c.errorf(path, codePublisherZone, "use spec.dns.zone or one of its parent zones", "the replicas' DNS names are in %s, which is "+
-			"not inside DNS zone %s", shorten(own), shorten(zone))
+		c.errorf(path, codeInvalidPublisherDNSZone, "use spec.dns.zone or one of its parent zones",
+			"the replicas' DNS names are in %s, which is "+
+				"not inside DNS zone %s", truncateForMessage(own), truncateForMessage(zone))
 	}
 }
 
@@ -91,7 +93,7 @@ func (c rfc2136Validator) validateTSIGKey(path, prefix, name, file, env string) 
 	} else if !regexp.MustCompile(patternTSIGKeyName).MatchString(name) || len(name) > maxDNSName ||
 		hasOverlongLabel(strings.TrimSuffix(name, ".")) {
 		c.errorf(at+"Name", codeInvalidTSIGKey, "use the name of the TSIG key on the DNS server, such as \"quorate.\"",
-			"%q is not a valid TSIG key name", shorten(name))
+			"%q is not a valid TSIG key name", truncateForMessage(name))
 	}
 	switch {
 	case file != "" && env != "":
@@ -106,7 +108,7 @@ func (c rfc2136Validator) validateTSIGKey(path, prefix, name, file, env string) 
 			"%sEnv is not a valid environment variable name", prefix)
 	case file != "" && (strings.ContainsRune(file, 0) || slashpath.Base(file) == "." || strings.HasSuffix(file, "/")):
 		c.errorf(at+"File", codeInvalidTSIGKey, "use a file path relative to the topology file", "%q is not a valid file path",
-			shorten(file))
+			truncateForMessage(file))
 	}
 }
 
@@ -119,11 +121,11 @@ func (c rfc2136Validator) validateReverseZones(path string, zones []string) {
 				"if your DNS server hosts the reverse zone of the whole /24, use that zone, such as 2.0.192.in-addr.arpa. Otherwise, "+
 					"remove this entry and ask the zone's owner to add the PTR records",
 				"%q is a classless reverse zone (RFC 2317), which is not supported. quorate can only write PTR records to the zone of a "+
-					"whole /24", shorten(zone))
+					"whole /24", truncateForMessage(zone))
 		case !isReverseZone(zone):
 			c.errorf(indexPath(path, i), codeInvalidReverseZone, "use a reverse zone that your DNS server hosts, such as "+
 				"1.10.in-addr.arpa "+
-				"for 10.1.0.0/16", "%q is not a reverse DNS zone", shorten(zone))
+				"for 10.1.0.0/16", "%q is not a reverse DNS zone", truncateForMessage(zone))
 		case seen[zone]:
 			c.errorf(indexPath(path, i), codeInvalidReverseZone, "remove the duplicate", "%s is listed twice", zone)
 		}

@@ -52,16 +52,16 @@ func (c rolloutValidator) validateMaintenanceWindow(at string, w Window) {
 		c.errorf(at+".from", codeInvalidWindow, "set `from: \"00:00\"`, and list the following day in the \"days\" field",
 			"a maintenance window cannot start at %s", midnightWindowEnd)
 	} else if err != nil {
-		c.errorf(at+".from", codeInvalidWindow, "use HH:MM, such as 22:00", "%q is not a valid time of day", shorten(w.From))
+		c.errorf(at+".from", codeInvalidWindow, "use HH:MM, such as 22:00", "%q is not a valid time of day", truncateForMessage(w.From))
 	}
 	if _, err := parseWindowEnd(w.To); err != nil {
 		c.errorf(at+".to", codeInvalidWindow, "use HH:MM, such as 04:00, or 24:00 for midnight", "%q is not a valid time of day",
-			shorten(w.To))
+			truncateForMessage(w.To))
 	}
 	const hint = "use an IANA name such as Europe/Berlin, or remove timeZone to use UTC"
 	switch _, err := time.LoadLocation(w.TimeZone); {
 	case err != nil:
-		c.errorf(at+".timeZone", codeInvalidWindow, hint, "unknown time zone %q", shorten(w.TimeZone))
+		c.errorf(at+".timeZone", codeInvalidWindow, hint, "unknown time zone %q", truncateForMessage(w.TimeZone))
 	case IsLocalTimeZone(w.TimeZone):
 		c.warnf(at+".timeZone", codeLocalTimeZone, hint, "time zone %s depends on the machine that runs quorate, so it can differ "+
 			"between a laptop and a CI pipeline", w.TimeZone)
@@ -82,7 +82,7 @@ func (c rolloutValidator) validateBackupSettings(r Rollout) {
 		c.errorf("spec.rollout.requireBackup", codeNotForProfile, "set rollout.backupCommand to a command that prints when the latest "+
 			"backup finished",
 			"rollout.backupCommand is required, because profile \"%s\" cannot query the database for its latest backup",
-			shorten(c.t.Spec.Profile))
+			truncateForMessage(c.t.Spec.Profile))
 	}
 }
 
@@ -90,7 +90,7 @@ func (c rolloutValidator) validateFinalizeAfter(after string) {
 	c.validateDuration("spec.rollout.finalizeAfter", after, 0)
 	if c.t.profileFacts().Upgrade.Finalization == nil {
 		c.errorf("spec.rollout.finalizeAfter", codeNotForProfile, "remove finalizeAfter",
-			"profile \"%s\" does not support deferring the finalization of an upgrade", shorten(c.t.Spec.Profile))
+			"profile \"%s\" does not support deferring the finalization of an upgrade", truncateForMessage(c.t.Spec.Profile))
 	}
 }
 
@@ -111,9 +111,9 @@ func (c rolloutValidator) validateRegionOrder(order []string) {
 		switch {
 		case !slices.Contains(known, name):
 			c.errorf(at, codeOrderUnknownRegion, didYouMeanHint(name, known), "rollout.order lists region %q, which is not in the topology",
-				shorten(name))
+				truncateForMessage(name))
 		case seen[name] && c.isSet("spec.rollout.order"):
-			c.errorf(at, codeOrderRepeatsRegion, "list each region once", "rollout.order lists region %q twice", shorten(name))
+			c.errorf(at, codeOrderRepeatsRegion, "list each region once", "rollout.order lists region %q twice", truncateForMessage(name))
 		}
 		seen[name] = true
 	}
@@ -121,7 +121,7 @@ func (c rolloutValidator) validateRegionOrder(order []string) {
 		if !seen[name] && name != "" {
 			c.errorf("spec.rollout.order", codeOrderMissesRegion, "add the region to rollout.order, or remove rollout.order to update "+
 				"regions in the order of the file",
-				"rollout.order does not list region %q", shorten(name))
+				"rollout.order does not list region %q", truncateForMessage(name))
 			seen[name] = true
 		}
 	}
@@ -132,7 +132,7 @@ func (c rolloutValidator) validateApproveRegions(regions []string) {
 	for i, name := range regions {
 		if !slices.Contains(known, name) {
 			c.errorf(indexPath("spec.rollout.approve", i), codeOrderUnknownRegion, didYouMeanHint(name, known),
-				"rollout.approve lists region %q, which is not in the topology", shorten(name))
+				"rollout.approve lists region %q, which is not in the topology", truncateForMessage(name))
 		}
 	}
 }

@@ -6,11 +6,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// perZoneValidator checks the requirements of locality.zone statefulSetPerZone.
-type perZoneValidator struct{ validator }
+// statefulSetPerZoneValidator checks the requirements of locality.zone statefulSetPerZone.
+type statefulSetPerZoneValidator struct{ validator }
 
-func (c perZoneValidator) validate() {
-	if c.t.Spec.Locality.Zone != zoneByStatefulSet {
+func (c statefulSetPerZoneValidator) validate() {
+	if c.t.Spec.Locality.Zone != localityStatefulSetPerZone {
 		return
 	}
 	if s := c.t.Spec; s.Profile == profileGeneric || s.Base != "" && c.t.profileFacts().Topology.OwnBase {
@@ -27,7 +27,7 @@ func (c perZoneValidator) validate() {
 		if len(cl.Zones) == 0 && !c.isUndecodable(path+".zones") {
 			c.errorf(path+".zones", codeZonesRequired, "set \"zones\" to the values of the node label topology.kubernetes.io/zone",
 				"cluster %q lists no availability zones. They are required with `locality.zone: %s`, which creates one StatefulSet per "+
-					"zone", shorten(cl.Name), zoneByStatefulSet)
+					"zone", truncateForMessage(cl.Name), localityStatefulSetPerZone)
 		}
 		for i, zone := range cl.Zones {
 			c.validateZoneStatefulSetName(indexPath(path+".zones", i), zone)
@@ -35,20 +35,21 @@ func (c perZoneValidator) validate() {
 	})
 }
 
-func (c perZoneValidator) validateZoneStatefulSetName(path, zone string) {
+func (c statefulSetPerZoneValidator) validateZoneStatefulSetName(path, zone string) {
 	if zone == "" || len(validation.IsValidLabelValue(zone)) > 0 {
 		return // already reported as an invalid zone
 	}
 	name := c.t.zonePoolName(zone)
 	switch {
 	case len(validation.IsDNS1123Label(zone)) > 0:
-		c.errorf(path, codeInvalidZone, "use only lower-case letters, digits and hyphens (RFC 1123). If you cannot rename the zone, set "+
+		c.errorf(path, codeInvalidAvailabilityZone, "use only lower-case letters, digits and hyphens (RFC 1123). If you cannot rename "+
+			"the zone, set "+
 			"locality.zone to \"podLabel\" (Kubernetes 1.35 or newer) or \"none\"",
 			"availability zone %q cannot be used in a StatefulSet name. With `locality.zone: %s`, each StatefulSet is named after its "+
-				"zone", shorten(zone), zoneByStatefulSet)
+				"zone", truncateForMessage(zone), localityStatefulSetPerZone)
 	case len(name) > maxStatefulSetName:
 		c.errorf(path, codeNameTooLong, fmt.Sprintf("shorten metadata.name to at most %d characters", maxStatefulSetName-len(zone)-1),
 			"the StatefulSet for availability zone %q would be named %q, which has %d characters; at most %d are allowed", zone,
-			shorten(name), len(name), maxStatefulSetName)
+			truncateForMessage(name), len(name), maxStatefulSetName)
 	}
 }

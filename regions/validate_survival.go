@@ -13,7 +13,7 @@ func (c survivalValidator) validate() {
 	s := &c.t.Spec.Survive
 	c.validateEnum("spec.survive.failure", string(s.Failure), failureValues())
 	c.validateEnum("spec.survive.whileUpdating", string(s.WhileUpdating), failureValues())
-	c.validateEnum("spec.survive.model", string(s.Model), modelValues())
+	c.validateEnum("spec.survive.model", string(s.Model), quorumModelValues())
 	c.resolveQuorumModel()
 	if c.isSet("spec.survive.voters") && s.Voters < 1 {
 		c.errorf("spec.survive.voters", codeInvalidVoters, "use the number of members in a quorum group, such as 3 or 5",
@@ -27,7 +27,7 @@ func (c survivalValidator) validate() {
 		return
 	}
 	total := len(c.t.Replicas())
-	c.defaultGoalAndVoters(total)
+	c.setDefaultGoalAndVoters(total)
 	if c.validateVoterCount(total) {
 		c.validateSteadyStateGoal()
 		c.validateUpdateGoal()
@@ -42,7 +42,7 @@ func (c survivalValidator) resolveQuorumModel() {
 	case ModelNone:
 		s.Model = cmp.Or(s.Model, ModelNone)
 	default:
-		if s.Model != "" && s.Model != own && slices.Contains(modelValues(), string(s.Model)) {
+		if s.Model != "" && s.Model != own && slices.Contains(quorumModelValues(), string(s.Model)) {
 			c.errorf("spec.survive.model", codeModelMismatch, "remove survive.model; the profile defines it",
 				"profile \"%s\" uses the quorum model \"%s\", so survive.model cannot be \"%s\"", c.t.Spec.Profile, own, s.Model)
 		}
@@ -76,12 +76,14 @@ func (c survivalValidator) rejectGoalsWithoutModel() {
 // mislead.
 func (c survivalValidator) isLayoutValid() bool {
 	return !c.hasCode(codeNoRegions, codeNoClusters, codeNoReplicas, codeMissingReplicas, codeInvalidReplicas, codeReplicasAndPools,
-		codeZonesRequired, codeTooManyReplicas, codeDuplicateRegion, codeDuplicateCluster, codeZoneInTwoRegions, codeDuplicateZone,
-		codeInvalidZone, codeInvalidMaxUnavailable, codeInvalidVoters, codeModelMismatch, codeUnknownProfile, codeMissingProfile) &&
+		codeZonesRequired, codeTooManyReplicas, codeDuplicateRegion, codeDuplicateCluster, codeZoneInTwoRegions,
+		codeDuplicateAvailabilityZone,
+		codeInvalidAvailabilityZone, codeInvalidMaxUnavailable, codeInvalidVoters, codeModelMismatch, codeUnknownProfile,
+		codeMissingProfile) &&
 		c.t.Spec.Survive.Model != "" &&
 		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.Failure)) &&
 		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.WhileUpdating)) &&
-		slices.Contains(modelValues(), string(c.t.Spec.Survive.Model)) &&
+		slices.Contains(quorumModelValues(), string(c.t.Spec.Survive.Model)) &&
 		!c.hasUndecodableUnder("spec.regions") && !c.hasUndecodableUnder("spec.survive") &&
 		!c.hasUndecodableUnder("spec.rollout.maxUnavailable") &&
 		!c.hasUndecodableUnder("spec.locality") && !c.hasUndecodableUnder("metadata.name")
@@ -118,7 +120,7 @@ func (c survivalValidator) validateSteadyStateGoal() {
 		c.errorf("spec.survive.failure", codeSurvivalGoalNotMet, survivalHinter(c).unmetGoalHint(layout, s.Failure, 0),
 			"this layout does not tolerate the loss of one %s: %s", s.Failure, survivalHinter(c).explainUnmetGoal(layout, s.Failure))
 	}
-	if c.t.Spec.Locality.Zone == zoneByPodLabel {
+	if c.t.Spec.Locality.Zone == localityPodLabel {
 		c.warnUndeclaredZones()
 	}
 }
@@ -134,7 +136,7 @@ func (c survivalValidator) warnUndeclaredZones() {
 		if len(cl.Zones) == 0 && members[r.Name] > 1 {
 			c.warnf(path+".zones", codeZonesNotDeclared, "set \"zones\" to the availability zones of the cluster's nodes",
 				"cluster %q lists no availability zones, so quorate assumes that all replicas in region %s are in one zone",
-				shorten(cl.Name), shorten(r.Name))
+				truncateForMessage(cl.Name), truncateForMessage(r.Name))
 		}
 	})
 }
@@ -176,8 +178,8 @@ func (c survivalValidator) reportQuorumLossOnUpdate(l Layout, down int) {
 		"the database loses quorum when one replica is down, so every update will be refused")
 }
 
-// defaultGoalAndVoters defaults survive.failure to the largest failure that the declared layout tolerates, and survive.voters to match.
-func (c survivalValidator) defaultGoalAndVoters(total int) {
+// setDefaultGoalAndVoters defaults survive.failure to the largest failure that the declared layout tolerates, and survive.voters to match.
+func (c survivalValidator) setDefaultGoalAndVoters(total int) {
 	s := &c.t.Spec.Survive
 	voters := func(f Failure) int {
 		if c.isSet("spec.survive.voters") {

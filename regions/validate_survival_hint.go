@@ -15,16 +15,16 @@ func (c survivalHinter) explainUnmetGoal(l Layout, want Failure) string {
 			if c.databaseIgnoresZones() {
 				return "with `locality.zone: none`, the database does not know the availability zones of its replicas"
 			}
-			return fmt.Sprintf("cluster %q lists no availability zones", shorten(m.ID.Cluster))
+			return fmt.Sprintf("cluster %q lists no availability zones", truncateForMessage(m.ID.Cluster))
 		}
 	}
-	n := survival.GroupSize(l)
+	n := survival.QuorumGroupSize(l)
 	return fmt.Sprintf("a quorum needs %d of the %d voters, but the loss of one %s could leave fewer than %d", n/2+1, n, want, n/2+1)
 }
 
 // databaseIgnoresZones reports whether the database places its own voters without knowing the availability zones.
 func (c survivalHinter) databaseIgnoresZones() bool {
-	return c.t.Spec.Locality.Zone == zoneNone && c.t.Spec.Survive.Model == ModelRanges
+	return c.t.Spec.Locality.Zone == localityNoZone && c.t.Spec.Survive.Model == ModelRanges
 }
 
 // unmetGoalHint names the strongest goal that the layout meets, and the smallest change that meets want. It prefers a change that meets
@@ -54,7 +54,7 @@ func (c survivalHinter) describeSmallestChange(r layoutSearch) (string, bool) {
 	localityEdit := ""
 	if c.databaseIgnoresZones() && (r.failure == FailureZone || r.whileUpdating == FailureZone) {
 		shown := *c.t
-		shown.Spec.Locality.Zone = zoneByPodLabel
+		shown.Spec.Locality.Zone = localityPodLabel
 		r.t, localityEdit = &shown, "set locality.zone: podLabel"
 	}
 	found, ok := r.findSmallestChange()

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxSuggestedSize limits the regions and the replicas of a suggested layout.
-	maxSuggestedSize = 9
+	// maxSuggestedLayoutSize limits the regions and the replicas of a suggested layout.
+	maxSuggestedLayoutSize = 9
 	// suggestedRangeVoters is the number of voters in a suggested layout of model ranges. More would allow fewer regions on paper, but
 	// survive.voters does not apply to a database's system ranges, which keep five.
 	suggestedRangeVoters = 5
@@ -19,8 +19,8 @@ const (
 // down. It adds as few regions as possible, and then uses as few replicas as possible. It is nil if the model has no such layout.
 func regionTolerantReplicaCounts(model Model, present int) []int {
 	goal := layoutSearch{failure: FailureRegion, whileUpdating: FailureRegion}
-	for regions := min(present, maxSuggestedSize); regions <= maxSuggestedSize; regions++ {
-		for total := regions; total <= maxSuggestedSize; total++ {
+	for regions := min(present, maxSuggestedLayoutSize); regions <= maxSuggestedLayoutSize; regions++ {
+		for total := regions; total <= maxSuggestedLayoutSize; total++ {
 			if model == ModelQuorumGroup && total%2 == 0 {
 				continue // validation warns about an even number of voters
 			}

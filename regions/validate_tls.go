@@ -20,8 +20,8 @@ func (c validator) validateTLS() {
 	c.validateOptionalCertificates()
 	c.validateTLSDirectory()
 	c.validateIssuer()
-	baseTLSValidator{c}.validateTLSFiles()
-	baseTLSValidator{c}.validateTLSServices()
+	customBaseTLSValidator{c}.validateTLSFiles()
+	customBaseTLSValidator{c}.validateTLSServices()
 }
 
 // validateOptionalCertificates allows optional certificates only if replicas with and without TLS can communicate.
@@ -55,14 +55,15 @@ func (c validator) validateTLSDirectory() {
 	case !containerPathPattern.MatchString(tls.Directory):
 		c.errorf(path, codeUnknownValue, "use the path where the container mounts the certificates, such as "+
 			c.t.profileFacts().Certificates.Directory,
-			"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores", shorten(tls.Directory))
+			"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores",
+			truncateForMessage(tls.Directory))
 	}
 }
 
-// baseTLSValidator checks the TLS fields that apply only with spec.base.
-type baseTLSValidator struct{ validator }
+// customBaseTLSValidator checks the TLS fields that apply only with spec.base.
+type customBaseTLSValidator struct{ validator }
 
-func (c baseTLSValidator) validateTLSFiles() {
+func (c customBaseTLSValidator) validateTLSFiles() {
 	const path = "spec.tls.files"
 	tls := c.t.Spec.TLS
 	switch {
@@ -77,13 +78,14 @@ func (c baseTLSValidator) validateTLSFiles() {
 		for _, file := range [][2]string{{"ca", tls.Files.CA}, {"cert", tls.Files.Cert}, {"key", tls.Files.Key}} {
 			if !IsSafeContainerPath(file[1]) {
 				c.errorf(path+"."+file[0], codeUnknownValue, "use the file's path in the container, such as /etc/tls/tls.crt",
-					"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores", shorten(file[1]))
+					"%q must be an absolute path that contains only letters, digits, dots, hyphens and underscores",
+					truncateForMessage(file[1]))
 			}
 		}
 	}
 }
 
-func (c baseTLSValidator) validateTLSServices() {
+func (c customBaseTLSValidator) validateTLSServices() {
 	const path = "spec.tls.services"
 	names := c.t.Spec.TLS.Services
 	if len(names) > 0 && c.t.Spec.Base == "" {
@@ -93,7 +95,7 @@ func (c baseTLSValidator) validateTLSServices() {
 	for i, name := range names {
 		if len(validation.IsDNS1123Label(name)) > 0 {
 			c.errorf(fmt.Sprintf("%s[%d]", path, i), codeInvalidName, "use the Service name without a namespace",
-				"%q is not a valid Service name", shorten(name))
+				"%q is not a valid Service name", truncateForMessage(name))
 		}
 	}
 }

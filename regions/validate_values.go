@@ -17,7 +17,7 @@ import (
 func (c validator) validateSupported(path, value string, known []string, supported ...string) {
 	switch {
 	case !slices.Contains(known, value):
-		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, shorten(value))
+		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, truncateForMessage(value))
 	case !slices.Contains(supported, value):
 		c.errorf(path, codeNotSupportedYet, "use "+strings.Join(supported, " or "), "quorate does not support `%s: %s` yet", path, value)
 	}
@@ -26,7 +26,7 @@ func (c validator) validateSupported(path, value string, known []string, support
 // validateEnum rejects an unknown value, and allows an empty one.
 func (c validator) validateEnum(path, value string, known []string) {
 	if value != "" && !slices.Contains(known, value) {
-		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, shorten(value))
+		c.errorf(path, codeUnknownValue, didYouMeanHint(value, known), "%s cannot be %q", path, truncateForMessage(value))
 	}
 }
 
@@ -35,7 +35,7 @@ func (c validator) validateDNSLabel(path, value, code string) bool {
 		return true
 	}
 	c.errorf(path, code, "use at most 63 lower-case letters, digits and hyphens, starting and ending with a letter or digit (RFC 1123)",
-		"%q is not a valid DNS label", shorten(value))
+		"%q is not a valid DNS label", truncateForMessage(value))
 	return false
 }
 
@@ -43,7 +43,7 @@ func (c validator) validateDuration(path, value string, minimum time.Duration) {
 	d, err := time.ParseDuration(value)
 	switch {
 	case err != nil:
-		c.errorf(path, codeInvalidDuration, DurationHint(value), "%q is not a valid duration", shorten(value))
+		c.errorf(path, codeInvalidDuration, DurationHint(value), "%q is not a valid duration", truncateForMessage(value))
 	case d < minimum:
 		c.errorf(path, codeInvalidDuration, "use at least "+minimum.String(), "%s is too short", value)
 	}
@@ -57,7 +57,7 @@ func (c validator) validateImage(path, image string) {
 		if errors.Is(err, reference.ErrNameContainsUppercase) {
 			hint = "use a lower-case image name"
 		}
-		c.errorf(path, codeInvalidImage, hint, "%q is not a valid image reference: %v", shorten(image), err)
+		c.errorf(path, codeInvalidImage, hint, "%q is not a valid image reference: %v", truncateForMessage(image), err)
 		return
 	}
 	if _, ok := ref.(reference.Digested); ok {
@@ -66,7 +66,7 @@ func (c validator) validateImage(path, image string) {
 	tagged, ok := ref.(reference.Tagged)
 	switch {
 	case !ok:
-		c.warnf(path, codeImageNotPinned, "add a version tag", "image %q has no tag", shorten(image))
+		c.warnf(path, codeImageNotPinned, "add a version tag", "image %q has no tag", truncateForMessage(image))
 	case tagged.Tag() == "latest":
 		c.warnf(path, codeImageNotPinned, "use a version tag",
 			"the image tag \"latest\" is not pinned: the version depends on when each node pulls the image")
@@ -81,7 +81,7 @@ func (c validator) validateHostPort(path, value string) {
 	isName := len(validation.IsDNS1123Subdomain(host)) == 0 && !hasOverlongLabel(host) && !looksLikeIPv4(host)
 	if err != nil || portErr != nil || number == 0 || ipErr != nil && !isName {
 		c.errorf(path, codeInvalidAddress, "use host:port, such as 10.96.0.53:53 or [fd00::53]:53", "%q is not of the form host:port",
-			shorten(value))
+			truncateForMessage(value))
 	}
 }
 

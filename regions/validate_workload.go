@@ -55,7 +55,7 @@ func (c workloadValidator) validateStorage() {
 func (c workloadValidator) validateStorageClassName(path, name string) {
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
 		c.errorf(path, codeInvalidStorageClass, "use a name from kubectl get storageclass",
-			"%q is not a valid StorageClass name", shorten(name))
+			"%q is not a valid StorageClass name", truncateForMessage(name))
 	}
 }
 
@@ -83,7 +83,7 @@ func (c workloadValidator) validateResourcesAt(at string, r Resources) {
 		limit, limited := limits[name]
 		if ok && limited && request.Cmp(limit) > 0 {
 			c.errorf(path, codeRequestsOverLimits, "raise the limit or lower the request",
-				"the %s request (%s) exceeds the limit (%s)", shorten(name), &request, &limit)
+				"the %s request (%s) exceeds the limit (%s)", truncateForMessage(name), &request, &limit)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (c workloadValidator) validateResourceNames(path string, resources map[stri
 		huge := strings.HasPrefix(name, "hugepages-")
 		if !slices.Contains(own, name) && !huge && !(extended && domain != "" && len(validation.IsQualifiedName(name)) == 0) {
 			c.errorf(fieldPath(path, name), codeUnknownResource, didYouMeanHint(name, own), "%q is not a Kubernetes resource name",
-				shorten(name))
+				truncateForMessage(name))
 		}
 	}
 }
@@ -105,7 +105,7 @@ func (c workloadValidator) validatePositiveQuantity(path, value string) (resourc
 	q, err := resource.ParseQuantity(value)
 	if err != nil || q.Sign() <= 0 {
 		c.errorf(path, codeInvalidQuantity, QuantityHint(path[strings.LastIndex(path, ".")+1:], value),
-			"%q is not a valid quantity", shorten(value))
+			"%q is not a valid quantity", truncateForMessage(value))
 		return q, false
 	}
 	return q, true

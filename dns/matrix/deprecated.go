@@ -8,11 +8,11 @@ import (
 // Deprecated: Use [WrapQueryFailed].
 func CannotAsk(err error) error { return WrapQueryFailed(err) }
 
-// Deprecated: Use [Document.HasResults].
-func (d Document) Asked() bool { return d.HasResults() }
+// Deprecated: Use [LookupReport.HasResults].
+func (d LookupReport) Asked() bool { return d.HasResults() }
 
-// Deprecated: Use [Document.HasFailures].
-func (d Document) Wrong() bool { return d.HasFailures() }
+// Deprecated: Use [LookupReport.HasFailures].
+func (d LookupReport) Wrong() bool { return d.HasFailures() }
 
 // Deprecated: Use [ErrQueryFailed].
 var ErrCannotAsk = ErrQueryFailed
@@ -45,3 +45,6 @@ func (q Question) SeenBy(podIPs, got []string) []string { return q.AddFilteredAd
 
 // Deprecated: Use [VantagePoint].
 type Vantage = VantagePoint
+
+// Deprecated: Use [LookupReport].
+type Document = LookupReport

@@ -19,8 +19,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Document is the result of all lookups, by vantage point and group of names.
-type Document struct {
+// LookupReport is the result of all lookups, by vantage point and group of names.
+type LookupReport struct {
 	Deployment string `json:"deployment"`
 	Zone       string `json:"zone"`
 	// groups of names: clusters, regions, seeds, and SRV and PTR if present
@@ -57,18 +57,18 @@ type FailedLookup struct {
 }
 
 // HasFailures reports whether any lookup failed or any vantage point was unreachable.
-func (d Document) HasFailures() bool {
+func (d LookupReport) HasFailures() bool {
 	return len(d.Holes) > 0 || slices.ContainsFunc(d.Rows, func(r Row) bool { return r.Problem != "" })
 }
 
 // HasResults reports whether any name was looked up.
-func (d Document) HasResults() bool {
+func (d LookupReport) HasResults() bool {
 	return slices.ContainsFunc(d.Rows, func(r Row) bool { return len(r.Cells) > 0 })
 }
 
 // Matrix tracks the lookup of every name from every vantage point.
 type Matrix struct {
-	doc           Document
+	doc           LookupReport
 	vantagePoints []VantagePoint
 	Names         []Question
 	// desiredQuestions returns the current questions, and the names that have no pod.
@@ -92,7 +92,7 @@ type vantageReachability struct {
 func New(t *regions.Topology, wanted func() dns.DesiredZone, reverseZones []string, points []VantagePoint) *Matrix {
 	m := &Matrix{
 		vantagePoints: points, reachability: make([]vantageReachability, len(points)),
-		doc:              Document{Deployment: t.Metadata.Name, Zone: t.Spec.DNS.Zone},
+		doc:              LookupReport{Deployment: t.Metadata.Name, Zone: t.Spec.DNS.Zone},
 		desiredQuestions: func() ([]Question, []string) { return buildQuestions(t, wanted(), reverseZones) },
 	}
 	for _, c := range t.OrderedClusters() {
@@ -245,7 +245,7 @@ func (m *Matrix) unreachableReason(v int) string {
 func singleLineError(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
 // Document returns the results.
-func (m *Matrix) Document() Document {
+func (m *Matrix) Document() LookupReport {
 	doc := m.doc
 	for _, column := range []string{columnSRV, columnPTR} {
 		if slices.ContainsFunc(m.Names, func(q Question) bool { return q.column == column }) {

@@ -130,7 +130,7 @@ func fakeVantagePoint(kind, label string, parallel int, override func(q Question
 	}}
 }
 
-func mustRunLookups(t *testing.T, timeout time.Duration, vantages ...VantagePoint) Document {
+func mustRunLookups(t *testing.T, timeout time.Duration, vantages ...VantagePoint) LookupReport {
 	t.Helper()
 	wanted := desiredRecords(nil, podEndpoint("e1", 0, "10.1.0.1"), podEndpoint("e1", 1, "10.1.0.2"), podEndpoint("e2", 0, "10.2.0.1"),
 		podEndpoint("w1", 0, "10.3.0.1"))

@@ -21,7 +21,7 @@ const compatZone = servers.DefaultZone
 // compatTest runs one case against one DNS server. Assertions about the zone use dig, not the publisher.
 type compatTest struct {
 	*testing.T
-	*servers.Primary
+	*servers.TestServer
 	note func(format string, args ...any) // records server-specific behaviour
 }
 
@@ -82,7 +82,7 @@ func (m *compatResults) runCase(t *testing.T, r compatCase, kind servers.Kind) {
 		}
 		m.cells[r.name+string(kind)] = strings.Join(append([]string{outcome}, notes...), ": ")
 	})
-	r.test(&compatTest{T: t, Primary: servers.Start(t, kind, r.cfg), note: func(format string, args ...any) {
+	r.test(&compatTest{T: t, TestServer: servers.Start(t, kind, r.cfg), note: func(format string, args ...any) {
 		notes = append(notes, fmt.Sprintf(format, args...))
 	}})
 }
@@ -122,10 +122,10 @@ func (m *compatResults) String() string {
 
 func (c *compatTest) newPublisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	c.Helper()
-	return newPublisherForServer(c.T, c.Primary, change...)
+	return newPublisherForServer(c.T, c.TestServer, change...)
 }
 
-func newPublisherForServer(t *testing.T, p *servers.Primary, change ...func(*rfc2136.Config)) *rfc2136.Publisher {
+func newPublisherForServer(t *testing.T, p *servers.TestServer, change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	t.Helper()
 	key, _, err := rfc2136.ReadKeyFile(os.DirFS(p.Dir), filepath.Base(p.KeyFile), "")
 	if err != nil {

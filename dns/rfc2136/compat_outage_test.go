@@ -22,11 +22,11 @@ func outageCases() []compatCase {
 	}
 }
 
-func (c *compatTest) restartServer() { c.Primary.Restart(c.T) }
+func (c *compatTest) restartServer() { c.TestServer.Restart(c.T) }
 
 func (c *compatTest) killAndRestartServer() {
-	c.Primary.Kill9(c.T)
-	c.Primary.Start(c.T)
+	c.TestServer.Kill9(c.T)
+	c.TestServer.Start(c.T)
 }
 
 // testRestartDuringApply restarts the server during a large Apply. Reported successes must be in the zone, and planning again must
@@ -126,7 +126,7 @@ func (c *compatTest) assertConverges(p *rfc2136.Publisher, want []dns.RecordSet)
 func testServerDown(c *compatTest) {
 	p := c.newPublisher(func(cfg *rfc2136.Config) { cfg.Timeout = time.Second })
 	c.mustApply(p, createBank0Records())
-	c.Primary.Stop(c.T)
+	c.TestServer.Stop(c.T)
 	start := time.Now()
 	_, readErr := p.Read(c.Context(), compatZone, nil)
 	_, applyErr := p.Apply(c.Context(), compatZone, []dns.ChangeSet{createAddress("bank-1.use1", "10.0.0.2")})
@@ -144,7 +144,7 @@ func testServerDown(c *compatTest) {
 	if _, err := p.Apply(ctx, compatZone, []dns.ChangeSet{createBank0Records()}); err == nil || time.Since(start) > time.Second {
 		c.Errorf("with 200 ms left, it took %v: %v", time.Since(start), err)
 	}
-	c.Primary.Start(c.T)
+	c.TestServer.Start(c.T)
 	c.mustApply(p, createAddress("bank-1.use1", "10.0.0.2"))
 	c.assertZoneRecords(recordSetsAfter(createBank0Records(), createAddress("bank-1.use1", "10.0.0.2"))...)
 }

@@ -94,7 +94,7 @@ func TestGuideGrantsExactlyRequiredPermissions(t *testing.T) {
 			if kind == servers.PowerDNS {
 				runGuidePowerDNSCommands(t, p)
 			}
-			assertKeyPermissions(t, &compatTest{T: t, Primary: p})
+			assertKeyPermissions(t, &compatTest{T: t, TestServer: p})
 		})
 	}
 }
@@ -107,8 +107,8 @@ func TestGuideKeepsOtherPowerDNSZonesClosed(t *testing.T) {
 		// the zone is created while the server runs
 		return allowLoopbackUpdates(guideCodeBlock(t, "PowerDNS", 0)) + "zone-cache-refresh-interval=0\n"
 	}
-	c := &compatTest{T: t, Primary: servers.Start(t, servers.PowerDNS, cfg)}
-	runGuidePowerDNSCommands(t, c.Primary)
+	c := &compatTest{T: t, TestServer: servers.Start(t, servers.PowerDNS, cfg)}
+	runGuidePowerDNSCommands(t, c.TestServer)
 	if out, err := c.runCommand("", "pdnsutil", "--config-dir="+c.Dir, "create-zone", "other.example.net", "ns1.example.net"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -119,9 +119,9 @@ func TestGuideKeepsOtherPowerDNSZonesClosed(t *testing.T) {
 	}
 }
 
-func runGuidePowerDNSCommands(t *testing.T, p *servers.Primary) {
+func runGuidePowerDNSCommands(t *testing.T, p *servers.TestServer) {
 	t.Helper()
-	c := &compatTest{T: t, Primary: p}
+	c := &compatTest{T: t, TestServer: p}
 	for _, zone := range []string{guideZone, guideReverseZone} {
 		text := strings.NewReplacer("SECRET", p.Key.Secret, "db.example.com", strings.TrimSuffix(zone,
 			".")).Replace(allowLoopbackUpdates(guideCodeBlock(t,

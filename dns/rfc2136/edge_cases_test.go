@@ -116,7 +116,7 @@ func TestReplanningCompletesPartialApply(t *testing.T) {
 	server.addZoneLines("bank-7.use1.contract.example.com. 10 IN A 192.0.2.7")
 	p := server.newPublisher(func(c *rfc2136.Config) { c.Attempts = 1 })
 	for round := 1; ; round++ {
-		plan := mustPlanWholeNames(t, p, w)
+		plan := mustPlanCreatesWithOwnership(t, p, w)
 		if len(plan.Obstacles) != 1 {
 			t.Fatalf("round %d: obstacles %v", round, plan.Obstacles)
 		}
@@ -133,8 +133,8 @@ func TestReplanningCompletesPartialApply(t *testing.T) {
 	}
 }
 
-// mustPlanWholeNames plans the remaining changes, and checks that each creates both a name and its ownership record.
-func mustPlanWholeNames(t *testing.T, p *rfc2136.Publisher, w dns.DesiredZone) dns.Reconciliation {
+// mustPlanCreatesWithOwnership plans the remaining changes, and checks that each creates both a name and its ownership record.
+func mustPlanCreatesWithOwnership(t *testing.T, p *rfc2136.Publisher, w dns.DesiredZone) dns.Reconciliation {
 	t.Helper()
 	actual, err := p.Read(t.Context(), testZone, w.OwnerNames())
 	if err != nil {

@@ -65,7 +65,7 @@ func (w *updater) applyChangeSets(ctx context.Context, sets []dns.ChangeSet) err
 	p := w.newBatcher(nil)
 	err := w.sendAndVerify(ctx, p, func() {
 		for i, set := range sets {
-			if w.encodeOrSettle(i, set, p.emptySize); w.items[i] != nil {
+			if w.encodeOrSetResult(i, set, p.emptySize); w.items[i] != nil {
 				p.add(w.items[i])
 			}
 		}
@@ -100,8 +100,8 @@ func (w *updater) sendAndVerify(ctx context.Context, p *batcher, feed func()) er
 	return err
 }
 
-// encodeOrSettle encodes a change set, or sets its result if it is empty, invalid or too large.
-func (w *updater) encodeOrSettle(i int, set dns.ChangeSet, empty int) {
+// encodeOrSetResult encodes a change set, or sets its result if it is empty, invalid or too large.
+func (w *updater) encodeOrSetResult(i int, set dns.ChangeSet, empty int) {
 	w.results[i].Name = set.Name
 	it, err := encodeChangeSet(w.zone, i, set)
 	switch limit := w.maxUnsignedSize(maxTCPMessageBytes); {

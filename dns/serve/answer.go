@@ -86,7 +86,7 @@ func (s *zoneSnapshot) resolveQuestion(reply *mdns.Msg, q mdns.Question, maxSize
 		return
 	}
 	found, exists := s.findNode(name)
-	if found.isUnknown() || !exists && s.isInUnknownSubtree(name) {
+	if found.hasUnknownRecords() || !exists && s.isInUnknownSubtree(name) {
 		reply.Rcode = mdns.RcodeServerFailure
 		return
 	}

@@ -113,7 +113,7 @@ func (s *zoneSnapshot) appendFastPathReply(dst, query []byte, q *fastQuery) ([]b
 	rcode, negative := mdns.RcodeSuccess, false
 	var answer packedRRSet
 	switch {
-	case exists && !found.isUnknown():
+	case exists && !found.hasUnknownRecords():
 		var ok bool
 		answer, ok = found.rrsetOfType(q.qtype)
 		negative = !ok

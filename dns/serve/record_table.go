@@ -26,8 +26,8 @@ const (
 	messageHeaderSize   = 12
 	recordHeaderSize    = 12 // bytes before RDATA, with a compressed owner
 	optRecordSize       = 11 // without options
-	// nodeFlagUnknown marks a name whose records are unknown, which returns SERVFAIL.
-	nodeFlagUnknown = 1
+	// nodeFlagRecordsUnknown marks a name whose records are unknown, which returns SERVFAIL.
+	nodeFlagRecordsUnknown = 1
 )
 
 // tableNode is a decoded node. Its slices point into the table's block.
@@ -38,7 +38,7 @@ type tableNode struct {
 	count int
 }
 
-func (e tableNode) isUnknown() bool { return e.flags&nodeFlagUnknown != 0 }
+func (e tableNode) hasUnknownRecords() bool { return e.flags&nodeFlagRecordsUnknown != 0 }
 
 type packedRRSet struct {
 	rrtype  uint16

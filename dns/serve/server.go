@@ -46,7 +46,7 @@ type Config struct {
 type Server struct {
 	log           *slog.Logger
 	zone          *Zone
-	watchers      []*clusterWatcher
+	watchers      []*endpointSliceWatcher
 	dirty         chan struct{} // holds an item while a rebuild is pending
 	nameServerIPs []netip.Addr
 	now           func() time.Time
@@ -91,7 +91,7 @@ func New(ctx context.Context, c Config) (*Server, error) {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	for _, source := range c.Sources {
-		s.watchers = append(s.watchers, newClusterWatcher(source, c.Now, s.log, s.requestRebuild))
+		s.watchers = append(s.watchers, newEndpointSliceWatcher(source, c.Now, s.log, s.requestRebuild))
 	}
 	minSerial := cmp.Or(s.restoreLocalState(ctx, c.State), s.restoreSharedState(ctx, c.Shared))
 	contents := s.currentContents()
@@ -234,7 +234,7 @@ func (s *Server) currentContents() Contents {
 
 // Synced reports whether the cluster has completed its initial sync.
 func (s *Server) Synced(cluster string) bool {
-	return slices.ContainsFunc(s.watchers, func(w *clusterWatcher) bool { return w.source.Cluster == cluster && w.isSynced() })
+	return slices.ContainsFunc(s.watchers, func(w *endpointSliceWatcher) bool { return w.source.Cluster == cluster && w.isSynced() })
 }
 
 // Status returns the status of every source, sorted by cluster.

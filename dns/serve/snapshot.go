@@ -166,7 +166,7 @@ func (s *zoneSnapshot) addTableNode(b *tableBuilder, name string, unknown bool, 
 	}
 	var flags byte
 	if unknown || s.isInUnknownSubtree(lowercaseWireName(wire)) {
-		flags = nodeFlagUnknown
+		flags = nodeFlagRecordsUnknown
 	}
 	b.beginNode(wire, flags)
 	if name == s.origin {

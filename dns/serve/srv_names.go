@@ -13,12 +13,12 @@ import (
 func (s *zoneSnapshot) seedBackedSRVNames(c Contents) [][]byte {
 	var out [][]byte
 	for _, p := range c.Ports {
-		name, inRegions := dns.ServiceName(p.Name, s.origin), false
+		name, inRegions := dns.SRVName(p.Name, s.origin), false
 		if slices.ContainsFunc(s.records, func(r dns.RecordSet) bool { return r.Name == name }) {
 			continue
 		}
 		for _, r := range c.Topology.Spec.Regions {
-			regionalName := dns.ServiceName(p.Name, dns.RegionName(s.origin, r.Name))
+			regionalName := dns.SRVName(p.Name, dns.RegionName(s.origin, r.Name))
 			inRegions = inRegions || slices.ContainsFunc(s.records, func(r dns.RecordSet) bool { return r.Name == regionalName })
 		}
 		if inRegions {
@@ -55,9 +55,9 @@ func declaredSRVNames(c Contents, declared []dns.Name) []dns.Name {
 		for _, r := range c.Topology.Spec.Regions {
 			name := dns.RegionName(zone, r.Name)
 			all = append(all, replicasByName[name]...)
-			out = append(out, dns.Name{Name: dns.ServiceName(p.Name, name), Replicas: replicasByName[name]})
+			out = append(out, dns.Name{Name: dns.SRVName(p.Name, name), Replicas: replicasByName[name]})
 		}
-		out = append(out, dns.Name{Name: dns.ServiceName(p.Name, zone), Replicas: all})
+		out = append(out, dns.Name{Name: dns.SRVName(p.Name, zone), Replicas: all})
 	}
 	slices.SortFunc(out, func(a, b dns.Name) int { return strings.Compare(a.Name, b.Name) })
 	return out

@@ -66,7 +66,7 @@ func (s *Server) importState(saved savedState) error {
 // importClusterState passes a cluster's saved pods to its watcher, if its region, namespace and Services are unchanged. The caller holds
 // mu.
 func (s *Server) importClusterState(c savedCluster, savedAt time.Time) error {
-	i := slices.IndexFunc(s.watchers, func(w *clusterWatcher) bool { return w.source.Cluster == c.Name })
+	i := slices.IndexFunc(s.watchers, func(w *endpointSliceWatcher) bool { return w.source.Cluster == c.Name })
 	if _, declared := s.topology.ClusterByName(c.Name); i < 0 || !declared {
 		return errors.New("the cluster is not in the topology, or this DNS server does not watch it")
 	}

@@ -51,8 +51,8 @@ func (s Source) effectiveConnector() Connector {
 	return s.Connector
 }
 
-// clusterWatcher tracks the pods of one Source. It is the store of a client-go reflector, which lists, watches and retries.
-type clusterWatcher struct {
+// endpointSliceWatcher tracks the pods of one Source. It is the store of a client-go reflector, which lists, watches and retries.
+type endpointSliceWatcher struct {
 	source   Source
 	now      func() time.Time
 	log      *slog.Logger
@@ -76,12 +76,12 @@ type clusterWatcher struct {
 }
 
 var (
-	_ cache.ReflectorStore         = (*clusterWatcher)(nil)
-	_ cache.ReflectorBookmarkStore = (*clusterWatcher)(nil)
+	_ cache.ReflectorStore         = (*endpointSliceWatcher)(nil)
+	_ cache.ReflectorBookmarkStore = (*endpointSliceWatcher)(nil)
 )
 
-func newClusterWatcher(s Source, now func() time.Time, log *slog.Logger, onChange func()) *clusterWatcher {
-	return &clusterWatcher{
+func newEndpointSliceWatcher(s Source, now func() time.Time, log *slog.Logger, onChange func()) *endpointSliceWatcher {
+	return &endpointSliceWatcher{
 		source: s, now: now, onChange: onChange,
 		log:        log.With("cluster", s.Cluster, "namespace", s.Namespace),
 		sliceCache: newEndpointSliceCache(s.Cluster, s.Services),
@@ -90,7 +90,7 @@ func newClusterWatcher(s Source, now func() time.Time, log *slog.Logger, onChang
 }
 
 // run watches until ctx is done, and restarts the watch whenever the client is replaced.
-func (w *clusterWatcher) run(ctx context.Context) {
+func (w *endpointSliceWatcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		client, replaced, err := w.source.effectiveConnector().Client()
 		if err == nil {
@@ -107,7 +107,7 @@ func (w *clusterWatcher) run(ctx context.Context) {
 }
 
 // runReflector watches until the client is replaced. The cached pods remain until the new client has synced.
-func (w *clusterWatcher) runReflector(ctx context.Context, client kubernetes.Interface, replaced <-chan struct{}) {
+func (w *endpointSliceWatcher) runReflector(ctx context.Context, client kubernetes.Interface, replaced <-chan struct{}) {
 	ctx, cancel := context.WithCancel(ctx)
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
@@ -128,14 +128,14 @@ func (w *clusterWatcher) runReflector(ctx context.Context, client kubernetes.Int
 }
 
 // resetLogThrottle ensures that the first failure of a new client is logged.
-func (w *clusterWatcher) resetLogThrottle() {
+func (w *endpointSliceWatcher) resetLogThrottle() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.logThrottle = FailureLogThrottle{}
 }
 
 // recordRequestResult updates the watcher's status. It logs failures, throttled, and the first success after a failure.
-func (w *clusterWatcher) recordRequestResult(ctx context.Context, verb string, err error) {
+func (w *endpointSliceWatcher) recordRequestResult(ctx context.Context, verb string, err error) {
 	if ctx.Err() != nil {
 		return // cancelled by the server
 	}
@@ -169,7 +169,7 @@ func (w *clusterWatcher) recordRequestResult(ctx context.Context, verb string, e
 }
 
 // mutateCache changes the cache under the lock, and then calls onChange.
-func (w *clusterWatcher) mutateCache(mutate func(*endpointSliceCache)) error {
+func (w *endpointSliceWatcher) mutateCache(mutate func(*endpointSliceCache)) error {
 	w.mu.Lock()
 	mutate(w.sliceCache)
 	w.pods = w.sliceCache.collectEndpoints()
@@ -183,12 +183,12 @@ func (w *clusterWatcher) mutateCache(mutate func(*endpointSliceCache)) error {
 }
 
 // markUpToDate records that pods is current, and discards restored pods. The caller holds mu.
-func (w *clusterWatcher) markUpToDate() {
+func (w *endpointSliceWatcher) markUpToDate() {
 	w.lastContact = w.now()
 	w.podsAsOf, w.restored, w.restoredAt = w.lastContact, nil, time.Time{}
 }
 
-func (w *clusterWatcher) applySliceEvent(obj any, mutate func(*endpointSliceCache, *discoveryv1.EndpointSlice)) error {
+func (w *endpointSliceWatcher) applySliceEvent(obj any, mutate func(*endpointSliceCache, *discoveryv1.EndpointSlice)) error {
 	slice, ok := obj.(*discoveryv1.EndpointSlice)
 	if !ok {
 		return fmt.Errorf("cluster %s: internal error: the EndpointSlice watch returned unexpected type %T. Report this bug in quorate",
@@ -198,22 +198,22 @@ func (w *clusterWatcher) applySliceEvent(obj any, mutate func(*endpointSliceCach
 }
 
 // Add stores a new slice.
-func (w *clusterWatcher) Add(obj any) error {
+func (w *endpointSliceWatcher) Add(obj any) error {
 	return w.applySliceEvent(obj, (*endpointSliceCache).putSlice)
 }
 
 // Update stores a changed slice.
-func (w *clusterWatcher) Update(obj any) error {
+func (w *endpointSliceWatcher) Update(obj any) error {
 	return w.applySliceEvent(obj, (*endpointSliceCache).putSlice)
 }
 
 // Delete drops a slice.
-func (w *clusterWatcher) Delete(obj any) error {
+func (w *endpointSliceWatcher) Delete(obj any) error {
 	return w.applySliceEvent(obj, (*endpointSliceCache).removeSlice)
 }
 
 // Replace replaces all slices and marks the cluster as synced.
-func (w *clusterWatcher) Replace(objects []any, _ string) error {
+func (w *endpointSliceWatcher) Replace(objects []any, _ string) error {
 	all := make([]*discoveryv1.EndpointSlice, 0, len(objects))
 	for _, obj := range objects {
 		slice, ok := obj.(*discoveryv1.EndpointSlice)
@@ -237,10 +237,10 @@ func (w *clusterWatcher) Replace(objects []any, _ string) error {
 }
 
 // Resync is a no-op.
-func (w *clusterWatcher) Resync() error { return nil }
+func (w *endpointSliceWatcher) Resync() error { return nil }
 
 // Bookmark records that the cache is still current.
-func (w *clusterWatcher) Bookmark(string) error {
+func (w *endpointSliceWatcher) Bookmark(string) error {
 	w.mu.Lock()
 	wasRestored := !w.restoredAt.IsZero()
 	w.markUpToDate()
@@ -251,7 +251,7 @@ func (w *clusterWatcher) Bookmark(string) error {
 	return nil
 }
 
-func (w *clusterWatcher) isSynced() bool { return isClosed(w.synced) }
+func (w *endpointSliceWatcher) isSynced() bool { return isClosed(w.synced) }
 
 func isClosed(c <-chan struct{}) bool {
 	select {

@@ -26,7 +26,7 @@ func watchBackoff() *wait.Backoff {
 // from etcd, so it is replaced with a consistent read.
 const anyResourceVersion = "0"
 
-func (w *clusterWatcher) newListWatch(client kubernetes.Interface) cache.ListerWatcher {
+func (w *endpointSliceWatcher) newListWatch(client kubernetes.Interface) cache.ListerWatcher {
 	api := client.DiscoveryV1().EndpointSlices(w.source.Namespace)
 	selector := w.labelSelector()
 	return cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
@@ -52,17 +52,17 @@ func (w *clusterWatcher) newListWatch(client kubernetes.Interface) cache.ListerW
 	}, client)
 }
 
-func (w *clusterWatcher) setResyncing(resyncing bool) {
+func (w *endpointSliceWatcher) setResyncing(resyncing bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.resyncing = resyncing
 }
 
 // labelSelector selects the EndpointSlices of the governing Services.
-func (w *clusterWatcher) labelSelector() string {
+func (w *endpointSliceWatcher) labelSelector() string {
 	return discoveryv1.LabelServiceName + " in (" + strings.Join(w.serviceNames(), ",") + ")"
 }
 
-func (w *clusterWatcher) serviceNames() []string {
+func (w *endpointSliceWatcher) serviceNames() []string {
 	return slices.Compact(slices.Sorted(maps.Values(w.source.Services)))
 }

@@ -22,7 +22,7 @@ func TestWatchIsHealthyOnlyAfterResync(t *testing.T) {
 		}
 		return true, watch.NewRaceFreeFake(), nil
 	})
-	w := newClusterWatcher(Source{
+	w := newEndpointSliceWatcher(Source{
 		Cluster: "use1", Namespace: "bank", Client: client, Services: map[string]string{"bank": "bank"},
 	}, time.Now, slog.New(slog.DiscardHandler), func() {})
 	openWatch := func() {

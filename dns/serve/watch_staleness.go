@@ -40,7 +40,7 @@ func (s *Server) FindStaleClusters(ctx context.Context) []string {
 	return out
 }
 
-func (w *clusterWatcher) waitUntilCaughtUp(ctx context.Context) error {
+func (w *endpointSliceWatcher) waitUntilCaughtUp(ctx context.Context) error {
 	client, _, err := w.source.effectiveConnector().Client()
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (w *clusterWatcher) waitUntilCaughtUp(ctx context.Context) error {
 }
 
 // hasCaughtUpWith reports whether the watch cache is at least as recent as list.
-func (w *clusterWatcher) hasCaughtUpWith(list *discoveryv1.EndpointSliceList) bool {
+func (w *endpointSliceWatcher) hasCaughtUpWith(list *discoveryv1.EndpointSliceList) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	listed := map[types.NamespacedName]bool{}

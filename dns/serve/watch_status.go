@@ -30,7 +30,7 @@ func (s SourceStatus) lastContactOrRestored() time.Time {
 
 // lastKnownPods returns the newer of the watched and restored pods, their timestamp (zero if there are neither), and whether the cluster
 // has synced.
-func (w *clusterWatcher) lastKnownPods() (pods []dns.Endpoint, at time.Time, synced bool) {
+func (w *endpointSliceWatcher) lastKnownPods() (pods []dns.Endpoint, at time.Time, synced bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.restoredAt.After(w.podsAsOf) {
@@ -40,7 +40,7 @@ func (w *clusterWatcher) lastKnownPods() (pods []dns.Endpoint, at time.Time, syn
 }
 
 // shouldImportPods reports whether the watch is down and the given time is newer than the watcher's data.
-func (w *clusterWatcher) shouldImportPods(at time.Time) bool {
+func (w *endpointSliceWatcher) shouldImportPods(at time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	watched := w.isSynced() && w.err == nil && !w.resyncing
@@ -48,14 +48,14 @@ func (w *clusterWatcher) shouldImportPods(at time.Time) bool {
 }
 
 // importPods serves saved pods until the next event from the cluster.
-func (w *clusterWatcher) importPods(pods []dns.Endpoint, at time.Time) {
+func (w *endpointSliceWatcher) importPods(pods []dns.Endpoint, at time.Time) {
 	w.mu.Lock()
 	w.restored, w.restoredAt = pods, at
 	w.mu.Unlock()
 	w.onChange()
 }
 
-func (w *clusterWatcher) status() SourceStatus {
+func (w *endpointSliceWatcher) status() SourceStatus {
 	pods, _, _ := w.lastKnownPods()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// File is a Corefile, or a YAML or JSON manifest that contains its ConfigMap, possibly among other objects or in a List.
-type File struct {
+// CorefileSource is a Corefile, or a YAML or JSON manifest that contains its ConfigMap, possibly among other objects or in a List.
+type CorefileSource struct {
 	Corefile string
 	text     string
 	value    *yaml.Node // the Corefile key's value; nil if text is a plain Corefile
@@ -23,10 +23,10 @@ type File struct {
 // apiVersionPattern distinguishes a manifest from a Corefile.
 var apiVersionPattern = regexp.MustCompile(`(?m)^[^#\n]*\bapiVersion["']?[ \t]*:`)
 
-// ReadFile finds the Corefile in text. The optional configMap selects among several ConfigMaps. An empty Corefile is rejected as a failed
-// export: with only the stub entry, the cluster would resolve no other names.
-func ReadFile(text, configMap string) (File, error) {
-	file := File{Corefile: text, text: text}
+// ParseCorefileSource finds the Corefile in text. The optional configMap selects among several ConfigMaps. An empty Corefile is rejected
+// as a failed export: with only the stub entry, the cluster would resolve no other names.
+func ParseCorefileSource(text, configMap string) (CorefileSource, error) {
+	file := CorefileSource{Corefile: text, text: text}
 	if apiVersionPattern.MatchString(text) {
 		var err error
 		if file, err = readManifest(text, configMap); err != nil {
@@ -39,14 +39,14 @@ func ReadFile(text, configMap string) (File, error) {
 	return file, nil
 }
 
-func readManifest(text, configMap string) (File, error) {
+func readManifest(text, configMap string) (CorefileSource, error) {
 	documents, err := parseYAMLDocuments(text)
 	if err != nil {
-		return File{}, fmt.Errorf("cannot parse the manifest: %w; fix it, or pass only the Corefile", explainYAMLError(err, text))
+		return CorefileSource{}, fmt.Errorf("cannot parse the manifest: %w; fix it, or pass only the Corefile", explainYAMLError(err, text))
 	}
 	var names, others []string
 	var found *yaml.Node
-	for _, object := range flattenObjects(documents) {
+	for _, object := range objectsInDocuments(documents) {
 		name := scalarAtPath(object, "metadata", "name")
 		value := nodeAtPath(object, "data", CorefileKey)
 		switch {
@@ -60,13 +60,13 @@ func readManifest(text, configMap string) (File, error) {
 	}
 	switch {
 	case len(names) > 1:
-		return File{}, fmt.Errorf("ConfigMaps %s each contain a %s: select one with --config-map", strings.Join(names, " and "),
+		return CorefileSource{}, fmt.Errorf("ConfigMaps %s each contain a %s: select one with --config-map", strings.Join(names, " and "),
 			CorefileKey)
 	case found == nil:
-		return File{}, fmt.Errorf("the manifest contains no %s with the key %s (found: %s): pass the ConfigMap that CoreDNS uses",
+		return CorefileSource{}, fmt.Errorf("the manifest contains no %s with the key %s (found: %s): pass the ConfigMap that CoreDNS uses",
 			strings.TrimSpace("ConfigMap "+configMap), CorefileKey, strings.Join(others, ", "))
 	}
-	return File{Corefile: found.Value, text: text, value: found}, nil
+	return CorefileSource{Corefile: found.Value, text: text, value: found}, nil
 }
 
 // explainYAMLError replaces a parser error with its cause, if that is the encoding, a Markdown code fence or an invisible character.
@@ -79,7 +79,7 @@ func explainYAMLError(err error, text string) error {
 }
 
 // WithCorefile returns the file's text with the Corefile replaced and all other bytes preserved.
-func (f File) WithCorefile(corefile string) (string, error) {
+func (f CorefileSource) WithCorefile(corefile string) (string, error) {
 	switch {
 	case f.value == nil:
 		return corefile, nil
@@ -115,16 +115,16 @@ func parseYAMLDocuments(text string) ([]*yaml.Node, error) {
 	}
 }
 
-// flattenObjects returns the objects in the documents, expanding Lists.
-func flattenObjects(nodes []*yaml.Node) []*yaml.Node {
+// objectsInDocuments returns the objects in the documents, expanding Lists.
+func objectsInDocuments(nodes []*yaml.Node) []*yaml.Node {
 	var out []*yaml.Node
 	for _, n := range nodes {
 		if n.Kind == yaml.DocumentNode {
-			out = append(out, flattenObjects(n.Content)...)
+			out = append(out, objectsInDocuments(n.Content)...)
 			continue
 		}
 		if items := nodeAtPath(n, "items"); items != nil && strings.HasSuffix(scalarAtPath(n, "kind"), "List") {
-			out = append(out, flattenObjects(items.Content)...)
+			out = append(out, objectsInDocuments(items.Content)...)
 			continue
 		}
 		if n.Kind == yaml.MappingNode {
@@ -174,17 +174,17 @@ func differsOnlyAtNode(before, after string, at *yaml.Node, value string) bool {
 		}
 		return a.Value == b.Value
 	}
-	return slices.EqualFunc(flattenNodes(old), flattenNodes(edited), func(a, b *yaml.Node) bool {
+	return slices.EqualFunc(nodesWithDescendants(old), nodesWithDescendants(edited), func(a, b *yaml.Node) bool {
 		return a.Kind == b.Kind && a.Tag == b.Tag && a.HeadComment == b.HeadComment && a.LineComment == b.LineComment &&
 			a.FootComment == b.FootComment && same(a, b)
 	})
 }
 
-// flattenNodes returns the nodes and their descendants in document order.
-func flattenNodes(nodes []*yaml.Node) []*yaml.Node {
+// nodesWithDescendants returns the nodes and their descendants in document order.
+func nodesWithDescendants(nodes []*yaml.Node) []*yaml.Node {
 	var out []*yaml.Node
 	for _, n := range nodes {
-		out = append(append(out, n), flattenNodes(n.Content)...)
+		out = append(append(out, n), nodesWithDescendants(n.Content)...)
 	}
 	return out
 }

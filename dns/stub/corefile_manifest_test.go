@@ -44,7 +44,7 @@ func TestManifestRoundTrip(t *testing.T) {
 		if strings.HasPrefix(name, "another") {
 			configMap = "coredns"
 		}
-		file, err := ReadFile(text, configMap)
+		file, err := ParseCorefileSource(text, configMap)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -55,7 +55,7 @@ func TestManifestRoundTrip(t *testing.T) {
 			t.Errorf("%s: %v\n%s", name, err, with)
 			continue
 		}
-		again, err := ReadFile(with, configMap)
+		again, err := ParseCorefileSource(with, configMap)
 		if err != nil || again.Corefile != edit.After {
 			t.Errorf("%s, again: %v\n%s", name, err, again.Corefile)
 		}
@@ -80,13 +80,13 @@ func TestManifestErrors(t *testing.T) {
 		{"a failed export into a manifest", head + "data: {Corefile: \"# nothing\"}\n"},
 		{"a template", head + "data:\n  Corefile: |\n{{ .Values.corefile }}\n"},
 	} {
-		_, err := ReadFile(test.text, "")
+		_, err := ParseCorefileSource(test.text, "")
 		if err == nil {
 			t.Errorf("%s: no error", test.name)
 		}
 		fmt.Fprintf(&output, "%s: %v\n", test.name, err)
 	}
-	folded, err := ReadFile(head+"data:\n  Corefile: >\n    .:53 {\n\n    }\n", "")
+	folded, err := ParseCorefileSource(head+"data:\n  Corefile: >\n    .:53 {\n\n    }\n", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,11 @@
 package stub
 
+import (
+	"net/netip"
+
+	"quorate.dev/quorate/regions"
+)
+
 // Deprecated: Use [VerdictManualChange].
 const AddOnWrites = VerdictManualChange
 
@@ -17,8 +23,8 @@ func (e Edit) Changes() bool { return e.HasChanges() }
 // Deprecated: Use [ExternalEditError].
 type EditedError = ExternalEditError
 
-// Deprecated: Use [File.WithCorefile].
-func (f File) With(corefile string) (string, error) { return f.WithCorefile(corefile) }
+// Deprecated: Use [CorefileSource.WithCorefile].
+func (f CorefileSource) With(corefile string) (string, error) { return f.WithCorefile(corefile) }
 
 // Deprecated: Use [Flavour.IsAppliedManually].
 func (f Flavour) IsPrinted() bool { return f.IsAppliedManually() }
@@ -70,3 +76,19 @@ const Unseen = Unobservable
 
 // Deprecated: Use [VerdictWritable].
 const Writable = VerdictWritable
+
+// Deprecated: Use [NewForwardingChainEntry].
+func Chain(in ChainInput, cluster string) (Entry, error) { return NewForwardingChainEntry(in, cluster) }
+
+// Deprecated: Use [NewDelegationEntry].
+func Delegation(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
+	return NewDelegationEntry(t, servers)
+}
+
+// Deprecated: Use [CorefileSource].
+type File = CorefileSource
+
+// Deprecated: Use [ParseCorefileSource].
+func ReadFile(text, configMap string) (CorefileSource, error) {
+	return ParseCorefileSource(text, configMap)
+}

@@ -148,7 +148,7 @@ func setCorefileInYAML(text, corefile string) (string, error) {
 func yamlCommentWords(text string) []string {
 	var out []string
 	documents, _ := parseYAMLDocuments(text) // invalid YAML is rejected elsewhere
-	for _, n := range flattenNodes(documents) {
+	for _, n := range nodesWithDescendants(documents) {
 		out = append(out, strings.Fields(n.HeadComment+" "+n.LineComment+" "+n.FootComment)...)
 	}
 	slices.Sort(out)

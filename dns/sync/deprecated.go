@@ -15,14 +15,14 @@ type Elected = LeaseElector
 // Deprecated: Use [EventStoppedLeading].
 const Ends = EventStoppedLeading
 
-// Deprecated: Use [HomeCluster].
-type Home = HomeCluster
+// Deprecated: Use [LeaseCluster].
+type Home = LeaseCluster
 
-// Deprecated: Use [EventHomeRecovered].
-const HomeBack = EventHomeRecovered
+// Deprecated: Use [EventLeaseClusterRecovered].
+const HomeBack = EventLeaseClusterRecovered
 
-// Deprecated: Use [EventHomeUnreachable].
-const HomeLost = EventHomeUnreachable
+// Deprecated: Use [EventLeaseClusterUnreachable].
+const HomeLost = EventLeaseClusterUnreachable
 
 // Deprecated: Use [EventStartedLeading].
 const Leads = EventStartedLeading

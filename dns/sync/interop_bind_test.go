@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func newRFC2136Provider(t *testing.T, p *servers.Primary) dns.Provider {
+func newRFC2136Provider(t *testing.T, p *servers.TestServer) dns.Provider {
 	t.Helper()
 	key, _, err := rfc2136.ReadKeyFile(os.DirFS(filepath.Dir(p.KeyFile)), filepath.Base(p.KeyFile), p.Key.Name)
 	if err != nil {
@@ -35,7 +35,7 @@ func newRFC2136Provider(t *testing.T, p *servers.Primary) dns.Provider {
 }
 
 // startWriterForPrimary runs a writer for the server's zone until the test ends.
-func startWriterForPrimary(t *testing.T, source *fakeSource, p *servers.Primary) *sync.Writer {
+func startWriterForPrimary(t *testing.T, source *fakeSource, p *servers.TestServer) *sync.Writer {
 	t.Helper()
 	writer, err := sync.New(sync.Config{
 		Source: source, Targets: []sync.Target{{Server: p.Address, Zone: p.Zone, Provider: newRFC2136Provider(t, p)}},
@@ -51,7 +51,7 @@ func startWriterForPrimary(t *testing.T, source *fakeSource, p *servers.Primary)
 }
 
 // waitForAddress waits until the server resolves name to exactly ip.
-func waitForAddress(t *testing.T, p *servers.Primary, name, ip string) {
+func waitForAddress(t *testing.T, p *servers.TestServer, name, ip string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -71,7 +71,7 @@ func waitForAddress(t *testing.T, p *servers.Primary, name, ip string) {
 	}
 }
 
-func newSourceForZone(t *testing.T, p *servers.Primary) *fakeSource {
+func newSourceForZone(t *testing.T, p *servers.TestServer) *fakeSource {
 	return newFakeSource(mustParseTopology(t, "bank.example.com", strings.TrimSuffix(p.Zone, "."), "bank: 20", "bank: 3"))
 }
 
@@ -145,7 +145,7 @@ func TestConcurrentWritersWithBIND(t *testing.T) {
 }
 
 // waitForStableZone waits until the zone has the desired records and its serial stops changing.
-func waitForStableZone(t *testing.T, p *servers.Primary, source *fakeSource) {
+func waitForStableZone(t *testing.T, p *servers.TestServer, source *fakeSource) {
 	t.Helper()
 	provider := newRFC2136Provider(t, p)
 	target := sync.Target{Server: p.Address, Zone: p.Zone, Provider: provider}
@@ -168,7 +168,7 @@ func waitForStableZone(t *testing.T, p *servers.Primary, source *fakeSource) {
 }
 
 // assertNoAddressWrittenTwice checks BIND's journal for a replica that got the same address twice.
-func assertNoAddressWrittenTwice(t *testing.T, p *servers.Primary) {
+func assertNoAddressWrittenTwice(t *testing.T, p *servers.TestServer) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "named-journalprint", "zone0.jnl")
 	cmd.Dir = p.Dir

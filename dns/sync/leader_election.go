@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// HomeCluster is the cluster that holds the Lease for leader election.
-type HomeCluster interface {
+// LeaseCluster is the cluster that holds the Lease for leader election.
+type LeaseCluster interface {
 	// Answers reports whether the cluster is reachable.
 	Answers(ctx context.Context) bool
 	// Elect calls lead whenever this process holds the Lease, and onNewLeader whenever another does, until ctx is done.
@@ -19,17 +19,17 @@ type ElectionEvent string
 
 // The election events.
 const (
-	EventCampaigning     ElectionEvent = "runs"      // this process starts competing for the Lease
-	EventStartedLeading  ElectionEvent = "leads"     // it acquired the Lease
-	EventStoppedLeading  ElectionEvent = "ends"      // it lost the Lease
-	EventStandby         ElectionEvent = "stands by" // another process holds the Lease
-	EventHomeUnreachable ElectionEvent = "home lost" // the home cluster is unreachable; this process writes without the Lease
-	EventHomeRecovered   ElectionEvent = "home back" // the Lease applies again
+	EventCampaigning             ElectionEvent = "runs"      // this process starts competing for the Lease
+	EventStartedLeading          ElectionEvent = "leads"     // it acquired the Lease
+	EventStoppedLeading          ElectionEvent = "ends"      // it lost the Lease
+	EventStandby                 ElectionEvent = "stands by" // another process holds the Lease
+	EventLeaseClusterUnreachable ElectionEvent = "home lost" // the home cluster is unreachable; this process writes without the Lease
+	EventLeaseClusterRecovered   ElectionEvent = "home back" // the Lease applies again
 )
 
 // LeaseElector elects one writer with a Lease in the home cluster. While that cluster is unreachable, every process writes.
 type LeaseElector struct {
-	Home HomeCluster
+	Home LeaseCluster
 	Tell func(event ElectionEvent, leader string) // receives each event; leader is set for EventStandby
 }
 
@@ -43,11 +43,11 @@ func (e LeaseElector) Lead(ctx context.Context, lead func(context.Context)) erro
 	defer fallback.Wait()
 	defer cancel()
 	fallback.Go(func() {
-		leadWhileHomeUnreachable(ctx, e.Home.Answers, func(outageCtx context.Context) {
-			e.Tell(EventHomeUnreachable, "")
+		leadWhileLeaseClusterDown(ctx, e.Home.Answers, func(outageCtx context.Context) {
+			e.Tell(EventLeaseClusterUnreachable, "")
 			lead(outageCtx)
 			if ctx.Err() == nil {
-				e.Tell(EventHomeRecovered, "")
+				e.Tell(EventLeaseClusterRecovered, "")
 			}
 		})
 	})
@@ -62,21 +62,21 @@ func (e LeaseElector) Lead(ctx context.Context, lead func(context.Context)) erro
 }
 
 const (
-	homeProbeInterval = 5 * time.Second
-	// homeProbeFailureThreshold is how many consecutive probes must fail before writing without the Lease. By then, a leader that cannot
+	leaseClusterProbeInterval = 5 * time.Second
+	// leaseClusterFailureThreshold is how many consecutive probes must fail before writing without the Lease. By then, a leader that cannot
 	// renew it has stepped down.
-	homeProbeFailureThreshold = 4
+	leaseClusterFailureThreshold = 4
 )
 
-// leadWhileHomeUnreachable runs lead during each outage of the home cluster, until ctx is done. Such an outage also moves pods, and two
+// leadWhileLeaseClusterDown runs lead during each outage of the home cluster, until ctx is done. Such an outage also moves pods, and two
 // writers are harmless, whereas none would leave stale records.
-func leadWhileHomeUnreachable(ctx context.Context, isReachable func(context.Context) bool, lead func(context.Context)) {
+func leadWhileLeaseClusterDown(ctx context.Context, isReachable func(context.Context) bool, lead func(context.Context)) {
 	for {
-		for failures := 0; failures < homeProbeFailureThreshold; failures++ {
+		for failures := 0; failures < leaseClusterFailureThreshold; failures++ {
 			if isReachable(ctx) {
 				failures = -1
 			}
-			if waitForSignal(ctx, nil, homeProbeInterval); ctx.Err() != nil {
+			if waitForSignal(ctx, nil, leaseClusterProbeInterval); ctx.Err() != nil {
 				return
 			}
 		}
@@ -84,7 +84,7 @@ func leadWhileHomeUnreachable(ctx context.Context, isReachable func(context.Cont
 		var led gosync.WaitGroup
 		led.Go(func() { lead(leading) })
 		for reachable := false; !reachable && ctx.Err() == nil; {
-			if waitForSignal(ctx, nil, homeProbeInterval); ctx.Err() == nil {
+			if waitForSignal(ctx, nil, leaseClusterProbeInterval); ctx.Err() == nil {
 				reachable = isReachable(ctx)
 			}
 		}

@@ -12,15 +12,15 @@ import (
 	"quorate.dev/quorate/dns/sync"
 )
 
-// fakeHomeCluster grants this process the Lease when elected is closed.
-type fakeHomeCluster struct {
+// fakeLeaseCluster grants this process the Lease when elected is closed.
+type fakeLeaseCluster struct {
 	unreachable atomic.Bool
 	elected     chan struct{}
 }
 
-func (h *fakeHomeCluster) Answers(context.Context) bool { return !h.unreachable.Load() }
+func (h *fakeLeaseCluster) Answers(context.Context) bool { return !h.unreachable.Load() }
 
-func (h *fakeHomeCluster) Elect(ctx context.Context, lead func(context.Context), heard func(string)) error {
+func (h *fakeLeaseCluster) Elect(ctx context.Context, lead func(context.Context), heard func(string)) error {
 	heard("another")
 	select {
 	case <-h.elected:
@@ -42,7 +42,7 @@ func (o *electionEventRecorder) recordEvent(event sync.ElectionEvent, leader str
 }
 
 // One or two failed probes are not an outage. After recovery, the Lease applies again.
-func TestLeadsWithoutLeaseWhileHomeUnreachable(t *testing.T) {
+func TestLeadsWhileLeaseClusterIsUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var leading atomic.Bool
 		var recorder electionEventRecorder
@@ -54,7 +54,7 @@ func TestLeadsWithoutLeaseWhileHomeUnreachable(t *testing.T) {
 			<-ctx.Done()
 			leading.Store(false)
 		}
-		h := &fakeHomeCluster{elected: make(chan struct{})}
+		h := &fakeLeaseCluster{elected: make(chan struct{})}
 		done := make(chan error)
 		go func() { done <- sync.LeaseElector{Home: h, Tell: recorder.recordEvent}.Lead(ctx, lead) }()
 		assertLeadingAfter := func(after time.Duration, want bool) {

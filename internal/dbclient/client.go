@@ -76,7 +76,7 @@ func (c Client) RunHook(ctx context.Context, pod Pod, hook kustomize.Hook) (answ
 // for each table.
 func (c Client) HealthTables(ctx context.Context, pod Pod, tables []kustomize.HealthTable) ([]answers.Output, []error) {
 	outputs, errs := make([]answers.Output, len(tables)), make([]error, len(tables))
-	c.each(len(tables), 0, func(i int) {
+	c.runConcurrently(len(tables), 0, func(i int) {
 		outputs[i], errs[i] = c.Run(ctx, pod.ID, tables[i].Command(pod.Host, c.Port), cmp.Or(c.Timeout, tables[i].TimeoutDuration()))
 	})
 	return outputs, errs
@@ -90,16 +90,16 @@ func (c Client) Quorum(ctx context.Context, hooks kustomize.Hooks, ids []regions
 	ctx, cancel := c.Clock.WithTimeout(ctx, answers.QuorumQueryTimeout)
 	defer cancel()
 	results, checks := make([]answers.QuorumStatus, len(ids)), []*kustomize.Hook{hooks.Serves, hooks.NoQuorum}
-	c.each(len(ids), answers.QuorumQueryConcurrency, func(i int) {
+	c.runConcurrently(len(ids), answers.QuorumQueryConcurrency, func(i int) {
 		var outputs [2]answers.Output
-		c.each(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
+		c.runConcurrently(len(checks), 0, func(j int) { outputs[j] = run(ctx, ids[i], *checks[j]) })
 		results[i] = answers.ReadQuorum(hooks, ids[i], outputs[0], outputs[1])
 	})
 	return results
 }
 
-// each calls do for 0 to n-1 concurrently, and waits for all calls. A positive limit bounds the concurrency.
-func (c Client) each(n, limit int, do func(i int)) {
+// runConcurrently calls do for 0 to n-1 concurrently, and waits for all calls. A positive limit bounds the concurrency.
+func (c Client) runConcurrently(n, limit int, do func(i int)) {
 	group := c.Clock.Group()
 	if limit > 0 {
 		group.SetLimit(limit)

@@ -51,12 +51,12 @@ func (c Client) QueryVersionAndSpace(ctx context.Context, in planner.Input) plan
 	if how := planner.DataSizeQuery(in); how != nil && !in.ReadOnly {
 		states := planner.ReachableStates(in.Observed)
 		sizes := make([][]answers.QuotaUsage, len(states))
-		c.each(len(states), 0, func(i int) {
+		c.runConcurrently(len(states), 0, func(i int) {
 			err := c.StorageUsage(ctx, states[i], how.Show, func(stdout string) (err error) {
 				sizes[i], err = answers.ReadQuotaUsage(*how, stdout)
 				return err
 			})
-			c.report(ctx, "size", states[i].Cluster, err)
+			c.reportQueryError(ctx, "size", states[i].Cluster, err)
 		})
 		in.Space = answers.MajorityQuotaUsage(sizes)
 	}
@@ -89,7 +89,7 @@ func (c Client) QueryAny(ctx context.Context, in planner.Input, hook kustomize.H
 	return "", err
 }
 
-func (c Client) report(ctx context.Context, query, cluster string, err error) {
+func (c Client) reportQueryError(ctx context.Context, query, cluster string, err error) {
 	if err != nil {
 		c.OnError(ctx, query, cluster, err)
 	}
@@ -110,7 +110,7 @@ func (c Client) Members(ctx context.Context, in planner.Input) []planner.Observa
 		return in.Observed
 	}
 	lists := make([]regions.DatabaseMembers, len(states))
-	c.each(len(states), 0, func(i int) {
+	c.runConcurrently(len(states), 0, func(i int) {
 		for _, id := range planner.MemberQueryReplicas(how, states[i], states) {
 			var err, queryErr error
 			lists[i], err = planner.QueryMembers(c.Topology, how, func(hook kustomize.Hook) (stdout string, _ error) {
@@ -120,7 +120,7 @@ func (c Client) Members(ctx context.Context, in planner.Input) []planner.Observa
 			if err == nil {
 				return
 			}
-			c.report(ctx, "members", states[i].Cluster, cmp.Or(queryErr, parseError(err)))
+			c.reportQueryError(ctx, "members", states[i].Cluster, cmp.Or(queryErr, parseError(err)))
 		}
 	})
 	return planner.WithMembers(in.Observed, slices.DeleteFunc(lists, func(m regions.DatabaseMembers) bool { return m == nil }))
@@ -144,7 +144,7 @@ func (c Client) ReplicationRules(ctx context.Context, pod Pod, hooks kustomize.H
 		rules, err = answers.ReadVoterCounts(hooks, stdout)
 		err = parseError(err)
 	}
-	c.report(ctx, "replication factor", pod.ID.Cluster, err)
+	c.reportQueryError(ctx, "replication factor", pod.ID.Cluster, err)
 	return rules
 }
 
@@ -171,7 +171,7 @@ func (c Client) DataVersion(ctx context.Context, in planner.Input, hook kustomiz
 	if err == nil {
 		version, err = hook.Extract(stdout)
 	}
-	c.report(ctx, "data version", "", err)
+	c.reportQueryError(ctx, "data version", "", err)
 	return version
 }
 
@@ -187,7 +187,7 @@ func (c Client) StorageUsage(ctx context.Context, state regions.ClusterState, ho
 	case c.Forbidden(queryErr):
 		return errors.New("no permission to query the database (pods/exec)")
 	case queryErr != nil && strings.TrimSpace(stdout) == "":
-		c.report(ctx, "storage usage", state.Cluster, queryErr)
+		c.reportQueryError(ctx, "storage usage", state.Cluster, queryErr)
 		return errors.New("the database query failed")
 	}
 	err := parse(stdout)
@@ -222,7 +222,7 @@ func (c Client) Placement(ctx context.Context, in planner.Input, hook kustomize.
 			}
 			err = ParseError{err}
 		}
-		c.report(ctx, "voter placement", state.Cluster, cmp.Or(err, fmt.Errorf("exit code %d", out.ExitCode)))
+		c.reportQueryError(ctx, "voter placement", state.Cluster, cmp.Or(err, fmt.Errorf("exit code %d", out.ExitCode)))
 	}
 	return regions.RangePlacement{Unknown: true}, permitted
 }
@@ -237,7 +237,7 @@ func (c Client) upgradeObstacles(ctx context.Context, in planner.Input) []string
 	for _, state := range states {
 		if pod, found := c.ReadyPod(state); found {
 			obstacles, away := make([][]string, len(checks)), planner.UnavailableHostnames(c.Topology, states)
-			c.each(len(checks), 0, func(i int) {
+			c.runConcurrently(len(checks), 0, func(i int) {
 				if stdout, err := c.query(ctx, pod, checks[i].Hook); !errors.Is(err, errors.ErrUnsupported) {
 					obstacles[i] = checks[i].WarningsForResult(stdout, err, away...)
 				}

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Gate is the database health check: commands that print tables of the members in all clusters, and the rules that the rows must meet.
-// One replica per cluster is queried. It passes if two checks, Interval apart, find no problem.
-type Gate struct {
+// HealthCheck is the database health check: commands that print tables of the members in all clusters, and the rules that the rows must
+// meet. One replica per cluster is queried. It passes if two checks, Interval apart, find no problem.
+type HealthCheck struct {
 	Tables []HealthTable `yaml:"tables"`
 	// Interval is the minimum time between the two checks, as a Go duration. It must exceed the refresh period of the tables.
 	Interval string `yaml:"interval"`
 }
 
 // IntervalDuration returns the parsed Interval, which LoadProfile has validated.
-func (g Gate) IntervalDuration() time.Duration { return parseDurationOrZero(g.Interval) }
+func (g HealthCheck) IntervalDuration() time.Duration { return parseDurationOrZero(g.Interval) }
 
 // AllowingQuotaAlarm returns a copy that also passes if the only problem is that the database has exceeded its quota.
-func (g Gate) AllowingQuotaAlarm() Gate {
+func (g HealthCheck) AllowingQuotaAlarm() HealthCheck {
 	g.Tables = slices.Clone(g.Tables)
 	for i := range g.Tables {
 		g.Tables[i].MayBeFull = g.Tables[i].WhileFull != nil
@@ -26,7 +26,7 @@ func (g Gate) AllowingQuotaAlarm() Gate {
 	return g
 }
 
-func (g Gate) validate(fieldPath string, port int) []error {
+func (g HealthCheck) validate(fieldPath string, port int) []error {
 	errs := validateDuration(fieldPath+".interval", g.Interval)
 	if len(g.Tables) == 0 {
 		errs = append(errs, fmt.Errorf("%s.tables is empty: the health check needs at least one table", fieldPath))

@@ -56,7 +56,7 @@ type HealthTable struct {
 	Because string `yaml:"because"`
 	// How the table shows a quota alarm, if it does.
 	WhileFull *QuotaAlarmRule `yaml:"whileFull" json:",omitempty"`
-	// MayBeFull tolerates a quota alarm. Gate.AllowingQuotaAlarm sets it.
+	// MayBeFull tolerates a quota alarm. HealthCheck.AllowingQuotaAlarm sets it.
 	MayBeFull bool `yaml:"-" json:"-"`
 }
 

@@ -49,8 +49,8 @@ func (r Replication) validate(fieldPath string, port int) []error {
 	return errs
 }
 
-// Placement is a command that counts the ranges that would lose quorum if one region failed.
-type Placement struct {
+// RangePlacementQuery is a command that counts the ranges that would lose quorum if one region failed.
+type RangePlacementQuery struct {
 	Hook `yaml:",inline"`
 	// Internal is the voter count of system ranges, regardless of user rules.
 	Internal int `yaml:"internal"`
@@ -68,8 +68,8 @@ func (h Hooks) validatePlacement(port int) []error {
 	return errs
 }
 
-// Voters is a command that lists the database's members as JSON, to count the voters.
-type Voters struct {
+// VoterCountQuery is a command that lists the database's members as JSON, to count the voters.
+type VoterCountQuery struct {
 	Hook `yaml:",inline"`
 	Rows string `yaml:"rows"` // as in Table
 	// Unless is a column that is true for non-voting members.
@@ -78,7 +78,7 @@ type Voters struct {
 	Of string `yaml:"of"`
 }
 
-func (v Voters) validate(fieldPath string, port int) []error {
+func (v VoterCountQuery) validate(fieldPath string, port int) []error {
 	errs := v.Hook.validate(fieldPath, port)
 	if v.Rows == "" || v.Of == "" {
 		errs = append(errs, fmt.Errorf("%s: the fields \"rows\" and \"of\" are required", fieldPath))

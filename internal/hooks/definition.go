@@ -52,8 +52,8 @@ func Decode[C, T, R any](data []byte, opts ConnectionOptions) (Definition[C, T, 
 	return d, withoutGoTypes(err)
 }
 
-// fieldNotFound matches the YAML decoder's error for an unknown field, which prints a Go type.
-var fieldNotFound = regexp.MustCompile(`field (.+) not found in type .*`)
+// unknownFieldPattern matches the YAML decoder's error for an unknown field, which prints a Go type.
+var unknownFieldPattern = regexp.MustCompile(`field (.+) not found in type .*`)
 
 // withoutGoTypes rewords the YAML decoder's errors about unknown fields, and drops its heading.
 func withoutGoTypes(err error) error {
@@ -61,7 +61,7 @@ func withoutGoTypes(err error) error {
 	if !ok {
 		return err
 	}
-	return errors.New(fieldNotFound.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
+	return errors.New(unknownFieldPattern.ReplaceAllString(strings.Join(mismatch.Errors, "\n"), `unknown field "$1"`))
 }
 
 // Validate returns every error in the definition.

@@ -4,11 +4,11 @@ import (
 	"time"
 )
 
-// Deprecated: Use [Address.MemberName].
-func (a Address) Name(host string, port int) string { return a.MemberName(host, port) }
+// Deprecated: Use [PeerAddressHooks.MemberName].
+func (a PeerAddressHooks) Name(host string, port int) string { return a.MemberName(host, port) }
 
-// Deprecated: Use [Address.DesiredAddress].
-func (a Address) Wanted(host string, port int) string { return a.DesiredAddress(host, port) }
+// Deprecated: Use [PeerAddressHooks.DesiredAddress].
+func (a PeerAddressHooks) Wanted(host string, port int) string { return a.DesiredAddress(host, port) }
 
 // Deprecated: Use [WriteLossAudit.ParseWrittenNumbers].
 func (a WriteLossAudit) Numbers(output string) (map[int]bool, error) {
@@ -18,8 +18,8 @@ func (a WriteLossAudit) Numbers(output string) (map[int]bool, error) {
 // Deprecated: Use [Finalization.MaxDuration].
 func (f Finalization) LastsDuration() time.Duration { return f.MaxDuration() }
 
-// Deprecated: Use [Gate.AllowingQuotaAlarm].
-func (g Gate) WhileFull() Gate { return g.AllowingQuotaAlarm() }
+// Deprecated: Use [HealthCheck.AllowingQuotaAlarm].
+func (g HealthCheck) WhileFull() HealthCheck { return g.AllowingQuotaAlarm() }
 
 // Deprecated: Use [Hook.IsAlreadyDone].
 func (h Hook) Done(output string) bool { return h.IsAlreadyDone(output) }

@@ -10,15 +10,15 @@ type Hooks struct {
 	// the profile's digest.
 	Who *Hook `yaml:"who" json:"-"`
 	// Gate is the health check that must pass before the next replica is disrupted.
-	Gate *Gate `yaml:"gate"`
+	Gate *HealthCheck `yaml:"gate"`
 	// Handover transfers leadership away from a replica before it restarts.
 	Handover *LeadershipTransfer `yaml:"handover"`
 	// Replication reads and sets the replication factor.
 	Replication *Replication `yaml:"replication"`
 	// Placement counts the ranges that depend on one region. Like Who, it is not part of the digest.
-	Placement *Placement `yaml:"placement" json:"-"`
+	Placement *RangePlacementQuery `yaml:"placement" json:"-"`
 	// Voters counts the voting members of a database with a single quorum group.
-	Voters *Voters `yaml:"voters"`
+	Voters *VoterCountQuery `yaml:"voters"`
 	// Backup reads the completion time of the latest backup, in Unix seconds. It yields no value if there is no backup.
 	Backup *Hook `yaml:"backup"`
 	// Serves is a read that only succeeds with a quorum.

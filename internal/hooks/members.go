@@ -32,21 +32,21 @@ type Members struct {
 	Checks *RemovalChecks `yaml:"checks"`
 	// Draining prints the draining members; Value matches each ID. After TakeBack, such a member needs a restart.
 	Draining *Hook `yaml:"draining"`
-	// ClusterName describes the cluster name flag, if any command needs it.
-	ClusterName *ClusterName `yaml:"clusterName"`
+	// ClusterNameFlag describes the cluster name flag, if any command needs it.
+	ClusterName *ClusterNameFlag `yaml:"clusterName"`
 	// Together passes all removed members to PreRemove at once, so that no data moves to a member that is removed next.
 	Together bool `yaml:"together"`
 	// NotYet is a regular expression that matches the retryable errors of these commands.
 	NotYet string `yaml:"notYet"`
 	// Address describes how to update a member's peer address. It is nil if members announce a new address themselves.
-	Address *Address `yaml:"address"`
+	Address *PeerAddressHooks `yaml:"address"`
 	// Recovery describes how to replace members while others are down or corrupt. It is nil if no restrictions apply.
 	Recovery *Recovery `yaml:"recovery" json:",omitempty"`
 }
 
-// Address reads and updates a member's peer address. Both commands can run in any replica; {host}, {pod} and {cluster} refer to the
-// member.
-type Address struct {
+// PeerAddressHooks reads and updates a member's peer address. Both commands can run in any replica; {host}, {pod} and {cluster} refer to
+// the member.
+type PeerAddressHooks struct {
 	// Ask prints all members as JSON. Rows, Key and KeyValue are as in HealthTable.
 	Ask      Hook   `yaml:"ask"`
 	Rows     string `yaml:"rows"`
@@ -60,16 +60,16 @@ type Address struct {
 }
 
 // MemberName returns the database's name for the replica whose stable DNS name is host.
-func (a Address) MemberName(host string, port int) string {
+func (a PeerAddressHooks) MemberName(host string, port int) string {
 	return ExpandPlaceholders(a.KeyValue, host, port)
 }
 
 // DesiredAddress returns the peer address that the replica host should have.
-func (a Address) DesiredAddress(host string, port int) string {
+func (a PeerAddressHooks) DesiredAddress(host string, port int) string {
 	return ExpandPlaceholders(a.Value, host, port)
 }
 
-func (a Address) validate(fieldPath string, port int) []error {
+func (a PeerAddressHooks) validate(fieldPath string, port int) []error {
 	errs := append(a.Ask.validate(fieldPath+".ask", port), a.Change.validateWithTarget(fieldPath+".change", port)...)
 	if a.Key == "" || a.KeyValue == "" || a.Member == "" || a.Column == "" || a.Value == "" {
 		errs = append(errs, errors.New(fieldPath+": the fields \"key\", \"keyValue\", \"member\", \"column\" and \"value\" are required"))

@@ -44,8 +44,8 @@ func (c *RemovalChecks) validate(fieldPath string) []error {
 	return errs
 }
 
-// ClusterName describes a flag of the database's start command that some of its other commands must repeat.
-type ClusterName struct {
+// ClusterNameFlag describes a flag of the database's start command that some of its other commands must repeat.
+type ClusterNameFlag struct {
 	Flag string `yaml:"flag"`
 	// Commands is a regular expression for the command lines that need the flag.
 	Commands string `yaml:"commands"`
@@ -55,11 +55,11 @@ type ClusterName struct {
 }
 
 // RequiredBy reports whether a command needs the flag.
-func (c *ClusterName) RequiredBy(argv []string) bool {
+func (c *ClusterNameFlag) RequiredBy(argv []string) bool {
 	return c != nil && regexp.MustCompile(c.Commands).MatchString(strings.Join(argv, " "))
 }
 
-func (c *ClusterName) validate(fieldPath string) []error {
+func (c *ClusterNameFlag) validate(fieldPath string) []error {
 	if c == nil {
 		return nil
 	}

@@ -89,7 +89,7 @@ func (w *Workload) checkConflictingSettings() []Finding {
 
 func (w *Workload) conflictHint(flag, variable string) string {
 	switch field := w.command.rules.Checks.TopologyFields[flag]; {
-	case w.usesOwnBase():
+	case w.usesCustomBase():
 		return "remove the flag or the variable"
 	case field != "":
 		return fmt.Sprintf("remove %s and set %s in the topology", variable, field)
@@ -129,7 +129,7 @@ func (w *Workload) checkFlagValues(flags []string, expected string, valid func(s
 	var out []Finding
 	for _, flag := range flags {
 		hint := "write " + expected
-		if field := w.command.rules.Checks.TopologyFields[flag]; field != "" && !w.usesOwnBase() {
+		if field := w.command.rules.Checks.TopologyFields[flag]; field != "" && !w.usesCustomBase() {
 			hint = "remove it and set " + field + " in the topology"
 		}
 		for _, s := range w.command.allSettings(flag) {

@@ -86,15 +86,15 @@ func (w *Workload) newFinding(code, subject, hint, format string, args ...any) F
 	}
 }
 
-// usesOwnBase reports whether the manifests are the user's rather than the profile's.
-func (w *Workload) usesOwnBase() bool { return w.topology.Spec.Base != "" }
+// usesCustomBase reports whether the manifests are the user's rather than the profile's.
+func (w *Workload) usesCustomBase() bool { return w.topology.Spec.Base != "" }
 
 // checkStorageOverrides reports a volume claim template whose size or class differs from spec.storage, which then has no effect.
 func (w *Workload) checkStorageOverrides() []Finding {
 	name, want := w.profile.Running.Checks.DataVolume, w.topology.StorageOf(w.cluster)
 	volumes := regions.VolumeTemplatesOf(w.statefulSet)
 	at := slices.IndexFunc(volumes, func(v regions.VolumeTemplate) bool { return v.Name == name })
-	if w.usesOwnBase() || at < 0 {
+	if w.usesCustomBase() || at < 0 {
 		return nil
 	}
 	override := func(field, built, wanted string) Finding {

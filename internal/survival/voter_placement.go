@@ -25,16 +25,16 @@ func newVoterPlacement(l Layout) *voterPlacement {
 		if l.votersReported { // a learner has no vote, and a voter that is unknown here may be down
 			p.voters = max(1, l.Voters)
 		}
-		p.computeCaps(len(l.Members), false)
+		p.computeVoterLimits(len(l.Members), false)
 	} else {
 		p.voters = max(1, l.Voters)
-		p.computeCaps(maxVotersPerRegion(p.voters, l.Promise), true)
+		p.computeVoterLimits(maxVotersPerRegion(p.voters, l.Promise), true)
 	}
 	return p
 }
 
-// GroupSize returns N, the number of voters in each quorum group of the layout.
-func GroupSize(l Layout) int { return newVoterPlacement(l).voters }
+// QuorumGroupSize returns N, the number of voters in each quorum group of the layout.
+func QuorumGroupSize(l Layout) int { return newVoterPlacement(l).voters }
 
 func maxVotersPerRegion(n int, goal Failure) int {
 	if goal == FailureRegion {
@@ -74,8 +74,8 @@ func (p *voterPlacement) indexZones() {
 	}
 }
 
-// computeCaps sets c_r and c_z. It raises c_r until N voters fit, or every member has one.
-func (p *voterPlacement) computeCaps(regionCap int, spread bool) {
+// computeVoterLimits sets c_r and c_z. It raises c_r until N voters fit, or every member has one.
+func (p *voterPlacement) computeVoterLimits(regionCap int, spread bool) {
 	everything := p.countByZone(func(int) bool { return true })
 	p.zoneCap = make([]int, len(p.zones))
 	for p.regionCap = regionCap; ; p.regionCap++ {

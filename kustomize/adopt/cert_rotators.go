@@ -16,7 +16,7 @@ func (f *clusterInventory) certRotatorProblems() []string {
 	for _, sts := range f.statefulSets {
 		if names := startup.ActiveRotators(f.certRotatorFor(sts), objectName(sts), f.CronJobs); len(names) > 0 {
 			out = append(out, regions.SafeLine(fmt.Sprintf("CronJob %s %s. Before adding a cluster, run `kubectl --context %s -n %s "+
-				"delete cronjob %s`. %s", strings.Join(names, ", "), startup.RotatorRisk, f.Context, f.Namespace, strings.Join(names,
+				"delete cronjob %s`. %s", strings.Join(names, ", "), startup.CertRotatorWarning, f.Context, f.Namespace, strings.Join(names,
 				" "), startup.RotatorNextSteps)))
 		}
 	}

@@ -24,8 +24,8 @@ func pdbBlocksDrains(budget map[string]any, replicas int) (setting string, block
 	return "", false
 }
 
-// maxUnavailableOneOps replaces minAvailable with maxUnavailable: 1, which works for any replica count.
-func maxUnavailableOneOps() []string {
+// maxUnavailableOnePatch replaces minAvailable with maxUnavailable: 1, which works for any replica count.
+func maxUnavailableOnePatch() []string {
 	return []string{formatJSONPatchOp("remove", "/spec/minAvailable", nil), formatJSONPatchOp("add", "/spec/maxUnavailable", 1)}
 }
 
@@ -42,7 +42,7 @@ func (w *regionExpansion) adaptPDBs(c *clusterInventory) {
 				"allow "+
 				"drains, set maxUnavailable: 1 instead", objectName(budget), setting, w.clusters[0].Name)
 		default:
-			c.addPatch("With this number of replicas, "+setting+" would block every node drain.", budget, maxUnavailableOneOps()...)
+			c.addPatch("With this number of replicas, "+setting+" would block every node drain.", budget, maxUnavailableOnePatch()...)
 			w.addNote("%s: PodDisruptionBudget %s (%s) would block every node drain with a replica count of %d, so %s sets "+
 				"maxUnavailable: "+
 				"1 in this cluster", c.Name, objectName(budget), setting, c.replicaCounts[w.stsName], RegionExpansionFile)
@@ -59,7 +59,7 @@ func (w *regionExpansion) noteBlockingSourcePDBs(c clusterInventory) {
 			w.addNote("%s: PodDisruptionBudget %s (%s) will block every node drain once the replica count is scaled down to %d. To allow "+
 				"drains, add this to the cluster's entry in %s: patches: [{target: {kind: PodDisruptionBudget, name: %s}, patch: \"- "+
 				"%s\"}]", c.Name, objectName(budget), setting, c.replicaCounts[w.stsName], RegionExpansionFile, objectName(budget),
-				strings.Join(maxUnavailableOneOps(),
+				strings.Join(maxUnavailableOnePatch(),
 					`\n- `))
 		}
 	}

@@ -14,8 +14,8 @@ type ClassRef struct{ Kind, Name string }
 
 const podSpecPath = "/spec/template/spec"
 
-// podClassKinds maps the fields of a pod spec that reference a class to the kind of that class.
-func podClassKinds() [][2]string {
+// classKindsByPodField maps the fields of a pod spec that reference a class to the kind of that class.
+func classKindsByPodField() [][2]string {
 	return [][2]string{{"priorityClassName", "PriorityClass"}, {"runtimeClassName", "RuntimeClass"}}
 }
 
@@ -29,7 +29,7 @@ func ReferencedClasses(clusters []Cluster) []ClassRef {
 	}
 	for _, c := range clusters {
 		for _, sts := range filterByKind(c.Objects, "StatefulSet") {
-			for _, class := range podClassKinds() {
+			for _, class := range classKindsByPodField() {
 				add(class[1], nestedString(sts, "spec", "template", "spec", class[0]))
 			}
 			for _, pvc := range pvcTemplatesOf(sts) {
@@ -94,13 +94,13 @@ func (w *regionExpansion) adaptScheduling(c *clusterInventory, sts map[string]an
 	spec := nestedMap(sts, "spec", "template", "spec")
 	// Admission computes these fields from the class, and rejects a pod that has other values.
 	derived := map[string][]string{"priorityClassName": {"priority", "preemptionPolicy"}, "runtimeClassName": {"overhead"}}
-	for _, class := range podClassKinds() {
+	for _, class := range classKindsByPodField() {
 		field, ref := class[0], ClassRef{class[1], nestedString(spec, class[0])}
 		if ref.Name == "" || !w.lacksClass(c, ref) {
 			continue
 		}
 		c.addPatch(fmt.Sprintf("The cluster has no %s %s.", ref.Kind, ref.Name), sts,
-			removeOps(podSpecPath, spec, append([]string{field}, derived[field]...))...)
+			jsonPatchRemoveOps(podSpecPath, spec, append([]string{field}, derived[field]...))...)
 		w.addNote("%s has no %s %s, so %s removes %s in that cluster and the pods get the cluster's default. To keep the setting, create "+
 			"the %s and delete the patch that removes %s", c.Name, ref.Kind, regions.SafeValue(ref.Name), RegionExpansionFile, field,
 			ref.Kind, field)
@@ -118,8 +118,8 @@ func (w *regionExpansion) adaptScheduling(c *clusterInventory, sts map[string]an
 	}
 }
 
-// removeOps returns a remove operation for each key that exists in the object at path.
-func removeOps(path string, object map[string]any, keys []string) []string {
+// jsonPatchRemoveOps returns a remove operation for each key that exists in the object at path.
+func jsonPatchRemoveOps(path string, object map[string]any, keys []string) []string {
 	var ops []string
 	for _, key := range keys {
 		if _, has := object[key]; has {

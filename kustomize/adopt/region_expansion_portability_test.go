@@ -223,5 +223,5 @@ func TestIndexedPatchesTestTheContainerName(t *testing.T) {
 	patch := result.Files["base/clusters/use1/patch-statefulset-db.yaml"]
 	before, after, found := strings.Cut(string(patch), test)
 	assert.Assert(t, found && !strings.Contains(before, "op:"), string(patch))
-	assert.Equal(t, string(adopt.WithoutNameTests(patch)), before+after)
+	assert.Equal(t, string(adopt.StripJSONPatchTestOps(patch)), before+after)
 }

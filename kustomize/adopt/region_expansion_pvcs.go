@@ -62,7 +62,7 @@ func (w *regionExpansion) removeSourceVolumeBindings(c *clusterInventory, sts ma
 		if object[key] == nil {
 			return
 		}
-		ops = append(ops, removeOps(pvc.path+path, object, []string{key})...)
+		ops = append(ops, jsonPatchRemoveOps(pvc.path+path, object, []string{key})...)
 		w.addNote("volume \"%s\" has %s, which is valid only in the original cluster. In the new clusters, %s removes this setting, so "+
 			"their PVCs start empty", pvc.name, description, RegionExpansionFile)
 	}
@@ -91,7 +91,7 @@ func (w *regionExpansion) chooseStorageClass(c *clusterInventory, sts map[string
 	const annotation = corev1.BetaStorageClassAnnotation
 	specified, isSet := pvc.spec["storageClassName"].(string)
 	class, reason := specified, ""
-	ops := removeOps(pvc.path+"/metadata/annotations", pvc.annotations, []string{annotation})
+	ops := jsonPatchRemoveOps(pvc.path+"/metadata/annotations", pvc.annotations, []string{annotation})
 	if len(ops) > 0 {
 		class, reason = nestedString(pvc.annotations, annotation), "storageClassName replaces the deprecated annotation."
 		w.addNote("volume %s sets its StorageClass (%q) with the deprecated annotation %s. In the new clusters, %s uses storageClassName "+
@@ -107,7 +107,7 @@ func (w *regionExpansion) chooseStorageClass(c *clusterInventory, sts map[string
 	}
 	switch {
 	case class == "":
-		ops = append(ops, removeOps(pvc.path+"/spec", pvc.spec, []string{"storageClassName"})...)
+		ops = append(ops, jsonPatchRemoveOps(pvc.path+"/spec", pvc.spec, []string{"storageClassName"})...)
 	case class != specified:
 		ops = append(ops, formatJSONPatchOp("add", pvc.path+"/spec/storageClassName", class))
 	}

@@ -60,9 +60,9 @@ func LacksOnlyScaleInProtection(existing, generated []byte) bool {
 	return found && EqualExceptCommentText(existing, []byte(before+after))
 }
 
-// WithoutNameTests returns a generated file without the JSON patch operations that test the name of a container or volume, which
+// StripJSONPatchTestOps returns a generated file without the JSON patch operations that test the name of a container or volume, which
 // earlier versions did not write.
-func WithoutNameTests(generated []byte) []byte {
+func StripJSONPatchTestOps(generated []byte) []byte {
 	return regexp.MustCompile(`(?m)^(- op: test\n  path: .*\n  value: .*| +- \{op: test, .*)\n`).ReplaceAll(generated, nil)
 }
 

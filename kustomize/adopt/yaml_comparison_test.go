@@ -22,7 +22,7 @@ func TestFilesFromReleasedVersionAreAccepted(t *testing.T) {
 		assert.NilError(t, err)
 		generated, err := fs.ReadFile(current, name)
 		assert.NilError(t, err)
-		generated = adopt.WithoutNameTests(generated)
+		generated = adopt.StripJSONPatchTestOps(generated)
 		if name == "topology.yaml" || name == adopt.RegionExpansionFile {
 			assert.Check(t, adopt.LacksOnlyScaleInProtection(existing, generated), name)
 		} else {

@@ -74,3 +74,13 @@ func (s QuotaUsage) HasRoom(quota int64) bool { return s.HasQuotaHeadroom(quota)
 
 // Deprecated: Use [FailedOutput].
 func Unanswered(argv []string, reason string) Output { return FailedOutput(argv, reason) }
+
+// Deprecated: Use [CheckMemberAddress].
+func ReadAddress(query kustomize.Address, stdout, host string, port int) (string, bool, error) {
+	return CheckMemberAddress(query, stdout, host, port)
+}
+
+// Deprecated: Use [CountVotingMembers].
+func ReadVoters(query kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
+	return CountVotingMembers(query, stdout)
+}

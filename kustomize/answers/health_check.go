@@ -184,7 +184,7 @@ func (m memberRow) describeViolation(t kustomize.HealthTable, column string) str
 func describeNonZeroColumn(column string, members []memberRow) string {
 	sum := 0
 	for _, m := range members {
-		n, ok := m.row.columnCount(column)
+		n, ok := m.row.columnInt(column)
 		if !ok {
 			return fmt.Sprintf("the database reports that %s is %s, expected a number", column, m.row.describeColumn(column))
 		}

@@ -57,6 +57,6 @@ func parseMemberRow(query kustomize.MemberTable, r tableRow) regions.DatabaseMem
 	if query.State != "" {
 		m.Leaving, m.Gone = r.columnText(query.State) == query.Leaving, r.columnText(query.State) == query.Gone
 	}
-	m.Holds, _ = r.columnCount(query.Holds)
+	m.Holds, _ = r.columnInt(query.Holds)
 	return m
 }

@@ -113,10 +113,10 @@ func TestReadMembersFromCockroachDBOutput(t *testing.T) {
 // Before v3.6.12, changing a learner's address promotes it, even if it has not caught up.
 func TestLearnerAddressChangeIsRefused(t *testing.T) {
 	query, list := *loadMemberHooks(t, "etcd").Address, readEtcdctlFixture(t, "learner.json")
-	_, upToDate, err := answers.ReadAddress(query, list, "kv-1.eu1.kv.db.example.com", 2379)
+	_, upToDate, err := answers.CheckMemberAddress(query, list, "kv-1.eu1.kv.db.example.com", 2379)
 	assert.Assert(t, upToDate && err == nil, err)
-	member, upToDate, err := answers.ReadAddress(query, list, "kv-0.eu1.moved.example.com", 2379)
+	member, upToDate, err := answers.CheckMemberAddress(query, list, "kv-0.eu1.moved.example.com", 2379)
 	assert.Assert(t, member == "93943231405812643" && !upToDate && err == nil, err)
-	member, _, err = answers.ReadAddress(query, list, "kv-1.eu1.moved.example.com", 2379)
+	member, _, err = answers.CheckMemberAddress(query, list, "kv-1.eu1.moved.example.com", 2379)
 	assert.Assert(t, member == "" && err != nil)
 }

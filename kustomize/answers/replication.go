@@ -26,7 +26,7 @@ func ReadVoterCounts(hooks kustomize.Hooks, stdout string) ([]regions.Replicatio
 	if hooks.Replication != nil {
 		return ReadReplication(*hooks.Replication, stdout)
 	}
-	return ReadVoters(*hooks.Voters, stdout)
+	return CountVotingMembers(*hooks.Voters, stdout)
 }
 
 // ReadReplication parses the replication rules and returns those for user data, in the database's order.
@@ -61,8 +61,8 @@ func ReadPlacement(query kustomize.Hook, stdout string) (regions.RangePlacement,
 	return regions.RangePlacement{Left: remaining, Unknown: err != nil}, err
 }
 
-// ReadVoters counts the voting members of a database with a single quorum group.
-func ReadVoters(query kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
+// CountVotingMembers counts the voting members of a database with a single quorum group.
+func CountVotingMembers(query kustomize.Voters, stdout string) ([]regions.ReplicationRule, error) {
 	rows, err := parseJSONRows(query.Rows, stdout)
 	if err != nil {
 		return nil, fmt.Errorf("quorate listed the database's members, but the output %w. Check that the pod runs a supported database "+

@@ -68,16 +68,16 @@ func TestReadReplication(t *testing.T) {
 }
 
 // Learners do not vote, and an omitted JSON field is false (etcd, api/etcdserverpb/rpc.proto).
-func TestReadVoters(t *testing.T) {
+func TestCountVotingMembers(t *testing.T) {
 	t.Parallel()
 	profile, err := kustomize.LoadProfile("etcd")
 	assert.NilError(t, err)
-	got, err := answers.ReadVoters(*profile.Hooks.Voters,
+	got, err := answers.CountVotingMembers(*profile.Hooks.Voters,
 		`{"header":{"member_id":1},"members":[{"ID":1,"name":"db-0.one"},{"ID":2,"name":"db-0.two"},{"ID":3,"isLearner":true}]}`)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, got, []regions.ReplicationRule{{Of: "the member list", Voters: 2}})
 	for _, text := range []string{"", "{}", `{"members":[]}`, `{"members":[{"ID":3,"isLearner":true}]}`} {
-		if _, err := answers.ReadVoters(*profile.Hooks.Voters, text); err == nil {
+		if _, err := answers.CountVotingMembers(*profile.Hooks.Voters, text); err == nil {
 			t.Errorf("%q: no error", text)
 		}
 	}

@@ -174,8 +174,8 @@ func (r tableRow) isEmpty(column string) bool {
 	}
 }
 
-// columnCount returns a non-negative integer, or false. A missing JSON field counts as zero.
-func (r tableRow) columnCount(column string) (int, bool) {
+// columnInt returns a non-negative integer, or false. A missing JSON field counts as zero.
+func (r tableRow) columnInt(column string) (int, bool) {
 	v := r.columnValue(column)
 	if v == nil {
 		return 0, true

@@ -12,15 +12,16 @@ import (
 	"quorate.dev/quorate/kustomize/profiles"
 )
 
-// RotatorRisk and RotatorFollowUp are the parts of a message about ActiveRotators: the problem, and what to do after deleting them.
+// CertRotatorWarning and CertRotatorRenewalHint are the parts of a message about ActiveRotators: the problem, and what to do after
+// deleting them.
 const (
-	RotatorRisk = "can reissue certificates that the other clusters do not accept, and then restarts every replica without " +
+	CertRotatorWarning = "can reissue certificates that the other clusters do not accept, and then restarts every replica without " +
 		"checking the quorum"
-	RotatorFollowUp = "then renew the certificates yourself, including those of clients, and do not run `helm upgrade` again " +
+	CertRotatorRenewalHint = "then renew the certificates yourself, including those of clients, and do not run `helm upgrade` again " +
 		"(docs/guides/adopting.md, \"If Helm installed it\")"
 )
 
-// RotatorNextSteps is printed instead of RotatorFollowUp, as separate sentences after the command that deletes the CronJobs.
+// RotatorNextSteps is printed instead of CertRotatorRenewalHint, as separate sentences after the command that deletes the CronJobs.
 const RotatorNextSteps = "After deleting the CronJobs, you must renew the node and client certificates yourself. Do not run " +
 	"`helm upgrade` on the release again. See docs/guides/adopting.md"
 

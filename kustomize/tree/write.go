@@ -1,6 +1,6 @@
 // Package tree writes rendered kustomize directories to disk and keeps them up to date. Start with Write in write.go.
 //
-// quorate owns the whole directory: Write records every file in ManifestName, removes only recorded files, and refuses a directory that
+// quorate owns the whole directory: Write records every file in ChecksumFileName, removes only recorded files, and refuses a directory that
 // contains anything else. It first records the union of the old and new files, so that the next Write can recover from an interruption at
 // any point.
 package tree
@@ -32,7 +32,7 @@ type Options struct {
 	Force bool
 }
 
-// Write makes dir contain exactly the files of r and ManifestName, and creates dir if necessary. It replaces each changed file
+// Write makes dir contain exactly the files of r and ChecksumFileName, and creates dir if necessary. It replaces each changed file
 // atomically, and follows no symlinks. If dir has unmanaged or manually edited files, it changes nothing and lists them in the error.
 func Write(dir string, r kustomize.Rendering, o Options) error {
 	if err := writeFiles(dir, r.Files, o); err != nil {
@@ -76,19 +76,19 @@ type outputDir struct {
 const maxUnmanagedListed = 20
 
 func (t *outputDir) scanExistingFiles() error {
-	data, err := t.root.ReadFile(ManifestName)
+	data, err := t.root.ReadFile(ChecksumFileName)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if t.recorded, err = decodeChecksums(data); err != nil {
 		return fmt.Errorf("%s is corrupt: %w. quorate uses this file to track the files that it generated. Delete the output directory, "+
-			"or choose an empty one", ManifestName, err)
+			"or choose an empty one", ChecksumFileName, err)
 	}
 	return fs.WalkDir(t.root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() || name == ManifestName:
+		case d.IsDir() || name == ChecksumFileName:
 			return nil
 		case !d.Type().IsRegular():
 			t.irregular = append(t.irregular, name)
@@ -113,7 +113,7 @@ func (t *outputDir) isLeftoverTempFile(name string) bool {
 		return false
 	}
 	_, recorded := t.recorded[original]
-	return recorded || original == ManifestName
+	return recorded || original == ChecksumFileName
 }
 
 // checkConflicts reports every file that Write must not touch.
@@ -159,7 +159,7 @@ func (t *outputDir) syncFiles() error {
 			return err
 		}
 	}
-	if err := t.writeAtomically(ManifestName, t.recorded.union(t.desired).encode()); err != nil {
+	if err := t.writeAtomically(ChecksumFileName, t.recorded.union(t.desired).encode()); err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.files)) {
@@ -173,7 +173,7 @@ func (t *outputDir) syncFiles() error {
 	if err := t.removeStaleFiles(); err != nil {
 		return err
 	}
-	return t.writeAtomically(ManifestName, t.desired.encode())
+	return t.writeAtomically(ChecksumFileName, t.desired.encode())
 }
 
 func (t *outputDir) writeAtomically(name string, data []byte) error {

@@ -32,7 +32,7 @@ func readAllFiles(t testing.TB, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || name == tree.ManifestName {
+		if err != nil || d.IsDir() || name == tree.ChecksumFileName {
 			return err
 		}
 		data, err := os.ReadFile(filepath.Join(dir, name))
@@ -88,13 +88,13 @@ func TestWriteIsIdempotent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checksums, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName))
+	checksums, _ := os.ReadFile(filepath.Join(dir, tree.ChecksumFileName))
 	mustWriteTree(t, dir, initialFiles)
 	after, err := os.Stat(filepath.Join(dir, "base/a.yaml"))
 	if err != nil || !os.SameFile(before, after) {
 		t.Errorf("the file was rewritten: %v", err)
 	}
-	if again, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); string(again) != string(checksums) {
+	if again, _ := os.ReadFile(filepath.Join(dir, tree.ChecksumFileName)); string(again) != string(checksums) {
 		t.Errorf("the manifest differs:\n%s\n%s", checksums, again)
 	}
 }
@@ -123,11 +123,11 @@ func TestWriteRefusesConflicts(t *testing.T) {
 			mustWriteTree(t, dir, initialFiles)
 			writeFile(t, dir, "base/b.yaml", "mine")
 		}, true},
-		{"a damaged manifest", func(t *testing.T, dir string) { writeFile(t, dir, tree.ManifestName, "what\n") }, false},
+		{"a damaged manifest", func(t *testing.T, dir string) { writeFile(t, dir, tree.ChecksumFileName, "what\n") }, false},
 		{
 			"a manifest that leads out",
 			func(t *testing.T, dir string) {
-				writeFile(t, dir, tree.ManifestName, strings.Repeat("0", 64)+"  ../x\n")
+				writeFile(t, dir, tree.ChecksumFileName, strings.Repeat("0", 64)+"  ../x\n")
 			},
 			false,
 		},
@@ -222,7 +222,7 @@ func TestChecksumFilePassesSha256sum(t *testing.T) {
 	}
 	dir := t.TempDir()
 	mustWriteTree(t, dir, initialFiles)
-	check := exec.CommandContext(t.Context(), sha256sum, "--check", "--strict", tree.ManifestName)
+	check := exec.CommandContext(t.Context(), sha256sum, "--check", "--strict", tree.ChecksumFileName)
 	check.Dir = dir
 	out, err := check.CombinedOutput()
 	if err != nil {
@@ -250,7 +250,7 @@ func TestWriteRecoversFromInterruption(t *testing.T) {
 		if got := readAllFiles(t, dir); !maps.Equal(got, after) {
 			rt.Fatalf("got %v, want %v", got, after)
 		}
-		if checksums, _ := os.ReadFile(filepath.Join(dir, tree.ManifestName)); strings.Count(string(checksums), "  ") != len(after) {
+		if checksums, _ := os.ReadFile(filepath.Join(dir, tree.ChecksumFileName)); strings.Count(string(checksums), "  ") != len(after) {
 			rt.Fatalf("the manifest is not in its final state:\n%s", checksums)
 		}
 	})
@@ -261,10 +261,10 @@ func simulateInterruptedWrite(t *testing.T, dir string, before, during map[strin
 	t.Helper()
 	both := checksumLines(before) + checksumLines(during)
 	if steps == 0 {
-		writeFile(t, dir, tree.ManifestName+".quorate-tmp", both[:len(both)/2])
+		writeFile(t, dir, tree.ChecksumFileName+".quorate-tmp", both[:len(both)/2])
 		return
 	}
-	writeFile(t, dir, tree.ManifestName, both)
+	writeFile(t, dir, tree.ChecksumFileName, both)
 	for _, name := range slices.Sorted(maps.Keys(during)) {
 		if steps--; steps == 0 {
 			writeFile(t, dir, name+".quorate-tmp", during[name][:0])

@@ -115,7 +115,7 @@ func Requirements(mode Mode, s TargetCluster) []Requirement {
 		b.addReadOnly()
 		b.addSecretReads()
 		b.addOverlayWrites(true)
-		b.addApplyRun()
+		b.addApplyPermissions()
 	case Drill:
 		b.addDrill()
 	case Destroy:

@@ -7,7 +7,7 @@ func (b *requirementsBuilder) addDestroy() {
 	if b.cluster.Serves {
 		b.addEndpointSliceWatch()
 	}
-	b.addCommonRun()
+	b.addCommonRunPermissions()
 	const reason = "to delete the objects that quorate created"
 	for _, ref := range b.cluster.Owned {
 		if p := apiResourceOf(ref); !isNeverPruned(p.kind) {
@@ -25,7 +25,7 @@ func (b *requirementsBuilder) addDestroy() {
 	if b.cluster.Inside {
 		created := regions.CredentialStatusRBAC(b.cluster.Deployment, b.cluster.Namespace)
 		for _, other := range b.cluster.Others {
-			created = append(created, regions.WatchAccountObjects(b.cluster.Deployment, b.cluster.Namespace, other)...)
+			created = append(created, regions.PerClusterDNSAccountRBAC(b.cluster.Deployment, b.cluster.Namespace, other)...)
 		}
 		for _, object := range created {
 			p := apiResourceOf(objectRefOf(object)) // an earlier run may have skipped this cluster

@@ -26,8 +26,8 @@ func (b *requirementsBuilder) addDNSServiceAccounts() {
 		"without this permission the DNS servers share one ServiceAccount"
 	created := regions.CredentialStatusRBAC(b.cluster.Deployment, b.cluster.Namespace)
 	for _, other := range b.cluster.Others {
-		created = append(created, regions.WatchAccountObjects(b.cluster.Deployment, b.cluster.Namespace, other)...)
-		name := regions.DNSServerWatchAccount(b.cluster.Deployment, other)
+		created = append(created, regions.PerClusterDNSAccountRBAC(b.cluster.Deployment, b.cluster.Namespace, other)...)
+		name := regions.PerClusterDNSAccount(b.cluster.Deployment, other)
 		b.addVerbs(reason, true, coreGroup, "serviceaccounts/token", b.cluster.Namespace, name, "create")
 		b.addVerbs("to revoke DNS server credentials (quorate dns credentials --revoke)", true, coreGroup, "serviceaccounts",
 			b.cluster.Namespace,

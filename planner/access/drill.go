@@ -8,7 +8,7 @@ func (b *requirementsBuilder) addDrill() {
 	b.addStateReads()
 	b.addPVReads()
 	b.addEndpointSliceWatch()
-	b.addDisruptiveRun()
+	b.addDisruptionPermissions()
 	name := regions.DrillObjectName(b.cluster.Deployment)
 	b.addNamespaced("to create the Job that reverts a drill if quorate is interrupted (RBAC cannot restrict create by name)",
 		batchGroup, "jobs", "",

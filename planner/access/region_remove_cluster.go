@@ -6,7 +6,7 @@ import "quorate.dev/quorate/regions"
 // their manifests were generated while the topology still listed the cluster.
 func (b *requirementsBuilder) addClusterRemoval() {
 	b.addDestroy()
-	b.addDisruptiveRun()
+	b.addDisruptionPermissions()
 	b.addStateDeletion()
 	b.addMemberListAccess("update")
 	b.addNamespaced("to create the deployment lock (RBAC cannot restrict create by name)", coordinationGroup, "leases", "", "create")

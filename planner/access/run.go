@@ -2,9 +2,9 @@ package access
 
 import "quorate.dev/quorate/regions"
 
-// addApplyRun adds what an apply needs besides writing the overlay's objects.
-func (b *requirementsBuilder) addApplyRun() {
-	b.addDisruptiveRun()
+// addApplyPermissions adds what an apply needs besides writing the overlay's objects.
+func (b *requirementsBuilder) addApplyPermissions() {
+	b.addDisruptionPermissions()
 	b.addNamespaced("to create the deployment lock (RBAC cannot restrict create by name)", coordinationGroup, "leases", "", "create")
 	b.addNamespaced("to create the state ConfigMap (RBAC cannot restrict create by name)", coreGroup, "configmaps", "", "create")
 	b.addNamespaced("to replace a replica that is stuck at an old revision", coreGroup, "pods", "", "delete")
@@ -21,9 +21,9 @@ func (b *requirementsBuilder) addApplyRun() {
 	}
 }
 
-// addDisruptiveRun adds the permissions of a run that changes an installed deployment while some replicas stay up.
-func (b *requirementsBuilder) addDisruptiveRun() {
-	b.addCommonRun()
+// addDisruptionPermissions adds the permissions of a run that changes an installed deployment while some replicas stay up.
+func (b *requirementsBuilder) addDisruptionPermissions() {
+	b.addCommonRunPermissions()
 	reason := "to block pod evictions in this cluster while a replica in another cluster is updated"
 	b.addVerbs(reason, true, policyGroup, "poddisruptionbudgets", b.cluster.Namespace, "", "list")
 	b.addVerbs(reason, true, policyGroup, "poddisruptionbudgets/status", b.cluster.Namespace, "", "update")
@@ -38,8 +38,8 @@ func (b *requirementsBuilder) addDisruptiveRun() {
 	}
 }
 
-// addCommonRun adds the permissions that every run needs.
-func (b *requirementsBuilder) addCommonRun() {
+// addCommonRunPermissions adds the permissions that every run needs.
+func (b *requirementsBuilder) addCommonRunPermissions() {
 	stateName := regions.StateConfigMapName(b.cluster.Deployment)
 	for _, r := range [][2]string{{appsGroup, "statefulsets"}, {appsGroup, "controllerrevisions"}, {coreGroup, "pods"}, {
 		coreGroup,

@@ -111,18 +111,18 @@ func (f *testSimulator) wrapPorts(p rollout.Ports) rollout.Ports {
 		p.Authority, p.Certificates = recordingDNSPort{p.Authority, f}, recordingCertificatesPort{p.Certificates, f}
 	}
 	if f.takeOverLeases {
-		p.Leases = takeoverLeases{p.Leases, f}
+		p.Leases = noWaitLeases{p.Leases, f}
 	}
 	return p
 }
 
-// takeoverLeases acquires the Leases of the crashed run without waiting for them to expire.
-type takeoverLeases struct {
+// noWaitLeases acquires the Leases of the crashed run without waiting for them to expire.
+type noWaitLeases struct {
 	rollout.Leases
 	f *testSimulator
 }
 
-func (l takeoverLeases) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
+func (l noWaitLeases) Acquire(ctx context.Context, cluster, holder string, waiting func(string)) error {
 	l.f.mutateLocked(func() {
 		if current := &l.f.clusters[cluster].lease; current.holder == "killed" {
 			current.holder = ""

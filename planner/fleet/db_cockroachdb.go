@@ -52,7 +52,7 @@ func (d *fakeCockroachDB) execCommand(id regions.ReplicaID, argv []string) rollo
 		return d.genericDatabase.execCommand(id, argv)
 	case d.isInOutage():
 		return d.noQuorumResult(id)
-	case d.partitioned[id], d.blockedDependency(id) == planner.FaultDNS:
+	case d.partitioned[id], d.networkFaultOf(id) == planner.FaultDNS:
 		return rollout.ExecResult{Stderr: "ERROR: the database does not answer: context deadline exceeded", ExitCode: 1}
 	case !d.clusterNameMatches(id, argv):
 		return rollout.ExecResult{Stderr: "ERROR: the cluster name does not match that of the node", ExitCode: 1}

@@ -25,8 +25,8 @@ type decommissionState struct {
 }
 
 const (
-	// replicasPerNode is the number of range replicas on a node.
-	replicasPerNode = 1000
+	// rangeReplicasPerNode is the number of range replicas on a node.
+	rangeReplicasPerNode = 1000
 	// gossipTTL is how long other nodes keep gossiping about a dead node (pkg/gossip, NodeDescriptorTTL).
 	gossipTTL = 2 * time.Hour
 )
@@ -99,7 +99,7 @@ func (d *fakeCockroachDB) rangeReplicaCount(e *databaseMember) int {
 	if e.movedFor >= duration || d.isDraining(e) {
 		return 0
 	}
-	return replicasPerNode - int(replicasPerNode*e.movedFor/duration)
+	return rangeReplicasPerNode - int(rangeReplicasPerNode*e.movedFor/duration)
 }
 
 // parseNodeArgs returns the nodes that a command names, and false if one of them never existed.

@@ -44,7 +44,7 @@ func (d *fakeCockroachDB) decommissionWithPrechecks(nodes databaseMembers, argv 
 	case !d.noPrechecks && !slices.Contains(argv, "--checks=skip") && d.isDecommissionBlocked(nodes):
 		return rollout.ExecResult{ExitCode: 1, Stderr: fmt.Sprintf("\nranges blocking decommission detected\nn%d has %d replicas "+
 			"blocked with error: \"likely not enough nodes in cluster\"\n\nERROR: Cannot decommission nodes.\n"+
-			"Failed running \"node decommission\"\n", nodes[0].id, replicasPerNode)}
+			"Failed running \"node decommission\"\n", nodes[0].id, rangeReplicasPerNode)}
 	case slices.Contains(argv, "--dry-run"):
 		return rollout.ExecResult{}
 	}

@@ -28,7 +28,7 @@ func (d *fakeCockroachDB) canSpreadVoters() bool {
 func (d *fakeCockroachDB) rangesToRebalance() int {
 	if !d.canSpreadVoters() {
 		d.rebalanceProgress = rebalanceProgress{}
-		return replicasPerNode
+		return rangeReplicasPerNode
 	}
 	if !d.rebalancedUntil.IsZero() && !d.stalled {
 		d.rebalancedFor += d.since(d.rebalancedUntil)

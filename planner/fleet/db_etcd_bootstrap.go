@@ -68,12 +68,12 @@ func (d *fakeEtcd) startAsNewCluster(p *fakePod, initialMembers []regions.Replic
 	case same && !member.removed:
 		d.reportViolation("%s votes under its previous member ID with an empty volume", p.id)
 	}
-	d.startForeignMember(p, initialMembers)
+	d.startSplitBrainMember(p, initialMembers)
 	return ""
 }
 
-// startForeignMember starts a member with its own Raft history. A majority of such members forms a second database.
-func (d *fakeEtcd) startForeignMember(p *fakePod, initialMembers []regions.ReplicaID) {
+// startSplitBrainMember starts a member with its own Raft history. A majority of such members forms a second database.
+func (d *fakeEtcd) startSplitBrainMember(p *fakePod, initialMembers []regions.ReplicaID) {
 	(&databaseMember{id: initialMemberID(p.id), replica: p.id, foreign: true}).bindToVolume(p.dataVolume)
 	foreign := slices.DeleteFunc(slices.Clone(initialMembers), func(id regions.ReplicaID) bool {
 		disk := d.dataVolumeOf(id)

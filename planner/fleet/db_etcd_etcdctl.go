@@ -122,7 +122,7 @@ func (d *fakeEtcd) isWaitingForLeader(id regions.ReplicaID) bool {
 
 // isIsolated reports whether there is no leader, or the member cannot reach or resolve its peers.
 func (d *fakeEtcd) isIsolated(id regions.ReplicaID) bool {
-	return d.leader == (regions.ReplicaID{}) || d.partitioned[id] || d.blockedDependency(id) == planner.FaultDNS
+	return d.leader == (regions.ReplicaID{}) || d.partitioned[id] || d.networkFaultOf(id) == planner.FaultDNS
 }
 
 func (d *fakeEtcd) runLinearizableRead(id regions.ReplicaID) rollout.ExecResult {

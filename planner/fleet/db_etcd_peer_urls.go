@@ -14,7 +14,7 @@ func (d *fakeEtcd) listenPeerScheme(id regions.ReplicaID) string {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
 	switch {
 	case p == nil:
-	case d.network.usesOwnManifests() && strings.HasPrefix(d.network.startupConfigOf(p).flagOrEnv("--listen-peer-urls",
+	case d.network.usesUserManifests() && strings.HasPrefix(d.network.startupConfigOf(p).flagOrEnv("--listen-peer-urls",
 		"ETCD_LISTEN_PEER_URLS"), "https:"),
 		strings.Contains(fmt.Sprint(p.revisionTemplate(p.revision)), "--listen-peer-urls=https:"):
 		return "https"
@@ -27,7 +27,7 @@ func (d *fakeEtcd) listenPeerScheme(id regions.ReplicaID) string {
 func (d *fakeEtcd) acceptsClientTLS(id regions.ReplicaID, argv []string) bool {
 	p := d.clusters[id.Cluster].pods[id.Pod()]
 	usesTLS := slices.ContainsFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, "--cacert=") })
-	if usesTLS && d.network.usesOwnManifests() { // any Secret may hold them
+	if usesTLS && d.network.usesUserManifests() { // any Secret may hold them
 		return d.listenPeerScheme(id) == "https" || d.topology.Secure()
 	}
 	if usesTLS {

@@ -85,8 +85,8 @@ func (d *databaseState) reachableReplicas() []regions.ReplicaID {
 	return slices.DeleteFunc(d.upReplicas(), func(id regions.ReplicaID) bool { return d.partitioned[id] })
 }
 
-// blockedDependency returns what a drill blocks a replica from reaching.
-func (d *databaseState) blockedDependency(id regions.ReplicaID) planner.Fault {
+// networkFaultOf returns what a drill blocks a replica from reaching.
+func (d *databaseState) networkFaultOf(id regions.ReplicaID) planner.Fault {
 	if failure := d.clusters[id.Cluster].drillFault; failure != nil {
 		return failure.blocked
 	}
@@ -97,7 +97,7 @@ func (d *databaseState) blockedDependency(id regions.ReplicaID) planner.Fault {
 // another region.
 func (d *databaseState) canConnect(id regions.ReplicaID, argv []string) bool {
 	if strings.Contains(strings.Join(argv, " "), "kubernetes.default.svc") {
-		return d.blockedDependency(id) != planner.FaultAPI
+		return d.networkFaultOf(id) != planner.FaultAPI
 	}
 	failure := d.clusters[id.Cluster].drillFault
 	return failure == nil || !slices.Contains(failure.partitioned, id)

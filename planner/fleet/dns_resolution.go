@@ -39,12 +39,12 @@ func (s startupConfig) flagOrEnv(flag, variable string) string {
 	return strings.ReplaceAll(cmp.Or(value, s.EnvValue(variable)), "{pod}", s.pod)
 }
 
-func (n *fakeNetwork) usesOwnManifests() bool { return n.topology.Spec.Base != "" }
+func (n *fakeNetwork) usesUserManifests() bool { return n.topology.Spec.Base != "" }
 
 // startupConfigOf parses a pod's command. If the command has no advertised host, the host comes from the topology at the time the
 // revision first ran.
 func (n *fakeNetwork) startupConfigOf(p *fakePod) startupConfig {
-	if !n.usesOwnManifests() {
+	if !n.usesUserManifests() {
 		return startupConfig{host: planner.Hostname(n.topology, p.id)}
 	}
 	key := replicaRevision{p.id, p.revision}
@@ -74,7 +74,7 @@ func (n *fakeNetwork) advertisedHost(id regions.ReplicaID) string {
 func (n *fakeNetwork) resolveHost(from, host string) regions.ReplicaID {
 	name, rest, _ := strings.Cut(host, ".")
 	if strings.HasSuffix(host, "."+n.topology.Spec.DNS.Zone) {
-		return n.resolveInZone(from, host)
+		return n.resolveInDNSZone(from, host)
 	}
 	if n.clusters[from].resolvesLocally(rest) {
 		return parseMemberName(name + "." + from)
@@ -93,7 +93,7 @@ func (c *fakeCluster) resolvesLocally(rest string) bool {
 	return domain == "" || strings.HasPrefix(c.clusterSpec().Namespace+".svc."+c.clusterSpec().DNSDomain()+".", domain+".")
 }
 
-func (n *fakeNetwork) resolveInZone(from, host string) regions.ReplicaID {
+func (n *fakeNetwork) resolveInDNSZone(from, host string) regions.ReplicaID {
 	zone := n.topology.Spec.DNS.Zone
 	if n.noStubDomain[from] {
 		return regions.ReplicaID{}
@@ -111,7 +111,7 @@ func (n *fakeNetwork) resolveInZone(from, host string) regions.ReplicaID {
 
 // findUnreachablePeer returns a member that the replica could not reach, or that could not reach the replica at host.
 func (n *fakeNetwork) findUnreachablePeer(id regions.ReplicaID, host string) (regions.ReplicaID, bool) {
-	if !n.usesOwnManifests() {
+	if !n.usesUserManifests() {
 		return regions.ReplicaID{}, false
 	}
 	others := n.database.members.currentMembers()

@@ -62,10 +62,10 @@ func (c *fakeCluster) dnsServerState() *regions.DNSServerState {
 	return state
 }
 
-type credentialsPort struct{ *simulatedRun }
+type dnsCredentialsPort struct{ *simulatedRun }
 
 // Issue requests a token from each peer, and stores those that it received.
-func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
+func (p dnsCredentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
 	got := map[string]fakeToken{}
 	var failed error
 	for _, peer := range peers {

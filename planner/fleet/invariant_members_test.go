@@ -38,8 +38,8 @@ func (r misbehavingRun) writeMemberList(list regions.MemberList) {
 	_ = memberListsPort{r.run}.Write(r.t.Context(), "east", list)
 }
 
-func (r misbehavingRun) replicaVolume() regions.ReleasedVolume {
-	return regions.VolumesToRelease(r.clusters["east"].observedState(), replicaIn("east", 1), r.now())[0]
+func (r misbehavingRun) replicaVolume() regions.RetainedVolumeRef {
+	return regions.VolumesToRetain(r.clusters["east"].observedState(), replicaIn("east", 1), r.now())[0]
 }
 
 func TestMembershipInvariantViolationsAreDetected(t *testing.T) {
@@ -56,14 +56,17 @@ func TestMembershipInvariantViolationsAreDetected(t *testing.T) {
 	five := fiveMemberEtcd()
 	addCase(five, "while it was still member", func(r misbehavingRun) { r.scaleStatefulSet(1) })
 	addCase(five, "before its PV was retained", func(r misbehavingRun) {
-		_ = volumesPort{r.run}.GiveUp(r.t.Context(), "east",
+		_ = volumeRetainerPort{r.run}.GiveUp(r.t.Context(), "east",
 			r.replicaVolume())
 	})
 	addCase(five, "an acknowledged write could be lost", func(r misbehavingRun) {
-		_ = volumesPort{r.run}.GiveUp(r.t.Context(), "east",
+		_ = volumeRetainerPort{r.run}.GiveUp(r.t.Context(), "east",
 			r.replicaVolume())
 	})
-	addCase(five, "the claimRef of", func(r misbehavingRun) { _ = volumesPort{r.run}.Keep(r.t.Context(), "east", r.replicaVolume()) })
+	addCase(five, "the claimRef of", func(r misbehavingRun) {
+		_ = volumeRetainerPort{r.run}.Keep(r.t.Context(), "east",
+			r.replicaVolume())
+	})
 	addCase(five, "the volume of a removed member", func(r misbehavingRun) { r.scaleStatefulSet(1); r.scaleStatefulSet(2) })
 	addCase(five, "was still joining", func(r misbehavingRun) { r.addLearner("bank-2.east"); r.addLearner("bank-2.west") })
 	addCase(five, "although one already exists", func(r misbehavingRun) {

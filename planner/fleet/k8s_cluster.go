@@ -181,8 +181,8 @@ func (f *Simulator) countRunning() int {
 	return running
 }
 
-// isServing is isMajorityRunning for callers that do not hold the mutex.
-func (f *Simulator) isServing() (serves bool) {
+// lockAndCheckMajorityRunning is isMajorityRunning for callers that do not hold the mutex.
+func (f *Simulator) lockAndCheckMajorityRunning() (serves bool) {
 	f.readLocked(func() { serves = f.isMajorityRunning() })
 	return serves
 }

@@ -29,16 +29,16 @@ type fakePV struct {
 	reclaimPolicy string
 	// claimName and claimUID are the claimRef. The UID is empty until a PVC with that name binds.
 	claimName, claimUID string
-	size                string                 // the capacity when it was retained
-	originalPolicy      string                 // the reclaim policy before a run retained it
-	retention           regions.ReleasedVolume // the annotation written by that run
-	deleted             bool                   // a PVC that still refers to it is Lost
-	lostNode            string                 // the deleted node that it has affinity to
-	damaged             bool                   // the database cannot start on it
-	full                bool                   // the database cannot start on it until it is expanded
-	namespaceDeleted    bool                   // the state ConfigMap was deleted with the namespace
-	replicaRemoved      bool                   // a run has removed or replaced its replica
-	member              *databaseMember        // the member whose data it holds; nil if it is empty
+	size                string                    // the capacity when it was retained
+	originalPolicy      string                    // the reclaim policy before a run retained it
+	retention           regions.RetainedVolumeRef // the annotation written by that run
+	deleted             bool                      // a PVC that still refers to it is Lost
+	lostNode            string                    // the deleted node that it has affinity to
+	damaged             bool                      // the database cannot start on it
+	full                bool                      // the database cannot start on it until it is expanded
+	namespaceDeleted    bool                      // the state ConfigMap was deleted with the namespace
+	replicaRemoved      bool                      // a run has removed or replaced its replica
+	member              *databaseMember           // the member whose data it holds; nil if it is empty
 }
 
 // reclaimPolicyDelete is the policy of the simulated StorageClass.

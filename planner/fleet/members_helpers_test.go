@@ -146,7 +146,7 @@ func (c *fakeCluster) checkCleanupAndCountRetained(f *testSimulator) (retained i
 		f.t.Errorf("%s has %d pods and PVCs %+v\n%s", c.name, len(state.Pods), state.Claims, f.logTail())
 	}
 	for _, v := range c.pvs {
-		keptName := slices.ContainsFunc(c.stateConfigMap.Left, func(disk regions.ReleasedVolume) bool { return disk.UID == v.claimUID })
+		keptName := slices.ContainsFunc(c.stateConfigMap.Left, func(disk regions.RetainedVolumeRef) bool { return disk.UID == v.claimUID })
 		if retainedPVC := c.retainedPVCs[v.claimName]; v.originalPolicy != "" && !keptName && (retainedPVC == nil ||
 			retainedPVC.uid != v.claimUID) && !c.deniedRetention {
 			f.t.Errorf("PV %s was retained, but has no PVC: %+v\n%s", v.name, v, f.logTail())

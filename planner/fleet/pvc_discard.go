@@ -10,10 +10,11 @@ import (
 // pvReclaimDelay is how long the provisioner takes to delete a PV whose PVC is gone.
 const pvReclaimDelay = 5 * time.Second
 
-// discardPort deletes retained volumes with the same sequence of writes as on a real cluster.
-type discardPort struct{ *simulatedRun }
+// volumeDeletionPort deletes retained volumes with the same sequence of writes as on a real cluster.
+type volumeDeletionPort struct{ *simulatedRun }
 
-func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (left regions.DeletionRemnants, err error) {
+func (p volumeDeletionPort) Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (left regions.DeletionRemnants,
+	err error) {
 	c := p.clusters[cluster]
 	var retained, hasPVC bool
 	p.mutateLocked(func() {
@@ -48,7 +49,7 @@ func (p discardPort) Discard(ctx context.Context, cluster string, disk regions.R
 }
 
 // findPVC returns the PVC with the disk's name and UID, retained or not, or nil.
-func findPVC(c *fakeCluster, disk regions.ReleasedVolume) *fakePVC {
+func findPVC(c *fakeCluster, disk regions.RetainedVolumeRef) *fakePVC {
 	for _, found := range []*fakePVC{c.pvcs[disk.Claim], c.retainedPVCs[disk.Claim]} {
 		if found != nil && found.uid == disk.UID {
 			return found
@@ -58,18 +59,18 @@ func findPVC(c *fakeCluster, disk regions.ReleasedVolume) *fakePVC {
 }
 
 // findPV returns the disk's PV if it is bound to the disk's PVC, or was retained for it and has no PVC.
-func findPV(c *fakeCluster, disk regions.ReleasedVolume) *fakePV {
+func findPV(c *fakeCluster, disk regions.RetainedVolumeRef) *fakePV {
 	v := c.pvs[disk.Volume]
 	if v == nil || v.claimUID == disk.UID {
 		return v
 	}
-	if v.retention.UID == disk.UID && findPVC(c, regions.ReleasedVolume{Claim: v.claimName, UID: v.claimUID}) == nil {
+	if v.retention.UID == disk.UID && findPVC(c, regions.RetainedVolumeRef{Claim: v.claimName, UID: v.claimUID}) == nil {
 		return v
 	}
 	return nil
 }
 
-func (p discardPort) restoreReclaimPolicy(c *fakeCluster, disk regions.ReleasedVolume) error {
+func (p volumeDeletionPort) restoreReclaimPolicy(c *fakeCluster, disk regions.RetainedVolumeRef) error {
 	if c.pvAccessDenied {
 		return errPVAccessDenied(disk.Volume)
 	}
@@ -86,7 +87,7 @@ func (p discardPort) restoreReclaimPolicy(c *fakeCluster, disk regions.ReleasedV
 	return nil
 }
 
-func (p discardPort) deleteRetainedPVC(c *fakeCluster, disk regions.ReleasedVolume) error {
+func (p volumeDeletionPort) deleteRetainedPVC(c *fakeCluster, disk regions.RetainedVolumeRef) error {
 	found := findPVC(c, disk)
 	if found == nil {
 		return nil

@@ -62,24 +62,24 @@ func isPVListed(c *fakeCluster, name string) bool {
 		slices.ContainsFunc(slices.Concat(agreed, disputed), func(r regions.ClusterRemovalRecord) bool { return r.Name == c.name })
 }
 
-type retentionPort struct{ *simulatedRun }
+type retainedPVManagerPort struct{ *simulatedRun }
 
-func (p retentionPort) Find(ctx context.Context, cluster string) (regions.ClusterState, error) {
+func (p retainedPVManagerPort) Find(ctx context.Context, cluster string) (regions.ClusterState, error) {
 	return p.Observe(ctx, cluster)
 }
 
 // Restore has the two writes of a real cluster: the reclaim policy, then the annotation.
-func (p retentionPort) Restore(ctx context.Context, cluster string, disk regions.ReleasedVolume) (bound bool, err error) {
+func (p retainedPVManagerPort) Restore(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (bound bool, err error) {
 	c := p.clusters[cluster]
 	for _, op := range []string{"restore", "unannotate"} {
-		err := volumesPort(p).updatePV(ctx, cluster, op, disk, func(v *fakePV) error {
+		err := volumeRetainerPort(p).updatePV(ctx, cluster, op, disk, func(v *fakePV) error {
 			_, terminating := c.terminatingPVCs[disk.Claim]
 			switch bound = findPVC(c, disk) != nil && !terminating; {
 			case !bound || v.originalPolicy == "":
 			case op == "restore":
 				v.reclaimPolicy = v.originalPolicy
 			default:
-				v.originalPolicy, v.retention = "", regions.ReleasedVolume{}
+				v.originalPolicy, v.retention = "", regions.RetainedVolumeRef{}
 			}
 			return nil
 		})

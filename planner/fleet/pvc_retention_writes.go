@@ -7,11 +7,12 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// volumesPort retains volumes with the same sequence of writes as on a real cluster.
-type volumesPort struct{ *simulatedRun }
+// volumeRetainerPort retains volumes with the same sequence of writes as on a real cluster.
+type volumeRetainerPort struct{ *simulatedRun }
 
 // updatePV changes the disk's PV, if it exists. The PV must still belong to the disk's PVC.
-func (p volumesPort) updatePV(ctx context.Context, cluster, op string, disk regions.ReleasedVolume, change func(*fakePV) error) error {
+func (p volumeRetainerPort) updatePV(ctx context.Context, cluster, op string, disk regions.RetainedVolumeRef,
+	change func(*fakePV) error) error {
 	c := p.clusters[cluster]
 	return p.sendWrite(ctx, c, op, func() error {
 		v := c.pvs[disk.Volume]
@@ -37,7 +38,7 @@ func (p volumesPort) updatePV(ctx context.Context, cluster, op string, disk regi
 	})
 }
 
-func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (p volumeRetainerPort) Retain(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	return p.updatePV(ctx, cluster, "retain", disk, func(v *fakePV) error {
 		if v.originalPolicy == "" {
 			v.originalPolicy, v.retention = v.reclaimPolicy, disk
@@ -47,7 +48,7 @@ func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.Re
 	})
 }
 
-func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (p volumeRetainerPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c := p.clusters[cluster]
 	return p.sendWrite(ctx, c, "give-up", func() error {
 		found := c.pvcs[disk.Claim]
@@ -70,7 +71,7 @@ func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.Re
 	})
 }
 
-func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (p volumeRetainerPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, name := p.clusters[cluster], disk.RetainedPVCName()
 	err := p.updatePV(ctx, cluster, "point-volume", disk, func(v *fakePV) error {
 		if previous := c.pvcs[disk.Claim]; previous != nil && previous.uid == disk.UID {

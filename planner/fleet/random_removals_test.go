@@ -111,7 +111,7 @@ func (o *simulatedUser) forgeStateConfigMap() {
 		kinds := []regions.MembershipChangeKind{regions.MemberLeaving, regions.MemberBeingReplaced, regions.MemberJoining}
 		move := regions.MembershipChange{Replica: id, Kind: pickRandom(o.rng, kinds)}
 		if o.rng.IntN(2) == 0 {
-			move.Members, move.Disks = []string{"99"}, regions.VolumesToRelease(o.clusters[id.Cluster].observedState(), id, o.now())
+			move.Members, move.Disks = []string{"99"}, regions.VolumesToRetain(o.clusters[id.Cluster].observedState(), id, o.now())
 		}
 		r.SetMembershipChange(move)
 		r.ScaleIn = regions.ScaleInRecord{ApprovedClusters: o.clusterNames()}

@@ -186,7 +186,7 @@ func TestForgedMembershipChangesAreIgnored(t *testing.T) {
 			f.editStateConfigMap(id.Cluster, func(r *regions.StateConfigMap) {
 				change := regions.MembershipChange{Replica: id, Kind: kind}
 				if withVolumes {
-					change.Members, change.Disks = []string{"99"}, regions.VolumesToRelease(f.clusters[id.Cluster].observedState(), id,
+					change.Members, change.Disks = []string{"99"}, regions.VolumesToRetain(f.clusters[id.Cluster].observedState(), id,
 						f.now())
 				}
 				r.SetMembershipChange(change)

@@ -118,7 +118,7 @@ func TestPerZonePartitionRelease(t *testing.T) {
 			replicas)
 		f.mustApply(one, "install")
 		for i, undo := range []bool{false, true, false} {
-			if err := f.prepareRelease(one, fmt.Sprintf("release-%d", i), undo, "east", "west").executePlan(); err != nil {
+			if err := f.preparePartitionRelease(one, fmt.Sprintf("release-%d", i), undo, "east", "west").executePlan(); err != nil {
 				t.Fatal(describeRunError(err))
 			}
 			time.Sleep(time.Minute) // the next release requires that the controllers have observed this one

@@ -310,10 +310,10 @@ func TestPVCExpansionPinsReleasedPartition(t *testing.T) {
 	w := cockroachTopology(imageV1)
 	runVolumeScenario(t, expandOnline, w, func(f *testSimulator) {
 		before := f.podUIDs()
-		f.mustRun(f.prepareRelease(w, "release", false, "west"))
+		f.mustRun(f.preparePartitionRelease(w, "release", false, "west"))
 		f.mustRun(f.prepareApply(w.withVolumeSize("2Gi"), "grow"))
 		f.assertPodsUnchanged(before)
-		f.assertReleasedClusters()
+		f.assertPartitionsReleasedIn()
 		f.assertVolumesConverged(w.withVolumeSize("2Gi"))
 	})
 }

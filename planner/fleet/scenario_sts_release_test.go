@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// assertReleasedClusters checks that exactly these clusters are released, according to both the state ConfigMap and the partition.
-func (f *testSimulator) assertReleasedClusters(want ...string) {
+// assertPartitionsReleasedIn checks that exactly these clusters are released, according to both the state ConfigMap and the partition.
+func (f *testSimulator) assertPartitionsReleasedIn(want ...string) {
 	f.t.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -34,38 +34,38 @@ func TestReleaseUnpinsPartitionUntilNextUpdate(t *testing.T) {
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		f.mustApply(cockroachTopology(imageV1), "install")
 		down := len(f.disruptedReplicas())
-		if err := f.prepareRelease(cockroachTopology(imageV1), "release", false, "west", "north").executePlan(); err != nil {
+		if err := f.preparePartitionRelease(cockroachTopology(imageV1), "release", false, "west", "north").executePlan(); err != nil {
 			t.Fatal(describeRunError(err))
 		}
 		time.Sleep(time.Minute)
-		f.assertReleasedClusters("west", "north")
+		f.assertPartitionsReleasedIn("west", "north")
 		again := f.prepareApply(cockroachTopology(imageV1), "same")
 		if !again.plan.Empty() || !strings.Contains(fmt.Sprint(again.plan.Notes), "west: ") {
 			t.Errorf("the plan undoes the release: %v, %v", again.plan.Steps, again.plan.Notes)
 		}
-		if err := f.prepareRelease(cockroachTopology(imageV1), "take back", true, "north").executePlan(); err != nil {
+		if err := f.preparePartitionRelease(cockroachTopology(imageV1), "take back", true, "north").executePlan(); err != nil {
 			t.Fatal(describeRunError(err))
 		}
-		f.assertReleasedClusters("west")
+		f.assertPartitionsReleasedIn("west")
 		if n := len(f.disruptedReplicas()); n != down {
 			t.Errorf("the release took down %d replicas", n-down)
 		}
 		f.mustApply(cockroachTopology(imageV2), "update")
-		f.assertReleasedClusters()
+		f.assertPartitionsReleasedIn()
 		f.assertConverged(cockroachTopology(imageV2))
 	})
 }
 
 // Both the planner and the engine refuse a release during an update.
-func TestReleaseRefusedDuringUpdate(t *testing.T) {
+func TestPartitionReleaseRefusedDuringUpdate(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
 		f.mustApply(cockroachTopology(imageV1), "install")
-		early := f.prepareRelease(cockroachTopology(imageBroken), "early", false, "west")
+		early := f.preparePartitionRelease(cockroachTopology(imageBroken), "early", false, "west")
 		if err := f.runApply(cockroachTopology(imageBroken), "bad"); err == nil {
 			t.Fatal("a broken image was rolled out")
 		}
-		late := f.prepareRelease(cockroachTopology(imageBroken), "late", false, "west")
+		late := f.preparePartitionRelease(cockroachTopology(imageBroken), "late", false, "west")
 		if len(late.plan.Refusals) != 1 || late.plan.Refusals[0].Code != "update-pending" {
 			t.Errorf("the plan is not refused: %v", late.plan.Refusals)
 		}
@@ -78,7 +78,7 @@ func TestReleaseRefusedDuringUpdate(t *testing.T) {
 }
 
 // After a crash at any write of a release or its undo, a re-run completes it. So does an update that follows immediately.
-func TestReleaseCrashAtEveryWrite(t *testing.T) {
+func TestPartitionReleaseCrashAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	all := []string{"east", "west", "north"}
 	for n, reached := 1, true; reached; n += samplingStride(sampling.Size(t, 19, 5)) {
@@ -98,21 +98,21 @@ func TestReleaseCrashAtEveryWrite(t *testing.T) {
 				}
 				reached = c.crashed
 			}
-			runAndCrash(f.prepareRelease(cockroachTopology(imageV1), "release", false, all...))
+			runAndCrash(f.preparePartitionRelease(cockroachTopology(imageV1), "release", false, all...))
 			time.Sleep(time.Minute)
-			if err := f.prepareRelease(cockroachTopology(imageV1), "again", false, all...).executePlan(); err != nil {
+			if err := f.preparePartitionRelease(cockroachTopology(imageV1), "again", false, all...).executePlan(); err != nil {
 				t.Error(describeRunError(err))
 			}
-			f.assertReleasedClusters(all...)
-			runAndCrash(f.prepareRelease(cockroachTopology(imageV1), "take", true, all...))
+			f.assertPartitionsReleasedIn(all...)
+			runAndCrash(f.preparePartitionRelease(cockroachTopology(imageV1), "take", true, all...))
 			time.Sleep(time.Minute)
 			if n%3 > 0 {
-				if err := f.prepareRelease(cockroachTopology(imageV1), "take again", true, all...).executePlan(); err != nil {
+				if err := f.preparePartitionRelease(cockroachTopology(imageV1), "take again", true, all...).executePlan(); err != nil {
 					t.Error(describeRunError(err))
 				}
 			}
 			f.mustApply(cockroachTopology(imageV2), "update")
-			f.assertReleasedClusters()
+			f.assertPartitionsReleasedIn()
 			f.assertConverged(cockroachTopology(imageV2))
 		})
 	}

@@ -115,7 +115,7 @@ func (f *testSimulator) recordedTemplates(in planner.Input) (templates planner.P
 
 func (f *testSimulator) preparePlan(in planner.Input, plan *planner.Plan, id string) *preparedRun {
 	c := &preparedRun{simulatedRun: f.newRun(in, plan, id), plan: plan, stop: make(chan struct{}), sim: f}
-	c.work = c.simulatedRun.engineWork(in)
+	c.work = c.simulatedRun.runConfig(in)
 	c.work.TopologyText = marshalTopology(f.t, regions.WithoutRemovedClusters(in.Topology))
 	c.work.By.Topology, c.work.By.Sets = regions.TopologyID(c.work.TopologyText), planner.StatefulSetsDigest(in.Desired)
 	c.work.By.Untried = !plan.RollsOutTemplates()
@@ -166,8 +166,8 @@ func (c *preparedRun) waitForExit(ended <-chan error) error {
 	}
 }
 
-// prepareRelease prepares `quorate release`, optionally with --undo.
-func (f *testSimulator) prepareRelease(w testTopology, id string, undo bool, clusters ...string) *preparedRun {
+// preparePartitionRelease prepares `quorate release`, optionally with --undo.
+func (f *testSimulator) preparePartitionRelease(w testTopology, id string, undo bool, clusters ...string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, id)
 	return f.preparePlan(in, planner.BuildRelease(in, clusters, undo), id)

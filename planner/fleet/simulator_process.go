@@ -62,11 +62,11 @@ type simulatedRun struct {
 func (r *simulatedRun) enginePorts() rollout.Ports {
 	ports := rollout.Ports{
 		Observer: r, Objects: objectsPort{r}, StatefulSets: statefulSetsPort{r}, Pods: podsPort{r}, Records: stateConfigMapPort{r},
-		Leases: leasesPort{r}, Fence: fencePort{r}, Evictions: evictionsPort{r}, Authority: r, Credentials: credentialsPort{r},
+		Leases: leasesPort{r}, Fence: fencePort{r}, Evictions: evictionsPort{r}, Authority: r, Credentials: dnsCredentialsPort{r},
 		Certificates: certificatesPort{r}, HandingOn: certificatesPort{r}, Faults: faultsPort{r}, Removal: destroyPort{r}, Journal: r,
-		MemberLists: memberListsPort{r}, Volumes: volumesPort{r}, Withdrawal: clusterRemovalPort{r}, Now: r.now, Clock: r.clock,
+		MemberLists: memberListsPort{r}, Volumes: volumeRetainerPort{r}, Withdrawal: clusterRemovalPort{r}, Now: r.now, Clock: r.clock,
 		Emit:     r.emitEvent,
-		Disposal: discardPort{r}, Resizing: expansionPort{r}, Retention: retentionPort{r}, Deletions: deletionsPort{r},
+		Disposal: volumeDeletionPort{r}, Resizing: expansionPort{r}, Retention: retainedPVManagerPort{r}, Deletions: deletionsPort{r},
 	}
 	if r.topology.UsesCertManager() {
 		ports.Files = certificatesPort{r}

@@ -112,7 +112,7 @@ func (f *Simulator) Run(ctx context.Context, in planner.Input, plan *planner.Pla
 // runEngine runs the plan without waiting for approvals or maintenance windows.
 func (r *simulatedRun) runEngine(ctx context.Context, in planner.Input, plan *planner.Plan) error {
 	r.approveRun(in.Topology.Spec.Rollout.Approve, r.id)
-	work := r.engineWork(in)
+	work := r.runConfig(in)
 	work.Topology, work.TopologyText = withoutMaintenanceWindows(in.Topology), recordedTopologyText(in.Topology)
 	work.By.Topology = regions.TopologyID(work.TopologyText)
 	ctx, r.cancel = context.WithCancel(ctx)
@@ -136,7 +136,7 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 		minResourceVersion: map[string]int{},
 		steps:              map[string]planner.Step{},
 		skippedClusters:    map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
-		isInstallation: in.Topology.UsesMemberList() && !plan.Promise.InForce, startedWithoutQuorum: !f.isServing(),
+		isInstallation: in.Topology.UsesMemberList() && !plan.Promise.InForce, startedWithoutQuorum: !f.lockAndCheckMajorityRunning(),
 	}
 	f.mutateLocked(func() { f.expectsNodes[id] = plan.ExpectsNodes })
 	for _, s := range plan.Steps {
@@ -150,7 +150,7 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 	return r
 }
 
-func (r *simulatedRun) engineWork(in planner.Input) rollout.RunConfig {
+func (r *simulatedRun) runConfig(in planner.Input) rollout.RunConfig {
 	return rollout.RunConfig{
 		Run: r.id, By: regions.RunRecord{Who: "operator@machine", Command: "quorate apply", Version: "devel"}, Topology: in.Topology,
 		Profile: in.EffectiveProfile(), Desired: in.Desired, Former: in.Former, Slots: planner.SeedReplicas(in),

@@ -29,8 +29,8 @@ func (ch *checker) checkServerVersion() {
 	}
 }
 
-// checkZoneLabelCopy checks the API server's actual behaviour, because a recent version may still have the feature disabled.
-func (ch *checker) checkZoneLabelCopy() {
+// checkPodZoneLabel checks the API server's actual behaviour, because a recent version may still have the feature disabled.
+func (ch *checker) checkPodZoneLabel() {
 	const check = "zone-copy"
 	switch {
 	case !ch.settings.ZoneLabels:
@@ -124,7 +124,7 @@ func joinStorageClassNames(all []regions.StorageClass) string {
 	return strings.Join(names, ", ")
 }
 
-func (ch *checker) checkZones() {
+func (ch *checker) checkAvailabilityZones() {
 	const check = "zones"
 	if ch.skipIfForbidden(check, "nodes") {
 		return

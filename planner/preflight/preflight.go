@@ -103,11 +103,11 @@ func RunChecks(s Settings, clusters []TargetCluster) []Finding {
 		ch.cluster = cluster
 		ch.checkServerVersion()
 		ch.checkPreStopSleep()
-		ch.checkZoneLabelCopy()
+		ch.checkPodZoneLabel()
 		ch.checkPermissions()
 		ch.checkPodSecurity()
 		ch.checkStorageClasses()
-		ch.checkZones()
+		ch.checkAvailabilityZones()
 		ch.checkNodeCapacity()
 		ch.checkResourceQuotas()
 		ch.checkLimitRanges()

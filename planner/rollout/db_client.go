@@ -134,8 +134,8 @@ func (d databaseClient) advertisedHost(id regions.ReplicaID) string {
 	return planner.CurrentHostname(d.Topology, v.states[id.Cluster], id)
 }
 
-// stableHost returns the replica's DNS name according to the topology.
-func (d databaseClient) stableHost(id regions.ReplicaID) string {
+// declaredHost returns the replica's DNS name according to the topology.
+func (d databaseClient) declaredHost(id regions.ReplicaID) string {
 	return planner.Hostname(d.Topology, id)
 }
 

@@ -152,13 +152,13 @@ func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
 	for _, r := range g.Topology.Replicas() {
 		gone := slices.Contains(moving, r.ID) && !slices.Contains(planner.ExpectedReplicas(v.states[r.ID.Cluster]), r.ID)
 		if gone || slices.Contains(unavailable, r.ID.Cluster) {
-			out = append(out, g.databaseClient().stableHost(r.ID))
+			out = append(out, g.databaseClient().declaredHost(r.ID))
 		}
 	}
 	removed := g.plan.RemovedReplicas()
 	for _, id := range g.expectedDown.sortedReplicas() {
 		if slices.Contains(removed, id) || slices.Contains(planner.ExpectedReplicas(v.states[id.Cluster]), id) {
-			out = append(out, g.databaseClient().stableHost(id))
+			out = append(out, g.databaseClient().declaredHost(id))
 		}
 	}
 	return out

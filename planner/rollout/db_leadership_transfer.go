@@ -116,7 +116,7 @@ func (h leadershipTransfer) tryCandidate(ctx context.Context, seen clusterSnapsh
 // runTransferCommand runs in the leader's container.
 func (h leadershipTransfer) runTransferCommand(ctx context.Context, seen clusterSnapshot, to regions.ReplicaID, member string) error {
 	move, target := h.Profile.Hooks.Handover.Move, h.target
-	argv, err := move.CommandFor(h.databaseClient().stableHost(target), h.Profile.SeedPort, member)
+	argv, err := move.CommandFor(h.databaseClient().declaredHost(target), h.Profile.SeedPort, member)
 	if err != nil {
 		return err
 	}

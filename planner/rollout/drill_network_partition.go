@@ -16,8 +16,8 @@ import (
 type networkPartition struct{ injectFaultStep }
 
 const (
-	// partitionDetectionTime is how long a database may take to notice that it has lost its peers.
-	partitionDetectionTime = 15 * time.Second
+	// peerLossDetectionTime is how long a database may take to notice that it has lost its peers.
+	peerLossDetectionTime = 15 * time.Second
 	// partitionEffectTimeout is how long to wait before concluding that the network does not enforce the block.
 	partitionEffectTimeout = time.Minute
 )
@@ -58,7 +58,7 @@ func (c networkPartition) emitFaultEvent() {
 // restarted, because many network plugins leave established connections open. The other faults affect new connections only.
 func (c networkPartition) waitForEffect(ctx context.Context) error {
 	if c.step.Payload.Fault == planner.FaultIsolate {
-		if c.waitUntilBlocked(ctx, partitionDetectionTime, c.isStillConnected) {
+		if c.waitUntilBlocked(ctx, peerLossDetectionTime, c.isStillConnected) {
 			return nil
 		}
 		if err := c.requireBlocked(ctx, c.canOpenConnection); err != nil {
@@ -139,7 +139,7 @@ func (c networkPartition) canOpenConnection(ctx context.Context) (bool, error) {
 	if err = errors.Join(err, errTo); err != nil || c.Profile.Hooks.Connects == nil {
 		return false, err
 	}
-	return c.runProbe(ctx, from, *c.Profile.Hooks.Connects, c.Profile.SeedPort, c.databaseClient().stableHost(to))
+	return c.runProbe(ctx, from, *c.Profile.Hooks.Connects, c.Profile.SeedPort, c.databaseClient().declaredHost(to))
 }
 
 func firstRunningReplica(v clusterSnapshot, ids []regions.ReplicaID) (regions.ReplicaID, error) {
@@ -159,7 +159,7 @@ const (
 
 // runProbe runs a hook in a replica and reports whether it succeeded. A timeout counts as a failure.
 func (c networkPartition) runProbe(ctx context.Context, id regions.ReplicaID, hook kustomize.Hook, port int, target string) (bool, error) {
-	argv, err := hook.CommandFor(c.databaseClient().stableHost(id), port, target)
+	argv, err := hook.CommandFor(c.databaseClient().declaredHost(id), port, target)
 	if err != nil {
 		return false, err
 	}

@@ -124,7 +124,7 @@ func (x *planExecution) runStep(ctx context.Context, s planner.Step) error {
 	return errors.Join(err, x.Journal.Append(entry))
 }
 
-func newPartitionAction(base stepBase) stepAction {
+func newUpdatePartitionAction(base stepBase) stepAction {
 	switch {
 	case base.step.Payload.Ordinal != nil:
 		return updateReplicaStep{base}

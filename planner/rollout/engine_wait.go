@@ -36,9 +36,9 @@ type waitSpec struct {
 // dnsPollInterval is needed because DNS records cannot be watched.
 const dnsPollInterval = 200 * time.Millisecond
 
-// maxWatchTrust is how long a wait relies on a watch before it re-reads the clusters. A watch may have connected to a different cluster,
-// for example after an address was reassigned, and would never recover.
-const maxWatchTrust = 30 * time.Second
+// watchResyncInterval is how long a wait relies on a watch before it re-reads the clusters. A watch may have connected to a different
+// cluster, for example after an address was reassigned, and would never recover.
+const watchResyncInterval = 30 * time.Second
 
 // waitWithFreshRead waits until the condition holds. Watches trigger the evaluation, but a consistent read decides: a watched state may
 // predate the run's last write, and must neither end nor fail a wait. An evacuated region is not watched, so it is always read.
@@ -46,13 +46,13 @@ func (w waiter) waitWithFreshRead(ctx context.Context, spec waitSpec) error {
 	condition, lastRead, allWatched := spec.pending, w.Now(), w.isWatchingAll(spec.clusters)
 	spec.pending = func(ctx context.Context, v clusterSnapshot) ([]string, error) {
 		missing, err := condition(ctx, v)
-		if allWatched && err == nil && len(missing) > 0 && w.Now().Sub(lastRead) < maxWatchTrust {
+		if allWatched && err == nil && len(missing) > 0 && w.Now().Sub(lastRead) < watchResyncInterval {
 			return missing, nil
 		}
 		lastRead = w.Now()
 		return condition(ctx, w.observeAll(ctx, spec.clusters))
 	}
-	spec.pollInterval = cmp.Or(spec.pollInterval, maxWatchTrust)
+	spec.pollInterval = cmp.Or(spec.pollInterval, watchResyncInterval)
 	return w.pollUntil(ctx, spec)
 }
 
@@ -129,12 +129,12 @@ func (w waiter) emitWaitEvent(spec waitSpec, text string, began time.Time) {
 	w.emitEvent(e)
 }
 
-// timeoutDiagnosisLimit bounds the final read of the clusters for a timeout's error message.
-const timeoutDiagnosisLimit = 10 * time.Second
+// diagnosticReadTimeout bounds the final read of the clusters for a timeout's error message.
+const diagnosticReadTimeout = 10 * time.Second
 
 // newTimeoutError wraps the cause, so that an unreachable cluster can be distinguished from a replica that does not recover.
 func (w waiter) newTimeoutError(ctx context.Context, spec waitSpec, missing string, cause error) error {
-	ctx, cancel := w.Clock.WithTimeout(ctx, timeoutDiagnosisLimit)
+	ctx, cancel := w.Clock.WithTimeout(ctx, diagnosticReadTimeout)
 	defer cancel()
 	if cause == nil {
 		cause = w.observeAll(ctx, spec.clusters).firstError()

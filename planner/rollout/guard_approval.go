@@ -24,7 +24,7 @@ var errNeedsApproval = errors.New("the run is waiting for `quorate resume`, an a
 // pendingApproval returns the resume, approval or maintenance window that the step must wait for, or "". Only a pause stops a rollback,
 // or the repair of stuck or missing replicas.
 func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.ReplicaID) (WaitReason, string) {
-	states, rollout := g.statesWithAgreedControl(v), g.Topology.Spec.Rollout
+	states, rollout := g.statesWithMajorityApprovals(v), g.Topology.Spec.Rollout
 	if by := g.describePause(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
@@ -57,16 +57,16 @@ func describeMinorityApproval(states []regions.ClusterState, region, run string)
 	return "; an approval is recorded only in " + strings.Join(approvedIn, ", ") + ", but must be recorded in a majority of clusters"
 }
 
-// statesWithAgreedControl returns the states with only those pauses and approvals that enough clusters have recorded. Excluded and
+// statesWithMajorityApprovals returns the states with only those pauses and approvals that enough clusters have recorded. Excluded and
 // evacuated regions have no vote.
-func (x *planExecution) statesWithAgreedControl(v clusterSnapshot) []regions.ClusterState {
+func (x *planExecution) statesWithMajorityApprovals(v clusterSnapshot) []regions.ClusterState {
 	excluded := planner.ClustersInRegions(x.Topology, slices.Concat(x.plan.Without, x.plan.EvacuatedRegions()))
 	return regions.NewStateQuorum(x.Topology, excluded).MajorityView(v.sortedStates())
 }
 
 // describePause returns who paused the deployment, or "" if it is not paused.
 func (x *planExecution) describePause(v clusterSnapshot) string {
-	if p := regions.ActivePause(x.statesWithAgreedControl(v)); p != nil {
+	if p := regions.ActivePause(x.statesWithMajorityApprovals(v)); p != nil {
 		return regions.SafeLine(p.Reason())
 	}
 	return ""

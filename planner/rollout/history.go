@@ -167,13 +167,13 @@ func (h *historyRecorder) trackWriteResult(cluster string, run regions.RunRecord
 	}
 }
 
-// recordsWithProgress adds the run's progress to every write of a state ConfigMap.
-type recordsWithProgress struct {
+// stateWriterWithProgress adds the run's progress to every write of a state ConfigMap.
+type stateWriterWithProgress struct {
 	StateConfigMaps
 	history *historyRecorder
 }
 
-func (c recordsWithProgress) Update(ctx context.Context, cluster string, change func(*regions.StateConfigMap) error) error {
+func (c stateWriterWithProgress) Update(ctx context.Context, cluster string, change func(*regions.StateConfigMap) error) error {
 	var run regions.RunRecord
 	var historyErr error
 	err := c.StateConfigMaps.Update(ctx, cluster, func(r *regions.StateConfigMap) error {

@@ -40,7 +40,7 @@ func TestEveryRunRedactsRecordedSecrets(t *testing.T) {
 
 	record := &fakeStateConfigMap{regions.StateConfigMap{Topologies: regions.TopologyHistory(compressed.String())}}
 	x := &planExecution{Ports: Ports{Records: record, Now: time.Now}, RunConfig: RunConfig{Run: "r1"}, plan: &planner.Plan{}}
-	assert.NilError(t, recordsWithProgress{record, newHistoryRecorder(x)}.Update(t.Context(), "e1",
+	assert.NilError(t, stateWriterWithProgress{record, newHistoryRecorder(x)}.Update(t.Context(), "e1",
 		func(*regions.StateConfigMap) error { return nil }))
 	reader, err := gzip.NewReader(strings.NewReader(string(record.Topologies)))
 	assert.NilError(t, err)

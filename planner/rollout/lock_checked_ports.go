@@ -36,9 +36,9 @@ func (l lockCheckedPorts) wrapWriters() Ports {
 		lockCheckedDestroyer{l}
 	p.Certificates, p.HandingOn = lockCheckedCertificates{l}, lockCheckedCertificates{l}
 	p.MemberLists, p.Volumes = lockCheckedMemberLists{l}, lockCheckedVolumeRetainer{l}
-	p.Disposal, p.Resizing, p.Withdrawal = lockCheckedVolumeDiscarder{l}, lockCheckedVolumeExpander{l}, lockedWithdrawal{l}
+	p.Disposal, p.Resizing, p.Withdrawal = lockCheckedVolumeDiscarder{l}, lockCheckedVolumeExpander{l}, lockCheckedClusterCleaner{l}
 	if p.Retention != nil { // steps test this port for nil
-		p.Retention = lockedRetention{l}
+		p.Retention = lockCheckedRetainedPVs{l}
 	}
 	return p
 }
@@ -177,15 +177,15 @@ func (l lockCheckedMemberLists) Write(ctx context.Context, cluster string, list 
 
 type lockCheckedVolumeRetainer struct{ lockCheckedPorts }
 
-func (l lockCheckedVolumeRetainer) Retain(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (l lockCheckedVolumeRetainer) Retain(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	return l.write(func() error { return l.ports.Volumes.Retain(ctx, cluster, disk) })
 }
 
-func (l lockCheckedVolumeRetainer) GiveUp(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (l lockCheckedVolumeRetainer) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	return l.write(func() error { return l.ports.Volumes.GiveUp(ctx, cluster, disk) })
 }
 
-func (l lockCheckedVolumeRetainer) Keep(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (l lockCheckedVolumeRetainer) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	return l.write(func() error { return l.ports.Volumes.Keep(ctx, cluster, disk) })
 }
 
@@ -201,32 +201,32 @@ func (l lockCheckedVolumeExpander) Orphan(ctx context.Context, cluster string, s
 
 type lockCheckedVolumeDiscarder struct{ lockCheckedPorts }
 
-func (l lockCheckedVolumeDiscarder) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (regions.DeletionRemnants,
+func (l lockCheckedVolumeDiscarder) Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (regions.DeletionRemnants,
 	error,
 ) {
 	return withLock(l.lock, func() (regions.DeletionRemnants, error) { return l.ports.Disposal.Discard(ctx, cluster, disk) })
 }
 
-type lockedRetention struct{ lockCheckedPorts }
+type lockCheckedRetainedPVs struct{ lockCheckedPorts }
 
-func (l lockedRetention) Find(ctx context.Context, cluster string) (regions.ClusterState, error) {
+func (l lockCheckedRetainedPVs) Find(ctx context.Context, cluster string) (regions.ClusterState, error) {
 	return l.ports.Retention.Find(ctx, cluster)
 }
 
-func (l lockedRetention) Restore(ctx context.Context, cluster string, disk regions.ReleasedVolume) (bool, error) {
+func (l lockCheckedRetainedPVs) Restore(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (bool, error) {
 	return withLock(l.lock, func() (bool, error) { return l.ports.Retention.Restore(ctx, cluster, disk) })
 }
 
-type lockedWithdrawal struct{ lockCheckedPorts }
+type lockCheckedClusterCleaner struct{ lockCheckedPorts }
 
-func (l lockedWithdrawal) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
+func (l lockCheckedClusterCleaner) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
 	return withLock(l.lock, func() ([]string, error) { return l.ports.Withdrawal.EndAuthority(ctx, cluster) })
 }
 
-func (l lockedWithdrawal) EndLeases(ctx context.Context, cluster, holder string) ([]string, error) {
+func (l lockCheckedClusterCleaner) EndLeases(ctx context.Context, cluster, holder string) ([]string, error) {
 	return withLock(l.lock, func() ([]string, error) { return l.ports.Withdrawal.EndLeases(ctx, cluster, holder) })
 }
 
-func (l lockedWithdrawal) EndAccess(ctx context.Context, cluster, removed string) ([]string, error) {
+func (l lockCheckedClusterCleaner) EndAccess(ctx context.Context, cluster, removed string) ([]string, error) {
 	return withLock(l.lock, func() ([]string, error) { return l.ports.Withdrawal.EndAccess(ctx, cluster, removed) })
 }

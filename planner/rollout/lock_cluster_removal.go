@@ -34,8 +34,8 @@ func (l *deploymentLock) registerRenewal(ctx context.Context, cluster string) (l
 	return leaseCtx, func() { stop(); close(r.done) }
 }
 
-// requireNotVoter fails if the cluster may still be in the lock quorum. Without its Lease, later runs might not get a majority.
-func (l *deploymentLock) requireNotVoter(cluster string) error {
+// requireOutsideLockQuorum fails if the cluster may still be in the lock quorum. Without its Lease, later runs might not get a majority.
+func (l *deploymentLock) requireOutsideLockQuorum(cluster string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.quorum

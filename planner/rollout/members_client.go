@@ -180,7 +180,7 @@ func (r memberClient) runMemberCommandIn(
 	for _, id := range replicas {
 		host := r.databaseClient().advertisedHost(id)
 		if subject != nil {
-			host = r.databaseClient().stableHost(*subject)
+			host = r.databaseClient().declaredHost(*subject)
 		}
 		argv, err := hook.CommandForAll(host, r.Profile.SeedPort, members)
 		if err != nil {

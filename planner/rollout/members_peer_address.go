@@ -105,7 +105,7 @@ func (s stepBase) updateMemberAddress(ctx context.Context, seen clusterSnapshot,
 		return err
 	}
 	s.step.Cluster = id.Cluster // journal the replica's cluster, not the step's
-	detail := fmt.Sprintf("update the member address of %s to %s", id, config.DesiredAddress(db.stableHost(id), s.Profile.SeedPort))
+	detail := fmt.Sprintf("update the member address of %s to %s", id, config.DesiredAddress(db.declaredHost(id), s.Profile.SeedPort))
 	if err := s.journalIntent(detail, seen); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 		}
 		config.Key, config.KeyValue = config.Member, members.ForReplica(id)[0].ID
 	}
-	return answers.ReadAddress(config, list, s.databaseClient().stableHost(id), s.Profile.SeedPort)
+	return answers.CheckMemberAddress(config, list, s.databaseClient().declaredHost(id), s.Profile.SeedPort)
 }
 
 // execOnAnyPeer runs a hook with {host} set to the subject's stable DNS name and {target} to member. It tries one replica of each cluster
@@ -136,7 +136,7 @@ func (s stepBase) checkMemberAddress(seen clusterSnapshot, id regions.ReplicaID,
 func (d databaseClient) execOnAnyPeer(ctx context.Context, seen clusterSnapshot, subject regions.ReplicaID, hook kustomize.Hook,
 	member string,
 ) (string, error) {
-	argv, err := hook.CommandFor(d.stableHost(subject), d.Profile.SeedPort, member)
+	argv, err := hook.CommandFor(d.declaredHost(subject), d.Profile.SeedPort, member)
 	if err != nil {
 		return "", err
 	}

@@ -17,12 +17,12 @@ type MemberLists interface {
 // None of them changes a PV that is bound to a PVC other than the disk's original or retained one.
 type VolumeRetainer interface {
 	// Retain sets the PV's reclaim policy to Retain, annotates it for the later calls, and reads it back. It succeeds if there is no PV.
-	Retain(ctx context.Context, cluster string, disk regions.ReleasedVolume) error
+	Retain(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
 	// GiveUp deletes the PVC with a UID precondition. It succeeds if the PVC is already terminating or gone.
-	GiveUp(ctx context.Context, cluster string, disk regions.ReleasedVolume) error
+	GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
 	// Keep points the PV's claimRef at the retained PVC name in one write, and then creates that PVC. The original PVC must be gone. It
 	// succeeds if there is no PV.
-	Keep(ctx context.Context, cluster string, disk regions.ReleasedVolume) error
+	Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
 }
 
 // RetainedPVManager finds retained PVs, and undoes VolumeRetainer.Retain.
@@ -31,5 +31,5 @@ type RetainedPVManager interface {
 	Find(ctx context.Context, cluster string) (regions.ClusterState, error)
 	// Restore gives the disk's PV its original reclaim policy back, but only while the original PVC exists and is not terminating.
 	// Otherwise it returns false, and the caller must finish retaining the PV.
-	Restore(ctx context.Context, cluster string, disk regions.ReleasedVolume) (bool, error)
+	Restore(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (bool, error)
 }

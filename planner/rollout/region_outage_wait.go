@@ -10,8 +10,8 @@ const (
 	// outageCheckInterval is how long a cluster may be unreachable before the run checks whether it can continue without it, and the time
 	// between such checks. Most network disruptions are shorter.
 	outageCheckInterval = time.Minute
-	// manualOutageCheckDelay is the first delay if the run only prints advice and keeps waiting.
-	manualOutageCheckDelay = 10 * time.Second
+	// outageAdviceDelay is the first delay if the run only prints advice and keeps waiting.
+	outageAdviceDelay = 10 * time.Second
 )
 
 // abortIfClusterSkippable ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user has to
@@ -22,7 +22,7 @@ func (w waiter) abortIfClusterSkippable(ctx context.Context, until waitSpec) err
 	}
 	timeout := outageCheckInterval
 	if w.ByHand {
-		timeout = manualOutageCheckDelay
+		timeout = outageAdviceDelay
 	}
 	cluster, err := w.watchCache.outages.findLongOutage(until.clusters, w.Now(), timeout)
 	if err == nil {

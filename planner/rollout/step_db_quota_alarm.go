@@ -19,7 +19,7 @@ type disarmQuotaAlarmStep struct {
 	space kustomize.QuotaHooks
 }
 
-func newDisarmAction(b stepBase) stepAction {
+func newDisarmAlarmAction(b stepBase) stepAction {
 	if b.step.Payload.Replaces && b.Profile.Members.Recovery != nil {
 		return disarmCorruptionStep{b}
 	}

@@ -11,11 +11,11 @@ import (
 type applySettingsStep struct{ stepBase }
 
 func (s applySettingsStep) isAlreadyDone(ctx context.Context) (bool, string) {
-	unset, err := s.unsetSettings(ctx, s.observeAll(ctx, s.activeClusters()))
+	unset, err := s.findUnsetSettings(ctx, s.observeAll(ctx, s.activeClusters()))
 	return err == nil && len(unset) == 0, "all database settings are already set"
 }
 
-func (s applySettingsStep) unsetSettings(ctx context.Context, v clusterSnapshot) ([]kustomize.Setting, error) {
+func (s applySettingsStep) findUnsetSettings(ctx context.Context, v clusterSnapshot) ([]kustomize.Setting, error) {
 	var out []kustomize.Setting
 	for _, setting := range s.Profile.Settings {
 		stdout, err := s.databaseClient().runQueryHook(ctx, v, setting.Show)
@@ -31,7 +31,7 @@ func (s applySettingsStep) unsetSettings(ctx context.Context, v clusterSnapshot)
 
 func (s applySettingsStep) performStep(ctx context.Context) error {
 	v := s.observeAll(ctx, s.activeClusters())
-	unset, err := s.unsetSettings(ctx, v)
+	unset, err := s.findUnsetSettings(ctx, v)
 	if err != nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func (e deleteDataStep) performStep(ctx context.Context) error {
 // deleteVolumes deletes the replicas' PVCs, and waits until they and their PVs are gone. It restores the reclaim policy of a PV that an
 // earlier run left retained, and reports any PV that remains.
 func (e deleteDataStep) deleteVolumes(ctx context.Context, pvcs []regions.ObjectRef) error {
-	volumes := discardVolumesStep(e)
+	volumes := deleteRetainedVolumesStep(e)
 	if err := volumes.updateVolumeRecords(ctx, (*regions.StateConfigMap).RecordVolumeDeletion); err != nil {
 		return err
 	}

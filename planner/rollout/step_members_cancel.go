@@ -38,7 +38,7 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 		return r.clearMembershipChange(ctx, id, noStateChange)
 	}
 	var restored []string
-	var unbound []regions.ReleasedVolume
+	var unbound []regions.RetainedVolumeRef
 	for _, disk := range volumesOfReplica(state, id, change.Disks) {
 		pvc := disk.FindPVC(state)
 		bound := pvc != nil && !pvc.Terminating
@@ -74,7 +74,7 @@ func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state reg
 // finishRetaining retains the PVs whose original PVCs are terminating or gone. If the replica's member still depends on one of them, the
 // replacement can no longer be cancelled: it stays recorded, and the error says how to finish it.
 func (r cancelRemovalStep) finishRetaining(ctx context.Context, state regions.ClusterState, change regions.MembershipChange,
-	disks []regions.ReleasedVolume,
+	disks []regions.RetainedVolumeRef,
 ) error {
 	if len(disks) == 0 {
 		return nil
@@ -84,7 +84,7 @@ func (r cancelRemovalStep) finishRetaining(ctx context.Context, state regions.Cl
 	if err := retainer.retainPVs(ctx); err != nil {
 		return err
 	}
-	retainer.disks = slices.DeleteFunc(slices.Clone(disks), func(disk regions.ReleasedVolume) bool { return disk.FindPVC(state) != nil })
+	retainer.disks = slices.DeleteFunc(slices.Clone(disks), func(disk regions.RetainedVolumeRef) bool { return disk.FindPVC(state) != nil })
 	if err := retainer.createRetainedPVCs(ctx); err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ func (j joinMemberStep) addLearner(ctx context.Context, seen clusterSnapshot, me
 			"member list")
 	case m.Learner && !m.Started:
 		return j.writeMemberList(ctx, seen, regions.JoinMemberList(id, members))
-	case !m.Started || len(regions.VolumesToRelease(state, id, j.Now())) == 0:
+	case !m.Started || len(regions.VolumesToRetain(state, id, j.Now())) == 0:
 		return needsReplaceError{fmt.Errorf("%s is already database member %s, but has no volume with that member's data", id, m.ID), id}
 	}
 	return nil

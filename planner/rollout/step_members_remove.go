@@ -139,7 +139,7 @@ func (r removeMembersStep) requireMemberIdentified(seen clusterSnapshot, members
 	if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() {
 		return fmt.Errorf("replica %s is running, but the database has no member with the expected host name %s. If spec.advertised in "+
 			"the topology specifies the wrong host name, correct that field. Otherwise, remove the replica's member from the database "+
-			"manually", id, r.databaseClient().stableHost(id))
+			"manually", id, r.databaseClient().declaredHost(id))
 	}
 	if dead := unidentifiedDeadMembers(members, seen); len(dead) > 0 {
 		return fmt.Errorf("cannot identify the database member of replica %s. It may be one of the dead members that have no address "+
@@ -281,7 +281,7 @@ func (r cancelRemovalStep) recommissionTargets(ctx context.Context, seen cluster
 			own = members.ForReplica(id) // the database is the source of truth, whatever IDs are recorded
 		}
 		state := seen.states[id.Cluster]
-		exists := planner.FindPod(state, id) != nil || len(regions.VolumesToRelease(state, id, r.Now())) > 0
+		exists := planner.FindPod(state, id) != nil || len(regions.VolumesToRetain(state, id, r.Now())) > 0
 		if change != nil && len(own) == 0 && exists && change.Kind != regions.MemberJoining {
 			return stalePlanError(id.String() + " has already been removed from the database")
 		}

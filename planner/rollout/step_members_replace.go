@@ -56,7 +56,7 @@ func (g beginReplacementStep) performStep(ctx context.Context) error {
 		}
 		return g.recordMembershipChange(ctx, id, regions.MemberBeingReplaced, func(m *regions.MembershipChange) {
 			if m.Members = unionOfIDs(m.Members, previous); !g.step.Payload.KeepsDisk {
-				m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRelease(seen.states[id.Cluster], id, truncateToMillisUTC(g.Now())))
+				m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(seen.states[id.Cluster], id, truncateToMillisUTC(g.Now())))
 			}
 		})
 	})
@@ -141,10 +141,10 @@ func (n replaceVolumeStep) performStep(ctx context.Context) error {
 }
 
 // hintIfDenied says how to finish the replacement, and how to cancel it if the replica still serves with its member and all of its PVCs.
-func (n replaceVolumeStep) hintIfDenied(ctx context.Context, disks []regions.ReleasedVolume) string {
+func (n replaceVolumeStep) hintIfDenied(ctx context.Context, disks []regions.RetainedVolumeRef) string {
 	finish := "allow the denied request, then run `quorate replace " + n.targetReplica().String() + "`"
 	state := n.observeAll(ctx, []string{n.step.Cluster}).states[n.step.Cluster]
-	deleted := func(disk regions.ReleasedVolume) bool {
+	deleted := func(disk regions.RetainedVolumeRef) bool {
 		pvc := disk.FindPVC(state)
 		return pvc == nil || pvc.Terminating
 	}
@@ -156,7 +156,7 @@ func (n replaceVolumeStep) hintIfDenied(ctx context.Context, disks []regions.Rel
 }
 
 // recordNewlyBoundPVs updates disks and the state ConfigMap with the PVs that were bound after the PVCs were recorded.
-func (n replaceVolumeStep) recordNewlyBoundPVs(ctx context.Context, state regions.ClusterState, disks []regions.ReleasedVolume) error {
+func (n replaceVolumeStep) recordNewlyBoundPVs(ctx context.Context, state regions.ClusterState, disks []regions.RetainedVolumeRef) error {
 	changed := false
 	for i, disk := range disks {
 		if pvc := disk.FindPVC(state); pvc != nil && pvc.Volume != disk.Volume {
@@ -173,7 +173,7 @@ func (n replaceVolumeStep) recordNewlyBoundPVs(ctx context.Context, state region
 // deleteOldPod does nothing if the pod already has a new volume.
 func (n replaceVolumeStep) deleteOldPod(ctx context.Context, state regions.ClusterState, retainer pvRetention) error {
 	pod := planner.FindPod(state, n.targetReplica())
-	hasNew := retainer.requirePVCsDeleted(state) == nil && len(regions.VolumesToRelease(state, n.targetReplica(), n.Now())) > 0
+	hasNew := retainer.requirePVCsDeleted(state) == nil && len(regions.VolumesToRetain(state, n.targetReplica(), n.Now())) > 0
 	if pod == nil || pod.Terminating || hasNew {
 		return nil
 	}

@@ -10,9 +10,9 @@ import (
 // requireQuorumToDiscard returns a pendingError while the database has no quorum and one of these volumes may be intact, since it could
 // be the copy that restores the quorum. The plan checked this too, but replicas may have failed since. A quorum-group database has
 // removed the member by now, which required a quorum.
-func (b stepBase) requireQuorumToDiscard(seen clusterSnapshot, disks []regions.ReleasedVolume) error {
+func (b stepBase) requireQuorumToDiscard(seen clusterSnapshot, disks []regions.RetainedVolumeRef) error {
 	id := b.step.Payload.Targets[0]
-	intact := slices.ContainsFunc(disks, func(disk regions.ReleasedVolume) bool {
+	intact := slices.ContainsFunc(disks, func(disk regions.RetainedVolumeRef) bool {
 		pvc := disk.FindPVC(seen.states[id.Cluster])
 		return pvc != nil && planner.MayHoldIntactData(*pvc)
 	})

@@ -18,7 +18,7 @@ type scaleDownStep struct{ stepBase }
 func (s scaleDownStep) targetReplica() regions.ReplicaID { return s.step.Payload.Targets[0] }
 
 func (s scaleDownStep) performStep(ctx context.Context) error {
-	var disks []regions.ReleasedVolume
+	var disks []regions.RetainedVolumeRef
 	retainer := pvRetention{stepBase: s.stepBase}
 	err := s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) (err error) {
 		if disks, err = s.recordVolumesToRetain(ctx, seen); err != nil || s.step.Payload.LeaveClaims {
@@ -75,7 +75,7 @@ func (s scaleDownStep) scaleDownFirstIfUnmounted(ctx context.Context, seen clust
 }
 
 // recordVolumesToRetain first has another region confirm that the replica is no longer a member.
-func (s scaleDownStep) recordVolumesToRetain(ctx context.Context, seen clusterSnapshot) ([]regions.ReleasedVolume, error) {
+func (s scaleDownStep) recordVolumesToRetain(ctx context.Context, seen clusterSnapshot) ([]regions.RetainedVolumeRef, error) {
 	id, state := s.targetReplica(), seen.states[s.step.Cluster]
 	members, err := s.memberClient().listMembersOutsideRegion(ctx, seen, s.step.Region)
 	if err != nil {
@@ -87,9 +87,9 @@ func (s scaleDownStep) recordVolumesToRetain(ctx context.Context, seen clusterSn
 	if err := s.journalIntent(s.step.Summary, seen); err != nil {
 		return nil, err
 	}
-	var disks []regions.ReleasedVolume
+	var disks []regions.RetainedVolumeRef
 	err = s.recordMembershipChange(ctx, id, regions.MemberLeaving, func(m *regions.MembershipChange) {
-		m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRelease(state, id, truncateToMillisUTC(s.Now())))
+		m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(state, id, truncateToMillisUTC(s.Now())))
 		disks = m.Disks
 	})
 	return volumesOfReplica(state, id, disks), err
@@ -143,15 +143,15 @@ func (s scaleDownStep) waitForDNSRecordRemoval(ctx context.Context) error {
 }
 
 // finishScaleDown clears the membership change, unless the StatefulSet created another PVC before it was scaled down.
-func (s scaleDownStep) finishScaleDown(ctx context.Context, seen clusterSnapshot, disks []regions.ReleasedVolume) error {
+func (s scaleDownStep) finishScaleDown(ctx context.Context, seen clusterSnapshot, disks []regions.RetainedVolumeRef) error {
 	id, state := s.targetReplica(), seen.states[s.step.Cluster]
-	if len(mergeVolumeRecords(disks, regions.VolumesToRelease(state, id, s.Now()))) > len(disks) {
+	if len(mergeVolumeRecords(disks, regions.VolumesToRetain(state, id, s.Now()))) > len(disks) {
 		return stalePlanError("a new PVC was created for " + id.String() + " while the replica was being removed")
 	}
 	return s.clearMembershipChange(ctx, id, func(r *regions.StateConfigMap) {
 		if s.step.Payload.LeaveClaims {
 			r.Left = mergeVolumeRecords(r.Left, slices.DeleteFunc(slices.Clone(disks),
-				func(d regions.ReleasedVolume) bool { return d.FindPVC(state) == nil }))
+				func(d regions.RetainedVolumeRef) bool { return d.FindPVC(state) == nil }))
 		}
 	})
 }
@@ -159,7 +159,7 @@ func (s scaleDownStep) finishScaleDown(ctx context.Context, seen clusterSnapshot
 // pvRetention moves PVs from their original PVCs to retained ones, in an order that never leaves a PV unclaimed or deletes it with its PVC.
 type pvRetention struct {
 	stepBase
-	disks []regions.ReleasedVolume
+	disks []regions.RetainedVolumeRef
 }
 
 func (k pvRetention) retainPVs(ctx context.Context) error {
@@ -186,7 +186,7 @@ func (k pvRetention) requirePVCsDeleted(state regions.ClusterState) error {
 // createRetainedPVCs binds the PVs to new PVCs. It retries on conflicts, because the controllers write these PVs too.
 func (k pvRetention) createRetainedPVCs(ctx context.Context) error {
 	began := k.Now()
-	create := func(ctx context.Context, _ string, disk regions.ReleasedVolume) error {
+	create := func(ctx context.Context, _ string, disk regions.RetainedVolumeRef) error {
 		return k.createRetainedPVCIfAllowed(ctx, disk, began)
 	}
 	return k.waiter().pollUntil(ctx, waitSpec{
@@ -203,7 +203,7 @@ const resourceQuotaLag = 15 * time.Second
 // createRetainedPVCIfAllowed tolerates a ResourceQuota or an admission policy that denies the retained PVC. The original PVC is gone, so
 // failing could not undo anything and would only block the operation. The PV is retained and recorded, and its claimRef keeps other PVCs
 // from binding.
-func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk regions.ReleasedVolume, began time.Time) error {
+func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk regions.RetainedVolumeRef, began time.Time) error {
 	cluster := k.step.Cluster
 	err := k.Volumes.Keep(ctx, cluster, disk)
 	if !errors.Is(err, ErrDenied) {
@@ -219,7 +219,7 @@ func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk region
 }
 
 func (k pvRetention) forEachVolume(ctx context.Context, operation string, do func(context.Context, string,
-	regions.ReleasedVolume) error,
+	regions.RetainedVolumeRef) error,
 ) error {
 	for _, disk := range k.disks {
 		pvc := "PersistentVolumeClaim/" + regions.SafeValue(disk.Claim)
@@ -234,10 +234,10 @@ func (k pvRetention) forEachVolume(ctx context.Context, operation string, do fun
 }
 
 // mergeVolumeRecords takes the PV name from the newer list if a PVC is in both.
-func mergeVolumeRecords(earlier, newer []regions.ReleasedVolume) []regions.ReleasedVolume {
+func mergeVolumeRecords(earlier, newer []regions.RetainedVolumeRef) []regions.RetainedVolumeRef {
 	out := slices.Clone(earlier)
 	for _, disk := range newer {
-		if i := slices.IndexFunc(out, func(d regions.ReleasedVolume) bool { return d.UID == disk.UID }); i >= 0 {
+		if i := slices.IndexFunc(out, func(d regions.RetainedVolumeRef) bool { return d.UID == disk.UID }); i >= 0 {
 			out[i].Volume = disk.Volume
 			continue
 		}
@@ -247,8 +247,8 @@ func mergeVolumeRecords(earlier, newer []regions.ReleasedVolume) []regions.Relea
 }
 
 // volumesOfReplica filters the recorded volumes, so that a state ConfigMap cannot cause the deletion of another replica's PVC.
-func volumesOfReplica(state regions.ClusterState, id regions.ReplicaID, disks []regions.ReleasedVolume) []regions.ReleasedVolume {
-	return slices.DeleteFunc(slices.Clone(disks), func(d regions.ReleasedVolume) bool {
+func volumesOfReplica(state regions.ClusterState, id regions.ReplicaID, disks []regions.RetainedVolumeRef) []regions.RetainedVolumeRef {
+	return slices.DeleteFunc(slices.Clone(disks), func(d regions.RetainedVolumeRef) bool {
 		return !regions.IsPVCOfReplica(state, regions.PVCState{Name: d.Claim}, id)
 	})
 }

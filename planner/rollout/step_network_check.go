@@ -40,7 +40,7 @@ func (r connectivityCheckStep) buildProbes() []dialProbe {
 	var out []dialProbe
 	for i, from := range targets {
 		to := targets[(i+1)%len(targets)]
-		out = append(out, dialProbe{from, to, r.databaseClient().stableHost(to)})
+		out = append(out, dialProbe{from, to, r.databaseClient().declaredHost(to)})
 	}
 	for seed, to := range r.Slots {
 		if slices.Contains(targets, to) && !r.Topology.UsesMemberList() {

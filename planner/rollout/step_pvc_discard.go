@@ -14,17 +14,17 @@ import (
 type VolumeDiscarder interface {
 	// Discard restores the PV's original reclaim policy, deletes the PVC with a UID precondition, and reports what remains. The engine
 	// repeats it until no deletion is pending.
-	Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (regions.DeletionRemnants, error)
+	Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (regions.DeletionRemnants, error)
 }
 
 // volumePollInterval is needed because PVs are not watched.
 const volumePollInterval = time.Second
 
-// discardVolumesStep deletes retained volumes. They stay in the state ConfigMap until the last is gone: nothing else would show the next
-// run a PV whose PVC was deleted, or that this same command deleted it.
-type discardVolumesStep struct{ stepBase }
+// deleteRetainedVolumesStep deletes retained volumes. They stay in the state ConfigMap until the last is gone: nothing else would show
+// the next run a PV whose PVC was deleted, or that this same command deleted it.
+type deleteRetainedVolumesStep struct{ stepBase }
 
-func (s discardVolumesStep) performStep(ctx context.Context) error {
+func (s deleteRetainedVolumesStep) performStep(ctx context.Context) error {
 	if err := s.journalIntent(s.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
@@ -41,8 +41,8 @@ const (
 )
 
 // deleteRecordedVolumes deletes the volumes, waits until their PVCs and PVs are gone, and removes them from the state ConfigMap.
-func (s discardVolumesStep) deleteRecordedVolumes(ctx context.Context) error {
-	pending, retained := slices.Clone(s.step.Payload.Discards), map[regions.ReleasedVolume]bool{}
+func (s deleteRetainedVolumesStep) deleteRecordedVolumes(ctx context.Context) error {
+	pending, retained := slices.Clone(s.step.Payload.Discards), map[regions.RetainedVolumeRef]bool{}
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.volumeClusters(), timeout: s.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
@@ -67,7 +67,7 @@ func (s discardVolumesStep) deleteRecordedVolumes(ctx context.Context) error {
 	if err != nil {
 		return withHintIfTimedOut(withHintIfDenied(err, hintIfDeleteDenied), hintForStuckVolume)
 	}
-	return s.updateVolumeRecords(ctx, func(r *regions.StateConfigMap, disk regions.ReleasedVolume) {
+	return s.updateVolumeRecords(ctx, func(r *regions.StateConfigMap, disk regions.RetainedVolumeRef) {
 		if r.ForgetDeletedVolume(disk); !retained[disk] {
 			r.ForgetRetainedPV(disk.Volume)
 		}
@@ -75,8 +75,8 @@ func (s discardVolumesStep) deleteRecordedVolumes(ctx context.Context) error {
 }
 
 // discardVolume deletes one volume, and returns the objects whose deletion is pending. It records in retained whether the PV remains.
-func (s discardVolumesStep) discardVolume(ctx context.Context, seen clusterSnapshot, disk regions.ReleasedVolume,
-	retained map[regions.ReleasedVolume]bool,
+func (s deleteRetainedVolumesStep) discardVolume(ctx context.Context, seen clusterSnapshot, disk regions.RetainedVolumeRef,
+	retained map[regions.RetainedVolumeRef]bool,
 ) ([]string, error) {
 	cluster, pvc := disk.Replica.Cluster, regions.SafeValue(disk.Claim)
 	if id, mounted := regions.ReplicaUsingPVC(seen.states[cluster], disk.Claim); mounted {
@@ -96,7 +96,7 @@ func (s discardVolumesStep) discardVolume(ctx context.Context, seen clusterSnaps
 	return nil, s.journalWrite("PersistentVolumeClaim/"+pvc, "")
 }
 
-func (s discardVolumesStep) volumeClusters() []string {
+func (s deleteRetainedVolumesStep) volumeClusters() []string {
 	var ids []regions.ReplicaID
 	for _, disk := range s.step.Payload.Discards {
 		ids = append(ids, disk.Replica)
@@ -105,7 +105,8 @@ func (s discardVolumesStep) volumeClusters() []string {
 }
 
 // updateVolumeRecords applies change to each volume's entry in its cluster's state ConfigMap.
-func (s discardVolumesStep) updateVolumeRecords(ctx context.Context, change func(*regions.StateConfigMap, regions.ReleasedVolume)) error {
+func (s deleteRetainedVolumesStep) updateVolumeRecords(ctx context.Context, change func(*regions.StateConfigMap,
+	regions.RetainedVolumeRef)) error {
 	for _, cluster := range s.volumeClusters() {
 		err := s.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			for _, disk := range s.step.Payload.Discards {

@@ -54,17 +54,19 @@ func (b stepBase) withVolumeLossCheck(targets []regions.ReplicaID, act func(cont
 
 func newRecreatePodAction(base stepBase) stepAction {
 	if base.step.Payload.LoseDisk {
-		return loseVolumeStep{base}
+		return restartWithEmptyVolumeStep{base}
 	}
 	return recreatePodsStep{base}
 }
 
-// loseVolumeStep deletes the pod of a replica that the user named, so that it restarts with an empty volume.
-type loseVolumeStep struct{ stepBase }
+// restartWithEmptyVolumeStep deletes the pod of a replica that the user named, so that it restarts with an empty volume.
+type restartWithEmptyVolumeStep struct{ stepBase }
 
-func (s loseVolumeStep) targetReplica() regions.ReplicaID { return s.step.Payload.Targets[0] }
+func (s restartWithEmptyVolumeStep) targetReplica() regions.ReplicaID {
+	return s.step.Payload.Targets[0]
+}
 
-func (s loseVolumeStep) performStep(ctx context.Context) error {
+func (s restartWithEmptyVolumeStep) performStep(ctx context.Context) error {
 	return s.disruptionGuard().prepareAndRunWhenSafe(ctx, s.step.Disrupts, s.transferLeadership, func(ctx context.Context,
 		seen clusterSnapshot,
 	) error {
@@ -86,14 +88,14 @@ func (s loseVolumeStep) performStep(ctx context.Context) error {
 	})
 }
 
-func (s loseVolumeStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
+func (s restartWithEmptyVolumeStep) transferLeadership(ctx context.Context, seen clusterSnapshot) error {
 	if s.Profile.Hooks.Handover == nil {
 		return nil
 	}
 	return leadershipTransfer{stepBase: s.stepBase, target: s.targetReplica()}.ensureNotLeader(ctx, seen)
 }
 
-func (s loseVolumeStep) verifyStep(ctx context.Context) error {
+func (s restartWithEmptyVolumeStep) verifyStep(ctx context.Context) error {
 	return s.waiter().waitWithFreshRead(ctx, s.waiter().replicaWaitSpec(s.step.Payload.Targets, s.step.Payload.Condition,
 		planner.VolumeAtRiskReason))
 }

@@ -26,7 +26,7 @@ type ClusterCleaner interface {
 type cleanUpClusterStep struct{ stepBase }
 
 func (w cleanUpClusterStep) performStep(ctx context.Context) error {
-	if err := w.lock.requireNotVoter(w.step.Cluster); err != nil {
+	if err := w.lock.requireOutsideLockQuorum(w.step.Cluster); err != nil {
 		return err
 	}
 	seen, err := w.waitUntilClusterEmpty(ctx)
@@ -265,7 +265,7 @@ func (f deregisterClusterStep) readRemovedCluster(ctx context.Context, seen clus
 	}
 	if read = err == nil && state.UID == removed.UID; read {
 		for _, disk := range regions.AllRetainedVolumes(state) {
-			removed.Volumes = append(removed.Volumes, disk.AsReleased())
+			removed.Volumes = append(removed.Volumes, disk.Ref())
 		}
 	}
 	return removed, read, nil

@@ -52,8 +52,8 @@ func (a Authorities) CarryOverChains(
 	return files.Chains, true
 }
 
-// isCarriedOver reports whether a chain ends with an unrelated trusted CA, as CarryOverChains leaves it.
-func (h ClusterFiles) isCarriedOver(file string) bool {
+// predatesCAKeyLoss reports whether a chain ends with an unrelated trusted CA, as CarryOverChains leaves it.
+func (h ClusterFiles) predatesCAKeyLoss(file string) bool {
 	chain, trusted := parseOrEmpty(h.Chains[file]), parseOrEmpty(h.Trusted)
 	return len(chain) > 1 && len(issuersAmong(chain[0], chain[len(chain)-1:])) == 0 && containsCertificate(trusted, chain[len(chain)-1])
 }

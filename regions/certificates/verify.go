@@ -28,7 +28,7 @@ func (h ClusterFiles) RenewalReason(want Requirement, now time.Time) string {
 	}
 	remaining := leaf.NotAfter.Sub(now)
 	// Renewal does not help if the CA expires at the same time.
-	if remaining < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.issuerExpiry(leaf)) && !h.isCarriedOver(want.File) {
+	if remaining < leaf.NotAfter.Sub(leaf.NotBefore)/3 && !leaf.NotAfter.Equal(h.issuerExpiry(leaf)) && !h.predatesCAKeyLoss(want.File) {
 		return "expires on " + formatDate(leaf.NotAfter)
 	}
 	return ""

@@ -111,23 +111,23 @@ func TestProposalsForCloudProviders(t *testing.T) {
 		facts      []Facts
 		errorCodes []string
 	}{
-		"clouds": {bankChoices(withRegistry), []Facts{
+		"clouds": {newTestChoices(withRegistry), []Facts{
 			newClusterFacts("gke", "us-central1", asGKECluster), newClusterFacts("eks", "us-east-1", asEKSCluster),
 			newClusterFacts("aks", "westeurope", asAKSCluster),
 			newClusterFacts("k3s", "home", asK3sCluster),
 		}, nil},
-		"gke": {bankChoices(withRegistry), []Facts{newClusterFacts("a", "us-central1", asGKECluster)}, nil},
-		"eks": {bankChoices(withRegistry, func(c *Choices) { c.Size = "2Ti" }), []Facts{newClusterFacts("a", "us-east-1",
+		"gke": {newTestChoices(withRegistry), []Facts{newClusterFacts("a", "us-central1", asGKECluster)}, nil},
+		"eks": {newTestChoices(withRegistry, func(c *Choices) { c.Size = "2Ti" }), []Facts{newClusterFacts("a", "us-east-1",
 			asEKSCluster)}, nil},
-		"kubeadm": {bankChoices(withRegistry), []Facts{newClusterFacts("a", "r1", asKubeadmCluster, func(f *Facts) {
+		"kubeadm": {newTestChoices(withRegistry), []Facts{newClusterFacts("a", "r1", asKubeadmCluster, func(f *Facts) {
 			f.Classes, f.Services.NotListed = []Class{{Name: "ceph"}}, true
 		})}, nil},
-		"same-addresses": {bankChoices(withRegistry), []Facts{newClusterFacts("a", "us-east-1", asEKSCluster), newClusterFacts("b",
+		"same-addresses": {newTestChoices(withRegistry), []Facts{newClusterFacts("a", "us-east-1", asEKSCluster), newClusterFacts("b",
 			"us-west-2", asEKSCluster, func(f *Facts) {
 				f.Pods.Seen = mustParseAddrs("192.168.7.7", "192.168.50.2")
 			})}, []string{"overlapping-pod-cidrs"}},
 		"nothing-shown": {
-			bankChoices(withRegistry, func(c *Choices) { c.Regions = map[string]string{"a": "r1"} }),
+			newTestChoices(withRegistry, func(c *Choices) { c.Regions = map[string]string{"a": "r1"} }),
 			[]Facts{newClusterFacts("a", "r1", unreadable)},
 			[]string{"missing-dns-server", "missing-pod-cidrs"},
 		},

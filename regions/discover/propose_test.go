@@ -27,7 +27,7 @@ func newClusterFacts(context, region string, change ...func(*Facts)) Facts {
 	return f
 }
 
-func bankChoices(change ...func(*Choices)) Choices {
+func newTestChoices(change ...func(*Choices)) Choices {
 	c := Choices{
 		Name: "bank", Profile: "cockroachdb", Image: "cockroachdb/cockroach:v25.4.1", Zone: "bank.db.internal", Size: "100Gi", Replicas: 3,
 	}
@@ -48,15 +48,15 @@ func TestGoldenProposals(t *testing.T) {
 		unreachable []UnreachableContext
 		valid       bool
 	}{
-		"three-regions": {bankChoices(), three, nil, true},
-		"sandbox": {bankChoices(), []Facts{
+		"three-regions": {newTestChoices(), three, nil, true},
+		"sandbox": {newTestChoices(), []Facts{
 			newClusterFacts("use1", "us-east1", sandbox), newClusterFacts("usw1", "us-west1", sandbox), newClusterFacts("euw1",
 				"europe-west1", sandbox),
 		}, nil, true},
-		"authorities": {bankChoices(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} }), three, nil, true},
-		"one-region":  {bankChoices(), []Facts{newClusterFacts("prod", "us-east1")}, nil, true},
+		"authorities": {newTestChoices(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} }), three, nil, true},
+		"one-region":  {newTestChoices(), []Facts{newClusterFacts("prod", "us-east1")}, nil, true},
 		"left-out": {
-			bankChoices(), []Facts{
+			newTestChoices(), []Facts{
 				newClusterFacts("gke_acme_us-east1_prod", "us-east1", func(f *Facts) { f.UID = "same" }),
 				newClusterFacts("prod", "us-east1", func(f *Facts) { f.UID = "same" }),
 				newClusterFacts("bare", ""),
@@ -64,7 +64,7 @@ func TestGoldenProposals(t *testing.T) {
 			}, []UnreachableContext{{"old", "it cannot be reached"}, {"a: {strange}\nname", "it refused\nthese credentials"}}, true,
 		},
 		"mixed": {
-			bankChoices(func(c *Choices) { c.Replicas = 2; c.Image = "cockroachdb/cockroach" }), []Facts{
+			newTestChoices(func(c *Choices) { c.Replicas = 2; c.Image = "cockroachdb/cockroach" }), []Facts{
 				newClusterFacts("a", "r1", func(f *Facts) {
 					f.Version = "v1.34.1-gke.100"
 					f.Classes = []Class{{Name: "gp3", Default: true, Immediate: true}}
@@ -84,21 +84,21 @@ func TestGoldenProposals(t *testing.T) {
 			}, nil, true,
 		},
 		"set-per-zone": {
-			bankChoices(), []Facts{
+			newTestChoices(), []Facts{
 				newClusterFacts("use1", "us-east1", older), newClusterFacts("usw1", "us-west1"), newClusterFacts("euw1", "europe-west1"),
 			}, nil, true,
 		},
 		"no-common-class": {
-			bankChoices(), []Facts{
+			newTestChoices(), []Facts{
 				newClusterFacts("a", "r1", func(f *Facts) { f.Classes = []Class{{Name: "gp3"}} }),
 				newClusterFacts("b", "r2", func(f *Facts) {
 					f.Classes = []Class{{Name: "pd-hdd", Immediate: true}, {Name: "pd-ssd"}, {Name: "standard", Default: true}}
 				}),
 			}, nil, true,
 		},
-		"issuer":  {bankChoices(func(c *Choices) { c.Issuer = "databases" }), three, nil, true},
+		"issuer":  {newTestChoices(func(c *Choices) { c.Issuer = "databases" }), three, nil, true},
 		"generic": {Choices{Name: "db", Profile: "generic", Base: "./base", Replicas: 3}, three[:1], nil, true},
-		"etcd": {bankChoices(func(c *Choices) {
+		"etcd": {newTestChoices(func(c *Choices) {
 			c.Profile, c.Image, c.Replicas = "etcd", "registry.example/etcd@sha256:"+strings.Repeat("a", 64), 1
 		}), three, nil, true},
 	} {
@@ -134,18 +134,18 @@ func TestLocalityModeChoice(t *testing.T) {
 		facts   []Facts
 		mode    string
 	}{
-		{"all new", bankChoices(), []Facts{newClusterFacts("a", "r1")}, "podLabel"},
-		{"new, unlabelled", bankChoices(), []Facts{newClusterFacts("a", "r1", unlabelled)}, "none"},
-		{"one is older", bankChoices(), []Facts{newClusterFacts("a", "r1"), newClusterFacts("b", "r2", older)}, "statefulSetPerZone"},
-		{"no version", bankChoices(), []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Version = "" })}, "statefulSetPerZone"},
-		{"older, unlabelled", bankChoices(), []Facts{newClusterFacts("a", "r1", older, unlabelled)}, "none"},
-		{"older, no nodes", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes = nil })}, "none"},
+		{"all new", newTestChoices(), []Facts{newClusterFacts("a", "r1")}, "podLabel"},
+		{"new, unlabelled", newTestChoices(), []Facts{newClusterFacts("a", "r1", unlabelled)}, "none"},
+		{"one is older", newTestChoices(), []Facts{newClusterFacts("a", "r1"), newClusterFacts("b", "r2", older)}, "statefulSetPerZone"},
+		{"no version", newTestChoices(), []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Version = "" })}, "statefulSetPerZone"},
+		{"older, unlabelled", newTestChoices(), []Facts{newClusterFacts("a", "r1", older, unlabelled)}, "none"},
+		{"older, no nodes", newTestChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes = nil })}, "none"},
 		{
-			"older, odd zones", bankChoices(),
+			"older, odd zones", newTestChoices(),
 			[]Facts{newClusterFacts("a", "r1", older, func(f *Facts) { f.Nodes[0].Zone = "Zone_1" })},
 			"none",
 		},
-		{"older, long zones", bankChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) {
+		{"older, long zones", newTestChoices(), []Facts{newClusterFacts("a", "r1", older, func(f *Facts) {
 			f.Nodes[0].Zone = strings.Repeat("z", 50)
 		})}, "none"},
 		{
@@ -189,7 +189,7 @@ func commentAboveLine(text, line string) string {
 // The YAML parser treats U+2028 as a line break, but the encoder does not.
 func TestContextNamesRoundTripThroughYAML(t *testing.T) {
 	for _, text := range []string{"\u2028", "a\u0085b", "a\nb", "\x00", "\ufeff", "plain", "a: b", "#", "~", "3"} {
-		p := Propose(bankChoices(), []Facts{newClusterFacts(text, "r1")}, nil)
+		p := Propose(newTestChoices(), []Facts{newClusterFacts(text, "r1")}, nil)
 		if parsed, problems := regions.Parse(p.Text, ""); parsed == nil || parsed.Spec.Regions[0].Clusters[0].Context != text {
 			t.Errorf("context %q is not read back: %v\n%s", text, problems.Errors(), p.Text)
 		}
@@ -235,7 +235,7 @@ func TestGeneratedNamesAreValidAndUnique(t *testing.T) {
 					}
 				}))
 		}
-		p := Propose(bankChoices(), facts, unreachable)
+		p := Propose(newTestChoices(), facts, unreachable)
 		if len(facts) > 0 && len(p.Clusters) == len(facts) && len(p.Problems.Errors()) > 0 {
 			t.Fatalf("%v\n%s", p.Problems.Errors(), p.Text)
 		}
@@ -248,7 +248,7 @@ func TestGeneratedNamesAreValidAndUnique(t *testing.T) {
 				t.Fatalf("%q is not in the file as %s:\n%s", f.Context, f.Cluster, p.Text)
 			}
 		}
-		if again := Propose(bankChoices(), slices.Clone(facts), slices.Clone(unreachable)); string(again.Text) != string(p.Text) {
+		if again := Propose(newTestChoices(), slices.Clone(facts), slices.Clone(unreachable)); string(again.Text) != string(p.Text) {
 			t.Fatal("the same facts give another file")
 		}
 	})

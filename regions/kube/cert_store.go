@@ -198,7 +198,7 @@ func (s certificateStore) applyCertConfigMap(ctx context.Context, scope Scope, p
 func (s certificateStore) forceApply(ctx context.Context, object map[string]any) error {
 	opts := ApplyOptions{Manager: ManagerQuorate}
 	_, err := s.Apply(ctx, object, opts)
-	conflict, conflicts := errors.AsType[*Conflict](err)
+	conflict, conflicts := errors.AsType[*FieldConflictError](err)
 	if !conflicts {
 		return err
 	}

@@ -182,17 +182,17 @@ func (s clusterInspector) Existing(ctx context.Context, namespace string) (Names
 }
 
 // Deprecated: Use [volumeRetainer.DiscardVolume].
-func (k volumeRetainer) DiscardDisk(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (regions.DeletionRemnants, error) {
+func (k volumeRetainer) DiscardDisk(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) (regions.DeletionRemnants, error) {
 	return k.DiscardVolume(ctx, scope, disk)
 }
 
 // Deprecated: Use [volumeRetainer.DeleteReplicaPVC].
-func (k volumeRetainer) GiveUpClaim(ctx context.Context, scope Scope, disk regions.ReleasedVolume) error {
+func (k volumeRetainer) GiveUpClaim(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) error {
 	return k.DeleteReplicaPVC(ctx, scope, disk)
 }
 
 // Deprecated: Use [volumeRetainer.RebindRetainedVolume].
-func (k volumeRetainer) KeepVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) error {
+func (k volumeRetainer) KeepVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) error {
 	return k.RebindRetainedVolume(ctx, scope, disk)
 }
 
@@ -268,3 +268,9 @@ func (w objectWriter) DeleteOf(ctx context.Context, ref regions.ObjectRef, deplo
 func (w objectWriter) Relieve(ctx context.Context, ref regions.ObjectRef, managers []string) error {
 	return w.RemoveFieldManagers(ctx, ref, managers)
 }
+
+// Deprecated: Use [FieldConflictError].
+type Conflict = FieldConflictError
+
+// Deprecated: Use [ErrObjectChanged].
+var ErrChanged = ErrObjectChanged

@@ -56,7 +56,7 @@ func TestWriteConfigMap(t *testing.T) {
 	clientset.PrependReactor("update", "configmaps", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewConflict(group, "coredns", errors.New("changed"))
 	})
-	if err := c.WriteConfigMap(t.Context(), read, nil, nil); !errors.Is(err, ErrChanged) {
+	if err := c.WriteConfigMap(t.Context(), read, nil, nil); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("a conflict: %v", err)
 	}
 	none, err := c.ReadSystemConfigMap(t.Context(), "coredns-custom")
@@ -66,7 +66,7 @@ func TestWriteConfigMap(t *testing.T) {
 	if err := c.WriteConfigMap(t.Context(), none, map[string]string{"a": "b"}, nil); err != nil {
 		t.Error(err)
 	}
-	if err := c.WriteConfigMap(t.Context(), none, map[string]string{"a": "b"}, nil); !errors.Is(err, ErrChanged) {
+	if err := c.WriteConfigMap(t.Context(), none, map[string]string{"a": "b"}, nil); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("created concurrently: %v", err)
 	}
 }

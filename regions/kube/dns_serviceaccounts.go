@@ -35,9 +35,9 @@ func serviceAccountFromToken(token []byte) (name, uid string) {
 	return payload.Kubernetes.Account.Name, payload.Kubernetes.Account.UID
 }
 
-// listWatcherAccountUIDs returns the UID of the ServiceAccount that each other cluster uses to watch this one, or nil if listing is
+// listPerClusterAccountUIDs returns the UID of the ServiceAccount that each other cluster uses to watch this one, or nil if listing is
 // forbidden.
-func (s credentialStore) listWatcherAccountUIDs(ctx context.Context, scope Scope) (map[string]string, error) {
+func (s credentialStore) listPerClusterAccountUIDs(ctx context.Context, scope Scope) (map[string]string, error) {
 	var list *corev1.ServiceAccountList
 	err := s.doRead(ctx, "list DNS server ServiceAccounts in namespace "+scope.Namespace, func(ctx context.Context) (err error) {
 		list, err = s.clientset.CoreV1().ServiceAccounts(scope.Namespace).List(ctx, metav1.ListOptions{
@@ -53,7 +53,7 @@ func (s credentialStore) listWatcherAccountUIDs(ctx context.Context, scope Scope
 	}
 	out := map[string]string{}
 	for i := range list.Items {
-		if watcher, own := regions.WatchAccountOwner(scope.Deployment, list.Items[i].Name); own {
+		if watcher, own := regions.ClusterOfDNSAccount(scope.Deployment, list.Items[i].Name); own {
 			out[watcher] = string(list.Items[i].UID)
 		}
 	}

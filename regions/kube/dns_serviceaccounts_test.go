@@ -88,7 +88,7 @@ func TestPerClusterServiceAccount(t *testing.T) {
 		return err
 	}
 	eventually(t, "the ServiceAccount renews its own token", func() bool {
-		return requestToken(regions.DNSServerWatchAccount("bank",
+		return requestToken(regions.PerClusterDNSAccount("bank",
 			"c1")) == nil
 	})
 	if err := requestToken(regions.DNSServerName("bank")); !apierrors.IsForbidden(err) {

@@ -47,7 +47,7 @@ func (s *SharedState) Load(context.Context) ([]byte, error) {
 // because no other cluster can be watched then.
 func (s *SharedState) Update(ctx context.Context, edit func([]byte) ([]byte, error)) (err error) {
 	for range maxSecretWriteAttempts {
-		if err = s.updateOnce(ctx, edit); !errors.Is(err, ErrChanged) {
+		if err = s.updateOnce(ctx, edit); !errors.Is(err, ErrObjectChanged) {
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func (s *SharedState) updateOnce(ctx context.Context, edit func([]byte) ([]byte,
 	return err
 }
 
-// applyStateKey returns ErrChanged if the Secret is no longer at version.
+// applyStateKey returns ErrObjectChanged if the Secret is no longer at version.
 func (s *SharedState) applyStateKey(ctx context.Context, version string, data []byte) error {
 	t, err := s.localCluster.resolveObject(ctx, map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "data": map[string]any{regions.CredentialsStateKey: data}, "metadata": map[string]any{

@@ -37,10 +37,10 @@ func TestSharedStateUpdate(t *testing.T) {
 	if err := shared.Update(t.Context(), func([]byte) ([]byte, error) { return nil, nil }); err != nil || r.version != version {
 		t.Errorf("nothing to write: %v, version %d after %d", err, r.version, version)
 	}
-	for what, want := range map[string]error{"the edit fails": errors.New("a later format"), "others are always faster": ErrChanged} {
+	for what, want := range map[string]error{"the edit fails": errors.New("a later format"), "others are always faster": ErrObjectChanged} {
 		r.conflictsLeft = maxSecretWriteAttempts
 		err := shared.Update(t.Context(), func([]byte) ([]byte, error) {
-			if errors.Is(want, ErrChanged) {
+			if errors.Is(want, ErrObjectChanged) {
 				return []byte("two"), nil
 			}
 			return nil, want

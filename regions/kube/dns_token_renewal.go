@@ -171,7 +171,7 @@ func (r *TokenRenewer) storePendingTokens(ctx context.Context) error {
 			clear(r.pending)
 			return nil
 		}
-		if !errors.Is(err, ErrChanged) {
+		if !errors.Is(err, ErrObjectChanged) {
 			return err
 		}
 		latest, err := r.localCluster.readCredentials(ctx, scope)
@@ -184,7 +184,7 @@ func (r *TokenRenewer) storePendingTokens(ctx context.Context) error {
 		}
 	}
 	return fmt.Errorf("cluster %s: cannot update Secret/%s/%s: too many conflicts: %w", r.localCluster.name, r.scope.Namespace,
-		regions.CredentialsSecretName(r.scope.Deployment), ErrChanged)
+		regions.CredentialsSecretName(r.scope.Deployment), ErrObjectChanged)
 }
 
 // warnRateLimited logs at most one warning per renewalWarningInterval for each cluster, or for "" if the failure is general.

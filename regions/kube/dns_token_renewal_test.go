@@ -219,7 +219,7 @@ func TestTokenRenewalSurvivesWriteConflicts(t *testing.T) {
 	}
 	r.now, r.expires = r.now.Add(40*oneDay), r.expires.Add(40*oneDay)
 	r.conflictsLeft = maxSecretWriteAttempts
-	if err := r.RenewDueTokens(t.Context()); !errors.Is(err, ErrChanged) {
+	if err := r.RenewDueTokens(t.Context()); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("persistent conflicts: %v", err)
 	}
 	issuedCount := len(r.issued)

@@ -64,14 +64,14 @@ func (s credentialStore) ensureTokenServiceAccount(ctx context.Context, scope Sc
 	if scope.Holder == "" {
 		return shared, nil
 	}
-	err := s.applyDNSServerObjects(ctx, scope, regions.WatchAccountObjects(scope.Deployment, scope.Namespace, scope.Holder))
+	err := s.applyDNSServerObjects(ctx, scope, regions.PerClusterDNSAccountRBAC(scope.Deployment, scope.Namespace, scope.Holder))
 	if apierrors.IsForbidden(err) {
 		s.log.WarnContext(ctx, "the DNS server's token is issued for a ServiceAccount that all clusters share, so it cannot be revoked "+
 			"for one cluster only. To use one ServiceAccount per cluster, grant the permissions that `quorate rbac --mode apply` prints",
 			"cluster", s.name, "watcher", scope.Holder, "error", err)
 		return shared, nil
 	}
-	return regions.DNSServerWatchAccount(scope.Deployment, scope.Holder), err
+	return regions.PerClusterDNSAccount(scope.Deployment, scope.Holder), err
 }
 
 func (s credentialStore) requestToken(ctx context.Context, namespace, name string) (TokenGrant, error) {
@@ -107,7 +107,7 @@ func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []
 	var last error
 	err := wait.ExponentialBackoffWithContext(ctx, backoff, func(ctx context.Context) (bool, error) {
 		last = s.storeGrantsOnce(ctx, scope, grants)
-		return !errors.Is(last, ErrChanged), nil
+		return !errors.Is(last, ErrObjectChanged), nil
 	})
 	if last == nil && err != nil {
 		return s.classifyError(ctx, "store the DNS server's credentials", err)
@@ -127,7 +127,7 @@ func (s credentialStore) storeGrantsOnce(ctx context.Context, scope Scope, grant
 	return nil
 }
 
-// applyCredentials writes the merged credentials, or returns ErrChanged if the Secret has changed since it was read.
+// applyCredentials writes the merged credentials, or returns ErrObjectChanged if the Secret has changed since it was read.
 func (s credentialStore) applyCredentials(ctx context.Context, scope Scope, current *credentialSet, grants []TokenGrant) error {
 	current.mergeGrants(*scope.Authority, grants)
 	object, err := current.toSecret(scope)

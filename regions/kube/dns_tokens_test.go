@@ -132,7 +132,7 @@ func assertAuthenticatesAsDNSServer(t *testing.T, secret *corev1.Secret) {
 }
 
 // Tokens of clusters that are no longer in the topology are dropped.
-func TestStoreGrantsKeepsOtherWatchedClusters(t *testing.T) {
+func TestStoreGrantsKeepsTokensOfOtherClusters(t *testing.T) {
 	c, namespace := newSandboxNamespace(t)
 	createDNSServerAccount(t, c, namespace)
 	scope := newInClusterDNSScope(t, c, namespace, time.Now)
@@ -207,7 +207,7 @@ func TestStoreGrantsRefusesForeignSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = c.StoreGrants(t.Context(), scope, []TokenGrant{g})
-	if _, conflict := errors.AsType[*Conflict](err); !conflict || !strings.Contains(err.Error(), "somebody") {
+	if _, conflict := errors.AsType[*FieldConflictError](err); !conflict || !strings.Contains(err.Error(), "somebody") {
 		t.Errorf("error %v", err)
 	}
 	if got := mustGetCredentialsSecret(t, c, namespace).Data["kubeconfig"]; string(got) != "theirs" {

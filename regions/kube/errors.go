@@ -92,15 +92,15 @@ func (e requestError) Reason() string { return fmt.Sprintf("%s: %v", e.operation
 
 func (e requestError) Unwrap() error { return e.err }
 
-// Conflict is the error for an apply that was rejected because other field managers own fields with different values.
-type Conflict struct {
+// FieldConflictError is the error for an apply that was rejected because other field managers own fields with different values.
+type FieldConflictError struct {
 	Cluster string
 	Object  regions.ObjectRef
 	Fields  []regions.FieldConflict // sorted by manager, then field
 	Err     error
 }
 
-func (e *Conflict) Error() string {
+func (e *FieldConflictError) Error() string {
 	fields := make([]string, len(e.Fields))
 	for i, f := range e.Fields {
 		fields[i] = fmt.Sprintf("field manager %s owns %s", regions.SafeValue(f.Manager), regions.SafeValue(f.Field))
@@ -108,10 +108,10 @@ func (e *Conflict) Error() string {
 	return fmt.Sprintf("cluster %s: cannot apply %s: %s", e.Cluster, e.Object, strings.Join(fields, ", "))
 }
 
-func (e *Conflict) Unwrap() error { return e.Err }
+func (e *FieldConflictError) Unwrap() error { return e.Err }
 
-// ErrChanged matches every ObjectChangedError with errors.Is.
-var ErrChanged = errors.New("the object has changed since quorate read it")
+// ErrObjectChanged matches every ObjectChangedError with errors.Is.
+var ErrObjectChanged = errors.New("the object has changed since quorate read it")
 
 // ObjectChangedError reports a failed resourceVersion or UID precondition. The caller must read the object again and reconsider the write.
 type ObjectChangedError struct {
@@ -121,13 +121,13 @@ type ObjectChangedError struct {
 }
 
 func (e *ObjectChangedError) Error() string {
-	return fmt.Sprintf("cluster %s: %s: %v: %s", e.Cluster, e.Object, ErrChanged, regions.SafeLine(fmt.Sprint(e.Err)))
+	return fmt.Sprintf("cluster %s: %s: %v: %s", e.Cluster, e.Object, ErrObjectChanged, regions.SafeLine(fmt.Sprint(e.Err)))
 }
 
 func (e *ObjectChangedError) Unwrap() error { return e.Err }
 
-// Is makes errors.Is(err, ErrChanged) true.
-func (e *ObjectChangedError) Is(target error) bool { return target == ErrChanged }
+// Is makes errors.Is(err, ErrObjectChanged) true.
+func (e *ObjectChangedError) Is(target error) bool { return target == ErrObjectChanged }
 
 // LeaseHeldError reports that another holder has the Lease.
 type LeaseHeldError struct {

@@ -317,13 +317,13 @@ func TestApplyRetriesTransientErrors(t *testing.T) {
 // A write whose response was lost is detected by reading again. Repeated losses are an error.
 func TestUpdateStateRetriesAfterLostResponse(t *testing.T) {
 	t.Parallel()
-	for lost, fails := range map[int32]bool{1: false, maxLostResponses: true} {
+	for lost, fails := range map[int32]bool{1: false, maxTransientFailures: true} {
 		var writes atomic.Int32
 		var stored atomic.Pointer[corev1.ConfigMap]
 		mux := newConfigMapDiscoveryMux()
 		mux.HandleFunc("/api/v1/namespaces/n/configmaps/quorate-bank", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
-			if known := stored.Load(); known != nil && lost < maxLostResponses {
+			if known := stored.Load(); known != nil && lost < maxTransientFailures {
 				_ = json.NewEncoder(w).Encode(known)
 				return
 			}

@@ -17,8 +17,8 @@ import (
 const (
 	// TermAnnotation holds a Lease's [regions.Term] as JSON.
 	TermAnnotation = "quorate.dev/term"
-	// managerLock is the field manager of only [regions.EpochAnnotation], so that no other apply removes it.
-	managerLock = "quorate-lock"
+	// lockFieldManager is the field manager of only [regions.EpochAnnotation], so that no other apply removes it.
+	lockFieldManager = "quorate-lock"
 )
 
 // parseLeaseTerm returns nil if the annotation is missing or corrupt. The state ConfigMap then decides, and the next run rewrites the
@@ -73,7 +73,7 @@ func (s statefulSetWriter) FenceStatefulSet(ctx context.Context, namespace, name
 		}
 		marked := t.object.DeepCopy()
 		marked.SetResourceVersion(live.GetResourceVersion())
-		if _, err := s.serverSideApply(ctx, t, marked, metav1.ApplyOptions{FieldManager: managerLock, Force: true}); err != nil {
+		if _, err := s.serverSideApply(ctx, t, marked, metav1.ApplyOptions{FieldManager: lockFieldManager, Force: true}); err != nil {
 			return s.classifyConflict(t.ref, err)
 		}
 		return nil

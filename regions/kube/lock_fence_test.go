@@ -54,13 +54,13 @@ func TestFenceStatefulSet(t *testing.T) {
 		t.Errorf("it was %+v and is %+v", before, after)
 	}
 	if _, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 3},
-		before.ResourceVersion); !errors.Is(err, ErrChanged) {
+		before.ResourceVersion); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("a stale write: %v", err)
 	}
 	eventually(t, "an up-to-date write", func() bool { // the controller updates the status concurrently
 		_, err := c.SetRollout(t.Context(), namespace, "db", RolloutFields{Replicas: 1, Partition: 3},
 			mustObserveStatefulSet(t, c, namespace).ResourceVersion)
-		if err != nil && !errors.Is(err, ErrChanged) {
+		if err != nil && !errors.Is(err, ErrObjectChanged) {
 			t.Fatal(err)
 		}
 		return err == nil

@@ -79,7 +79,7 @@ func splitValueAndOwnershipConflicts(
 	for _, conflict := range conflicts {
 		managed := live.GetManagedFields()
 		path, found := findOwnedFieldPath(managed, conflict.Manager, conflict.Field)
-		if found && (isEqualAtPath(path, live.Object, forced.Object) || isCoOwnedWithOneTimeWriter(managed, conflict.Manager, path)) {
+		if found && (isEqualAtPath(path, live.Object, forced.Object) || isCoOwnedWithOneOffManager(managed, conflict.Manager, path)) {
 			shared = append(shared, conflict.Manager)
 		} else {
 			valueConflicts = append(valueConflicts, conflict)
@@ -96,7 +96,7 @@ func (c *connection) classifyConflict(ref regions.ObjectRef, err error) error {
 	case err == nil || errors.As(err, &unreachable) || !apierrors.IsConflict(err):
 		return err
 	case len(parseFieldConflicts(err)) > 0:
-		return &Conflict{Cluster: c.name, Object: ref, Fields: parseFieldConflicts(err), Err: err}
+		return &FieldConflictError{Cluster: c.name, Object: ref, Fields: parseFieldConflicts(err), Err: err}
 	default:
 		return &ObjectChangedError{Cluster: c.name, Object: ref, Err: err}
 	}

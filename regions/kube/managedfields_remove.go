@@ -14,7 +14,7 @@ import (
 )
 
 // RemoveFieldManagers removes the managers' entries from an object's managedFields, as client-go's csaupgrade does (KEP-555). Field
-// values and subresource entries (status, scale) are unchanged. It is idempotent, and returns ErrChanged after repeated conflicts.
+// values and subresource entries (status, scale) are unchanged. It is idempotent, and returns ErrObjectChanged after repeated conflicts.
 func (w objectWriter) RemoveFieldManagers(ctx context.Context, ref regions.ObjectRef, managers []string) error {
 	if len(managers) == 0 {
 		return nil
@@ -41,7 +41,7 @@ func (w objectWriter) removeManagerEntries(ctx context.Context, t resolvedObject
 }
 
 // replaceManagedFields replaces managedFields if the object is unchanged since it was read. After a lost response, the retry fails with
-// ErrChanged and a new read shows the result.
+// ErrObjectChanged and a new read shows the result.
 func (w objectWriter) replaceManagedFields(
 	ctx context.Context, t resolvedObject, live *unstructured.Unstructured, managed []metav1.ManagedFieldsEntry,
 ) (*unstructured.Unstructured, error) {

@@ -13,7 +13,7 @@ import (
 )
 
 func quorateManagers() []string {
-	return []string{ManagerQuorate, ManagerRollout, managerLock, managerDNSServer}
+	return []string{ManagerQuorate, ManagerRollout, lockFieldManager, managerDNSServer}
 }
 
 func isQuorateApplyEntry(e metav1.ManagedFieldsEntry) bool {
@@ -33,10 +33,10 @@ func detectGitOpsTool(object metav1.Object) string {
 	return tool
 }
 
-// isOneTimeWriter reports whether quorate may take sole ownership of fields that it shares with an entry. That holds for kubectl, Helm
+// isOneOffManager reports whether quorate may take sole ownership of fields that it shares with an entry. That holds for kubectl, Helm
 // and backup restore tools. It does not hold for GitOps tools, server-side applies under a custom manager name, or subresources (status,
 // scale).
-func isOneTimeWriter(e metav1.ManagedFieldsEntry) bool {
+func isOneOffManager(e metav1.ManagedFieldsEntry) bool {
 	switch {
 	case e.Subresource != "" || isQuorateApplyEntry(e) || isGitOpsManager(e.Manager):
 		return false
@@ -61,13 +61,13 @@ func quorateOwnedFields(managed []metav1.ManagedFieldsEntry, managers ...string)
 // different one removes all other owners (KEP-555). Replicas and partition are ignored, because a run forces them. So are Namespaces and
 // released StatefulSets.
 func removableCoOwners(object *unstructured.Unstructured) []string {
-	if object == nil || isNamespace(object) || isPartitionReleased(object) {
+	if object == nil || isNamespace(object) || isPartitionUnowned(object) {
 		return nil
 	}
 	own := quorateOwnedFields(object.GetManagedFields(), ManagerQuorate)
 	var out []string
 	for _, entry := range object.GetManagedFields() {
-		if set, ok := parseFieldSet(entry); ok && isOneTimeWriter(entry) && !set.Leaves().Intersection(own).Empty() {
+		if set, ok := parseFieldSet(entry); ok && isOneOffManager(entry) && !set.Leaves().Intersection(own).Empty() {
 			out = append(out, entry.Manager)
 		}
 	}
@@ -75,21 +75,21 @@ func removableCoOwners(object *unstructured.Unstructured) []string {
 	return slices.Compact(out)
 }
 
-// isPartitionReleased reports whether ManagerRollout owns a StatefulSet's replicas but not its partition; see ReleasePartition.
-func isPartitionReleased(object *unstructured.Unstructured) bool {
+// isPartitionUnowned reports whether ManagerRollout owns a StatefulSet's replicas but not its partition; see ReleasePartition.
+func isPartitionUnowned(object *unstructured.Unstructured) bool {
 	managed := object.GetManagedFields()
 	return isStatefulSet(object) && slices.Contains(fieldOwners(managed, replicasPath()), ManagerRollout) &&
 		!slices.Contains(fieldOwners(managed, partitionPath()), ManagerRollout)
 }
 
-// isCoOwnedWithOneTimeWriter reports whether quorate owns a field, and manager owns it only as a one-time writer.
-func isCoOwnedWithOneTimeWriter(managed []metav1.ManagedFieldsEntry, manager string, path fieldpath.Path) bool {
+// isCoOwnedWithOneOffManager reports whether quorate owns a field, and manager owns it only as a one-time writer.
+func isCoOwnedWithOneOffManager(managed []metav1.ManagedFieldsEntry, manager string, path fieldpath.Path) bool {
 	if !quorateOwnedFields(managed, ManagerQuorate).Has(path) {
 		return false
 	}
 	return !slices.ContainsFunc(managed, func(e metav1.ManagedFieldsEntry) bool {
 		set, ok := parseFieldSet(e)
-		return ok && e.Manager == manager && set.Has(path) && !isOneTimeWriter(e)
+		return ok && e.Manager == manager && set.Has(path) && !isOneOffManager(e)
 	})
 }
 

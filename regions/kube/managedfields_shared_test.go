@@ -32,7 +32,7 @@ func newCoOwnedConfigMap(manager string, operation metav1.ManagedFieldsOperation
 }
 
 // A one-time writer loses only the fields that quorate applies. Continuous and deliberate owners lose nothing.
-func TestOnlyOneTimeWritersLoseCoOwnership(t *testing.T) {
+func TestOnlyOneOffManagersLoseCoOwnership(t *testing.T) {
 	t.Parallel()
 	apply, update := metav1.ManagedFieldsOperationApply, metav1.ManagedFieldsOperationUpdate
 	for _, test := range []struct {
@@ -58,10 +58,10 @@ func TestOnlyOneTimeWritersLoseCoOwnership(t *testing.T) {
 		managed := object.GetManagedFields()
 		path := fieldpath.MakePathOrDie("data", "a")
 		if got := slices.Contains(removableCoOwners(object), test.manager); got != test.losesOwnership ||
-			isCoOwnedWithOneTimeWriter(managed, test.manager, path) != test.losesOwnership {
+			isCoOwnedWithOneOffManager(managed, test.manager, path) != test.losesOwnership {
 			t.Errorf("%v: gives up %t", test, got)
 		}
-		remaining, found := withoutCoOwnership(managed, isOneTimeWriter, noDefaultedFields)
+		remaining, found := withoutCoOwnership(managed, isOneOffManager, noDefaultedFields)
 		if found != test.losesOwnership {
 			t.Errorf("%v: found %t", test, found)
 		}
@@ -81,12 +81,12 @@ func TestOnlyOneTimeWritersLoseCoOwnership(t *testing.T) {
 func TestTakeOverRemovesDefaultedFields(t *testing.T) {
 	t.Parallel()
 	managed := newCoOwnedConfigMap("velero-server", metav1.ManagedFieldsOperationUpdate, "").GetManagedFields()
-	remaining, _ := withoutCoOwnership(managed, isOneTimeWriter, func(path fieldpath.Path) bool { return path.String() == ".data.b" })
+	remaining, _ := withoutCoOwnership(managed, isOneOffManager, func(path fieldpath.Path) bool { return path.String() == ".data.b" })
 	if len(remaining) != 2 || len(fieldOwners(remaining, fieldpath.MakePathOrDie("data"))) > 0 ||
 		!slices.Equal(fieldOwners(remaining, fieldpath.MakePathOrDie("metadata", "annotations", "note")), []string{"velero-server"}) {
 		t.Errorf("%v", remaining)
 	}
-	if remaining, _ = withoutCoOwnership(managed, isOneTimeWriter, func(fieldpath.Path) bool {
+	if remaining, _ = withoutCoOwnership(managed, isOneOffManager, func(fieldpath.Path) bool {
 		return true
 	}); len(remaining) != 1 || remaining[0].Manager != ManagerQuorate {
 		t.Errorf("%v", remaining)
@@ -96,7 +96,7 @@ func TestTakeOverRemovesDefaultedFields(t *testing.T) {
 func TestFieldNotAppliedByQuorateIsNotCoOwned(t *testing.T) {
 	t.Parallel()
 	managed := newCoOwnedConfigMap("kubectl-client-side-apply", metav1.ManagedFieldsOperationUpdate, "").GetManagedFields()
-	if isCoOwnedWithOneTimeWriter(managed, "kubectl-client-side-apply", fieldpath.MakePathOrDie("data", "b")) {
+	if isCoOwnedWithOneOffManager(managed, "kubectl-client-side-apply", fieldpath.MakePathOrDie("data", "b")) {
 		t.Error("an object that quorate never applied counts as shared")
 	}
 }
@@ -133,7 +133,7 @@ func TestNoConflictsAfterTakeOver(t *testing.T) {
 	defaulted := newDefaultedStatefulSet(t) // without THEIRS, which is not a default
 	containers := defaulted.Object["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)["containers"].([]any)
 	containers[0].(map[string]any)["env"] = []any{map[string]any{"name": "OURS", "value": "1"}}
-	remaining, _ := withoutCoOwnership(sts.toUnstructured().GetManagedFields(), isOneTimeWriter, func(path fieldpath.Path) bool {
+	remaining, _ := withoutCoOwnership(sts.toUnstructured().GetManagedFields(), isOneOffManager, func(path fieldpath.Path) bool {
 		return isEqualAtPath(path, sts.toUnstructured().Object, defaulted.Object)
 	})
 	sts.setManagedFields(remaining)

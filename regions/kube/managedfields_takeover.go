@@ -15,7 +15,7 @@ import (
 func (w objectWriter) removeCoOwners(ctx context.Context, t resolvedObject, applied Applied, opts ApplyOptions) (Applied, error) {
 	chosen := func(e metav1.ManagedFieldsEntry) bool {
 		named := slices.Contains(opts.Force, e.Manager) && e.Subresource == "" && !isQuorateApplyEntry(e) && !isGitOpsManager(e.Manager)
-		return named || opts.TakeOver && isOneTimeWriter(e)
+		return named || opts.TakeOver && isOneOffManager(e)
 	}
 	managed := applied.after.GetManagedFields()
 	if _, shared := withoutCoOwnership(managed, chosen, noDefaultedFields); !shared {

@@ -82,7 +82,7 @@ func (w objectWriter) applyAtResourceVersion(ctx context.Context, t resolvedObje
 		object.SetResourceVersion(live.GetResourceVersion())
 	}
 	applied, err := w.applyAndDetectChange(ctx, t, object, live, metav1.ApplyOptions{FieldManager: manager})
-	conflict, conflicts := errors.AsType[*Conflict](err)
+	conflict, conflicts := errors.AsType[*FieldConflictError](err)
 	switch {
 	case !conflicts:
 		return applied, err

@@ -24,7 +24,7 @@ func TestApplyAndDelete(t *testing.T) {
 	foreign := newConfigMapManifest(namespace, "cm", map[string]any{"a": "2"})
 	for _, takeOver := range []bool{false, true} { // TakeOver does not permit overwriting a different value
 		_, err := c.Apply(t.Context(), foreign, ApplyOptions{Manager: "other", TakeOver: takeOver})
-		var conflict *Conflict
+		var conflict *FieldConflictError
 		if !errors.As(err, &conflict) || !slices.Equal(conflict.Fields,
 			[]regions.FieldConflict{{Manager: ManagerQuorate, Field: ".data.a"}}) {
 			t.Errorf("take over %v: %v", takeOver, err)

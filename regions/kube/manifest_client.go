@@ -152,7 +152,7 @@ func withoutServerFields(object *unstructured.Unstructured) *unstructured.Unstru
 	return out
 }
 
-// retryOnLatestVersion calls write with the live object, or nil if it does not exist, and retries on ErrChanged, because controllers
+// retryOnLatestVersion calls write with the live object, or nil if it does not exist, and retries on ErrObjectChanged, because controllers
 // update the status frequently.
 func (o objectClient) retryOnLatestVersion(ctx context.Context, t resolvedObject, write func(live *unstructured.Unstructured) error) error {
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.2, Steps: 8}
@@ -163,7 +163,7 @@ func (o objectClient) retryOnLatestVersion(ctx context.Context, t resolvedObject
 			err = write(live)
 		}
 		last = err
-		return !errors.Is(err, ErrChanged), nil
+		return !errors.Is(err, ErrObjectChanged), nil
 	})
 	if last == nil && err != nil {
 		return o.classifyError(ctx, "write "+t.ref.String(), err)

@@ -40,7 +40,7 @@ func TestApplyTakesOverEqualValuesOnly(t *testing.T) {
 	}
 	applyAsManager(t, c, service(2), "kubectl", true) // between the plan and the apply
 	_, err = c.Apply(t.Context(), service(1), opts)
-	conflict, conflicts := errors.AsType[*Conflict](err)
+	conflict, conflicts := errors.AsType[*FieldConflictError](err)
 	if !conflicts || len(conflict.Fields) == 0 || conflict.Fields[0].Manager != "kubectl" {
 		t.Errorf("%v, want a Conflict with kubectl", err)
 	}
@@ -83,7 +83,7 @@ func TestApplyForcesOwnershipOnlyConflicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	applyAsManager(t, c, withoutServerFields(live).Object, "importer", true)
-	if _, conflicts := errors.AsType[*Conflict](errorOnly(c.Apply(t.Context(), deployment,
+	if _, conflicts := errors.AsType[*FieldConflictError](errorOnly(c.Apply(t.Context(), deployment,
 		ApplyOptions{Manager: ManagerQuorate}))); !conflicts {
 		t.Error("no conflict: the test is vacuous")
 	}
@@ -109,13 +109,13 @@ func TestTakeOverFailsOnStaleResourceVersion(t *testing.T) {
 	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, observed, ApplyOptions{
 		Manager:  ManagerQuorate,
 		TakeOver: true,
-	}); !errors.Is(err, ErrChanged) {
+	}); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
 	if _, err := c.applyAndTakeOwnership(t.Context(), resolved, nil, ApplyOptions{
 		Manager:  ManagerQuorate,
 		TakeOver: true,
-	}); !errors.Is(err, ErrChanged) {
+	}); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("assumed absent: %v, want ErrChanged", err)
 	}
 }
@@ -145,7 +145,7 @@ func TestDeleteChecksOwnershipAndResourceVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	applyAsManager(t, c, newConfigMapManifest(namespace, "cm", map[string]any{"a": "1", "b": "2"}), "kubectl", false)
-	if err := c.deleteIfUnchanged(t.Context(), resolved, observed); !errors.Is(err, ErrChanged) {
+	if err := c.deleteIfUnchanged(t.Context(), resolved, observed); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("a modified object: %v, want ErrChanged", err)
 	}
 	for range 2 { // deleting is idempotent

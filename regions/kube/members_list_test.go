@@ -35,6 +35,7 @@ func TestMemberListConfigMapFormat(t *testing.T) {
 		read, err := cluster.readMemberList(t.Context(), Scope{Deployment: "bank", Namespace: "db", MemberList: true})
 		assert.NilError(t, err)
 		assert.Assert(t, read.State == c.state && read.List == c.text, "%+v", read)
-		assert.ErrorIs(t, cluster.WriteMemberList(t.Context(), "db", "bank", c.list), ErrChanged) // an empty resourceVersion means create
+		// an empty resourceVersion means create
+		assert.ErrorIs(t, cluster.WriteMemberList(t.Context(), "db", "bank", c.list), ErrObjectChanged)
 	}
 }

@@ -31,10 +31,10 @@ func TestObserveAndDeletePod(t *testing.T) {
 	assertObservedState(t, state)
 	pod := state.Pods[1]
 	err := c.DeletePod(t.Context(), namespace, "db-1", "00000000-0000-0000-0000-000000000000", "")
-	if !errors.Is(err, ErrChanged) {
+	if !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("a pod of another UID: %v, want ErrChanged", err)
 	}
-	if err := c.DeletePod(t.Context(), namespace, "db-1", pod.UID, "1"); !errors.Is(err, ErrChanged) {
+	if err := c.DeletePod(t.Context(), namespace, "db-1", pod.UID, "1"); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("a pod at another resourceVersion: %v, want ErrChanged", err)
 	}
 	if err := c.DeletePod(t.Context(), namespace, "db-1", pod.UID, ""); err != nil {

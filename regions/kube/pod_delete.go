@@ -10,7 +10,7 @@ import (
 )
 
 // DeletePod deletes a pod with its own grace period, using uid and resourceVersion as preconditions unless they are empty. It returns
-// ErrChanged if the pod has changed or was replaced. A missing pod is not an error.
+// ErrObjectChanged if the pod has changed or was replaced. A missing pod is not an error.
 func (w objectWriter) DeletePod(ctx context.Context, namespace, name, uid, resourceVersion string) error {
 	ref := regions.ObjectRef{APIVersion: "v1", Kind: "Pod", Namespace: namespace, Name: name}
 	preconditions := &metav1.Preconditions{}

@@ -13,7 +13,7 @@ import (
 // nothing is awaited. The PVC is a retained PVC or a replica's PVC, and may already be gone.
 //
 // A PVC that still has its replica's name is deleted even without permissions on PVs, because their absence is why it was never renamed.
-func (k volumeRetainer) DiscardVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (remains regions.DeletionRemnants,
+func (k volumeRetainer) DiscardVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) (remains regions.DeletionRemnants,
 	err error,
 ) {
 	hasReplicaName := disk.MatchesReplica(scope.Pools)

@@ -18,7 +18,7 @@ import (
 // pvcResizer expands PVCs, and checks beforehand whether that is possible.
 type pvcResizer struct{ *connection }
 
-// ExpandPVC changes only the requested size of a PVC. It returns ErrChanged if the PVC was deleted or recreated.
+// ExpandPVC changes only the requested size of a PVC. It returns ErrObjectChanged if the PVC was deleted or recreated.
 func (r pvcResizer) ExpandPVC(ctx context.Context, namespace string, observed regions.PVCState, size string) error {
 	err := r.patchRequestedSize(ctx, namespace, observed, size, nil)
 	if apierrors.IsNotFound(err) || isUIDMismatch(err) {

@@ -36,14 +36,14 @@ func TestExpandPVCAndOrphanStatefulSet(t *testing.T) {
 	assert.Assert(t, len(offer.Refused) == 0 && !offer.Denied && slices.Contains(offer.Classes, "standard"), "%+v", offer)
 	offer = c.DryRunPVCExpansion(ctx, namespace, []regions.Volume{{Claim: pvc, Want: regions.VolumeTemplate{Size: "1Mi"}}})
 	assert.Assert(t, offer.Refused[pvc.Name] != "", "%+v", offer)
-	assert.ErrorIs(t, c.ExpandPVC(ctx, namespace, regions.PVCState{Name: pvc.Name, UID: pod.UID}, "3Gi"), ErrChanged)
-	assert.ErrorIs(t, c.ExpandPVC(ctx, namespace, regions.PVCState{Name: "gone", UID: pvc.UID}, "3Gi"), ErrChanged)
+	assert.ErrorIs(t, c.ExpandPVC(ctx, namespace, regions.PVCState{Name: pvc.Name, UID: pod.UID}, "3Gi"), ErrObjectChanged)
+	assert.ErrorIs(t, c.ExpandPVC(ctx, namespace, regions.PVCState{Name: "gone", UID: pvc.UID}, "3Gi"), ErrObjectChanged)
 	assert.NilError(t, c.ExpandPVC(ctx, namespace, pvc, "2Gi"))
 	waitFor("a larger disk", func() bool { return state.Claims[0].Capacity == "2Gi" })
 
 	stale := state.StatefulSets[0]
 	stale.ResourceVersion = "1"
-	assert.ErrorIs(t, c.OrphanStatefulSet(ctx, namespace, stale), ErrChanged)
+	assert.ErrorIs(t, c.OrphanStatefulSet(ctx, namespace, stale), ErrObjectChanged)
 	waitFor("its deletion", func() bool { return c.OrphanStatefulSet(ctx, namespace, state.StatefulSets[0]) == nil })
 	waitFor("no set", func() bool { return len(state.StatefulSets)+len(state.Ending) == 0 })
 	assert.Assert(t, state.Pods[0].UID == pod.UID && state.Pods[0].IsUp() && state.Pods[0].Loose != nil, "%+v", state.Pods)

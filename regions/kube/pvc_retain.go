@@ -27,7 +27,7 @@ type volumeRetainer struct{ *connection }
 // RetainVolume sets the PV's reclaim policy to Retain, annotates it with its replica and original policy, and verifies the result. It
 // does nothing if the PVC has no PV or the PV is already retained. It returns an ObjectChangedError if the PVC is bound to a different PV
 // than the recorded one.
-func (k volumeRetainer) RetainVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) error {
+func (k volumeRetainer) RetainVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) error {
 	return k.withLiveVolume(ctx, scope, disk, func(d liveVolume) error {
 		if d.pvc != nil && d.pvc.Spec.VolumeName != disk.Volume {
 			return k.preconditionError(d, "the PVC is bound to a different PV than the one recorded in the state ConfigMap")
@@ -37,7 +37,8 @@ func (k volumeRetainer) RetainVolume(ctx context.Context, scope Scope, disk regi
 		}
 		retention := d.retentionAnnotation()
 		if retention == nil {
-			retention = &retentionInfo{Deployment: scope.Deployment, ReleasedVolume: disk, Reclaim: d.pv.Spec.PersistentVolumeReclaimPolicy}
+			retention = &retentionInfo{Deployment: scope.Deployment, RetainedVolumeRef: disk,
+				Reclaim: d.pv.Spec.PersistentVolumeReclaimPolicy}
 		}
 		text, err := json.Marshal(retention)
 		if err != nil {
@@ -58,7 +59,7 @@ func (k volumeRetainer) RetainVolume(ctx context.Context, scope Scope, disk regi
 
 // DeleteReplicaPVC deletes the recorded PVC, which disappears once no pod uses it. A missing or terminating PVC is not an error. It
 // returns an ObjectChangedError while the PV is not retained or not bound yet.
-func (k volumeRetainer) DeleteReplicaPVC(ctx context.Context, scope Scope, disk regions.ReleasedVolume) error {
+func (k volumeRetainer) DeleteReplicaPVC(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) error {
 	return k.withLiveVolume(ctx, scope, disk, func(d liveVolume) error {
 		switch {
 		case d.pvc == nil || d.pvc.DeletionTimestamp != nil:
@@ -76,7 +77,7 @@ func (k volumeRetainer) DeleteReplicaPVC(ctx context.Context, scope Scope, disk 
 
 // RebindRetainedVolume points the PV's claimRef at the name of the retained PVC in one write, and then creates that PVC. It does nothing if
 // RetainVolume found no PV or the PV is terminating. It returns an ObjectChangedError while the original PVC exists.
-func (k volumeRetainer) RebindRetainedVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) error {
+func (k volumeRetainer) RebindRetainedVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) error {
 	return k.withLiveVolume(ctx, scope, disk, func(d liveVolume) error {
 		switch {
 		case d.pvc != nil:
@@ -128,7 +129,7 @@ func newRetainedPVC(scope Scope, name string, volume *corev1.PersistentVolume) *
 
 // withLiveVolume checks that the recorded PVC belongs to a replica in the scope, reads the PVC and its PV, and calls act, retrying on
 // conflicts.
-func (k volumeRetainer) withLiveVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume, act func(liveVolume) error) error {
+func (k volumeRetainer) withLiveVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef, act func(liveVolume) error) error {
 	if disk.Replica.Cluster != k.name || !disk.MatchesReplica(scope.Pools) {
 		return k.foreignPVCError(scope, disk)
 	}
@@ -152,7 +153,7 @@ func retryOnConflict(try func() error) (err error) {
 	return err
 }
 
-func (k volumeRetainer) readLiveVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (liveVolume, error) {
+func (k volumeRetainer) readLiveVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) (liveVolume, error) {
 	d := liveVolume{scope: scope, recorded: disk}
 	pvc, err := k.getPVC(ctx, scope.Namespace, disk.Claim)
 	if err != nil {
@@ -166,7 +167,7 @@ func (k volumeRetainer) readLiveVolume(ctx context.Context, scope Scope, disk re
 	return d, err
 }
 
-func (k volumeRetainer) foreignPVCError(scope Scope, disk regions.ReleasedVolume) error {
+func (k volumeRetainer) foreignPVCError(scope Scope, disk regions.RetainedVolumeRef) error {
 	return fmt.Errorf("cluster %s: the state ConfigMap lists PVC %s for replica %s, but the PVC does not belong to that replica. The "+
 		"PVC was not changed. Remove the PVC's entry from ConfigMap/%s/%s", k.name, regions.SafeValue(disk.Claim),
 		regions.SafeValue(disk.Replica.String()), scope.Namespace, regions.StateConfigMapName(scope.Deployment))

@@ -15,7 +15,7 @@ const annotationRetained = "quorate.dev/kept"
 // retentionInfo records a PV's replica, when it was retained, and its original reclaim policy.
 type retentionInfo struct {
 	Deployment string `json:"deployment"`
-	regions.ReleasedVolume
+	regions.RetainedVolumeRef
 	Reclaim corev1.PersistentVolumeReclaimPolicy `json:"reclaimPolicy"`
 }
 
@@ -46,7 +46,7 @@ func parseRetainedPVC(cluster, deployment string, pvc *corev1.PersistentVolumeCl
 // liveVolume is the live state of a recorded PVC and its PV.
 type liveVolume struct {
 	scope        Scope
-	recorded     regions.ReleasedVolume
+	recorded     regions.RetainedVolumeRef
 	pvc          *corev1.PersistentVolumeClaim // nil if no PVC with the recorded UID exists
 	pv           *corev1.PersistentVolume      // nil if missing; may belong to another PVC
 	pvcRead      bool

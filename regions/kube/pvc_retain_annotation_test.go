@@ -49,7 +49,7 @@ func TestStateRoundTripsDiscardedVolumes(t *testing.T) {
 	same, err := encodeState(record, nil)
 	assert.NilError(t, err)
 	assert.Equal(t, same["discarded-disks.json"], written["discarded-disks.json"])
-	record.ForgetDeletedVolume(regions.ReleasedVolume{UID: "u"})
+	record.ForgetDeletedVolume(regions.RetainedVolumeRef{UID: "u"})
 	after, err := encodeState(record, same)
 	assert.NilError(t, err)
 	_, exists := after["discarded-disks.json"]

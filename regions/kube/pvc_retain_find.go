@@ -49,16 +49,16 @@ func addIfRetained(scope Scope, state *regions.ClusterState, volume *corev1.Pers
 	if retention == nil || volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain {
 		return
 	}
-	if d := (liveVolume{scope: scope, recorded: retention.ReleasedVolume, pv: volume}); d.isClaimedByRecordedPVC() ||
+	if d := (liveVolume{scope: scope, recorded: retention.RetainedVolumeRef, pv: volume}); d.isClaimedByRecordedPVC() ||
 		d.claimRefHasName(retention.RetainedPVCName()) {
 		retention.Volume = volume.Name
-		state.AddRetained(retention.ReleasedVolume, volume.Spec.Capacity.Storage().String(), string(retention.Reclaim), true)
+		state.AddRetained(retention.RetainedVolumeRef, volume.Spec.Capacity.Storage().String(), string(retention.Reclaim), true)
 	}
 }
 
 // RestoreVolume undoes RetainVolume, provided that the original PVC still exists and is not terminating. Otherwise the original reclaim
 // policy would destroy the data: it returns false, and the caller must finish retaining the PV, starting with RetainVolume.
-func (k volumeRetainer) RestoreVolume(ctx context.Context, scope Scope, disk regions.ReleasedVolume) (restored bool, err error) {
+func (k volumeRetainer) RestoreVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) (restored bool, err error) {
 	err = k.withLiveVolume(ctx, scope, disk, func(d liveVolume) error {
 		retention := d.retentionAnnotation()
 		if restored = d.hasActivePVC(); !restored || retention == nil || !d.isClaimedByRecordedPVC() {

@@ -52,7 +52,7 @@ func testNoRestoreAfterPVCDeletion(t *testing.T, r *volumeFixture) {
 	}
 	found := r.findRetainedVolumes()
 	assert.Assert(t, len(found) == 1 && found[0].Claim == r.disk.RetainedPVCName() && found[0].Unbound, "%+v", found)
-	assert.Equal(t, r.discardThroughCrashes(found[0].AsReleased()), "")
+	assert.Equal(t, r.discardThroughCrashes(found[0].Ref()), "")
 	assert.Assert(t, r.mustGetPV() == nil)
 }
 

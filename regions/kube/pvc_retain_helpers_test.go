@@ -40,7 +40,7 @@ type volumeFixture struct {
 	crashingClient *Cluster
 	transport      *crashAfterWriteTransport
 	scope          Scope
-	disk           regions.ReleasedVolume
+	disk           regions.RetainedVolumeRef
 }
 
 func newVolumeFixture(t *testing.T) *volumeFixture {
@@ -57,7 +57,7 @@ func newVolumeFixture(t *testing.T) *volumeFixture {
 		state := r.mustObserveState()
 		return len(state.Pods) == 1 && state.Pods[0].IsUp() && state.Claims[0].Phase == "Bound"
 	})
-	r.disk = regions.VolumesToRelease(r.mustObserveState(), regions.ReplicaID{Cluster: "c1", Pool: "db"}, time.Unix(1800000000, 0).UTC())[0]
+	r.disk = regions.VolumesToRetain(r.mustObserveState(), regions.ReplicaID{Cluster: "c1", Pool: "db"}, time.Unix(1800000000, 0).UTC())[0]
 	assert.Assert(t, r.mustGetPVC(r.disk.Claim).Annotations["volume.kubernetes.io/selected-node"] != "",
 		"the PVC was bound without a consumer")
 	r.assertPVNeverRebindable()
@@ -110,7 +110,7 @@ func (r *volumeFixture) mustGetPV() *corev1.PersistentVolume {
 }
 
 // retentionCall is one of the methods that together retain a volume.
-type retentionCall func(*Cluster, context.Context, Scope, regions.ReleasedVolume) error
+type retentionCall func(*Cluster, context.Context, Scope, regions.RetainedVolumeRef) error
 
 // crashAfterFirstWrite runs call, and reports whether it reached a write and crashed.
 func (r *volumeFixture) crashAfterFirstWrite(call retentionCall) bool {
@@ -140,11 +140,11 @@ func (r *volumeFixture) scaleDownToZero() {
 }
 
 // discardThroughCrashes discards a volume, crashing after every write, and returns the description of what remains.
-func (r *volumeFixture) discardThroughCrashes(disk regions.ReleasedVolume) string {
+func (r *volumeFixture) discardThroughCrashes(disk regions.RetainedVolumeRef) string {
 	r.t.Helper()
 	var remains regions.DeletionRemnants
 	eventually(r.t, "the PV is deleted", func() bool {
-		return !r.crashAfterFirstWrite(func(c *Cluster, ctx context.Context, scope Scope, _ regions.ReleasedVolume) (err error) {
+		return !r.crashAfterFirstWrite(func(c *Cluster, ctx context.Context, scope Scope, _ regions.RetainedVolumeRef) (err error) {
 			remains, err = c.DiscardVolume(ctx, scope, disk)
 			return err
 		}) && remains.Awaited == ""

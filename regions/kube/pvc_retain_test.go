@@ -33,10 +33,10 @@ func TestRetainAndDiscardVolumesAcrossCrashes(t *testing.T) {
 // The StatefulSet creates a new PVC of the same name while the old PV is unbound.
 func testRetainWhileReplicaIsReplaced(t *testing.T, r *volumeFixture) {
 	ctx, before := t.Context(), r.mustGetPV()
-	assert.ErrorIs(t, r.admin.DeleteReplicaPVC(ctx, r.scope, r.disk), ErrChanged, "the PV would be deleted with its PVC")
+	assert.ErrorIs(t, r.admin.DeleteReplicaPVC(ctx, r.scope, r.disk), ErrObjectChanged, "the PV would be deleted with its PVC")
 	assert.Equal(t, r.retryThroughCrashes((*Cluster).RetainVolume), 1)
 	assert.Equal(t, r.retryThroughCrashes((*Cluster).DeleteReplicaPVC), 1)
-	assert.ErrorIs(t, r.admin.RebindRetainedVolume(ctx, r.scope, r.disk), ErrChanged, "its pod still runs")
+	assert.ErrorIs(t, r.admin.RebindRetainedVolume(ctx, r.scope, r.disk), ErrObjectChanged, "its pod still runs")
 	eventually(t, "the replica has a new PV", func() bool {
 		state := r.mustObserveState()
 		if len(state.Pods) == 1 && (r.disk.FindPVC(state) != nil || len(state.Claims) == 0) {
@@ -66,7 +66,7 @@ func testRetainWhileReplicaIsReplaced(t *testing.T, r *volumeFixture) {
 		assert.Assert(t, len(observed.Claims) == 1 && observed.Claims[0].Volume != r.disk.Volume, "%+v", observed.Claims)
 	}
 
-	assert.Equal(t, r.discardThroughCrashes(state.Kept[0].AsReleased()), "")
+	assert.Equal(t, r.discardThroughCrashes(state.Kept[0].Ref()), "")
 	assert.Assert(t, r.mustGetPV() == nil)
 	assert.DeepEqual(t, r.mustObserveState().Claims, state.Claims)
 	assert.Equal(t, r.retryThroughCrashes((*Cluster).RebindRetainedVolume), 0)
@@ -107,7 +107,7 @@ func testDiscardKeepsPVWithRetainPolicy(t *testing.T, r *volumeFixture) {
 	r.retryThroughCrashes((*Cluster).RebindRetainedVolume)
 	retained := r.mustObserveState().Kept[0]
 	assert.Equal(t, retained.Reclaim, regions.ReclaimRetain)
-	message := r.discardThroughCrashes(retained.AsReleased())
+	message := r.discardThroughCrashes(retained.Ref())
 	assert.Assert(t, strings.Contains(message, r.mustGetPV().Spec.HostPath.Path), "the disk is not named: %q", message)
 	assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 	assert.Assert(t, r.mustGetPVC(retained.Claim) == nil)
@@ -118,8 +118,12 @@ func testForgedStateCausesNoWrites(t *testing.T, r *volumeFixture) {
 	other := newVolumeFixture(t)
 	other.retryThroughCrashes((*Cluster).RetainVolume) // so that even its annotation matches
 	own := r.disk
-	forge := func(edit func(*regions.ReleasedVolume)) regions.ReleasedVolume { disk := own; edit(&disk); return disk }
-	discard := func(c *Cluster, ctx context.Context, scope Scope, disk regions.ReleasedVolume) error {
+	forge := func(edit func(*regions.RetainedVolumeRef)) regions.RetainedVolumeRef {
+		disk := own
+		edit(&disk)
+		return disk
+	}
+	discard := func(c *Cluster, ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) error {
 		_, err := c.DiscardVolume(ctx, scope, disk)
 		return err
 	}
@@ -130,16 +134,17 @@ func testForgedStateCausesNoWrites(t *testing.T, r *volumeFixture) {
 	foreign, err := pvcs.Create(t.Context(), foreign, metav1.CreateOptions{})
 	assert.NilError(t, err)
 	for name, test := range map[string]struct {
-		disk  regions.ReleasedVolume
+		disk  regions.RetainedVolumeRef
 		calls []retentionCall
 	}{
 		"the disk of another namespace": {other.disk, calls},
-		"its volume":                    {forge(func(g *regions.ReleasedVolume) { g.Volume = other.disk.Volume }), calls[:3]},
-		"no volume":                     {forge(func(g *regions.ReleasedVolume) { g.Volume = "" }), calls[:3]},
-		"another UID":                   {forge(func(g *regions.ReleasedVolume) { g.UID = "another" }), calls},
-		"no UID":                        {forge(func(g *regions.ReleasedVolume) { g.UID = "" }), calls},
-		"another replica":               {forge(func(g *regions.ReleasedVolume) { g.Replica.Ordinal = 7 }), calls},
-		"an unrelated PVC":              {regions.ReleasedVolume{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)}, calls},
+		"its volume":                    {forge(func(g *regions.RetainedVolumeRef) { g.Volume = other.disk.Volume }), calls[:3]},
+		"no volume":                     {forge(func(g *regions.RetainedVolumeRef) { g.Volume = "" }), calls[:3]},
+		"another UID":                   {forge(func(g *regions.RetainedVolumeRef) { g.UID = "another" }), calls},
+		"no UID":                        {forge(func(g *regions.RetainedVolumeRef) { g.UID = "" }), calls},
+		"another replica":               {forge(func(g *regions.RetainedVolumeRef) { g.Replica.Ordinal = 7 }), calls},
+		"an unrelated PVC": {regions.RetainedVolumeRef{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)},
+			calls},
 	} {
 		for i, call := range test.calls {
 			r.transport.crashed = false

@@ -22,8 +22,8 @@ import (
 // (kubernetes.io, "Recommended Labels").
 const managedByLabel = "app.kubernetes.io/managed-by"
 
-// maxLostResponses is the number of transient failures after which UpdateState gives up.
-const maxLostResponses = 3
+// maxTransientFailures is the number of transient failures after which UpdateState gives up.
+const maxTransientFailures = 3
 
 // stateStore reads and writes a deployment's state ConfigMap.
 type stateStore struct{ *connection }
@@ -48,7 +48,7 @@ func (r stateStore) UpdateState(ctx context.Context, namespace, deployment strin
 		last = r.updateStateOnce(ctx, namespace, deployment, edit)
 		if isTransientError(last) && !errors.Is(last, context.DeadlineExceeded) { // a timeout is not retried
 			lost++
-			return lost == maxLostResponses, nil
+			return lost == maxTransientFailures, nil
 		}
 		return !apierrors.IsConflict(last) && !apierrors.IsAlreadyExists(last), nil
 	})

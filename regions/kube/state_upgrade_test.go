@@ -11,7 +11,7 @@ import (
 )
 
 // upgrade.json only exists while an upgrade can be rolled back, and control.json only while it has content. Other keys are preserved.
-func TestStateRoundTripsUpgradeAndControl(t *testing.T) {
+func TestStateRoundTripsUpgradeAndRunControl(t *testing.T) {
 	t.Parallel()
 	// As written by commit 9edf4ca.
 	previous := map[string]string{

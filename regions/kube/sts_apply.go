@@ -73,10 +73,10 @@ func (s statefulSetWriter) createPinnedStatefulSet(ctx context.Context, t resolv
 		return err
 	}
 	first := t.object.DeepCopy()
-	unstructured.RemoveNestedField(first.Object, partitionField()...)
-	err = unstructured.SetNestedField(first.Object, int64(replicas), replicasField()...)
+	unstructured.RemoveNestedField(first.Object, partitionJSONKeys()...)
+	err = unstructured.SetNestedField(first.Object, int64(replicas), replicasJSONKeys()...)
 	if err == nil && replicas > 0 {
-		err = unstructured.SetNestedField(first.Object, int64(max(replicas, partition)), partitionField()...)
+		err = unstructured.SetNestedField(first.Object, int64(max(replicas, partition)), partitionJSONKeys()...)
 	}
 	if err != nil {
 		return fmt.Errorf("cluster %s: %s: %w", s.name, t.ref, err)
@@ -146,8 +146,8 @@ func (s statefulSetWriter) ApplyStatefulSet(ctx context.Context, object map[stri
 }
 
 // SetRollout force-applies replicas and partition as ManagerRollout, and returns the new resourceVersion. A non-empty resourceVersion is
-// a precondition, and its failure is ErrChanged. A retry after a lost response also returns ErrChanged, and a new read then shows the
-// write.
+// a precondition, and its failure is ErrObjectChanged. A retry after a lost response also returns ErrObjectChanged, and a new read then
+// shows the write.
 //
 // It also applies updateStrategy.type, because an OnDelete StatefulSet rejects rollingUpdate. That only conflicts with an overlay that
 // specifies OnDelete, which is intended.

@@ -121,7 +121,7 @@ func TestCompareAfterInterruptedInstall(t *testing.T) {
 	resolved, err := c.resolveStatefulSet(t.Context(), object)
 	assert.NilError(t, err)
 	first := resolved.object.DeepCopy()
-	assert.NilError(t, unstructured.SetNestedField(first.Object, int64(3), partitionField()...))
+	assert.NilError(t, unstructured.SetNestedField(first.Object, int64(3), partitionJSONKeys()...))
 	_, err = c.serverSideApply(t.Context(), resolved, first, metav1.ApplyOptions{FieldManager: ManagerQuorate})
 	assert.NilError(t, err)
 	state := mustCompareObject(t, c, namespace, object)
@@ -182,7 +182,7 @@ func TestApplyStatefulSetConflicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := c.ApplyStatefulSet(t.Context(), newStatefulSetManifest(namespace, 0))
-	var conflict *Conflict
+	var conflict *FieldConflictError
 	if !errors.As(err, &conflict) {
 		t.Fatalf("%v is no Conflict", err)
 	}
@@ -212,10 +212,10 @@ func TestSetRolloutPrecondition(t *testing.T) {
 		t.Fatalf("resourceVersion %q after %q, %v", next, resourceVersion, err)
 	}
 	_, err = c.SetRollout(t.Context(), namespace, "db", RolloutFields{Partition: 5}, resourceVersion)
-	if !errors.Is(err, ErrChanged) {
+	if !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("%v, want ErrChanged", err)
 	}
-	if _, conflicts := errors.AsType[*Conflict](err); conflicts {
+	if _, conflicts := errors.AsType[*FieldConflictError](err); conflicts {
 		t.Error("a changed resourceVersion was reported as a field conflict")
 	}
 	if sts := mustObserveStatefulSet(t, c, namespace); sts.Partition != 4 {

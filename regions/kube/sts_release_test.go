@@ -23,7 +23,7 @@ func TestReleasePartition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.ReleasePartition(t.Context(), namespace, "db", 3, "1"); !errors.Is(err, ErrChanged) {
+	if _, err := c.ReleasePartition(t.Context(), namespace, "db", 3, "1"); !errors.Is(err, ErrObjectChanged) {
 		t.Errorf("stale resourceVersion: %v, want ErrChanged", err)
 	}
 	if _, err := c.ReleasePartition(t.Context(), namespace, "db", 3, ""); err == nil {
@@ -31,7 +31,7 @@ func TestReleasePartition(t *testing.T) {
 	}
 	// The controller keeps updating the status, so retry with the latest resourceVersion, as the engine does.
 	for range 20 {
-		if _, err = c.ReleasePartition(t.Context(), namespace, "db", 3, resourceVersion); !errors.Is(err, ErrChanged) {
+		if _, err = c.ReleasePartition(t.Context(), namespace, "db", 3, resourceVersion); !errors.Is(err, ErrObjectChanged) {
 			break
 		}
 		sts, getErr := c.clientset.AppsV1().StatefulSets(namespace).Get(t.Context(), "db", metav1.GetOptions{})
@@ -69,7 +69,7 @@ func TestApplyForcesOnlyNamedManagers(t *testing.T) {
 	}
 	for _, force := range [][]string{nil, {"helm"}, {"kubectl"}, {"argocd"}} {
 		_, err := c.Apply(t.Context(), desired, ApplyOptions{Manager: ManagerQuorate, TakeOver: true, Force: force})
-		conflict, conflicts := errors.AsType[*Conflict](err)
+		conflict, conflicts := errors.AsType[*FieldConflictError](err)
 		if !conflicts || slices.ContainsFunc(conflict.Fields, func(f regions.FieldConflict) bool {
 			return slices.Contains(force, f.Manager)
 		}) {

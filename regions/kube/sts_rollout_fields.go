@@ -11,11 +11,11 @@ func isStatefulSet(object *unstructured.Unstructured) bool {
 	return object.GetKind() == "StatefulSet" && object.GroupVersionKind().Group == appsv1.GroupName
 }
 
-func replicasField() []string { return []string{"spec", "replicas"} }
+func replicasJSONKeys() []string { return []string{"spec", "replicas"} }
 
-func rollingUpdateField() []string { return []string{"spec", "updateStrategy", "rollingUpdate"} }
+func rollingUpdateJSONKeys() []string { return []string{"spec", "updateStrategy", "rollingUpdate"} }
 
-func partitionField() []string { return append(rollingUpdateField(), "partition") }
+func partitionJSONKeys() []string { return append(rollingUpdateJSONKeys(), "partition") }
 
 // withoutRolloutFields removes replicas and partition from a StatefulSet that already exists.
 func withoutRolloutFields(object, live *unstructured.Unstructured) *unstructured.Unstructured {
@@ -23,11 +23,11 @@ func withoutRolloutFields(object, live *unstructured.Unstructured) *unstructured
 		return object
 	}
 	out := object.DeepCopy()
-	unstructured.RemoveNestedField(out.Object, replicasField()...)
-	unstructured.RemoveNestedField(out.Object, partitionField()...)
-	rolling, found, err := unstructured.NestedMap(out.Object, rollingUpdateField()...)
+	unstructured.RemoveNestedField(out.Object, replicasJSONKeys()...)
+	unstructured.RemoveNestedField(out.Object, partitionJSONKeys()...)
+	rolling, found, err := unstructured.NestedMap(out.Object, rollingUpdateJSONKeys()...)
 	if err == nil && found && len(rolling) == 0 {
-		unstructured.RemoveNestedField(out.Object, rollingUpdateField()...)
+		unstructured.RemoveNestedField(out.Object, rollingUpdateJSONKeys()...)
 	}
 	return out
 }
@@ -39,16 +39,16 @@ func withLiveRolloutFields(after, live *unstructured.Unstructured) *unstructured
 		return after
 	}
 	out := after.DeepCopy()
-	if replicas, found, err := unstructured.NestedFieldCopy(live.Object, replicasField()...); err == nil && found {
-		_ = unstructured.SetNestedField(out.Object, replicas, replicasField()...) // spec is a map, because the server returned it
+	if replicas, found, err := unstructured.NestedFieldCopy(live.Object, replicasJSONKeys()...); err == nil && found {
+		_ = unstructured.SetNestedField(out.Object, replicas, replicasJSONKeys()...) // spec is a map, because the server returned it
 	}
 	strategy, _, _ := unstructured.NestedString(out.Object, "spec", "updateStrategy", "type")
 	if strategy == string(appsv1.OnDeleteStatefulSetStrategyType) {
 		return out
 	}
-	dropped := partitionField()
-	if _, kept, _ := unstructured.NestedFieldNoCopy(out.Object, rollingUpdateField()...); !kept {
-		dropped = rollingUpdateField() // the defaults next to the partition were dropped too
+	dropped := partitionJSONKeys()
+	if _, kept, _ := unstructured.NestedFieldNoCopy(out.Object, rollingUpdateJSONKeys()...); !kept {
+		dropped = rollingUpdateJSONKeys() // the defaults next to the partition were dropped too
 	}
 	if value, found, err := unstructured.NestedFieldCopy(live.Object, dropped...); err == nil && found {
 		_ = unstructured.SetNestedField(out.Object, value, dropped...) // as above
@@ -58,11 +58,11 @@ func withLiveRolloutFields(after, live *unstructured.Unstructured) *unstructured
 
 // readRolloutFields applies the apps/v1 defaults of 1 replica and partition 0.
 func readRolloutFields(live *unstructured.Unstructured) RolloutFields {
-	replicas, found, err := unstructured.NestedInt64(live.Object, replicasField()...)
+	replicas, found, err := unstructured.NestedInt64(live.Object, replicasJSONKeys()...)
 	if err != nil || !found {
 		replicas = 1
 	}
-	partition, _, _ := unstructured.NestedInt64(live.Object, partitionField()...)
+	partition, _, _ := unstructured.NestedInt64(live.Object, partitionJSONKeys()...)
 	return RolloutFields{Replicas: int(replicas), Partition: int(partition)}
 }
 

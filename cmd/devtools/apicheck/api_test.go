@@ -97,7 +97,7 @@ func compareAPIs(t *testing.T, before, after string) (incompatible, added []stri
 	t.Helper()
 	for _, change := range apidiff.Changes(typeCheck(t, "api", before, nil), typeCheck(t, "api", after, nil)).Changes {
 		switch name, isAddition := strings.CutSuffix(change.Message, ": added"); {
-		case strings.HasPrefix(name, foreignPrefix):
+		case strings.HasPrefix(name, externalTypePrefix):
 		case !change.Compatible:
 			incompatible = append(incompatible, change.Message)
 		case isAddition:

@@ -11,8 +11,8 @@ import (
 
 const (
 	modulePrefix = "quorate.dev/quorate/"
-	// foreignPrefix starts the merged names of types from other modules, which are compared by name only.
-	foreignPrefix = "Foreign_"
+	// externalTypePrefix starts the merged names of types from other modules, which are compared by name only.
+	externalTypePrefix = "Foreign_"
 )
 
 var (
@@ -30,15 +30,15 @@ func mergedName(path, name string) string {
 	merged := nonWord.ReplaceAllString(own, "_") + "_" + name
 	switch {
 	case !isOwn:
-		return foreignPrefix + merged
+		return externalTypePrefix + merged
 	case isPublic(path) && token.IsExported(name):
 		return strings.ToUpper(merged[:1]) + merged[1:]
 	}
 	return merged
 }
 
-// merger writes the API of several packages as the declarations of one Go package.
-type merger struct {
+// packageMerger writes the API of several packages as the declarations of one Go package.
+type packageMerger struct {
 	packages map[string]*types.Package
 	declared map[types.Object]bool
 	lines    []string
@@ -46,7 +46,7 @@ type merger struct {
 
 // mergePackages returns Go source that declares the exported names of packages, and every type that they refer to.
 func mergePackages(packages []*types.Package) string {
-	m := &merger{packages: map[string]*types.Package{}, declared: map[types.Object]bool{}}
+	m := &packageMerger{packages: map[string]*types.Package{}, declared: map[types.Object]bool{}}
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			if token.IsExported(name) {
@@ -58,7 +58,7 @@ func mergePackages(packages []*types.Package) string {
 	return "package api\n\n" + strings.Join(m.lines, "\n") + "\n"
 }
 
-func (m *merger) typeString(t types.Type) string {
+func (m *packageMerger) typeString(t types.Type) string {
 	text := types.TypeString(t, func(p *types.Package) string {
 		m.packages[p.Path()] = p
 		return "«" + p.Path() + "»"
@@ -71,15 +71,15 @@ func (m *merger) typeString(t types.Type) string {
 	})
 }
 
-func (m *merger) signature(f *types.Func) string {
+func (m *packageMerger) signature(f *types.Func) string {
 	return strings.TrimPrefix(m.typeString(f.Type()), "func")
 }
 
-func (m *merger) add(format string, args ...any) {
+func (m *packageMerger) add(format string, args ...any) {
 	m.lines = append(m.lines, fmt.Sprintf(format, args...))
 }
 
-func (m *merger) declare(o types.Object) {
+func (m *packageMerger) declare(o types.Object) {
 	if m.declared[o] {
 		return
 	}
@@ -105,7 +105,7 @@ func (m *merger) declare(o types.Object) {
 	}
 }
 
-func (m *merger) declareType(name string, t *types.Named) {
+func (m *packageMerger) declareType(name string, t *types.Named) {
 	receiver := name
 	if t.TypeParams().Len() > 0 {
 		var names, constrained []string
@@ -114,7 +114,7 @@ func (m *merger) declareType(name string, t *types.Named) {
 		}
 		receiver, name = name+"["+strings.Join(names, ", ")+"]", name+"["+strings.Join(constrained, ", ")+"]"
 	}
-	if _, isBasic := t.Underlying().(*types.Basic); strings.HasPrefix(name, foreignPrefix) && !isBasic && !types.IsInterface(t) {
+	if _, isBasic := t.Underlying().(*types.Basic); strings.HasPrefix(name, externalTypePrefix) && !isBasic && !types.IsInterface(t) {
 		m.add("type %s struct{}", name)
 		return
 	}
@@ -122,7 +122,7 @@ func (m *merger) declareType(name string, t *types.Named) {
 	case *types.Interface:
 		var methods []string
 		for f := range underlying.Methods() {
-			if !strings.HasPrefix(name, foreignPrefix) {
+			if !strings.HasPrefix(name, externalTypePrefix) {
 				methods = append(methods, f.Name()+m.signature(f))
 			}
 		}
@@ -137,13 +137,13 @@ func (m *merger) declareType(name string, t *types.Named) {
 	default:
 		m.add("type %s %s", name, m.typeString(underlying))
 	}
-	if !strings.HasPrefix(name, foreignPrefix) {
+	if !strings.HasPrefix(name, externalTypePrefix) {
 		m.declareMethods(receiver, t)
 	}
 }
 
 // exportedFields lists the fields of s that can be selected on owner, including those promoted from embedded structs.
-func (m *merger) exportedFields(owner types.Type, s *types.Struct, seen map[*types.Struct]bool) []string {
+func (m *packageMerger) exportedFields(owner types.Type, s *types.Struct, seen map[*types.Struct]bool) []string {
 	seen[s] = true
 	var fields []string
 	for f := range s.Fields() {
@@ -161,7 +161,7 @@ func (m *merger) exportedFields(owner types.Type, s *types.Struct, seen map[*typ
 	return fields
 }
 
-func (m *merger) declareMethods(receiver string, t *types.Named) {
+func (m *packageMerger) declareMethods(receiver string, t *types.Named) {
 	onValue := types.NewMethodSet(t)
 	for selection := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		if f, ok := selection.Obj().(*types.Func); ok && f.Exported() {

@@ -30,7 +30,7 @@ func printCostReport(dir, costsFile string, out io.Writer) error {
 		if err != nil && !os.IsNotExist(err) {
 			return err
 		}
-		c = c.withManualFields(previous)
+		c = c.withBudgetsAndReasonsFrom(previous)
 		if err := os.WriteFile(costsFile, c.formatYAML(), 0o644); err != nil {
 			return err
 		}

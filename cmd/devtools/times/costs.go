@@ -49,8 +49,8 @@ func readCosts(file string) (c costReport, err error) {
 	return c, nil
 }
 
-// withManualFields copies the hand-edited budgets and reasons from the previous report.
-func (c costReport) withManualFields(previous costReport) costReport {
+// withBudgetsAndReasonsFrom copies the hand-edited budgets and reasons from the previous report.
+func (c costReport) withBudgetsAndReasonsFrom(previous costReport) costReport {
 	for i, s := range c.Stages {
 		if at := slices.IndexFunc(previous.Stages, func(f stageCost) bool { return f.Stage == s.Stage }); at >= 0 {
 			c.Stages[i].Share = previous.Stages[at].Share

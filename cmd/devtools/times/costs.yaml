@@ -37,7 +37,7 @@ tests:
   - {test: cmd/internal/e2e.TestTenantCannotAffectOtherClusters, stage: test-integration, took: 81, processor: 26}
   - {test: cmd/internal/e2e.TestTerraformLifecycle, stage: test-integration, took: 77, processor: 25, why: "quorate works when run by real Terraform"}
   - {test: cmd/internal/e2e.TestLifecycle, stage: test-integration, took: 76, processor: 25, why: "covers the lifecycle of simulated CockroachDB on real control planes"}
-  - {test: cmd/internal/e2e.TestDriftDetectionAndRelease, stage: test-integration, took: 78, processor: 24}
+  - {test: cmd/internal/e2e.TestDriftDetectionAndPartitionUnpin, stage: test-integration, took: 78, processor: 24}
   - {test: cmd/internal/e2e.TestGenericProfileWithUpstreamManifests, stage: test-integration, took: 77, processor: 24}
   - {test: cmd/internal/e2e.TestUpgradeWithTerminatingPVCs, stage: test-integration, took: 74, processor: 23, why: "no run deletes a pod whose PVC is being deleted; most of the time is spent waiting for the sandbox"}
   - {test: cmd/internal/e2e.TestDNSRecordsPublishedToBIND, stage: test-integration, took: 69, processor: 23}
@@ -152,7 +152,7 @@ tests:
   - {test: planner/fleet.TestMembershipChangeSurvivesOutages, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestMembershipChangeWithOtherChanges, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestRandomMembershipChanges, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestReleaseCrashAtEveryWrite, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestPartitionReleaseCrashAtEveryWrite, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestReplaceReplicaVolume, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestSelfRecoveredReplicaIsNotRepaired, stage: test-unit, took: 1, processor: 1}
   - {test: regions.TestMaliciousFilesUseBoundedResources, stage: test-unit, took: 1, processor: 1}

@@ -120,7 +120,7 @@ func (a adoptCmd) acceptOlderVersionFiles(dir string, files map[string][]byte) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(dir, name)
 		existing, err := os.ReadFile(path)
-		switch earlier := adopt.WithoutNameTests(files[name]); {
+		switch earlier := adopt.StripJSONPatchTestOps(files[name]); {
 		case err != nil:
 		case adopt.EqualExceptCommentText(existing, earlier):
 			files[name] = existing
@@ -149,7 +149,7 @@ func (a adoptCmd) generateFiles(ctx context.Context, o adoptOptions) (adopt.Resu
 	}
 	o.options.Unasked = a.session.DiagnoseProfileHooks(ctx, clusters, result.Files["topology.yaml"])
 	if len(o.into) > 0 {
-		if err := a.session.SurveyExpansionClusters(ctx, all); err != nil {
+		if err := a.session.PreflightRegionExpansion(ctx, all); err != nil {
 			return result, err
 		}
 		o.options.Into, o.options.Replicas = all[len(clusters):], sizes

@@ -89,7 +89,7 @@ func (a applyCmd) applyOnce(ctx context.Context, approval approvalOptions, skipP
 					return preparedPlan{}, err
 				}
 			}
-			a.session.PinRebuiltClusters(w, observed)
+			a.session.RecordRebuiltClusterUIDs(w, observed)
 			if target := a.session.FindInterruptedRollback(w, observed); target != nil {
 				return a.resumeRollback(ctx, w, *target, approval)
 			}

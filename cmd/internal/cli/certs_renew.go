@@ -86,7 +86,7 @@ func (a certsCmd) printRenewalCronJob(ctx context.Context, s cronJobOptions) err
 	case s.name == "":
 		s.name = "quorate-certs-" + declared.Topology.Metadata.Name
 	}
-	run := cronJobCommand{
+	run := scheduledCommand{
 		name: "certs", args: []any{"certs", "renew", "--auto-approve"},
 		files: map[string]any{"topology.yaml": string(regions.ToUTF8(declared.Data))},
 	}

@@ -150,7 +150,7 @@ func (a *app) promptForApproval(ctx context.Context, c changeRequest, plan *plan
 		return err
 	}
 	if !a.outTerminal || a.wantsJSON() {
-		view.WriteOutlook(a.err, a.stderrStyle(), plan) // the plan ends with this summary, but the user may not have seen it
+		view.WriteRunEstimate(a.err, a.stderrStyle(), plan) // the plan ends with this summary, but the user may not have seen it
 	}
 	wanted := "yes"
 	if c.confirmByName {

@@ -19,8 +19,8 @@ import (
 // cronJobOptions holds the flags shared by `certs schedule` and `drill schedule`.
 type cronJobOptions struct{ cron, timeZone, name, image, namespace string }
 
-// cronJobCommand is the quorate command that a CronJob runs.
-type cronJobCommand struct {
+// scheduledCommand is the quorate command that a CronJob runs.
+type scheduledCommand struct {
 	name  string // names the ConfigMap volume and its mount path
 	args  []any
 	files map[string]any // by file name, including topology.yaml
@@ -69,7 +69,7 @@ func validateTimeZone(zone string) error {
 }
 
 // printCronJobManifests prints the objects as YAML, preceded by instructions for applying them.
-func (a *app) printCronJobManifests(run cronJobCommand, s cronJobOptions, header string) error {
+func (a *app) printCronJobManifests(run scheduledCommand, s cronJobOptions, header string) error {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "# %s\n# The CronJob needs a Secret with a kubeconfig that can reach every cluster:\n", header)
 	fmt.Fprintf(&out, "#   kubectl -n %s create secret generic %s --from-file=config=KUBECONFIG\n", s.namespace, s.name)
@@ -90,7 +90,7 @@ func (a *app) printCronJobManifests(run cronJobCommand, s cronJobOptions, header
 
 // cronJobObjects returns the Namespace, ConfigMap and CronJob. The pod meets the restricted Pod Security Standard and has no ServiceAccount
 // token.
-func cronJobObjects(run cronJobCommand, s cronJobOptions) []map[string]any {
+func cronJobObjects(run scheduledCommand, s cronJobOptions) []map[string]any {
 	name, dir := s.name, "/"+run.name
 	meta := map[string]any{"name": name, "namespace": s.namespace}
 	mount := func(name, path string) map[string]any {

@@ -52,12 +52,12 @@ func (a dnsRecordsCmd) printDNSRecords(ctx context.Context) error {
 	if err := w.VerifyClusterIdentities(observed); err != nil {
 		return err
 	}
-	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed),
+	server, err := w.DeploymentDNS().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed),
 		seedsKnownOption(observed))
 	if err != nil {
 		return err
 	}
-	stop, err := w.DNSZone().StartAndSync(ctx, server)
+	stop, err := w.DeploymentDNS().StartAndSync(ctx, server)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func dnsApplyCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsApply(cmd.Context(), o, approved) },
 	}
 	cmd.Flags().BoolVar(&approved, "auto-approve", false, "skip the approval prompt")
-	addZoneFlags(cmd, &o)
+	addDNSUpdateFlags(cmd, &o)
 	addDryRunFlag(cmd, a)
 	return cmd
 }
@@ -52,9 +52,9 @@ func (a dnsPublishCmd) dnsApply(ctx context.Context, o dns.Options, approved boo
 		return err
 	}
 	if a.wantsJSON() {
-		err = view.WriteDNSPlanJSONLine(a.out, p.zonesDocument())
+		err = view.WriteDNSPlanJSONLine(a.out, p.toView())
 	} else {
-		view.WriteDNSPlan(a.out, a.stdoutStyle(), p.zonesDocument())
+		view.WriteDNSPlan(a.out, a.stdoutStyle(), p.toView())
 	}
 	if err != nil {
 		return err

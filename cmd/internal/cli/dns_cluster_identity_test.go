@@ -198,12 +198,12 @@ func TestDNSSyncVerifiesUIDOfLeaseCluster(t *testing.T) {
 			return strings.Contains(s.output.String(), describeElectionEvent(turn, "par2", "", "", ""))
 		}
 	}
-	s.waitUntil("a warning about writing without the Lease", logged(sync.EventHomeUnreachable))
+	s.waitUntil("a warning about writing without the Lease", logged(sync.EventLeaseClusterUnreachable))
 	s.par2.unreachable.Store(false)
 	s.waitUntil("a warning about the wrong cluster", s.hasLoggedUIDMismatch)
 	s.par2.uid.Store(recordedPar2UID)
 	s.waitUntil("a Lease in the correct cluster", func() bool { return s.par2.leaseRequests.Load() > 0 })
-	s.waitUntil("a message that the Lease is in use again", logged(sync.EventHomeRecovered))
+	s.waitUntil("a message that the Lease is in use again", logged(sync.EventLeaseClusterRecovered))
 	if n := s.par2.wrongClusterRequests.Load(); n > 0 {
 		t.Errorf("another cluster received %d Lease requests", n)
 	}

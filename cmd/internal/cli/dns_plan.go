@@ -39,12 +39,12 @@ func dnsPlanCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.dnsPlan(cmd.Context(), o, detailed) },
 	}
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 2 if there are changes, and 0 if there are none")
-	addZoneFlags(cmd, &o)
+	addDNSUpdateFlags(cmd, &o)
 	return cmd
 }
 
-// addZoneFlags adds the flags shared by dns plan, dns apply and dns sync.
-func addZoneFlags(cmd *cobra.Command, o *dns.Options) {
+// addDNSUpdateFlags adds the flags shared by dns plan, dns apply and dns sync.
+func addDNSUpdateFlags(cmd *cobra.Command, o *dns.Options) {
 	cmd.Flags().BoolVar(&o.LiftDeleteCap, "allow-deletes", false, fmt.Sprintf("allow deleting more than %d%% of a cluster's DNS names",
 		dns.DeleteCapPercent))
 	cmd.Flags().StringArrayVar(&o.TakeOver, "overwrite", nil, "overwrite the DNS records at this `name`, even if quorate does not own "+
@@ -68,9 +68,9 @@ func (a dnsPublishCmd) dnsPlan(ctx context.Context, o dns.Options, detailed bool
 		return err
 	}
 	if a.wantsJSON() {
-		err = view.WriteDNSPlanJSON(a.out, p.zonesDocument())
+		err = view.WriteDNSPlanJSON(a.out, p.toView())
 	} else {
-		view.WriteDNSPlan(a.out, a.stdoutStyle(), p.zonesDocument())
+		view.WriteDNSPlan(a.out, a.stdoutStyle(), p.toView())
 	}
 	if err := errors.Join(err, p.planError(), p.conflictError()); err != nil {
 		return err
@@ -196,7 +196,7 @@ func (p *dnsUpdatePlan) changeCount() int {
 	return n
 }
 
-func (p *dnsUpdatePlan) zonesDocument() view.DNSPlan {
+func (p *dnsUpdatePlan) toView() view.DNSPlan {
 	doc := view.DNSPlan{Deployment: p.clusters.Topology.Metadata.Name, Unreachable: unreachableReasons(p.observed)}
 	for _, zone := range p.zonePlans() {
 		z := view.DNSZoneChanges{

@@ -101,7 +101,8 @@ func (a dnsServeCmd) serveStandalone(ctx context.Context, o inClusterOptions) er
 	if err != nil {
 		return err
 	}
-	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), w.ClusterNames(), seedsKnownOption(observed),
+	server, err := w.DeploymentDNS().NewServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), w.ClusterNames(),
+		seedsKnownOption(observed),
 		known.RestrictDNSSources, listening, option)
 	if err != nil {
 		return err

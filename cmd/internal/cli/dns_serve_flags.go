@@ -39,7 +39,7 @@ func validateListenAddress(flag, address, example string) error {
 const stateFilePrefix = `{"format_version":`
 
 // validateStateFile rejects a --state path whose directory does not exist, or that would overwrite an unrelated file.
-func (o dnsServerOptions) validateStateFile() error {
+func (o sharedDNSServeFlags) validateStateFile() error {
 	if o.stateFile == "" {
 		return nil
 	}

@@ -21,7 +21,7 @@ type inClusterOptions struct {
 	health         string // host:port of the health endpoints; empty disables them
 	credentialsDir string // credentialsDir for the other clusters
 	services       map[string]string
-	server         dnsServerOptions
+	server         sharedDNSServeFlags
 }
 
 // serveInCluster runs the in-cluster DNS server until it is interrupted.

@@ -25,7 +25,7 @@ func TestInClusterServerAnswersSRVQueries(t *testing.T) {
 	use1 := topology.OrderedClusters()[0]
 	replica := regions.ReplicaID{Cluster: use1.Name, Pool: topology.Pools(use1)[0].Name, Ordinal: 0}
 	config := serve.Config{Topology: topology, Now: time.Now}
-	options := dnsServerOptions{stateFile: filepath.Join(t.TempDir(), "state.json")}
+	options := sharedDNSServeFlags{stateFile: filepath.Join(t.TempDir(), "state.json")}
 	if err := options.configureInClusterServer(topology, slog.New(slog.DiscardHandler), &config); err != nil {
 		t.Fatal(err)
 	}

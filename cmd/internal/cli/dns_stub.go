@@ -156,7 +156,7 @@ func (a dnsStubCmd) configureStubDomain(ctx context.Context, o dnsStubOptions) e
 
 // applyStubEdits writes the edits to all clusters, or to none if any edit is refused.
 func (a dnsStubCmd) applyStubEdits(ctx context.Context, edits stubEdits, o dnsStubOptions) error {
-	if err := edits.applyRefusal(); err != nil {
+	if err := edits.cannotApplyError(); err != nil {
 		return err
 	}
 	if edits.overallVerdict() == stub.VerdictUpToDate {

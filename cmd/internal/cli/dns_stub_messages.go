@@ -108,8 +108,8 @@ func (s stubEdits) unreachableError() error {
 			", ")))
 }
 
-// applyRefusal returns the error for edits that --apply must not write, including those to provider-managed DNS.
-func (s stubEdits) applyRefusal() error {
+// cannotApplyError returns the error for edits that --apply must not write, including those to provider-managed DNS.
+func (s stubEdits) cannotApplyError() error {
 	if s.overallVerdict() != stub.VerdictManualChange {
 		return s.refusedEditsError()
 	}

@@ -68,13 +68,13 @@ func (o dnsStubOptions) planFileEdit(ctx context.Context, req clusterdns.StubOpt
 		Main: stub.Config{Object: cmp.Or(o.values, o.corefile), Data: map[string]string{}},
 	}
 	var notes []string
-	var file stub.File
+	var file stub.CorefileSource
 	if o.corefile != "" {
 		text, note, err := readFlagFileAsUTF8(ctx, "corefile", o.corefile)
 		if err != nil {
 			return stub.Edit{}, err
 		}
-		if file, err = stub.ReadFile(text, o.configMap); err != nil {
+		if file, err = stub.ParseCorefileSource(text, o.configMap); err != nil {
 			return stub.Edit{}, failure.InvalidInput(fmt.Errorf("%s: %w", o.corefile, err))
 		}
 		in.Main.Data[stub.CorefileKey], notes = file.Corefile, note

@@ -55,7 +55,7 @@ func TestStubMessagesAndExitCodes(t *testing.T) {
 		}{
 			{"without flags", errors.Join(s.refusedEditsError(), s.unreachableError())},
 			{"--check", errors.Join(s.unreachableError(), s.incorrectEntriesError())},
-			{"--apply", s.applyRefusal()},
+			{"--apply", s.cannotApplyError()},
 		} {
 			if mode.err != nil {
 				fmt.Fprintf(&output, "%s: exit %d: %v\n  Next: %s\n", mode.flags, exitCode(mode.err), mode.err, nextStepHint(mode.err))

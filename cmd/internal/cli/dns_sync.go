@@ -52,7 +52,7 @@ func dnsSyncCommand(a *app) *cobra.Command {
 	flags.StringVar(&o.leaseCluster, "lease-cluster", "", "`cluster` that holds the leader election Lease (default: the first in "+
 		"rollout order)")
 	flags.StringVar(&o.health, "health", "", "`host:port` on which to serve /livez, /readyz and /metrics (default: disabled)")
-	addZoneFlags(cmd, &o.zones)
+	addDNSUpdateFlags(cmd, &o.zones)
 	addDryRunFlag(cmd, a)
 	return cmd
 }
@@ -84,12 +84,12 @@ func (a dnsSyncCmd) syncZones(ctx context.Context, o dnsSyncOptions) error {
 	if err != nil {
 		return err
 	}
-	server, err := w.DNSZone().NewServer(ctx, nil, w.ClusterNames(), known.RestrictDNSSources)
+	server, err := w.DeploymentDNS().NewServer(ctx, nil, w.ClusterNames(), known.RestrictDNSSources)
 	if err != nil {
 		return err
 	}
 	seeds := dnsservers.NewSeedTracker(w.Topology, known.ConnectorFor, server, w.Now, w.Log)
-	followed := &dnsservers.RecordSource{Zone: w.DNSZone(), Server: server, SeedsKnown: seeds.CheckKnown}
+	followed := &dnsservers.RecordSource{Zone: w.DeploymentDNS(), Server: server, SeedsKnown: seeds.CheckKnown}
 	writer, err := followed.NewZoneWriter(targets, elector, o.zones)
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func (a dnsSyncCmd) newLeaderElector(w *session.Clusters, name string, known *se
 	if err != nil {
 		return nil, err
 	}
-	leaseCluster := w.DNSZone().LeaseCluster(name, known.ConnectorFor(name), id)
+	leaseCluster := w.DeploymentDNS().LeaseCluster(name, known.ConnectorFor(name), id)
 	lease := fmt.Sprintf("Lease %s/%s in %s", w.Scopes[name].Namespace, regions.DNSSyncLeaseName(w.Topology.Metadata.Name), name)
 	return sync.LeaseElector{Home: leaseCluster, Tell: func(turn sync.ElectionEvent, leader string) {
 		fmt.Fprintln(a.err, describeElectionEvent(turn, name, lease, leader, describeSyncTargets(targets)))
@@ -173,11 +173,11 @@ func describeElectionEvent(event sync.ElectionEvent, leaseCluster, lease, leader
 		return "no longer the leader: stopped writing DNS records"
 	case sync.EventStandby:
 		return "standing by: " + regions.SafeValue(leader) + " is the leader and holds " + lease
-	case sync.EventHomeUnreachable:
+	case sync.EventLeaseClusterUnreachable:
 		return "cluster " + leaseCluster + " is unreachable, and it holds the leader election Lease. Until the cluster recovers, this " +
 			"process " +
 			"writes DNS records without leader election. Concurrent writers are safe\n" + syncing
-	case sync.EventHomeRecovered:
+	case sync.EventLeaseClusterRecovered:
 		return "cluster " + leaseCluster + ", which holds the Lease, is reachable again: resuming leader election"
 	}
 	return string(event)

@@ -81,7 +81,7 @@ func (a dnsVerifyCmd) verifyRecords(ctx context.Context, o dnsVerifyOptions) err
 	if err != nil {
 		return err
 	}
-	vantages := w.DNSZone().QuerySources(observed, o.resolvers, o.fromClusters)
+	vantages := w.DeploymentDNS().VantagePoints(observed, o.resolvers, o.fromClusters)
 	if len(vantages) == 0 {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("no DNS server to query: %s does not configure one", w.File)),
 			"add your DNS server to spec.dns.authorities in the topology. Alternatively, re-run the command with --resolver HOST:PORT "+
@@ -91,19 +91,19 @@ func (a dnsVerifyCmd) verifyRecords(ctx context.Context, o dnsVerifyOptions) err
 	if err != nil {
 		return err
 	}
-	m := matrix.New(w.Topology, wanted, w.DNSZone().ReverseZones(), vantages)
+	m := matrix.New(w.Topology, wanted, w.DeploymentDNS().ReverseZones(), vantages)
 	if o.addressesOnly {
 		m.RestrictToAddresses()
 	}
 	m.SetUnreachableClusters(unreachableReasons(observed))
-	if err := errors.Join(session.QueryDNSMatrix(ctx, m, w.Narration, a.now, o.wait), stop()); err != nil {
+	if err := errors.Join(session.RunDNSVerifyLookups(ctx, m, w.Narration, a.now, o.wait), stop()); err != nil {
 		return err
 	}
 	doc := m.Document()
 	if a.wantsJSON() {
-		err = view.WriteDNSMatrixJSON(a.out, doc)
+		err = view.WriteDNSVerifyJSON(a.out, doc)
 	} else {
-		view.WriteDNSMatrix(a.out, a.stdoutStyle(), doc)
+		view.WriteDNSVerifyTable(a.out, a.stdoutStyle(), doc)
 	}
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (a dnsVerifyCmd) verifyRecords(ctx context.Context, o dnsVerifyOptions) err
 
 // verificationError returns the error for incorrect answers or, if there are none, for servers and replicas that could not be queried.
 // usesRFC2136 is true if quorate also updates zones on external DNS servers.
-func verificationError(doc matrix.Document, usesRFC2136 bool) error {
+func verificationError(doc matrix.LookupReport, usesRFC2136 bool) error {
 	message := "some DNS names do not resolve correctly; see the incorrect answers above"
 	if len(doc.Holes) == 0 {
 		message = "the DNS check could not run on some DNS servers or replicas; see the errors above"
@@ -131,7 +131,7 @@ func verificationError(doc matrix.Document, usesRFC2136 bool) error {
 }
 
 // verificationHint returns the next step after incorrect or missing answers.
-func verificationHint(doc matrix.Document, usesRFC2136 bool) string {
+func verificationHint(doc matrix.LookupReport, usesRFC2136 bool) string {
 	noLookupTool, failed := 0, 0
 	for _, row := range doc.Rows {
 		switch {

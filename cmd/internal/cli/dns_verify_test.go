@@ -20,14 +20,14 @@ func TestDNSVerifyErrorHints(t *testing.T) {
 	var output strings.Builder
 	for _, tt := range []struct {
 		name        string
-		doc         matrix.Document
+		doc         matrix.LookupReport
 		usesRFC2136 bool
 	}{
-		{"no tool", matrix.Document{Rows: []matrix.Row{row(""), noTool}}, true},
-		{"nobody answers", matrix.Document{Rows: []matrix.Row{refused}}, true},
-		{"both", matrix.Document{Rows: []matrix.Row{refused, noTool}}, false},
-		{"a wrong answer, and no tool", matrix.Document{Rows: []matrix.Row{noTool}, Holes: wrongAnswer}, true},
-		{"a wrong answer of our own", matrix.Document{Holes: wrongAnswer}, false},
+		{"no tool", matrix.LookupReport{Rows: []matrix.Row{row(""), noTool}}, true},
+		{"nobody answers", matrix.LookupReport{Rows: []matrix.Row{refused}}, true},
+		{"both", matrix.LookupReport{Rows: []matrix.Row{refused, noTool}}, false},
+		{"a wrong answer, and no tool", matrix.LookupReport{Rows: []matrix.Row{noTool}, Holes: wrongAnswer}, true},
+		{"a wrong answer of our own", matrix.LookupReport{Holes: wrongAnswer}, false},
 	} {
 		err := verificationError(tt.doc, tt.usesRFC2136)
 		fmt.Fprintf(&output, "%s: %v\n  Next: %s\n", tt.name, err, nextStepHint(err))

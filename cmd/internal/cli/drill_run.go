@@ -159,7 +159,7 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 			if result.Probes, err = buildDrillProbes(p.clusters, loss, o); err != nil {
 				return p, failure.InvalidInput(err)
 			}
-			result.WriteReplica = testWriteReplica(p.clusters, loss, o)
+			result.WriteReplica = replicaForWriteAudit(p.clusters, loss, o)
 			spec, err := p.clusters.PrepareDrill(ctx, newDrillSpec(drillTypes()[name], loss, o), p.observed)
 			if err != nil {
 				return p, err
@@ -199,8 +199,8 @@ func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions
 	return loss, nil
 }
 
-// testWriteReplica returns an unaffected replica through which to send test writes, or nil without --write.
-func testWriteReplica(w *session.Clusters, loss fleet.Failure, o drillOptions) *regions.ReplicaID {
+// replicaForWriteAudit returns an unaffected replica through which to send test writes, or nil without --write.
+func replicaForWriteAudit(w *session.Clusters, loss fleet.Failure, o drillOptions) *regions.ReplicaID {
 	for _, r := range w.Topology.Replicas() {
 		if o.write && !slices.Contains(loss.Replicas, r.ID) {
 			return &r.ID
@@ -242,7 +242,7 @@ func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault
 		fmt.Fprintln(a.err, "Expected: "+expected)
 		return expected
 	}
-	wanted := w.DesiredInput()
+	wanted := w.OfflinePlanInput()
 	s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
 	expected, err := simulateFailure(ctx, s, fleet.FailureScenario{Loss: loss, Away: o.duration})
 	switch {

@@ -86,7 +86,7 @@ func (a drillCmd) printDrillCronJob(ctx context.Context, name, target string, dr
 	if s.name == "" {
 		s.name = regions.DrillObjectName(declared.Topology.Metadata.Name)
 	}
-	run := cronJobCommand{
+	run := scheduledCommand{
 		name: "drill", args: []any{"drill", "run", "/drill/drill.yaml", "--auto-approve"},
 		files: map[string]any{"topology.yaml": string(regions.ToUTF8(declared.Data)), "drill.yaml": string(drillText)},
 	}

@@ -80,8 +80,9 @@ func flagForDrillField(field string) string {
 	return field
 }
 
-// explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
-func explainFlagGroup(err error) error {
+// rewordExclusiveFlagsError rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned
+// unchanged.
+func rewordExclusiveFlagsError(err error) error {
 	_, flags, found := strings.Cut(err.Error(), "none of the others can be; [")
 	flags, _, _ = strings.Cut(flags, "]")
 	names := strings.Fields(flags)

@@ -15,9 +15,9 @@ func TestMutuallyExclusiveFlagsAreNamed(t *testing.T) {
 		"rbac --user a --group b":                       "--group and --user cannot be used together",
 		"rbac --user a --group b --service-account c/d": "--group, --service-account and --user cannot be used together",
 	} {
-		assert.Check(t, cmp.Error(explainFlagGroup(mustParseCommandLine(t, line).ValidateFlagGroups()), want), line)
+		assert.Check(t, cmp.Error(rewordExclusiveFlagsError(mustParseCommandLine(t, line).ValidateFlagGroups()), want), line)
 	}
-	assert.Equal(t, explainFlagGroup(os.ErrClosed), os.ErrClosed)
+	assert.Equal(t, rewordExclusiveFlagsError(os.ErrClosed), os.ErrClosed)
 }
 
 func TestInvalidQueriesAreDescribedWithoutGoTypes(t *testing.T) {

@@ -33,7 +33,7 @@ func (a *app) newLogHandler(cmd *cobra.Command, level slog.Level) slog.Handler {
 	if isServer || a.wantsJSON() || level < slog.LevelWarn {
 		return slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: level})
 	}
-	return view.NewNoteLogHandler(a.err, a.stderrStyle(), level)
+	return view.NewCompactLogHandler(a.err, a.stderrStyle(), level)
 }
 
 // isDumbTerminal reports whether the terminal cannot move its cursor (terminfo(5)).

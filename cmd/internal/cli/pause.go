@@ -92,7 +92,7 @@ func approveCommand(a *app) *cobra.Command {
 }
 
 func (a rolloutControlCmd) approveRegions(ctx context.Context, names []string) error {
-	run, clusters, err := a.session.Approve(ctx, names)
+	run, clusters, err := a.session.ApproveRegions(ctx, names)
 	if len(clusters) == 0 {
 		return err
 	}

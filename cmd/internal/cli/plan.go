@@ -113,7 +113,7 @@ func (a planCmd) buildPlan(ctx context.Context, o planCommandOptions) (*planner.
 		if err != nil {
 			return nil, planner.Input{}, err
 		}
-		in := d.DesiredInputWith(a.session.PlanOptions)
+		in := d.OfflinePlanInputWith(a.session.PlanOptions)
 		in.Offline = true
 		return planner.Build(in), in, nil
 	}

@@ -13,15 +13,15 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// planOptions holds the flags that affect planning. Most of them directly set a field of the planner's input.
-type planOptions struct {
+// plannerFlags holds the flags that affect planning. Most of them directly set a field of the planner's input.
+type plannerFlags struct {
 	planner.Input
 	rebuilt       []string // cluster names
 	discardVolume []string // replicas; more than one is rejected
 }
 
 // plannerInput converts the flags to planner input, except for --discard-volume, which validatePlanOptions sets.
-func (w planOptions) plannerInput() planner.Input {
+func (w plannerFlags) plannerInput() planner.Input {
 	in := w.Input
 	in.ForceManagers, in.Without = sortedUnique(in.ForceManagers), sortedUnique(in.Without)
 	in.AllowRemoval = sortedUnique(in.AllowRemoval)
@@ -114,7 +114,7 @@ func (a *app) validatePlanOptions(offline bool) error {
 }
 
 // parseDiscardVolume returns the replica named by --discard-volume, or the zero value.
-func (w planOptions) parseDiscardVolume(offline bool) (regions.ReplicaID, error) {
+func (w plannerFlags) parseDiscardVolume(offline bool) (regions.ReplicaID, error) {
 	switch {
 	case len(w.discardVolume) == 0:
 		return regions.ReplicaID{}, nil

@@ -114,7 +114,7 @@ func (a regionCmd) evacuateRegion(ctx context.Context, region string, o evacuate
 
 // rehearseEvacuation simulates the evacuation and prints the outcome.
 func (a regionCmd) rehearseEvacuation(ctx context.Context, w *session.Clusters, evacuation planner.Evacuation) error {
-	wanted := w.DesiredInput()
+	wanted := w.OfflinePlanInput()
 	s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
 	sim, in, _, err := s.newSimulation(ctx)
 	if err != nil {

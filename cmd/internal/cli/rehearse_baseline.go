@@ -52,9 +52,9 @@ func simulateBaseline(ctx context.Context, s rehearsalScenario) (baselineTimelin
 // minStepDuration is shorter than any restart.
 const minStepDuration = time.Second
 
-// trialsPerStep returns one trial of a failure for each step, or a single trial if the plan is empty. It skips non-disruptive steps shorter
-// than minStepDuration, which are equivalent to the next step.
-func (c baselineTimeline) trialsPerStep(plan *planner.Plan, trial fleet.FailureScenario) []fleet.FailureScenario {
+// failureScenariosPerStep returns one trial of a failure for each step, or a single trial if the plan is empty. It skips non-disruptive
+// steps shorter than minStepDuration, which are equivalent to the next step.
+func (c baselineTimeline) failureScenariosPerStep(plan *planner.Plan, trial fleet.FailureScenario) []fleet.FailureScenario {
 	if plan.Empty() {
 		return []fleet.FailureScenario{trial}
 	}

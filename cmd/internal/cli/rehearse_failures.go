@@ -38,7 +38,7 @@ func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, 
 	}
 	trial.Loss = loss
 	if !atStep && !plan.Empty() {
-		worst, err := findWorstOutcomes(ctx, s, baseline.trialsPerStep(plan, trial))
+		worst, err := findWorstOutcomes(ctx, s, baseline.failureScenariosPerStep(plan, trial))
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (a rehearseCmd) rehearseOneFailure(ctx context.Context, s rehearsalScenario
 	if err != nil {
 		return err
 	}
-	printer := view.NewFailureRehearsal(a.newRehearsalPrinter(sim, plan, o))
+	printer := view.NewFailureRehearsalPrinter(a.newRehearsalPrinter(sim, plan, o))
 	outcome, err := sim.RunWithFailure(ctx, in, plan, trial, printer.Event)
 	if ctx.Err() != nil {
 		return simulationAbortedError(ctx)
@@ -73,7 +73,7 @@ func (a rehearseCmd) rehearseEveryFailure(ctx context.Context, s rehearsalScenar
 	}
 	var trials []fleet.FailureScenario
 	for _, loss := range distinctFailures(fleet.PossibleFailures(s.topologyWithAllReplicas())) {
-		trials = append(trials, baseline.trialsPerStep(plan, fleet.FailureScenario{
+		trials = append(trials, baseline.failureScenariosPerStep(plan, fleet.FailureScenario{
 			Loss: loss, Away: o.outageDuration,
 			Usual: baseline.duration, Replaces: s.replace,
 		})...)

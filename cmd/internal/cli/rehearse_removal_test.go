@@ -36,7 +36,7 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 				s.File = file
 				d, err := s.LoadDeployment(t.Context())
 				assert.NilError(t, err)
-				return file, d.DesiredInput()
+				return file, d.OfflinePlanInput()
 			}
 			_, before := load(remaining + removed)
 			topology, wanted := load(remaining)

@@ -74,14 +74,14 @@ func (a rehearseCmd) loadScenario(ctx context.Context, o rehearseOptions, planFi
 			"Simulate the same change "+
 			"with fewer replicas per cluster", d.File, n, maxSimulatedReplicas))
 	}
-	s := rehearsalScenario{desired: d.DesiredInput(), restartTime: o.restartTime}
+	s := rehearsalScenario{desired: d.OfflinePlanInput(), restartTime: o.restartTime}
 	s.desired.PromptsForRemoval = true // a rehearsal needs no --allow-removal
 	s.desired.SkipDataVolumeChecks = a.planOptions.SkipDataVolumeChecks
 	switch {
 	case o.replace != "":
 		var named planner.Restart
 		named, err = parseRestartTarget(d.Topology, []string{o.replace})
-		s.initial, s.initialFile, s.replace = new(d.DesiredInput()), d.File, named.Replica
+		s.initial, s.initialFile, s.replace = new(d.OfflinePlanInput()), d.File, named.Replica
 	case planFile != "":
 		err = a.startFromSavedPlan(&s, d, planFile)
 	case o.from != "":
@@ -117,7 +117,7 @@ func (a rehearseCmd) startFromTopologyFile(ctx context.Context, s *rehearsalScen
 	if err != nil {
 		return err
 	}
-	s.initial, s.initialFile = new(d.DesiredInput()), file
+	s.initial, s.initialFile = new(d.OfflinePlanInput()), file
 	return nil
 }
 
@@ -157,7 +157,7 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 
 // withRemovedClusters returns the deployment together with the clusters that a saved plan removes, and notes that assumption in the plan.
 func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.SavedPlan) (planner.Input, error) {
-	in := d.DesiredInput()
+	in := d.OfflinePlanInput()
 	if len(saved.Leavers) == 0 {
 		return in, nil
 	}

@@ -24,7 +24,7 @@ type app struct {
 	settings    *viper.Viper
 	log         *slog.Logger
 	session     *session.Session // nil until the settings are loaded
-	planOptions planOptions
+	planOptions plannerFlags
 	dryRun      bool // for commands that build no plan
 }
 
@@ -92,7 +92,7 @@ func (a *app) rootCommand() *cobra.Command {
 // over the settings file.
 func (a *app) loadSettings(cmd *cobra.Command) error {
 	if err := cmd.ValidateFlagGroups(); err != nil {
-		return failure.WithHint(failure.InvalidInput(explainFlagGroup(err)),
+		return failure.WithHint(failure.InvalidInput(rewordExclusiveFlagsError(err)),
 			fmt.Sprintf("pass only one of these flags; see `%s --help`", cmd.CommandPath()))
 	}
 	a.settings.SetEnvPrefix("QUORATE")

@@ -61,7 +61,7 @@ func (a statusCmd) printStatus(ctx context.Context) error {
 	}
 	unreachableErr := session.BriefUnreachableError(observed)
 	if unreachableErr != nil {
-		unreachableErr = session.AdviseRestoreFirst(unreachableErr, status.RestorableRegions(), nextStepHint(unreachableErr))
+		unreachableErr = session.WithRestoreRegionsHint(unreachableErr, status.RestorableRegions(), nextStepHint(unreachableErr))
 	}
 	return cmp.Or(mismatchErr, unreachableErr, dnsErr)
 }
@@ -109,7 +109,7 @@ func (a statusCmd) addDNSStatus(ctx context.Context, w *session.Clusters, observ
 }
 
 func canQueryDNS(w *session.Clusters, observed []planner.Observation) bool {
-	if _, _, configured := w.DNSZone().ClientForTopology(planner.ReachableClusters(observed)); configured {
+	if _, _, configured := w.DeploymentDNS().ClientForTopology(planner.ReachableClusters(observed)); configured {
 		return true
 	}
 	return !slices.ContainsFunc(observed, func(o planner.Observation) bool { return o.Unreachable != "" || !o.State.Sandbox })

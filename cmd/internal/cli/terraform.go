@@ -94,7 +94,7 @@ func readTerraformQuery(in io.Reader) (map[string]string, error) {
 	}
 	query := map[string]string{}
 	if err := json.Unmarshal(regions.ToUTF8(text), &query); err != nil {
-		return nil, explainQuery(err, text)
+		return nil, explainQueryDecodeError(err, text)
 	}
 	known := []string{"kubeconfig", "topology"}
 	for _, key := range slices.Sorted(maps.Keys(query)) {
@@ -105,8 +105,8 @@ func readTerraformQuery(in io.Reader) (map[string]string, error) {
 	return query, nil
 }
 
-// explainQuery describes why a query cannot be decoded, without the Go types that encoding/json mentions.
-func explainQuery(err error, text []byte) error {
+// explainQueryDecodeError describes why a query cannot be decoded, without the Go types that encoding/json mentions.
+func explainQueryDecodeError(err error, text []byte) error {
 	mismatch, wrongType := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
 	case strings.TrimSpace(string(text)) == "":

@@ -29,7 +29,7 @@ func TestOutputMatchesReleasedVersion(t *testing.T) {
 			t.Parallel()
 			d, err := (&session.Session{File: file, Env: os.Getenv}).LoadDeployment(t.Context())
 			assert.NilError(t, err)
-			in := d.DesiredInput()
+			in := d.OfflinePlanInput()
 			in.Offline = true
 
 			canonical, err := regions.CanonicalYAML(d.Topology)

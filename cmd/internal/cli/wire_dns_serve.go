@@ -24,8 +24,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// dnsServerOptions holds the flags shared by the standalone and in-cluster DNS servers.
-type dnsServerOptions struct {
+// sharedDNSServeFlags holds the flags shared by the standalone and in-cluster DNS servers.
+type sharedDNSServeFlags struct {
 	stateFile        string
 	transferTo       []string // CIDRs or IP addresses
 	keyFiles         []string // TSIG keys
@@ -35,7 +35,7 @@ type dnsServerOptions struct {
 	addresses []string // published as the DNS server's own addresses
 }
 
-func (o *dnsServerOptions) addFlags(flags *pflag.FlagSet) {
+func (o *sharedDNSServeFlags) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&o.stateFile, "state", "", "`file` in which to cache DNS records, so that they can be served if a cluster is "+
 		"unreachable at startup (default: no cache)")
 	flags.StringSliceVar(&o.transferTo, "transfer-to", nil, "IP `address` or CIDR that is allowed to transfer the zone (repeatable; "+
@@ -53,7 +53,7 @@ func (o *dnsServerOptions) addFlags(flags *pflag.FlagSet) {
 }
 
 // describeIneffectiveFlag returns a message for the first flag that has no effect with --manifests, or "".
-func (*dnsServerOptions) describeIneffectiveFlag(flags *pflag.FlagSet, manifests bool) string {
+func (*sharedDNSServeFlags) describeIneffectiveFlag(flags *pflag.FlagSet, manifests bool) string {
 	for _, name := range []string{"state", "transfer-to", "transfer-key", "notify", "queries-per-second", "address", "health"} {
 		if manifests && flags.Changed(name) {
 			return "--" + name + " has no effect with --manifests"
@@ -63,7 +63,7 @@ func (*dnsServerOptions) describeIneffectiveFlag(flags *pflag.FlagSet, manifests
 }
 
 // buildServeOption converts the flags to a server option, and reports all invalid values together.
-func (o *dnsServerOptions) buildServeOption(log *slog.Logger) (dnsservers.ServeOption, error) {
+func (o *sharedDNSServeFlags) buildServeOption(log *slog.Logger) (dnsservers.ServeOption, error) {
 	var transfers serve.Transfers
 	var problems []error
 	transfers.AllowPrefixes, problems = o.parseTransferPrefixes()
@@ -107,7 +107,7 @@ func (o *dnsServerOptions) buildServeOption(log *slog.Logger) (dnsservers.ServeO
 }
 
 // parseTransferPrefixes parses --transfer-to.
-func (o *dnsServerOptions) parseTransferPrefixes() (prefixes []netip.Prefix, problems []error) {
+func (o *sharedDNSServeFlags) parseTransferPrefixes() (prefixes []netip.Prefix, problems []error) {
 	for _, text := range o.transferTo {
 		prefix, err := netip.ParsePrefix(text)
 		if address, addrErr := netip.ParseAddr(text); addrErr == nil {
@@ -123,7 +123,7 @@ func (o *dnsServerOptions) parseTransferPrefixes() (prefixes []netip.Prefix, pro
 }
 
 // parsePublishedAddresses parses --address.
-func (o *dnsServerOptions) parsePublishedAddresses() (addresses []netip.Addr, problems []error) {
+func (o *sharedDNSServeFlags) parsePublishedAddresses() (addresses []netip.Addr, problems []error) {
 	for _, text := range o.addresses {
 		address, err := netip.ParseAddr(text)
 		if err != nil || !dnsservers.IsRemotelyReachable(address) {
@@ -149,7 +149,7 @@ func validateNotifyTarget(target serve.NotifyTarget, keys []serve.Key) error {
 }
 
 // configureInClusterServer applies the flags and the profile's ports to c. The in-cluster server knows only the built-in profiles.
-func (o *dnsServerOptions) configureInClusterServer(t *regions.Topology, log *slog.Logger, c *serve.Config) error {
+func (o *sharedDNSServeFlags) configureInClusterServer(t *regions.Topology, log *slog.Logger, c *serve.Config) error {
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil {
 		return failure.InvalidInput(fmt.Errorf("profile \"%s\": %w", t.Spec.Profile, err))

@@ -1,4 +1,4 @@
-// Package clusterdns detects a cluster's DNS service ([DetectService]), and plans and writes the stub domain entry that forwards a
+// Package clusterdns detects a cluster's DNS service ([DetectDNSService]), and plans and writes the stub domain entry that forwards a
 // deployment's DNS zone to its DNS servers ([PlanEdits]).
 package clusterdns
 
@@ -90,8 +90,8 @@ func (w StubOptions) detectFlavour(configs observedDNSConfig) (stub.Flavour, err
 	return stub.DetectFlavour(toStubConfig(configs.coredns), configs.coredns.Labels, configs.kubeDNS.Exists)
 }
 
-// DetectService identifies a cluster's DNS service. It returns nil if the service is not recognised and no stub domain is required.
-func DetectService(ctx context.Context, cluster dnsConfigReader, t *regions.Topology) *preflight.ClusterDNS {
+// DetectDNSService identifies a cluster's DNS service. It returns nil if the service is not recognised and no stub domain is required.
+func DetectDNSService(ctx context.Context, cluster dnsConfigReader, t *regions.Topology) *preflight.ClusterDNS {
 	inCluster := t.InClusterDNSServer()
 	needed := inCluster != nil && inCluster.PodDNS == "stubDomain"
 	out := &preflight.ClusterDNS{Direct: inCluster != nil && !needed}

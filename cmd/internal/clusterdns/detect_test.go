@@ -134,11 +134,11 @@ func TestDetectService(t *testing.T) {
 			}, &regions.Topology{}, &preflight.ClusterDNS{Program: "kube-dns, behind NodeLocal DNSCache"},
 		},
 	} {
-		if got := DetectService(t.Context(), test.cluster, test.topology); !reflect.DeepEqual(got, test.want) {
+		if got := DetectDNSService(t.Context(), test.cluster, test.topology); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}
-	if got := DetectService(t.Context(), fakeDNSCluster{forbidden: "coredns"}, &regions.Topology{}); got.Unknown == "" {
+	if got := DetectDNSService(t.Context(), fakeDNSCluster{forbidden: "coredns"}, &regions.Topology{}); got.Unknown == "" {
 		t.Errorf("without permission: %+v", got)
 	}
 }

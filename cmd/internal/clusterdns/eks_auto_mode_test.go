@@ -38,7 +38,7 @@ func TestEKSAutoMode(t *testing.T) {
 		}
 		removal := plan(cluster, StubOptions{Remove: true}, entry)
 		assert.Check(t, removal.NeedsManualChange() && !removal.Edit.Exists)
-		assert.Equal(t, DetectService(t.Context(), cluster, &regions.Topology{}).Program, stub.Platform{}.DescribeResolver(stub.Route53))
+		assert.Equal(t, DetectDNSService(t.Context(), cluster, &regions.Topology{}).Program, stub.Platform{}.DescribeResolver(stub.Route53))
 	}
 	forced := plan(leftover, StubOptions{Flavour: stub.Corefile}, entry)
 	assert.Check(t, forced.HasChanges() && len(forced.Edit.Notes) == 1, "an explicit flavour works, with a warning: %v", forced.Edit.Notes)

@@ -42,9 +42,9 @@ type Facts struct {
 	CanRollBack   bool         // `quorate rollback` can revert the failed run
 	Paused        string       // who paused runs and when; empty if not paused
 
-	Corrupt   *Issue // the database has raised a corruption alarm
-	NoSpace   *Issue // the database rejects writes because it is out of space
-	HighUsage *Issue // a disk or the database's quota is nearly full
+	Corrupt   *ProblemWithHint // the database has raised a corruption alarm
+	NoSpace   *ProblemWithHint // the database rejects writes because it is out of space
+	HighUsage *ProblemWithHint // a disk or the database's quota is nearly full
 	Volumes   *VolumeMismatch
 
 	PendingDataLoss    string // data that is about to be deleted

@@ -1,11 +1,11 @@
 package condition
 
-// Issue describes a problem and the next step that fixes it.
-type Issue struct{ Summary, Next string }
+// ProblemWithHint describes a problem and the next step that fixes it.
+type ProblemWithHint struct{ Summary, Next string }
 
 // VolumeMismatch reports PVCs or volume claim templates that differ from the topology.
 type VolumeMismatch struct {
-	Issue
+	ProblemWithHint
 	// LowPriority is set if no volume is too small. Such a mismatch can persist, and must not hide high disk usage.
 	LowPriority bool
 }

@@ -98,7 +98,7 @@ func ReferencedDirFS(file, dirPath string, allowedDirs []string) (fs.FS, string,
 		}
 		volumeRoot := filepath.VolumeName(resolved) + string(filepath.Separator)
 		dir, _ := relativeWithin(volumeRoot, resolved)
-		return volumeFS{volumeRoot}, dir, nil
+		return unconfinedFS{volumeRoot}, dir, nil
 	}
 	if err != nil {
 		fileDir := filepath.Dir(file)

@@ -94,25 +94,27 @@ func (e rootedFS) Sub(dir string) (fs.FS, error) {
 	return rootedFS{e.root, path.Join(e.subdir, dir)}, nil
 }
 
-// volumeFS is an entire volume, used when there is no work tree. Only the directories that Sub returns are confined.
-type volumeFS struct{ root string }
+// unconfinedFS is an entire volume, used when there is no work tree. Only the directories that Sub returns are confined.
+type unconfinedFS struct{ root string }
 
 // Open implements fs.FS.
-func (g volumeFS) Open(name string) (fs.File, error) { return os.DirFS(g.root).Open(name) }
+func (g unconfinedFS) Open(name string) (fs.File, error) { return os.DirFS(g.root).Open(name) }
 
 // Stat implements fs.StatFS.
-func (g volumeFS) Stat(name string) (fs.FileInfo, error) { return fs.Stat(os.DirFS(g.root), name) }
+func (g unconfinedFS) Stat(name string) (fs.FileInfo, error) { return fs.Stat(os.DirFS(g.root), name) }
 
 // Lstat implements fs.ReadLinkFS.
-func (g volumeFS) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(os.DirFS(g.root), name) }
+func (g unconfinedFS) Lstat(name string) (fs.FileInfo, error) {
+	return fs.Lstat(os.DirFS(g.root), name)
+}
 
 // ReadLink implements fs.ReadLinkFS.
-func (g volumeFS) ReadLink(name string) (string, error) {
+func (g unconfinedFS) ReadLink(name string) (string, error) {
 	to, err := fs.ReadLink(os.DirFS(g.root), name)
 	return filepath.ToSlash(to), err
 }
 
 // Sub returns a file system confined to dir.
-func (g volumeFS) Sub(dir string) (fs.FS, error) {
+func (g unconfinedFS) Sub(dir string) (fs.FS, error) {
 	return rootedFS{filepath.Join(g.root, filepath.FromSlash(dir)), "."}, nil
 }

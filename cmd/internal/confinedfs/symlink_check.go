@@ -32,7 +32,7 @@ func findEscapingSymlink(file string, allowedDirs []string) (link, tree string) 
 		}
 		file = cwd + string(filepath.Separator) + file // not cleaned: .. depends on the preceding symlinks
 	}
-	current, rest := volumeRootOf(file), splitPathElements(file)
+	current, rest := filesystemRootOf(file), splitPathElements(file)
 	const maxSymlinks = 255 // more indicates a loop
 	for links := 0; len(rest) > 0 && links < maxSymlinks; {
 		next := filepath.Join(current, rest[0])
@@ -54,14 +54,16 @@ func findEscapingSymlink(file string, allowedDirs []string) (link, tree string) 
 			return "", ""
 		}
 		if filepath.IsAbs(to) {
-			current = volumeRootOf(to)
+			current = filesystemRootOf(to)
 		}
 		rest = append(splitPathElements(to), rest...)
 	}
 	return "", ""
 }
 
-func volumeRootOf(name string) string { return filepath.VolumeName(name) + string(filepath.Separator) }
+func filesystemRootOf(name string) string {
+	return filepath.VolumeName(name) + string(filepath.Separator)
+}
 
 // splitPathElements splits a path. The first element is empty if the path is absolute.
 func splitPathElements(name string) []string {

@@ -147,7 +147,7 @@ func sortedAddressStrings(addresses []netip.Addr) []string {
 // ClientForTopology returns a Client for the topology's external and in-cluster DNS servers, a description of them, and whether there are
 // any. If some clusters are unreachable, the Client uses the servers that respond. It skips the servers in clusters that are being
 // removed.
-func (z Zone) ClientForTopology(reachable []string) (Client, string, bool) {
+func (z DeploymentDNS) ClientForTopology(reachable []string) (Client, string, bool) {
 	reachable = slices.DeleteFunc(slices.Clone(reachable), func(cluster string) bool {
 		return regions.IsClusterBeingRemoved(z.Topology,
 			cluster)
@@ -167,7 +167,8 @@ func (z Zone) ClientForTopology(reachable []string) (Client, string, bool) {
 
 // StartLocalServer starts a DNS server in this process that watches the clusters. It returns a Client for the server, a description, and
 // a function that stops it.
-func (z Zone) StartLocalServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string) (Client, string, func() error, error) {
+func (z DeploymentDNS) StartLocalServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string) (Client, string,
+	func() error, error) {
 	failed := func(err error) (Client, string, func() error, error) {
 		return Client{}, "", nil, fmt.Errorf("cannot start the DNS server for %s: %w", z.Topology.Spec.DNS.Zone, err)
 	}

@@ -49,11 +49,11 @@ type cachedPodList struct {
 	err      error
 }
 
-func (z Zone) inClusterClientFor(clusters []string) *inClusterClient {
+func (z DeploymentDNS) inClusterClientFor(clusters []string) *inClusterClient {
 	return newInClusterClient(z.Topology, clusters, apiServerPodConnector{z}, z.Now)
 }
 
-type apiServerPodConnector struct{ z Zone }
+type apiServerPodConnector struct{ z DeploymentDNS }
 
 func (p apiServerPodConnector) ListReadyDNSPods(ctx context.Context, cluster string) ([]kube.DNSServerPod, error) {
 	scope := kube.Scope{Deployment: p.z.Topology.Metadata.Name, Namespace: p.z.namespaceIn(cluster)}

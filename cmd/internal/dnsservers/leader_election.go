@@ -10,15 +10,15 @@ import (
 
 // leaseCluster is the cluster whose Lease elects the DNS zone writer.
 type leaseCluster struct {
-	zone         Zone
+	zone         DeploymentDNS
 	connect      ClusterConnector // fails until the cluster's identity is verified, so a wrong cluster elects no leader
 	name, holder string
 }
 
-var _ sync.HomeCluster = leaseCluster{}
+var _ sync.LeaseCluster = leaseCluster{}
 
 // LeaseCluster returns the named cluster for the leader election of the DNS zone writer. id identifies this process.
-func (z Zone) LeaseCluster(name string, connect ClusterConnector, id string) sync.HomeCluster {
+func (z DeploymentDNS) LeaseCluster(name string, connect ClusterConnector, id string) sync.LeaseCluster {
 	host, err := os.Hostname()
 	if err != nil {
 		host = "unknown"

@@ -20,9 +20,9 @@ const (
 	maxConcurrentPodQueries    = 4
 )
 
-// QuerySources returns the locations to resolve names from: the topology's DNS servers, the given resolvers and, if fromClusters is set, a
+// VantagePoints returns the locations to resolve names from: the topology's DNS servers, the given resolvers and, if fromClusters is set, a
 // replica in each cluster.
-func (z Zone) QuerySources(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.VantagePoint {
+func (z DeploymentDNS) VantagePoints(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.VantagePoint {
 	var out []matrix.VantagePoint
 	reverse := map[string][]string{}
 	servers := slices.Clone(z.Topology.Spec.DNS.Authorities)
@@ -71,14 +71,14 @@ func (z Zone) QuerySources(observed []planner.Observation, resolvers []string, f
 	}
 	for _, o := range observed {
 		if o.Unreachable == "" {
-			out = append(out, z.replicaQuerySource(o))
+			out = append(out, z.replicaVantagePoint(o))
 		}
 	}
 	return out
 }
 
 // ReverseZones returns the DNS zones in which the primary servers hold PTR records.
-func (z Zone) ReverseZones() []string {
+func (z DeploymentDNS) ReverseZones() []string {
 	var out []string
 	for _, p := range z.Topology.RFC2136Publishers() {
 		out = append(out, p.ReverseZones...)

@@ -14,7 +14,7 @@ import (
 
 // RecordSource derives the desired DNS records from the watches of a DNS server, which does not need to listen.
 type RecordSource struct {
-	Zone   Zone
+	Zone   DeploymentDNS
 	Server *serve.Server
 	// SeedsKnown returns an error until the targets of the seed DNS names are known, and a channel that is closed when they are.
 	SeedsKnown func() (<-chan struct{}, error)
@@ -60,7 +60,7 @@ func (f *RecordSource) Silent(ctx context.Context) []string {
 }
 
 // WatchDesiredRecords watches the clusters until stop is called. desired returns the current desired records.
-func (z Zone) WatchDesiredRecords(
+func (z DeploymentDNS) WatchDesiredRecords(
 	ctx context.Context, seeds []regions.ReplicaID, clusters []string,
 ) (desired func() dns.DesiredZone, stop func() error, err error) {
 	server, err := z.NewServer(ctx, seeds, clusters)

@@ -25,7 +25,7 @@ func TestRecordsOfRemovedUnreachableClusterAreDeleted(t *testing.T) {
 	}})
 	assert.NilError(t, err)
 	f := RecordSource{
-		Zone: Zone{Topology: topology, Progress: io.Discard}, Server: server,
+		Zone: DeploymentDNS{Topology: topology, Progress: io.Discard}, Server: server,
 		SeedsKnown: func() (<-chan struct{}, error) { return nil, nil },
 	}
 	stop, err := f.Zone.StartAndSync(t.Context(), server)

@@ -25,8 +25,8 @@ const (
 	exitCodeCommandNotFound = 127
 )
 
-// replicaQuerySource runs lookups in the first ready replica of a cluster.
-func (z Zone) replicaQuerySource(o planner.Observation) matrix.VantagePoint {
+// replicaVantagePoint runs lookups in the first ready replica of a cluster.
+func (z DeploymentDNS) replicaVantagePoint(o planner.Observation) matrix.VantagePoint {
 	isAddressQuery := func(q matrix.Question) bool { return q.Kind == matrix.KindAddress } // the tools in images only resolve addresses
 	v := matrix.VantagePoint{
 		Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: maxConcurrentPodQueries,
@@ -50,7 +50,7 @@ func (z Zone) replicaQuerySource(o planner.Observation) matrix.VantagePoint {
 }
 
 // replicaLookupFunc resolves names without a shell. It prefers getent, which uses the system resolver, and falls back to nslookup.
-func (z Zone) replicaLookupFunc(id regions.ReplicaID) func(context.Context, matrix.Question) ([]string, error) {
+func (z DeploymentDNS) replicaLookupFunc(id regions.ReplicaID) func(context.Context, matrix.Question) ([]string, error) {
 	var noGetent atomic.Bool // each exec attempt costs the node as much as a small pod
 	return func(ctx context.Context, q matrix.Question) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, execTimeout)

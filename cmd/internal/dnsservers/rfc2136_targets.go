@@ -25,7 +25,7 @@ const WriterMaxAttempts = 3
 
 // UpdateTargets returns the topology's RFC 2136 primary servers with their keys, without contacting them. attempts limits the sends per
 // message; 0 selects the default. All key errors are reported together.
-func (z Zone) UpdateTargets(env func(string) string, attempts int) ([]sync.Target, error) {
+func (z DeploymentDNS) UpdateTargets(env func(string) string, attempts int) ([]sync.Target, error) {
 	var out []sync.Target
 	var problems *multierror.Error
 	for i, p := range z.Topology.Spec.DNS.Publish {
@@ -39,7 +39,8 @@ func (z Zone) UpdateTargets(env func(string) string, attempts int) ([]sync.Targe
 	return out, problems.ErrorOrNil()
 }
 
-func (z Zone) newUpdateTarget(env func(string) string, path string, p regions.RFC2136Publisher, attempts int) (sync.Target, error) {
+func (z DeploymentDNS) newUpdateTarget(env func(string) string, path string, p regions.RFC2136Publisher, attempts int) (sync.Target,
+	error) {
 	open := func() (dns.Provider, []string, error) { return z.openPublisher(env, path, p, attempts) }
 	publisher, err := newKeyReloadingProvider(open, z.canReloadKeyFiles(p.KeyFile, p.TransferKeyFile), z.Log)
 	if err != nil {
@@ -49,7 +50,7 @@ func (z Zone) newUpdateTarget(env func(string) string, path string, p regions.RF
 }
 
 // canReloadKeyFiles reports whether the files are regular files. A pipe from process substitution can be read only once.
-func (z Zone) canReloadKeyFiles(files ...string) bool {
+func (z DeploymentDNS) canReloadKeyFiles(files ...string) bool {
 	for _, file := range files {
 		if file == "" {
 			continue
@@ -62,7 +63,7 @@ func (z Zone) canReloadKeyFiles(files ...string) bool {
 }
 
 // resolveTopologyPath resolves a relative path against the topology's directory.
-func (z Zone) resolveTopologyPath(file string) string {
+func (z DeploymentDNS) resolveTopologyPath(file string) string {
 	if filepath.IsAbs(file) {
 		return file
 	}
@@ -70,7 +71,8 @@ func (z Zone) resolveTopologyPath(file string) string {
 }
 
 // openPublisher returns a publisher with the current keys, and warnings about weak keys.
-func (z Zone) openPublisher(env func(string) string, path string, p regions.RFC2136Publisher, tries int) (dns.Provider, []string, error) {
+func (z DeploymentDNS) openPublisher(env func(string) string, path string, p regions.RFC2136Publisher, tries int) (dns.Provider,
+	[]string, error) {
 	key, warnings, err := z.loadTSIGKey(env, tsigKeySource{path, "key", p.KeyName, p.KeyFile, p.KeyEnv, p.Algorithm})
 	if err != nil {
 		return nil, nil, err
@@ -95,7 +97,7 @@ func (z Zone) openPublisher(env func(string) string, path string, p regions.RFC2
 }
 
 // loadTSIGKey returns a key and warnings about its weaknesses. Errors never include the key.
-func (z Zone) loadTSIGKey(env func(string) string, s tsigKeySource) (rfc2136.Key, []string, error) {
+func (z DeploymentDNS) loadTSIGKey(env func(string) string, s tsigKeySource) (rfc2136.Key, []string, error) {
 	var key rfc2136.Key
 	var warnings []string
 	var err error

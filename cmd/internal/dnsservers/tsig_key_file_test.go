@@ -46,7 +46,7 @@ func TestOnlyRegularKeyFilesAreReloadable(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "tsig.key"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	z := Zone{TopologyFile: filepath.Join(dir, "topology.yaml")}
+	z := DeploymentDNS{TopologyFile: filepath.Join(dir, "topology.yaml")}
 	if !z.canReloadKeyFiles("tsig.key", "") || !z.canReloadKeyFiles("", "") {
 		t.Error("a file next to the topology cannot be re-read")
 	}

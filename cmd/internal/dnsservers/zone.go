@@ -1,5 +1,5 @@
 // Package dnsservers runs a deployment's DNS server, queries the DNS servers that the topology names, and writes records to external DNS
-// zones. Start with [Zone], which holds the deployment's configuration.
+// zones. Start with [DeploymentDNS], which holds the deployment's configuration.
 package dnsservers
 
 import (
@@ -20,8 +20,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// Zone holds the deployment's configuration that DNS servers and their clients need.
-type Zone struct {
+// DeploymentDNS holds the deployment's configuration that DNS servers and their clients need.
+type DeploymentDNS struct {
 	Topology     *regions.Topology
 	TopologyFile string                                 // key file paths are relative to its directory
 	Ports        []dns.Port                             // published in SRV records
@@ -45,9 +45,9 @@ func SRVPorts(profile kustomize.Profile) []dns.Port {
 }
 
 // clusterNames returns the clusters in rollout order.
-func (z Zone) clusterNames() []string { return regions.ClusterNames(z.Topology) }
+func (z DeploymentDNS) clusterNames() []string { return regions.ClusterNames(z.Topology) }
 
-func (z Zone) namespaceIn(cluster string) string {
+func (z DeploymentDNS) namespaceIn(cluster string) string {
 	c, _ := z.Topology.ClusterByName(cluster)
 	return c.Namespace
 }
@@ -56,7 +56,8 @@ func (z Zone) namespaceIn(cluster string) string {
 type ServeOption func(*serve.Config)
 
 // NewServer returns an in-process DNS server for the zone that watches the given clusters.
-func (z Zone) NewServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string, options ...ServeOption) (*serve.Server, error) {
+func (z DeploymentDNS) NewServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string,
+	options ...ServeOption) (*serve.Server, error) {
 	config := serve.Config{
 		Topology: z.Topology, Slots: seeds, Ports: z.Ports, Addresses: AdvertisedAddresses(ListenAddress(z.Topology)), Now: z.Now,
 		Log: z.Log,
@@ -79,7 +80,7 @@ const (
 )
 
 // StartAndSync runs a server until stop is called. It returns when the server has synced with every cluster.
-func (z Zone) StartAndSync(ctx context.Context, server *serve.Server) (stop func() error, err error) {
+func (z DeploymentDNS) StartAndSync(ctx context.Context, server *serve.Server) (stop func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() { done <- server.Run(ctx) }()
@@ -90,7 +91,7 @@ func (z Zone) StartAndSync(ctx context.Context, server *serve.Server) (stop func
 	return stop, nil
 }
 
-func (z Zone) waitForSync(ctx context.Context, server *serve.Server) error {
+func (z DeploymentDNS) waitForSync(ctx context.Context, server *serve.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, initialSyncTimeout)
 	defer cancel()
 	timer := time.AfterFunc(syncMessageDelay, func() {

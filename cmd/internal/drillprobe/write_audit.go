@@ -43,7 +43,7 @@ func (d Database) AuditWrites(ctx context.Context, replica regions.ReplicaID, lo
 	if err := a.prepareDatabase(ctx); err != nil {
 		return &drill.WriteAudit{Unread: "could not prepare the database for test writes: " + err.Error()}
 	}
-	p := &drill.Prober{Interval: auditWriteInterval, Timeout: probeTimeout, Ask: a.writeNumber}
+	p := &drill.Prober{Interval: auditWriteInterval, Timeout: probeTimeout, Ask: a.writeSequenceNumber}
 	p.Run(ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditReadTimeout)
 	defer cancel()
@@ -60,7 +60,7 @@ func (a *writeAuditor) prepareDatabase(ctx context.Context) error {
 	return err
 }
 
-func (a *writeAuditor) writeNumber(ctx context.Context, n int) error {
+func (a *writeAuditor) writeSequenceNumber(ctx context.Context, n int) error {
 	if _, err := a.execHook(ctx, a.Profile.Hooks.Audit.Write, fmt.Sprint(n)); err != nil {
 		return err
 	}

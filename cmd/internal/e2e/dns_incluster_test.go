@@ -186,8 +186,8 @@ func (in *inClusterDNSServer) createStateConfigMap(cluster, database string) {
 	}
 }
 
-// watcherKubeconfig returns a kubeconfig for one cluster, with a token of the DNS server's ServiceAccount.
-func (in *inClusterDNSServer) watcherKubeconfig(cluster, tokenFile string) *clientcmdapi.Config {
+// dnsServerKubeconfig returns a kubeconfig for one cluster, with a token of the DNS server's ServiceAccount.
+func (in *inClusterDNSServer) dnsServerKubeconfig(cluster, tokenFile string) *clientcmdapi.Config {
 	in.t.Helper()
 	return in.serviceAccountKubeconfig(regions.DNSServerName(in.name), cluster, tokenFile)
 }
@@ -253,7 +253,7 @@ func (in *inClusterDNSServer) issueCredentials(cluster, server string) {
 	if err := os.MkdirAll(in.credentialsDir, 0o700); err != nil {
 		in.t.Fatal(err)
 	}
-	config := in.watcherKubeconfig(cluster, filepath.Join(in.credentialsDir, regions.CredentialsTokenKey(cluster)))
+	config := in.dnsServerKubeconfig(cluster, filepath.Join(in.credentialsDir, regions.CredentialsTokenKey(cluster)))
 	if server != "" {
 		config.Clusters[cluster].Server = server
 	}
@@ -320,7 +320,7 @@ func sleepBetweenPolls(ctx context.Context) {
 // expectLeastPrivilege checks that the token cannot read Secrets, pods, other ConfigMaps or other namespaces.
 func (in *inClusterDNSServer) expectLeastPrivilege(cluster string) {
 	in.t.Helper()
-	config, err := clientcmd.NewDefaultClientConfig(*in.watcherKubeconfig(cluster, filepath.Join(in.dir, "probe.token")),
+	config, err := clientcmd.NewDefaultClientConfig(*in.dnsServerKubeconfig(cluster, filepath.Join(in.dir, "probe.token")),
 		&clientcmd.ConfigOverrides{CurrentContext: cluster}).ClientConfig()
 	if err != nil {
 		in.t.Fatal(err)

@@ -73,9 +73,9 @@ func (n *bindDeployment) checkDNSVerify() {
 	}
 }
 
-func (n *bindDeployment) runDNSVerify(code int, args ...string) matrix.Document {
+func (n *bindDeployment) runDNSVerify(code int, args ...string) matrix.LookupReport {
 	n.t.Helper()
-	var doc matrix.Document
+	var doc matrix.LookupReport
 	n.runForJSON(&doc, code, append([]string{"dns", "verify"}, args...)...)
 	return doc
 }

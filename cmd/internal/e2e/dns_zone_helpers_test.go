@@ -18,7 +18,7 @@ import (
 // bindDeployment is a deployment whose DNS records are published to a real BIND primary.
 type bindDeployment struct {
 	*testDeployment
-	primary *servers.Primary
+	primary *servers.TestServer
 }
 
 // newBINDDeployment starts BIND with an empty zone, and makes it the topology's only publisher.
@@ -37,7 +37,7 @@ func newBINDDeployment(t *testing.T, h *sandboxHandle, name string, replicas int
 }
 
 // rfc2136PublishYAML returns the value of spec.dns.publish for one primary server and its TSIG key file.
-func rfc2136PublishYAML(p *servers.Primary, keyFile string) string {
+func rfc2136PublishYAML(p *servers.TestServer, keyFile string) string {
 	return fmt.Sprintf("[{rfc2136: {server: %q, keyName: %q, keyFile: %q}}]", p.Address, p.Key.Name, keyFile)
 }
 

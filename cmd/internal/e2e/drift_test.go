@@ -19,7 +19,7 @@ import (
 
 // External changes are reported with their field manager, invalidate saved plans, and are reverted or adopted only on request. `release`
 // and `release --undo` restart no pod.
-func TestDriftDetectionAndRelease(t *testing.T) {
+func TestDriftDetectionAndPartitionUnpin(t *testing.T) {
 	t.Parallel()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), "hands")
 	d.writeTopology(func(s *topologySettings) { s.Replicas = replicasPerCluster(3) })
@@ -37,7 +37,7 @@ func TestDriftDetectionAndRelease(t *testing.T) {
 	d.checkManualImageChange()
 	d.checkDeletedObjectIsRecreated()
 	d.checkManualScaleUp()
-	d.checkReleaseAndUndo()
+	d.checkPartitionUnpinAndRepin()
 	d.checkReadOnlyPlan(counter, &proxied)
 	podEvents.Close()
 	for _, cluster := range clusterNames {
@@ -144,9 +144,9 @@ func (d *testDeployment) getStatefulSet(cluster string) *appsv1.StatefulSet {
 	return sts
 }
 
-// checkReleaseAndUndo checks that `release` unpins the partition and keeps the replica count, that plans leave it unpinned, and that
-// --undo pins it again.
-func (d *testDeployment) checkReleaseAndUndo() {
+// checkPartitionUnpinAndRepin checks that `release` unpins the partition and keeps the replica count, that plans leave it unpinned, and
+// that --undo pins it again.
+func (d *testDeployment) checkPartitionUnpinAndRepin() {
 	d.t.Helper()
 	d.expectExit(0, "release", "us-east1", "--auto-approve")
 	sts := d.getStatefulSet("use1")

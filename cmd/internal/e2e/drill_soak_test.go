@@ -18,7 +18,7 @@ import (
 // The drill must fail before it restarts a replica.
 func TestDrillDetectsUnenforcedNetworkPolicies(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "unguarded")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "unguarded")
 	d.writeTopology(func(s *topologySettings) { s.PodRanges = true })
 	d.mustApply()
 	podUIDs := func() []types.UID {

@@ -17,7 +17,7 @@ func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	gates := map[string]func(*testing.T) *sandboxHandle{"gate-on": func(t *testing.T) *sandboxHandle { return sharedSandbox(t, "gate-on") }}
 	if variants.All {
-		gates["gate-off"] = reserveLegacySandbox
+		gates["gate-off"] = reserveOldKubernetesSandbox
 	}
 	for name, gate := range gates {
 		t.Run(name, func(t *testing.T) {

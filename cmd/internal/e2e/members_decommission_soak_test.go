@@ -11,8 +11,9 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-// writeWithClusterName writes the topology with that many replicas in euw1 and a patch that starts the nodes with --cluster-name.
-func (d *testDeployment) writeWithClusterName(replicas int) {
+// writeTopologyWithClusterNameFlag writes the topology with that many replicas in euw1 and a patch that starts the nodes with
+// --cluster-name.
+func (d *testDeployment) writeTopologyWithClusterNameFlag(replicas int) {
 	d.t.Helper()
 	d.writeTopology(func(s *topologySettings) { s.Replicas = map[string]int{"usw1": 2, "use1": 2, "euw1": replicas} })
 	text, err := os.ReadFile(d.topologyPath())
@@ -27,7 +28,7 @@ func (d *testDeployment) writeWithClusterName(replicas int) {
 // the removal while the node is draining.
 func TestDecommissionIsCheckedPausedAndCancelled(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "paused")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "paused")
 	cockroach := func(args ...string) {
 		d.sandbox.kubectl(t, "", slices.Concat([]string{"--context", "usw1", "-n", "paused", "exec", "paused-0", "--", "cockroach"}, args,
 			[]string{"--insecure"})...)
@@ -35,12 +36,12 @@ func TestDecommissionIsCheckedPausedAndCancelled(t *testing.T) {
 	setTransferDuration := func(duration string) {
 		d.sandbox.mustRunSandboxCLI(t, "db", "set", "--name", d.sandbox.name, "--hand-over-for", duration)
 	}
-	d.writeWithClusterName(2)
+	d.writeTopologyWithClusterNameFlag(2)
 	d.mustApply()
 	cockroach("sql", "-e", "DROP DATABASE defaultdb")
 
 	cockroach("sql", "-e", `ALTER RANGE default CONFIGURE ZONE USING constraints = '{"+region=elsewhere": 1}'`)
-	d.writeWithClusterName(1)
+	d.writeTopologyWithClusterNameFlag(1)
 	refusals := d.planWithExitCode(12).Refusals
 	assert.Assert(t, len(refusals) == 1 && refusals[0].Code == "removal-rejected", "%v", refusals)
 	cockroach("sql", "-e", "ALTER RANGE default CONFIGURE ZONE USING constraints = '[]'")
@@ -51,7 +52,7 @@ func TestDecommissionIsCheckedPausedAndCancelled(t *testing.T) {
 	d.waitForPodReadiness("euw1", "paused-1", false)
 	other := *d
 	other.dir = t.TempDir()
-	other.writeWithClusterName(2)
+	other.writeTopologyWithClusterNameFlag(2)
 	other.expectExit(0, "pause")
 	assert.Equal(t, run.Wait(), 14, run.Output())
 	assert.DeepEqual(t, d.membershipStates("euw1", "paused-1"), []string{"decommissioning"})

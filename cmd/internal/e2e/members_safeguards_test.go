@@ -19,7 +19,7 @@ import (
 // volume is touched.
 func TestRemovalSafeguards(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "safeguards")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "safeguards")
 	d.enableScaleInProtection()
 	d.mustApply()
 	d.expectEmptyPlan()

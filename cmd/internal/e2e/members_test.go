@@ -16,7 +16,7 @@ import (
 // restarts, and both old volumes are retained until they are deleted.
 func TestDecommissionAndReplaceMembers(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "fewer")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "fewer")
 	d.mustApply()
 	before, journalOffset := d.boundPVNames("euw1"), len(d.journalEntries())
 	podEvents := podaudit.StartRecording(t, d.sandbox.clients, "fewer")

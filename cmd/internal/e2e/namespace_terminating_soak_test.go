@@ -21,7 +21,7 @@ import (
 // clusters that are unsafe without it.
 func TestApplyWithTerminatingNamespace(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "spaces")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "spaces")
 	d.sandbox.setDeadNodeTimeout(t, "2s")
 	d.mustApply()
 	core := d.sandbox.clients["euw1"].CoreV1()

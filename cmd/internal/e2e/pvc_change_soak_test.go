@@ -16,7 +16,7 @@ import (
 // one at a time.
 func TestMigrationToAnotherStorageClass(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "moves")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "moves")
 	d.writeTopology(func(s *topologySettings) { s.Storage = "8Gi" })
 	d.mustApply()
 	podEvents, journalOffset := podaudit.StartRecording(t, d.sandbox.clients, "moves"), len(d.journalEntries())

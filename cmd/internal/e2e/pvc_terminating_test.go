@@ -21,7 +21,7 @@ import (
 // its volume. The commands that the plan suggests work verbatim and recover one replica at a time.
 func TestUpgradeWithTerminatingPVCs(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "claims")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "claims")
 	d.sandbox.setDeadNodeTimeout(t, "2s")
 	d.mustApply()
 	d.sandbox.kubectl(t, "", "--context", "use1", "-n", "claims", "delete", "pvc", "--all", "--wait=false")

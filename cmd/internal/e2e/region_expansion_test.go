@@ -108,7 +108,7 @@ type expansionScenario struct {
 func newExpansionScenario(t *testing.T, f installVariant) expansionScenario {
 	t.Helper()
 	s := expansionScenario{
-		adoptedDeployment: newAdoptedDeployment(t, reserveLegacySandbox(t), f.existingInstallation), variant: f,
+		adoptedDeployment: newAdoptedDeployment(t, reserveOldKubernetesSandbox(t), f.existingInstallation), variant: f,
 		namespace: "spreads-" + f.name,
 	}
 	s.settings.Image, s.settings.Replicas = "v25.4.0", map[string]int{"usw1": 2, "use1": 2, "euw1": 1}

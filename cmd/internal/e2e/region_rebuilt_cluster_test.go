@@ -23,7 +23,7 @@ func (h *sandboxHandle) rebuildCluster(t *testing.T, cluster string) {
 // A rebuilt cluster rejoins only with --rebuilt, whether its region was evacuated first or lost. No other replica goes down.
 func TestRebuiltClustersRejoin(t *testing.T) {
 	t.Parallel()
-	h := reserveLegacySandbox(t)
+	h := reserveOldKubernetesSandbox(t)
 	h.setDeadNodeTimeout(t, "20s")
 	d := newTestDeployment(t, h, "remade")
 	d.writeTopology(func(s *topologySettings) { s.TLS = "" })

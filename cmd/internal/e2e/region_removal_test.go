@@ -71,7 +71,7 @@ func TestAddAndRemoveRegion(t *testing.T) {
 	d.expectOnlyRetainedPVCs("euw1", 1)
 	for _, cluster := range []string{"usw1", "use1"} {
 		_, token := d.credentialsSecret(cluster).Data[regions.CredentialsTokenKey("euw1")]
-		account := regions.DNSServerWatchAccount("parting", "euw1")
+		account := regions.PerClusterDNSAccount("parting", "euw1")
 		_, err := d.sandbox.clients[cluster].CoreV1().ServiceAccounts("parting").Get(t.Context(), account, metav1.GetOptions{})
 		assert.Assert(t, !token && apierrors.IsNotFound(err), "%s: token %t, account %v", cluster, token, err)
 	}

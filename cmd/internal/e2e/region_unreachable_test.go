@@ -12,7 +12,7 @@ import (
 // When the cluster returns, the same command finishes the upgrade, even if a second outage interrupts it.
 func TestUpgradeWithUnreachableCluster(t *testing.T) {
 	t.Parallel()
-	h := reserveLegacySandbox(t)
+	h := reserveOldKubernetesSandbox(t)
 	d := newTestDeployment(t, h, "silent")
 	d.mustApply()
 	h.mustRunSandboxCLI(t, "stop", "euw1", "--name", h.name)

@@ -58,10 +58,10 @@ func sharedSandbox(t *testing.T, name string, args ...string) *sandboxHandle {
 // kubernetesVersion is the value for `sandbox up --kubernetes`. Empty means the newest version.
 var kubernetesVersion = os.Getenv("QUORATE_KUBERNETES")
 
-// reserveLegacySandbox gives the test exclusive use of a sandbox that behaves like older Kubernetes. It enforces no NetworkPolicies, and
-// disables the feature gates that are on by default since 1.35 and 1.37. The zone label gate is omitted for older versions, where it is
-// either off or unknown and would prevent startup.
-func reserveLegacySandbox(t *testing.T) *sandboxHandle {
+// reserveOldKubernetesSandbox gives the test exclusive use of a sandbox that behaves like older Kubernetes. It enforces no
+// NetworkPolicies, and disables the feature gates that are on by default since 1.35 and 1.37. The zone label gate is omitted for older
+// versions, where it is either off or unknown and would prevent startup.
+func reserveOldKubernetesSandbox(t *testing.T) *sandboxHandle {
 	t.Helper()
 	gates := "MaxUnavailableStatefulSet=false"
 	if !regions.PredatesZoneLabelCopy(kubernetesVersion) {

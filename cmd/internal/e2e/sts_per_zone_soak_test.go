@@ -18,7 +18,7 @@ import (
 // up. Changing locality.zone afterwards is refused.
 func TestStatefulSetPerZone(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "zoned")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "zoned")
 	locality := func(mode string) func(*topologySettings) { return func(s *topologySettings) { s.Locality = mode } }
 	d.writeTopology(func(s *topologySettings) {
 		s.Soak, s.CanarySoak, s.Replicas = "100ms", "200ms", map[string]int{"usw1": 1, "use1": 3, "euw1": 2}

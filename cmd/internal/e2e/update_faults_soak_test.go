@@ -40,7 +40,7 @@ func TestBrokenImageStopsAfterOneReplica(t *testing.T) {
 
 func TestRevertingImageRestartsOnlyUpdatedReplica(t *testing.T) {
 	t.Parallel()
-	d := newTestDeployment(t, reserveLegacySandbox(t), "former")
+	d := newTestDeployment(t, reserveOldKubernetesSandbox(t), "former")
 	d.mustApply()
 	d.writeTopology(func(s *topologySettings) { s.Image = "broken"; s.Timeout = "20s" })
 	d.expectExit(1, "apply", "--auto-approve")

@@ -65,7 +65,7 @@ func renderPlan(p PlanRecord, id string) safeHTML {
 // renderPlanEstimate renders how long a plan takes, when it waits, and how to undo it.
 func renderPlanEstimate(p *planner.Plan) safeHTML {
 	var facts []labeledValue
-	for _, line := range view.OutlookLines(p.Outlook) {
+	for _, line := range view.RunEstimateLines(p.Outlook) {
 		facts = append(facts, labeledValue{line.Label, line.Text})
 	}
 	if len(facts) == 0 {

@@ -43,7 +43,7 @@ func sampleReports(t *testing.T) map[string]Report {
 	}
 	applied := &Recorder{now: simulator.Now, report: planned.report}
 	applied.report.Command = "quorate apply"
-	in := simulator.Observe(d.DesiredInput())
+	in := simulator.Observe(d.OfflinePlanInput())
 	plan := planner.Build(in)
 	planned.RecordPlan(plan, rollout.InitialHealth(in, plan))
 	applied.RecordPlan(plan, rollout.InitialHealth(in, plan))
@@ -74,7 +74,7 @@ func sampleUpdateReport(t *testing.T, simulator *fleet.Simulator, topology strin
 	assert.NilError(t, err)
 	r := NewRecorder("quorate apply", "v1", simulator.Now)
 	r.report.author = "ana@laptop"
-	in := simulator.Observe(d.DesiredInput())
+	in := simulator.Observe(d.OfflinePlanInput())
 	plan := planner.Build(in)
 	r.RecordPlan(plan, rollout.InitialHealth(in, plan))
 	assert.NilError(t, simulator.Run(t.Context(), in, plan, "20260301T040000Z-def", r.RecordEvent))

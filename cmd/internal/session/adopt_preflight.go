@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/regions/kube"
 )
 
-// SurveyExpansionClusters reads the resources of the clusters of a multi-region expansion, and refuses overlapping pod CIDRs.
-func (s *Session) SurveyExpansionClusters(ctx context.Context, clusters []adopt.Cluster) error {
+// PreflightRegionExpansion reads the resources of the clusters of a multi-region expansion, and refuses overlapping pod CIDRs.
+func (s *Session) PreflightRegionExpansion(ctx context.Context, clusters []adopt.Cluster) error {
 	classes := adopt.ReferencedClasses(clusters)
 	err := s.forEachCluster(clusters, func(c *adopt.Cluster, opened *kube.Cluster) (err error) {
 		if c.HasClass, err = lookUpClasses(ctx, opened, classes); err != nil {

@@ -217,7 +217,7 @@ func (d *Deployment) databaseContainer() string {
 
 // PlanInput returns the complete input for a plan.
 func (w *Clusters) PlanInput(observed []planner.Observation) planner.Input {
-	in := w.DesiredInputWith(w.PartialInput)
+	in := w.OfflinePlanInputWith(w.PartialInput)
 	in.Observed, in.Replication, in.Now, in.GoesBack = observed, w.ReplicationRules(), w.Now(), w.RollbackFrom != ""
 	return in
 }
@@ -227,10 +227,10 @@ func (w *Clusters) enginePorts(dnsServer rollout.DNSServers, lease leaseOptions)
 	return rollout.Ports{
 		Observer: observerPort{w}, Objects: objectsPort{w}, StatefulSets: statefulSetsPort{w}, Pods: PodsPort{w},
 		Records: stateConfigMapPort{w}, Leases: leases, Fence: fencePort{leases}, Evictions: evictionsPort{w}, Authority: dnsServer,
-		Credentials: credentialsPort{w}, Certificates: NewCertificateIssuer(w), Files: NewCertificateIssuer(w),
+		Credentials: dnsCredentialsPort{w}, Certificates: NewCertificateIssuer(w), Files: NewCertificateIssuer(w),
 		HandingOn: NewCertificateIssuer(w),
-		Faults:    faultsPort{w, &sync.Map{}}, Removal: removalPort{w}, MemberLists: memberListsPort{w}, Now: w.Now,
-		Volumes: volumesPort{w}, Disposal: volumesPort{w}, Withdrawal: clusterRemovalPort{w}, Resizing: resizingPort{w},
-		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: removalPort{w},
+		Faults:    faultsPort{w, &sync.Map{}}, Removal: objectDeletionPort{w}, MemberLists: memberListsPort{w}, Now: w.Now,
+		Volumes: volumesPort{w}, Disposal: volumesPort{w}, Withdrawal: clusterRemovalPort{w}, Resizing: pvcExpansionPort{w},
+		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w},
 	}
 }

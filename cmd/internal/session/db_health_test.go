@@ -64,7 +64,7 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 			})
 		}
 		problems := func() []string {
-			return evaluateHealth(d.Topology, *d.DesiredInput().EffectiveProfile().Hooks.Gate, d.Profile.SeedPort,
+			return evaluateHealth(d.Topology, *d.OfflinePlanInput().EffectiveProfile().Hooks.Gate, d.Profile.SeedPort,
 				[]regions.ClusterState{state}, c.responses)
 		}
 		assert.Check(t, len(problems()) > 0, name)

@@ -10,9 +10,9 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// DNSZone returns what DNS servers and their clients need to know about the deployment.
-func (w *Clusters) DNSZone() dnsservers.Zone {
-	return dnsservers.Zone{
+// DeploymentDNS returns what DNS servers and their clients need to know about the deployment.
+func (w *Clusters) DeploymentDNS() dnsservers.DeploymentDNS {
+	return dnsservers.DeploymentDNS{
 		Topology: w.Topology, TopologyFile: w.File, Ports: dnsservers.SRVPorts(w.Profile), Services: w.GoverningServices,
 		Clusters: w.ByName, Exec: PodsPort{w}.Exec, Now: w.Now, Log: w.Log, Progress: w.Narration,
 	}
@@ -21,15 +21,15 @@ func (w *Clusters) DNSZone() dnsservers.Zone {
 // OpenDNSClient returns a client for the topology's DNS servers, a description of them, and a close function. If the topology has none, it
 // starts one in this process, which the planner allows only in a sandbox.
 func (w *Clusters) OpenDNSClient(ctx context.Context, observed []planner.Observation) (dnsservers.Client, string, func() error, error) {
-	if configured, where, ok := w.DNSZone().ClientForTopology(planner.ReachableClusters(observed)); ok {
+	if configured, where, ok := w.DeploymentDNS().ClientForTopology(planner.ReachableClusters(observed)); ok {
 		return configured, where, func() error { w.CloseTunnels(); return nil }, nil
 	}
-	return w.DNSZone().StartLocalServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed))
+	return w.DeploymentDNS().StartLocalServer(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed))
 }
 
 // DNSUpdateTargets returns the primary DNS servers to which the topology publishes records.
 func (w *Clusters) DNSUpdateTargets(env func(string) string, attempts int) ([]sync.Target, error) {
-	targets, err := w.DNSZone().UpdateTargets(env, attempts)
+	targets, err := w.DeploymentDNS().UpdateTargets(env, attempts)
 	if err != nil {
 		return nil, failure.WithHint(failure.InvalidInput(err), "make sure that each keyFile or keyEnv listed above points to a valid "+
 			"TSIG "+
@@ -61,5 +61,5 @@ func (w *Clusters) WatchDesiredDNSRecords(ctx context.Context, observed []planne
 	if err := dnsservers.CheckSeedsKnown(observed, UnreachableError(observed)); err != nil {
 		return nil, nil, err
 	}
-	return w.DNSZone().WatchDesiredRecords(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed))
+	return w.DeploymentDNS().WatchDesiredRecords(ctx, planner.SeedReplicas(w.PlanInput(observed)), planner.ReachableClusters(observed))
 }

@@ -51,13 +51,13 @@ func (s *Session) startDNSPublishing(
 func (w *Clusters) newRunDNSSource(ctx context.Context, seen []planner.Observation, plan *planner.Plan) (*dnsservers.RecordSource, error) {
 	out := plan.UntouchedRemovedClusters()
 	watched := slices.DeleteFunc(w.ClusterNames(), func(cluster string) bool { return slices.Contains(out, cluster) })
-	server, err := w.DNSZone().NewServer(ctx, planner.SeedReplicas(w.PlanInput(seen)), watched)
+	server, err := w.DeploymentDNS().NewServer(ctx, planner.SeedReplicas(w.PlanInput(seen)), watched)
 	if err != nil {
 		return nil, fmt.Errorf("cannot watch the clusters for changes to the DNS records of %s: %w", w.Topology.Spec.DNS.Zone, err)
 	}
 	known := func() (<-chan struct{}, error) { return nil, nil } // the run itself assigns the seed DNS names
 	return &dnsservers.RecordSource{
-		Zone: w.DNSZone(), Server: server, SeedsKnown: known, RemovedClusters: out,
+		Zone: w.DeploymentDNS(), Server: server, SeedsKnown: known, RemovedClusters: out,
 		Retired: plan.RemovedReplicas(),
 	}, nil
 }

@@ -42,7 +42,7 @@ func (w *Clusters) revokeInCluster(ctx context.Context, cluster, owner string) e
 	c, deployment := w.ByName[cluster], w.Topology.Metadata.Name
 	account := regions.ObjectRef{APIVersion: "v1", Kind: "ServiceAccount", Namespace: w.Scopes[cluster].Namespace}
 	own, shared := account, account
-	own.Name, shared.Name = regions.DNSServerWatchAccount(deployment, owner), regions.DNSServerName(deployment)
+	own.Name, shared.Name = regions.PerClusterDNSAccount(deployment, owner), regions.DNSServerName(deployment)
 	var problems *multierror.Error
 	problems = multierror.Append(problems, c.Delete(ctx, own))
 	if err := c.Delete(ctx, shared); err != nil {

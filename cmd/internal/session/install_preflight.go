@@ -155,7 +155,7 @@ func (w *Clusters) gatherClusterFacts(ctx context.Context, mode access.Mode, o p
 		for _, n := range access.MissingRequirements(needs, lacking) {
 			site.Lacking = append(site.Lacking, n.String())
 		}
-		site.DNS = clusterdns.DetectService(ctx, w.ByName[o.Cluster], w.Topology)
+		site.DNS = clusterdns.DetectDNSService(ctx, w.ByName[o.Cluster], w.Topology)
 	}
 	scheduled := map[string]int{}
 	for _, p := range o.State.Pods {

@@ -26,9 +26,9 @@ func (s *Session) Pause(ctx context.Context, on bool) (recordedIn []string, err 
 	})
 }
 
-// Approve lets the active run disrupt replicas in regions that await approval. It returns the run ID and the clusters that recorded the
-// approval, or no clusters if they are not a majority.
-func (s *Session) Approve(ctx context.Context, names []string) (run string, recordedIn []string, err error) {
+// ApproveRegions lets the active run disrupt replicas in regions that await approval. It returns the run ID and the clusters that
+// recorded the approval, or no clusters if they are not a majority.
+func (s *Session) ApproveRegions(ctx context.Context, names []string) (run string, recordedIn []string, err error) {
 	recordedIn, err = s.updateRunControl(ctx, false, func(w *Clusters, states []regions.ClusterState) (func(*regions.RunControl), error) {
 		for _, name := range names {
 			if gated := w.Topology.Spec.Rollout.Approve; !slices.Contains(gated, name) {

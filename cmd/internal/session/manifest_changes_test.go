@@ -27,7 +27,7 @@ func mustBuildDeployment(t *testing.T, topology string, files ...string) *Deploy
 func simulateDeployed(t *testing.T, d *Deployment) *fleet.Simulator {
 	t.Helper()
 	clusters := fleet.New(d.Topology, fleet.Assumptions{Start: time.Unix(1e9, 0), Restart: time.Second})
-	in := d.DesiredInput()
+	in := d.OfflinePlanInput()
 	in.CheckManifests = false
 	in = clusters.Observe(in)
 	plan := planner.Build(in)
@@ -66,7 +66,7 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 		clusters := simulateDeployed(t, mustBuildDeployment(t, topologyWithPatches(profile)))
 		for patch, codes := range cases {
 			t.Run(patch, func(t *testing.T) {
-				in := clusters.Observe(mustBuildDeployment(t, topologyWithPatches(profile, patch)).DesiredInput())
+				in := clusters.Observe(mustBuildDeployment(t, topologyWithPatches(profile, patch)).OfflinePlanInput())
 				assertRefusals(t, planner.Build(in), codes...)
 				in.SkipDataVolumeChecks = true
 				plan := planner.Build(in)
@@ -88,10 +88,10 @@ func TestExistingManifestFaultDoesNotBlockOperations(t *testing.T) {
 	assert.Equal(t, len(deployed.Problems.Warnings()), 4)
 	clusters := simulateDeployed(t, deployed)
 	plan := func(topology string) *planner.Plan {
-		return planner.Build(clusters.Observe(mustBuildDeployment(t, topology).DesiredInput()))
+		return planner.Build(clusters.Observe(mustBuildDeployment(t, topology).OfflinePlanInput()))
 	}
 	assert.Assert(t, plan(topology).Empty())
-	assertRefusals(t, planner.BuildRestart(clusters.Observe(deployed.DesiredInput()), planner.Restart{}))
+	assertRefusals(t, planner.BuildRestart(clusters.Observe(deployed.OfflinePlanInput()), planner.Restart{}))
 	assertRefusals(t, plan(topologyWithPatches("cockroachdb", append(faults, addArgPatch("--store=/mnt/three"))...)),
 		regions.CodeDataNotOnPVC)
 	for _, change := range [][2]string{
@@ -109,7 +109,7 @@ func TestManifestFaultCannotSpreadToOtherClusters(t *testing.T) {
 	inOne := strings.Replace(topologyWithPatches("etcd"), "name: one,", "name: one, patches: [{target: {kind: StatefulSet}, path: "+
 		"p.yaml}],", 1)
 	clusters := simulateDeployed(t, mustBuildDeployment(t, inOne, "p.yaml", addArgPatch("--unsafe-no-fsync")))
-	in := clusters.Observe(mustBuildDeployment(t, topologyWithPatches("etcd", addArgPatch("--unsafe-no-fsync"))).DesiredInput())
+	in := clusters.Observe(mustBuildDeployment(t, topologyWithPatches("etcd", addArgPatch("--unsafe-no-fsync"))).OfflinePlanInput())
 	plan := planner.Build(in)
 	assertRefusals(t, plan, regions.CodeUnsafeFlag)
 	assert.Equal(t, len(plan.Refusals), 2)
@@ -125,15 +125,15 @@ func TestNoReplicaStartsWithADestructiveFlag(t *testing.T) {
 	deployed := mustBuildDeployment(t, flagged)
 	clusters := simulateDeployed(t, deployed)
 	plan := func(topology string) *planner.Plan {
-		return planner.Build(clusters.Observe(mustBuildDeployment(t, topology).DesiredInput()))
+		return planner.Build(clusters.Observe(mustBuildDeployment(t, topology).OfflinePlanInput()))
 	}
 	assertRefusals(t, plan(flagged))
 	assertRefusals(t, plan(strings.Replace(flagged, "v3.6.16", "v3.6.17", 1)), regions.CodeDestructiveFlag)
 	assertRefusals(t, plan(strings.Replace(flagged, "replicas: 1", "replicas: 2", 2)), regions.CodeDestructiveFlag)
 	// A restart uses the running template, so it is refused even after the flag has been removed from the topology.
-	corrected := clusters.Observe(mustBuildDeployment(t, dynamic()).DesiredInput())
+	corrected := clusters.Observe(mustBuildDeployment(t, dynamic()).OfflinePlanInput())
 	assertRefusals(t, planner.BuildRestart(corrected, planner.Restart{}), regions.CodeDestructiveFlag)
-	_, replacement := clusters.Replace(deployed.DesiredInput(), regions.ReplicaID{Cluster: "one", Pool: "db"})
+	_, replacement := clusters.Replace(deployed.OfflinePlanInput(), regions.ReplicaID{Cluster: "one", Pool: "db"})
 	assertRefusals(t, replacement, regions.CodeDestructiveFlag)
 
 	removal := planner.Build(corrected)
@@ -173,7 +173,8 @@ func TestGenericProfileTreatsEveryPVCMountAsData(t *testing.T) {
 		"volumeMounts: [" + data + "]":                                                nil,
 	} {
 		t.Run(container, func(t *testing.T) {
-			assertRefusals(t, planner.Build(clusters.Observe(buildWithCustomBase(t, "generic", container, "").DesiredInput())), codes...)
+			assertRefusals(t, planner.Build(clusters.Observe(buildWithCustomBase(t, "generic", container, "").OfflinePlanInput())),
+				codes...)
 		})
 	}
 }
@@ -267,10 +268,10 @@ func TestDataDirectoryInAConfigMap(t *testing.T) {
 			return buildWithCustomBase(t, "etcd", container, configMapGeneratorYAML(literals)+options)
 		}
 		clusters := simulateDeployed(t, with("ETCD_DATA_DIR=/data/etcd"))
-		in := clusters.Observe(with("ETCD_DATA_DIR=/data/other").DesiredInput())
+		in := clusters.Observe(with("ETCD_DATA_DIR=/data/other").OfflinePlanInput())
 		assertRefusals(t, planner.Build(in), codeDataMoved)
 		assert.Equal(t, len(planner.ConfigMapsToRead(in)["c"]) == 1, options == "")
-		assertRefusals(t, planner.Build(clusters.Observe(with(`ETCD_DATA_DIR=/data/etcd", "ETCD_LOG_LEVEL=warn`).DesiredInput())))
+		assertRefusals(t, planner.Build(clusters.Observe(with(`ETCD_DATA_DIR=/data/etcd", "ETCD_LOG_LEVEL=warn`).OfflinePlanInput())))
 	}
 }
 
@@ -310,7 +311,7 @@ func TestDataMoveIsDetectedDespiteUnreadableSettings(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := planner.Build(simulateDeployed(t, test.before).Observe(test.after.DesiredInput()))
+			plan := planner.Build(simulateDeployed(t, test.before).Observe(test.after.OfflinePlanInput()))
 			assert.Equal(t, strings.Join(refusalCodes(plan), ","), map[bool]string{true: codeDataMoved}[test.moves], "%v", plan.Refusals)
 		})
 	}
@@ -320,18 +321,18 @@ func TestStoragePatchIsRefusedOnlyWhenNew(t *testing.T) {
 	size := jsonPatchAdd("/spec/volumeClaimTemplates/0/spec/resources/requests/storage", "150Gi")
 	clusters := simulateDeployed(t, mustBuildDeployment(t, topologyWithPatches("etcd")))
 	both := strings.Replace(topologyWithPatches("etcd", size), "100Gi", "200Gi", 1)
-	assertRefusals(t, planner.Build(clusters.Observe(mustBuildDeployment(t, both).DesiredInput())), regions.CodeStorageOverridden)
+	assertRefusals(t, planner.Build(clusters.Observe(mustBuildDeployment(t, both).OfflinePlanInput())), regions.CodeStorageOverridden)
 
 	// With one replica in three zones, two StatefulSets of the patched cluster have none.
 	perZone := strings.Replace(topologyWithPatches("etcd"), "name: one,", "name: one, patches: [{target: {kind: StatefulSet}, path: "+
 		"p.yaml}],", 1)
 	deployed := mustBuildDeployment(t, perZone+"  locality: {zone: statefulSetPerZone}\n", "p.yaml", size)
-	assertRefusals(t, planner.Build(simulateDeployed(t, deployed).Observe(deployed.DesiredInput())))
+	assertRefusals(t, planner.Build(simulateDeployed(t, deployed).Observe(deployed.OfflinePlanInput())))
 }
 
 func TestRollbackOfExpansionReportsNoStorageOverride(t *testing.T) {
 	expanded := mustBuildDeployment(t, strings.Replace(topologyWithPatches("etcd"), "100Gi", "200Gi", 1))
-	in := simulateDeployed(t, expanded).Observe(mustBuildDeployment(t, topologyWithPatches("etcd")).DesiredInput())
+	in := simulateDeployed(t, expanded).Observe(mustBuildDeployment(t, topologyWithPatches("etcd")).OfflinePlanInput())
 	in.GoesBack = true
 	notes := strings.Join(planner.Build(in).Notes, "\n")
 	assert.Check(t, strings.Contains(notes, "200Gi") && !strings.Contains(notes, regions.CodeStorageOverridden), notes)

@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// sourcedFinding is a fault in the built objects of a cluster, with the topology entry that causes it, such as spec.patches[0].
-type sourcedFinding struct {
+// findingWithSource is a fault in the built objects of a cluster, with the topology entry that causes it, such as spec.patches[0].
+type findingWithSource struct {
 	manifest.Finding
 	source string
 }
@@ -24,7 +24,7 @@ type sourcedFinding struct {
 // checkManifests checks the built objects of every cluster. A fault that one entry causes in several clusters is reported once.
 func (d *Deployment) checkManifests() {
 	d.findings, d.findingSources = nil, map[string]string{}
-	var reported []sourcedFinding
+	var reported []findingWithSource
 	lines := map[string]int{}
 	for _, overlay := range d.Rendering.Overlays {
 		c, _ := d.Topology.ClusterByName(overlay.Cluster)
@@ -33,7 +33,9 @@ func (d *Deployment) checkManifests() {
 				lines[f.source] = regions.LineOfPath(d.topologyFile.Data, d.File, f.source)
 			}
 			d.findingSources[f.Key(c.Name)] = fmt.Sprintf("%s at %s:%d", f.source, d.File, lines[f.source])
-			repeats := func(r sourcedFinding) bool { return r.source == f.source && d.isDuplicateFinding(f.Finding, r.Finding) }
+			repeats := func(r findingWithSource) bool {
+				return r.source == f.source && d.isDuplicateFinding(f.Finding, r.Finding)
+			}
 			if slices.ContainsFunc(reported, repeats) {
 				continue
 			}
@@ -53,7 +55,7 @@ const specBaseField = "spec.base"
 
 // isReportedElsewhere reports whether a finding in a user's base needs no warning of its own. Missing scheduling rules show in the
 // survival goal, and kustomize.CheckPitfalls warns about a StatefulSet that mounts no persistent volume at all.
-func (d *Deployment) isReportedElsewhere(c regions.Cluster, f sourcedFinding) bool {
+func (d *Deployment) isReportedElsewhere(c regions.Cluster, f findingWithSource) bool {
 	if f.source != specBaseField {
 		return false
 	}
@@ -71,16 +73,16 @@ func (d *Deployment) isDuplicateFinding(a, b manifest.Finding) bool {
 
 // traceFindingSources returns a cluster's faults with their sources, found by removing additions from last to first until the fault
 // disappears. known holds the findings of other clusters, which are reused if this cluster has only shared additions.
-func (d *Deployment) traceFindingSources(c regions.Cluster, known []sourcedFinding) []sourcedFinding {
+func (d *Deployment) traceFindingSources(c regions.Cluster, known []findingWithSource) []findingWithSource {
 	additions := d.Topology.CustomizationsOf(c.Name)
 	isShared := func(source string) bool { return !strings.HasPrefix(source, "spec.regions") }
 	onlyShared := !slices.ContainsFunc(additions, func(a regions.Customization) bool { return !isShared(a.Path) })
 	without := map[int][]manifest.Finding{} // by the number of remaining additions
-	var out []sourcedFinding
+	var out []findingWithSource
 	for _, f := range manifest.Check(d.Topology, c, d.Desired[c.Name]) {
-		at := slices.IndexFunc(known, func(k sourcedFinding) bool { return isShared(k.source) && d.isDuplicateFinding(f, k.Finding) })
+		at := slices.IndexFunc(known, func(k findingWithSource) bool { return isShared(k.source) && d.isDuplicateFinding(f, k.Finding) })
 		if at >= 0 && onlyShared {
-			out = append(out, sourcedFinding{f, known[at].source})
+			out = append(out, findingWithSource{f, known[at].source})
 			continue
 		}
 		source := specBaseField
@@ -97,17 +99,17 @@ func (d *Deployment) traceFindingSources(c regions.Cluster, known []sourcedFindi
 				break
 			}
 		}
-		out = append(out, sourcedFinding{f, source})
+		out = append(out, findingWithSource{f, source})
 	}
 	return out
 }
 
 // findMisdirectedPatches checks the JSON patches of a cluster's additions and of the user's base.
-func (d *Deployment) findMisdirectedPatches(c regions.Cluster, overlay kustomize.Overlay) []sourcedFinding {
-	var out []sourcedFinding
+func (d *Deployment) findMisdirectedPatches(c regions.Cluster, overlay kustomize.Overlay) []findingWithSource {
+	var out []findingWithSource
 	check := func(source string, file []byte) {
 		for _, f := range manifest.CheckPatchTargets(d.Topology, c, file, d.Desired[c.Name]) {
-			out = append(out, sourcedFinding{f, source})
+			out = append(out, findingWithSource{f, source})
 		}
 	}
 	checkDir := func(source, dir string) {

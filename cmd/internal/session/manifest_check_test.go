@@ -86,7 +86,7 @@ func refusalCodes(plan *planner.Plan) []string {
 }
 
 func installationPlan(d *Deployment) *planner.Plan {
-	in := d.DesiredInput()
+	in := d.OfflinePlanInput()
 	in.Offline = true
 	return planner.Build(in)
 }

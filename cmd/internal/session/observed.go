@@ -139,7 +139,8 @@ func (w *Clusters) Observe(ctx context.Context, compare bool) ([]planner.Observa
 
 // observeAllClusters includes the clusters that are being removed.
 func (w *Clusters) observeAllClusters(ctx context.Context, compare bool) ([]planner.Observation, error) {
-	out, err := w.observeLeavers(ctx, w.observeClusters(ctx, regions.ClusterNames(regions.WithoutRemovedClusters(w.Topology)), compare))
+	out, err := w.observeRemovedClusters(ctx, w.observeClusters(ctx, regions.ClusterNames(regions.WithoutRemovedClusters(w.Topology)),
+		compare))
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}

@@ -22,8 +22,8 @@ func (s *Session) validateRebuiltFlag(d *Deployment) error {
 	return nil
 }
 
-// PinRebuiltClusters limits --rebuilt to the clusters as currently observed, so that another rebuild must be confirmed again.
-func (s *Session) PinRebuiltClusters(w *Clusters, observed []planner.Observation) {
+// RecordRebuiltClusterUIDs limits --rebuilt to the clusters as currently observed, so that another rebuild must be confirmed again.
+func (s *Session) RecordRebuiltClusterUIDs(w *Clusters, observed []planner.Observation) {
 	s.PlanOptions.Rebuilt = w.PlanInput(observed).RebuiltClusterUIDs()
 }
 

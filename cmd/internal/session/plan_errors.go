@@ -61,7 +61,7 @@ func CheckPlanRunnable(plan *planner.Plan) error {
 		return nil
 	}
 	if unreachable := plan.UnreachableClusters(); len(unreachable) > 0 && !plan.IsRefusedRegardlessOfOutage() {
-		return AdviseRestoreFirst(failure.UnreachableClusters(fmt.Errorf("cannot proceed while a cluster is unreachable: %s",
+		return WithRestoreRegionsHint(failure.UnreachableClusters(fmt.Errorf("cannot proceed while a cluster is unreachable: %s",
 			strings.Join(unreachable, ", "))),
 			plan.RestorableRegions(), "re-run the command when "+strings.Join(unreachable, ", ")+" can be reached")
 	}
@@ -117,12 +117,12 @@ func DeferredStepsError(plan *planner.Plan) error {
 }
 
 func newDeferredError(err error, plan *planner.Plan, rerunHint string) error {
-	return AdviseRestoreFirst(failure.WithHint(failure.UnreachableClusters(err), rerunHint), plan.RestorableRegions(), rerunHint)
+	return WithRestoreRegionsHint(failure.WithHint(failure.UnreachableClusters(err), rerunHint), plan.RestorableRegions(), rerunHint)
 }
 
-// AdviseRestoreFirst advises restoring evacuated regions before waiting for unreachable clusters: without both, the database may have no
-// quorum.
-func AdviseRestoreFirst(err error, evacuated []string, then string) error {
+// WithRestoreRegionsHint advises restoring evacuated regions before waiting for unreachable clusters: without both, the database may have
+// no quorum.
+func WithRestoreRegionsHint(err error, evacuated []string, then string) error {
 	if err == nil || len(evacuated) == 0 {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 // toEngineError translates a failed precondition and a denied request into the engine's errors.
 func toEngineError(err error) error {
 	switch {
-	case errors.Is(err, kube.ErrChanged):
+	case errors.Is(err, kube.ErrObjectChanged):
 		return fmt.Errorf("%w: %w", rollout.ErrConflict, err)
 	case kube.IsDenied(err):
 		return deniedError{err}
@@ -35,7 +35,7 @@ var (
 	_ rollout.StateConfigMaps     = stateConfigMapPort{}
 	_ rollout.Leases              = leasesPort{}
 	_ rollout.EvictionBlocker     = evictionsPort{}
-	_ rollout.DNSCredentialIssuer = credentialsPort{}
+	_ rollout.DNSCredentialIssuer = dnsCredentialsPort{}
 )
 
 func (w *Clusters) clientAndScope(name string) (*kube.Cluster, kube.Scope) {
@@ -127,9 +127,9 @@ func (p PodsPort) Exec(ctx context.Context, id regions.ReplicaID, argv []string)
 	return rollout.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr, ExitCode: result.ExitCode}, err
 }
 
-type credentialsPort struct{ w *Clusters }
+type dnsCredentialsPort struct{ w *Clusters }
 
-func (p credentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
+func (p dnsCredentialsPort) Issue(ctx context.Context, cluster string, peers []string) error {
 	_, err := p.w.issueDNSTokens(ctx, cluster, peers)
 	return err
 }

@@ -61,7 +61,7 @@ func (p clusterRemovalPort) EndLeases(ctx context.Context, cluster, holder strin
 // EndAccess deletes the ServiceAccount first. The Role grants nothing without it, and may remain if it cannot be deleted.
 func (p clusterRemovalPort) EndAccess(ctx context.Context, cluster, removedCluster string) (remaining []string, err error) {
 	c, scope := p.w.clientAndScope(cluster)
-	for _, object := range regions.WatchAccountObjects(scope.Deployment, scope.Namespace, removedCluster) {
+	for _, object := range regions.PerClusterDNSAccountRBAC(scope.Deployment, scope.Namespace, removedCluster) {
 		ref := planner.RefOf(object)
 		err := c.Delete(ctx, ref)
 		_, forbidden := errors.AsType[*kube.Forbidden](err)

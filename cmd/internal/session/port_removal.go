@@ -13,23 +13,23 @@ import (
 )
 
 var (
-	_ rollout.Destroyer        = removalPort{}
-	_ rollout.DeletionObserver = removalPort{}
+	_ rollout.Destroyer        = objectDeletionPort{}
+	_ rollout.DeletionObserver = objectDeletionPort{}
 )
 
-type removalPort struct{ w *Clusters }
+type objectDeletionPort struct{ w *Clusters }
 
-func (p removalPort) End(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
+func (p objectDeletionPort) End(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.DeleteStatefulSet(ctx, scope.Namespace, sts))
 }
 
-func (p removalPort) EraseClaim(ctx context.Context, cluster, name string) error {
+func (p objectDeletionPort) EraseClaim(ctx context.Context, cluster, name string) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.DeletePVC(ctx, scope.Namespace, name))
 }
 
-func (p removalPort) Terminating(ctx context.Context, cluster string, ref regions.ObjectRef) (bool, []string, error) {
+func (p objectDeletionPort) Terminating(ctx context.Context, cluster string, ref regions.ObjectRef) (bool, []string, error) {
 	return p.w.ByName[cluster].Terminating(ctx, ref)
 }
 

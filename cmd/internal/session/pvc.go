@@ -44,28 +44,28 @@ var (
 
 type volumesPort struct{ w *Clusters }
 
-func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.RetainVolume(ctx, scope, disk))
 }
 
-func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.DeleteReplicaPVC(ctx, scope, disk))
 }
 
-func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.ReleasedVolume) error {
+func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.RebindRetainedVolume(ctx, scope, disk))
 }
 
-func (p volumesPort) Discard(ctx context.Context, cluster string, disk regions.ReleasedVolume) (regions.DeletionRemnants, error) {
+func (p volumesPort) Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (regions.DeletionRemnants, error) {
 	c, scope := p.w.clientAndScope(cluster)
 	remains, err := c.DiscardVolume(ctx, scope, disk)
 	return remains, toEngineError(err)
 }
 
-func (p volumesPort) Restore(ctx context.Context, cluster string, disk regions.ReleasedVolume) (bool, error) {
+func (p volumesPort) Restore(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (bool, error) {
 	c, scope := p.w.clientAndScope(cluster)
 	restored, err := c.RestoreVolume(ctx, scope, disk)
 	return restored, toEngineError(err)

@@ -31,16 +31,16 @@ func (w *Clusters) QueryStorageCapabilities(ctx context.Context, observed []plan
 	w.PartialInput.Offers = offers
 }
 
-var _ rollout.VolumeExpander = resizingPort{}
+var _ rollout.VolumeExpander = pvcExpansionPort{}
 
-type resizingPort struct{ w *Clusters }
+type pvcExpansionPort struct{ w *Clusters }
 
-func (p resizingPort) Grow(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
+func (p pvcExpansionPort) Grow(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.ExpandPVC(ctx, scope.Namespace, pvc, size))
 }
 
-func (p resizingPort) Orphan(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
+func (p pvcExpansionPort) Orphan(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.OrphanStatefulSet(ctx, scope.Namespace, sts))
 }

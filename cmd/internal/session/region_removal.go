@@ -52,8 +52,8 @@ func (l *removedClusterSet) describeIdentityProblem(o planner.Observation) strin
 	return l.known[at].OwnershipProblem(o.State)
 }
 
-// observeLeavers adds the clusters that are being removed to the observations of the remaining ones, in topology order.
-func (w *Clusters) observeLeavers(ctx context.Context, remaining []planner.Observation) ([]planner.Observation, error) {
+// observeRemovedClusters adds the clusters that are being removed to the observations of the remaining ones, in topology order.
+func (w *Clusters) observeRemovedClusters(ctx context.Context, remaining []planner.Observation) ([]planner.Observation, error) {
 	if w.removedClusters.rediscover {
 		if err := w.setRemovedClusters(regions.ClustersToRemove(regions.WithoutRemovedClusters(w.Topology),
 			planner.ReachableStates(remaining))); err != nil {

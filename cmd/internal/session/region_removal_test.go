@@ -57,29 +57,29 @@ func TestRemovedClusterWithoutContextIsUnreachable(t *testing.T) {
 	t.Parallel()
 	w, remaining := newClustersWithRemovedRegion(t)
 	file := w.Deployment
-	observed, err := w.observeLeavers(t.Context(), remaining)
+	observed, err := w.observeRemovedClusters(t.Context(), remaining)
 	assert.NilError(t, err)
 	assert.Equal(t, len(observed), 2, "clusters being removed were not requested")
 
 	IncludeRemovedClusters(w)
-	observed, err = w.observeLeavers(t.Context(), remaining)
+	observed, err = w.observeRemovedClusters(t.Context(), remaining)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, w.ClusterNames(), []string{"use1", "usw1", "euw1"})
 	assert.DeepEqual(t, planner.ReachableClusters(observed), []string{"use1", "usw1"})
 	assert.Assert(t, strings.Contains(observed[2].Unreachable, "no such context"), observed[2].Unreachable)
 	assert.DeepEqual(t, w.GoverningServices("euw1"), w.GoverningServices("use1"))
 	assert.Assert(t, w.Desired["euw1"] == nil && len(file.ClusterNames()) == 2)
-	_, err = w.DNSZone().NewServer(t.Context(), nil, w.ClusterNames())
+	_, err = w.DeploymentDNS().NewServer(t.Context(), nil, w.ClusterNames())
 	assert.NilError(t, err)
 
 	for i := range remaining {
 		remaining[i].State.Record.ForgetCluster("euw1")
 	}
 	unfreeze := w.removedClusters.freeze()
-	_, err = w.observeLeavers(t.Context(), remaining)
+	_, err = w.observeRemovedClusters(t.Context(), remaining)
 	assert.Assert(t, err == nil && len(w.ClusterNames()) == 3, "the topology of a run must not change")
 	unfreeze()
-	observed, err = w.observeLeavers(t.Context(), remaining)
+	observed, err = w.observeRemovedClusters(t.Context(), remaining)
 	assert.Assert(t, err == nil && len(observed) == 2 && len(w.ClusterNames()) == 2 && len(w.ByName) == 2)
 
 	w.PartialInput.Without = []string{"europe-west1"}

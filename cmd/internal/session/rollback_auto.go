@@ -23,10 +23,10 @@ type AutoRollbackTarget struct {
 	Err error
 }
 
-// resolveTarget determines the rollback target before the run changes anything. An automatic rollback is not confirmed, so its pod
-// templates must be the ones running now. If an interrupted run has already changed some, the target is the one that it recorded in a
-// majority of clusters; a run records it everywhere before disrupting a replica.
-func (s *Session) resolveTarget(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
+// resolveAutoRollbackTarget determines the rollback target before the run changes anything. An automatic rollback is not confirmed, so
+// its pod templates must be the ones running now. If an interrupted run has already changed some, the target is the one that it recorded
+// in a majority of clusters; a run records it everywhere before disrupting a replica.
+func (s *Session) resolveAutoRollbackTarget(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) {
 	restarts := slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Disruptive() && !s.Traits().Resizes })
 	if w.RollbackFrom != "" || w.IsMaintenance || !restarts || w.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
 		return

@@ -53,7 +53,7 @@ func (s *Session) RunPlan(
 	if err != nil {
 		return err
 	}
-	s.resolveTarget(ctx, w, observed, plan)
+	s.resolveAutoRollbackTarget(ctx, w, observed, plan)
 	record, text, err := s.prepareRunRecord(w, plan)
 	if err != nil {
 		return err

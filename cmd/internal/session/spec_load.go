@@ -236,11 +236,11 @@ func (d *Deployment) ClusterNames() []string {
 	return regions.ClusterNames(d.Topology)
 }
 
-// DesiredInput returns the part of a plan's input that needs no cluster access.
-func (d *Deployment) DesiredInput() planner.Input { return d.DesiredInputWith(planner.Input{}) }
+// OfflinePlanInput returns the part of a plan's input that needs no cluster access.
+func (d *Deployment) OfflinePlanInput() planner.Input { return d.OfflinePlanInputWith(planner.Input{}) }
 
-// DesiredInputWith is DesiredInput merged with the given options.
-func (d *Deployment) DesiredInputWith(options planner.Input) planner.Input {
+// OfflinePlanInputWith is DesiredInput merged with the given options.
+func (d *Deployment) OfflinePlanInputWith(options planner.Input) planner.Input {
 	options.Topology, options.Profile, options.Desired, options.ReplicasAt = d.Topology, d.Profile, d.Desired, d.ReplicaSourceLines
 	options.CheckManifests, options.FindingSources = true, d.findingSources
 	return options

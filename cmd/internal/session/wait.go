@@ -77,8 +77,8 @@ func (n *noticePrinter) printFuncIfSlow(line func() string) (cancel func()) {
 	}
 }
 
-// QueryDNSMatrix resolves every name from every location in the matrix, and prints a notice if that is slow.
-func QueryDNSMatrix(ctx context.Context, m *matrix.Matrix, out io.Writer, now Clock, timeout time.Duration) error {
+// RunDNSVerifyLookups resolves every name from every location in the matrix, and prints a notice if that is slow.
+func RunDNSVerifyLookups(ctx context.Context, m *matrix.Matrix, out io.Writer, now Clock, timeout time.Duration) error {
 	defer (&noticePrinter{out: out}).printIfSlow(m.DescribeWait(timeout))()
 	return m.RunLookups(ctx, now, timeout)
 }

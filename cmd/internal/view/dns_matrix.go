@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/planner"
 )
 
-// WriteDNSMatrixJSON prints the matrix as one document.
-func WriteDNSMatrixJSON(w io.Writer, d matrix.Document) error {
+// WriteDNSVerifyJSON prints the matrix as one document.
+func WriteDNSVerifyJSON(w io.Writer, d matrix.LookupReport) error {
 	wrongAnswers := make([]matrix.FailedLookup, 0, len(d.Holes))
 	for _, h := range d.Holes {
 		if h.Got == nil {
@@ -25,33 +25,33 @@ func WriteDNSMatrixJSON(w io.Writer, d matrix.Document) error {
 	return writeJSONDocument(w, struct {
 		FormatVersion string `json:"format_version"`
 		Right         bool   `json:"right"`
-		matrix.Document
+		matrix.LookupReport
 	}{planner.FormatVersion, d.HasResults() && !d.HasFailures(), d})
 }
 
-// WriteDNSMatrix prints one row per query location and one column per cluster.
-func WriteDNSMatrix(w io.Writer, s Style, d matrix.Document) {
+// WriteDNSVerifyTable prints one row per query location and one column per cluster.
+func WriteDNSVerifyTable(w io.Writer, s Style, d matrix.LookupReport) {
 	fmt.Fprintf(w, "%s\n", s.colourise(ansiBold, "DNS records of "+d.Deployment+" in "+d.Zone))
 	for columns := d.Columns; len(columns) > 0; {
-		rows, fit := dnsMatrixRows(s, d, columns)
+		rows, fit := dnsVerifyRows(s, d, columns)
 		fmt.Fprintln(w)
 		s.writeIndentedTable(w, rows)
 		columns = columns[fit:]
 	}
-	writeDNSMatrixFailures(w, s, d)
-	writeDNSMatrixNotes(w, s, d)
+	writeDNSVerifyFailures(w, s, d)
+	writeDNSVerifyNotes(w, s, d)
 	fmt.Fprintln(w)
-	s.writeWrapped(w, dnsMatrixSummary(s, d), 0)
+	s.writeWrapped(w, dnsVerifySummary(s, d), 0)
 }
 
-// dnsMatrixRows returns the rows with as many of the columns as fit, but at least one.
-func dnsMatrixRows(s Style, d matrix.Document, columns []string) (rows [][]string, fit int) {
+// dnsVerifyRows returns the rows with as many of the columns as fit, but at least one.
+func dnsVerifyRows(s Style, d matrix.LookupReport, columns []string) (rows [][]string, fit int) {
 	faint := func(word string) string { return s.colourise(ansiFaint, word) }
 	rows = [][]string{append([]string{faint("queried via")}, lists.Map(columns, faint)...)}
 	for _, r := range d.Rows {
 		cells := []string{r.From}
 		for _, column := range columns {
-			cells = append(cells, formatDNSMatrixCell(s, r, column))
+			cells = append(cells, formatDNSVerifyCell(s, r, column))
 		}
 		rows = append(rows, cells)
 	}
@@ -62,10 +62,10 @@ func dnsMatrixRows(s Style, d matrix.Document, columns []string) (rows [][]strin
 	return rows, fit
 }
 
-func dnsMatrixSummary(s Style, d matrix.Document) string {
+func dnsVerifySummary(s Style, d matrix.LookupReport) string {
 	switch {
 	case d.HasFailures():
-		return s.colourise(ansiRed, describeDNSFailureCounts(len(d.Holes), countFailedLocations(d)))
+		return s.colourise(ansiRed, describeDNSFailureCounts(len(d.Holes), countFailedVantagePoints(d)))
 	case !d.HasResults():
 		return "No DNS names were queried."
 	case len(d.Unread) > 0:
@@ -86,7 +86,7 @@ func describeDNSFailureCounts(answers, locations int) string {
 	return strings.Join(parts, " ")
 }
 
-func formatDNSMatrixCell(s Style, r matrix.Row, column string) string {
+func formatDNSVerifyCell(s Style, r matrix.Row, column string) string {
 	cell, queried := r.Cells[column]
 	text := fmt.Sprintf("%d/%d", cell.Right, cell.Asked)
 	switch {
@@ -103,9 +103,9 @@ func formatDNSMatrixCell(s Style, r matrix.Row, column string) string {
 // maxWrongAnswersShown applies to each location.
 const maxWrongAnswersShown = 12
 
-// writeDNSMatrixFailures lists the locations that could not be queried, then the wrong answers by location.
-func writeDNSMatrixFailures(w io.Writer, s Style, d matrix.Document) {
-	if countFailedLocations(d) > 0 {
+// writeDNSVerifyFailures lists the locations that could not be queried, then the wrong answers by location.
+func writeDNSVerifyFailures(w io.Writer, s Style, d matrix.LookupReport) {
+	if countFailedVantagePoints(d) > 0 {
 		s.writeHeading(w, "Could not be queried")
 	}
 	for _, r := range d.Rows {
@@ -175,7 +175,7 @@ func formatDNSAnswer(kind string, values []string) string {
 	return "no " + kind + " record"
 }
 
-func writeDNSMatrixNotes(w io.Writer, s Style, d matrix.Document) {
+func writeDNSVerifyNotes(w io.Writer, s Style, d matrix.LookupReport) {
 	if len(d.Away) > 0 {
 		fmt.Fprintln(w)
 		s.writeNote(w, "skipped names that currently have no pod: "+abbreviateDNSNames(d.Away))
@@ -186,7 +186,7 @@ func writeDNSMatrixNotes(w io.Writer, s Style, d matrix.Document) {
 	}
 }
 
-func countFailedLocations(d matrix.Document) int {
+func countFailedVantagePoints(d matrix.LookupReport) int {
 	n := 0
 	for _, r := range d.Rows {
 		if r.Problem != "" {

@@ -11,10 +11,10 @@ import (
 	"quorate.dev/quorate/dns/matrix"
 )
 
-func sampleDNSMatrix() matrix.Document {
+func sampleDNSVerifyResult() matrix.LookupReport {
 	all := func(right, queried int) matrix.Cell { return matrix.Cell{Right: right, Asked: queried} }
 	name := func(n string) string { return n + ".bank.example.com." }
-	return matrix.Document{
+	return matrix.LookupReport{
 		Deployment: "bank", Zone: "bank.example.com", Columns: []string{"usw1", "use1", "regions", "SRV"},
 		Rows: []matrix.Row{
 			{
@@ -50,14 +50,14 @@ func sampleDNSMatrix() matrix.Document {
 	}
 }
 
-func TestDNSMatrixText(t *testing.T) {
+func TestDNSVerifyText(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	WriteDNSMatrix(&out, Style{}, sampleDNSMatrix())
+	WriteDNSVerifyTable(&out, Style{}, sampleDNSVerifyResult())
 	golden.Assert(t, out.String(), "matrix.golden")
 	// On a narrow terminal the columns that do not fit get a table of their own, with their headings.
 	out.Reset()
-	WriteDNSMatrix(&out, Style{Width: 42}, sampleDNSMatrix())
+	WriteDNSVerifyTable(&out, Style{Width: 42}, sampleDNSVerifyResult())
 	golden.Assert(t, out.String(), "matrix-42-columns.golden")
 	for line := range strings.Lines(out.String()) {
 		if len(strings.TrimSuffix(line, "\n")) > 42 {
@@ -66,14 +66,14 @@ func TestDNSMatrixText(t *testing.T) {
 	}
 }
 
-func TestDNSMatrixTruncatesWrongAnswers(t *testing.T) {
+func TestDNSVerifyTruncatesWrongAnswers(t *testing.T) {
 	t.Parallel()
-	d := sampleDNSMatrix()
+	d := sampleDNSVerifyResult()
 	for range maxWrongAnswersShown {
 		d.Holes = append(d.Holes, d.Holes[0])
 	}
 	var out bytes.Buffer
-	WriteDNSMatrix(&out, Style{}, d)
+	WriteDNSVerifyTable(&out, Style{}, d)
 	golden.Assert(t, out.String(), "matrix-many-holes.golden")
 }
 
@@ -83,29 +83,29 @@ func lastLine(text string) string {
 }
 
 // Names that were not queried are not reported as correct.
-func TestDNSMatrixSummary(t *testing.T) {
+func TestDNSVerifySummary(t *testing.T) {
 	t.Parallel()
 	row := matrix.Row{From: "a", Cells: map[string]matrix.Cell{"use1": {Right: 1, Asked: 1}}}
 	var summaries strings.Builder
 	for _, c := range []struct {
 		name string
-		doc  matrix.Document
+		doc  matrix.LookupReport
 	}{
-		{"all right", matrix.Document{Rows: []matrix.Row{row}}},
-		{"a cluster is unread", matrix.Document{Rows: []matrix.Row{row}, Unread: map[string]string{"euw1": "away"}}},
-		{"nothing was asked for", matrix.Document{Rows: []matrix.Row{{From: "a"}}}},
-		{"nobody could be asked", matrix.Document{Rows: []matrix.Row{{From: "a", Problem: "cannot be asked"}}}},
+		{"all right", matrix.LookupReport{Rows: []matrix.Row{row}}},
+		{"a cluster is unread", matrix.LookupReport{Rows: []matrix.Row{row}, Unread: map[string]string{"euw1": "away"}}},
+		{"nothing was asked for", matrix.LookupReport{Rows: []matrix.Row{{From: "a"}}}},
+		{"nobody could be asked", matrix.LookupReport{Rows: []matrix.Row{{From: "a", Problem: "cannot be asked"}}}},
 	} {
 		var out strings.Builder
-		WriteDNSMatrix(&out, Style{}, c.doc)
+		WriteDNSVerifyTable(&out, Style{}, c.doc)
 		fmt.Fprintf(&summaries, "%s: %s\n", c.name, lastLine(out.String()))
 	}
 	golden.Assert(t, summaries.String(), "matrix-last-line.golden")
 }
 
-func TestDNSMatrixJSON(t *testing.T) {
+func TestDNSVerifyJSON(t *testing.T) {
 	t.Parallel()
-	d := sampleDNSMatrix()
+	d := sampleDNSVerifyResult()
 	d.Rows, d.Holes = d.Rows[1:2], d.Holes[:1]
 	d.Rows[0].Cells = map[string]matrix.Cell{"use1": {Asked: 4}}
 	const want = `{
@@ -153,11 +153,11 @@ func TestDNSMatrixJSON(t *testing.T) {
 }
 `
 	var out bytes.Buffer
-	if err := WriteDNSMatrixJSON(&out, d); err != nil || out.String() != want {
+	if err := WriteDNSVerifyJSON(&out, d); err != nil || out.String() != want {
 		t.Errorf("%v got:\n%s\nwant:\n%s", err, out.String(), want)
 	}
 	out.Reset() // without any query, the result is not right
-	if err := WriteDNSMatrixJSON(&out, matrix.Document{Columns: []string{}, Rows: []matrix.Row{}}); err != nil ||
+	if err := WriteDNSVerifyJSON(&out, matrix.LookupReport{Columns: []string{}, Rows: []matrix.Row{}}); err != nil ||
 		!strings.Contains(out.String(), `"right": false`) || !strings.Contains(out.String(), `"holes": []`) {
 		t.Errorf("%v %s", err, out.String())
 	}

@@ -106,12 +106,12 @@ func DescribeOutageDuration(o drill.Outage) string {
 }
 
 // Bounds are rounded outwards, so that they contain the measured value.
-const boundPrecision = 100 * time.Millisecond
+const downtimePrecision = 100 * time.Millisecond
 
 // FormatLowerBound rounds down to a tenth of a second.
-func FormatLowerBound(d time.Duration) string { return d.Truncate(boundPrecision).String() }
+func FormatLowerBound(d time.Duration) string { return d.Truncate(downtimePrecision).String() }
 
 // FormatUpperBound rounds up to a tenth of a second.
 func FormatUpperBound(d time.Duration) string {
-	return (d + boundPrecision - 1).Truncate(boundPrecision).String()
+	return (d + downtimePrecision - 1).Truncate(downtimePrecision).String()
 }

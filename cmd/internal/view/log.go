@@ -12,9 +12,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// NoteLogHandler is a slog handler for interactive use, which prints each record as one short note. It shows only the root cause of an
+// CompactLogHandler is a slog handler for interactive use, which prints each record as one short note. It shows only the root cause of an
 // error.
-type NoteLogHandler struct {
+type CompactLogHandler struct {
 	out   *lockedWriter
 	style Style
 	level slog.Level
@@ -26,27 +26,27 @@ type lockedWriter struct {
 	to io.Writer
 }
 
-var _ slog.Handler = NoteLogHandler{}
+var _ slog.Handler = CompactLogHandler{}
 
-// NewNoteLogHandler returns a handler for records at or above the given level.
-func NewNoteLogHandler(out io.Writer, style Style, level slog.Level) NoteLogHandler {
-	return NoteLogHandler{out: &lockedWriter{to: out}, style: style, level: level}
+// NewCompactLogHandler returns a handler for records at or above the given level.
+func NewCompactLogHandler(out io.Writer, style Style, level slog.Level) CompactLogHandler {
+	return CompactLogHandler{out: &lockedWriter{to: out}, style: style, level: level}
 }
 
 // Enabled reports whether records of that level are shown.
-func (n NoteLogHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= n.level }
+func (n CompactLogHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= n.level }
 
 // WithAttrs adds attributes to all records.
-func (n NoteLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (n CompactLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	n.attrs = slices.Concat(n.attrs, attrs)
 	return n
 }
 
 // WithGroup ignores the group.
-func (n NoteLogHandler) WithGroup(string) slog.Handler { return n }
+func (n CompactLogHandler) WithGroup(string) slog.Handler { return n }
 
 // Handle prints a record.
-func (n NoteLogHandler) Handle(_ context.Context, r slog.Record) error {
+func (n CompactLogHandler) Handle(_ context.Context, r slog.Record) error {
 	prefix, details := "", []string(nil)
 	add := func(a slog.Attr) bool {
 		cause, failed := a.Value.Resolve().Any().(error)

@@ -11,9 +11,9 @@ import (
 )
 
 // The line omits the URL, the request and the time.
-func TestNoteLogHandlerPrintsOneShortLine(t *testing.T) {
+func TestCompactLogHandlerPrintsOneShortLine(t *testing.T) {
 	var out bytes.Buffer
-	log := slog.New(NewNoteLogHandler(&out, Style{}, slog.LevelWarn)).With("cluster", "euw1")
+	log := slog.New(NewCompactLogHandler(&out, Style{}, slog.LevelWarn)).With("cluster", "euw1")
 	long := fmt.Errorf("Get %q: %w", "https://10.0.0.1:6443/apis/discovery.k8s.io/v1?"+strings.Repeat("x", 300), syscall.ECONNREFUSED)
 	log.Info("all is well")
 	log.Warn("cluster cannot be watched", "error", long)

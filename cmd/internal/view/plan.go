@@ -41,7 +41,7 @@ func WritePlan(w io.Writer, s Style, p *planner.Plan) {
 		fmt.Fprintln(w)
 		s.writeWrapped(w, planSummary(p), 0)
 	}
-	WriteOutlook(w, s, p)
+	WriteRunEstimate(w, s, p)
 }
 
 // WritePlanJSONLine prints a plan as one line of JSON, the first of a run's output.

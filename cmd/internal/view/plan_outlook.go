@@ -10,29 +10,29 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// OutlookLine is one labelled prediction about a run.
-type OutlookLine struct{ Label, Text string }
+// RunEstimateLine is one labelled prediction about a run.
+type RunEstimateLine struct{ Label, Text string }
 
-// OutlookLines describes how long a plan takes, what it waits for, and how to undo it.
-func OutlookLines(o *planner.RunEstimate) []OutlookLine {
+// RunEstimateLines describes how long a plan takes, what it waits for, and how to undo it.
+func RunEstimateLines(o *planner.RunEstimate) []RunEstimateLine {
 	if o == nil {
 		return nil
 	}
-	lines := []OutlookLine{{"Duration", describeEstimatedDuration(o.Length)}}
+	lines := []RunEstimateLine{{"Duration", describeEstimatedDuration(o.Length)}}
 	for _, wait := range o.Waits {
-		lines = append(lines, OutlookLine{"Waits", describeWait(wait)})
+		lines = append(lines, RunEstimateLine{"Waits", describeWait(wait)})
 	}
 	for _, line := range describeUndo(o.Undo) {
-		lines = append(lines, OutlookLine{"Undo", line})
+		lines = append(lines, RunEstimateLine{"Undo", line})
 	}
 	return lines
 }
 
-// WriteOutlook prints the plan's OutlookLines.
-func WriteOutlook(w io.Writer, s Style, p *planner.Plan) {
+// WriteRunEstimate prints the plan's RunEstimateLines.
+func WriteRunEstimate(w io.Writer, s Style, p *planner.Plan) {
 	const column = len("Duration:  ")
 	last := ""
-	for _, line := range OutlookLines(p.Outlook) {
+	for _, line := range RunEstimateLines(p.Outlook) {
 		label := line.Label + ":"
 		if label == last {
 			label = ""
@@ -70,8 +70,8 @@ func FormatApproxDuration(d time.Duration) string {
 	return "about " + pluralise(int((d+12*hour)/(24*hour)), "day", "days")
 }
 
-// formatWindowTime uses the maintenance window's own time zone.
-func formatWindowTime(t time.Time) string { return t.Format("Mon 15:04 MST") }
+// formatMaintenanceWindowTime uses the maintenance window's own time zone.
+func formatMaintenanceWindowTime(t time.Time) string { return t.Format("Mon 15:04 MST") }
 
 func describeWait(a planner.ExpectedWait) string {
 	switch a.For {
@@ -83,9 +83,10 @@ func describeWait(a planner.ExpectedWait) string {
 		return "for cert-manager to issue the certificates of " + regions.SafeValue(a.Place)
 	case planner.AwaitWindow:
 		if a.Opens.IsZero() {
-			return "for the next maintenance window if the run is not finished by " + formatWindowTime(a.Closes)
+			return "for the next maintenance window if the run is not finished by " + formatMaintenanceWindowTime(a.Closes)
 		}
-		return fmt.Sprintf("for the maintenance window at %s (in %s); other runs are blocked until then", formatWindowTime(a.Opens),
+		return fmt.Sprintf("for the maintenance window at %s (in %s); other runs are blocked until then",
+			formatMaintenanceWindowTime(a.Opens),
 			FormatApproxDuration(time.Duration(a.In)*time.Second))
 	}
 	return "for " + regions.SafeValue(string(a.For))

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-func TestOutlookShowsDurationWaitsAndUndo(t *testing.T) {
+func TestRunEstimateShowsDurationWaitsAndUndo(t *testing.T) {
 	berlin := time.FixedZone("CET", 3600)
 	opens := time.Date(2026, 3, 3, 22, 0, 0, 0, berlin)
 	var out strings.Builder
@@ -39,7 +39,7 @@ func TestOutlookShowsDurationWaitsAndUndo(t *testing.T) {
 			{Undo: planner.Undo{Command: "quorate apply", First: "restore the previous values in the topology"}},
 			{},
 		} {
-			WriteOutlook(&out, Style{Width: width}, &planner.Plan{Outlook: &o})
+			WriteRunEstimate(&out, Style{Width: width}, &planner.Plan{Outlook: &o})
 			fmt.Fprintln(&out)
 		}
 	}

@@ -27,7 +27,7 @@ func writePlanFaultTolerance(w io.Writer, s Style, p *planner.Plan) {
 		{steadyStateLabel(goal), steady},
 	}
 	if g := goal.Guaranteed; g != nil {
-		rows = append(rows, []string{"Guaranteed", s.colourise(ansiYellow, describeGuarantee(*g))})
+		rows = append(rows, []string{"Guaranteed", s.colourise(ansiYellow, describeSchedulingGuarantee(*g))})
 	}
 	if goal.InForce && goal.Now.Slack != goal.AtRest.Slack {
 		rows = append(rows, []string{"Now", s.colourise(ansiYellow, goal.Now.String()+"; some replicas are down or unreachable")})
@@ -60,8 +60,8 @@ func describeSurvivalGoal(steady, updating regions.Failure) string {
 
 func isFailureDomain(f regions.Failure) bool { return f != "" && f != regions.FailureNone }
 
-// describeGuarantee says which failures are tolerated wherever the scheduler places the pods.
-func describeGuarantee(g planner.SchedulingGuarantee) string {
+// describeSchedulingGuarantee says which failures are tolerated wherever the scheduler places the pods.
+func describeSchedulingGuarantee(g planner.SchedulingGuarantee) string {
 	const rules = "the scheduling rules in the manifests guarantee "
 	switch {
 	case !isFailureDomain(g.Failure):
@@ -103,8 +103,10 @@ func steadyStateLabel(p planner.SurvivalGoal) string {
 	return "Planned layout"
 }
 
-// describeSurvivalClaims describes the survival goal in steady state and during an update, but claims no more than the manifests guarantee.
-func describeSurvivalClaims(steady, updating regions.Failure, guaranteed *planner.SchedulingGuarantee) (steadyText, updatingText string) {
+// describeGuaranteedTolerance describes the survival goal in steady state and during an update, but claims no more than the manifests
+// guarantee.
+func describeGuaranteedTolerance(steady, updating regions.Failure, guaranteed *planner.SchedulingGuarantee) (steadyText,
+	updatingText string) {
 	if guaranteed == nil {
 		return describeToleratedLoss(steady), describeToleratedLoss(updating)
 	}

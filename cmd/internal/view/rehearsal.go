@@ -43,7 +43,7 @@ func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Durat
 			t.Style.writeNote(t.Out, note)
 		}
 		if p := plan.Promise; p.Guaranteed != nil {
-			steady, updating := describeSurvivalClaims(p.Failure, p.WhileUpdating, p.Guaranteed)
+			steady, updating := describeGuaranteedTolerance(p.Failure, p.WhileUpdating, p.Guaranteed)
 			t.Style.writeNote(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
 				"manifests do not enforce an even spread. In steady state, database %s %s. During a rollout, it %s", plan.Deployment,
 				steady, updating))

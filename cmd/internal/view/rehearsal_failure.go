@@ -10,19 +10,19 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 )
 
-// FailureRehearsal prints a rehearsal with a simulated failure, including any re-runs.
-type FailureRehearsal struct {
+// FailureRehearsalPrinter prints a rehearsal with a simulated failure, including any re-runs.
+type FailureRehearsalPrinter struct {
 	*RehearsalPrinter
 	runs int
 }
 
-// NewFailureRehearsal continues the output of r.
-func NewFailureRehearsal(r *RehearsalPrinter) *FailureRehearsal {
-	return &FailureRehearsal{RehearsalPrinter: r}
+// NewFailureRehearsalPrinter continues the output of r.
+func NewFailureRehearsalPrinter(r *RehearsalPrinter) *FailureRehearsalPrinter {
+	return &FailureRehearsalPrinter{RehearsalPrinter: r}
 }
 
 // Event shows one event.
-func (l *FailureRehearsal) Event(e rollout.Event) {
+func (l *FailureRehearsalPrinter) Event(e rollout.Event) {
 	l.RehearsalPrinter.Event(e)
 	switch {
 	case l.json:
@@ -36,7 +36,7 @@ func (l *FailureRehearsal) Event(e rollout.Event) {
 }
 
 // WriteOutcome prints the result of the simulated failure.
-func (l *FailureRehearsal) WriteOutcome(plan *planner.Plan, o fleet.ScenarioOutcome) {
+func (l *FailureRehearsalPrinter) WriteOutcome(plan *planner.Plan, o fleet.ScenarioOutcome) {
 	if l.json {
 		_ = json.NewEncoder(l.out).Encode(failureJSONLine(o)) // write errors are reported when the command exits
 		return

@@ -65,7 +65,7 @@ func newUpgradeInput(t *testing.T) planner.Input {
 		assert.NilError(t, os.WriteFile(file, []byte(strings.Replace(threeRegionTopologyYAML, "VERSION", version, 1)), 0o600))
 		d, err := (&session.Session{File: file}).LoadDeployment(t.Context())
 		assert.NilError(t, err)
-		return d.DesiredInput()
+		return d.OfflinePlanInput()
 	}
 	before, after := desired("v25.4.0"), desired("v25.4.1")
 	simulator := fleet.New(after.Topology, fleet.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)})

@@ -41,12 +41,12 @@ func describeQuotaUsage(f diskusage.ReplicaUsage) string {
 }
 
 // diskAdvice describes the fullest disk. Next is set if it is nearly full.
-func (g diskUsageSection) diskAdvice() condition.Issue {
+func (g diskUsageSection) diskAdvice() condition.ProblemWithHint {
 	if g.s.DiskUsage == nil || len(g.s.DiskUsage.Disks) == 0 {
-		return condition.Issue{}
+		return condition.ProblemWithHint{}
 	}
 	f := g.s.DiskUsage.Disks[0]
-	out := condition.Issue{Summary: describeDiskUsage(f)}
+	out := condition.ProblemWithHint{Summary: describeDiskUsage(f)}
 	switch {
 	case f.Percent < diskusage.WarningPercent:
 	case slices.ContainsFunc(g.s.Volumes, func(v VolumeStatus) bool { return v.ID == f.ID && v.Fit == regions.VolumeTooSmall }):
@@ -72,9 +72,9 @@ func storageSizeField(t *regions.Topology, cluster string) string {
 func (g diskUsageSection) quotaLimitField() string { return storageSizeField(g.s.topology, "") }
 
 // quotaAdvice is diskAdvice for the database's storage quota.
-func (g diskUsageSection) quotaAdvice() condition.Issue {
+func (g diskUsageSection) quotaAdvice() condition.ProblemWithHint {
 	r := g.s.DiskUsage
-	var out condition.Issue
+	var out condition.ProblemWithHint
 	if r != nil && len(r.Quotas) > 0 {
 		out.Summary = describeQuotaUsage(r.Quotas[0])
 	}
@@ -95,7 +95,7 @@ func (g diskUsageSection) quotaAdvice() condition.Issue {
 }
 
 // collectFacts returns the advice for a database that rejects writes, or for a nearly full disk or quota.
-func (g diskUsageSection) collectFacts() (noSpace, filling *condition.Issue) {
+func (g diskUsageSection) collectFacts() (noSpace, filling *condition.ProblemWithHint) {
 	disk, quota := g.diskAdvice(), g.quotaAdvice()
 	r := g.s.DiskUsage
 	switch {
@@ -141,7 +141,7 @@ func (g diskUsageSection) writeRemedy(w io.Writer, style Style) {
 }
 
 // formatAdvice returns "" if the summary already has the finding, and highlights one that needs action.
-func (s *Status) formatAdvice(style Style, a condition.Issue) string {
+func (s *Status) formatAdvice(style Style, a condition.ProblemWithHint) string {
 	switch {
 	case strings.Contains(s.Sentence, a.Summary):
 		return ""

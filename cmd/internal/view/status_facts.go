@@ -56,7 +56,7 @@ func (s *Status) collectFacts() condition.Facts {
 		f.RestoreCommands = planner.RestoreRegionsHint(restorable)
 	}
 	if c := s.Corruption; c != nil {
-		f.Corrupt = &condition.Issue{Summary: c.Summary(), Next: c.Advice()}
+		f.Corrupt = &condition.ProblemWithHint{Summary: c.Summary(), Next: c.Advice()}
 	}
 	f.Volumes = volumeDriftSection{s}.collectFacts()
 	f.NoSpace, f.HighUsage = diskUsageSection{s}.collectFacts()

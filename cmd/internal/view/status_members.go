@@ -159,7 +159,7 @@ func joinFailureReason(state regions.ClusterState, id regions.ReplicaID, sts reg
 	switch {
 	case len(members.UnstartedVoters()) > 0:
 		return reasonNeverStarted, "it has not started since the installation"
-	case counted && pod == nil && id.Ordinal >= sts.Replicas && len(regions.VolumesToRelease(state, id, time.Time{})) == 0:
+	case counted && pod == nil && id.Ordinal >= sts.Replicas && len(regions.VolumesToRetain(state, id, time.Time{})) == 0:
 		return reasonNoDisk, "it is still a database member, but its PVC no longer exists"
 	case pod != nil && pod.IsCrashLooping() && pod.Revision == sts.CurrentRevision: // the template is known to work
 		return reasonCrashLooping, "its pod is crash-looping, possibly because its volume is empty or corrupt"

@@ -131,12 +131,13 @@ func (f volumeDriftSection) collectFacts() *condition.VolumeMismatch {
 		if len(all) > 1 {
 			what += fmt.Sprintf(" (%s from the topology)", pluralise(len(all)-1, "more PVC differs", "more PVCs differ"))
 		}
-		return &condition.VolumeMismatch{Issue: condition.Issue{Summary: what, Next: v.hint}, LowPriority: v.Fit != regions.VolumeTooSmall}
+		return &condition.VolumeMismatch{ProblemWithHint: condition.ProblemWithHint{Summary: what, Next: v.hint},
+			LowPriority: v.Fit != regions.VolumeTooSmall}
 	}
 	for _, c := range f.s.Clusters {
 		for _, p := range c.Pools {
 			if p.ClaimTemplatesDiffer {
-				return &condition.VolumeMismatch{LowPriority: true, Issue: condition.Issue{
+				return &condition.VolumeMismatch{LowPriority: true, ProblemWithHint: condition.ProblemWithHint{
 					Summary: describeOutdatedClaimTemplates(c.Name, p),
 					Next:    "run `quorate apply` to recreate the StatefulSet (pods keep running)",
 				}}

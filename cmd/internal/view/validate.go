@@ -57,7 +57,7 @@ func formatSeverity(s Style, severity regions.Severity) string {
 // describeValidTopology states both survival goals, even if they are defaults.
 func describeValidTopology(t *regions.Topology, guaranteed *planner.SchedulingGuarantee) string {
 	replicas, clusters := len(t.Replicas()), len(t.OrderedClusters())
-	steady, updating := describeSurvivalClaims(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
+	steady, updating := describeGuaranteedTolerance(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
 	return fmt.Sprintf("%s in %s. In steady state %s %s; during a rollout it %s", pluralise(replicas, "replica", "replicas"),
 		pluralise(clusters, "cluster", "clusters"), t.Metadata.Name, steady, updating)
 }

@@ -8,7 +8,7 @@ import (
 const CoreDNSVariable = CoreDNSEnvVar
 
 // Deprecated: Use [ForEachKind].
-func Each(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Kind) {
+func Each(t *testing.T, cfg Config, test func(*testing.T, *TestServer), kinds ...Kind) {
 	ForEachKind(t, cfg, test, kinds...)
 }
 
@@ -19,7 +19,7 @@ type Following = DownstreamConfig
 func Needed(t testing.TB) { SkipUnlessEnabled(t) }
 
 // Deprecated: Use [StartResolver].
-func Resolver(t testing.TB, kind Kind, authority, zone string, f DownstreamConfig) *Primary {
+func Resolver(t testing.TB, kind Kind, authority, zone string, f DownstreamConfig) *TestServer {
 	return StartResolver(t, kind, authority, zone, f)
 }
 
@@ -27,7 +27,7 @@ func Resolver(t testing.TB, kind Kind, authority, zone string, f DownstreamConfi
 func Secondaries() []Kind { return SecondaryKinds() }
 
 // Deprecated: Use [StartSecondary].
-func Secondary(t testing.TB, kind Kind, primary, zone string, f DownstreamConfig) *Primary {
+func Secondary(t testing.TB, kind Kind, primary, zone string, f DownstreamConfig) *TestServer {
 	return StartSecondary(t, kind, primary, zone, f)
 }
 
@@ -36,3 +36,6 @@ func Updatable() []Kind { return UpdatableKinds() }
 
 // Deprecated: Use [EnableEnvVar].
 const Variable = EnableEnvVar
+
+// Deprecated: Use [TestServer].
+type Primary = TestServer

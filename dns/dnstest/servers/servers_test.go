@@ -52,7 +52,7 @@ func TestPrimaryRequiresTSIGKey(t *testing.T) {
 	}
 }
 
-func assertKeyRequired(t *testing.T, p *servers.Primary) {
+func assertKeyRequired(t *testing.T, p *servers.TestServer) {
 	if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate"); err == nil {
 		t.Errorf("an unsigned update was accepted: %s", out)
 	}
@@ -78,7 +78,7 @@ func assertKeyRequired(t *testing.T, p *servers.Primary) {
 }
 
 func TestPrimaryKeepsUpdatesAcrossRestarts(t *testing.T) {
-	servers.ForEachKind(t, servers.Config{}, func(t *testing.T, p *servers.Primary) {
+	servers.ForEachKind(t, servers.Config{}, func(t *testing.T, p *servers.TestServer) {
 		if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate", "-k", p.KeyFile); err != nil {
 			t.Fatalf("nsupdate: %v: %s", err, out)
 		}
@@ -106,7 +106,7 @@ func TestPrimaryConfigOptions(t *testing.T) {
 		Records: []string{"api 60 A 192.0.2.1", "*.wild 60 A 192.0.2.2"}, Reverse: []string{"2.0.192.in-addr.arpa."}, NoTransfer: true,
 		Serial: 4294967295,
 	}
-	servers.ForEachKind(t, cfg, func(t *testing.T, p *servers.Primary) {
+	servers.ForEachKind(t, cfg, func(t *testing.T, p *servers.TestServer) {
 		if got := mustDig(t, p.Address, "+short", "a.wild.bank.test"); got != "192.0.2.2" {
 			t.Errorf("a name below the wildcard is %q", got)
 		}
@@ -127,7 +127,7 @@ func TestPrimaryConfigOptions(t *testing.T) {
 }
 
 func TestKeySelectsView(t *testing.T) {
-	servers.ForEachKind(t, servers.Config{Views: true}, func(t *testing.T, p *servers.Primary) {
+	servers.ForEachKind(t, servers.Config{Views: true}, func(t *testing.T, p *servers.TestServer) {
 		if out, err := runDNSTool(t, p.Address, addAPIRecordScript, "nsupdate", "-k", p.KeyFile); err != nil {
 			t.Fatalf("nsupdate: %v: %s", err, out)
 		}

@@ -22,21 +22,21 @@ func SkipUnlessEnabled(t testing.TB) {
 	}
 }
 
-// Primary is a server that stops when its test ends, and prints its log if the test failed.
-type Primary struct {
+// TestServer is a server that stops when its test ends, and prints its log if the test failed.
+type TestServer struct {
 	*Server
 	Zone string
 	Key  TSIGKey
 }
 
 // Start runs a primary for a test and waits until it is ready.
-func Start(t testing.TB, kind Kind, cfg Config) *Primary {
+func Start(t testing.TB, kind Kind, cfg Config) *TestServer {
 	t.Helper()
 	return startForTest(t, func(ctx context.Context, dir string) (*Server, error) { return Launch(ctx, dir, kind, cfg) })
 }
 
 // ForEachKind runs a test in parallel against a primary of each kind, by default those that support DNS UPDATE.
-func ForEachKind(t *testing.T, cfg Config, test func(*testing.T, *Primary), kinds ...Kind) {
+func ForEachKind(t *testing.T, cfg Config, test func(*testing.T, *TestServer), kinds ...Kind) {
 	t.Helper()
 	SkipUnlessEnabled(t)
 	if len(kinds) == 0 {
@@ -50,7 +50,7 @@ func ForEachKind(t *testing.T, cfg Config, test func(*testing.T, *Primary), kind
 	}
 }
 
-func startForTest(t testing.TB, launch func(context.Context, string) (*Server, error)) *Primary {
+func startForTest(t testing.TB, launch func(context.Context, string) (*Server, error)) *TestServer {
 	t.Helper()
 	SkipUnlessEnabled(t)
 	// The path of t.TempDir can be too long for the servers' Unix sockets (108 bytes).
@@ -63,12 +63,12 @@ func startForTest(t testing.TB, launch func(context.Context, string) (*Server, e
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Primary{Server: server, Zone: server.Config.Zone, Key: server.Config.Key}
+	p := &TestServer{Server: server, Zone: server.Config.Zone, Key: server.Config.Key}
 	t.Cleanup(func() { p.cleanup(t) })
 	return p
 }
 
-func (p *Primary) cleanup(t testing.TB) {
+func (p *TestServer) cleanup(t testing.TB) {
 	if p.Running() {
 		if err := p.Server.Kill9(); err != nil {
 			t.Error(err)
@@ -80,22 +80,22 @@ func (p *Primary) cleanup(t testing.TB) {
 }
 
 // Stop sends SIGTERM and waits for the server to exit.
-func (p *Primary) Stop(t testing.TB) { mustSucceed(t, p.Server.Stop()) }
+func (p *TestServer) Stop(t testing.TB) { mustSucceed(t, p.Server.Stop()) }
 
 // Kill9 sends SIGKILL to simulate a crash.
-func (p *Primary) Kill9(t testing.TB) { mustSucceed(t, p.Server.Kill9()) }
+func (p *TestServer) Kill9(t testing.TB) { mustSucceed(t, p.Server.Kill9()) }
 
 // Start restarts a stopped server and waits until it is ready.
-func (p *Primary) Start(t testing.TB) { mustSucceed(t, p.Server.Start(t.Context())) }
+func (p *TestServer) Start(t testing.TB) { mustSucceed(t, p.Server.Start(t.Context())) }
 
 // Restart calls Stop and Start.
-func (p *Primary) Restart(t testing.TB) {
+func (p *TestServer) Restart(t testing.TB) {
 	p.Stop(t)
 	p.Start(t)
 }
 
 // Reload makes the server reload its files.
-func (p *Primary) Reload(t testing.TB) { mustSucceed(t, p.Server.Reload()) }
+func (p *TestServer) Reload(t testing.TB) { mustSucceed(t, p.Server.Reload()) }
 
 func mustSucceed(t testing.TB, err error) {
 	t.Helper()
@@ -125,13 +125,13 @@ func FreeAddress(t testing.TB) string {
 }
 
 // StartSecondary runs a secondary that transfers the zone from primary, and waits until it serves the zone.
-func StartSecondary(t testing.TB, kind Kind, primary, zone string, f DownstreamConfig) *Primary {
+func StartSecondary(t testing.TB, kind Kind, primary, zone string, f DownstreamConfig) *TestServer {
 	t.Helper()
 	return startDownstream(t, kind, primary, zone, f, templateData{Secondary: true})
 }
 
 // StartResolver runs Unbound or CoreDNS as a resolver that sends the zone's queries to authority.
-func StartResolver(t testing.TB, kind Kind, authority, zone string, f DownstreamConfig) *Primary {
+func StartResolver(t testing.TB, kind Kind, authority, zone string, f DownstreamConfig) *TestServer {
 	t.Helper()
 	if kind != Unbound && kind != CoreDNS {
 		t.Fatalf("%s is run as no resolver here", kind)
@@ -139,7 +139,7 @@ func StartResolver(t testing.TB, kind Kind, authority, zone string, f Downstream
 	return startDownstream(t, kind, authority, zone, f, templateData{Resolver: true})
 }
 
-func startDownstream(t testing.TB, kind Kind, from, zone string, f DownstreamConfig, s templateData) *Primary {
+func startDownstream(t testing.TB, kind Kind, from, zone string, f DownstreamConfig, s templateData) *TestServer {
 	t.Helper()
 	SkipUnlessEnabled(t)
 	var err, err2 error

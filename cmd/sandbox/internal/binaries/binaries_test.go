@@ -134,7 +134,7 @@ func TestFailedBuildReportsOutputAndCleansUp(t *testing.T) {
 
 func TestEnsureLightReusesFullControlPlane(t *testing.T) {
 	calls, cache := installFakeGoCommand(t, false), t.TempDir()
-	light, err := EnsureLight(t.Context(), cache, testSources(), io.Discard)
+	light, err := EnsureLightControlPlane(t.Context(), cache, testSources(), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func TestEnsureLightReusesFullControlPlane(t *testing.T) {
 		t.Fatal(err)
 	}
 	buildCalls := readBuildCalls(t, calls)
-	again, err := EnsureLight(t.Context(), cache, testSources(), io.Discard)
+	again, err := EnsureLightControlPlane(t.Context(), cache, testSources(), io.Discard)
 	if err != nil || again != full || again == light || len(readBuildCalls(t, calls)) != len(buildCalls) {
 		t.Errorf("with the full control plane at %s, the demo would run %s, %v", full.Dir, again.Dir, err)
 	}
@@ -189,7 +189,7 @@ func TestTailBufferKeepsLastBytes(t *testing.T) {
 
 func TestEnsureContainersPutsAllBinariesInOneDirectory(t *testing.T) {
 	calls, cache := installFakeGoCommand(t, false), t.TempDir()
-	set, err := EnsureContainers(context.Background(), cache, testSources(), io.Discard)
+	set, err := EnsureContainersRuntime(context.Background(), cache, testSources(), io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

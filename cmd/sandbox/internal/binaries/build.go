@@ -31,9 +31,9 @@ func Ensure(ctx context.Context, cache string, sources fs.FS, progressOut io.Wri
 	return controlPlaneRecipe().ensureBuilt(ctx, cache, sources, progressOut)
 }
 
-// EnsureLight returns the light control plane, which has fewer controllers and builds faster. If the full control plane is already
-// cached, it returns that instead.
-func EnsureLight(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
+// EnsureLightControlPlane returns the light control plane, which has fewer controllers and builds faster. If the full control plane is
+// already cached, it returns that instead.
+func EnsureLightControlPlane(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
 	full, err := controlPlaneRecipe().locateInCache(cache, sources)
 	if err != nil || full.isBuilt() {
 		return full, err
@@ -41,8 +41,8 @@ func EnsureLight(ctx context.Context, cache string, sources fs.FS, progressOut i
 	return lightControlPlaneRecipe().ensureBuilt(ctx, cache, sources, progressOut)
 }
 
-// EnsureContainers is like Ensure for the containers runtime. The result includes the binaries of the simulated runtime.
-func EnsureContainers(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
+// EnsureContainersRuntime is like Ensure for the containers runtime. The result includes the binaries of the simulated runtime.
+func EnsureContainersRuntime(ctx context.Context, cache string, sources fs.FS, progressOut io.Writer) (Set, error) {
 	base, err := Ensure(ctx, cache, sources, progressOut)
 	if err != nil {
 		return Set{}, err

@@ -189,7 +189,7 @@ func TestSQLTimesOutWithoutQuorum(t *testing.T) {
 	}
 }
 
-func TestInitSetsChangedButNodeListDoesNot(t *testing.T) {
+func TestInitChangesStateButNodeListDoesNot(t *testing.T) {
 	client := &Client{Simulation: newThreeNodeSimulation(t, false), PodUID: "bank-0-uid", Now: testTime, NewClusterID: newTestClusterID}
 	if client.Run([]string{"node", "ls", "--insecure"}); client.Changed {
 		t.Error("node ls changed the state")

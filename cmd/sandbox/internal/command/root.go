@@ -30,8 +30,8 @@ type app struct {
 	dir     state.Dir
 }
 
-// defaultTimeout limits the wait for clusters and the simulator. It excludes the time to build the binaries.
-const defaultTimeout = 3 * time.Minute
+// defaultClusterWaitTimeout limits the wait for clusters and the simulator. It excludes the time to build the binaries.
+const defaultClusterWaitTimeout = 3 * time.Minute
 
 // Run executes a command line and returns its exit code. On failure, it prints the error and returns 1, unless the command sets its own
 // exit code.
@@ -48,7 +48,7 @@ func Run(args []string, sources fs.FS, stdout, stderr io.Writer) int {
 		return int(code)
 	}
 	if err != nil {
-		fmt.Fprintf(stderr, "sandbox: %v\n", explainFlagGroup(err))
+		fmt.Fprintf(stderr, "sandbox: %v\n", rewordExclusiveFlagsError(err))
 		return 1
 	}
 	return 0
@@ -71,10 +71,10 @@ func (a *app) newRootCommand() *cobra.Command {
 		},
 	}
 	root.PersistentFlags().StringVar(&a.name, "name", state.DefaultSandboxName, "sandbox name; several sandboxes can run at the same time")
-	root.PersistentFlags().DurationVar(&a.timeout, "timeout", defaultTimeout, "how long to wait before failing")
+	root.PersistentFlags().DurationVar(&a.timeout, "timeout", defaultClusterWaitTimeout, "how long to wait before failing")
 	root.AddCommand(a.newBuildCommand(), a.newUpCommand(), a.newDownCommand(), a.newStatusCommand(), a.newKubeconfigCommand(),
 		a.newStopCommand(), a.newStartCommand(), a.newRebuildCommand(), a.newSimulatorCommand(),
-		databaseCommands{a}.newDBCommand(), witnessCommands{a}.newWitnessCommand(), a.newPreflightCommand())
+		databaseCommands{a}.newDBCommand(), writeCheckCommands{a}.newWitnessCommand(), a.newPreflightCommand())
 	root.AddCommand(a.linuxCommands()...)
 	return root
 }
@@ -108,9 +108,9 @@ func (a *app) newBuildCommand() *cobra.Command {
 			var set binaries.Set
 			switch {
 			case containers:
-				set, err = binaries.EnsureContainers(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
+				set, err = binaries.EnsureContainersRuntime(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
 			case light:
-				set, err = binaries.EnsureLight(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
+				set, err = binaries.EnsureLightControlPlane(cmd.Context(), a.paths.Cache, a.sources, a.stderr)
 			default:
 				set, err = binaries.EnsureKubernetesVersion(cmd.Context(), a.paths.Cache, a.sources, older, a.stderr)
 			}
@@ -153,8 +153,9 @@ func (a *app) newKubeconfigCommand() *cobra.Command {
 
 var errSandboxSpecMismatch = errors.New("already exists with different clusters, nodes, feature gates, runtime or Kubernetes version")
 
-// explainFlagGroup rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned unchanged.
-func explainFlagGroup(err error) error {
+// rewordExclusiveFlagsError rewords Cobra's error for mutually exclusive flags, which has no type of its own. Other errors are returned
+// unchanged.
+func rewordExclusiveFlagsError(err error) error {
 	_, set, found := strings.Cut(err.Error(), "none of the others can be; [")
 	set, _, _ = strings.Cut(set, "]")
 	names := strings.Fields(set)

@@ -86,7 +86,7 @@ func (a containerCommands) runOnClientHost(pid int, args []string) error {
 	if err != nil {
 		return fmt.Errorf("locate the sandbox executable: %w", err)
 	}
-	cmd := exec.Command(self, append([]string{runInsideCommandName, path}, args...)...)
+	cmd := exec.Command(self, append([]string{clientHostExecCommandName, path}, args...)...)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = dir, os.Stdin, a.stdout, a.stderr
 	err = runForwardingSignals(cmd, func() error { return containers.RunOnHost(pid, cmd) })
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -106,12 +106,12 @@ func shellExitCode(state *os.ProcessState) int {
 	return state.ExitCode()
 }
 
-const runInsideCommandName = "run-inside"
+const clientHostExecCommandName = "run-inside"
 
-// newRunInsideCommand returns the hidden command that `run` starts on the client host. It replaces itself with the user's program.
-func (a containerCommands) newRunInsideCommand() *cobra.Command {
+// newClientHostExecCommand returns the hidden command that `run` starts on the client host. It replaces itself with the user's program.
+func (a containerCommands) newClientHostExecCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:                runInsideCommandName + " PATH NAME [ARGUMENT…]",
+		Use:                clientHostExecCommandName + " PATH NAME [ARGUMENT…]",
 		Short:              "Execute a program inside a client host (started by `run`)",
 		Hidden:             true,
 		Args:               cobra.MinimumNArgs(2),

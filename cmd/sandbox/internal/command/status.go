@@ -66,7 +66,7 @@ func addOutputFlag(cmd *cobra.Command, output *string) {
 
 // readStatus reads the state of the clusters and the simulator. A sandbox that is not up is not an error.
 func (a *app) readStatus(ctx context.Context) (sandboxStatus, error) {
-	status := sandboxStatus{FormatVersion: state.FormatVersion, Name: a.name, Clusters: []clusters.ClusterStatus{}}
+	status := sandboxStatus{FormatVersion: state.OutputFormatVersion, Name: a.name, Clusters: []clusters.ClusterStatus{}}
 	spec, err := a.dir.LoadSpec()
 	if errors.Is(err, os.ErrNotExist) {
 		return status, nil

@@ -195,7 +195,7 @@ func validateBuildOptions(wanted *state.Spec) error {
 // ensureBinaries checks the runtime's prerequisites and builds any missing binaries.
 func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.Set, error) {
 	if wanted.LightControlPlane {
-		return binaries.EnsureLight(ctx, a.paths.Cache, a.sources, a.stderr)
+		return binaries.EnsureLightControlPlane(ctx, a.paths.Cache, a.sources, a.stderr)
 	}
 	if wanted.Runtime != state.RuntimeContainers {
 		return binaries.EnsureKubernetesVersion(ctx, a.paths.Cache, a.sources, wanted.Kubernetes, a.stderr)
@@ -203,7 +203,7 @@ func (a *app) ensureBinaries(ctx context.Context, wanted *state.Spec) (binaries.
 	if err := missingPrerequisitesError(a.missingPrerequisites(ctx, false, wanted.NetworkPolicies)); err != nil {
 		return binaries.Set{}, err
 	}
-	return binaries.EnsureContainers(ctx, a.paths.Cache, a.sources, a.stderr)
+	return binaries.EnsureContainersRuntime(ctx, a.paths.Cache, a.sources, a.stderr)
 }
 
 func (a *app) startSandbox(ctx context.Context, spec *state.Spec, set binaries.Set) error {

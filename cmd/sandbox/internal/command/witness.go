@@ -16,16 +16,16 @@ import (
 	"quorate.dev/quorate/cmd/sandbox/internal/writecheck"
 )
 
-// witnessCommands implements `sandbox witness`, a test client that checks etcd for lost writes.
-type witnessCommands struct{ *app }
+// writeCheckCommands implements `sandbox witness`, a test client that checks etcd for lost writes.
+type writeCheckCommands struct{ *app }
 
-func (a witnessCommands) newWitnessCommand() *cobra.Command {
+func (a writeCheckCommands) newWitnessCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "witness", Short: "Run a test client against etcd and check for lost writes"}
 	cmd.AddCommand(a.newWriteLoopCommand(), a.newMarkPhaseCommand(), a.newCheckLostWritesCommand(), a.newWatchDNSCommand())
 	return cmd
 }
 
-func (a witnessCommands) newWriteLoopCommand() *cobra.Command {
+func (a writeCheckCommands) newWriteLoopCommand() *cobra.Command {
 	w := &writecheck.Checker{Now: time.Now}
 	var server, file string
 	cmd := &cobra.Command{
@@ -52,7 +52,7 @@ func (a witnessCommands) newWriteLoopCommand() *cobra.Command {
 	return cmd
 }
 
-func (a witnessCommands) newMarkPhaseCommand() *cobra.Command {
+func (a writeCheckCommands) newMarkPhaseCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "mark LOG PHASE",
 		Short: "Mark the start of a phase in the log",
@@ -68,7 +68,7 @@ func (a witnessCommands) newMarkPhaseCommand() *cobra.Command {
 	}
 }
 
-func (a witnessCommands) newCheckLostWritesCommand() *cobra.Command {
+func (a writeCheckCommands) newCheckLostWritesCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "judge LOG",
@@ -130,7 +130,7 @@ func writePhaseSummaryTable(out io.Writer, phases []writecheck.PhaseReport) erro
 	return table.Flush()
 }
 
-func (a witnessCommands) newWatchDNSCommand() *cobra.Command {
+func (a writeCheckCommands) newWatchDNSCommand() *cobra.Command {
 	var server string
 	var interval time.Duration
 	cmd := &cobra.Command{

@@ -25,8 +25,8 @@ const (
 	annResizeFailingPVCs = "sandbox.quorate.dev/resize-fails"
 )
 
-// annMountedByAtExpansion is a PV annotation with the UID of the pod that mounted the PV during its last expansion.
-const annMountedByAtExpansion = "sandbox.quorate.dev/grew-under"
+// annPodUIDAtExpansion is a PV annotation with the UID of the pod that mounted the PV during its last expansion.
+const annPodUIDAtExpansion = "sandbox.quorate.dev/grew-under"
 
 // resizePollInterval is how often a PVC that is being expanded is re-read.
 const resizePollInterval = 500 * time.Millisecond
@@ -129,7 +129,7 @@ func (r pvcResizer) controllerExpandVolume(ctx context.Context) error {
 	}
 	r.worker.resizeBackoffs.Delete(r.claim.UID)
 	if size := r.claim.Status.AllocatedResources; r.volume.Spec.Capacity.Storage().Cmp(*size.Storage()) < 0 {
-		r.volume.Spec.Capacity, r.volume.Annotations[annMountedByAtExpansion] = size, podUID
+		r.volume.Spec.Capacity, r.volume.Annotations[annPodUIDAtExpansion] = size, podUID
 		if _, err := r.worker.client.CoreV1().PersistentVolumes().Update(ctx, r.volume, metav1.UpdateOptions{}); err != nil {
 			return fmt.Errorf("expand the PV: %w", err)
 		}
@@ -142,7 +142,7 @@ func (r pvcResizer) controllerExpandVolume(ctx context.Context) error {
 // startFileSystemResize starts the node-side resize, if a pod has mounted the volume and the resize mode allows it.
 func (r pvcResizer) startFileSystemResize(ctx context.Context) error {
 	podUID, mode := r.mountingPodUID(), r.classAnnotations[annResizeMode]
-	if podUID == "" || (mode == resizeAtMount || mode == resizeDetached) && podUID == r.volume.Annotations[annMountedByAtExpansion] {
+	if podUID == "" || (mode == resizeAtMount || mode == resizeDetached) && podUID == r.volume.Annotations[annPodUIDAtExpansion] {
 		return nil
 	}
 	return r.setResizeStatus(ctx, corev1.PersistentVolumeClaimNodeResizeInProgress)

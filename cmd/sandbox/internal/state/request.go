@@ -111,7 +111,7 @@ func (c RequestedCluster) defaultAndValidate(i, zonesPerRegion, nodesPerZone int
 	}
 	seen := map[string]bool{}
 	for _, zone := range c.Zones {
-		if len(zone) > 63 || !zonePattern.MatchString(zone) || seen[zone] {
+		if len(zone) > 63 || !availabilityZonePattern.MatchString(zone) || seen[zone] {
 			return Cluster{}, fmt.Errorf("cluster %q: zone %q is not a valid label value, or is listed twice", c.Name, zone)
 		}
 		seen[zone] = true

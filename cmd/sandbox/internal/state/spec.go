@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// FormatVersion is the version of the commands' JSON output and of the simulator's state file.
-const FormatVersion = "1.0"
+// OutputFormatVersion is the version of the commands' JSON output and of the simulator's state file.
+const OutputFormatVersion = "1.0"
 
 // specFormatVersion is the version of sandbox.json. A sandbox with another version has different processes and files.
 const specFormatVersion = "2.0"

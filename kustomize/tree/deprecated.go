@@ -1,0 +1,4 @@
+package tree
+
+// Deprecated: Use [ChecksumFileName].
+const ManifestName = ChecksumFileName
