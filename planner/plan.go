@@ -4,7 +4,7 @@
 // The package is pure: a Plan is plain data, the same input gives the same bytes, and nothing here reads a disk, the network or a clock.
 // The engine (planner/rollout) executes the same value that was printed.
 //
-// Start with Build and the list of operations in plan_operations.go. Each operation (repairReplicas, updateReplicas, scaleUp, …) reads a
+// Start with Build and the list of operations in plan_phases.go. Each operation (repairReplicas, updateReplicas, scaleUp, …) reads a
 // planState and adds steps to a planBuilder. The step kinds are in step_kinds.go.
 package planner
 

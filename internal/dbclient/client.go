@@ -1,7 +1,7 @@
 // Package dbclient runs a profile's commands in the pods of a database and parses their output. The CLI, the rollout engine and the
 // simulator all use it, each with its own Client.Exec.
 //
-// Start with Client in client.go. planning.go has the read-only queries whose results are part of a planner.Input.
+// Start with Client in client.go. plan_queries.go has the read-only queries whose results are part of a planner.Input.
 package dbclient
 
 import (
