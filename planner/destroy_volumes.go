@@ -41,8 +41,10 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 		return nil
 	}
 	id := regions.ReplicaID{Cluster: s.name, Pool: pool, Ordinal: ordinal}
-	return []VolumeToDelete{{GivenUp: regions.RetainedVolumeRef{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
-		Left: true}}
+	return []VolumeToDelete{{
+		GivenUp: regions.RetainedVolumeRef{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
+		Left:    true,
+	}}
 }
 
 // noteRemovedClusterVolumes lists the retained PVs of removed clusters. The plan does not touch those clusters, and deletes the last

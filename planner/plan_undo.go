@@ -41,8 +41,10 @@ const needsTopologyRevertMarker = " #"
 
 // undoCommandsByPriority lists first the commands that also revert the effects of later ones.
 func undoCommandsByPriority() []string {
-	return []string{undoRegionRestore, undoEvacuate, undoUpdate, undoPartitionRelease, undoPartitionPin, undoTakeOwnership, undoDestroy,
-		undoTopologyChange}
+	return []string{
+		undoRegionRestore, undoEvacuate, undoUpdate, undoPartitionRelease, undoPartitionPin, undoTakeOwnership, undoDestroy,
+		undoTopologyChange,
+	}
 }
 
 func (ps *planState) undoInstructions(p *Plan) Undo {

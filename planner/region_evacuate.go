@@ -25,7 +25,8 @@ func BuildEvacuate(in Input, e Evacuation) *Plan {
 		return e.buildIfAlreadyEvacuated(in)
 	}
 	p := runPlanningPasses(ps, []planningPass{listClusters, refuseWrongClusters, ensureMemberListsFirst, func(ps *planState,
-		b *planBuilder) {
+		b *planBuilder,
+	) {
 		e.refuseIfUnsafe(ps, b)
 		if len(b.plan.Refusals) > 0 {
 			return

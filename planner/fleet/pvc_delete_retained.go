@@ -14,7 +14,8 @@ const pvReclaimDelay = 5 * time.Second
 type volumeDeletionPort struct{ *simulatedRun }
 
 func (p volumeDeletionPort) Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (left regions.DeletionRemnants,
-	err error) {
+	err error,
+) {
 	c := p.clusters[cluster]
 	var retained, hasPVC bool
 	p.mutateLocked(func() {

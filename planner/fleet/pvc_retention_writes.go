@@ -12,7 +12,8 @@ type volumeRetainerPort struct{ *simulatedRun }
 
 // updatePV changes the disk's PV, if it exists. The PV must still belong to the disk's PVC.
 func (p volumeRetainerPort) updatePV(ctx context.Context, cluster, op string, disk regions.RetainedVolumeRef,
-	change func(*fakePV) error) error {
+	change func(*fakePV) error,
+) error {
 	c := p.clusters[cluster]
 	return p.sendWrite(ctx, c, op, func() error {
 		v := c.pvs[disk.Volume]

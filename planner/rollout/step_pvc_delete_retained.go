@@ -106,7 +106,8 @@ func (s deleteRetainedVolumesStep) volumeClusters() []string {
 
 // updateVolumeRecords applies change to each volume's entry in its cluster's state ConfigMap.
 func (s deleteRetainedVolumesStep) updateVolumeRecords(ctx context.Context, change func(*regions.StateConfigMap,
-	regions.RetainedVolumeRef)) error {
+	regions.RetainedVolumeRef),
+) error {
 	for _, cluster := range s.volumeClusters() {
 		err := s.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			for _, disk := range s.step.Payload.Discards {

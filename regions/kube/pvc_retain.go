@@ -37,8 +37,10 @@ func (k volumeRetainer) RetainVolume(ctx context.Context, scope Scope, disk regi
 		}
 		retention := d.retentionAnnotation()
 		if retention == nil {
-			retention = &retentionInfo{Deployment: scope.Deployment, RetainedVolumeRef: disk,
-				Reclaim: d.pv.Spec.PersistentVolumeReclaimPolicy}
+			retention = &retentionInfo{
+				Deployment: scope.Deployment, RetainedVolumeRef: disk,
+				Reclaim: d.pv.Spec.PersistentVolumeReclaimPolicy,
+			}
 		}
 		text, err := json.Marshal(retention)
 		if err != nil {

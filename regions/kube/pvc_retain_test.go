@@ -143,8 +143,10 @@ func testForgedStateCausesNoWrites(t *testing.T, r *volumeFixture) {
 		"another UID":                   {forge(func(g *regions.RetainedVolumeRef) { g.UID = "another" }), calls},
 		"no UID":                        {forge(func(g *regions.RetainedVolumeRef) { g.UID = "" }), calls},
 		"another replica":               {forge(func(g *regions.RetainedVolumeRef) { g.Replica.Ordinal = 7 }), calls},
-		"an unrelated PVC": {regions.RetainedVolumeRef{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)},
-			calls},
+		"an unrelated PVC": {
+			regions.RetainedVolumeRef{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)},
+			calls,
+		},
 	} {
 		for i, call := range test.calls {
 			r.transport.crashed = false

@@ -168,7 +168,8 @@ func (z DeploymentDNS) ClientForTopology(reachable []string) (Client, string, bo
 // StartLocalServer starts a DNS server in this process that watches the clusters. It returns a Client for the server, a description, and
 // a function that stops it.
 func (z DeploymentDNS) StartLocalServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string) (Client, string,
-	func() error, error) {
+	func() error, error,
+) {
 	failed := func(err error) (Client, string, func() error, error) {
 		return Client{}, "", nil, fmt.Errorf("cannot start the DNS server for %s: %w", z.Topology.Spec.DNS.Zone, err)
 	}

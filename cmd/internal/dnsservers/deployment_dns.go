@@ -57,7 +57,8 @@ type ServeOption func(*serve.Config)
 
 // NewServer returns an in-process DNS server for the zone that watches the given clusters.
 func (z DeploymentDNS) NewServer(ctx context.Context, seeds []regions.ReplicaID, clusters []string,
-	options ...ServeOption) (*serve.Server, error) {
+	options ...ServeOption,
+) (*serve.Server, error) {
 	config := serve.Config{
 		Topology: z.Topology, Slots: seeds, Ports: z.Ports, Addresses: AdvertisedAddresses(ListenAddress(z.Topology)), Now: z.Now,
 		Log: z.Log,

@@ -40,7 +40,8 @@ func (z DeploymentDNS) UpdateTargets(env func(string) string, attempts int) ([]s
 }
 
 func (z DeploymentDNS) newUpdateTarget(env func(string) string, path string, p regions.RFC2136Publisher, attempts int) (sync.Target,
-	error) {
+	error,
+) {
 	open := func() (dns.Provider, []string, error) { return z.openPublisher(env, path, p, attempts) }
 	publisher, err := newKeyReloadingProvider(open, z.canReloadKeyFiles(p.KeyFile, p.TransferKeyFile), z.Log)
 	if err != nil {
@@ -72,7 +73,8 @@ func (z DeploymentDNS) resolveTopologyPath(file string) string {
 
 // openPublisher returns a publisher with the current keys, and warnings about weak keys.
 func (z DeploymentDNS) openPublisher(env func(string) string, path string, p regions.RFC2136Publisher, tries int) (dns.Provider,
-	[]string, error) {
+	[]string, error,
+) {
 	key, warnings, err := z.loadTSIGKey(env, tsigKeySource{path, "key", p.KeyName, p.KeyFile, p.KeyEnv, p.Algorithm})
 	if err != nil {
 		return nil, nil, err

@@ -106,7 +106,8 @@ func steadyStateLabel(p planner.SurvivalGoal) string {
 // describeGuaranteedTolerance describes the survival goal in steady state and during an update, but claims no more than the manifests
 // guarantee.
 func describeGuaranteedTolerance(steady, updating regions.Failure, guaranteed *planner.SchedulingGuarantee) (steadyText,
-	updatingText string) {
+	updatingText string,
+) {
 	if guaranteed == nil {
 		return describeToleratedLoss(steady), describeToleratedLoss(updating)
 	}

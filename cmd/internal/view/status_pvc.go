@@ -131,8 +131,10 @@ func (f volumeDriftSection) collectFacts() *condition.VolumeMismatch {
 		if len(all) > 1 {
 			what += fmt.Sprintf(" (%s from the topology)", pluralise(len(all)-1, "more PVC differs", "more PVCs differ"))
 		}
-		return &condition.VolumeMismatch{ProblemWithHint: condition.ProblemWithHint{Summary: what, Next: v.hint},
-			LowPriority: v.Fit != regions.VolumeTooSmall}
+		return &condition.VolumeMismatch{
+			ProblemWithHint: condition.ProblemWithHint{Summary: what, Next: v.hint},
+			LowPriority:     v.Fit != regions.VolumeTooSmall,
+		}
 	}
 	for _, c := range f.s.Clusters {
 		for _, p := range c.Pools {

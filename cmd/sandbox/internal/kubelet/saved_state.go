@@ -38,8 +38,10 @@ func loadSavedState(path string) (savedState, error) {
 
 // saveState writes the state file. It only logs errors, because they have no effect until the simulator restarts.
 func (sim *Simulator) saveState() {
-	saved := savedState{FormatVersion: state.OutputFormatVersion, Settings: sim.settings, World: sim.world,
-		LastPodIPs: map[string]netip.Addr{}}
+	saved := savedState{
+		FormatVersion: state.OutputFormatVersion, Settings: sim.settings, World: sim.world,
+		LastPodIPs: map[string]netip.Addr{},
+	}
 	for cluster, addresses := range sim.ipAllocators {
 		saved.LastPodIPs[cluster] = addresses.LastAllocated()
 	}
