@@ -23,7 +23,7 @@ func TestDelegationInCoreDNS(t *testing.T) {
 	before := p.readCorefile()
 	p.startProcess()
 	p.awaitAnswer("bank-0.use1.bank.db.example.com.", mdns.TypeA, "REFUSED")
-	e, err := NewDelegationEntry(bankTopology(), []netip.AddrPort{server})
+	e, err := DelegationEntry(bankTopology(), []netip.AddrPort{server})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestForwardingChainInCoreDNS(t *testing.T) {
 		in.Servers[name] = []netip.AddrPort{p.addrPort()}
 	}
 	for _, p := range clusters {
-		e, err := NewForwardingChainEntry(in, p.name)
+		e, err := ForwardingChainEntry(in, p.name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -101,7 +101,7 @@ func TestForwardingLoopsAreBounded(t *testing.T) {
 	upstream := startAuthoritativeServer(t, "nothing.test.")
 	one, other := newTestCoreDNS(t, "use1", 1, upstream.String()), newTestCoreDNS(t, "usw1", 2, upstream.String())
 	point := func(from, to *testCoreDNS) {
-		e, err := NewDelegationEntry(&regions.Topology{
+		e, err := DelegationEntry(&regions.Topology{
 			Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{DNS: regions.DNS{Zone: "bank.db.example.com"}},
 		}, []netip.AddrPort{to.addrPort()})
 		if err != nil {

@@ -77,12 +77,12 @@ const Unseen = Unobservable
 // Deprecated: Use [VerdictWritable].
 const Writable = VerdictWritable
 
-// Deprecated: Use [NewForwardingChainEntry].
-func Chain(in ChainInput, cluster string) (Entry, error) { return NewForwardingChainEntry(in, cluster) }
+// Deprecated: Use [ForwardingChainEntry].
+func Chain(in ChainInput, cluster string) (Entry, error) { return ForwardingChainEntry(in, cluster) }
 
-// Deprecated: Use [NewDelegationEntry].
+// Deprecated: Use [DelegationEntry].
 func Delegation(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
-	return NewDelegationEntry(t, servers)
+	return DelegationEntry(t, servers)
 }
 
 // Deprecated: Use [CorefileSource].

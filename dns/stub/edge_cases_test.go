@@ -112,7 +112,7 @@ func TestForwardingChainOmitsClusterNameWithTwoPools(t *testing.T) {
 	in.Slots = nil
 	usw1 := &in.Topology.Spec.Regions[0].Clusters[0]
 	usw1.Replicas, usw1.Pools = 0, map[string]int{"odd": 1, "even": 1}
-	entry, err := NewForwardingChainEntry(ChainInput{Topology: in.Topology, Services: in.Services, Servers: in.Servers}, usw1.Name)
+	entry, err := ForwardingChainEntry(ChainInput{Topology: in.Topology, Services: in.Services, Servers: in.Servers}, usw1.Name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestForwardingChainOmitsClusterNameWithTwoPools(t *testing.T) {
 // `kubeadm upgrade` keeps the blocks but drops all comments (coredns/corefile-migration).
 func TestEntryIsRecognisedWithoutMarkers(t *testing.T) {
 	t.Parallel()
-	chain, err := NewForwardingChainEntry(bankChainInput(), "use1")
+	chain, err := ForwardingChainEntry(bankChainInput(), "use1")
 	if err != nil {
 		t.Fatal(err)
 	}

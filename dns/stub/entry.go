@@ -41,8 +41,8 @@ type Rewrite struct {
 
 const dnsPort = 53
 
-// NewDelegationEntry returns an entry that forwards the deployment's zone to its authoritative DNS servers.
-func NewDelegationEntry(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
+// DelegationEntry returns an entry that forwards the deployment's zone to its authoritative DNS servers.
+func DelegationEntry(t *regions.Topology, servers []netip.AddrPort) (Entry, error) {
 	if len(servers) == 0 {
 		return Entry{}, errors.New("cannot forward the DNS zone, because no authoritative DNS server is configured for it")
 	}
@@ -62,11 +62,11 @@ type ChainInput struct {
 	Servers map[string][]netip.AddrPort
 }
 
-// NewForwardingChainEntry returns a cluster's entry for use without an authoritative DNS server. Each cluster has the subdomain
+// ForwardingChainEntry returns a cluster's entry for use without an authoritative DNS server. Each cluster has the subdomain
 // <cluster>.<zone>, so clusters that all use cluster.local do not collide. Names of local replicas and seeds are rewritten to Service
 // names; others are forwarded to their cluster's DNS. The zone apex, regions with several clusters and SRV records are not served,
 // because no server knows all replicas.
-func NewForwardingChainEntry(in ChainInput, cluster string) (Entry, error) {
+func ForwardingChainEntry(in ChainInput, cluster string) (Entry, error) {
 	t := in.Topology
 	entry := Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}
 	var problems error

@@ -163,7 +163,7 @@ func TestKubeDNSFormatsNonDefaultPort(t *testing.T) {
 func TestKubeDNSRefusals(t *testing.T) {
 	t.Parallel()
 	e := mustDelegationEntry(t, "10.96.0.53")
-	chain, err := NewForwardingChainEntry(bankChainInput(), "use1")
+	chain, err := ForwardingChainEntry(bankChainInput(), "use1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,7 +234,7 @@ func TestEKSValuesPreserveFormatting(t *testing.T) {
 
 func TestRestartNeededWithoutReloadPlugin(t *testing.T) {
 	for plugin, restart := range map[string]bool{"    reload\n": false, "    reload 30s 10s\n": false, "    reload 0s\n": true, "": true} {
-		entry, err := NewDelegationEntry(bankTopology(), []netip.AddrPort{mustParseServer("10.0.0.53")})
+		entry, err := DelegationEntry(bankTopology(), []netip.AddrPort{mustParseServer("10.0.0.53")})
 		if err != nil {
 			t.Fatal(err)
 		}

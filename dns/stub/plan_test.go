@@ -70,7 +70,7 @@ func mustDelegationEntry(t testing.TB, servers ...string) Entry {
 	for _, s := range servers {
 		to = append(to, mustParseServer(s))
 	}
-	e, err := NewDelegationEntry(bankTopology(), to)
+	e, err := DelegationEntry(bankTopology(), to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestGoldenCorefiles(t *testing.T) {
 	t.Parallel()
 	golden.Assert(t, mustPlan(t, corefileInput(kubeadmCorefile, mustDelegationEntry(t, "10.96.0.53", "[fd00::53]:5353"))).After,
 		"delegation.Corefile")
-	chain, err := NewForwardingChainEntry(bankChainInput(), "use1")
+	chain, err := ForwardingChainEntry(bankChainInput(), "use1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,21 +122,21 @@ func TestForwardingChainRejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	in := bankChainInput()
 	delete(in.Servers, "euw4")
-	if _, err := NewForwardingChainEntry(in, "use1"); err == nil || !strings.Contains(err.Error(), "cluster euw4") {
+	if _, err := ForwardingChainEntry(in, "use1"); err == nil || !strings.Contains(err.Error(), "cluster euw4") {
 		t.Errorf("no address of euw4: %v", err)
 	}
 	in = bankChainInput()
 	in.Servers["euw4"] = in.Servers["euw1"]
 	var loop *LoopError
-	if _, err := NewForwardingChainEntry(in, "use1"); !errors.As(err, &loop) || !strings.Contains(err.Error(), "10.3.0.10:53") {
+	if _, err := ForwardingChainEntry(in, "use1"); !errors.As(err, &loop) || !strings.Contains(err.Error(), "10.3.0.10:53") {
 		t.Errorf("one address of two clusters: %v", err)
 	}
 	in = bankChainInput()
 	in.Services = nil
-	if _, err := NewForwardingChainEntry(in, "use1"); err == nil || !strings.Contains(err.Error(), "StatefulSet bank") {
+	if _, err := ForwardingChainEntry(in, "use1"); err == nil || !strings.Contains(err.Error(), "StatefulSet bank") {
 		t.Errorf("no Service: %v", err)
 	}
-	if _, err := NewDelegationEntry(bankTopology(), nil); err == nil {
+	if _, err := DelegationEntry(bankTopology(), nil); err == nil {
 		t.Error("a delegation without servers was accepted")
 	}
 }

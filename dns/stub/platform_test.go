@@ -42,7 +42,7 @@ func TestPlanNodeLocalDNS(t *testing.T) {
 func TestPlatformOutputAndNotes(t *testing.T) {
 	t.Parallel()
 	e := mustDelegationEntry(t, "10.0.0.53", "10.0.0.54")
-	chain, err := NewForwardingChainEntry(bankChainInput(), "use1")
+	chain, err := ForwardingChainEntry(bankChainInput(), "use1")
 	if err != nil {
 		t.Fatal(err)
 	}

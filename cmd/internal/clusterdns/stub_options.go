@@ -30,7 +30,7 @@ func (w StubOptions) DesiredEntry(t *regions.Topology, services map[string]strin
 		return stub.Entry{Deployment: t.Metadata.Name, Zone: dns.Canonical(t.Spec.DNS.Zone)}, nil
 	}
 	if w.Chain {
-		return stub.NewForwardingChainEntry(stub.ChainInput{Topology: t, Slots: seeds, Services: services, Servers: w.Servers}, cluster)
+		return stub.ForwardingChainEntry(stub.ChainInput{Topology: t, Slots: seeds, Services: services, Servers: w.Servers}, cluster)
 	}
 	servers := w.ForwardTo
 	if len(servers) == 0 {
@@ -39,7 +39,7 @@ func (w StubOptions) DesiredEntry(t *regions.Topology, services map[string]strin
 			return stub.Entry{}, err
 		}
 	}
-	return stub.NewDelegationEntry(t, servers)
+	return stub.DelegationEntry(t, servers)
 }
 
 // dnsServersForCluster returns the in-cluster DNS server or, if there is none, the topology's authoritative DNS servers.
