@@ -163,6 +163,13 @@ linters:
   exclusions:
     generated: strict
     rules:
+      # A "Deprecated:" line is all the documentation that an alias needs.
+      - path: /deprecated\.go$
+        linters: [revive]
+        text: should have comment
+      # The simulator answers queries from memory, so its Observe method takes no context.
+      - linters: [contextcheck]
+        text: Observe->Observe\$1->
       # Only pure packages are forbidden to read the clock.
       - path-except: ^(regions|dns|kustomize|planner|internal/hooks|internal/survival)/[^/]+\.go$
         linters: [forbidigo]

@@ -2,8 +2,8 @@ package kustomize
 
 import "quorate.dev/quorate/internal/hooks"
 
-// A profile's commands are implemented in internal/hooks, which documents these types in full. Other modules use them through the
-// names in this file.
+// Hooks and the other types of a profile's commands are implemented and documented in internal/hooks. Other modules use them through
+// the names in this file.
 type (
 	Hooks               = hooks.Hooks
 	Setting             = hooks.Setting

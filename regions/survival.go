@@ -2,8 +2,8 @@ package regions
 
 import "quorate.dev/quorate/internal/survival"
 
-// The fault tolerance calculation is implemented in internal/survival, which documents these types in full. Other modules use it
-// through the names in this file.
+// Member and the other types of the fault tolerance calculation are implemented and documented in internal/survival. Other modules use
+// them through the names in this file.
 type (
 	Member          = survival.Member
 	Layout          = survival.Layout

@@ -50,7 +50,7 @@ func callPort(l *deploymentLock, port, method string) (reached bool, err error) 
 	}
 	defer func() { reached = recover() != nil }()
 	results := call.Call(args)
-	err, _ = results[len(results)-1].Interface().(error)
+	err, _ = reflect.TypeAssert[error](results[len(results)-1])
 	return false, err
 }
 

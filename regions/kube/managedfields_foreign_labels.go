@@ -11,10 +11,9 @@ import (
 
 // trackingLabels are the recommended labels by which Argo CD and Helm track their objects. quorate needs none of them on an existing
 // object.
-var trackingLabels = []string{
-	managedByLabel, "app.kubernetes.io/instance",
-	"app.kubernetes.io/part-of",
-} //nolint:gochecknoglobals // constant
+//
+//nolint:gochecknoglobals // constant
+var trackingLabels = []string{managedByLabel, "app.kubernetes.io/instance", "app.kubernetes.io/part-of"}
 
 // fieldsToApply returns the object as ManagerQuorate applies it, without the fields of ManagerRollout and without foreign labels and
 // annotations. Unchanged quantities keep their live notation.

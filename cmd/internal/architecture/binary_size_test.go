@@ -31,7 +31,8 @@ func TestBinaryExcludesTemplatePackages(t *testing.T) {
 		}
 		for _, imported := range s.imports {
 			if imported == "text/template" || imported == "html/template" {
-				t.Errorf("%s imports %s, which makes the binary 50% larger: use kustomize for manifests and fmt for text", s.file, imported)
+				t.Errorf("%s imports %s, which makes the binary 50%% larger: use kustomize for manifests and fmt for text", s.file,
+					imported)
 			}
 		}
 	}
