@@ -19,12 +19,12 @@ type Backup struct {
 
 // NeedsBackup reports whether rollout.requireBackup applies to the plan's updates.
 func NeedsBackup(in Input) bool {
-	return in.Topology.Spec.Rollout.RequireBackupDuration() > 0 && !in.Backup.Waived && len(newPlanState(in).outdatedReplicas().update) > 0
+	return in.Topology.Spec.Rollout.MaxBackupAge() > 0 && !in.Backup.Waived && len(newPlanState(in).outdatedReplicas().update) > 0
 }
 
 // refuseWithoutBackup refuses updates if the latest backup is older than rollout.requireBackup allows. Repairs are still allowed.
 func refuseWithoutBackup(ps *planState, b *planBuilder) {
-	maxAge := ps.Topology.Spec.Rollout.RequireBackupDuration()
+	maxAge := ps.Topology.Spec.Rollout.MaxBackupAge()
 	if maxAge == 0 || ps.Backup.Waived || !b.plan.HasStep(func(t Traits) bool { return t.Backup }) {
 		return
 	}

@@ -929,3 +929,6 @@ const ZoneCopyVersion = MinZoneLabelCopyVersion
 
 // Deprecated: Use [ChangePartitionUnpinned].
 const ChangeReleased = ChangePartitionUnpinned
+
+// Deprecated: Use [Rollout.MaxBackupAge].
+func (r Rollout) RequireBackupDuration() time.Duration { return r.MaxBackupAge() }

@@ -17,8 +17,8 @@ func onFailureModes() []string { return []string{OnFailureStop, OnFailureRollbac
 // weekdayNames is indexed by time.Weekday.
 func weekdayNames() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
 
-// RequireBackupDuration returns the maximum age of the latest backup, or 0 if backups are not checked. Valid after Parse.
-func (r Rollout) RequireBackupDuration() time.Duration { return parseDurationOrZero(r.RequireBackup) }
+// MaxBackupAge returns the maximum age of the latest backup, or 0 if backups are not checked. Valid after Parse.
+func (r Rollout) MaxBackupAge() time.Duration { return parseDurationOrZero(r.RequireBackup) }
 
 // NextWindowStart returns when the next maintenance window opens, or the zero time if replicas may be taken down now. Valid after Parse.
 func (r Rollout) NextWindowStart(now time.Time) time.Time {

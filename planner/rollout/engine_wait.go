@@ -87,7 +87,7 @@ func (w waiter) pollUntil(ctx context.Context, spec waitSpec) error {
 		case spec.interruptible && w.isStopRequested(ctx):
 			return ErrStopped
 		}
-		if err := w.abortIfClusterSkippable(limited, spec); err != nil {
+		if err := w.stopWaitingForUnreachableCluster(limited, spec); err != nil {
 			return err
 		}
 		before = missing

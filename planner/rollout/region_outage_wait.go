@@ -14,9 +14,9 @@ const (
 	outageAdviceDelay = 10 * time.Second
 )
 
-// abortIfClusterSkippable ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user has to
-// start that plan (RunConfig.ByHand), the wait continues and its messages say so.
-func (w waiter) abortIfClusterSkippable(ctx context.Context, until waitSpec) error {
+// stopWaitingForUnreachableCluster ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user
+// has to start that plan (RunConfig.ByHand), the wait continues and its messages say so.
+func (w waiter) stopWaitingForUnreachableCluster(ctx context.Context, until waitSpec) error {
 	if w.GoesOn == nil {
 		return nil
 	}

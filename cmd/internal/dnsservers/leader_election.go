@@ -8,26 +8,26 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// leaseCluster is the cluster whose Lease elects the DNS zone writer.
-type leaseCluster struct {
+// leaderElector is the cluster whose Lease elects the DNS zone writer.
+type leaderElector struct {
 	zone         DeploymentDNS
 	connect      ClusterConnector // fails until the cluster's identity is verified, so a wrong cluster elects no leader
 	name, holder string
 }
 
-var _ sync.LeaseCluster = leaseCluster{}
+var _ sync.LeaseCluster = leaderElector{}
 
-// LeaseCluster returns the named cluster for the leader election of the DNS zone writer. id identifies this process.
-func (z DeploymentDNS) LeaseCluster(name string, connect ClusterConnector, id string) sync.LeaseCluster {
+// NewLeaderElector returns the named cluster for the leader election of the DNS zone writer. id identifies this process.
+func (z DeploymentDNS) NewLeaderElector(name string, connect ClusterConnector, id string) sync.LeaseCluster {
 	host, err := os.Hostname()
 	if err != nil {
 		host = "unknown"
 	}
-	return leaseCluster{zone: z, connect: connect, name: name, holder: host + "_" + id}
+	return leaderElector{zone: z, connect: connect, name: name, holder: host + "_" + id}
 }
 
 // Elect waits until the cluster's identity is verified, and then calls lead whenever this process holds the Lease.
-func (h leaseCluster) Elect(ctx context.Context, lead func(context.Context), onLeader func(leader string)) error {
+func (h leaderElector) Elect(ctx context.Context, lead func(context.Context), onLeader func(leader string)) error {
 	if _, verified, err := h.connect(); err != nil {
 		select {
 		case <-verified:
@@ -40,7 +40,7 @@ func (h leaseCluster) Elect(ctx context.Context, lead func(context.Context), onL
 }
 
 // Answers reports whether the cluster is reachable and is the recorded one.
-func (h leaseCluster) Answers(ctx context.Context) bool {
+func (h leaderElector) Answers(ctx context.Context) bool {
 	cluster, _, err := h.connect()
 	if err != nil {
 		return false

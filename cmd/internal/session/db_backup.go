@@ -34,7 +34,7 @@ func (w *Clusters) checkBackupIfRequired(ctx context.Context, observed []planner
 
 // checkBackupForDrill finds the latest backup for a drill, which requires one even if the topology has no changes.
 func (w *Clusters) checkBackupForDrill(ctx context.Context, observed []planner.Observation) {
-	if w.Topology.Spec.Rollout.RequireBackupDuration() > 0 {
+	if w.Topology.Spec.Rollout.MaxBackupAge() > 0 {
 		w.findLatestBackup(ctx, observed)
 	}
 }
