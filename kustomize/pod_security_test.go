@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Without spec.podSecurity the pods must be unchanged. TestRestrictedNamespaceTakesThePods checks the level against an API server.
+// Without spec.podSecurity the pods must be unchanged. TestRestrictedPodSecurityNamespace checks the level against an API server.
 func TestPodSecurityContext(t *testing.T) {
 	for _, name := range []string{"three", "members"} {
 		for _, test := range []struct {

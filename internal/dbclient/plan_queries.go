@@ -227,8 +227,11 @@ func (c Client) Placement(ctx context.Context, in planner.Input, hook kustomize.
 	return regions.RangePlacement{Unknown: true}, permitted
 }
 
+// ErrNotSimulated is the simulator's error for a query that it cannot answer.
+var ErrNotSimulated = errors.New("the simulator does not support this query")
+
 // upgradeObstacles lists what would block the finalization of a planned upgrade, including the checks that failed. It leaves out a check
-// for which Exec returns errors.ErrUnsupported.
+// for which Exec returns ErrNotSimulated.
 func (c Client) upgradeObstacles(ctx context.Context, in planner.Input) []string {
 	checks, states := planner.UpgradeBlockerQueries(in), planner.ReachableStates(in.Observed)
 	if len(checks) == 0 || in.ReadOnly {
@@ -238,7 +241,7 @@ func (c Client) upgradeObstacles(ctx context.Context, in planner.Input) []string
 		if pod, found := c.ReadyPod(state); found {
 			obstacles, away := make([][]string, len(checks)), planner.UnavailableHostnames(c.Topology, states)
 			c.runConcurrently(len(checks), 0, func(i int) {
-				if stdout, err := c.query(ctx, pod, checks[i].Hook); !errors.Is(err, errors.ErrUnsupported) {
+				if stdout, err := c.query(ctx, pod, checks[i].Hook); !errors.Is(err, ErrNotSimulated) {
 					obstacles[i] = checks[i].WarningsForResult(stdout, err, away...)
 				}
 			})

@@ -23,7 +23,7 @@ func (f *Simulator) databaseClient(in planner.Input) dbclient.Client {
 			}
 			out := f.fakeDB.execCommand(id, argv).Output()
 			if strings.HasPrefix(out.Stderr, unknownStatement) {
-				return out, fmt.Errorf("%w: %s", errors.ErrUnsupported, out.Stderr)
+				return out, fmt.Errorf("%w: %s", dbclient.ErrNotSimulated, out.Stderr)
 			}
 			return out, nil
 		},
