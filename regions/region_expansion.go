@@ -34,8 +34,8 @@ func (c profileValidator) validateRegionExpansion() {
 					"define a fixed member list")
 		}
 	case !own:
-		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) is only supported for profile %s "+
-			"with your own manifests (spec.base)",
+		c.errorf(path, codeNotForProfile, "remove spec.spread", "spec.spread (multi-region expansion) requires your own manifests "+
+			"in spec.base, and profile %s",
 			strings.Join(profileNamesWhere(func(f profiles.Facts) bool { return f.Topology.OwnBase }),
 				" or "))
 	case s.Advertised != "":

@@ -135,7 +135,7 @@ func (c profileValidator) validateAdvertisedPattern() {
 	}
 	if s.Base == "" || !c.t.profileFacts().Topology.OwnBase {
 		c.errorf(path, codeNotForProfile, "remove spec.advertised",
-			"spec.advertised is only supported for profile %s with your own manifests (spec.base). In all other cases, replicas "+
+			"spec.advertised requires your own manifests in spec.base, and profile %s. In all other cases, replicas "+
 				"advertise DNS names in spec.dns.zone",
 			strings.Join(profileNamesWhere(func(f profiles.Facts) bool { return f.Topology.OwnBase }), " or "))
 		return

@@ -21,7 +21,10 @@ func (s Style) describeStepFaultTolerance(step planner.Step, after *regions.Faul
 	if !step.Exposure.HasQuorum() {
 		return s.colourise(ansiRed, "no quorum after this step")
 	}
-	return "fault tolerance after this step: " + s.largestFailureDomain(*step.Exposure)
+	if step.Exposure.LargestTolerated() == regions.FailureNone {
+		return s.colourise(ansiYellow, "no further failure is tolerated after this step")
+	}
+	return "the loss of one " + s.largestFailureDomain(*step.Exposure) + " is tolerated after this step"
 }
 
 // DescribeFinalFaultTolerance describes the fault tolerance after the plan's membership changes, or returns "" if it has none.

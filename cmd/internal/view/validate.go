@@ -32,7 +32,7 @@ func WriteProblems(w io.Writer, s Style, file string, problems regions.Problems)
 			location = fmt.Sprintf("%s:%d", file, p.Line)
 		}
 		line := fmt.Sprintf("%s: %s: %s", location, formatSeverity(s, p.Severity), regions.SafeLine(p.Message))
-		if p.Path != "" {
+		if p.Path != "" && !strings.HasPrefix(p.Message, p.Path+" ") {
 			line += " " + s.colourise(ansiFaint, "("+regions.SafeLine(p.Path)+")")
 		}
 		s.writeWrapped(w, line+" "+s.colourise(ansiFaint, "["+p.Code+"]"), problemHangingIndent)

@@ -25,7 +25,7 @@ func ResolveOlderVersion(requested string) (string, error) {
 			return version, nil
 		}
 	}
-	return "", fmt.Errorf("the sandbox cannot build Kubernetes %q: choose one of %s", requested,
+	return "", fmt.Errorf("the sandbox cannot build Kubernetes %q: choose one of %s, including the leading \"v\"", requested,
 		strings.Join(append(OlderKubernetesVersions(), KubernetesVersion), ", "))
 }
 
