@@ -101,7 +101,8 @@ func (s credentialStore) requestToken(ctx context.Context, namespace, name strin
 // those are then reissued. It returns a Conflict for a Secret that quorate did not write.
 func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []TokenGrant) error {
 	if scope.Authority == nil {
-		return fmt.Errorf("cluster %s: cannot store DNS server credentials, because the topology has no in-cluster DNS server", s.name)
+		return fmt.Errorf("internal error: quorate tried to store credentials for an in-cluster DNS server in %s, but the topology has "+
+			"no such server. Report this bug in quorate", s.name)
 	}
 	backoff := wait.Backoff{Duration: 20 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 	var last error

@@ -83,7 +83,8 @@ func describeWait(a planner.ExpectedWait) string {
 		return "for cert-manager to issue the certificates of " + regions.SafeValue(a.Place)
 	case planner.AwaitWindow:
 		if a.Opens.IsZero() {
-			return "for the next maintenance window if the run is not finished by " + formatMaintenanceWindowTime(a.Closes)
+			return "for the next maintenance window, if the run is still going when the current window closes at " +
+				formatMaintenanceWindowTime(a.Closes)
 		}
 		return fmt.Sprintf("for the maintenance window at %s (in %s); other runs are blocked until then",
 			formatMaintenanceWindowTime(a.Opens),
