@@ -179,6 +179,7 @@ func TestSandboxLifecycle(t *testing.T) {
 		{"stopping a cluster affects only its API", testStopAndStartCluster},
 		{"the simulator and a control plane recover", testUpRestartsKilledProcesses},
 		{"a rebuilt cluster is empty and keeps its name", testRebuildCluster},
+		{"up releases a leaked Service IP", testUpReleasesLeakedServiceIP},
 		{"another sandbox runs alongside", testSecondSandboxIsIndependent},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { b.t = t; step.run(t, b) }) {
@@ -417,6 +418,21 @@ func testSecondSandboxIsIndependent(t *testing.T, b *sandboxTestbed) {
 		t.Errorf("the first sandbox was disturbed: %v", live)
 	}
 	b.mustRun(b.binary, "down", "--name", "other")
+}
+
+// An `up` that is killed while it creates a Service can leave the Service's IPAddress behind.
+func testUpReleasesLeakedServiceIP(t *testing.T, b *sandboxTestbed) {
+	readIP := []string{"-n", "kube-system", "get", "service", "kube-dns", "-o", "jsonpath={.spec.clusterIP}"}
+	ip, file := b.runKubectl("use1", readIP...), filepath.Join(t.TempDir(), "ip.json")
+	if err := os.WriteFile(file, []byte(b.runKubectl("use1", "get", "ipaddress", ip, "-o", "json")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.runKubectl("use1", "-n", "kube-system", "delete", "service", "kube-dns")
+	b.runKubectl("use1", "create", "-f", file)
+	b.runSandbox("up")
+	if recreated := b.runKubectl("use1", readIP...); recreated != ip {
+		t.Errorf("kube-dns has IP %s, want %s", recreated, ip)
+	}
 }
 
 func assertNoFilesOrProcessesRemain(t *testing.T, b *sandboxTestbed) {

@@ -147,6 +147,10 @@ func serverSideApply(ctx context.Context, client kubernetes.Interface, object ru
 		_, err = client.CoreV1().ConfigMaps(o.Namespace).Patch(ctx, o.Name, types.ApplyPatchType, body, options)
 	case *corev1.Service:
 		_, err = client.CoreV1().Services(o.Namespace).Patch(ctx, o.Name, types.ApplyPatchType, body, options)
+		// An interrupted request can leave the IPAddress without its Service, and the API server takes minutes to release it.
+		if apierrors.IsInvalid(err) && client.NetworkingV1().IPAddresses().Delete(ctx, o.Spec.ClusterIP, metav1.DeleteOptions{}) == nil {
+			_, err = client.CoreV1().Services(o.Namespace).Patch(ctx, o.Name, types.ApplyPatchType, body, options)
+		}
 	case *storagev1.StorageClass:
 		_, err = client.StorageV1().StorageClasses().Patch(ctx, o.Name, types.ApplyPatchType, body, options)
 	default:

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package containers creates, stops, starts and removes clusters with real kubelets and containers in Linux namespaces. Each control
-// plane and node runs on an emulated host ([hosts.Host]) with its own init process ([nodes.Run]). Running hosts are discovered from the
+// plane and node runs on an emulated host ([hosts.Host]) with its own init process ([hostinit.Run]). Running hosts are discovered from the
 // process table, so a crash at any point can be repaired or cleaned up. Start with [Manager.Up].
 package containers
 
