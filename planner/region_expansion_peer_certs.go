@@ -108,7 +108,7 @@ func (r peerCertificateRules) describeRequiredNames(cluster string, running []re
 			hosts = append(hosts, Hostname(r.topology, replica.ID))
 		}
 	}
-	return fmt.Sprintf("%s, and the peer certificate for %s. A peer certificate with a wildcard name requires %s=true. With that "+
+	return fmt.Sprintf("%s, and the peer certificate for %s. To use a wildcard name instead of this list, also set %s=true. With that "+
 		"setting, members do not check which address a peer connects from", text,
 		strings.Join(slices.Compact(slices.Sorted(slices.Values(hosts))), ", "), r.start.Known.Running.TLS.Callers.AnyAddress[0])
 }

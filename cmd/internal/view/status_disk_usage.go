@@ -178,16 +178,17 @@ func writeFreeSpaceSteps(w io.Writer, style Style, remedy diskusage.QuotaRemedia
 		diskusage.NeedsDefragment: "Defragmentation will free enough space.",
 		diskusage.MayNeedCapacity: "Defragmentation may free enough space. Try it first if you have already compacted the key history.",
 	}[remedy.Needs], 2)
-	raise := "Either increase " + remedy.Field + " (keep it below " + limit + ") and apply the change, which restarts one member at a time"
+	raise := "Option 1: increase " + remedy.Field + " (keep it below " + limit + ") and apply the change, which restarts one member at " +
+		"a time"
 	if remedy.Disarm != "" {
 		raise += ", then disarms the alarm"
 	}
 	step(raise+":", "quorate apply")
-	step("Or delete keys that you no longer need:", remedy.Delete)
+	step("Option 2 consists of all the remaining steps. First, delete keys that you no longer need:", remedy.Delete)
 	step("Then re-run `quorate status` to get the latest revision, and compact the history up to that revision:", remedy.Compact)
 	then := "Then"
 	if remedy.Delete == "" {
-		then = "Or"
+		then = "Option 2 consists of all the remaining steps. First,"
 	}
 	step(then+" defragment one member at a time, while all others are up. A member serves no requests during defragmentation:",
 		remedy.Defragment...)
