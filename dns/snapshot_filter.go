@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// RelevantTo returns the snapshot without the records that the deployment neither owns nor can conflict with. Reconcile gives the same
+// RelevantTo returns the snapshot without the records that the deployment neither owns nor can conflict with. Reconcile returns the same
 // result for both, but it runs whenever a pod moves, and a zone can have 100,000 unrelated names.
 func (s Snapshot) RelevantTo(w DesiredZone) Snapshot {
 	apex, zone := zoneApex(s.Sets), Canonical(w.Zone)

@@ -23,7 +23,7 @@ import (
 )
 
 // builtinScheme has the API groups that database manifests usually use.
-var builtinScheme = sync.OnceValue(func() *runtime.Scheme { //nolint:gochecknoglobals // made once, never changed
+var builtinScheme = sync.OnceValue(func() *runtime.Scheme { //nolint:gochecknoglobals // built once, never changed
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, policyv1.AddToScheme} {
 		if err := add(scheme); err != nil {

@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/regions/certificates"
 )
 
-// ensureCertificates gives the replicas in every cluster the certificates that they need, before any replica starts or restarts.
+// ensureCertificates provisions the required replica certificates in every cluster, before any replica starts or restarts.
 func ensureCertificates(ps *planState, b *planBuilder) {
 	if ps.Topology.Secure() && !regions.RequiresCertificates(ps.Topology) {
 		b.addNote("traffic between replicas is unencrypted, and clients can connect with or without a certificate. Once all clients use " +

@@ -28,7 +28,7 @@ type CA struct {
 
 const codeCAKeyLost = "ca-lost"
 
-// caKeyStatus tells whether a CA key is available to sign the plan's certificates.
+// caKeyStatus indicates whether a CA key is available to sign the plan's certificates.
 type caKeyStatus int
 
 const (

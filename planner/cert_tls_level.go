@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// tlsLevel tells whether replicas authenticate each other with certificates.
+// tlsLevel indicates whether replicas authenticate each other with certificates.
 type tlsLevel int
 
 const (

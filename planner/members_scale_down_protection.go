@@ -114,7 +114,7 @@ func allowRemovalFlags(clusters []string) []string {
 	return lists.Map(clusters, func(cluster string) string { return "--allow-removal " + ShellQuote(cluster) })
 }
 
-// recordScaleInState adds the steps that keep the clusters' ScaleInRecords current. An approval is recorded before anything else, and
+// recordScaleInState adds the steps that keep the clusters' scale-in records current. An approval is recorded before anything else, and
 // cleared before a new replica can get the name of a removed one: it must never cover a later removal.
 func recordScaleInState(ps *planState, b *planBuilder) {
 	if len(b.blocked) > 0 {

@@ -1,7 +1,7 @@
 // Package planner turns the desired and observed state into a Plan: ordered steps across all clusters. Each step lists the replicas that
 // it disrupts and the fault tolerance that remains while it runs.
 //
-// The package is pure: a Plan is plain data, the same input gives the same bytes, and nothing here reads a disk, the network or a clock.
+// The package is pure: a Plan is plain data, the same input yields the same bytes, and nothing here reads a disk, the network or a clock.
 // The engine (planner/rollout) executes the same value that was printed.
 //
 // Start with Build and the list of operations in plan_phases.go. Each operation (repairReplicas, updateReplicas, scaleUp, …) reads a

@@ -139,7 +139,7 @@ func (b *planBuilder) deleteRetainedPVCs(ps *planState, id string, volumes []reg
 	return b.addStep(step, needs...)
 }
 
-// describeRetainedPVC gives the previous replica, the retention time and the size, as far as they are known.
+// describeRetainedPVC formats the previous replica, the retention time and the size, as far as they are known.
 func describeRetainedPVC(volume regions.RetainedVolume) string {
 	text := "previously used by " + regions.SafeValue(volume.Replica.String())
 	if !volume.Since.IsZero() {

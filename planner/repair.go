@@ -164,7 +164,7 @@ func (p *pool) minRequiredReplicas() int {
 	return max(p.members, min(p.live.Partition, p.want))
 }
 
-// replicasToStartFirst is like committedReplicas, but excludes new replicas whose hostnames would collide until an update renames the
+// replicasToStartFirst is like minRequiredReplicas, but excludes new replicas whose hostnames would collide until an update renames the
 // running ones.
 func (ps *planState) replicasToStartFirst(p *pool) int {
 	if ps.Topology.HasDynamicMembership() || ps.expandingRegions {

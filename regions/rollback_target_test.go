@@ -60,7 +60,7 @@ func (p *historyBuilder) clusterStates() []ClusterState {
 	return []ClusterState{{Cluster: "silent"}, {Cluster: "one", Record: p.record}}
 }
 
-// topologyByVersion returns a function that gives the topology with the n-th image version.
+// topologyByVersion returns a function that builds the topology with the n-th image version.
 func topologyByVersion(t *testing.T) func(n int) string {
 	t.Helper()
 	data, err := os.ReadFile("testdata/good/bank.yaml")

@@ -83,7 +83,7 @@ func (p Patch) parseSecretValues() (parsedPatch, error) {
 func (p parsedPatch) encodeYAML() string {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2) //nolint:mnd // as people write it
+	encoder.SetIndent(2) //nolint:mnd // conventional YAML indentation
 	for _, doc := range p.documents {
 		dropComments(doc)
 		forceBlockStyle(doc)

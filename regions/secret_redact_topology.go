@@ -150,7 +150,7 @@ func (t *topologyPatches) forEachSecretValue(visit func(p inlinePatch, location 
 func encodeYAMLNode(node *yaml.Node) (string, error) {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2) //nolint:mnd // as people write it
+	encoder.SetIndent(2) //nolint:mnd // conventional YAML indentation
 	if err := errors.Join(encoder.Encode(node), encoder.Close()); err != nil {
 		return "", fmt.Errorf("cannot re-encode the topology: %w", err)
 	}

@@ -94,7 +94,7 @@ func (s testLayout) unmetGoalCodes(t rapid.TB) []string {
 	return out
 }
 
-// violatesGoals gives the same verdict as Parse, without searching for a suggestion.
+// violatesGoals returns the same verdict as Parse, without searching for a suggestion.
 func (s testLayout) violatesGoals() bool {
 	t := &Topology{Metadata: Metadata{Name: "db"}}
 	t.Spec.Survive = Survive{Model: s.model, Failure: s.failure, Voters: s.voters}

@@ -64,7 +64,7 @@ func (m machineSnapshot) recordSysctls(t *testing.T) {
 	t.Helper()
 	err := filepath.WalkDir("/proc/sys", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || volatileSysctlPattern.MatchString(path) {
-			return nil //nolint:nilerr // a link that was listed may be gone
+			return nil //nolint:nilerr // a listed link may have been removed
 		}
 		if data, err := os.ReadFile(path); err == nil { // Some sysctls are write-only.
 			m[path] = string(data)
@@ -83,7 +83,7 @@ func (m machineSnapshot) recordCgroups(t *testing.T) {
 	err := filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-			return nil //nolint:nilerr // a cgroup that was listed may be gone
+			return nil //nolint:nilerr // a listed cgroup may have been removed
 		case entry.IsDir() && strings.HasPrefix(filepath.Base(path), "quorate-sandbox"):
 			return fs.SkipDir
 		case entry.IsDir():

@@ -1,4 +1,4 @@
-// Package dnstest provides an in-memory dns.Provider (Zone) and the tests that every provider must pass (Contract).
+// Package dnstest provides an in-memory dns.Provider ([Zone]) and the tests that every provider must pass. Start with [Contract].
 package dnstest
 
 import (

@@ -173,7 +173,7 @@ func (c Client) dialAndExchange(ctx context.Context, network, server string, q m
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close() //nolint:errcheck // nothing is left to be written
+	defer conn.Close() //nolint:errcheck // no writes are pending
 	return exchangeOnConn(ctx, client, conn, q, c.Recursive)
 }
 

@@ -136,7 +136,7 @@ func (p *fakePrimary) messageCount(opcode int) int {
 }
 
 func (p *fakePrimary) serveConn(conn net.Conn, next func() ([]byte, error)) {
-	defer conn.Close() //nolint:errcheck // a test's end
+	defer conn.Close() //nolint:errcheck // test cleanup
 	for {
 		wire, err := next()
 		if err != nil {

@@ -118,7 +118,7 @@ func (r *keyFileReader) readText(file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read key file %s: %w", file, err)
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // only used for reading
 	info, err := f.Stat()
 	if err != nil {
 		return "", fmt.Errorf("cannot read key file %s: %w", file, err)

@@ -21,7 +21,7 @@ func (p *Publisher) transferZone(ctx context.Context, zone string) (dns.Snapshot
 		return dns.Snapshot{}, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // unblocks reads
-	defer conn.Close()                                          //nolint:errcheck // it was only read
+	defer conn.Close()                                          //nolint:errcheck // only used for reading
 	r, err := p.transferOverStream(&idleTimeoutConn{conn: conn, timeout: p.cfg.Timeout}, zone)
 	if err != nil {
 		if ctx.Err() != nil {

@@ -133,7 +133,7 @@ func (s *zoneSnapshot) appendFastPathReply(dst, query []byte, q *fastQuery) ([]b
 	head := dst[start:]
 	head[2] = bitResponse | bitAuthoritative | query[2]&bitRecursionDesired
 	head[3] = query[3]&bitCheckingDisabled | byte(rcode)
-	binary.BigEndian.PutUint16(head[6:], uint16(answer.count)) //nolint:gosec // it was compared
+	binary.BigEndian.PutUint16(head[6:], uint16(answer.count)) //nolint:gosec // the range was checked
 	head[9], head[11] = 0, 0
 	dst = append(dst, answer.records...)
 	if negative {

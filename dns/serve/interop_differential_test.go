@@ -94,7 +94,7 @@ func randomQuery(random *rand.Rand) *mdns.Msg {
 		mdns.TypePTR, mdns.TypeNS, mdns.TypeANY, mdns.TypeDS, mdns.TypeDNSKEY, mdns.TypeNSEC, mdns.TypeRRSIG, mdns.TypeHTTPS, 65280,
 	}
 	m := new(mdns.Msg)
-	m.Id = uint16(random.Uint32()) //nolint:gosec // any number will do
+	m.Id = uint16(random.Uint32()) //nolint:gosec // any ID is valid
 	m.Question = []mdns.Question{{Name: string(name), Qtype: types[random.IntN(len(types))], Qclass: mdns.ClassINET}}
 	m.RecursionDesired, m.CheckingDisabled, m.AuthenticatedData = random.IntN(2) == 0, random.IntN(8) == 0, random.IntN(4) == 0
 	switch random.IntN(40) {

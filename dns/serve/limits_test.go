@@ -27,7 +27,7 @@ func TestRateLimiterEnforcesRateAndBurst(t *testing.T) {
 		taken, elapsed := 0, 0
 		for range rapid.IntRange(1, 50).Draw(t, "steps") {
 			step := rapid.IntRange(0, 300).Draw(t, "ms")
-			now, elapsed = now+uint32(step), elapsed+step                //nolint:gosec // small
+			now, elapsed = now+uint32(step), elapsed+step                //nolint:gosec // cannot overflow
 			late := rapid.SampledFrom([]uint32{0, 1, 3}).Draw(t, "late") // each listener reads its own clock
 			for i := range rapid.Uint32Range(0, 200).Draw(t, "queries") {
 				if l.allowQuery(netip.MustParseAddr("192.0.2.1"), now-late*(i%2)) {
@@ -64,7 +64,7 @@ func TestRateLimiterRefillsAfterIdle(t *testing.T) {
 		rate, burst := rapid.IntRange(1, 5000).Draw(t, "rate"), rapid.IntRange(1, 100).Draw(t, "burst")
 		l := newRateLimiter(Limits{QueriesPerSecond: rate, Burst: burst})
 		now := rapid.OneOf(rapid.Uint32(), rapid.SampledFrom([]uint32{0, 1, 1 << 31, 1<<31 + 1, 1<<32 - 1})).Draw(t, "clock")
-		refill := uint32(1000*burst/rate + 1) //nolint:gosec // small
+		refill := uint32(1000*burst/rate + 1) //nolint:gosec // cannot overflow
 		for range 3 {
 			idle := rapid.OneOf(rapid.Uint32Range(0, 5000), rapid.Uint32Range(0, 1<<32-2*maxClockSkewMillis-refill)).Draw(t, "silence")
 			now += max(idle, refill+maxClockSkewMillis)

@@ -156,7 +156,7 @@ func (b *tableBuilder) addRecord(rrtype uint16, ttl int, appendValue func([]byte
 		b.block = b.block[:start]
 		return false
 	}
-	binary.BigEndian.PutUint16(block[start+recordHeaderSize-2:], uint16(size)) //nolint:gosec // it was compared
+	binary.BigEndian.PutUint16(block[start+recordHeaderSize-2:], uint16(size)) //nolint:gosec // the range was checked
 	b.block = block
 	return true
 }
@@ -168,8 +168,8 @@ func (b *tableBuilder) endRRSet(start, count int) {
 		b.block[b.setCountOffset]--
 		return
 	}
-	binary.BigEndian.PutUint32(b.block[start-8:], uint32(count))              //nolint:gosec // far fewer
-	binary.BigEndian.PutUint32(b.block[start-4:], uint32(len(b.block)-start)) //nolint:gosec // far fewer
+	binary.BigEndian.PutUint32(b.block[start-8:], uint32(count))              //nolint:gosec // far below 2^32
+	binary.BigEndian.PutUint32(b.block[start-4:], uint32(len(b.block)-start)) //nolint:gosec // far below 2^32
 }
 
 // build indexes the nodes and returns the table.

@@ -213,7 +213,7 @@ func (c *tcpConnection) writeResponse(writer *bufio.Writer, wire []byte) error {
 // writeFramedMessage writes a message with its length prefix (RFC 1035 §4.2.2).
 func writeFramedMessage(w *bufio.Writer, message []byte) error {
 	var length [2]byte
-	binary.BigEndian.PutUint16(length[:], uint16(len(message))) //nolint:gosec // no message is longer
+	binary.BigEndian.PutUint16(length[:], uint16(len(message))) //nolint:gosec // DNS messages are at most 65535 bytes
 	if _, err := w.Write(length[:]); err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func TestPerClientConnectionLimitExemptsLoopback(t *testing.T) {
 				}
 			}
 			if refused := int(a.counters.drops[droppedConnectionLimit].Load()); answered != test.want ||
-				refused != 5-test.want { //nolint:gosec // few
+				refused != 5-test.want { //nolint:gosec // cannot overflow
 				t.Errorf("%d of 5 are answered, and %d counted as refused; want %d answered", answered, refused, test.want)
 			}
 			if err := s.stop(t.Context()); err != nil {

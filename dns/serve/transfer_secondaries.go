@@ -96,7 +96,7 @@ func (t *transferHandler) warnIfSerialAhead(log *slog.Logger, secondary netip.Ad
 
 // describeSerialCatchUp describes when the served serial will overtake the given one.
 func describeSerialCatchUp(serial uint32, now time.Time) string {
-	clock := uint32(now.Unix()) //nolint:gosec // seconds modulo 2^32 are what serial arithmetic wants
+	clock := uint32(now.Unix()) //nolint:gosec // serial arithmetic uses seconds modulo 2^32
 	if serialLess(serial, clock) {
 		return "with the next change"
 	}

@@ -40,7 +40,7 @@ func TestStalledTransferTimesOutWithBoundedMemory(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&during)
-	if grown := int64(during.HeapAlloc) - int64(before.HeapAlloc); grown > 1<<20 { //nolint:gosec // sizes of memory
+	if grown := int64(during.HeapAlloc) - int64(before.HeapAlloc); grown > 1<<20 { //nolint:gosec // heap sizes fit in int64
 		t.Errorf("memory grew by %d bytes", grown)
 	}
 	select {

@@ -87,7 +87,7 @@ func (r *udpListener) serve() error {
 
 // answerBatch stores the replies in r.out and returns their number.
 func (r *udpListener) answerBatch(queries []ipv4.Message) int {
-	now := uint32(r.now().UnixMilli()) //nolint:gosec // the limiter reckons modulo 2^32
+	now := uint32(r.now().UnixMilli()) //nolint:gosec // the limiter's clock wraps modulo 2^32
 	replies := 0
 	for i := range queries {
 		m := &queries[i]

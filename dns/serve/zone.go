@@ -24,7 +24,7 @@ func NewZone(c Contents, now func() time.Time) *Zone { return newZoneAfterSerial
 func newZoneAfterSerial(c Contents, now func() time.Time, minSerial *uint32) *Zone {
 	z := &Zone{now: now, seed: maphash.MakeSeed()}
 	first := newZoneSnapshot(c)
-	first.serial = uint32(now().Unix()) //nolint:gosec // seconds modulo 2^32 are what serial arithmetic wants
+	first.serial = uint32(now().Unix()) //nolint:gosec // serial arithmetic uses seconds modulo 2^32
 	if minSerial != nil {
 		first.serial = nextSerial(*minSerial, now())
 	}
@@ -58,7 +58,7 @@ func (z *Zone) Serial() uint32 { return z.current.Load().serial }
 
 // nextSerial returns the Unix time if it is after prev, and otherwise prev+1, in serial number arithmetic (RFC 1982).
 func nextSerial(prev uint32, now time.Time) uint32 {
-	clock := uint32(now.Unix()) //nolint:gosec // seconds modulo 2^32 are what serial arithmetic wants
+	clock := uint32(now.Unix()) //nolint:gosec // serial arithmetic uses seconds modulo 2^32
 	if serialLess(prev, clock) {
 		return clock
 	}

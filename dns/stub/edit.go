@@ -89,7 +89,7 @@ func (p ClusterEdit) IsRefused() bool { return p.Silent == nil && p.Edit.Refusal
 // IsOutOfSync reports whether the cluster is reachable and its entry's state is not Present.
 func (p ClusterEdit) IsOutOfSync() bool { return p.Silent == nil && p.Edit.State != Present }
 
-// Verdict says whether the edits of several clusters can be written together.
+// Verdict indicates whether the edits of several clusters can be written together.
 type Verdict string
 
 // The verdicts, in order of precedence.

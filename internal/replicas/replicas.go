@@ -1,4 +1,4 @@
-// Package replicas defines the conditions on a replica's pod that the planner, the engine and the database client must agree on.
+// Package replicas defines the pod conditions shared by the planner, the engine and the database client. Start with [IsStuck].
 package replicas
 
 import (

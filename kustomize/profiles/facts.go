@@ -194,7 +194,7 @@ func All() []Facts { return slices.Clone(loadAllFacts()) }
 
 // loadAllFacts parses the profiles on first use, because most commands never need them.
 //
-//nolint:gochecknoglobals // what is embedded never changes
+//nolint:gochecknoglobals // embedded files are immutable
 var loadAllFacts = sync.OnceValue(func() []Facts {
 	var out []Facts
 	for _, name := range Names() {

@@ -239,7 +239,7 @@ func TestWriteRecoversFromInterruption(t *testing.T) {
 	files := rapid.MapOf(rapid.SampledFrom(names), rapid.SampledFrom([]string{"1", "2", "3"}))
 	parent := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
-		dir, err := os.MkdirTemp(parent, "") //nolint:usetesting // one directory a case, not one a test
+		dir, err := os.MkdirTemp(parent, "") //nolint:usetesting // one directory per case, not per test
 		if err != nil {
 			rt.Fatal(err)
 		}

@@ -30,7 +30,7 @@ func (d *deadlineContext) Deadline() (time.Time, bool) { return d.at, true }
 // Err returns DeadlineExceeded if the deadline has passed, and Canceled if the context was cancelled.
 func (d *deadlineContext) Err() error {
 	err := d.Context.Err()
-	if err != nil && context.Cause(d.Context) == context.DeadlineExceeded { //nolint:errorlint // the cause is this very value
+	if err != nil && context.Cause(d.Context) == context.DeadlineExceeded { //nolint:errorlint // the cause must match exactly
 		return context.DeadlineExceeded
 	}
 	return err

@@ -178,7 +178,7 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 
 // restartsDownReplica reports whether a step may restart its target while other replicas are down, because the target is down too.
 func restartsDownReplica(step planner.Step, seenDown bool) bool {
-	// A snapshot omits the replicas of a deleted StatefulSet, so the plan says whether the target was down.
+	// A snapshot omits the replicas of a deleted StatefulSet, so the plan determines whether the target was down.
 	wasDown := step.Traits().Orphans && step.Payload.Condition == planner.ConditionRunning
 	// Cancelling a removal restarts drained members, which hold no data.
 	cancels := step.Traits().News == regions.ChangeRemovalCancelled

@@ -21,7 +21,7 @@ type MountedCertificateChecker interface {
 type CertificateDistributor interface {
 	// Trust changes the CA bundle of a cluster's replicas, and keeps their certificates.
 	Trust(ctx context.Context, cluster string, state regions.CertificatesState) error
-	// HandOn gives the replicas the issued certificates.
+	// HandOn distributes the issued certificates to the replicas.
 	HandOn(ctx context.Context, cluster string, state regions.CertificatesState) error
 	// EraseIssued deletes a Secret that cert-manager populated, or returns why it may not be deleted.
 	EraseIssued(ctx context.Context, cluster, name string) (why string, err error)

@@ -119,7 +119,7 @@ type DNSCredentialIssuer interface {
 
 // CertificateIssuer issues the replicas' TLS certificates. Private keys never pass through the engine.
 type CertificateIssuer interface {
-	// Issue gives the replicas of a cluster new certificates.
+	// Issue issues new certificates to the replicas of a cluster.
 	Issue(ctx context.Context, cluster string, generation int) error
 	// Shown reports whether a replica presents the cluster's current certificate to its clients.
 	Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)

@@ -29,7 +29,7 @@ type VolumeRetainer interface {
 type RetainedPVManager interface {
 	// Find observes a cluster, including ClusterState.Retained. It may be a cluster that has just been removed.
 	Find(ctx context.Context, cluster string) (regions.ClusterState, error)
-	// Restore gives the disk's PV its original reclaim policy back, but only while the original PVC exists and is not terminating.
+	// Restore restores the original reclaim policy of the disk's PV, but only while the original PVC exists and is not terminating.
 	// Otherwise it returns false, and the caller must finish retaining the PV.
 	Restore(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (bool, error)
 }

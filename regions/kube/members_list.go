@@ -16,7 +16,7 @@ type memberListStore struct{ *connection }
 // readMemberList returns nil if the scope has no member list.
 func (m memberListStore) readMemberList(ctx context.Context, scope Scope) (*regions.MemberList, error) {
 	if !scope.MemberList {
-		return nil, nil //nolint:nilnil // not looked at
+		return nil, nil //nolint:nilnil // the member list is out of scope
 	}
 	stored, err := clusterDNSClient(m).ReadConfigMap(ctx, scope.Namespace, regions.MemberListName(scope.Deployment))
 	if err != nil || !stored.Exists {

@@ -15,7 +15,7 @@ import (
 // existing node, and finds nothing if reading nodes or PVs is forbidden.
 func (o stateObserver) findStrandedPVCs(ctx context.Context, info clusterInfo, state regions.ClusterState) (map[string]string, error) {
 	if info.nodesResourceVersion == "" {
-		return nil, nil //nolint:nilnil // nothing is known
+		return nil, nil //nolint:nilnil // the nodes were not read
 	}
 	volumeOf := map[string]string{}
 	var names []string

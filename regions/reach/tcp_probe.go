@@ -1,5 +1,5 @@
 // Package reach tests TCP connectivity and latency from inside pods, so that preflight sees the same network as the database. Listen is
-// the server side and RoundTrip the client side.
+// the server side and RoundTrip the client side; start with those two.
 package reach
 
 import (

@@ -115,7 +115,7 @@ func (w buildScenario) modifyPackage(clone string) error {
 	}
 	text := fmt.Sprintf("package %s\n\nimport \"strings\"\n\nvar changed = strings.Repeat(\"changed\", 2) "+
 		"//nolint:gochecknoglobals,unused // it is a change to be measured\n", filepath.Base(w.modifiedPackage))
-	return os.WriteFile(filepath.Join(clone, w.modifiedPackage, "changed.go"), []byte(text), 0o644) //nolint:gosec // others may read it
+	return os.WriteFile(filepath.Join(clone, w.modifiedPackage, "changed.go"), []byte(text), 0o644) //nolint:gosec // the file is not secret
 }
 
 // timeCommand runs the command and returns its table cells, even if it exited with an error.
@@ -166,7 +166,7 @@ func timeOutputSections(out io.Reader, progress io.Writer, since func() time.Dur
 		from = now
 	}
 	lines := bufio.NewScanner(out)
-	lines.Buffer(nil, 1<<20) //nolint:mnd // a mebibyte, for lines of JSON
+	lines.Buffer(nil, 1<<20) //nolint:mnd // 1 MiB per JSON line
 	for lines.Scan() {
 		fmt.Fprintln(progress, lines.Text())
 		if next, ok := parseSectionHeading(lines.Text()); ok {

@@ -99,7 +99,7 @@ func benchmarkDNSQueryRate(ctx context.Context, b *benchRun) (_ []resultRow, err
 		if err != nil {
 			return nil, err
 		}
-		defer server.Stop() //nolint:errcheck // the run's own directory and process end anyway
+		defer server.Stop() //nolint:errcheck // best-effort cleanup
 		targets = append(targets, loadTarget{name: string(kind), address: server.Address})
 	}
 	for range loadRounds {

@@ -28,7 +28,7 @@ func benchmarkDNSUpdates(ctx context.Context, b *benchRun) ([]resultRow, error) 
 	if err != nil {
 		return nil, err
 	}
-	defer primary.Stop() //nolint:errcheck // its directory and process end with the run
+	defer primary.Stop() //nolint:errcheck // best-effort cleanup
 	batch, err := b.fastestNsupdateBatchSize(ctx, primary, steps)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (b *benchRun) fastestNsupdateBatchSize(ctx context.Context, primary *server
 		all, err := measureRepeatedly(3, func() (time.Duration, error) {
 			return b.measureNsupdate(ctx, primary, steps,
 				batch)
-		}) //nolint:mnd // rounds
+		}) //nolint:mnd // number of rounds
 		if err != nil {
 			return 0, err
 		}

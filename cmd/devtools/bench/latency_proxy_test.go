@@ -36,7 +36,7 @@ func TestCopyWithDelayPreservesOrder(t *testing.T) {
 				t.Errorf("%s arrived after %s, want %s", want.text, at, want.at)
 			}
 		}
-		if _, err := receiver.Read(make([]byte, 1)); err != io.EOF { //nolint:errorlint // a pipe gives it as it is
+		if _, err := receiver.Read(make([]byte, 1)); err != io.EOF { //nolint:errorlint // a pipe returns io.EOF unwrapped
 			t.Errorf("expected EOF: %v", err)
 		}
 	})
@@ -44,7 +44,7 @@ func TestCopyWithDelayPreservesOrder(t *testing.T) {
 
 func TestLatencyProxyForwardsToTarget(t *testing.T) {
 	t.Parallel()
-	server, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it ends with the test
+	server, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // closed when the test finishes
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ type fieldChange struct {
 	But   string
 }
 
-// mutability says whether a field can be changed after installation.
+// mutability indicates whether a field can be changed after installation.
 type mutability string
 
 const (

@@ -86,7 +86,7 @@ func (p cpuSamples) cpuTimeAt(at float64) float64 {
 
 // runToolAndLogCPU runs a Go tool and appends its finish time, CPU time and name to the file.
 func runToolAndLogCPU(command []string, file string) error {
-	cmd := exec.Command(command[0], command[1:]...) //nolint:noctx // Go ends it
+	cmd := exec.Command(command[0], command[1:]...) //nolint:noctx // the go command controls its lifetime
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	err := cmd.Run()
 	if file == "" || cmd.ProcessState == nil || slices.Contains(command, "-V=full") { // only a version query

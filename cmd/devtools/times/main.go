@@ -1,4 +1,4 @@
-// Command times measures the cost of each test and the compile time of each CI stage. `make test-times` runs it in three modes:
+// Command times measures the cost of each test and the compile time of each CI stage. Start with main.go; `make test-times` uses all modes:
 //
 //	times watch FILE    samples the machine's CPU time ten times per second, until it is killed
 //	times /…/compile …  runs a Go tool for `go build -toolexec` and logs its CPU time to $QUORATE_COMPILED

@@ -32,7 +32,7 @@ func findStepKindComparisons(file, body string, kinds []string) []string {
 		switch n := node.(type) {
 		case *ast.KeyValueExpr: // Kind: KindSoak
 			allowed[n.Value] = true
-		case *ast.CallExpr: // plan.runs(HookHold)
+		case *ast.CallExpr: // plan.runs(HookBlockFinalization)
 			for _, argument := range n.Args {
 				allowed[argument] = true
 			}

@@ -178,7 +178,7 @@ func (p Issuer) fetchChainFromPort(ctx context.Context, id regions.ReplicaID, po
 	defer func() { _ = conn.Close() }()
 	var served []*x509.Certificate
 	client := tls.Client(conn, &tls.Config{
-		InsecureSkipVerify: true, //nolint:gosec // this asks which certificate is shown; nothing is sent
+		InsecureSkipVerify: true, //nolint:gosec // only reads the server's certificate; sends no data
 		VerifyConnection: func(s tls.ConnectionState) error {
 			served = s.PeerCertificates
 			return nil

@@ -53,7 +53,7 @@ func (o sharedDNSServeFlags) validateStateFile() error {
 	case err != nil:
 		return fmt.Errorf("--state %s: %w", o.stateFile, err)
 	}
-	defer file.Close() //nolint:errcheck // it was only read
+	defer file.Close() //nolint:errcheck // only used for reading
 	head := make([]byte, len(stateFilePrefix))
 	n, err := io.ReadFull(file, head)
 	switch {

@@ -190,7 +190,7 @@ func watchTerminalSize(ctx context.Context, file *os.File) <-chan remotecommand.
 		var last remotecommand.TerminalSize
 		for {
 			width, height, err := term.GetSize(int(file.Fd()))
-			size := remotecommand.TerminalSize{Width: uint16(width), Height: uint16(height)} //nolint:gosec // no terminal is that big
+			size := remotecommand.TerminalSize{Width: uint16(width), Height: uint16(height)} //nolint:gosec // cannot overflow
 			if err == nil && size != last {
 				select {
 				case out <- size:

@@ -1,5 +1,5 @@
-// Package clusterdns detects a cluster's DNS service ([DetectDNSService]), and plans and writes the stub domain entry that forwards a
-// deployment's DNS zone to its DNS servers ([PlanEdits]).
+// Package clusterdns detects a cluster's DNS service, and plans and writes the stub domain entry that forwards a
+// deployment's DNS zone to its DNS servers. Start with [DetectDNSService] and [PlanEdits].
 package clusterdns
 
 import (

@@ -28,7 +28,7 @@ func formatApproxDuration(d time.Duration) string {
 		return "less than a minute"
 	case minutes == 1:
 		return "about a minute"
-	case minutes < 100: //nolint:mnd // from then on hours are easier to read
+	case minutes < 100: //nolint:mnd // longer durations are shown in hours
 		return fmt.Sprintf("about %d minutes", minutes)
 	}
 	return fmt.Sprintf("about %d hours", int(d.Round(time.Hour)/time.Hour))

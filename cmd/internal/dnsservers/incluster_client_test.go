@@ -57,7 +57,7 @@ func (p *fakeDNSPods) DialDNSPod(_ context.Context, cluster string, pod kube.DNS
 
 func serveDNSOnStream(stream net.Conn, handler mdns.HandlerFunc) {
 	conn := &mdns.Conn{Conn: stream}
-	defer conn.Close() //nolint:errcheck // the other end is gone
+	defer conn.Close() //nolint:errcheck // the peer has disconnected
 	for {
 		query, err := conn.ReadMsg()
 		if err != nil {

@@ -109,7 +109,7 @@ func (n *bindDeployment) checkUnresponsiveServerIsReported() {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	defer listener.Close() //nolint:errcheck // nobody spoke over it
+	defer listener.Close() //nolint:errcheck // the listener carried no data
 	publish := n.settings.Publish
 	n.writeTopology(func(s *topologySettings) {
 		s.Publish = strings.ReplaceAll(publish, n.primary.Address, listener.Addr().String())

@@ -1,5 +1,5 @@
-// Package extcommand runs external programs that the user or the topology names ([Command]), and captures the end of their output
-// ([OutputTail]).
+// Package extcommand runs external programs that the user or the topology names, and captures the end of their output
+// ([OutputTail]). Start with [Command].
 package extcommand
 
 import (
@@ -14,7 +14,7 @@ import (
 // on Unix, its process group. secretEnvVars are removed from its environment to prevent accidental leaks. This is not a security
 // boundary, because the program runs as the same user.
 func Command(ctx context.Context, dir string, secretEnvVars []string, argv ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...) //nolint:gosec // the operator names it, or the topology, as its owner wants
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...) //nolint:gosec // the user or the topology chooses the program
 	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")

@@ -122,7 +122,7 @@ func (d *Deployment) findMisdirectedPatches(c regions.Cluster, overlay kustomize
 	if d.Topology.Spec.Base != "" {
 		checkDir(specBaseField, "base")
 	}
-	const copies = "topology" // the directory to which Rendering.AddNamed copies components and patch files
+	const copies = "topology" // the directory to which Rendering.AddReferencedFiles copies components and patch files
 	for _, a := range d.Topology.CustomizationsOf(c.Name) {
 		switch {
 		case a.Component != "":

@@ -83,7 +83,7 @@ type notifier struct {
 	sending         sync.WaitGroup
 	lastWait        string          // the most recently reported wait
 	secretEnvVars   []string        // withheld from the program
-	ctx             context.Context //nolint:containedctx // of all messages: the run's own may have been aborted
+	ctx             context.Context //nolint:containedctx // for all notifications; the run's context may be cancelled
 	cancel          context.CancelFunc
 }
 

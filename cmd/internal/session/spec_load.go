@@ -239,7 +239,7 @@ func (d *Deployment) ClusterNames() []string {
 // OfflinePlanInput returns the part of a plan's input that needs no cluster access.
 func (d *Deployment) OfflinePlanInput() planner.Input { return d.OfflinePlanInputWith(planner.Input{}) }
 
-// OfflinePlanInputWith is DesiredInput merged with the given options.
+// OfflinePlanInputWith is OfflinePlanInput merged with the given options.
 func (d *Deployment) OfflinePlanInputWith(options planner.Input) planner.Input {
 	options.Topology, options.Profile, options.Desired, options.ReplicasAt = d.Topology, d.Profile, d.Desired, d.ReplicaSourceLines
 	options.CheckManifests, options.FindingSources = true, d.findingSources

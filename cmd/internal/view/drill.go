@@ -91,12 +91,12 @@ func DescribeWriteLoss(w *drill.WriteAudit) string {
 	return fmt.Sprintf("%d acknowledged, %d lost", w.Acknowledged, w.Lost)
 }
 
-// DescribeNoDowntime gives the resolution of a probe that observed no outage.
+// DescribeNoDowntime formats the resolution of a probe that observed no outage.
 func DescribeNoDowntime(a drill.ProbeReport) string {
 	return "none observed (resolution " + FormatUpperBound(a.Unseen) + ")"
 }
 
-// DescribeOutageDuration gives the measured bounds of an outage.
+// DescribeOutageDuration formats the measured bounds of an outage.
 func DescribeOutageDuration(o drill.Outage) string {
 	upperBound, known := o.MaxDuration()
 	if !known {

@@ -95,7 +95,7 @@ func describeReplicationRule(rule regions.ReplicationRule) string {
 	return fmt.Sprintf("%d voting replicas for %s", rule.Voters, rule.Of)
 }
 
-// steadyStateLabel says whether the zones and nodes are those of running pods, or those of the topology.
+// steadyStateLabel indicates whether the zones and nodes are those of running pods, or those of the topology.
 func steadyStateLabel(p planner.SurvivalGoal) string {
 	if p.Basis == "live" {
 		return "All replicas up"

@@ -54,5 +54,5 @@ func installBusyboxNslookup(dir string) error {
 		return err
 	}
 	binaryPaths.nslookup = filepath.Join(dir, "nslookup")
-	return os.WriteFile(binaryPaths.nslookup, program, 0o700) //nolint:gosec // it is to be run
+	return os.WriteFile(binaryPaths.nslookup, program, 0o700) //nolint:gosec // must be executable
 }

@@ -168,7 +168,7 @@ func waitForNodesAndServiceAccount(ctx context.Context, client kubernetes.Interf
 	err := wait.PollUntilContextCancel(ctx, readinessPollInterval, true, func(ctx context.Context) (bool, error) {
 		nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		if err != nil {
-			return false, nil //nolint:nilerr // asked again until the deadline, which names what is missing
+			return false, nil //nolint:nilerr // retried; the timeout error names what is missing
 		}
 		ready := 0
 		for i := range nodes.Items {

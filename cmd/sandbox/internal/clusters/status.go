@@ -78,13 +78,13 @@ func (m Manager) readClusterStatus(ctx context.Context, cluster state.Cluster) (
 	status.State = StateBroken
 	client, err := m.newAdminClient(cluster)
 	if err != nil {
-		return status, nil //nolint:nilerr // credentials not written yet: broken, which `up` heals
+		return status, nil //nolint:nilerr // missing credentials are reported as broken; `up` repairs them
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return status, nil //nolint:nilerr // not answering is the state that is reported
+		return status, nil //nolint:nilerr // unreachable is a status, not an error
 	}
 	for i := range nodes.Items {
 		if IsNodeReady(&nodes.Items[i]) {

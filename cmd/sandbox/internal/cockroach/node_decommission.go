@@ -87,7 +87,7 @@ func (c *Client) runNodeDecommission(o commandFlags, ids []string) (string, erro
 			"\"0 of %d live stores are "+
 			"able to take a new replica for the range; likely not enough nodes in cluster\"\n\n", nodes[0].NodeID,
 			database.RangeReplicasPerNode, liveTargets)
-		return out, errors.New("Cannot decommission nodes.") //nolint:revive,staticcheck // the binary's words
+		return out, errors.New("Cannot decommission nodes.") //nolint:revive,staticcheck // CockroachDB's exact message
 	case !o.dryRun && !stalled && view.FinishDecommission(nodes):
 		out += "\nNo more data reported on target nodes.\n"
 	}

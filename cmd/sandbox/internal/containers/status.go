@@ -59,7 +59,7 @@ func (m Manager) readClusterStatus(ctx context.Context, spec *state.Spec, l host
 	status.State = clusters.StateBroken
 	ready, err := m.countReadyNodes(ctx, spec, c, status.Components)
 	if err != nil {
-		return status, nil //nolint:nilerr // not answering is the state that is reported
+		return status, nil //nolint:nilerr // unreachable is a status, not an error
 	}
 	status.NodesReady = ready
 	if len(status.Components) == len(status.Hosts) {

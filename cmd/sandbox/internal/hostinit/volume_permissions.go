@@ -40,7 +40,7 @@ func (s supervisor) makeVolumesWorldWritable() {
 	volumes, err := filepath.Glob(filepath.Join(s.VolumeDir, "*"))
 	for _, volume := range volumes {
 		if err == nil {
-			err = os.Chmod(volume, 0o777) //nolint:gosec // whoever has the claim may write
+			err = os.Chmod(volume, 0o777) //nolint:gosec // any pod that mounts the PVC may write
 		}
 	}
 	if err != nil && !os.IsNotExist(err) {

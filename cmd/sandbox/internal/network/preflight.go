@@ -48,7 +48,7 @@ func ProbeNftRules(ctx context.Context) error {
 	allSources := []netip.Prefix{addresses.ReservedCIDR()}
 	nft, err := exec.LookPath("nft")
 	if err != nil {
-		return nil //nolint:nilerr // that it is not installed is told by itself
+		return nil //nolint:nilerr // a missing installation is reported separately
 	}
 	cmd := exec.CommandContext(ctx, nft, "-f", "-")
 	cmd.Stdin = strings.NewReader(RenderNftRuleset(hosts.PacketFilter{DropAllFrom: allSources, DropNewFrom: allSources}))
