@@ -40,8 +40,9 @@ func CheckRotation(in Input, rotation Rotation) *Plan {
 	case lost:
 		message, hint = plan.lostCARotationBlocker()
 	case rotation == RotateCertificates && in.CA.Replaces > 0 && in.CA.Replaces == highest:
-		message = "the private key of the current CA is lost. New certificates would have to be issued by the new CA, which clients may " +
-			"not trust yet"
+		message = "cannot renew the replicas' certificates during this CA rotation, because the old CA's private key is lost, and " +
+			"clients may " +
+			"not trust the new CA yet"
 		hint = "issue a new certificate to every client, then run `quorate certs rotate --finish`, which also renews the replicas' " +
 			"certificates"
 	}

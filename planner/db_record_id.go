@@ -46,7 +46,8 @@ func recordDatabaseID(ps *planState, b *planBuilder) {
 	seed := ps.seeds[0]
 	b.chainStep(Step{
 		ID: "init/ready", Kind: KindWait, Cluster: seed.Cluster, Region: ps.Topology.RegionOf(seed.Cluster),
-		Summary: "Wait for " + seed.String() + " to become ready", Why: "only a ready replica is certain to belong to this database",
+		Summary: "Wait for " + seed.String() + " to become ready", Why: "quorate reads the database ID from this replica, which must be " +
+			"ready to report it",
 		Payload: Payload{Condition: ConditionReady, Targets: ps.seeds[:1]},
 	})
 	addInitStep(ps, b, "Record the database ID", "the database is running, but no cluster has recorded its ID")

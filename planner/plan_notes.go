@@ -37,8 +37,8 @@ func noteReleasedPartitions(b *planBuilder, s *targetCluster) {
 			b.addNote(fmt.Sprintf("%s: the rolling-update partition of StatefulSet %s is released, so Kubernetes restarts its pods "+
 				"whenever the pod template changes. To pin the partition again: quorate release --undo %s", s.name, p.name, s.name))
 		default:
-			b.addNote(fmt.Sprintf("%s: the rolling-update partition of StatefulSet %s was released. Because this plan changes the "+
-				"StatefulSet, quorate pins the partition again and leaves it pinned", s.name, p.name))
+			b.addNote(fmt.Sprintf("%s: `quorate release` let Kubernetes roll out StatefulSet %s by itself. This plan changes the "+
+				"StatefulSet, so quorate takes control again by pinning its rolling-update partition", s.name, p.name))
 		}
 	}
 }

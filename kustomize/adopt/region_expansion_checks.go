@@ -176,7 +176,7 @@ func (w *regionExpansion) checkNodeRegions() {
 		case nodeRegion == "":
 		case known && other.Region != c.Region:
 			w.addRefusal(c.Name, "this cluster's nodes are in the same region (%s) as the nodes of %s, so a regional outage affects both "+
-				"clusters. Assign both clusters to the same region", nodeRegion, other.Name)
+				"clusters. Specify the same @REGION for both clusters on the command line", nodeRegion, other.Name)
 		case !known && nodeRegion != c.Region:
 			w.addNote("%s: its nodes are labelled with region %s, but you specified region %s", c.Name, regions.SafeValue(nodeRegion),
 				c.Region)

@@ -33,8 +33,8 @@ func (w waiter) stopWaitingForUnreachableCluster(ctx context.Context, until wait
 	if !canContinue || w.ByHand {
 		return nil
 	}
-	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s. The remaining steps can run without "+
-		"that cluster. Last error: %w", cluster, outageCheckInterval, err)
+	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s. You can re-run the command now, to "+
+		"continue in the other clusters. Last error: %w", cluster, outageCheckInterval, err)
 }
 
 // addOutageAdvice extends the message of a wait for an unreachable cluster with its deadline and the user's options.

@@ -67,9 +67,8 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 		"CLUSTER`.")
 	w.writeLinef("  scaleInProtection: %s", regions.ScaleInProtectionEnabled)
 	b.writeDNS(w)
-	w.writeComment(2, "Regions are updated in this order: fewest replicas first, then by name, to limit the impact of a bad change. "+
-		"Ideally, "+
-		"put the region with the least traffic first.")
+	w.writeComment(2, "Regions are updated in the order listed. The smallest region is listed first, to limit the impact of a bad "+
+		"change. If you know which region has the least traffic, move it to the front.")
 	w.writeLinef("  rollout:\n    order: %s", yamlFlowSequence(b.rolloutOrder()))
 	w.writeComment(4, "The maximum number of replicas that can be down at the same time, across all clusters.")
 	w.writeLinef("    maxUnavailable: 1\n  regions:")

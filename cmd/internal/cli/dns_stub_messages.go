@@ -202,7 +202,7 @@ func hintsForManagedDNS(f stub.Flavour) managedDNSHints {
 				"FILE`, then pass them to `aws eks update-addon --configuration-values`. If CoreDNS is not an EKS add-on, run " +
 				"`quorate dns stub --flavour corefile` instead",
 			"set the EKS add-on's configuration values with `aws eks update-addon --configuration-values`. To merge the stub domain " +
-				"entry into existing values, run `quorate dns stub --values FILE --corefile FILE`",
+				"entry into existing values, run `quorate dns stub --values CURRENT_VALUES_FILE --corefile CURRENT_COREFILE`",
 		}
 	}
 }
