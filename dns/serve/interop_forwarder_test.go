@@ -144,7 +144,7 @@ func startAuthoritativeServer(t *testing.T, address string) (*fakeCluster, func(
 // startFakeClusterDNS answers every query with the same non-authoritative address.
 func startFakeClusterDNS(t *testing.T) string {
 	t.Helper()
-	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
+	packets, err := net.ListenPacket("udp", servers.FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}
