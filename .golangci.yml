@@ -167,6 +167,10 @@ linters:
       - path: /deprecated\.go$
         linters: [revive]
         text: should have comment
+      # These aliases are documented in the internal package that they refer to.
+      - path: ^(kustomize/profile_hooks|regions/survival)\.go$
+        linters: [revive]
+        text: "exported:"
       # The simulator answers queries from memory, so its Observe method takes no context.
       - linters: [contextcheck]
         text: Observe->Observe\$1->

@@ -40,11 +40,11 @@ func TestPlanWaitsForTransientRejections(t *testing.T) {
 	}{
 		"no obstacle":                    {fresh(), false, false, ""},
 		"all namespaces are terminating": {fresh().withEdit(terminating("use1", "usw1", "euw1")), true, false, "silent-cluster"},
-		"one namespace is terminating, the others continue": {baseline().withEdit(terminating("euw1")), false, false, ""},
-		"one namespace is terminating, another cluster is " +
-			"unreachable": {fresh().withEdit(terminating("euw1")).withEdit(func(w *fakeDeployment) {
-			w.clusters["use1"].unreachable = "EOF"
-		}), false, false, "silent-cluster"},
+		"one namespace is terminating":   {baseline().withEdit(terminating("euw1")), false, false, ""},
+		"terminating and unreachable": {
+			fresh().withEdit(terminating("euw1")).withEdit(func(w *fakeDeployment) { w.clusters["use1"].unreachable = "EOF" }),
+			false, false, "silent-cluster",
+		},
 		"the namespace has just started terminating": {
 			fresh().withEdit(rejectWith(`services "bank" is forbidden: unable to create new content in namespace bank because it is being terminated`)), true, true, "not-yet",
 		},
