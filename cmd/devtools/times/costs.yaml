@@ -151,8 +151,8 @@ tests:
   - {test: planner/fleet.TestEveryClusterRecordsProgressOfCrashedRun, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestMembershipChangeSurvivesOutages, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestMembershipChangeWithOtherChanges, stage: test-unit, took: 1, processor: 1}
-  - {test: planner/fleet.TestRandomMembershipChanges, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestPartitionReleaseCrashAtEveryWrite, stage: test-unit, took: 1, processor: 1}
+  - {test: planner/fleet.TestRandomMembershipChanges, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestReplaceReplicaVolume, stage: test-unit, took: 1, processor: 1}
   - {test: planner/fleet.TestSelfRecoveredReplicaIsNotRepaired, stage: test-unit, took: 1, processor: 1}
   - {test: regions.TestMaliciousFilesUseBoundedResources, stage: test-unit, took: 1, processor: 1}
