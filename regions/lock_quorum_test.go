@@ -38,3 +38,20 @@ func TestNewestLockQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestJointQuorumNeedsMajorityOfBothVoterLists(t *testing.T) {
+	joint := LockQuorum{Voters: []string{"c", "d", "e"}, Former: []string{"a", "b", "c"}}
+	for _, test := range []struct {
+		held []string
+		want bool
+	}{
+		{[]string{"c", "d", "e"}, false},
+		{[]string{"a", "b", "c"}, false},
+		{[]string{"b", "c", "d"}, true},
+		{[]string{"a", "b", "d", "e"}, true},
+	} {
+		if got := joint.HasMajority(func(cluster string) bool { return slices.Contains(test.held, cluster) }); got != test.want {
+			t.Errorf("HasMajority(%v) = %t, want %t", test.held, got, test.want)
+		}
+	}
+}
