@@ -184,7 +184,7 @@ func validateBuildOptions(wanted *state.Spec) error {
 	case wanted.LightControlPlane && wanted.Runtime == state.RuntimeContainers:
 		return fmt.Errorf("--light requires simulated nodes and cannot be combined with --runtime %s", state.RuntimeContainers)
 	case wanted.Kubernetes != "" && wanted.Runtime == state.RuntimeContainers:
-		return fmt.Errorf("Kubernetes %s is not available with --runtime %s. Omit --kubernetes to use %s", wanted.Kubernetes,
+		return fmt.Errorf("version %s of Kubernetes is not available with --runtime %s. Omit --kubernetes to use %s", wanted.Kubernetes,
 			state.RuntimeContainers, binaries.KubernetesVersion)
 	case wanted.Kubernetes != "" && wanted.LightControlPlane:
 		return fmt.Errorf("--light supports only Kubernetes %s: omit --light to use %s", binaries.KubernetesVersion, wanted.Kubernetes)
