@@ -181,7 +181,7 @@ func waitForDNSListening(t *testing.T, address string) {
 				break
 			}
 			if ctx.Err() != nil {
-				t.Fatalf("%s %s does not answer: %v", network, address, err)
+				t.Fatalf("%s %s is unreachable: %v", network, address, err)
 			}
 			time.Sleep(10 * time.Millisecond)
 		}

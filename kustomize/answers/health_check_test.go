@@ -53,7 +53,7 @@ func TestHealthCheckIgnoresUnavailableClusters(t *testing.T) {
 	}{
 		"lost":                              {"false", "0", "7", unreachable, true},
 		"lost, and its data too":            {"false", "2", "7", unreachable, false},
-		"lost, and nobody said so":          {"false", "0", "7", nil, false},
+		"lost but not declared lost":        {"false", "0", "7", nil, false},
 		"silent alone":                      {"true", "0", "0", unreachable, true},
 		"silent alone, and something lacks": {"true", "0", "7", unreachable, false},
 	} {

@@ -22,7 +22,7 @@ func TestCheckSeedsKnown(t *testing.T) {
 	recorded := planner.Observation{Cluster: "use1"}
 	recorded.State.Record.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
 	fresh := planner.Observation{Cluster: "euw1"}
-	unreachable := errors.New("use1 does not answer")
+	unreachable := errors.New("use1 is unreachable")
 	tests := map[string]struct {
 		observed []planner.Observation
 		missing  error
