@@ -1,4 +1,4 @@
-# What every cluster of real containers holds from the start. What is there already is left as it is.
+# The initial objects of every cluster in the containers runtime. Existing objects are not updated.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: quorate-sandbox, namespace: kube-system}
@@ -19,7 +19,7 @@ reclaimPolicy: Delete
 volumeBindingMode: WaitForFirstConsumer
 {{- range .Nodes}}
 ---
-# Made before its kubelet, which then finds its pod network here.
+# The Node is created before its kubelet starts, so that the kubelet finds its pod CIDR.
 apiVersion: v1
 kind: Node
 metadata:
@@ -64,7 +64,7 @@ metadata: {name: system:coredns}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: system:coredns}
 subjects: [{kind: ServiceAccount, name: coredns, namespace: kube-system}]
 ---
-# Nothing is forwarded: a sandbox has no way out. A zone served elsewhere is a server block of its own.
+# There is no upstream resolver, because a sandbox has no external network. Each stub domain gets its own server block.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: coredns, namespace: kube-system}

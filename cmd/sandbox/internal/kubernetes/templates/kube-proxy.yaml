@@ -14,6 +14,6 @@ clusterCIDR: {{.ClusterPods}}
 healthzBindAddress: 127.0.0.1:10256
 metricsBindAddress: 127.0.0.1:10249
 oomScoreAdj: 0
-# The table of connections belongs to the whole machine: its limits are left alone.
+# The conntrack table is shared with the host, so do not change its limits.
 conntrack: {maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s}
 nftables: {minSyncPeriod: 0s, syncPeriod: 30s}

@@ -18,7 +18,7 @@ tlsPrivateKeyFile: {{.Credentials}}/{{.Name}}-server.key
 containerRuntimeEndpoint: unix://{{.Socket}}
 clusterDomain: cluster.local
 clusterDNS: ["{{.DNS}}"]
-# The place has a name server in its clusters only.
+# The host's resolvers are unreachable from the sandbox.
 resolvConf: {{.Etc}}/resolv.conf
 podLogsDir: /var/log/pods
 volumePluginDir: /var/lib/kubelet/volume-plugins
@@ -33,14 +33,14 @@ makeIPTablesUtilChains: false
 localStorageCapacityIsolation: true
 # The default is a minute.
 volumeStatsAggPeriod: 10s
-# Lowering it needs CAP_SYS_RESOURCE, which the machine may not give.
+# Lowering it needs CAP_SYS_RESOURCE, which the host may not grant.
 oomScoreAdj: 0
-# The disk is the whole machine's: however full it is, no pod and no image goes for it.
+# The disk is shared with the host, so disk pressure must not evict pods or garbage-collect images.
 imageGCHighThresholdPercent: 100
 evictionHard: {memory.available: 1Mi, nodefs.available: "0%", nodefs.inodesFree: "0%", imagefs.available: "0%", imagefs.inodesFree: "0%"}
-# Pods are started and crashed by the dozen here.
+# Tests crash pods often, so keep the restart back-off short.
 crashLoopBackOff: {maxContainerRestartPeriod: 1s}
-# A changed Secret reaches a running pod with the next of these; the default is a minute.
+# A running pod sees a changed Secret at the next sync. The default is a minute.
 syncFrequency: 10s
 registryPullQPS: 0
 eventRecordQPS: 0
