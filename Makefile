@@ -42,7 +42,13 @@ COUNT_AS  := $(CURDIR)/.ci/record $(RESULTS)
 # The version comes from LDFLAGS, so Go does not call git, which rejects a repository owned by another user.
 # DWARF debug information is omitted, which saves a tenth of the compile time.
 ALWAYS             := -trimpath -vet=off -buildvcs=false -gcflags=all=-dwarf=false
-export GOFLAGS     := $(strip $(filter-out $(ALWAYS),$(shell go env GOFLAGS 2>/dev/null)) $(ALWAYS))
+# Disabling inlining cuts the compile time of these modules by a third, and costs quorate 5% more CPU time. The sandbox's builds use the
+# same flags (cmd/sandbox/internal/binaries/build.go), so that they share the compiled packages.
+NO_INLINING        ?= quorate.dev k8s.io/api k8s.io/client-go github.com/google/gnostic-models github.com/cert-manager sigs.k8s.io/gateway-api
+NO_INLINING_FLAGS   = $(foreach module,$(NO_INLINING),'-gcflags=$(module)/...=-l -dwarf=false')
+INHERITED          := $(filter-out $(ALWAYS) $(NO_INLINING_FLAGS),$(shell go env GOFLAGS 2>/dev/null))
+export GOFLAGS      = $(strip $(INHERITED) $(ALWAYS) $(NO_INLINING_FLAGS))
+install dist dist-check bench microbench: export NO_INLINING :=
 # The directory in which `make test-times` logs test and compile times.
 TIMES ?=
 export CGO_ENABLED := 0

@@ -152,10 +152,23 @@ func TestEnsureLightReusesFullControlPlane(t *testing.T) {
 	if err != nil || again != full || again == light || len(readBuildCalls(t, calls)) != len(buildCalls) {
 		t.Errorf("with the full control plane at %s, the demo would run %s, %v", full.Dir, again.Dir, err)
 	}
-	for _, flag := range noInlineGCFlags() {
-		if !strings.Contains(buildCalls[0], flag) || !strings.Contains(buildCalls[1], flag) {
-			t.Errorf("both must be compiled with %s, so that shared packages are compiled once: %q", flag, buildCalls[:2])
+}
+
+// A package that the Makefile and the sandbox compile with different flags is compiled twice, and so is every package that imports it.
+func TestInliningFlagsMatchMakefile(t *testing.T) {
+	makefile, err := os.ReadFile(filepath.Join("..", "..", "..", "..", "Makefile"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(makefile), "\nNO_INLINING ")
+	line, _, _ := strings.Cut(rest, "\n")
+	for _, module := range sharedModulesWithoutInlining() {
+		if !slices.Contains(strings.Fields(line), module) {
+			t.Errorf("the Makefile's NO_INLINING lacks %s", module)
 		}
+	}
+	if flag := "'" + noInliningFlag("$(module)") + "'"; !strings.Contains(rest, flag) {
+		t.Errorf("the Makefile does not use the flag %s", flag)
 	}
 }
 

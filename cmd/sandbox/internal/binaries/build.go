@@ -129,8 +129,31 @@ func (r buildRecipe) writeSources(sources fs.FS, dir, out string) error {
 	return nil
 }
 
-// commonGoFlags match the Makefile's flags, so that shared packages are compiled only once.
-const commonGoFlags = "-buildvcs=false -trimpath -gcflags=all=" + noDWARFFlag
+// commonGoFlags returns the GOFLAGS of every build. They include the Makefile's flags, so that shared packages are compiled only once.
+func commonGoFlags() string {
+	flags := []string{"-buildvcs=false", "-trimpath", "-gcflags=all=" + noDWARFFlag}
+	for _, module := range append(sharedModulesWithoutInlining(), componentModulesWithoutInlining()...) {
+		flags = append(flags, "'"+noInliningFlag(module)+"'")
+	}
+	return strings.Join(flags, " ")
+}
+
+// noInliningFlag cuts the compile time of a module's packages by 10 to 50%, which matters more than the speed of the components.
+func noInliningFlag(module string) string { return "-gcflags=" + module + "/...=-l " + noDWARFFlag }
+
+// sharedModulesWithoutInlining returns the modules of the Makefile's NO_INLINING that the components import too.
+func sharedModulesWithoutInlining() []string {
+	return []string{"k8s.io/api", "k8s.io/client-go", "github.com/google/gnostic-models"}
+}
+
+// componentModulesWithoutInlining returns large modules that the Makefile does not build.
+func componentModulesWithoutInlining() []string {
+	return []string{
+		"k8s.io/kubernetes", "k8s.io/kube-aggregator", "k8s.io/cloud-provider", "k8s.io/kubectl", "k8s.io/dynamic-resource-allocation",
+		"go.etcd.io/etcd/server/v3", "github.com/google/cadvisor", "github.com/containerd/containerd/v2", "github.com/coredns",
+		"github.com/cloudnativelabs", "github.com/nats-io",
+	}
+}
 
 // inheritedToolexecFlag returns the caller's -toolexec flag, if any. Callers use it to trace compilation; it does not change the output.
 func inheritedToolexecFlag(goflags string) string {
@@ -166,8 +189,8 @@ func (s buildStep) run(ctx context.Context, temp string, progressOut io.Writer) 
 	cmd.WaitDelay = interruptGracePeriod
 	cmd.Dir = filepath.Join(temp, s.dir)
 	cmd.Env = append(os.Environ(), append([]string{
-		"CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=" + commonGoFlags + fmt.Sprintf(" -p=%d",
-			runtime.NumCPU()) + inheritedToolexecFlag(os.Getenv("GOFLAGS")),
+		"CGO_ENABLED=0", "GOWORK=off",
+		fmt.Sprintf("GOFLAGS=%s -p=%d%s", commonGoFlags(), runtime.NumCPU(), inheritedToolexecFlag(os.Getenv("GOFLAGS"))),
 	}, s.env...)...)
 	cmd.Env = append(cmd.Env, compilerGOMAXPROCSEnv(runtime.NumCPU())...)
 	output := &progressWriter{label: s.progressLabel, out: progressOut, now: time.Now, lastReport: time.Now()}

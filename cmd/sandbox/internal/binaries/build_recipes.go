@@ -45,7 +45,7 @@ func lightControlPlaneRecipe() buildRecipe {
 		versions: []string{KubernetesVersion},
 		steps: func(out string) []buildStep {
 			return []buildStep{kubernetesBuildStep(out, "light", "./controlplane/light",
-				"etcd, kube-apiserver, a few controllers and a small scheduler", noInlineGCFlags()...)}
+				"etcd, kube-apiserver, a few controllers and a small scheduler")}
 		},
 		postBuild: func(out string) error { return symlinkComponents(out, "light", lightComponentNames()) },
 	}
@@ -61,21 +61,9 @@ func symlinkComponents(out, binary string, names []string) error {
 	return nil
 }
 
-// noInlineGCFlags returns flags that disable inlining, which cuts the compile time of large packages by 10 to 50% and matters more than the
-// control plane's speed. They cover only modules that no other build uses, so that shared packages are compiled once.
-func noInlineGCFlags() []string {
-	var flags []string
-	for _, module := range []string{
-		"k8s.io/kubernetes", "k8s.io/kube-aggregator", "k8s.io/component-helpers", "k8s.io/cloud-provider", "go.etcd.io/etcd/server/v3",
-	} {
-		flags = append(flags, "-gcflags="+module+"/...=-l "+noDWARFFlag)
-	}
-	return flags
-}
-
 // kubernetesBuildStep builds a multi-call Kubernetes binary without cgo.
-func kubernetesBuildStep(out, binary, source, description string, flags ...string) buildStep {
-	command := append([]string{"go", "build", "-v", "-tags", "controlplane"}, flags...)
+func kubernetesBuildStep(out, binary, source, description string) buildStep {
+	command := []string{"go", "build", "-v", "-tags", "controlplane"}
 	return buildStep{
 		description: description + " " + KubernetesVersion, progressLabel: "Kubernetes " + KubernetesVersion, dir: "src",
 		command: append(command, "-ldflags", commonLDFlags+" "+versionLDFlags(KubernetesVersion), "-o", filepath.Join(out, binary), source),
@@ -85,8 +73,7 @@ func kubernetesBuildStep(out, binary, source, description string, flags ...strin
 func controlPlaneBuildSteps(out string) []buildStep {
 	return []buildStep{
 		kubernetesBuildStep(out, "controlplane", "./controlplane", "etcd, kube-apiserver, kube-controller-manager, kube-scheduler, "+
-			"kubelet, "+
-			"kube-proxy, kubectl", noInlineGCFlags()...),
+			"kubelet, kube-proxy, kubectl"),
 		{
 			description: "kustomize " + KustomizeVersion + " (10 seconds)",
 			env:         []string{"GOBIN=" + out},

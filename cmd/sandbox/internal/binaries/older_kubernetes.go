@@ -58,8 +58,7 @@ func olderControlPlaneRecipe(version string) buildRecipe {
 // olderComponentBuildStep builds one component without the in-tree cloud providers, which were large before 1.31. It disables inlining in
 // all k8s.io packages to build faster, because none of them is shared with the newest version.
 func olderComponentBuildStep(out, module, version, name, source string) buildStep {
-	command := append([]string{"go", "build", "-v", "-tags", "providerless"}, append(noInlineGCFlags(),
-		"-gcflags=k8s.io/...=-l "+noDWARFFlag)...)
+	command := []string{"go", "build", "-v", "-tags", "providerless", noInliningFlag("k8s.io")}
 	return buildStep{
 		description: name + " of Kubernetes " + version, progressLabel: name, dir: moduleDir(module),
 		command: append(command, "-ldflags", commonLDFlags+" "+versionLDFlags(version), "-o", filepath.Join(out, name), source),
