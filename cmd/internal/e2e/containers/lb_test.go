@@ -10,6 +10,7 @@ import (
 	"gotest.tools/v3/assert/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/cmd/internal/e2e/variants"
 	"quorate.dev/quorate/planner/preflight"
 )
 
@@ -55,9 +56,15 @@ func (d *networkDeployment) checkLoadBalancerLifecycle() {
 	d.checkUpgradeBehindLoadBalancers(c)
 	d.checkScalingBehindLoadBalancers(c)
 	assert.DeepEqual(d.t, d.loadBalancerAddresses(), installed)
-	d.checkServiceRecreation(c)
-	selectors.expect(d.t, len(clusterNames)+2) // the added member's and the recreated Service
-	d.checkRegionOutage(c)
+	createdServices := len(clusterNames) + 1 // including the added member's
+	if variants.All {
+		d.checkServiceRecreation(c)
+		createdServices++
+	}
+	selectors.expect(d.t, createdServices)
+	if variants.All {
+		d.checkRegionOutage(c)
+	}
 	c.beginPhase("after it")
 	c.waitForWrites(50)
 	assertNoWriteLossOrStall(d.t, c.stopAndCollectResults())

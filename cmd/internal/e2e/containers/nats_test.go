@@ -19,10 +19,10 @@ func TestNATSProfileLifecycle(t *testing.T) {
 	d.mustRunAndLog("apply", "--auto-approve")
 	d.startPublisher()
 	d.checkUpgrade()
-	removed := d.checkScaleUpAndDown()
-	d.checkVolumeReplacement()
 	d.checkRegionLossDrill()
-	if variants.All {
+	if variants.All { // TestProfileTestPassesOnNATS also scales and replaces a replica, in one cluster
+		removed := d.checkScaleUpAndDown()
+		d.checkVolumeReplacement()
 		d.checkRemovedNamesAreNotReused(removed)
 		d.mustRunAndLog("certs", "rotate", "--auto-approve")
 		d.waitForAcknowledgements()
@@ -85,10 +85,11 @@ func (d *natsDeployment) checkVolumeReplacement() {
 	d.expectNoMessageLost(names["us1/events-0"])
 }
 
-// checkRegionLossDrill loses us-east, whose server leads the publisher's stream after checkVolumeReplacement. The failure must outlast
-// an election, which can take NATS ten seconds, or the drill is inconclusive.
+// checkRegionLossDrill loses us-east while its server leads the publisher's stream. The failure must outlast an election, which can take
+// NATS ten seconds, or the drill is inconclusive.
 func (d *natsDeployment) checkRegionLossDrill() {
 	d.t.Helper()
+	d.moveStreamLeader("ORDERS", "events-0.us1.0")
 	d.mustRunAndLog("drill", "run", "region-loss", "--lose", "us-east", "--write", "--observe", "5s", "--duration", "30s",
 		"--max-recovery-time", "5m", "--auto-approve")
 	d.expectNoMessageLost("events-0.ap1.0")
