@@ -161,7 +161,7 @@ func (d *testDeployment) startCertManager() {
 	d.t.Helper()
 	const module = "certmanager"
 	binary := filepath.Join(d.t.TempDir(), "certmanager")
-	build := exec.CommandContext(d.t.Context(), "go", "build", "-o", binary, ".")
+	build := exec.CommandContext(d.t.Context(), "go", "build", "-ldflags=-s -w", "-o", binary, ".")
 	build.Dir, build.Env = module, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		d.t.Fatalf("build cert-manager: %v\n%s", err, out)

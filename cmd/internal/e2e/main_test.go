@@ -37,7 +37,7 @@ func buildAndRunTests(m *testing.M) int {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	testEnv.quorate = filepath.Join(dir, "quorate")
-	build := exec.Command("go", "build", "-o", testEnv.quorate, "quorate.dev/quorate/cmd/quorate")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", testEnv.quorate, "quorate.dev/quorate/cmd/quorate")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // same as `make build`, to reuse its build cache
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Printf("build quorate: %v\n%s", err, out)

@@ -29,7 +29,7 @@ func buildAndRunTests(m *testing.M) int {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	binaryPaths.quorate = filepath.Join(dir, "quorate")
-	build := exec.Command("go", "build", "-trimpath", "-o", binaryPaths.quorate, "quorate.dev/quorate/cmd/quorate")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", binaryPaths.quorate, "quorate.dev/quorate/cmd/quorate")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Printf("build quorate: %v\n%s", err, out)
