@@ -59,6 +59,7 @@ func (w *Clusters) CheckHealthGivenReports(
 	if w.Profile.Hooks.OwnStatus == nil || len(queried) == 0 || doAllMembersRespond(reports) {
 		return w.CheckDatabaseHealth(ctx, observed)
 	}
+	problems = describeUnqueriedReplicas(planner.ReachableStates(observed), reports)
 	for _, r := range queried {
 		if !r.Serves && !r.NoLeader && !r.Learner && r.HasLeader {
 			problems = append(problems, r.Replica.String()+": "+r.Problem)
@@ -71,6 +72,19 @@ func (w *Clusters) CheckHealthGivenReports(
 		}
 	}
 	return lists.SortedUnique(problems), true
+}
+
+// describeUnqueriedReplicas returns a problem for each ready replica that could not be queried. The fault tolerance counts it as serving,
+// although it may be down or belong to a separate database.
+func describeUnqueriedReplicas(states []regions.ClusterState, reports []regions.ReplicaReport) (problems []string) {
+	for _, r := range lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Unqueried }) {
+		for _, state := range states {
+			if pod := regions.FindPod(state, r.Replica); pod != nil && pod.IsUp() {
+				problems = append(problems, r.Replica.String()+" could not be queried: "+r.Problem)
+			}
+		}
+	}
+	return problems
 }
 
 // doAllMembersRespond reports whether the replicas form one database in which every started member has a leader.
