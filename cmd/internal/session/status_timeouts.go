@@ -25,6 +25,8 @@ type StatusTimeouts struct {
 const (
 	// stragglerMargin allows for one lost SYN, and keeps a status within 3 s of its usual duration.
 	stragglerMargin = 2500 * time.Millisecond
+	// lateReplicaMargin replaces stragglerMargin for the other commands of a replica in which one command has hung.
+	lateReplicaMargin = 200 * time.Millisecond
 	// stragglerCheckInterval is the resolution of these timeouts.
 	stragglerCheckInterval = 50 * time.Millisecond
 	// execRoundTrips is the cost of a command: TCP, TLS, the connection upgrade and the result.
@@ -64,7 +66,7 @@ type stragglerDetector struct {
 	// readClusters has the timings of the clusters that were read completely.
 	readClusters map[string]*requestTimer
 	commands     map[string]*commandTimings // by commandKey
-	// lateClusters and lateReplicas are not waited for again.
+	// lateClusters and lateReplicas do not get another stragglerMargin.
 	lateClusters map[string]error
 	lateReplicas map[regions.ReplicaID]lateReplicaError
 }
@@ -139,6 +141,8 @@ func commandKey(id regions.ReplicaID, argv []string) string {
 // lateReplicaError is the verdict on a replica that lags behind its peers.
 type lateReplicaError struct {
 	commandStarted bool // otherwise the API server or the kubelet did not respond
+	// nextLimit is the time limit of the replica's other commands. A member without a leader blocks reads, but still reports its status.
+	nextLimit time.Duration
 }
 
 func (lateReplicaError) Error() string { return "timed out. To wait longer, pass --timeout" }
@@ -194,6 +198,9 @@ func (d *stragglerDetector) checkReplica(id regions.ReplicaID, peers *commandTim
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if verdict, known := d.lateReplicas[id]; known {
+		if elapsed < verdict.nextLimit {
+			return nil
+		}
 		return verdict
 	}
 	limit := d.fixed
@@ -206,8 +213,12 @@ func (d *stragglerDetector) checkReplica(id regions.ReplicaID, peers *commandTim
 	if limit == 0 || elapsed < limit {
 		return nil
 	}
-	d.lateReplicas[id] = lateReplicaError{commandStarted: timer.snapshot().upgraded}
-	return d.lateReplicas[id]
+	verdict := lateReplicaError{commandStarted: timer.snapshot().upgraded}
+	if verdict.commandStarted && d.fixed == 0 {
+		verdict.nextLimit = limit - stragglerMargin + lateReplicaMargin
+	}
+	d.lateReplicas[id] = verdict
+	return verdict
 }
 
 // runUnlessLate returns the result of run, or the first error of check. In that case it cancels run without waiting for it, because a
