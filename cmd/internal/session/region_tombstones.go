@@ -42,7 +42,8 @@ func (w *Clusters) observeListedClusters(ctx context.Context, compare bool) []pl
 	limited, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stopWaitingSoon := sync.OnceFunc(func() {
-		time.AfterFunc(tombstoneTimeout, func() { cancel(fmt.Errorf("no response within %s", tombstoneTimeout)) })
+		wait := w.stragglers.tombstoneWait()
+		time.AfterFunc(wait, func() { cancel(fmt.Errorf("no response within %s", wait)) })
 	})
 	observed := w.observeClusters(limited, w.declaredClusterNames(), compare, func(done []planner.Observation, pending []string) {
 		if areAllTombstoned(pending, done) && len(w.PartialInput.DropTombstones) == 0 {
@@ -154,7 +155,7 @@ func (w *Clusters) connectTombstonedCluster(c planner.TombstonedCluster, options
 	d := *w.Deployment
 	return tombstonedCluster{&Clusters{
 		Deployment: &d, ByName: opened, Now: w.Now, Log: w.Log, Narration: io.Discard,
-		PartialInput: planner.Input{ReadOnly: w.PartialInput.ReadOnly},
+		PartialInput: planner.Input{ReadOnly: w.PartialInput.ReadOnly}, stragglers: w.stragglers.forTombstonedCluster(),
 	}, c.Tombstone}, nil
 }
 
@@ -173,7 +174,7 @@ func (c tombstonedCluster) observe(ctx context.Context, giveUp <-chan struct{}) 
 	}()
 	select {
 	case <-giveUp:
-		return planner.Observation{Cluster: name, Unreachable: "no response within " + tombstoneTimeout.String()}
+		return planner.Observation{Cluster: name, Unreachable: "no response within " + c.stragglers.tombstoneWait().String()}
 	case err := <-read:
 		if err != nil {
 			return planner.Observation{Cluster: name, Unreachable: kube.WithoutClusterName(err).Error()}
@@ -192,12 +193,12 @@ func (c tombstonedCluster) observe(ctx context.Context, giveUp <-chan struct{}) 
 }
 
 // ProbeTombstonedClusters checks in parallel whether the tombstoned clusters are reachable again, and queries the replicas of those that
-// are. It returns at once; wait returns the results. A cluster has until then to respond, but at least tombstoneTimeout. Credential
+// are. It returns at once; wait returns the results. A cluster has until then to respond, but at least tombstoneWait. Credential
 // plugins cannot read from the terminal.
 func (w *Clusters) ProbeTombstonedClusters(ctx context.Context) (wait func() []planner.TombstonedCluster) {
 	out, options := slices.Clone(w.PartialInput.Tombstoned), w.tombstones.options
 	options.NonInteractive = true
-	giveUp, deadline := make(chan struct{}), time.Now().Add(tombstoneTimeout)
+	giveUp, deadline := make(chan struct{}), time.Now().Add(w.stragglers.tombstoneWait())
 	var group sync.WaitGroup
 	for i, c := range w.PartialInput.Tombstoned {
 		if c.ListedAs != "" && !c.IsReachable() {

@@ -91,6 +91,22 @@ func (d *stragglerDetector) queryTimeout(usual time.Duration) time.Duration {
 	return d.fixed + time.Second
 }
 
+// tombstoneWait returns how long to wait for a tombstoned cluster.
+func (d *stragglerDetector) tombstoneWait() time.Duration {
+	if d == nil || d.fixed == 0 {
+		return tombstoneTimeout
+	}
+	return d.fixed
+}
+
+// forTombstonedCluster returns a detector that only enforces a fixed timeout, or nil. The replicas of such a cluster have no peers.
+func (d *stragglerDetector) forTombstonedCluster() *stragglerDetector {
+	if d == nil || d.fixed == 0 {
+		return nil
+	}
+	return (&StatusTimeouts{Fixed: d.fixed}).newDetector()
+}
+
 // readCluster calls read, and cancels it if the cluster sends nothing for stragglerMargin longer than any cluster that was read
 // completely. The time that a credential plugin takes does not count.
 func (d *stragglerDetector) readCluster(ctx context.Context, cluster string, read func(context.Context) error) error {
