@@ -15,6 +15,8 @@ type TombstoneFacts struct {
 	Reachable       []string
 	RunningReplicas int
 	HasCAKey        bool
+	// UnqueriedReplicas counts the replicas in the reachable clusters that could not be queried, and so may have a quorum.
+	UnqueriedReplicas int
 	// WithQuorum are those whose replicas have a quorum of their own.
 	WithQuorum []string
 	// KeepCommand keeps the current clusters, and fences the tombstoned ones.
@@ -63,6 +65,9 @@ func (t TombstoneFacts) DescribeReachable() *ProblemWithHint {
 	}
 	if t.HasCAKey {
 		summary += " and a copy of the CA key"
+	}
+	if t.UnqueriedReplicas > 0 {
+		summary += fmt.Sprintf(". A split brain cannot be ruled out, because %d of the replicas could not be queried", t.UnqueriedReplicas)
 	}
 	return &ProblemWithHint{Summary: summary, Next: "run `" + applyCommandWith("--clean-up", t.Reachable) + "`, which deletes no volume"}
 }

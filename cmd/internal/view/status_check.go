@@ -104,6 +104,10 @@ func (s *Status) toleranceRules(f condition.Facts, goal regions.Failure) []check
 			s.HasHealthCheck && s.HealthUnchecked && !s.ReadinessOnly, GoalUnknown, "database-not-queried",
 			"the database could not be queried; this needs the pods/exec permission and an approved profile",
 		},
+		{
+			f.Tombstones.UnqueriedReplicas > 0 && !s.ReadinessOnly, GoalUnknown, "tombstone-not-queried",
+			"replicas in a tombstoned cluster could not be queried, so a split brain cannot be ruled out",
+		},
 		// A replica that is down or restarting explains a failing health check, and the fault tolerance already counts that replica.
 		{
 			len(s.HealthProblems) > 0 && allReady && f.ActiveRun == nil,

@@ -31,7 +31,9 @@ type TombstoneStatus struct {
 	RunningReplicas int   `json:"running_replicas,omitempty"`
 	HasQuorum       bool  `json:"has_quorum,omitempty"`
 	CAKey           *bool `json:"ca_key,omitempty"`
-	isRebuilt       bool
+	// UnqueriedReplicas may be running, but could not be queried. HasQuorum does not cover them.
+	UnqueriedReplicas int `json:"unqueried_replicas,omitempty"`
+	isRebuilt         bool
 }
 
 // TombstoneState is what a tombstoned cluster's context leads to.
@@ -70,6 +72,7 @@ func newTombstoneStatus(c planner.TombstonedCluster) TombstoneStatus {
 		t.State, t.CAKey = tombstoneReachable, c.HasCAKey
 		t.RunningReplicas = len(lists.Filter(c.Observed.State.Pods, regions.PodState.Running))
 		t.HasQuorum = slices.ContainsFunc(c.Reports, regions.ReplicaReport.HasQuorum)
+		t.UnqueriedReplicas = len(lists.Filter(c.Reports, func(r regions.ReplicaReport) bool { return r.Unqueried }))
 	}
 	return t
 }
@@ -109,6 +112,7 @@ func (s tombstoneSection) collectFacts() condition.TombstoneFacts {
 		}
 		if t.State == tombstoneReachable && !s.tombstonesConflict {
 			f.Reachable, f.RunningReplicas = append(f.Reachable, t.Name), f.RunningReplicas+t.RunningReplicas
+			f.UnqueriedReplicas += t.UnqueriedReplicas
 			f.HasCAKey = f.HasCAKey || t.CAKey != nil && *t.CAKey
 		}
 	}

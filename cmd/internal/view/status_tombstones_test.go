@@ -100,3 +100,15 @@ func TestStatusSuggestsKeepingTheSurvivors(t *testing.T) {
 	got := status.Tombstones[0]
 	assert.Assert(t, got.State == tombstoneReachable && got.ListedAs == "use1" && got.HasQuorum && got.RunningReplicas == 1 && *got.CAKey)
 }
+
+func TestUnqueriedTombstonedReplicasMayBeASplitBrain(t *testing.T) {
+	t.Parallel()
+	s := newStatusFixture(t)
+	tombstoneStatusCases()["tombstone-reachable"].edit(s)
+	assert.Equal(t, summariseCheck(s), "met none ")
+
+	last := &s.reports[len(s.reports)-1]
+	*last = regions.ReplicaReport{Replica: last.Replica, Unqueried: true, Problem: "timed out"}
+	assert.Equal(t, summariseCheck(s), "unknown none tombstone-not-queried")
+	assert.Equal(t, s.buildStatus().Tombstones[0].UnqueriedReplicas, 1)
+}
