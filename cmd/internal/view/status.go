@@ -86,10 +86,11 @@ type Status struct {
 	// HasRunExited reports whether a run has exited although its lock has not expired. It may be nil.
 	HasRunExited        func(describeRun string) bool `json:"-"`
 	topology            *regions.Topology
-	states              []regions.ClusterState // of the reachable clusters
-	databaseIDConflict  error                  // set if the state ConfigMaps disagree on the database ID
-	podIPs              map[string][]string    // by the replica's DNS name
-	optimisticTolerance regions.FaultTolerance // counting the replicas of unreachable clusters as up
+	states              []regions.ClusterState  // of the reachable clusters
+	databaseIDConflict  error                   // set if the state ConfigMaps disagree on the database ID
+	podIPs              map[string][]string     // by the replica's DNS name
+	optimisticTolerance regions.FaultTolerance  // counting the replicas of unreachable clusters as up
+	confirmedTolerance  *regions.FaultTolerance // counting unqueried replicas as down; nil if there are none
 	assessment          quorum.Assessment
 	tone                condition.Severity
 	activity            condition.Operation // of the active run, if any

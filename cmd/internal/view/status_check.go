@@ -105,6 +105,10 @@ func (s *Status) toleranceRules(f condition.Facts, goal regions.Failure) []check
 			"the database could not be queried; this needs the pods/exec permission and an approved profile",
 		},
 		{
+			s.confirmedTolerance != nil && !meetsGoal(*s.confirmedTolerance) && !s.ReadinessOnly, GoalUnknown, "database-not-queried",
+			"the result depends on ready replicas that could not be queried; check that `kubectl exec` works in every cluster",
+		},
+		{
 			f.Tombstones.UnqueriedReplicas > 0 && !s.ReadinessOnly, GoalUnknown, "tombstone-not-queried",
 			"replicas in a tombstoned cluster could not be queried, so a split brain cannot be ruled out",
 		},

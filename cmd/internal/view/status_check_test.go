@@ -167,3 +167,21 @@ func TestRunActivityInfersWaitReason(t *testing.T) {
 	allStatusCases()["unfinished"].edit(s)
 	assert.Equal(t, s.buildStatus().RunActivity(), RunActivity{Unfinished: true})
 }
+
+// A ready replica that could not be queried may be down, so the result must not depend on it.
+func TestSurvivalCheckWithUnqueriedReplica(t *testing.T) {
+	t.Parallel()
+	for goal, want := range map[regions.Failure]string{
+		regions.FailureRegion: "unknown region database-not-queried",
+		regions.FailureNone:   "met none ",
+	} {
+		s := newStatusFixture(t)
+		s.useThreeEtcdMembers()
+		s.topology.Spec.Survive.Failure = goal
+		s.report("use1", true)
+		s.report("usw1", true)
+		unqueried := s.report("euw1", true)
+		*unqueried = regions.ReplicaReport{Replica: unqueried.Replica, Unqueried: true, Problem: "timed out"}
+		assert.Equal(t, summariseCheck(s), want)
+	}
+}

@@ -63,9 +63,12 @@ func (s *Status) AddReplicaReports(reports []regions.ReplicaReport) {
 	}
 	q := quorumSection{s}
 	q.assess(reports)
-	down := q.markMemberStates(reports)
+	down, unqueried := q.markMemberStates(reports)
 	s.FaultTolerance = q.correctTolerance(s.observedMembership(), down)
 	s.optimisticTolerance = q.correctTolerance(s.optimisticMembership(), down)
+	if len(unqueried) > 0 {
+		s.confirmedTolerance = new(q.correctTolerance(s.observedMembership(), slices.Concat(down, unqueried)))
+	}
 	if s.assessment.Verdict == quorum.SplitBrain {
 		s.FaultTolerance = regions.Layout{Model: regions.ModelNone}.FaultTolerance(nil)
 		s.Replacements = nil // a replacement would discard one side's data
@@ -88,8 +91,9 @@ func (s quorumSection) assess(reports []regions.ReplicaReport) {
 	}
 }
 
-// markMemberStates marks the replicas whose pods are ready although they do not serve, and returns those that cannot vote.
-func (s quorumSection) markMemberStates(reports []regions.ReplicaReport) (down []regions.ReplicaID) {
+// markMemberStates marks the replicas whose pods are ready although they do not serve. It returns those, which cannot vote, and the
+// ready replicas that could not be queried.
+func (s quorumSection) markMemberStates(reports []regions.ReplicaReport) (down, unqueried []regions.ReplicaID) {
 	byReplica := map[regions.ReplicaID]regions.ReplicaReport{}
 	for _, r := range reports {
 		byReplica[r.Replica] = r
@@ -98,7 +102,11 @@ func (s quorumSection) markMemberStates(reports []regions.ReplicaReport) (down [
 		for i := range pool.Members {
 			m := &pool.Members[i]
 			report, queried := byReplica[m.ID]
-			if pod := s.findPod(m.ID); !queried || report.Unqueried || pod == nil || !pod.IsUp() || m.isJoiningOrLeaving() {
+			if pod := s.findPod(m.ID); !queried || pod == nil || !pod.IsUp() || m.isJoiningOrLeaving() {
+				continue
+			}
+			if report.Unqueried {
+				unqueried = append(unqueried, m.ID)
 				continue
 			}
 			if m.MemberState = s.memberStateOf(report); m.MemberState == "" {
@@ -111,7 +119,7 @@ func (s quorumSection) markMemberStates(reports []regions.ReplicaReport) (down [
 			m.Ready, down = false, append(down, m.ID)
 		}
 	}
-	return down
+	return down, unqueried
 }
 
 func (s quorumSection) memberStateOf(r regions.ReplicaReport) MemberState {
