@@ -70,7 +70,10 @@ func (w *Clusters) queryReplicationRules(ctx context.Context, state regions.Clus
 	}
 }
 
-// hooksForCluster returns the commands that the replicas of one cluster can run.
+// hooksForCluster returns the commands that the replicas of one cluster can run. It avoids PlanInput, which reads the overlays, because
+// they may still be building.
 func (w *Clusters) hooksForCluster(state regions.ClusterState) kustomize.Hooks {
-	return w.PlanInput([]planner.Observation{{Cluster: state.Cluster, State: state}}).EffectiveProfile().Hooks
+	in := w.PartialInput
+	in.Topology, in.Profile, in.Observed = w.Topology, w.Profile, []planner.Observation{{Cluster: state.Cluster, State: state}}
+	return in.EffectiveProfile().Hooks
 }
