@@ -110,7 +110,8 @@ func (s *Status) toleranceRules(f condition.Facts, goal regions.Failure) []check
 		},
 		{
 			f.Tombstones.UnqueriedReplicas > 0 && !s.ReadinessOnly, GoalUnknown, "tombstone-not-queried",
-			"replicas in a tombstoned cluster could not be queried, so a split brain cannot be ruled out",
+			"a split brain cannot be ruled out, because replicas in a tombstoned (removed) cluster could not be queried; " +
+				"check that `kubectl exec` works in " + strings.Join(f.Tombstones.Reachable, ", "),
 		},
 		// A replica that is down or restarting explains a failing health check, and the fault tolerance already counts that replica.
 		{
