@@ -70,11 +70,11 @@ func (h *zoneSimulation) checkInvariants(t *rapid.T, w *simulatedWriter, before 
 }
 
 // mustPreserveValue reports whether a value belongs to a cluster that the writer could not read. The writer can attribute an address only
-// through the replica's own name.
+// through the replica's own name, and only while that name has its ownership record.
 func (h *zoneSimulation) mustPreserveValue(w *simulatedWriter, cluster, value string) bool {
 	a, isAddress := h.addresses[value]
 	return slices.Contains(w.observedUnread, cluster) && (!isAddress || slices.ContainsFunc(w.observedZone, func(s dns.RecordSet) bool {
-		return s.Name == dns.ReplicaName(h.topology, a.id) && slices.Contains(s.Values, value)
+		return s.Name == dns.ReplicaName(h.topology, a.id) && slices.Contains(s.Values, value) && !isForeignName(w.observedZone, s.Name)
 	}))
 }
 
