@@ -29,12 +29,13 @@ RESULTS   := $(BIN)/test-results
 MODULES   := . cmd/sandbox cmd/internal/e2e/certmanager
 LDFLAGS   := -s -w -X quorate.dev/quorate/cmd/internal/cli.Version=$(VERSION)
 # Each group of tools has its own module, so that running tests does not build the linter.
-TOOL       = go tool -modfile=$(CURDIR)/.tools/$(1)/go.mod
-LINT      := $(call TOOL,lint) golangci-lint
+LINT      := go tool -modfile=$(CURDIR)/.tools/lint/go.mod golangci-lint
 FORMAT     = --format pkgname --format-hide-empty-pkg $(if $(TIMES),--jsonfile "$(TIMES)/$$(date +%s%N).json")
-GOTESTSUM  = $(call TOOL,test) gotestsum $(FORMAT)
+# `go tool` ignores the build flags in GOFLAGS, so it would compile a second copy of the standard library for gotestsum.
+RUN_TESTS  = go run -modfile=$(CURDIR)/.tools/test/go.mod $(1) gotest.tools/gotestsum $(FORMAT)
+GOTESTSUM  = $(call RUN_TESTS)
 # The race detector needs cgo. gotestsum does not, so reuse the binary that the other test targets build.
-RACE       = CGO_ENABLED=1 "$$($(call TOOL,test) -n gotestsum)" $(FORMAT)
+RACE       = $(call RUN_TESTS,-exec 'env CGO_ENABLED=1')
 COUNT_AS  := $(CURDIR)/.ci/record $(RESULTS)
 
 # All targets and clones share the build cache: -trimpath removes paths, and only the race detector enables cgo.
@@ -55,6 +56,9 @@ export CGO_ENABLED := 0
 # Less frequent garbage collection saves an eighth to a third of the compilers' CPU time, and uses up to 700 MB per compiler.
 GOGC ?= 400
 export GOGC
+# Property tests try the same cases in every run. `make soak` uses 0, which selects a random seed.
+export RAPID_SEED ?= 1
+soak: export RAPID_SEED := 0
 
 # The packages with tests that need no sandbox. Packages without tests are compiled as dependencies, or by `make lint`.
 TESTED      = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep -vE '/e2e(/containers)?$$'
