@@ -18,14 +18,16 @@ import (
 // StatusTimeouts replaces the conservative timeouts of plans and runs for commands that only report a status.
 type StatusTimeouts struct {
 	// Fixed is the timeout of each API request and database command. If it is zero, quorate stops waiting for a cluster or replica that
-	// is stragglerMargin slower than its peers. Without peers that respond, the usual timeouts apply.
+	// is much slower than its peers. Without peers that respond, the usual timeouts apply.
 	Fixed time.Duration
 }
 
 const (
 	// stragglerMargin allows for one lost SYN, and keeps a status within 3 s of its usual duration.
 	stragglerMargin = 2500 * time.Millisecond
-	// lateReplicaMargin replaces stragglerMargin for the other commands of a replica in which one command has hung.
+	// replicaMargin is shorter, because a hung replica delays several consecutive commands.
+	replicaMargin = 2 * time.Second
+	// lateReplicaMargin replaces replicaMargin for the other commands of a replica in which one command has hung.
 	lateReplicaMargin = 200 * time.Millisecond
 	// stragglerCheckInterval is the resolution of these timeouts.
 	stragglerCheckInterval = 50 * time.Millisecond
@@ -66,7 +68,7 @@ type stragglerDetector struct {
 	// readClusters has the timings of the clusters that were read completely.
 	readClusters map[string]*requestTimer
 	commands     map[string]*commandTimings // by commandKey
-	// lateClusters and lateReplicas do not get another stragglerMargin.
+	// lateClusters and lateReplicas are not waited for again.
 	lateClusters map[string]error
 	lateReplicas map[regions.ReplicaID]lateReplicaError
 }
@@ -163,7 +165,7 @@ type lateReplicaError struct {
 
 func (lateReplicaError) Error() string { return "timed out. To wait longer, pass --timeout" }
 
-// exec calls run, and abandons it once any command in the replica takes stragglerMargin longer than in at least half of the replicas.
+// exec calls run, and abandons it once any command in the replica takes replicaMargin longer than in at least half of the replicas.
 //
 // A command that started and hangs is returned as a failed command, as if the database client's own timeout had expired. An error would
 // mean that nothing is known about the replica, and a status would then trust the readiness of its pod.
@@ -221,7 +223,7 @@ func (d *stragglerDetector) checkReplica(id regions.ReplicaID, peers *commandTim
 	}
 	limit := d.fixed
 	if limit == 0 && peers.succeeded >= peers.running {
-		limit = peers.slowest + stragglerMargin
+		limit = peers.slowest + replicaMargin
 		if cluster := d.readClusters[id.Cluster]; cluster != nil { // it may be more distant than those of the peers
 			limit += execRoundTrips * cluster.snapshot().fastestResponse
 		}
@@ -231,7 +233,7 @@ func (d *stragglerDetector) checkReplica(id regions.ReplicaID, peers *commandTim
 	}
 	verdict := lateReplicaError{commandStarted: timer.snapshot().upgraded}
 	if verdict.commandStarted && d.fixed == 0 {
-		verdict.nextLimit = limit - stragglerMargin + lateReplicaMargin
+		verdict.nextLimit = limit - replicaMargin + lateReplicaMargin
 	}
 	d.lateReplicas[id] = verdict
 	return verdict

@@ -234,9 +234,9 @@ func TestStatusStopsWaitingOnlyForLateReplicas(t *testing.T) {
 	}{
 		"healthy":                  {adaptive, fakeEtcd{}, true, true, false, 0, 0},
 		"all are slow":             {adaptive, fakeEtcd{latency: 4 * time.Second}, true, true, false, 0, time.Minute},
-		"hung, and still ready":    {adaptive, fakeEtcd{memberHangs: true}, true, false, false, stragglerMargin, statusBudget},
-		"hung, and not ready":      {adaptive, fakeEtcd{memberHangs: true}, false, false, false, stragglerMargin, statusBudget},
-		"its kubelet hangs":        {adaptive, fakeEtcd{nodeHangs: true}, true, false, true, stragglerMargin, statusBudget},
+		"hung, and still ready":    {adaptive, fakeEtcd{memberHangs: true}, true, false, false, replicaMargin, statusBudget},
+		"hung, and not ready":      {adaptive, fakeEtcd{memberHangs: true}, false, false, false, replicaMargin, statusBudget},
+		"its kubelet hangs":        {adaptive, fakeEtcd{nodeHangs: true}, true, false, true, replicaMargin, statusBudget},
 		"hung, with a timeout":     {fixed, fakeEtcd{memberHangs: true}, true, false, false, time.Second, time.Second},
 		"slow, with a long one":    {long, fakeEtcd{latency: 20 * time.Second}, true, true, false, 0, forever},
 		"hung, in another command": {nil, fakeEtcd{memberHangs: true}, true, false, false, 5 * time.Second, time.Minute},
@@ -276,7 +276,7 @@ func TestStatusWaitsForAHungReplicaOnlyOnce(t *testing.T) {
 		}
 		group.Wait()
 		w.CheckHealthGivenReports(t.Context(), observed, w.QueryReportsForStatus(t.Context(), observed))
-		assert.Equal(t, time.Since(start), stragglerMargin)
+		assert.Equal(t, time.Since(start), replicaMargin)
 	})
 }
 
