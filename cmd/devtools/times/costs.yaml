@@ -1,6 +1,7 @@
 # Test costs in seconds, measured with empty caches and written by "make test-times RECORD=1".
 # took: wall-clock time. processor: CPU time of all processes. compiling: the part of that CPU time used by compilers.
 # Edit these by hand. share: the CPU time budget for all tests of a stage. why: the reason a test is worth its cost.
+# The stage totals predate the newer end-to-end tests, whose CPU times are estimates. docs/build-times.md has the current durations.
 stages:
   - {stage: test-unit, share: 350, took: 457, processor: 847, compiling: 507}
   - {stage: generate-check, share: 0, took: 8, processor: 10, compiling: 6}
@@ -11,12 +12,12 @@ stages:
   - {stage: test-browser, share: 60, took: 61, processor: 56, compiling: 2}
   - {stage: test-containers, share: 2900, took: 683, processor: 1342, compiling: 179}
 tests:
-  - {test: cmd/internal/e2e/containers.TestLifecycle, stage: test-containers, took: 505, processor: 985, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss and a network partition drill"}
-  - {test: cmd/internal/e2e/containers.TestLoadBalancerLifecycle, stage: test-containers, took: 444, processor: 600, why: "a real etcd is installed, upgraded and scaled behind load balancers that register their backends late, without losing a write"}
-  - {test: cmd/internal/e2e/containers.TestDisasterRecovery, stage: test-containers, took: 330, processor: 400, why: "a real etcd is backed up, restored, recovered from a lost majority and grown back, with exactly the announced data each time"}
-  - {test: cmd/internal/e2e/containers.TestNATSProfileLifecycle, stage: test-containers, took: 360, processor: 280, why: "a profile from a directory runs real NATS through an upgrade, scaling, a replacement and a region loss without losing a message"}
-  - {test: cmd/internal/e2e/containers.TestProfileTestPassesOnNATS, stage: test-containers, took: 156, processor: 150, why: "profile test exercises every capability of a real database"}
-  - {test: cmd/internal/e2e/containers.TestNetworkPolicyAdmitsOnlyAllowedClients, stage: test-containers, took: 85, processor: 85, why: "a real NetworkPolicy agent admits only the clients that the topology lists, over IPv4 and IPv6"}
+  - {test: cmd/internal/e2e/containers.TestLifecycle, stage: test-containers, took: 323, processor: 985, why: "covers the lifecycle of real etcd under write load: certificates, an upgrade, region loss and a network partition drill"}
+  - {test: cmd/internal/e2e/containers.TestLoadBalancerLifecycle, stage: test-containers, took: 358, processor: 600, why: "a real etcd is installed, upgraded and scaled behind load balancers that register their backends late, without losing a write"}
+  - {test: cmd/internal/e2e/containers.TestDisasterRecovery, stage: test-containers, took: 323, processor: 400, why: "a real etcd is backed up, restored, recovered from a lost majority and grown back, with exactly the announced data each time"}
+  - {test: cmd/internal/e2e/containers.TestNATSProfileLifecycle, stage: test-containers, took: 270, processor: 280, why: "a profile from a directory runs real NATS through an upgrade and a region loss without losing a message"}
+  - {test: cmd/internal/e2e/containers.TestProfileTestPassesOnNATS, stage: test-containers, took: 176, processor: 150, why: "profile test exercises every capability of a real database"}
+  - {test: cmd/internal/e2e/containers.TestNetworkPolicyAdmitsOnlyAllowedClients, stage: test-containers, took: 67, processor: 85, why: "a real NetworkPolicy agent admits only the clients that the topology lists, over IPv4 and IPv6"}
   - {test: cmd/internal/e2e.TestGuideCommandsRunAsWritten, stage: test-integration, took: 250, processor: 75, why: "the commands in the guides work exactly as written"}
   - {test: cmd/internal/cli.TestCommandLineScripts, stage: test-wide, took: 90, processor: 75, why: "also simulates every loss at every step of an upgrade"}
   - {test: cmd/internal/e2e.TestTerraformLifecycle, stage: test-integration, took: 73, processor: 60, why: "real OpenTofu creates its own clusters and the database, rolls out a patch, and upgrades the module without replacing the deployment"}
@@ -49,7 +50,7 @@ tests:
   - {test: planner/fleet.TestSavedPlanCrashAtEveryWrite, stage: test-wide, took: 15, processor: 15}
   - {test: cmd/internal/cli.TestDNSSyncVerifiesUIDOfLeaseCluster, stage: test-unit, took: 34, processor: 14}
   - {test: planner/fleet.TestRandomFaultHistories, stage: test-wide, took: 16, processor: 12}
-  - {test: cmd/internal/e2e/containers.TestPreflightProbesCrossClusterNetwork, stage: test-containers, took: 12, processor: 12}
+  - {test: cmd/internal/e2e/containers.TestPreflightProbesCrossClusterNetwork, stage: test-containers, took: 7, processor: 12}
   - {test: cmd/internal/e2e.TestDNSStubDomainAddAndRemove, stage: test-integration, took: 28, processor: 9}
   - {test: planner/fleet.TestInstallStaticEtcd, stage: test-wide, took: 23, processor: 9}
   - {test: planner/fleet.TestCertManagerRenewsCA, stage: test-wide, took: 9, processor: 9}
