@@ -25,7 +25,7 @@ type StatusTimeouts struct {
 const (
 	// stragglerMargin allows for one lost SYN, and keeps a status within 3 s of its usual duration.
 	stragglerMargin = 2500 * time.Millisecond
-	// replicaMargin is shorter, because a hung replica delays several consecutive commands.
+	// replicaMargin is shorter than stragglerMargin, because a hung replica delays several consecutive commands.
 	replicaMargin = 2 * time.Second
 	// lateReplicaMargin replaces replicaMargin for the other commands of a replica in which one command has hung.
 	lateReplicaMargin = 200 * time.Millisecond
@@ -68,7 +68,7 @@ type stragglerDetector struct {
 	// readClusters has the timings of the clusters that were read completely.
 	readClusters map[string]*requestTimer
 	commands     map[string]*commandTimings // by commandKey
-	// lateClusters and lateReplicas are not waited for again.
+	// lateClusters and lateReplicas have timed out once, and do not get the full margin again.
 	lateClusters map[string]error
 	lateReplicas map[regions.ReplicaID]lateReplicaError
 }
