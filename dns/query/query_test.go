@@ -185,7 +185,11 @@ func TestErrorsNameServerAndQuestion(t *testing.T) {
 	refusing := taken.LocalAddr().String()
 	deadline, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
-	cancelled, cancel := context.WithCancelCause(t.Context())
+	// With these timeouts, a lookup that ignores its context blocks until the test times out.
+	client := query.Client{Attempt: time.Hour}
+	distant, stopDistant := context.WithTimeout(t.Context(), time.Hour)
+	defer stopDistant()
+	cancelled, cancel := context.WithCancelCause(distant)
 	interrupted := errors.New("interrupted by the operator")
 	time.AfterFunc(30*time.Millisecond, func() { cancel(interrupted) })
 	tests := map[string]struct {
@@ -193,15 +197,14 @@ func TestErrorsNameServerAndQuestion(t *testing.T) {
 		server string
 		want   error // nil accepts any error
 	}{
-		"silent":    {deadline, unresponsive, context.DeadlineExceeded},
+		"timed out": {deadline, unresponsive, context.DeadlineExceeded},
 		"cancelled": {cancelled, unresponsive, interrupted},
-		"nobody":    {t.Context(), refusing, syscall.ECONNREFUSED},
-		"no port":   {t.Context(), "127.0.0.1", nil},
+		"refused":   {distant, refusing, syscall.ECONNREFUSED},
+		"no port":   {distant, "127.0.0.1", nil},
 	}
 	for label, test := range tests {
 		t.Run(label, func(t *testing.T) {
-			start := time.Now()
-			_, err := query.Client{}.LookupAddresses(test.ctx, test.server, replicaName)
+			_, err := client.LookupAddresses(test.ctx, test.server, replicaName)
 			if err == nil || test.want != nil && !errors.Is(err, test.want) {
 				t.Fatalf("got %v, want %v", err, test.want)
 			}
@@ -209,9 +212,6 @@ func TestErrorsNameServerAndQuestion(t *testing.T) {
 				if !strings.Contains(err.Error(), want) {
 					t.Errorf("%q is missing in: %v", want, err)
 				}
-			}
-			if took := time.Since(start); took > query.DefaultTimeout/2 {
-				t.Errorf("it took %v", took)
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	mdns "github.com/miekg/dns"
@@ -99,17 +100,20 @@ func TestLookupAddressesOver(t *testing.T) {
 }
 
 func TestLookupAddressesOverErrors(t *testing.T) {
-	unresponsive := dialInMemoryServer(t, func(mdns.ResponseWriter, *mdns.Msg) {})
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	start := time.Now()
-	_, err := query.LookupAddressesOver(ctx, unresponsive, replicaName)
-	if err == nil || !strings.Contains(err.Error(), replicaName+" A") {
-		t.Errorf("error %v", err)
-	}
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("it took %s", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 50 * time.Millisecond
+		unresponsive := dialInMemoryServer(t, func(mdns.ResponseWriter, *mdns.Msg) {})
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		start := time.Now()
+		_, err := query.LookupAddressesOver(ctx, unresponsive, replicaName)
+		if err == nil || !strings.Contains(err.Error(), replicaName+" A") {
+			t.Errorf("error %v", err)
+		}
+		if took := time.Since(start); took != timeout {
+			t.Errorf("returned after %s of simulated time, want %s", took, timeout)
+		}
+	})
 	clientConn, serverConn := net.Pipe()
 	_ = serverConn.Close()
 	if _, err := query.LookupAddressesOver(t.Context(), clientConn, replicaName); err == nil {

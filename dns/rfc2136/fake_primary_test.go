@@ -35,7 +35,7 @@ type fakePrimary struct {
 	script  func(n int, m *mdns.Msg) injectedFault // n counts the messages with that opcode, from 1
 	counts  map[int]int
 	updates []*mdns.Msg
-	rrs     map[string]map[string]mdns.RR // by name and recordIdentity
+	rrs     map[string]map[uint16]storedRRset // by name and type
 	serial  uint32
 }
 
@@ -59,7 +59,7 @@ type injectedFault struct {
 func newFakePrimary(t *testing.T, script func(n int, m *mdns.Msg) injectedFault) *fakePrimary {
 	t.Helper()
 	p := &fakePrimary{
-		t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[string]mdns.RR{},
+		t: t, address: "192.0.2.53:53", script: script, counts: map[int]int{}, rrs: map[string]map[uint16]storedRRset{},
 		serial: 1,
 	}
 	p.addZoneLines("contract.example.com. 300 IN NS ns.example.net.")
@@ -101,7 +101,7 @@ func startFakePrimary(t *testing.T, script func(n int, m *mdns.Msg) injectedFaul
 	return p
 }
 
-// newPublisher returns a publisher with short backoffs.
+// newPublisher returns a publisher with short backoffs. It does not time out on a busy machine: tests of timeouts set their own.
 func (p *fakePrimary) newPublisher(change ...func(*rfc2136.Config)) *rfc2136.Publisher {
 	p.t.Helper()
 	key, err := rfc2136.NewKey(testKeyName, "", testSecret)
@@ -109,7 +109,7 @@ func (p *fakePrimary) newPublisher(change ...func(*rfc2136.Config)) *rfc2136.Pub
 		p.t.Fatal(err)
 	}
 	cfg := rfc2136.Config{
-		Server: p.address, Zone: testZone, Key: key, Timeout: 5 * time.Second,
+		Server: p.address, Zone: testZone, Key: key, Timeout: time.Hour,
 		Attempts: 3, Backoff: func(int) time.Duration { return time.Millisecond },
 	}
 	for _, c := range change {

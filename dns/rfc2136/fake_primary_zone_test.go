@@ -10,6 +10,9 @@ import (
 	"quorate.dev/quorate/dns"
 )
 
+// storedRRset has the records of one name and type, by recordIdentity.
+type storedRRset map[string]mdns.RR
+
 func (p *fakePrimary) addZoneLines(lines ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -23,11 +26,14 @@ func (p *fakePrimary) addZoneLines(lines ...string) {
 }
 
 func (p *fakePrimary) storeRecord(rr mdns.RR) {
-	name := dns.Canonical(rr.Header().Name)
+	name, rtype := dns.Canonical(rr.Header().Name), rr.Header().Rrtype
 	if p.rrs[name] == nil {
-		p.rrs[name] = map[string]mdns.RR{}
+		p.rrs[name] = map[uint16]storedRRset{}
 	}
-	p.rrs[name][recordIdentity(rr)] = rr
+	if p.rrs[name][rtype] == nil {
+		p.rrs[name][rtype] = storedRRset{}
+	}
+	p.rrs[name][rtype][recordIdentity(rr)] = rr
 }
 
 func (p *fakePrimary) zoneLinesAt(name string) []string {
@@ -50,10 +56,13 @@ func recordIdentity(rr mdns.RR) string {
 
 func (p *fakePrimary) recordsAt(name string, rtype uint16) []mdns.RR {
 	var rrs []mdns.RR
-	stored := p.rrs[dns.Canonical(name)]
-	for _, id := range slices.Sorted(maps.Keys(stored)) {
-		if rr := stored[id]; rtype == mdns.TypeANY || rr.Header().Rrtype == rtype {
-			rrs = append(rrs, rr)
+	sets := p.rrs[dns.Canonical(name)]
+	for _, storedType := range slices.Sorted(maps.Keys(sets)) {
+		if rtype != mdns.TypeANY && rtype != storedType {
+			continue
+		}
+		for _, id := range slices.Sorted(maps.Keys(sets[storedType])) {
+			rrs = append(rrs, sets[storedType][id])
 		}
 	}
 	return rrs
@@ -154,12 +163,12 @@ func (p *fakePrimary) processUpdate(m *mdns.Msg) int {
 func (p *fakePrimary) applyUpdateRecord(rr mdns.RR) {
 	h := rr.Header()
 	if h.Class == mdns.ClassANY {
-		for _, old := range p.recordsAt(h.Name, h.Rrtype) {
-			delete(p.rrs[dns.Canonical(h.Name)], recordIdentity(old))
-		}
+		maps.DeleteFunc(p.rrs[dns.Canonical(h.Name)], func(rtype uint16, _ storedRRset) bool {
+			return h.Rrtype == mdns.TypeANY || h.Rrtype == rtype
+		})
 		return
 	}
-	if h.Rrtype != mdns.TypeCNAME && len(p.recordsAt(h.Name, mdns.TypeCNAME)) > 0 {
+	if h.Rrtype != mdns.TypeCNAME && len(p.rrs[dns.Canonical(h.Name)][mdns.TypeCNAME]) > 0 {
 		return // silently ignored (§3.4.2.2)
 	}
 	p.storeRecord(rr)

@@ -16,8 +16,6 @@ import (
 
 	mdns "github.com/miekg/dns"
 	"gotest.tools/v3/golden"
-
-	"quorate.dev/quorate/dns/rfc2136"
 )
 
 // transferStream builds the messages of a transfer, with an independent implementation of RFC 8945 §5.3.1.
@@ -237,7 +235,7 @@ func TestTransferLargeZone(t *testing.T) {
 		}
 		return s.addSigned([]string{soaLine})
 	})
-	snapshot, err := server.newPublisher(func(c *rfc2136.Config) { c.Timeout = time.Minute }).Read(t.Context(), testZone, nil)
+	snapshot, err := server.newPublisher().Read(t.Context(), testZone, nil)
 	if err != nil || len(snapshot.Sets) != messages*each+1 {
 		t.Errorf("%d sets, %v; want %d", len(snapshot.Sets), err, messages*each+1)
 	}

@@ -72,10 +72,10 @@ func TestIdentifyAcceptsOnlyTheNonce(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := Identify(t.Context(), refusingAddress(t), "abc", time.Second); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := Identify(t.Context(), refusingAddress(t), "abc", time.Hour); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("a closed port: %v", err)
 	}
-	if _, err := RoundTrip(t.Context(), probe, 1, time.Second, time.Now); err != nil {
+	if _, err := RoundTrip(t.Context(), probe, 1, time.Hour, time.Now); err != nil {
 		t.Errorf("an older client: %v", err)
 	}
 }
@@ -96,7 +96,7 @@ func TestIdentifyReportsRewrittenSource(t *testing.T) {
 		go func() { _, _ = io.Copy(backend, client) }()
 		_, _ = io.Copy(client, backend)
 	})
-	sources, err := Identify(t.Context(), gateway, "abc", 5*time.Second)
+	sources, err := Identify(t.Context(), gateway, "abc", time.Hour)
 	if want := (Sources{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")}); err != nil || sources != want {
 		t.Errorf("%+v, %v", sources, err)
 	}
@@ -106,7 +106,7 @@ func TestPeerCertificates(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
-	chain, err := PeerCertificates(t.Context(), server.Listener.Addr().String(), "example.com", 5*time.Second)
+	chain, err := PeerCertificates(t.Context(), server.Listener.Addr().String(), "example.com", time.Hour)
 	if err != nil || !bytes.Equal(chain, server.Certificate().Raw) {
 		t.Errorf("%d bytes, %v", len(chain), err)
 	}
