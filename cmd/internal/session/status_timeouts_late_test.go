@@ -38,20 +38,3 @@ func TestLateReplicaStillReportsItsOwnStatus(t *testing.T) {
 		assert.Assert(t, time.Since(start) <= statusBudget, "took %s", time.Since(start))
 	})
 }
-
-// CockroachDB is queried in several stages, and the waits for a hung replica add up.
-func TestAllQueriesOfAHungReplicaFitInTheStatusBudget(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w, observed := newStatusClusters(t, "cockroachdb", &StatusTimeouts{}, threeServers{}), runningReplicas(true)
-		w.InterceptExec = fakeEtcd{latency: 100 * time.Millisecond, memberHangs: true}.exec
-		start := time.Now()
-		var group sync.WaitGroup
-		for _, o := range observed {
-			group.Go(func() { w.queryReplicationRules(t.Context(), o.State) })
-		}
-		group.Wait()
-		w.CheckHealthGivenReports(t.Context(), observed, w.QueryReportsForStatus(t.Context(), observed))
-		assert.Assert(t, time.Since(start) <= statusBudget, "took %s", time.Since(start))
-	})
-}

@@ -265,19 +265,29 @@ func TestStatusStopsWaitingOnlyForLateReplicas(t *testing.T) {
 // CockroachDB is queried in three stages, and the first one would otherwise use only the hung replica.
 func TestStatusWaitsForAHungReplicaOnlyOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w, observed := newStatusClusters(t, "cockroachdb", &StatusTimeouts{}, threeServers{}), runningReplicas(true)
-		w.InterceptExec = fakeEtcd{nodeHangs: true}.exec
-		start := time.Now()
-		var group sync.WaitGroup
-		for _, o := range slices.Backward(observed) {
-			group.Go(func() { w.queryReplicationRules(t.Context(), o.State) })
-			synctest.Wait()
-		}
-		group.Wait()
-		w.CheckHealthGivenReports(t.Context(), observed, w.QueryReportsForStatus(t.Context(), observed))
-		assert.Equal(t, time.Since(start), replicaMargin)
-	})
+	for name, test := range map[string]struct {
+		database fakeEtcd
+		limit    time.Duration
+	}{
+		"the command does not start": {fakeEtcd{nodeHangs: true}, replicaMargin},
+		// Each later stage of the status gives the replica a short time to respond.
+		"the command hangs": {fakeEtcd{latency: 100 * time.Millisecond, memberHangs: true}, statusBudget},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, observed := newStatusClusters(t, "cockroachdb", &StatusTimeouts{}, threeServers{}), runningReplicas(true)
+			w.InterceptExec = test.database.exec
+			start := time.Now()
+			var group sync.WaitGroup
+			for _, o := range slices.Backward(observed) {
+				group.Go(func() { w.queryReplicationRules(t.Context(), o.State) })
+				synctest.Wait()
+			}
+			group.Wait()
+			w.CheckHealthGivenReports(t.Context(), observed, w.QueryReportsForStatus(t.Context(), observed))
+			took := time.Since(start)
+			assert.Check(t, replicaMargin <= took && took <= test.limit, "%s: took %s of simulated time", name, took)
+		})
+	}
 }
 
 // When a region is lost, etcdctl waits for its member while quorate waits for its API server.
