@@ -17,6 +17,8 @@ type TombstoneFacts struct {
 	HasCAKey        bool
 	// UnqueriedReplicas counts the replicas in the reachable clusters that could not be queried, and so may have a quorum.
 	UnqueriedReplicas int
+	// UnqueriedClusters are the clusters of those replicas.
+	UnqueriedClusters []string
 	// WithQuorum are those whose replicas have a quorum of their own.
 	WithQuorum []string
 	// KeepCommand keeps the current clusters, and fences the tombstoned ones.

@@ -111,7 +111,7 @@ func (s *Status) toleranceRules(f condition.Facts, goal regions.Failure) []check
 		{
 			f.Tombstones.UnqueriedReplicas > 0 && !s.ReadinessOnly, GoalUnknown, "tombstone-not-queried",
 			"a split brain cannot be ruled out, because replicas in a tombstoned (removed) cluster could not be queried; " +
-				"check that `kubectl exec` works in " + strings.Join(f.Tombstones.Reachable, ", "),
+				"check that `kubectl exec` works in " + strings.Join(f.Tombstones.UnqueriedClusters, ", "),
 		},
 		// A replica that is down or restarting explains a failing health check, and the fault tolerance already counts that replica.
 		{

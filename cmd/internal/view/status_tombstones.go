@@ -112,7 +112,9 @@ func (s tombstoneSection) collectFacts() condition.TombstoneFacts {
 		}
 		if t.State == tombstoneReachable && !s.tombstonesConflict {
 			f.Reachable, f.RunningReplicas = append(f.Reachable, t.Name), f.RunningReplicas+t.RunningReplicas
-			f.UnqueriedReplicas += t.UnqueriedReplicas
+			if t.UnqueriedReplicas > 0 {
+				f.UnqueriedClusters, f.UnqueriedReplicas = append(f.UnqueriedClusters, t.Name), f.UnqueriedReplicas+t.UnqueriedReplicas
+			}
 			f.HasCAKey = f.HasCAKey || t.CAKey != nil && *t.CAKey
 		}
 	}

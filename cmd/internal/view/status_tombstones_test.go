@@ -112,3 +112,14 @@ func TestUnqueriedTombstonedReplicasMayBeASplitBrain(t *testing.T) {
 	assert.Equal(t, summariseCheck(s), "unknown none tombstone-not-queried")
 	assert.Equal(t, s.buildStatus().Tombstones[0].UnqueriedReplicas, 1)
 }
+
+func TestOnlyTombstonedClustersWithUnqueriedReplicasAreReported(t *testing.T) {
+	t.Parallel()
+	s := newStatusFixture(t)
+	tombstoneStatusCases()["tombstone-reachable"].edit(s)
+	status := s.buildStatus()
+	status.Tombstones = append(status.Tombstones, TombstoneStatus{Name: "aps1", State: tombstoneReachable, UnqueriedReplicas: 2})
+	facts := status.collectFacts().Tombstones
+	assert.Equal(t, len(facts.Reachable), 2)
+	assert.DeepEqual(t, facts.UnqueriedClusters, []string{"aps1"})
+}
