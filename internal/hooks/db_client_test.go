@@ -1,14 +1,16 @@
-package hooks
+package hooks_test
 
 import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+
+	"quorate.dev/quorate/internal/hooks"
 )
 
 func TestClientUsageSuggestsSQLOnlyForStatements(t *testing.T) {
 	t.Parallel()
-	for want, client := range map[string]Client{
+	for want, client := range map[string]hooks.Client{
 		"quorate sql":              {Shell: true, Statement: "--execute="},
 		"quorate client":           {Shell: true},
 		"quorate client -- ls /":   {Shell: true, Example: "ls /"},
